@@ -81,8 +81,8 @@ enum method_needs {
       "{proto, version, cluster, node, leader, members: [{id, client, zone}], features: [name], level, zone, lead_priority, zone_count, ready, ...}", \
       "Performs the handshake with a server. `hello` must be the first request on a " \
       "connection. Unlike other methods, it ignores unknown options.\n\n" \
-      "- The argument `proto` selects protocol version 2 (the default) or 1. See " \
-      "[Compatibility](#compatibility).\n" \
+      "- The argument `proto` selects protocol version 2 or 1. If you omit the argument, the " \
+      "server uses version 2. See [Compatibility](#compatibility).\n" \
       "- If the option `cluster` is given, it must match the cluster's name.\n" \
       "- If the option `members` is true, the server notifies the client when the cluster " \
       "membership changes.\n" \
@@ -92,13 +92,19 @@ enum method_needs {
       "The result includes these fields:\n\n" \
       "| Field | Meaning |\n" \
       "|---|---|\n" \
+      "| `node` | This server's member ID. |\n" \
+      "| `leader` | The leader's member ID, or 0 if this server knows of no leader. |\n" \
+      "| `version` | The Tidelock version that this server runs. |\n" \
+      "| `zone` | The availability zone or data center in which this server runs. |\n" \
+      "| `lead_priority` | This server's priority for becoming the leader. The cluster " \
+      "prefers a server with a higher value. |\n" \
       "| `level` | The cluster's format level. |\n" \
       "| `founding` | The cluster ID. Present only at format level 2 or higher. |\n" \
       "| `recoveries` | How many times the cluster has been rebuilt by disaster recovery. " \
       "Present only at format level 2 or higher. If two servers of the same cluster report " \
       "different values, the server with the lower value has outdated data. |\n" \
-      "| `members` | The members of the cluster. A member's `zone` is omitted if the server " \
-      "does not know it. |\n" \
+      "| `members` | The members of the cluster. `client` is the address to which clients " \
+      "connect. A member's `zone` is omitted if the server does not know it. |\n" \
       "| `zone_count` | The number of different zones in the cluster. The value is 0 if the " \
       "zone of any member is unknown. |\n" \
       "| `ready` | True if the server has a leader, has caught up with the leader, has free " \
@@ -108,7 +114,10 @@ enum method_needs {
       "Returns immediately, without contacting other servers.") \
     M(SESSION_OPEN, "session.open", NAME, , V(timeout_ms, u), \
       "{id, secret, timeout_ms, zxid}", \
-      "Opens a session and attaches it to this connection.") \
+      "Opens a session and attaches it to this connection. The session expires unless the " \
+      "client renews it within `timeout_ms` milliseconds (default: 10000).\n\n" \
+      "Keep the `id` and the `secret` from the result. You need both to call " \
+      "`session.attach` after a reconnect.") \
     M(SESSION_ATTACH, "session.attach", NAME, V(id, u) V(secret, x), , \
       "{timeout_ms, last, zxid}", \
       "Attaches an existing session to this connection and renews the session. In the result, " \
@@ -154,22 +163,27 @@ enum method_needs {
       "grants](#lost-sessions-and-grants).") \
     M(CREATE, "create", NODES, V(path, p) V(data, d), WRITES V(ephemeral, b) V(sequential, b) V(parents, b) V(container, b) V(ttl_ms, u) V(linger_ms, u), \
       "{path, zxid, stat}", \
-      "Creates a node and returns its path. For a sequential node, the path includes the " \
-      "number that the server appended. These options limit the node's lifetime:\n\n" \
+      "Creates a node and returns its path. If the option `parents` is true, the server also " \
+      "creates any missing ancestors. If the option `sequential` is true, the server appends " \
+      "an increasing number to the node's name. The returned path includes that number.\n\n" \
+      "These options limit the node's lifetime:\n\n" \
       "- If `ephemeral` is true, the node is deleted when its session ends.\n" \
       "- `linger_ms` sets a lock delay for an ephemeral node, up to 60000 milliseconds. When " \
       "the session expires, an empty placeholder replaces the node for that long, so that no " \
       "client can create it again. The placeholder belongs to no session.\n" \
-      "- If `container` is true, deleting the node's last child also deletes the node, in the " \
-      "same transaction.\n" \
+      "- If `container` is true, deleting the node's last child also deletes the node, in " \
+      "the same transaction.\n" \
       "- `ttl_ms` sets the node's time to live (TTL) in milliseconds. The node is deleted if " \
       "it has no children and has not been changed or touched for that time.") \
     M(SET, "set", NODES, V(path, p) V(data, d), WRITES V(version, i), \
       "{zxid, stat}", \
-      "Replaces a node's data.") \
+      "Replaces a node's data. If the option `version` is given, the request fails with " \
+      "`bad_version` unless the node has that version. The value -1 matches any version.") \
     M(DELETE, "delete", NODES, V(path, p), WRITES V(version, i), \
       "{zxid}", \
-      "Deletes a node that has no children.") \
+      "Deletes a node that has no children. If the option `version` is given, the request " \
+      "fails with `bad_version` unless the node has that version. The value -1 matches any " \
+      "version.") \
     M(TOUCH, "touch", NODES, V(path, p), WRITES, \
       "{zxid, stat}", \
       "Restarts a node's time to live (TTL). The request changes only the node's `mtime` and " \
@@ -177,7 +191,7 @@ enum method_needs {
     M(DELETE_TREE, "delete_tree", NODES, V(path, p), WRITES V(partly, b), \
       "{zxid, deleted, more}", \
       "Deletes a subtree of up to 10000 nodes. If the subtree is larger, the request fails " \
-      "with `too_large`.\n\n" \
+      "with `too_large`. The result's field `deleted` is the number of deleted nodes.\n\n" \
       "To delete a larger subtree, set the option `partly`. Each request then deletes one " \
       "batch of nodes, starting with the leaves. Repeat the request until the result's field " \
       "`more` is false.") \
@@ -185,7 +199,8 @@ enum method_needs {
       "{zxid, copied}", \
       "Copies a subtree of up to 10000 nodes from `path` to the path `to`, which must not " \
       "exist yet. Ephemeral nodes are not copied. The copied nodes keep their sequence " \
-      "counters and ZooKeeper ACLs.") \
+      "counters and ZooKeeper ACLs. The result's field `copied` is the number of copied " \
+      "nodes.") \
     M(QUOTA_SET, "quota.set", NODES, V(path, p), WRITES V(nodes, u) V(bytes, u), \
       "{zxid}", \
       "Sets the quota of a subtree. The option `nodes` limits the number of nodes, and the " \
@@ -252,14 +267,18 @@ enum method_needs {
       "Returns a node's stat.") \
     M(CHILDREN, "children", NODES, V(path, p), READS V(after, s) V(limit, u), \
       "{children: [name], more, stat, zxid}", \
-      "Returns the names of a node's children, one page at a time, sorted by byte value. To " \
-      "get the next page, set the option `after` to the last name of the previous page.") \
+      "Returns the names of a node's children, one page at a time, sorted by byte value. The " \
+      "option `limit` sets the page size (default: 1000). The result's field `more` is true " \
+      "if another page follows. To get that page, set the option `after` to the last name of " \
+      "the previous page.") \
     M(TREE, "tree", NODES, V(path, p), READS V(after, p) V(limit, u) V(depth, u) V(data, b), \
       "{nodes: [{path, stat, data}], more, zxid}", \
       "Returns the nodes of a subtree, one page at a time. Parents come before their " \
       "children, and children are sorted by the byte values of their names.\n\n" \
-      "- To get the next page, set the option `after` to the last path of the previous page.\n" \
-      "- The option `depth` limits how many levels of the subtree are returned.\n" \
+      "- The result's field `more` is true if another page follows. To get that page, set " \
+      "the option `after` to the last path of the previous page.\n" \
+      "- The option `depth` limits how many levels of the subtree are returned. With the " \
+      "value 1, the server goes no deeper than the children of `path`.\n" \
       "- If the option `data` is true, the result includes each node's data.\n" \
       "- The option `limit` sets the page size, which can be at most 1000 nodes.\n\n" \
       "The result can contain these additional fields:\n\n" \
@@ -276,10 +295,10 @@ enum method_needs {
     M(WATCH_MANY, "watch.many", NODES, V(watches, w), V(since, u), \
       "{zxid, refused: [[watch, code]]}", \
       "Registers several watches in one request. Each watch is an array `[watch, path, " \
-      "options]`, where `watch` is the number that identifies the watch. The map `options` is " \
-      "optional and can contain `data`, `children`, `recursive`, `once` and `value`. The " \
-      "result's field `refused` lists the watches that the server rejected. All other watches " \
-      "are registered.") \
+      "options]`, where `watch` is the number that identifies the watch. The map `options` " \
+      "is optional and can contain `data`, `children`, `recursive`, `once` and `value`. The " \
+      "result's field `refused` lists the watches that the server rejected, each with its " \
+      "[error code](#errors). All other watches are registered.") \
     M(UNWATCH, "unwatch", NAME, V(watch, u), , \
       "nil", \
       "Removes a watch. The server sends no events for the watch after the response. The " \
@@ -315,7 +334,8 @@ enum method_needs {
       "{value, zxid}", \
       "Runs a recipe function, such as `lock.acquire`, as one transaction. The function may " \
       "wait, for example until a lock is free. The option `timeout_ms` limits the waiting " \
-      "time.") \
+      "time. If the option is omitted or 0, there is no limit. The result's field `value` is " \
+      "the function's return value.") \
     M(QUERY, "query", NODES, V(function, s) V(args, v), READS V(explain, b), \
       "{value, zxid}", \
       "Runs a recipe function on this server in read-only mode. A query supports the same " \
@@ -350,12 +370,31 @@ enum method_needs {
       "Returns this server's status. The result includes these fields:\n\n" \
       "| Field | Meaning |\n" \
       "|---|---|\n" \
+      "| `node` | This server's member ID. |\n" \
+      "| `leader` | The leader's member ID, or 0 if this server knows of no leader. |\n" \
+      "| `version` | The Tidelock version that this server runs. |\n" \
+      "| `role` | `leader`, `follower`, `candidate` (trying to become the leader) or " \
+      "`learner` (not voting). |\n" \
+      "| `round` | The number of the leader election round, comparable to a term in Raft. |\n" \
+      "| `chosen` | The log position up to which this server knows that all entries are " \
+      "committed. |\n" \
+      "| `applied` | The log position up to which this server has applied the entries to its " \
+      "data. |\n" \
+      "| `digest` | A checksum for comparing servers. Servers with the same `applied` " \
+      "position should report the same checksum. |\n" \
+      "| `lease_ms` | The server's setting `lease-ms`: how long a leader may serve " \
+      "linearizable reads without contacting a quorum. The value 0 means that the leader " \
+      "always contacts a quorum. |\n" \
+      "| `disk_us` | How long this server's recent log writes took on average, in " \
+      "microseconds. |\n" \
+      "| `boot` | A counter that increases each time this server starts. |\n" \
+      "| `level` | The cluster's format level. |\n" \
+      "| `level_newest` | The newest format level that this server supports. |\n" \
       "| `shipped` | The list of built-in recipes. |\n" \
       "| `members` | The members of the cluster, each as `{id, kind, peer, client, chosen}`. " \
       "|\n" \
       "| `has_users` | True if any users or permission rules exist. |\n" \
-      "| `has_migrations` | True if a recipe may be in the middle of migrating its data. " \
-      "|\n" \
+      "| `has_migrations` | True if a recipe may be in the middle of migrating its data. |\n" \
       "| `backup_time_ms` | The time of the latest scheduled backup, or 0 if there is none. " \
       "|\n" \
       "| `archive_error` | The error that prevents this server from writing its log archive, " \
@@ -366,14 +405,28 @@ enum method_needs {
     M(CLIENT_NAME, "client.name", NAME, V(name, s), , \
       "nil", \
       "Sets the name under which this client appears in listings and log messages. The name " \
-      "can have up to 63 printable characters. By convention, it has the form " \
-      "`program@host:pid`.") \
+      "can have up to 63 printable ASCII characters, and no spaces. By convention, it has " \
+      "the form `program@host:pid`.") \
     M(CLIENT_LIST, "client.list", MONITOR, , V(after, u), \
       "{node, clients: [{number, name, address, user, key, wire, connected_ms, requests, pending, work, sent_bytes, unread_bytes, watches}], next}", \
-      "Lists this server's client connections. The fields `requests`, `work` and `sent_bytes` " \
-      "are totals since the connection was opened. The field `work` estimates how many " \
-      "microseconds the server has spent serving the connection. If the result has the field " \
-      "`next`, pass its value as the option `after` to get the next page.") \
+      "Lists this server's client connections. If the result has the field `next`, pass its " \
+      "value as the option `after` to get the next page. Each entry includes these " \
+      "fields:\n\n" \
+      "| Field | Meaning |\n" \
+      "|---|---|\n" \
+      "| `number` | The connection's ID on this server. |\n" \
+      "| `name` | The name that the client set with `client.name`. |\n" \
+      "| `key` | The number of the user's key with which the client authenticated, or 0 if " \
+      "there is none. |\n" \
+      "| `wire` | The protocol that the client uses: `msgpack` (this protocol) or " \
+      "`zookeeper`. |\n" \
+      "| `connected_ms` | How long the connection has been open, in milliseconds. |\n" \
+      "| `requests`, `sent_bytes` | The total number of requests from the client, and of " \
+      "bytes sent to the client. |\n" \
+      "| `pending` | The number of requests that are still in progress. |\n" \
+      "| `work` | An estimate of the total time that the server has spent serving the " \
+      "connection, in microseconds. |\n" \
+      "| `unread_bytes` | The number of bytes that are waiting to be sent to the client. |") \
     M(SESSION_LIST, "session.list", MONITOR, , V(after, u) V(all, b) V(optional, b), \
       "{node, sessions: [{id, name, address, user, key}], next}", \
       "Lists the sessions that are attached to this server, with their clients and users. If " \
@@ -393,27 +446,41 @@ enum method_needs {
       "{node, within_ms, paths: [{path, requests}]}", \
       "Returns the paths that this server's clients requested most often in the last " \
       "completed 10-second interval. Paths are grouped by their first three components. The " \
-      "counts are estimates, because the server samples one request in 16.") \
+      "counts are estimates, because the server samples one request in 16. The field " \
+      "`within_ms` is the length of the interval, in milliseconds.") \
     M(SLOW, "slow", MONITOR, , , \
       "{node, requests: [{method, about, name, user, address, ago_ms, took_us, queued_us, disk_us, leader_changes, stalls, call, result}]}", \
       "Returns the slowest requests that this server handled in the last ten minutes. Each " \
       "entry includes these fields:\n\n" \
       "| Field | Meaning |\n" \
       "|---|---|\n" \
+      "| `about` | The first path or recipe function that the request names, if any. |\n" \
+      "| `name` | The name that the client set with `client.name`. |\n" \
+      "| `ago_ms` | How many milliseconds ago the request finished. |\n" \
+      "| `result` | `ok`, or the name of the error. |\n" \
       "| `queued_us` | How long the request waited before the server started it, in " \
       "microseconds. |\n" \
       "| `disk_us` | How long the server's log writes were taking to reach the disk, in " \
       "microseconds. The value is sampled at the end of the request. |\n" \
       "| `leader_changes` | How many times the leader changed during the request. |\n" \
       "| `stalls` | How many times the server's event loop stalled during the request. |\n" \
-      "| `call` | True if the request was a recipe call. A call can be slow because it waited " \
-      "for other clients. |") \
+      "| `call` | True if the request was a recipe call. A call can be slow because it " \
+      "waited for other clients. |") \
     M(RECIPE_STATS, "recipe.stats", NAME, , , \
       "{functions: [{name, calls, runs, waits, errors, over_budget, fuel, fuel_max, time_us, rests, rests_until_ms, last_error}], skipped_triggers: [{recipe, function, owner}]}", \
       "Returns the statistics that this server has collected for each recipe function since " \
       "it started.\n\n" \
-      "- `rests_until_ms` is the UTC time until which the function is throttled. The server " \
+      "- `calls` counts the calls to the function, and `runs` counts its executions. A call " \
+      "that waits runs again each time it wakes up.\n" \
+      "- `waits`, `errors` and `over_budget` count the runs that had to wait, that failed, " \
+      "and that exceeded their budget.\n" \
+      "- `fuel` is the total work of all runs, measured roughly in Lua instructions. " \
+      "`fuel_max` is the work of the most expensive run.\n" \
+      "- `time_us` is the total duration of all runs, in microseconds.\n" \
+      "- `rests` is the number of times that the function was throttled. The server " \
       "throttles a function that exceeds its budget too often.\n" \
+      "- `rests_until_ms` is the UTC time at which the latest throttling ends. It is 0 if " \
+      "the function was never throttled.\n" \
       "- `last_error` is the function's most recent error, if the function is a trigger or " \
       "timer.\n" \
       "- `skipped_triggers` lists the triggers that cannot run because of missing " \
@@ -424,17 +491,22 @@ enum method_needs {
       "own recipes.") \
     M(RECIPE_WAITING, "recipe.waiting", OWNER, , , \
       "{calls: [{function, args, session, seq, since_ms, version, replaced, paths: [path]}]}", \
-      "Lists the recipe calls that are waiting. Send this request to the leader, because only " \
-      "the leader keeps waiting calls. Recipe owners see only the calls to the recipes that " \
-      "they own.\n\n" \
+      "Lists the recipe calls that are waiting. Send this request to the leader, because " \
+      "only the leader keeps waiting calls. Recipe owners see only the calls to the recipes " \
+      "that they own.\n\n" \
       "The field `since_ms` is the UTC time at which the call started to wait on the current " \
-      "leader. The field `version` is the version of the recipe that the call runs. A version " \
-      "is the zxid of the transaction that deployed the recipe. Built-in recipes have version " \
-      "0.") \
+      "leader. The field `version` is the version of the recipe that the call runs. A " \
+      "version is the zxid of the transaction that deployed the recipe. Built-in recipes " \
+      "have version 0.\n\n" \
+      "The field `replaced` is true if a newer version of the recipe was deployed after the " \
+      "call started. The field `paths` lists the paths on which the call waits for a change.") \
     M(RECIPE_LOG, "recipe.log", OWNER, , , \
       "{runs: [{function, time_ms, zxid, session, seq, fuel, args, said: [text], error, message, stack}]}", \
       "Returns the most recent recipe runs on this server that failed or called `tx:log()`. " \
       "Recipe owners see only the runs of the recipes that they own.\n\n" \
+      "The field `said` lists the messages that the run wrote with `tx:log()`. If the run " \
+      "failed, `error` is the error's name, `message` is its text, and `stack` is the Lua " \
+      "stack trace.\n\n" \
       "The field `args` is nil if the run's arguments are too long to keep. If the function " \
       "ran as a trigger, the entry has the field `path` instead of `args`.") \
     M(TRANSFER, "transfer", ADMIN, , V(node, u), \
@@ -445,17 +517,21 @@ enum method_needs {
       "server takes over in time, the request fails with `timeout`.") \
     M(MEMBER_LIST, "member.list", NAME, , V(consistency, s), \
       "{number, members: [{id, kind, incarnation, peer, client}], zxid}", \
-      "Returns the current members of the cluster. A member's `kind` is `voter`, `learner` or " \
-      "`joining`. A `joining` member is still catching up with the leader, and then becomes a " \
-      "voter automatically.\n\n" \
+      "Returns the current members of the cluster. A member's `kind` is `voter`, `learner` " \
+      "or `joining`. A `joining` member is still catching up with the leader, and then " \
+      "becomes a voter automatically.\n\n" \
       "The field `incarnation` identifies the member's data directory. It is 0 if the member " \
-      "ID has been reserved but the server has not joined yet.") \
+      "ID has been reserved but the server has not joined yet. The field `peer` is the " \
+      "member's address for other servers, and `client` is its address for clients.") \
     M(MEMBER_ADD, "member.add", ADMIN, V(peer, s), V(client, s) V(id, u) V(learner, b) V(number, u), \
       "{id, number, members, zxid}", \
       "Reserves a member ID for a server that will join later. The argument `peer` is the " \
-      "address at which the other servers will reach the new server.\n\n" \
-      "The option `number` makes a membership change safe to retry. Every method that changes " \
-      "the membership accepts this option:\n\n" \
+      "address at which the other servers will reach the new server. The option `client` is " \
+      "the new server's address for clients. The option `id` selects the member ID, from 1 " \
+      "to 16. If the option `learner` is true, the new server does not become a voter " \
+      "automatically.\n\n" \
+      "The option `number` makes a membership change safe to retry. Every method that " \
+      "changes the membership accepts this option:\n\n" \
       "1. Call `member.list`. Its field `number` is the version of the member list.\n" \
       "2. Pass that version as the option `number`.\n\n" \
       "If the member list has changed in the meantime, the request fails with `bad_version`. " \
@@ -465,16 +541,24 @@ enum method_needs {
       "Promotes a learner to a voter once the learner has caught up with the leader.") \
     M(MEMBER_DEMOTE, "member.demote", ADMIN, V(id, u), V(number, u) V(incarnation, u), \
       "{id, number, members, zxid}", \
-      "Demotes a voter to a learner.") \
+      "Demotes a voter to a learner.\n\n" \
+      "The option `incarnation` protects a new server that has reused the member ID. Pass " \
+      "the member's `incarnation` from `member.list`. If the member now has a different " \
+      "value, the request fails with `no_member`.") \
     M(MEMBER_REMOVE, "member.remove", ADMIN, V(id, u), V(number, u) V(incarnation, u), \
       "{id, number, members, zxid}", \
-      "Removes a server from the cluster. If the server has already been removed, the request " \
-      "fails with `no_member`.") \
+      "Removes a server from the cluster. If the server has already been removed, the " \
+      "request fails with `no_member`.\n\n" \
+      "The option `incarnation` protects a new server that has reused the member ID. Pass " \
+      "the member's `incarnation` from `member.list`. If the member now has a different " \
+      "value, the request fails with `no_member`.") \
     M(MEMBER_JOIN, "member.join", SERVER, V(peer, s) V(client, s) V(incarnation, u), V(learner, b) V(number, u) V(level, u), \
       "{id, number, members, zxid, cluster, founding}", \
-      "Adds the calling server to the cluster. A server sends this request when it is started " \
-      "with `tidelockd --join` and an empty data directory. The option `level` is the newest " \
-      "format level that the joining server supports.") \
+      "Adds the calling server to the cluster. A server sends this request when it is " \
+      "started with `tidelockd --join` and an empty data directory. The option `level` is " \
+      "the newest format level that the joining server supports. The argument `incarnation` " \
+      "is the random ID of that server's data directory. The result's field `founding` is " \
+      "the cluster ID.") \
     M(UPGRADE, "upgrade", ADMIN, V(level, u), , \
       "{zxid}", \
       "Sets the cluster's format level. The request fails with `not_all_ready` if any server " \
@@ -484,14 +568,16 @@ enum method_needs {
       "{name, number, key, cluster, ca, zxid}", \
       "Creates a key for a user, and also creates the user if it does not exist yet. The " \
       "result includes the key, the cluster's name, and the cluster's CA certificate in PEM " \
-      "format (the field `ca`).\n\n" \
+      "format (the field `ca`). The field `number` identifies the key in `user.list` and " \
+      "`user.remove`.\n\n" \
       "Save the key: the servers do not store it and cannot return it again. If the response " \
       "is lost, retry with the same `seq`. The retry returns a new key under the same key " \
       "number.\n\n" \
       "- The option `cert` lets the user authenticate with a client certificate instead of a " \
       "key. Its value is a URI or DNS name from that certificate.\n" \
       "- If the option `admin` is true, the user gets every permission.\n" \
-      "- If the option `ttl_ms` is given, the key expires after that many milliseconds.") \
+      "- If the option `ttl_ms` is given, the key expires after that many milliseconds.\n" \
+      "- The option `note` is a comment that `user.list` shows with the key.") \
     M(USER_REMOVE, "user.remove", ADMIN, V(name, s), V(session, u) V(seq, u) V(ack, u) V(key, u), \
       "{zxid}", \
       "Removes a user and all of its keys. To remove only one key, set the option `key` to " \
@@ -511,11 +597,15 @@ enum method_needs {
       "- `lock /locks/web` allows calling the recipe `lock` on that subtree.\n" \
       "- `read /apps only` allows reading `/apps`, but not its descendants.\n\n" \
       "If another client changes the user's rules at the same time, the request fails with " \
-      "`bad_version` and can be retried.") \
+      "`bad_version` and can be retried.\n\n" \
+      "A user's rules are stored in the node `/tidelock/access/users/NAME`, where NAME is " \
+      "the argument `name`. The caller needs the permission `admin` on that node.") \
     M(USER_DENY, "user.deny", NODES, V(name, s) V(rule, s), WRITES V(remove, b), \
       "{zxid}", \
       "Adds or removes a deny rule. This method takes the same arguments and options as " \
-      "`user.allow`. A deny rule overrides every allow rule.") \
+      "`user.allow`. A deny rule overrides every allow rule.\n\n" \
+      "A user's rules are stored in the node `/tidelock/access/users/NAME`, where NAME is " \
+      "the argument `name`. The caller needs the permission `admin` on that node.") \
     M(USER_CAN, "user.can", NAME, V(name, s) V(right, s) V(path, p), READS, \
       "{can, exists, rule, needs, zxid}", \
       "Checks whether a user has a permission on a path. The argument `right` is a permission " \
@@ -531,6 +621,9 @@ enum method_needs {
       "Lists the requests that this server has denied since it started, newest first. Each " \
       "server keeps its own list. With the setting `access = permissive`, the list shows the " \
       "requests that `access = closed` would have denied.\n\n" \
+      "The field `do` is the permission that was missing on `path`. The field `count` is the " \
+      "number of times that this denial occurred, and `time_ms` is the UTC time of the " \
+      "latest occurrence.\n\n" \
       "The field `needs` suggests a rule that you could add to allow the request. If the " \
       "request was blocked by a deny rule, no added rule can help. In that case, `needs` is " \
       "empty and `deny_rule` is true.") \

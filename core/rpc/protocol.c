@@ -35,8 +35,10 @@ static const char introduction[] =
     "arrive in any order.\n"
     "\n"
     "`params` is an array that contains the method's arguments in order, optionally followed\n"
-    "by one map of options. Every argument is required and every option is optional. Text\n"
-    "may be encoded as MessagePack str or bin. An integer may also be encoded as a float\n"
+    "by one map of options. Every argument is required, except the argument `proto` of\n"
+    "`hello`. Every option is optional.\n"
+    "\n"
+    "Text may be encoded as MessagePack str or bin. An integer may also be encoded as a float\n"
     "that has no fractional part. An unknown method, an unknown option or a value of the\n"
     "wrong type produces an error response. The server ignores notifications from clients.\n"
     "\n"
@@ -69,6 +71,10 @@ static const char introduction[] =
 
 static const char introduction_end[] =
     "\n"
+    "The [data model](../concepts/data-model.md) explains each of these fields.\n"
+    "\n"
+    "A `zxid` is the ID of a transaction. Later transactions have higher IDs.\n"
+    "\n"
     "The server accepts node data as str, bin or nil, and returns it as bin or nil.\n"
     "\n"
     "A write that has the options `session` and `seq` is applied exactly once, even if the\n"
@@ -90,7 +96,14 @@ static const char introduction_end[] =
     "The option `guard` makes a write succeed only while a lock or other grant is held. Its\n"
     "value is a list of `[path, token]` pairs, each with a grant's node and its fencing\n"
     "token. Each node must still exist, and its `czxid` (the ID of the transaction that\n"
-    "created it) must equal the token.\n";
+    "created it) must equal the token.\n"
+    "\n"
+    "The option `alive` makes a write succeed only while a session is open. Its value is the\n"
+    "ID of that session, which may belong to another client. If the session has expired or\n"
+    "was closed, the write fails with `guard_failed`.\n"
+    "\n"
+    "The option `abandon` is described in\n"
+    "[Abandoning a rejected write](#abandoning-a-rejected-write).\n";
 
 static const char watches[] =
     "\n"
