@@ -5,7 +5,7 @@ from xml.sax.saxutils import escape
 
 from figures import figure, rows_of, show, variants_of
 
-COLOURS = {"tidelock": "#1f6feb", "tidelock, by clients": "#8fb8f5", "zookeeper": "#c9822b",
+COLOURS = {"tidelock": "#1f6feb", "tidelock without recipes": "#8fb8f5", "zookeeper": "#c9822b",
            "etcd": "#8a8f98"}
 WIDTH, LEFT, BAR_MAX = 860, 330, 400
 BAR, GAP, ROW_GAP, TOP = 13, 3, 14, 76

@@ -17,7 +17,7 @@ def tables(data, show, targets=True):
         parts.append(("Targets", figures.judgement(results, data["machine"]["cores"])))
     if data["limits"]:
         parts.append(("Tidelock compared with the limits of the machine", figures.limits(results, data["limits"])))
-    parts.append(("CPU time per operation, in microseconds", figures.costs(results)))
+    parts.append(("CPU time per operation in microseconds (all three servers / the load generator)", figures.costs(results)))
     return "\n".join("%s:\n\n%s" % (title, show(lines))
                      for title, lines in parts if len(lines) > 1)
 

@@ -66,17 +66,17 @@ def cell(results, row, variant):
         return ""
     parts = [show(row.figure, value)]
     if row.figure == "gap_ms":
-        parts.append("(%d)" % round(figure(results, row, variant, "gap_ms_max")))
+        parts.append("worst: %d ms" % round(figure(results, row, variant, "gap_ms_max")))
     if row.figure == "ops_per_s":
         parts.append("p50 %s" % show("p50_us", figure(results, row, variant, "p50_us")))
         parts.append("p99 %s" % show("p99_us", figure(results, row, variant, "p99_us")))
     retries = figure(results, row, variant, "retries_per_op")
     if retries and retries >= 0.05:
-        parts.append("%.0f retries each" % retries)
+        parts.append("%.0f retries per operation" % retries)
     handover = figure(results, row, variant, "handover_p50_us")
     if handover and row.load.get("locks") == 1:
-        parts.append("hand-over %s" % show("handover_p50_us", handover))
-    return parts[0] + ("" if len(parts) == 1 else " " + ", ".join(parts[1:]))
+        parts.append("lock handoff %s" % show("handover_p50_us", handover))
+    return parts[0] + ("" if len(parts) == 1 else " (%s)" % ", ".join(parts[1:]))
 
 
 def times(value):
@@ -98,7 +98,7 @@ def comparison(results):
     variants = variants_of(results)
     others = [v for v in variants if v != "tidelock"]
     ours = "tidelock" in variants
-    head = ["work"] + variants + (["better than " + v for v in others] if ours else [])
+    head = ["measurement"] + variants + (["advantage over " + v for v in others] if ours else [])
     lines = [[row.title] + [cell(results, row, v) for v in variants] +
              ([times(ratio(results, row, v)) for v in others] if ours else [])
              for row in rows_of(results)]
@@ -126,7 +126,7 @@ def judgement(results, cores):
 
 def costs(results):
     """CPU microseconds of an operation, of all servers and of the generator."""
-    lines = [["work"] + ["%s: servers / generator" % v for v in variants_of(results)]]
+    lines = [["load"] + variants_of(results)]
     for row in rows_of(results):
         cells = []
         for variant in variants_of(results):
@@ -157,21 +157,21 @@ def limits(results, measured):
 
     def row(key):
         return next(r for r in ROWS if r.key == key)
-    lines = [["limit", "machine", "Tidelock", "share of the limit"]]
+    lines = [["measurement", "baseline", "tidelock", "fraction of baseline speed"]]
     sync, trip = of("sync_p10_us"), of("trip_p50_us")
-    lines.append(["one sync (fdatasync of 4 KiB): 10th percentile; median",
-                  "%s; %s" % (show("p10_us", sync), show("p50_us", of("sync_p50_us"))),
+    lines.append(["one disk sync of 4 KiB",
+                  "p10 %s, p50 %s" % (show("p10_us", sync), show("p50_us", of("sync_p50_us"))),
                   "", ""])
     lines.append(["one loopback round trip", show("p50_us", trip), "", ""])
     one = figure(results, row("set-1x1"), "tidelock", "p50_us")
     if one and sync and trip:
         least = sync + 2 * trip
-        lines.append(["set, 1 x 1: two round trips and one sync", show("p50_us", least),
+        lines.append(["latency of set, compared with two round trips plus one sync", show("p50_us", least),
                       show("p50_us", one), "%.0f %%" % (100 * least / one)])
     for key in ("set-64x1", "get-64x1", "set-12x100", "get-12x100"):
         value = figure(results, row(key), "tidelock", "ops_per_s")
         best = of("echo_%s_per_s" % key.split("-")[1])
         if value and best:
-            lines.append(["%s: libuv echo server" % row(key).title, show("ops_per_s", best),
+            lines.append(["%s, compared with an echo server" % row(key).title, show("ops_per_s", best),
                           show("ops_per_s", value), "%.0f %%" % (100 * value / best)])
     return lines

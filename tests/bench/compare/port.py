@@ -19,13 +19,13 @@ from systems import Missing, Tidelock, ZooKeeper, end_children  # noqa: E402
 # title, operation, connections, requests outstanding on each, figure, how many times better it
 # must be than ZooKeeper's
 ROWS: Tuple[Tuple[str, str, int, int, str, float], ...] = (
-    ("set, 1 x 1", "set", 1, 1, "p50_us", 1),
-    ("get, 1 x 1", "get", 1, 1, "p50_us", 1),
-    ("set, 64 x 1", "set", 64, 1, "ops_per_s", 1),
-    ("get, 64 x 1", "get", 64, 1, "ops_per_s", 1),
-    ("set, 12 x 100", "set", 12, 100, "ops_per_s", 10),
-    ("create, 12 x 100", "create", 12, 100, "ops_per_s", 5),
-    ("get, 12 x 100", "get", 12, 100, "ops_per_s", 10),
+    ("latency of set, 1 client", "set", 1, 1, "p50_us", 1),
+    ("latency of get, 1 client", "get", 1, 1, "p50_us", 1),
+    ("set, 64 clients", "set", 64, 1, "ops_per_s", 1),
+    ("get, 64 clients", "get", 64, 1, "ops_per_s", 1),
+    ("set, 12 pipelining clients", "set", 12, 100, "ops_per_s", 10),
+    ("create, 12 pipelining clients", "create", 12, 100, "ops_per_s", 5),
+    ("get, 12 pipelining clients", "get", 12, 100, "ops_per_s", 10),
 )
 
 
@@ -75,11 +75,11 @@ def show(row: Tuple[Any, ...], ours: List[Any], theirs: List[Any]) -> str:
     """A line of the table, from the rounds that have both figures."""
     pairs = [(a, b) for a, b in zip(ours, theirs) if a and b]
     if not pairs:
-        return "%-18s no figure" % row[0]
+        return "%-30s no figure" % row[0]
     rates = row[4] == "ops_per_s"
     ratio = statistics.median(a / b if rates else b / a for a, b in pairs)
     unit = "/s" if rates else " us"
-    return "%-18s %12s %12s %7.1f times  %s" % (
+    return "%-30s %12s %12s %7.1f times  %s" % (
         row[0], format(round(statistics.median(a for a, _ in pairs)), ",") + unit,
         format(round(statistics.median(b for _, b in pairs)), ",") + unit, ratio,
         "reached" if ratio >= row[5] else "must be %g times" % row[5])
@@ -106,7 +106,7 @@ def main() -> int:
                     found[kind].append(round_of(kind, folder, args))
         finally:
             end_children()
-    print("%-18s %12s %12s" % ("", "this port", "ZooKeeper"))
+    print("%-30s %12s %12s" % ("", "this port", "ZooKeeper"))
     lines = [show(row, [r[i] for r in found[Port]], [r[i] for r in found[ZooKeeper]])
              for i, row in enumerate(ROWS)]
     print("\n".join(lines))

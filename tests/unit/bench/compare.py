@@ -75,7 +75,7 @@ def what_idle_cores_allow_follows_from_the_cpu_time():
 def an_outage_is_judged_by_its_median_and_by_its_worst():
     found = results(OUTAGE, "gap_ms", tidelock=[40, 50, 400])
     same([v[2] for v in figures.verdicts(found, OUTAGE)], [True, False])
-    same(figures.cell(found, OUTAGE, "tidelock"), "50 ms (400)")
+    same(figures.cell(found, OUTAGE, "tidelock"), "50 ms (worst: 400 ms)")
 
 
 @rule
@@ -84,7 +84,7 @@ def a_table_has_a_line_for_each_row_and_a_column_for_each_system():
     found[RATE.key][CLIENTS] = [{"ops_per_s": 5}]
     head, line = figures.comparison(found)
     same(len(head), len(line))
-    same(head[:4], ["work", "tidelock", CLIENTS, "zookeeper"])
+    same(head[:4], ["measurement", "tidelock", CLIENTS, "zookeeper"])
     assert line[1].startswith("1,234,567/s"), line
     same(line[-1], "12346x")
 
@@ -100,7 +100,7 @@ def markdown_and_plain_text_show_the_same_cells():
 def the_share_of_a_limit_is_told():
     found = results(LATENCY, "p50_us", tidelock=[400])
     lines = figures.limits(found, [{"sync_p10_us": 100, "trip_p50_us": 50}])
-    same([line[-1] for line in lines if line[0].startswith("set, 1 x 1")], ["50 %"])
+    same([line[-1] for line in lines if line[0].startswith("latency of set")], ["50 %"])
 
 
 @rule
