@@ -348,8 +348,8 @@ static void check_zookeeper_lock(lua_State *L, const struct subject *s,
     tx_charge_read(L, s->run, reads * TX_READ_FUEL);
     if (!found) return;
     refuse_as(L, s, "is used by a ZooKeeper client's lock or election",
-              "ZooKeeper's recipes and Tidelock's recipes cannot share a path, so choose "
-              "another path or use the ZooKeeper recipe here too");
+              "Tidelock's own recipes cannot use the same path. Choose another path, or "
+              "use the same ZooKeeper library as that client");
 }
 
 int tx_object_check_kind(lua_State *L)
@@ -375,10 +375,9 @@ int tx_object_check_kind(lua_State *L)
     if (s.node.owner != 0 && !lua_isnoneornil(L, AT_TOKEN) &&
         !is_named_like_grant(path, own)) {
         refuse_as(L, &s,
-                  lua_pushfstring(L,
-                                  "is not a path that the %s recipe returns with a token",
+                  lua_pushfstring(L, "is the wrong path for a token of the %s recipe",
                                   RECIPES[own]),
-                  "pass the `path` field from the result that gave you the token");
+                  "pass the `path` that was returned together with the token");
     }
     return 0;
 }

@@ -56,7 +56,8 @@ static struct bytes find_place(lua_State *L, struct tx_run *run)
 
     lua_settop(L, AT_DATA);
     if (path_is_root(path)) {
-        fault_raise(L, ERR_BAD_PATH, "/: the root cannot be used as a recipe's directory");
+        fault_raise(L, ERR_BAD_PATH, "/: this recipe cannot use the root node; pass a "
+                                     "path below it, such as /jobs");
     }
     put_below(&run->note, path, "/calls/");
     tx_put_id(L, run, &run->note);

@@ -25,7 +25,9 @@ static void check_component(lua_State *L, struct tx_run *run, struct bytes path)
     text_push(L, path);
     text_push(L, path_parent(path));
     text_push(L, path_name(path));
-    lua_pushfstring(L, "%s is reserved by the %s at %s: use a path without the name \"%s\"",
+    lua_pushfstring(L,
+                    "%s is reserved by the %s at %s for its own data. Replace \"%s\" "
+                    "in your path with another name",
                     lua_tostring(L, -3), recipe, lua_tostring(L, -2), lua_tostring(L, -1));
     kinds_refuse(L);
 }
@@ -52,8 +54,8 @@ static void claim_name(lua_State *L, struct tx_run *run, struct bytes path,
     if (err != ERR_NOT_EMPTY || tx_is_put_off(run->tx)) tx_raise_if(L, err, -1);
     lua_pushfstring(
         L,
-        "the recipe at %s needs the node %s, which is used for something else: use another "
-        "path, or delete that node",
+        "cannot use %s for this recipe: the recipe needs the node %s, which already holds "
+        "other data. Choose another path, or delete that node",
         lua_tostring(L, AT_PATH), lua_tostring(L, -1));
     kinds_refuse(L);
 }

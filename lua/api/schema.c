@@ -195,8 +195,8 @@ static void read_fields(lua_State *L, struct schema *s, const struct about_place
     if (t->open &&
         (lua_type(L, -1) != LUA_TSTRING || strcmp(lua_tostring(L, -1), "any") != 0)) {
         reject(L, at,
-               "to allow undeclared fields, write [\"...\"] = \"any\"; no other value is "
-               "valid for this key",
+               "the key \"...\" must have the value \"any\", which allows undeclared "
+               "fields",
                NULL);
     }
     lua_pop(L, 1);
@@ -327,8 +327,8 @@ static void read_type(lua_State *L, struct schema *s, const struct about_place *
         }
         if (t.kind == SCHEMA_RECORD) {
             reject(L, at,
-                   "the record's fields are missing: write { \"%s\", fields = { "
-                   "NAME = TYPE } }",
+                   "this type needs `fields`, as in { \"%s\", fields = { owner = "
+                   "\"string\" } }",
                    lua_tostring(L, -1));
         }
     }
@@ -428,9 +428,8 @@ static void read_entry(lua_State *L, struct schema *s, int module, const struct 
     if (name->str[0] == '_') return; /* settings, and the author's own notes */
     if (lua_getfield(L, module, name->str) != LUA_TFUNCTION || !can_be_called(name)) {
         reject(L, &at,
-               "the recipe has no public function with this name. Correct the name. If "
-               "this entry of `about` is not meant to describe a function, prefix its name "
-               "with _",
+               "the recipe has no public function with this name. Correct the name, or "
+               "start it with _ if this entry is only a note or a setting",
                NULL);
     }
     lua_getfield(L, -3, name->str);
@@ -446,7 +445,7 @@ static bool push_declarations(lua_State *L, int module)
     const bool declares = lua_isinteger(L, -1);
 
     if (declares && lua_tointeger(L, -1) != SCHEMA_FORMAT) {
-        reject(L, NULL, "this release supports only " SCHEMA_MARKER " = 1", NULL);
+        reject(L, NULL, "unsupported declaration format: set " SCHEMA_MARKER " = 1", NULL);
     }
     lua_pop(L, 1);
     return declares;

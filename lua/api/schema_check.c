@@ -439,7 +439,8 @@ void schema_check_error(lua_State *L, const struct schema *s,
         check_table(&c, declared, &(struct value_place){ NULL, code, 0 });
     } else if (strcmp(code, "bad_argument") != 0 && strcmp(code, "wrong_kind") != 0) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "the error code %s is not listed in the function's `errors` table",
+                    "the function failed with the error code %s, which is not listed in "
+                    "the `errors` table of its declaration",
                     code);
     }
 }

@@ -44,8 +44,8 @@ struct bytes tx_child_at(lua_State *L, int index)
 
     if (path_is_root(path))
         fault_raise(L, ERR_BAD_PATH,
-                    "tx:next and tx:previous return a node's sibling, but the root node "
-                    "has no siblings: pass a path other than /");
+                    "the root node has no siblings, so tx:next and tx:previous do not "
+                    "accept the path /");
     return path;
 }
 
@@ -311,8 +311,9 @@ static int tx_object_children(lua_State *L)
 
     if (limit < 0 || limit > (lua_Integer) LIST_COUNT_MAX) {
         fault_raise(L, ERR_BAD_PARAMS,
-                    "tx:children: the limit must be 0 to %d; to read more children, call "
-                    "it again and pass the last name that it returned",
+                    "tx:children: the limit must be 0 to %d. To list more children, read "
+                    "them in pages: pass the last name of each page to the next "
+                    "tx:children call",
                     (int) LIST_COUNT_MAX);
     }
     lua_newtable(L);
@@ -652,8 +653,8 @@ static struct script_result *begin_wait(lua_State *L, const char *what,
     if (lua_gettop(L) - 1 > TX_WAIT_PATHS_MAX) {
         fault_raise(
             L, ERR_TOO_LARGE,
-            "%s: a call cannot wait for more than %d paths. Have the writers also update "
-            "one shared node, and wait for that node instead",
+            "%s: a call cannot wait for more than %d paths. Instead, wait for a single "
+            "node, and update that node whenever one of the paths changes",
             what, TX_WAIT_PATHS_MAX);
     }
     run->waits = true;

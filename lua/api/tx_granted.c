@@ -72,8 +72,8 @@ static bool find_any(lua_State *L, struct tx_run *run, struct bytes directory,
         if (is_grant(L, run, buf_bytes(&run->note), token)) return true;
     }
     fault_raise(L, ERR_TOO_LARGE,
-                "%s has too many children to find the one that holds this token: pass the "
-                "`path` field from the result that gave you the token",
+                "%s has too many children to search for the token's holder: pass the "
+                "`path` that was returned together with the token",
                 directory.ptr);
 }
 

@@ -33,7 +33,7 @@ int tx_object_require_level(lua_State *L)
     sandbox_charge(L, TX_TIME_FUEL);
     if (level <= (lua_Integer) run->call->level) return 0;
     fault_raise(L, ERR_NOT_ALL_READY,
-                "%s requires format level %d, which the cluster has not enabled yet: "
-                "upgrade all servers, then run `tidelock upgrade finish`",
+                "%s requires format level %d, but the cluster still uses an older data "
+                "format. Upgrade all servers, then run `tidelock upgrade finish`",
                 feature, (int) level);
 }

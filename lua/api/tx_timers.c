@@ -25,8 +25,8 @@ static uint64_t delay_at(lua_State *L, int index)
     if (lua_type(L, index) != LUA_TNUMBER || !is_integer || ms < 0 ||
         (uint64_t) ms > LATER_DELAY_MS_MAX) {
         fault_raise(L, ERR_BAD_PARAMS,
-                    "tx:later: the delay must be a whole number of milliseconds, from 0 to "
-                    "100 years");
+                    "tx:later: the delay must be a whole number of milliseconds. It "
+                    "cannot be negative or longer than 100 years");
     }
     return (uint64_t) ms;
 }
@@ -38,8 +38,8 @@ int tx_object_later(lua_State *L)
 
     if (lua_type(L, 3) != LUA_TSTRING) {
         fault_raise(L, ERR_BAD_PARAMS,
-                    "tx:later: pass the name of a function, as in tx:later(1000, "
-                    "\"_expire\", args)");
+                    "tx:later: pass the name of a function (a string) after the delay, as "
+                    "in tx:later(1000, \"_expire\", args)");
     }
     const struct bytes function = text_strictly_at(L, 3);
 

@@ -284,8 +284,8 @@ int codec_push_result(lua_State *L, struct scratch *s, struct bytes packed, bool
     if (packed.ptr != NULL && !unpack(L, s, packed, &object)) return fail_plainly(L, TL_BAD_MESSAGE);
     if (LUA_VERSION_NUM < 503 && !has_exact_integers(&object)) {
         return fail_with(L, "too_large",
-                         "the function succeeded, but its result contains an integer that "
-                         "is too large for this Lua version (above 2^53). Use Lua 5.3 or "
+                         "the function succeeded, but this Lua version cannot read its "
+                         "result, which contains an integer above 2^53. Use Lua 5.3 or "
                          "later, or make the recipe return the integer as a string",
                          true);
     }

@@ -31,6 +31,9 @@ static const struct kind KINDS[] = {
     { "copy", TL_OP_COPY, "to", { NULL } },
 };
 
+static const char GUARD_USAGE[] =
+    "must be { \"guard\", LOCK } or { \"guard\", PATH, FENCING_TOKEN }";
+
 static _Noreturn void refuse(lua_State *L, lua_Integer number, const char *why)
 {
     luaL_argerror(
@@ -106,14 +109,10 @@ static uint64_t token_of(lua_State *L, lua_Integer number, const char *why)
 static lua_Integer read_grant(lua_State *L, lua_Integer number, tl_op *out)
 {
     lua_getfield(L, -1, "token");
-    out->token = token_of(L, number,
-                          "(guard) needs either a lock object, or a path and a "
-                          "fencing token");
+    out->token = token_of(L, number, GUARD_USAGE);
     out->token = guard_token(L, out->token);
     lua_getfield(L, -1, "path");
-    out->path = text_of(L, number,
-                        "(guard) needs either a lock object, or a path and a "
-                        "fencing token");
+    out->path = text_of(L, number, GUARD_USAGE);
     lua_pop(L, 1);
     return 2;
 }
@@ -125,9 +124,7 @@ static void read_third(lua_State *L, int op, lua_Integer number, const struct ki
     const int type = lua_rawgeti(L, op, 3);
 
     if (kind->kind == TL_OP_GUARD) {
-        out->token = token_of(L, number,
-                              "(guard) needs either a lock object, or a path "
-                              "and a fencing token");
+        out->token = token_of(L, number, GUARD_USAGE);
     } else if (kind->kind == TL_OP_COPY) {
         out->to = text_of(L, number, "(copy) needs a source path and a destination path");
     } else if (type == LUA_TSTRING) {

@@ -299,8 +299,8 @@ static int client_put_recipes(lua_State *L)
 
     if (lua_istable(L, 1))
         return luaL_error(
-            L, "put_recipes is a blocking call, which an event-loop client cannot make: "
-               "create a blocking client with tidelock.connect");
+            L, "put_recipes() is not available on an event-loop client, because it "
+               "blocks. Call it on a client from tidelock.connect()");
     options_check(L, 3, names);
     tl_client *tl = ask_begin(L, 3);
     const int code =

@@ -473,8 +473,8 @@ local function set_deadline(grant, remaining, sent, scope)
   end
   deadlines[grant] = sent + remaining
   if clock_ms() < deadlines[grant] then return true end
-  return nil, failure("no_node", "the lock was acquired, but was lost before this call returned, for example " ..
-                                 "because its maximum hold time passed")
+  return nil, failure("no_node", "the lock was lost immediately after it was acquired; check whether " ..
+                                 "`max_hold_ms` is too short")
 end
 
 local function acquire_limited(c, name, args, given)
@@ -894,7 +894,7 @@ function claim:__close(err)
 end
 
 local function claim_ended()
-  return nil, failure("no_node", "this client's claim on the queue item has ended, so the item may be delivered again")
+  return nil, failure("no_node", "this client no longer holds the queue item, so the item may be delivered again")
 end
 
 --- Remove the claimed item for good.
@@ -1223,8 +1223,8 @@ end
 for _, name in ipairs { "tree", "multi", "copy", "touch", "delete_tree", "quota", "status", "members",
                         "quotas" } do
   evented[name] = function()
-    error(("%s is a blocking call, which an event-loop client cannot make: create a blocking client with " ..
-           "tidelock.connect"):format(name), 2)
+    error(("%s() is not available on an event-loop client, because it blocks. Call it on a client from " ..
+           "tidelock.connect()"):format(name), 2)
   end
 end
 

@@ -60,7 +60,8 @@ static void tell_version(const struct recipe_source *source, struct script_resul
 
     if (out->outcome != SCRIPT_ERROR || out->code == ERR_REFUSED || source->version == 0) return;
     snprintf(text, sizeof text,
-             " (in version %llu of the recipe, which was current when this call started)",
+             " (this call started with version %llu of the recipe, and still uses that "
+             "version)",
              (unsigned long long)source->version);
     buf_put_bytes_raw(&out->message, bytes_str(text));
 }

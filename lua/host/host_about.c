@@ -101,7 +101,8 @@ static int check_outcome(lua_State *L)
     if (c->out->outcome == SCRIPT_WAIT) {
         if (c->function->waits) return 0;
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "the function waits, so its declaration needs `waits = true`");
+                    "the function tried to wait, but its entry in the recipe's `about` "
+                    "table does not have `waits = true`");
     }
     if (c->out->value.len == 0) return 0;
     value_push(L, buf_bytes(&c->out->value));

@@ -38,9 +38,8 @@ static void check_pattern(lua_State *L, struct bytes pattern)
         if (starts && (text[i + 1] == '/' || text[i + 1] == '\0')) continue;
         if (starts && strcmp(text + i, "**") == 0) return;
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: %s: invalid wildcard in the trigger path. A * must be a whole "
-                    "component, as in /a/*/b, and ** must be the last component, as in "
-                    "/a/**",
+                    "on: %s: invalid wildcard in the trigger path. Use * only as a whole "
+                    "path component (/a/*/b). Use ** only as the last component (/a/**)",
                     text);
     }
 }
@@ -89,9 +88,9 @@ static void check_members(lua_State *L)
             strcmp(name, "at") == 0 || strcmp(name, "run") == 0 ||
             strcmp(name, "version") == 0 || strcmp(name, "migrate") == 0) continue;
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: unexpected key %s in the recipe's `on` table. The valid keys are "
-                    "path, validate and react (for a trigger); every, at and run (for a "
-                    "schedule); version and migrate (for a migration)",
+                    "on: unexpected key %s in the recipe's `on` table. An entry must have "
+                    "one of these forms: { path, validate }, { path, react }, { every, "
+                    "at, run } or { version, migrate }",
                     name);
     }
 }
@@ -119,18 +118,24 @@ static bool put_time(lua_State *L, struct buf *out)
     char pattern[64];
 
     if (every_ms == 0 && at_ms == 0 && b.function.ptr == NULL) return false;
-    if (every_ms < SCRIPT_EVERY_MS_MIN || at_ms < 0 || at_ms >= every_ms) {
+    if (every_ms < SCRIPT_EVERY_MS_MIN) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: invalid schedule: `every` (the interval) must be at least %d ms, "
-                    "and `at` (the offset within the interval) must be at least 0 and less "
-                    "than `every`",
+                    "on: invalid schedule: the interval `every` must be at least %d ms",
                     SCRIPT_EVERY_MS_MIN);
     }
-    if (b.function.ptr == NULL || lua_getfield(L, -1, "path") != LUA_TNIL) {
-        fault_raise(
-            L, ERR_SCRIPT_FAILED,
-            "on: a scheduled trigger requires `run` (a function name) and must not have "
-            "a `path`");
+    if (at_ms < 0 || at_ms >= every_ms) {
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "on: invalid schedule: the offset `at` must be at least 0 and less "
+                    "than the interval `every`");
+    }
+    if (b.function.ptr == NULL) {
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "on: a scheduled trigger needs a `run` field that names the function "
+                    "to call");
+    }
+    if (lua_getfield(L, -1, "path") != LUA_TNIL) {
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "on: a scheduled trigger must not have a `path` field");
     }
     lua_pop(L, 1);
     snprintf(pattern, sizeof pattern, "/../%" PRId64 "/%" PRId64, every_ms, at_ms);
@@ -160,9 +165,8 @@ static bool put_version(lua_State *L, struct buf *out)
     if (version == 0 && b.function.ptr == NULL) return false;
     if (version < 2 || b.function.ptr == NULL) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: a data migration needs two fields: `version` (the new data "
-                    "version, at least 2) and `migrate` (the name of the function that "
-                    "converts the data)");
+                    "on: a data migration needs a `version` of at least 2 and a `migrate` "
+                    "function name, as in { version = 2, migrate = \"_convert\" }");
     }
     if (lua_getfield(L, -1, "path") != LUA_TNIL) {
         fault_raise(L, ERR_SCRIPT_FAILED,
@@ -196,8 +200,8 @@ static void put_binding(lua_State *L, struct buf *out)
     b.validates = b.function.ptr != NULL;
     if (b.validates == (react.ptr != NULL)) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "on: a trigger must name a function in either `validate` or `react`, "
-                    "but not in both");
+                    "on: a trigger must have exactly one of the fields `validate` and "
+                    "`react`");
     }
     if (!b.validates) b.function = react;
     if (lua_getfield(L, -1, "path") != LUA_TSTRING) {
@@ -260,8 +264,8 @@ static int check_protected(lua_State *L)
     lua_pushnil(L);
     if (lua_next(L, MODULE) == 0) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "a recipe must return a table of functions or constants, but %s "
-                    "returns an empty table",
+                    "the recipe %s returns an empty table; a recipe must return a table "
+                    "of functions or constants",
                     CONTAINER_OF(sandbox_of(L), struct recipe_state, sandbox)->name);
     }
     lua_settop(L, MODULE);

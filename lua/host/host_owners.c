@@ -65,12 +65,11 @@ void host_hide_trigger_error(const struct script_call *call, struct tx *tx,
     if (viewer_sees_run(&writer, call->recipe, owner.name)) return;
     buf_clear(&out->value);
     buf_clear(&out->message);
-    buf_printf(
-        &out->message,
-        "the trigger %.*s.%.*s failed; its owner or an administrator can find the cause "
-        "with `tidelock recipe log`",
-        (int) call->recipe.len, (const char *) call->recipe.ptr, (int) call->function.len,
-        (const char *) call->function.ptr);
+    buf_printf(&out->message,
+               "the trigger %.*s.%.*s failed. To see the cause, the recipe's owner or an "
+               "administrator can run `tidelock recipe log`",
+               (int) call->recipe.len, (const char *) call->recipe.ptr,
+               (int) call->function.len, (const char *) call->function.ptr);
 }
 
 void host_owner_of(const struct tx *tx, struct bytes recipe, char name[ACCESS_NAME_MAX + 1])

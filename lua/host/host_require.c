@@ -134,9 +134,9 @@ static int require(lua_State *L)
                            bytes_str(lua_tostring(L, 1)))) {
         fault_raise(
             L, ERR_NOT_PERMITTED,
-            "require: the library %s and the recipe %s have different owners. A required "
-            "library runs with the recipe's permissions, so give both the same owner, or "
-            "call the library with tx:call()",
+            "require: cannot load the library %s into the recipe %s, because they have "
+            "different owners. Give both the same owner, or use tx:call() instead of "
+            "require()",
             lua_tostring(L, 1), s->name);
     }
     if (lua_rawlen(L, 2) == LIBRARIES_MAX) {

@@ -113,7 +113,7 @@ static void take_result(lua_State *L, const struct host_call *c)
     if (c->run->waits) {
         fault_raise(
             L, ERR_SCRIPT_FAILED,
-            "the result of tx:wait() was not returned: write `return tx:wait(...)`");
+            "the function called tx:wait() without `return`: write `return tx:wait(...)`");
     }
     buf_clear(&c->out->paths);
     value_encode(L, -1, &c->out->value);
@@ -274,12 +274,14 @@ static int run_protected(lua_State *L)
     recipe_state_push_module(L);
     if (!take_function(L, call->cancel ? BYTES_LIT("cancel") : call->function)) {
         if (call->event != NULL) {
+            text_push(L, call->recipe);
             text_push(L, call->function);
             fault_raise(L, ERR_NO_FUNCTION,
-                        "no such function: %s; a timer or trigger calls it, but the recipe "
-                        "does not define it. Deploy a version that has the function, or "
-                        "discard the timers that call it",
-                        lua_tostring(L, -1));
+                        "no such function: %s. A timer or trigger still calls this "
+                        "function, so deploy a version of the recipe that defines it. To "
+                        "discard failed timers instead, run `tidelock delete --recursive "
+                        "/tidelock/later/%s.retry`",
+                        lua_tostring(L, -1), lua_tostring(L, -2));
         }
         if (!call->cancel) raise_no_function(L, call->function);
         lua_pushnil(L);
@@ -433,7 +435,9 @@ static void read_name(lua_State *L, struct lua_host *h, struct host_frame *f)
         fault_raise(L, ERR_NO_FUNCTION, "%s: %s", text, error_text(ERR_NO_FUNCTION));
     }
     if (is_under_way(h, recipe)) {
-        fault_raise(L, ERR_SCRIPT_FAILED, "%s: recipes call each other in a cycle", text);
+        fault_raise(L, ERR_SCRIPT_FAILED, "%s: recipes call each other in a cycle; "
+                                          "tx:call cannot call a recipe that is already "
+                                          "running", text);
     }
     f->call = *frame_around(h)->run.call;
     f->call.recipe = recipe;
@@ -515,7 +519,8 @@ void run_other(lua_State *L, struct tx_run *run)
     }
     if (tx_ops_left(run->tx) == 0) {
         fault_raise(L, ERR_TOO_LARGE,
-                    "tx:call: the transaction has reached its operation limit");
+                    "tx:call: the transaction has too many operations; split the work "
+                    "across several transactions");
     }
     read_name(L, h, f);
     buf_clear(&h->stack); /* of one that was caught */

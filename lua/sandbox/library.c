@@ -234,9 +234,7 @@ static int mark(lua_State *L, const char *name, const char *mark_name)
     lua_settop(L, 1);
     if (value_has_mark(L, 1, mark_name)) return 1;
     if (!value_has_mark(L, 1, VALUE_DECODED) && lua_getmetatable(L, 1)) {
-        luaL_error(L,
-                   "%s: the argument must be a plain table, but it already has a metatable",
-                   name);
+        luaL_error(L, "%s: the argument must be a table without a metatable", name);
     }
     luaL_setmetatable(L, mark_name);
     return 1;

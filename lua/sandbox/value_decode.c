@@ -114,7 +114,8 @@ static void decode_key(lua_State *L, struct value_decoder *d)
     }
     if (++d->integer_keys > VALUE_INTEGER_KEYS_MAX) {
         fault_raise(L, ERR_BAD_PARAMS,
-                    "the maps in the value have more than %d integer keys in total",
+                    "the value has too many integer map keys (more than %d in total): use "
+                    "string keys or arrays instead",
                     VALUE_INTEGER_KEYS_MAX);
     }
 }

@@ -102,11 +102,12 @@ local function compare_function(report, old, new)
   if not new.declared then return report("the function's declaration was removed, so its arguments are no " ..
                                          "longer checked") end
   if old.args and new.args then compare_argument(report, "", old.args, new.args) end
-  if new.args and not old.args then report("the function now declares its arguments, so calls that do not match the " ..
-                                           "declaration will be rejected") end
+  if new.args and not old.args then report("the function's arguments are now checked, so existing calls may be " ..
+                                           "rejected") end
   compare_output(report, "result", old.result, new.result)
   compare_errors(report, old.errors, new.errors)
-  if new.waits and not old.waits then report("the function can now wait") end
+  if new.waits and not old.waits then report("the function can now wait (`waits = true` was added), so calls may " ..
+                                             "block") end
 end
 
 return function(input)

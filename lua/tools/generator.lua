@@ -48,7 +48,7 @@ local function name_all(items, place, spell, reserved)
     local id <const> = spell(item.name)
     item.id = reserved[id] and id .. "_" or id
     if taken[item.id] then
-      generator.reject("%s: the names %s and %s would both become the identifier %s; rename one of them", place,
+      generator.reject("%s: the names %s and %s both become %s in the generated code; rename one of them", place,
                        model.line(json.encode(taken[item.id])), model.line(json.encode(item.name)), item.id)
     end
     taken[item.id] = item.name

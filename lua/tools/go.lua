@@ -58,7 +58,7 @@ func call[T any](ctx context.Context, c *Client, name string, args any,
 	case !c.isQuery:
 		value, err = c.client.Call(ctx, name, args, with...)
 	case len(with) > 0:
-		err = &tidelock.Error{Name: "bad_option", Message: "a query accepts no options"}
+		err = &tidelock.Error{Name: "bad_option", Message: "a client from AsQuery() accepts no call options"}
 	default:
 		value, err = c.client.Query(ctx, name, args)
 	}
@@ -83,7 +83,8 @@ func expect[T any](value any, err *error) T {
 	typed, ok := value.(T)
 	if !ok && *err == nil {
 		*err = &tidelock.Error{Name: "bad_result", Message: fmt.Sprintf(
-			"the call succeeded, but its result has a %T where a %T is declared; generate this client again", value, typed)}
+			"the call succeeded, but it returned %T instead of %T; "+
+				"regenerate this code with `tidelock recipe client`", value, typed)}
 	}
 	return typed
 }
@@ -275,7 +276,7 @@ return function(input)
   return fill(HEAD, { intro = comment(intro, ""), keyword = "package", package = name }) ..
     join(recipe.codes, function(code)
       while recipe.types[code.id] do code.id = code.id .. "_" end
-      return ("\n// %s matches a rejection with the code %s in errors.Is.\nvar %s = refusal(%s)\n")
+      return ("\n// %s is the recipe's error %s. Test for it with errors.Is.\nvar %s = refusal(%s)\n")
         :format(code.id, code.name, code.id, quote(code.name))
     end, "") .. join(recipe.functions, method, "") .. join(recipe.records, record, "") .. TAIL
 end

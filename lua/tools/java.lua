@@ -60,7 +60,7 @@ $methods$records
     private static final class Codec {
         static Object send($class c, String name, Object args, Map<String, Object>[] options) {
             if (c.isQuery && options.length > 0) {
-                throw new IllegalArgumentException("a query accepts no options");
+                throw new IllegalArgumentException("a client from asQuery() accepts no call options");
             }
             return c.isQuery ? c.client.query(name, pack(args)) : c.client.call(name, pack(args), options);
         }
@@ -79,8 +79,8 @@ $methods$records
 
         static <T> T expect(Object value, Class<T> type) {
             if (!type.isInstance(value)) {
-                throw new IllegalStateException("the call succeeded, but a value in its result is not of the declared"
-                        + " type " + type.getSimpleName() + "; generate this client again");
+                throw new IllegalStateException("the call succeeded, but it returned another type instead of "
+                        + type.getSimpleName() + "; regenerate this code with `tidelock recipe client`");
             }
             return type.cast(value);
         }

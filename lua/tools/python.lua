@@ -49,8 +49,8 @@ def _pack(value: Any) -> Any:
 
 def _expect(value: Any, *types: type) -> Any:
     if type(value) not in types:
-        raise tidelock.Error("bad_result", f"the call succeeded, but its result has a {type(value).__name__} "
-                             f"where a {types[0].__name__} is declared; generate this client again")
+        raise tidelock.Error("bad_result", f"the call succeeded, but it returned {type(value).__name__} "
+                             f"instead of {types[0].__name__}; regenerate this code with `tidelock recipe client`")
     return value
 
 

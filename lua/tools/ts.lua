@@ -23,8 +23,8 @@ $records
 type Reader<T> = (value: any) => T
 
 function mismatch (value: unknown, expected: string): never {
-  throw new tidelock.TidelockError("bad_result", "the call succeeded, but its result has a " + typeof value +
-    " where " + expected + " is declared; generate this client again")
+  throw new tidelock.TidelockError("bad_result", "the call succeeded, but it returned " + typeof value +
+    " instead of " + expected + "; regenerate this code with `tidelock recipe client`")
 }
 
 // Lua has one empty table for arrays and maps.
@@ -122,7 +122,8 @@ local function interface(t)
   return "\n" .. comment(generator.record_doc(t), "") .. "export interface " .. t.type .. " {\n" ..
     join(t.fields, function(field)
       if field.name == "__proto__" or (t.is_input and field.optional and IS_INHERITED[field.name]) then
-        generator.reject("%s: every JavaScript object already has a property %s; rename the field", t.place, field.name)
+        generator.reject("%s: rename the field %s, because its name conflicts with a built-in property of " ..
+                         "JavaScript objects", t.place, field.name)
       end
       return comment(generator.field_doc(field), "  ") .. "  " .. key(field) .. (field.optional and "?: " or ": ") ..
              type_of(field, t.is_input) .. "\n"

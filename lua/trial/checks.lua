@@ -93,10 +93,9 @@ function lib.is_suspect(run)
 end
 
 local function describe_missed(handle, would, again_ms, paths)
-  local timer <const> = again_ms > 0 and (" Its timer does not fire until %d ms have passed."):format(again_ms) or ""
+  local timer <const> = again_ms > 0 and (" Its `within` timeout is still %d ms away."):format(again_ms) or ""
   return ("%s was not woken up, although it would %s if it ran now. The call is waiting for %s.%s Pass tx:wait " ..
-          "every path that the call's result depends on. If the result depends on the time, also pass the option " ..
-          "`within`")
+          "every path that the result depends on. To wake the call after a delay, add the option `within`")
          :format(lib.describe_call(handle), would, #paths > 0 and table.concat(paths, ", ") or "no path", timer)
 end
 
@@ -119,9 +118,9 @@ local function check_wakeups(run)
     local outcome <const>, path <const>, again_ms <const> = host.rerun(handle)
     local kind <const> = suspicion(run, outcome, again_ms, by_write)
     if kind == "not_idempotent" then
-      return kind, ("%s writes something new to %s each time it runs. The server reruns a waiting call any number " ..
-                    "of times, and a rerun must not write again. To detect a rerun, store tx.id in the node: tx.id " ..
-                    "is the same in every run of a call")
+      return kind, ("the call %s writes something new to %s each time the server reruns it. A waiting call can be " ..
+                    "rerun many times, so it must write only once. Store tx.id in the node, and skip the write " ..
+                    "if that ID is already there")
                    :format(lib.describe_call(handle), path)
     end
     if kind then
@@ -188,8 +187,8 @@ local function find_abandoned(run, sessions_are_closed)
     local data <const>, stat <const> = host.read(path)
     if (sessions_are_closed or stat.ephemeralOwner ~= 0) and stat.ttl == 0 and not is_kept(run.spec, path) and
        belongs_to_call(path, data, id, sessions_are_closed) then
-      return ("%s failed with %s and left behind the node %s, which it had created while waiting. %s. If the node " ..
-              "is meant to stay, add its path to the exploration's `keeps` list")
+      return ("the call %s failed with %s and left behind the node %s. %s. If the node is meant to stay, add its " ..
+              "path to the exploration's `keeps` list")
              :format(lib.describe_call(handle), (select(2, host.state(handle))), path,
                      sessions_are_closed and "Make the node ephemeral, or delete it in the recipe's `cancel` function"
                      or "Delete the node in the recipe's `cancel` function")
@@ -267,9 +266,9 @@ local function close_sessions(run)
   end
   for _, handle in ipairs(host.waiting() or NONE) do
     if must_complete(run.spec, handle) then
-      return "termination", ("%s waits forever. The explorer closed the sessions of all clients that were not " ..
-                             "waiting, which frees whatever they held, but the call still did not " ..
-                             "complete"):format(lib.describe_call(handle))
+      return "termination", ("the call %s waits forever, but the exploration's `completes` list requires it to " ..
+                             "finish. Closing the sessions of the idle clients did not unblock it")
+                            :format(lib.describe_call(handle))
     end
   end
 end

@@ -50,8 +50,8 @@ lib.call_class.__call = function(_, client, name, args) return lib.session_metho
 client_methods.call = host.object({
   __call = lib.call_class.__call,
   __index = function()
-    error("c.call is a method of the client and cannot hold a value: store the result of c:start() under another " ..
-          "name, such as c.last", 2)
+    error("c.call is the client's call() method, not a call that you started. Keep a started call in another " ..
+          "field, as in c.last = c:start(...)", 2)
   end,
 }, {})
 
@@ -167,13 +167,13 @@ local LISTS <const> = {
   ignore = { one_of(CHECKS) },
   keeps = { is_path, "a path" },
   completes = { is_function_name, "RECIPE.FUNCTION" },
-  times = { is_time, 'a number of milliseconds up to one day, or "long"' },
+  times = { is_time, 'a duration in milliseconds (1 to 86400000) or the string "long"' },
 }
 local RANGES <const> = { clients = { 1, CLIENTS_MAX }, depth = { 0, 64 }, seeds = { 0, 1000000000 } }
 
 local function find_mistake_in_steps(steps)
-  if #keys_of(steps) == 0 then return "the `steps` table is empty: add a step, or remove the table so that the " ..
-                                      "explorer generates steps from the recipe's functions" end
+  if #keys_of(steps) == 0 then return "the `steps` table is empty: add a step, or omit `steps` to have the steps " ..
+                                      "generated automatically" end
   for name, step in pairs(steps) do
     if type(name) ~= "string" or type(step) ~= "function" then return
       "the `steps` table must map names to functions" end
@@ -198,8 +198,8 @@ local function find_mistake(definition)
     if type(name) ~= "string" then return "the `args` table must map parameter names to lists of values" end
     if type(values) ~= "table" or #values == 0 then return "args." .. name .. " must be a list of values" end
   end
-  if definition.steps and definition.args then return "`args` cannot be combined with `steps`, because `args` " ..
-                                                      "applies only to automatically generated steps" end
+  if definition.steps and definition.args then return "an exploration cannot have both `args` and `steps`: remove " ..
+                                                      "`args`, and pass the arguments in your steps" end
   return definition.steps and find_mistake_in_steps(definition.steps)
 end
 
@@ -208,7 +208,7 @@ local definitions <const> = {}
 --- Defines an exploration, which `tidelock recipe explore` runs.
 function lib.explore(name, definition)
   if type(name) ~= "string" or name == "" or type(definition) ~= "table" then
-    error("explore() takes a name and a table", 2)
+    error('explore() takes a name and a table, as in explore("my lock", { clients = 2 })', 2)
   end
   local mistake <const> = definitions[name] and "the name is already used by another " ..
                                                 "exploration" or find_mistake(definition)
@@ -341,8 +341,8 @@ local function take_step(action, pick)
   lib.end_step(is_enabled and requests, run.is_old)
   if not is_enabled then return DISABLED end
   if client and client.id ~= run.sessions[client] then
-    error(("step %s changed c.id, which holds the client's session ID: store your value in " ..
-           "another field"):format(action.name), 0)
+    error(("step %s changed c.id, which is reserved for the client's session ID: use another field name")
+          :format(action.name), 0)
   end
   if run.is_migrating and host.finish_upgrade(true) then run.is_migrating = false end
   if good and run.spec.after_step then pcall(run.spec.after_step, run) end
@@ -456,7 +456,8 @@ local function replay_action(action, picks)
   end
   local outcome <const>, kind <const>, message <const> = take_step(action, pick)
   if outcome == DISABLED then
-    host.say(("the replay skipped step %s, because the step is disabled at this point"):format(action.name))
+    host.say(("the replay skipped step %s, which is disabled at this point (for example, it returned false)")
+             :format(action.name))
   end
   if outcome == FAILED then error(TITLES[kind] .. ": " .. message, 3) end
 end

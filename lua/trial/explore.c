@@ -147,11 +147,11 @@ static void fail_as_nondeterministic(struct explorer *s)
                      "different results");
         if (names.len > 0)
             buf_printf(error,
-                       ". These variables may be the cause, because they keep their "
-                       "values between runs: %.*s",
+                       ". Possible cause: these variables are not reset when the explorer "
+                       "starts over: %.*s",
                        (int) names.len, (const char *) names.ptr);
-        buf_put_text(error, ". Reset the test's variables in the `setup` function, or "
-                            "store their values in t.model or in the client object");
+        buf_put_text(error, ". Reset your test's variables in the exploration's `setup` "
+                            "function, or replace them with fields of t.model");
     }
     buf_fini(&names);
 }
@@ -170,7 +170,7 @@ static void put_failure(struct explorer *s, const struct sequence *q)
     put_heading(s, "FAILED");
     explore_run_describe(s->run, out, &test);
     buf_printf(out, " after %u step%s%s\n  ", q->count, q->count == 1 ? "" : "s",
-               q->is_random ? " (found in a random run, then shortened)" : "");
+               q->is_random ? " (found in a random run; unneeded steps were removed)" : "");
     buf_put_bytes_raw(out, buf_bytes(&s->run->message));
     buf_put_text(out, "\n\n");
     buf_put_bytes_raw(out, buf_bytes(&s->run->file.said));
@@ -523,7 +523,8 @@ static void search(struct explorer *s)
         !has_ended(s)) {
         buf_put_text(&s->run->error,
                      "the exploration cannot start: no step is enabled in the initial "
-                     "state (a step is disabled when its function returns false)");
+                     "state. At least one step must be able to run first, without "
+                     "returning false");
     }
     search_at_random(s, seeds >= 0       ? (uint64_t) seeds
                         : has_time_limit ? UINT64_MAX
@@ -560,8 +561,8 @@ static bool explore_one(const struct explorer *initial, struct bytes name,
     } else if (s.run->error.len == 0) {
         put_heading(&s, "skipped");
         buf_put_text(&s.report->text,
-                     "the recipe has no public function, so no steps can be generated; "
-                     "write the steps in an explore() block\n");
+                     "the recipe has no public function for the explorer to call. Define "
+                     "your own test steps with explore() in the test file\n");
     }
     if (s.run->error.len > 0) {
         buf_put_bytes_raw(&s.report->error, s.progress.name);

@@ -58,8 +58,9 @@ static bool protect(struct request_to_lua *q, const char *what)
     if (test_file_call(&r->file, dispatch, q)) return true;
     if (r->file.sandbox.over == SANDBOX_FUEL) {
         buf_printf(&r->error,
-                   "%s does not finish: look for an endless loop at line %d, or in the "
-                   "exploration's `always` function",
+                   "%s does not finish: it was stopped at line %d. Look for an endless "
+                   "loop there. If there is none, check the exploration's `always` "
+                   "function",
                    what, r->file.sandbox.over_line);
     } else {
         buf_put_bytes_raw(&r->error, buf_bytes(&r->file.message));
@@ -226,8 +227,8 @@ static void read_actions(lua_State *L, struct explore_run *r)
     r->actions_count = lua_rawlen(L, -1);
     if (r->actions_count > ACTIONS_MAX)
         luaL_error(L,
-                   "the exploration is too large: the number of steps multiplied by the "
-                   "number of clients exceeds %d",
+                   "the exploration is too large: steps * clients must be at most %d. Use "
+                   "fewer steps or fewer clients",
                    ACTIONS_MAX);
     r->actions = mem_grow(r->actions, r->actions_count * sizeof *r->actions);
     r->has_steps = false;

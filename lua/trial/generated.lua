@@ -275,8 +275,8 @@ local function may_be_bad_argument(spec, has_guesses, uncertain, message, is_at_
   local code <const> = message:match("failed with ([%w_]+)")
   if not (is_at_start and has_guesses or uncertain and VALUE_ERRORS[code]) then return false end
   lib.note(spec, "guess " .. message:match("%S*"), message:match("[^\n]*") ..
-           ". The explorer guessed the arguments, so they may be invalid. Declare the parameters' types, or list " ..
-           "valid values in the exploration's `args` table")
+           ". The explorer guessed the arguments, so this may not be a bug. Declare their types in the recipe, or " ..
+           "list valid values in the exploration's `args` table")
   return true
 end
 
@@ -302,7 +302,8 @@ local function check_given_names(args, functions, code)
       end
     end
     if not is_known then
-      error(("the `args` table is invalid: no function has a parameter %s; the parameters are: %s")
+      error(("the exploration sets args.%s, but no function has a parameter with that name. " ..
+             "The parameters are: %s")
             :format(name, #list > 0 and table.concat(list, ", ") or "none"), 0)
     end
   end

@@ -79,20 +79,22 @@ end
 
 local function review_step(spec, name, records)
   local is_written <const> = spec.definition.steps ~= nil
-  if not records.was_taken then lib.note(spec, name, ("step %s was never enabled, so the exploration did " ..
-                                                      "not test it"):format(name)) end
+  if not records.was_taken then
+    lib.note(spec, name, ("step %s was never enabled, so it was not tested. A step is disabled whenever its " ..
+                          "function returns false"):format(name))
+  end
   for _, record in ipairs(records) do
     if not record.is_accepted then
       if is_written and record.is_invalid then
-        error(("every call of %s in step %s is invalid: %s. Correct the call. If the error is intended, assert it " ..
-               "with t:refused")
+        error(("every call of %s in step %s is invalid: %s. Correct the call, or check it with t:refused() if you " ..
+               "expect this error")
               :format(record.key, name, record.message), 0)
       end
       spec.has_rejected_step = true
       lib.note(spec, name .. " " .. record.key, is_written and
         ("%s never succeeded in step %s: %s"):format(record.key, name, record.message) or
-        ("%s never succeeded: %s. List valid arguments in the exploration's `args` table, or use its `setup` " ..
-         "function to create the data that the call needs"):format(record.key, record.message))
+        ("the function %s never succeeded: %s. If the arguments were wrong, list valid values in the " ..
+         "exploration's `args` table. If data was missing, create it in `setup`"):format(record.key, record.message))
     end
   end
 end
@@ -102,9 +104,10 @@ function lib.review_outcomes(spec)
   for _, record in ipairs(spec.given or NONE) do
     if not record.is_accepted then
       if record.is_invalid and record.message:find("%f[%w_]" .. record.name .. "%f[^%w_]") then
-        error(("every call with %s is invalid: %s"):format(record.key, record.message), 0)
+        error(("the exploration sets %s, but every call rejects that value: %s"):format(record.key, record.message), 0)
       end
-      lib.note(spec, record.key, ("no call with %s succeeded: %s"):format(record.key, record.message))
+      lib.note(spec, record.key, ("the exploration sets %s, but no call with that value succeeded: %s")
+                                 :format(record.key, record.message))
     end
   end
   for name in pairs(spec.steps) do review_step(spec, name, spec.calls[name]) end

@@ -123,8 +123,9 @@ function lib.outside_paths(spec)
         if #paths < PATHS_MAX and is_certain(spec, path) then
           paths[#paths + 1] = path
         elseif read == seen.unawaited then
-          lib.note(spec, path, ("changes to %s were not tested, because no step writes this node. A call reads the " ..
-                                "node without waiting for it, and so would not be woken up by a change"):format(path))
+          lib.note(spec, path, ("changes to %s were not tested, because no step writes this node. A waiting call " ..
+                                "reads the node but does not pass it to tx:wait(), so a change would not wake the " ..
+                                "call"):format(path))
         end
       end
     end

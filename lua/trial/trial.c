@@ -120,9 +120,9 @@ static void describe_endless(struct trial *t)
         buf_printf(&t->endless, "%s %.*s has run %" PRIu64 " times", named++ > 0 ? "," : "",
                    (int) stats.name.len, (const char *) stats.name.ptr, stats.runs);
     }
-    buf_put_text(&t->endless, ". There are two common causes: waiting calls keep waking "
-                              "each other, or a migration or timer always returns a "
-                              "cursor, which requests another run");
+    buf_put_text(&t->endless, ". Check whether waiting calls keep waking each other. Also "
+                              "check for a timer or migration that never stops returning "
+                              "a cursor: it runs again until it returns nil");
 }
 
 static void settle(struct trial *t)

@@ -47,7 +47,7 @@ test("a token that is one of too many says so", function(t)
   local own <const> = t:stat("/g/all/900").czxid
   t:equal(crowd:call("grants.find", { path = "/g", token = own, name = "all" }), "/g/all/900")
   t:refused(t:start("grants.find", { path = "/g", token = 1, name = "all" }),
-            "pass the `path` field from the result that gave you the token")
+            "pass the `path` that was returned together with the token")
 end)
 
 -- How something is taken, what it is taken from, and how it is given back.

@@ -87,8 +87,8 @@ end)
 
 test("versions are named once, in order, with the function that leads there", function(t)
   for entry, why in pairs {
-    ["{ version = 1, migrate = 'f' }"] = "`version` (the new data version, at least 2)",
-    ["{ version = 2 }"] = "`migrate` (the name of the function",
+    ["{ version = 1, migrate = 'f' }"] = "a `version` of at least 2",
+    ["{ version = 2 }"] = "a `migrate` function name",
     ["{ version = 'a', migrate = 'f' }"] = "`version` must be an integer",
     ["{ version = 2, migrate = 'f', path = '/x' }"] = "(an entry with `version`) must not have a `path`",
     ["{ version = 2, migrate = 'f' }, { version = 2, migrate = 'f' }"] = "version 2 is listed twice",

@@ -29,7 +29,7 @@ end
 
 -- Outside a coroutine nothing waits.
 same(select(2, pcall(c.get, c, "/")):match("methods from a coroutine"), "methods from a coroutine")
-same(select(2, pcall(c.tree, c, "/")):match("tree is a blocking call"), "tree is a blocking call")
+same(select(2, pcall(c.tree, c, "/")):match("tree%(%) is not available"), "tree() is not available")
 
 local seen = {}
 start(function()

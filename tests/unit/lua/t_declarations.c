@@ -189,10 +189,10 @@ static void only_tests_check_results_errors_and_waiting(void)
         { "result = { n = 'integer' }", "return nil", "result is missing" },
         { "result = 'nil'", "return 1", "result must be nil" },
         { "", "tx:fail('full', 'no space')",
-          "the error code full is not listed in the function's `errors` table" },
+          "the error code full, which is not listed in the `errors` table" },
         { "errors = { full = { fields = { size = 'natural' } } }",
           "tx:fail('No space', { code = 'full' })", "full.size is missing" },
-        { "", "return tx:wait('/never')", "needs `waits = true`" },
+        { "", "return tx:wait('/never')", "does not have `waits = true`" },
     };
 
     for (int checks = 0; checks < 2; checks++) {

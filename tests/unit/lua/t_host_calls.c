@@ -249,7 +249,7 @@ static void a_queue_says_why_it_refuses(void)
 {
     fresh();
     put("o", LINE);
-    OK(has(call("o.line", "'/'"), "the root cannot be used as a recipe's directory"));
+    OK(has(call("o.line", "'/'"), "this recipe cannot use the root node"));
     OK(has(call("o.line", "'q'"), "q: "));
     OK(has(call("o.false_note", "'/q'"), "x: "));
     OK(has(bench_text(&b, bench_call(&b, 0, "o.line", "'/q'")),

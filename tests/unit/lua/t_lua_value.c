@@ -203,7 +203,8 @@ static void colliding_integer_keys_do_not_stall(void)
         buf_put(&args, key, sizeof(key));
     }
     size_t call = bench_call_packed(&b, 0, "v.echo", buf_bytes(&args));
-    STR(bench_text(&b, call), "bad_params: the maps in the value have more than 1024 integer keys in total");
+    STR(bench_text(&b, call), "bad_params: the value has too many integer map keys (more than 1024 in "
+                              "total): use string keys or arrays instead");
     buf_fini(&args);
     bench_fini(&b);
 }

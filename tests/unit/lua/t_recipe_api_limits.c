@@ -219,18 +219,18 @@ static void a_grant_and_a_reserved_name_belong_to_their_recipe(void)
           "/l/holder belongs to a lock: use the lock recipe" },
         { "tx:check_kind('/l/holder', 'lock', 1)", "null" },
         { "tx:check_kind('/holders', 'semaphore', 1)",
-          "is not a path that the semaphore recipe returns with a token" },
-        { "tx:check_kind('/x/more', 'semaphore', 1)", "recipe returns with a token" },
+          "is the wrong path for a token of the semaphore recipe" },
+        { "tx:check_kind('/x/more', 'semaphore', 1)", "wrong path for a token" },
         { "tx:check_kind('/x/more', 'semaphore')", "null" },
         { "tx:check_kind('/', 'latch') tx:check_kind('/missing', 'latch')", "null" },
-        { "tx:reserve('/l/holder/x')", "/l/holder is reserved by the lock at /l: use a "
-                                       "path without the name \"holder\"" },
+        { "tx:reserve('/l/holder/x')", "/l/holder is reserved by the lock at /l for its "
+                                       "own data. Replace \"holder\"" },
         { "tx:reserve('/l', 'holder') tx:reserve('/x', 'ttl', 'empty/', 'missing') return "
           "tx:count('/x')",
           "4" },
         { "tx:reserve('/x', 'empty/', 'data/')",
-          "/x needs the node /x/data, which is used for something else" },
-        { "tx:reserve('/x', 'empty')", "/x needs the node /x/empty" },
+          "needs the node /x/data, which already holds other data" },
+        { "tx:reserve('/x', 'empty')", "needs the node /x/empty" },
         { "tx:create('/c', '-5') tx:check_kind('/c', 'counter') tx:create('/c/.known') "
           "tx:check_kind('/c', 'counter')",
           "null" },

@@ -146,7 +146,7 @@ static void tx_survives_any_arguments(void)
                  "pcall(f, tx, table.unpack({}, 1, 8000)) "
                  "pcall(f, tx, '/a', table.unpack({}, 1, 8000)) return 'alive'", names[i]);
         const bool waits = strncmp(names[i], "wait", 4) == 0;
-        OK(has(run(body), waits ? "was not returned" : "\"alive\""));
+        OK(has(run(body), waits ? "without `return`" : "\"alive\""));
     }
     tree_check(&b.state.view);
     honest();

@@ -55,12 +55,12 @@ declare_f 'args = { x = "int" }'
 prints "an invalid declaration is reported" 1 'about.f.args.x: unknown type' recipe doc "$dir/x.lua"
 declare_f 'args = { user_id = "name", userId = "name" }'
 for language in python go java; do
-    prints "names that collide in $language are rejected" 1 '"userId" and "user_id" would both become' \
+    prints "names that collide in $language are rejected" 1 '"userId" and "user_id" both become' \
         recipe client --lang $language "$dir/x.lua"
 done
 prints "TypeScript keeps such names apart" 0 "userId: string" recipe client --lang ts "$dir/x.lua"
 declare_f 'result = { __proto__ = "any" }'
-prints "TypeScript rejects __proto__" 1 "already has a property" recipe client --lang ts "$dir/x.lua"
+prints "TypeScript rejects __proto__" 1 "a built-in property" recipe client --lang ts "$dir/x.lua"
 
 for recipe in recipes/*.lua; do
     case "$recipe" in *_test.lua) continue ;; esac

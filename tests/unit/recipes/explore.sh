@@ -139,16 +139,16 @@ invalid "steps as a list" "table must map names to functions" 'explore("e", { st
 invalid "a repeated name" "the name is already used" 'explore("e", {}) explore("e", {})'
 invalid "no enabled step" "no step is enabled" 'explore("e", { steps = { no = function() return false end } })'
 invalid "a failing setup" "setup failed: " 'explore("e", { setup = function() error("no") end })'
-invalid "an endless step" "spin does not finish: look for an endless loop at line 1" \
+invalid "an endless step" "spin does not finish: it was stopped at line 1" \
     'explore("e", { steps = { spin = function() while true do end end } })'
-invalid "state that outlives a run" "keep their values between runs: count" \
+invalid "state that outlives a run" "the explorer starts over: count" \
     'local count = 0 explore("e", { steps = { add = function(c) count = count + 1 c.n = count end } })'
-invalid "a global that outlives a run" "keep their values between runs: a global variable" \
+invalid "a global that outlives a run" "the explorer starts over: a global variable" \
     'explore("e", { steps = { add = function(c) N = (N or 0) + 1 c.n = N end } })'
 invalid "a step that overwrites the session" "changed c.id" 'explore("e", { steps = { s = function(c) c.id = 1 end } })'
 invalid "an unknown function in completes" "x has no function ad" 'explore("e", { completes = { "x.ad" } })'
 invalid "an unknown recipe in completes" "there is no recipe y" 'explore("e", { completes = { "y.add" } })'
-invalid "an unknown name in args" "no function has a parameter rar;" 'explore("e", { args = { rar = { 1 } } })'
+invalid "an unknown name in args" "args.rar, but no function has a parameter" 'explore("e", { args = { rar = { 1 } } })'
 invalid "a step that calls an unknown function" "every call of x.ad in step s is invalid" \
     'explore("e", { steps = { s = function(c) c:start("x.add", {}) c:start("x.ad", {}) end } })'
 invalid "a step that queries an unknown function" "every call of x.ad in step s is invalid" \
@@ -164,8 +164,9 @@ with_tests "a misspelled argument" weights 2 "every call of weights.acquire in s
     'steps = { s = function(c) c:start("weights.acquire", { path = "/x", wieght = 1 }) end }'
 with_tests "an invalid argument that the step expects" weights 0 "ok e" \
     'steps = { s = function(c, _, t) t:refused(c:start("weights.acquire", {}), "path") end }'
-with_tests "an invalid path in args" weights 2 'every call with args.path = "x" is invalid' 'args = { path = { "/x", "x" } }'
-with_tests "a value in args that is out of range" weights 2 'args.weight = 101 is invalid' 'args = { weight = { 1, 101 } }'
+with_tests "an invalid path in args" weights 2 'args.path = "x", but every call rejects' 'args = { path = { "/x", "x" } }'
+with_tests "a value in args that is out of range" weights 2 'args.weight = 101, but every call rejects' \
+    'args = { weight = { 1, 101 } }'
 with_tests "a step that is never enabled" weights 0 "note: step no was never enabled" \
     'steps = { no = function() return false end, yes = function(c) c:close() end }'
 with_tests "invariants do not apply to outside writes" setting 0 "ok e (with writes to /config/max from outside the recipe)" \
@@ -183,7 +184,8 @@ generated "a function that waits without declaring it" 1 "waits = true" \
     'return { about = { _declarations = 1, f = {} }, f = function(tx) return tx:wait("/x") end }'
 generated "a result that breaks the declaration" 1 "does not match its declaration" \
     'return { about = { _declarations = 1, f = { args = { v = "any" }, result = "boolean" } }, f = function() return 1 end }'
-generated "a function that always fails" 0 "note: y.f never succeeded" 'return { f = function(tx) tx:fail("no") end }'
+generated "a function that always fails" 0 "note: the function y.f never succeeded" \
+    'return { f = function(tx) tx:fail("no") end }'
 generated "a guessed argument that fails after a wait" 0 "The explorer guessed the arguments" \
     'return { open = function(tx) tx:create("/open") end,
               pass = function(tx, args) return tx:exists("/open") and args.v:upper() or tx:wait("/open") end }'
