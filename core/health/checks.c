@@ -22,8 +22,9 @@ void check_fault_tolerance(struct findings *f, int voters, int tolerates)
             voters, voters == 1 ? "" : "s");
     } else {
         findings_add(f, FINDING_BAD, "quorum",
-                     "start or restart the servers that `tidelock status` shows as not "
-                     "responding, and postpone maintenance on the other servers",
+                     "run `tidelock status`, and restart each server that is not "
+                     "responding. Until those servers are back, do not stop any other "
+                     "server",
                      "one more server failure will cause an outage");
     }
 }
@@ -31,8 +32,8 @@ void check_fault_tolerance(struct findings *f, int voters, int tolerates)
 void check_no_leader(struct findings *f)
 {
     findings_add(f, FINDING_BAD, "quorum",
-                 "start or reconnect servers until a majority of the voters is running; if "
-                 "a majority is permanently lost, see " MANUAL
+                 "make sure that a majority of the voting servers are running and can "
+                 "reach each other. If a majority is permanently lost, see " MANUAL
                  "operations/disaster-recovery.md",
                  "the cluster has no leader: writes and linearizable reads are blocked");
 }
@@ -52,13 +53,16 @@ static void report_unenforced(struct findings *f, const struct cluster_facts *c,
     }
     if (count == 0) return;
     findings_add(f, open ? FINDING_BAD : FINDING_WARN, "access",
-                 open ? "set `access = closed` and `tls` on every server, and restart the "
-                        "servers one at a time (" MANUAL "operations/security.md)"
-                      : "add the missing permission rules, which `tidelock user refused` "
-                        "lists. Then set `access = closed` on every server, and restart "
-                        "the servers one at a time",
-                 "permissions are not enforced on server%s %.*s (access = %s): users and "
-                 "permission rules exist, but any client can read and write all data",
+                 open ? "on every server, configure `tls` and set `access = closed`. "
+                        "Then restart the servers one at a time "
+                        "(" MANUAL "operations/security.md)"
+                      : "run `tidelock user refused` to see which requests would be "
+                        "denied, and add the missing permission rules. Then set `access "
+                        "= closed` on every server, and restart the servers one at a "
+                        "time",
+                 "permissions are not enforced on server%s %.*s (access = %s): any "
+                 "client can read and write all data, even though you have defined users "
+                 "and permission rules",
                  count > 1 ? "s" : "", (int) ids.len, (const char *) ids.ptr,
                  open ? "open" : "permissive");
     buf_fini(&ids);
@@ -123,9 +127,9 @@ static void check_disk(struct findings *f, const struct server_facts *s)
 {
     if (s->state_corrupt) {
         findings_add(f, FINDING_BAD, "state",
-                     "check the server's disk for faults. The server repairs its data "
-                     "automatically with a snapshot from another server. If the cluster "
-                     "has no other server, restore a backup",
+                     "check the server's disk for faults. In a single-server cluster, "
+                     "restore a backup. In a larger cluster, the server repairs itself "
+                     "with a snapshot from another server",
                      "the on-disk state of server %" PRIu32 " is corrupt", s->node);
     }
     if (s->disk_full) {
@@ -149,10 +153,10 @@ void check_server(struct findings *f, const struct server_facts *s)
     if (s->quarantined > 0) {
         findings_add(
             f, FINDING_WARN, "quarantine",
-            "search the server logs for 'quarantined' to find the client whose request "
-            "crashed a server; stop that client, and report the crash as a Tidelock bug",
-            "server %" PRIu32 " has quarantined (blocked) a request that crashed a server "
-            "in the last 10 minutes",
+            "report the crash as a Tidelock bug, and stop the client that sent the "
+            "request. To find that client, search the server logs for 'quarantined'",
+            "server %" PRIu32 " has quarantined (blocked) a request, because that request "
+            "crashed a server in the last 10 minutes",
             s->node);
     }
     if (s->clock_offset_s >= CHECK_CLOCK_OFFSET_S ||
@@ -210,14 +214,15 @@ static void check_archive(struct findings *f, const struct server_facts *s)
 {
     if (s->archive_error[0] != '\0') {
         findings_add(f, FINDING_WARN, "archive",
-                     "check that the `archive` directory is mounted, has free space and is "
-                     "writable by the server's account; under systemd, also list the "
+                     "check that the archive directory is mounted, has free space and is "
+                     "writable by the server. Under systemd, the unit must list the "
                      "directory in ReadWritePaths",
                      "server %" PRIu32 " cannot write its archive: %s", s->node,
                      s->archive_error);
     } else if (s->archive_delay_ms / 1000 > CHECK_ARCHIVE_DELAY_S) {
         findings_add(f, FINDING_WARN, "archive",
-                     "check that the file system of the `archive` directory responds",
+                     "check whether the disk or network mount that holds the archive "
+                     "directory is slow or hung",
                      "the archive of server %" PRIu32 " is %" PRIu64
                      " min behind the latest changes",
                      s->node, s->archive_delay_ms / MINUTE_MS);
@@ -225,9 +230,8 @@ static void check_archive(struct findings *f, const struct server_facts *s)
     if (s->archive_gap) {
         findings_add(f, FINDING_WARN, "archive",
                      "take a new backup: systemctl start tidelock-backup",
-                     "the archive of server %" PRIu32
-                     " has a gap (some changes are missing), so a point-in-time restore "
-                     "cannot go past that gap",
+                     "the archive of server %" PRIu32 " has a gap: some changes are "
+                     "missing, so a point-in-time restore cannot reach any later time",
                      s->node);
     }
 }
@@ -242,9 +246,9 @@ static void check_timers(struct findings *f, const struct server_facts *s)
     if (named > 0 && named < s->timers_failing)
         snprintf(more, sizeof more, ", and %" PRIu32 " more", s->timers_failing - named);
     findings_add(f, FINDING_WARN, "timers",
-                 "run `tidelock recipe log RECIPE` to see why the timer fails. If that log "
-                 "is empty after a server failure, wait for the timer's next run (" MANUAL
-                 "recipes/triggers.md#failing-timers)",
+                 "run `tidelock recipe log RECIPE` to see why the timer fails. The log "
+                 "is lost when a server stops, so if it is empty, wait for the timer to "
+                 "fail again (" MANUAL "recipes/triggers.md#failing-timers)",
                  "%" PRIu32 " timer%s failing%s%s%s", s->timers_failing,
                  s->timers_failing > 1 ? "s are" : " is", named > 0 ? ": " : "",
                  s->timer_names, more);

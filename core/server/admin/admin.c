@@ -207,8 +207,9 @@ void admin_answer(struct http_conn *v, const struct http_request *r,
 
     if (!is_own_host(a->config, r->host)) {
         answer_line(reply, 421,
-                    "the Host header does not match this server: use its IP address, or a "
-                    "host name from its configuration");
+                    "the Host header does not match this server: in the URL, use the "
+                    "server's IP address, or a host name that appears in its "
+                    "configuration (such as in `admin` or `advertise`)");
     } else if (is_path(r, "/livez") || is_path(r, "*")) {
         answer_line(reply, 200, "ok");
     } else if (a->driver == NULL) {

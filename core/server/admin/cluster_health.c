@@ -140,8 +140,9 @@ static void check_quorum(const struct cluster_health *c, const struct health *ow
     if (tolerates < 0 && own->joined && (!ready || !own->leader_known)) {
         findings_add(
             f, FINDING_BAD, "quorum",
-            "start or reconnect servers until a majority of the voters is running; if a "
-            "majority is permanently lost, see " MANUAL "operations/disaster-recovery.md",
+            "make sure that a majority of the voting servers are running and can reach "
+            "each other. If a majority is permanently lost, see " MANUAL
+            "operations/disaster-recovery.md",
             "no quorum: this server reaches only %d of %d voting servers, so its "
             "writes and linearizable reads are blocked",
             __builtin_popcount(sets.responding & voters), __builtin_popcount(voters));
@@ -172,9 +173,9 @@ static struct server_facts check_member(const struct cluster_health *c, uint32_t
             f, FINDING_WARN, "connection",
             exchanges_reports(c->service)
                 ? "run `tidelock doctor`, which queries every server"
-                : "run `tidelock doctor` to check every server. Servers do not exchange "
-                  "health reports until you complete the upgrade with `tidelock upgrade "
-                  "finish`",
+                : "run `tidelock doctor` to check every server. An upgrade is in "
+                  "progress, and servers start to exchange health reports only after "
+                  "`tidelock upgrade finish`",
             "server %" PRIu32 " has sent no health report, so its health is unknown", id);
     }
     return report != NULL ? report->facts : (struct server_facts){ 0 };

@@ -22,7 +22,7 @@ static struct login authenticate(const struct http_conn *v, const struct http_re
     explicit_bzero(decoded, sizeof decoded);
     if (number != PRINCIPAL_ANYBODY && principal_find(view, number, &l.who)) return l;
     return reject(401, key.ptr != NULL
-                           ? "the key is unknown, has expired or was deleted"
+                           ? "the access key is unknown, has expired or was deleted"
                            : "this server requires authentication: send the key from your "
                              "access file as `Authorization: Bearer KEY`");
 }
@@ -41,7 +41,7 @@ struct login login_check(const struct http_conn *v, const struct http_request *r
     }
     if (!v->near && tls_accept_is_plain(&v->tls)) {
         return reject(403,
-                      "this server requires a key, which must not be sent unencrypted: use "
+                      "signing in over plain HTTP would expose your access key: use "
                       "https:// on this port, or connect through an SSH tunnel (ssh -L)");
     }
     return authenticate(v, r);

@@ -13,8 +13,8 @@
 /*  type       name                       labels          what it tells */
 #define METRICS(M)                                                                         \
     M(INFO, build, "version, level",                                                       \
-      "Always 1. The labels give the server's version and the newest data format version " \
-      "(format level) that the server supports.")                                          \
+      "Always 1. The `version` label is the server's Tidelock version. The `level` label " \
+      "is the newest data format version that the server supports.")                       \
     M(INFO, cluster, "name", "Always 1. The label gives the name of the cluster.")         \
     M(INFO, zone, "zone",                                                                  \
       "Always 1. The label gives the server's `zone` setting, and is empty if no zone is " \
@@ -36,9 +36,8 @@
       "Time that this server has spent without a leader.")                                 \
     M(GAUGE, voters, "", "Number of voting members.")                                      \
     M(GAUGE, failures_tolerated, "",                                                       \
-      "Number of voting servers that can still fail without causing an outage. If the "    \
-      "value is below 1, the next failure causes an outage. Only the leader reports this " \
-      "metric.")                                                                           \
+      "Number of additional voting servers that can fail without an outage. At 0, the "    \
+      "next failure causes an outage. Only the leader reports this metric.")               \
     M(COUNTER, chosen_slots, "",                                                           \
       "Number of entries (slots) in the replicated log that this server knows to be "      \
       "committed.")                                                                        \
@@ -46,8 +45,8 @@
       "Number of entries (slots) in the replicated log that this server has applied to "   \
       "its data.")                                                                         \
     M(GAUGE, peer_connected, "peer, direction",                                            \
-      "1 if this server's connection with the server in the `peer` label is established. " \
-      "Incoming and outgoing connections are reported separately.")                        \
+      "1 if this server is connected to the server in the `peer` label. The `direction` "  \
+      "label distinguishes the incoming connection from the outgoing one.")                \
     M(GAUGE, peer_responding, "peer",                                                      \
       "1 if the server in the `peer` label has responded within the election timeout. "    \
       "Only the leader reports this metric.")                                              \
@@ -59,14 +58,15 @@
       "Number of event-loop iterations that took longer than the heartbeat interval "      \
       "(`heartbeat-ms`).")                                                                 \
     M(HISTOGRAM, log_sync_seconds, "",                                                     \
-      "Time taken to write to the Paxos log and sync it to disk. The server measures "     \
-      "only one write at a time, and skips writes that overlap it.")                       \
+      "Time taken to write to the Paxos log and sync it to disk. The values are a "        \
+      "sample: "                                                                           \
+      "when writes overlap, only the first is measured.")                                  \
     M(GAUGE, log_sync_recent_seconds, "",                                                  \
       "Moving average of the time to write and sync the Paxos log.")                       \
     M(GAUGE, log_bytes, "", "Size of the Paxos log.")                                      \
     M(GAUGE, log_history_seconds, "",                                                      \
-      "Age of the oldest change in the log. A client that stays disconnected for longer "  \
-      "than this age cannot resume its watches.")                                          \
+      "How far back the log's history reaches. A client that stays disconnected for "      \
+      "longer cannot resume its watches.")                                                 \
     M(GAUGE, state_bytes, "",                                                              \
       "Size of the state database, which stores the nodes and sessions on disk.")          \
     M(GAUGE, disk_free_bytes, "", "Free space on the file system of the data directory.")  \
@@ -94,8 +94,8 @@
     M(COUNTER, client_sent_bytes, "", "Bytes sent to clients.")                            \
     M(GAUGE, client_unread_bytes, "", "Buffered output that clients have not read yet.")   \
     M(COUNTER, requests, "wire, method, result",                                           \
-      "Completed requests by protocol, method and result. Only requests that access the "  \
-      "replicated data are counted.")                                                      \
+      "Completed requests, by protocol (the `wire` label), method and result. Only "       \
+      "requests that access the replicated data are counted.")                             \
     M(HISTOGRAM, request_seconds, "class",                                                 \
       "Time from the arrival of a request to its response. The `class` label is `read`, "  \
       "`write`, `call` or `session`.")                                                     \
@@ -104,17 +104,18 @@
       "Number of open sessions. Only the leader reports this metric.")                     \
     M(GAUGE, watches, "", "Number of watches that clients have set on this server.")       \
     M(GAUGE, mirror_leases, "",                                                            \
-      "Number of mirror leases that this server's clients hold. A lease lets a client "    \
-      "serve linearizable reads from its mirror, a local copy of a subtree. An expired "   \
-      "lease is counted until the client releases it.")                                    \
+      "Number of mirror leases that this server's clients hold, including expired leases " \
+      "not yet released. A mirror is a client's local copy of a subtree. The lease "       \
+      "guarantees that the copy is current.")                                              \
     M(COUNTER, mirror_recalls, "",                                                         \
-      "Number of times that this server, as the leader, recalled the leases on a "         \
-      "mirrored subtree. A mirror is a client-side copy, and its lease must end before a " \
-      "write can change the subtree.")                                                     \
+      "Number of times that a write made this server, as the leader, revoke mirror "       \
+      "leases. A mirror is a client's local copy of a subtree. Its lease guarantees that " \
+      "the copy is current.")                                                              \
     M(COUNTER, mirror_recall_timeouts, "",                                                 \
-      "Number of times that a write had to wait for a mirror's lease to expire. This "     \
-      "happens when the leader asks for the lease back, and a client or a server does "    \
-      "not respond.")                                                                      \
+      "Number of times that a write was delayed until a mirror lease expired. A mirror "   \
+      "is "                                                                                \
+      "a client's local copy of a subtree. The delay occurs when a client or a server "    \
+      "does not respond to the leader's request to end the lease.")                        \
     M(GAUGE, nodes, "", "Number of nodes in the tree.")                                    \
     M(GAUGE, data_bytes, "", "Total size of all node data.")                               \
     M(COUNTER, transactions, "",                                                           \
@@ -136,13 +137,13 @@
       "Number of times that this recipe function has failed.")                             \
     M(COUNTER, recipe_run_seconds, "function", "Time spent running this recipe function.") \
     M(GAUGE, recipe_throttled, "function",                                                 \
-      "1 if this recipe function is throttled because it exceeded its execution budget "   \
-      "too often.")                                                                        \
+      "1 if this recipe function is throttled because too many of its calls exceeded "     \
+      "their execution budget.")                                                           \
     M(GAUGE, timers_failing, "",                                                           \
       "Number of timers whose latest run failed. The value is always 0 on followers.")     \
     M(GAUGE, timer_failures, "function",                                                   \
       "Number of times in a row that this recipe timer has failed. Only the leader "       \
-      "reports this metric. At most 64 failing timers are listed.")                        \
+      "reports this metric. The metric covers at most 64 timers.")                         \
     M(GAUGE, waiting_calls, "",                                                            \
       "Number of recipe calls that are waiting, for example for a lock. Only the leader "  \
       "reports this metric.")                                                              \
@@ -161,17 +162,20 @@
       "1 if this server cannot write to its archive. The metric is absent if no archive "  \
       "is configured.")                                                                    \
     M(GAUGE, archive_gap, "",                                                              \
-      "1 if the archive is missing some of the changes that were made after the latest "   \
-      "scheduled backup.")                                                                 \
+      "1 if the archive lacks a change that was made since the latest scheduled backup. "  \
+      "A "                                                                                 \
+      "point-in-time restore cannot go past the missing change.")                          \
     M(GAUGE, permissions_unenforced, "",                                                   \
-      "1 if users or permission rules exist, but this server does not enforce them "       \
-      "because `access` is not set to `closed`.")                                          \
+      "1 if users or permission rules exist, but this server does not enforce them. To "   \
+      "enforce them, set `access = closed`.")                                              \
     M(GAUGE, tls_cert_expiry_timestamp_seconds, "",                                        \
-      "Unix timestamp at which the server's certificate or its CA expires. The metric is " \
-      "absent if neither certificate has an expiry date.")                                 \
+      "Expiry time of the server's certificate or the CA certificate, whichever is "       \
+      "earlier, as a Unix timestamp. The metric is absent if neither certificate "         \
+      "expires.")                                                                          \
     M(GAUGE, tls_days, "",                                                                 \
-      "Days until the server's certificate or its CA expires. The metric is absent if "    \
-      "neither certificate has an expiry date.")                                           \
+      "Days until the server's certificate or the CA certificate expires, whichever "      \
+      "comes "                                                                             \
+      "first. The metric is absent if neither certificate expires.")                       \
     M(GAUGE, format_version_max, "",                                                       \
       "Newest data format version (format level) that this server supports.")              \
     M(GAUGE, format_version, "",                                                           \

@@ -206,8 +206,8 @@ static int flag_next(int argc, char **argv, int *at, struct given_flag *f,
         if (access(arg, R_OK) != 0)
             return fail_at(s, "\"%.100s\" is not a flag; see --help", arg);
         return fail_at(s,
-                       "\"%.100s\" is not a flag; see --help, or pass the configuration "
-                       "file as --config %.100s",
+                       "\"%.100s\" is not a flag. If it is the configuration file, pass "
+                       "it as --config %.100s; otherwise see --help",
                        arg, arg);
     }
     const char *equals = strchr(arg, '=');
@@ -340,9 +340,9 @@ static int join_complete(struct config *c, char *why)
                          "with the address at which other servers can reach this server");
     }
     if (address_is_everywhere(&c->peer) && !address_given(&c->advertise_peer)) {
-        return fail(why, "`peer` is a wildcard address, which other servers cannot "
-                         "connect to: set `peer` to a specific address, or also set "
-                         "`advertise-peer`");
+        return fail(why, "`peer` is a wildcard address (such as 0.0.0.0), which other "
+                         "servers cannot connect to: set `advertise-peer` to an address "
+                         "at which they can reach this server");
     }
     c->id = c->members_count = 0;
     c->members_given = false;
@@ -373,7 +373,9 @@ static int place_complete(struct config *c, char *why)
     if (c->found_or_join && c->join[0] != '\0') {
         return fail(
             why,
-            "bootstrap = auto (older name: found-or-join) cannot be combined with `join`: remove the `join` setting. In auto mode, the server finds the cluster through `members`");
+            "bootstrap = auto (older name: found-or-join) cannot be combined with "
+            "`join`. Auto mode finds the cluster through `members`, so remove the `join` "
+            "setting");
     }
     bootstrap_read(c);
     if (c->found_or_join) c->id_found = c->id;
@@ -399,8 +401,9 @@ static int literal_check(const struct config *c, char *why)
     if (literal[0] == '\0' || stat(literal, &folder) != 0 || !S_ISDIR(folder.st_mode))
         return 0;
     int len = snprintf(why, CONFIG_WHY_MAX,
-                       "the `data` setting now means %s, but release 0.1.0 read the same "
-                       "setting as %s. That old directory still exists: rename it to %s",
+                       "this release reads the `data` setting as %s, but release 0.1.0 "
+                       "read it as %s, and that directory still exists. To keep your "
+                       "data, rename the old directory to %s",
                        c->data, literal, c->data);
     if (strchr(literal, quote) == NULL && len < CONFIG_WHY_MAX) {
         snprintf(why + len, CONFIG_WHY_MAX - (size_t) len,
@@ -451,18 +454,18 @@ static int complete(struct config *c, char *why)
     }
     if (c->tls[0] == '\0' && (c->tls_peers[0] != '\0' || c->is_watching)) {
         return fail(why, c->is_watching
-                             ? "access = permissive (older name: watch) requires the `tls` "
-                               "setting: set `tls`, or use access = open. Permissive mode "
-                               "is for migrating clients to TLS"
+                             ? "access = permissive (older name: watch) requires the "
+                               "`tls` setting. Set `tls`, or use access = open to run "
+                               "without TLS"
                              : "the `tls-peers` setting requires the `tls` setting");
     }
     if (!tls_names_check(c->tls_peers, why, CONFIG_WHY_MAX)) return ERR_CONFIG;
     const bool has_port = address_given(&c->client) || c->client_path[0] == '\0';
 
     if (c->access == ACCESS_CLOSED && c->tls[0] == '\0' && has_port) {
-        return fail(why, "access = closed requires tls, because users' keys would "
-                         "otherwise be sent unencrypted: set `tls` to a certificate "
-                         "file, which you can create with `tidelock cert new`");
+        return fail(why, "access = closed requires tls, so that users' access keys are "
+                         "encrypted on the network. Create a certificate file with "
+                         "`tidelock cert new`, and set `tls` to its path");
     }
     /* Who had tls before there were names is not shut out by a new program. */
     if (c->tls[0] != '\0' && !c->access_given) c->access = ACCESS_WATCH;

@@ -74,14 +74,15 @@ static void explain_path(const char *value, char text[CONFIG_EXPECTED_MAX])
 {
     if (!is_unexpanded(value)) return;
     snprintf(text, CONFIG_EXPECTED_MAX,
-             "is %.100s, but ~ and $ are not expanded: write the full path", value);
+             "cannot be %.100s, because ~ and $ are not expanded: write the full path",
+             value);
 }
 
 static void explain_data(const char *value, char text[CONFIG_EXPECTED_MAX])
 {
     if (is_ended(value)) {
-        snprintf(text, CONFIG_EXPECTED_MAX, "is %.100s: remove the semicolon at the end of "
-                                            "the line",
+        snprintf(text, CONFIG_EXPECTED_MAX, "cannot be %.100s: remove the semicolon at "
+                                            "the end of the line",
                  value);
     }
     explain_path(value, text);
@@ -287,8 +288,8 @@ static void explain_members(const char *value, char text[CONFIG_EXPECTED_MAX])
     if (!sound && count > NODES_MAX) {
         snprintf(
             text, CONFIG_EXPECTED_MAX,
-            "lists %u servers, but the limit is %u: list only the servers (usually three "
-            "or five), not the clients",
+            "has too many entries (%u; the limit is %u): list only the servers (usually "
+            "three or five), not the clients",
             (unsigned) count, (unsigned) NODES_MAX);
     } else if (!sound && entry[0] != '\0') {
         snprintf(text + strlen(text), CONFIG_EXPECTED_MAX - strlen(text), ", not '%.100s'",
@@ -382,14 +383,14 @@ static const struct config_key keys[] = {
       AT(id), .min = 1, .max = NODES_MAX },
     { "data", CONFIG_PARSED,
       "Directory in which the server stores its transaction log and its state database. "
-      "This key is required unless `dev` is set.", .set = set_data,
+      "This setting is required unless `dev` is set.", .set = set_data,
       .expected = "a directory", .explain = explain_data },
     { "cluster", CONFIG_PARSED,
       "Name of the cluster. The name must be the same on all servers. Default: tidelock",
       .set = set_cluster, .expected = "a name of at most 64 printable characters" },
     { "members", CONFIG_PARSED,
-      "The servers that form a new cluster, each with its ID and the address at which "
-      "the other servers reach it. Default: this server only",
+      "The servers that form a new cluster. Each entry gives a server's ID and its "
+      "address for server-to-server connections. Default: this server only",
       .set = config_members_parse,
       .expected = "\"1=host:port,2=host:port,...\", with no repeated ID or address",
       .explain = explain_members },
@@ -402,19 +403,21 @@ static const struct config_key keys[] = {
       "on the socket to connect. Default: 660",
       .set = set_client_mode, .expected = "an octal file mode, such as 660" },
     { "admin", CONFIG_PARSED,
-      "Address on which to serve health probes, metrics and the admin page over HTTP. If "
-      "`tls` is set, the same address also serves HTTPS. The default address is not used "
-      "if its port is taken, or if another server in `members` has a loopback address. "
-      "Default: 127.0.0.1:7402",
+      "HTTP address for health probes, metrics and the admin page. With `tls`, the same "
+      "address also serves HTTPS. If you omit this setting, the server uses the default "
+      "address. The server runs without an admin port if the default port is taken, or "
+      "if `members` lists another server at a loopback address. Default: 127.0.0.1:7402",
       .set = set_admin,
       .expected = "host:port, [v6]:port, unix:/path or off. For both a port and a socket, "
                   "write host:port,unix:/path" },
     { "admin-ui", CONFIG_PARSED,
       "Which clients may open the admin page. `loopback` allows only clients on this "
       "machine. `all` allows every client that can reach the admin port. If `access` is "
-      "`closed`, the page also requires a user's key. Default: loopback",
+      "`closed`, users must also sign in with the key from their access file. Default: "
+      "loopback",
       .set = set_admin_inside, .expected = "loopback or all", .alias = "admin-inside" },
-    { "admin-data", CONFIG_SWITCH, "Show the data of nodes on the admin page. Default: no",
+    { "admin-data", CONFIG_SWITCH, "Let the admin page show the contents of nodes, in "
+                                   "addition to their names and sizes. Default: no",
       AT(admin_data) },
     { "zookeeper", CONFIG_PARSED,
       "Address on which to listen for ZooKeeper clients, usually with port 2181. "
@@ -442,118 +445,123 @@ static const struct config_key keys[] = {
       AT(zookeeper_timeout_max_ms), .min = 2 * SESSION_TIMEOUT_MIN_MS,
       .max = SESSION_TIMEOUT_MAX_MS },
     { "zookeeper-watches-max", CONFIG_NUMBER,
-      "Maximum number of watches that one ZooKeeper connection may set. The total limit "
-      "for all connections is twice this number, but at least 1,000,000. Default: 500000",
+      "Maximum number of watches that one ZooKeeper connection may set. All ZooKeeper "
+      "connections together may set twice this number, or 1,000,000 if that is more. "
+      "Default: 500000",
       AT(zookeeper_watches_max), .min = 1, .max = 50000000 },
     { "advertise", CONFIG_PARSED,
-      "Address that the cluster gives to clients for connecting to this server. Default: "
-      "the value of `client`",
+      "Address that clients are told to use for this server. Default: the value of "
+      "`client`",
       .set = set_advertise, .expected = "host:port or [v6]:port" },
     { "peer", CONFIG_PARSED,
       "Address on which to listen for other servers. Default: this server's address in "
       "`members`",
       .set = set_peer, .expected = "host:port or [v6]:port" },
     { "advertise-peer", CONFIG_PARSED,
-      "Address that other servers use to reach this server. Default: the value of `peer`, "
-      "or this server's address in `members`",
+      "Address that other servers use to reach this server. Default: the value of `peer` "
+      "if set, otherwise this server's address in `members`",
       .set = set_advertise_peer, .expected = "host:port or [v6]:port" },
     { "join", CONFIG_PARSED,
-      "Makes this server join an existing cluster on its first start. The value lists the "
-      "client addresses of servers in that cluster. The setting is ignored after this "
-      "server has joined.",
+      "Makes this server join an existing cluster on its first start. List the addresses "
+      "at which that cluster's servers accept clients. Once this server is a member, "
+      "the setting is ignored.",
       .set = set_join,
       .expected = "the client addresses of running servers, as \"host:port,...\"" },
     { "bootstrap", CONFIG_PARSED,
-      "How a server starts when its data directory is empty. `new` creates a new cluster "
-      "from the servers in `members`. `auto` joins the cluster if it already exists, and "
-      "otherwise creates it. `auto` also derives a missing `id` from the host name: for "
-      "example, the host tidelock-0 gets ID 1, and tidelock-1 gets ID 2. Default: new",
+      "What a server does when its data directory is empty. `new`: create a cluster from "
+      "the servers in `members`. `auto`: join that cluster if it exists, and otherwise "
+      "create it. With `auto`, you may omit `id` if the host name ends in a hyphen and a "
+      "number. The ID is then that number plus 1, so the host tidelock-0 gets ID 1. "
+      "Default: new",
       .set = set_bootstrap, .expected = "new or auto" },
     { "found-or-join", CONFIG_SWITCH, "Older name for bootstrap = auto. Default: no",
       AT(found_or_join) },
     { "learner", CONFIG_SWITCH,
-      "Join the cluster as a learner, which replicates the data but does not vote. This "
-      "key requires `join`. Default: no",
+      "Join the cluster as a learner, which replicates the data but does not vote. "
+      "Requires the `join` setting. Default: no",
       AT(learner) },
     { "rejoin", CONFIG_SWITCH,
       "Join the cluster again as a new member. The server first moves its old data into "
-      "a subdirectory of the data directory. This key requires `join`. Default: no",
+      "a subdirectory of the data directory. Requires the `join` setting. Default: no",
       AT(rejoin) },
     { "tree-nodes-max", CONFIG_NUMBER,
-      "Maximum number of nodes in the tree; 0 means no limit. The cluster uses the value "
-      "that is configured on the current leader. Default: 50000000",
+      "Maximum number of nodes in the tree; 0 means no limit. Set the same value on all "
+      "servers, because the current leader's value applies. Default: 50000000",
       AT(tree_nodes_max), .max = UINT64_C(1) << 40 },
     { "tree-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of all node data; 0 means no limit. The cluster uses the value "
-      "that is configured on the current leader. Default: 16 GiB",
+      "Maximum total size of all node data; 0 means no limit. Set the same value on all "
+      "servers, because the current leader's value applies. Default: 16 GiB",
       AT(tree_bytes_max), .max = UINT64_C(1) << 50 },
     { "user-connections-max", CONFIG_NUMBER,
-      "Maximum number of connections per user on this server. The limit applies only if "
-      "`access` is `closed`, and administrators are exempt. 0 means no limit. Default: "
-      "5000, or half of the server's connection limit if that is lower",
+      "Maximum number of connections per user on this server. The value 0 means no "
+      "limit. The limit applies only with `access = closed`. Administrators are exempt. "
+      "Default: 5000, or half of the server's connection limit if that is lower",
       AT(user_max[SHARE_CONNECTIONS]), .max = USER_SHARE_MAX },
     { "user-sessions-max", CONFIG_NUMBER,
-      "Maximum number of sessions per user. The cluster uses the value that is "
-      "configured on the current leader. The limit applies only if `access` is `closed`, "
-      "and administrators are exempt. 0 means no limit. Default: 30000",
+      "Maximum number of sessions per user. Set the same value on all servers, because "
+      "the current leader's value applies. The value 0 means no limit. The limit applies "
+      "only with `access = closed`. Administrators are exempt. Default: 30000",
       AT(user_max[SHARE_SESSIONS]), .max = USER_SHARE_MAX },
     { "user-watches-max", CONFIG_NUMBER,
-      "Maximum number of watches per user on this server. The limit applies only if "
-      "`access` is `closed`, and administrators are exempt. 0 means no limit. Default: "
-      "250000",
+      "Maximum number of watches per user on this server. The value 0 means no limit. "
+      "The limit applies only with `access = closed`. Administrators are exempt. "
+      "Default: 250000",
       AT(user_max[SHARE_WATCHES]), .max = USER_SHARE_MAX },
     { "user-waiting-calls-max", CONFIG_NUMBER,
-      "Maximum number of one user's recipe calls that may wait at the same time, for "
-      "example for a lock. The limit applies only if `access` is `closed`, and "
-      "administrators are exempt. 0 means no limit. Default: 16384",
+      "Maximum number of waiting recipe calls per user, such as calls that wait for a "
+      "lock. The value 0 means no limit. The limit applies only with `access = closed`. "
+      "Administrators are exempt. Default: 16384",
       AT(user_max[SHARE_WAITING_CALLS]), .max = USER_SHARE_MAX },
     { "user-waiting-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of one user's recipe calls that are waiting, for example for a "
-      "lock. The limit applies only if `access` is `closed`, and administrators are "
-      "exempt. 0 means no limit. Default: 16 MiB",
+      "Maximum total size, in bytes, of one user's waiting recipe calls, such as calls "
+      "that wait for a lock. The value 0 means no limit. The limit applies only with "
+      "`access = closed`. Administrators are exempt. Default: 16 MiB",
       AT(user_max[SHARE_WAITING_BYTES]), .max = USER_SHARE_MAX },
     { "user-result-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of one user's stored write results. The cluster stores the "
-      "result of each write until the client confirms that it has received the result. The "
-      "cluster uses the value that is configured on the current leader. The limit applies "
-      "only if `access` is `closed`, and administrators are exempt. 0 means no limit. "
-      "Default: 32 MiB",
+      "Maximum total size of the write responses that the cluster keeps for one user. "
+      "The cluster keeps each response until the client library confirms that it "
+      "arrived. Set the same value on all servers, because the current leader's value "
+      "applies. The value 0 means no limit. The limit applies only with `access = "
+      "closed`. Administrators are exempt. Default: 32 MiB",
       AT(user_max[SHARE_RESULT_BYTES]), .max = USER_SHARE_MAX },
     { "user-requests-max", CONFIG_NUMBER,
-      "Maximum number of requests in flight per user on this server. The limit applies "
-      "only if `access` is `closed`, and administrators are exempt. 0 means no limit. "
-      "Default: 8192",
+      "Maximum number of requests in flight per user on this server. The value 0 means "
+      "no limit. The limit applies only with `access = closed`. Administrators are "
+      "exempt. Default: 8192",
       AT(user_max[SHARE_REQUESTS]), .max = USER_SHARE_MAX },
     { "user-request-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of a user's requests in flight on this server. The limit "
-      "applies only if `access` is `closed`, and administrators are exempt. 0 means no "
-      "limit. Default: 1 MiB",
+      "Maximum total size of a user's requests in flight on this server. The value 0 "
+      "means no limit. The limit applies only with `access = closed`. Administrators are "
+      "exempt. Default: 1 MiB",
       AT(user_max[SHARE_REQUEST_BYTES]), .max = USER_SHARE_MAX },
     { "user-output-bytes-max", CONFIG_NUMBER,
-      "Maximum total size of the unread responses that this server buffers for one user's "
-      "clients. The limit applies only if `access` is `closed`, and administrators are "
-      "exempt. 0 means no limit. Default: 64 MiB",
+      "Maximum size of this server's output buffers, per user. The buffers hold "
+      "responses that the user's clients have not read yet. The value 0 means no limit. "
+      "The limit applies only with `access = closed`. Administrators are exempt. "
+      "Default: 64 MiB",
       AT(user_max[SHARE_OUTPUT_BYTES]), .max = USER_SHARE_MAX },
     { "user-bindings-max", CONFIG_NUMBER,
-      "Maximum number of triggers, timers and migrations in the recipes that one user "
-      "owns. The limit applies only if `access` is `closed`. 0 means no limit. Default: "
-      "256",
+      "Maximum number of triggers, timers and migrations that one user's recipes may "
+      "declare in total. The value 0 means no limit. The limit applies only with `access "
+      "= closed`. Default: 256",
       AT(user_max[SHARE_BINDINGS]), .max = USER_SHARE_MAX },
     { "user-requests-per-second", CONFIG_NUMBER,
-      "Maximum request rate per user on this server. The limit applies only if `access` "
-      "is `closed`, and administrators are exempt. 0 means no limit. Default: 200000",
+      "Maximum request rate per user on this server. The value 0 means no limit. The "
+      "limit applies only with `access = closed`. Administrators are exempt. Default: "
+      "200000",
       AT(user_max[SHARE_RATE]), .max = USER_SHARE_MAX },
     { "user-work-percent", CONFIG_NUMBER,
       "Maximum percentage of this server's time that one user may consume while other "
-      "users are active. The limit applies only if `access` is `closed`, and "
-      "administrators are exempt. 0 means no limit. Default: 50",
+      "users are active. The value 0 means no limit. The limit applies only with `access "
+      "= closed`. Administrators are exempt. Default: 50",
       AT(user_max[SHARE_WORK]), .max = 100 },
     { "log-segment-bytes", CONFIG_NUMBER,
-      "Size of each file of the Paxos log. Default: 64 MiB", AT(log_segment_bytes),
-      .min = 64u << 10, .max = 1u << 30 },
+      "Size of each file of the transaction log (the Paxos log). Default: 64 MiB",
+      AT(log_segment_bytes), .min = 64u << 10, .max = 1u << 30 },
     { "log-keep-bytes", CONFIG_NUMBER,
-      "Amount of the Paxos log to retain, so that lagging servers can catch up and "
-      "reconnecting clients can resume their watches. Default: 128 MiB",
+      "How many bytes of past changes to keep in the transaction log. Lagging servers "
+      "need these changes to catch up. Reconnecting clients need them to resume their "
+      "watches. Default: 128 MiB",
       AT(log_keep_bytes), .min = 64u << 10, .max = UINT64_C(1) << 40 },
     { "cache-bytes", CONFIG_NUMBER, "Size of the in-memory node cache. Default: 64 MiB",
       AT(cache_bytes), .min = 1u << 20, .max = UINT64_C(1) << 40 },
@@ -582,45 +590,48 @@ static const struct config_key keys[] = {
       "Default: 300",
       AT(election_max_ms), .min = 30, .max = 60000 },
     { "lease-ms", CONFIG_NUMBER,
-      "Duration of the leader's lease. While it holds the lease, the leader serves "
-      "linearizable (strong) reads without contacting a quorum. These reads may return "
-      "stale data if any server's clock stops or drifts. The value 0 disables leases. The "
-      "duration must be less than `election-min-ms`. Default: 0",
+      "How long the leader may serve linearizable (strong) reads on its own after a "
+      "quorum has confirmed its leadership. This period is called a lease. The value 0 "
+      "disables leases. The value must be less than `election-min-ms`. Leases rely on "
+      "clocks: if any server's clock stops or drifts, reads may return stale data. "
+      "Default: 0",
       AT(lease_ms), .max = LEASE_MS_MAX },
     { "zone", CONFIG_PARSED,
-      "Name of the availability zone or data center in which this server runs. Clients "
-      "normally look for the server with the lowest latency. They skip this search if all "
-      "servers are in the same zone. Default: none",
-      .set = set_zone, .expected = "a name of at most 63 letters, digits, '.', '-' and '_'" },
+      "Name of the availability zone or data center in which this server runs. If all "
+      "servers have the same zone, clients do not measure latencies to find the nearest "
+      "server. Default: none",
+      .set = set_zone, .expected = "a name of at most 63 characters (letters, digits, "
+                                   "dots, hyphens and underscores)" },
     { "lead-priority", CONFIG_NUMBER,
-      "Priority of this server for becoming the leader, from 0 to 1000. The leader hands "
-      "leadership to a voting server that has a higher priority. That server must first "
-      "have been up to date for 10 seconds. Default: 0",
+      "How strongly the cluster prefers this server as its leader, from 0 to 1000. A "
+      "voting server with a higher priority than the leader takes over after it has been "
+      "up to date for 10 seconds. Default: 0",
       AT(placement.lead_priority), .max = LEAD_PRIORITY_MAX },
     { "tls", CONFIG_PARSED,
-      "PEM files with this server's private key, its certificate and the CA certificate. "
-      "This setting enables TLS. `tidelock cert new` writes the key and both certificates "
-      "to a single file. Default: disabled",
+      "Enables TLS. List the PEM files that contain this server's private key, its "
+      "certificate and the CA certificate. A file from `tidelock cert new` contains all "
+      "three. Default: disabled",
       .set = set_tls,
       .expected = "one or more full paths of PEM files, separated by commas",
       .explain = explain_path },
     { "tls-peers", CONFIG_PARSED,
-      "Certificate names that this server accepts from the cluster's other servers. Set "
-      "this key if you use your own CA. Each name is a DNS name (such as "
-      "`*.tidelock.svc`), an IP address or a URI. This key requires `tls`.",
+      "Names that identify the cluster's servers when you use your own CA. A certificate "
+      "from that CA counts as a server's certificate if it contains one of these names. "
+      "Each name is a DNS name (such as `*.tidelock.svc`), an IP address or a URI. "
+      "Requires the `tls` setting.",
       .set = set_tls_peers, .expected = "names separated by commas" },
     { "access", CONFIG_PARSED,
-      "Access control mode. `open` does not check permissions. `closed` requires TLS and "
-      "enforces user permissions. `permissive` allows all requests, with or without TLS, "
-      "but records the requests that `closed` would deny. `watch` is an older name for "
-      "`permissive`. Default: permissive if tls is set, otherwise open",
+      "Whether the server enforces permissions. `open`: allow every request. `closed`: "
+      "require TLS and enforce permissions. `permissive`: allow every request, but "
+      "record those that `closed` would deny. In permissive mode, TLS is optional for "
+      "clients. The value `watch` is an older name for `permissive`. Default: permissive "
+      "if tls is set, otherwise open",
       .set = set_access, .expected = "open, permissive or closed" },
     { "audit", CONFIG_PARSED,
-      "What the server records in the audit log, which is in the `audit` subdirectory of "
-      "the data directory. The value `admin` records logins, denied requests and "
-      "administrative actions. The value `writes` records these events and every write. If "
-      "`access` is `open`, `admin` records nothing, but `writes` still records every "
-      "write. Default: admin",
+      "Which events go into the audit log. `admin`: logins, denied requests and "
+      "administrative actions. `writes`: those events, plus every write. On a server "
+      "without access control (`access = open`), only writes can be recorded. The log is "
+      "in the `audit` subdirectory of the data directory. Default: admin",
       .set = set_audit, .expected = "admin or writes" },
     { "log-level", CONFIG_PARSED,
       "Lowest severity of the messages that the server logs. Default: info",

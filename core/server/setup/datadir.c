@@ -75,9 +75,8 @@ static int lock_take(struct datadir *d, char *why)
 
 /* Appended to what is said of a directory that must not vote: the way back. */
 #define COME_BACK \
-    "To rejoin the cluster, start this server with --join HOST:PORT --rejoin. HOST:PORT " \
-    "is the client address of a running server. Rejoining moves the old data into a " \
-    "subdirectory"
+    "To rejoin the cluster, start this server with --join HOST:PORT --rejoin, using the " \
+    "client address of a running server. The old data is kept in a subdirectory"
 
 static bool has_memory(const struct datadir *d)
 {
@@ -105,8 +104,9 @@ static int log_expect(const struct datadir *d, const struct config *c, char *why
     if (!d->identity.joined || d->identity.is_new) return 0;
     if (config_is_alone(c) || !is_empty(d->log)) return 0;
     snprintf(why, CONFIG_WHY_MAX,
-             "%s is missing or empty, and this server cannot safely vote without its log. "
-             "Restore the log, or rejoin. " COME_BACK,
+             "the log directory %s is missing or empty, and this server cannot safely "
+             "vote without its log. Restore the log if you can; otherwise "
+             "rejoin. " COME_BACK,
              d->log);
     return ERR_DAMAGED;
 }
@@ -122,8 +122,8 @@ static int member_expect(const struct datadir *d, char *why)
     if (!d->identity.removed) return 0;
     snprintf(
         why, CONFIG_WHY_MAX,
-        "data directory %s can no longer be used, because this server was removed from the "
-        "cluster or has rejoined with another directory. Empty this directory, or "
+        "data directory %s can no longer be used: this server was removed from the "
+        "cluster, or it now uses another directory. Empty this directory, or "
         "rejoin. " COME_BACK,
         d->path);
     return ERR_NO_MEMBER;
@@ -147,7 +147,7 @@ static int move_one(const struct datadir *d, const char *aside, const char *name
     snprintf(to, sizeof to, "%s/%.255s", aside, name);
     if (rename(from, to) == 0 || errno == ENOENT) return 0;
     return os_fail(why, CONFIG_WHY_MAX, from,
-                   "move this old data into the aside-* subdirectory");
+                   "move it into the subdirectory for old data (aside-*)");
 }
 
 /* The identity goes last: a crash between leaves one without a log, which is refused. */
@@ -232,8 +232,9 @@ static int identity_missing(struct datadir *d, struct config *c, char *why)
                      : identity_found(&d->identity, d->path, c, why);
     }
     snprintf(why, CONFIG_WHY_MAX,
-             "%s contains server data but no identity file: restore the file `identity`, "
-             "or empty the directory and join the cluster again with --join",
+             "data directory %s contains server data but no identity file. Restore the "
+             "file named `identity`. If you have no copy, empty the directory and start "
+             "the server with --join",
              d->path);
     return ERR_DAMAGED;
 }

@@ -38,9 +38,9 @@ int datadir_copy_expect_whole(const char *folder, char why[CONFIG_WHY_MAX])
         snprintf(path, sizeof path, "%s/%s", folder, e->d_name);
         if (!is_data(path)) continue;
         snprintf(why, CONFIG_WHY_MAX,
-                 "%.300s is a data directory inside another data directory: move the inner "
-                 "directory elsewhere, and pass its new path to --from. Such nesting "
-                 "happens when `cp -a` copies to a directory that already exists",
+                 "%.300s is a data directory inside another data directory, perhaps "
+                 "because `cp -a` copied into an existing directory. Move the inner "
+                 "directory elsewhere, and pass its new path to --from",
                  path);
         code = ERR_CONFIG;
     }
@@ -67,7 +67,7 @@ static int copy_bytes(int from, int to, const char *path)
     }
     if (got < 0)
         return os_fail(copying.why, CONFIG_WHY_MAX, path,
-                       "copy this file, because the original under --from is unreadable");
+                       "read the original of this file in the --from directory");
     return fsync(to) == 0 ? 0 : os_fail(copying.why, CONFIG_WHY_MAX, path, "sync it");
 }
 

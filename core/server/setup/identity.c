@@ -221,8 +221,8 @@ static int format_parse(struct identity *i, char **at, const char *path, char *w
     if (number == IDENTITY_FORMAT_LEVEL_1) return 0;
     if (number != IDENTITY_FORMAT) {
         snprintf(why, CONFIG_WHY_MAX,
-                 "%s: another version of Tidelock wrote this file, in a format (%.20s) "
-                 "that this version cannot read: run the version that wrote the file",
+                 "%s: this version of Tidelock cannot read the file's format (%.20s). "
+                 "Run the version that wrote the file",
                  path, format);
         return ERR_OTHER_VERSION;
     }
@@ -270,8 +270,8 @@ static int other(char *why, const char *folder, const char *what, const char *th
                  const char *ours)
 {
     snprintf(why, CONFIG_WHY_MAX,
-             "%s belongs to %s %.64s, but this server is configured as %s "
-             "%.64s",
+             "data directory %s belongs to %s %.64s, but this server is configured as %s "
+             "%.64s. Correct the configuration, or use another data directory",
              folder, what, theirs, what, ours);
     return ERR_CONFIG;
 }
@@ -311,9 +311,9 @@ static int members_compare(struct identity *i, struct config *c, const char *kno
         i->superseded = true;
     } else if (!config_members_adopt(c, known) || !fits(c, configured)) {
         snprintf(why, CONFIG_WHY_MAX,
-                 "%.100s: `members` was %.150s at the first start, but is now %.*s. "
-                 "Editing `members` cannot change an existing cluster: remove the setting, "
-                 "and use `tidelock member` instead",
+                 "%.100s: `members` was %.150s at the first start, but is now %.*s. The "
+                 "`members` setting only creates a cluster, so remove it from the "
+                 "configuration. To add or remove servers, use `tidelock member`",
                  i->folder, known, (int) (members.len < 150 ? members.len : 150),
                  (const char *) members.ptr);
         code = ERR_CONFIG;

@@ -247,7 +247,7 @@ static void give_up_place(struct attempt *a)
     if (a->lost_presence == THERE) {
         snprintf(text, sizeof text,
                  "server %u is already running, so its ID is taken: give this server "
-                 "another id, or use --join",
+                 "another `id`, or use --join to let the cluster assign an ID",
                  id);
         end(a, ERR_MEMBER_EXISTS, text);
         return;

@@ -109,7 +109,7 @@ def the_page_requires_a_valid_key() -> None:
     browser.open("http://%s/" % cluster.admin_ports[cluster.leader()])
     assert "prod" not in browser.wait_for("Sign in")
     browser.submit("key", "oncall.9." + "A" * 43)
-    browser.wait_for("The key is unknown")
+    browser.wait_for("The access key is unknown")
     browser.check_layouts("login")
     browser.open("http://%s/livez" % cluster.admin_ports[observer])
     browser.wait_for("ok")
@@ -262,7 +262,8 @@ def a_lost_quorum() -> None:
     during = metrics_when(lambda m: value(m, "has_leader") == [0], tolerated=None)
     same(alerts(during), {"TidelockHasNoLeader", "TidelockServerIsAway"})
     assert "member remove" not in doctor_reports(2, "the cluster has no leader")
-    browser.wait_for("cannot serve clients", "only 1 of 3 voting servers", "Start or reconnect")
+    browser.wait_for("cannot serve clients", "only 1 of 3 voting servers",
+                     "Make sure that a majority")
     browser.check_layouts("outage")
 
 

@@ -185,8 +185,8 @@ static void too_many_members_are_counted(void)
         snprintf(members + strlen(members), sizeof members - strlen(members), "%d=h%d:1,", id, id);
     }
     IS(read_flags("--id", "1", "--data", "/d", "--members", members, NULL), ERR_CONFIG);
-    STR(why, "--members lists 17 servers, but the limit is 16: list only the servers "
-             "(usually three or five), not the clients");
+    STR(why, "--members has too many entries (17; the limit is 16): list only the "
+             "servers (usually three or five), not the clients");
 }
 
 static void lists_may_be_written_as_people_have_them(void)
@@ -253,10 +253,11 @@ static void numbers_may_have_their_unit_and_switches_other_words(void)
 static void what_a_shell_would_expand_is_no_directory(void)
 {
     IS(read_flags("--id", "1", "--data=~/state", NULL), ERR_CONFIG);
-    STR(why, "--data is ~/state, but ~ and $ are not expanded: write the full path");
+    STR(why, "--data cannot be ~/state, because ~ and $ are not expanded: write the full "
+             "path");
     IS(read_text("id = 1\ndata = $HOME/state\n"), ERR_CONFIG);
-    refused_at(2, "data is $HOME/state, but ~ and $ are not expanded: write the full "
-                  "path");
+    refused_at(2, "data cannot be $HOME/state, because ~ and $ are not expanded: write "
+                  "the full path");
 }
 
 static void what_could_be_a_comment_or_a_value_is_refused(void)
@@ -295,9 +296,9 @@ static void a_directory_with_the_old_literal_name_is_not_left_behind(void)
     OK(mkdir(literal, 0700) == 0);
     IS(read_text(text), ERR_CONFIG);
     snprintf(want, sizeof want,
-             "the `data` setting now means %s/a, but release 0.1.0 read the same setting "
-             "as %s. That old directory still exists: rename it to %s/a. To keep the old "
-             "name instead, write data = \"%s\"",
+             "this release reads the `data` setting as %s/a, but release 0.1.0 read it "
+             "as %s, and that directory still exists. To keep your data, rename the old "
+             "directory to %s/a. To keep the old name instead, write data = \"%s\"",
              folder, literal, folder, literal);
     STR(why, want);
     IS(read_flags("--config", file, "--data", "/d", NULL), 0);
@@ -442,7 +443,8 @@ static void the_hash_of_a_cluster_tells_names_and_members_apart(void)
 static void a_line_that_ends_as_elsewhere_is_told(void)
 {
     IS(read_text("id = 1\ndata = /none/state;\n"), ERR_CONFIG);
-    refused_at(2, "data is /none/state;: remove the semicolon at the end of the line");
+    refused_at(2, "data cannot be /none/state;: remove the semicolon at the end of the "
+                  "line");
 }
 
 static const char *host = "machine";
@@ -548,7 +550,8 @@ static void what_goes_with_tls_is_refused_without_it(void)
     IS(read_text("dev = true\nclient = 0.0.0.0:7400\ntls = /a/all.pem\naccess = closed\n"), 0);
     OK(!config_is_exposed(&c));
     IS(read_text("tls = ~/server.pem\n"), ERR_CONFIG);
-    refused_at(1, "tls is ~/server.pem, but ~ and $ are not expanded: write the full path");
+    refused_at(1, "tls cannot be ~/server.pem, because ~ and $ are not expanded: write "
+                  "the full path");
 }
 
 int main(void)
