@@ -131,9 +131,9 @@ static bool check_characters(struct rule_reader *r, struct bytes line)
         if (c == 0) continue;
         return rule_mistake(
             r,
-            "the rule contains U+%04X, which is invisible or looks like an ASCII "
-            "character: retype the rule. If the character is part of a node name, put the "
-            "name in \"quotes\" and write \\ before the character",
+            "the rule contains U+%04X, an invisible or look-alike character that often "
+            "comes from pasted text: retype the rule. If a node name really contains "
+            "this character, quote the name and put a backslash before the character",
             c);
     }
     return true;
@@ -151,8 +151,8 @@ static bool read_path(struct rule_reader *r, struct bytes rest)
     if (r->rule.only && !bytes_equal(word, BYTES_LIT("only"))) {
         return rule_mistake(
             r,
-            "unexpected `%s` after the path: if the path contains spaces, put it in "
-            "\"quotes\". Nothing may follow a path except the keyword `only`",
+            "unexpected `%s` after the path, where the rule must end or continue with "
+            "the keyword `only`. If the path contains spaces, put it in \"quotes\"",
             rule_shown(word, text));
     }
     if (!rule_word(&rest, &word)) return true;

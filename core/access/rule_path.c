@@ -47,8 +47,9 @@ static bool check_plain(struct rule_reader *r, struct bytes rest)
         return true;
     }
     return rule_mistake(r,
-                        "unexpected `%c` in the path: write one path per rule; if a node "
-                        "name contains `%c`, put that name in \"quotes\"",
+                        "unexpected `%c` in the path. To list several paths, write one "
+                        "path per rule. If `%c` is part of a node name, put that name in "
+                        "\"quotes\"",
                         c, c);
 }
 
@@ -66,8 +67,9 @@ static bool check_quoted(struct rule_reader *r, struct bytes rest)
         return true;
     return rule_mistake(
         r,
-        "unexpected `%c` at the start or end of a node name: write one path per rule. If "
-        "the character is part of the name, write `\\%c` inside \"quotes\"",
+        "unexpected `%c` at the start or end of a quoted node name. To list several "
+        "paths, write one path per rule. If the character is part of the name, escape it "
+        "as `\\%c`",
         c, c);
 }
 
@@ -76,8 +78,9 @@ static bool read_star(struct rule_reader *r, struct bytes *rest)
     rule_skip(rest, 1);
     if (!at_name_start(&r->rule.path) ||
         (rest->len > 0 && !is_one_of(rest->ptr[0], "/ \t"))) {
-        return rule_mistake(r, "* must be a whole path component, as in /apps/*/secrets; "
-                               "write \\* inside \"quotes\" for a literal star");
+        return rule_mistake(r, "the wildcard * must be a whole path component, as in "
+                               "/apps/*/secrets. If a node name contains a star, quote "
+                               "the name and escape the star, as in \"a\\*b\"");
     }
     buf_put_u8(&r->rule.path, RULE_ANY);
     return true;

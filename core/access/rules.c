@@ -492,14 +492,15 @@ static bool own_read(const struct rule_reader *reader, const struct rules_source
 
     if (l->denies) {
         wrong =
-            "cannot be used in a deny rule: remove the user's `allow own` rule instead. To "
-            "exclude a single recipe, write `deny admin /tidelock/recipes/NAME`";
+            "cannot be used in a deny rule. To end a user's ownership of recipes, remove "
+            "the `allow own` rule. To stop the user from changing one recipe, write "
+            "`deny admin /tidelock/recipes/NAME`";
     }
     while (wrong == NULL && rule_word(&names, &name)) {
         if (own_name_is_valid(name)) continue;
-        wrong = "is not a recipe name or a prefix such as pay_*. An ownership rule has "
-                "the form `allow own RECIPE... PATH`; put other permissions in a "
-                "separate rule";
+        wrong = "is not a recipe name or a prefix such as pay_*. Only those may follow "
+                "`allow own`, as in `allow own pay_* /apps/pay`. Put other permissions "
+                "in a separate rule";
     }
     if (wrong != NULL) tell(reader, why, wrong, name);
     l->words = PERMISSION_DATA;
@@ -520,8 +521,8 @@ static const char *unknown_word(struct bytes word)
     if (names_function(word))
         return "is not a function that clients can call: check its name";
     if (bytes_equal(word, BYTES_LIT("own")))
-        return "must directly follow `allow`, and recipe names must come next, as in "
-               "`allow own pay_* /apps/pay`";
+        return "is misplaced or has no recipe names after it: write an ownership rule as "
+               "`allow own RECIPE... PATH`";
     return "is not a permission or a recipe. The permissions are read, create, write, "
            "delete, admin, own, backup and monitor. To see the recipes, run `tidelock "
            "recipe list`";
@@ -544,8 +545,8 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
 
         if (!known && cluster_permission_find(word, &cluster)) {
             tell(reader, why,
-                 "is not a recipe. To grant the cluster-wide permission, write @ before "
-                 "the name, as in `allow @backup /`",
+                 "is not a recipe. If you mean the cluster-wide permission, write @ "
+                 "before the name, as in `allow @backup /`",
                  word);
             return false;
         }
@@ -567,7 +568,8 @@ static bool words_read(struct rules *r, const struct rule_reader *reader,
         const uint64_t bit = right != 0 ? (uint64_t) right : recipe_word(r, word);
         if (bit == 0) {
             tell(reader, why,
-                 "exceeds the limit of 59 recipe and function names in one user's rules",
+                 "cannot be added: one user's rules can name at most 59 different "
+                 "recipes and functions",
                  word);
             return false;
         }
@@ -582,8 +584,8 @@ static bool fits_reserved(const struct rule_reader *reader, const struct line *l
 {
     if (!path_is_reserved(l->path) || l->words == PERMISSION_ADMIN) return true;
     tell(reader, why,
-         "is a path reserved for the servers, where only the `admin` permission can be "
-         "granted",
+         "is a path reserved for the servers: a rule for this path may name only the "
+         "`admin` permission",
          l->path);
     return false;
 }
@@ -682,8 +684,9 @@ static bool ancestry_add(struct ancestry *a, struct bytes name, unsigned line)
                              "own rules, directly or through other users");
     }
     if (ancestors_count(a) > RULES_INHERITED_MAX) {
-        return ancestry_fail(
-            a, line, name, "exceeds the limit: a user can inherit from at most 1000 users");
+        return ancestry_fail(a, line, name,
+                             "cannot be added: a user can inherit rules from at most 1000 "
+                             "users");
     }
     snprintf(added.name, sizeof added.name, "%.*s", (int) name.len,
              (const char *) name.ptr);

@@ -19,16 +19,17 @@
     X(SESSIONS, "user-sessions-max", "sessions", "close some sessions")                    \
     X(WATCHES, "user-watches-max", "watches on this server", "remove some watches")        \
     X(WAITING_CALLS, "user-waiting-calls-max", "waiting calls", "cancel some calls")       \
-    X(WAITING_BYTES, "user-waiting-bytes-max", "bytes of waiting calls",                   \
+    X(WAITING_BYTES, "user-waiting-bytes-max", "bytes of data in waiting calls",           \
       "cancel some calls")                                                                 \
-    X(RESULT_BYTES, "user-result-bytes-max", "bytes of stored results",                    \
-      "acknowledge results or close sessions")                                             \
+    X(RESULT_BYTES, "user-result-bytes-max", "bytes of stored write results",              \
+      "close some sessions to discard their results")                                      \
     X(REQUESTS, "user-requests-max", "requests in flight", "send fewer requests at once")  \
     X(REQUEST_BYTES, "user-request-bytes-max", "bytes of requests in flight",              \
       "send fewer requests at once")                                                       \
     X(OUTPUT_BYTES, "user-output-bytes-max", "bytes of unread responses",                  \
-      "read responses sooner")                                                             \
-    X(BINDINGS, "user-bindings-max", "triggers, timers and migrations", "remove some")     \
+      "make the client read responses faster")                                             \
+    X(BINDINGS, "user-bindings-max", "triggers, timers and migrations",                    \
+      "remove unused recipes")                                                             \
     X(RATE, "user-requests-per-second", "requests per second", "send fewer requests")      \
     X(WORK, "user-work-percent", "percent of the server's time", "send fewer requests")
 

@@ -141,8 +141,8 @@ static const char *judge_cells(struct backup_in *in, struct bytes cells)
         in->bytes += key.len + value.len;
         if (!machine_place_peek(key, value, &slot)) continue;
         if (slot != in->head.slot) {
-            return "the backup is damaged: its data and its header have different log "
-                   "positions";
+            return "the backup is damaged: the log position in its header does not match "
+                   "its contents";
         }
         in->place_seen = true;
     }
@@ -160,13 +160,13 @@ static int judge_counts(struct backup_in *r, struct bytes body)
 
     if (!reader_done(&counts) || cells != r->cells || bytes != r->bytes || !r->place_seen) {
         return records_refuse(&r->records,
-                              "the backup is damaged: the number or size of its entries "
-                              "differs from the recorded totals");
+                              "the backup is damaged: its entries do not add up to the "
+                              "count and size recorded at the end of the file");
     }
     const int code = records_next(&r->records, &kind, &body);
     if (code != 0 || kind == RECORD_END) return code;
     return records_refuse(&r->records, "the backup is damaged: it has unexpected data "
-                                       "after the record with its totals");
+                                       "after its final record");
 }
 
 int backup_next(struct backup_in *r, struct bytes *cells)

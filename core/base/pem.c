@@ -43,9 +43,9 @@ const char *pem_wrong_format(struct bytes file)
         return "the file is a Base64-encoded PEM file: decode it with `base64 -d`";
     }
     if (!is_der(file)) return NULL;
-    return "the file is in a binary format (PKCS#12, PKCS#7 or DER): convert it to PEM "
-           "with `openssl pkcs12 -nodes`, `openssl pkcs7 -inform der -print_certs` or "
-           "`openssl x509 -inform der`";
+    return "the file is in a binary format: convert it to PEM with `openssl pkcs12 "
+           "-nodes` (for PKCS#12), `openssl pkcs7 -inform der -print_certs` (PKCS#7) or "
+           "`openssl x509 -inform der` (DER)";
 }
 
 /* --- parts --- */

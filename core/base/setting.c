@@ -61,8 +61,8 @@ static const char *read_plain(struct setting *s)
         }
         if (after_blank &&
             (rest.ptr[0] == ';' || (at > 0 && bytes_begin_with(rest, BYTES_LIT("//"))))) {
-            return "contains ; or // after a space. To write a comment, begin it with #. "
-                   "To include these characters in the value, quote the value";
+            return "has a value with ; or //, which looks like a comment. Begin a "
+                   "comment with #, or quote the value to keep these characters";
         }
         after_blank = blank > 0;
         at += after_blank ? blank : 1;

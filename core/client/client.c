@@ -350,8 +350,8 @@ static const char *options_wrong(const tl_options *o)
         return "the option `reads` must be one of the TL_READS_ constants";
     }
     if ((o->reads == TL_READS_BOUNDED) != (o->max_lag_ms > 0)) {
-        return "set the option `max_lag_ms` when `reads` is TL_READS_BOUNDED, and leave "
-               "it 0 otherwise";
+        return "the option `max_lag_ms` is required when `reads` is TL_READS_BOUNDED, "
+               "and must be 0 in every other read mode";
     }
     if (session_ms == 0 && o->session_file != NULL) {
         return "the option session_file requires a session: set session_timeout_ms";

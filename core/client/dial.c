@@ -312,8 +312,8 @@ static const char *connect_why(const struct sockaddr_storage *to, int error)
     case ECONNREFUSED:
         return "the server that created this socket has exited";
     case EACCES:
-        return "this process has no write permission on the socket file: check the file's "
-               "mode, which the server sets from `client-mode`";
+        return "this process has no write permission on the socket file: check the "
+               "server's `client-mode` setting, which controls the file's permissions";
     default:
         return strerror(error);
     }

@@ -56,8 +56,8 @@ static _Thread_local bool last_maybe_done;
 const char *client_error_text(int code)
 {
     if (code != ERR_SESSION_EXPIRED) return error_text(code);
-    return "the session has expired, and its locks and ephemeral nodes are gone: close "
-           "this client and open a new one, or reopen its session";
+    return "the session has expired, and its locks and ephemeral nodes are gone: reopen "
+           "the session, or close this client and open a new one";
 }
 
 void client_warn_flags(const char *what, unsigned unknown)

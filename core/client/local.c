@@ -46,8 +46,8 @@ const char *local_begin(struct local *l, const char *servers, int *code)
     const char *place = servers + sizeof scheme - 1;
     if (place[0] != '\0' && place[0] != '/') {
         snprintf(l->why, sizeof l->why,
-                 "use \"local:\" for an in-memory server, or \"local:/directory\" with an "
-                 "absolute path to store its data on disk");
+                 "the directory after \"local:\" must be an absolute path, as in "
+                 "\"local:/var/lib/app\". To keep the data in memory, omit the directory");
         *code = ERR_CONFIG;
         return NULL;
     }

@@ -35,7 +35,8 @@ static const struct object_kind mirror_kind = { .end = mirror_end, .free = mirro
 static const char *options_wrong(const tl_mirror_options *o)
 {
     if (o == NULL || (o->max_staleness_ms == 0 && o->linearizable == 0)) {
-        return "max_staleness_ms must be at least 1, unless the mirror is linearizable";
+        return "a mirror requires one of two options: set max_staleness_ms to at least "
+               "1, or set linearizable";
     }
     if (o->max_staleness_ms != 0 && o->linearizable != 0) {
         return "a linearizable mirror is never stale: omit max_staleness_ms";
@@ -139,7 +140,8 @@ static int read_end(tl_mirror *m, int code)
     if (code == 0) return 0;
     return client_fail(
         code, code == ERR_STALE
-                  ? "the mirror cannot serve this read from memory: read from a server"
+                  ? "the mirror has no up-to-date local copy of this data: read from a "
+                    "server instead"
                   : NULL);
 }
 

@@ -57,7 +57,8 @@ static int find_deadline(tl_client *c, const tl_lock *lock, uint64_t sent_ms,
     }
     *deadline_ms = sent_ms + (uint64_t) remaining_ms;
     if (client_now_ms() < *deadline_ms) return 0;
-    return client_fail(ERR_NO_NODE, "the lock was lost before the caller could use it");
+    return client_fail(ERR_NO_NODE, "the lock was granted, but its hold time ran out "
+                                    "before the call returned");
 }
 
 static void build_release(struct client_call *call, tl_client *c, const tl_lock *locks,

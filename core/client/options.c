@@ -4,7 +4,8 @@
 
 static const char size_wrong[] = "options.size must be sizeof(tl_call_options)";
 static const char lag_wrong[] =
-    "set the option `max_lag_ms` when `consistency` is \"bounded\", and omit it otherwise";
+    "the option `max_lag_ms` is required with consistency \"bounded\", and is not "
+    "allowed with any other consistency";
 
 static bool is_zero(const char *from, const char *to)
 {

@@ -194,8 +194,9 @@ static int reject_built_in(const struct put_directory *d, struct bytes name)
         if (d->files[i].exists || !bytes_equal(bytes_str(d->files[i].name), name)) continue;
         return put_fail(
             ERR_REFUSED,
-            "%s is a built-in recipe; rename your file. To replace the built-in recipe "
-            "instead, deploy the file once with `tidelock recipe put --shipped`",
+            "%s is a built-in recipe, so your file needs another name. If you intend to "
+            "replace the built-in recipe, first deploy the file with `tidelock recipe "
+            "put --shipped`",
             d->files[i].name);
     }
     return 0;

@@ -145,8 +145,9 @@ struct secure *client_tls_new_with(const struct access *a, const char *path,
     files = a->pem.len > 0 ? path : files_of(files);
     if (files != NULL) return secure_begin(a, files, host, why);
     snprintf(why, CLIENT_TLS_WHY_MAX,
-             "%.200s: the CA certificate is missing, so the client cannot use TLS to send "
-             "its key: append the cluster's ca.pem (from `tidelock cert new`) to this file",
+             "%.200s: the CA certificate is missing from this access file, and the "
+             "client needs it to connect over TLS. Append the cluster's ca.pem, which "
+             "`tidelock cert new` created",
              path);
     return NULL;
 }

@@ -64,8 +64,8 @@ void turn_close(tl_client *c)
 static void must_be_open(bool is_open)
 {
     if (is_open) return;
-    fputs("tidelock: the application closed the client's file descriptors, for example "
-          "with closefrom(): close the client before you close its descriptors\n",
+    fputs("tidelock: the application closed file descriptors that an open client still "
+          "uses. Call tl_close() before closefrom() or similar calls\n",
           stderr);
     abort();
 }

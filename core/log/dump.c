@@ -138,15 +138,14 @@ static int judge(const struct dump *d, const struct log_walked *end, char *why,
     if (damage->places == 0) return 0;
     if (!damage->proven) {
         return log_why(why, why_size, ERR_DAMAGED,
-                       "%s. It is not safe to start a server with this log, because it "
-                       "may have lost consensus records (Paxos promises or votes). Damaged "
-                       "regions found: %u",
+                       "%s. A server cannot safely start with this log, because the log "
+                       "may have lost Paxos promises or votes. Damaged regions found: %u",
                        damage->last, damage->places);
     }
     return log_why(why, why_size, ERR_DAMAGED,
-                   "%s. The damage is harmless if the server's state database already "
-                   "includes the changes up to log position %" PRIu64 ". Otherwise it is "
-                   "not safe to start a server with this log. Damaged regions found: %u",
+                   "%s. The damage may be harmless: to find out, start the server. The "
+                   "server starts only if its state database already has the affected "
+                   "changes (up to log position %" PRIu64 "). Damaged regions found: %u",
                    damage->last, damage->slot_max, damage->places);
 }
 

@@ -13,10 +13,9 @@
 
 /* What a person can do about a log that a server must not vote with. */
 #define LOG_DAMAGE_ADVICE                                                                  \
-    "; nothing was changed. Restore the file, or keep this server stopped. "               \
-    "Alternatively, start the server with --join HOST:PORT --rejoin, which moves the old " \
-    "data aside and rejoins the cluster. HOST:PORT is the client address of a running "    \
-    "server"
+    "; nothing was changed. To repair this server, restore the log file or rejoin the "    \
+    "cluster. To rejoin, start the server with `--join HOST:PORT --rejoin`, giving the "   \
+    "client address of a running server. Rejoining moves the old data aside"
 
 enum {
     LOG_BLOCK =

@@ -90,7 +90,7 @@ static const char *on_record(void *ctx, const struct log_scan *scan,
     (void)batch;
     base_merge(&rec->base, &(struct log_base){ r->promised, r->chosen, r->boot });
     if (!log_index_note(&l->index, r, e))
-        return "a record whose log position is outside the valid range";
+        return "a log record with an invalid log position";
     if (r->vote.slot > s->slot_max) s->slot_max = r->vote.slot;
     if (r->kind == LOG_VOTE && r->vote.slot > l->index.chosen) {
         rec->votes[r->vote.slot % WINDOW_MAX].slot = r->vote.slot;
@@ -177,18 +177,16 @@ static int wrong_identity(const struct log_recovery *rec, char *why, size_t why_
 
 static int must_not_vote(const struct log_damage *d, char *why, size_t why_size)
 {
-    char held[96] = "";
-
-    if (d->proven) {
-        snprintf(held, sizeof held,
-                 " (unless the state database already includes log position %" PRIu64 ")",
-                 d->slot_max);
+    if (!d->proven) {
+        return log_why(why, why_size, ERR_DAMAGED,
+                       "%s. The server cannot safely start, because the log may have lost "
+                       "Paxos promises or votes" LOG_DAMAGE_ADVICE,
+                       d->last);
     }
     return log_why(why, why_size, ERR_DAMAGED,
-                   "%s. The log may have lost consensus records (Paxos promises or "
-                   "votes)%s, so the server cannot safely start with this log"
-                   LOG_DAMAGE_ADVICE,
-                   d->last, held);
+                   "%s. The server cannot safely start, because the log may have lost "
+                   "Paxos promises or votes up to log position %" PRIu64 LOG_DAMAGE_ADVICE,
+                   d->last, d->slot_max);
 }
 
 /* Of what was lost, and of what is older, nothing is handed out: an older vote for a slot
@@ -200,9 +198,9 @@ static void skip_damage(struct log_recovery *rec, const struct log_damage *d,
     if (d->slot_max > rec->base.chosen) rec->base.chosen = d->slot_max;
     log_index_forget(&rec->log->index, d->slot_max);
     snprintf(recovered->skipped, sizeof recovered->skipped,
-             "%s. No data is lost, because the state database already includes the "
-             "changes up to log position %" PRIu64 ". The damaged files will be deleted "
-             "automatically. Damaged regions found: %u",
+             "%s. No data is lost: the damage affects only changes that are already in "
+             "the state database (up to log position %" PRIu64 "). The server will "
+             "delete the damaged files. Damaged regions found: %u",
              d->last, d->slot_max, d->places);
 }
 

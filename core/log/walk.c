@@ -76,7 +76,7 @@ static int other_version(struct log_walk *w, uint64_t generation)
     log_files_name(generation, name);
     return log_why(w->why, w->why_size, ERR_OTHER_VERSION,
                    "%s/%s: the file was written by an incompatible version of Tidelock; "
-                   "start that version instead",
+                   "run the version that wrote it",
                    w->files->dir, name);
 }
 
@@ -90,7 +90,7 @@ static int judge_chain(struct log_walk *w, uint64_t generation, const struct log
     if (before->generation == 0) return 0;
     if (h->group_first <= before->number) {
         return damaged(w, generation, 0,
-                       "a log segment that does not continue the previous segment");
+                       "the log segment overlaps the previous segment");
     }
     if (before->torn_bytes > 0) {
         note_damage(w, before->generation, before->at, "a damaged group of records");

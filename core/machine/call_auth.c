@@ -12,9 +12,9 @@ static void deny(struct script_result *out, const char *user,
     out->outcome = SCRIPT_ERROR;
     out->code = ERR_NOT_PERMITTED;
     buf_printf(&out->message,
-               "user %s has no permission for this function of the recipe `%.*s`; ask an "
-               "administrator to run `tidelock user allow %s %.*s PATH`. That command "
-               "allows all of the recipe's functions; %.*s.FUNCTION allows only one",
+               "user %s has no permission for this function of the recipe `%.*s`. Ask an "
+               "administrator to run `tidelock user allow %s %.*s PATH`. To allow one "
+               "function instead of the whole recipe, write %.*s.FUNCTION in that command",
                user, len, name, user, len, name, len, name);
 }
 

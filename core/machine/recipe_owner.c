@@ -225,9 +225,9 @@ static enum owner_verdict judge(const struct owner_scope *s, const struct script
     if (!calling_owner_may_call(s, call)) {
         buf_printf(
             deny(out),
-            "the calling recipe is owned by user %s, who is not permitted to call "
-            "`%.*s.%.*s`; ask an administrator to run `tidelock user allow %s %.*s.%.*s "
-            "PATH`",
+            "a recipe calls other recipes with its owner's permissions, and user %s is "
+            "not permitted to call `%.*s.%.*s`. Ask an administrator to run `tidelock "
+            "user allow %s %.*s.%.*s PATH`",
             s->calling->owner.name, PRINTED(call->recipe), PRINTED(call->function),
             s->calling->owner.name, PRINTED(call->recipe), PRINTED(call->function));
         return OWNER_DENIES;
@@ -236,8 +236,8 @@ static enum owner_verdict judge(const struct owner_scope *s, const struct script
     if (call->event != NULL && call->event->path.len > 0 &&
         !owner_may_observe(s->rules, call->recipe, call->event->path)) { /* O2 */
         buf_printf(deny(out),
-                   "the trigger was skipped because its owner %s lacks read and write "
-                   "permission on the changed node",
+                   "the trigger was skipped, because user %s, who owns its recipe, needs "
+                   "both read and write permission on the changed node",
                    owner);
         return OWNER_IGNORES;
     }

@@ -117,8 +117,9 @@ void digests_tick(struct replica *r)
     if (r->time.now_ms - d->since_ms > DOUBT_MS) {
         if (d->doubts) {
             replica_stop(r, d->slot,
-                         "this server's data differs from the leader's data, and too few "
-                         "servers are reachable to determine which copy is correct");
+                         "this server's data differs from the leader's data. Too few "
+                         "other servers are reachable to decide which of the two has the "
+                         "correct data");
         }
         *d = (struct digests){ 0 };
     } else if (r->time.now_ms - d->asked_ms >= RESEND_MS) {

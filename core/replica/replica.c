@@ -480,8 +480,8 @@ static int replay(struct replica *r, uint64_t chosen, char *why, size_t why_size
         if (code != 0) {
             snprintf(why, why_size,
                      "the log entry at position %llu cannot be applied to the state "
-                     "database (%s). One of the two may be damaged. Also check that both "
-                     "come from the same server and the same point in time",
+                     "database (%s). Either the log or the database is damaged, or they "
+                     "were copied from different servers or at different times",
                      (unsigned long long) slot, error_text(code));
             return code;
         }

@@ -95,8 +95,9 @@ static void handle_failure(struct rocks *r)
         return;
     }
     log_line(LOG_WARN, "state",
-             "msg=\"the compaction that frees the space of deleted data failed. The server "
-             "will retry. Free some disk space or delete more nodes\" needs_bytes=%llu",
+             "msg=\"the compaction that frees the space of deleted data failed. The "
+             "compaction needs free disk space: add some, and the server retries "
+             "automatically\" needs_bytes=%llu",
              (unsigned long long) reclaim_room_bytes(r));
     atomic_store(&c->retry_ms, os_ms(CLOCK_MONOTONIC) + RETRY_MS);
     atomic_store(&c->phase, RECLAIM_SETTLING);

@@ -210,7 +210,7 @@ static rocksdb_t *open_earlier(const struct rocks *r, bool writes, char **error)
     if (db == NULL) return NULL;
     log_line(LOG_WARN, "state",
              "msg=\"the latest write to the state database is incomplete; the server "
-             "reverts that write and recovers the changes from the transaction log\" "
+             "discards the partial write and repeats it from the transaction log\" "
              "error=\"%s\"",
              *error);
     rocksdb_free(*error);

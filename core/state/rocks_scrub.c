@@ -182,8 +182,8 @@ void rocks_scrub_open(struct rocks *r)
 
     scrub_load(&r->audit, r->dir_fd, mark, is_new);
     if (r->audit.wrong)
-        set_differs(r, "the corruption was detected before the last "
-                       "restart");
+        set_differs(r, "the state database was marked as corrupt before the server last "
+                       "restarted");
 }
 
 /* Reads on from the cursor, and adds up. True: to the end. */

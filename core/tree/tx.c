@@ -302,8 +302,8 @@ static int count_used(struct tx *t, struct op *op)
     if (prefetches != NULL) return subtree_prefetches_request(prefetches, op->path, SUBTREE_PREFETCH_COUNT, t->zxid - 1);
     tx_why(
         t,
-        "a new quota cannot cover more than %d existing nodes; set quotas on smaller "
-        "subtrees instead",
+        "a quota cannot be added to a subtree that already has more than %d nodes; set "
+        "quotas on smaller subtrees instead",
         QUOTA_COUNT_MAX);
     return ERR_TOO_LARGE;
 }
@@ -434,7 +434,8 @@ static int resolve_life(struct tx *t, const struct tx_creation *how, struct op *
         return ERR_BAD_OPTION;
     }
     if (how->linger_ms > LINGER_MS_MAX || (how->linger_ms > 0 && !ephemeral)) {
-        tx_why(t, "a linger time requires an ephemeral node and must not exceed %u ms",
+        tx_why(t, "the lock delay (`linger_ms`) can be set only on an ephemeral node, "
+                  "and must not exceed %u ms",
                LINGER_MS_MAX);
         return ERR_BAD_OPTION;
     }

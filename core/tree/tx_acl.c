@@ -166,8 +166,8 @@ static int store_acl(struct tx *t, struct bytes path, struct node_acl acl)
     if (err != 0) return err;
     acl.list = acl_stored_form(acl.list);
     if (tx_append_acl(t, path, acl)) return 0;
-    tx_why(t, "cannot store the ACL, because a node that is not an ACL record is in the "
-              "way below " STORED_ACL_ROOT ": delete that node");
+    tx_why(t, "cannot store the ACL: the server keeps ACLs in " STORED_ACL_ROOT ", and an "
+              "unrelated node occupies a path that it needs there. Delete that node");
     return ERR_RESERVED;
 }
 
@@ -209,7 +209,7 @@ static int check_history(struct tx *t, const struct node_history *history, int32
         return ERR_BAD_OPTION;
     }
     if (history->version == -1 || aversion == -1) {
-        tx_why(t, "cannot restore the node: its data and ACL versions must not be -1");
+        tx_why(t, "cannot restore the node: -1 is not a valid data version or ACL version");
         return ERR_BAD_OPTION;
     }
     if (history->created > SEQUENCE_RAISE_MAX) {

@@ -103,7 +103,7 @@ test("an older source is refused, since the tree is newer", function(t)
   fill(t, 1)
   t:set(PATH, CENTS)
   local good <const>, why <const> = pcall(t.set, t, PATH, "return { f = function() end }")
-  local expected = "data is at version 2, but the new source code is written for version 1"
+  local expected = "data is at version 2, but the code being deployed expects the older version 1"
   t:ok(not good and tostring(why):find(expected, 1, true), why)
 end)
 

@@ -200,7 +200,7 @@ test("a team's recipe calls another team's function only with a rule for it", fu
   local web <const> = t:session { user = "web", rules = "allow own web_* /web" }
   web:put("web_any", t:get("/tidelock/recipes/owners"))
   local function call(name) return t:start("web_any.call", { name = name, args = { path = "/pay/a" } }) end
-  t:refused(call("pay_any.user"), "the calling recipe is owned by user web")
+  t:refused(call("pay_any.user"), "and user web is not permitted to call")
   t:set(RULES .. "web", "allow own web_* /web\nallow pay_any.get /pay")
   t:equal(call("pay_any.get"):value(), "1")
   t:refused(call("pay_any.set"), "not_permitted")
@@ -322,13 +322,13 @@ test("a rule for another team's function is enough for tx:call(), and only for t
     t:refused(client:start("web_more.g"), "not_permitted")
   end
   local guest <const> = t:session { user = "guest", rules = "allow web_any /web" }
-  t:refused(guest:start("web_any.call", get), "or the permission `pay_any.get`")
+  t:refused(guest:start("web_any.call", get), "or permission to call `pay_any.get`")
 end)
 
 test("a denial suggests a single function, and never one of the caller's own", function(t)
   local pay <const> = begin(t)
   local web <const> = t:session { user = "web", rules = "allow pay_any.get /web" }
-  t:refused(web:start("pay_any.get", { path = "/pay/a" }), "or the permission `pay_any.get`")
+  t:refused(web:start("pay_any.get", { path = "/pay/a" }), "or permission to call `pay_any.get`")
   local why <const> = pay:start("pay_any.get", { path = "/other/a" }):error().message
   t:ok(why:find("`read` permission on /other/a", 1, true) and not why:find("pay_any"), why)
 end)

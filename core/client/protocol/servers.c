@@ -131,9 +131,9 @@ static const char *mistake_of(struct bytes text)
         return "a Unix socket address must be unix:/path, with at most 107 characters";
     }
     if (text.len >= 6 && memcmp(text.ptr, "local:", 6) == 0) {
-        return "an in-process server (local:) works only in the C and Lua libraries, and "
-               "must be the only address. On the command line, start a server "
-               "with tidelockd --dev --data DIR";
+        return "`local:` cannot be used in a list of addresses or outside the C and Lua "
+               "libraries. Start a server with `tidelockd --dev --data DIR` and use its "
+               "address instead";
     }
     if (memmem(text.ptr, text.len, "://", 3) != NULL) {
         return "remove the scheme (the part up to ://)";

@@ -20,16 +20,22 @@ void txn_ask(struct resolver *r, const struct asker *a, struct bytes recipe)
 /* What it takes: "write at /apps/web". */
 void script_result_deny(struct script_result *out, const struct permission_request *who)
 {
-    char text[160];
+    const struct bytes at = buf_bytes(&who->denied_at);
+    const struct requirement needed = requirement_of(who->denied, at);
 
     script_result_clear(out);
     out->outcome = SCRIPT_ERROR;
     out->code = ERR_NOT_PERMITTED;
-    requirement_put(&out->message, requirement_of(who->denied, buf_bytes(&who->denied_at)));
-    if (path_is_reserved(buf_bytes(&who->denied_at))) return;
-    if (who->recipe[0] == '\0' || (who->denied & PERMISSION_ALONE) != 0) return;
-    snprintf(text, sizeof text, ", or the permission `%s` on the call's path", who->recipe);
-    buf_put_bytes_raw(&out->message, bytes_str(text));
+    if (path_is_reserved(at) || who->recipe[0] == '\0' ||
+        (who->denied & PERMISSION_ALONE) != 0) {
+        requirement_put(&out->message, needed);
+        return;
+    }
+    buf_printf(&out->message,
+               "requires the `%s` permission on %.*s, or permission to call `%s` on the "
+               "path given in the call",
+               needed.word, (int) needed.path.len, (const char *) needed.path.ptr,
+               who->recipe);
 }
 
 int txn_allowed(struct resolver *r)

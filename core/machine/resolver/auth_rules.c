@@ -98,8 +98,8 @@ bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why)
     }
     if (found) {
         buf_printf(why,
-                   "the user %.*s inherits these rules, including any deny rules, so they "
-                   "cannot be deleted: first end the inheritance with `tidelock user like "
+                   "these permission rules cannot be deleted while the user %.*s "
+                   "inherits them: first end the inheritance with `tidelock user like "
                    "%.*s %.*s --remove`",
                    (int) name.len, (const char *) name.ptr, (int) name.len,
                    (const char *) name.ptr, (int) user.len, (const char *) user.ptr);
@@ -144,9 +144,9 @@ int rules_stored_check(struct resolver *r, const struct want *w)
     if (!stores_rules(w)) return 0;
     if (is_temporary(w)) {
         return refuse(r, ERR_BAD_OPTION,
-                      "permission rules need a persistent node, not an ephemeral, "
-                      "container or TTL node. To "
-                      "give a user temporary access, run `tidelock user add --ttl`");
+                      "permission rules cannot be stored in an ephemeral, container or "
+                      "TTL node. To give a user temporary access, run `tidelock user add "
+                      "--ttl`");
     }
     if (bytes_equal(user, BYTES_LIT(PRINCIPAL_ADMIN_NAME))) {
         return refuse(r, ERR_BAD_PARAMS,

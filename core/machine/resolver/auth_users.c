@@ -231,8 +231,9 @@ static const char *change(struct resolver *r, const struct user_ask *u, uint64_t
         return "the name `anybody` is reserved for clients without a key: give them "
                "permissions with `tidelock user allow anybody PERMISSIONS PATH`";
     }
-    return "the name `admin` is reserved for the root user on the server's host. To create "
-           "an administrator, run `tidelock user add NAME --admin` with another name";
+    return "the user name `admin` is reserved for the Unix root user on a server's host: "
+           "choose another name. To create an administrator, run `tidelock user add NAME "
+           "--admin`";
 }
 
 void user_resolve(struct resolver *r, const struct asker *a, const struct request *q)

@@ -252,9 +252,9 @@ int bindings_admit(struct resolver *r)
     r->out.outcome = SCRIPT_ERROR;
     r->out.code = ERR_OVER_QUOTA;
     buf_printf(&r->out.message,
-               "a cluster is limited to %d triggers on node changes, and this "
-               "deployment would raise the total to %" PRId64 ": remove unused recipes, or "
-               "use * to cover several paths with one trigger",
+               "a cluster is limited to %d triggers that watch nodes, and this "
+               "deployment would raise the total to %" PRId64 ". Remove unused recipes, "
+               "or merge triggers with a path pattern such as /jobs/*",
                EVENT_BINDINGS_MAX, count);
     return r->out.code;
 }

@@ -234,8 +234,8 @@ static int call_wait(struct resolver *r, struct parked_call *c, const struct req
         txn_skip_rejected(r, a, ERR_BUSY, bytes_str(call_limit(r, c)));
     } else if (!paths_are_few(paths_of_run(r))) {
         txn_refuse(r, a, ERR_OVER_BUDGET,
-                   BYTES_LIT("the call would wait for changes to all the paths that it "
-                             "read, but the limit is 1024: name the paths to wait for "
+                   BYTES_LIT("a call can wait on at most 1024 paths, and by default it "
+                             "waits on every path that it has read: choose fewer paths "
                              "with tx:wait(path)"),
                    -1);
     } else if (!txn_fits(r, 0)) {

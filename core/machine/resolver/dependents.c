@@ -298,7 +298,8 @@ static int check_not_migrating(struct update *u, struct bytes name, struct bytes
 }
 
 /* The host's message for a missing library would advise storing it, not keeping it. */
-static void first_error_put(struct update *u, const struct loaded *loaded)
+static void first_error_put(struct update *u, struct bytes recipe,
+                            const struct loaded *loaded)
 {
     for (struct reader l = reader_of(loaded->libraries); reader_left(&l) > 0;) {
         const struct bytes name = read_bytes(&l, SIZE_MAX);
@@ -307,9 +308,9 @@ static void first_error_put(struct update *u, const struct loaded *loaded)
             script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name).ptr != NULL) {
             continue;
         }
-        buf_printf(&u->first_error,
-                   "the first recipe in this list requires the library %.*s",
-                   (int) name.len, (const char *) name.ptr);
+        buf_printf(&u->first_error, "the recipe %.*s requires the library %.*s",
+                   (int) recipe.len, (const char *) recipe.ptr, (int) name.len,
+                   (const char *) name.ptr);
         return;
     }
     buf_put_bytes_raw(&u->first_error, loaded->value);
@@ -317,7 +318,7 @@ static void first_error_put(struct update *u, const struct loaded *loaded)
 
 static void broken_add(struct update *u, struct bytes name, const struct loaded *loaded)
 {
-    if (u->broken_count++ == 0) first_error_put(u, loaded);
+    if (u->broken_count++ == 0) first_error_put(u, name, loaded);
     else buf_put_text(&u->broken, ", ");
     buf_put_bytes_raw(&u->broken,
                       u->broken_count > BROKEN_NAMES_MAX ? BYTES_LIT("...") : name);
@@ -378,12 +379,12 @@ static int candidates_update(struct update *u, struct kv_overlay *candidates)
     buf_fini(&name);
     buf_fini(&key);
     if (code != 0 || u->broken_count == 0) return code;
-    buf_put_text(u->why, "these recipes would no longer load: ");
-    buf_put_bytes_raw(u->why, buf_bytes(&u->broken));
-    buf_put_text(u->why, " (");
-    buf_put_bytes_raw(u->why, buf_bytes(&u->first_error));
-    buf_put_text(u->why, "). Change or remove those recipes first, or deploy all changes "
-                         "at once with `tidelock recipe put DIR`");
+    buf_printf(u->why,
+               "these recipes would no longer load: %.*s (%.*s). Change or remove those "
+               "recipes first, or deploy all changes at once with `tidelock recipe put "
+               "DIR`",
+               (int) u->broken.len, (const char *) u->broken.ptr, (int) u->first_error.len,
+               (const char *) u->first_error.ptr);
     return ERR_REFUSED;
 }
 

@@ -119,7 +119,8 @@ void deployment_reject_own_hold(struct resolver *r)
     r->out.held = false;
     buf_clear(&r->out.message);
     buf_printf(&r->out.message,
-               "one request cannot both start a data migration of the recipe %.*s and fire "
-               "that recipe's triggers: deploy the recipe in a separate request",
+               "deploy the recipe %.*s in a separate request: the deployment starts a "
+               "data migration, so other writes in the same request must not fire the "
+               "recipe's triggers",
                (int) name.len, (const char *) name.ptr);
 }

@@ -97,8 +97,8 @@ static void refuse_early(struct resolver *r, const struct asker *a, const struct
 
     snprintf(
         detail, sizeof detail,
-        "the session's earlier write with seq %llu has not arrived: send that write "
-        "first, then resend this request",
+        "a session's writes must arrive in order, and seq %llu is missing: send that "
+        "write, then resend this one",
         (unsigned long long) s->last + 1);
     txn_refuse_unstored(r, a, ERR_BUSY, bytes_str(detail));
 }

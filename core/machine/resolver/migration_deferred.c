@@ -86,8 +86,8 @@ static void report_lost(struct resolver *r, struct bytes recipe, struct bytes fu
 {
     buf_clear(&r->out.message);
     buf_put_text(&r->out.message,
-                 "the trigger was skipped: it cannot run during a data migration, and the "
-                 "event is too large to save for later");
+                 "the trigger was skipped: events are queued during a data migration, "
+                 "but this event is too large to queue");
     script_undone(r, recipe, function);
 }
 

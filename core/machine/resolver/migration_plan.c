@@ -220,8 +220,8 @@ int migration_check_pinned(struct resolver *r, struct bytes names, struct buf *w
     }
     if (pinned) {
         buf_printf(why,
-                   "the recipe %.*s must stay unchanged until a data migration ends, in "
-                   "case the migration is rolled back; ",
+                   "the recipe %.*s cannot be changed now, because a rollback of the "
+                   "current data migration would need it; ",
                    (int) name.len, (const char *) name.ptr);
         (void) migration_check_member(r, buf_bytes(&lead), why);
     }
@@ -249,16 +249,17 @@ static int versions_check(struct bytes name, struct bytes bindings, uint64_t fro
     if (newest >= from && missing > newest) return 0;
     if (newest < from) {
         buf_printf(why,
-                   "%.*s: the recipe's data is at version %" PRIu64 ", but the new source "
-                   "code is written for version %" PRIu64 ": to return to the old data "
-                   "format, add a migration to version %" PRIu64 " that converts the "
-                   "data back",
+                   "%.*s: the recipe's data is at version %" PRIu64 ", but the code "
+                   "being deployed expects the older version %" PRIu64 ". Data versions "
+                   "can only increase: add a migration to version %" PRIu64 " that "
+                   "converts the data to the older format",
                    (int) name.len, (const char *) name.ptr, from, newest, from + 1);
     } else {
         buf_printf(why,
-                   "%.*s: the recipe's data is at version %" PRIu64 ", but the new source "
-                   "code has no migration to version %" PRIu64 ": add a migration to the "
-                   "recipe's `on` table for every version up to %" PRIu64,
+                   "%.*s: the recipe's data is at version %" PRIu64 ", but the new "
+                   "source code has no migration to version %" PRIu64 ". Add the missing "
+                   "migration: the recipe's `on` table needs one for each newer version "
+                   "up to %" PRIu64,
                    (int) name.len, (const char *) name.ptr, from, missing, newest);
     }
     return ERR_REFUSED;
@@ -369,8 +370,8 @@ int migration_begin(struct resolver *r, struct bytes names, struct buf *why)
         return ERR_NOT_ALL_READY;
     }
     if (plan_create(r, lead, names)) return 0;
-    buf_put_text(why, "the deployment is too large to start a data migration: deploy fewer "
-                      "recipes at once. It can include at most 1024 recipes and replace at "
-                      "most 1.5 MiB of source code");
+    buf_put_text(why, "a deployment with a data migration is limited to 1024 recipes and "
+                      "may replace at most 1.5 MiB of source code: deploy fewer recipes "
+                      "at once");
     return ERR_TOO_LARGE;
 }

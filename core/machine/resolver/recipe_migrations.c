@@ -45,9 +45,10 @@ static int check_progress(struct resolver *r, struct migration_state *s, bool sa
     s->repeats = same_at && !summary->reaches_nodes ? s->repeats + summary->writes : 0;
     if (!same_at || (summary->changes_data && s->repeats <= REPEATS_MAX)) return 0;
     return reject(r, ERR_REFUSED,
-                  "the migration would never finish, because its function returned the "
-                  "same cursor that it received in `event.at`: continue after that cursor, "
-                  "as in tx:each(path, event.at)");
+                  "the migration would never finish, because its function returned its "
+                  "starting position, `event.at`, unchanged. Each step must advance: "
+                  "iterate with tx:each(path, event.at), and return the last position "
+                  "processed");
 }
 
 /* Stores the undo records and the progress of a step whose function returned `at`. `member` may be

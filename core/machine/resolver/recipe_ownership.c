@@ -155,8 +155,8 @@ int ownership_assign(struct resolver *r, const struct want *w)
 
     if (!administers && bypasses_owner(w)) {
         return require_administrator(
-            r, "copying a recipe or creating it as a sequential node requires the "
-               "`admin` permission on /");
+            r, "creating a recipe with a node copy or a sequential create requires the "
+               "`admin` permission on /: use `tidelock recipe put` instead");
     }
     if (recipe.ptr == NULL || !is_write(w) || path_check(w->path) != 0) return 0;
     if (!administers && is_built_in(r, recipe)) {
@@ -185,9 +185,9 @@ static int check_patterns(struct resolver *r, struct bytes recipe, const char *o
 
         if (!has_path || owner_covers_pattern(rules, recipe, b.pattern)) continue;
         buf_printf(&r->tx.why,
-                   "the trigger %.*s.%.*s cannot watch %.*s, because the recipe's owner %s "
-                   "lacks read and write permission there: use a path within the owner's "
-                   "`allow own` rule",
+                   "the trigger %.*s.%.*s cannot watch %.*s: user %s, who owns the "
+                   "recipe, needs read and write permission there. Watch a path that "
+                   "this user's `allow own` rule covers",
                    PRINTED(recipe), PRINTED(b.function), PRINTED(b.pattern), owner);
         return ERR_NOT_PERMITTED;
     }

@@ -99,9 +99,10 @@ static int history_admit(struct resolver *r, uint64_t versions)
     if (versions <= SCRIPT_HISTORY_PINNED_MAX) return 0;
     buf_clear(&r->tx.why);
     buf_printf(&r->tx.why,
-               "the recipe has reached the limit of %d stored versions, and a waiting "
-               "call still uses the oldest one. Find that call with `tidelock recipe "
-               "waiting`, then cancel it or end its session",
+               "the recipe has reached the limit of %d stored versions. The oldest "
+               "version cannot be deleted, because a waiting call still uses it. Find "
+               "that call with `tidelock recipe waiting`, then cancel it or end its "
+               "session",
                SCRIPT_HISTORY_PINNED_MAX);
     return ERR_OVER_QUOTA;
 }

@@ -247,9 +247,9 @@ static int resolve_again(struct resolver *r, const struct asker *a, const struct
 
 static_assert(SESSION_RESULTS_MAX == 16384 && SESSION_CALLS_MAX == 4096, "messages say so");
 static const char full[] = "this session has reached the limit of 16384 unacknowledged "
-                           "results. Upgrade the client library, or use a separate "
-                           "session for calls that wait. If you are writing a client, "
-                           "acknowledge results with the `ack` option or `session.ack`";
+                           "results. The client library must acknowledge each result "
+                           "(with `ack` or `session.ack`): upgrade the library. As a "
+                           "workaround, make long-waiting calls in a separate session";
 
 static int resolve_waiting(struct resolver *r, const struct asker *a, const struct request *q,
                            struct bytes request)

@@ -83,8 +83,8 @@ static void run_apart(struct chain *c, const struct binding *b,
 
     if (tx_ops_left(&c->tx) == 0) {
         undone(c->events.r, b,
-               "the trigger was skipped, because earlier triggers used up the "
-               "transaction's limit on operations");
+               "the trigger was skipped, because earlier triggers already filled the "
+               "transaction with the maximum number of operations");
         return;
     }
     tx_begin_inside(&inside, &c->tx);

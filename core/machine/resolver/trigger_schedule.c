@@ -356,20 +356,20 @@ static int cursor_check(struct resolver *r, const struct timer *t,
     if (cursor.len > TIMER_CURSOR_BYTES_MAX) {
         return timer_reject(
             r, t, ERR_TOO_LARGE,
-            "the cursor that the scheduled function returned exceeds 4096 bytes: return "
-            "a short value, such as a name or a number");
+            "the scheduled function returned a cursor (the position at which to "
+            "continue) that exceeds 4096 bytes: return a short value, such as a node name");
     }
     if (r->tx.ops.len == 0 && bytes_equal(cursor, buf_bytes(&p->cursor))) {
         return timer_reject(r, t, ERR_SCRIPT_FAILED,
-                            "the scheduled function made no progress: it wrote nothing and "
-                            "returned the cursor that it received (`event.at`). Return nil "
-                            "to signal that the work is done");
+                            "the scheduled function made no progress: it wrote nothing "
+                            "and returned `event.at` unchanged. Return a new position to "
+                            "continue from, or nil when the work is done");
     }
     if (p->steps + 1 >= TIMER_STEPS_MAX) {
         return timer_reject(r, t, ERR_OVER_BUDGET,
-                            "the scheduled function asked to continue too many times in a "
-                            "row. It is called again whenever it returns a cursor, so "
-                            "return nil when the work is done");
+                            "the scheduled function was called too many times in a row "
+                            "without finishing. It is called again until it returns nil, "
+                            "so return nil when the work is done");
     }
     return 0;
 }

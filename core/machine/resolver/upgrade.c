@@ -44,15 +44,16 @@ static int judge(struct resolver *r, uint32_t to, char *why)
     }
     if (to < LEVEL_OLDEST || to > r->peers.newest || (to != from + 1 && to + 1 != from)) {
         snprintf(why, REASON_BYTES_MAX,
-                 "the cluster is at format level %u, and its leader supports levels %u to "
-                 "%u: request a supported level that is one higher or one lower",
+                 "cannot switch from format level %u to the requested level: the level "
+                 "changes by one at a time, and the leader supports only levels %u to %u",
                  (unsigned) from, (unsigned) LEVEL_OLDEST, (unsigned) r->peers.newest);
         return ERR_BAD_PARAMS;
     }
     if (to < from && r->permissions.mode == ACCESS_CLOSED) {
         snprintf(why, REASON_BYTES_MAX,
-                 "format level 1 does not support user accounts, so a rollback would lock "
-                 "out every client: first restart the servers with `access = open`");
+                 "a rollback to format level 1 would lock out every client, because that "
+                 "level has no user accounts. First restart the servers with `access = "
+                 "open`");
         return ERR_BAD_PARAMS;
     }
     if (to < from) return 0;

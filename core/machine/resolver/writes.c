@@ -88,8 +88,8 @@ static struct bytes refusal_of(struct resolver *r, const struct want *w, int cod
         buf_put_bytes_raw(text, BYTES_LIT("the client abandoned this request"));
     } else if (w->kind == WANT_ALIVE || w->kind == WANT_ZOOKEEPER) {
         buf_put_bytes_raw(
-            text, BYTES_LIT("the write is conditional on a session (`alive`) that has "
-                            "expired or was closed"));
+            text, BYTES_LIT("the session that this write depends on (its `alive` "
+                            "condition) has expired or was closed"));
     } else if (r->tx.why.len > 0) {
         buf_put_bytes_raw(text, BYTES_LIT(": "));
         buf_put_bytes_raw(text, buf_bytes(&r->tx.why));
@@ -111,9 +111,9 @@ static bool is_mirror_entry(struct bytes path)
 
 static int mirror_entry_reject(struct resolver *r)
 {
-    buf_printf(&r->tx.why, "this write would store an invalid setting for linearizable "
-                           "mirrors: use `tidelock mirror enable PATH --lease DURATION` "
-                           "instead");
+    buf_printf(&r->tx.why, "this path is reserved for the settings of linearizable "
+                           "mirrors, and the write is not a valid setting: use `tidelock "
+                           "mirror enable PATH --lease DURATION`");
     return ERR_BAD_OPTION;
 }
 
@@ -142,9 +142,9 @@ static int mirror_entry_check(struct resolver *r, const struct want *w)
     if (node_read(&r->tx.over.view, BYTES_LIT(MIRROR_DIRECTORY), &n) &&
         n.children >= MIRROR_SUBTREES_MAX) {
         buf_printf(&r->tx.why,
-                   "linearizable mirrors are already enabled for %d subtrees, which is "
-                   "the limit: disable one subtree, or replace several with their common "
-                   "parent",
+                   "linearizable mirrors can be enabled for at most %d subtrees: disable "
+                   "them for one subtree first. One entry for a parent path can replace "
+                   "several subtrees",
                    MIRROR_SUBTREES_MAX);
         return ERR_TOO_LARGE;
     }

@@ -93,7 +93,7 @@ def a_write_whose_forerunner_never_comes_is_told_so_and_its_connection_goes_on()
         raise AssertionError("it was done without the one before it")
     except Refused as e:
         same(e.name, "busy", "the refusal")
-        assert "write with seq 1 has not arrived" in str(e), e
+        assert "seq 1 is missing" in str(e), e
     client.answer(read)
     client.call("set", "/", b"", session=session.id, seq=1)
     client.call("set", "/", b"", session=session.id, seq=2)

@@ -90,7 +90,7 @@ def a_touch_renews_a_ttl_and_changes_nothing_else():
 @rule
 def what_does_not_fit_together_is_refused_with_a_reason():
     assert "TTL" in message("create", "/x", None, ttl_ms=5, container=True)
-    assert "linger time requires an ephemeral node" in message("create", "/x", None, linger_ms=5)
+    assert "can be set only on an ephemeral node" in message("create", "/x", None, linger_ms=5)
 
 
 def delete_steps(path):

@@ -135,7 +135,7 @@ def a_put_names_a_cycle_of_libraries() -> None:
 @rule
 def a_library_in_use_is_not_removed() -> None:
     fails(CONFLICT,
-          "would no longer load: wallet (the first recipe in this list requires the library unit)",
+          "would no longer load: wallet (the recipe wallet requires the library unit)",
           "recipe", "rm", "unit")
 
 

@@ -52,7 +52,7 @@ def add_checks_its_options_at_their_limits():
     rejects("node_exists", "already has this certificate", "user.add", "other", cert="c" * 512)
     rejects("bad_params", "invalid certificate name", "user.add", "other", cert="..")
     rejects("bad_params", "without a key", "user.add", "anybody")
-    rejects("bad_params", "reserved for the root user", "user.add", "admin")
+    rejects("bad_params", "reserved for the Unix root user", "user.add", "admin")
     rejects("no_node", "no such user", "user.remove", "other")
     rejects("no_node", "no key with this number", "user.remove", "limits", key=999999)
 

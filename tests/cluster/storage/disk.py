@@ -345,7 +345,7 @@ def damage_that_cost_nothing_is_skipped_and_other_damage_refused():
 
     flip_value(folder, b"value-050")
     status, text = verify(folder)
-    assert status == 1 and "harmless if the server's state database already includes" in text, text
+    assert status == 1 and "The damage may be harmless" in text, text
     nodes.start(1)
     nodes.servers[1].wait_serving(nodes.clients[1])
     with Connection(nodes.clients[1]) as c:
@@ -355,7 +355,7 @@ def damage_that_cost_nothing_is_skipped_and_other_damage_refused():
     nodes.end_all()
     nodes.start(1)
     nodes.servers[1].wait_serving(nodes.clients[1])
-    said = [s for s in nodes.text(1).splitlines() if "No data is lost, because" in s]
+    said = [s for s in nodes.text(1).splitlines() if "No data is lost:" in s]
     same(len(said), 1, "lines about it, of two starts")
     with Connection(nodes.clients[1]) as c:
         check_there(c, range(201))

@@ -165,13 +165,13 @@ static void rules_are_accepted_up_to_each_limit(void)
 {
     STR(mistake(formatted("allow %s r0 /", repeated("r# ", 59))), "");
     HAS(mistake(formatted("allow %s /", repeated("r# ", 60))),
-        "line 1: `r59` exceeds the limit");
+        "line 1: `r59` cannot be added");
     STR(mistake(repeated("allow read /#\n", RULES_MAX)), "");
     HAS(mistake(repeated("allow read /#\n", RULES_MAX + 1)),
         "`allow read /1000` exceeds the limit");
     STR(mistake(repeated("like u#\n", RULES_INHERITED_MAX)), "");
     HAS(mistake(repeated("like u#\n", RULES_INHERITED_MAX + 1)),
-        "line 1001: `u1000` exceeds");
+        "line 1001: `u1000` cannot be added");
     STR(mistake(repeated(" ", RULES_BYTES_MAX)), "");
     STR(mistake(repeated(" ", RULES_BYTES_MAX + 1)),
         "the rules of one user must not exceed 64 KiB");
@@ -197,7 +197,7 @@ static void each_mistake_has_its_own_message(void)
         { "allow backup /", "write @ before the name" },
         { "allow @backup /a", "the path in this rule must be /" },
         { "allow x.f /", "is not a function" },
-        { "allow read own /", "must directly follow" },
+        { "allow read own /", "`own` is misplaced" },
         { "allow own 1x /", "`1x` is not a recipe name" },
         { "deny own x /", "`own` cannot be used in a deny rule" },
     };

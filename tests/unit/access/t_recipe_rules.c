@@ -131,8 +131,8 @@ static void an_owner_writes_its_sources_and_only_reads_their_records(void)
 
 static void rules_that_would_not_do_what_they_say_are_rejected(void)
 {
-    OK(rejected("allow own /apps", false, "recipe names must come next"));
-    OK(rejected("allow read own mail /apps", false, "must directly follow"));
+    OK(rejected("allow own /apps", false, "has no recipe names after it"));
+    OK(rejected("allow read own mail /apps", false, "`own` is misplaced"));
     OK(rejected("allow own mail read /apps", false, "a separate rule"));
     OK(rejected("allow own *_mail /apps", false, "a prefix such as"));
     OK(rejected("allow own mail /tidelock", false, "reserved"));

@@ -288,7 +288,7 @@ static void a_mistake_says_where_and_what(void)
         { "allow read \"/apps", "not closed" },
         { "allow read \"\"", "invalid path" },
         { "allow read /a\001", "invalid path" },
-        { "allow read /tidelock/recipes", "only the `admin` permission can be granted" },
+        { "allow read /tidelock/recipes", "may name only the `admin` permission" },
         { "like", "`like` requires a user name" },
         { "like nobody", "line 1: `nobody` is not a user: add it first" },
         { "like web", "a user cannot inherit its own rules" },

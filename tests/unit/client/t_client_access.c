@@ -190,7 +190,7 @@ static void a_key_is_never_sent_in_the_clear(void)
     buf_put_bytes_raw(&text, buf_bytes(&ca.certificate));
     tls_rig_write("web.access", buf_bytes(&text));
     IS(connect_with(tls_rig_path("bare.access")), TL_CONFIG);
-    OK(strstr(tl_message(), "cannot use TLS to send its key") != NULL);
+    OK(strstr(tl_message(), "the client needs it to connect over TLS") != NULL);
     IS(connect_with(tls_rig_path("web.access")), TL_UNREACHABLE);
     OK(!any_came);
     buf_fini(&text);

@@ -137,9 +137,9 @@ static void a_server_that_is_none_is_named_with_what_is_wrong(void)
         { "http://a:1", "'http://a:1' is not a valid server address: remove the scheme (the part up to ://)" },
         { "a\x1b[1m:1", "'a\\x1b[1m:1' is not a valid server address: use host:port, with a port from 1 to "
                         "65535" },
-        { "local:", "'local:' is not a valid server address: an in-process server (local:) works "
-                    "only in the C and Lua libraries, and must be the only address. "
-                    "On the command line, start a server with tidelockd --dev --data DIR" },
+        { "local:", "'local:' is not a valid server address: `local:` cannot be used in "
+                    "a list of addresses or outside the C and Lua libraries. Start a "
+                    "server with `tidelockd --dev --data DIR` and use its address instead" },
         { "unix:run", "'unix:run' is not a valid server address: a Unix socket address must "
                       "be unix:/path, with at most 107 characters" },
     };

@@ -76,7 +76,7 @@ static void a_rejected_change_of_a_library_names_ten_dependents_and_the_first_er
         if (i < 9) continue;
         STR(replace("lib", NULL),
             formatted("refused: these recipes would no longer load: da, db, dc, dd, de, "
-                      "df, dg, dh, di, dj%s (the first recipe in this list requires the "
+                      "df, dg, dh, di, dj%s (the recipe da requires the "
                       "library lib%s",
                       i > 9 ? ", ..." : "", advice));
     }
@@ -108,13 +108,13 @@ static void a_source_must_match_the_version_of_its_data(void)
     IS(put_source("r", OLD) + put_source("r", migration("")), 0);
     STR(data(SCRIPT_VERSIONS "/r"), "2");
     STR(replace("r", OLD),
-        "refused: r: the recipe's data is at version 2, but the new source code is "
-        "written for version 1: to return to the old data format, add a migration to "
-        "version 3 that converts the data back");
+        "refused: r: the recipe's data is at version 2, but the code being deployed "
+        "expects the older version 1. Data versions can only increase: add a migration "
+        "to version 3 that converts the data to the older format");
     HAS(replace("r", "return { on = { { version = 5, migrate = 'f' }, { version = 3, "
                      "migrate = 'f' } }, f = type }"),
-        "has no migration to version 4: add a migration to the recipe's `on` table for "
-        "every version up to 5");
+        "has no migration to version 4. Add the missing migration: the recipe's `on` "
+        "table needs one for each newer version up to 5");
     IS(put_source("s", OLD), 0);
     t.resolver->level.number = LEVEL_FIRST;
     HAS(replace("s", migration("")), "migrations require level 2");
@@ -598,8 +598,9 @@ static void an_owner_reads_writes_and_deletes_its_source_in_plain_ways_only(void
                   "allow admin /tidelock\nallow read create /pay"),
        0);
     w.flags = TX_SEQUENTIAL;
-    STR(as_user(team, w), "not_permitted: copying a recipe or creating it as a sequential "
-                          "node requires the `admin` permission on /");
+    STR(as_user(team, w), "not_permitted: creating a recipe with a node copy or a "
+                          "sequential create requires the `admin` permission on /: use "
+                          "`tidelock recipe put` instead");
     w.path = BYTES_LIT("/tidelock/other");
     STR(as_user(team, w), "");
     STR(as_user(team, want(WANT_CREATE, "/pay/a", "")), "");

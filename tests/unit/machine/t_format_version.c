@@ -200,11 +200,13 @@ static void the_level_moves_by_one_within_what_the_leader_supports(void)
 {
     three_servers(7, 7);
     HAS(refusal_of(3, ERR_BAD_PARAMS),
-        "the cluster is at format level 1, and its leader supports levels 1 to ");
+        "from format level 1 to the requested level: the level changes by one at a time, "
+        "and the leader supports only levels 1 to ");
     IS(ask(2), 0);
     resolver_peers(g.resolver, &(struct resolver_peers){ 7, 7, 2 });
     HAS(refusal_of(3, ERR_BAD_PARAMS),
-        "at format level 2, and its leader supports levels 1 to 2");
+        "from format level 2 to the requested level: the level changes by one at a time, "
+        "and the leader supports only levels 1 to 2");
     resolver_peers(g.resolver, &(struct resolver_peers){ 1, 1, LEVEL_NEWEST });
     IS(ask(1), 0);
     OK(g.machine.level.number == 1 && g.machine.level.founding == 0);
@@ -230,7 +232,7 @@ static void a_cluster_that_enforces_access_rules_is_not_rolled_back_to_level_1(v
 
     rig_settle(&g);
     IS(code(tag), ERR_BAD_PARAMS);
-    HAS(message(tag), "first restart the servers with `access = open`");
+    HAS(message(tag), "First restart the servers with `access = open`");
     IS(g.machine.level.number, 2);
     g.resolver->permissions.mode = ACCESS_WATCH;
     IS(ask(1), 0);

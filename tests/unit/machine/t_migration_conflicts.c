@@ -291,7 +291,7 @@ static void a_migration_has_at_most_1024_members(void)
     IS(put_source("lib", "return { n = 1 }"), 0);
     for (int i = 0; i < 1024; i++) IS(put_source(formatted("r%d", i), dependent), 0);
     OK(message_has(send_one(WANT_SET, SCRIPT_DIRECTORY "/lib", library),
-                   "at most 1024 recipes"));
+                   "limited to 1024 recipes"));
     IS(write_node(WANT_DELETE, SCRIPT_DIRECTORY "/r0", NULL), 0);
     IS(put_source("lib", library), 0);
     await_migration("lib");

@@ -342,7 +342,7 @@ static void a_seq_too_far_ahead_is_busy_and_told_what_is_missing(void)
     far = rig_create(&g, id(a, 4097), "/x", 0);
     rig_settle(&g);
     IS(code(far), ERR_BUSY);
-    OK(strstr(message(far), "write with seq 1 has not arrived") != NULL);
+    OK(strstr(message(far), "seq 1 is missing") != NULL);
     IS(resolver_stats(g.resolver).held, 1);
     end();
 }

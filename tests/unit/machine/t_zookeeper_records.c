@@ -458,7 +458,7 @@ static void a_restore_needs_real_versions_and_a_counter_of_ten_digits(void)
         IS(r->code, cases[i].code);
         if (r->code == 0) continue;
         HAS(as_text(r->message),
-            cases[i].created > 0 ? "more than ten digits" : "versions must not be -1");
+            cases[i].created > 0 ? "more than ten digits" : "-1 is not a valid data");
     }
     OK(node_at("/n").version == -2 && node_at("/n").aversion == 5);
     end();

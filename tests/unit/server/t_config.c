@@ -268,8 +268,8 @@ static void what_could_be_a_comment_or_a_value_is_refused(void)
     refused_at(2, "data has text after its closing quote: only a comment (#) may follow");
     for (int i = 0; i < 2; i++) {
         IS(read_text(i == 0 ? "data = /a ; b\n" : "data = //a // b\n"), ERR_CONFIG);
-        refused_at(1, "data contains ; or // after a space. To write a comment, begin it "
-                      "with #. To include these characters in the value, quote the value");
+        refused_at(1, "data has a value with ; or //, which looks like a comment. Begin "
+                      "a comment with #, or quote the value to keep these characters");
     }
     IS(read_text("data = \xe2\x80\x9c/srv/a\xe2\x80\x9d\n"), ERR_CONFIG);
     refused_at(1, "data begins with a typographic (curly) quote: use straight quotes (\" "

@@ -336,7 +336,7 @@ static void a_place_that_is_none_is_named(void)
     tl_client *c = NULL;
 
     IS(open_at("local:x", &c), TL_CONFIG);
-    OK(strstr(tl_message(), "with an absolute path") != NULL);
+    OK(strstr(tl_message(), "must be an absolute path") != NULL);
     IS(open_at("local:/no/such/place", &c), TL_IO);
     OK(strstr(tl_message(), "/no/such/place") != NULL);
     OK(c == NULL);

@@ -222,8 +222,8 @@ static void cells_that_are_missing_or_not_in_order_are_refused(void)
         for (int i = 0; i <= twice; i++) IS(backup_put(&out, &file, buf_bytes(&cells)), 0);
         backup_end(&out, &file);
         IS(read_all(buf_bytes(&file), NULL), ERR_DAMAGED);
-        OK(strstr(in.records.why, twice ? "not sorted by key"
-                                        : "differs from the recorded totals") != NULL);
+        OK(strstr(in.records.why,
+                  twice ? "not sorted by key" : "do not add up to the count") != NULL);
     }
     buf_fini(&cells);
     buf_fini(&bytes);
@@ -343,14 +343,14 @@ static void valid_records_in_a_wrong_sequence_are_rejected(void)
 {
     static const char *const cases[][2] = {
         { "pte", "the backup header is missing" },
-        { "Hpte", "have different log positions" },
+        { "Hpte", "log position in its header does not match" },
         { "hm", "malformed" },
         { "hn", "malformed" },
         { "hpcc", "not sorted by key" },
-        { "hp1e", "recorded totals" },
-        { "hp2e", "recorded totals" },
-        { "hp3e", "recorded totals" },
-        { "hptu", "after the record with its totals" },
+        { "hp1e", "do not add up to the count" },
+        { "hp2e", "do not add up to the count" },
+        { "hp3e", "do not add up to the count" },
+        { "hptu", "after its final record" },
         { "hpt", "is truncated" },
         { "hpu", "unknown record type" },
     };

@@ -201,10 +201,10 @@ static void a_dump_walks_over_damage_and_says_when_it_is_harmless(void)
     IS(log_dump(rig.dir, &to, rig.why, sizeof rig.why), ERR_DAMAGED);
     IS(counts[4], 1);
     IS(counts[2], 5);
-    OK(strstr(rig.why, "harmless if the server's state database already includes") != NULL);
+    OK(strstr(rig.why, "The damage may be harmless") != NULL);
     log_rig_flip(0, (off_t)g.at[g.count - 2] + 60);
     IS(log_dump(rig.dir, &to, rig.why, sizeof rig.why), ERR_DAMAGED);
-    OK(strstr(rig.why, "not safe to start a server with this log") != NULL);
+    OK(strstr(rig.why, "cannot safely start with this log") != NULL);
     OK(strstr(rig.why, "harmless") == NULL);
 }
 
@@ -233,8 +233,8 @@ static void damage_is_skipped_iff_the_state_holds_all_that_it_can_have_cost(void
     lose_vote(3);
     rig.config.slot_at_rest = 3 + WINDOW_MAX - 1;
     IS(log_rig_try_open(), ERR_DAMAGED);
-    OK(strstr(rig.why, "may have lost consensus records") != NULL);
-    OK(strstr(rig.why, "keep this server stopped") != NULL);
+    OK(strstr(rig.why, "may have lost Paxos promises or votes") != NULL);
+    OK(strstr(rig.why, "restore the log file or rejoin") != NULL);
     rig.config.slot_at_rest = 3 + WINDOW_MAX;
     log_rig_reopen();
     OK(strstr(rig.got.skipped, "a damaged group of records at offset") != NULL);
