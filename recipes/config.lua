@@ -49,18 +49,18 @@ local GET_ARGS <const> = { path = "path", version = { "natural?", doc = "The ver
 local PUT_ARGS <const> = {
   path = "path",
   data = { "bytes", max = DATA_BYTES_MAX },
-  version = { "natural?", doc = "The version that you expect to be the latest. If it is not, the call fails. Pass 0 " ..
-                                "to write only if no value is stored yet." },
-  keep = { "natural?", min = 1, max = KEEP_MAX, doc = "The number of versions to keep in the history (initially " ..
-                                                      "20). The configuration remembers this number for later " ..
-                                                      "writes." },
+  version = { "natural?", doc = "Write only if this is the latest version number; otherwise, the call fails with " ..
+                                "`conflict`. Pass 0 to write only if no value is stored yet." },
+  keep = { "natural?", min = 1, max = KEEP_MAX, doc = "The number of versions to keep in the history. The setting " ..
+                                                      "also applies to later writes. A new configuration " ..
+                                                      "keeps 20 versions." },
 }
 local FOLLOW_ARGS <const> = {
   path = "path",
   after = { "natural", doc = "The last version that you have received, or 0 on the first call." },
-  zxid = { "natural?", doc = "The `zxid` field of the last version that you have received. It lets the call detect " ..
-                             "that version numbers have been reused, for example because the configuration was " ..
-                             "deleted and created again." },
+  zxid = { "natural?", doc = "The `zxid` (transaction ID) of the last version that you received. Pass it so that " ..
+                             "the call can detect a restart of the version numbers, for example after the " ..
+                             "configuration was deleted and created again." },
 }
 -- check_group() checks these lists, so that an error can identify the item.
 local PUT_ALL_ARGS <const> = { items = { "list", of = PUT_ARGS, min = 1, max = GROUP_MAX, check = false } }
@@ -97,7 +97,8 @@ end
 
 local function number_of(tx, path, node)
   local number <const> = math.tointeger(tonumber(node:sub(#path + #"/.versions/" + 1)))
-  return number or tx:fail(("the node %s is not a valid version of the configuration: delete that node"):format(node),
+  return number or tx:fail(("the node %s is in the configuration's version history, but its name is not a version " ..
+                            "number: delete that node"):format(node),
                            { code = "wrong_kind" })
 end
 
@@ -216,8 +217,8 @@ function config.put(tx, args)
 end
 
 config.about.get = {
-  doc = "Returns the latest version of the configuration value, or the version that you specify. The result's " ..
-        "`session` field is the ID of the session that wrote the version, if known.",
+  doc = "Returns the latest version of the configuration value, or the version that you specify. If the version's " ..
+        "author is known, the result's `session` field holds the author's session ID.",
   args = GET_ARGS,
   result = { "record?", fields = VALUE, doc = "Nil if no value is stored at the path." },
   errors = { not_found = NOT_FOUND, not_kept = NOT_KEPT },
@@ -237,8 +238,8 @@ local function describe_briefly(tx, path, version)
 end
 
 config.about.versions = {
-  doc = "Returns all retained versions, the oldest first. If the versions hold more than 4 MB of data in total, the " ..
-        "oldest ones may have no `size` field. Use `config.list` to get the size of every version.",
+  doc = "Lists all versions in the history, the oldest first. If their data exceeds 4 MB in total, the result may " ..
+        "omit the `size` field of the oldest versions. `config.list` always includes `size`.",
   args = { path = "path" },
   result = { "list", of = version_with { size = "natural?" } },
 }
@@ -318,8 +319,8 @@ local function reached(tx, args, newest)
 end
 
 config.about.watch = {
-  doc = "Returns the version that follows the one you already have (the `after` argument). If there is no newer " ..
-        "version yet, the call waits for one.",
+  doc = "Returns the next version of the configuration. Pass the version number that you already have as `after`. " ..
+        "If there is no newer version yet, the call waits for one.",
   waits = true,
   args = FOLLOW_ARGS,
   result = version_with { data = "bytes?", skipped = "boolean?", anew = "boolean?" },
@@ -338,9 +339,8 @@ function config.watch(tx, args)
 end
 
 config.about.await = {
-  doc = "Waits for a new version, like `config.watch`, but omits the version's data from the result. Use it to " ..
-        "spread the load when many clients watch a large value. Each client can then fetch the data from any " ..
-        "server, by running `config.get` as a read-only query.",
+  doc = "Like `config.watch`, but returns the new version without its data. Fetch the data separately, by running " ..
+        "`config.get` as a read-only query on any server. This spreads the load when many clients watch a large value.",
   waits = true,
   args = FOLLOW_ARGS,
   result = version_with { skipped = "boolean?", anew = "boolean?" },
@@ -359,9 +359,8 @@ function config.await(tx, args)
 end
 
 config.about.history = {
-  doc = "Returns the versions that follow the one you already have (the `after` argument), without waiting. If the " ..
-        "result's `more` field is true, further versions remain. To get them, pass the last returned version number " ..
-        "as `after`.",
+  doc = "Returns a page of newer versions, without waiting. Pass the last version number that you have as `after`. " ..
+        "If the result has `more = true`, call again with the last version number of the page.",
   args = FOLLOW_ARGS,
   result = { versions = { "list", of = VALUE }, skipped = "boolean", anew = "boolean?", more = "boolean" },
 }
@@ -569,8 +568,8 @@ local function check_size(tx, lines)
   local bytes = 0
   for _, line in ipairs(lines) do bytes = bytes + #line + 5 end
   if bytes > ANSWER_BYTES then
-    tx:fail(("the diff has %s bytes, but a response is limited to %s: request less context, or get both versions " ..
-             "and compare them locally"):format(bytes, ANSWER_BYTES),
+    tx:fail(("the diff is too large (%s bytes; the limit is %s): pass a smaller `context`, or get both versions and " ..
+             "compare them locally"):format(bytes, ANSWER_BYTES),
             { code = "too_large", bytes = bytes })
   end
 end
@@ -579,8 +578,8 @@ config.about.diff = {
   doc = "Compares two versions line by line (default: the latest two).",
   args = {
     path = "path",
-    from = { "natural?", doc = "The version to compare from. Defaults to the version that precedes the `to` version." },
-    to = { "natural?", doc = "The version to compare to (default: the latest)." },
+    from = { "natural?", doc = "The old version in the comparison (default: `to` minus 1)." },
+    to = { "natural?", doc = "The new version in the comparison (default: the latest)." },
     context = { "natural?", max = 100, doc = "The number of unchanged lines to show around each change " ..
                                              "(default: all)." },
   },
@@ -588,15 +587,15 @@ config.about.diff = {
     from = "natural",
     to = "natural",
     lines = { "list", of = "bytes",
-              doc = "The lines of the diff. Each line starts with `-` (removed), `+` (added) or a space " ..
-                    "(unchanged). One more space precedes the line's text. Where unchanged lines are omitted, the " ..
-                    "diff shows `...`." },
+              doc = "The lines of the diff. Each line has a two-character prefix: `-` and a space if it was " ..
+                    "removed, `+` and a space if it was added, or two spaces if it is unchanged. The line `...` " ..
+                    "stands for omitted unchanged lines." },
   },
   errors = {
     not_found = NOT_FOUND,
     not_kept = NOT_KEPT,
-    too_large = { doc = "The comparison exceeds a limit: a version has more than 6,000 lines, the diff has more " ..
-                        "than 150 added or removed lines, or the result does not fit in a response.",
+    too_large = { doc = "The comparison is too large. Each version can have at most 6,000 lines, and at most 150 " ..
+                        "lines can differ. The diff must also fit in one response.",
                   fields = { lines = "natural?", differences = "natural?", bytes = "natural?" } },
   },
 }

@@ -33,8 +33,8 @@ local PAGE_MAX <const> = 200
 local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 
 local NOT_LEADER <const> = {
-  doc = "The token does not belong to the current leader. The error's fields describe the current leader, as in the " ..
-        "result of `election.observe`.",
+  doc = "The token that you passed is not the current leader's token. The error describes the current leader, with " ..
+        "the same fields that `election.observe` returns.",
   fields = { path = "path?", session = "integer?", token = "integer?", value = "bytes?", since = "integer?",
              after = "integer?" },
 }
@@ -150,23 +150,23 @@ function election.proclaim(tx, args)
 end
 
 election.about.observe = {
-  doc = "Returns the current leader, or nil if there is none. With the `after` argument, the call first waits for a " ..
-        "change, and reports the absence of a leader as `{after = 0}` instead of nil. If the leader changes several " ..
-        "times between two calls, you see only the latest leader.",
+  doc = "Returns the current leader. To wait for a change first, pass the `after` argument. If the leader changes " ..
+        "several times between two calls, you see only the latest leader.",
   waits = true,
   args = {
     path = "path",
     after = { "integer?",
-              doc = "To wait until the leader or its value changes, pass the `after` field of the previous result. " ..
-                    "Pass 0 to wait until there is a leader." },
+              doc = "Makes the call wait until the leader or its value changes. Pass the change marker from the " ..
+                    "previous result, or 0 to wait until there is a leader." },
   },
-  result = { "record?", doc = "The `since` field is the time at which the leader was elected.", fields = {
+  result = { "record?", doc = "Nil if there is no leader. If you passed the `after` argument, the result in that " ..
+                              "case is `{after = 0}` instead.", fields = {
     path = "path?",
     session = "integer?",
     token = "integer?",
     value = "bytes?",
-    since = "integer?",
-    after = "integer",
+    since = { "integer?", doc = "The time at which the leader was elected." },
+    after = { "integer", doc = "A change marker. Pass it to the next call to wait for the next change." },
   } },
 }
 function election.observe(tx, args)
@@ -198,8 +198,8 @@ election.about.transfer = {
   args = {
     path = "path",
     token = "integer",
-    to = { "string", doc = "The candidate that should become the leader. To identify the candidate, call " ..
-                           "`election.list` and pass the candidate's `place` field." },
+    to = { "string", doc = "The candidate that should become the leader. Pass its `place` field from the " ..
+                           "result of `election.list`." },
     ["..."] = "any",
   },
   result = { to = "string" },
@@ -211,7 +211,8 @@ function election.transfer(tx, args)
   local place <const> = path .. "/queue/" .. args.to
   local stat <const> = args.to:find("^%d+%+*$") and tx:stat(place)
   if not stat or stat.ephemeralOwner == 0 then
-    tx:fail(("no candidate has the `place` %s; election.list returns the current candidates"):format(args.to),
+    tx:fail(("there is no candidate %s: call election.list, and pass a candidate's `place` field as " ..
+             "the argument `to`"):format(args.to),
             { code = "not_found" })
   end
   tx:delete(path .. "/leader")

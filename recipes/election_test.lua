@@ -66,10 +66,10 @@ test("an heir that is gone leaves the office to the first", function(t)
   local third <const> = campaign(heir, "third")
   local place <const> = t:call("election.candidates", { path = "/e" })[2].place
   t:refused(t:start("election.transfer", { path = "/e", token = term.token, to = "no" }),
-            "no candidate has the `place` no")
+            "there is no candidate no")
   third:cancel()
   t:refused(t:start("election.transfer", { path = "/e", token = term.token, to = place }),
-            "no candidate has the `place`")
+            "there is no candidate")
   t:equal(candidates(t), { "second" })
   resign(t, term)
   t:equal(second:value().value, "second")

@@ -72,7 +72,7 @@ function latch.count_down(tx, args)
   if left ~= before then tx:set(args.path, left .. " of " .. count) end
   if left ~= before and left == 0 then
     if tx:exists(args.path .. "/open") then -- it belongs to a nested path
-      tx:fail(("the latch cannot open, because it must create the node %s/open and an unrelated node has that path: " ..
+      tx:fail(("the latch cannot open, because an unrelated node occupies the path %s/open, which the latch needs: " ..
                "delete that node")
               :format(args.path),
               { code = "wrong_kind" })

@@ -89,7 +89,7 @@ limiter.about.take = {
   args = {
     path = "path",
     rate = { "natural", min = 1, max = NUMBER_MAX,
-             doc = "The number of tokens that are added to the bucket in each refill interval (the `per` argument)." },
+             doc = "The refill rate: the bucket gains this many tokens every `per` milliseconds." },
     per = { "natural?", min = 1, max = NUMBER_MAX, unit = "milliseconds",
             doc = "The refill interval in milliseconds (default 1000)." },
     burst = { "natural?", min = 1, max = NUMBER_MAX, doc = "The maximum number of tokens that the bucket holds. " ..
@@ -102,8 +102,8 @@ limiter.about.take = {
     allowed = "boolean",
     left = "integer",
     wait_ms = { "natural",
-                doc = "If the request was denied, the number of milliseconds until enough tokens will be available. " ..
-                      "The estimate assumes that calls that are already waiting get their tokens first." },
+                doc = "If the request was denied, the estimated number of milliseconds until enough tokens are " ..
+                      "available. The estimate includes the time to serve calls that are already waiting." },
   },
   errors = { too_heavy = { doc = "The call requests more tokens (`cost`) than the bucket can hold " ..
                                  "(`burst`).", fields = { burst = "natural" } } },

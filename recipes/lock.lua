@@ -86,8 +86,8 @@ end
 local function hold_again(tx, args, holder)
   local left <const> = remaining(tx, holder)
   if args.max_hold and not left then
-    tx:fail("this session already holds the lock without a time limit, and a reentrant call cannot add one: pass " ..
-            "max_hold when you first acquire the lock",
+    tx:fail("cannot add max_hold in a reentrant call, because this session already holds the lock without a time " ..
+            "limit: pass max_hold when you first acquire the lock",
             { code = "conflict" })
   end
   add_holds(tx, holder, tx:get(holder), 1)
@@ -123,8 +123,8 @@ lock.about.acquire = {
                               "immediately.", fields = {
     path = "path", token = "integer", remaining = REMAINING,
   } },
-  errors = { conflict = "The session already holds the lock without a time limit. A reentrant call cannot add a " ..
-                        "limit with `max_hold`." },
+  errors = { conflict = "A reentrant call passed `max_hold`, but the session first acquired the lock without " ..
+                        "a time limit." },
 }
 function lock.acquire(tx, args)
   if args.max_hold then tx:require_level(3, "max_hold") end
@@ -239,7 +239,7 @@ local function release(tx, path, token)
     return true
   end
   if not (data or ""):find("^%+?%d+$") then
-    tx:fail(("the node %s was not created by lock.acquire, so it cannot be released: delete the node instead")
+    tx:fail(("cannot release the node %s, because lock.acquire did not create it: delete the node instead")
             :format(holder),
             { code = "wrong_kind" })
   end
@@ -253,7 +253,7 @@ local function release(tx, path, token)
 end
 
 lock.about.release = {
-  doc = "Releases the lock, or all locks in `paths`.",
+  doc = "Releases the lock. To release the locks from `lock.acquire_all`, list them in `paths`.",
   args = {
     path = "path",
     token = "integer",
@@ -274,8 +274,8 @@ lock.about.remaining = {
   args = { path = "path", token = "integer", ["..."] = "any" },
   result = {
     remaining = { "natural?",
-                  doc = "The remaining time in milliseconds, or 0 if the lock is not held with this token. The " ..
-                        "field is absent if the lock was acquired without `max_hold`." },
+                  doc = "The remaining time in milliseconds. The value is 0 if your token no longer holds the lock. " ..
+                        "If the lock has no time limit, the field is absent." },
   },
 }
 function lock.remaining(tx, args)
@@ -306,8 +306,9 @@ lock.about.state = {
   args = { path = "path" },
   result = { "record?", doc = "Nil if there is no lock at the path.", fields = {
     held = "boolean",
-    resting = { "boolean", doc = "True during the lock delay: the period in which the lock stays unavailable after " ..
-                                 "its holder has lost it, for example through session expiry." },
+    resting = { "boolean", doc = "True if the lock is in its lock delay. After a holder loses the lock, for example " ..
+                                 "because its session expires, no client can acquire the lock until this " ..
+                                 "delay has passed." },
     waiting = "natural",
     path = "path?",
     session = "integer?",

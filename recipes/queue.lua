@@ -267,10 +267,10 @@ queue.about.add = {
     value = { "bytes", max = VALUE_BYTES_MAX },
     priority = { "natural?", max = PRIORITY_MAX,
                  doc = "The item's priority (default 500). Items with lower numbers are delivered first." },
-    max = { "natural?", doc = "The call fails if the queue already has this many items." },
-    id = { "name?", doc = "An ID for the item, which prevents duplicates: if the queue already has an item with " ..
-                          "this ID, nothing is added. The ID can have up to 255 bytes, and must not contain `/` or " ..
-                          "start with `#`." },
+    max = { "natural?", doc = "The maximum queue length. If the queue already has this many items, the call fails " ..
+                              "with `full`." },
+    id = { "name?", doc = "An ID that prevents duplicates: if the queue already has an item with this ID, nothing " ..
+                          "is added. An ID has up to 255 bytes. It must not contain `/` or start with `#`." },
     delay = { "natural?", max = TIME_MS_MAX, unit = "milliseconds",
               doc = "The number of milliseconds to wait before the item can be delivered." },
     max_attempts = { "natural?", min = 1, doc = "The maximum number of delivery attempts. If they all fail, the " ..
@@ -279,8 +279,8 @@ queue.about.add = {
   result = {
     item = "string",
     id = "string?",
-    added = { "boolean?", doc = "False if nothing was added because the queue already has an item with this `id`. " ..
-                                "This field is present only if you passed `id`, `max_attempts` or a nonzero `delay`." },
+    added = { "boolean?", doc = "True if the item was added, and false if its `id` was already in the queue. The " ..
+                                "field is present only if you passed `id`, `max_attempts` or a nonzero `delay`." },
   },
   errors = { full = { doc = "The queue already has `max` items.", fields = { size = "natural" } } },
 }
@@ -338,7 +338,8 @@ local function take_out(tx, path, item)
   local value <const> = tx:get(item)
   local stat <const> = not item:find("%d%d%d%-%d+$", -24) and tx:stat(item)
   if stat and stat.ephemeralOwner + stat.numChildren ~= 0 then -- a nested path's node
-    tx:fail(("the node %s is not an item of the queue: delete that node"):format(item), { code = "wrong_kind" })
+    tx:fail(("the node %s is stored among the queue's items, but is not an item: delete that node"):format(item),
+            { code = "wrong_kind" })
   end
   tx:delete(item)
   return { item = item_name(path, item), value = value }
@@ -382,9 +383,9 @@ local function claim_it(tx, path, item, record, lease)
 end
 
 queue.about.claim = {
-  doc = "Waits for the next item and claims it, which reserves the item for the caller. The item is redelivered if " ..
-        "the caller's session closes or expires before it calls `queue.done`. Thousands of items can be claimed at " ..
-        "the same time.",
+  doc = "Waits for the next item and claims it, so that no other worker receives it. Call `queue.done` when you " ..
+        "have processed the item. If your session ends first, the item is delivered again. A queue supports " ..
+        "thousands of claimed items at a time.",
   waits = true,
   args = {
     path = "path",
@@ -431,10 +432,10 @@ local function end_claim(tx, args)
 end
 
 queue.about.done = {
-  doc = "Removes a claimed item permanently. Pass the result of `queue.claim`.",
+  doc = "Marks a claimed item as processed, which removes it permanently. Pass the result of `queue.claim` " ..
+        "as the arguments.",
   args = CLAIM_ARGS,
-  result = { done = { "boolean", doc = "False if the call came too late: the worker no longer had a claim on the " ..
-                                       "item." } },
+  result = { done = { "boolean", doc = "False if the worker had already lost or given up its claim on the item." } },
 }
 function queue.done(tx, args)
   local item <const>, path <const>, record <const> = end_claim(tx, args)
@@ -444,23 +445,24 @@ function queue.done(tx, args)
 end
 
 queue.about.give_back = {
-  doc = "Ends the worker's claim on an item and puts the item back into the queue. Normally, the item is then the " ..
-        "next one to be delivered. If the queue counts the item's delivery attempts (a *tracked* item), the attempt " ..
-        "counts as failed, as with `queue.retry`.",
+  doc = "Puts a claimed item back into the queue, normally at the front. If the queue counts delivery attempts for " ..
+        "the item (for example, because you set `max_attempts`), the call acts like `queue.retry` and records a " ..
+        "failed attempt.",
   args = {
     path = "path",
     token = "integer",
     item = "string?",
     unused = { "boolean?", check = false,
-               doc = "Pass true if the worker never started on the item. The delivery then does not count as an " ..
-                     "attempt, and the item is the next one to be delivered. The client libraries pass true for an " ..
-                     "item that never reached the application." },
-    error = { "bytes?", check = false, doc = "The reason why the attempt failed. The reason is stored only if the " ..
-                                             "queue counts the item's delivery attempts." },
+               doc = "Pass true if the worker never started to process the item. The item is then delivered next, " ..
+                     "and this delivery does not count toward `max_attempts`. The client libraries pass true when " ..
+                     "they return an item that your code never received." },
+    error = { "bytes?", check = false, doc = "The reason why processing failed. It is stored if the queue counts " ..
+                                             "delivery attempts for the item (for example, because you set " ..
+                                             "`max_attempts`), and ignored otherwise." },
     ["..."] = "any",
   },
-  result = { returned = { "boolean", doc = "False if the call came too late: the worker no longer had a claim on " ..
-                                           "the item." } },
+  result = { returned = { "boolean", doc = "False if the worker had already lost or given up its claim " ..
+                                           "on the item." } },
 }
 function queue.give_back(tx, args)
   local item <const>, path <const>, record <const> = end_claim(tx, args)
@@ -489,8 +491,8 @@ queue.about.retry = {
     ["..."] = "any",
   },
   result = {
-    returned = { "boolean", doc = "False if the call came too late: the worker no longer had a claim on the item." },
-    dead = { "boolean", doc = "True if this was the last allowed attempt, so that the item is now a dead letter." },
+    returned = { "boolean", doc = "False if the worker had already lost or given up its claim on the item." },
+    dead = { "boolean", doc = "True if the item has no attempts left and is now a dead letter." },
   },
 }
 function queue.retry(tx, args)
@@ -506,11 +508,11 @@ function queue.retry(tx, args)
 end
 
 queue.about.extend = {
-  doc = "Gives the worker more time to process a claimed item. The time limit (the `lease` argument of " ..
-        "`queue.claim`) starts again from now.",
+  doc = "Gives the worker more time to process a claimed item, by restarting the time limit that you set with " ..
+        "`lease` in `queue.claim`.",
   args = CLAIM_ARGS,
-  result = { extended = { "boolean", doc = "False if the call came too late: the worker no longer had a claim on " ..
-                                           "the item." } },
+  result = { extended = { "boolean", doc = "False if the worker had already lost or given up its claim " ..
+                                           "on the item." } },
 }
 function queue.extend(tx, args)
   tx:check_kind(args.path, "queue", args.token)
@@ -554,7 +556,7 @@ local function dead_ids(tx, path, after, count)
 end
 
 queue.about.dead = {
-  doc = "Returns a page of dead letters, which are items whose last allowed attempt has failed.",
+  doc = "Returns a page of dead letters: items that are no longer delivered because all their attempts failed.",
   args = {
     path = "path",
     after = { "string?", doc = "To get the next page, pass the `after` field of the previous result." },
@@ -616,7 +618,8 @@ function queue.remove(tx, args)
   if not record then return { removed = false } end
   local claimed <const> = record.node:match("^/claimed/(.*)")
   if claimed and tx:exists(args.path .. "/claims/" .. claimed) then
-    tx:fail(("the item %s is claimed by a worker: retry when the claim has ended"):format(args.id),
+    tx:fail(("cannot remove the item %s, because a worker has claimed it: retry when the " ..
+             "claim has ended"):format(args.id),
             { code = "claimed" })
   end
   tx:delete(args.path .. record.node)
@@ -676,19 +679,20 @@ function queue.peek(tx, args)
 end
 
 queue.about.state = {
-  doc = "Returns a summary of the queue. The `size` field is the number of items that are ready for delivery. A " ..
-        "delayed item counts as ready once its delay has passed (at most 1,000 such items are counted). The fields " ..
-        "`delayed` and `dead` are absent until an item first uses a feature such as `delay` or `max_attempts`.",
+  doc = "Returns a summary of the queue.",
   args = { path = "path" },
   result = { "record?", doc = "Nil if there is no queue at the path.", fields = {
-    size = "natural",
+    size = { "natural", doc = "The number of items that are ready for delivery. This includes up to 1,000 delayed " ..
+                              "items whose delay has passed." },
     claimed = "natural",
     abandoned = { "integer",
-                  doc = "The number of items that await redelivery because the worker that claimed them has " ..
-                        "died." },
+                  doc = "The number of items that must be delivered again because the worker that claimed " ..
+                        "them has died." },
     waiting = "natural",
-    delayed = "natural?",
-    dead = "natural?",
+    delayed = { "natural?", doc = "The number of items that are still delayed. The field is absent if the queue has " ..
+                                  "never used a feature such as `delay` or `max_attempts`." },
+    dead = { "natural?", doc = "The number of dead letters. The field is absent if the queue has never used a " ..
+                               "feature such as `delay` or `max_attempts`." },
   } },
 }
 function queue.state(tx, args)

@@ -58,8 +58,9 @@ local MEMBER <const> = { id = "string", state = "string", data = "bytes", sessio
 local MEMBER_ARGS <const> = {
   path = "path",
   id = { "string?", doc = "The member's ID. Required unless you pass `token`." },
-  token = { "integer?", doc = "The token that `registry.join` returned. If the member has since been removed and " ..
-                              "has joined again, a call with the old token does not affect it." },
+  token = { "integer?", doc = "The token that `registry.join` returned. It identifies one registration: if the " ..
+                              "member is removed and joins again, calls with the old token no longer " ..
+                              "affect the member." },
   ["..."] = "any",
 }
 
@@ -69,7 +70,8 @@ end
 
 local function check_id(tx, id)
   if id == "" or id:find("/") then
-    tx:fail("the member's `id` must not be empty or contain /", { code = "bad_argument", argument = "id" })
+    tx:fail("the member's `id` must not be empty, and must not contain a slash",
+            { code = "bad_argument", argument = "id" })
   end
 end
 
@@ -428,10 +430,10 @@ registry.about.list = {
     path = "path",
     version = { "natural?", doc = "To wait for a change, pass the `version` field of the previous result." },
     state = { "string?", one_of = STATE_NAMES,
-              doc = "Returns only the members in this state. With this filter, a page can be short or even empty, " ..
-                    "so check the result's `more` field to see whether more pages follow." },
-    after = { "string?", doc = "To get the next page, pass the `after` field of the previous result. There is a " ..
-                               "next page if that result's `more` field is true." },
+              doc = "Returns only the members in this state. A filtered page can be short or empty even though more " ..
+                    "pages follow, so always check the result's `more` field." },
+    after = { "string?", doc = "The position at which the page starts. If the previous result has `more = true`, " ..
+                               "pass its `after` field to get the next page." },
     limit = { "natural?", min = 1, max = PAGE_MAX, doc = "The maximum number of members to return (default 200)." },
   },
   result = { members = { "list", of = MEMBER }, version = "natural", more = "boolean", after = "string?" },
@@ -484,8 +486,8 @@ local function describe_change(tx, node)
 end
 
 registry.about.changes = {
-  doc = "Returns the changes to the registry since a given version (the `after` argument), the oldest first. If " ..
-        "there are no changes yet, the call waits for one.",
+  doc = "Returns recent changes to the registry, the oldest first. Pass the last registry version that you have " ..
+        "seen as `after`. If there are no newer changes yet, the call waits for one.",
   waits = true,
   args = { path = "path", after = "natural" },
   result = {

@@ -113,8 +113,9 @@ end)
 test("what cannot be a member is refused", function(t)
   local s <const> = t:session()
   t:refused(s:start("registry.join", { path = "/g", id = "a/b" }),
-            "`id` must not be empty or contain /")
-  t:refused(s:start("registry.join", { path = "/g", id = "" }), "`id` must not be empty or contain /")
+            "`id` must not be empty, and must not contain a slash")
+  t:refused(s:start("registry.join", { path = "/g", id = "" }),
+            "`id` must not be empty, and must not contain a slash")
   t:refused(t:start("registry.join", { path = "/g", id = "a" }), "needs a session to join")
   t:refused(s:start("registry.join", { path = "/g", id = "a", data = ("x"):rep(5000) }),
             "data is longer than")

@@ -51,9 +51,9 @@ local function read_open(tx, path)
 end
 
 rollout.about.start = {
-  doc = "Starts to roll out a new configuration value to a percentage of the members, such as hosts or customers. " ..
-        "The configuration must already have a value. If [triggers validate the " ..
-        "configuration](../recipes/triggers.md#validating-configuration-values), they also check the new value.",
+  doc = "Starts a rollout, which gives a new configuration value to a percentage of the members (such as hosts or " ..
+        "customers). The other members keep the current value, which must already exist. The new value must pass " ..
+        "any [validating triggers](../recipes/triggers.md#validating-configuration-values) of the configuration.",
   args = { path = "path", data = { "bytes", max = DATA_BYTES_MAX }, percent = PERCENT },
   result = { percent = "natural" },
   errors = {
@@ -94,14 +94,14 @@ rollout.about.finish = {
   args = {
     path = "path",
     version = { "natural?",
-                doc = "Normally omitted. If the configuration was changed during the rollout, the call fails with " ..
-                      "`conflict`. To finish anyway and overwrite that change, pass the configuration's latest " ..
-                      "version number." },
+                doc = "Needed only if the configuration was changed during the rollout. Pass the configuration's " ..
+                      "latest version number to overwrite that change. Without this argument, such a change makes " ..
+                      "the call fail with `conflict`." },
   },
   result = { version = "natural", zxid = "integer" },
   errors = {
-    conflict = { doc = "Either the configuration was changed during the rollout, or you passed a `version` that is " ..
-                       "not the latest.",
+    conflict = { doc = "The configuration was changed during the rollout. The call also fails with this error if " ..
+                       "you pass a `version` that is not the latest.",
                  fields = { version = "natural" } },
     not_found = "No rollout is in progress.",
   },
@@ -111,8 +111,8 @@ function rollout.finish(tx, args)
   local _, data <const> = read_open(tx, args.path)
   if not args.version and tx:stat(args.path).mzxid > tx:stat(staged(args.path)).czxid then
     local newest <const> = (tx:call("config.state", { path = args.path }) or {}).version or 0
-    tx:fail(("version %s was stored after the rollout began: stop the rollout, or pass version = %s to overwrite " ..
-             "that version"):format(newest, newest),
+    tx:fail(("the configuration was changed to version %s after the rollout began. To keep that change, call " ..
+             "rollout.stop. To overwrite it, pass version = %s"):format(newest, newest),
             { code = "conflict", version = newest })
   end
   tx:delete(staged(args.path))
@@ -165,16 +165,16 @@ local function value_for(tx, path, member)
 end
 
 rollout.about.get = {
-  doc = "Returns the configuration value that one member should use: either the current value or the new value that " ..
-        "is being rolled out. The result has the fields of `config.get`. The new value has no `version` field until " ..
-        "the rollout finishes.",
+  doc = "Returns the configuration value that a member should use. Members that are included in the rollout get the " ..
+        "new value, and all others get the current value. The result has the fields that `config.get` returns, " ..
+        "except that the new value has no `version` until the rollout finishes.",
   waits = true,
   args = {
     path = "path",
     member = { "bytes", doc = "Any name that identifies the member, such as a host name or a customer ID." },
     after = { "natural?",
-              doc = "To wait until the member's value changes, pass the `after` field of the previous result. Pass " ..
-                    "0 to wait until there is a value." },
+              doc = "Makes the call wait until the member's value changes. Pass the number that the previous call " ..
+                    "returned in `result.after`, or 0 to wait for the first value." },
   },
   result = {
     new = { "boolean", doc = "True if the member gets the new value that is being rolled out." },

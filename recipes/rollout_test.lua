@@ -147,7 +147,7 @@ explore("a member that follows has the value that is meant for it", {
         model.value, model.is_outdated = "direct", true
         t:call("config.put", { path = "/c", data = model.value })
       elseif action == "finish" and model.is_outdated then
-        t:refused(t:start("rollout.finish", { path = "/c" }), "was stored after the rollout began")
+        t:refused(t:start("rollout.finish", { path = "/c" }), "after the rollout began. To keep that change")
       else
         t:call("rollout." .. action, { path = "/c" })
         model.value, model.staged = action == "finish" and model.staged or model.value, nil

@@ -31,7 +31,8 @@ local EPHEMERAL <const> = { ephemeral = true, parents = true, transient = true }
 
 local GRANT <const> = { path = "path", token = "integer" }
 local TRY <const> = { "boolean?", doc = "If true, the call returns nil instead of waiting for the lock." }
-local NOT_HELD <const> = "The lock is not held with this token, or is held in the wrong mode (read or write)."
+local NOT_HELD <const> = "The token does not hold the kind of lock that the call needs: a read lock to upgrade, or " ..
+                         "the write lock to downgrade."
 local HELD_AGAIN <const> = { doc = "The session has acquired the lock more than once (reentrantly). Release the " ..
                                    "extra acquisitions first.",
                              fields = { holds = "natural" } }
@@ -108,8 +109,8 @@ rwlock.about.read = {
     path = "path",
     try = TRY,
     reentrant = { "boolean?",
-                  doc = "If true, a session that already holds the read lock acquires it again. If the session " ..
-                        "holds the write lock, it acquires the write lock again instead of a read lock." },
+                  doc = "If true, a session that already holds the lock acquires it again, in the mode (read or " ..
+                        "write) in which it holds the lock." },
   },
   result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
                                               "lock immediately." },
@@ -129,8 +130,8 @@ rwlock.about.write = {
   },
   result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..
                                               "lock immediately." },
-  errors = { deadlock = "A session that holds a read lock requested the write lock with `reentrant = true`. Use " ..
-                        "`rwlock.upgrade` instead." },
+  errors = { deadlock = "The session already holds a read lock, and `reentrant = true` cannot turn it into the " ..
+                        "write lock. Use `rwlock.upgrade` instead." },
 }
 function rwlock.write(tx, args)
   return acquire(tx, args, "write")
@@ -152,8 +153,8 @@ local function check_hold(tx, args)
   end
   local times <const> = tx:get(node)
   if times ~= "1" then
-    tx:fail(("the lock %s is held %s times (reentrantly): release all but one of these acquisitions before you " ..
-             "upgrade or downgrade")
+    tx:fail(("the lock %s is held %s times (reentrantly), so it cannot be upgraded or downgraded: release the extra " ..
+             "acquisitions first")
             :format(node, times),
             { code = "held_again", holds = tonumber(times) })
   end
@@ -167,9 +168,9 @@ local function directory_of_reader(tx, node)
 end
 
 rwlock.about.upgrade = {
-  doc = "Upgrades a read lock to the write lock. The call waits for the other readers to release their locks, but " ..
-        "takes priority over calls that are already waiting. Afterwards, use the returned path and token instead of " ..
-        "the old ones.",
+  doc = "Upgrades a read lock to the write lock. The call waits until all other readers have released their locks. " ..
+        "It is served before any other waiting call. The result has a new path and token, which replace those of " ..
+        "the read lock.",
   waits = true,
   args = { path = "path", token = "integer", try = TRY, ["..."] = "any" },
   result = { "record?", fields = GRANT, doc = "Nil if you passed `try = true` and the call could not acquire the " ..

@@ -155,9 +155,8 @@ function semaphore.release(tx, args)
 end
 
 semaphore.about.resize = {
-  doc = "Changes the semaphore's limit, which is its total number of permits. Current holders keep their permits, " ..
-        "even if their total exceeds the new limit. A waiting call fails if it requests more permits than the " ..
-        "new limit.",
+  doc = "Changes the semaphore's limit (its total number of permits). Lowering the limit takes no permits away from " ..
+        "current holders. However, a waiting call fails if it needs more permits than the new limit.",
   args = { path = "path", limit = { "natural", min = 1 } },
   result = { limit = "natural", used = "natural" },
   errors = { not_found = "The semaphore does not exist." },

@@ -57,7 +57,8 @@ func (a *access) readFile(path string) ([]*pem.Block, error) {
 	case !info.Mode().IsRegular():
 		return nil, errors.New("the file must be a regular file, because the client rereads it for each connection")
 	case info.Size() > accessBytesMax:
-		return nil, errors.New("the file is larger than 16 MiB: specify an access file or a PEM file")
+		return nil, errors.New("the file is larger than 16 MiB, which is too large for an access file or a PEM file: check " +
+			"the path")
 	}
 	content, err := os.ReadFile(path)
 	if err != nil {
@@ -75,8 +76,8 @@ func checkEncoding(content []byte) error {
 	case len(content) < 2:
 		return errors.New("the file is empty: create an access file with `tidelock user add`")
 	case content[0] == 0x30 && content[1] >= 0x80 && content[1] <= 0x84:
-		return errors.New("the file is binary (DER, PKCS#7 or PKCS#12): convert it to PEM with " +
-			"`openssl x509 -inform DER`, `openssl pkcs7 -print_certs` or `openssl pkcs12 -nodes`")
+		return errors.New("the file is binary, but must be PEM. Convert it with `openssl x509 -inform DER` (for DER), " +
+			"`openssl pkcs7 -print_certs` (for PKCS#7) or `openssl pkcs12 -nodes` (for PKCS#12)")
 	case bytes.HasPrefix(content, []byte{0xff, 0xfe}), bytes.HasPrefix(content, []byte{0xfe, 0xff}),
 		(content[0] == 0) != (content[1] == 0):
 		return errors.New("the file is encoded as UTF-16: save it as UTF-8 text with PEM blocks")
@@ -146,7 +147,8 @@ func settingValue(name, value string) (string, error) {
 		return quoted[1] + quoted[2], nil
 	}
 	if strings.HasPrefix(value, `"`) || strings.HasPrefix(value, "'") {
-		return "", fmt.Errorf("the quoted value of %s must end with a closing quote; only a # comment may follow", name)
+		return "", fmt.Errorf("the value of %s has no closing quote, or the closing quote is followed by text that is not a "+
+			"# comment", name)
 	}
 	return strings.TrimSpace(valueComment.ReplaceAllString(value, "")), nil
 }

@@ -151,7 +151,7 @@ func (c *Client) waitFor(ctx context.Context, function string, args Map, with []
 	for {
 		g, value, err := c.acquire(ctx, function, args, with)
 		if g == nil && err == nil {
-			return nil, nil, newError("bad_message", "the recipe function %s returned no lock grant", function)
+			return nil, nil, newError("bad_message", "the recipe function %s returned without acquiring a lock", function)
 		}
 		if Name(err) != "lock_lost" {
 			return g, value, err

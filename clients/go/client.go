@@ -122,7 +122,7 @@ func newClient(options Options) (*Client, error) {
 		options.Session = defaultSessionTimeout
 	}
 	if !options.NoSession && (options.Session < sessionTimeoutMin || options.Session > sessionTimeoutMax) {
-		return nil, newError("bad_option", "Options.Session is %v: set it to between 1 second and 10 minutes", options.Session)
+		return nil, newError("bad_option", "Options.Session must be between 1 second and 10 minutes, not %v", options.Session)
 	}
 	dialer, err := newDialer(&options)
 	if err != nil {

@@ -109,8 +109,8 @@ func (d *dialer) checkCA(address string) error {
 	if d.access == nil || d.access.roots != nil || strings.HasPrefix(address, unixPrefix+"/") {
 		return nil
 	}
-	return newError("config", "%s has no CA certificate, so the client cannot use TLS to send its key: "+
-		"append the cluster's ca.pem in PEM format", firstNonEmpty(d.accessPath, "TIDELOCK_TLS"))
+	return newError("config", "%s has no CA certificate, which the client needs to connect with TLS: append the "+
+		"cluster's ca.pem in PEM format", firstNonEmpty(d.accessPath, "TIDELOCK_TLS"))
 }
 
 // reload reads the access file again. While the file is missing or incomplete, for example during

@@ -44,7 +44,7 @@ var (
 // These errors match a rejection by a recipe that has the corresponding [Code]. Such a rejection
 // also matches [ErrRefused].
 var (
-	ErrConflict    error = refusal("conflict", "the current version, value or limit differs from the expected one")
+	ErrConflict    error = refusal("conflict", "the stored version, value or limit is not what the call expected")
 	ErrFull        error = refusal("full", "the queue is full")
 	ErrTaken       error = refusal("taken", "another session has registered this ID")
 	ErrOutOfBounds error = refusal("out_of_bounds", "the result would be below the counter's minimum or above its maximum")

@@ -164,7 +164,7 @@ func (g *Grant) startRelease(function string) *request {
 }
 
 func (g *Grant) deleted() error {
-	return newError("no_node", "the node %s, which represents a held lock or other grant, was deleted", g.Path)
+	return newError("no_node", "the node %s was deleted, so this client no longer holds the lock or other grant", g.Path)
 }
 
 // checkDeadline does not rely on the timers, which may be late after a pause.

@@ -65,7 +65,7 @@ func hasValidNames(path string) bool {
 // longer needed.
 func (c *Client) Mirror(path string, options MirrorOptions) (*Mirror, error) {
 	if options.Linearizable == (options.MaxStaleness != 0) {
-		return nil, newError("bad_option", "a mirror needs exactly one of the options MaxStaleness and Linearizable")
+		return nil, newError("bad_option", "a mirror needs either MaxStaleness or Linearizable, but not both")
 	}
 	if !options.Linearizable && options.MaxStaleness < time.Millisecond || options.MaxBytes < 0 {
 		return nil, newError("bad_option", "MaxStaleness must be at least 1 ms, and MaxBytes must not be negative")

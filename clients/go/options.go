@@ -110,7 +110,7 @@ func argument(name string, value any) Option {
 func checkUnit(name string, d time.Duration, option Option) Option {
 	if d > 0 && d < time.Millisecond {
 		return With(failureKey, newError("bad_option",
-			"%s(%v) is shorter than a millisecond: multiply the number by a unit such as time.Second", name, d))
+			"%s(%v) is shorter than a millisecond. A plain number means nanoseconds: add a unit, as in 30*time.Second", name, d))
 	}
 	return option
 }

@@ -143,8 +143,8 @@ func (r recipeFile) operation(builtIn []any) ([]any, error) {
 	}
 	for _, name := range builtIn {
 		if asString(name) == r.name {
-			return nil, newError("refused", "%s is a built-in recipe; rename your file. To replace the built-in recipe "+
-				"instead, deploy the file once with `tidelock recipe put --shipped`", r.name)
+			return nil, newError("refused", "%s is a built-in recipe: rename your file. To override the built-in recipe "+
+				"instead, deploy your file once with `tidelock recipe put --shipped` (shipped means built-in)", r.name)
 		}
 	}
 	return []any{"create", recipesDirectory + r.name, r.source, Map{"parents": true}}, nil

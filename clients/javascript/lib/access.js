@@ -34,7 +34,8 @@ function parseServers (list) {
 function readText (file) {
   const stat = fs.statSync(file)
   if (!stat.isFile()) throw new Error('the file must be a regular file, because the client rereads it for each connection')
-  if (stat.size > FILE_BYTES_MAX) throw new Error('the file is larger than 16 MiB: specify an access file or a PEM file')
+  if (stat.size > FILE_BYTES_MAX) throw new Error('the file is larger than 16 MiB, which is too large for an access ' +
+    'file or a PEM file: check the path')
   const bytes = fs.readFileSync(file)
   if (bytes[0] === 0x30 && bytes[1] >= 0x80 && bytes[1] <= 0x84) {
     throw new Error('the file is in DER or PKCS#12 format: convert it to PEM with `openssl x509` or `openssl pkcs12`')
@@ -64,7 +65,8 @@ function parseSettings (text) {
     }
     const quoted = QUOTED.exec(value)
     if (/^["']/.test(value) && !quoted) {
-      throw new Error(`the quoted value of ${name} must end with a closing quote; only a # comment may follow`)
+      throw new Error(`the value of ${name} has no closing quote, or the closing quote is followed by text that is ` +
+        'not a # comment')
     }
     settings[name] = quoted ? quoted[2] : value.split(/(?:^|\s)#/)[0].trim()
   }
@@ -83,7 +85,7 @@ function readFile (file) {
     }
     const settings = parseSettings(rest)
     if (settings.key && !KEY.test(settings.key)) {
-      throw new Error('the key is incomplete: it must be NAME.NUMBER.SECRET on one line')
+      throw new Error('the access key is incomplete: it must have the form NAME.NUMBER.SECRET, on one line')
     }
     return { settings, blocks: text.match(PEM_BLOCK) ?? [] }
   } catch (error) {

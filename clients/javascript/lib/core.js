@@ -80,7 +80,8 @@ class Core {
     if (this.isClosed) return closedError()
     if (this.session || this.#wantsSession || this.#reopens) return null
     if (this.#expiryReason) return createError('session_expired', this.#expiryReason)
-    return createError('config', 'this client has no session: call openSession(), or omit `session: false`')
+    return createError('config', 'this client has no session: call openSession() first, or connect without the ' +
+      'option `session: false`')
   }
 
   /** Waits for the first connection, and for the first session if the client has sessions. */

@@ -90,8 +90,8 @@ async function store (client, recipes, limits) {
   const { shipped } = await client.read('status', [], limits())
   const builtIn = changed.find(({ name, node }) => !node && shipped.includes(name))
   if (builtIn) {
-    throw createError('refused', `${builtIn.name} is a built-in recipe; rename your file. To replace the built-in ` +
-      'recipe instead, deploy the file once with `tidelock recipe put --shipped`')
+    throw createError('refused', `${builtIn.name} is a built-in recipe: rename your file. To override the built-in ` +
+      'recipe instead, deploy your file once with `tidelock recipe put --shipped` (shipped means built-in)')
   }
   const writes = changed.map(({ name, source, node }) =>
     node ? ['set', RECIPES + name, source, node.version] : ['create', RECIPES + name, source, { parents: true }])

@@ -6,7 +6,8 @@ const { after } = require('./time')
 
 const CHECK_DELAY_MS = 10 // a grant that is held more briefly needs no request for its check
 
-const deletedError = path => createError('no_node', `the node ${path}, which represents a held lock or other grant, was deleted`)
+const deletedError = path => createError('no_node', `the node ${path} was deleted, so this client no longer holds ` +
+  'the lock or other grant')
 
 /** The state of one grant. Re-entrant grants have separate holdings with the same path and token. */
 class Holding {

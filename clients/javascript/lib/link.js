@@ -137,7 +137,8 @@ class Link {
       this.#callbacks.delete(msgid)
       callback?.(error && serverError(error), result, size)
     } else if (message[0] !== NOTIFICATION) {
-      throw new Error('the message is not MessagePack-RPC: check the port in the server address')
+      throw new Error('the server does not use Tidelock\'s protocol (MessagePack-RPC): check the port in ' +
+        'the server address')
     } else if (message[1] === 'closing') {
       this.#closeReason = new Error(message[2][0]) // an error response may still follow
     } else {

@@ -27,7 +27,8 @@ def test_both_clients_present_a_user_certificate(pki, secured, tmp_path, names, 
 def test_an_unusable_file_is_rejected_with_its_cause(pki, secured, tmp_path):
     ca, file = pki["ca.crt"], tmp_path / "web.access"
     for content, cause in [
-        (b"key = web.1.SECRET\n", "cannot use TLS to send"), (ca.encode("utf-16"), "UTF-16"),
+        (b"key = web.1.SECRET\n", "needs it to connect with TLS"),
+        (ca.encode("utf-16"), "UTF-16"),
         (ca.encode("utf-16-be"), "UTF-16"), (b"\x30\x82\x01\x00", "PKCS#12"),
         (ca.replace("CERTIFICATE", "PKCS7").encode(), "PKCS#7"), (ca[:200].encode(), "incomplete"),
         ((ca[:100] + ca[-100:]).encode(), "damaged"),

@@ -76,8 +76,8 @@ class Access:
 
     def _require_tls(self, address: str, context: Optional[ssl.SSLContext]) -> None:
         if self.files and not context and not address.startswith("unix:"):
-            raise _config(f"{self.files[0]}: the CA certificate is missing, so the client cannot "
-                          "use TLS to send its key: append the cluster's ca.pem, in PEM format")
+            raise _config(f"{self.files[0]}: the CA certificate is missing, and the client needs "
+                          "it to connect with TLS: append the cluster's ca.pem, in PEM format")
 
 
 def _config(message: str) -> Error:
@@ -106,8 +106,8 @@ def _parse_settings(text: str, file: str) -> Dict[str, str]:
             continue
         quoted = _VALUE.fullmatch(value)
         if value.startswith(('"', "'")) and not quoted:
-            raise _config(f"{file}: the quoted value of {name} must end with a closing quote; "
-                          "only a # comment may follow")
+            raise _config(f"{file}: the value of {name} has no closing quote, or the closing quote "
+                          "is followed by text that is not a # comment")
         settings[name] = quoted[2] if quoted else re.split(r"(?:^|\s)#", value)[0].strip()
     return settings
 
@@ -129,7 +129,8 @@ def _read(file: str) -> bytes:
     except OSError as cause:
         raise _config(f"{file}: {cause.strerror}") from cause
     if len(data) > FILE_BYTES_MAX:
-        raise _config(f"{file} is larger than 16 MiB: specify an access file or a PEM file")
+        raise _config(f"{file} is larger than 16 MiB, which is too large for an access file or a "
+                      "PEM file: check the path")
     if data[:1] == b"\x30" and data[1:2] in (b"\x80", b"\x81", b"\x82", b"\x83"):
         raise _config(f"{file} is in DER, PKCS#7 or PKCS#12 format: convert it to PEM with openssl")
     if data[:2] in (b"\xff\xfe", b"\xfe\xff") or b"\0" in data[:2]:

@@ -128,7 +128,8 @@ class BaseGrant:
         self._driver.require_owner()
         if self._hold.ended_with != "queue.done":
             cause = make_error("closed",
-                               "the claim on the queue item ended before the item was marked done")
+                               "the queue item was not marked as done, because this client no "
+                               "longer had a claim on it")
             raise ops.lock_lost(self._hold, cause)
 
     def _needs_done(self) -> bool:

@@ -109,9 +109,10 @@ class Deployment:
     def _store(self, changed: Dict[str, Any]) -> Operation[bool]:
         for name in (yield ops.read_request("status", (), {}, self._until))["shipped"]:
             if name in changed and not changed[name]:
-                raise make_error("refused", f"{name} is a built-in recipe; rename your file. To "
-                                 "replace the built-in recipe instead, deploy the file once with "
-                                 "`tidelock recipe put --shipped`")
+                raise make_error("refused", f"{name} is a built-in recipe: rename your file. To "
+                                            "override the built-in recipe instead, deploy your "
+                                            "file once with `tidelock recipe put --shipped` "
+                                            "(shipped means built-in)")
         writes = [["set", _RECIPES + name, self._sources[name], node["stat"]["version"]] if node
                   else ["create", _RECIPES + name, self._sources[name], {"parents": True}]
                   for name, node in changed.items()]

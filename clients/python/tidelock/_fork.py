@@ -25,8 +25,9 @@ class Inheritable:
 
     def require_owner(self) -> None:
         if self.pid != os.getpid():
-            raise make_error("forked", "the client was opened before fork(): open a new client in "
-                                       "this process, or pass reopen_after_fork=True to Client")
+            raise make_error("forked", "a client that was opened before fork() cannot be used in "
+                                       "the child process: open a new client, or create the Client "
+                                       "with reopen_after_fork=True")
 
 
 def _detach_in_child() -> None:

@@ -101,8 +101,8 @@ def _guards(guard: Any) -> List[List[Any]]:
         token = _guard_token(guard)
         return [[path, token] for path in getattr(guard, "paths", None) or [guard.path]]
     if not isinstance(guard, (list, tuple)):
-        raise make_error("bad_params", "a guard must be a held lock (a grant) or a (path, token) "
-                                       f"pair, not {type(guard).__name__}")
+        raise make_error("bad_params", "a guard must be a Grant (such as a held lock) or a (path, "
+                                       f"token) pair, not {type(guard).__name__}")
     if len(guard) == 2 and isinstance(guard[0], str):
         return [list(guard)]
     return [pair for one in guard for pair in _guards(one)]
@@ -258,11 +258,13 @@ def acquire(function: str, args: Any, wait: Optional[float], release: str = "",
     request = _waiting_call(function, args, wait)
     request.release, request.opens_session = release or request.release, opens_session
     if not request.release:
-        raise make_error("bad_params", f"the client does not know how to release a lock acquired "
-                                       f"by {function}: pass release=FUNCTION_NAME")
+        raise make_error("bad_params", f"{function} has no known release function: pass "
+                                       "release=FUNCTION_NAME to specify the recipe function that "
+                                       "releases the lock")
     hold = yield from _hold(request)
     if not hold:
-        raise make_error("timeout", f"the recipe function {function} returned no lock grant")
+        raise make_error("timeout", f"the recipe function {function} returned without "
+                                    "acquiring a lock")
     return hold
 
 
@@ -286,8 +288,9 @@ def _hold(request: Write) -> Operation[Optional[Hold]]:
     hold: Optional[Hold] = yield request
     if hold and not is_held(hold):  # the process was paused after the response had arrived
         if hold.ended and not hold.error:
-            raise make_error("closed", "the lock was released, or the client was closed, "
-                                       "just after the lock was acquired")
+            raise make_error("closed", "the lock was acquired but is no longer held: it was "
+                                       "released, or the client was closed, before "
+                                       "the call returned")
         cause = loss(hold)
         if len(hold.paths) > 1 and cause.name == "no_node":  # the other locks are still held
             yield hold.release_call()
@@ -348,7 +351,7 @@ def loss(hold: Hold) -> Error:
 
 def lock_lost(hold: Hold, cause: Error) -> Error:
     error = make_error("lock_lost",
-                       f"the lock or other grant {hold.path} was lost before its release ({cause})")
+                       f"the lock or other grant {hold.path} was lost while in use ({cause})")
     error.__cause__ = cause
     return error
 

@@ -31,8 +31,8 @@ class _BaseMirror(Generic[D]):
         if not isinstance(linearizable, bool):
             raise make_error("bad_option", "the option `linearizable` must be True or False")
         if linearizable == (max_staleness is not None):
-            raise make_error("bad_option", "a mirror needs exactly one of the options "
-                                           "max_staleness and linearizable=True")
+            raise make_error("bad_option", "a mirror needs either max_staleness or "
+                                           "linearizable=True, but not both")
         if not (linearizable or _is_positive(max_staleness)) or max_staleness == math.inf \
                 or not _is_positive(max_bytes):
             raise make_error("bad_option", "max_staleness and max_bytes must be positive numbers")

@@ -444,9 +444,9 @@ static void a_stranger_among_the_versions_is_named(void)
     begin();
     put("one");
     ask(1, "plain.create", "{ '/c/.versions/notes', 'x' }");
-    STR(put("two"), "refused: the node /c/.versions/notes is not a valid version of the configuration: delete that node");
+    STR(put("two"), "refused: the node /c/.versions/notes is in the configuration's version history, but its name is not a version number: delete that node");
     STR(ask(0, "config.versions", "{ path = '/c' }"),
-        "refused: the node /c/.versions/notes is not a valid version of the configuration: delete that node");
+        "refused: the node /c/.versions/notes is in the configuration's version history, but its name is not a version number: delete that node");
     bench_fini(&bench);
 }
 

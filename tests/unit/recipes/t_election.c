@@ -379,8 +379,8 @@ static void a_transfer_needs_the_term_and_a_candidate(void)
     fresh();
     campaign(1);
     campaign(2);
-    STR(transfer("0000000007"), "refused: no candidate has the `place` 0000000007; election.list returns the current candidates");
-    STR(transfer(""), "refused: no candidate has the `place` ; election.list returns the current candidates");
+    STR(transfer("0000000007"), "refused: there is no candidate 0000000007: call election.list, and pass a candidate's `place` field as the argument `to`");
+    STR(transfer(""), "refused: there is no candidate : call election.list, and pass a candidate's `place` field as the argument `to`");
     STR(ask(1, "election.transfer", "{ path = '/e', token = 5, to = '0000000000' }"),
         "refused: token 5 is not the current leader's token");
     IS(leader(), 1);

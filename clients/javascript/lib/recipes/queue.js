@@ -25,7 +25,7 @@ class Claim extends Grant {
     })
     if (await waitFor(this.#done, limits)) return
     throw lostError(this.path, this.loss ??
-      createError('released', 'the claim on the queue item ended before the item was marked as done'))
+      createError('released', 'the queue item was not marked as done, because this client no longer had a claim on it'))
   }
 
   giveBack (limits) { return this.release(limits) }

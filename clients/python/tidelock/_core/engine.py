@@ -289,7 +289,7 @@ class Engine:
         session = self.session
         if session and not session.is_alive():
             why = "the process was paused or blocked" if self.link.ready else self.link.trouble
-            self.end_session(f"the client could not renew it in time ({why})")
+            self.end_session(f"the client could not renew the session in time ({why})")
 
     def end_session(self, cause: str) -> None:
         session = self.session
@@ -405,8 +405,8 @@ class Engine:
         if not _is_grant(value):
             if value is not None:
                 self.finish(write, None, make_error(
-                    "bad_params", f"{write.function} did not return a lock grant: "
-                                  "run this function with call() instead"))
+                    "bad_params", f"the result of {write.function} is not a lock grant (a path and "
+                                  "a token): use call() for functions that do not acquire a lock"))
             return None
         assert self.session
         hold = Hold(self.session, value, write.release)

@@ -56,8 +56,8 @@ class Hold:
         return cleanup_call(function or self.release, args)
 
     def deleted(self) -> Error:
-        return make_error("no_node", f"the node {self.path}, which represents a held lock or "
-                                     "other grant, was deleted")
+        return make_error("no_node", f"the node {self.path} was deleted, so this client no longer "
+                                     "holds the lock or other grant")
 
     def expired(self) -> Error:
         return make_error("no_node", f"the lock {self.path} has reached its maximum hold time")

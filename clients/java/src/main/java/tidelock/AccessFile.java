@@ -56,7 +56,7 @@ final class AccessFile {
         outside.lines().map(line -> line.split("=", 2)).filter(parts -> parts.length == 2)
                 .forEach(parts -> readSetting(parts[0].strip().toLowerCase(Locale.ROOT), parts[1].strip()));
         if (settings.containsKey("key") && !USER_KEY.matcher(settings.get("key")).matches()) {
-            throw invalid("the key is incomplete: it must be NAME.NUMBER.SECRET on one line");
+            throw invalid("the access key is incomplete: it must have the form NAME.NUMBER.SECRET, on one line");
         }
     }
 
@@ -74,7 +74,8 @@ final class AccessFile {
             settings.put(setting, quoted.group(value.startsWith("\"") ? 1 : 2));
         } else if (value.startsWith("\"") || value.startsWith("'")) {
             throw invalid(String.format(
-                    "the quoted value of %s must end with a closing quote; only a # comment may follow", setting));
+                    "the value of %s has no closing quote, or the closing quote is followed by text that is not "
+                            + "a # comment", setting));
         } else {
             settings.put(setting, value.split("(^|\\s)#", 2)[0].strip());
         }
@@ -108,7 +109,8 @@ final class AccessFile {
                         : "the file does not exist, or its directory is not accessible");
             }
             if (Files.size(path) > BYTES_MAX) {
-                throw invalid("the file is larger than 16 MiB: specify an access file or a PEM file");
+                throw invalid("the file is larger than 16 MiB, which is too large for an access file or a PEM file: "
+                        + "check the path");
             }
             return Files.readAllBytes(path);
         } catch (IOException | InvalidPathException e) {
@@ -124,8 +126,9 @@ final class AccessFile {
                 throw invalid("the file is encoded as UTF-16: save it as UTF-8");
             }
             if (first == 0x30 && second >= 0x80 && second <= 0x84) {
-                throw invalid("the file is in a binary format (PKCS#12, PKCS#7 or DER): convert it to PEM with "
-                        + "`openssl pkcs12 -nodes`, `openssl pkcs7 -print_certs` or `openssl x509 -inform der`");
+                throw invalid("the file is in a binary format, but must be PEM. Convert it with "
+                        + "`openssl x509 -inform der` (for DER), `openssl pkcs7 -print_certs` (for PKCS#7) or "
+                        + "`openssl pkcs12 -nodes` (for PKCS#12)");
             }
         }
         // A certificate in a comment must not be trusted.

@@ -34,7 +34,7 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
         }
         if (TimeUnit.NANOSECONDS.toMillis(nanos(wait)) > TimeUnit.DAYS.toMillis(1)) {
             throw TidelockException.of("bad_option",
-                    "the wait must be at most one day: to wait without a limit, omit the argument");
+                    "the wait limit must be at most one day: to wait without a limit, omit the argument");
         }
         return Map.of("timeout_ms", Math.max(1, TimeUnit.NANOSECONDS.toMillis(nanos(wait))));
     }

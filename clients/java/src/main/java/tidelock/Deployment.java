@@ -122,8 +122,9 @@ final class Deployment {
         var writes = new ArrayList<List<?>>();
         changed.forEach((name, node) -> {
             if (node.isEmpty() && builtIn.contains(name)) {
-                throw TidelockException.of("refused", name + " is a built-in recipe; rename your file. To replace "
-                    + "the built-in recipe instead, deploy the file once with `tidelock recipe put --shipped`");
+                throw TidelockException.of("refused", String.format("%s is a built-in recipe: rename your file. To "
+                        + "override the built-in recipe instead, deploy your file once with `tidelock recipe put "
+                        + "--shipped` (shipped means built-in)", name));
             }
             writes.add(node.isPresent() ? List.of("set", RECIPES + name, sources.get(name), node.get().version())
                     : List.of("create", RECIPES + name, sources.get(name), WriteOptions.parents()));

@@ -165,8 +165,8 @@ public final class TidelockBuilder {
         }
         long sessionMs = TimeUnit.NANOSECONDS.toMillis(Calls.nanos(session));
         if (mode != Settings.SessionMode.NEVER && (sessionMs < SESSION_MS_MIN || sessionMs > SESSION_MS_MAX)) {
-            throw TidelockException.of("bad_option",
-                    "the session timeout is " + sessionMs + " ms: set it to between 1 second and 10 minutes");
+            throw TidelockException.of("bad_option", String.format(
+                    "the session timeout must be between 1 second and 10 minutes, not %s ms", sessionMs));
         }
         long limit = Calls.nanos(connectTimeout);
         long timeoutNanos = timeout != null ? Calls.nanos(timeout)

@@ -101,7 +101,7 @@ final class Values {
                     throw rejected("a map key must be text or an integer");
                 }
                 if (!keys.add(key.toString())) {
-                    throw rejected("two keys of a map convert to the same string: " + key);
+                    throw rejected("a map has a duplicate key after its keys are converted to strings: " + key);
                 }
                 value(key, 0);
                 value(member.getValue(), levels - 1);
