@@ -44,11 +44,11 @@ enum { STAT_FIELDS_COUNT = 13 };
     F("bin_text", "Clients may encode names, paths and other text as MessagePack bin.")    \
     F("hello_options", "The method `hello` ignores unknown options.")                      \
     F("session_ack",                                                                       \
-      "The method `session.ack` is available. It acknowledges the results of writes, "     \
-      "even while an earlier recipe call is still waiting.")                               \
+      "The method `session.ack` lets a client confirm which write results it has "         \
+      "received, so that the servers can discard them.")                               \
     F("abandon",                                                                           \
-      "The write option `abandon` gives up a rejected write, so that the write no "        \
-      "longer blocks the session's later writes.")                                         \
+      "The option `abandon` cancels a write that the server rejected, so that the "        \
+      "session's later writes can proceed.")                                         \
     F("grant_watch",                                                                       \
       "The method `grant.watch` reports when a session's ephemeral nodes are deleted.")    \
     F("mirror_lease", "The method `mirror.lease` grants leases for linearizable mirrors.") \
@@ -61,8 +61,8 @@ enum { STAT_FIELDS_COUNT = 13 };
     F(NODES, "permissions on the nodes that the request accesses")                         \
     F(MONITOR, "the permission `monitor` or `admin` on `/`")                               \
     F(OWNER,                                                                               \
-      "the permission `monitor` or `admin` on `/`, or the permission to own recipes "      \
-      "(`allow own`)")                                                                     \
+      "the permission `monitor` or `admin` on `/`, or an `allow own` rule, which makes "   \
+      "the user an owner of recipes")                                                                     \
     F(BACKUP, "the permission `backup` or `admin` on `/`")                                 \
     F(ADMIN, "the permission `admin` on `/`")                                                   \
     F(SERVER,                                                                              \
@@ -136,9 +136,10 @@ enum method_needs {
       "nodes.") \
     M(SESSION_ACK, "session.ack", NAME, V(id, u) V(through, u) V(except, n), , \
       "{zxid}", \
-      "Confirms that the client has received the results of a session's writes, so that the " \
-      "servers can discard those results. The session must be attached to this connection. " \
-      "The client identifies the writes by their sequence numbers (`seq`):\n\n" \
+      "The servers keep the result of each write in case the client retries it. This "     \
+      "method confirms that the client has received the results, so that the servers can " \
+      "discard them. The session must be attached to this connection. The client "         \
+      "identifies the writes by their sequence numbers (`seq`):\n\n" \
       "- `through` is the highest sequence number to acknowledge. All lower numbers are " \
       "acknowledged too.\n" \
       "- `except` lists the numbers to leave unacknowledged. The list must be in ascending " \
@@ -146,14 +147,14 @@ enum method_needs {
       "Clients normally acknowledge results with the option `ack` of a later write. Use " \
       "`session.ack` in two cases:\n\n" \
       "- A result is large, so the servers should discard it promptly.\n" \
-      "- A recipe call is still waiting, and later writes have finished. The option `ack` " \
-      "cannot skip the waiting call, but `except` can.") \
+      "- An earlier recipe call is still waiting, for example for a lock. List that call " \
+      "in `except` to acknowledge the later writes. The option `ack` cannot skip a call.") \
     M(GRANT_WATCH, "grant.watch", NAME, V(session, u) V(path, p) V(token, u), , \
       "{held}", \
       "Checks whether a session still holds a grant, such as a lock. The session must be " \
-      "attached to this connection. The arguments `path` and `token` are the grant's node and " \
-      "its fencing token. The result's field `held` is true if all of these conditions are " \
-      "met:\n\n" \
+      "attached to this connection. The argument `path` is the node that represents the "  \
+      "grant, and `token` is the fencing token that the client received with the grant. "  \
+      "The result's field `held` is true if all of these conditions are met:\n\n" \
       "- The node exists.\n" \
       "- The session owns the node.\n" \
       "- The ID of the transaction that created the node (its `czxid`) equals `token`.\n\n" \
@@ -168,9 +169,9 @@ enum method_needs {
       "an increasing number to the node's name. The returned path includes that number.\n\n" \
       "These options limit the node's lifetime:\n\n" \
       "- If `ephemeral` is true, the node is deleted when its session ends.\n" \
-      "- `linger_ms` sets a lock delay for an ephemeral node, up to 60000 milliseconds. When " \
-      "the session expires, an empty placeholder replaces the node for that long, so that no " \
-      "client can create it again. The placeholder belongs to no session.\n" \
+      "- `linger_ms` keeps an ephemeral node's path occupied for up to 60000 "             \
+      "milliseconds after its session expires (a lock delay). During that time, the path " \
+      "holds an empty node that belongs to no session.\n" \
       "- If `container` is true, deleting the node's last child also deletes the node, in " \
       "the same transaction.\n" \
       "- `ttl_ms` sets the node's time to live (TTL) in milliseconds. The node is deleted if " \
@@ -208,9 +209,10 @@ enum method_needs {
       "quantity is unlimited. To remove the quota, omit both options.") \
     M(QUOTA_LIST, "quota.list", NODES, , READS, \
       "{quotas: [{path, nodes, bytes, nodes_used, bytes_used}], nodes, bytes, zxid}", \
-      "Returns all quotas and their current usage. In each quota, `nodes` and `bytes` are the " \
-      "limits. The result also has top-level fields `nodes` and `bytes`, which give the " \
-      "current size of the whole tree.") \
+      "Returns all quotas and their current usage.\n\n"                                    \
+      "- In each entry of `quotas`, `nodes` and `bytes` are the limits, and `nodes_used` " \
+      "and `bytes_used` are the usage.\n"                                                  \
+      "- Outside `quotas`, `nodes` and `bytes` are the current size of the whole tree.") \
     M(MULTI, "multi", NODES, V(ops, o), WRITES, \
       "{zxid, results: [{kind, path, stat, data, deleted, copied}]}", \
       "Applies a list of operations atomically: if one operation or check fails, none takes " \
@@ -282,12 +284,12 @@ enum method_needs {
       "- If the option `data` is true, the result includes each node's data.\n" \
       "- The option `limit` sets the page size, which can be at most 1000 nodes.\n\n" \
       "The result can contain these additional fields:\n\n" \
-      "- `sequence`, in a node's entry, is the counter that numbers the node's sequential " \
-      "children. It is present only when the counter is 2^31 or more. A smaller counter can " \
-      "be computed from the node's stat.\n" \
+      "- `sequence` is the counter that numbers a node's sequential children. The "        \
+      "counter can normally be computed from the node's stat, so a node has this field "   \
+      "only when the counter has reached 2^31.\n" \
       "- `partial` is true if the page omits nodes that the user has no permission to read.\n" \
-      "- `partial_data` is like `partial`, but ignores the servers' own nodes under " \
-      "`/tidelock`. It is true only if application data was omitted.") \
+      "- `partial_data` is true if any of those omitted nodes is application data, "       \
+      "rather than an internal node under `/tidelock`.") \
     M(WATCH, "watch", NODES, V(path, p) V(watch, u), V(data, b) V(children, b) V(once, b) V(since, u) V(value, b) V(consistency, s) V(recursive, b) V(snapshot, b), \
       "{zxid, stat}", \
       "Registers a watch on a path. The argument `watch` is a number that the client chooses " \
@@ -328,8 +330,8 @@ enum method_needs {
       "nil", \
       "Releases a mirror lease. Send this request in reply to a `recall` notification, with " \
       "the values `watch` and `number` from that notification. The server handles this " \
-      "request immediately, without waiting for earlier requests. Values that match no " \
-      "pending recall do not cause an error.") \
+      "request immediately, without waiting for earlier requests. The request succeeds "   \
+      "even if the values match no such notification.") \
     M(CALL, "call", NODES, V(function, s) V(args, v), WRITES V(timeout_ms, u), \
       "{value, zxid}", \
       "Runs a recipe function, such as `lock.acquire`, as one transaction. The function may " \
@@ -434,9 +436,9 @@ enum method_needs {
       "page.\n\n" \
       "If the option `all` is true, the result lists every session in the cluster, including " \
       "sessions that are not attached. Each entry then has the form `{id, user, key}`.\n\n" \
-      "Set the option `optional` if your client can work without this list. If the user lacks " \
-      "the required permission, the request still fails. However, the denial is then left out " \
-      "of the audit log and `user.refused`.") \
+      "If the option `optional` is true, a request that fails for lack of permission is "  \
+      "not recorded in the audit log or in `user.refused`. Use it if your client can "     \
+      "work without this list.") \
     M(SESSION_END, "session.end", ADMIN, V(id, u), , \
       "{zxid}", \
       "Closes any session, including a session of another client. The session's ephemeral " \
@@ -464,16 +466,18 @@ enum method_needs {
       "microseconds. The value is sampled at the end of the request. |\n" \
       "| `leader_changes` | How many times the leader changed during the request. |\n" \
       "| `stalls` | How many times the server's event loop stalled during the request. |\n" \
-      "| `call` | True if the request was a recipe call. A call can be slow because it " \
-      "waited for other clients. |") \
+      "| `call` | True if the request was a recipe call. Its duration includes any "       \
+      "intended waiting, for example for a lock that another client holds. |") \
     M(RECIPE_STATS, "recipe.stats", NAME, , , \
       "{functions: [{name, calls, runs, waits, errors, over_budget, fuel, fuel_max, time_us, rests, rests_until_ms, last_error}], skipped_triggers: [{recipe, function, owner}]}", \
       "Returns the statistics that this server has collected for each recipe function since " \
       "it started.\n\n" \
       "- `calls` counts the calls to the function, and `runs` counts its executions. A call " \
       "that waits runs again each time it wakes up.\n" \
-      "- `waits`, `errors` and `over_budget` count the runs that had to wait, that failed, " \
-      "and that exceeded their budget.\n" \
+      "- `waits` counts the runs that had to wait.\n"                                      \
+      "- `errors` counts the runs that failed.\n"                                          \
+      "- `over_budget` counts the runs that exceeded their resource limits (their "        \
+      "budget).\n" \
       "- `fuel` is the total work of all runs, measured roughly in Lua instructions. " \
       "`fuel_max` is the work of the most expensive run.\n" \
       "- `time_us` is the total duration of all runs, in microseconds.\n" \
@@ -486,20 +490,20 @@ enum method_needs {
       "- `skipped_triggers` lists the triggers that cannot run because of missing " \
       "permissions. A recipe's owner needs read and write permission on each trigger's " \
       "path.\n\n" \
-      "Users with the `monitor` or `admin` permission see all statistics. Other users see " \
-      "only the functions that they may call. Errors are shown to these users only for their " \
-      "own recipes.") \
+      "Users with the `monitor` or `admin` permission see all statistics. Other users "    \
+      "see only the functions that they may call, and see errors only for the recipes "    \
+      "that they own.") \
     M(RECIPE_WAITING, "recipe.waiting", OWNER, , , \
       "{calls: [{function, args, session, seq, since_ms, version, replaced, paths: [path]}]}", \
       "Lists the recipe calls that are waiting. Send this request to the leader, because " \
       "only the leader keeps waiting calls. Recipe owners see only the calls to the recipes " \
       "that they own.\n\n" \
-      "The field `since_ms` is the UTC time at which the call started to wait on the current " \
-      "leader. The field `version` is the version of the recipe that the call runs. A " \
-      "version is the zxid of the transaction that deployed the recipe. Built-in recipes " \
-      "have version 0.\n\n" \
-      "The field `replaced` is true if a newer version of the recipe was deployed after the " \
-      "call started. The field `paths` lists the paths on which the call waits for a change.") \
+      "- `since_ms` is the UTC time at which the call started to wait. A leader change "   \
+      "resets this time.\n"                                                                \
+      "- `version` identifies the recipe code that the call runs. It is the zxid at "      \
+      "which that code was deployed, or 0 for a built-in recipe.\n"                        \
+      "- `replaced` is true if a newer version was deployed after the call started.\n"     \
+      "- `paths` lists the paths whose changes would wake the call.") \
     M(RECIPE_LOG, "recipe.log", OWNER, , , \
       "{runs: [{function, time_ms, zxid, session, seq, fuel, args, said: [text], error, message, stack}]}", \
       "Returns the most recent recipe runs on this server that failed or called `tx:log()`. " \
@@ -530,8 +534,8 @@ enum method_needs {
       "the new server's address for clients. The option `id` selects the member ID, from 1 " \
       "to 16. If the option `learner` is true, the new server does not become a voter " \
       "automatically.\n\n" \
-      "The option `number` makes a membership change safe to retry. Every method that " \
-      "changes the membership accepts this option:\n\n" \
+      "To make this or any other membership change safe to retry, pass the expected "      \
+      "version of the member list:\n\n" \
       "1. Call `member.list`. Its field `number` is the version of the member list.\n" \
       "2. Pass that version as the option `number`.\n\n" \
       "If the member list has changed in the meantime, the request fails with `bad_version`. " \
@@ -542,37 +546,39 @@ enum method_needs {
     M(MEMBER_DEMOTE, "member.demote", ADMIN, V(id, u), V(number, u) V(incarnation, u), \
       "{id, number, members, zxid}", \
       "Demotes a voter to a learner.\n\n" \
-      "The option `incarnation` protects a new server that has reused the member ID. Pass " \
-      "the member's `incarnation` from `member.list`. If the member now has a different " \
-      "value, the request fails with `no_member`.") \
+      "Member IDs can be reused. To be sure that the request affects the intended "        \
+      "server, set the option `incarnation` to the value that `member.list` shows for "    \
+      "it. If a different server now has the ID, the request fails with `no_member`.") \
     M(MEMBER_REMOVE, "member.remove", ADMIN, V(id, u), V(number, u) V(incarnation, u), \
       "{id, number, members, zxid}", \
       "Removes a server from the cluster. If the server has already been removed, the " \
       "request fails with `no_member`.\n\n" \
-      "The option `incarnation` protects a new server that has reused the member ID. Pass " \
-      "the member's `incarnation` from `member.list`. If the member now has a different " \
-      "value, the request fails with `no_member`.") \
+      "Member IDs can be reused. To be sure that the request affects the intended "        \
+      "server, set the option `incarnation` to the value that `member.list` shows for "    \
+      "it. If a different server now has the ID, the request fails with `no_member`.") \
     M(MEMBER_JOIN, "member.join", SERVER, V(peer, s) V(client, s) V(incarnation, u), V(learner, b) V(number, u) V(level, u), \
       "{id, number, members, zxid, cluster, founding}", \
       "Adds the calling server to the cluster. A server sends this request when it is " \
-      "started with `tidelockd --join` and an empty data directory. The option `level` is " \
-      "the newest format level that the joining server supports. The argument `incarnation` " \
-      "is the random ID of that server's data directory. The result's field `founding` is " \
-      "the cluster ID.") \
+      "started with `tidelockd --join` and an empty data directory.\n\n"                   \
+      "- The argument `incarnation` is the random ID of the joining server's data "        \
+      "directory.\n"                                                                       \
+      "- The option `level` is the newest data format (format level) that the joining "    \
+      "server supports.\n"                                                                 \
+      "- The result's field `founding` is the cluster ID.") \
     M(UPGRADE, "upgrade", ADMIN, V(level, u), , \
       "{zxid}", \
-      "Sets the cluster's format level. The request fails with `not_all_ready` if any server " \
-      "does not support the new level yet. The level can be lowered in only one case: from 2 " \
-      "to 1.") \
+      "Sets the cluster's format level, which is the version of its data format. The "     \
+      "request fails with `not_all_ready` unless every server supports the new level. "    \
+      "The only possible downgrade is from level 2 to level 1.") \
     M(USER_ADD, "user.add", ADMIN, V(name, s), V(session, u) V(seq, u) V(ack, u) V(admin, b) V(note, s) V(cert, s) V(ttl_ms, u), \
       "{name, number, key, cluster, ca, zxid}", \
       "Creates a key for a user, and also creates the user if it does not exist yet. The " \
       "result includes the key, the cluster's name, and the cluster's CA certificate in PEM " \
       "format (the field `ca`). The field `number` identifies the key in `user.list` and " \
       "`user.remove`.\n\n" \
-      "Save the key: the servers do not store it and cannot return it again. If the response " \
-      "is lost, retry with the same `seq`. The retry returns a new key under the same key " \
-      "number.\n\n" \
+      "Save the key: the servers do not store it and cannot return it again. If the "      \
+      "response is lost, retry with the same `session` and `seq`. The retry replaces the " \
+      "lost key with a new key that has the same `number`.\n\n" \
       "- The option `cert` lets the user authenticate with a client certificate instead of a " \
       "key. Its value is a URI or DNS name from that certificate.\n" \
       "- If the option `admin` is true, the user gets every permission.\n" \
@@ -624,9 +630,9 @@ enum method_needs {
       "The field `do` is the permission that was missing on `path`. The field `count` is the " \
       "number of times that this denial occurred, and `time_ms` is the UTC time of the " \
       "latest occurrence.\n\n" \
-      "The field `needs` suggests a rule that you could add to allow the request. If the " \
-      "request was blocked by a deny rule, no added rule can help. In that case, `needs` is " \
-      "empty and `deny_rule` is true.") \
+      "The field `needs` suggests a rule that you could add to allow the request. If a "   \
+      "deny rule blocked the request, `needs` is empty and `deny_rule` is true, because "  \
+      "a deny rule overrides every allow rule.") \
     M(CERTIFICATES, "certificates", NAME, , , \
       "{node, members, certificate, ca}", \
       "Returns this server's certificate and the CA certificates that the server trusts, in " \

@@ -94,9 +94,10 @@ static const char introduction_end[] =
     "write.\n"
     "\n"
     "The option `guard` makes a write succeed only while a lock or other grant is held. Its\n"
-    "value is a list of `[path, token]` pairs, each with a grant's node and its fencing\n"
-    "token. Each node must still exist, and its `czxid` (the ID of the transaction that\n"
-    "created it) must equal the token.\n"
+    "value is a list of `[path, token]` pairs. `path` is the node that represents the grant,\n"
+    "and `token` is the fencing token that the client received with the grant. Each node\n"
+    "must still exist, and its `czxid` (the ID of the transaction that created it) must\n"
+    "equal the token.\n"
     "\n"
     "The option `alive` makes a write succeed only while a session is open. Its value is the\n"
     "ID of that session, which may belong to another client. If the session has expired or\n"
@@ -163,10 +164,9 @@ static const char watches[] =
     "again with the option `since` set to that zxid.\n"
     "\n"
     "The server also cancels a user's recursive watches when the user's permissions change.\n"
-    "In that case, the `lagged` notification arrives first: no later event, `progress`\n"
-    "notification, or response to a read or write can overtake it. The client must register\n"
-    "these watches again without `since`. An attempt to resume them fails with the error\n"
-    "`lagged`.\n"
+    "These watches cannot be resumed: an attempt fails with the error `lagged`. Register them\n"
+    "again without `since`. The `lagged` notification arrives before any later event,\n"
+    "`progress` notification, or response to a read or write.\n"
     "\n"
     "If a connection's watches have had no events for a long time, the server sends:\n"
     "\n"
@@ -265,8 +265,8 @@ static const char leases[] =
     "The request can fail with these errors:\n"
     "\n"
     "- `config`: the watched path is not in a subtree that was enabled with `mirror.enable`.\n"
-    "- `lagged`: the watch does not exist, or it predates a change to the user's\n"
-    "  permissions.\n"
+    "- `lagged`: the watch does not exist, or the user's permissions have changed since the\n"
+    "  watch started.\n"
     "- `too_large`: the connection already holds 1024 leases.\n"
     "\n"
     "Before the subtree changes, the server asks the client to release the lease:\n"
@@ -346,9 +346,9 @@ static const char growth[] =
     "  Protocol 2 converts them to strings.\n"
     "- Protocol 1 rejects a float where an integer is expected. Protocol 2 accepts a\n"
     "  whole-number float, such as 5.0.\n"
-    "- Protocol 1 never converts floats in recipe arguments. Protocol 2 converts\n"
-    "  whole-number floats of 2^32 or more to integers, because some languages cannot send\n"
-    "  such large numbers as integers. Smaller floats remain floats.\n";
+    "- Protocol 1 never converts floats in recipe arguments. Protocol 2 converts a float to\n"
+    "  an integer if it is a whole number and at least 2^32, because some languages can send\n"
+    "  such large numbers only as floats.\n";
 
 static void put_number_row(struct buf *out, const char *what, unsigned number)
 {
@@ -368,7 +368,7 @@ static void put_limits(struct buf *out)
     put_number_row(out, "length of a path, in bytes", PATH_BYTES_MAX);
     put_number_row(out, "operations in one `multi` request", MULTI_OPS_MAX);
     put_number_row(out, "names in one response to `children`", LIST_COUNT_MAX);
-    put_number_row(out, "unacknowledged results per session", SESSION_RESULTS_MAX);
+    put_number_row(out, "write results that a session has not yet confirmed with `ack`", SESSION_RESULTS_MAX);
     put_number_row(out, "watches per connection", CONN_WATCHES_MAX);
     put_number_row(out, "watches in one `watch.many` request", WATCH_MANY_MAX);
     put_number_row(out, "maximum session timeout, in milliseconds", SESSION_TIMEOUT_MAX_MS);

@@ -282,10 +282,10 @@ void archive_close(struct archive *a)
 
     if (error != 0) {
         log_line(LOG_ERROR, "archive",
-                 "msg=\"the archive cannot be written\" in=%s why=\"%s\" to_do=\"repair "
-                 "the archive directory, then start this server again. The server is "
-                 "stopping, and its newest writes are not archived yet: they exist only in "
-                 "the data directory\"",
+                 "msg=\"the archive cannot be written\" in=%s why=\"%s\" to_do=\"this "
+                 "server is stopping before its newest writes were archived. To archive "
+                 "them, keep the data directory, repair the archive directory and start "
+                 "the server again\"",
                  a->config->archive, strerror(error));
     }
     a->driver = NULL;

@@ -105,8 +105,8 @@ static void check_identity(struct check *k)
         report(k, ERROR, "%s", why);
     } else if (found > 0 && identity.removed) {
         report(k, ERROR,
-               "data: %s belongs to a server that was removed from the cluster: set `join` "
-               "and `rejoin` to add the server again",
+               "data: %s belongs to a server that was removed from the cluster: to add the "
+               "server again, set `join = HOST:PORT` and `rejoin = yes`",
                c->data);
     }
 }
@@ -202,10 +202,10 @@ static void check_certificate(struct check *k, const struct tls_keys *keys)
                host->host);
     }
     if (config_has_peers(c) && !tls_keys_match_peers(keys)) {
-        report(k, WARNING,
-               "tls-peers matches none of the names in this server's certificate, so other "
-               "servers with the same setting will reject this server: add one of the "
-               "certificate's names to tls-peers");
+        report(
+            k, WARNING,
+            "tls-peers matches none of the names in this server's certificate: add one "
+            "of those names to tls-peers on all servers, or they will reject this server");
     }
     if (tls_keys_have_crl(keys)) report(k, WARNING, KEYRING_CRL_IGNORED);
 }
@@ -221,8 +221,8 @@ static void check_security(struct check *k)
     if (config_is_exposed(c) || (c->tls[0] != '\0' && c->access != ACCESS_CLOSED)) {
         report(k, WARNING,
                "permissions are not enforced, so any client that can connect has full "
-               "access: set %saccess = closed",
-               c->tls[0] == '\0' ? "tls and " : "");
+               "access: %sset `access = closed`",
+               c->tls[0] == '\0' ? "configure `tls` and " : "");
     }
     if (c->tls[0] == '\0') return;
     struct tls_keys *keys = tls_keys_read(&from, why);

@@ -101,14 +101,15 @@ static struct escaped_text quotable(struct bytes text)
 /* Arguments and data may be secret, so only the names appear. */
 static void log_work(const struct guarded_work *w, uint64_t fingerprint)
 {
-    log_line(
-        LOG_ERROR, "server",
-        "msg=\"crashed while executing a request, which is now quarantined; this is a bug "
-        "in Tidelock\" signal=%s stage=%s operation=\"%s%s%s\" path=\"%s\" session=%" PRIu64
-        " seq=%" PRIu64 " key=%" PRIu64 " bytes=%zu fingerprint=%016" PRIx64,
-        sigabbrev_np(reporter.signal), w->stage, quotable(w->recipe).text,
-        w->recipe.len > 0 ? "." : "", quotable(w->operation).text, quotable(w->path).text,
-        w->session, w->seq, w->by, w->content.len, fingerprint);
+    log_line(LOG_ERROR, "server",
+             "msg=\"crashed while executing a request\" text=\"this is a bug in Tidelock. "
+             "Identical requests are now rejected for 10 minutes (quarantined)\" signal=%s "
+             "stage=%s operation=\"%s%s%s\" path=\"%s\" session=%" PRIu64 " seq=%" PRIu64
+             " key=%" PRIu64 " bytes=%zu fingerprint=%016" PRIx64,
+             sigabbrev_np(reporter.signal), w->stage, quotable(w->recipe).text,
+             w->recipe.len > 0 ? "." : "", quotable(w->operation).text,
+             quotable(w->path).text, w->session, w->seq, w->by, w->content.len,
+             fingerprint);
     log_finish();
 }
 

@@ -70,8 +70,8 @@ static int open_state(struct recovery *r)
     if (code != 0) return code;
     code = machine_init(&r->machine, state_applied(r->state));
     if (code == 0) return 0;
-    return refuse(r, code, "this server's state database is damaged: recover from another "
-                           "server, or restore a backup");
+    return refuse(r, code, "this server's state database is damaged: run `tidelockd "
+                           "recover` on another server, or restore a backup");
 }
 
 static struct log_config log_config_of(struct recovery *r)
@@ -124,9 +124,8 @@ static int apply_all(struct recovery *r)
     int code = refound_apply(&r->machine, &log, &r->adopted);
 
     if (code == 0) return 0;
-    return refuse(r, code, "this server's transaction log is unreadable or lacks entries "
-                           "that the state database needs: recover from another server, "
-                           "or restore a backup");
+    return refuse(r, code, "this server's transaction log is unreadable or incomplete: run "
+                           "`tidelockd recover` on another server, or restore a backup");
 }
 
 static void drop_votes(struct recovery *r)
@@ -319,14 +318,15 @@ static void tell(const struct recovery *r, struct buf *say)
              "server %u is now the only member of a new cluster; its newest change is "
              "from %s\n"
              "warning: writes that this server had not received are lost, even if they "
-             "were acknowledged. If a lost write deleted a user or a key, that user or key "
-             "is valid again\n"
+             "were acknowledged. Recently deleted users and access keys may be valid "
+             "again: check `tidelock user list`\n"
              "%s"
              "start this server, then start the other servers with empty data "
              "directories\n",
              (unsigned) r->config.id, stamp,
-             r->adopted > 0 ? "this server's newest writes were kept, although they may "
-                              "never have been acknowledged to clients\n"
+             r->adopted > 0 ? "writes that were still in progress on this server were "
+                              "applied, although their clients may never have received a "
+                              "response\n"
                             : "");
     buf_put_bytes_raw(say, bytes_str(text));
 }

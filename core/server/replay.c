@@ -93,8 +93,8 @@ static int apply(struct replaying *r, uint64_t slot, struct proposal *p)
     const int code = machine_apply(&r->machine, p, NULL, NULL, &counted);
     if (code != 0 || r->machine.differs_slot != 0) {
         return refuse(r, ERR_DAMAGED,
-                      "the archive does not match the backup at log position %" PRIu64
-                      ": the checksums recorded for position %" PRIu64 " differ",
+                      "the archive does not match the backup: the replay stopped at log "
+                      "position %" PRIu64 " (checksum mismatch at position %" PRIu64 ")",
                       slot, r->machine.differs_slot);
     }
     state_turn(r->state, slot);
@@ -224,8 +224,8 @@ static int expect_archive(struct replaying *r)
         r, ERR_BAD_OPTION,
         "the archive %.500s contains no files from this backup's cluster "
         "(%016" PRIx64
-        "-*.archive): check that the path is correct and its file system is mounted. To "
-        "restore only the backup, omit --archive, --to-time and --to-zxid",
+        "-*.archive): check that the path is correct and that the directory is mounted. To "
+        "restore the backup without later changes, omit --archive, --to-time and --to-zxid",
         r->ask->archive, r->head->founding);
 }
 
@@ -253,16 +253,16 @@ static int expect_reached(struct replaying *r)
     if (ask->archive == NULL) {
         return refuse(r, ERR_BAD_OPTION,
                       "the backup ends at zxid %" PRIu64
-                      " (%s), and %s needs an archive to restore later changes: pass "
-                      "--archive DIR, or omit %s",
-                      r->machine.zxid, end, flag, flag);
+                      " (%s), before the %s target. Restoring later changes needs an "
+                      "archive of the log: pass --archive DIR",
+                      r->machine.zxid, end, flag);
     }
     return refuse(
         r, ERR_BAD_OPTION,
         "the archive ends at zxid %" PRIu64
-        " (%s), before the target given by %s. If other servers have newer archive files, "
-        "copy them into this archive. An idle cluster may have no newer files. To restore "
-        "everything that the archive contains, pass --archive %.500s and omit %s",
+        " (%s), before the %s target. Check the other servers for newer archive files, and "
+        "copy them into %.500s. If there are none, the cluster may have been idle: to "
+        "restore the whole archive, pass --archive DIR and omit %s",
         r->machine.zxid, end, flag, ask->archive, flag);
 }
 

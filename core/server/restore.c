@@ -67,8 +67,8 @@ static int expect_cluster(struct restoring *r)
 
     if (!c->cluster_given || strcmp(c->cluster, r->in.head.cluster) == 0) return 0;
     snprintf(r->why, CONFIG_WHY_MAX,
-             "%.300s is a backup of the cluster %s, but this server is configured for %s: "
-             "pass another file, or change the `cluster` setting",
+             "the backup %.300s belongs to the cluster '%s', but the `cluster` setting is "
+             "'%s': pass another backup file, or change the setting",
              r->ask->from, r->in.head.cluster, c->cluster);
     return ERR_WRONG_CLUSTER;
 }
@@ -214,18 +214,18 @@ static void put_warnings(const struct restoring *r, const char *stamp, struct bu
 
     if (r->ask->moment.archive == NULL && archive[0] != '\0') {
         snprintf(text, sizeof text,
-                 "only the backup was restored, not the later writes in the configured "
-                 "archive. To include those writes, restore again with --archive %s\n",
+                 "changes made after the backup were not restored. To replay them from the "
+                 "log archive, restore again with --archive %s\n",
                  archive);
         buf_put_bytes_raw(say, bytes_str(text));
     }
     if (r->at.keys == 0) return;
     snprintf(
         text, sizeof text,
-        "warning: users, permission rules and keys (number of keys: %llu) were restored to "
-        "their state at %s. Keys and permissions that were revoked after that time are "
-        "valid again: check `tidelock user list`, and revoke them again\n",
-        (unsigned long long) r->at.keys, stamp);
+        "warning: users and their permissions were restored as of %s. Access keys and "
+        "permissions that were revoked after that time are valid again: check `tidelock "
+        "user list`, and revoke them again. Access keys restored: %llu\n",
+        stamp, (unsigned long long) r->at.keys);
     buf_put_bytes_raw(say, bytes_str(text));
 }
 
@@ -238,9 +238,9 @@ static void tell(const struct restoring *r, struct buf *say)
     replay_format_time(r->at.time_ms, stamp);
     address_format(config_peer_told(c), peer);
     snprintf(text, sizeof text,
-             "restored the cluster %s as of %s: %llu nodes, zxid %llu\n"
-             "server %u is the cluster's only member: start this server with the same "
-             "flags or configuration file, then let other servers join it%s%s\n",
+             "restored the cluster %s as of %s (nodes: %llu, zxid: %llu)\n"
+             "server %u is now the cluster's only member. Start it with the settings that "
+             "you used for this restore, then let other servers join it%s%s\n",
              h->cluster, stamp, (unsigned long long) r->at.nodes,
              (unsigned long long) r->at.zxid, (unsigned) c->id,
              peer[0] != '\0' ? " at " : "", peer);

@@ -160,8 +160,8 @@ static bool read_config(struct config *c, int count, char **arguments, char *why
     }
     if (code == 0 && c->join[0] != '\0') {
         snprintf(why, CONFIG_WHY_MAX,
-                 "`join` cannot be used, because a restore creates a new cluster: remove "
-                 "`join`, and set id = 1");
+                 "a restore creates a new cluster and cannot join an existing one: remove "
+                 "the setting `join`, and set `id = 1`");
         return false;
     }
     if (code == 0 && c->data[0] == '\0') {

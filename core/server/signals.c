@@ -41,8 +41,8 @@ static void hung_up(void)
         return;
     }
     log_line(LOG_WARN, "server",
-             "msg=\"SIGHUP changes nothing: the configuration is read only at startup, so "
-             "restart the server to apply changes\"");
+             "msg=\"SIGHUP changes nothing: restart the server to load a changed "
+             "configuration\"");
 }
 
 static _Noreturn void limit_is_over(void)

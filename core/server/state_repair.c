@@ -124,9 +124,9 @@ static void on_refused(void *ctx, uint32_t node, int code)
 
     snprintf(
         r->why, CONFIG_WHY_MAX,
-        "this server's state database is damaged and cannot be repaired, because server %u "
-        "rejected this server's connection (%s). Start this server with --join HOST:PORT "
-        "--rejoin. Rejoining moves the old data into a subdirectory",
+        "this server's state database is damaged, and server %u refused to send a "
+        "replacement (%s). Start this server with --join HOST:PORT --rejoin, which moves "
+        "the damaged data aside and joins the cluster as a new member",
         (unsigned) node, error_text(code));
     end(r, ERR_DAMAGED);
 }
@@ -163,9 +163,9 @@ static void on_turn(uv_timer_t *timer)
         now_ms - r->began_ms > LONELY_MS) {
         r->told = true;
         log_line(LOG_WARN, "state",
-                 "msg=\"no other server is sending a snapshot: this server needs one to "
-                 "repair its data. Start the other servers, or restore a backup (tidelockd "
-                 "recover --from)\"");
+                 "msg=\"no other server is sending a snapshot\" text=\"this server needs a "
+                 "snapshot to replace its damaged data. Start the other servers, or "
+                 "restore a backup (tidelockd recover --from)\"");
     }
     const uint64_t slot = snapshots_ready(&r->snapshots);
     if (slot != 0) install(r, slot);
@@ -300,9 +300,9 @@ static int refuse_alone(const char *reason, char *why)
 {
     snprintf(why, CONFIG_WHY_MAX,
              "%.600s. If this is the cluster's only server, restore a backup (tidelockd "
-             "recover --from). Otherwise, start this server once with --join HOST:PORT "
-             "--rejoin. HOST:PORT is the client address of a running server. Rejoining "
-             "moves the old data into a subdirectory",
+             "recover --from). If the cluster has other servers, start this one once with "
+             "--join HOST:PORT --rejoin, where HOST:PORT is the client address of a "
+             "running server. The damaged data is then moved to a subdirectory",
              reason);
     return ERR_DAMAGED;
 }
@@ -337,7 +337,8 @@ int state_repair(struct datadir *d, const struct config *c, const struct address
     if (code != 0) return code;
     if (slot_first == 1 && chosen > 0) {
         log_line(LOG_ERROR, "state",
-                 "msg=\"the state cannot be used: rebuilding it from the log\" why=\"%s\"",
+                 "msg=\"the state cannot be used: rebuilding this server's database from "
+                 "its transaction log\" why=\"%s\"",
                  reason);
         return datadir_set_state_aside(d, why);
     }
@@ -345,8 +346,8 @@ int state_repair(struct datadir *d, const struct config *c, const struct address
     if (r.others == 0) return refuse_alone(reason, why);
     r.slot_min = slot_first != 0 && slot_first <= chosen ? slot_first - 1 : chosen;
     log_line(LOG_ERROR, "state",
-             "msg=\"the state cannot be used: fetching a snapshot from another server\" "
-             "why=\"%s\"",
+             "msg=\"the state cannot be used: replacing this server's database with a "
+             "snapshot from another server\" why=\"%s\"",
              reason);
     return fetch_whole(&r, c, advertise, &claim);
 }

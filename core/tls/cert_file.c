@@ -132,8 +132,9 @@ static bool keep_own_chain(struct edit *e, X509 *own)
         return true;
     }
     return bundle_fail(&e->file, e->text.name,
-                       "cannot remove the old CA, because it issued the certificate in "
-                       "this file: first install a certificate that the new CA issued");
+                       "cannot remove the old CA, because it issued the certificate that "
+                       "this file still uses: first replace that certificate with one from "
+                       "the new CA");
 }
 
 /* Without its key, a certificate may be this side's own or a trusted one. */
@@ -146,8 +147,8 @@ static bool choose_kept(struct edit *e)
         if (certificate_is_ca(sk_X509_value(e->file.certificates, i))) continue;
         return bundle_fail(
             &e->file, e->text.name,
-            "the file contains a non-CA certificate without its private key: remove that "
-            "certificate, or pass a file that contains only CA certificates");
+            "the file has no private key, so it must contain only CA certificates: remove "
+            "the other certificates");
     }
     e->kept = sk_X509_new_null();
     CHECK(e->kept != NULL);

@@ -72,8 +72,8 @@ static bool explain_reason(const struct tls_conn *s, int reason, char why[TLS_WH
         return true;
     case SSL_R_NO_SHARED_CIPHER:
         snprintf(why, TLS_WHY_MAX,
-                 "%s offers no accepted cipher: enable AES-GCM or ChaCha20 there. With TLS "
-                 "1.2, also enable ECDHE key exchange",
+                 "no TLS cipher in common: configure %s to use AES-GCM or ChaCha20 (with "
+                 "ECDHE key exchange for TLS 1.2)",
                  other);
         return true;
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:

@@ -143,14 +143,14 @@ static bool check_server(const struct load *l, const struct tls_keys *k)
     if (!certificate_has_names(l->own)) {
         return refuse(
             l,
-            "the certificate has no subject alternative name (SAN): reissue it with a DNS "
-            "name or an IP address as a SAN. Other servers ignore the common name (CN)");
+            "the certificate has no subject alternative name (SAN): reissue it with the "
+            "server's DNS name or IP address as a SAN. A common name (CN) is not enough");
     }
     return k->cluster[0] != '\0' || k->peers != NULL ||
            refuse(
                l,
-               "the certificate was not created by `tidelock cert`, so tls-peers is "
-               "required: set tls-peers to the names in the other servers' certificates");
+               "the setting tls-peers is required with a certificate from your own CA: set "
+               "it to the names in the other servers' certificates");
 }
 
 static bool check_chain_size(const struct load *l)

@@ -101,9 +101,8 @@ static bool judge_peer(struct tls_conn *s, X509 *x)
     judge_cluster(x, cluster);
     if (cluster[0] != '\0' && s->keys->cluster[0] != '\0') {
         snprintf(s->why, TLS_WHY_MAX,
-                 "the certificate of the other server belongs to cluster %.64s, but this "
-                 "server's certificate belongs to cluster %s: give both servers the same "
-                 "certificate file",
+                 "the certificate of the other server belongs to cluster %.64s, not to "
+                 "this server's cluster %s: give both servers the same certificate file",
                  escape_text(bytes_str(cluster)).text, s->keys->cluster);
     } else if (s->keys->peers != NULL) {
         snprintf(s->why, TLS_WHY_MAX,
@@ -112,8 +111,8 @@ static bool judge_peer(struct tls_conn *s, X509 *x)
     } else {
         snprintf(s->why, TLS_WHY_MAX,
                  "the certificate of the other server does not identify a server of this "
-                 "cluster: create a server certificate with `tidelock cert new`, or list "
-                 "the server names in tls-peers");
+                 "cluster: use a certificate from `tidelock cert new`. If you use your own "
+                 "CA, list the names from the servers' certificates in tls-peers");
     }
     return false;
 }
@@ -198,14 +197,15 @@ void judge_explain(int error, X509 *certificate, const char *whose, char text[TE
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
         snprintf(text, TEXT_MAX,
-                 "%s was issued by an untrusted CA: to trust that CA, add its certificate "
-                 "to the `tls` file (on a server) or to the access file (on a client)",
+                 "%s was issued by an untrusted CA: to trust the CA, add its certificate "
+                 "on this machine. A server reads CAs from its `tls` file, and a client "
+                 "from its access file",
                  whose);
         break;
     case X509_V_ERR_INVALID_PURPOSE:
         snprintf(text, TEXT_MAX,
-                 "%s has the wrong extended key usage: reissue the certificate with both "
-                 "serverAuth and clientAuth, or without the extended key usage extension",
+                 "%s has the wrong extended key usage: reissue the certificate so that it "
+                 "allows both serverAuth and clientAuth",
                  whose);
         break;
     default:

@@ -311,7 +311,8 @@ static void hand_over(struct audit_log *a)
     if (audit_files_have_room(a->files)) {
         if (a->lost) {
             audit_put_time(&a->lines, clock_ms(CLOCK_REALTIME));
-            buf_printf(&a->lines, " missing what=\"logins and refusals before this\"\n");
+            buf_printf(&a->lines, " missing what=\"some earlier logins and denied requests "
+                                  "could not be recorded\"\n");
             a->lost = false;
         }
         audit_files_put(a->files, buf_bytes(&a->lines));

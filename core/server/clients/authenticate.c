@@ -119,8 +119,8 @@ int auth_hello(struct conn *c, struct bytes key, const char **why)
     *why = NULL;
     if (conn_must_encrypt(c)) return ERR_TLS_REQUIRED;
     if (key.ptr != NULL && !is_socket && tls_accept_is_plain(&c->tls_accept)) {
-        *why = "keys are accepted only over TLS or a Unix socket; your key was sent "
-               "unencrypted and may have been exposed, so revoke it";
+        *why = "your access key was sent unencrypted and may have been exposed: revoke it. "
+               "Connect over TLS or a Unix socket with a new key";
         return end(c, ERR_TLS_REQUIRED);
     }
     uint64_t number = auth_identify(view, &c->stream, &c->tls_accept, key);
@@ -181,9 +181,9 @@ bool auth_is_unauthenticated(const struct conn *c)
 const char *auth_why_unauthenticated(const struct conn *c)
 {
     if (tls_accept_has_certificate(&c->tls_accept)) {
-        return "the certificate matches no user: register one of the certificate's subject "
-               "alternative names with `tidelock user add --cert`; the common name (CN) is "
-               "not used";
+        return "the certificate matches no user: run `tidelock user add --cert` with a "
+               "subject alternative name (SAN) from the certificate, not its common name "
+               "(CN)";
     }
     return "authentication required: pass an access file (--access FILE or "
            "TIDELOCK_ACCESS); `tidelock user add` creates such a file";

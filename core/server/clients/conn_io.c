@@ -210,7 +210,7 @@ static void read_on(struct conn *c)
 void conn_resume(struct conn *c)
 {
     if (c->doomed) {
-        conn_reject(c, "the client does not read its responses");
+        conn_reject(c, "the client is not reading the server's responses");
         return;
     }
     if (c->ending) conn_part(c);

@@ -121,9 +121,9 @@ static int call_admit(struct job *j)
     if (call_is_resent(j)) return ERR_BUSY;
     if (fits_conn) {
         early_error_make(j, ERR_BUSY,
-                         "this user has too many calls in flight (the limits are "
-                         "user-requests-max and user-request-bytes-max): retry after "
-                         "some calls have returned");
+                         "this user has too many unfinished recipe calls: retry after some "
+                         "have returned. The server settings user-requests-max and "
+                         "user-request-bytes-max set the limits");
     } else {
         call_refuse(j);
     }

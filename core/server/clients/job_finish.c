@@ -59,8 +59,8 @@ static void log_quarantined(struct conn *c)
     s->quarantine_log_ms = uv_now(s->loop) + LOG_EVERY_MS;
     address_of_caller(&c->stream, address);
     log_line(LOG_WARN, "clients",
-             "msg=\"a quarantined request was rejected, because an identical request "
-             "recently crashed a server\" address=%s user=%s client=%s",
+             "msg=\"rejected a request because an identical one recently crashed a server "
+             "(quarantined)\" address=%s user=%s client=%s",
              address, c->who.name, c->name);
 }
 

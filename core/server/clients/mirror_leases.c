@@ -56,8 +56,9 @@ void leases_ask(struct job *j)
 static int check_watch(struct job *j, struct watch_spec *spec, const char **why)
 {
     if (!watch_of(j, spec) || spec->since < conn_permissions_since(j->conn)) {
-        *why = "the mirror may be out of date, so it cannot get a lease: load the mirror "
-               "again. Either its watch is not set, or the user's permissions have changed";
+        *why = "cannot grant a mirror lease, because the watch does not exist or the "
+               "user's permissions have changed: register the watch again and reload the "
+               "mirrored data";
         return ERR_LAGGED;
     }
     if (spec->what != WATCH_TREE || spec->once) {
@@ -131,10 +132,10 @@ static void put_field(struct buf *line, const char *key, struct bytes value)
     buf_put_u8(line, '"');
 }
 
-static void warn(const char *message, struct buf *fields)
+static void warn(const char *message, const char *text, struct buf *fields)
 {
-    log_line(LOG_WARN, "clients", "msg=\"%s\"%.*s", message, (int) fields->len,
-             (const char *) fields->ptr);
+    log_line(LOG_WARN, "clients", "msg=\"%s\"%.*s text=\"%s\"", message, (int) fields->len,
+             (const char *) fields->ptr, text);
     buf_fini(fields);
 }
 
@@ -156,9 +157,9 @@ static void log_overdue_clients(struct service *s, struct mirror_holders *h)
         put_field(&fields, "client", bytes_str(c->name));
         put_field(&fields, "address", bytes_str(address));
         put_field(&fields, "user", bytes_str(c->who.name));
-        warn("a client did not acknowledge the recall of its mirror lease (a request to "
-             "give up the lease): check whether the client is paused or has lost its "
-             "network connection",
+        warn("a client did not acknowledge the recall of its mirror lease",
+             "the server asked the client to release its lease before a write, but got no "
+             "reply. Check whether the client is paused or disconnected",
              &fields);
     }
 }
@@ -180,8 +181,9 @@ static void log_timeout(struct service *s)
         buf_printf(&fields, "%s%" PRIu32, separator, id);
         separator = ",";
     }
-    warn("a write waited for a mirror lease to expire: to find the cause, see the logs of "
-         "the servers that this line lists",
+    warn("a write waited for a mirror lease to expire",
+         "a lease was not released in time. To find the cause, see the logs of the servers "
+         "in the `servers` field",
          &fields);
 }
 

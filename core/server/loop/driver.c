@@ -54,8 +54,8 @@ static void follow_snapshots(struct driver *d)
 
     if (sending != d->sending && sending != 0) {
         log_line(LOG_INFO, "state",
-                 "msg=\"another server lags too far behind to catch up from the log: "
-                 "sending it a snapshot\" slot=%llu",
+                 "msg=\"sending a snapshot to a server that is too far behind to catch up "
+                 "from the log\" slot=%llu",
                  (unsigned long long) sending);
     }
     d->sending = sending;
@@ -145,10 +145,10 @@ static void end_wait_for_levels(struct driver *d, uint64_t now_ms)
     d->levels_due_ms = 0;
     if (!awaits) return;
     log_line(LOG_WARN, "server",
-             "msg=\"an initial member has not reported its format level\" text=\"the new "
-             "cluster may therefore start with the oldest data format (level 1). When "
-             "all members are running, run `tidelock upgrade finish` to switch to the "
-             "newest format\"");
+             "msg=\"an initial member has not reported its format level\" text=\"that "
+             "member might run an old version, so the new cluster may start with the "
+             "oldest data format. When all members are up, run `tidelock upgrade finish` "
+             "to switch to the newest format\"");
 }
 
 static bool on_meets(void *ctx, struct peer_id peer, const struct witness_claim *claim)

@@ -88,17 +88,17 @@ static void tell(int64_t boot_ms)
 
     if (is_due(&clock_.said_off_ms, f->off_ms != 0, boot_ms)) {
         log_line(LOG_WARN, "server",
-                 "msg=\"the clock of this machine is %lld s %s the other servers' clocks: "
-                 "synchronize this clock with NTP. Until then, this server uses the other "
-                 "servers' time\"",
+                 "msg=\"the clock of this machine is %lld s %s the other servers' clocks\" "
+                 "text=\"synchronize the clock with NTP. Until it is correct, this server "
+                 "takes its timestamps from the other servers\"",
                  (long long) (llabs(f->off_ms) / 1000),
                  f->off_ms > 0 ? "ahead of" : "behind");
     }
     if (is_due(&clock_.said_ahead_ms, f->ahead_ms != 0, boot_ms)) {
         log_line(LOG_WARN, "server",
-                 "msg=\"the cluster time is %lld s ahead of the system clocks, because a "
-                 "leader's clock was set too far ahead. The cluster time will advance at "
-                 "half speed until the system clocks catch up\"",
+                 "msg=\"new timestamps are %lld s ahead of the system clocks\" text=\"a "
+                 "leader's clock was set too far ahead, and timestamps never go backwards. "
+                 "They will advance at half speed until the clocks catch up\"",
                  (long long) (f->ahead_ms / 1000));
     }
 }

@@ -13,9 +13,8 @@
 #include "core/server/net/tls_handshake_thread.h"
 
 #define KEYRING_CRL_IGNORED                                                                \
-    "the `tls` files contain a certificate revocation list, which Tidelock ignores: to "   \
-    "revoke a certificate, remove the user that it belongs to, or replace the CA that "    \
-    "issued it"
+    "Tidelock ignores the certificate revocation list in the `tls` files. To revoke a "    \
+    "certificate, remove its Tidelock user or replace the CA"
 
 struct keyring_config {
     const char *files; /* `tls`: comma-separated */

@@ -118,8 +118,8 @@ static int path_clear(const char *path, const char **taken)
         *taken = strerror(errno);
         return code_of(-errno);
     default:
-        *taken = "a socket already exists at this path, and the server's account may not "
-                 "access it: remove the socket if it is unused, or use another path";
+        *taken = "a socket already exists at this path, and the server has no permission "
+                 "to access it: remove the socket if it is unused, or use another path";
         return ERR_NOT_PERMITTED;
     }
 }

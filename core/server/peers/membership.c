@@ -40,25 +40,23 @@ bool membership_is_mine(const struct identity *i, const struct roster *applied)
 static const char *reason_of(int code)
 {
     if (code == ERR_NO_MEMBER) {
-        return "this server was removed from the cluster. To retire the server, run "
-               "`systemctl disable tidelockd` and then delete its data "
-               "directory. " PEER_COMES_BACK;
+        return "this server was removed from the cluster. If you no longer need the "
+               "server, run `systemctl disable tidelockd` and delete its data directory. " PEER_COMES_BACK;
     }
     if (code == ERR_WRONG_CLUSTER) {
-        return "another cluster expects one of its members at this server's address, but "
-               "this server's data directory does not belong to that "
-               "cluster. " PEER_STRANGER_ADVICE;
+        return "this server has the wrong data directory: its address is registered in one "
+               "cluster, but its data belongs to a different cluster. " PEER_STRANGER_ADVICE;
     }
-    return "this data directory was replaced or is an outdated copy, so the server cannot "
-           "safely vote. " PEER_STRANGER_ADVICE;
+    return "the data directory was replaced, or was restored from an old copy, so the "
+           "server cannot safely vote. " PEER_STRANGER_ADVICE;
 }
 
 void membership_twin(const struct identity *i, uint32_t node)
 {
     log_line(LOG_ERROR, "server",
              "msg=\"this server stops\" id=%u data=%s says=\"server %u\" why=\"another "
-             "process is running as server %u, with this data directory or a copy of it: "
-             "stop that process before you start this one\"",
+             "process is already running as server %u. It uses the same data directory or "
+             "a copy. Stop that process, then start this server again\"",
              (unsigned) i->config->id, i->folder, (unsigned) node,
              (unsigned) i->config->id);
 }
@@ -67,8 +65,8 @@ void membership_superseded(const struct identity *i, uint32_t node)
 {
     log_line(LOG_ERROR, "server",
              "msg=\"this server has stopped serving\" id=%u data=%s says=\"server %u\" "
-             "why=\"the cluster was recovered from another server, so this server's data "
-             "is obsolete. Stop this server. " PEER_COMES_BACK "\"",
+             "why=\"this server's data is obsolete, because the cluster was rebuilt on "
+             "another server with `tidelockd recover`. Stop this server. " PEER_COMES_BACK "\"",
              (unsigned) i->config->id, i->folder, (unsigned) node);
 }
 

@@ -71,11 +71,11 @@ void peer_complain_stranger(struct peer_context *c, uint32_t node, int code)
     if (!is_time(c, &c->forgetful_ms)) return;
     log_line(LOG_ERROR, "peers",
              removed ? "msg=\"peer refused\" node=%u why=%s text=\"server %u tried to "
-                       "connect, but is not a member of this cluster. Stop that server, "
-                       "unless you want it to rejoin. " PEER_COMES_BACK "\""
+                       "connect, but is not a member of this cluster. If that server is no "
+                       "longer needed, stop it. " PEER_COMES_BACK "\""
                      : "msg=\"peer refused\" node=%u why=%s text=\"server %u cannot safely "
-                       "vote, because it restarted with a different data directory or an "
-                       "outdated copy. " PEER_STRANGER_ADVICE "\"",
+                       "vote, because it restarted with a different data directory, or "
+                       "with an old copy of its own. " PEER_STRANGER_ADVICE "\"",
              (unsigned) node, error_name(code), (unsigned) node);
 }
 
@@ -84,9 +84,9 @@ void peer_complain_level(struct peer_context *c, const struct wire_hello *theirs
     if (!is_time(c, &c->older_ms)) return;
     log_line(
         LOG_ERROR, "peers",
-        "msg=\"peer refused\" node=%u why=%s text=\"server %u supports format levels up "
-        "to %u, but the cluster is at level %u: upgrade that server to the Tidelock "
-        "version that this server runs\"",
+        "msg=\"peer refused\" node=%u why=%s text=\"server %u is too old for the cluster's "
+        "data format (its newest format level is %u, and the cluster uses %u): upgrade it "
+        "to the same Tidelock version as this server\"",
         (unsigned) theirs->from, error_name(ERR_OTHER_LEVEL), (unsigned) theirs->from,
         (unsigned) theirs->level_newest, (unsigned) c->identity->level);
 }
@@ -124,10 +124,11 @@ void peer_complain_founded(struct peer_context *c, uint32_t node)
 {
     if (!is_time(c, &c->forgetful_ms)) return;
     log_line(LOG_ERROR, "peers",
-             "msg=\"cannot bootstrap the cluster\" node=%u text=\"server %u already "
-             "belongs to a cluster with other members. To join that cluster, start this "
-             "server with --bootstrap auto or --join HOST:PORT. To create a new cluster "
-             "instead, empty the other server's data directory\"",
+             "msg=\"cannot bootstrap the cluster\" node=%u text=\"this server is trying to "
+             "create a new cluster, but server %u already belongs to an existing one. To "
+             "join the existing cluster, start this server with --bootstrap auto or --join "
+             "HOST:PORT. To create the new cluster anyway, empty the other server's data "
+             "directory\"",
              (unsigned) node, (unsigned) node);
 }
 
@@ -156,8 +157,9 @@ static void peer_complain_plain(struct peer_context *c, uint32_t node)
     snprintf(who, sizeof who, "node-%u", (unsigned) node);
     peer_complain_tls(
         c, who,
-        "the other server connected without TLS, but this server requires TLS (access is "
-        "not permissive): copy this server's `tls` setting to the other server");
+        "the other server connected without TLS, but this server requires TLS: configure "
+        "`tls` on the other server too. Unencrypted connections are accepted only with "
+        "`access = permissive`");
 }
 
 int peer_refusal(struct peer_context *c, const struct wire_hello *theirs, int code,

@@ -92,11 +92,10 @@ int peer_refusal(struct peer_context *c, const struct wire_hello *theirs, int co
 void peer_complain_twin(struct peer_context *c, uint32_t node);
 /* What to do about such a server, for the lines of both sides. */
 #define PEER_COMES_BACK \
-    "To rejoin the cluster, start the server once with the additional flags " \
-    "`--bootstrap new --join HOST:PORT --rejoin`. HOST:PORT is the client address of a " \
-    "running server"
+    "To add the server again, start it once with its usual flags plus `--bootstrap new "   \
+    "--join HOST:PORT --rejoin`. HOST:PORT is the client address of a running member"
 #define PEER_STRANGER_ADVICE \
-    "Restore the server's original data directory if you still have it. Otherwise, the " \
-    "server must rejoin. " PEER_COMES_BACK
+    "Restore the server's original data directory if you still have it. If not, the "      \
+    "server must become a new member. " PEER_COMES_BACK
 
 #endif

@@ -356,7 +356,7 @@ def the_rejection_of_a_client_of_the_old_ensemble_is_logged_with_its_remedy():
             raise AssertionError("the client was accepted")
         except zk.Lost:
             continue
-    wait_for(lambda: "Restart the client" in target_server.text(), "the rejection is logged")
+    wait_for(lambda: "restart the client" in target_server.text(), "the rejection is logged")
     same(target_server.text().count("client_zxid=0x500000123"), 1)
 
 

@@ -89,7 +89,7 @@ def a_write_that_fails_a_check_is_not_executed_again() -> None:
     crashes_once("write", 'path="/crash_in_write_by_check"',
                  lambda s: error_of(s.write, "create", "/crash_in_write_by_check", b"secret"))
     assert "secret" not in "".join(trio.reports())
-    assert any("a quarantined request was rejected" in s.text() for s in trio.servers)
+    assert any("recently crashed a server (quarantined)" in s.text() for s in trio.servers)
     doctor = subprocess.run([TIDELOCK, "doctor", "--servers", ",".join(trio.addresses)],
                             capture_output=True, text=True, timeout=60, check=False)
     assert doctor.returncode != 0 and "crashed a server" in doctor.stdout, doctor.stdout

@@ -119,7 +119,7 @@ def a_copy_that_is_started_beside_its_server_is_refused_and_says_so() -> None:
     check(*IDS)
     wait_for(lambda: twin.process.poll() is not None, "the copy ends")
     text = twin.text()
-    assert "another process is running as server 2" in text, text
+    assert "another process is already running as server 2" in text, text
     same(twin.end(), 75, "exit status: it may succeed once the other one has ended")
     check(*IDS)
     stop(2)

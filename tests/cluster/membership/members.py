@@ -235,7 +235,7 @@ def its_old_directory_is_a_zombie_that_is_refused():
     done = subprocess.run([TIDELOCK, "dev", "restart", "--dir", cluster.dir, "--node",
                            str(node)], capture_output=True, text=True, timeout=60)
     wait_gone(node)
-    assert "was replaced or is an outdated copy" in log_of(node), done.stderr
+    assert "was replaced, or was restored from an old copy" in log_of(node), done.stderr
     same(member("list")["number"], number, "the configuration")
     get_on(writers, STEPS)
     cluster.dev("add", "--node", str(node))
@@ -250,7 +250,7 @@ def a_wiped_founder_with_its_old_flags_is_told_to_join():
     flags, _ = wipe(1)
     assert "--members" in flags, flags
     lone = start_without_dev(1, flags, "lone")
-    wait_end(lone, "another cluster expects one of its members at this server's address")
+    wait_end(lone, "its address is registered in one cluster, but its data belongs to")
     assert "--join" in lone.text()
     get_on(writers, STEPS)
     cluster.dev("add", "--node", "1")

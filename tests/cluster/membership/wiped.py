@@ -70,7 +70,7 @@ def check_ends_as_forgetful(node):
     last = [line for line in log_of(node).splitlines() if "level=error" in line][-1]
     assert "so the server cannot safely vote" in last, last
     assert "Restore the server's original data directory" in last, last
-    assert "To rejoin the cluster, start the server once" in last, last
+    assert "To add the server again, start it once" in last, last
 
 
 def knows(node, other):

@@ -177,7 +177,7 @@ def a_certificate_that_can_never_work_is_rejected_with_the_reason() -> None:
             ("nameless", [], "no subject alternative name")):
         issue(name, "third", extensions)
         is_rejected(check(bundle(name)), reason)
-    is_rejected(check("rsa.pem", peers=""), "set tls-peers to the names in the other servers'")
+    is_rejected(check("rsa.pem", peers=""), "tls-peers is required with a certificate from")
 
 
 @rule

@@ -96,7 +96,7 @@ def a_user_gets_only_the_commands_that_report_the_state_of_the_port():
 def rejected_clients_are_logged_once_for_each_reason():
     hello = zk.text(struct.pack(">iqiq", 0, 0, 30000, 0) + zk.text(bytes(16)))
     for tls, line in ((None, "a ZooKeeper client without TLS was refused"),
-                      (cluster.tls, "a ZooKeeper client whose certificate is missing")):
+                      (cluster.tls, "the client's certificate is missing")):
         assert line not in cluster.servers[0].text()
         started = time.monotonic()
         for _ in range(3):

@@ -229,7 +229,7 @@ def an_unwritable_archive_is_logged_at_startup_and_at_shutdown():
     server = site.server
     wait_for(lambda: "the archive cannot be written" in server.text(), "the warning")
     site.stop()
-    assert "only in the data directory" in server.text(), server.text()
+    assert "before its newest writes were archived" in server.text(), server.text()
 
 
 @rule

@@ -288,7 +288,7 @@ def restore_rejects_invalid_flags_and_existing_data():
               for when in ("noon", "2026-01-31T14:05+01", "1970-01-01 00:00")),
             (base + ("--to-zxid", "1", "--to-time", "2026-01-31 14:05"), 2, "usage"),
             (base + ("--id", "1", "--join", address), 2, "join"),
-            (base + ("--cluster", "test"), 1, "backup of the cluster prod"),
+            (base + ("--cluster", "test"), 1, "belongs to the cluster 'prod'"),
             (base + ("--to-zxid", "1"), 1, "older backup"),
             (("--from", "data", *base[2:]), 1, "is a directory"),
             (("--from", "missing", *base[2:]), 1, "cannot open it"),
@@ -302,7 +302,8 @@ def restore_rejects_invalid_flags_and_existing_data():
     head = answers("backup", "show", "before")
     done = restore("--from", "-", *base[2:], "--cluster", "prod", "--to-zxid", str(head["zxid"]))
     when = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(head["time_ms"] // 1000))
-    assert f"prod as of {when}: 9 nodes, zxid {head['zxid']}\nserver 1 " in done.stdout.decode()
+    assert f"prod as of {when} (nodes: 9, zxid: {head['zxid']})\nserver 1 " in (
+        done.stdout.decode())
 
 
 def restored(directory, *flags):
@@ -332,7 +333,7 @@ def restore_takes_its_addresses_and_archive_from_the_configuration():
                                            ("r3", ("--from=conf",), FAILED,
                                             "not a Tidelock backup"),
                                            ("r3", ("--join", address, "--peer", peer), USAGE,
-                                            "remove `join`, and set id = 1"),
+                                            "remove the setting `join`, and set `id = 1`"),
                                            ("r3", ("--nonsense", "1"), USAGE, "nonsense")):
         got, said = restored(directory, *flags)
         same((got, text in said), (status, True), said)
@@ -488,13 +489,11 @@ def restore_warns_that_revoked_keys_work_again():
     secured.add_user("ann")
     secured.cli("backup", "save", os.path.abspath("users"), check=True)
     status, said = restored("r4", "--from=users")
-    when = re.search(r" as of (\S+):", said).group(1)
+    when = re.search(r" as of (\S+) \(", said).group(1)
     same((status, said.splitlines()[-1]),
-         (OK, f"warning: users, permission rules and keys (number of keys: 1) were restored "
-          f"to their state at {when}. "
-          "Keys and permissions that were revoked after that time are valid again: "
-          "check `tidelock user list`, and "
-          "revoke them again"))
+         (OK, f"warning: users and their permissions were restored as of {when}. "
+          "Access keys and permissions that were revoked after that time are valid again: "
+          "check `tidelock user list`, and revoke them again. Access keys restored: 1"))
 
 
 @rule

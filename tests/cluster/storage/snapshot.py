@@ -20,7 +20,7 @@ from writers import Writer, get_on, stop_all
 WRITERS, STEPS, NODES, NODE_BYTES = 3, 20, 400, 60000
 BEGINS = "receiving a snapshot from a peer"
 ENDS = "installed a peer's snapshot"
-SENDS = "another server lags too far behind to catch up from the log: sending it a snapshot"
+SENDS = "sending a snapshot to a server that is too far behind to catch up from the log"
 
 seed = int(os.environ.get("SEED", random.randrange(1 << 32)))
 print("# SEED=%d" % seed)

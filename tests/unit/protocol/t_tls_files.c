@@ -171,7 +171,7 @@ static void a_server_needs_a_certificate_that_clients_and_peers_accept(void)
     STR(mistake(with_key(ISSUE(.names = name), root), PEER), "");
     HAS(mistake(with_key(ISSUE(.names = name), root),
                 (struct tls_source){ .has_peers = true, .peers = "" }),
-        "set tls-peers to the names in the other servers' certificates");
+        "tls-peers is required with a certificate from your own CA");
     STR(mistake(with_key(ISSUE(.names = "URI:" TLS_ROLE "prod"), root),
                 (struct tls_source){ .has_peers = true }),
         "");
@@ -400,7 +400,7 @@ static void trusting_only_a_ca_keeps_the_chain_up_to_it(void)
     HAS(trust(all, other, true), "cannot remove the old CA, because it issued");
     STR(trust(formatted("%s%s", other, root), middle, true), formatted("+1 -2 %s", middle));
     HAS(trust(formatted("%s%s", root, ISSUE(.name = "leaf")), root, true),
-        "without its private key");
+        "has no private key, so it must contain only CA certificates");
     STR(trust(formatted("%s%s%s", key_texts[ROOT_KEY], root, middle), root, true),
         formatted("+0 -1 %s%s", key_texts[ROOT_KEY], root));
 }

@@ -377,7 +377,7 @@ static void an_unwritable_directory_is_logged_once_and_retried_every_five_second
     HAS(pass(1), "cannot be written");
     IS(counters.archive_since_ms, fake.now_ms);
     fake.applied = 4;
-    HAS(stop(), "only in the data directory");
+    HAS(stop(), "before its newest writes were archived");
 }
 
 static void a_server_without_state_archives_nothing_until_it_has_one(void)

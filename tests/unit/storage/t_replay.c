@@ -173,7 +173,7 @@ static void without_an_archive_only_the_backups_own_zxid_is_reached(void)
     IS(replay(NULL, PER_SLOT + 1, 0), ERR_BAD_OPTION);
     replay_format_time(times_ms[1], time);
     HAS(why,
-        formatted("the backup ends at zxid 3 (%s), and --to-zxid needs an archive", time));
+        formatted("the backup ends at zxid 3 (%s), before the --to-zxid target", time));
     replay_format_time(86401999, time);
     STR(time, "1970-01-02T00:00:01Z");
     IS(replay(folder, 0, 0), ERR_IO);
@@ -214,7 +214,7 @@ static void a_file_that_is_foreign_or_damaged_is_named(void)
     scratch_wipe(folder);
     (void) add_file(3, "32", FOUNDING);
     IS(replay(folder, 0, 0), ERR_DAMAGED);
-    HAS(why, "the archive does not match the backup at log position 3");
+    HAS(why, "the archive does not match the backup: the replay stopped at log position 3");
     scratch_wipe(folder);
 }
 

@@ -8,8 +8,8 @@
 
 /* What a client is told that asks for something else first. */
 #define HELLO_FIRST                                                                        \
-    "the first request on a connection must be hello: [0, 1, \"hello\", []]; see " \
-    "tidelockd --print-protocol"
+    "the first request on a connection must be hello: send [0, 1, \"hello\", []]. "        \
+    "`tidelockd --print-protocol` describes the protocol"
 
 /* Answers, and marks the connection as greeted when the two sides fit. */
 void greet_hello(struct conn *c, uint32_t msgid, const struct rpc_values *values,

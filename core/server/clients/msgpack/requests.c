@@ -81,8 +81,8 @@ static int session_ack_ask(struct requests *q, struct rpc_values *v, struct job 
     static_assert(SESSION_EXCEPT_MAX == 8192, "the message names it");
     if (!session_list_is_valid(r.except)) {
         return requests_refuse(v, ERR_BAD_PARAMS,
-                               "`except` must list at most 8192 request sequence numbers "
-                               "(`seq`), in ascending order");
+                               "the sequence numbers in `except` must be in ascending "
+                               "order, and there can be at most 8192");
     }
     job_build_write(j, &r);
     return 0;

@@ -37,8 +37,8 @@ static int read_number(struct rpc_values *v, const struct rpc_value *number,
                        struct member_ask *m)
 {
     if (number->number > UINT32_MAX) {
-        return refuse(v, "`number` is too large: pass the version number of the member "
-                         "list, as returned by member.list");
+        return refuse(v, "the option `number` is too large: pass the `number` that "
+                         "member.list returned");
     }
     m->number = (uint32_t) number->number;
     return 0;
@@ -76,8 +76,8 @@ static int read_join(struct rpc_values *v, const struct job *j, struct member_as
             "this cluster uses TLS: start the joining server with the same tls setting");
     }
     if (v->MEMBER_JOIN.incarnation.number == 0) {
-        return refuse(v, "`incarnation`, the random ID of the joining server's data "
-                         "directory, must not be 0");
+        return refuse(v, "`incarnation` must not be 0: pass the ID of the joining server's "
+                         "data directory");
     }
     *m = (struct member_ask){ .action = MEMBER_JOIN,
                               .kind = kind_of(&v->MEMBER_JOIN.learner),

@@ -8,8 +8,8 @@ int requests_consistency(struct rpc_values *v, const struct rpc_value *level, st
     bool any = bytes_equal(level->bytes, BYTES_LIT("any"));
     if (!any && !bytes_equal(level->bytes, BYTES_LIT("strong"))) {
         return requests_refuse(v, ERR_BAD_OPTION,
-                               "consistency must be \"strong\" or \"any\"; reads also "
-                               "accept \"session\" and \"bounded\"");
+                               "consistency must be \"strong\", \"session\", \"bounded\" "
+                               "or \"any\". A watch accepts only \"strong\" or \"any\"");
     }
     if (any) j->class = JOB_LOCAL;
     return 0;
@@ -26,8 +26,9 @@ int requests_level(struct rpc_values *v, const struct rpc_read_options *o, struc
         (bounded && lag->number == 0)) {
         return requests_refuse(
             v, ERR_BAD_OPTION,
-            "the options do not match: use consistency \"session\" together with "
-            "`at_least` (a zxid), or \"bounded\" together with `max_lag_ms` (1 or more)");
+            "consistency \"session\" requires the option `at_least`, and \"bounded\" "
+            "requires `max_lag_ms` (1 or more). Neither option is allowed with another "
+            "consistency level");
     }
     if (!session && !bounded) return requests_consistency(v, &o->consistency, j);
     j->class = JOB_READ;

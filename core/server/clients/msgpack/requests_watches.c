@@ -14,7 +14,9 @@ static const char *misfit(const struct watch_args *a)
         return "the option `children` cannot be combined with a recursive watch, which "
                "already reports every child";
     }
-    if (a->recursive && !a->data) return "a recursive watch requires the option `data`";
+    if (a->recursive && !a->data)
+        return "the option `data` must not be false in a "
+               "recursive watch";
     if (a->snapshot && (a->children || a->once || a->resumes)) {
         return "the watch option `snapshot` cannot be combined with `children`, `once` or "
                "`since`";

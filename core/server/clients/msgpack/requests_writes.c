@@ -13,8 +13,8 @@ static int read_session(struct rpc_values *v, const struct rpc_write_options *o,
 
     if (session->given != seq->given || (ack->given && !session->given)) {
         return requests_refuse(v, ERR_BAD_OPTION,
-                               "the options `session` and `seq` must be given together, "
-                               "and the option `ack` requires both of them");
+                               "the options `session` and `seq` must be given together. "
+                               "The option `ack` is allowed only with them");
     }
     if (session->given && (session->number == 0 || seq->number == 0)) {
         return requests_refuse(v, ERR_BAD_OPTION,

@@ -55,9 +55,9 @@ static bool is_ahead(const struct conn *c, uint64_t seen)
         all->ahead_ms = now_ms;
         log_line(LOG_WARN, "clients",
                  "msg=\"rejected a ZooKeeper client that has seen a higher zxid than this "
-                 "server. Restart the client if it was last connected to another cluster, "
-                 "or if this cluster was restored from a backup\" client_zxid=0x%llx "
-                 "server_zxid=0x%llx",
+                 "server\" text=\"the client may have used another cluster before, or this "
+                 "cluster may have been restored from a backup. In either case, restart "
+                 "the client\" client_zxid=0x%llx server_zxid=0x%llx",
                  (unsigned long long) seen, (unsigned long long) zxid);
     }
     return true;
@@ -73,9 +73,10 @@ static void log_if_unauthenticated(const struct conn *c)
     if (all->anonymous_ms != 0 && now_ms - all->anonymous_ms < REFUSED_LINE_MS) return;
     all->anonymous_ms = now_ms;
     log_line(LOG_WARN, "clients",
-             "msg=\"rejected a ZooKeeper client whose certificate is missing or matches no "
-             "user. Give the client a user's certificate, or allow unauthenticated clients "
-             "with `tidelock user allow anybody PERMISSIONS PATH`\"");
+             "msg=\"rejected an unauthenticated ZooKeeper client\" text=\"the client's "
+             "certificate is missing or matches no user. Give the client a valid "
+             "certificate. To admit clients without one, run `tidelock user allow anybody "
+             "PERMISSIONS PATH`\"");
 }
 
 bool zk_connect_request(struct conn *c, struct bytes message)

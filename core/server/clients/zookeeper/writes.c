@@ -265,8 +265,8 @@ static bool is_from_old_leader(struct conn *c, const struct result *r)
     if (all->old_leader_ms == 0 || now_ms - all->old_leader_ms >= OLD_LEADER_LINE_MS) {
         all->old_leader_ms = now_ms;
         log_line(LOG_WARN, "clients",
-                 "msg=\"a ZooKeeper client was disconnected because the leader runs an "
-                 "older Tidelock version that cannot check ACLs: transfer leadership to an "
+                 "msg=\"a ZooKeeper client was disconnected\" why=\"the leader's Tidelock "
+                 "version is too old to check ZooKeeper ACLs: transfer leadership to an "
                  "upgraded server\"");
     }
     return true;
