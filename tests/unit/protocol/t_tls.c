@@ -182,9 +182,7 @@ static void each_certificate_that_does_not_fit_has_its_own_words(void)
            "the certificate of the other server was issued by an untrusted CA");
     tls_rig_server(&prod, "other.pem", &(struct tls_cert_request){ .cluster = "other" });
     meet(&p, "other.pem", "prod.pem", TLS_PEER_DIALS, NULL);
-    refuse(
-        &p, &p.dials,
-        "belongs to cluster prod, but this server's certificate belongs to cluster other");
+    refuse(&p, &p.dials, "belongs to cluster prod, not to this server's cluster other");
     tls_rig_server(&prod, "nobody.pem", &(struct tls_cert_request){ .host = "a.example" });
     meet(&p, "nobody.pem", "prod.pem", TLS_PEER_DIALS, NULL);
     refuse(&p, &p.dials, "does not identify a server of this cluster");
