@@ -48,16 +48,16 @@ static const struct command commands[] = {
       QUOTA_HELP, FLAG_BIT(QUOTA_NODES) | FLAG_BIT(QUOTA_BYTES),
       0, 1, false, command_quota },
     { TOPIC_NODES, "mirror enable", "PATH",
-      "let clients keep always-current caches (mirrors) of a subtree",
+      "let clients cache a subtree without stale reads (mirrors)",
       MIRROR_ENABLE_HELP, FLAG_BIT(MIRROR_LEASE), 1, 1, false, command_mirror_enable },
     { TOPIC_NODES, "mirror disable", "PATH",
-      "disable always-current client caches (mirrors) for a subtree",
-      "A mirror is a copy of a subtree in a client's memory. After this command, clients\n"
-      "can no longer read always-current (linearizable) mirrors of PATH from memory.\n"
-      "Mirrors that are already open keep working, but send every read to a server.", 0,
+      "undo `mirror enable` for a subtree",
+      "A linearizable mirror is a client-side cache of a subtree that never returns stale\n"
+      "data. This command turns that caching off for PATH. Open mirrors keep working, but\n"
+      "they send every read to a server.", 0,
       1, 1, false, command_mirror_disable },
     { TOPIC_NODES, "mirror list", "",
-      "list the subtrees that allow always-current client caches (mirrors)", "", 0,
+      "list the subtrees for which `mirror enable` was run", "", 0,
       0, 0, false, command_mirror_list },
     { TOPIC_NODES, "ls", "PATH", "list the names of a node's children", "",
       FLAG_BIT(AFTER) | FLAG_BIT(LIMIT) | FLAG_BIT(ANY), 1, 1, false, command_ls },
@@ -83,7 +83,7 @@ static const struct command commands[] = {
       CONFIG_PUT_HELP, FLAG_BIT(NEWEST) | FLAG_BIT(KEEP) |
       FLAG_BIT(FILE), 1, 2, false, command_config_put },
     { TOPIC_COORDINATION, "config get", "PATH",
-      "print the newest or a given version of a configuration value", CONFIG_GET_HELP,
+      "print a configuration value (by default, its newest version)", CONFIG_GET_HELP,
       FLAG_BIT(KEPT) | FLAG_BIT(ANY), 1, 1, false, command_config_get },
     { TOPIC_COORDINATION, "config versions", "PATH",
       "list the stored versions of a configuration value",
@@ -112,9 +112,9 @@ static const struct command commands[] = {
       "Prints \"NAME VERSION\" for a stored recipe and \"NAME shipped\" for a built-in recipe.",
       0, 0, 0, false, command_recipe_list },
     { TOPIC_RECIPES, "recipe show", "NAME [ZXID]", "print the source of a recipe",
-      "ZXID selects an older version, as shown by `tidelock recipe history`. If NAME is a\n"
-      "built-in recipe and no stored recipe overrides it, the command prints the source\n"
-      "that is compiled into the tidelock binary.",
+      "Prints the current version. For an older version, pass its ZXID from\n"
+      "`tidelock recipe history`. The source of a built-in recipe comes from this tidelock\n"
+      "binary, unless a stored recipe overrides it.",
       0, 1, 2, false, command_recipe_show },
     { TOPIC_RECIPES, "recipe test", "FILE|DIR [TESTS]",
       "run a recipe's tests in memory, without a server", RECIPE_TEST_HELP, FLAG_BIT(SEED) |
@@ -135,7 +135,7 @@ static const struct command commands[] = {
       "restore an earlier version of a recipe", RECIPE_ROLLBACK_HELP, FLAG_BIT(VERSION),
       1, 2, false, command_recipe_rollback },
     { TOPIC_RECIPES, "recipe profile", "NAME.FUNCTION [ARGS]",
-      "print the instructions (fuel) and time used per line of a function", RECIPE_PROFILE_HELP,
+      "print the CPU cost of each line of a recipe function", RECIPE_PROFILE_HELP,
       FLAG_BIT(FILE), 1, 2, false, command_recipe_profile },
     { TOPIC_RECIPES, "recipe stats", "[NAME]",
       "print call statistics for each function, from all servers", RECIPE_STATS_HELP, 0,
@@ -151,27 +151,34 @@ static const struct command commands[] = {
     { TOPIC_NODES, "tree", "[PATH]", "print a subtree", TREE_HELP, FLAG_BIT(LEVELS) |
       FLAG_BIT(DATA) | FLAG_BIT(ANY), 0, 1, false, command_tree },
     { TOPIC_DIAGNOSTICS, "status", "", "print the servers and their roles",
-      "Queries the servers in --servers and all members that they report. The exit status\n"
-      "is 7 if the cluster has no leader, which blocks writes and linearizable reads. The\n"
-      "exit status is 1 for other problems, which are described on standard error.\n"
+      "Queries the servers in --servers and all members that they report.\n"
       "\n"
-      "The column `applied` is the number of log entries that a server has applied. `zxid`\n"
-      "is the ID of the server's latest transaction. `behind` is the number of log entries\n"
-      "by which the server trails the leader.", FLAG_BIT(CHECK),
+      "Columns:\n"
+      "  applied  the number of log entries that the server has applied\n"
+      "  zxid     the ID of the server's latest transaction\n"
+      "  behind   the number of log entries by which the server trails the leader\n"
+      "\n"
+      "Exit status:\n"
+      "  7  the cluster has no leader, which blocks writes and linearizable reads\n"
+      "  1  there is another problem, which is described on standard error", FLAG_BIT(CHECK),
       0, 0, false, command_status },
     { TOPIC_DIAGNOSTICS, "doctor", "", "check the cluster for problems and suggest fixes",
-      "Checks how many server failures the cluster can tolerate. On each server, checks\n"
-      "the connections, disk, clock, certificate and version. Also checks the backups,\n"
-      "archives and timers, and whether permissions are enforced. The exit status is 0 if\n"
-      "the cluster is healthy, 1 for warnings, 2 for urgent problems and 3 if no server\n"
-      "responds.", 0, 0, 0, false, command_doctor },
+      "Checks:\n"
+      "  - how many server failures the cluster can tolerate\n"
+      "  - each server's connections, disk, clock, certificate and version\n"
+      "  - backups, archives and timers\n"
+      "  - whether permissions are enforced\n"
+      "\n"
+      "The exit status is 0 if the cluster is healthy, 1 for warnings, 2 for urgent\n"
+      "problems and 3 if no server responds.", 0, 0, 0, false, command_doctor },
     { TOPIC_DIAGNOSTICS, "why", "PATH|slow",
       "show who holds or waits for a lock, or list slow requests",
-      "Shows the last change of the node at PATH. If the node is used by a built-in\n"
-      "recipe, such as a lock or an election, also shows which clients hold it and which\n"
-      "clients are waiting. A client is shown as program@host:pid unless it has set its\n"
-      "own name. `tidelock why slow` lists the slowest requests of the last ten minutes,\n"
-      "with likely causes.", FLAG_BIT(ANY), 1, 1, false, command_why },
+      "`tidelock why PATH` shows when the node last changed. For a lock, an election or\n"
+      "another built-in recipe, it also lists the holders and the waiting clients. Clients\n"
+      "are named program@host:pid by default.\n"
+      "\n"
+      "`tidelock why slow` lists the slowest requests of the last ten minutes, with likely\n"
+      "causes.", FLAG_BIT(ANY), 1, 1, false, command_why },
     { TOPIC_DIAGNOSTICS, "top", "", "show the busiest clients, paths and recipes",
       "Shows each client's activity in the last second. The column `work` is the\n"
       "percentage of time that the server spent on that client. Paths are grouped by their\n"
@@ -179,17 +186,21 @@ static const struct command commands[] = {
       FLAG_BIT(BY),
       0, 0, false, command_top },
     { TOPIC_DIAGNOSTICS, "session list", "", "list sessions and their clients",
-      "Each session is listed with the number of the user key that opened it. A session is\n"
-      "shown as detached if its client is not connected to any server. Such a session\n"
-      "expires after its timeout unless the client reconnects.", FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
+      "Each session is listed with the number of the user key that opened it (see\n"
+      "`tidelock user list`). `detached` means that the client is not connected to any\n"
+      "server. A detached session expires after its timeout unless the client reconnects.", FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
       0, 0, false, command_session_list },
     { TOPIC_DIAGNOSTICS, "session end", "[ID]",
-      "close a client's session, and release its locks after a delay",
-      "Use this command when a client hangs while holding a lock. Each lock is released\n"
-      "after its lock delay (see --delay in `tidelock lock --help`). The client is\n"
-      "notified that its session has expired. Pass --user or --key instead of ID to close\n"
-      "all matching sessions and print their IDs. If a key has leaked, first remove it\n"
-      "with `tidelock user remove`; otherwise its clients can open new sessions.",
+      "close a client's session to free its locks",
+      "Use this command when a client hangs while holding a lock. The client is notified\n"
+      "that its session has expired. Each of its locks becomes free after the lock's delay\n"
+      "(see --delay in `tidelock lock --help`).\n"
+      "\n"
+      "To close several sessions, pass --user or --key instead of ID. The command prints\n"
+      "their IDs.\n"
+      "\n"
+      "If a user key has leaked, first remove the key with `tidelock user remove`.\n"
+      "Otherwise it can be used to open new sessions.",
       FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
       0, 1, false, command_session_end },
     { TOPIC_CLUSTER, "transfer", "", "transfer leadership to another server", TRANSFER_HELP,
@@ -222,7 +233,7 @@ static const struct command commands[] = {
       "switch to the new data format after all servers are upgraded", UPGRADE_FINISH_HELP, 0,
       0, 0, false, command_upgrade_finish },
     { TOPIC_CLUSTER, "upgrade rollback", "",
-      "go back from data format level 2 to level 1, for a downgrade",
+      "return to the data format of version 0.1.0, before a downgrade",
       UPGRADE_ROLLBACK_HELP, 0, 0, 0, false, command_upgrade_rollback },
     { TOPIC_CLUSTER, "upgrade back", "", "an alias of `upgrade rollback`",
       UPGRADE_ROLLBACK_HELP, 0, 0, 0, false, command_upgrade_rollback },
@@ -241,7 +252,7 @@ static const struct command commands[] = {
       "update the server addresses and CAs in access files", ACCESS_REFRESH_HELP, 0,
       1, OPTIONS_WORDS_MAX, false, command_access_refresh },
     { TOPIC_SECURITY, "user add", "NAME",
-      "create a user or another key for a user, and write an access file", USER_ADD_HELP,
+      "create a user (or an additional key) and write its access file", USER_ADD_HELP,
       FLAG_BIT(ADMIN) | FLAG_BIT(NOTE) | FLAG_BIT(CERT) | FLAG_BIT(KEY_TTL) |
       FLAG_BIT(ACCESS_TO), 1, 1, false, command_user_add },
     { TOPIC_SECURITY, "user remove", "NAME", "remove a user or one of the user's keys",
@@ -264,9 +275,10 @@ static const struct command commands[] = {
       3, 4, false, command_user_can },
     { TOPIC_SECURITY, "user refused", "[NAME]",
       "list denied requests and the rules that would allow them",
-      "Use this command to test the rules before you enforce them. With the server setting\n"
-      "`access = permissive`, the rules are not enforced, and the command lists the\n"
-      "requests that `access = closed` would deny.",
+      "Use this command to test the rules before you enforce them:\n"
+      "  1. Set `access = permissive` on the servers. The rules are not enforced yet.\n"
+      "  2. Run this command to list the requests that the rules would deny.\n"
+      "  3. Fix the rules, then enforce them with `access = closed`.",
       0, 0, 1, false, command_user_refused },
     { TOPIC_SECURITY, "user list", "[NAME]", "print the users, their rules and their keys",
       "The secret part of a key is never printed: only its owner has it.", 0,

@@ -10,32 +10,36 @@
 
 /* clang-format off */
 #define CERT_ISSUE_HELP                                                                     \
-    "Creates a certificate for one server, and signs it with ca.key from the current\n"     \
-    "directory. The file is named HOST.pem, after the first HOST. Use that file on the\n"   \
-    "server in place of server.pem. Each HOST is a DNS name or an IP address. The\n"        \
-    "certificate includes all of them, so that clients can verify the server's host\n"      \
-    "name."
+    "Creates a certificate to use on one server instead of the shared server.pem. Run\n"    \
+    "the command in the directory that contains ca.key, which signs the certificate.\n"     \
+    "\n"                                                                                    \
+    "Pass each DNS name and IP address of the server as a HOST, so that clients can\n"      \
+    "verify the host name. The output file is HOST.pem, named after the first HOST."
 
 #define CERT_TRUST_HELP                                                                     \
-    "Copies the certificate authority (CA) certificates from the file CA into each FILE.\n" \
-    "A FILE can be a server's PEM file, a CA file or an access file. Private keys and\n"    \
-    "non-CA certificates are never copied. Each FILE is replaced atomically and keeps\n"    \
-    "its owner, its mode and its other content.\n"                                          \
+    "Adds trusted certificate authorities (CAs) to files.\n"                                \
+    "  CA    the file to read CA certificates from; nothing else is copied from it\n"       \
+    "  FILE  a file to update: a server's PEM file, a CA file or an access file\n"          \
     "\n"                                                                                    \
-    "With --only, all other CAs are removed from each FILE. The command fails if that\n"    \
-    "would remove the CA that issued the certificate in a FILE."
+    "Each FILE is updated atomically, and keeps its owner, mode and other content.\n"       \
+    "\n"                                                                                    \
+    "--only also removes all other CAs from each FILE. It fails rather than remove the\n"   \
+    "CA that issued that file's own certificate."
 
 #define CERT_SHOW_HELP                                                                      \
-    "Prints each certificate's role, expiry date, key type, subject and names. Also prints\n" \
-    "shortened SHA-256 fingerprints of the certificate and of its issuer. Without FILE,\n" \
-    "prints the certificate and the trusted CAs that each server has loaded. In that case,\n" \
-    "the exit status is 1 if a server could not be queried."
+    "Prints each certificate's role, expiry date, key type, subject and names, and short\n" \
+    "SHA-256 fingerprints of the certificate and its issuer.\n"                             \
+    "\n"                                                                                    \
+    "Without FILE, the command asks each server for its certificate and trusted CAs. The\n" \
+    "exit status is 1 if a server could not be queried."
 
 #define ACCESS_REFRESH_HELP                                                                 \
-    "Connects to the cluster with each access file, and updates the file. The file then\n"  \
-    "lists the current members and the CAs that the server trusts. The user's key does\n"   \
-    "not change. Every user may run this command. If all servers in the file have been\n"   \
-    "replaced, pass the address of a current server with --servers."
+    "Connects with each access file, and writes the cluster's current server addresses\n"   \
+    "and trusted CAs into that file. The user's key does not change. Every user may run\n"  \
+    "this command.\n"                                                                       \
+    "\n"                                                                                    \
+    "If a file lists only servers that no longer exist, pass a current address with\n"      \
+    "--servers."
 /* clang-format on */
 
 /* Creates all three files in `folder`, or none if any exists already. Prints any error,

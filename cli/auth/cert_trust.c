@@ -64,8 +64,8 @@ int command_cert_trust(const struct options *o)
             status = apply(o, o->words[i], &changes[i]);
             if (status != CLI_OK && i + 1 < o->words_count)
                 report_note(o->command,
-                            "updating %s failed, so the files listed after it were not "
-                            "changed",
+                            "updating %s failed, so the remaining files on the command "
+                            "line were not changed",
                             o->words[i]);
         }
         tls_wipe(&changes[i].content);

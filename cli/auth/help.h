@@ -4,21 +4,28 @@
 
 /* clang-format off */
 #define CERT_NEW_HELP                                                                       \
-    "Creates a certificate authority (CA) and server.pem. Copy server.pem to every\n"       \
-    "server and put its path in the server's `tls` setting. Keep server.pem secret:\n"      \
-    "anyone who has it can act as a server of the cluster. Give the CA certificate,\n"      \
-    "ca.pem, to the clients. Existing files are never overwritten, and the certificates\n"  \
-    "do not expire.\n"                                                                      \
+    "Creates a certificate authority (CA) and a server certificate:\n"                      \
+    "  server.pem  Copy it to every server, and put its path in the `tls` setting. Keep\n"  \
+    "              it secret: anyone who has it can act as a server of the cluster.\n"      \
+    "  ca.pem      The CA certificate. Give it to the clients.\n"                           \
+    "  ca.key      The CA's private key. Keep it off the servers.\n"                        \
+    "\n"                                                                                    \
+    "Existing files are never overwritten. The certificates do not expire.\n"               \
     "\n"                                                                                    \
     "Each HOST is a DNS name or an IP address to include in the server certificate.\n"      \
     "Clients that verify host names, such as ZooKeeper's Java client, need these names."
 
 #define USER_ADD_HELP                                                                       \
-    "Writes NAME.access, which contains the server addresses, the CA certificate and the\n" \
-    "only copy of the user's key. To use the file in an application, put its path in the\n" \
-    "environment variable TIDELOCK_ACCESS, in `tl_options.access` (C) or in\n"              \
-    "`connect { access = ... }` (Lua). If the user already exists, an additional key is\n"  \
-    "created. On a server's machine, root can always run this command."
+    "Writes the access file NAME.access. It contains the server addresses, the CA\n"        \
+    "certificate and the only copy of the user's key. If the user already exists, the\n"    \
+    "command creates an additional key.\n"                                                  \
+    "\n"                                                                                    \
+    "Give the file's path to your application in one of these ways:\n"                      \
+    "  TIDELOCK_ACCESS            environment variable\n"                                   \
+    "  tl_options.access          in C\n"                                                   \
+    "  connect { access = ... }   in Lua\n"                                                 \
+    "\n"                                                                                    \
+    "The root user of a server's machine can always run this command."
 
 #define RULE_HELP                                                                           \
     "RIGHTS is a comma-separated list of:\n"                                                \
@@ -31,15 +38,15 @@
     "In PATH, * matches any one path component. An operation is allowed if at least one\n"  \
     "rule allows it and no rule denies it.\n"                                               \
     "\n"                                                                                    \
-    "To let a team deploy its own recipes, run `tidelock user allow NAME own RECIPES PATH`.\n" \
-    "RECIPES lists recipe names or prefixes, such as 'pay_*'. The user NAME may then deploy\n" \
-    "those recipes, and read and write the nodes under PATH. The recipes can access only\n" \
-    "the nodes that NAME can access."
+    "To let a user deploy recipes, run `tidelock user allow NAME own RECIPES PATH`:\n"      \
+    "  RECIPES  the recipes that the user may deploy: names, or prefixes such as 'pay_*'\n" \
+    "  PATH     the subtree that the user may read and write\n"                             \
+    "These recipes can access only the nodes that the user can access."
 
 #define USER_LIKE_HELP                                                                      \
-    "A role is an ordinary user whose rules other users inherit. The user NAME inherits\n"  \
-    "all allow and deny rules of the user ROLE, including ROLE's inherited rules. You\n"    \
-    "cannot remove ROLE while other users inherit from it."
+    "NAME and ROLE are both users. NAME inherits all allow and deny rules of ROLE,\n"       \
+    "including the rules that ROLE itself inherits. You cannot remove ROLE while other\n"   \
+    "users inherit from it."
 /* clang-format on */
 
 #endif

@@ -153,10 +153,9 @@ static int write_file(const struct options *o, struct remote *remote,
     }
     if (added->ca.len == 0) {
         report_note(o->command,
-                    "the servers do not use TLS, so the access file %s works only over "
-                    "Unix sockets (keys are never sent over an unencrypted network). To "
-                    "connect over the network, configure `tls` on the servers, then "
-                    "create a new access file",
+                    "the access file %s works only over Unix sockets, because the servers "
+                    "do not use TLS. For network access, configure `tls` on the servers, "
+                    "then create a new access file",
                     f->path);
     } else if (servers.count == 0) {
         report_note(o->command,
@@ -197,8 +196,8 @@ static int ask_level_up(const struct options *o, struct remote *remote)
     if (code == 0 && !options_given(o, FLAG_QUIET)) {
         report_note(
             o->command,
-            "raised the cluster's format level to 2, because user accounts require that "
-            "level");
+            "user accounts need a newer data format, so this command raised the cluster's "
+            "format level to 2");
     }
     return code;
 }
@@ -253,8 +252,8 @@ int command_user_add(const struct options *o)
     if (options_given(o, FLAG_CERT) && options_given(o, FLAG_ACCESS_TO)) {
         return report_usage(o->command,
                             "--to cannot be combined with --cert, because --cert writes "
-                            "no access file. Create that file yourself, with a `servers "
-                            "= ...` line, the servers' CA certificate, and the user's "
+                            "no access file. Write the access file yourself: it needs a "
+                            "`servers = ...` line, the CA certificate, and the user's "
                             "certificate and private key");
     }
     if (options_given(o, FLAG_CERT)) return add(o, NULL); /* there is no key */

@@ -170,9 +170,9 @@ static void warn_about_words(const struct options *o, const struct rules *rules,
 
         if (deny.len == 0) continue;
         report_note(o->command,
-                    "warning: the allow rule was stored, but the rule `%.*s` still "
-                    "blocks the permission `%.*s` on this path, because deny rules take "
-                    "precedence; see `tidelock user list %s`",
+                    "warning: the allow rule was stored, but deny rules take precedence: "
+                    "`%.*s` still blocks the permission `%.*s` on this path. See "
+                    "`tidelock user list %s`",
                     (int) deny.len, (const char *) deny.ptr, (int) word.len,
                     (const char *) word.ptr, o->words[0]);
     }
@@ -212,7 +212,8 @@ static int report_result(const struct options *o, const struct rule_change *c)
     if (is_anybody(o) && !options_given(o, FLAG_REMOVE) && c->rule.ptr[0] != 'd')
         report_note(
             o->command,
-            "warning: this rule applies to every client that connects without a key");
+            "warning: this rule applies to every client that connects without a user key "
+            "(every anonymous client)");
     return CLI_OK;
 }
 

@@ -168,9 +168,9 @@ static int judge_tally(struct backup_file *f, const struct census *c)
         return 0;
     }
     snprintf(why, sizeof why,
-             "the backup's header lists %" PRIu64 " nodes, %" PRIu64 " bytes and %" PRIu64
-             " quotas, but the backup contains %" PRIu64 " nodes, %" PRIu64
-             " bytes and %" PRIu64 " quotas",
+             "the backup does not match its header. Expected nodes: %" PRIu64 ", bytes: "
+             "%" PRIu64 ", quotas: %" PRIu64 ". Found nodes: %" PRIu64 ", bytes: "
+             "%" PRIu64 ", quotas: %" PRIu64,
              said->nodes, said->bytes, said->quotas, found->nodes, found->bytes,
              found->quotas);
     return backup_file_fail(f, records_refuse(&f->in.records, why));
@@ -189,8 +189,8 @@ static int judge_quotas(const struct options *o, struct census *c)
     status = read_all(&f, c);
     if (status == 0 && !census_quotas_are_right(c, &path)) {
         snprintf(why, sizeof why,
-                 "the usage recorded for the quota on %.*s does not match the nodes in "
-                 "the backup",
+                 "the recorded usage of the quota on %.*s does not match the nodes in the "
+                 "backup",
                  (int) path.len, (const char *) path.ptr);
         status = backup_file_fail(&f, records_refuse(&f.in.records, why));
     }

@@ -6,14 +6,16 @@
 #define BACKUP_SAVE_HELP                                                                    \
     "Saves a consistent snapshot of all data while the cluster keeps running. The data\n"   \
     "is read from a follower, and includes every write that was acknowledged before the\n"  \
-    "backup started. FILE is created only when the backup is complete. Pass - as FILE to\n" \
-    "write to standard output. If the cluster has no quorum, pass --any to save the\n"      \
-    "connected server's data, which may be stale. To restore a backup, use\n"               \
-    "`tidelockd restore`.\n"                                                                \
+    "backup started. To restore a backup, use `tidelockd restore`.\n"                       \
     "\n"                                                                                    \
-    "With --dir, you can schedule this command on all machines at the same time; only\n"    \
-    "one of them saves the backup. The other machines wait, and one of them takes over\n"   \
-    "if that backup fails. --keep never deletes the backups of other clusters.\n"           \
+    "FILE is created only when the backup is complete. Pass - to write to standard output.\n" \
+    "\n"                                                                                    \
+    "If the cluster has no quorum, pass --any to save the connected server's data, which\n" \
+    "may be stale.\n"                                                                       \
+    "\n"                                                                                    \
+    "For scheduled backups, pass --dir. You can use the same schedule on all machines:\n"   \
+    "one machine saves the backup, and another takes over if it fails. --keep deletes\n"    \
+    "only this cluster's backups.\n"                                                        \
     "\n"                                                                                    \
     "This command requires the `backup` permission on the path /."
 
@@ -23,10 +25,13 @@
     "or corrupt, prints the position of the damage and exits with status 1."
 
 #define BACKUP_DIFF_HELP                                                                    \
-    "Prints \"- PATH\" for nodes that are only in backup A, \"+ PATH\" for nodes that\n"    \
-    "are only in backup B, and \"~ PATH\" for nodes that have different data or were\n"     \
-    "recreated. The exit status is 0 whether or not the backups differ. With PATH,\n"       \
-    "compares only that subtree."
+    "Compares backups A and B, and prints one line for each node that differs:\n"           \
+    "  - PATH  the node is only in A\n"                                                     \
+    "  + PATH  the node is only in B\n"                                                     \
+    "  ~ PATH  the node has different data, or was recreated\n"                             \
+    "\n"                                                                                    \
+    "To compare only one subtree, pass its PATH. The exit status is 0 whether or not the\n" \
+    "backups differ."
 /* clang-format on */
 
 #endif

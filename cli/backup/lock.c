@@ -138,8 +138,8 @@ void backup_lock_end(struct backup_lock *t, const char *text)
     }
     if (code != 0) {
         report_note(t->o->command,
-                    "the backup was saved, but was not recorded as the latest backup: "
-                    "updating the node %s failed with %s",
+                    "the backup was saved, but the cluster does not show it as the latest "
+                    "backup: updating the node %s failed with %s",
                     BACKUP_LAST, error_name(code));
     }
 }

@@ -57,12 +57,13 @@ static const char *stray_flag(const struct options *o, const char *op, const cha
 static const char *idle_flag(const struct options *o, const char *op)
 {
     if (strcmp(op, "delete") == 0 && options_number(o, FLAG_WARMUP, 0) > 0) {
-        return "--warmup cannot be used, because each node can be deleted only once";
+        return "--warmup cannot be used, because a warm-up would delete the nodes that "
+               "the measurement needs";
     }
     if (strcmp(op, "get") == 0 && options_given(o, FLAG_PREPARED) &&
         options_given(o, FLAG_SIZE)) {
-        return "--size cannot be used with --prepared, because the existing nodes are "
-               "read at their current size";
+        return "--size cannot be used with --prepared, which reuses existing nodes and "
+               "does not resize them";
     }
     return NULL;
 }

@@ -19,16 +19,19 @@
     "  queue      add an item to a queue, then take an item\n"                              \
     "  barrier    all clients enter a barrier, then leave it\n"                             \
     "\n"                                                                                    \
-    "The benchmark does not clean up its nodes. By default, each client keeps a fixed\n"    \
-    "number of operations (--depth) in flight, which are executed in order. With --rate\n"  \
-    "R, the benchmark instead starts R operations per second, each on any free client.\n"   \
-    "If no client is free, the operation waits, and its latency is measured from its\n"     \
-    "scheduled start.\n"                                                                    \
+    "By default, each client keeps --depth operations in flight, which run in order.\n"     \
     "\n"                                                                                    \
-    "Prints latencies (p50 to p99.9, accurate to 1.6%) and failures by error name. For\n"   \
-    "local servers, also prints CPU time per 1,000 operations and resident memory. These\n" \
-    "figures are unknown (null in JSON) for servers that run on another machine or as\n"    \
-    "another user. The exit status is 1 if any operation failed."
+    "With --rate R, the benchmark starts R operations per second, on whichever clients\n"   \
+    "are free. Time spent waiting for a free client counts as latency.\n"                   \
+    "\n"                                                                                    \
+    "The report shows:\n"                                                                   \
+    "  - latencies (p50 to p99.9, accurate to 1.6%)\n"                                      \
+    "  - failures, by error name\n"                                                         \
+    "  - each server's CPU time per 1,000 operations and resident memory; these are\n"      \
+    "    unknown (null in JSON) if the server runs on another machine or as another user\n" \
+    "\n"                                                                                    \
+    "The benchmark does not delete its nodes afterwards. The exit status is 1 if any\n"     \
+    "operation failed."
 /* clang-format on */
 
 #endif

@@ -312,14 +312,15 @@ const char *bench_kind_misfit(const struct bench_config *config)
                "such operation at a time";
     }
     if (config->kind->gathers && config->rate > 0) {
-        return "--rate cannot be used, because every operation involves all clients";
+        return "--rate cannot be used with this --op, because each operation needs all "
+               "clients at once";
     }
     if (config->kind->gathers && config->clients > GATHER_MAX) {
         return "--clients must not exceed 1000, the maximum size of a barrier";
     }
     if (config->prepared && config->kind->units != units_keys) {
-        return "--prepared cannot be used, because this operation does not reuse "
-               "nodes from an earlier run";
+        return "--prepared cannot be used with this --op, which does not reuse nodes from "
+               "an earlier run";
     }
     return NULL;
 }

@@ -20,13 +20,15 @@
     "version. If the level is already the newest, it does nothing and succeeds.\n"
 
 #define UPGRADE_ROLLBACK_HELP                                                               \
-    "Lowers the cluster's data format level from 2 to 1, so that version 0.1.0 can read\n"  \
-    "the data. Level 1 does not support user accounts. Before you install 0.1.0, wait\n"    \
-    "until `tidelock upgrade status` shows that every server stores level 1. A cluster\n"   \
-    "at level 3 cannot be rolled back.\n"                                                   \
-    "\n"                                                                                    \
     "If you have not run `tidelock upgrade finish` yet, you do not need this command.\n"    \
-    "Just reinstall the previous version, one server at a time.\n"
+    "Just reinstall the previous version, one server at a time.\n"                          \
+    "\n"                                                                                    \
+    "To return to version 0.1.0 from data format level 2:\n"                                \
+    "  1. Run this command. It sets level 1, which does not support user accounts.\n"       \
+    "  2. Wait until `tidelock upgrade status` shows that every server stores level 1.\n"   \
+    "  3. Install version 0.1.0.\n"                                                         \
+    "\n"                                                                                    \
+    "A cluster at level 3 cannot be rolled back.\n"
 
 #define TRANSFER_HELP                                                                       \
     "Transfers leadership to the server given with --node, or by default to any\n"          \
@@ -37,14 +39,17 @@
 #define RESTART_HELP                                                                        \
     "For a rolling upgrade, run this command on all machines. The servers restart one at\n" \
     "a time, each after the previous server is back. The command fails if the restart\n"    \
-    "would leave the cluster without a quorum. COMMAND is the command that restarts the\n"  \
-    "server, by default `systemctl restart tidelockd`. If several servers run on this\n"    \
-    "machine, select one with HOST:PORT."
+    "would leave the cluster without a quorum.\n"                                           \
+    "\n"                                                                                    \
+    "  HOST:PORT  the server to restart, if several run on this machine\n"                  \
+    "  COMMAND    how to restart the server (default: systemctl restart tidelockd)"
 
 #define MEMBER_ADD_HELP                                                                     \
-    "Reserves a member ID for a new server. PEER is the address on which the other\n"       \
-    "servers will reach it. Then start the new server with --join and --peer PEER. A\n"     \
-    "server that joins without a reservation gets the lowest free ID."
+    "Reserves a member ID for a new server. PEER is the address at which the other\n"       \
+    "servers will reach the new server. After this command, start the new server with\n"    \
+    "--join and --peer PEER.\n"                                                             \
+    "\n"                                                                                    \
+    "A reservation is optional: without one, a joining server gets the lowest free ID."
 
 #define MEMBER_PROMOTE_HELP                                                                 \
     "The server becomes a voter as soon as it has caught up with the leader. Servers\n"     \

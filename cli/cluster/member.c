@@ -269,8 +269,8 @@ static int remove_member(const struct options *o)
     if (status != CLI_OK || o->json) return status;
     report_note(o->command,
                 "now run `systemctl disable tidelockd` on the machine of the removed "
-                "server %s. If that server ever starts with an empty data directory, the "
-                "cluster could accept it as a new member",
+                "server %s. Otherwise the server could rejoin the cluster by accident if "
+                "it restarts with an empty data directory",
                 o->words[0]);
     return status;
 }
@@ -337,8 +337,8 @@ static int not_there(const struct replacing *r)
         report_note(
             r->o->command, "%s",
             r->joining > 1
-                ? "several servers are joining; pass the ID of the new server as the "
-                  "second argument (NEW)"
+                ? "several servers are joining; choose one by its ID: `tidelock member "
+                  "replace OLD NEW`"
                 : "no new server is joining the cluster; start the new server with "
                   "--join. If it has already joined, pass its ID: `tidelock member "
                   "replace OLD NEW`");

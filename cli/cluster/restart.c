@@ -91,7 +91,8 @@ static int find(struct restart *r)
     }
     if (count == 1) return 0;
     return report_usage(r->o->command,
-                        "%s; specify the server's address: tidelock restart HOST:PORT",
+                        "cannot choose a server to restart, because %s; run `tidelock "
+                        "restart HOST:PORT`",
                         count == 0 ? "no server of the cluster runs on this machine"
                                    : "several servers run on this machine");
 }
@@ -219,8 +220,8 @@ static int await_back(struct restart *r, uint64_t began_ms)
     }
     if (p.rejection != 0) {
         report_note(r->o->command,
-                    "%s is running but rejects this client (%s), so tidelock cannot "
-                    "check whether the server has caught up: " PROBE_CREDENTIALS_ADVICE,
+                    "cannot check whether %s has caught up: the server is running but "
+                    "rejects this client (%s); " PROBE_CREDENTIALS_ADVICE,
                     name, error_name(p.rejection));
         return (int) report_exit_of(p.rejection);
     }

@@ -220,8 +220,8 @@ static void tell_clocks(const struct status_checks *a, const char *command)
     if (ahead_s != 0) {
         report_note(command,
                     "the cluster's latest timestamp is %llu s ahead of the servers' "
-                    "clocks, which may have been set back. Timestamps never decrease, so "
-                    "they advance at half speed until the clocks catch up",
+                    "clocks; the clocks may have been set back. Until the clocks catch "
+                    "up, the cluster's time advances at half speed",
                     (unsigned long long) ahead_s);
     }
 }
@@ -258,10 +258,10 @@ void status_checks_print(const struct status_checks *a, const char *command)
     tell_differing(a, command);
     if (name(a, a->foreign, names, sizeof names)) {
         report_note(command,
-                    "two clusters were found: %s belong%s to a different cluster than "
-                    "the leader, server %u. Keep only one cluster (after `tidelockd "
-                    "recover`, keep the recovered one). Stop the servers of the other "
-                    "cluster, and rejoin them with empty data directories",
+                    "two clusters were found: %s belong%s to a different cluster than the "
+                    "leader, server %u. Decide which cluster to keep. Stop the servers of "
+                    "the other cluster, and rejoin them with empty data directories. If "
+                    "you ran `tidelockd recover`, keep the recovered cluster",
                     names, is_one(names) ? "s" : "", (unsigned) a->at[a->leader].node);
     }
     if (name(a, a->cut_off, names, sizeof names)) {

@@ -97,7 +97,7 @@ static int fail_long_path(const struct options *o, size_t len)
 
     snprintf(detail, sizeof detail,
              "the path is too long: it has %zu bytes, and the limit is %u; use shorter "
-             "names. Longer paths can be created only through the ZooKeeper protocol",
+             "names. Only ZooKeeper clients can create longer paths",
              len, PATH_BYTES_MAX);
     return report_error(o->command, ERR_TOO_LARGE, detail);
 }

@@ -114,8 +114,8 @@ static void warn_about_credentials(const struct options *o, const struct cluster
     if (count == 0 || warned) return;
     warned = true;
     report_note(o->command,
-                "the result omits %zu of %zu servers, because this command has no "
-                "credentials for them: " PROBE_CREDENTIALS_ADVICE,
+                "this command has no credentials for %zu of the %zu servers, so the "
+                "result is incomplete; " PROBE_CREDENTIALS_ADVICE,
                 count, c->servers.count);
 }
 

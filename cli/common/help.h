@@ -4,9 +4,9 @@
 
 /* clang-format off */
 #define WRITE_HELP                                                                          \
-    "The write is applied at most once, even if it is retried after a failure. If it was\n" \
-    "sent but no response arrives within --timeout, the command reports an unknown\n"       \
-    "outcome and exits with status 3."
+    "The write is applied at most once, even if tidelock retries it after a failure. If\n"  \
+    "no response arrives within --timeout, the write may or may not have been applied.\n"   \
+    "The command then reports an unknown outcome and exits with status 3."
 
 #define DATA_HELP                                                                           \
     "Pass - as DATA to read standard input, or --file F to read a file. If DATA starts\n"   \

@@ -51,9 +51,9 @@ bool input_is_stdin(const char *name)
 /* cli/shell/run.c gives the commands of a script an input that cannot be read. */
 static const char *input_error_text(int error)
 {
-    return error == EBADF ? "this command has no standard input (for example, because it "
-                            "runs in a `tidelock shell` script); pass the data as an "
-                            "argument or with --file"
+    return error == EBADF ? "this command has no standard input, which is normal in a "
+                            "`tidelock shell` script; pass the data as an argument or "
+                            "with --file"
                           : strerror(error);
 }
 

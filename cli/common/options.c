@@ -275,8 +275,8 @@ static int unknown_flag(const struct parser *p, const char *word)
             NULL, "unknown flag '%s' before the command's name; see tidelock --help", word);
     }
     return report_usage(p->o->command,
-                        "unknown flag '%s'; see tidelock %s --help (if this is an "
-                        "argument and not a flag, put -- before it)",
+                        "unknown flag '%s'; see tidelock %s --help (to pass an argument "
+                        "that starts with a hyphen, put -- before it)",
                         word, p->o->command);
 }
 

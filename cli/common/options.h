@@ -27,7 +27,7 @@
     X(OUTPUT, "output", "json|plain", TEXT, 0, 0, "output format; short form: -o")          \
     X(HELP, "help", NULL, SWITCH, 0, 0, "print this help")                                  \
     X(EPHEMERAL, "ephemeral", NULL, SWITCH, 0, 0,                                           \
-      "not supported: the node would be deleted on exit; see `tidelock lock`")             \
+      "not supported: the node would be deleted when this command exits; see `tidelock lock`") \
     X(SEQUENTIAL, "sequential", NULL, SWITCH, 0, 0,                                         \
       "append an increasing sequence number to the node's name")                               \
     X(PARENTS, "parents", NULL, SWITCH, 0, 0, "create missing parents")                     \
@@ -45,19 +45,19 @@
     X(EXCLUSIVE, "exclusive", NULL, SWITCH, 0, 0,                                           \
       "exclude all other holders, including --shared ones (a write lock)")                  \
     X(DELAY, "delay", "MS", NUMBER, 0, 60000,                                               \
-      "keep the lock unavailable this long if the session expires (default 5000)")          \
+      "if the session expires, wait this long before freeing the lock (default 5000)")      \
     X(MAX_HOLD, "max-hold", "MS", NUMBER, 100, 2500000000,                                  \
       "stop the command and release the lock after this time (default: no limit)")          \
     X(SESSION_TIMEOUT, "session-timeout", "MS", NUMBER, 1000, 600000,                       \
       "session timeout (default 10000)")                                                    \
     X(STOP_TIMEOUT, "stop-timeout", "MS", NUMBER, 0, UINT32_MAX,                            \
-      "time between a stop signal to the command and SIGKILL (default 20000)")                 \
+      "time that the command gets to exit before it is killed (default 20000)")             \
     X(CONFLICT_STATUS, "conflict-status", "N", NUMBER, 0, 255,                              \
-      "exit status if another client is lock holder or leader (default 5)")                            \
+      "exit status if another client holds the lock or is the leader (default 5)")          \
     X(QUIET, "quiet", NULL, SWITCH, 0, 0,                                                   \
       "print no error if another client holds the lock or is the leader")  \
     X(CHECK, "check", NULL, SWITCH, 0, 0,                                                   \
-      "also exit with status 1 if losing one more server would cause an outage")                  \
+      "also exit with status 1 if losing one more server would cause an outage")            \
     X(NODES, "nodes", "N", NUMBER, 1, NODES_MAX, "number of servers (default 3)")           \
     X(DIR, "dir", "D", TEXT, 0, 0, "the cluster's directory (default ./tidelock-dev)")      \
     X(SECURE, "secure", NULL, SWITCH, 0, 0,                                                 \
@@ -66,7 +66,7 @@
     X(BACKUP_KEEP, "keep", "24h,14d,8w", TEXT, 0, 0,                                        \
       "number of hourly, daily and weekly backups to keep in --dir")                        \
     X(BACKUP_ARCHIVE, "archive", "D", TEXT, 0, 0,                                           \
-      "delete log archive files in D that are older than the oldest kept backup")                   \
+      "delete archived logs in directory D that predate the oldest kept backup")            \
     X(NODE, "node", "N|leader", TEXT, 0, 0, "the server to act on")                         \
     X(NEXT_LEADER, "node", "N", NUMBER, 1, NODES_MAX,                                       \
       "the server that should become leader")                                               \
@@ -86,7 +86,7 @@
     X(READ_SHARE, "read-share", "P", NUMBER, 0, 100,                                        \
       "percentage of operations that are reads, for --op mix (default 90)")                                       \
     X(RATE, "rate", "R", NUMBER, 1, 10000000,                                               \
-      "start R operations per second, regardless of latency (open-loop load)")                    \
+      "start R operations per second, without waiting for earlier ones")                    \
     X(PREPARED, "prepared", NULL, SWITCH, 0, 0, "reuse the nodes created by an earlier run") \
     X(PROGRESS, "progress", NULL, SWITCH, 0, 0,                                             \
       "print progress every second, even if standard error is not a terminal")              \
@@ -104,12 +104,12 @@
     X(OBSERVE, "observe", NULL, SWITCH, 0, 0,                                               \
       "print each change of leader instead of running a command")                           \
     X(CANDIDATE, "value", "V", TEXT, 0, 0,                                                  \
-      "value that observers see while this client leads, such as its address")                       \
+      "value to publish while this client is the leader, such as its address")              \
     X(KEPT, "version", "N", NUMBER, 0, UINT32_MAX, "version number")                        \
     X(NEWEST, "version", "N", NUMBER, 0, UINT32_MAX,                                        \
-      "fail unless the newest version is N (0: fail if a value already exists)")                     \
+      "write only if the current version is N (0: only if there is no value yet)")          \
     X(MEMBER, "member", "NAME", TEXT, 0, 0,                                                 \
-      "during a gradual rollout, print the value for the group member NAME")                    \
+      "print the value that a gradual rollout assigns to the member NAME")                  \
     X(CONTEXT, "context", "N", NUMBER, 0, 100,                                              \
       "lines of context around each change (default 3)")                                    \
     X(LEVELS, "depth", "N", NUMBER, 0, 1024, "descend at most N levels (default: all)")     \
@@ -121,28 +121,28 @@
     X(READ, "read", NULL, SWITCH, 0, 0,                                                     \
       "run the call as a read-only query, which is not replicated")                          \
     X(EXPLAIN, "explain", NULL, SWITCH, 0, 0,                                               \
-      "dry run: print the reads, writes, cost and the waiting calls it would wake")                         \
+      "dry run: print the call's reads, writes and cost, and which calls it would wake")    \
     X(LOG, "log", NULL, SWITCH, 0, 0, "print the call's tx:log() output on standard error") \
     X(ANY, "any", NULL, SWITCH, 0, 0,                                                       \
       "read from the connected server without a quorum; the data may be stale")             \
     X(SEED, "seed", "N", NUMBER, 0, UINT32_MAX, "random seed for the tests (default 1)")    \
     X(ONLY, "only", "NAME", TEXT, 0, 0, "run only the test or exploration named NAME")                \
     X(STEPS, "depth", "N", NUMBER, 0, 64,                                                   \
-      "try all orderings of up to N steps (default: 10 steps or 50000 orderings)")              \
+      "try all orderings of up to N steps (default 10, limited to 50000 orderings)")        \
     X(SEEDS, "seeds", "N", NUMBER, 0, 1000000000,                                           \
-      "number of random orderings of 10 to 30 steps to try (default 2000)")                              \
+      "also try N random orderings, each 10 to 30 steps long (default 2000)")               \
     X(SEARCH_SECONDS, "seconds", "S", NUMBER, 1, 86400,                                     \
-      "run each exploration (search for concurrency bugs) for S seconds")                                           \
+      "spend S seconds on each search for concurrency bugs")                                \
     X(FROM, "from", "FILE|DIR", TEXT, 0, 0,                                                 \
       "also test the upgrade from the older recipe version in FILE or DIR")                           \
     X(COVERAGE, "coverage", NULL, SWITCH, 0, 0, "print the source lines that never ran")    \
     X(CONTAINER, "container", NULL, SWITCH, 0, 0,                                           \
       "delete the node when its last child is deleted")                                     \
     X(TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX,                                              \
-      "delete the node if it is not changed or touched for this long")                      \
+      "delete the node after this long without an update or `tidelock touch`")              \
     X(SUBTREE, "recursive", NULL, SWITCH, 0, 0, "also delete all descendants")              \
     X(MIRROR_LEASE, "lease", "MS", NUMBER, 100, 10000,                                      \
-      "longest time that a write waits for an unresponsive client (default 1000)")      \
+      "maximum time that an unresponsive mirror client can delay a write (default 1000)")   \
     X(QUOTA_NODES, "nodes", "N", NUMBER, 0, INT64_MAX,                                      \
       "maximum number of nodes (0: no limit)")                                              \
     X(QUOTA_BYTES, "bytes", "B", NUMBER, 0, INT64_MAX,                                      \
@@ -174,20 +174,20 @@
     X(ADMIN, "admin", NULL, SWITCH, 0, 0, "grant the user all permissions")                 \
     X(NOTE, "note", "TEXT", TEXT, 0, 0, "a description to store with the user's new key")                         \
     X(CERT, "cert", "NAME", TEXT, 0, 0,                                                     \
-      "log the user in with a client certificate that has this URI or DNS name")           \
+      "identify the user by a client certificate issued to NAME (a URI or DNS name)")       \
     X(KEY_TTL, "ttl", "MS", NUMBER, 1, TTL_MS_MAX, "the key expires after this time")       \
     X(ACCESS_TO, "to", "FILE|-", TEXT, 0, 0,                                                \
       "where to write the access file (default NAME.access)")                               \
     X(NODE_ONLY, "only", NULL, SWITCH, 0, 0,                                                \
       "apply the rule to the node only, not to its descendants")                            \
     X(CA_ONLY, "only", NULL, SWITCH, 0, 0,                                                  \
-      "make the added CAs the only trusted ones: remove all other CAs")                     \
+      "trust only the given CAs, and remove all others")                                    \
     X(REMOVE, "remove", NULL, SWITCH, 0, 0, "remove the rule")                              \
     X(SESSION_USER, "user", "NAME", TEXT, 0, 0, "select all sessions of this user")                \
     X(SESSION_KEY, "key", "N", NUMBER, 3, INT64_MAX,                                        \
-      "select all sessions opened with key N (see `tidelock user list`)")                      \
+      "select all sessions opened with user key N (see `tidelock user list`)")              \
     X(KEY, "key", "N", NUMBER, 2, INT64_MAX,                                                \
-      "remove only key N (see `tidelock user list`)")                          \
+      "keep the user, and remove only its key number N (see `tidelock user list`)")         \
     X(FILE, "file", "F", TEXT, 0, 0, "read the data from this file")
 /* clang-format on */
 

@@ -42,8 +42,7 @@ struct probe {
 };
 
 #define PROBE_CREDENTIALS_ADVICE                                                           \
-    "pass --access FILE, or set TIDELOCK_TLS to the PEM files that the server's `tls` "    \
-    "setting lists"
+    "pass --access FILE, or set TIDELOCK_TLS to the value of the server's `tls` setting"
 
 /* 0 or ERR_UNREACHABLE with `why`; waits for limit_ms at most. */
 int probe_ask(struct probe *p, const struct server *server, uint64_t limit_ms);

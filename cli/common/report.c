@@ -83,8 +83,9 @@ static int cause_of(int code, const char **detail)
     if (code != ERR_UNREACHABLE || *detail == NULL) return code;
     if (strstr(*detail, CLOSE_REASON_FULL) != NULL) return ERR_BUSY;
     if (strstr(*detail, error_text(ERR_TLS_REQUIRED)) == NULL) return code;
-    *detail = "pass your access file with --access FILE or TIDELOCK_ACCESS. If the "
-              "cluster uses TLS without user accounts, set TIDELOCK_TLS=ca.pem instead";
+    *detail = "the cluster requires TLS. If it has user accounts, pass your access file "
+              "with --access FILE or TIDELOCK_ACCESS. If it has none, set "
+              "TIDELOCK_TLS=ca.pem";
     return ERR_TLS_REQUIRED;
 }
 

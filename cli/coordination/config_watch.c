@@ -33,8 +33,8 @@ static void say_what_is_missing(struct watching *w, const tl_version *v)
 
     if (v->anew) {
         report_note(o->command,
-                    "the configuration value %s was recreated or restored, so its "
-                    "version numbers have restarted",
+                    "the configuration value %s was recreated or restored, so its version "
+                    "numbers have restarted and may repeat",
                     o->words[0]);
         w->number = 0;
     }

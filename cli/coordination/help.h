@@ -8,20 +8,22 @@
 #define LOCK_HELP                                                                           \
     "Waits for the lock and runs the command. The lock is released when the command and\n"  \
     "all processes that it started, including daemons, have exited. tidelock exits with\n"  \
-    "the command's exit status, or with 128 + the signal number if a signal killed the\n"   \
-    "command. SIGINT, SIGTERM and SIGHUP are forwarded to the command. After SIGINT or\n"   \
-    "SIGTERM, processes that do not exit within --stop-timeout are killed.\n"               \
+    "the command's exit status, or with 128 + N if signal N killed the command.\n"          \
+    "\n"                                                                                    \
+    "SIGINT, SIGTERM and SIGHUP are forwarded to the command. After SIGINT or SIGTERM,\n"   \
+    "processes that do not exit within --stop-timeout are killed.\n"                        \
     "\n"                                                                                    \
     "The command gets these environment variables:\n"                                       \
     "  TIDELOCK_LOCK_PATH   the path to pass to --guard\n"                                  \
     "  TIDELOCK_LOCK_TOKEN  the fencing token, for --guard and for other services\n"        \
     "  TIDELOCK_SERVERS     the server list\n"                                              \
     "\n"                                                                                    \
-    "If the session cannot be renewed, or tidelock is stopped or killed, the command's\n"   \
-    "processes are stopped (SIGTERM, then SIGKILL) before another client can acquire the\n" \
-    "lock. The exit status is then 1. tidelock cannot kill processes that run as another\n" \
-    "user, for example through sudo. It reports them and keeps the lock until they exit,\n" \
-    "provided that the servers remain reachable.\n"                                         \
+    "If the session cannot be renewed, or tidelock is stopped or killed:\n"                 \
+    "  - The command's processes are stopped (SIGTERM, then SIGKILL) before another\n"      \
+    "    client can acquire the lock. The exit status is 1.\n"                              \
+    "  - Processes of another user (started with sudo, for example) cannot be killed.\n"    \
+    "    tidelock reports them, and keeps the lock until they exit, as long as it can\n"    \
+    "    reach the servers.\n"                                                              \
     "\n"                                                                                    \
     "--wait MS limits the wait for the lock, and --wait 0 does not wait. If another\n"      \
     "client still holds the lock, the exit status is 5 (or --conflict-status); --quiet\n"   \
@@ -33,14 +35,13 @@
     "  read-write lock  any number of readers (--shared), or one writer (--exclusive)\n"    \
     "\n"                                                                                    \
     "With several PATHs (up to 64), all locks are acquired together, without deadlock.\n"   \
-    "They share one fencing token. TIDELOCK_LOCK_PATH then refers to the lock whose path\n" \
-    "sorts first. To guard a write with one of the other locks, pass --guard\n"             \
-    "PATH/holder:TOKEN.\n"                                                                  \
+    "They share one fencing token. TIDELOCK_LOCK_PATH is for the PATH that sorts first.\n"  \
+    "For any other PATH, use --guard PATH/holder:TOKEN.\n"                                  \
     "\n"                                                                                    \
-    "--max-hold MS stops the command after MS milliseconds (SIGTERM, then SIGKILL), and\n"  \
-    "the exit status is 1. If the tidelock process hangs, the servers revoke the lock\n"    \
-    "after MS plus a quarter of --session-timeout. The lock then stays unavailable for\n"   \
-    "the time given by --delay.\n"                                                          \
+    "--max-hold MS stops the command after MS milliseconds (SIGTERM, then SIGKILL), with\n" \
+    "exit status 1. The servers enforce this limit even if tidelock itself hangs: they\n"   \
+    "revoke the lock after MS plus a quarter of --session-timeout. Other clients can\n"     \
+    "acquire it when --delay has also passed.\n"                                            \
     "\n"                                                                                    \
     "Example of a write that succeeds only while the lock is held:\n"                       \
     "  tidelock lock /locks/report -- sh -c \\\n"                                           \
@@ -49,15 +50,19 @@
 #define ELECT_HELP                                                                          \
     "Enters the election at PATH, waits to become leader, runs the command, and resigns\n"  \
     "when the command exits. Child processes, signals and the exit status are handled as\n" \
-    "in `tidelock lock`. The command gets TIDELOCK_ELECTION_PATH,\n"                        \
-    "TIDELOCK_ELECTION_TOKEN and TIDELOCK_SERVERS in its environment. --wait MS limits\n"   \
-    "the wait, and --wait 0 does not wait. If another client is still the leader, the\n"    \
-    "exit status is 5 (or --conflict-status).\n"                                            \
+    "in `tidelock lock`.\n"                                                                 \
     "\n"                                                                                    \
-    "--observe runs no command. Until interrupted, it prints \"TOKEN SESSION VALUE\"\n"     \
-    "(VALUE as JSON) whenever the leader or its value changes, and \"none\" when there is\n" \
-    "no leader. -o json prints {\"token\", \"session\", \"value\", \"since\"} on each\n"    \
-    "line.\n"                                                                               \
+    "The command gets the environment variables TIDELOCK_ELECTION_PATH,\n"                  \
+    "TIDELOCK_ELECTION_TOKEN and TIDELOCK_SERVERS.\n"                                       \
+    "\n"                                                                                    \
+    "--wait MS limits the wait, and --wait 0 does not wait. If another client is still\n"   \
+    "the leader, the exit status is 5 (or --conflict-status).\n"                            \
+    "\n"                                                                                    \
+    "--observe runs no command. It prints a line whenever the leader or its value\n"        \
+    "changes, until interrupted:\n"                                                         \
+    "  TOKEN SESSION VALUE  the leader's fencing token, session ID and value (as JSON)\n"   \
+    "  none                 there is no leader\n"                                           \
+    "With -o json, each line has the fields \"token\", \"session\", \"value\" and \"since\".\n" \
     "\n"                                                                                    \
     "Example of a write that succeeds only while this client is the leader:\n"              \
     "  tidelock elect /leaders/mail -- sh -c 'tidelock create /mail sent \\\n"              \
@@ -70,14 +75,17 @@
 
 #define CONFIG_GET_HELP                                                                     \
     "Prints the value unchanged, followed by a newline if the output is a terminal.\n"      \
-    "-o json prints {\"path\", \"version\", \"data\" (or \"data_base64\"), \"zxid\",\n"     \
-    "\"time\", \"size\", \"session\"}."
+    "-o json prints an object with the fields \"path\", \"version\", \"data\", \"zxid\",\n" \
+    "\"time\", \"size\" and \"session\". Binary data is in \"data_base64\" instead of \"data\"."
 
 #define CONFIG_WATCH_HELP                                                                   \
-    "Prints the newest version and then each later version as \"VERSION VALUE\" (VALUE as\n" \
-    "JSON), until interrupted. --version N starts after version N. Every version that is\n" \
-    "still stored is printed; gaps are reported on standard error. -o json prints one\n"    \
-    "object per line, in the format of `tidelock config get`.\n"                            \
+    "Prints the newest version and then each later version, until interrupted. Each line\n" \
+    "is \"VERSION VALUE\", with VALUE as JSON. Versions that are no longer stored are\n"    \
+    "skipped and reported on standard error.\n"                                             \
+    "\n"                                                                                    \
+    "--version N starts after version N.\n"                                                 \
+    "\n"                                                                                    \
+    "-o json prints one object per line, in the format of `tidelock config get`.\n"         \
     "\n"                                                                                    \
     "--exec runs a command for every version, with the value on its standard input and\n"   \
     "TIDELOCK_CONFIG_PATH and TIDELOCK_CONFIG_VERSION in its environment. Commands run\n"   \
@@ -85,17 +93,21 @@
     "have exited. Processes that are still running when the watch exits are stopped.\n"     \
     "\n"                                                                                    \
     "--member NAME is for gradual rollouts, in which the `rollout` recipe gives a new\n"    \
-    "value to the members of a group in stages. The command prints:\n"                      \
-    "  - the value that the member NAME should use, and again whenever it changes\n"        \
-    "  - the new value, with \"new\" as its VERSION, when a rollout reaches that member\n"  \
-    "  - the old value, if the rollout is stopped"
+    "value to a few group members at a time. The command prints the value that member\n"    \
+    "NAME should use, and prints it again whenever it changes:\n"                           \
+    "  - when a rollout reaches the member: the new value, with \"new\" as its VERSION\n"   \
+    "  - when the rollout is stopped: the old value"
 
 #define CONFIG_DIFF_HELP                                                                    \
-    "FROM and TO are version numbers. TO defaults to the newest version, and FROM to the\n" \
-    "version before TO. Prints \"- LINE\" for removed lines, \"+ LINE\" for added lines\n"  \
-    "and \"  LINE\" for context, or nothing if the versions are equal. The exit status\n"   \
-    "is 0 whether or not the versions differ. The command fails if more than 150 lines\n"   \
-    "differ (a changed line counts twice), or if a version has more than 6000 lines."
+    "FROM and TO are version numbers. By default, TO is the newest version, and FROM is\n"  \
+    "the version before TO.\n"                                                              \
+    "\n"                                                                                    \
+    "Prints \"- LINE\" for removed lines, \"+ LINE\" for added lines and \"  LINE\" for\n"  \
+    "context. The exit status is 0 whether or not the versions differ.\n"                   \
+    "\n"                                                                                    \
+    "The command fails if a comparison exceeds one of these limits:\n"                      \
+    "  - 6000 lines in either version\n"                                                    \
+    "  - 150 added and removed lines in total"
 /* clang-format on */
 
 #endif

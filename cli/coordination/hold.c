@@ -390,8 +390,8 @@ static void say_why_not(const struct holding *h, int code)
         report_note(h->o->command, "cannot start a process for the command: %s",
                     strerror(error));
     } else {
-        report_note(h->o->command, "the tidelock helper process that supervises the "
-                                   "command was killed");
+        report_note(h->o->command, "tidelock's helper process, which supervises your "
+                                   "command, was killed");
     }
 }
 

@@ -16,8 +16,8 @@ static void check_source(struct findings *f, const struct tls_source *source)
     tls_keys_drop(keys);
     if (days > CHECK_CERT_WARN_DAYS) return;
     findings_add(f, days <= CHECK_CERT_BAD_DAYS ? FINDING_BAD : FINDING_WARN, "certificate",
-                 "renew the certificate; clients need no restart, because they read the "
-                 "file again for each connection",
+                 "renew the certificate; clients load the new certificate on their next "
+                 "connection, without a restart",
                  "this client's certificate in %s expires %s %d day%s", source->files,
                  days > 0 ? "in" : "within", days > 0 ? (int) days : 1,
                  days > 1 ? "s" : "");

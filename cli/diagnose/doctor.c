@@ -51,7 +51,7 @@ static void check_quorum(struct findings *f)
     } else if (statuses.leader < 0 && followed_leader() != 0) {
         findings_add(
             f, FINDING_BAD, "quorum",
-            "run `tidelock doctor` again, in case the leader has just failed. If the "
+            "the leader may have just failed, so run `tidelock doctor` again. If the "
             "problem remains, check the leader's `advertise` address, the network and "
             "this client's credentials",
             "the leader, server %u, could not be queried, so the quorum was not "
@@ -101,9 +101,9 @@ static void check_preferred_leader(struct findings *f)
     }
     if (best == leader) return;
     snprintf(to_do, sizeof to_do,
-             "wait a minute; leadership normally moves back automatically. If the leader "
-             "was chosen manually, run `tidelock transfer --node %u`. See " MANUAL
-             "operations/zones.md",
+             "wait for a minute: the server with the highest lead-priority normally takes "
+             "over, unless the leader was chosen manually. To switch now, run `tidelock "
+             "transfer --node %u`. See " MANUAL "operations/zones.md",
              (unsigned) best->node);
     findings_add(f, FINDING_WARN, "leader", to_do,
                  "server %u is the leader, although server %u has a higher lead-priority",
@@ -147,12 +147,15 @@ static void report_obsolete(struct findings *f, const struct options *o,
     struct buf to_do = { 0 };
 
     if (options_given(o, FLAG_SERVERS))
-        buf_put_text(&to_do, "delete the address from --servers");
+        buf_put_text(&to_do, "delete this obsolete address from --servers");
     else if (has_env || file == NULL)
-        buf_put_text(&to_do, "delete the address from TIDELOCK_SERVERS");
-    else buf_printf(&to_do, "delete the address from the `servers` line of %s", file);
+        buf_put_text(&to_do, "delete this obsolete address from TIDELOCK_SERVERS");
+    else
+        buf_printf(&to_do, "delete this obsolete address from the `servers` line of %s",
+                   file);
     buf_put_text(&to_do,
-                 "; also delete the address from other clients' access files and settings");
+                 ". Other clients may also have the obsolete address in their access "
+                 "files or settings");
     buf_put_u8(&to_do, '\0');
     findings_add(f, FINDING_WARN, "address", (const char *) to_do.ptr,
                  "%s is no longer the address of a member of this cluster", address);
@@ -181,9 +184,9 @@ static void report_silent(struct findings *f, size_t i, const char *address)
     const char *to_do = "start the server, or restart it if it hangs";
 
     if (follows_leader(address)) {
-        to_do = "the leader can reach this server, but this client cannot: check the "
-                "server's `client` and `advertise` addresses, the firewall and this "
-                "client's credentials";
+        to_do = "the server is connected to the leader, but this client cannot connect to "
+                "it; check the server's `client` and `advertise` addresses, the firewall "
+                "and this client's credentials";
     } else if (has_quorum()) {
         to_do = "start the server, or restart it if it hangs; if it is permanently lost, "
                 "remove it with `tidelock member remove`";
@@ -200,12 +203,11 @@ static void check_address(struct findings *f, const struct options *o, size_t i)
     if (is_obsolete(i, address)) {
         report_obsolete(f, o, address);
     } else if (probes[i].rejection != 0) {
-        findings_add(
-            f, FINDING_WARN, "connection",
-            "run `tidelock doctor` with an access file that this server accepts, or run "
-            "it as root on a server's machine",
-            "%s is running, but rejects this client and was not checked: %s", address,
-            probes[i].why);
+        findings_add(f, FINDING_WARN, "connection",
+                     "pass an access file that this server accepts (--access FILE), or run "
+                     "`tidelock doctor` as root on a server's machine",
+                     "%s is running, but rejects this client and was not checked: %s",
+                     address, probes[i].why);
     } else if (probes[i].node == 0) {
         report_silent(f, i, address);
     } else if (statuses.at[i].node == 0) {
@@ -214,9 +216,9 @@ static void check_address(struct findings *f, const struct options *o, size_t i)
                      (unsigned) probes[i].node);
     } else if (statuses.foreign[i]) {
         findings_add(f, FINDING_BAD, "connection",
-                     "keep only one cluster (after `tidelockd recover`, keep the "
-                     "recovered one). Stop the servers of the other cluster, and rejoin "
-                     "them with empty data directories",
+                     "decide which cluster to keep. Stop the servers of the other "
+                     "cluster, and rejoin them with empty data directories. If you ran "
+                     "`tidelockd recover`, keep the recovered cluster",
                      "server %u at %s belongs to another cluster",
                      (unsigned) probes[i].node, address);
     } else if (statuses.cut_off[i]) {
@@ -230,8 +232,8 @@ static void check_address(struct findings *f, const struct options *o, size_t i)
 static void check_limits(struct findings *f, const struct server_status *a)
 {
     static const char to_do[] =
-        "find the client that reached the limit with `tidelock top` and `tidelock "
-        "session list`, or raise the limit: " MANUAL "reference/limits.md";
+        "run `tidelock top` and `tidelock session list` to find the client that reached "
+        "the limit. To raise the limit, see " MANUAL "reference/limits.md";
 
     for (size_t i = 0; i < a->limits_count; i++) {
         const struct server_status_limit *l = &a->limits[i];

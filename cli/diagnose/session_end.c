@@ -88,9 +88,9 @@ static int end_matching(const struct options *o)
     if (status == CLI_OK && rows.undecided > 0) {
         report_note(
             o->command,
-            "%zu sessions were not closed, because the cluster did not record which key "
-            "opened them (see `tidelock session list`). To close all of a user's "
-            "sessions, pass --user without --key",
+            "some sessions were not closed, because the cluster did not record which user "
+            "key opened them (sessions: %zu; see `tidelock session list`). To close all "
+            "of a user's sessions, pass --user without --key",
             rows.undecided);
         status = CLI_FAILED;
     } else if (status == CLI_OK && rows.count == 0) {

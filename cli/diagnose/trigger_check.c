@@ -27,10 +27,11 @@ static void on_stats(void *ctx, const msgpack_object *result)
     if (count > NAMED_MAX)
         buf_printf(&names, ", and %u more", (unsigned) (count - NAMED_MAX));
     findings_add(ctx, FINDING_WARN, "triggers",
-                 "give the recipe's owner read and write permission on the trigger's path. "
-                 "Alternatively, change the recipe's owner or remove the recipe",
-                 "these triggers do not run, because the user who owns their recipe lacks "
-                 "permission on the trigger's path: %.*s",
+                 "give each listed owner read and write permission on the path that the "
+                 "trigger watches. You can also change the recipe's owner, or remove the "
+                 "recipe",
+                 "some triggers do not run, because the user who owns the recipe lacks "
+                 "permission on the watched path. Affected triggers: %.*s",
                  PRINTED(names));
     buf_fini(&names);
 }

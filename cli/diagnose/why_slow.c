@@ -75,11 +75,11 @@ static void put_why(struct buf *out, const struct slow *s)
         before = ", ";
     }
     if (s->leaders > 0) {
-        buf_printf(out, "%sleader changed %" PRIu64 " times", before, s->leaders);
+        buf_printf(out, "%sleader changes: %" PRIu64, before, s->leaders);
         before = ", ";
     }
     if (s->stalls > 0) {
-        buf_printf(out, "%s%" PRIu64 " event-loop stalls", before, s->stalls);
+        buf_printf(out, "%sserver event-loop stalls: %" PRIu64, before, s->stalls);
         before = ", ";
     }
     if (s->disk_us > 20000) {
@@ -100,8 +100,8 @@ static void put_plain(struct buf *out, const struct slow *all, size_t count)
     for (size_t i = 0; i < count; i++) {
         const struct slow *s = &all[i];
         if (s->is_call && !calls) {
-            buf_printf(out, "slow recipe calls (their times may include waiting for other "
-                            "clients):\n");
+            buf_printf(out, "slow recipe calls (including time spent blocked, such as "
+                            "waiting for a lock):\n");
             calls = true;
             told = 0;
         }

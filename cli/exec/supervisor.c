@@ -54,15 +54,16 @@ static void say_refused(struct supervisor *s, const struct descendant *d)
     s->refused = d->pid;
     if (clock_now_ms() < s->page->deadline_ms) {
         stderr_queue_put(c->command,
-                         "process %d (%s) belongs to another user and cannot be stopped by "
-                         "tidelock; stop it with `sudo kill %d`. Until then, %s",
+                         "process %d (%s) belongs to another user and cannot be stopped "
+                         "by tidelock. Stop it with `sudo kill %d`. Until the process "
+                         "exits, %s",
                          (int) d->pid, d->name, (int) d->pid, c->meanwhile);
     } else {
         stderr_queue_put(c->command,
-                         "process %d (%s) belongs to another user and cannot be stopped by "
-                         "tidelock. The session has expired, so another client may acquire "
-                         "%s while the process runs; stop it with `sudo kill %d`",
-                         (int) d->pid, d->name, c->what, (int) d->pid);
+                         "process %d (%s) belongs to another user and cannot be stopped "
+                         "by tidelock. Stop it now with `sudo kill %d`: the session has "
+                         "expired, so another client may acquire %s",
+                         (int) d->pid, d->name, (int) d->pid, c->what);
     }
 }
 
@@ -70,8 +71,8 @@ static void say_refused(struct supervisor *s, const struct descendant *d)
 static void say_unseen(const struct supervisor *s)
 {
     stderr_queue_put(s->config->command,
-                     "a process started by the command is still running but is not "
-                     "visible in /proc; until it exits, %s",
+                     "waiting for a process that the command started; the process is "
+                     "still running but is not visible in /proc. Meanwhile, %s",
                      s->config->meanwhile);
 }
 
@@ -87,14 +88,15 @@ static void say_who_is_left(struct supervisor *s)
     }
     stderr_queue_put(s->config->command,
                      "the command has exited, but its process %d (%s) is still running; "
-                     "until that process exits, %s",
+                     "waiting for that process to exit. Meanwhile, %s",
                      (int) d->pid, d->name, s->config->meanwhile);
 }
 
 static void say_stopped(const struct supervisor *s, int signo)
 {
     stderr_queue_put(s->config->command,
-                     "the command is suspended by SIG%s; until it resumes and exits, %s",
+                     "the command is suspended by SIG%s; waiting for it to resume and "
+                     "exit. Meanwhile, %s",
                      sigabbrev_np(signo), s->config->meanwhile);
 }
 
@@ -174,8 +176,8 @@ static void first_stands_still(const struct supervisor *s, int signo)
     if (!s->config->job) return;
     if (signo == SIGTSTP) {
         stderr_queue_put(s->config->command,
-                         "a command cannot be suspended (Ctrl-Z) while it holds %s; "
-                         "resuming the command",
+                         "Ctrl-Z was ignored: the command cannot be suspended while "
+                         "tidelock holds %s",
                          s->config->what);
         kill(-s->page->first, SIGCONT);
     } else {
@@ -338,8 +340,7 @@ static const char *why_lease_ends(const struct guardian_shared *page)
     if (page->deadline_ms == page->limit_ms)
         return "the lock has been held for the time allowed by --max-hold";
     if (page->revoked)
-        return "another client deleted the node that represents the lock "
-               "or leadership";
+        return "another client revoked the lock or leadership by deleting its node";
     return page->over ? "the session has expired" : "the session could not be renewed";
 }
 

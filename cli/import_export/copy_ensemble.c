@@ -302,8 +302,8 @@ static bool advance_version(struct copy_ensemble *s, const struct copy_change *c
     }
     if (error != JUTE_NO_AUTH) return error == JUTE_OK || failed(s, n->path, error);
     report_note(s->o->command,
-                "%s: the node's version number was not copied, because its ACL denies "
-                "writes, and only writes raise a version in ZooKeeper",
+                "%s: the node's version number was not copied, because that requires "
+                "writing to the node in ZooKeeper, and its ACL denies writes",
                 escape_text(bytes_str(n->path)).text);
     return true;
 }
@@ -319,9 +319,8 @@ static bool advance_sequence(struct copy_ensemble *s, const struct copy_change *
 
     if (left >= SLOW_COUNTER) {
         report_note(s->o->command,
-                    "%s: raising the node's sequence counter by %u; this is slow, "
-                    "because each increment requires creating and deleting a child node "
-                    "in ZooKeeper",
+                    "%s: raising the node's sequence counter by %u; this is slow, because "
+                    "ZooKeeper must create and delete a child node for each step",
                     escape_text(bytes_str(parent)).text, (unsigned) left);
     }
     buf_printf(&path, "%s/.export%c", strcmp(parent, "/") == 0 ? "" : parent, '\0');

@@ -142,9 +142,9 @@ static bool finish(struct follower *f)
     if (f->nodes <= FINAL_SCAN_NODES_MAX) return scan_all(f);
     add_counts(&f->counts, &f->scan.counts);
     report_note(f->copy->o->command,
-                "if an ACL was changed in ZooKeeper in the last %llu seconds, import "
-                "again: the change may not have been copied, because ZooKeeper sends no "
-                "events for ACL changes",
+                "ACL changes from the last %llu seconds may not have been copied, because "
+                "ZooKeeper sends no events for them. To be sure that all ACLs are "
+                "current, import again",
                 (unsigned long long) (clock_now_ms() - f->checked_ms) / 1000 + 1);
     return true;
 }
@@ -156,8 +156,9 @@ static bool follow_connection(struct follower *f)
     if (!copy_ensemble_watch(f->source, f->copy->top)) return false;
     if (!scan_all(f) || !copy_events(f, &wrote)) return false;
     report_note(f->copy->o->command,
-                "following the source ensemble: changes are now copied as they happen. "
-                "To finish, stop ZooKeeper's clients, then press Ctrl-C or send SIGTERM");
+                "following the source ensemble: changes are now copied as they happen. To "
+                "finish, first stop the applications that use ZooKeeper, then press "
+                "Ctrl-C or send SIGTERM");
     while (!finish_requested) {
         if (!copy_events(f, &wrote) || !scan_in_background(f)) return false;
         copy_cluster_wait(f->cluster, POLL_MS);
@@ -167,9 +168,9 @@ static bool follow_connection(struct follower *f)
 
 static bool reconnect(struct follower *f)
 {
-    report_note(f->copy->o->command, "reconnecting to ZooKeeper to compare the whole "
-                                     "tree again. The copy is not ready for the switch "
-                                     "to Tidelock, so do not stop ZooKeeper's clients yet");
+    report_note(f->copy->o->command, "reconnecting to ZooKeeper to compare the whole tree "
+                                     "again. Do not switch your applications to Tidelock "
+                                     "yet: the copy may be out of date");
     do {
         copy_cluster_wait(f->cluster, RECONNECT_MS);
         if (copy_ensemble_reconnect(f->source)) return true;

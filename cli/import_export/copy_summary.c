@@ -40,18 +40,18 @@ static int print_counts(const struct copy *c, const struct copy_counts *n)
 
 static void note_count(const struct copy *c, uint64_t count, const char *text)
 {
-    if (count > 0) report_note(c->o->command, "%" PRIu64 " %s", count, text);
+    if (count > 0) report_note(c->o->command, "%s. Affected nodes: %" PRIu64, text, count);
 }
 
 static void warn_of_losses(const struct copy *c, const struct copy_counts *n)
 {
     note_count(c, n->created + n->changed,
-               "nodes got a new ctime or mtime, because ZooKeeper does not allow setting "
-               "timestamps");
+               "the exported nodes have a new ctime or mtime, because ZooKeeper does not "
+               "allow setting timestamps");
     note_count(c, n->other_version,
-               "nodes got a different data version or ACL version in ZooKeeper, which "
-               "does not allow setting versions; this matters only if your applications "
-               "have stored the old version numbers");
+               "some nodes have a different data version or ACL version in ZooKeeper, "
+               "because ZooKeeper does not allow setting versions. This matters only to "
+               "applications that stored version numbers");
     note_count(c, n->ttl,
                "TTL nodes and their descendants were skipped, because ZooKeeper does not "
                "accept TTL nodes by default");
@@ -64,20 +64,21 @@ int copy_summary(const struct copy *c, const struct copy_counts *n)
     if (!c->to->restores && !c->verifies) warn_of_losses(c, n);
     if (n->too_long > 0) {
         report_note(c->o->command,
-                    "%" PRIu64 " paths were skipped because they are longer than %zu bytes",
-                    n->too_long, c->to->path_max);
+                    "some nodes were skipped, because their paths are longer than %zu "
+                    "bytes. Affected nodes: %" PRIu64,
+                    c->to->path_max, n->too_long);
     }
     note_count(
         c, n->occupied,
-        "nodes and their descendants were skipped because the destination has "
-        "ephemeral or TTL nodes at their paths; stop the clients of the destination, "
-        "and run the command again");
+        "some nodes and their descendants were skipped, because their paths are taken by "
+        "ephemeral or TTL nodes at the destination. Stop the clients that use the "
+        "destination, and run the command again");
     note_count(
         c, n->unreadable,
-        "nodes and their descendants were skipped because their ACLs cannot be read in "
-        "full. Run the command again as a ZooKeeper user with the ADMIN permission on "
-        "these nodes, such as the super user. To log in, set TIDELOCK_ZOOKEEPER_AUTH or "
-        "TIDELOCK_ZOOKEEPER_SASL to NAME:PASSWORD");
+        "some nodes and their descendants were skipped, because reading their full ACLs "
+        "requires the ADMIN permission. Set TIDELOCK_ZOOKEEPER_AUTH or "
+        "TIDELOCK_ZOOKEEPER_SASL to the NAME:PASSWORD of a ZooKeeper user with that "
+        "permission, and try again");
     if (n->unreadable > 0) return CLI_NOT_PERMITTED;
     if (n->too_long > 0) return CLI_FAILED;
     if (n->occupied > 0) return CLI_CONFLICT;

@@ -116,14 +116,14 @@ int command_export_json(const struct options *o)
     while (status == 0 && e.walk.more) status = put_page(&e, &remote, false);
     if (status == 0 && e.ephemeral > 0) {
         report_note(o->command,
-                    "%" PRIu64
-                    " ephemeral nodes were skipped because they belong to sessions",
+                    "ephemeral nodes were skipped, because they belong to sessions. Nodes "
+                    "skipped: %" PRIu64,
                     e.ephemeral);
     }
     if (status == 0 && e.newest > e.walk.zxid) {
         report_note(o->command,
-                    "the export is not a consistent snapshot: the tree changed while "
-                    "it was read, from zxid %" PRIu64 " to %" PRIu64,
+                    "the export is not a consistent snapshot: the tree changed during the "
+                    "export (first zxid: %" PRIu64 ", last zxid: %" PRIu64 ")",
                     e.walk.zxid, e.newest);
     }
     if (status == 0 && e.walk.partial) {

@@ -4,14 +4,15 @@
 
 /* clang-format off */
 #define ZOOKEEPER_HELP                                                                      \
-    "The first argument lists the ZooKeeper servers, such as zk1:2181,zk2:2181. It may\n"   \
-    "end with a path prefix (a chroot), such as zk1:2181/kafka. PATH is then relative to\n" \
-    "that prefix: the PATH /brokers copies /kafka/brokers. Each node has the same full\n"   \
-    "path in ZooKeeper and in Tidelock. Ephemeral nodes are skipped.\n"                     \
+    "The first argument lists the ZooKeeper servers, such as zk1:2181,zk2:2181. If it ends\n" \
+    "with a path prefix (a chroot), PATH is relative to that prefix. For example,\n"        \
+    "`zk1:2181/kafka /brokers` copies /kafka/brokers, which keeps that full path at the\n"  \
+    "destination. Ephemeral nodes are skipped.\n"                                           \
     "\n"                                                                                    \
-    "To log in to ZooKeeper, set an environment variable to NAME:PASSWORD. Use\n"           \
-    "TIDELOCK_ZOOKEEPER_AUTH for digest authentication, or TIDELOCK_ZOOKEEPER_SASL for\n"   \
-    "SASL. If possible, log in as ZooKeeper's super user, which can access every node.\n"   \
+    "To log in to ZooKeeper, set one of these environment variables to NAME:PASSWORD:\n"    \
+    "  TIDELOCK_ZOOKEEPER_AUTH  digest authentication\n"                                    \
+    "  TIDELOCK_ZOOKEEPER_SASL  SASL\n"                                                     \
+    "If possible, log in as ZooKeeper's super user, which can access every node.\n"         \
     "See docs/operations/migrate-from-zookeeper.md."
 
 #define IMPORT_ZOOKEEPER_HELP                                                               \
@@ -24,22 +25,26 @@
 
 #define EXPORT_ZOOKEEPER_HELP                                                               \
     "Copies each node's data, ACL and sequence counter. The Tidelock cluster can stay in\n" \
-    "use during the copy. ZooKeeper does not allow setting version numbers or\n"            \
-    "timestamps, so the command warns if they differ from the originals. Run the command\n" \
-    "again to copy later changes. --verify compares data, ACLs and sequence counters,\n"    \
-    "and exits with status 5 if they differ.\n"                                             \
+    "use during the copy. To copy later changes, run the command again.\n"                  \
+    "\n"                                                                                    \
+    "Version numbers and timestamps cannot be set in ZooKeeper. The command warns if they\n" \
+    "differ from the originals.\n"                                                          \
+    "\n"                                                                                    \
+    "--verify copies nothing. It compares data, ACLs and sequence counters, and exits\n"    \
+    "with status 5 if they differ.\n"                                                       \
     "\n" \
     ZOOKEEPER_HELP
 
 #define EXPORT_JSON_HELP                                                                    \
-    "Prints {\"path\", \"zxid\", \"nodes\": [{\"path\", \"data\" (or \"data_base64\")}]}\n" \
-    "with one node per line, for `tidelock import json`. Ephemeral nodes are skipped,\n"    \
-    "and an export of / skips /tidelock. Nodes are read 1,000 at a time, and the command\n" \
-    "warns if the tree changed between two reads.\n"                                        \
+    "Prints a JSON object for `tidelock import json`, with these fields:\n"                 \
+    "  path       the root of the exported subtree\n"                                       \
+    "  zxid       the ID of the latest transaction when the export started\n"               \
+    "  nodes      one node per line, with \"path\" and \"data\" (or \"data_base64\")\n"     \
+    "  sequences  the counters that number sequential nodes; a counter is omitted if the\n" \
+    "             import can derive it from the node names\n"                               \
     "\n"                                                                                    \
-    "Each node has a counter that numbers its sequential children. The import normally\n"   \
-    "derives that counter from the children's names. Counters that cannot be derived\n"     \
-    "are exported in the field \"sequences\"."
+    "Ephemeral nodes are skipped, and an export of / skips /tidelock. Nodes are read\n"     \
+    "1,000 at a time, and the command warns if the tree changed between two reads."
 
 #define IMPORT_JSON_HELP                                                                    \
     "Creates missing nodes and replaces data that differs. Deletes nothing unless you\n"    \

@@ -302,9 +302,8 @@ static int report_input(const struct options *o, const struct os_input *in, cons
     }
     if (in->status == OS_INPUT_TOO_LARGE) {
         report_note(o->command,
-                    "%s: the input is larger than %" PRIu64
-                    " bytes, which is one third of the memory that this command can use; "
-                    "import one subtree at a time",
+                    "%s: the input is too large; import one subtree at a time. The limit "
+                    "is %" PRIu64 " bytes (one third of the available memory)",
                     o->words[0], in->bytes_max);
         return CLI_FAILED;
     }
@@ -349,9 +348,8 @@ static int tell_result(struct importing *im)
     }
     if (im->kept > 0) {
         report_note(im->o->command,
-                    "%" PRIu64 " nodes were kept although they are not in the file: "
-                    "--mirror does not delete ephemeral nodes or the nodes "
-                    "above them",
+                    "--mirror does not delete ephemeral nodes or their ancestors, so it "
+                    "kept some nodes that are not in the file. Nodes kept: %" PRIu64,
                     im->kept);
     }
     return report_write(im->o->command, buf_bytes(&im->text));
@@ -369,8 +367,8 @@ int command_import_json(const struct options *o)
     } else if (options_given(o, FLAG_MIRROR) && im.tree.top.len == 0) {
         status =
             report_usage(o->command,
-                         "%s: --mirror requires a top-level \"path\" in the file, which "
-                         "specifies the subtree to mirror",
+                         "%s: --mirror requires a top-level \"path\" field in the file; "
+                         "add the field, with the path of the subtree to replace",
                          o->words[0]);
     } else if ((code = remote_open(&remote, o, SESSION_MS)) != 0) {
         status = ask_fail(o, code, remote.message);

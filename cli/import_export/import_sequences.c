@@ -48,9 +48,9 @@ static int continue_without_counters(const struct options *o, struct remote *rem
             (int) s->path.len, (const char *) s->path.ptr);
         return ERR_BAD_OPTION;
     }
-    report_note(o->command, "the nodes were imported with their names, but the counters "
-                            "that number new sequential nodes were not imported; "
-                            "importing counters requires `tidelock upgrade finish`");
+    report_note(o->command, "the nodes were imported with their names, but their sequence "
+                            "counters were not. To import the counters, run `tidelock "
+                            "upgrade finish`, then import the file again");
     return 0;
 }
 

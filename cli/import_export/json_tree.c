@@ -50,8 +50,8 @@ static const char *read_data(struct json_tree *t, struct json_node *n,
     if (value->type == MSGPACK_OBJECT_NIL && !base64) return NULL;
     if (value->type != MSGPACK_OBJECT_STR) {
         return base64 ? "data_base64 must be a string"
-                      : "data must be a string or null; encode structured data as a string "
-                        "that contains JSON";
+                      : "\"data\" must be a string or null; to store an object or array, "
+                        "encode it as a JSON string";
     }
     n->data = rpc_bytes(value);
     if (base64 && !decode(t, n->data, &n->data)) return "data_base64 is not valid base64";
@@ -291,9 +291,8 @@ static const char *read_packed(struct json_tree *t, const char *to)
     const struct bytes from = rpc_bytes(rpc_member(&t->value.data, "path"));
 
     if (nodes == NULL || nodes->type != MSGPACK_OBJECT_ARRAY) {
-        return "the file has no \"nodes\" array; `tidelock export json` writes "
-               "{\"path\": \"/a\", \"nodes\": [{\"path\": \"/a\", \"data\": "
-               "\"x\"}]}";
+        return "the file has no \"nodes\" array; the expected format is {\"path\": "
+               "\"/a\", \"nodes\": [{\"path\": \"/a\", \"data\": \"x\"}]}";
     }
     if (from.len > 0) t->top = to == NULL ? from : bytes_str(to);
     const struct bytes top = from.len == 0 ? BYTES_LIT("/") : from;

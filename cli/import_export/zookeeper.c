@@ -28,9 +28,8 @@ static int check_flags(const struct options *o)
         return report_usage(o->command, "--verify and --follow cannot be combined");
     }
     if (follows && !options_given(o, FLAG_MIRROR)) {
-        return report_usage(o->command, "--follow requires --mirror: following deletes "
-                                        "nodes that are not in the source, and --mirror "
-                                        "permits those deletions");
+        return report_usage(o->command, "--follow requires --mirror, because --follow "
+                                        "also copies deletions; pass both flags");
     }
     return CLI_OK;
 }
@@ -46,8 +45,8 @@ static int read_address(struct copy_command *t)
     if (t->top.len == 0 || strcmp(path, "/") != 0) buf_put_text(&t->top, path);
     if (path[0] != '/' || path_check(buf_bytes(&t->top)) != 0) {
         return report_error(o->command, ERR_BAD_PATH,
-                            "either PATH or the /CHROOT after the ZooKeeper addresses is "
-                            "invalid; each must be an absolute path, such as /kafka");
+                            "PATH or /CHROOT is invalid; both must be absolute paths, "
+                            "such as /kafka");
     }
     buf_put_u8(&t->top, '\0');
     return CLI_OK;

@@ -19,36 +19,40 @@
     "returns stale data. This command lets clients open such mirrors of PATH, or of any\n"  \
     "path below it. PATH need not exist.\n"                                                 \
     "\n"                                                                                    \
-    "Writes to the subtree become slower: each write first waits until the clients have\n"  \
-    "stopped reading from their copies, which takes one round trip. A paused or crashed\n"  \
-    "client delays one write by at most the time given with --lease. To change that\n"      \
-    "time, run the command again."
+    "Writes to the subtree become slower by one round trip, because the clients must\n"     \
+    "stop reading from their copies first. If a client is paused or has crashed, one\n"     \
+    "write waits for up to --lease milliseconds. To change --lease, run the command again."
 
 #define QUOTA_HELP                                                                          \
-    "Limits the number of nodes at and below PATH, and the total size of their data. A\n"   \
-    "value of 0 means no limit; if both limits are 0, the quota is removed. Without\n"      \
-    "PATH, lists all quotas and their usage."
+    "Limits the number of nodes (--nodes) and the total data size (--bytes) of the subtree\n" \
+    "at PATH. 0 means no limit. To remove the quota, set both limits to 0.\n"               \
+    "\n"                                                                                    \
+    "Without PATH, the command lists all quotas and their usage."
 
 #define GET_HELP                                                                            \
     "Prints the data unchanged, followed by a newline if the output is a terminal.\n"       \
-    "-o json prints {\"path\", \"data\" (or \"data_base64\" if it is not UTF-8),\n"         \
-    "\"stat\", \"zxid\"}."
+    "-o json prints an object with the fields \"path\", \"data\", \"stat\" and \"zxid\". Data\n" \
+    "that is not UTF-8 is in \"data_base64\" instead of \"data\"."
 
 #define WATCH_HELP                                                                          \
     "Prints one line per event, \"ZXID KIND PATH\", until interrupted. ZXID is the ID of\n" \
     "the transaction. The node does not have to exist. Events are neither lost nor\n"       \
-    "duplicated when servers fail. KIND is created, changed, deleted, children, or one\n"   \
-    "of:\n"                                                                                 \
-    "  armed   the first line: all changes after this zxid will be reported\n"              \
-    "  lagged  changes up to this zxid may be missing; read the data again\n"               \
+    "duplicated when servers fail. KIND is one of:\n"                                       \
+    "  armed     the watch has started; all later changes will be reported\n"               \
+    "  created   the node was created\n"                                                    \
+    "  changed   the node's data changed\n"                                                 \
+    "  deleted   the node was deleted\n"                                                    \
+    "  children  a child was created or deleted\n"                                          \
+    "  lagged    earlier changes may be missing; read the data again\n"                     \
     "\n"                                                                                    \
-    "--recursive also watches all descendants of PATH. To resume an earlier run, pass\n"    \
-    "--since with the last zxid whose events were all printed.\n"                           \
+    "--recursive also watches all descendants of PATH.\n"                                   \
     "\n"                                                                                    \
-    "--snapshot first prints the existing nodes. Each node gets a `node` line with the\n"   \
-    "zxid of its last change. A `ready` line ends the snapshot and gives the zxid at\n"     \
-    "which it was taken. All later changes follow as events. After a `lagged` line, the\n"  \
-    "snapshot is printed again.\n"                                                          \
+    "--since resumes an earlier watch. Pass the last ZXID whose events were all printed.\n" \
+    "\n"                                                                                    \
+    "--snapshot prints the existing nodes before the events, and again after `lagged`.\n"   \
+    "It adds two kinds of line:\n"                                                          \
+    "  node      an existing node; ZXID is its last change\n"                               \
+    "  ready     the end of the snapshot; ZXID is when the snapshot was taken\n"            \
     "\n"                                                                                    \
     "--value appends the data as JSON. -o json prints one object per line: {\"zxid\",\n"    \
     "\"kind\", \"path\"}, plus \"data\" (or \"data_base64\") with --value.\n"               \

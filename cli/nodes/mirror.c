@@ -77,9 +77,8 @@ static int report_disable_error(const struct options *o, int code, const char *m
 {
     if (code != ERR_NO_NODE) return ask_fail(o, code, message);
     report_note(o->command,
-                "no_node: linearizable mirrors are not enabled for this exact path; pass "
-                "the same path that was given to `tidelock mirror enable` (see `tidelock "
-                "mirror list`)");
+                "no_node: linearizable mirrors are not enabled for this exact path; run "
+                "`tidelock mirror list` to see the paths that you can disable");
     return CLI_NOT_FOUND;
 }
 

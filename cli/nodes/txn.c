@@ -156,7 +156,8 @@ static int refuse_flags(const struct options *o)
         if ((o->given & whole & ((flag_bits) 1 << i)) == 0) continue;
         return report_usage(
             o->command,
-            "--%s applies to the whole transaction; pass it as tidelock txn --%s ...",
+            "--%s applies to the whole transaction; move it out of the operation: "
+            "`tidelock txn --%s ...`",
             options_flag((enum flag) i).name, options_flag((enum flag) i).name);
     }
     return 0;

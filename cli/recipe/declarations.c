@@ -116,9 +116,9 @@ static void warn_if_unchecked(const struct options *o, struct remote *remote,
     if (level >= LEVEL_OF_DECLARATIONS) return;
     report_note(
         o->command,
-        "warning: %.*s: servers that still run release 0.2 do not check the arguments "
-        "that this recipe declares; keep validating them with tx:check until you have "
-        "run `tidelock upgrade finish`",
+        "warning: %.*s: servers that run release 0.2 ignore the argument declarations of "
+        "this recipe. Keep validating the arguments with tx:check until you have run "
+        "`tidelock upgrade finish`",
         PRINTED(name));
 }
 

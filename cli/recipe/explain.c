@@ -79,7 +79,7 @@ static void put_changes(struct buf *out, const msgpack_object *e)
         escape_put(out, text_at(wakes, i));
         buf_put_u8(out, '\n');
     }
-    buf_printf(out, "uses %llu of the %u fuel units in its instruction budget\n",
+    buf_printf(out, "uses %llu fuel units (a measure of CPU work); the limit is %u\n",
                (unsigned long long) rpc_uint(rpc_member(e, "fuel"), 0), SCRIPT_FUEL_MAX);
 }
 

@@ -80,12 +80,13 @@ int migration_reject_late_abort(const struct options *o, struct remote *remote,
     struct buf advice = { 0 };
 
     buf_printf(&advice,
-               "the servers automatically roll back the latest deployment of %.*s, "
-               "because its data migration failed",
+               "the data migration of %.*s failed, and the servers undo such a deployment "
+               "automatically",
                (int) name.len, (const char *) name.ptr);
     if (zxid != 0) {
         buf_printf(&advice,
-                   "; to go back one more version, run `tidelock recipe rollback %s %llu`",
+                   ". To restore an even older version, run `tidelock recipe rollback %s "
+                   "%llu`",
                    o->words[0], (unsigned long long) zxid);
     }
     report_note(o->command, "nothing was changed: %.*s", (int) advice.len,
@@ -169,8 +170,8 @@ static void report_failure(const struct options *o, struct remote *remote,
         why = buf_bytes(&whole.data);
     }
     report_note(o->command,
-                "%.*s: the recipe's data could not be migrated to the new version, "
-                "so the previous version was restored: %.*s",
+                "%.*s: the previous version was restored, because the recipe's data could "
+                "not be migrated: %.*s",
                 (int) name.len, (const char *) name.ptr, (int) why.len,
                 (const char *) why.ptr);
     buf_fini(&whole.data);

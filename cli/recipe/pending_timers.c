@@ -134,8 +134,8 @@ static void report_called(const struct options *o, struct remote *remote, struct
         report_note(
             o->command,
             "warning: pending timers will fail because they call %.*s.%s, which no longer "
-            "exists. Deploy a version of the recipe that has this function, or discard the "
-            "failed timers with `tidelock delete --recursive %.*s`",
+            "exists. Restore that function, or discard the failed timers with `tidelock "
+            "delete --recursive %.*s`",
             PRINTED(name), escape_text(read_bytes(&r, SIZE_MAX)).text, PRINTED(directory));
     }
     buf_fini(&directory);
@@ -158,8 +158,8 @@ void pending_timers_report_orphans(const struct options *o, struct remote *remot
     } else {
         report_note(
             o->command,
-            "%.*s: pending timers may call functions that no longer exist; this was not "
-            "checked, because the recipe or one of its libraries could not be read",
+            "%.*s: the recipe or one of its libraries could not be read, so its pending "
+            "timers were not checked; they may call functions that no longer exist",
             PRINTED(name));
     }
     if (removed.len > 0) report_called(o, remote, name, &removed);

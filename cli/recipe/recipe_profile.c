@@ -201,7 +201,7 @@ static void put_plain(const struct profile_of *p, struct buf *out)
     }
     buf_printf(out,
                "%8llu fuel units used in total, including loading and call overhead "
-               "(the instruction budget is %u units)\n",
+               "(limit: %u)\n",
                (unsigned long long) p->fuel, SCRIPT_FUEL_MAX);
 }
 

@@ -216,8 +216,8 @@ static void load(struct shell_edit *e)
     if (file != NULL) fclose(file);
     if (file != NULL && in.status != OS_INPUT_END) {
         report_note("shell",
-                    "the history file %s is unreadable, not a text file, or larger than "
-                    "16 MiB; no history is saved until you remove the file",
+                    "the history is not saved, because the file %s is unreadable, not a "
+                    "text file, or larger than 16 MiB; remove the file",
                     e->file);
         e->file = NULL;
     }

@@ -129,14 +129,15 @@ static int recover_usage(void)
             "tidelockd: usage: tidelockd recover --data DIR|--config FILE [--from COPY]\n"
             "                                    --i-lost-the-majority\n"
             "Use this command only if a majority of the voters is permanently lost, or to\n"
-            "recover from a copy of a data directory. With --from, the directory COPY is\n"
-            "copied into DIR, and the old contents of DIR are moved aside.\n"
-            "Run the command on ONE surviving server only. Choose the server that has\n"
-            "applied the most log entries (see tidelock status or tidelockd log dump).\n"
-            "Writes stored only on the lost servers are lost, even if they were\n"
-            "acknowledged. All other servers of the old cluster must stay stopped until\n"
-            "they rejoin with empty data directories.\n"
-            "With --config, the server's settings are read from FILE.\n");
+            "recover from a copy of a data directory. Writes stored only on the lost servers\n"
+            "are lost, even if they were acknowledged.\n"
+            "  1. Choose ONE surviving server: the one that has applied the most log entries\n"
+            "     (see tidelock status or tidelockd log dump).\n"
+            "  2. Run the command on that server only.\n"
+            "  3. Keep all other servers stopped until they rejoin with empty data\n"
+            "     directories.\n"
+            "--from COPY copies the directory COPY into DIR; the old contents are moved aside.\n"
+            "--config FILE reads the server's settings from FILE.\n");
     return EXIT_USAGE;
 }
 

@@ -162,7 +162,7 @@ def trust_changes_no_file_unless_all_are_valid_and_stops_at_a_failure():
     write(long, own)
     fails(FAILED, "cannot create a temporary file", "cert", "trust", "other", long)
     status, out, err = cli("cert", "trust", "other", long, "ca.pem")
-    same((status, out, "x failed, so the files listed after it" in err, read("ca.pem")),
+    same((status, out, "x failed, so the remaining files" in err, read("ca.pem")),
          (FAILED, "", True, own), err)
 
 

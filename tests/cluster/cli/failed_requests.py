@@ -113,14 +113,13 @@ def a_rollback_is_conditional_on_versions_and_on_a_running_migration():
 @rule
 def a_rollback_after_a_failed_migration_advises_the_version_before_it():
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 21})})
-    fails(CONFLICT, "nothing was changed: the servers automatically roll back the latest "
-          "deployment of b, because its data migration failed; to go back one more "
-          "version, run "
+    fails(CONFLICT, "nothing was changed: the data migration of b failed, and the servers "
+          "undo such a deployment automatically. To restore an even older version, run "
           "`tidelock recipe rollback ./d 19`\n", "recipe", "rollback", "./d")
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 20})})
     same(cli("recipe", "rollback", "./d")[0], OK)
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 21})})
-    fails(CONFLICT, "because its data migration failed\n", "recipe", "rollback", "b")
+    fails(CONFLICT, "undo such a deployment automatically\n", "recipe", "rollback", "b")
     # The stamp says that the source of `b` is still the version of zxid 5.
     reset({HISTORY + "b": (b"20 5 0 0 0", {})})
     prints("a put back\nb unchanged\n", "recipe", "rollback", "./d")
@@ -128,13 +127,13 @@ def a_rollback_after_a_failed_migration_advises_the_version_before_it():
 
 @rule
 def a_put_reports_how_its_migration_ended():
-    failed = "could not be migrated to the new version, so the previous version was restored: "
+    failed = "the previous version was restored, because the recipe's data could not be migrated: "
     for notes, status, text in (
             ({"a": (b"", 50), "b": (b"", 50)}, OK, "the data migration was aborted"),
             ({"a": (b"b: sh", 51), "b": (b"whole", 51)}, FAILED,
-             "b: the recipe's data " + failed + "whole"),
+             "b: " + failed + "whole"),
             ({"a": (b"b: sh", 51), "b": (b"old", 40)}, FAILED,
-             "a: the recipe's data " + failed + "b: sh"),
+             "a: " + failed + "b: sh"),
             ({"a": (b"b:x", 51), "b": (b"whole", 51)}, FAILED, failed + "b:x")):
         reset({MIGRATIONS + name + ".failed": (data, {"mzxid": zxid})
                for name, (data, zxid) in notes.items()})
@@ -183,8 +182,8 @@ def a_put_names_each_removed_function_that_a_timer_calls_once():
                                                                "d")[2].splitlines()],
          ["a._x", "a._y"])
     reset(timers)
-    assert ("a: pending timers may call functions that no longer exist; this was not checked"
-            in cli("recipe", "put", "d")[2])
+    assert ("a: the recipe or one of its libraries could not be read, so its pending timers "
+            "were not checked" in cli("recipe", "put", "d")[2])
     reset({LATER + "b.retry": (None, {"numChildren": 1})})
     same(cli("recipe", "rollback", "./d")[2],
          "tidelock: recipe rollback: b: discarded 1 pending one-shot timer\n")

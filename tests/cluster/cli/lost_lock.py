@@ -57,8 +57,8 @@ def end_session(node: str) -> None:
 
 @rule
 def lock_and_elect_stop_their_command_when_the_grant_is_deleted() -> None:
-    stops_its_command("lock", "/locks/a/holder", delete, "deleted the node")
-    stops_its_command("elect", "/locks/b/leader", delete, "deleted the node")
+    stops_its_command("lock", "/locks/a/holder", delete, "deleting its node")
+    stops_its_command("elect", "/locks/b/leader", delete, "deleting its node")
 
 
 @rule

@@ -127,8 +127,8 @@ def a_put_reports_the_failed_migration_of_any_recipe():
     failing = ("return { on = { { version = 2, migrate = '_m' } }, f = function() return 2 end,"
                "_m = function() error('broken') end }")
     folder = bundle(m1=recipe(2), m2=failing)
-    fails(FAILED, "put: m2: the recipe's data could not be migrated to the new version, so the "
-          "previous version was restored: version 2: m2:1: broken", "recipe", "put", folder)
+    fails(FAILED, "put: m2: the previous version was restored, because the recipe's data "
+          "could not be migrated: version 2: m2:1: broken", "recipe", "put", folder)
     for target in folder, "m1", "m2":
         fails(CONFLICT, "nothing was changed", "recipe", "rollback", target)
     same((value_of("m1"), value_of("m2")), (1, 1))

@@ -88,7 +88,7 @@ def explain_prints_the_outcome_the_steps_and_the_changes():
     same([" ".join(line.split()) for line in lines[:-1]],
          ["would return [1]", "r:1 10 get /a", "r:2 20 now", "writes set /a (3 bytes)",
           "writes create /b (0 bytes)", "wakes r.g", "wakes r.h"])
-    assert lines[-1].startswith("uses 30 of the "), lines
+    assert lines[-1].startswith("uses 30 fuel units "), lines
     for explained, outcome in (
             ({"error": "refused", "message": "why"}, "would fail: why"),
             ({"waits": True, "waits_for": ["/a", "/b"]}, "would wait for /a /b"),

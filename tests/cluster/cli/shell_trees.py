@@ -87,7 +87,7 @@ def what_is_exported_comes_back_as_it_was() -> None:
     for name, data, options in nodes:
         session.write("create", "/a/" + name, data, **options)
     status, out, err = cli("export", "json", "/a")
-    same((status, "1 ephemeral nodes were skipped" in err), (0, True), err)
+    same((status, "belong to sessions. Nodes skipped: 1\n" in err), (0, True), err)
     before = json.loads(out)
     same([node["path"] for node in before["nodes"]],
          ["/a"] + ["/a/" + name for name in ("box", "box/in", "box-", "bytes", "empty", "large",
@@ -115,7 +115,7 @@ def merging_deletes_nothing_and_mirroring_what_the_file_lacks() -> None:
     session.write("create", "/b/held", None)
     session.write("create", "/b/held/by", None, ephemeral=True)
     status, _, err = cli("import", "json", file(wanted), "/b", "--mirror")
-    same((status, "2 nodes" in err), (0, True), "ephemeral nodes belong to somebody")
+    same((status, "kept: 2\n" in err), (0, True), "ephemeral nodes belong to somebody")
 
 
 @rule

@@ -294,7 +294,8 @@ def an_export_preserves_counters_versions_and_acls_and_warns_about_the_rest():
         notes = copy("export", ensemble, "/out")["notes"]
         native.call("delete", "/out/ttl")
         native.call("delete_tree", "/out/gone")
-    for warning in "5 nodes got a new ctime", "1 nodes got a different data version", "1 TTL nodes":
+    for warning in ("timestamps. Affected nodes: 5", "version numbers. Affected nodes: 1",
+                    "TTL nodes by default. Affected nodes: 1"):
         assert warning in notes, notes
     same(copy("export", ensemble, "/out", "--mirror")["deleted"], 2)
     expect_equal("/out", times=False)

@@ -193,7 +193,7 @@ def doctor_tells_a_removed_server_from_one_that_is_down() -> None:
     wait_for(lambda: clients[gone] + " is no longer the address of a member" in doctor(),
              "doctor reports the obsolete address")
     text = doctor()
-    assert "delete the address from --servers" in text and "member remove" not in text, text
+    assert "obsolete address from --servers" in text and "member remove" not in text, text
 
 
 @rule

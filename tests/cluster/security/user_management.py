@@ -183,7 +183,7 @@ def a_rule_for_a_recipe_named_monitor_never_grants_that_permission() -> None:
 def the_first_rule_creates_anybody_with_a_warning() -> None:
     same(without_key("get", "/apps").returncode, 6)
     expect(1, "tidelock user allow anybody", "user", "add", "anybody")
-    expect(0, "connects without a key", "user", "allow", "anybody", "read", "/apps")
+    expect(0, "connects without a user key", "user", "allow", "anybody", "read", "/apps")
     same(without_key("get", "/apps").returncode, 0)
     expect(0, "", "user", "remove", "anybody")
 

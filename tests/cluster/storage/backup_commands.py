@@ -268,7 +268,7 @@ def verify_finds_contents_that_contradict_the_totals_despite_valid_checksums():
             # The node moves out of the quota's subtree.
             (lambda cells: re.sub(rb"q1(.inside)", rb"q2\1", cells), "the quota on /q1"),
             # The header counts a node that is now an entry of another kind.
-            (lambda cells: re.sub(rb"n(.{1,4}zz.last)", rb"o\1", cells), "header lists"),
+            (lambda cells: re.sub(rb"n(.{1,4}zz.last)", rb"o\1", cells), "match its header"),
             # The same for a quota, so that only the number of quotas differs.
             (lambda cells: re.sub(rb"q/a", b"p/a", cells), "bytes and 1 quotas")):
         replaying_cluster(alter)

@@ -209,7 +209,8 @@ def a_server_that_returns_and_requires_tls_ends_the_wait():
     restart.cluster.on_status = on_status
     status, out, error = cli(*restart.words())
     same((status, out), (FAILED, ""), error)
-    assert f"{restart.server.address} is running but rejects this client (tls_required)" in error
+    assert (f"{restart.server.address} has caught up: the server is running but rejects this "
+            "client (tls_required)") in error
 
 
 @rule

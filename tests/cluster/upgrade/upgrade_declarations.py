@@ -69,7 +69,7 @@ def the_commands_work_with_a_server_that_ignores_declarations() -> None:
     assert "_declarations = 1" in cli("recipe", "put", "-", "old", source=RECIPE % "owner = 1")[1]
     source = RECIPE % "_declarations = 1"
     status, text = cli("recipe", "put", "-", "new", source=source)
-    assert status == 0 and "do not check the arguments" in text, text
+    assert status == 0 and "ignore the argument declarations" in text, text
     assert "n: integer" in cli("call", "new.f", "--help")[1]
     assert '{"n":' in cli("completion", "zsh", "--", "--servers", cluster.addresses[0], "call",
                           "new.f", "")[1]

@@ -85,15 +85,15 @@ done
 for op in set get create delete multi mix queue watch; do
     rule a_size_is_of_$op 3 "unreachable" bench --op $op --size 5 --servers $nowhere
 done
-rule nodes_of_an_earlier_run_have_their_size 2 "at their current size" \
+rule nodes_of_an_earlier_run_have_their_size 2 "does not resize them" \
     bench --op get --prepared --size 5
-rule a_delete_of_bench_has_no_warm_up 2 "deleted only once" bench --op delete --warmup 1
+rule a_delete_of_bench_has_no_warm_up 2 "a warm-up would delete" bench --op delete --warmup 1
 rule a_rate_of_bench_is_not_zero 2 "from 1 to" bench --op set --rate 0
 rule clients_of_bench_are_not_zero 2 "from 1 to" bench --op set --clients 0
 rule bench_has_an_end_of_clients 2 "not '10001'" bench --op set --clients 10001
 rule bench_has_an_end_of_requests 2 "not exceed 1000000" bench --op set --clients 10000 --depth 101
 rule a_share_of_reads_is_percent 2 "not '101'" bench --op mix --read-share 101
-rule a_flag_of_two_meanings_has_the_commands_own 0 "observers see" elect --help
+rule a_flag_of_two_meanings_has_the_commands_own 0 "value to publish" elect --help
 rule elect_needs_a_command 2 "after --" elect /e
 rule observing_runs_no_command 2 "only one of them" elect /e --observe -- true
 rule a_version_to_roll_back_to_is_a_number 2 "not 'x'" config rollback /c x

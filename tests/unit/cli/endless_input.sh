@@ -49,7 +49,8 @@ rule import_accepts_a_large_stream 3 "unreachable" \
     "( ($nodes) | head -n 20000 | awk '{ sub(\"/a\", \"/a\" NR) } 1'; echo '{\"path\":\"/\"}]}') |
      tidelock import json - --timeout 100"
 if [ -n "$memory" ]; then
-    rule import_rejects_endless_nodes 1 "one third of the memory" "($nodes) | tidelock import json -"
+    rule import_rejects_endless_nodes 1 "third of the available memory" \
+        "($nodes) | tidelock import json -"
 else
     count=$((count + 1))
     echo "ok $count - import_rejects_endless_nodes # SKIP this build cannot run with a memory limit"

@@ -289,7 +289,7 @@ static void verify_compares_each_total_and_each_count_of_a_quota(void)
         save("f");
         --*totals[i];
         IS(run(command_backup_verify, "f", NULL), CLI_FAILED);
-        HAS(fake.err, "header lists");
+        HAS(fake.err, "does not match its header");
         STR(fake.out, "");
     }
     quotas_account(&state, 0, BYTES_LIT("/a"), 0, 1);
