@@ -110,6 +110,42 @@ static void check_path(lua_State *L, const char *name)
     if (len == 1) fault_raise(L, ERR_BAD_PATH, "%s must not be the root", name);
 }
 
+static bool is_others(lua_State *L, int index)
+{
+    return lua_type(L, index) == LUA_TSTRING && strcmp(lua_tostring(L, index), OTHERS) == 0;
+}
+
+static bool takes_others(lua_State *L)
+{
+    const bool takes = lua_getfield(L, 3, OTHERS) != LUA_TNIL;
+
+    lua_pop(L, 1);
+    return takes;
+}
+
+/* Adds the first unknown argument to the message on top of the stack. It may be a misspelling
+ * of the missing one. */
+static void append_unknown(lua_State *L)
+{
+    const int message = lua_gettop(L);
+    struct keys given;
+
+    if (takes_others(L)) return;
+    luaL_checkstack(L, 8, NULL);
+    keys_gather(L, 2, &given);
+    for (size_t i = 0; !given.sequence && i < given.count; i++) {
+        key_push(L, &given.at[i]);
+        if (lua_rawget(L, 3) == LUA_TNIL && given.at[i].str != NULL) {
+            lua_pushfstring(L, "%s; unknown argument %s", lua_tostring(L, message),
+                            given.at[i].str);
+            lua_replace(L, message);
+            break;
+        }
+        lua_pop(L, 1);
+    }
+    lua_settop(L, message);
+}
+
 static void check_one(lua_State *L, const char *name)
 {
     const struct check_kind *kind;
@@ -133,6 +169,7 @@ static void check_one(lua_State *L, const char *name)
     }
     if (lua_isnil(L, -1)) {
         lua_pushfstring(L, "%s is missing", name);
+        append_unknown(L);
         refuse(L, name);
     }
     if (!kind->fits(L, -1)) {
@@ -171,19 +208,6 @@ _Noreturn static void refuse_all(lua_State *L)
 {
     lua_pushliteral(L, "the arguments must be a map of names to values");
     refuse(L, NULL);
-}
-
-static bool is_others(lua_State *L, int index)
-{
-    return lua_type(L, index) == LUA_TSTRING && strcmp(lua_tostring(L, index), OTHERS) == 0;
-}
-
-static bool takes_others(lua_State *L)
-{
-    const bool takes = lua_getfield(L, 3, OTHERS) != LUA_TNIL;
-
-    lua_pop(L, 1);
-    return takes;
 }
 
 /* Nothing else was given: a misspelt argument must not be overlooked. */

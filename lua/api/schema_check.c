@@ -266,9 +266,31 @@ static void check_list(const struct schema_checker *c, const struct schema_type 
     }
 }
 
+/* If the record lacks the required argument `at` and has an unknown one, names both: the
+ * unknown argument may be a misspelling. */
+static void check_misspelling(const struct schema_checker *c, const struct schema_type *t,
+                              int table, const struct value_place *at)
+{
+    const int top = lua_gettop(c->L);
+    struct keys k;
+
+    keys_gather(c->L, table, &k);
+    for (size_t i = 0; !k.sequence && i < k.count; i++) {
+        const char *name = k.at[i].str;
+
+        if (name == NULL ||
+            find_part(c->schema, t->parts, bytes_of(name, k.at[i].len)) != NULL)
+            continue;
+        mismatch(c, at, "%s is missing; unknown argument %s",
+                 push_place(c->L, &(struct value_place){ at->outer, name, 0 }));
+    }
+    lua_settop(c->L, top);
+}
+
 /* Checks the member of the table at `table`, and returns true if it is present. */
-static bool check_member(const struct schema_checker *c, const struct schema_type *t,
-                         int table, const struct value_place *at)
+static bool check_member(const struct schema_checker *c, const struct schema_type *record,
+                         const struct schema_type *t, int table,
+                         const struct value_place *at)
 {
     const bool present = lua_getfield(c->L, table, at->field) != LUA_TNIL;
 
@@ -276,6 +298,8 @@ static bool check_member(const struct schema_checker *c, const struct schema_typ
         lua_pop(c->L, 1);
         return false;
     }
+    if (!present && c->is_input && !record->open && t->kind != SCHEMA_NIL)
+        check_misspelling(c, record, table, at);
     if (check_value(c, t, at)) lua_setfield(c->L, table, at->field);
     else lua_pop(c->L, 1);
     return present;
@@ -337,7 +361,7 @@ static void check_record(const struct schema_checker *c, const struct schema_typ
         const struct schema_type *field = schema_type_at(c->schema, t->parts.first + i);
 
         present += check_member(
-            c, field, table,
+            c, t, field, table,
             &(struct value_place){ at, schema_name(c->schema, field->name), 0 });
     }
     if (!t->open && count_entries(c->L) != present) raise_unknown_field(c, t, at);

@@ -172,6 +172,8 @@ static bool is_worth_a_note(const struct lua_host *h, const struct script_call *
 {
     if (h->said.len > 0) return true;
     if (out->outcome != SCRIPT_ERROR || out->code == ERR_RESTING) return false;
+    /* `recipe put` asks for the previous declarations, even of a recipe that is new. */
+    if (call->describes && out->code == ERR_NO_RECIPE) return false;
     return out->code != ERR_REFUSED || (call->event != NULL && !tx->read_only);
 }
 

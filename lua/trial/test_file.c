@@ -76,6 +76,23 @@ static int describe(lua_State *L)
     return 0;
 }
 
+/* The sandbox's own text for an exhausted budget gives advice that suits only recipes. */
+static void describe_limit(struct test_file *f)
+{
+    const struct sandbox *s = &f->sandbox;
+
+    if (s->over == SANDBOX_WITHIN) return;
+    if (s->over != SANDBOX_FUEL) {
+        sandbox_describe_over(s, &f->message);
+        return;
+    }
+    buf_printf(&f->message,
+               "fuel: the test's own code exceeded its instruction budget of %d units",
+               FUEL_MAX);
+    if (s->over_line != 0) buf_printf(&f->message, ", at line %d", s->over_line);
+    buf_put_text(&f->message, "; look for an endless loop in the test");
+}
+
 bool test_file_call(struct test_file *f, lua_CFunction function, void *ctx)
 {
     buf_clear(&f->message);
@@ -90,7 +107,7 @@ bool test_file_call(struct test_file *f, lua_CFunction function, void *ctx)
     }
     buf_clear(&f->message);
     buf_put_text(&f->message, "the tests were stopped: ");
-    if (f->sandbox.over != SANDBOX_WITHIN) sandbox_describe_over(&f->sandbox, &f->message);
+    describe_limit(f);
     return false;
 }
 

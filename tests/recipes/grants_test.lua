@@ -7,6 +7,11 @@ test("a function that names ... takes others, too, and checks those that it know
   t:refused(t:start("grants.find", { path = "/x", token = "1" }), "token must be an integer")
 end)
 
+test("the error for a missing argument also names an unknown one", function(t)
+  t:put("typo", "return { f = function(tx, args) tx:check(args, { ttl_ms = 'natural' }) end }")
+  t:refused(t:start("typo.f", { ttl = 1 }), "ttl_ms is missing; unknown argument ttl")
+end)
+
 test("a whole number is an integer, however the client writes it", function(t)
   local added = t:call("counter.add", { path = "/n", by = 2.0 })
   t:equal(math.type(added.value), "integer")

@@ -67,6 +67,14 @@ def test_held_stays_false_after_the_local_deadline(client, path):
     assert not lock.held and lock.error.name == "session_expired"
 
 
+def test_a_timeout_keeps_its_text_and_names_the_function_in_a_note(client, other, path):
+    with client.lock(path), pytest.raises(tidelock.Timeout) as caught:
+        other.lock(path, wait=0.01)
+    assert str(caught.value) == "timeout"
+    if hasattr(caught.value, "add_note"):
+        assert caught.value.__notes__[0].startswith("lock.acquire was still waiting")
+
+
 def test_a_read_lock_can_be_upgraded_and_downgraded(client, other, path):
     with client.read_lock(path) as reader:
         with other.read_lock(path), pytest.raises(tidelock.Timeout):

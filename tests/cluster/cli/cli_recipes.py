@@ -187,6 +187,7 @@ function r.wait(tx) return tx:wait("/in/9") end
 return r
 """)
     prints("inside 0\n", "recipe", "put", file)
+    prints("", "recipe", "log", "inside")
     told = answers("call", "--explain", "inside.add", '{"n": 1}')
     same((told["value"], told["writes"][1]), (1, ["create", "/in/1", 1]), "explained")
     same([step[:3] for step in told["steps"]][1:], [

@@ -78,6 +78,8 @@ static void arguments_are_checked_by_type_and_range(void)
         { "{ 'map', of = 'integer' }", "{ 1 }", "x must be a map with string keys" },
         { "{ 'list', of = { a = 'name' } }", "{ { a = 'a', b = 1 } }",
           "unknown argument x[1].b" },
+        { "{ ttl_ms = 'natural' }", "{ ttl = 1 }",
+          "x.ttl_ms is missing; unknown argument x.ttl" },
         { "{ a = 'name', ['...'] = 'any' }", "{ a = 'a', b = 1 }", "passed" },
         { "{ 'integer', check = false }", "'a'", "passed" },
     };

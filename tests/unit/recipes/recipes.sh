@@ -34,7 +34,7 @@ END
 says "a rule that does not hold is told with its line" 1 "x_test.lua:2: 1 is not 2"
 says "the rules after it are run, each in a world of its own" 1 "ok 3 - a world of its own"
 echo 'test("endless", function() while true do end end)' > "$dir/x_test.lua"
-says "an endless test ends" 1 "stopped: fuel: the call exceeded its instruction budget"
+says "an endless test ends" 1 "at line 1; look for an endless loop in the test"
 echo 'test("no world", function() os.exit(0) end)' > "$dir/x_test.lua"
 says "a test cannot reach the machine" 1 "'os'"
 echo 'test("open' > "$dir/x_test.lua"

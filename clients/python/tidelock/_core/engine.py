@@ -9,6 +9,7 @@ from __future__ import annotations
 import collections
 import functools
 import math
+import sys
 from typing import Any, Callable, Deque, Dict, List, NamedTuple, Optional
 
 from ..errors import Error, copy_error, make_error
@@ -315,6 +316,9 @@ class Engine:
                 write.replaces.converting = False
             if self.closing and error.name in ("cancelled", "session_expired"):
                 error = _closed()
+            elif error.message == "timeout" and write.function and sys.version_info >= (3, 11):
+                # A note, because programs written for 0.2.0 may compare str(error).
+                error.add_note(f"{write.function} was still waiting when its time limit passed")
             self.finish(write, None, error)
             return
         if write.replaces and result["value"]:
