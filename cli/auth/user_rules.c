@@ -132,12 +132,20 @@ static bool respell(struct rule_change *c)
     return differs;
 }
 
-static int report_failure(const struct options *o, int code, const char *message)
+/* The server numbers the lines of the stored rules, which the command does not show. */
+static int report_invalid(const struct options *o, const char *message)
 {
     const char *line = strstr(message, "line ");
+    int prefix = 0;
 
-    if (code == ERR_BAD_PARAMS)
-        return report_usage(o->command, "%s", line != NULL ? line : message);
+    if (line == NULL) return report_usage(o->command, "%s", message);
+    (void) sscanf(line, "line %*[0-9]: %n", &prefix);
+    return report_usage(o->command, "%s", line + prefix);
+}
+
+static int report_failure(const struct options *o, int code, const char *message)
+{
+    if (code == ERR_BAD_PARAMS) return report_invalid(o, message);
     if (code != ERR_NO_NODE) return report_error(o->command, code, message);
     report_note(o->command, "there is no user %s; create it with `tidelock user add %s`",
                 o->words[0], o->words[0]);

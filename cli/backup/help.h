@@ -9,6 +9,7 @@
     "backup started. To restore a backup, use `tidelockd restore`.\n"                       \
     "\n"                                                                                    \
     "FILE is created only when the backup is complete. Pass - to write to standard output.\n" \
+    "If FILE already exists, the complete backup replaces it.\n"                            \
     "\n"                                                                                    \
     "If the cluster has no quorum, pass --any to save the connected server's data, which\n" \
     "may be stale.\n"                                                                       \

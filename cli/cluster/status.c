@@ -204,6 +204,7 @@ int command_status(const struct options *o)
     buf_fini(&text);
     if (status != CLI_OK) return status;
     warn_about_security(o->command);
+    status_checks_print_split(&accounts, &servers, o->command);
     if (accounts.leader < 0) return probe_report_no_leader(o->command, probes, &servers);
     status_checks_print(&accounts, o->command);
     const bool bears = !options_given(o, FLAG_CHECK) || bears_a_failure(o->command);

@@ -6,6 +6,7 @@
 #include "cli/common/remote.h"
 #include "cli/common/report.h"
 #include "cli/common/status_facts.h"
+#include "core/base/errors.h"
 #include "core/health/checks.h"
 
 enum { LATE_SLOTS = 10000 };
@@ -138,6 +139,19 @@ void status_checks_evaluate(struct status_checks *a, const struct probe *probes)
     }
 }
 
+/* Keys are replicated, so the servers of one cluster agree on them. A response on a Unix
+ * socket proves nothing about the key, because the socket needs none. */
+static void compare_keys(struct status_checks *a, const struct probe *probes,
+                         const struct servers *servers)
+{
+    bool accepted = false;
+
+    for (size_t i = 0; i < a->count; i++)
+        accepted |= probes[i].node != 0 && !server_is_path(&servers->at[i]);
+    for (size_t i = 0; i < a->count; i++)
+        a->lacks_key[i] = accepted && probes[i].rejection == ERR_BAD_KEY;
+}
+
 void status_checks_collect(struct status_checks *a, const struct probe *probes,
                            const struct servers *servers, uint64_t limit_ms)
 {
@@ -149,13 +163,14 @@ void status_checks_collect(struct status_checks *a, const struct probe *probes,
         ask_one((struct check_answer){ &a->at[i], &a->facts[i] }, &servers->at[i],
                 limit_ms);
     }
+    compare_keys(a, probes, servers);
     status_checks_evaluate(a, probes);
 }
 
 bool status_checks_are_complete(const struct status_checks *a)
 {
     for (size_t i = 0; i < a->count; i++) {
-        if (a->cut_off[i] || a->foreign[i]) return false;
+        if (a->cut_off[i] || a->foreign[i] || a->lacks_key[i]) return false;
     }
     return true;
 }
@@ -247,6 +262,18 @@ static void tell_differing(const struct status_checks *a, const char *command)
                         "its disk for faults",
                         (unsigned) one->node);
         }
+    }
+}
+
+void status_checks_print_split(const struct status_checks *a, const struct servers *servers,
+                               const char *command)
+{
+    char address[SERVER_TEXT_MAX];
+
+    for (size_t i = 0; i < a->count; i++) {
+        if (!a->lacks_key[i]) continue;
+        report_note(command, STATUS_SPLIT_FINDING "; " STATUS_SPLIT_ADVICE,
+                    server_text(&servers->at[i], address));
     }
 }
 

@@ -8,6 +8,13 @@
 
 enum { SERVER_STATUS_LIMITS_MAX = 16 };
 
+#define STATUS_SPLIT_FINDING                                                               \
+    "there may be two clusters: %s rejects this client's key, but another server accepts " \
+    "it"
+#define STATUS_SPLIT_ADVICE                                                                \
+    "run `tidelock member list` as root on both servers, and compare the members; "        \
+    "see " MANUAL "operations/troubleshooting.md"
+
 struct server_status_limit { /* that was reached recently */
     char name[48], user[72]; /* user: "" if there is none, or the caller may not see it */
     uint64_t ago_ms;
@@ -34,8 +41,9 @@ struct status_checks {
     size_t count;
     int leader; /* the index of the current leader; -1: none */
     bool cut_off[SERVERS_MAX];
-    bool foreign[SERVERS_MAX]; /* in a different cluster than the leader */
-    bool differs[SERVERS_MAX]; /* its state is corrupt */
+    bool foreign[SERVERS_MAX];   /* in a different cluster than the leader */
+    bool lacks_key[SERVERS_MAX]; /* it rejects a key that another server accepts */
+    bool differs[SERVERS_MAX];   /* its state is corrupt */
 };
 
 /* Queries each server that responded to its probe, and compares the results. */
@@ -49,7 +57,10 @@ bool status_checks_are_consistent(const struct status_checks *a); /* no state is
 /* How many more voters may fail, according to the leader. There must be a leader
  * (CHECK). */
 int status_checks_tolerates(const struct status_checks *a);
-/* Prints one line for each problem, with the remedy. */
+/* Prints one line for each server that lacks the key. Needs no leader. */
+void status_checks_print_split(const struct status_checks *a, const struct servers *servers,
+                               const char *command);
+/* Prints one line for each other problem, with the remedy. */
 void status_checks_print(const struct status_checks *a, const char *command);
 
 #endif

@@ -38,6 +38,18 @@ static bool has_quorum(void)
     return statuses.leader >= 0 && status_checks_tolerates(&statuses) >= 0;
 }
 
+/* True if no responding server has completed its first start. Release 0.1.0, which has
+ * only format level 1, does not report this. */
+static bool is_bootstrapping(void)
+{
+    for (size_t i = 0; i < servers.count; i++) {
+        if (probes[i].node == 0) continue;
+        if (statuses.at[i].node == 0 || statuses.at[i].joined || probes[i].level_newest < 2)
+            return false;
+    }
+    return true;
+}
+
 static void check_quorum(struct findings *f)
 {
     if (has_quorum()) {
@@ -57,6 +69,14 @@ static void check_quorum(struct findings *f)
             "the leader, server %u, could not be queried, so the quorum was not "
             "checked",
             (unsigned) followed_leader());
+    } else if (is_bootstrapping()) {
+        findings_add(f, FINDING_BAD, "quorum",
+                     "to create a new cluster, start every server in `members`; a majority "
+                     "is not enough for the first start. If the cluster already exists, "
+                     "configure the empty servers with `join` instead (" MANUAL
+                     "operations/membership.md)",
+                     "the cluster has no leader: the responding servers have no data yet, "
+                     "and are waiting for the first contact with all other members");
     } else {
         check_no_leader(f);
     }
@@ -200,7 +220,10 @@ static void check_address(struct findings *f, const struct options *o, size_t i)
     char address[SERVER_TEXT_MAX];
 
     server_text(&servers.at[i], address);
-    if (is_obsolete(i, address)) {
+    if (statuses.lacks_key[i]) {
+        findings_add(f, FINDING_BAD, "connection", STATUS_SPLIT_ADVICE,
+                     STATUS_SPLIT_FINDING, address);
+    } else if (is_obsolete(i, address)) {
         report_obsolete(f, o, address);
     } else if (probes[i].rejection != 0) {
         findings_add(f, FINDING_WARN, "connection",

@@ -309,7 +309,11 @@ void connection_tick(struct connection *c, uint64_t now_ms)
     c->next_ms = client_core_tick(c->core, now_ms);
     /* Within a handshake the core still speaks of the server before. */
     if (is_up(c) && !is_shaking(c) && client_core_wants_other(c->core)) {
-        connection_lost(c, now_ms, "the server is temporarily unavailable");
+        connection_lost(c, now_ms,
+                        client_core_let_in(c->core)
+                            ? "the server is temporarily unavailable"
+                            : "the server is temporarily unavailable, or this address is "
+                              "not its client port");
     }
     if (is_shaking(c) && now_ms >= c->shake_until_ms) {
         c->handshake_timeouts += c->handshake_timeouts < HANDSHAKE_DOUBLINGS_MAX;

@@ -309,7 +309,7 @@ static int load(struct recovery *r)
 static void tell(const struct recovery *r, struct buf *say)
 {
     const time_t newest = (time_t) (r->machine.time_ms / 1000);
-    char text[600], stamp[32] = "";
+    char text[1200], stamp[32] = "";
     struct tm utc;
 
     if (r->ask->restores) return; /* restore.c has more to say */
@@ -321,8 +321,10 @@ static void tell(const struct recovery *r, struct buf *say)
              "were acknowledged. Recently deleted users and access keys may be valid "
              "again: check `tidelock user list`\n"
              "%s"
-             "start this server, then start the other servers with empty data "
-             "directories\n",
+             "start this server. Then, on each other server, remove the settings `id`, "
+             "`members` and `bootstrap` (or `found-or-join`), set `join` to this server's "
+             "client address, and start that server with an empty data "
+             "directory\n" RECOVER_JOIN_WARNING,
              (unsigned) r->config.id, stamp,
              r->adopted > 0 ? "writes that were still in progress on this server were "
                               "applied, although their clients may never have received a "

@@ -29,6 +29,10 @@ enum { RECOVER_NUMBER_LEAP = 1000 };
 #define RECOVER_SHORT_ZXIDS 256
 #define RECOVER_SHORT_EPOCH_MS INT64_C(1767225600000) /* 2026 */
 
+#define RECOVER_JOIN_WARNING                                                               \
+    "warning: if the other servers start with empty data directories and a `members` "     \
+    "list that omits this server, they create a second, empty cluster\n"
+
 struct recover_ask {
     const char *data;
     const char *from; /* a copy, from which `data` is filled first; or NULL */

@@ -229,22 +229,40 @@ static void put_warnings(const struct restoring *r, const char *stamp, struct bu
     buf_put_bytes_raw(say, bytes_str(text));
 }
 
+static const struct address *client_told(const struct config *c)
+{
+    return address_given(&c->advertise) ? &c->advertise : &c->client;
+}
+
+/* A server without a peer address stays alone until it is given one. */
+static void put_join_advice(const struct config *c, struct buf *say)
+{
+    const struct address *client = client_told(c);
+    char text[ADDRESS_TEXT_MAX] = "HOST:PORT";
+
+    if (!address_given(config_peer_told(c))) return;
+    if (address_given(client) && !address_is_everywhere(client))
+        address_format(client, text);
+    buf_printf(say, "the other servers join at this server's client address: join = %s\n",
+               text);
+    buf_put_text(say, RECOVER_JOIN_WARNING);
+}
+
 static void tell(const struct restoring *r, struct buf *say)
 {
     const struct backup_head *h = &r->in.head;
     const struct config *c = r->ask->config;
-    char stamp[REPLAY_TIME_MAX], peer[ADDRESS_TEXT_MAX], text[800];
+    char stamp[REPLAY_TIME_MAX];
 
     replay_format_time(r->at.time_ms, stamp);
-    address_format(config_peer_told(c), peer);
-    snprintf(text, sizeof text,
-             "restored the cluster %s as of %s (nodes: %llu, zxid: %llu)\n"
-             "server %u is now the cluster's only member. Start it with the settings that "
-             "you used for this restore, then let other servers join it%s%s\n",
-             h->cluster, stamp, (unsigned long long) r->at.nodes,
-             (unsigned long long) r->at.zxid, (unsigned) c->id,
-             peer[0] != '\0' ? " at " : "", peer);
-    buf_put_bytes_raw(say, bytes_str(text));
+    buf_printf(
+        say,
+        "restored the cluster %s as of %s (nodes: %llu, zxid: %llu)\n"
+        "server %u is now the cluster's only member. Start it with the settings that "
+        "you used for this restore, then let other servers join it\n",
+        h->cluster, stamp, (unsigned long long) r->at.nodes,
+        (unsigned long long) r->at.zxid, (unsigned) c->id);
+    put_join_advice(c, say);
     put_warnings(r, stamp, say);
 }
 
@@ -267,7 +285,7 @@ static int found(struct restoring *r, struct buf *say)
         .data = c->data,
         .id = c->id,
         .peer = *config_peer_told(c),
-        .client = address_given(&c->advertise) ? c->advertise : c->client,
+        .client = *client_told(c),
         .restores = true,
     };
 

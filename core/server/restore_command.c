@@ -8,6 +8,7 @@
 
 #include "core/base/errors.h"
 #include "core/server/restore.h"
+#include "core/server/setup/config_keys.h"
 
 enum { EXIT_USAGE = 2, QUIET_S = 2, LINE_S = 10 };
 
@@ -92,6 +93,21 @@ static void split_flags(int argc, char **argv, char **words, int *count)
     }
 }
 
+/* A misspelled --from is among the server's flags, which are not parsed without it. */
+static void report_missing_from(char **rest, int count)
+{
+    for (int i = 1; i < count; i++) {
+        char name[64];
+
+        if (strcmp(rest[i], "--help") == 0 || strcmp(rest[i], "-h") == 0) return;
+        if (sscanf(rest[i], "--%63[^=]", name) != 1 || strcmp(name, "config") == 0)
+            continue;
+        if (config_key_find(name) == NULL)
+            fprintf(stderr, "tidelockd: restore: --%s is not a known flag\n", name);
+    }
+    fprintf(stderr, "tidelockd: restore: no backup file specified: pass --from FILE\n");
+}
+
 /* The server's flags are left in `rest`. False: one of ours lacks its value, or has a wrong
  * one. */
 static bool take_flags(int argc, char **argv, struct restore_ask *ask, char **rest,
@@ -112,7 +128,13 @@ static bool take_flags(int argc, char **argv, struct restore_ask *ask, char **re
             i++;
         }
     }
-    return ask->from != NULL && (ask->moment.to_zxid == 0 || ask->moment.to_time_ms == 0);
+    if (ask->from == NULL) {
+        report_missing_from(rest, *count);
+        return false;
+    }
+    if (ask->moment.to_zxid == 0 || ask->moment.to_time_ms == 0) return true;
+    fprintf(stderr, "tidelockd: restore: pass either --to-zxid or --to-time, not both\n");
+    return false;
 }
 
 static void tell(void *ctx, uint64_t bytes)

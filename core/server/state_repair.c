@@ -165,7 +165,7 @@ static void on_turn(uv_timer_t *timer)
         log_line(LOG_WARN, "state",
                  "msg=\"no other server is sending a snapshot\" text=\"this server needs a "
                  "snapshot to replace its damaged data. Start the other servers, or "
-                 "restore a backup (tidelockd recover --from)\"");
+                 "restore a backup (tidelockd restore --from FILE)\"");
     }
     const uint64_t slot = snapshots_ready(&r->snapshots);
     if (slot != 0) install(r, slot);
@@ -298,12 +298,13 @@ static nodes_set others_of(const struct datadir *d, uint32_t self)
 
 static int refuse_alone(const char *reason, char *why)
 {
-    snprintf(why, CONFIG_WHY_MAX,
-             "%.600s. If this is the cluster's only server, restore a backup (tidelockd "
-             "recover --from). If the cluster has other servers, start this one once with "
-             "--join HOST:PORT --rejoin, where HOST:PORT is the client address of a "
-             "running server. The damaged data is then moved to a subdirectory",
-             reason);
+    snprintf(
+        why, CONFIG_WHY_MAX,
+        "%.600s. If this is the cluster's only server, restore a backup (tidelockd "
+        "restore --from FILE). If the cluster has other servers, start this one once with "
+        "--join HOST:PORT --rejoin, where HOST:PORT is the client address of a "
+        "running server. The damaged data is then moved to a subdirectory",
+        reason);
     return ERR_DAMAGED;
 }
 

@@ -131,6 +131,11 @@ static bool check_server(const struct load *l, const struct tls_keys *k)
 {
     if (!verify_own(l, l->trusted)) return false;
     if (X509_check_purpose(l->own, X509_PURPOSE_SSL_SERVER, 0) != 1) {
+        if (X509_check_ca(l->own) == 1) {
+            return refuse(l, "the key belongs to a CA, not to a server: use the server's "
+                             "certificate and key, such as server.pem from `tidelock cert "
+                             "new`");
+        }
         return refuse(l, "the certificate has the wrong key usage for a server: reissue it "
                          "with the extended key usage serverAuth");
     }

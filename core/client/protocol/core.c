@@ -120,7 +120,10 @@ uint64_t client_core_no_quorum_ms(const struct client_core *c, uint64_t now_ms)
 
 const char *client_core_parted(const struct client_core *c)
 {
-    return c->parting[0] != '\0' ? c->parting : "the server closed the connection";
+    if (c->parting[0] != '\0') return c->parting;
+    if (c->stage != CLIENT_HELLO) return "the server closed the connection";
+    return "the server closed the connection without responding: check that this address "
+           "is the server's client port, not its peer port";
 }
 
 void client_core_set_key(struct client_core *c, const char *key)

@@ -60,6 +60,14 @@ void peer_complain(struct peer_context *c, const char *who, int code)
 {
     if (code == ERR_BUSY) return; /* it asks again, and nothing is wrong */
     if (!is_time(c, &c->complained_ms)) return;
+    if (code == ERR_WRONG_CLUSTER) { /* the handshake has only a hash of the peer's settings */
+        log_line(LOG_WARN, "peers",
+                 "msg=\"peer refused\" peer=%s why=%s text=\"this server and the peer belong "
+                 "to different clusters. This server's cluster name is %s. At the first "
+                 "start, `cluster` and `members` must be identical on all servers\"",
+                 who, error_name(code), c->identity->config->cluster);
+        return;
+    }
     log_line(LOG_WARN, "peers", "msg=\"peer refused\" peer=%s why=%s text=\"%s\"", who,
              error_name(code), error_text(code));
 }

@@ -753,13 +753,20 @@ bool config_key_set(const struct config_key *k, struct config *c, const char *va
     return false;
 }
 
+static const char *units_advice(const struct config_key *k)
+{
+    if (is_named_with(k, "bytes"))
+        return "; the optional unit is K, M, G, KiB, MiB or GiB, as in 64M";
+    if (is_named_with(k, "ms")) return "; the optional unit is ms or s";
+    return is_named_with(k, "hours") ? "; the optional unit is h or d" : "";
+}
+
 void config_key_mistake(const struct config_key *k, const char *value,
                         char text[CONFIG_EXPECTED_MAX])
 {
     switch (k->kind) {
     case CONFIG_NUMBER:
-        snprintf(text, CONFIG_EXPECTED_MAX, "must be a number from %llu to %llu",
-                 (unsigned long long) k->min, (unsigned long long) k->max);
+        snprintf(text, CONFIG_EXPECTED_MAX, "must be a number from %llu to %llu%s", (unsigned long long) k->min, (unsigned long long) k->max, units_advice(k));
         break;
     case CONFIG_SWITCH:
         snprintf(text, CONFIG_EXPECTED_MAX, "must be true or false");

@@ -326,6 +326,12 @@ static int try_to_join(struct config *c, struct identity_place *place,
     ask(&a, METHOD_STATUS, 0, 0, on_status);
     while (!a.over) turn(&a);
     if (dial->servers.count > servers->count) *servers = dial->servers;
+    if (a.code == ERR_WRONG_CLUSTER && names) {
+        snprintf(text, sizeof text,
+                 "the `cluster` setting is %s, but the join address responded: %.300s. "
+                 "Correct `cluster` or `join`",
+                 c->cluster, client_core_parted(a.connection.core));
+    }
     if (a.code != 0) {
         snprintf(why, CONFIG_WHY_MAX, "cannot join at %.300s: %s: %.600s", c->join,
                  error_name(a.code), text);

@@ -9,6 +9,7 @@ times the time that an election takes.
 import os
 import shutil
 import signal
+import subprocess
 import sys
 import time
 
@@ -16,7 +17,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 import initial_members
 from initial_members import (IDS, acknowledged, clients, data_of, folder, log_of, members, servers,
                       tails, write)
-from tidelock import Cluster, Connection, begin, copy_data, refusal, rule, run, same, wait_for
+from tidelock import (TIDELOCK, Cluster, Connection, begin, copy_data, refusal, rule, run, same,
+                      wait_for)
 
 NEVER_S = 2.0  # an election takes 0.3 s
 
@@ -131,6 +133,9 @@ def a_first_start_waits_for_every_member():
         status = told(node)
         same((status["role"], status["leader"]), ("follower", 0), "role and leader")
         same((status["round"], status["chosen"]), (0, 0), "round and chosen")
+    doctor = subprocess.run([TIDELOCK, "doctor", "--servers", clients[1]], capture_output=True,
+                            text=True, timeout=60, check=False)
+    assert "start every server in `members`" in doctor.stdout, doctor
 
 
 @rule

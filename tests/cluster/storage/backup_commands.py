@@ -270,7 +270,7 @@ def verify_finds_contents_that_contradict_the_totals_despite_valid_checksums():
             # The header counts a node that is now an entry of another kind.
             (lambda cells: re.sub(rb"n(.{1,4}zz.last)", rb"o\1", cells), "match its header"),
             # The same for a quota, so that only the number of quotas differs.
-            (lambda cells: re.sub(rb"q/a", b"p/a", cells), "bytes and 1 quotas")):
+            (lambda cells: re.sub(rb"q/a", b"p/a", cells), "quotas: 1")):
         replaying_cluster(alter)
         fails_with(text, "backup", "verify", "expected")
 
@@ -287,6 +287,7 @@ def restore_rejects_invalid_flags_and_existing_data():
             *((base + ("--to-time", when), 2, "UTC time")
               for when in ("noon", "2026-01-31T14:05+01", "1970-01-01 00:00")),
             (base + ("--to-zxid", "1", "--to-time", "2026-01-31 14:05"), 2, "usage"),
+            (("--form", *base[1:]), 2, "--form is not a known flag"),
             (base + ("--id", "1", "--join", address), 2, "join"),
             (base + ("--cluster", "test"), 1, "belongs to the cluster 'prod'"),
             (base + ("--to-zxid", "1"), 1, "older backup"),
@@ -316,8 +317,9 @@ def restored(directory, *flags):
 def restore_takes_its_addresses_and_archive_from_the_configuration():
     with open("conf", "w", encoding="utf-8") as file:
         file.write("id = 3\narchive = %s/unused\n" % os.getcwd())
-    status, said = restored("r1", "--config", "conf", "--peer", peer)
-    same((status, "server 3 is" in said, "join it at %s\n" % peer in said, "warning" in said,
+    status, said = restored("r1", "--config", "conf", "--peer", peer, "--client", address)
+    same((status, "server 3 is" in said, "join = %s\n" % address in said,
+          "warning: users" in said,
           "restore again with --archive %s/unused\n" % os.getcwd() in said),
          (OK, True, True, False, True), said)
     status, said = restored("r2")

@@ -171,14 +171,14 @@ def a_server_that_is_alone_says_what_to_do() -> None:
         with contextlib.suppress(Closed, Refused), Connection(client) as c:
             for i in range(COUNT):
                 c.call("get", "/large-%d" % i)
-        return "restore a backup (tidelockd recover --from" in server.text()
+        return "restore a backup (tidelockd restore --from" in server.text()
 
     wait_for(gives_advice, "what to do")
     same(server.end(), 1, "the status of the server")
     done = subprocess.run([TIDELOCKD, *words], capture_output=True, text=True, timeout=20,
                           check=False)
     same(done.returncode, 1, "the exit status: somebody has to do something")
-    same("restore a backup (tidelockd recover --from" in done.stderr, True, "what to do")
+    same("restore a backup (tidelockd restore --from" in done.stderr, True, "what to do")
 
 
 run()

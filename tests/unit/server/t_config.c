@@ -103,7 +103,7 @@ static void a_malformed_value_is_refused_with_what_is_expected(void)
     refused_at(2, "client must be host:port, [v6]:port or unix:/path. For both a port and "
                   "a socket, write host:port,unix:/path");
     IS(read_text("cache-bytes = many\n"), ERR_CONFIG);
-    refused_at(1, "cache-bytes must be a number from 1048576 to 1099511627776");
+    refused_at(1, "cache-bytes must be a number from 1048576 to 1099511627776; the optional unit is K, M, G, KiB, MiB or GiB, as in 64M");
 }
 
 static void a_line_without_an_equals_sign_is_refused(void)
@@ -239,11 +239,11 @@ static void numbers_may_have_their_unit_and_switches_other_words(void)
     IS(c.heartbeat_ms, 40);
     IS(c.election_max_ms, 1000);
     IS(read_text("dev = on\ncache-bytes = 64MB\n"), ERR_CONFIG);
-    refused_at(2, "cache-bytes must be a number from 1048576 to 1099511627776");
+    refused_at(2, "cache-bytes must be a number from 1048576 to 1099511627776; the optional unit is K, M, G, KiB, MiB or GiB, as in 64M");
     IS(read_text("dev = on\naudit-hours = 7 d\n"), 0);
     IS(c.audit_hours, 168);
     IS(read_text("dev = on\naudit-hours = never\n"), ERR_CONFIG);
-    refused_at(2, "audit-hours must be a number from 0 to 8760");
+    refused_at(2, "audit-hours must be a number from 0 to 8760; the optional unit is h or d");
     IS(read_text("dev = on\ncache-bytes = 99999999999G\n"), ERR_CONFIG);
     IS(read_text("dev = on\nheartbeat-ms = 50M\n"), ERR_CONFIG);
     IS(read_text("dev = maybe\n"), ERR_CONFIG);
@@ -374,7 +374,7 @@ static void a_lease_is_shorter_than_an_election(void)
     IS(read_flags("--dev", "--lease-ms", "100", NULL), 0);
     IS(c.lease_ms, 100);
     IS(read_flags("--dev", "--lease-ms", "101", NULL), ERR_CONFIG);
-    STR(why, "--lease-ms must be a number from 0 to 100");
+    STR(why, "--lease-ms must be a number from 0 to 100; the optional unit is ms or s");
     IS(read_flags("--dev", "--heartbeat-ms", "10", "--election-min-ms", "100", "--lease-ms",
                   "100", NULL),
        ERR_CONFIG);

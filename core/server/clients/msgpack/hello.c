@@ -122,7 +122,11 @@ void greet_hello(struct conn *c, uint32_t msgid, const struct rpc_values *values
         return;
     }
     if (cluster->given && !bytes_equal(cluster->bytes, bytes_str(s->config->cluster))) {
-        rpc_error(out, msgid, ERR_WRONG_CLUSTER, NULL);
+        char text[sizeof s->config->cluster + 100];
+
+        snprintf(text, sizeof text, "%s, named %s", error_text(ERR_WRONG_CLUSTER),
+                 s->config->cluster);
+        rpc_error(out, msgid, ERR_WRONG_CLUSTER, text);
         return;
     }
     const int code = auth_hello(c, key->given ? key->bytes : (struct bytes){ 0 }, &why);
