@@ -53,7 +53,7 @@ LOADS = (
     Row("lock-100", "lock", "one contended lock, 100 clients", op="lock", clients=100,
         depth=1, locks=1,
         must=[rate(2500), at_most("handover_p50_us", 450, "hand-over p50 0.45 ms")]),
-    Row("locks-100", "lock", "100 clients, each with its own lock", op="lock", clients=100, depth=1,
+    Row("locks-100", "lock", "100 locks shared by 100 clients", op="lock", clients=100, depth=1,
         locks=100, must=[rate(15000)]),
     Row("queue-100", "queue", "shared queue, 100 clients", op="queue", clients=100, depth=1,
         must=[rate(18000)]),
