@@ -192,8 +192,9 @@ static void put_folder(struct why *w, const char *path, const struct layout *l,
 /* What every node has. */
 static void put_node(struct why *w, const struct node_stat *n)
 {
-    buf_printf(&w->text, "%llu children, %llu bytes of data, changed ",
-               (unsigned long long) n->children, (unsigned long long) n->bytes);
+    buf_printf(&w->text, "%llu %s, %llu bytes of data, changed ",
+               (unsigned long long) n->children, n->children == 1 ? "child" : "children",
+               (unsigned long long) n->bytes);
     put_age(&w->text, age_of(w, n->changed_ms));
     buf_printf(&w->text, " ago by transaction %llu\n", (unsigned long long) n->changed_by);
     if (n->owner == 0) return;

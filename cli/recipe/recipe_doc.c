@@ -139,9 +139,8 @@ int command_recipe_client(const struct options *o)
 int command_call_help(const struct options *o)
 {
     if (print_text(o, false, o->json ? NULL : "doc", NULL) == CLI_OK) return CLI_OK;
-    return report_write(o->command,
-                        BYTES_LIT("usage: tidelock call RECIPE.FUNCTION [ARGS]\n"
-                                  "`tidelock recipe doc RECIPE` lists a recipe's "
-                                  "functions.\n"
-                                  "`tidelock call --help` lists the flags.\n"));
+    return report_write(
+        o->command, BYTES_LIT("usage: tidelock call RECIPE.FUNCTION [ARGS]\n"
+                              "`tidelock recipe doc RECIPE` lists a recipe's functions, "
+                              "and `tidelock call --help` lists the flags.\n"));
 }

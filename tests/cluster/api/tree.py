@@ -113,7 +113,7 @@ def a_subtree_of_ten_thousand_nodes_goes_in_one_transaction():
 @rule
 def a_larger_one_is_refused_and_goes_in_steps():
     fill("/larger", 10500)
-    assert "steps" in message("delete_tree", "/larger")
+    assert "smaller parts" in message("delete_tree", "/larger")
     same(refusal(follower, "delete_tree", "/larger"), "too_large")
     same(follower.call("stat", "/larger")["stat"]["numChildren"], 10500)
     first = follower.call("delete_tree", "/larger", partly=True)
