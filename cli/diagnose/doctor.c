@@ -121,7 +121,7 @@ static void check_preferred_leader(struct findings *f)
     }
     if (best == leader) return;
     snprintf(to_do, sizeof to_do,
-             "wait for a minute: the server with the highest lead-priority normally takes "
+             "wait for a minute: the server with the highest priority normally takes "
              "over, unless the leader was chosen manually. To switch now, run `tidelock "
              "transfer --node %u`. See " MANUAL "operations/zones.md",
              (unsigned) best->node);

@@ -50,7 +50,7 @@ def it_measures_writes_its_files_and_leaves_nothing():
     same(len(found), 16, "rows")
     xml.dom.minidom.parse(os.path.join(out, "chart.svg"))
     with open(os.path.join(out, "table.md"), encoding="utf-8") as file:
-        assert "| durable set, 12 x 100 |" in file.read()
+        assert "| set, 12 pipelining clients |" in file.read()
     same(os.listdir(work), [], "left behind")
     same(servers(), [], "servers left")
 
@@ -89,7 +89,7 @@ def an_interrupt_ends_all_and_keeps_the_rounds_that_are_whole():
     wait_for(lambda: len(session_of(process.pid)) > 4, "a load runs in the next one", 60)
     process.send_signal(signal.SIGINT)
     out_text, _ = process.communicate(timeout=20)
-    same((process.returncode, "get, 64 x 1" in out_text), (130, True), "what it says")
+    same((process.returncode, "get, 64 clients" in out_text), (130, True), "what it says")
     same((session_of(process.pid), os.listdir(work)), ([], []), "left behind")
     same(compare("--from", kept).stdout, out_text, "the same tables again")
 

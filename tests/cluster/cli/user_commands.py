@@ -313,7 +313,7 @@ def only_a_rule_that_gives_anybody_more_comes_with_a_warning():
     cluster.serve_tree({})
     cluster.errors["create"] = ["node_exists"]
     status, _, err = cli("user", "allow", "anybody", "read", "/a")
-    same((status, "without a key" in err, len(cluster.received("create"))), (OK, True, 2), err)
+    same((status, "without a user key" in err, len(cluster.received("create"))), (OK, True, 2), err)
     same(last_request(cluster, "create"),
          (["/tidelock/access/users/anybody", b"allow read /a\n"], {"parents": True}))
     with_rules(anybody="allow read /a\n")

@@ -89,7 +89,8 @@ def each_breaking_change_is_named_and_compatible_stores_nothing() -> None:
         ('"new"', '"new", "old"', 'result.state changes from "new" to "new" | "old"'),
         ("full =", "busy =", "the error code full was removed"),
         ('size = "natural"', "", "the error full.size was removed"),
-        ("doc =", "waits = true, doc =", "the function can now wait"),
+        ("doc =", "waits = true, doc =",
+         "the function can now wait (`waits = true` was added), so calls may block"),
     ]:
         write(SEND.replace(old, new))
         same(put(FILE, "--compatible"), (5, ["this can break callers of mail.send: " + warning]))

@@ -124,7 +124,8 @@ def allow_and_deny_explain_their_errors_and_create_anybody():
 @rule
 def rules_are_stored_in_persistent_nodes_and_outlive_no_heir():
     for options in ({"container": True}, {"ttl_ms": 60000}):
-        rejects("bad_option", "persistent", "create", USERS + "temporary", b"", **options)
+        rejects("bad_option", "cannot be stored in an ephemeral",
+                "create", USERS + "temporary", b"", **options)
     rejects("bad_params", "`admin` is reserved", "create", USERS + "admin", b"")
     for name, text in (("role", b""), ("heir", b"like role"), ("zed", b"")):
         root.call("create", USERS + name, text, parents=True)

@@ -81,7 +81,7 @@ static void an_error_of_an_older_version_says_so(void)
     IS(put("r", 2), 0);
     IS(write_node(WANT_CREATE, "/go", ""), 0);
     const struct bytes said = answer(first)->message;
-    OK(memmem(said.ptr, said.len, "r:2: old (in version ", 21) != NULL);
+    OK(memmem(said.ptr, said.len, "r:2: old (this call started with version ", 41) != NULL);
     end();
 }
 
