@@ -131,7 +131,7 @@ def rules_are_stored_in_persistent_nodes_and_outlive_no_heir():
         root.call("create", USERS + name, text, parents=True)
     root.call("multi", [["check", USERS + "role"]])
     for request in (("user.remove", "role"), ("delete", USERS + "role")):
-        rejects("in_use", "in_use: the user heir inherits", *request)
+        rejects("in_use", "while the user heir inherits", *request)
     root.call("delete", USERS + "heir")
     root.call("delete", USERS + "role")
     rejects("no_node", "", "delete", USERS + "role")
