@@ -159,8 +159,8 @@ election.about.observe = {
               doc = "Makes the call wait until the leader or its value changes. Pass the change marker from the " ..
                     "previous result, or 0 to wait until there is a leader." },
   },
-  result = { "record?", doc = "Nil if there is no leader. If you passed the `after` argument, the result in that " ..
-                              "case is `{after = 0}` instead.", fields = {
+  result = { "record?", doc = "Describes the leader. If there is no leader, a call without `after` returns nil, " ..
+                              "and a call with `after` returns `{after = 0}`.", fields = {
     path = "path?",
     session = "integer?",
     token = "integer?",

@@ -286,8 +286,9 @@ void status_checks_print(const struct status_checks *a, const char *command)
     if (name(a, a->foreign, names, sizeof names)) {
         report_note(command,
                     "two clusters were found: %s belong%s to a different cluster than the "
-                    "leader, server %u. Decide which cluster to keep. Stop the servers of "
-                    "the other cluster, and rejoin them with empty data directories. If "
+                    "leader (server %u). Decide which cluster to keep. Stop the other "
+                    "cluster's servers, empty their data directories, and let them join "
+                    "the cluster that you kept. If "
                     "you ran `tidelockd recover`, keep the recovered cluster",
                     names, is_one(names) ? "s" : "", (unsigned) a->at[a->leader].node);
     }

@@ -143,8 +143,8 @@ static int mirror_entry_check(struct resolver *r, const struct want *w)
         n.children >= MIRROR_SUBTREES_MAX) {
         buf_printf(&r->tx.why,
                    "linearizable mirrors can be enabled for at most %d subtrees: disable "
-                   "them for one subtree first. One entry for a parent path can replace "
-                   "several subtrees",
+                   "them for one subtree first. To cover several subtrees at once, enable "
+                   "mirrors for their common parent",
                    MIRROR_SUBTREES_MAX);
         return ERR_TOO_LARGE;
     }

@@ -59,8 +59,8 @@ static void answer_get(struct buf *out, const struct job *j, const struct node *
 int answer_too_hidden(struct buf *out, const struct job *j)
 {
     rpc_error(out, j->id, ERR_TOO_LARGE,
-              "too_large: the server would have to skip thousands of nodes that you have "
-              "no permission to read: request a smaller subtree");
+              "too_large: this subtree contains too many nodes that you have no "
+              "permission to read. Request a smaller subtree");
     return ERR_TOO_LARGE;
 }
 
