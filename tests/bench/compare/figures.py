@@ -15,6 +15,8 @@ def figure(results, row, variant, name):
     if name.endswith("_max"):
         values = [r[name[:-4]] for r in rounds if name[:-4] in r]
         return max(values) if values else None
+    if name.endswith("_us"):  # a round in which no request completed has no latency
+        rounds = [r for r in rounds if r.get("ops_per_s") != 0]
     return median([r.get(name) for r in rounds])
 
 

@@ -38,6 +38,13 @@ def a_round_without_a_figure_does_not_count():
 
 
 @rule
+def a_round_without_a_completed_request_does_not_lower_the_latency():
+    found = {LATENCY.key: {"zookeeper": [{"ops_per_s": 0.0, "p50_us": 0},
+                                         {"ops_per_s": 800.0, "p50_us": 960}]}}
+    same(figures.figure(found, LATENCY, "zookeeper", "p50_us"), 960)
+
+
+@rule
 def a_ratio_is_taken_within_each_round():
     found = results(RATE, "ops_per_s", tidelock=[100, 10, 50], etcd=[10, 1, 10])
     same(figures.ratio(found, RATE, "etcd"), 10)
