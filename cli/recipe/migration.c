@@ -80,8 +80,8 @@ int migration_reject_late_abort(const struct options *o, struct remote *remote,
     struct buf advice = { 0 };
 
     buf_printf(&advice,
-               "the data migration of %.*s failed, and the servers undo such a deployment "
-               "automatically",
+               "the data migration of %.*s failed, which has already triggered an "
+               "automatic rollback",
                (int) name.len, (const char *) name.ptr);
     if (zxid != 0) {
         buf_printf(&advice,

@@ -149,8 +149,8 @@ static void encode_binary(lua_State *L, int index, struct encoder *e)
 
     if (lua_rawgeti(L, index, 1) != LUA_TSTRING) {
         fault_raise(L, ERR_SCRIPT_FAILED,
-                    "cannot encode the result of binary(), because the recipe has "
-                    "modified it");
+                    "the table that binary() returned no longer contains a string: do "
+                    "not modify that table");
     }
     s = lua_tolstring(L, -1, &len);
     check_size(L, e, len);

@@ -45,8 +45,8 @@ static int check_progress(struct resolver *r, struct migration_state *s, bool sa
     s->repeats = same_at && !summary->reaches_nodes ? s->repeats + summary->writes : 0;
     if (!same_at || (summary->changes_data && s->repeats <= REPEATS_MAX)) return 0;
     return reject(r, ERR_REFUSED,
-                  "the migration would never finish, because its function returned its "
-                  "starting position, `event.at`, unchanged. Each step must advance: "
+                  "the migration would never finish, because a step returned the "
+                  "position at which it started (`event.at`). Each step must advance: "
                   "iterate with tx:each(path, event.at), and return the last position "
                   "processed");
 }

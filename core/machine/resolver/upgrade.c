@@ -44,8 +44,9 @@ static int judge(struct resolver *r, uint32_t to, char *why)
     }
     if (to < LEVEL_OLDEST || to > r->peers.newest || (to != from + 1 && to + 1 != from)) {
         snprintf(why, REASON_BYTES_MAX,
-                 "cannot switch from format level %u to the requested level: the level "
-                 "changes by one at a time, and the leader supports only levels %u to %u",
+                 "cannot switch from format level %u to the requested level: only "
+                 "the next or the previous level is allowed. The leader supports levels %u "
+                 "to %u",
                  (unsigned) from, (unsigned) LEVEL_OLDEST, (unsigned) r->peers.newest);
         return ERR_BAD_PARAMS;
     }

@@ -71,7 +71,7 @@
       "Size of the state database, which stores the nodes and sessions on disk.")          \
     M(GAUGE, disk_free_bytes, "", "Free space on the file system of the data directory.")  \
     M(GAUGE, disk_full, "",                                                                \
-      "1 if this server's disk is full, so that the server rejects writes that add data.") \
+      "1 if this server's disk is full. The server then rejects writes that add data.")    \
     M(GAUGE, quarantined_requests, "",                                                     \
       "Number of requests that are blocked (quarantined) because they crashed a server "   \
       "in the last 10 minutes.")                                                           \

@@ -469,8 +469,8 @@ static const struct config_key keys[] = {
       .expected = "the client addresses of running servers, as \"host:port,...\"" },
     { "bootstrap", CONFIG_PARSED,
       "What a server does when its data directory is empty. `new`: create a cluster from "
-      "the servers in `members`. `auto`: join that cluster if it exists, and otherwise "
-      "create it. With `auto`, you may omit `id` if the host name ends in a hyphen and a "
+      "the servers in `members`. `auto`: first look for an existing cluster among those "
+      "servers and join it; create a cluster only if none is found. With `auto`, you may omit `id` if the host name ends in a hyphen and a "
       "number. The ID is then that number plus 1, so the host tidelock-0 gets ID 1. "
       "Default: new",
       .set = set_bootstrap, .expected = "new or auto" },

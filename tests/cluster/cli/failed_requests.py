@@ -113,13 +113,13 @@ def a_rollback_is_conditional_on_versions_and_on_a_running_migration():
 @rule
 def a_rollback_after_a_failed_migration_advises_the_version_before_it():
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 21})})
-    fails(CONFLICT, "nothing was changed: the data migration of b failed, and the servers "
-          "undo such a deployment automatically. To restore an even older version, run "
+    fails(CONFLICT, "nothing was changed: the data migration of b failed, which has already "
+          "triggered an automatic rollback. To restore an even older version, run "
           "`tidelock recipe rollback ./d 19`\n", "recipe", "rollback", "./d")
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 20})})
     same(cli("recipe", "rollback", "./d")[0], OK)
     reset({MIGRATIONS + "b.failed": (b"", {"mzxid": 21})})
-    fails(CONFLICT, "undo such a deployment automatically\n", "recipe", "rollback", "b")
+    fails(CONFLICT, "triggered an automatic rollback\n", "recipe", "rollback", "b")
     # The stamp says that the source of `b` is still the version of zxid 5.
     reset({HISTORY + "b": (b"20 5 0 0 0", {})})
     prints("a put back\nb unchanged\n", "recipe", "rollback", "./d")

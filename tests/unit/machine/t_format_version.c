@@ -200,13 +200,13 @@ static void the_level_moves_by_one_within_what_the_leader_supports(void)
 {
     three_servers(7, 7);
     HAS(refusal_of(3, ERR_BAD_PARAMS),
-        "from format level 1 to the requested level: the level changes by one at a time, "
-        "and the leader supports only levels 1 to ");
+        "from format level 1 to the requested level: only the next or the previous level "
+        "is allowed. The leader supports levels 1 to ");
     IS(ask(2), 0);
     resolver_peers(g.resolver, &(struct resolver_peers){ 7, 7, 2 });
     HAS(refusal_of(3, ERR_BAD_PARAMS),
-        "from format level 2 to the requested level: the level changes by one at a time, "
-        "and the leader supports only levels 1 to 2");
+        "from format level 2 to the requested level: only the next or the previous level "
+        "is allowed. The leader supports levels 1 to 2");
     resolver_peers(g.resolver, &(struct resolver_peers){ 1, 1, LEVEL_NEWEST });
     IS(ask(1), 0);
     OK(g.machine.level.number == 1 && g.machine.level.founding == 0);
