@@ -72,7 +72,7 @@ static void say_unseen(const struct supervisor *s)
 {
     stderr_queue_put(s->config->command,
                      "waiting for a process that the command started; the process is "
-                     "still running but is not visible in /proc. Meanwhile, %s",
+                     "still running but is not visible in /proc. Until it exits, %s",
                      s->config->meanwhile);
 }
 
@@ -88,7 +88,7 @@ static void say_who_is_left(struct supervisor *s)
     }
     stderr_queue_put(s->config->command,
                      "the command has exited, but its process %d (%s) is still running; "
-                     "waiting for that process to exit. Meanwhile, %s",
+                     "waiting for that process to exit. During this wait, %s",
                      (int) d->pid, d->name, s->config->meanwhile);
 }
 
@@ -96,7 +96,7 @@ static void say_stopped(const struct supervisor *s, int signo)
 {
     stderr_queue_put(s->config->command,
                      "the command is suspended by SIG%s; waiting for it to resume and "
-                     "exit. Meanwhile, %s",
+                     "exit. During this wait, %s",
                      sigabbrev_np(signo), s->config->meanwhile);
 }
 
