@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(tidelock VERSION 0.3.0 LANGUAGES C)
+project(tidelock VERSION 0.4.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -14,6 +14,8 @@ option(TIDELOCK_TLS "Without programs: link TLS into the client library, which n
 option(TIDELOCK_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
 option(TIDELOCK_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(TIDELOCK_SMALL_LIMITS "Shrink every limit, so that tests reach each of them" OFF)
+option(TIDELOCK_LTO "For releases: optimize the target static-objects at link time (GCC)" OFF)
+option(TIDELOCK_PGO "For releases: optimize tidelockd at link time and with a profile (GCC)" OFF)
 
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -44,6 +46,16 @@ if(TIDELOCK_SANITIZE)
   # The older RPATH applies to every caller.
   add_link_options(-fsanitize=address,undefined LINKER:--disable-new-dtags)
 endif()
+if(TIDELOCK_LTO)
+  add_compile_options(-flto)
+  if(CMAKE_CROSSCOMPILING) # only the Debian packages have debugging information
+    add_compile_options(-g0)
+  endif()
+  if(TIDELOCK_TESTS) # they link the ordinary code, which is much faster
+    add_compile_options(-ffat-lto-objects)
+    add_link_options(-fno-lto)
+  endif()
+endif()
 if(TIDELOCK_SMALL_LIMITS)
   add_compile_definitions(TIDELOCK_SMALL_LIMITS)
 endif()
@@ -65,6 +77,7 @@ function(tidelock_layer name directories)
   add_library(tl_${name} STATIC ${sources})
   target_include_directories(tl_${name} PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
   target_link_libraries(tl_${name} PUBLIC ${ARGN})
+  set_property(GLOBAL APPEND PROPERTY TIDELOCK_LAYERS tl_${name})
   # Fit for a shared library, the client's or a server's within a program.
   set_target_properties(tl_${name} PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY_PRESET hidden)
 endfunction()
@@ -79,9 +92,11 @@ target_compile_definitions(tl_client PRIVATE CLIENT_VERSION="${PROJECT_VERSION}"
 # These three are in the client library: one object, so without what an optimizer of links
 # would need.
 set_target_properties(tl_base tl_rpc tl_client PROPERTIES INTERPROCEDURAL_OPTIMIZATION OFF)
-foreach(layer base rpc client)
-  target_compile_options(tl_${layer} PRIVATE -fno-lto)
-endforeach()
+if(NOT TIDELOCK_LTO)
+  foreach(layer base rpc client)
+    target_compile_options(tl_${layer} PRIVATE -fno-lto)
+  endforeach()
+endif()
 # An installation loads TLS from libtidelock-tls.so.0. A build without the programs has it linked in.
 if(TIDELOCK_PROGRAMS OR TIDELOCK_TLS)
   pkg_check_modules(TL_OPENSSL IMPORTED_TARGET openssl>=3.0)
@@ -120,6 +135,7 @@ tidelock_layer(access core/access tl_tree)
 tidelock_layer(machine core/machine tl_session tl_access tl_paxos)
 tidelock_layer(watch core/watch tl_machine)
 tidelock_layer(backup core/backup tl_machine)
+tidelock_layer(archive core/archive tl_backup)
 tidelock_layer(replica core/replica tl_machine)
 tidelock_layer(log core/log tl_paxos Threads::Threads)
 tidelock_layer(state core/state tl_kv ${ROCKSDB_LIB})
@@ -129,7 +145,7 @@ tidelock_layer(sasl core/sasl tl_base)
 target_link_libraries(tl_sasl PRIVATE PkgConfig::GSASL)
 tidelock_layer(health core/health tl_base)
 tidelock_layer(server core/server tl_replica tl_watch tl_log tl_state tl_client tl_tls tl_lua PkgConfig::UV)
-target_link_libraries(tl_server PUBLIC tl_jute tl_sasl tl_backup tl_health)
+target_link_libraries(tl_server PUBLIC tl_jute tl_sasl tl_archive tl_health)
 add_custom_command(
   OUTPUT ${CMAKE_BINARY_DIR}/admin_page.c
   COMMAND sh ${CMAKE_SOURCE_DIR}/recipes/embed.sh ${CMAKE_BINARY_DIR}/admin_page.c
@@ -160,7 +176,13 @@ target_sources(tl_trial PRIVATE ${CMAKE_BINARY_DIR}/trial_shipped.c)
 
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_BUILD_RPATH ${CMAKE_BINARY_DIR}) # what is loaded by name is found there, too
-add_executable(tidelockd cli/tidelockd/tidelockd.c)
+if(TIDELOCK_PGO)
+  include(cli/packaging/release/optimized.cmake)
+  add_executable(tidelockd ${optimized_server})
+  set_target_properties(tidelockd PROPERTIES LINKER_LANGUAGE C)
+else()
+  add_executable(tidelockd cli/tidelockd/tidelockd.c)
+endif()
 target_link_libraries(tidelockd tl_server)
 
 # A server within a program: what the client library loads for servers = "local:".
@@ -175,13 +197,14 @@ set_target_properties(tidelock-local PROPERTIES C_VISIBILITY_PRESET hidden
 file(GLOB cli_sources CONFIGURE_DEPENDS cli/*/*.c)
 list(FILTER cli_sources EXCLUDE REGEX "/tidelockd\\.c$")
 add_library(tl_cli STATIC ${cli_sources}) # all but main(), so that tests can link it
-target_link_libraries(tl_cli PUBLIC tl_client tl_tls tl_trial tl_jute tl_sasl tl_backup tl_health)
+target_link_libraries(tl_cli PUBLIC tl_client tl_tls tl_trial tl_jute tl_sasl tl_archive tl_health)
 add_executable(tidelock cli/main.c)
 target_link_libraries(tidelock tl_cli)
 
 include(lua/client/module.cmake)
 include(lua/tools/tools.cmake)
 include(cli/shell/shell.cmake)
+include(cli/packaging/release/objects.cmake)
 
 if(TIDELOCK_INSTALL)
   include(cli/packaging/programs.cmake)
@@ -190,17 +213,17 @@ if(NOT TIDELOCK_TESTS)
   return()
 endif()
 
-file(GLOB sim_sources CONFIGURE_DEPENDS tests/sim/*.c tests/sim/scenarios/*.c)
-add_executable(tidelock-sim ${sim_sources} tests/lib/memory_store.c tests/lib/cold_disk.c)
+file(GLOB sim_sources CONFIGURE_DEPENDS tests/sim/*.c tests/sim/*/*.c)
+add_executable(tidelock-sim ${sim_sources} tests/lib/storage/memory_store.c tests/lib/storage/cold_disk.c)
 # The service of the server is in it, without the server's driver and its peers, and with sockets
 # of the simulator in the place of libuv's: so of the archive only what is called.
 target_link_libraries(tidelock-sim $<TARGET_FILE:tl_server> tl_tls tl_replica tl_watch tl_log tl_lua
                                    tl_rpc tl_client)
-target_link_libraries(tidelock-sim tl_sasl tl_backup tl_health)
+target_link_libraries(tidelock-sim tl_sasl tl_archive tl_health)
 add_dependencies(tidelock-sim tl_server)
 
 # Random recipes against the sandbox: tests/fuzz/scripts.c.
-add_executable(tidelock-fuzz tests/fuzz/scripts.c tests/lib/recipe_bench.c)
+add_executable(tidelock-fuzz tests/fuzz/scripts.c tests/lib/recipes/recipe_bench.c)
 target_link_libraries(tidelock-fuzz tl_lua)
 
 enable_testing()

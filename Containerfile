@@ -7,7 +7,7 @@ COPY . /source
 RUN apt-get update && cd /source && sh .ci/packages build package && sh cli/packaging/packages.sh /packages
 
 FROM docker.io/library/debian:${DEBIAN}-slim
-# The user has the same number in each image: volumes are owned by it.
+# The user ID is the same in every image, because volumes are owned by it.
 RUN --mount=type=bind,from=build,source=/packages,target=/packages \
     groupadd --system --gid 999 tidelock && \
     useradd --system --uid 999 --gid 999 --home-dir /var/lib/tidelock --shell /usr/sbin/nologin tidelock && \

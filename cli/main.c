@@ -15,6 +15,7 @@
 #include "cli/common/report.h"
 #include "cli/common/std_fds.h"
 #include "cli/coordination/help.h"
+#include "cli/deploy/help.h"
 #include "cli/dev/help.h"
 #include "cli/import_export/help.h"
 #include "cli/nodes/help.h"
@@ -203,6 +204,13 @@ static const struct command commands[] = {
       "Otherwise it can be used to open new sessions.",
       FLAG_BIT(SESSION_USER) | FLAG_BIT(SESSION_KEY),
       0, 1, false, command_session_end },
+    { TOPIC_CLUSTER, "deploy new", "CLUSTER HOST ...",
+      "prepare a secured cluster: write one bundle for each host", DEPLOY_NEW_HELP,
+      FLAG_BIT(SHARED_DIR), 2, 1 + NODES_MAX, false, command_deploy_new },
+    { TOPIC_CLUSTER, "deploy add", "DIR HOST", "write the bundle for an additional host",
+      DEPLOY_ADD_HELP, 0, 2, 2, false, command_deploy_add },
+    { TOPIC_CLUSTER, "deploy install", "BUNDLE", "install a bundle and start its server",
+      DEPLOY_INSTALL_HELP, FLAG_BIT(NO_START), 1, 1, false, command_deploy_install },
     { TOPIC_CLUSTER, "transfer", "", "transfer leadership to another server", TRANSFER_HELP,
       FLAG_BIT(NEXT_LEADER), 0, 0, false, command_transfer },
     { TOPIC_CLUSTER, "restart", "[HOST:PORT] [-- COMMAND]",
@@ -299,15 +307,22 @@ static const struct command commands[] = {
       FLAG_BIT(MIRROR) | FLAG_BIT(DRY_RUN), 1, 2, false, command_import_json },
     { TOPIC_BACKUP, "import zookeeper", "HOST:PORT,...[/CHROOT] [PATH]",
       "copy a subtree from a ZooKeeper ensemble", IMPORT_ZOOKEEPER_HELP, FLAG_BIT(MIRROR) |
-      FLAG_BIT(FOLLOW) | FLAG_BIT(VERIFY) | FLAG_BIT(ZOOKEEPER_TLS) | FLAG_BIT(PROGRESS),
-      1, 2, false, command_import_zookeeper },
+      FLAG_BIT(FOLLOW) | FLAG_BIT(VERIFY) | FLAG_BIT(ZOOKEEPER_TLS) | FLAG_BIT(PROGRESS) |
+      FLAG_BIT(CONTAINERS) | FLAG_BIT(TTL_NODES), 1, 2, false, command_import_zookeeper },
     { TOPIC_BACKUP, "export zookeeper", "HOST:PORT,...[/CHROOT] [PATH]",
       "copy a subtree to a ZooKeeper ensemble", EXPORT_ZOOKEEPER_HELP, FLAG_BIT(MIRROR) |
       FLAG_BIT(VERIFY) | FLAG_BIT(ZOOKEEPER_TLS) | FLAG_BIT(PROGRESS), 1, 2, false,
       command_export_zookeeper },
     { TOPIC_BACKUP, "backup save", "[FILE|-]", "save a backup of a running cluster",
       BACKUP_SAVE_HELP, FLAG_BIT(ANY) | FLAG_BIT(BACKUP_DIR) | FLAG_BIT(BACKUP_KEEP) |
-      FLAG_BIT(BACKUP_ARCHIVE), 0, 1, false, command_backup_save },
+      FLAG_BIT(BACKUP_ARCHIVE) | FLAG_BIT(BACKUP_EVERY) | FLAG_BIT(BACKUP_UPLOAD), 0, 1, false,
+      command_backup_save },
+    { TOPIC_BACKUP, "backup list", "DIR", "list backups and the restorable time ranges",
+      BACKUP_LIST_HELP, FLAG_BIT(REPLAY_ARCHIVE), 1, 1, false, command_backup_list },
+    { TOPIC_BACKUP, "backup restore", "FILE|DIR|- PATH",
+      "restore a subtree into the running cluster", BACKUP_RESTORE_HELP,
+      FLAG_BIT(REPLAY_ARCHIVE) | FLAG_BIT(TO_TIME) | FLAG_BIT(TO_ZXID) | FLAG_BIT(MIRROR) |
+      FLAG_BIT(DRY_RUN) | FLAG_BIT(YES), 2, 2, false, command_backup_restore },
     { TOPIC_BACKUP, "backup verify", "FILE|-", "check that a backup is complete and intact",
       BACKUP_VERIFY_HELP, 0, 1, 1, false, command_backup_verify },
     { TOPIC_BACKUP, "backup show", "FILE|-", "print a backup's metadata",

@@ -14,6 +14,6 @@ target_link_libraries(example-uv_service PkgConfig::UV)
 add_library(slow_sync MODULE slow_sync/slow_sync.c)
 target_link_libraries(slow_sync PRIVATE ${CMAKE_DL_LIBS})
 
-# The server's own acceptors, for docs/concepts/paxos-tutorial.md: the one example that sees the inside.
+# The server's own acceptors, for examples/learn/README.md: the one example that sees the inside.
 add_executable(example-acceptors learn/acceptors.c)
 target_link_libraries(example-acceptors tl_paxos)

@@ -39,6 +39,7 @@ lock.about = { _declarations = 1, _doc = "An exclusive lock on one or several re
 
 local DELAY_MS <const>, DELAY_MS_MAX <const> = 5000, 60000
 local NO_DELAY <const> = { no_delay = true }
+local PLAIN_GRANT <const> = { ephemeral = true, parents = true, transient = true, linger = DELAY_MS }
 local MAX_HOLD_MS_MIN <const>, MAX_HOLD_MS_MAX <const> = 100, 30 * 24 * 3600000
 local PATHS_MAX <const> = 64
 -- L6: the holder's timer may fire this late, and its clock may be slow by one part in DRIFT.
@@ -67,6 +68,9 @@ local function remaining(tx, holder)
 end
 
 local function grant(tx, args, holder)
+  if not args.delay and not args.max_hold then
+    return { path = tx:create(holder, "1", PLAIN_GRANT), token = tx.zxid }
+  end
   local delay <const>, max_hold <const> = args.delay or DELAY_MS, args.max_hold
   local options <const> = { ephemeral = true, parents = true, transient = true,
                             linger = delay > 0 and delay or nil }
@@ -128,9 +132,12 @@ lock.about.acquire = {
 }
 function lock.acquire(tx, args)
   if args.max_hold then tx:require_level(3, "max_hold") end
-  tx:check_kind(args.path, "lock")
-  tx:reserve(args.path, "holder")
   local holder <const> = args.path .. "/holder"
+  if tx:check_kind(args.path, "lock") and not tx:delay(holder) then -- no holder and no queue
+    tx:reserve(args.path)
+    return grant(tx, args, holder)
+  end
+  tx:reserve(args.path, "holder")
 
   if args.reentrant and held_by(tx, holder) == tx.session then
     tx:leave(args.path)
@@ -229,11 +236,12 @@ function lock.cancel(tx, args)
 end
 
 local function release(tx, path, token)
-  tx:check_kind(path, "lock", token)
-  local holder <const> = find_grant(tx, path, token)
-  if not holder then return false end
-
-  local data <const> = tx:get(holder)
+  local holder, data = path, tx:check_kind(path, "lock", token)
+  if not data then
+    holder = find_grant(tx, path, token)
+    if not holder then return false end
+    data = tx:get(holder)
+  end
   if data == "1" then
     tx:delete(holder, NO_DELAY)
     return true

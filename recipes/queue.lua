@@ -46,6 +46,10 @@ local ID_BYTES_MAX <const>, ERROR_BYTES_MAX <const> = 255, 1024
 local LEASE_MS_MIN <const>, TIME_MS_MAX <const> = 100, 366 * 24 * 3600000
 local MOVES_MAX <const> = 50 -- due items, and failed items, that one call moves
 local MOVED_BYTES_BESIDE_MAX <const> = 300000 -- in a transaction that also claims the largest value
+local COMPARED_MAX <const> = 500 -- due items whose priority one call reads
+-- With more, a call holds back its delivery and queues them first, for at most this long. A call with
+-- `try` cannot measure that, and goes by the number of delayed items.
+local SORT_MS_MAX <const>, SORTED_MAX <const> = 1000, 5000
 local WAIT_MS_MAX <const> = 60000 -- the wall clock may be set forward meanwhile
 local PAGE_MAX <const>, DUE_COUNTED_MAX <const> = 200, 1000
 local ABANDONED <const> = "the worker's lease on the item expired, or its session ended"
@@ -186,19 +190,23 @@ local function due_in(tx, node)
   return (tonumber(name_of(node):match("^%d+")) or 0) - tx:now()
 end
 
+local function move(tx, path, delayed)
+  local record <const> = record_of(tx, path, name_of(delayed)) or new_record(tx, path)
+  record.node = delayed:sub(#path + 1)
+  enqueue(tx, path, record, lift(tx, path, record))
+end
+
 -- Queues the delayed items that are due. Returns the bytes that it moved, and how long the caller
--- may wait before the next item is due.
+-- may wait before the next item is due, and the first due item that it left.
 local function move_due(tx, path)
   local bytes, moves, node = 0, 0, tx:first(path .. "/.meta/delayed")
   while node and due_in(tx, node) <= 0 and moves < MOVES_MAX do
     local sum <const> = plus_move(tx, bytes, node)
     if not sum then break end
-    local record <const> = record_of(tx, path, name_of(node)) or new_record(tx, path)
-    record.node = node:sub(#path + 1)
-    enqueue(tx, path, record, lift(tx, path, record))
+    move(tx, path, node)
     bytes, moves, node = sum, moves + 1, tx:next(node)
   end
-  return bytes, node and math.max(1, math.min(due_in(tx, node), WAIT_MS_MAX))
+  return bytes, node and math.max(1, math.min(due_in(tx, node), WAIT_MS_MAX)), node and due_in(tx, node) <= 0 and node
 end
 
 -- The record of an abandoned item whose attempt has failed. Nil if it is simply delivered next.
@@ -207,10 +215,36 @@ local function failed_record(tx, path, item)
   return record and not record.unused and record.node == item:sub(#path + 1) and record or nil
 end
 
+-- Queues the most urgent of the due items from `node` on, if it precedes all queued items. Returns the
+-- bytes moved in this call, and whether the most urgent due item is certain to be queued now.
+local function move_urgent(tx, path, node, bytes)
+  local first <const> = name_of(tx:first(path .. "/items") or "/")
+  local lowest, urgent = tonumber(first:match("^(%d%d%d)%-")) or PRIORITY_MAX + 1, nil
+  for _ = 1, COMPARED_MAX do
+    local priority <const> = (record_of(tx, path, name_of(node)) or {}).priority or PRIORITY
+    if priority < lowest then lowest, urgent = priority, node end
+    node = tx:next(node)
+    if node and due_in(tx, node) > 0 then node = nil end
+    if not node then break end
+  end
+  local sum <const> = urgent and plus_move(tx, bytes, urgent)
+  if sum then move(tx, path, urgent) end
+  return sum or bytes, not node and (sum or not urgent)
+end
+
+local function may_hold_back(tx, args, mine)
+  if tx.session == 0 then return false end
+  if args.try then return tx:count(args.path .. "/.meta/delayed") <= SORTED_MAX end
+  return not mine or tx:now() - tx:stat(mine).ctime < SORT_MS_MAX
+end
+
 -- Like find_item, for a queue with tracked items. The third result limits the caller's wait.
 -- The fourth is true if the call must commit its moves and run again.
-local function find_tracked(tx, path)
-  local bytes, within = move_due(tx, path)
+local function find_tracked(tx, path, args, mine)
+  local bytes, within, left = move_due(tx, path)
+  local is_sorted = true
+  if left then bytes, is_sorted = move_urgent(tx, path, left, bytes) end
+  if not is_sorted and may_hold_back(tx, args, mine) then return nil, nil, nil, true end
   local item, look = find_abandoned(tx, path)
   for moves = 0, MOVES_MAX do
     local record <const> = failed_record(tx, path, item)
@@ -312,7 +346,9 @@ local function serve(tx, args, give)
   local mine <const>, ahead <const> = tx:place(path)
   local tracked <const> = not ahead and has_tracked(tx, path)
   local item, look, within, unfinished = nil, nil, nil, nil
-  if not ahead then item, look, within, unfinished = (tracked and find_tracked or find_item)(tx, path) end
+  if not ahead then
+    item, look, within, unfinished = (tracked and find_tracked or find_item)(tx, path, args, mine)
+  end
   if look then look_from(tx, path, look) end
 
   if item then

@@ -26,6 +26,8 @@
 --               for changes does. It finds who went by the shares that miss somebody.
 --           G5  A member is marked down only after its deadline. While a member has a deadline, the
 --               group has a timer that is due by then, or within CHECK_GAP_MS of it.
+--           G6  A follower with a cursor is sent every member that has joined or changed since, or else
+--               the full list. Its list is therefore exact if it has the right length.
 -- Liveness  Who follows the group waits for <path>/members and <path>/.changes only,
 --           however many members there are.
 
@@ -39,6 +41,8 @@ local LOOKED_MAX <const> = 1000 -- members that one call looks at
 local CHANGES_MAX <const> = 1000 -- that are kept
 local GONE_MAX <const> = 100 -- members whose going one call records
 local SHARES <const> = 64
+local UNRECORDED_MAX <const>, UNRECORDED_BYTES_MAX <const> = 2000, 50000 -- IDs that a follower's call looks at
+local JOINS_MASK <const> = 0x7fffffff -- a node's cversion has 32 bits
 local TIMEOUT_MS_MIN <const>, TIMEOUT_MS_MAX <const> = 100, 24 * 3600000
 local CHECK_GAP_MS <const> = 50 -- between two checks of a group
 local TIMER_MS_MAX <const> = 60000 -- so that the timer of a group that is gone does not stay long
@@ -423,8 +427,132 @@ function registry.state(tx, args)
   return { members = tx:count(args.path .. "/members"), version = version_of(tx, args.path) }
 end
 
+-- The members that follow the ID `after`, and the last ID that it looked at if there are more.
+local function read_page(tx, path, after, limit, state)
+  local found <const>, looked, one = array {}, 0, nil
+  local at = after and member_of(path, after)
+  at = at and tx:next(at) or not at and tx:first(path .. "/members") or nil
+  while at and #found < limit and looked < LOOKED_MAX do
+    one = describe(tx, path, at:sub(#path + #"/members/" + 1))
+    if not state or one.state == state then found[#found + 1] = one end
+    at, looked = tx:next(at), looked + 1
+  end
+  return found, at and one.id
+end
+
+-- --- cursors ---
+
+-- A cursor describes the group as its follower last saw it:
+--   version  the group's version
+--   born     the czxid of <path>/members
+--   joins    how many nodes had been created in <path>/members
+--   change   the name of the newest change, or ""
+--   after    while the follower reads the full list: the last ID that it has
+local function cursor_now(tx, path)
+  local stat <const> = tx:stat(path .. "/members") or { czxid = 0, cversion = 0, numChildren = 0 }
+  return { version = version_of(tx, path), born = stat.czxid,
+           joins = (stat.cversion + stat.numChildren) // 2 & JOINS_MASK,
+           change = (tx:last(path .. "/.changes") or ""):match("/(%d+%-%d+)$", -42) or "" }
+end
+
+local function encode_cursor(cursor)
+  return ("%d:%d:%d:%s:%s"):format(cursor.version, cursor.born, cursor.joins, cursor.change, cursor.after or "")
+end
+
+local function decode_cursor(text)
+  local version, born, joins, change, after = text:match("^(%d+):(%d+):(%d+):([%d-]*):([^/]*)$")
+  if not version or #version > 19 or #born > 19 or #joins > 10 or #change > 41 then return nil end
+  return { version = tonumber(version), born = tonumber(born), joins = tonumber(joins), change = change,
+           after = after ~= "" and after or nil }
+end
+
+-- Adds a member's current record to the result, or its ID to `left`. Each ID is reported once.
+local function report(tx, path, id, result, reported)
+  if reported[id] then return end
+  reported[id] = true
+  if tx:exists(member_of(path, id)) then
+    table.insert(result.members, describe(tx, path, id))
+  else
+    table.insert(result.left, id)
+  end
+end
+
+-- Reports the members of up to `limit` recorded changes and advances the cursor over them.
+local function report_recorded(tx, path, cursor, limit, result, reported)
+  local directory <const> = path .. "/.changes/"
+  local node = tx:next(directory .. cursor.change)
+  for _ = 1, limit do
+    if not node then break end
+    local kind <const>, id <const> = tx:get(node):match("^(%l+) ([^/]+)")
+    if kind == "joined" then cursor.joins = cursor.joins + 1 & JOINS_MASK end
+    report(tx, path, id, result, reported)
+    cursor.change, node = node:sub(#directory + 1), tx:next(node)
+  end
+  result.more = node ~= nil
+end
+
+-- Reports the members whose session has ended and whom no call has recorded yet (G4). Returns false if
+-- that is too much for one call.
+local function report_unrecorded(tx, path, version, result, reported)
+  local share, looked, bytes = tx:first(path .. "/.known"), 0, 0
+  while share do
+    if tx:stat(share).pzxid > version then
+      local count <const>, ids <const> = read_share(tx, share)
+      if tx:count(share) ~= count then
+        looked, bytes = looked + count, bytes + #ids
+        if looked > UNRECORDED_MAX or bytes > UNRECORDED_BYTES_MAX then return false end
+        for id in ids:gmatch("[^/]+") do
+          if not tx:exists(member_of(path, id)) then report(tx, path, id, result, reported) end
+        end
+      end
+    end
+    share = tx:next(share)
+  end
+  return true
+end
+
+-- G6. Returns the changes since the cursor, and the next cursor; nil if the follower needs the full list.
+local function changes_since(tx, path, cursor, now, limit)
+  if cursor.born ~= now.born or cursor.change == "" then return nil end
+  if not tx:exists(path .. "/.changes/" .. cursor.change) then return nil end
+  local result <const>, reported <const> = { members = array {}, left = array {}, reset = false }, {}
+  report_recorded(tx, path, cursor, limit, result, reported)
+  if result.more then return result, cursor end
+  if cursor.joins ~= now.joins then return nil end -- a member was created without registry.join
+  return report_unrecorded(tx, path, cursor.version, result, reported) and result or nil, now
+end
+
+-- Returns a page of the full list, and the next cursor. The changes during the listing follow its last page.
+local function page_from(tx, path, cursor, now, limit)
+  local members <const>, after <const> = read_page(tx, path, cursor.after, limit)
+  local result <const> = { members = members, left = array {}, reset = cursor.after == nil,
+                           more = after ~= nil or cursor.version ~= now.version }
+  cursor.after = after
+  return result, cursor
+end
+
+local function follow(tx, args)
+  if args.state or args.after or args.version then
+    tx:fail("`cursor` cannot be combined with `state`, `after` or `version`",
+            { code = "bad_argument", argument = "cursor" })
+  end
+  local path <const>, limit <const> = args.path, args.limit or PAGE_MAX
+  local now <const>, cursor <const> = cursor_now(tx, path), decode_cursor(args.cursor)
+  local result, following
+  if cursor and cursor.after then
+    result, following = page_from(tx, path, cursor, now, limit)
+  elseif cursor and cursor.version == now.version then
+    return tx:wait(path .. "/members", path .. "/.changes")
+  elseif cursor then
+    result, following = changes_since(tx, path, cursor, now, limit)
+  end
+  if not result then result, following = page_from(tx, path, now, now, limit) end
+  result.cursor, result.version, result.count = encode_cursor(following), now.version, tx:count(path .. "/members")
+  return result
+end
+
 registry.about.list = {
-  doc = "Returns a page of the registry's members.",
+  doc = "Returns a page of the registry's members, or with `cursor` the members that have changed.",
   waits = true,
   args = {
     path = "path",
@@ -435,24 +563,24 @@ registry.about.list = {
     after = { "string?", doc = "The position at which the page starts. If the previous result has `more = true`, " ..
                                "pass its `after` field to get the next page." },
     limit = { "natural?", min = 1, max = PAGE_MAX, doc = "The maximum number of members to return (default 200)." },
+    cursor = { "string?", doc = "To follow the registry, pass `\"\"` and then the `cursor` field of each result. " ..
+                                "The call waits until something has changed." },
   },
-  result = { members = { "list", of = MEMBER }, version = "natural", more = "boolean", after = "string?" },
+  result = {
+    members = { "list", of = MEMBER }, version = "natural", more = "boolean", after = "string?", cursor = "string?",
+    reset = { "boolean?", doc = "With `cursor`: if true, discard your list before you apply this result." },
+    left = { "list?", of = "string", doc = "With `cursor`: the IDs to remove from your list." },
+    count = { "natural?", doc = "With `cursor`: the number of members. If `more` is false and your list has another " ..
+                                "length, start again with `\"\"`." },
+  },
 }
 function registry.list(tx, args)
   tx:check_kind(args.path, "registry")
-  local limit <const>, path <const> = args.limit or PAGE_MAX, args.path
-  local version <const> = version_of(tx, path)
-  if args.version == version then return tx:wait(path .. "/members", path .. "/.changes") end
-
-  local found <const>, looked, one = array {}, 0, nil
-  local at = args.after and member_of(path, args.after)
-  at = at and tx:next(at) or not at and tx:first(path .. "/members") or nil
-  while at and #found < limit and looked < LOOKED_MAX do
-    one = describe(tx, path, at:sub(#path + #"/members/" + 1))
-    if not args.state or one.state == args.state then found[#found + 1] = one end
-    at, looked = tx:next(at), looked + 1
-  end
-  return { members = found, version = version, more = at ~= nil, after = at and one.id }
+  if args.cursor then return follow(tx, args) end
+  local version <const> = version_of(tx, args.path)
+  if args.version == version then return tx:wait(args.path .. "/members", args.path .. "/.changes") end
+  local members <const>, after <const> = read_page(tx, args.path, args.after, args.limit or PAGE_MAX, args.state)
+  return { members = members, version = version, more = after ~= nil, after = after }
 end
 
 -- Is there a change behind this version that is not kept? The first of a group is number 0;

@@ -242,7 +242,130 @@ test("a group that was deleted and made again is listed anew", function(t)
   t:equal(changes(), "lost")
 end)
 
+-- --- cursors ---
+
+-- Applies a result of registry.list with a cursor, as the client libraries do. Returns true if the list is complete.
+local function apply(copy, result)
+  if result.reset then copy.members = {} end
+  for _, member in ipairs(result.members) do copy.members[member.id] = member end
+  for _, id in ipairs(result.left) do copy.members[id] = nil end
+  copy.cursor = result.cursor
+  if result.more then return false end
+  local count = 0
+  for _ in pairs(copy.members) do count = count + 1 end
+  if count ~= result.count then copy.cursor = "" end
+  return count == result.count
+end
+
+local function all_members(t, path)
+  local members <const>, after = {}, nil
+  repeat
+    local page <const> = t:query("registry.list", { path = path, after = after }).value
+    for _, member in ipairs(page.members) do members[member.id] = member end
+    after = page.after
+  until not page.more
+  return members
+end
+
+-- Returns a function that brings a copy up to date with queries, which cannot write, and checks it.
+-- That function returns how many records and IDs it received, and how many resets.
+local function cursor_follower(t, limit)
+  local copy <const> = { cursor = "" }
+  return function(between_pages)
+    local received, resets = 0, 0
+    repeat
+      local result <const> = t:query("registry.list", { path = "/g", cursor = copy.cursor, limit = limit }).value
+      received, resets = received + #result.members + #result.left, resets + (result.reset and 1 or 0)
+      if result.more and between_pages then between_pages() end
+    until apply(copy, result)
+    t:equal(copy.members, all_members(t, "/g"))
+    t:ok(t:session():start("registry.list", { path = "/g", cursor = copy.cursor }):waits())
+    return { received, resets }
+  end
+end
+
+test("a follower with a cursor receives only the members that have changed", function(t)
+  local s <const>, dying <const>, follow <const> = t:session(), t:session(), cursor_follower(t)
+  t:equal(follow(), { 0, 1 })
+  for i = 1, 450 do join(s, "m" .. i) end
+  t:equal(follow(), { 450, 1 })
+  join(dying, "d")
+  t:call("registry.update", { path = "/g", id = "m7", state = "down" })
+  t:call("registry.leave", { path = "/g", id = "m8" })
+  t:equal(follow(), { 3, 0 })
+  dying:close()
+  t:new_leader()
+  t:equal(follow(), { 1, 0 })
+  join(t:session(), "m9", { take_over = true })
+  t:equal(follow(), { 2, 0 })
+  s:close()
+  t:equal(follow(), { 448, 0 })
+end)
+
+test("a follower that is too far behind receives the full list", function(t)
+  local s <const>, follow <const> = t:session(), cursor_follower(t)
+  join(s, "a")
+  follow()
+  join(s, "b")
+  for _ = 1, 998 do join(s, "a") end
+  t:equal(follow()[2], 0)
+  join(s, "c")
+  for _ = 1, 1000 do join(s, "a") end
+  t:equal(follow(), { 3, 1 })
+end)
+
+test("a follower notices members that were created and deleted by hand", function(t)
+  local s <const>, follow <const> = t:session(), cursor_follower(t)
+  for _, id in ipairs { "a", "b", "c" } do join(s, id) end
+  follow()
+  s:delete("/g/members/a")
+  t:equal(follow()[2], 1)
+  s:delete("/g/members/b")
+  s:create("/g/members/x", "up 1", { ephemeral = true })
+  t:equal(follow()[2], 1)
+end)
+
+test("changes between the pages of a list are not lost", function(t)
+  local s <const>, changes = t:session(), 0
+  for i = 1, 9 do join(s, "m:é" .. i) end
+  local counts <const> = cursor_follower(t, 2)(function()
+    changes = changes + 1
+    if changes > 4 then return end
+    t:call("registry.leave", { path = "/g", id = "m:é" .. changes })
+    join(s, "a" .. changes)
+  end)
+  t:equal(counts[2], 1)
+end)
+
+test("a damaged cursor gives the full list, and a cursor takes no filter", function(t)
+  join(t:session(), "a")
+  for _, cursor in ipairs { "x", "1:2:3::", "1:2:3:4-5:", ("9"):rep(30) .. ":1:1::" } do
+    t:equal(t:call("registry.list", { path = "/g", cursor = cursor }).reset, true, cursor)
+  end
+  t:refused(t:start("registry.list", { path = "/g", cursor = "", state = "up" }), "cannot be combined")
+end)
+
 -- --- explorations ---
+
+explore("a follower with a cursor only ever completes the exact list", {
+  depth = 3, seeds = 200,
+  setup = function(t) t.model = { cursor = "" } end,
+  times = {},
+  faults = { "close", "expire" },
+  steps = {
+    join = function(c, pick)
+      c:start("registry.join", { path = "/group", id = pick { "a", "b", "c" }, take_over = true })
+    end,
+    drain = function(c) c:start("registry.update", { path = "/group", id = "a", state = "draining" }) end,
+    leave = function(c) c:start("registry.leave", { path = "/group", id = "b" }) end,
+    follow = function(_, _, t)
+      local args <const> = { path = "/group", cursor = t.model.cursor, limit = 1 }
+      local call <const> = t:session():start("registry.list", args)
+      if call:waits() or apply(t.model, call:value()) then t:equal(t.model.members, all_members(t, "/group")) end
+      t:ok(t.model.cursor ~= "", "the follower never has to start again")
+    end,
+  },
+})
 
 explore("a client that follows the changes sees exactly the members", {
   depth = 3, seeds = 300,

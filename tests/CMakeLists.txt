@@ -3,7 +3,8 @@
 file(GLOB unit_tests CONFIGURE_DEPENDS unit/*/t_*.c)
 add_library(tap STATIC lib/tap.c)
 target_include_directories(tap PUBLIC ${CMAKE_SOURCE_DIR})
-file(GLOB fakes CONFIGURE_DEPENDS lib/*.c)
+file(GLOB fakes CONFIGURE_DEPENDS lib/*.c lib/client/*.c lib/machine/*.c lib/paxos/*.c
+     lib/process/*.c lib/recipes/*.c lib/replica/*.c lib/server/*.c lib/storage/*.c)
 list(FILTER fakes EXCLUDE REGEX "lib/tap\\.c$")
 add_library(fakes STATIC ${fakes}) # once, not for each test
 target_link_libraries(fakes tap tl_server tl_cli)
@@ -15,8 +16,8 @@ foreach(source ${unit_tests})
   target_link_libraries(${name} fakes)
   add_test(NAME ${name} COMMAND ${name})
 endforeach()
-# These replace single functions of the server: lib/fake_service.h.
-foreach(name t_authenticate t_zookeeper_port)
+# These replace single functions of the server: lib/server/fake_service.h.
+foreach(name t_authenticate t_zookeeper_listings t_zookeeper_port)
   target_link_options(${name} PRIVATE LINKER:--allow-multiple-definition)
 endforeach()
 function(wrap_functions name)
@@ -27,7 +28,7 @@ wrap_functions(t_handshake_queue pthread_create pthread_join pthread_mutex_lock 
                pthread_mutex_destroy pthread_cond_signal pthread_cond_broadcast pthread_cond_wait
                pthread_cond_destroy setpriority sched_getaffinity tls_open tls_accept_drop)
 foreach(name t_backup_commands t_cluster_commands t_key_commands t_recipe_commands)
-  wrap_functions(${name} malloc calloc realloc free) # lib/fake_remote.h
+  wrap_functions(${name} malloc calloc realloc free) # lib/process/fake_remote.h
 endforeach()
 wrap_functions(t_key_commands credentials_take)
 wrap_functions(t_tls_library OPENSSL_init_ssl OPENSSL_cleanse SSL_new SSL_write_ex)

@@ -8,7 +8,6 @@
 set -eu
 cd "$(dirname "$0")/.."
 
-# The simulator first: it uses every core while the tests of processes wait.
 all_tests() {
     for file in tests/sim/*.sh tests/cluster/*/*.sh tests/cluster/*/*.py tests/project/*.sh \
         tests/unit/*/*.sh tests/unit/*/t_*.c; do
@@ -21,6 +20,23 @@ quick_tests() {
     all_tests | grep '^tests/\(unit\|sim\)/' |
         grep -vE '/(t_exhaust|t_log_flips|t_guardian|t_state_crash|t_disk_sweep|endless_input)\.'
     all_tests | grep -E '/(project/(layers|links|reference)|api/(waiting|protocol_basics)|clients/lua)\.'
+}
+
+# These are long, only compute and have no deadlines. In the whole suite they run at a low priority
+# beside the others, in the time in which the tests of processes wait.
+computing='^tests/sim/|/(find_library|guide|explore_built_in|t_exhaust|t_migration_undo|t_paxos_storm)\.'
+
+run_tests() { # JOBS FILES
+    jobs=$1 list=$2
+    set --
+    for file in $list; do
+        case "$file" in
+        *.c) set -- "$@" "$TIDELOCK_BUILD/tests/$(basename "$file" .c)" ;;
+        *) set -- "$@" "$file" ;;
+        esac
+    done
+    # shellcheck disable=SC2086  # a command, or nothing
+    ${launcher:-} prove --jobs "$jobs" --timer --exec tests/lib/exec.sh "$@"
 }
 
 select_tests() {
@@ -40,6 +56,7 @@ select_tests() {
 [ "$*" != quick ] || export SIM_SEEDS="${SIM_SEEDS:-100}" SCENARIO_SEEDS="${SCENARIO_SEEDS:-1}"
 [ $# -gt 0 ] || set -- all
 files=$(for name; do select_tests "$name"; done)
+[ -z "${TIDELOCK_TEST_EXCEPT:-}" ] || files=$(echo "$files" | grep -vE "$TIDELOCK_TEST_EXCEPT")
 part=${TIDELOCK_TEST_PART:-1/1}
 files=$(echo "$files" | awk -v k="${part%/*}" -v n="${part#*/}" '!seen[$0]++ && ++count % n == k % n')
 
@@ -63,18 +80,22 @@ case "$files" in
 *tests/cluster/upgrade/*) sh tests/upgrade/released.sh >/dev/null || true ;;
 esac
 
-set --
-for file in $files; do
-    case "$file" in
-    *.c) set -- "$@" "$TIDELOCK_BUILD/tests/$(basename "$file" .c)" ;;
-    *) set -- "$@" "$file" ;;
-    esac
-done
 # The failed rules are repeated at the end, where the reader of a long log looks first.
 export TIDELOCK_TEST_FAILURES="$TIDELOCK_BUILD/failures.log"
 : >"$TIDELOCK_TEST_FAILURES"
+status=0 beside=""
+if [ "$*" = all ] && echo "$files" | grep -qE "$computing" && echo "$files" | grep -qvE "$computing"; then
+    # A background job would ignore Ctrl-C without --default-signal.
+    launcher="env --default-signal nice" run_tests 1 "$(echo "$files" | grep -E "$computing")" \
+        >"$TIDELOCK_BUILD/computing.log" 2>&1 &
+    beside=$!
+    files=$(echo "$files" | grep -vE "$computing")
+fi
 # Tests of real processes mostly wait, so three of them fit on two cores.
-prove --jobs "${TIDELOCK_TEST_JOBS:-3}" --timer --exec tests/lib/exec.sh "$@" || {
-    cat "$TIDELOCK_TEST_FAILURES" >&2
-    exit 1
-}
+run_tests "${TIDELOCK_TEST_JOBS:-3}" "$files" || status=1
+if [ -n "$beside" ]; then
+    wait "$beside" || status=1
+    cat "$TIDELOCK_BUILD/computing.log"
+fi
+[ "$status" = 0 ] || cat "$TIDELOCK_TEST_FAILURES" >&2
+exit "$status"

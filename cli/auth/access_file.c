@@ -9,7 +9,7 @@
 #include "cli/common/report.h"
 #include "core/base/os_file.h"
 
-/* Of `sudo tidelock user add`: whoever typed that is to read the file. */
+/* Under sudo, makes the invoking user the file's owner, so that they can read it. */
 static void give_to_caller(int fd)
 {
     const char *user = getenv("SUDO_UID"), *group = getenv("SUDO_GID");
@@ -18,7 +18,8 @@ static void give_to_caller(int fd)
     if (geteuid() != 0 || user == NULL || group == NULL) return;
     if (!options_read_number(user, 0, INT32_MAX, &uid)) return;
     if (!options_read_number(group, 0, INT32_MAX, &gid)) return;
-    (void) !fchown(fd, (uid_t) uid, (gid_t) gid); /* else it stays root's */
+    (void) !fchown(fd, (uid_t) uid,
+                   (gid_t) gid); /* If this fails, root remains the owner. */
 }
 
 int user_access_file_make(const struct options *o, const char *name,
@@ -57,10 +58,10 @@ void user_access_file_drop(struct user_access_file *f)
     f->fd = -1;
 }
 
-/* A note may hold anything; in the file it is one line. */
+/* Writes the note as one comment line, replacing its control characters. */
 static void put_comment(struct buf *text, struct bytes note)
 {
-    buf_put_bytes_raw(text, BYTES_LIT("# "));
+    buf_put_text(text, "# ");
     for (size_t i = 0; i < note.len; i++) {
         buf_put_u8(text, note.ptr[i] < ' ' ? ' ' : note.ptr[i]);
     }
@@ -77,19 +78,18 @@ void user_access_put_servers(struct buf *text, const struct servers *s)
     if (s->count > 0) buf_put_u8(text, '\n');
 }
 
-static void put_access(struct buf *text, const struct user_access *a)
+void user_access_put(struct buf *text, const struct user_access *a)
 {
     buf_printf(text,
                "# Tidelock access file for %.*s. Keep it secret: it contains the "
                "user's credentials.\n",
-               (int) a->name.len, (const char *) a->name.ptr);
+               PRINTED(a->name));
     if (a->note.len > 0) put_comment(text, a->note);
     if (a->cluster.len > 0) {
-        buf_printf(text, "cluster = %.*s\n", (int) a->cluster.len,
-                   (const char *) a->cluster.ptr);
+        buf_printf(text, "cluster = %.*s\n", PRINTED(a->cluster));
     }
     user_access_put_servers(text, a->servers);
-    buf_printf(text, "key = %.*s\n", (int) a->key.len, (const char *) a->key.ptr);
+    buf_printf(text, "key = %.*s\n", PRINTED(a->key));
     buf_put_bytes_raw(text, a->ca);
 }
 
@@ -104,7 +104,7 @@ int user_access_file_fill(const struct options *o, struct user_access_file *f,
     struct buf text = { 0 };
     int status = CLI_OK;
 
-    put_access(&text, a);
+    user_access_put(&text, a);
     if (f->fd < 0) {
         status = report_write(o->command, buf_bytes(&text));
     } else {

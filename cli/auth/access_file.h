@@ -11,27 +11,29 @@
 #include "core/client/protocol/servers.h"
 
 struct user_access_file {
-    char path[PATH_MAX]; /* "-": standard output */
+    char path[PATH_MAX]; /* The path "-" means standard output. */
     int fd;
 };
 
 /* The content of the file. All members are borrowed. */
 struct user_access {
-    struct bytes name, note, cluster, key,
-        ca; /* note, cluster, ca: empty where there is none */
+    struct bytes name, note, cluster, key, ca; /* note, cluster and ca may be empty */
     const struct servers *servers;
 };
 
-/* Creates the empty file before the key exists, so that the key cannot be lost. The path
- * is --to, or NAME.access in the current directory. Prints any error, and returns the
- * exit status. */
+/* Creates the access file, still empty. Call it before requesting a key, because the server
+ * returns each key only once. The path is --to, or NAME.access in the current directory. Prints
+ * any error, and returns the exit status. */
 int user_access_file_make(const struct options *o, const char *name,
                           struct user_access_file *f);
 /* Writes the file, or deletes it if that fails. Returns the exit status. */
 int user_access_file_fill(const struct options *o, struct user_access_file *f,
                           const struct user_access *a);
+/* Appends the whole content of an access file to `text`. */
+void user_access_put(struct buf *text, const struct user_access *a);
 /* Appends the line `servers = ...`, unless the list is empty. */
 void user_access_put_servers(struct buf *text, const struct servers *s);
-void user_access_file_drop(struct user_access_file *f); /* if no key was created */
+/* Deletes the empty file if no key was written to it. */
+void user_access_file_drop(struct user_access_file *f);
 
 #endif

@@ -10,6 +10,7 @@
 #include "cli/commands.h"
 #include "cli/common/ask.h"
 #include "cli/common/credentials.h"
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
@@ -35,7 +36,7 @@ static void on_certificates(void *ctx, const msgpack_object *result)
 {
     struct refresh *r = ctx;
 
-    buf_put_bytes_raw(&r->ca, rpc_bytes(rpc_member(result, "ca")));
+    buf_put_bytes_raw(&r->ca, field_bytes(result, "ca"));
 }
 
 static int ask_cluster(const struct options *given, struct refresh *r)

@@ -23,7 +23,7 @@ struct output {
     struct buf content;
 };
 
-/* 0, or an errno; then the file is not there, or was there before. */
+/* Returns 0 or an errno. A failure leaves no new file behind. */
 static int write_new(const char *path, const struct output *f)
 {
     const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, f->mode);
@@ -37,7 +37,8 @@ static int write_new(const char *path, const struct output *f)
     return error;
 }
 
-/* The key of another CA that was written over could never be had back. */
+/* Creates the files in `folder`. Never overwrites a file, because it may hold the only copy of
+ * another CA's key. */
 static int write_files(const struct options *o, const char *folder,
                        const struct output *files, int count)
 {
@@ -63,7 +64,7 @@ static int write_files(const struct options *o, const char *folder,
     return CLI_OK;
 }
 
-/* As `cluster` of a server's configuration. */
+/* Validates a cluster name in the same way as the server's `cluster` setting. */
 static bool is_name(const char *cluster)
 {
     for (const char *at = cluster; *at != '\0'; at++) {
@@ -100,8 +101,8 @@ int cert_make(const struct options *o, const char *folder, const char *cluster,
     return status;
 }
 
-/* Joins the words from `first` on with commas. A valid host needs no quoting in a file name or
- * in JSON. */
+/* Validates the host arguments, starting at index `first`, and joins them with commas. Valid
+ * hosts are safe to use unescaped in file names and JSON. */
 static int take_hosts(const struct options *o, size_t first, struct buf *hosts)
 {
     enum { HOST_BYTES_MAX = 250 }; /* with ".pem", it must fit in a file name */

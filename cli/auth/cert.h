@@ -4,9 +4,10 @@
 
 #include "cli/common/options.h"
 
-#define CERT_SERVER "server.pem" /* key, certificate and CA: the same for all servers */
-#define CERT_CA     "ca.pem"     /* for clients; not secret */
-#define CERT_CA_KEY "ca.key"     /* signs this cluster's server certificates */
+/* All servers share this file, which contains their key, their certificate and the CA. */
+#define CERT_SERVER "server.pem"
+#define CERT_CA     "ca.pem" /* for clients; not secret */
+#define CERT_CA_KEY "ca.key" /* signs this cluster's server certificates */
 
 /* clang-format off */
 #define CERT_ISSUE_HELP                                                                     \

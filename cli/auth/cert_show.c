@@ -5,6 +5,7 @@
 #include "cli/auth/text_file.h"
 #include "cli/commands.h"
 #include "cli/common/broadcast.h"
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "core/base/escape.h"
@@ -101,16 +102,15 @@ static void put_file(struct cert_listing *l, const char *path)
 static void put_server(void *ctx, const msgpack_object *result)
 {
     struct cert_listing *l = ctx;
-    const uint64_t members = rpc_uint(rpc_member(result, "members"), 0);
+    const uint64_t members = field_uint(result, "members");
     struct buf pem = { 0 };
     char source[32];
 
     l->servers++;
     if (members > l->members) l->members = members;
-    snprintf(source, sizeof source, "server %u",
-             (unsigned) rpc_uint(rpc_member(result, "node"), 0));
-    buf_put_bytes_raw(&pem, rpc_bytes(rpc_member(result, "certificate")));
-    buf_put_bytes_raw(&pem, rpc_bytes(rpc_member(result, "ca")));
+    snprintf(source, sizeof source, "server %u", (unsigned) field_uint(result, "node"));
+    buf_put_bytes_raw(&pem, field_bytes(result, "certificate"));
+    buf_put_bytes_raw(&pem, field_bytes(result, "ca"));
     if (pem.len > 0) {
         put_source(l, source, buf_bytes(&pem));
     } else {
@@ -143,8 +143,7 @@ int command_cert_show(const struct options *o)
 
     if (o->words_count == 0) put_servers(&l);
     for (size_t i = 0; i < o->words_count; i++) put_file(&l, o->words[i]);
-    const int status = report_write(o->command, buf_bytes(&l.text));
+    const int status = report_print(o->command, &l.text);
 
-    buf_fini(&l.text);
     return l.status != CLI_OK ? l.status : status;
 }

@@ -42,9 +42,7 @@ static int apply(const struct options *o, const char *path,
         buf_printf(&text, ": %u CA%s added, %u removed\n", change->added,
                    change->added == 1 ? "" : "s", change->removed);
     }
-    status = report_write(o->command, buf_bytes(&text));
-    buf_fini(&text);
-    return status;
+    return report_print(o->command, &text);
 }
 
 /* No file is changed unless all of them are valid. */

@@ -7,17 +7,21 @@
 #include "cli/common/ask.h"
 #include "cli/common/clock.h"
 #include "cli/commands.h"
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "cli/auth/access_file.h"
+#include "cli/auth/own_overlaps.h"
 #include "core/access/key.h"
 #include "core/base/errors.h"
 #include "core/base/level.h"
 
-/* After a first start the leader may have lost sight of a server for a moment. */
+/* How long to retry raising the format level, and the pause between attempts. The leader of a
+ * new cluster may need this time to reach every server. */
 enum { MEET_MS = 5000, LOOK_US = 50000 };
 
-/* For these two codes, the server's explanation is complete and the code's own text misleads. */
+/* Prints an error and returns the exit status. For bad_params and in_use, prints only the
+ * server's message, because the usual explanation of these codes would mislead here. */
 static int fail(const struct options *o, int code, const char *message)
 {
     const char *name = error_name(code);
@@ -36,20 +40,14 @@ struct added {
     struct buf key, cluster, ca;
 };
 
-static void take_text(struct buf *to, const msgpack_object *from)
-{
-    buf_clear(to);
-    buf_put_bytes_raw(to, rpc_bytes(from));
-}
-
 static void on_added(void *ctx, const msgpack_object *result)
 {
     struct added *a = ctx;
 
-    a->number = rpc_uint(rpc_member(result, "number"), 0);
-    take_text(&a->key, rpc_member(result, "key"));
-    take_text(&a->cluster, rpc_member(result, "cluster"));
-    take_text(&a->ca, rpc_member(result, "ca"));
+    a->number = field_uint(result, "number");
+    buf_put_bytes_raw(&a->key, field_bytes(result, "key"));
+    buf_put_bytes_raw(&a->cluster, field_bytes(result, "cluster"));
+    buf_put_bytes_raw(&a->ca, field_bytes(result, "ca"));
 }
 
 static void added_fini(struct added *a)
@@ -60,7 +58,8 @@ static void added_fini(struct added *a)
     buf_fini(&a->ca);
 }
 
-/* What the servers tell of themselves, by id; or where this command has found one. */
+/* Lists the addresses that the servers advertise, or else the addresses that this command was
+ * given. */
 static void find_servers(const struct dial *d, struct servers *s)
 {
     s->count = 0;
@@ -74,39 +73,21 @@ static void find_servers(const struct dial *d, struct servers *s)
 
 static void ask_add(struct ask *a, const struct options *o)
 {
-    ask_init(a, o, METHOD_USER_ADD, true);
-    pack_cstr(&a->params, o->words[0]);
-    a->args_count = 1;
-    if (options_given(o, FLAG_ADMIN)) {
-        ask_option(a, "admin");
-        pack_bool(&a->options, true);
-    }
-    if (options_given(o, FLAG_NOTE)) {
-        ask_option(a, "note");
-        pack_cstr(&a->options, o->text[FLAG_NOTE]);
-    }
-    if (options_given(o, FLAG_CERT)) {
-        ask_option(a, "cert");
-        pack_cstr(&a->options, o->text[FLAG_CERT]);
-    }
-    if (options_given(o, FLAG_KEY_TTL)) {
-        ask_option(a, "ttl_ms");
-        pack_uint(&a->options, o->number[FLAG_KEY_TTL]);
-    }
+    ask_init_with(a, o, METHOD_USER_ADD, true, bytes_str(o->words[0]));
+    ask_switch(a, FLAG_ADMIN, "admin");
+    ask_text(a, FLAG_NOTE, "note");
+    ask_text(a, FLAG_CERT, "cert");
+    ask_number(a, FLAG_KEY_TTL, "ttl_ms");
 }
 
-/* A key that nobody has is taken back. */
+/* Deletes a new key that could not be delivered to the user. */
 static void take_back(const struct options *o, struct remote *remote, uint64_t number)
 {
     struct ask a;
 
-    ask_init(&a, o, METHOD_USER_REMOVE, true);
-    pack_cstr(&a.params, o->words[0]);
-    a.args_count = 1;
-    ask_option(&a, "key");
-    pack_uint(&a.options, number);
-    (void) ask_send(&a, remote, NULL, NULL);
-    ask_fini(&a);
+    ask_init_with(&a, o, METHOD_USER_REMOVE, true, bytes_str(o->words[0]));
+    ask_option_uint(&a, "key", number);
+    (void) ask_send_once(&a, remote, NULL, NULL);
 }
 
 static int tell_added(const struct options *o, const char *path, uint64_t number)
@@ -118,19 +99,13 @@ static int tell_added(const struct options *o, const char *path, uint64_t number
     if (o->json) {
         buf_printf(&text, "{\"name\":\"%s\",\"number\":%llu,\"file\":", o->words[0],
                    (unsigned long long) number);
-        if (path == NULL) {
-            buf_put_bytes_raw(&text, BYTES_LIT("null"));
-        } else {
-            json_put_string(&text, bytes_str(path));
-        }
-        buf_put_bytes_raw(&text, BYTES_LIT("}\n"));
+        if (path == NULL) buf_put_text(&text, "null");
+        else json_put_string(&text, bytes_str(path));
+        buf_put_text(&text, "}\n");
     } else if (path != NULL) {
         buf_printf(&text, "%s\n", path);
     }
-    const int status = report_write(o->command, buf_bytes(&text));
-
-    buf_fini(&text);
-    return status;
+    return report_print(o->command, &text);
 }
 
 static int write_file(const struct options *o, struct remote *remote,
@@ -166,33 +141,24 @@ static int write_file(const struct options *o, struct remote *remote,
     return tell_added(o, f->path, added->number);
 }
 
-/* --- users need what this version stores --- */
-
-struct user_levels {
-    uint64_t newest;
-};
+/* --- raising the format level for users --- */
 
 static void on_levels(void *ctx, const msgpack_object *result)
 {
-    struct user_levels *l = ctx;
-
-    l->newest = rpc_uint(rpc_member(result, "level_newest"), 1);
+    *(uint64_t *) ctx = rpc_uint(rpc_member(result, "level_newest"), 1);
 }
 
 static int ask_level_up(const struct options *o, struct remote *remote)
 {
-    struct user_levels levels = { 0 };
+    uint64_t newest = 0;
     struct ask a;
 
-    ask_init(&a, o, METHOD_STATUS, false);
-    int code = ask_send(&a, remote, on_levels, &levels);
-    ask_fini(&a);
-    if (code != 0 || levels.newest < LEVEL_0_2) return code != 0 ? code : ERR_NOT_ALL_READY;
+    int code = ask_plain(o, remote, METHOD_STATUS, on_levels, &newest);
+    if (code != 0 || newest < LEVEL_0_2) return code != 0 ? code : ERR_NOT_ALL_READY;
     ask_init(&a, o, METHOD_UPGRADE, false);
     pack_uint(&a.params, LEVEL_0_2);
     a.args_count = 1;
-    code = ask_send(&a, remote, NULL, NULL);
-    ask_fini(&a);
+    code = ask_send_once(&a, remote, NULL, NULL);
     if (code == 0 && !options_given(o, FLAG_QUIET)) {
         report_note(
             o->command,
@@ -202,8 +168,8 @@ static int ask_level_up(const struct options *o, struct remote *remote)
     return code;
 }
 
-/* Level 1 cannot store users. Never go above level 2 here: only that level can be rolled
- * back. */
+/* Sends the request to add a user. If the cluster is at format level 1, which cannot store
+ * users, raises it to level 2. Never go higher here: those levels cannot be rolled back. */
 static int send_add(const struct options *o, struct remote *remote, struct added *added)
 {
     const uint64_t until_ms = clock_now_ms() + MEET_MS;
@@ -235,6 +201,7 @@ static int add(const struct options *o, struct user_access_file *f)
     } else {
         status = write_file(o, &remote, f, &added);
     }
+    if (status == CLI_OK) own_overlaps_warn(o, &remote, true);
     added_fini(&added);
     remote_close(&remote);
     return status;
@@ -256,12 +223,13 @@ int command_user_add(const struct options *o)
                             "`servers = ...` line, the CA certificate, and the user's "
                             "certificate and private key");
     }
-    if (options_given(o, FLAG_CERT)) return add(o, NULL); /* there is no key */
+    /* A certificate needs no key file. */
+    if (options_given(o, FLAG_CERT)) return add(o, NULL);
     int status = user_access_file_make(o, o->words[0], &f);
 
     if (status != CLI_OK) return status;
     status = add(o, &f);
-    user_access_file_drop(&f); /* unless it was filled */
+    user_access_file_drop(&f); /* This does nothing if the key was written. */
     return status;
 }
 
@@ -274,17 +242,11 @@ int command_user_remove(const struct options *o)
     int code = remote_open(&remote, o, SESSION_TIMEOUT_DEFAULT_MS);
 
     if (code != 0) return ask_fail(o, code, remote.message);
-    ask_init(&a, o, METHOD_USER_REMOVE, true);
-    pack_cstr(&a.params, o->words[0]);
-    a.args_count = 1;
-    if (options_given(o, FLAG_KEY)) {
-        ask_option(&a, "key");
-        pack_uint(&a.options, o->number[FLAG_KEY]);
-    }
-    code = ask_send(&a, &remote, NULL, NULL);
+    ask_init_with(&a, o, METHOD_USER_REMOVE, true, bytes_str(o->words[0]));
+    ask_number(&a, FLAG_KEY, "key");
+    code = ask_send_once(&a, &remote, NULL, NULL);
     const int status = code == 0 ? CLI_OK : fail(o, code, remote.message);
 
-    ask_fini(&a);
     remote_close(&remote);
     return status;
 }

@@ -4,6 +4,7 @@
  * A server evaluates the rules, so users can check their own permissions. */
 #include "cli/commands.h"
 #include "cli/common/ask.h"
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "core/base/escape.h"
@@ -11,7 +12,7 @@
 
 struct verdict {
     bool can, is_user;
-    struct buf rule; /* that allowed or denied it; empty: none did */
+    struct buf rule; /* the deciding rule; empty if none matched */
     struct buf needs;
 };
 
@@ -32,7 +33,7 @@ static void put_text(struct buf *text, const char *name, const struct buf *value
 {
     buf_printf(text, ",\"%s\":", name);
     if (value->len == 0) {
-        buf_put_bytes_raw(text, BYTES_LIT("null"));
+        buf_put_text(text, "null");
     } else {
         json_put_string(text, buf_bytes(value));
     }
@@ -46,13 +47,12 @@ static int tell(const struct options *o, const struct verdict *v)
         buf_printf(&text, "{\"can\":%s", v->can ? "true" : "false");
         put_text(&text, "rule", &v->rule);
         put_text(&text, "needs", &v->needs);
-        buf_put_bytes_raw(&text, BYTES_LIT("}\n"));
+        buf_put_text(&text, "}\n");
     } else {
         put_yes_no(&text, v);
     }
-    const int status = report_write(o->command, buf_bytes(&text));
+    const int status = report_print(o->command, &text);
 
-    buf_fini(&text);
     if (status != CLI_OK) return status;
     return v->can ? CLI_OK : CLI_NOT_PERMITTED;
 }
@@ -61,11 +61,10 @@ static void on_verdict(void *ctx, const msgpack_object *result)
 {
     struct verdict *v = ctx;
 
-    v->can = rpc_is_true(rpc_member(result, "can"));
-    v->is_user =
-        rpc_member(result, "exists") == NULL || rpc_is_true(rpc_member(result, "exists"));
-    buf_put_bytes_raw(&v->rule, rpc_bytes(rpc_member(result, "rule")));
-    buf_put_bytes_raw(&v->needs, rpc_bytes(rpc_member(result, "needs")));
+    v->can = field_is_true(result, "can");
+    v->is_user = rpc_member(result, "exists") == NULL || field_is_true(result, "exists");
+    buf_put_bytes_raw(&v->rule, field_bytes(result, "rule"));
+    buf_put_bytes_raw(&v->needs, field_bytes(result, "needs"));
 }
 
 static int ask_verdict(const struct options *o, struct remote *remote, struct verdict *v)
@@ -81,9 +80,8 @@ static int ask_verdict(const struct options *o, struct remote *remote, struct ve
     pack_cstr(&a.params, o->words[o->words_count - 1]);
     a.args_count = 3;
     buf_fini(&right);
-    const int code = ask_send(&a, remote, on_verdict, v);
+    const int code = ask_send_once(&a, remote, on_verdict, v);
 
-    ask_fini(&a);
     if (code == ERR_BAD_PARAMS) return report_usage(o->command, "%s", remote->message);
     if (code != 0) return ask_fail(o, code, remote->message);
     if (v->is_user) return tell(o, v);

@@ -3,85 +3,27 @@
 
 #include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/common/json.h"
+#include "cli/common/fields.h"
 #include "cli/common/report.h"
 #include "core/base/escape.h"
 
-typedef void (*put_fn)(struct buf *text, const msgpack_object *item);
-
-struct user_printer {
-    struct buf text;
-    bool json;
-    const char *member; /* of the result: the list */
-    put_fn put;
-    uint32_t count;
-};
-
-static void put_each(struct buf *text, const msgpack_object *list, put_fn put)
-{
-    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < list->via.array.size; i++) put(text, &list->via.array.ptr[i]);
-}
-
-static void on_list(void *ctx, const msgpack_object *result)
-{
-    struct user_printer *p = ctx;
-    const msgpack_object *list =
-        result->type == MSGPACK_OBJECT_ARRAY ? result : rpc_member(result, p->member);
-
-    buf_clear(&p->text);
-    if (p->json) {
-        json_from_msgpack(&p->text, result);
-        buf_put_u8(&p->text, '\n');
-        return;
-    }
-    put_each(&p->text, list, p->put);
-}
-
-static int print(const struct options *o, enum method method, const char *member,
-                 put_fn put)
-{
-    struct user_printer p = { .json = o->json, .member = member, .put = put };
-    struct ask a;
-
-    ask_init(&a, o, method, false);
-    if (o->words_count > 0) {
-        ask_option(&a, "user");
-        pack_cstr(&a.options, o->words[0]);
-    }
-    const int status = ask_run(&a, on_list, &p, &p.text);
-
-    ask_fini(&a);
-    buf_fini(&p.text);
-    return status;
-}
-
 static void put_member(struct buf *text, const msgpack_object *item, const char *name)
 {
-    escape_put(text, rpc_bytes(rpc_member(item, name)));
+    escape_put(text, field_bytes(item, name));
 }
-
-/* --- list --- */
 
 static void put_key(struct buf *text, const msgpack_object *key)
 {
-    const uint64_t until = rpc_uint(rpc_member(key, "until_ms"), 0);
+    const uint64_t until = field_uint(key, "until_ms");
 
     buf_printf(text, "    key %llu created %s",
-               (unsigned long long) rpc_uint(rpc_member(key, "number"), 0),
-               report_time(rpc_uint(rpc_member(key, "created_ms"), 0)).text);
+               (unsigned long long) field_uint(key, "number"),
+               report_time(field_uint(key, "created_ms")).text);
     if (until != 0) buf_printf(text, ", until %s", report_time(until).text);
-    if (rpc_bytes(rpc_member(key, "note")).len > 0) {
+    if (field_bytes(key, "note").len > 0) {
         buf_printf(text, ": ");
         put_member(text, key, "note");
     }
-    buf_put_u8(text, '\n');
-}
-
-static void put_rule(struct buf *text, const msgpack_object *from)
-{
-    buf_put_text(text, "    ");
-    escape_put(text, rpc_bytes(from));
     buf_put_u8(text, '\n');
 }
 
@@ -89,16 +31,35 @@ static void put_user(struct buf *text, const msgpack_object *user)
 {
     put_member(text, user, "name");
     buf_put_u8(text, '\n');
-    put_each(text, rpc_member(user, "rules"), put_rule);
-    if (rpc_bytes(rpc_member(user, "problem")).len > 0) {
+    for (struct items each = field_items(user, "rules"); items_next(&each);) {
+        buf_put_text(text, "    ");
+        escape_put(text, rpc_bytes(each.item));
+        buf_put_u8(text, '\n');
+    }
+    if (field_bytes(user, "problem").len > 0) {
         buf_printf(text, "    WARNING: these rules do not work as written: ");
         put_member(text, user, "problem");
         buf_put_u8(text, '\n');
     }
-    put_each(text, rpc_member(user, "keys"), put_key);
+    for (struct items each = field_items(user, "keys"); items_next(&each);)
+        put_key(text, each.item);
+}
+
+static void print_users(void *ctx, const msgpack_object *result)
+{
+    const struct printer *p = ctx;
+    struct items users = { .array = result };
+
+    if (result->type != MSGPACK_OBJECT_ARRAY) users = field_items(result, "users");
+    ask_print_json(ctx, result);
+    while (!p->o->json && items_next(&users)) put_user(p->text, users.item);
 }
 
 int command_user_list(const struct options *o)
 {
-    return print(o, METHOD_USER_LIST, "users", put_user);
+    struct ask a;
+
+    ask_init(&a, o, METHOD_USER_LIST, false);
+    if (o->words_count > 0) ask_option_text(&a, "user", bytes_str(o->words[0]));
+    return ask_finish(&a, print_users);
 }

@@ -1,35 +1,38 @@
-/* user_refused.c -- `tidelock user refused`: lists the requests that were denied, or
- * that a closed server would have denied.
+/* user_refused.c -- `tidelock user refused`: lists denied requests. It also lists requests that
+ * would be denied if access were closed.
  *
- * Each server reports its own denials. If several servers report the same denial, they
- * refer to the same requests. */
+ * Each server reports its own denials. Identical entries from several servers describe the same
+ * requests, so their counts are not added up. */
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "cli/commands.h"
 #include "cli/common/broadcast.h"
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
+#include "core/access/rule.h"
 #include "core/base/escape.h"
 
-enum { DENIALS_MAX = 10000 };
+enum { DENIALS_MAX = 10000, SEQUENCE_DIGITS = 10 };
 
 struct refused_row {
-    struct buf
-        what; /* user, do, path and needs, each behind its length: the same request */
+    /* Identifies equal requests: user, do, path and needs, each with a length prefix. */
+    struct buf what;
     uint64_t key, time_ms, count;
     bool deny_rule; /* a deny rule blocks the request, so no allow rule would help */
 };
 
 struct refused_list {
-    const char *user; /* NULL: everybody's */
+    const char *user; /* NULL: all users */
     struct refused_row *at;
     size_t count;
 };
 
 static const char *const parts[] = { "user", "do", "path", "needs" };
 
-enum { PARTS = sizeof parts / sizeof parts[0] };
+enum { PART_USER, PART_DO, PART_PATH, PART_NEEDS, PARTS };
 
 static struct refused_row *find(struct refused_list *all, const struct buf *what,
                                 uint64_t key)
@@ -48,31 +51,88 @@ static struct refused_row *find(struct refused_list *all, const struct buf *what
 
 static void take(struct refused_list *all, const msgpack_object *from)
 {
-    const uint64_t time_ms = rpc_uint(rpc_member(from, "time_ms"), 0);
+    const uint64_t time_ms = field_uint(from, "time_ms");
     const uint64_t count = rpc_uint(rpc_member(from, "count"), 1);
     struct buf what = { 0 };
 
     if (all->user != NULL &&
-        !bytes_equal(rpc_bytes(rpc_member(from, "user")), bytes_str(all->user))) {
+        !bytes_equal(field_bytes(from, "user"), bytes_str(all->user))) {
         return;
     }
-    for (int i = 0; i < PARTS; i++)
-        buf_put_bytes(&what, rpc_bytes(rpc_member(from, parts[i])));
-    struct refused_row *r = find(all, &what, rpc_uint(rpc_member(from, "key"), 0));
+    for (int i = 0; i < PARTS; i++) buf_put_bytes(&what, field_bytes(from, parts[i]));
+    struct refused_row *r = find(all, &what, field_uint(from, "key"));
 
     if (r != NULL && time_ms > r->time_ms) r->time_ms = time_ms;
     if (r != NULL && count > r->count) r->count = count;
-    if (r != NULL) r->deny_rule |= rpc_is_true(rpc_member(from, "deny_rule"));
+    if (r != NULL) r->deny_rule |= field_is_true(from, "deny_rule");
     buf_fini(&what);
 }
 
 static void on_refused(void *ctx, const msgpack_object *result)
 {
-    const msgpack_object *list = rpc_member(result, "refused");
-
-    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < list->via.array.size; i++) take(ctx, &list->via.array.ptr[i]);
+    for (struct items each = field_items(result, "refused"); items_next(&each);)
+        take(ctx, each.item);
 }
+
+static void read_parts(const struct refused_row *r, struct bytes part[PARTS])
+{
+    struct reader what = reader_of(buf_bytes(&r->what));
+
+    for (int i = 0; i < PARTS; i++) part[i] = read_bytes(&what, SIZE_MAX);
+}
+
+/* --- one line for each suggested rule --- */
+
+/* Chooses the path for a suggested rule. A sequential node is replaced by its parent, so that
+ * the rule also covers later nodes. Other nodes and children of the root keep their path. */
+static struct bytes without_sequential_node(struct bytes path)
+{
+    size_t slash = 0, digits = 0;
+
+    for (size_t i = 0; i < path.len; i++) {
+        if (path.ptr[i] == '/') slash = i;
+        digits = isdigit(path.ptr[i]) ? digits + 1 : 0;
+    }
+    return digits >= SEQUENCE_DIGITS && slash > 0 ? bytes_of(path.ptr, slash) : path;
+}
+
+static void fold_row(struct refused_list *folded, const struct refused_row *r)
+{
+    struct buf what = { 0 }, rule = { 0 };
+    struct bytes part[PARTS];
+
+    read_parts(r, part);
+    const struct bytes path = without_sequential_node(part[PART_PATH]);
+
+    if (path.len < part[PART_PATH].len && part[PART_NEEDS].len > 0) {
+        buf_printf(&rule, "allow %.*s ", PRINTED(part[PART_DO]));
+        rule_put_path(&rule, path);
+        part[PART_PATH] = path;
+        part[PART_NEEDS] = buf_bytes(&rule);
+    }
+    for (int i = 0; i < PARTS; i++) buf_put_bytes(&what, part[i]);
+    struct refused_row *to = find(folded, &what, r->key);
+
+    if (r->time_ms > to->time_ms) to->time_ms = r->time_ms;
+    to->count += r->count;
+    to->deny_rule |= r->deny_rule;
+    buf_fini(&what);
+    buf_fini(&rule);
+}
+
+static void fold(struct refused_list *all)
+{
+    struct refused_list folded = { .user = all->user };
+
+    for (size_t i = 0; i < all->count; i++) {
+        fold_row(&folded, &all->at[i]);
+        buf_fini(&all->at[i].what);
+    }
+    free(all->at);
+    *all = folded;
+}
+
+/* --- the output --- */
 
 static int newest_first(const void *a, const void *b)
 {
@@ -114,15 +174,6 @@ static void put_plain(struct buf *text, const struct refused_row *r,
     buf_put_u8(text, '\n');
 }
 
-static void put(struct buf *text, const struct refused_row *r, bool json)
-{
-    struct reader what = reader_of(buf_bytes(&r->what));
-    struct bytes part[PARTS];
-
-    for (int i = 0; i < PARTS; i++) part[i] = read_bytes(&what, SIZE_MAX);
-    (json ? put_json : put_plain)(text, r, part);
-}
-
 int command_user_refused(const struct options *o)
 {
     struct refused_list all = { .user = o->words_count > 0 ? o->words[0] : NULL };
@@ -130,9 +181,13 @@ int command_user_refused(const struct options *o)
     int status = broadcast_request(o, METHOD_USER_REFUSED, on_refused, &all);
 
     if (o->json) buf_printf(&text, "{\"refused\":[");
+    else fold(&all);
     if (all.count > 0) qsort(all.at, all.count, sizeof *all.at, newest_first);
     for (size_t i = 0; i < all.count; i++) {
-        put(&text, &all.at[i], o->json);
+        struct bytes part[PARTS];
+
+        read_parts(&all.at[i], part);
+        (o->json ? put_json : put_plain)(&text, &all.at[i], part);
         buf_fini(&all.at[i].what);
     }
     if (o->json) buf_printf(&text, "]}\n");

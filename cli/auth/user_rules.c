@@ -5,8 +5,10 @@
  * it. */
 #include <stdio.h>
 
+#include "cli/auth/own_overlaps.h"
 #include "cli/common/ask.h"
 #include "cli/commands.h"
+#include "cli/common/fetch.h"
 #include "cli/common/report.h"
 #include "core/access/key.h"
 #include "core/access/principal.h"
@@ -15,69 +17,25 @@
 
 enum { TRIES = 10 };
 
-/* --- the text --- */
-
-struct user_text {
-    struct buf text;
-    uint64_t version;
-};
-
-static void on_text(void *ctx, const msgpack_object *result)
-{
-    struct user_text *t = ctx;
-
-    buf_clear(&t->text);
-    buf_put_bytes_raw(&t->text, rpc_bytes(rpc_member(result, "data")));
-    t->version = rpc_uint(rpc_member(rpc_member(result, "stat"), "version"), 0);
-}
-
-static void user_path(struct buf *path, struct bytes name)
-{
-    buf_clear(path);
-    buf_put_bytes_raw(path, BYTES_LIT(ACCESS_USERS "/"));
-    buf_put_bytes_raw(path, name);
-}
-
-static int user_text_read(const struct options *o, struct remote *remote, struct bytes name,
-                          struct user_text *t)
-{
-    struct buf path = { 0 };
-    struct ask a;
-
-    user_path(&path, name);
-    ask_init(&a, o, METHOD_GET, false);
-    pack_str(&a.params, buf_bytes(&path));
-    a.args_count = 1;
-    const int code = ask_send(&a, remote, on_text, t);
-
-    ask_fini(&a);
-    buf_fini(&path);
-    return code;
-}
-
-/* `creates`: the user has no node yet. */
+/* Set `creates` if the user has no node yet. */
 static int user_text_write(const struct options *o, struct remote *remote,
                            struct bytes text, uint64_t version, bool creates)
 {
     struct buf path = { 0 };
     struct ask a;
 
-    user_path(&path, bytes_str(o->words[0]));
+    buf_printf(&path, ACCESS_USERS "/%s", o->words[0]);
     ask_init(&a, o, creates ? METHOD_CREATE : METHOD_SET, true);
     pack_str(&a.params, buf_bytes(&path));
     pack_bin(&a.params, text.len > 0 ? text : BYTES_LIT(""));
     a.args_count = 2;
-    ask_option(&a, creates ? "parents" : "version");
-    if (creates) pack_bool(&a.options, true);
-    else pack_uint(&a.options, version);
-    const int code = ask_send(&a, remote, NULL, NULL);
+    if (creates) ask_option_true(&a, "parents");
+    else ask_option_uint(&a, "version", version);
+    const int code = ask_send_once(&a, remote, NULL, NULL);
 
-    ask_fini(&a);
     buf_fini(&path);
     return code;
 }
-
-/* --- the commands --- */
 
 static bool is_anybody(const struct options *o)
 {
@@ -90,22 +48,23 @@ struct rule_change {
     enum rules_edit_result result;
 };
 
-/* `anybody` has no key, so its first rule creates it. */
+/* Makes one attempt to edit the rules. Creates the user `anybody` if needed, because `user add`
+ * does not create that user. */
 static int change_once(const struct options *o, struct remote *remote,
                        struct rule_change *c)
 {
-    struct user_text t = { .version = 0 };
-    int code = user_text_read(o, remote, bytes_str(o->words[0]), &t);
+    struct fetched_node t = { 0 };
+    int code = fetch_node(o, remote, &t, ACCESS_USERS "/%s", o->words[0]);
     const bool creates = code == ERR_NO_NODE && is_anybody(o);
 
     if (code == 0 || creates) {
-        c->result = rules_edit(buf_bytes(&t.text), buf_bytes(&c->rule),
+        c->result = rules_edit(buf_bytes(&t.data), buf_bytes(&c->rule),
                                options_given(o, FLAG_REMOVE), &c->text);
         code = c->result != RULES_CHANGED
                    ? 0
                    : user_text_write(o, remote, buf_bytes(&c->text), t.version, creates);
     }
-    buf_fini(&t.text);
+    buf_fini(&t.data);
     return code;
 }
 
@@ -119,8 +78,9 @@ static int change_retrying(const struct options *o, struct remote *remote,
     return code;
 }
 
-/* `backup` and `monitor` are tried as recipe names first, because only the server knows whether
- * such a recipe exists. Returns false if the rule has no other spelling. */
+/* Replaces `backup` and `monitor` in the rule with @backup and @monitor. Returns false if
+ * nothing changed. This is only a fallback, because the server may have a recipe of that
+ * name. */
 static bool respell(struct rule_change *c)
 {
     const bool differs = rules_spell_cluster_words(buf_bytes(&c->rule), NULL, &c->text);
@@ -132,7 +92,8 @@ static bool respell(struct rule_change *c)
     return differs;
 }
 
-/* The server numbers the lines of the stored rules, which the command does not show. */
+/* Prints the server's validation error without its "line N:" prefix. The number refers to the
+ * stored rules, which the user does not see here. */
 static int report_invalid(const struct options *o, const char *message)
 {
     const char *line = strstr(message, "line ");
@@ -155,15 +116,16 @@ static int report_failure(const struct options *o, int code, const char *message
 struct role_reader {
     const struct options *o;
     struct remote *remote;
-    struct user_text role;
+    struct fetched_node role;
 };
 
 static bool read_role(void *ctx, struct bytes user, struct bytes *text)
 {
     struct role_reader *r = ctx;
 
-    if (user_text_read(r->o, r->remote, user, &r->role) != 0) return false;
-    *text = buf_bytes(&r->role.text);
+    if (fetch_node(r->o, r->remote, &r->role, ACCESS_USERS "/%.*s", PRINTED(user)) != 0)
+        return false;
+    *text = buf_bytes(&r->role.data);
     return true;
 }
 
@@ -181,12 +143,12 @@ static void warn_about_words(const struct options *o, const struct rules *rules,
                     "warning: the allow rule was stored, but deny rules take precedence: "
                     "`%.*s` still blocks the permission `%.*s` on this path. See "
                     "`tidelock user list %s`",
-                    (int) deny.len, (const char *) deny.ptr, (int) word.len,
-                    (const char *) word.ptr, o->words[0]);
+                    PRINTED(deny), PRINTED(word), o->words[0]);
     }
 }
 
-/* Such a rule is not rejected, because it applies once the deny rule is removed. */
+/* Warns if a deny rule blocks the new allow rule. The allow rule stays stored and takes effect
+ * once the deny rule is removed. */
 static void warn_if_blocked(const struct options *o, struct remote *remote,
                             const struct rule_change *c)
 {
@@ -203,18 +165,16 @@ static void warn_if_blocked(const struct options *o, struct remote *remote,
         rules_free(rules);
     }
     rule_reader_fini(&reader);
-    buf_fini(&roles.role.text);
+    buf_fini(&roles.role.data);
 }
 
 static int report_result(const struct options *o, const struct rule_change *c)
 {
     if (c->result == RULES_INVALID)
-        return report_usage(o->command, "%.*s", (int) c->text.len,
-                            (const char *) c->text.ptr);
+        return report_usage(o->command, "%.*s", PRINTED(c->text));
     if (c->result == RULES_NOT_FOUND) {
         report_note(o->command, "%s has no rule `%.*s`; see `tidelock user list %s`",
-                    o->words[0], (int) c->rule.len, (const char *) c->rule.ptr,
-                    o->words[0]);
+                    o->words[0], PRINTED(c->rule), o->words[0]);
         return CLI_NOT_FOUND;
     }
     if (is_anybody(o) && !options_given(o, FLAG_REMOVE) && c->rule.ptr[0] != 'd')
@@ -223,6 +183,12 @@ static int report_result(const struct options *o, const struct rule_change *c)
             "warning: this rule applies to every client that connects without a user key "
             "(every anonymous client)");
     return CLI_OK;
+}
+
+static bool may_add_ownership(const struct rule_change *c)
+{
+    return bytes_begin_with(buf_bytes(&c->rule), BYTES_LIT("allow own ")) ||
+           bytes_begin_with(buf_bytes(&c->rule), BYTES_LIT("like "));
 }
 
 static int change(const struct options *o, struct rule_change *c)
@@ -242,6 +208,8 @@ static int change(const struct options *o, struct rule_change *c)
         code == 0 ? report_result(o, c) : report_failure(o, code, remote.message);
 
     if (status == CLI_OK && !options_given(o, FLAG_REMOVE)) warn_if_blocked(o, &remote, c);
+    if (status == CLI_OK && !options_given(o, FLAG_REMOVE) && may_add_ownership(c))
+        own_overlaps_warn(o, &remote, false);
     remote_close(&remote);
     return status;
 }
@@ -250,8 +218,7 @@ static void put_words(struct buf *rule, const char *list)
 {
     struct bytes words = bytes_str(list), word;
 
-    while (rule_word(&words, &word))
-        buf_printf(rule, " %.*s", (int) word.len, (const char *) word.ptr);
+    while (rule_word(&words, &word)) buf_printf(rule, " %.*s", PRINTED(word));
 }
 
 static int change_rule(const struct options *o, const char *kind)

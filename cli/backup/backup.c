@@ -11,18 +11,11 @@
 #include "cli/common/report.h"
 #include "core/backup/census.h"
 
-/* --- what a backup says of itself --- */
-
-static void put_text(struct buf *text, const char *key, const char *value)
-{
-    buf_printf(text, "\"%s\":", key);
-    json_put_string(text, bytes_str(value));
-}
+/* --- a backup's metadata --- */
 
 static void put_json(struct buf *text, const struct backup_head *h)
 {
-    buf_put_u8(text, '{');
-    put_text(text, "cluster", h->cluster);
+    json_put_after(text, "{\"cluster\":", h->cluster);
     buf_printf(text,
                ",\"founding\":\"%016" PRIx64 "\",\"node\":%" PRIu32 ",\"slot\":%" PRIu64
                ",\"zxid\":%" PRIu64 ",\"time_ms\":%" PRId64 ",\"digest\":\"%016" PRIx64
@@ -31,20 +24,18 @@ static void put_json(struct buf *text, const struct backup_head *h)
                h->founding, h->node, h->slot, h->zxid, h->time_ms, h->digest,
                h->tally.nodes, h->tally.bytes, h->tally.quotas, h->level.number,
                h->level.recoveries);
-    put_text(text, "version", h->build);
-    buf_put_bytes_raw(text, BYTES_LIT(",\"members\":["));
+    json_put_after(text, "\"version\":", h->build);
+    buf_put_text(text, ",\"members\":[");
     for (uint32_t i = 0; i < h->roster.count; i++) {
         const struct member *m = &h->roster.at[i];
 
         buf_printf(text, "%s{\"id\":%" PRIu32 ",", i > 0 ? "," : "", m->id);
-        put_text(text, "kind", member_kind_name(m->kind));
-        buf_put_u8(text, ',');
-        put_text(text, "peer", m->peer);
-        buf_put_u8(text, ',');
-        put_text(text, "client", m->client);
+        json_put_after(text, "\"kind\":", member_kind_name(m->kind));
+        json_put_after(text, ",\"peer\":", m->peer);
+        json_put_after(text, ",\"client\":", m->client);
         buf_put_u8(text, '}');
     }
-    buf_put_bytes_raw(text, BYTES_LIT("]}\n"));
+    buf_put_text(text, "]}\n");
 }
 
 static void put_plain(struct buf *text, const struct backup_head *h)
@@ -71,9 +62,7 @@ static int tell(const struct options *o, const struct backup_head *h)
     struct buf text = { 0 };
 
     (o->json ? put_json : put_plain)(&text, h);
-    const int status = report_write(o->command, buf_bytes(&text));
-    buf_fini(&text);
-    return status;
+    return report_print(o->command, &text);
 }
 
 /* --- save --- */
@@ -117,6 +106,10 @@ int command_backup_save(const struct options *o)
     if (!folder && options_given(o, FLAG_BACKUP_KEEP)) {
         return report_usage(o->command, "--keep requires --dir");
     }
+    if (!folder &&
+        (options_given(o, FLAG_BACKUP_UPLOAD) || options_given(o, FLAG_BACKUP_EVERY))) {
+        return report_usage(o->command, "--upload and --every require --dir");
+    }
     if (options_given(o, FLAG_BACKUP_ARCHIVE) && !options_given(o, FLAG_BACKUP_KEEP)) {
         return report_usage(o->command, "--archive requires --dir and --keep");
     }
@@ -148,11 +141,7 @@ static int read_all(struct backup_file *f, struct census *c)
 
         while (backup_cell_next(&r, &key, &value)) {
             const int code = census_add(c, key, value);
-            if (code == 0) continue;
-            (void) records_refuse(&f->in.records,
-                                  "the backup is corrupt: it contains a node that cannot "
-                                  "be read");
-            return backup_file_fail(f, code);
+            if (code != 0) return backup_file_fail_node(f, code);
         }
     }
     return status;
@@ -176,7 +165,7 @@ static int judge_tally(struct backup_file *f, const struct census *c)
     return backup_file_fail(f, records_refuse(&f->in.records, why));
 }
 
-/* The quotas' counts take a second reading. */
+/* Checking the usage of quotas needs a second pass over the file. */
 static int judge_quotas(const struct options *o, struct census *c)
 {
     struct backup_file f;
@@ -191,7 +180,7 @@ static int judge_quotas(const struct options *o, struct census *c)
         snprintf(why, sizeof why,
                  "the recorded usage of the quota on %.*s does not match the nodes in the "
                  "backup",
-                 (int) path.len, (const char *) path.ptr);
+                 PRINTED(path));
         status = backup_file_fail(&f, records_refuse(&f.in.records, why));
     }
     buf_fini(&path);

@@ -13,19 +13,18 @@
 #include "cli/common/report.h"
 #include "core/backup/census.h"
 #include "core/base/errors.h"
-#include "core/base/utf8.h"
 
 enum { FLUSH_BYTES = 65536 };
 
-/* The nodes of one backup, one by one. */
+/* An iterator over the nodes of one backup. */
 struct nodes {
     struct backup_file file;
     struct reader cells;
-    struct bytes key; /* of the node at hand; ptr NULL: there are no more */
+    struct bytes key; /* the current node's key; ptr is NULL at the end */
     struct node node;
 };
 
-/* Returns 0, or the exit status of what was told. */
+/* Returns 0, or prints the error and returns the exit status. */
 static int nodes_next(struct nodes *n)
 {
     struct bytes cells, value;
@@ -35,11 +34,7 @@ static int nodes_next(struct nodes *n)
         while (backup_cell_next(&n->cells, &n->key, &value)) {
             if (n->key.ptr[0] != 'n') continue;
             code = node_decode(value, &n->node);
-            if (code == 0) return 0;
-            (void) records_refuse(&n->file.in.records,
-                                  "the backup is corrupt: it contains a node that cannot "
-                                  "be read");
-            return backup_file_fail(&n->file, code);
+            return code == 0 ? 0 : backup_file_fail_node(&n->file, code);
         }
         n->key = (struct bytes){ 0 };
         code = backup_file_next(&n->file, &cells);
@@ -83,8 +78,7 @@ static int put_change(struct diff *d, struct bytes key, char sign, const char *w
         json_put_string(&d->text, buf_bytes(&d->path));
         buf_put_u8(&d->text, '}');
     } else {
-        buf_printf(&d->text, "%c %.*s\n", sign, (int) d->path.len,
-                   (const char *) d->path.ptr);
+        buf_printf(&d->text, "%c %.*s\n", sign, PRINTED(d->path));
     }
     d->count++;
     if (d->text.len < FLUSH_BYTES) return 0;
@@ -93,7 +87,7 @@ static int put_change(struct diff *d, struct bytes key, char sign, const char *w
     return status;
 }
 
-/* Whoever reads the node finds something else; that it got children is told by these. */
+/* Ignores changes to the list of children, because each child is reported separately. */
 static bool is_changed(const struct node *a, const struct node *b)
 {
     if (a->czxid != b->czxid || a->owner != b->owner) return true;
@@ -127,7 +121,7 @@ static int diff_all(struct diff *d)
     while (status == 0 && (d->before.key.ptr != NULL || d->after.key.ptr != NULL)) {
         status = diff_step(d);
     }
-    if (d->o->json) buf_put_bytes_raw(&d->text, BYTES_LIT("]\n"));
+    if (d->o->json) buf_put_text(&d->text, "]\n");
     return status != 0 ? status : report_write(d->o->command, buf_bytes(&d->text));
 }
 
@@ -162,18 +156,11 @@ static int print_data(const struct options *o, struct bytes data)
         buf_put_bytes_raw(&text, data);
         if (isatty(STDOUT_FILENO) == 1) buf_put_u8(&text, '\n');
     } else {
-        const bool readable = utf8_is_text(data);
-
-        buf_put_bytes_raw(&text, BYTES_LIT("{\"path\":"));
-        json_put_string(&text, bytes_str(o->words[1]));
-        buf_printf(&text, ",\"%s\":", readable ? "data" : "data_base64");
-        if (data.ptr == NULL) buf_put_bytes_raw(&text, BYTES_LIT("null"));
-        else (readable ? json_put_string : json_put_base64)(&text, data);
-        buf_put_bytes_raw(&text, BYTES_LIT("}\n"));
+        json_put_after(&text, "{\"path\":", o->words[1]);
+        json_put_data_member(&text, data);
+        buf_put_text(&text, "}\n");
     }
-    const int status = report_write(o->command, buf_bytes(&text));
-    buf_fini(&text);
-    return status;
+    return report_print(o->command, &text);
 }
 
 int command_backup_get(const struct options *o)

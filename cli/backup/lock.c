@@ -1,17 +1,26 @@
 #include "cli/backup/lock.h"
 
+#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "cli/common/ask.h"
 #include "cli/common/clock.h"
+#include "cli/common/fetch.h"
+#include "cli/common/fields.h"
+#include "cli/common/interrupt.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
+#include "core/base/hash.h"
 
 enum {
-    SESSION_MS = 10000, /* how long a holder that was killed delays the others */
+    /* The session timeout. If the lock holder is killed, its lock is released after this
+     * time. */
+    SESSION_MS = 10000,
     RETRY_MS = 250,
+    /* Failures on different machines within this period count as one failure. */
+    SAME_RUN_MS = 5 * 60 * 1000,
 };
 
 static int create(struct backup_lock *t, const char *path, const char *text, bool ephemeral)
@@ -22,11 +31,8 @@ static int create(struct backup_lock *t, const char *path, const char *text, boo
     pack_cstr(&a.params, path);
     pack_bin(&a.params, bytes_str(text));
     a.args_count = 2;
-    ask_option(&a, ephemeral ? "ephemeral" : "parents");
-    pack_bool(&a.options, true);
-    const int code = ask_send(&a, &t->remote, NULL, NULL);
-    ask_fini(&a);
-    return code;
+    ask_option_true(&a, ephemeral ? "ephemeral" : "parents");
+    return ask_send_once(&a, &t->remote, NULL, NULL);
 }
 
 static int set(struct backup_lock *t, const char *path, const char *text)
@@ -37,27 +43,20 @@ static int set(struct backup_lock *t, const char *path, const char *text)
     pack_cstr(&a.params, path);
     pack_bin(&a.params, bytes_str(text));
     a.args_count = 2;
-    const int code = ask_send(&a, &t->remote, NULL, NULL);
-    ask_fini(&a);
-    return code;
+    return ask_send_once(&a, &t->remote, NULL, NULL);
 }
 
 static void on_stat(void *ctx, const msgpack_object *result)
 {
-    *(uint64_t *) ctx = rpc_uint(rpc_member(rpc_member(result, "stat"), "mzxid"), 0);
+    *(uint64_t *) ctx = field_uint(rpc_member(result, "stat"), "mzxid");
 }
 
 /* *mzxid is 0 if the node does not exist. */
 static int read_mzxid(struct backup_lock *t, const char *path, uint64_t *mzxid)
 {
-    struct ask a;
-
     *mzxid = 0;
-    ask_init(&a, t->o, METHOD_STAT, false);
-    pack_cstr(&a.params, path);
-    a.args_count = 1;
-    const int code = ask_send(&a, &t->remote, on_stat, mzxid);
-    ask_fini(&a);
+    const int code =
+        ask_about(t->o, &t->remote, METHOD_STAT, bytes_str(path), on_stat, mzxid);
     return code == ERR_NO_NODE ? 0 : code;
 }
 
@@ -111,29 +110,93 @@ int backup_lock_take(struct backup_lock *t, const struct options *o, bool *saved
     code = lock_or_await_backup(t, saved);
     if (code == 0 && !*saved) {
         remote_hold(&t->remote);
+        t->held = true;
         return 0;
+    }
+    if (code == ERR_DISK_FULL) {
+        report_note(o->command,
+                    "the cluster's disks are full, so this backup is taken without "
+                    "coordination with the other machines");
+        code = 0;
     }
     const int status = code == 0 ? 0 : ask_fail(o, code, t->remote.message);
     remote_close(&t->remote);
     return status;
 }
 
-static int record(struct backup_lock *t, const char *text)
-{
-    const int code = set(t, BACKUP_LAST, text);
+/* --- the records (last_backup.h) --- */
 
-    return code == ERR_NO_NODE ? create(t, BACKUP_LAST, text, false) : code;
+struct record {
+    uint64_t mzxid, time_ms, period_s, failures, host;
+};
+
+/* Returns a zeroed record if the node cannot be read. */
+static struct record read_record(struct backup_lock *t, const char *path)
+{
+    struct fetched_node n = { 0 };
+
+    if (fetch_node(t->o, &t->remote, &n, "%s", path) != 0) return (struct record){ 0 };
+    const struct bytes json = buf_bytes(&n.data);
+    const struct record r = { .mzxid = n.mzxid,
+                              .time_ms = last_backup_number(json, "time_ms"),
+                              .period_s = last_backup_number(json, "period_s"),
+                              .failures = last_backup_number(json, "failures"),
+                              .host = last_backup_number(json, "host") };
+
+    buf_fini(&n.data);
+    return r;
 }
 
-/* The session can expire while a slow disk syncs the file, so a failure is retried in a new
- * session. */
+static int write_record(struct backup_lock *t, const char *path, const char *text)
+{
+    const int code = set(t, path, text);
+
+    return code == ERR_NO_NODE ? create(t, path, text, false) : code;
+}
+
+/* Records a successful backup. Keeps the recorded backup interval unless --every is given. */
+static int record_backup(struct backup_lock *t, const char *members)
+{
+    uint64_t period_s = options_number(t->o, FLAG_BACKUP_EVERY, 0) / 1000;
+    char text[1024];
+
+    if (period_s == 0) period_s = read_record(t, BACKUP_LAST).period_s;
+    snprintf(text, sizeof text, "{%.900s,\"period_s\":%" PRIu64 "}", members, period_s);
+    return write_record(t, BACKUP_LAST, text);
+}
+
+/* Records a failed backup. Errors are ignored, because the growing age of the latest backup
+ * also reveals the problem. */
+static void record_failure(struct backup_lock *t)
+{
+    const struct record before = read_record(t, BACKUP_FAILED);
+    const bool continues = before.mzxid > read_record(t, BACKUP_LAST).mzxid;
+    const uint64_t now_ms = clock_utc_ms();
+    char name[256] = "", text[128];
+
+    (void) gethostname(name, sizeof name - 1);
+    const uint64_t host = (uint32_t) hash_bytes(bytes_str(name), 0);
+
+    if (continues && host != before.host && now_ms < before.time_ms + SAME_RUN_MS) return;
+    snprintf(text, sizeof text,
+             "{\"time_ms\":%" PRIu64 ",\"failures\":%" PRIu64 ",\"host\":%" PRIu64 "}",
+             now_ms, continues ? before.failures + 1 : 1, host);
+    (void) write_record(t, BACKUP_FAILED, text);
+}
+
+/* If recording the backup fails, retries in a new session. The first session may have expired
+ * while a slow disk synced the file. */
 void backup_lock_end(struct backup_lock *t, const char *text)
 {
-    int code = text == NULL ? 0 : record(t, text);
+    int code = text == NULL ? 0 : ERR_DISK_FULL;
 
-    remote_close(&t->remote);
+    if (t->held) {
+        if (text != NULL) code = record_backup(t, text);
+        else if (interrupt_came() == 0) record_failure(t);
+        remote_close(&t->remote);
+    }
     if (code != 0 && remote_open(&t->remote, t->o, SESSION_MS) == 0) {
-        code = record(t, text);
+        code = record_backup(t, text);
         remote_close(&t->remote);
     }
     if (code != 0) {

@@ -2,7 +2,10 @@
  *
  * The holder owns the ephemeral node BACKUP_TAKER, and updates BACKUP_LAST before it
  * releases that node. The other machines wait. If BACKUP_LAST is unchanged afterwards,
- * the holder has failed and one of them takes the backup. */
+ * the holder has failed and one of them takes the backup.
+ *
+ * A cluster with full disks cannot grant the lock. It needs a backup all the more, so the backup
+ * is then taken without the lock. */
 #ifndef CLI_BACKUP_LOCK_H
 #define CLI_BACKUP_LOCK_H
 
@@ -13,14 +16,16 @@
 
 struct backup_lock {
     const struct options *o;
-    struct remote remote; /* with the session that holds the lock */
+    struct remote remote; /* This connection's session holds the lock. */
+    bool held;            /* If this is false, `remote` is closed. */
 };
 
-/* Returns 0, and sets *saved if another client has completed a backup meanwhile. On
- * failure, prints the error and returns the exit status. Call backup_lock_end() after a
- * result of 0 with *saved false. */
+/* Waits for the lock. Sets *saved if another client completed a backup during the wait.
+ * Otherwise the caller takes the backup and then calls backup_lock_end(). Returns 0, or prints
+ * the error and returns the exit status. After an error, do not call backup_lock_end(). */
 int backup_lock_take(struct backup_lock *t, const struct options *o, bool *saved);
-/* Releases the lock. If `text` is not NULL, records the completed backup with that text. */
+/* Records the backup as completed and releases the lock. `text` contains the JSON members of
+ * the record. If `text` is NULL, a failure is recorded instead. */
 void backup_lock_end(struct backup_lock *t, const char *text);
 
 #endif

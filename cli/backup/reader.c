@@ -23,6 +23,13 @@ int backup_file_fail(struct backup_file *f, int code)
     return report_error(f->o->command, code, detail);
 }
 
+int backup_file_fail_node(struct backup_file *f, int code)
+{
+    (void) records_refuse(&f->in.records,
+                          "the backup is corrupt: it contains a node that cannot be read");
+    return backup_file_fail(f, code);
+}
+
 int backup_file_open(struct backup_file *f, const struct options *o, const char *name)
 {
     const bool is_input = strcmp(name, "-") == 0;

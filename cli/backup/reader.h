@@ -14,10 +14,15 @@ struct backup_file {
     struct progress progress;
 };
 
-/* All return 0, or print the file name, offset and cause and return the exit status. */
+/* On failure, these functions print the file name, the offset and the cause, and return the
+ * exit status. Otherwise they return 0. */
 int backup_file_open(struct backup_file *f, const struct options *o, const char *name);
-int backup_file_next(struct backup_file *f, struct bytes *cells); /* as backup_next() */
-int backup_file_fail(struct backup_file *f, int code);            /* f->in.records.why */
-void backup_file_close(struct backup_file *f); /* it may be closed already, or zeroed */
+/* Reads the next chunk of entries, like backup_next(). */
+int backup_file_next(struct backup_file *f, struct bytes *cells);
+/* Reports the error in f->in.records.why. */
+int backup_file_fail(struct backup_file *f, int code);
+/* Reports that a node in the backup cannot be decoded. */
+int backup_file_fail_node(struct backup_file *f, int code);
+void backup_file_close(struct backup_file *f); /* `f` may be zeroed or already closed. */
 
 #endif

@@ -35,19 +35,73 @@ static int64_t period_at(int64_t time, uint32_t seconds)
     return (seconds == WEEK ? time + 3 * DAY : time) / seconds;
 }
 
-void retention_choose(const struct retention_rules *rules, const int64_t *times,
-                      size_t count, bool *kept)
+void retention_choose(const struct retention_rules *rules, struct retention_backup *all,
+                      size_t count)
 {
-    memset(kept, 0, count * sizeof *kept);
+    for (size_t i = 0; i < count; i++) all[i].kept = false;
     for (size_t rule = 0; rule < rules->count; rule++) {
         const uint32_t seconds = rules->at[rule].seconds;
         uint32_t left = rules->at[rule].count;
 
         for (size_t i = 0; i < count && left > 0; i++) {
-            if (i > 0 && period_at(times[i], seconds) == period_at(times[i - 1], seconds))
+            if (i > 0 &&
+                period_at(all[i].time, seconds) == period_at(all[i - 1].time, seconds))
                 continue;
-            kept[i] = true;
+            all[i].kept = true;
             left--;
         }
+    }
+}
+
+static int64_t longest_reach(const struct retention_rules *rules)
+{
+    int64_t longest = 0;
+
+    for (size_t i = 0; i < rules->count; i++) {
+        const int64_t reach = (int64_t) rules->at[i].count * rules->at[i].seconds;
+
+        if (reach > longest) longest = reach;
+    }
+    return longest;
+}
+
+static double share_lost(uint64_t before, uint64_t after)
+{
+    return after < before ? (double) (before - after) / (double) before : 0;
+}
+
+/* The fraction of nodes or bytes that was lost between backup `i` and the next newer backup. */
+static double loss_after(const struct retention_backup *all, size_t i)
+{
+    const double nodes = share_lost(all[i].nodes, all[i - 1].nodes);
+    const double bytes = share_lost(all[i].bytes, all[i - 1].bytes);
+
+    return nodes > bytes ? nodes : bytes;
+}
+
+/* If two losses are equal, the newer one counts as larger. */
+static bool is_among_largest_losses(const struct retention_backup *all, size_t count,
+                                    size_t i)
+{
+    const double loss = loss_after(all, i);
+    size_t larger = 0;
+
+    if (loss * 100 < RETENTION_LOSS_PERCENT) return false;
+    for (size_t other = 1; other < count && larger < RETENTION_LOSSES_MAX; other++)
+        larger +=
+            other < i ? loss_after(all, other) >= loss : loss_after(all, other) > loss;
+    return larger < RETENTION_LOSSES_MAX;
+}
+
+/* Keeps the backups on both sides of a large drop in size. Later runs need both to detect the
+ * drop again. */
+void retention_keep_before_accidents(const struct retention_rules *rules, int64_t now,
+                                     struct retention_backup *all, size_t count)
+{
+    while (count > 0 && now - all[count - 1].time >= longest_reach(rules)) count--;
+    for (size_t i = 0; i < count; i++) {
+        if (i < RETENTION_RECENT_MAX && now - all[i].time < DAY) all[i].kept = true;
+        if (i > 0 && is_among_largest_losses(all, count, i))
+            all[i].kept = all[i - 1].kept = true;
     }
 }

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "cli/common/clock.h"
+#include "cli/common/fields.h"
 #include "cli/common/probe.h"
 #include "cli/common/progress.h"
 #include "cli/common/remote.h"
@@ -18,8 +19,9 @@
 #include "core/base/errors.h"
 
 enum {
-    SPEED = 32000,  /* bytes in a millisecond */
-    ASK_MS = 10000, /* for one chunk: a lagging server may have to be waited for */
+    SPEED = 32000, /* bytes per millisecond */
+    /* The timeout for one chunk is long enough for a lagging server to catch up. */
+    ASK_MS = 10000,
     PROBE_MS = 2000,
     TRIES_MAX = 5,
 };
@@ -33,13 +35,12 @@ struct saving {
     struct progress progress;
     uint64_t slot, nodes, cells_begun_ms;
     bool more;
-    int code; /* of an answer that makes no sense */
+    int code; /* set if a response is invalid */
 };
 
-/* --- which server --- */
+/* --- choosing a server --- */
 
-/* The most is left to others by one that does not lead; among those the one that has most.
- */
+/* Prefers a follower, to spare the leader, and then the most up-to-date server. */
 static bool is_better(const struct probe *a, const struct probe *b)
 {
     const bool leads = a->leader == a->node, other_leads = b->leader == b->node;
@@ -64,8 +65,8 @@ static int choose(const struct options *o, struct servers *servers, unsigned ski
         if (!found || is_better(&probes[i], &probes[*best])) *best = i;
         found = true;
     }
-    if (!found) return report_error(o->command, ERR_UNREACHABLE, o->servers);
-    for (size_t i = *best; skip > 0; skip--) { /* the last try failed with the best */
+    if (!found) return probe_report_failure(o->command, probes, servers);
+    for (size_t i = *best; skip > 0; skip--) { /* skip the servers that have failed */
         do i = (i + 1) % servers->count;
         while (probes[i].node == 0);
         *best = i;
@@ -75,7 +76,7 @@ static int choose(const struct options *o, struct servers *servers, unsigned ski
 
 static int open_server(struct saving *s, unsigned tries)
 {
-    static char name[SERVER_TEXT_MAX]; /* it is read as long as the connection is open */
+    static char name[SERVER_TEXT_MAX]; /* must outlive the connection */
     static struct servers servers;
     size_t best = 0;
     const int status = choose(s->o, &servers, tries, &best);
@@ -89,15 +90,15 @@ static int open_server(struct saving *s, unsigned tries)
     return 0;
 }
 
-/* --- what it says --- */
+/* --- responses --- */
 
 static void on_head(void *ctx, const msgpack_object *result)
 {
     struct saving *s = ctx;
-    const struct bytes head = rpc_bytes(rpc_member(result, "head"));
+    const struct bytes head = field_bytes(result, "head");
 
-    s->slot = rpc_uint(rpc_member(result, "slot"), 0);
-    s->nodes = rpc_uint(rpc_member(result, "nodes"), 0);
+    s->slot = field_uint(result, "slot");
+    s->nodes = field_uint(result, "nodes");
     buf_clear(s->head);
     buf_put_bytes_raw(s->head, head);
     if (s->slot == 0 || head.len == 0) s->code = ERR_BAD_MESSAGE;
@@ -117,15 +118,15 @@ static void keep_last_key(struct saving *s, struct bytes cells)
 static void on_cells(void *ctx, const msgpack_object *result)
 {
     struct saving *s = ctx;
-    const struct bytes cells = rpc_bytes(rpc_member(result, "cells"));
+    const struct bytes cells = field_bytes(result, "cells");
 
-    s->more = rpc_is_true(rpc_member(result, "more"));
+    s->more = field_is_true(result, "more");
     s->code = backup_put(&s->out, &s->bytes, cells);
     if (s->more && cells.len == 0) s->code = ERR_BAD_MESSAGE;
     keep_last_key(s, cells);
 }
 
-/* --- asking --- */
+/* --- requests --- */
 
 static int ask(struct saving *s, struct client_request *request, remote_result_fn fn)
 {
@@ -138,8 +139,8 @@ static int ask(struct saving *s, struct client_request *request, remote_result_f
     return code == 0 ? s->code : code;
 }
 
-/* After a linearizable read, the server has every acknowledged write. This read needs no
- * permission on any node. */
+/* Makes the server catch up on all acknowledged writes, by sending a linearizable read. It
+ * reads the member list, which needs no permission on any node. */
 static int ask_strong(struct saving *s)
 {
     struct client_request request = { .method = METHOD_MEMBER_LIST };
@@ -169,7 +170,8 @@ static void keep_speed(const struct saving *s)
     if (due_ms > now) (void) poll(NULL, 0, (int) (due_ms - now));
 }
 
-/* 0, or a code; `status` is not 0: it was told, and there is no use in another try. */
+/* Makes one backup attempt, and returns 0 or an error code. For a permanent failure, prints the
+ * error and sets *status to the exit status. */
 static int save_once(struct saving *s, int *status)
 {
     struct client_request request = { .method = METHOD_BACKUP_READ };
@@ -195,7 +197,7 @@ static int save_once(struct saving *s, int *status)
     return 0;
 }
 
-/* Whether another server, or a little later the same one, may do it. */
+/* True if a retry may succeed, later or on another server. */
 static bool may_pass(int code)
 {
     return code == ERR_STALE || code == ERR_UNREACHABLE || code == ERR_STOPPING ||

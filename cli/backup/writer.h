@@ -1,8 +1,8 @@
 /* writer.h -- writes a backup file atomically.
  *
  * The data goes to NAME.part, which is renamed to NAME when it is complete and synced.
- * An existing backup of that name stays intact until then. "-" and files that are not
- * regular files are written directly. */
+ * An existing backup of that name stays intact until then, and Ctrl-C deletes NAME.part.
+ * "-" and files that are not regular files are written directly. */
 #ifndef CLI_BACKUP_WRITER_H
 #define CLI_BACKUP_WRITER_H
 
@@ -14,10 +14,10 @@ int backup_report_error(const struct options *o, const char *name, const char *w
 struct backup_output {
     const struct options *o;
     const char *name;
-    char part[4096]; /* "": the target is written directly */
+    char part[4096]; /* The path of NAME.part, or "" if the target is written directly. */
     int fd;
     uint64_t bytes;
-    uint64_t synced; /* how many of them are on disk */
+    uint64_t synced; /* bytes that are on disk */
 };
 
 int backup_output_open(struct backup_output *t, const struct options *o, const char *name);

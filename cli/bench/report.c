@@ -34,8 +34,7 @@ static void put_host(struct buf *text, const struct bench_host *host,
 {
     char name[SERVER_TEXT_MAX];
 
-    buf_put_bytes_raw(text, BYTES_LIT("{\"client\":"));
-    json_put_string(text, bytes_str(server_text(server, name)));
+    json_put_after(text, "{\"client\":", server_text(server, name));
     if (host->pid == 0) {
         buf_put_bytes_raw(
             text, BYTES_LIT(",\"pid\":null,\"cpu_s\":null,\"resident_bytes\":null}"));
@@ -144,14 +143,11 @@ int bench_report(const struct options *o, const struct bench_config *config,
                  const struct bench_hosts *hosts, const struct bench_result *result)
 {
     struct buf text = { 0 };
-    int status;
 
     if (o->json) {
         put_json(&text, config, hosts, result);
     } else {
         put_plain(&text, config, hosts, result);
     }
-    status = report_write(o->command, buf_bytes(&text));
-    buf_fini(&text);
-    return status;
+    return report_print(o->command, &text);
 }

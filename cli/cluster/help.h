@@ -39,7 +39,7 @@
 #define RESTART_HELP                                                                        \
     "For a rolling upgrade, run this command on all machines. The servers restart one at\n" \
     "a time, each after the previous server is back. The command fails if the restart\n"    \
-    "would leave the cluster without a quorum.\n"                                           \
+    "would leave the cluster without a quorum, or if the configuration is invalid.\n"       \
     "\n"                                                                                    \
     "  HOST:PORT  the server to restart, if several run on this machine\n"                  \
     "  COMMAND    how to restart the server (default: systemctl restart tidelockd)"
@@ -49,7 +49,8 @@
     "servers will reach the new server. After this command, start the new server with\n"    \
     "--join and --peer PEER.\n"                                                             \
     "\n"                                                                                    \
-    "A reservation is optional: without one, a joining server gets the lowest free ID."
+    "A reservation is required only for the address of a removed server. Without one, a\n"  \
+    "joining server gets the lowest free ID."
 
 #define MEMBER_PROMOTE_HELP                                                                 \
     "The server becomes a voter as soon as it has caught up with the leader. Servers\n"     \
@@ -59,7 +60,8 @@
     "The command fails if too few of the remaining voters are reachable to form a\n"        \
     "quorum. If the server is the leader, it transfers leadership first, so no request\n"   \
     "fails. The removed server exits as soon as the cluster no longer needs it. Its data\n" \
-    "directory cannot be reused. To add the server again, let it join as a new member."
+    "directory cannot be reused, and no server can join from its peer address until you\n"  \
+    "run `tidelock member add PEER`."
 
 #define MEMBER_REPLACE_HELP                                                                 \
     "First start the new server with --join. This command waits up to --timeout for the\n"  \

@@ -8,11 +8,13 @@
 #include "cli/common/ask.h"
 #include "cli/common/clock.h"
 #include "cli/commands.h"
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/cluster/member.h"
 #include "cli/cluster/placement.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
+#include "core/base/removed_members.h"
 
 enum { LOOK_US = 100000, WORD_MAX = 16, COMES_MS = 5000 /* until a new server is a member */ };
 
@@ -125,16 +127,6 @@ static void take_number(void *ctx, const msgpack_object *result)
     *number = rpc_uint(rpc_member(result, "number"), 0);
 }
 
-static int look_at_number(const struct options *o, struct remote *remote, uint64_t *number)
-{
-    struct ask a;
-
-    ask_init(&a, o, METHOD_MEMBER_LIST, false);
-    const int code = ask_send(&a, remote, take_number, number);
-    ask_fini(&a);
-    return code;
-}
-
 typedef void (*put_fn)(struct ask *a); /* what is asked, from the command's words and flags */
 
 static int change_once(const struct options *o, enum method method, put_fn put,
@@ -143,15 +135,12 @@ static int change_once(const struct options *o, enum method method, put_fn put,
     uint64_t number = 0;
     struct ask a;
 
-    int code = look_at_number(o, remote, &number);
+    int code = ask_plain(o, remote, METHOD_MEMBER_LIST, take_number, &number);
     if (code != 0) return code;
     ask_init(&a, o, method, false);
     put(&a);
-    ask_option(&a, "number");
-    pack_uint(&a.options, number);
-    code = ask_send(&a, remote, print_members, p);
-    ask_fini(&a);
-    return code;
+    ask_option_uint(&a, "number", number);
+    return ask_send_once(&a, remote, print_members, p);
 }
 
 /* Of the configuration that was looked at, and of no later one: so what is sent again over a
@@ -168,11 +157,7 @@ static int change(const struct options *o, enum method method, put_fn put)
     do {
         code = change_once(o, method, put, &remote, &p);
     } while (code == ERR_BAD_VERSION && clock_now_ms() < until_ms);
-    const int status = code != 0 ? ask_fail(o, code, remote.message)
-                                 : report_write(o->command, buf_bytes(&text));
-    remote_close(&remote);
-    buf_fini(&text);
-    return status;
+    return ask_conclude(o, &remote, code, &text);
 }
 
 static void put_id(struct ask *a)
@@ -194,28 +179,13 @@ int command_member_list(const struct options *o)
     return ask_finish(&a, print_members);
 }
 
-static void put_learner(struct ask *a)
-{
-    if (!options_given(a->o, FLAG_LEARNER)) return;
-    ask_option(a, "learner");
-    pack_bool(&a->options, true);
-}
-
 static void put_place(struct ask *a)
 {
-    const char *client = options_text(a->o, FLAG_CLIENT, NULL);
-
     pack_cstr(&a->params, a->o->words[0]);
     a->args_count = 1;
-    if (client != NULL) {
-        ask_option(a, "client");
-        pack_cstr(&a->options, client);
-    }
-    if (options_given(a->o, FLAG_ID)) {
-        ask_option(a, "id");
-        pack_uint(&a->options, a->o->number[FLAG_ID]);
-    }
-    put_learner(a);
+    ask_text(a, FLAG_CLIENT, "client");
+    ask_number(a, FLAG_ID, "id");
+    ask_switch(a, FLAG_LEARNER, "learner");
 }
 
 /* The port may be left out, as in the servers' own configuration. */
@@ -238,15 +208,11 @@ int member_keep_place(const struct options *o, const char *peer, unsigned id)
 
     int code = remote_open(&remote, o, 0);
     if (code != 0) return ask_fail(o, code, remote.message);
-    ask_init(&a, o, METHOD_MEMBER_ADD, false);
-    pack_cstr(&a.params, peer);
-    a.args_count = 1;
-    ask_option(&a, "id");
-    pack_uint(&a.options, id);
-    put_learner(&a);
-    code = ask_send(&a, &remote, NULL, NULL);
+    ask_init_with(&a, o, METHOD_MEMBER_ADD, false, bytes_str(peer));
+    ask_option_uint(&a, "id", id);
+    ask_switch(&a, FLAG_LEARNER, "learner");
+    code = ask_send_once(&a, &remote, NULL, NULL);
     remote_close(&remote);
-    ask_fini(&a);
     return code == 0 || code == ERR_MEMBER_EXISTS ? CLI_OK
                                                   : ask_fail(o, code, remote.message);
 }
@@ -261,23 +227,90 @@ int command_member_demote(const struct options *o)
     return change_known(o, METHOD_MEMBER_DEMOTE);
 }
 
-/* The cluster cannot distinguish a removed server with an empty directory from a new one. */
-static int remove_member(const struct options *o)
-{
-    const int status = change_known(o, METHOD_MEMBER_REMOVE);
+struct removal {
+    uint64_t id;
+    uint64_t number; /* of the member list */
+    char peer[SERVER_TEXT_MAX]; /* "": no server has this ID */
+    bool votes;
+    unsigned voters_left;
+};
 
-    if (status != CLI_OK || o->json) return status;
-    report_note(o->command,
-                "now run `systemctl disable tidelockd` on the machine of the removed "
-                "server %s. Otherwise the server could rejoin the cluster by accident if "
-                "it restarts with an empty data directory",
-                o->words[0]);
-    return status;
+static void look_at_removal(void *ctx, const msgpack_object *result)
+{
+    struct removal *r = ctx;
+
+    r->number = rpc_uint(rpc_member(result, "number"), 0);
+    for (struct items each = field_items(result, "members"); items_next(&each);) {
+        const struct listed m = member_of(each.item);
+        const bool votes = strcmp(m.kind, "voter") == 0;
+
+        r->voters_left += votes && m.id != r->id;
+        if (m.id != r->id || m.incarnation == 0 || m.peer.len == 0) continue;
+        r->votes = votes;
+        snprintf(r->peer, sizeof r->peer, "%.*s", (int) m.peer.len, (const char *) m.peer.ptr);
+    }
 }
 
+/* `method` creates or deletes the record. */
+static int change_record(const struct options *o, struct remote *remote, enum method method,
+                         const struct removal *r)
+{
+    char path[sizeof REMOVED_MEMBERS + sizeof r->peer];
+    struct ask a;
+
+    if (r->peer[0] == '\0') return 0;
+    snprintf(path, sizeof path, REMOVED_MEMBERS "/%s", r->peer);
+    ask_init_with(&a, o, method, false, bytes_str(path));
+    if (method == METHOD_CREATE) {
+        char number[24];
+
+        snprintf(number, sizeof number, "%llu", (unsigned long long) r->number);
+        pack_bin(&a.params, bytes_str(number));
+        a.args_count = 2;
+        ask_option_true(&a, "parents");
+    }
+    const int code = ask_send_once(&a, remote, NULL, NULL);
+
+    return code == ERR_NODE_EXISTS ? 0 : code;
+}
+
+static void report_removal(const struct options *o, const struct removal *r, int record_code)
+{
+    report_note(o->command,
+                "now run `systemctl disable tidelockd` on the machine of the removed server %s",
+                o->words[0]);
+    if (record_code != 0) {
+        report_note(o->command,
+                    "WARNING: the removal was not recorded (%s), so the server joins again if "
+                    "it starts with an empty data directory",
+                    error_name(record_code));
+    }
+    if (!r->votes || r->voters_left >= 3) return;
+    report_note(o->command,
+                "WARNING: the cluster now has only %u voter%s, so one server failure causes an "
+                "outage; add a server",
+                r->voters_left, r->voters_left == 1 ? "" : "s");
+}
+
+/* The record comes first, so that an interrupted command never leaves a removal without it. */
 int command_member_remove(const struct options *o)
 {
-    return remove_member(o);
+    struct removal r = { .id = id_of(o, 0) };
+    struct remote remote;
+
+    if (r.id == 0) return CLI_USAGE;
+    int code = remote_open(&remote, o, 0);
+    if (code != 0) return ask_fail(o, code, remote.message);
+    code = ask_plain(o, &remote, METHOD_MEMBER_LIST, look_at_removal, &r);
+    const int record_code = code == 0 ? change_record(o, &remote, METHOD_CREATE, &r) : code;
+    const int status = code == 0 ? change(o, METHOD_MEMBER_REMOVE, put_id)
+                                 : ask_fail(o, code, remote.message);
+
+    if (status == CLI_CONFLICT && record_code == 0)
+        (void) change_record(o, &remote, METHOD_DELETE, &r);
+    remote_close(&remote);
+    if (status == CLI_OK && !o->json) report_removal(o, &r, record_code);
+    return status;
 }
 
 /* --- replacing --- */
@@ -311,16 +344,14 @@ static void look_at_member(struct replacing *r, const struct listed *m)
 
 static void look(void *ctx, const msgpack_object *result)
 {
-    const msgpack_object *list = rpc_member(result, "members");
     struct replacing *r = ctx;
 
     uint32_t there = 0;
 
     r->joining = 0;
     r->there = r->votes = false;
-    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < list->via.array.size; i++) {
-        const struct listed m = member_of(&list->via.array.ptr[i]);
+    for (struct items each = field_items(result, "members"); items_next(&each);) {
+        const struct listed m = member_of(each.item);
 
         look_at_member(r, &m);
         if (m.id >= 1 && m.id <= NODES_MAX) there |= UINT32_C(1) << (m.id - 1);
@@ -348,11 +379,7 @@ static int not_there(const struct replacing *r)
 
 static int look_once(struct replacing *r, struct remote *remote)
 {
-    struct ask a;
-
-    ask_init(&a, r->o, METHOD_MEMBER_LIST, false);
-    const int code = ask_send(&a, remote, look, r);
-    ask_fini(&a);
+    const int code = ask_plain(r->o, remote, METHOD_MEMBER_LIST, look, r);
     if (code != 0) return ask_fail(r->o, code, remote->message);
     return !r->there || (r->joining > 1 && r->o->words_count == 1) ? CLI_NOT_FOUND : CLI_OK;
 }
@@ -403,5 +430,5 @@ int command_member_replace(const struct options *o)
         return report_usage(o->command, "OLD and NEW must be different servers");
     }
     const int status = await_vote(&r);
-    return status != CLI_OK ? status : remove_member(o);
+    return status != CLI_OK ? status : command_member_remove(o);
 }

@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/cluster/restart_config.h"
 #include "cli/cluster/status_checks.h"
 #include "cli/common/ask.h"
 #include "cli/common/clock.h"
@@ -23,11 +24,15 @@
 enum {
     PROBE_MS = 2000,
     LOOK_MS = 200,
-    TURN_MS = 600000, /* as long as others may take, unless --timeout says less */
-    BACK_MS = 120000, /* to stop, to start and to catch up */
-    NOTE_MS = 10000,  /* a longer wait for the server is announced */
+    /* How long to wait for other servers' restarts, unless --timeout is given. */
+    TURN_MS = 600000,
+    BACK_MS = 120000, /* The time that the server may take to stop, start and catch up. */
+    /* A message is printed if the wait for the server takes longer than this. */
+    NOTE_MS = 10000,
     COMMAND_LOOK_MS = 20,
-    SESSION_MS = 150000 /* it is not renewed while the restart command runs */
+    STAGGER_MS = 2000, /* delay per server ID when the disks are full */
+    /* The session timeout. It is long because nothing renews the session during the restart. */
+    SESSION_MS = 150000
 };
 
 extern char **environ;
@@ -39,16 +44,16 @@ static struct status_checks accounts;
 struct restart {
     const struct options *o;
     uint64_t until_ms;
-    struct server here; /* as the others know it */
+    struct server here; /* this server's advertised address */
     uint32_t node;
-    uint64_t applied; /* what it has to have when it is back */
+    uint64_t applied; /* the server must catch up to this position */
     struct remote remote;
     char others[SERVERS_MAX * SERVER_TEXT_MAX];
 };
 
-/* --- which one --- */
+/* --- finding this machine's server --- */
 
-/* An address is ours if a socket can have it. */
+/* An address is local if a socket can bind to it. */
 static bool is_here(const struct server *s)
 {
     const struct addrinfo hints = { .ai_socktype = SOCK_DGRAM };
@@ -69,13 +74,11 @@ static bool is_here(const struct server *s)
 
 static int ask_all(struct restart *r)
 {
-    if (probe_all(probes, &servers, PROBE_MS) == 0)
-        return probe_report_failure(r->o->command, probes, &servers);
-    status_checks_collect(&accounts, probes, &servers, PROBE_MS);
-    return 0;
+    if (probe_all(probes, &servers, PROBE_MS) > 0) return 0;
+    return probe_report_failure(r->o->command, probes, &servers);
 }
 
-/* The one that was named, or the only one with an address of this machine. */
+/* Selects the server that the user named, or else the only server with a local address. */
 static int find(struct restart *r)
 {
     uint32_t node = 0;
@@ -97,7 +100,7 @@ static int find(struct restart *r)
                                    : "several servers run on this machine");
 }
 
-/* --- whose turn it is --- */
+/* --- the restart lock --- */
 
 static void list_others(struct restart *r)
 {
@@ -122,16 +125,13 @@ static int take_turn(struct restart *r)
     pack_cstr(&a.params, TURN);
     pack_bin(&a.params, bytes_str(host));
     a.args_count = 2;
-    ask_option(&a, "ephemeral");
-    pack_bool(&a.options, true);
-    ask_option(&a, "parents");
-    pack_bool(&a.options, true);
-    const int code = ask_send(&a, &r->remote, NULL, NULL);
-    ask_fini(&a);
-    return code;
+    ask_option_true(&a, "ephemeral");
+    ask_option_true(&a, "parents");
+    return ask_send_once(&a, &r->remote, NULL, NULL);
 }
 
-/* 0 once it has the turn; it may be ERR_NODE_EXISTS until time is up. */
+/* Returns 0 with the lock held, or ERR_NODE_EXISTS if another client holds it until the
+ * timeout. */
 static int await_turn(struct restart *r)
 {
     int code = take_turn(r);
@@ -147,27 +147,44 @@ static int await_turn(struct restart *r)
     return code;
 }
 
-/* The server before this one may have just come back. */
+/* Replaces the restart lock when full disks prevent creating it. Waits for a time that depends
+ * on the server ID, so that simultaneous commands notice each other's restarts. */
+static void wait_without_turn(const struct restart *r)
+{
+    const uint64_t until_ms = clock_now_ms() + (uint64_t) (r->node - 1) * STAGGER_MS;
+
+    report_note(r->o->command,
+                "the disks are full, so the servers cannot take turns: restart "
+                "only one server at a time");
+    while (clock_now_ms() < until_ms && interrupt_came() == 0) usleep(LOOK_MS * 1000);
+}
+
+/* Waits for the other servers, because one that has just restarted may still be catching up. */
 static bool await_others(struct restart *r)
 {
     const uint64_t until_ms = clock_now_ms() + r->o->timeout_ms;
 
-    while (accounts.leader < 0 || status_checks_tolerates(&accounts) < 1) {
-        if (clock_now_ms() >= until_ms || interrupt_came() != 0) return false;
-        usleep(LOOK_MS * 1000);
-        if (probe_all(probes, &servers, PROBE_MS) == 0) return false;
+    for (;; usleep(LOOK_MS * 1000)) {
+        const size_t responded = probe_all(probes, &servers, PROBE_MS);
+
         status_checks_collect(&accounts, probes, &servers, PROBE_MS);
+        if (responded == 0 || interrupt_came() != 0) return false;
+        if (status_checks_can_spare(&accounts, r->node)) return true;
+        if (clock_now_ms() >= until_ms) return false;
     }
-    return true;
 }
 
 /* --- restarting --- */
 
+static bool has_own_command(const struct restart *r)
+{
+    return r->o->rest != NULL && r->o->rest[0] != NULL;
+}
+
 static int run_command(const struct restart *r)
 {
     static char *const by_systemd[] = { "systemctl", "restart", "tidelockd.service", NULL };
-    char *const *words =
-        r->o->rest != NULL && r->o->rest[0] != NULL ? r->o->rest : by_systemd;
+    char *const *words = has_own_command(r) ? r->o->rest : by_systemd;
     int status = -1;
     pid_t pid;
 
@@ -230,11 +247,19 @@ static int await_back(struct restart *r, uint64_t began_ms)
     return CLI_FAILED;
 }
 
+static int restart_now(struct restart *r)
+{
+    const uint64_t began_ms = clock_now_ms();
+    const int status = run_command(r);
+
+    return status == CLI_OK ? await_back(r, began_ms) : status;
+}
+
 static int restart_in_turn(struct restart *r)
 {
     if (!await_others(r)) {
         if (interrupt_came() != 0) return CLI_FAILED;
-        if (accounts.leader < 0 && probe_find_rejecting_leader(probes, &servers) >= 0)
+        if (accounts.leader < 0 && probe_followed_leader(probes, servers.count) != 0)
             return probe_report_no_leader(r->o->command, probes, &servers);
         report_note(r->o->command,
                     "refused: restarting this server would leave the cluster without a "
@@ -243,13 +268,12 @@ static int restart_in_turn(struct restart *r)
         return CLI_NO_QUORUM;
     }
     r->applied = probes[accounts.leader].applied;
-    const uint64_t began_ms = clock_now_ms();
-    const int status = run_command(r);
-    return status == CLI_OK ? await_back(r, began_ms) : status;
+    return restart_now(r);
 }
 
-/* A server that rejects this client is running, so it must not be mistaken for one that is
- * down. Returns the index of a server without which the restart cannot be checked, or -1. */
+/* Returns the index of a server that blocks the restart by rejecting this client, or -1. That
+ * is the server to restart, or any other server if no peer accepts this client. A rejecting
+ * server is still running, so it must not be treated as down. */
 static int find_rejecting(const struct restart *r, int here)
 {
     if (probes[here].rejection != 0) return here;
@@ -259,7 +283,7 @@ static int find_rejecting(const struct restart *r, int here)
     return -1;
 }
 
-/* A server that does not run is missed by nobody. */
+/* A server that is already down can be restarted without checking the quorum. */
 static int restart(struct restart *r)
 {
     const int at = (int) servers_find(&servers, &r->here);
@@ -275,18 +299,26 @@ static int restart(struct restart *r)
         report_note(r->o->command, "the server was not restarted");
         return status;
     }
-    if (r->node == 0) {
-        const uint64_t began_ms = clock_now_ms();
-        const int status = run_command(r);
-        return status == CLI_OK ? await_back(r, began_ms) : status;
+    if (is_here(&r->here) &&
+        !restart_config_is_usable(probes[at].pid, !has_own_command(r))) {
+        report_note(r->o->command,
+                    "the server was not restarted: correct its configuration");
+        return CLI_USAGE;
     }
-    if (r->others[0] == '\0') return restart_in_turn(r); /* which refuses */
+    if (r->node == 0) return restart_now(r);
+    /* No other server responds, so skip the restart lock and rely on the quorum check. */
+    if (r->others[0] == '\0') return restart_in_turn(r);
     struct options by_others = *r->o;
     by_others.servers = r->others;
     int code = remote_open(&r->remote, &by_others, SESSION_MS);
     if (code != 0) return ask_fail(r->o, code, r->remote.message);
-    remote_hold(&r->remote); /* a signal during a probe must close this session too */
+    /* Make sure that this session is closed even if a signal interrupts a probe. */
+    remote_hold(&r->remote);
     code = await_turn(r);
+    if (code == ERR_DISK_FULL) {
+        wait_without_turn(r);
+        code = 0;
+    }
     const int status =
         code == 0 ? restart_in_turn(r) : ask_fail(r->o, code, r->remote.message);
     remote_close(&r->remote);

@@ -1,10 +1,8 @@
 /* status.c -- `tidelock status`: every server that is given, and every member they name. */
 #include <stdio.h>
-#include <unistd.h>
 
 #include "cli/cluster/placement.h"
 #include "cli/cluster/status_checks.h"
-#include "cli/common/clock.h"
 #include "cli/commands.h"
 #include "cli/common/columns.h"
 #include "cli/common/json.h"
@@ -20,24 +18,11 @@ static struct servers servers;
 static struct probe probes[SERVERS_MAX];
 static struct status_checks accounts;
 
-enum { LOOK_AGAIN_MS = 1500, LOOK_US = 100000 };
-
-/* A server that has just started is cut off for a moment, too. */
-static void ask_each_other(uint64_t limit_ms)
-{
-    const uint64_t until_ms = clock_now_ms() + LOOK_AGAIN_MS;
-
-    status_checks_collect(&accounts, probes, &servers, limit_ms);
-    while (!status_checks_are_complete(&accounts) && clock_now_ms() < until_ms) {
-        usleep(LOOK_US);
-        status_checks_collect(&accounts, probes, &servers, limit_ms);
-    }
-}
-
 static const char *role_of(size_t i)
 {
     if (probes[i].rejection != 0) return "unknown";
     if (accounts.foreign[i]) return "foreign";
+    if (accounts.at[i].obsolete) return "obsolete";
     if (accounts.differs[i]) return "damaged";
     return accounts.cut_off[i] ? "cut off" : probe_role(&probes[i]);
 }
@@ -96,7 +81,9 @@ static void put_json(struct buf *text)
             json_put_string(text, bytes_str(p->why));
         }
         if (accounts.cut_off[i]) buf_put_bytes_raw(text, BYTES_LIT(",\"cut_off\":true"));
+        if (accounts.facts[i].disk_full) buf_put_text(text, ",\"disk_full\":true");
         if (accounts.foreign[i]) buf_put_bytes_raw(text, BYTES_LIT(",\"foreign\":true"));
+        if (accounts.at[i].obsolete) buf_put_text(text, ",\"obsolete\":true");
         if (accounts.differs[i])
             buf_put_bytes_raw(text, BYTES_LIT(",\"state_differs\":true"));
         buf_put_u8(text, '}');
@@ -130,7 +117,7 @@ static void put_plain(struct buf *text)
 
     for (size_t i = 0; i < servers.count; i++)
         has_placement |= probes[i].zone[0] != '\0' || probes[i].lead_priority != 0;
-    buf_printf(text, "%-3s %-9s %-*s %12s %12s %8s%s\n", "id", "role", width, "client",
+    buf_printf(text, "%-3s %-9s %-*s %10s %14s %8s%s\n", "id", "role", width, "client",
                "applied", "zxid", "behind", has_placement ? PLACEMENT_HEADINGS : "");
     for (size_t i = 0; i < servers.count; i++) {
         const struct probe *p = &probes[i];
@@ -142,11 +129,11 @@ static void put_plain(struct buf *text)
         if (p->node == 0) {
             escape_put(text, bytes_str(p->why));
         } else if (accounts.leader < 0) {
-            buf_printf(text, "%12llu %12llu %8s", (unsigned long long) p->applied,
+            buf_printf(text, "%10llu %14llu %8s", (unsigned long long) p->applied,
                        (unsigned long long) p->zxid, "-");
         } else {
             buf_printf(
-                text, "%12llu %12llu %8llu", (unsigned long long) p->applied,
+                text, "%10llu %14llu %8llu", (unsigned long long) p->applied,
                 (unsigned long long) p->zxid,
                 (unsigned long long) (newest > p->applied ? newest - p->applied : 0));
         }
@@ -164,7 +151,7 @@ static bool bears_a_failure(const char *command)
 {
     if (status_checks_tolerates(&accounts) > 0) return true;
     report_note(command, "one more server failure will cause an outage; start the servers "
-                         "that are down, or add servers");
+                         "that are down, free full disks, or add servers");
     return false;
 }
 
@@ -180,6 +167,15 @@ static void warn_about_security(const char *command)
     findings_fini(&f);
 }
 
+static void tell_obsolete(const char *command)
+{
+    for (size_t i = 0; i < accounts.count; i++) {
+        if (!accounts.at[i].obsolete) continue;
+        report_note(command, STATUS_OBSOLETE_FINDING "; " STATUS_OBSOLETE_ADVICE,
+                    (unsigned) accounts.at[i].node);
+    }
+}
+
 int command_status(const struct options *o)
 {
     struct buf text = { 0 };
@@ -192,19 +188,18 @@ int command_status(const struct options *o)
     }
     const uint64_t limit_ms = o->timeout_ms < 2000 ? o->timeout_ms : 2000;
 
-    answered = probe_all(probes, &servers, limit_ms);
+    answered = status_checks_survey(&accounts, probes, &servers, limit_ms);
     if (answered == 0) return probe_report_failure(o->command, probes, &servers);
-    ask_each_other(limit_ms);
     if (o->json) {
         put_json(&text);
     } else {
         put_plain(&text);
     }
-    status = report_write(o->command, buf_bytes(&text));
-    buf_fini(&text);
+    status = report_print(o->command, &text);
     if (status != CLI_OK) return status;
     warn_about_security(o->command);
     status_checks_print_split(&accounts, &servers, o->command);
+    tell_obsolete(o->command);
     if (accounts.leader < 0) return probe_report_no_leader(o->command, probes, &servers);
     status_checks_print(&accounts, o->command);
     const bool bears = !options_given(o, FLAG_CHECK) || bears_a_failure(o->command);

@@ -2,36 +2,38 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
+#include "cli/common/ask.h"
+#include "cli/common/clock.h"
+#include "cli/common/fields.h"
 #include "cli/common/remote.h"
 #include "cli/common/report.h"
 #include "cli/common/status_facts.h"
 #include "core/base/errors.h"
 #include "core/health/checks.h"
 
-enum { LATE_SLOTS = 10000 };
+enum {
+    LATE_SLOTS = 10000,
+    SETTLE_MS = 2000, /* as long as /readyz tolerates a missing leader */
+    SETTLE_LOOK_US = 100000,
+};
 
 static uint32_t node_bit(uint32_t id)
 {
     return UINT32_C(1) << (id - 1);
 }
 
-/* --- asking --- */
+/* --- requests --- */
 
-/* An older server does not say. */
+/* True if a member is reported as unresponsive. Older servers omit the `answers` field, and the
+ * result is then false. */
 static bool is_silent(const msgpack_object *member)
 {
     const msgpack_object *answers = rpc_member(member, "answers");
 
     return answers != NULL && answers->type == MSGPACK_OBJECT_BOOLEAN &&
            !answers->via.boolean;
-}
-
-static bool is_voter(const msgpack_object *member)
-{
-    const msgpack_object *kind = rpc_member(member, "kind");
-
-    return kind != NULL && bytes_equal(rpc_bytes(kind), BYTES_LIT("voter"));
 }
 
 static void take_members(struct server_status *a, const msgpack_object *members,
@@ -47,32 +49,22 @@ static void take_members(struct server_status *a, const msgpack_object *members,
 
         a->members |= bit;
         if (is_silent(&kv->val)) a->silent |= bit;
-        if (is_voter(&kv->val)) a->voters |= bit;
-        if (rpc_uint(rpc_member(&kv->val, "chosen"), 0) + LATE_SLOTS < chosen)
-            a->late |= bit;
+        if (bytes_equal(field_bytes(&kv->val, "kind"), BYTES_LIT("voter")))
+            a->voters |= bit;
+        if (field_is_true(&kv->val, "disk_full")) a->full |= bit;
+        if (field_uint(&kv->val, "chosen") + LATE_SLOTS < chosen) a->late |= bit;
     }
 }
 
-static void take_text(char *out, size_t size, const msgpack_object *map, const char *name)
+static void take_limits(struct server_status *a, struct items limits)
 {
-    const struct bytes text = rpc_bytes(rpc_member(map, name));
+    while (a->limits_count < SERVER_STATUS_LIMITS_MAX && items_next(&limits)) {
+        struct server_status_limit *l = &a->limits[a->limits_count++];
 
-    snprintf(out, size, "%.*s", (int) text.len,
-             text.len > 0 ? (const char *) text.ptr : "");
-}
-
-static void take_limits(struct server_status *a, const msgpack_object *limits)
-{
-    if (limits == NULL || limits->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < limits->via.array.size && i < SERVER_STATUS_LIMITS_MAX; i++) {
-        const msgpack_object *from = &limits->via.array.ptr[i];
-        struct server_status_limit *l = &a->limits[i];
-
-        take_text(l->name, sizeof l->name, from, "limit");
-        take_text(l->user, sizeof l->user, from, "user");
-        l->ago_ms = rpc_uint(rpc_member(from, "ago_ms"), 0);
-        l->paces = rpc_is_true(rpc_member(from, "paces"));
-        a->limits_count = i + 1;
+        field_copy(l->name, sizeof l->name, limits.item, "limit");
+        field_copy(l->user, sizeof l->user, limits.item, "user");
+        l->ago_ms = field_uint(limits.item, "ago_ms");
+        l->paces = field_is_true(limits.item, "paces");
     }
 }
 
@@ -87,43 +79,35 @@ static void take_status(void *ctx, const msgpack_object *result)
     struct server_status *a = to->status;
 
     status_facts_read(result, to->facts);
-    a->node = (uint32_t) rpc_uint(rpc_member(result, "node"), 0);
-    a->leader = (uint32_t) rpc_uint(rpc_member(result, "leader"), 0);
-    a->cluster = rpc_uint(rpc_member(result, "cluster_id"), 0);
-    a->recoveries = rpc_uint(rpc_member(result, "recoveries"), 0);
+    a->node = (uint32_t) field_uint(result, "node");
+    a->leader = (uint32_t) field_uint(result, "leader");
+    a->cluster = field_uint(result, "cluster_id");
+    a->recoveries = field_uint(result, "recoveries");
     a->joined = a->cluster != 0;
-    a->time_ahead_s = rpc_uint(rpc_member(result, "time_ahead_ms"), 0) / 1000;
-    a->has_migrations = rpc_is_true(rpc_member(result, "has_migrations"));
-    take_limits(a, rpc_member(result, "limits_reached"));
-    take_members(a, rpc_member(result, "members"),
-                 rpc_uint(rpc_member(result, "chosen"), 0));
-}
-
-static void ask_one(struct check_answer to, const struct server *server, uint64_t limit_ms)
-{
-    struct client_request request = { .method = METHOD_STATUS };
-    struct remote remote;
-
-    remote_open_one(&remote, server, (uint32_t) limit_ms);
-    (void) remote_ask(&remote, &request, limit_ms, take_status, &to);
-    remote_close(&remote);
+    a->serving = field_is_true(result, "serving");
+    a->obsolete = field_is_true(result, "obsolete");
+    a->has_quotas = field_is_true(result, "has_quotas");
+    a->time_ahead_s = field_uint(result, "time_ahead_ms") / 1000;
+    a->has_migrations = field_is_true(result, "has_migrations");
+    take_limits(a, field_items(result, "limits_reached"));
+    take_members(a, rpc_member(result, "members"), field_uint(result, "chosen"));
 }
 
 /* --- comparing --- */
 
-/* Two servers of different clusters: both have one, and not the same. */
+/* True if both servers are bootstrapped and belong to different clusters. */
 static bool are_strangers(const struct server_status *a, const struct server_status *b)
 {
     return a->joined && b->joined && a->cluster != b->cluster;
 }
 
-/* It follows nobody though somebody leads, or does not answer the leader. */
+/* True if the server has no leader although one exists, or does not respond to the leader. */
 static bool is_cut_off(const struct server_status *one, const struct server_status *leader)
 {
     return one->leader == 0 || (leader->silent & node_bit(one->node)) != 0;
 }
 
-void status_checks_evaluate(struct status_checks *a, const struct probe *probes)
+static void evaluate(struct status_checks *a, const struct probe *probes)
 {
     a->leader = probe_find_leader(probes, a->count);
     for (size_t i = 0; i < a->count; i++) {
@@ -139,8 +123,9 @@ void status_checks_evaluate(struct status_checks *a, const struct probe *probes)
     }
 }
 
-/* Keys are replicated, so the servers of one cluster agree on them. A response on a Unix
- * socket proves nothing about the key, because the socket needs none. */
+/* Marks the servers that reject our key although another server accepts it. Keys are
+ * replicated, so all servers should agree. Unix sockets need no key, so their responses do not
+ * count. */
 static void compare_keys(struct status_checks *a, const struct probe *probes,
                          const struct servers *servers)
 {
@@ -160,11 +145,11 @@ void status_checks_collect(struct status_checks *a, const struct probe *probes,
         a->at[i] = (struct server_status){ 0 };
         a->facts[i] = (struct server_facts){ 0 };
         if (probes[i].node == 0) continue;
-        ask_one((struct check_answer){ &a->at[i], &a->facts[i] }, &servers->at[i],
-                limit_ms);
+        (void) ask_one_server(&servers->at[i], METHOD_STATUS, limit_ms, take_status,
+                              &(struct check_answer){ &a->at[i], &a->facts[i] });
     }
     compare_keys(a, probes, servers);
-    status_checks_evaluate(a, probes);
+    evaluate(a, probes);
 }
 
 bool status_checks_are_complete(const struct status_checks *a)
@@ -175,14 +160,83 @@ bool status_checks_are_complete(const struct status_checks *a)
     return true;
 }
 
-int status_checks_tolerates(const struct status_checks *a)
+static bool is_settled(const struct status_checks *a)
+{
+    return a->leader >= 0 && a->at[a->leader].serving && status_checks_are_complete(a) &&
+           status_checks_tolerates(a) >= 0;
+}
+
+size_t status_checks_survey(struct status_checks *a, struct probe *probes,
+                            struct servers *servers, uint64_t limit_ms)
+{
+    for (uint64_t until_ms = 0;; usleep(SETTLE_LOOK_US)) {
+        const size_t responded = probe_all(probes, servers, limit_ms);
+
+        status_checks_collect(a, probes, servers, limit_ms);
+        if (until_ms == 0) until_ms = clock_now_ms() + SETTLE_MS;
+        if (responded == 0 || is_settled(a) || clock_now_ms() >= until_ms) return responded;
+    }
+}
+
+static uint32_t bit_of(const struct status_checks *a, size_t i)
+{
+    const uint32_t id = a->at[i].node;
+
+    return id >= 1 && id <= NODES_MAX && !a->foreign[i] ? node_bit(id) : 0;
+}
+
+/* Returns the members whose disks are full. Adds each server's own report to the leader's list,
+ * because a 0.3.0 leader does not provide that list. */
+static uint32_t full_members(const struct status_checks *a)
+{
+    uint32_t full = a->at[a->leader].full;
+
+    for (size_t i = 0; i < a->count; i++) full |= a->facts[i].disk_full ? bit_of(a, i) : 0;
+    return full;
+}
+
+static uint32_t responding_members(const struct status_checks *a)
 {
     const struct server_status *leader = &a->at[a->leader];
-    const uint32_t self = node_bit(leader->node);
-    const uint32_t good = (leader->voters & ~leader->silent & ~leader->late) | self;
 
-    return __builtin_popcount(good & leader->voters) -
-           (__builtin_popcount(leader->voters) / 2 + 1);
+    return (leader->members & ~leader->silent) | bit_of(a, (size_t) a->leader);
+}
+
+static uint32_t helping_members(const struct status_checks *a)
+{
+    const uint32_t late = a->at[a->leader].late & ~bit_of(a, (size_t) a->leader);
+    uint32_t helping = responding_members(a) & ~late & ~full_members(a);
+
+    for (size_t i = 0; i < a->count; i++)
+        helping &= a->differs[i] ? ~bit_of(a, i) : UINT32_MAX;
+    return helping;
+}
+
+int status_checks_tolerates(const struct status_checks *a)
+{
+    return quorum_tolerates(a->at[a->leader].voters, responding_members(a),
+                            helping_members(a));
+}
+
+static bool is_majority(uint32_t ids, uint32_t voters)
+{
+    return __builtin_popcount(ids & voters) > __builtin_popcount(voters) / 2;
+}
+
+/* Servers with full disks normally do not count towards the quorum. They do count if most disks
+ * are full: the cluster then already rejects new data, and only serves reads, sessions and
+ * deletes. */
+bool status_checks_can_spare(const struct status_checks *a, uint32_t id)
+{
+    if (a->leader < 0 || !a->at[a->leader].serving || id < 1 || id > NODES_MAX)
+        return false;
+    const struct server_status *leader = &a->at[a->leader];
+    const uint32_t full = full_members(a);
+    uint32_t needed = helping_members(a);
+
+    if (!is_majority(~full, leader->voters))
+        needed |= responding_members(a) & full & ~leader->late;
+    return is_majority(needed & ~node_bit(id), leader->voters);
 }
 
 bool status_checks_are_consistent(const struct status_checks *a)
@@ -193,9 +247,9 @@ bool status_checks_are_consistent(const struct status_checks *a)
     return true;
 }
 
-/* --- telling --- */
+/* --- output --- */
 
-/* "server 2", "servers 2, 3"; false: there is none. */
+/* Formats "server 2" or "servers 2, 3". Returns false if no server is selected. */
 static bool name(const struct status_checks *a, const bool *which, char *out, size_t size)
 {
     size_t count = 0, len = 0;
@@ -216,7 +270,7 @@ static bool is_one(const char *names)
     return names[strlen("server")] == ' ';
 }
 
-/* They serve, so the command does not fail. */
+/* The servers still work, so this warning does not make the command fail. */
 static void tell_clocks(const struct status_checks *a, const char *command)
 {
     uint64_t ahead_s = 0;
@@ -241,7 +295,7 @@ static void tell_clocks(const struct status_checks *a, const char *command)
     }
 }
 
-/* One that is alone has nobody to get another state from. */
+/* The advice differs for a single server, which has no peer to repair its state from. */
 static void tell_differing(const struct status_checks *a, const char *command)
 {
     for (size_t i = 0; i < a->count; i++) {
@@ -265,6 +319,19 @@ static void tell_differing(const struct status_checks *a, const char *command)
     }
 }
 
+static void tell_full(const struct status_checks *a, const char *command)
+{
+    const uint32_t full = full_members(a);
+
+    for (unsigned id = 1; id <= NODES_MAX; id++) {
+        if ((full & node_bit(id)) == 0) continue;
+        report_note(command,
+                    "the disk of server %u is full, so it cannot replace a server that "
+                    "fails; free some space, or delete nodes",
+                    id);
+    }
+}
+
 void status_checks_print_split(const struct status_checks *a, const struct servers *servers,
                                const char *command)
 {
@@ -283,6 +350,7 @@ void status_checks_print(const struct status_checks *a, const char *command)
 
     tell_clocks(a, command);
     tell_differing(a, command);
+    tell_full(a, command);
     if (name(a, a->foreign, names, sizeof names)) {
         report_note(command,
                     "two clusters were found: %s belong%s to a different cluster than the "

@@ -15,22 +15,35 @@ enum { SERVER_STATUS_LIMITS_MAX = 16 };
     "run `tidelock member list` as root on both servers, and compare the members; "        \
     "see " MANUAL "operations/troubleshooting.md"
 
-struct server_status_limit { /* that was reached recently */
-    char name[48], user[72]; /* user: "" if there is none, or the caller may not see it */
+#define STATUS_OBSOLETE_FINDING                                                            \
+    "server %u has obsolete data, because the cluster was restored or recovered on "       \
+    "another server"
+#define STATUS_OBSOLETE_ADVICE                                                             \
+    "do not recover it. Stop it, run `tidelockd set-aside` on its machine, and start it "  \
+    "again with `bootstrap = auto`, or with `join` set to a server of the rebuilt cluster"
+
+struct server_status_limit { /* a limit that was reached recently */
+    /* `user` is "" if the limit is not per user, or if the caller may not see the name. */
+    char name[48], user[72];
     uint64_t ago_ms;
-    bool paces; /* it only paces bulk loads */
+    bool paces; /* The limit only slows down bulk loads. */
 };
 
-struct server_status { /* of one server */
-    uint32_t node;     /* 0: no answer */
-    uint32_t leader;   /* that it follows; 0: none */
-    bool joined;       /* its cluster is bootstrapped */
-    bool has_migrations;
+struct server_status {
+    uint32_t node;   /* 0: no response */
+    uint32_t leader; /* The leader that this server follows, or 0. */
+    bool joined;     /* The server's cluster is bootstrapped. */
+    bool serving;    /* The server is the leader, and its election is complete. */
+    bool obsolete;   /* The cluster was restored or recovered without this server. */
+    bool has_migrations, has_quotas;
     uint64_t cluster, recoveries;
-    uint64_t time_ahead_s; /* how far its service time is ahead of the clocks */
-    /* Sets of ids, 1 << (id - 1) each. */
-    uint32_t members, silent; /* silent: members that do not respond to this leader */
-    uint32_t voters, late;    /* late: lagging too far to help if others fail */
+    /* How far the cluster's latest timestamp is ahead of the servers' clocks. */
+    uint64_t time_ahead_s;
+    /* Sets of server IDs. Each server is the bit 1 << (id - 1). */
+    uint32_t members, silent; /* The `silent` members do not respond to this leader. */
+    /* The `late` servers lag too far behind to help if other servers fail. */
+    uint32_t voters, late;
+    uint32_t full; /* members whose disks are full */
     struct server_status_limit limits[SERVER_STATUS_LIMITS_MAX];
     size_t limits_count;
 };
@@ -41,22 +54,28 @@ struct status_checks {
     size_t count;
     int leader; /* the index of the current leader; -1: none */
     bool cut_off[SERVERS_MAX];
-    bool foreign[SERVERS_MAX];   /* in a different cluster than the leader */
-    bool lacks_key[SERVERS_MAX]; /* it rejects a key that another server accepts */
-    bool differs[SERVERS_MAX];   /* its state is corrupt */
+    bool foreign[SERVERS_MAX];   /* The server is not in the leader's cluster. */
+    bool lacks_key[SERVERS_MAX]; /* The server rejects a key that another server accepts. */
+    bool differs[SERVERS_MAX];   /* The server's state is corrupt. */
 };
 
 /* Queries each server that responded to its probe, and compares the results. */
 void status_checks_collect(struct status_checks *a, const struct probe *probes,
                            const struct servers *servers, uint64_t limit_ms);
-/* Compares the statuses that are already in a->at. */
-void status_checks_evaluate(struct status_checks *a, const struct probe *probes);
-bool status_checks_are_complete(
-    const struct status_checks *a); /* one cluster, and no server is cut off */
-bool status_checks_are_consistent(const struct status_checks *a); /* no state is corrupt */
+/* Calls probe_all() and status_checks_collect(), and returns how many servers responded.
+ * Retries for up to two seconds if there is no leader or a server is cut off. Both happen
+ * briefly during a leader transfer. */
+size_t status_checks_survey(struct status_checks *a, struct probe *probes,
+                            struct servers *servers, uint64_t limit_ms);
+/* True if all servers belong to one cluster, and none is cut off. */
+bool status_checks_are_complete(const struct status_checks *a);
+/* True if no server has a corrupt state. */
+bool status_checks_are_consistent(const struct status_checks *a);
 /* How many more voters may fail, according to the leader. There must be a leader
  * (CHECK). */
 int status_checks_tolerates(const struct status_checks *a);
+/* True if the cluster keeps its quorum while server `id` is stopped. */
+bool status_checks_can_spare(const struct status_checks *a, uint32_t id);
 /* Prints one line for each server that lacks the key. Needs no leader. */
 void status_checks_print_split(const struct status_checks *a, const struct servers *servers,
                                const char *command);

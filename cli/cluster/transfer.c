@@ -46,10 +46,7 @@ static int ask_leader(struct transferring *t, const struct server *server)
 
     ask_init(&a, t->o, METHOD_TRANSFER, false);
     a.limit_ms = time_left(t) + 1;
-    if (t->wanted != 0) {
-        ask_option(&a, "node");
-        pack_uint(&a.options, t->wanted);
-    }
+    if (t->wanted != 0) ask_option_uint(&a, "node", t->wanted);
     remote_open_one(&remote, server, t->o->timeout_ms);
     const int code = ask_send(&a, &remote, take_leader, t);
     remote_close(&remote);
@@ -104,9 +101,7 @@ static int print_leader(const struct options *o, uint32_t leader)
     struct buf text = { 0 };
 
     buf_printf(&text, o->json ? "{\"leader\":%u}\n" : "server %u leads\n", leader);
-    const int status = report_write(o->command, buf_bytes(&text));
-    buf_fini(&text);
-    return status;
+    return report_print(o->command, &text);
 }
 
 int command_transfer(const struct options *o)

@@ -16,20 +16,25 @@
 
 enum {
     LOOK_US = 50000,
-    ATTEMPT_MS = 2000, /* a leader that has died must not use up the command's timeout */
+    /* Each attempt has this timeout, so that a dead leader cannot use up the command's
+     * timeout. */
+    ATTEMPT_MS = 2000,
 };
 
 static struct servers servers;
 static struct probe probes[SERVERS_MAX];
 
 struct upgrade_standing {
-    uint32_t level;   /* of the cluster; 0 if no server responded */
-    uint32_t next;    /* the newest level that any server supports; 0 if that is `level` */
+    uint32_t level; /* The cluster's format level, or 0 if no server responded. */
+    /* The newest level that any server supports, or 0 if the cluster is already at that
+     * level. */
+    uint32_t next;
     size_t missing;   /* servers that do not support `next`, or did not respond */
     uint64_t open_ms; /* the longest uptime of a server that supports `next` */
 };
 
-/* A server may lag, so the highest level that any server reports is in force. */
+/* Summarizes the probe results. The cluster's level is the highest that any server reports,
+ * because the other servers may lag. */
 static struct upgrade_standing look(void)
 {
     struct upgrade_standing s = { 0 };
@@ -76,12 +81,11 @@ static void put_json(struct buf *text, const struct upgrade_standing *s)
                        p->level_stored);
             json_put_string(text, bytes_str(p->version));
         } else {
-            buf_put_bytes_raw(text, BYTES_LIT(",\"error\":"));
-            json_put_string(text, bytes_str(p->why));
+            json_put_after(text, ",\"error\":", p->why);
         }
         buf_put_u8(text, '}');
     }
-    buf_put_bytes_raw(text, BYTES_LIT("]}\n"));
+    buf_put_text(text, "]}\n");
 }
 
 static void put_duration(struct buf *text, uint64_t ms)
@@ -101,14 +105,13 @@ static void put_summary(struct buf *text, const struct upgrade_standing *s)
 {
     buf_printf(text, "the cluster is at format level %u", s->level);
     if (s->next == 0) {
-        buf_put_bytes_raw(text, BYTES_LIT(": no upgrade is in progress\n"));
+        buf_put_text(text, ": no upgrade is in progress\n");
         return;
     }
     buf_printf(text, "; an upgrade to level %u has been in progress for ", s->next);
     put_duration(text, s->open_ms);
     if (s->missing == 0) {
-        buf_put_bytes_raw(text,
-                          BYTES_LIT(": complete it with `tidelock upgrade finish`\n"));
+        buf_put_text(text, ": complete it with `tidelock upgrade finish`\n");
     } else {
         buf_printf(text, ": %zu of %zu servers are not upgraded yet or do not respond\n",
                    s->missing, servers.count);
@@ -141,9 +144,7 @@ static int print(const struct options *o)
     struct buf text = { 0 };
 
     (o->json ? put_json : put_plain)(&text, &s);
-    const int status = report_write(o->command, buf_bytes(&text));
-    buf_fini(&text);
-    return status;
+    return report_print(o->command, &text);
 }
 
 static int find_servers(const struct options *o)
@@ -223,10 +224,16 @@ static int request_level(const struct options *o, uint32_t level, uint64_t until
         if (probes[at].level_newest >= level && probes[at].level_newest > LEVEL_FIRST)
             code = ask_leader(o, &servers.at[at], level, message, sizeof message);
         if (code == 0) return CLI_OK;
-        /* A new leader has not yet received a response from every healthy member. */
+        /* A new leader reports not_all_ready until every member has responded to it. */
         const bool retry = code == ERR_UNREACHABLE || code == ERR_STOPPING ||
                            code == ERR_NO_QUORUM ||
                            (code == ERR_NOT_ALL_READY && all_support(level));
+        const char *cause = strstr(message, "format level");
+
+        if (code == ERR_BAD_PARAMS && cause != NULL && level == LEVEL_FIRST) {
+            report_note(o->command, "%s: %s", error_name(code), cause);
+            return (int) report_exit_of(code);
+        }
         if (!retry || clock_now_ms() >= until_ms)
             return report_error(o->command, code, message);
         usleep(LOOK_US);
@@ -247,8 +254,8 @@ static int print_after_change(const struct options *o)
     return print(o);
 }
 
-/* Raises the level one step at a time, so the cluster reaches the newest level that all
- * members support even if an older member blocks the last step. */
+/* Raises the level one step at a time. If an older member blocks a step, the cluster still ends
+ * up at the newest level that all members support. */
 int command_upgrade_finish(const struct options *o)
 {
     const uint64_t until_ms = clock_now_ms() + o->timeout_ms;
@@ -262,20 +269,17 @@ int command_upgrade_finish(const struct options *o)
         status = request_level(o, level, until_ms);
         if (status == CLI_OK) continue;
         if (level > s.level + 1) {
-            char note[80];
-
-            snprintf(note, sizeof note,
-                     "the upgrade stopped partway: the format level "
-                     "was only raised to %u",
-                     level - 1);
-            report_note(o->command, "%s", note);
+            report_note(
+                o->command,
+                "the upgrade stopped partway: the format level was only raised to %u",
+                level - 1);
         }
         return status;
     }
     return print_after_change(o);
 }
 
-/* Level 1 is the only target of a rollback. The leader rejects it above
+/* Rolls back to level 1. The leader refuses if the current level is above
  * LEVEL_REVERSIBLE_MAX. */
 int command_upgrade_rollback(const struct options *o)
 {

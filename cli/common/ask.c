@@ -1,8 +1,10 @@
 #include "cli/common/ask.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "cli/common/shipped.h"
 #include "core/base/limits.h"
@@ -11,6 +13,14 @@ void ask_init(struct ask *a, const struct options *o, enum method method, bool w
 {
     *a =
         (struct ask){ .o = o, .method = method, .write = write, .limit_ms = o->timeout_ms };
+}
+
+void ask_init_with(struct ask *a, const struct options *o, enum method method, bool write,
+                   struct bytes text)
+{
+    ask_init(a, o, method, write);
+    pack_str(&a->params, text);
+    a->args_count = 1;
 }
 
 void ask_init_call(struct ask *a, const struct options *o, const char *function,
@@ -44,35 +54,89 @@ void ask_option(struct ask *a, const char *name)
     a->options_count++;
 }
 
+void ask_option_true(struct ask *a, const char *name)
+{
+    ask_option(a, name);
+    pack_bool(&a->options, true);
+}
+
+void ask_option_uint(struct ask *a, const char *name, uint64_t value)
+{
+    ask_option(a, name);
+    pack_uint(&a->options, value);
+}
+
+void ask_option_text(struct ask *a, const char *name, struct bytes value)
+{
+    ask_option(a, name);
+    pack_str(&a->options, value);
+}
+
 void ask_level(struct ask *a)
 {
-    if (!options_given(a->o, FLAG_ANY)) return;
-    ask_option(a, "consistency");
-    pack_cstr(&a->options, "any");
+    if (options_given(a->o, FLAG_ANY)) ask_option_text(a, "consistency", BYTES_LIT("any"));
 }
 
 void ask_number(struct ask *a, enum flag flag, const char *name)
 {
-    if (!options_given(a->o, flag)) return;
-    ask_option(a, name);
-    pack_uint(&a->options, a->o->number[flag]);
+    if (options_given(a->o, flag)) ask_option_uint(a, name, a->o->number[flag]);
+}
+
+void ask_switch(struct ask *a, enum flag flag, const char *name)
+{
+    if (options_given(a->o, flag)) ask_option_true(a, name);
+}
+
+void ask_text(struct ask *a, enum flag flag, const char *name)
+{
+    if (options_given(a->o, flag)) ask_option_text(a, name, bytes_str(a->o->text[flag]));
+}
+
+/* The holder nodes of the enclosing `tidelock lock`, each followed by a newline, if it holds
+ * several locks and this is its guard. Otherwise NULL. */
+static const char *paths_of_multi_lock(const struct options_guard *guard)
+{
+    const char *path = getenv("TIDELOCK_LOCK_PATH"), *token = getenv("TIDELOCK_LOCK_TOKEN");
+    uint64_t number;
+
+    if (path == NULL || token == NULL || !bytes_equal(guard->path, bytes_str(path))) return NULL;
+    if (!options_read_number(token, guard->token, guard->token, &number)) return NULL;
+    return getenv("TIDELOCK_LOCK_PATHS");
+}
+
+static uint32_t pack_guard(struct buf *list, struct bytes path, uint64_t token)
+{
+    pack_array(list, 2);
+    pack_str(list, path);
+    pack_uint(list, token);
+    return 1;
+}
+
+/* Returns the number of entries. */
+static uint32_t pack_locks_of(struct buf *list, const struct options_guard *guard)
+{
+    const char *at = paths_of_multi_lock(guard);
+    uint32_t count = pack_guard(list, guard->path, guard->token);
+
+    for (const char *end; at != NULL && (end = strchr(at, '\n')) != NULL; at = end + 1) {
+        const struct bytes path = bytes_of(at, (size_t) (end - at));
+
+        if (!bytes_equal(path, guard->path)) count += pack_guard(list, path, guard->token);
+    }
+    return count;
 }
 
 void ask_guard(struct ask *a)
 {
-    struct options_guard guard;
+    struct buf list = { 0 };
+    uint32_t count = 0;
 
-    if (!options_guard(a->o, &guard)) {
-        a->mistake = report_usage(a->o->command, "--guard must be PATH:TOKEN, not '%s'",
-                                  a->o->text[FLAG_GUARD]);
-        return;
-    }
-    if (guard.path.ptr == NULL) return;
+    if (a->o->guards_count == 0) return;
+    for (size_t i = 0; i < a->o->guards_count; i++) count += pack_locks_of(&list, &a->o->guards[i]);
     ask_option(a, "guard");
-    pack_array(&a->options, 1);
-    pack_array(&a->options, 2);
-    pack_str(&a->options, guard.path);
-    pack_uint(&a->options, guard.token);
+    pack_array(&a->options, count);
+    buf_put_bytes_raw(&a->options, buf_bytes(&list));
+    buf_fini(&list);
 }
 
 int ask_send(struct ask *a, struct remote *remote, remote_result_fn fn, void *ctx)
@@ -88,6 +152,45 @@ int ask_send(struct ask *a, struct remote *remote, remote_result_fn fn, void *ct
 
     remote->fail_fast = !options_given(a->o, FLAG_TIMEOUT);
     return remote_ask(remote, &request, a->limit_ms, fn, ctx);
+}
+
+int ask_send_once(struct ask *a, struct remote *remote, remote_result_fn fn, void *ctx)
+{
+    const int code = ask_send(a, remote, fn, ctx);
+
+    ask_fini(a);
+    return code;
+}
+
+int ask_plain(const struct options *o, struct remote *remote, enum method method,
+              remote_result_fn fn, void *ctx)
+{
+    struct ask a;
+
+    ask_init(&a, o, method, false);
+    return ask_send_once(&a, remote, fn, ctx);
+}
+
+int ask_about(const struct options *o, struct remote *remote, enum method method,
+              struct bytes path, remote_result_fn fn, void *ctx)
+{
+    struct ask a;
+
+    ask_init_with(&a, o, method, false, path);
+    return ask_send_once(&a, remote, fn, ctx);
+}
+
+int ask_one_server(const struct server *server, enum method method, uint64_t limit_ms,
+                   remote_result_fn fn, void *ctx)
+{
+    struct client_request request = { .method = method };
+    struct remote remote;
+
+    remote_open_one(&remote, server, (uint32_t) limit_ms);
+    const int code = remote_ask(&remote, &request, limit_ms, fn, ctx);
+
+    remote_close(&remote);
+    return code;
 }
 
 /* What a limit is, how far the command is from it, and what to do. */
@@ -117,6 +220,16 @@ int ask_fail(const struct options *o, int code, const char *message)
         return CLI_UNREACHABLE;
     }
     return report_error(o->command, code, message);
+}
+
+int ask_conclude(const struct options *o, struct remote *remote, int code, struct buf *text)
+{
+    const int status = code != 0 ? ask_fail(o, code, remote->message)
+                                 : report_write(o->command, buf_bytes(text));
+
+    remote_close(remote);
+    buf_fini(text);
+    return status;
 }
 
 int ask_run(struct ask *a, remote_result_fn fn, void *ctx, struct buf *text)
@@ -151,4 +264,11 @@ int ask_finish(struct ask *a, remote_result_fn fn)
     buf_fini(&text);
     ask_fini(a);
     return status;
+}
+
+void ask_print_json(void *printer, const msgpack_object *result)
+{
+    const struct printer *p = printer;
+
+    if (p->o->json) json_put_line(p->text, result);
 }

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "cli/common/fields.h"
 #include "cli/common/probe.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
@@ -32,7 +33,7 @@ static void take_page(void *ctx, const msgpack_object *result)
 {
     struct answer_page *p = ctx;
 
-    p->next = rpc_uint(rpc_member(result, "next"), 0);
+    p->next = field_uint(result, "next");
     p->fn(p->ctx, result);
 }
 
@@ -103,7 +104,7 @@ static int ask_all(struct cluster *c, const struct options *o, struct broadcast 
     return answered;
 }
 
-/* Only once, because some commands send several broadcasts. */
+/* Warns only once, because some commands send several broadcasts. */
 static void warn_about_credentials(const struct options *o, const struct cluster *c)
 {
     static bool warned;
@@ -130,7 +131,7 @@ int broadcast_request(const struct options *o, enum method method, remote_result
     const int answered = ask_all(&c, o, &b);
 
     if (answered > 0) warn_about_credentials(o, &c);
-    /* If only some servers deny the request, the result would silently be incomplete. */
+    /* Fail if any server denied the request, because the result would be incomplete. */
     if (answered > 0 && b.code != ERR_NOT_PERMITTED) return 0;
     return b.code != 0 ? report_error(o->command, b.code, b.message)
                        : probe_report_failure(o->command, c.probes, &c.servers);

@@ -6,14 +6,14 @@
 #include "cli/common/options.h"
 #include "cli/common/remote.h"
 
-/* Queries the servers in --servers and every member that they report. Calls `fn` for
- * each response, and for each page of a response that has `next`. Returns 0 if at least
- * one server responded and none denied the request. Otherwise prints the error and returns the exit status. */
+/* Queries the servers in --servers and every member that they report. Calls `fn` for each page
+ * of each response. Returns 0 if at least one server responded and none denied the request.
+ * Otherwise prints the error and returns the exit status. */
 int broadcast_request(const struct options *o, enum method method, remote_result_fn fn,
                       void *ctx);
 
-/* Like broadcast_request(), for data that the command can do without. It prints no errors. Returns the number of servers that
- * responded, or -1 if --servers is invalid. */
+/* Like broadcast_request(), but for optional data, so it prints no errors. Returns the number
+ * of servers that responded, or -1 if --servers is invalid. */
 int broadcast_receive(const struct options *o, enum method method, remote_result_fn fn,
                       void *ctx);
 

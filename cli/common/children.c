@@ -1,6 +1,7 @@
 #include "cli/common/children.h"
 
 #include "cli/common/ask.h"
+#include "cli/common/fields.h"
 
 struct children_page {
     struct buf *names;
@@ -11,37 +12,14 @@ struct children_page {
 static void on_page(void *ctx, const msgpack_object *result)
 {
     struct children_page *p = ctx;
-    const msgpack_object *names = rpc_member(result, "children");
 
     p->more = false; /* an empty page ends a listing, whatever it says */
-    buf_clear(&p->last);
-    if (names == NULL || names->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < names->via.array.size; i++) {
-        const struct bytes name = rpc_bytes(&names->via.array.ptr[i]);
-
-        buf_put_bytes(p->names, name);
-        p->more = rpc_is_true(rpc_member(result, "more"));
+    for (struct items each = field_items(result, "children"); items_next(&each);) {
+        buf_put_bytes(p->names, rpc_bytes(each.item));
+        p->more = field_is_true(result, "more");
         buf_clear(&p->last);
-        buf_put_bytes_raw(&p->last, name);
+        buf_put_bytes_raw(&p->last, rpc_bytes(each.item));
     }
-}
-
-static int ask_page(const struct options *o, struct remote *remote, struct bytes path,
-                    struct children_page *p)
-{
-    struct ask a;
-    int code;
-
-    ask_init(&a, o, METHOD_CHILDREN, false);
-    pack_str(&a.params, path);
-    a.args_count = 1;
-    if (p->last.len > 0) {
-        ask_option(&a, "after");
-        pack_str(&a.options, buf_bytes(&p->last));
-    }
-    code = ask_send(&a, remote, on_page, p);
-    ask_fini(&a);
-    return code;
 }
 
 int children_ask(const struct options *o, struct remote *remote, struct bytes path,
@@ -51,7 +29,11 @@ int children_ask(const struct options *o, struct remote *remote, struct bytes pa
     int code;
 
     do {
-        code = ask_page(o, remote, path, &p);
+        struct ask a;
+
+        ask_init_with(&a, o, METHOD_CHILDREN, false, path);
+        if (p.last.len > 0) ask_option_text(&a, "after", buf_bytes(&p.last));
+        code = ask_send_once(&a, remote, on_page, &p);
     } while (code == 0 && p.more);
     buf_fini(&p.last);
     return code;

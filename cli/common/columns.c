@@ -28,7 +28,7 @@ bool columns_coloured(void)
 /* --- columns --- */
 
 struct cell {
-    size_t from, len, width; /* in the text of all; width: in characters */
+    size_t from, len, width; /* a range of the text; width is in characters */
 };
 
 static size_t characters(struct bytes text)
@@ -49,7 +49,7 @@ static size_t width_of(const struct cell *cells, size_t count)
     return width;
 }
 
-/* Whether so many rows are enough; each column is as wide as its widest name. */
+/* True if the names fit into `rows` rows, with each column as wide as its widest name. */
 static bool fits(const struct cell *cells, size_t count, size_t rows, size_t width)
 {
     size_t used = 0;
@@ -96,7 +96,7 @@ void columns_put(struct buf *out, struct bytes names, unsigned width)
     const struct cell *cells = (const void *) list.ptr;
     const size_t count = list.len / sizeof *cells;
 
-    /* Rows grow by steps, so that a hundred thousand names take no minute. */
+    /* The row count grows geometrically, to stay fast with a hundred thousand names. */
     while (rows < count && !fits(cells, count, rows, width)) rows += 1 + rows / 64;
     if (rows > count) rows = count;
     if (count > 0) put_rows(out, (const char *) text.ptr, cells, count, rows);

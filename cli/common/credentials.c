@@ -1,10 +1,14 @@
 #include "cli/common/credentials.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
+#include "cli/common/configured_servers.h"
 #include "cli/common/report.h"
 #include "core/base/os_input.h"
 #include "core/base/setting.h"
@@ -48,10 +52,10 @@ static void take_file(struct options *o, const char *path, bool wants_servers)
     access_file_wipe(&f);
 }
 
-/* Reads a key of the server's configuration, as the server does. False: it is not set. */
+/* Reads a setting from the server's configuration file. Returns false if it is not set. */
 static bool find_value(const char *key, char *value, size_t size)
 {
-    enum { CONFIG_BYTES_MAX = 1 << 20 }; /* as in the server */
+    enum { CONFIG_BYTES_MAX = 1 << 20 }; /* The server has the same limit. */
     FILE *f = os_input_fopen(CONFIG);
     struct os_input in = { .file = f, .bytes_max = CONFIG_BYTES_MAX };
     struct buf line = { 0 };
@@ -63,21 +67,36 @@ static bool find_value(const char *key, char *value, size_t size)
         found = setting_read(text_without_bom(buf_bytes(&line)), &s) == NULL &&
                 s.value.len > 0 && strcmp(s.key, key) == 0;
     }
-    if (found) snprintf(value, size, "%.*s", (int) s.value.len, (const char *) s.value.ptr);
+    if (found) snprintf(value, size, "%.*s", PRINTED(s.value));
     buf_fini(&line);
     fclose(f);
     return found;
 }
 
-/* Other servers know root by the certificate of this one. While they move to TLS, some have
- * none yet, and all take everybody. */
+static char optional_tls[512];
+
+/* Uses the local server's certificate to authenticate root to the other servers. Unless access
+ * is closed, only saves it for credentials_offer_certificate(), because some servers may not
+ * support TLS yet. */
 static void take_certificate(void)
 {
-    char access[32] = "closed", tls[512];
+    char access[32] = "closed", tls[sizeof optional_tls];
 
+    if (getenv("TIDELOCK_TLS") != NULL || !find_value("tls", tls, sizeof tls)) return;
     (void) find_value("access", access, sizeof access);
-    if (strcasecmp(access, "closed") != 0 || !find_value("tls", tls, sizeof tls)) return;
-    setenv("TIDELOCK_TLS", tls, 0);
+    if (strcasecmp(access, "closed") == 0) setenv("TIDELOCK_TLS", tls, 1);
+    else memcpy(optional_tls, tls, sizeof tls);
+}
+
+bool credentials_offer_certificate(void)
+{
+    return optional_tls[0] != '\0' && setenv("TIDELOCK_TLS", optional_tls, 1) == 0;
+}
+
+void credentials_withdraw_certificate(void)
+{
+    optional_tls[0] = '\0';
+    unsetenv("TIDELOCK_TLS");
 }
 
 static bool names_file(const char *list, const struct stat *file)
@@ -91,8 +110,55 @@ static bool names_file(const char *list, const struct stat *file)
            s.st_ino == file->st_ino;
 }
 
-/* So that root is never locked out, and can make the first user. Naming the same socket has
- * the same effect as naming no server. */
+/* Tests the socket by connecting to it, because a killed server leaves its socket file
+ * behind. */
+static bool is_listening(const char *path)
+{
+    struct sockaddr_un name = { .sun_family = AF_UNIX };
+
+    if (strlen(path) >= sizeof name.sun_path) return false;
+    strcpy(name.sun_path, path);
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    const bool listens =
+        fd >= 0 &&
+        (connect(fd, (struct sockaddr *) &name, sizeof name) == 0 || errno == EAGAIN);
+
+    if (fd >= 0) close(fd);
+    return listens;
+}
+
+static bool diagnoses_cluster(const char *command)
+{
+    static const char *const names[] = { "status", "doctor", "restart", "member list" };
+
+    for (size_t i = 0; command != NULL && i < sizeof names / sizeof names[0]; i++) {
+        if (strcmp(command, names[i]) == 0) return true;
+    }
+    return false;
+}
+
+static bool uses_configured_servers;
+
+bool credentials_use_configured_servers(void)
+{
+    return uses_configured_servers;
+}
+
+/* Takes the server addresses from the local server's configuration. Only diagnostic commands do
+ * this. Other commands keep the default address, where a development cluster may be running. */
+static void take_configured_servers(struct options *o)
+{
+    struct servers guessed;
+
+    if (!configured_servers_guess(find_value, &guessed)) return;
+    uses_configured_servers = true;
+    put_servers(&guessed);
+    o->servers = servers;
+    take_certificate();
+}
+
+/* Makes root use the local server's admin socket if no server was named. Root can thus always
+ * get in, and can create the first user. Naming that socket explicitly has the same effect. */
 static void take_socket(struct options *o, bool wants_servers)
 {
     char data[512] = DATA_USUAL;
@@ -101,6 +167,11 @@ static void take_socket(struct options *o, bool wants_servers)
     if (geteuid() != 0 || (!wants_servers && strstr(o->servers, "unix:") == NULL)) return;
     (void) find_value("data", data, sizeof data);
     snprintf(servers, sizeof servers, "unix:%s/" ADMIN_SOCKET, data);
+    if (wants_servers && diagnoses_cluster(o->command) &&
+        !is_listening(servers + strlen("unix:"))) {
+        take_configured_servers(o);
+        return;
+    }
     if (stat(servers + strlen("unix:"), &s) != 0 || !S_ISSOCK(s.st_mode)) return;
     if (wants_servers) o->servers = servers;
     if (wants_servers || names_file(o->servers, &s)) take_certificate();

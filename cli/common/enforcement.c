@@ -5,7 +5,7 @@
 #include "cli/common/status_facts.h"
 #include "core/health/checks.h"
 
-/* By id - 1, because two addresses may lead to one server. */
+/* Servers are indexed by ID, because two addresses may lead to the same server. */
 static void take_status(void *ctx, const msgpack_object *result)
 {
     struct server_facts *servers = ctx, facts;

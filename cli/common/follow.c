@@ -2,6 +2,7 @@
 
 #include <limits.h>
 
+#include "cli/common/ask.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/report.h"
 
@@ -93,20 +94,15 @@ int follow_on(struct follow *f, follow_run_fn run)
 static int report_denial(const struct options *o)
 {
     struct remote remote;
-    struct ask a;
     int code = remote_open(&remote, o, 0);
 
     if (code != 0) return ask_fail(o, code, remote.message);
-    ask_init(&a, o, METHOD_STAT, false);
-    pack_cstr(&a.params, o->words[0]);
-    a.args_count = 1;
-    code = ask_send(&a, &remote, NULL, NULL);
+    code = ask_about(o, &remote, METHOD_STAT, bytes_str(o->words[0]), NULL, NULL);
     const int status = ask_fail(o, ERR_NOT_PERMITTED,
                                 code == ERR_NOT_PERMITTED ? remote.message
                                 : "this watch requires the `read` permission on the path "
                                   "and its descendants");
 
-    ask_fini(&a);
     remote_close(&remote);
     return status;
 }

@@ -16,14 +16,17 @@ enum { COUNT = sizeof ends_us / sizeof ends_us[0] };
 
 static volatile sig_atomic_t came;
 static bool needs_reader;
-static bool
-    noticed; /* what came: somebody gives back what we hold, and may wait for that */
+/* The main code has seen the signal, and may take time to release its resources. */
+static bool noticed;
 static volatile uint64_t came_ms; /* handlers run one at a time */
+
+static const char *volatile partial_file;
 
 static void end_by(int signo)
 {
     sigset_t one;
 
+    if (partial_file != NULL) unlink(partial_file);
     signal(signo, SIG_DFL);
     sigemptyset(&one);
     sigaddset(&one, signo);
@@ -31,9 +34,9 @@ static void end_by(int signo)
     sigprocmask(SIG_UNBLOCK, &one, NULL);
 }
 
-/* timeout(1) tells the process and then its group, a service manager sends a HUP behind its
- * TERM, and a ^C comes from the terminal and from a parent, too: all of that is one signal.
- */
+/* True if a signal came so soon after the first that it counts as a duplicate. Duplicates are
+ * common. For example, timeout(1) signals both the process and its group, and a service manager
+ * sends HUP after TERM. */
 static bool is_echo(void)
 {
     return clock_now_ms() < came_ms + ECHO_MS;
@@ -73,8 +76,14 @@ void interrupt_catch(void)
 
 void interrupt_release(void)
 {
-    if (came != 0) return; /* it is on its way to interrupt_end() */
+    if (came != 0) return; /* interrupt_end() will be called soon */
+    if (partial_file != NULL) return;
     set_handlers(on_signal, SIG_DFL);
+}
+
+void interrupt_unlinks(const char *path)
+{
+    partial_file = path;
 }
 
 void interrupt_without_reader(void)
@@ -82,7 +91,7 @@ void interrupt_without_reader(void)
     needs_reader = true;
 }
 
-/* Between the look and the wait no signal is taken. */
+/* Signals are blocked between the check and the wait, so that none is missed. */
 int interrupt_poll(struct pollfd *fds, unsigned count, int timeout_ms)
 {
     struct timespec timeout = { .tv_sec = timeout_ms / 1000,

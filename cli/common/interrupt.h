@@ -1,10 +1,10 @@
-/* interrupt.h -- lets a command release its resources before it exits on INT, TERM, HUP
- * or QUIT.
+/* interrupt.h -- lets a command release its resources before it exits on INT, TERM, HUP or
+ * QUIT.
  *
- * While signals are caught, the first signal is only recorded and wakes
- * interrupt_poll(). The process exits as if nothing were caught if another signal
- * arrives more than a moment later, or if the first is not noticed within two seconds.
- * Signals that the parent process ignores (nohup) stay ignored. */
+ * After interrupt_catch(), the first signal is only recorded and wakes interrupt_poll(). If the
+ * command does not notice it within two seconds, the signal terminates the process. A second
+ * signal also terminates the process, unless it follows the first immediately. Signals that the
+ * parent process ignores (nohup) stay ignored. */
 #ifndef CLI_COMMON_INTERRUPT_H
 #define CLI_COMMON_INTERRUPT_H
 
@@ -12,6 +12,9 @@
 
 void interrupt_catch(void);
 void interrupt_release(void);
+/* Deletes this file if a signal ends the process. Signals stay caught until the function is
+ * called with NULL. `path` is borrowed. */
+void interrupt_unlinks(const char *path);
 
 /* From now on, a pipe on standard output that has lost its reader counts as SIGPIPE,
  * even before the next write. This makes `tidelock watch /a | head -1` exit. */

@@ -1,6 +1,7 @@
 #include "cli/common/nodes_walk.h"
 
 #include "cli/common/ask.h"
+#include "cli/common/fields.h"
 
 #define SERVERS_OWN BYTES_LIT("/tidelock")
 
@@ -11,7 +12,7 @@ int nodes_walk_cmp(struct bytes a, struct bytes b)
 
     while (i < len && a.ptr[i] == b.ptr[i]) i++;
     if (i == len) return (a.len > b.len) - (a.len < b.len);
-    /* A slash ends a name, and the shorter name comes first. */
+    /* A slash sorts before every other byte, so that "/a/z" comes before "/a-b". */
     if (a.ptr[i] == '/') return -1;
     if (b.ptr[i] == '/') return 1;
     return a.ptr[i] < b.ptr[i] ? -1 : 1;
@@ -24,29 +25,34 @@ bool nodes_walk_is_below(struct bytes path, struct bytes top)
     return path.len == top.len || path.ptr[top.len] == '/';
 }
 
-/* cversion is 2 * sequence - children, in 32 bits. */
+/* Returns the node's sequence counter. If the `sequence` field is missing, computes it from
+ * cversion = 2 * sequence - children (modulo 2^32). */
 static uint64_t sequence_of(const msgpack_object *node, const msgpack_object *stat)
 {
     const msgpack_object *cversion = rpc_member(stat, "cversion");
     const uint32_t twice = (uint32_t) (cversion == NULL ? 0 : cversion->via.u64) +
-                           (uint32_t) rpc_uint(rpc_member(stat, "numChildren"), 0);
+                           (uint32_t) field_uint(stat, "numChildren");
 
     return rpc_uint(rpc_member(node, "sequence"), twice / 2);
 }
 
 static void take_node(struct nodes_walk *w, const msgpack_object *one)
 {
-    const msgpack_object *stat = rpc_member(one, "stat"), *data = rpc_member(one, "data");
+    const msgpack_object *stat = rpc_member(one, "stat");
     const struct walked_node node = {
-        .path = rpc_bytes(rpc_member(one, "path")),
-        .data = data == NULL ? bytes_of(NULL, 0) : rpc_bytes(data),
-        .version = rpc_uint(rpc_member(stat, "version"), 0),
-        .mzxid = rpc_uint(rpc_member(stat, "mzxid"), 0),
-        .owner = rpc_uint(rpc_member(stat, "ephemeralOwner"), 0),
-        .ttl_ms = rpc_uint(rpc_member(stat, "ttl"), 0),
-        .children = rpc_uint(rpc_member(stat, "numChildren"), 0),
+        .path = field_bytes(one, "path"),
+        .data = field_bytes(one, "data"),
+        .version = field_uint(stat, "version"),
+        .mzxid = field_uint(stat, "mzxid"),
+        .owner = field_uint(stat, "ephemeralOwner"),
+        .ttl_ms = field_uint(stat, "ttl"),
+        .children = field_uint(stat, "numChildren"),
         .sequence = sequence_of(one, stat),
-        .container = rpc_uint(rpc_member(stat, "container"), 0) != 0,
+        .czxid = field_uint(stat, "czxid"),
+        .ctime = rpc_int(rpc_member(stat, "ctime"), 0),
+        .mtime = rpc_int(rpc_member(stat, "mtime"), 0),
+        .aversion = (int32_t) rpc_int(rpc_member(stat, "aversion"), 0),
+        .container = field_uint(stat, "container") != 0,
     };
 
     buf_clear(&w->last);
@@ -57,40 +63,29 @@ static void take_node(struct nodes_walk *w, const msgpack_object *one)
 
 static void on_page(void *ctx, const msgpack_object *result)
 {
-    const msgpack_object *nodes = rpc_member(result, "nodes"),
-                         *more = rpc_member(result, "more");
+    struct items nodes = field_items(result, "nodes");
     struct nodes_walk *w = ctx;
 
-    if (w->zxid == 0) w->zxid = rpc_uint(rpc_member(result, "zxid"), 0);
-    /* A walk of the whole tree does not miss the nodes below /tidelock. */
-    w->partial |= rpc_is_true(
-        rpc_member(result, strcmp(w->path, "/") == 0 ? "partial_data" : "partial"));
-    if (nodes == NULL || nodes->type != MSGPACK_OBJECT_ARRAY) return;
-    /* An empty page ends a listing, whatever it says. */
-    w->more = nodes->via.array.size > 0 && rpc_is_true(more);
-    for (uint32_t i = 0; i < nodes->via.array.size; i++)
-        take_node(w, &nodes->via.array.ptr[i]);
+    if (w->zxid == 0) w->zxid = field_uint(result, "zxid");
+    /* A walk of the whole tree skips /tidelock, so hidden nodes there do not make it partial. */
+    w->partial |=
+        field_is_true(result, strcmp(w->path, "/") == 0 ? "partial_data" : "partial");
+    /* An empty page ends the listing, even if `more` is set. */
+    w->more = array_length(nodes.array) > 0 && field_is_true(result, "more");
+    while (items_next(&nodes)) take_node(w, nodes.item);
 }
 
 int nodes_walk_page(struct nodes_walk *w, struct remote *remote)
 {
     struct ask a;
 
-    ask_init(&a, w->o, METHOD_TREE, false);
-    pack_cstr(&a.params, w->path);
-    a.args_count = 1;
+    ask_init_with(&a, w->o, METHOD_TREE, false, bytes_str(w->path));
     ask_level(&a);
-    ask_option(&a, "data");
-    pack_bool(&a.options, true);
-    if (w->last.len > 0) {
-        ask_option(&a, "after");
-        pack_str(&a.options, buf_bytes(&w->last));
-    }
+    ask_option_true(&a, "data");
+    if (w->limit > 0) ask_option_uint(&a, "limit", w->limit);
+    if (w->last.len > 0) ask_option_text(&a, "after", buf_bytes(&w->last));
     w->more = false;
-    const int code = ask_send(&a, remote, on_page, w);
-
-    ask_fini(&a);
-    return code;
+    return ask_send_once(&a, remote, on_page, w);
 }
 
 void nodes_walk_fini(struct nodes_walk *w)

@@ -12,6 +12,9 @@ struct walked_node {         /* borrowed for the call */
     struct bytes path, data; /* data.ptr is NULL if the node has no data */
     uint64_t version, mzxid, owner, ttl_ms, children;
     uint64_t sequence; /* the number of its next sequential child */
+    uint64_t czxid;
+    int64_t ctime, mtime;
+    int32_t aversion;
     bool container;
 };
 
@@ -20,10 +23,12 @@ struct nodes_walk {
     const char *path;
     void (*fn)(void *ctx, const struct walked_node *node);
     void *ctx;
+    uint32_t
+        limit; /* The maximum number of nodes in a page, or 0 for the server's default. */
     /* Outputs: */
     bool more;
     bool partial;  /* the server omitted nodes that the user may not read */
-    uint64_t zxid; /* of the first page */
+    uint64_t zxid; /* The zxid at which the first page was read. */
     struct buf last;
 };
 

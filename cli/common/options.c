@@ -65,17 +65,6 @@ bool options_read_number(const char *text, uint64_t min, uint64_t max, uint64_t 
     return true;
 }
 
-bool options_guard(const struct options *o, struct options_guard *guard)
-{
-    *guard = (struct options_guard){ 0 };
-    if (!options_given(o, FLAG_GUARD)) return true;
-
-    const char *text = o->text[FLAG_GUARD], *colon = strrchr(text, ':');
-    if (colon == NULL || colon == text) return false;
-    guard->path = bytes_of(text, (size_t) (colon - text));
-    return options_read_number(colon + 1, 1, UINT64_MAX, &guard->token);
-}
-
 /* --- help --- */
 
 static void print_flags(flag_bits flags)
@@ -101,15 +90,6 @@ static void print_command_help(const struct command *c)
     }
     printf("\nglobal flags:\n");
     print_flags(GLOBAL_FLAGS);
-}
-
-void options_print_help(const struct options *o)
-{
-    for (size_t i = 0; i < o->table->count; i++) {
-        const struct command *c = &o->table->commands[i];
-
-        if (strcmp(c->name, o->command) == 0) print_command_help(c);
-    }
 }
 
 static bool is_in_group(const struct command *c, const char *group)
@@ -204,11 +184,48 @@ static bool number_read(const struct flag_row *row, const char *value, uint64_t 
     return false;
 }
 
+static int guard_add(struct options *o, const char *text)
+{
+    const char *colon = strrchr(text, ':');
+    struct options_guard guard;
+
+    if (colon == NULL || colon == text ||
+        !options_read_number(colon + 1, 1, UINT64_MAX, &guard.token)) {
+        return report_usage(o->command, "--guard must be PATH:TOKEN, not '%s'", text);
+    }
+    if (o->guards_count == OPTIONS_GUARDS_MAX) {
+        return report_usage(o->command, "--guard can be given at most %d times",
+                            OPTIONS_GUARDS_MAX);
+    }
+    guard.path = bytes_of(text, (size_t) (colon - text));
+    o->guards[o->guards_count++] = guard;
+    return -1;
+}
+
+/* Wrapper scripts override their own default for a time or a global flag by repeating the flag.
+ * To drop any other value would change what the command does. */
+static int check_repetition(const struct options *o, unsigned flag, const char *value)
+{
+    const struct flag_row *row = &rows[flag];
+
+    if (!options_given(o, (enum flag) flag) || strcmp(o->text[flag], value) == 0) return -1;
+    if (!is_time(row) && (GLOBAL_FLAGS & ((flag_bits) 1 << flag)) == 0) {
+        return report_usage(o->command, "--%s was given twice, as '%s' and '%s'; pass it once",
+                            row->name, o->text[flag], value);
+    }
+    report_note(o->command, "--%s was given twice; using '%s' instead of '%s'", row->name, value,
+                o->text[flag]);
+    return -1;
+}
+
 static int flag_set(struct parser *p, unsigned flag, const char *value)
 {
     const struct flag_row *row = &rows[flag];
     const char *command = p->o->command;
+    const int status =
+        flag == FLAG_GUARD ? guard_add(p->o, value) : check_repetition(p->o, flag, value);
 
+    if (status >= 0) return status;
     if (row->kind == NUMBER && !number_read(row, value, &p->o->number[flag])) {
         return report_usage(
             command, "--%s must be a number from %llu to %llu%s, not '%s'", row->name,
@@ -439,6 +456,7 @@ static int fill_defaults(const struct command *c, struct options *o)
     return -1;
 }
 
+/* Such a command runs despite --help, so that it can describe the function. */
 static bool names_a_function(const struct parser *p)
 {
     return p->o->words_count > 0 &&

@@ -4,7 +4,7 @@
  * Help, parsing and the messages about mistakes all come from these tables, so they cannot
  * differ. Words that start with "-" are flags, up to "--"; a lone "-" is a word like any
  * other. Flags may stand before or after the words; those of GLOBAL_FLAGS also before the
- * command's name. Nothing here does I/O but printing help. */
+ * command's name. Only --guard may be repeated. Nothing here does I/O but printing help. */
 #ifndef CLI_COMMON_OPTIONS_H
 #define CLI_COMMON_OPTIONS_H
 
@@ -34,7 +34,7 @@
     X(VERSION, "version", "N", NUMBER, 0, INT32_MAX,                                        \
       "fail unless the node has this version")                                              \
     X(GUARD, "guard", "PATH:TOKEN", TEXT, 0, 0,                                             \
-      "fail unless the lock is still held with this fencing token")                         \
+      "fail unless the lock is held with this fencing token (repeatable)")                  \
     X(AFTER, "after", "NAME", TEXT, 0, 0, "list only names that sort after NAME")           \
     X(LIMIT, "limit", "N", NUMBER, 1, UINT32_MAX, "list at most N names (default: all)")    \
     X(WAIT, "wait", "MS", NUMBER, 0, UINT32_MAX, "maximum time to wait (default: no limit)") \
@@ -67,6 +67,19 @@
       "number of hourly, daily and weekly backups to keep in --dir")                        \
     X(BACKUP_ARCHIVE, "archive", "D", TEXT, 0, 0,                                           \
       "delete archived logs in directory D that predate the oldest kept backup")            \
+    X(SHARED_DIR, "shared", "D", TEXT, 0, 0,                                                \
+      "keep backups and the archive in D, which all hosts mount (default: on each host)")   \
+    X(NO_START, "no-start", NULL, SWITCH, 0, 0, "only install the files, as for a restore") \
+    X(BACKUP_EVERY, "every", "MS", NUMBER, 1000, 366 * 86400000ull,                         \
+      "the schedule's period, such as 1h; `doctor` warns after two missed runs")            \
+    X(BACKUP_UPLOAD, "upload", "CMD", TEXT, 0, 0,                                           \
+      "give the new backup to this shell command; if it fails, the backup fails")           \
+    X(REPLAY_ARCHIVE, "archive", "D", TEXT, 0, 0, "the directory of the log archive")       \
+    X(TO_TIME, "to-time", "TIME", TEXT, 0, 0,                                               \
+      "restore the state at this time, such as 2026-01-31T14:04:59Z")                       \
+    X(TO_ZXID, "to-zxid", "N", NUMBER, 1, INT64_MAX,                                        \
+      "restore the state just after this transaction")                                      \
+    X(YES, "yes", NULL, SWITCH, 0, 0, "do not ask for confirmation")                        \
     X(NODE, "node", "N|leader", TEXT, 0, 0, "the server to act on")                         \
     X(NEXT_LEADER, "node", "N", NUMBER, 1, NODES_MAX,                                       \
       "the server that should become leader")                                               \
@@ -167,6 +180,10 @@
       "compare the source with the destination, and copy nothing")  \
     X(ZOOKEEPER_TLS, "zookeeper-tls", "FILE,...", TEXT, 0, 0,                               \
       "connect to ZooKeeper over TLS, with these PEM files (CA, client key)")            \
+    X(CONTAINERS, "containers", "PATTERN,...", TEXT, 0, 0,                                  \
+      "create the matching nodes as containers")                                            \
+    X(TTL_NODES, "ttl-nodes", "PATTERN=MS,...", TEXT, 0, 0,                                 \
+      "create the matching nodes with this TTL")                                            \
     X(BY, "by", "WHAT", TEXT, 0, 0,                                                         \
       "group by clients, watches, paths or recipes (default clients)")                      \
     X(MAN_DIR, "dir", "D", TEXT, 0, 0, "write all manual pages to this directory")                 \
@@ -204,7 +221,12 @@ static_assert(FLAG_COUNT <= 128, "each has its bit");
 #define GLOBAL_FLAGS                                                                        \
     (FLAG_BIT(SERVERS) | FLAG_BIT(ACCESS) | FLAG_BIT(TIMEOUT) | FLAG_BIT(OUTPUT) | FLAG_BIT(HELP))
 
-enum { OPTIONS_WORDS_MAX = 64 };
+enum { OPTIONS_WORDS_MAX = 64, OPTIONS_GUARDS_MAX = 64 };
+
+struct options_guard {
+    struct bytes path; /* borrowed from the argument */
+    uint64_t token;
+};
 
 struct command_table;
 
@@ -219,6 +241,8 @@ struct options {
     uint64_t number[FLAG_COUNT];
     const char *words[OPTIONS_WORDS_MAX];
     size_t words_count;
+    struct options_guard guards[OPTIONS_GUARDS_MAX];
+    size_t guards_count;
     char **rest; /* what follows "--", ended by NULL, for a command that takes it */
 };
 
@@ -258,10 +282,6 @@ struct command_table {
 int options_parse(const struct command_table *table, char **argv, struct options *o,
                   const struct command **command);
 
-/* Prints the help of the command that is running. A command that takes RECIPE.FUNCTION runs
- * despite --help if it has this word, so that it can describe the function. */
-void options_print_help(const struct options *o);
-
 /* What help says of a flag. */
 struct options_flag_text {
     const char *name, *value, *help; /* value NULL: it takes none */
@@ -274,12 +294,5 @@ const char *options_text(const struct options *o, enum flag flag, const char *ot
 
 /* A decimal number without sign, all of `text`, between min and max. */
 bool options_read_number(const char *text, uint64_t min, uint64_t max, uint64_t *number);
-
-/* "PATH:TOKEN"; false when it is malformed. `path` borrows from the text. */
-struct options_guard {
-    struct bytes path; /* ptr NULL: none was given */
-    uint64_t token;
-};
-bool options_guard(const struct options *o, struct options_guard *guard);
 
 #endif

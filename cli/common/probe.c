@@ -4,6 +4,8 @@
 #include <unistd.h>
 
 #include "cli/common/clock.h"
+#include "cli/common/credentials.h"
+#include "cli/common/fields.h"
 #include "cli/common/remote.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
@@ -17,21 +19,14 @@ enum {
 
 /* --- the answer --- */
 
-static void copy_text(char *to, size_t size, const msgpack_object *from)
-{
-    const struct bytes s = rpc_bytes(from);
-
-    snprintf(to, size, "%.*s", (int) (s.len < size ? s.len : size - 1),
-             s.ptr == NULL ? "" : (const char *) s.ptr);
-}
-
 /* A member's id is an integer, or text that holds one. */
 static uint32_t member_id(const msgpack_object *key)
 {
-    char text[16];
+    const struct bytes name = rpc_bytes(key);
+    char text[16] = "";
     uint64_t id = rpc_uint(key, 0);
 
-    copy_text(text, sizeof text, key);
+    if (name.len > 0) snprintf(text, sizeof text, "%.*s", PRINTED(name));
     if (text[0] != '\0' && !options_read_number(text, 1, UINT32_MAX, &id)) return 0;
     return (uint32_t) id;
 }
@@ -44,8 +39,8 @@ static void take_members(struct probe *p, const msgpack_object *members)
         struct probe_member *m = &p->members[p->members_count++];
 
         m->node = member_id(&kv->key);
-        copy_text(m->client, sizeof m->client, rpc_member(&kv->val, "client"));
-        copy_text(m->peer, sizeof m->peer, rpc_member(&kv->val, "peer"));
+        field_copy(m->client, sizeof m->client, &kv->val, "client");
+        field_copy(m->peer, sizeof m->peer, &kv->val, "peer");
     }
 }
 
@@ -61,13 +56,14 @@ static void take_status(void *ctx, const msgpack_object *result)
     p->level = (uint32_t) rpc_uint(rpc_member(result, "level"), 1);
     p->level_newest = (uint32_t) rpc_uint(rpc_member(result, "level_newest"), 1);
     p->level_stored = (uint32_t) rpc_uint(rpc_member(result, "level_stored"), 1);
+    p->pid = (uint32_t) rpc_uint(rpc_member(result, "pid"), 0);
     p->uptime_ms = rpc_uint(rpc_member(result, "uptime_ms"), 0);
-    copy_text(p->role, sizeof p->role, rpc_member(result, "role"));
-    copy_text(p->version, sizeof p->version, rpc_member(result, "version"));
-    copy_text(p->zone, sizeof p->zone, rpc_member(result, "zone"));
+    field_copy(p->role, sizeof p->role, result, "role");
+    field_copy(p->version, sizeof p->version, result, "version");
+    field_copy(p->zone, sizeof p->zone, result, "zone");
     p->lead_priority = (uint32_t) rpc_uint(rpc_member(result, "lead_priority"), 0);
     take_members(p, rpc_member(result, "members"));
-    copy_text(p->access, sizeof p->access, rpc_member(result, "access"));
+    field_copy(p->access, sizeof p->access, result, "access");
     p->exposed = rpc_is_true(rpc_member(result, "exposed"));
     p->tls_ends = rpc_member(result, "tls_days") != NULL;
     p->tls_days = (uint32_t) rpc_uint(rpc_member(result, "tls_days"), 0);
@@ -81,7 +77,7 @@ static void take_failure(struct probe *p, const char *name, const char *message)
     const size_t len = strlen(name);
     const bool named = strncmp(message, name, len) == 0 && message[len] == ':';
 
-    snprintf(p->why, sizeof p->why, "%.159s", named ? message + len + 2 : message);
+    snprintf(p->why, sizeof p->why, "%.319s", named ? message + len + 2 : message);
 }
 
 static bool is_rejection(int code)
@@ -90,7 +86,7 @@ static bool is_rejection(int code)
            code == ERR_BUSY || code == ERR_WRONG_CLUSTER;
 }
 
-int probe_ask(struct probe *p, const struct server *server, uint64_t limit_ms)
+static int ask_once(struct probe *p, const struct server *server, uint64_t limit_ms)
 {
     char name[SERVER_TEXT_MAX];
     struct client_request request = { .method = METHOD_STATUS };
@@ -109,6 +105,17 @@ int probe_ask(struct probe *p, const struct server *server, uint64_t limit_ms)
     take_failure(p, server_text(server, name),
                  remote.message[0] != '\0' ? remote.message : error_text(code));
     return ERR_UNREACHABLE;
+}
+
+/* A cluster that is moving to TLS has servers without it, and requires it nowhere. */
+int probe_ask(struct probe *p, const struct server *server, uint64_t limit_ms)
+{
+    const bool is_optional = credentials_offer_certificate();
+    const int code = ask_once(p, server, limit_ms);
+
+    if (code == 0 || !is_optional || strstr(p->why, "TLS") == NULL) return code;
+    credentials_withdraw_certificate();
+    return ask_once(p, server, limit_ms);
 }
 
 /* --- several --- */
@@ -179,7 +186,7 @@ size_t probe_all(struct probe *probes, struct servers *servers, uint64_t limit_m
 int probe_report_failure(const char *command, const struct probe *probes,
                          const struct servers *servers)
 {
-    char name[SERVER_TEXT_MAX], why[300];
+    char name[SERVER_TEXT_MAX], why[sizeof probes->why + 110];
     size_t at = 0;
 
     for (size_t i = 0; i < servers->count; i++) {
@@ -223,13 +230,28 @@ int probe_report_rejection(const char *command, const struct probe *probes,
     return (int) report_exit_of(probes[at].rejection);
 }
 
+uint32_t probe_followed_leader(const struct probe *probes, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (probes[i].node != 0 && probes[i].leader != 0) return probes[i].leader;
+    }
+    return 0;
+}
+
 int probe_report_no_leader(const char *command, const struct probe *probes,
                            const struct servers *servers)
 {
     const int at = probe_find_rejecting_leader(probes, servers);
 
     if (at >= 0) return probe_report_rejection(command, probes, servers, (size_t) at);
-    return report_error(command, ERR_NO_QUORUM, "the cluster has no leader");
+    const unsigned leader = probe_followed_leader(probes, servers->count);
+
+    if (leader == 0) return report_error(command, ERR_NO_QUORUM, "the cluster has no leader");
+    report_note(command,
+                "the leader, server %u, could not be queried; check its `advertise` address, "
+                "the network and this client's credentials",
+                leader);
+    return CLI_UNREACHABLE;
 }
 
 /* An old leader that has not heard of the new one yet has the lower round. */

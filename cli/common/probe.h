@@ -28,6 +28,7 @@ struct probe {
     /* The level of the formats: of the cluster; the newest that its program speaks; of what is
      * stored there. A program of level 1 does not say. */
     uint32_t level, level_newest, level_stored;
+    uint32_t pid;
     uint64_t uptime_ms;
     char access[PROBE_WORD_MAX]; /* "open", "watch", "closed"; "": an older server */
     bool exposed;                /* it is open, and others than its machine can reach it */
@@ -35,7 +36,7 @@ struct probe {
     uint32_t tls_days;
     struct probe_member members[NODES_MAX];
     size_t members_count;
-    char why[160]; /* of no answer */
+    char why[320]; /* of no answer */
     /* The error of a server that is running but rejects this client, such as
      * ERR_NOT_PERMITTED, ERR_BAD_KEY or ERR_BUSY; 0: it answered, or was not reached. */
     int rejection;
@@ -67,6 +68,9 @@ int probe_report_rejection(const char *command, const struct probe *probes,
 /* For when servers answered, but no leader did: prints why and returns the exit status. */
 int probe_report_no_leader(const char *command, const struct probe *probes,
                            const struct servers *servers);
+
+/* The leader that a responding server follows, or 0. */
+uint32_t probe_followed_leader(const struct probe *probes, size_t count);
 
 /* The index of the leader among probes, or -1. */
 int probe_find_leader(const struct probe *probes, size_t count);

@@ -5,9 +5,10 @@
 
 #include "core/base/bytes.h"
 
-static char *shown; /* the words stand behind each other, each with its zero */
+/* The memory of the original arguments, which are adjacent NUL-terminated strings. */
+static char *shown;
 static size_t room;
-static char **copy; /* for good */
+static char **copy; /* never freed */
 
 char **proctitle_take(char **argv)
 {

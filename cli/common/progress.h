@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 struct progress {
-    const char *command, *what; /* "saved" */
+    const char *command, *what; /* `what` is a verb such as "saved". */
     uint64_t begun_ms, told_ms;
     bool renews; /* the terminal shows a progress line */
 };

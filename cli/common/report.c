@@ -167,3 +167,11 @@ int report_write(const char *command, struct bytes text)
     buf_fini(&escaped);
     return status;
 }
+
+int report_print(const char *command, struct buf *text)
+{
+    const int status = report_write(command, buf_bytes(text));
+
+    buf_fini(text);
+    return status;
+}

@@ -9,7 +9,10 @@
 
 #include "core/base/bytes.h"
 
-#define CLI_VERSION "0.3.0"
+#define CLI_VERSION "0.4.0"
+
+/* The two arguments of "%.*s", for a struct bytes or a struct buf. */
+#define PRINTED(b) (int) (b).len, (const char *) (b).ptr
 
 enum cli_exit {
     CLI_OK = 0,
@@ -49,7 +52,9 @@ struct report_time report_time(uint64_t time_ms);
  * pipes get the exact bytes. A report must escape each user's text itself (escape_put()), so
  * that the text cannot forge a line. */
 int report_write(const char *command, struct bytes text);
-/* The same without escaping, for text with our own colours or cursor movements. */
+/* The same, and frees `text`. */
+int report_print(const char *command, struct buf *text);
+/* Like report_write(), without escaping, for text with our own colours or cursor movements. */
 int report_write_raw(const char *command, struct bytes text);
 
 #endif

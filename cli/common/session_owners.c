@@ -1,8 +1,7 @@
 #include "cli/common/session_owners.h"
 
-#include <stdio.h>
-
 #include "cli/common/broadcast.h"
+#include "cli/common/fields.h"
 #include "cli/common/report.h"
 
 enum { ASK_MS = 2000 };
@@ -14,24 +13,16 @@ struct owner {
 
 static void take_sessions(void *ctx, const msgpack_object *result)
 {
-    const msgpack_object *list = rpc_member(result, "sessions");
     struct session_owners *w = ctx;
 
-    w->next = rpc_uint(rpc_member(result, "next"), 0);
-    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < list->via.array.size; i++) {
-        const msgpack_object *from = &list->via.array.ptr[i];
-        const struct bytes name = rpc_bytes(rpc_member(from, "name"));
-        const struct bytes address = rpc_bytes(rpc_member(from, "address"));
-        const struct bytes user = rpc_bytes(rpc_member(from, "user"));
-        struct owner owner = { .session = rpc_uint(rpc_member(from, "id"), 0),
-                               .key = rpc_uint(rpc_member(from, "key"), 0) };
-        snprintf(owner.user, sizeof owner.user, "%.*s", (int) user.len,
-                 user.len > 0 ? (const char *) user.ptr : "");
-        snprintf(owner.name, sizeof owner.name, "%.*s", (int) name.len,
-                 (const char *) name.ptr);
-        snprintf(owner.address, sizeof owner.address, "%.*s", (int) address.len,
-                 (const char *) address.ptr);
+    w->next = field_uint(result, "next");
+    for (struct items each = field_items(result, "sessions"); items_next(&each);) {
+        struct owner owner = { .session = field_uint(each.item, "id"),
+                               .key = field_uint(each.item, "key") };
+
+        field_copy(owner.user, sizeof owner.user, each.item, "user");
+        field_copy(owner.name, sizeof owner.name, each.item, "name");
+        field_copy(owner.address, sizeof owner.address, each.item, "address");
         buf_put(&w->list, &owner, sizeof owner);
     }
 }
@@ -54,7 +45,7 @@ static int ask_page(struct session_owners *w, struct remote *remote)
     return code;
 }
 
-/* A holder whose client has disappeared still has a user. */
+/* Fetches the users of disconnected sessions, because those sessions can still hold locks. */
 static void fetch_detached(struct session_owners *w, const struct options *o)
 {
     struct remote remote;

@@ -7,15 +7,16 @@
 #include "core/base/bytes.h"
 
 struct session_owners {
-    struct buf list; /* of struct owner in session_owners.c; attached sessions first */
-    uint64_t next;   /* of the page that is being fetched */
+    /* An array of struct owner (see session_owners.c). Attached sessions come first. */
+    struct buf list;
+    uint64_t next; /* The position from which the next page of sessions is fetched. */
 };
 
 /* The struct must be zeroed; unreachable servers are skipped. */
 void session_owners_fetch(struct session_owners *w, const struct options *o);
 void session_owners_fini(struct session_owners *w);
-/* Appends text like " (etl@host-9:812 at 10.0.3.9:50112, user etl, key 7)", or nothing if the owner is
- * unknown. */
+/* Appends text such as " (etl@host-9:812 at 10.0.3.9:50112, user etl, key 7)", or nothing if
+ * the owner is unknown. */
 void session_owners_put(const struct session_owners *w, uint64_t session, struct buf *out);
 
 #endif

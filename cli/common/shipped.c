@@ -6,28 +6,18 @@
 
 #include "cli/common/ask.h"
 #include "cli/common/children.h"
+#include "cli/common/fields.h"
 #include "core/base/suggest.h"
 
-static void on_status(void *ctx, const msgpack_object *result)
+static void on_status(void *names, const msgpack_object *result)
 {
-    struct buf *names = ctx;
-    const msgpack_object *shipped = rpc_member(result, "shipped");
-
-    if (shipped == NULL || shipped->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < shipped->via.array.size; i++) {
-        buf_put_bytes(names, rpc_bytes(&shipped->via.array.ptr[i]));
-    }
+    for (struct items each = field_items(result, "shipped"); items_next(&each);)
+        buf_put_bytes(names, rpc_bytes(each.item));
 }
 
 int shipped_ask(const struct options *o, struct remote *remote, struct buf *names)
 {
-    struct ask a;
-    int code;
-
-    ask_init(&a, o, METHOD_STATUS, false);
-    code = ask_send(&a, remote, on_status, names);
-    ask_fini(&a);
-    return code;
+    return ask_plain(o, remote, METHOD_STATUS, on_status, names);
 }
 
 bool shipped_has(struct bytes names, struct bytes name)

@@ -16,10 +16,10 @@ static inline void std_fds_open(void)
 {
     static const int modes[] = { O_WRONLY, O_RDONLY, O_RDWR };
 
-    /* In this order: open() takes the lowest free number. */
+    /* The loop counts upwards, because open() returns the lowest free descriptor. */
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
         if (fcntl(fd, F_GETFD) >= 0 || errno != EBADF) continue;
-        /* There is nowhere to report it. */
+        /* No descriptor is available for an error message. */
         if (open("/dev/null", modes[fd]) != fd) _exit(1);
     }
 }

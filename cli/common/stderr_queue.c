@@ -17,11 +17,13 @@
 enum { LINES_MAX = 16, LINE_BYTES = 512 };
 
 static struct notes {
-    pid_t owner; /* whose thread it is; after a fork there is none */
+    /* The process that started the writer thread. A forked child does not inherit the
+     * thread. */
+    pid_t owner;
     pthread_mutex_t lock;
     pthread_cond_t changed;
     char lines[LINES_MAX][LINE_BYTES];
-    unsigned first, count; /* the first one stays until it is written */
+    unsigned first, count; /* a line stays queued until it is written */
     unsigned dropped;
 } notes;
 
@@ -59,7 +61,7 @@ static void *write_lines(void *arg)
     return NULL;
 }
 
-/* The thread takes no signal that is meant for the others. */
+/* The thread blocks all signals, so that they reach the other threads. */
 static bool begin(void)
 {
     sigset_t all, old;
@@ -79,7 +81,7 @@ static bool begin(void)
     return notes.owner == getpid();
 }
 
-/* Its end is a newline, also when it was cut. */
+/* The line ends with a newline even if it was truncated. */
 static void format_line(char *line, const char *command, const char *format,
                         va_list arguments)
 {
@@ -91,8 +93,8 @@ static void format_line(char *line, const char *command, const char *format,
     strcpy(line + strlen(line), "\n");
 }
 
-/* Where no thread is to be had: now, or never. A line is short enough for a pipe that has
- * room to take it whole. */
+/* Used if no thread can be started. Writes the line only if that does not block. A line is
+ * short enough to be written to a pipe atomically. */
 static void write_now(const char *command, const char *format, va_list arguments)
 {
     struct pollfd fd = { .fd = STDERR_FILENO, .events = POLLOUT };

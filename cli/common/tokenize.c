@@ -12,8 +12,8 @@ static bool is_escape(char quote, char next)
     return quote == 0 || (quote == '"' && (next == '"' || next == '\\'));
 }
 
-/* Copies one word to *to; *at then stands behind it. Returns the quote that is open at the
- * end of the line, '\\' for a lone backslash, or 0. */
+/* Copies one word to *to, and advances *at past it. Returns the quote that is open at the end
+ * of the line, '\\' for a lone backslash, or 0. */
 static char take_word(const char **at, char **to, bool *has_no_break_space)
 {
     char quote = 0;
@@ -40,7 +40,7 @@ static char take_word(const char **at, char **to, bool *has_no_break_space)
 
 const char *shell_words_split(struct shell_words *w, const char *line)
 {
-    char *to = w->text = mem_alloc(2 * strlen(line) + 1); /* a zero behind each word */
+    char *to = w->text = mem_alloc(2 * strlen(line) + 1); /* a NUL after each word */
     char open = 0;
     bool has_no_break_space = false;
 
@@ -77,8 +77,8 @@ bool shell_is_comment(struct bytes line)
     return bytes_begin_with(text_trim(line), BYTES_LIT("#"));
 }
 
-/* An apostrophe inside a word does not continue on the next line, where it would swallow other
- * commands. */
+/* Returns the length of the first command. A quote can span lines only if it starts a word or
+ * follows another quote. This keeps a stray apostrophe from swallowing later commands. */
 static size_t command_len(struct bytes text)
 {
     const char *all = (const char *) text.ptr;
@@ -130,7 +130,7 @@ void shell_words_free(struct shell_words *w)
 
 void shell_words_quote(struct buf *out, struct bytes word)
 {
-    if (word.len == 0) buf_put_bytes_raw(out, BYTES_LIT("''"));
+    if (word.len == 0) buf_put_text(out, "''");
     for (size_t i = 0; i < word.len; i++) {
         const struct bytes rest = bytes_of(word.ptr + i, word.len - i);
 

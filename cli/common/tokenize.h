@@ -10,8 +10,8 @@ enum { SHELL_WORDS_MAX = 2048 };
 struct shell_words {
     char *at[SHELL_WORDS_MAX + 1]; /* NULL-terminated */
     size_t count;
-    bool goes_on; /* the line ends inside the last word; otherwise a new word begins */
-    size_t last;  /* that word's offset in the line */
+    bool goes_on; /* True if a character appended to the line would extend the last word. */
+    size_t last;  /* The offset of the last word in the line. */
     char *text;   /* owns the words */
 };
 
@@ -20,12 +20,12 @@ struct shell_words {
 const char *shell_words_split(struct shell_words *w, const char *line);
 void shell_words_free(struct shell_words *w);
 
-/* A comment must be skipped before it is split, because its quotes need not be closed. */
+/* Check this before splitting a line, because a comment may contain unbalanced quotes. */
 bool shell_is_comment(struct bytes line);
 
-/* Takes the next command off `rest`, which must not be empty, and stores it with a NUL; a comment
- * becomes an empty command. A command ends with its line, except inside a quoted word, where CRLF
- * becomes LF. */
+/* Moves the next command from `rest` to `command`, and appends a NUL. `rest` must not be empty.
+ * A comment yields an empty command. A line break ends the command unless it is inside a quoted
+ * word. CRLF inside such a word becomes LF. */
 void shell_command_take(struct bytes *rest, struct buf *command);
 
 /* Appends the word, quoted so that it parses back as the same single word. */

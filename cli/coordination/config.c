@@ -5,6 +5,7 @@
 
 #include "cli/common/ask.h"
 #include "cli/commands.h"
+#include "cli/common/fields.h"
 #include "cli/common/input.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
@@ -174,8 +175,7 @@ static void put_row(struct buf *text, const msgpack_object *version)
 static void begin_versions(const struct config_printer *p)
 {
     if (p->o->json) {
-        buf_put_bytes_raw(p->text, BYTES_LIT("{\"path\":"));
-        json_put_string(p->text, bytes_str(p->o->words[0]));
+        json_put_after(p->text, "{\"path\":", p->o->words[0]);
         buf_put_bytes_raw(p->text, BYTES_LIT(",\"versions\":["));
     } else {
         buf_printf(p->text, "%8s %-20s %8s %s\n", "version", "time", "bytes", "session");
@@ -222,8 +222,7 @@ static void put_page(void *ctx, const msgpack_object *result)
 
     put_versions(&l->p, versions, l->last == 0);
     l->more = rpc_is_true(rpc_member(value, "more"));
-    if (versions == NULL || versions->type != MSGPACK_OBJECT_ARRAY ||
-        versions->via.array.size == 0) {
+    if (array_length(versions) == 0) {
         l->more = false;
         return;
     }
@@ -238,10 +237,7 @@ static int list_page(struct config_listing *l, struct remote *remote)
 
     begin_read(&a, l->p.o, "config.list", 1 + (l->last > 0));
     if (l->last > 0) pack_number(&a, "after", l->last);
-    const int code = ask_send(&a, remote, put_page, l);
-
-    ask_fini(&a);
-    return code;
+    return ask_send_once(&a, remote, put_page, l);
 }
 
 /* By config.versions, whole: from servers of release 0.1.0, and when a value that was written past
@@ -283,16 +279,13 @@ static void print_lines(void *ctx, const msgpack_object *result)
 {
     const struct config_printer *p = ctx;
     const msgpack_object *value = rpc_member(result, "value");
-    const msgpack_object *lines = rpc_member(value, "lines");
 
     if (p->o->json) {
-        json_from_msgpack(p->text, value);
-        buf_put_u8(p->text, '\n');
+        json_put_line(p->text, value);
         return;
     }
-    if (lines == NULL || lines->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < lines->via.array.size; i++) {
-        buf_put_bytes_raw(p->text, rpc_bytes(&lines->via.array.ptr[i]));
+    for (struct items each = field_items(value, "lines"); items_next(&each);) {
+        buf_put_bytes_raw(p->text, rpc_bytes(each.item));
         buf_put_u8(p->text, '\n');
     }
 }

@@ -32,6 +32,7 @@ static const struct hold_kind leadership = {
     .take = "election.campaign",
     .pack_take = pack_campaign,
     .give_back = "election.resign",
+    .given_back = "resigned",
     .name = "the leadership",
     .meanwhile = "no other candidate can become leader",
     .variable_path = "TIDELOCK_ELECTION_PATH",

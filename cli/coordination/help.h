@@ -35,8 +35,8 @@
     "  read-write lock  any number of readers (--shared), or one writer (--exclusive)\n"    \
     "\n"                                                                                    \
     "With several PATHs (up to 64), all locks are acquired together, without deadlock.\n"   \
-    "They share one fencing token. TIDELOCK_LOCK_PATH is for the PATH that sorts first.\n"  \
-    "For any other PATH, use --guard PATH/holder:TOKEN.\n"                                  \
+    "They share one fencing token. TIDELOCK_LOCK_PATHS lists their holder nodes, one per\n" \
+    "line, and the --guard of the example below checks all of them.\n"                      \
     "\n"                                                                                    \
     "--max-hold MS stops the command after MS milliseconds (SIGTERM, then SIGKILL), with\n" \
     "exit status 1. The servers enforce this limit even if tidelock itself hangs: they\n"   \
@@ -91,6 +91,7 @@
     "TIDELOCK_CONFIG_PATH and TIDELOCK_CONFIG_VERSION in its environment. Commands run\n"   \
     "one at a time: each waits until the previous command and its background processes\n"   \
     "have exited. Processes that are still running when the watch exits are stopped.\n"     \
+    "A failed command is reported on standard error, and the watch continues.\n"            \
     "\n"                                                                                    \
     "--member NAME is for gradual rollouts, in which the `rollout` recipe gives a new\n"    \
     "value to a few group members at a time. The command prints the value that member\n"    \

@@ -35,6 +35,7 @@ struct holding {
     struct client_grant *grants[HOLD_PATHS_MAX]; /* watch these nodes while the command runs */
     int64_t remaining_ms; /* of the maximum hold time, counted from asked_ms; -1: no limit */
     uint64_t asked_ms;
+    bool lost;                      /* according to the response to the release */
     bool interrupted;               /* the command, by ^C */
     int status; /* of ours: the command's, or what ended the wait for the grant */
 };
@@ -249,6 +250,15 @@ static int limit_hold(struct holding *h)
     return code;
 }
 
+static void take_release(void *ctx, const msgpack_object *result)
+{
+    struct holding *h = ctx;
+    const msgpack_object *value = rpc_member(result, "value");
+    const msgpack_object *outcome = rpc_member(value, h->kind->given_back);
+
+    h->lost = outcome != NULL && !rpc_is_true(outcome);
+}
+
 static void give_back(struct holding *h)
 {
     struct client_request request = { .method = METHOD_CALL,
@@ -261,8 +271,8 @@ static void give_back(struct holding *h)
     pack_cstr(&params, h->kind->give_back);
     pack_grant(&params, h);
     request.params = buf_bytes(&params);
-    code = remote_ask(&h->remote, &request, GIVE_BACK_MS_MAX, NULL, NULL);
-    if (code != 0) {
+    code = remote_ask(&h->remote, &request, GIVE_BACK_MS_MAX, take_release, h);
+    if (code != 0 && !client_core_session_gone(h->remote.connection.core)) {
         stderr_queue_put(h->o->command,
                   "%s: %s could not be released; it becomes free when the session expires",
                   error_name(code), h->kind->name);
@@ -358,7 +368,14 @@ static int run_guarded(struct holding *h)
         if (!session_is_over(h)) give_back(h);
         h->interrupted = guardian_had_terminal(&h->guardian) &&
                          guardian_ended_by(&h->guardian) == SIGINT;
-        return guardian_status(&h->guardian);
+        if (!h->lost && !client_core_session_gone(h->remote.connection.core)) {
+            return guardian_status(&h->guardian);
+        }
+        stderr_queue_put(h->o->command,
+                         "%s was lost before the command ended, so another client may have "
+                         "held it at the same time",
+                         h->kind->name);
+        return CLI_FAILED;
     }
     if (guardian_error(&h->guardian) == 0) {
         stderr_queue_put(h->o->command,

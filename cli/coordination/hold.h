@@ -15,6 +15,7 @@ struct hold_kind {
     /* Its arguments. With --wait 0 they say that it shall not wait. */
     void (*pack_take)(struct buf *params, const struct options *o);
     const char *give_back; /* takes {path, token} */
+    const char *given_back; /* the field of its result that is false after a loss */
     const char *name;      /* for messages: "the lock" */
     const char *meanwhile; /* "the lock stays taken" */
     const char *variable_path, *variable_token;

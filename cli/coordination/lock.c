@@ -1,10 +1,13 @@
 /* lock.c -- `tidelock lock PATH -- command`: runs a command while holding a lock: one of a
  * single holder, a semaphore (--limit), or a read-write lock (--shared, --exclusive). Several
  * paths are plain locks that are acquired together. */
+#include <stdlib.h>
+
 #include "cli/commands.h"
 #include "cli/coordination/hold.h"
 #include "cli/common/report.h"
 #include "cli/exec/guardian.h"
+#include "core/base/check.h"
 #include "core/base/limits.h"
 #include "core/rpc/rpc.h"
 
@@ -56,12 +59,26 @@ static void pack_acquire(struct buf *params, const struct options *o)
     pack_uint(params, options_number(o, FLAG_DELAY, DELAY_MS_DEFAULT));
 }
 
+/* With this list, the command's --guard covers every lock: see ask_guard(). */
+static void export_holder_nodes(const struct options *o)
+{
+    struct buf list = { 0 };
+
+    unsetenv("TIDELOCK_LOCK_PATHS");
+    if (o->words_count == 1) return;
+    for (size_t i = 0; i < o->words_count; i++) buf_printf(&list, "%s/holder\n", o->words[i]);
+    buf_put_u8(&list, 0);
+    CHECK(setenv("TIDELOCK_LOCK_PATHS", (const char *) list.ptr, 1) == 0);
+    buf_fini(&list);
+}
+
 int command_lock(const struct options *o)
 {
     struct hold_kind lock = {
         .take = o->words_count > 1 ? "lock.acquire_all" : "lock.acquire",
         .pack_take = pack_acquire,
         .give_back = "lock.release",
+        .given_back = "released",
         .name = "the lock",
         .meanwhile = "the lock remains held",
         .variable_path = "TIDELOCK_LOCK_PATH",
@@ -86,5 +103,6 @@ int command_lock(const struct options *o)
         lock.take = shared ? "rwlock.read" : "rwlock.write";
         lock.give_back = "rwlock.release";
     }
+    export_holder_nodes(o);
     return hold_run(o, &lock);
 }

@@ -134,9 +134,7 @@ int command_dev_status(const struct options *o)
     }
     put_nodes(&text, o->json);
     if (o->json) buf_put_bytes_raw(&text, BYTES_LIT("]}\n"));
-    status = report_write(o->command, buf_bytes(&text));
-    buf_fini(&text);
-    return status;
+    return report_print(o->command, &text);
 }
 
 /* --- waiting --- */
@@ -365,16 +363,13 @@ static int make_cluster(const struct options *o)
 static int print_servers(const struct options *o)
 {
     struct buf text = { 0 };
-    int status;
 
     if (o->json) buf_put_bytes_raw(&text, BYTES_LIT("{\"servers\":\""));
     for (unsigned i = 0; i < state.nodes_count; i++) {
         buf_printf(&text, "%s127.0.0.1:%u", i == 0 ? "" : ",", state.nodes[i].client_port);
     }
     buf_put_bytes_raw(&text, bytes_str(o->json ? "\"}\n" : "\n"));
-    status = report_write(o->command, buf_bytes(&text));
-    buf_fini(&text);
-    return status;
+    return report_print(o->command, &text);
 }
 
 /* A cluster that was stopped is started as it was. */

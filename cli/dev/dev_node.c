@@ -201,6 +201,7 @@ _Noreturn static void run_server(const struct dev_state *s, const struct dev_nod
 
     put_arguments(&arguments, s, n);
     dev_node_log_path(s, n, log);
+    setenv("TIDELOCK_DEV", "1", 1); /* keeps zxids small: see config_is_for_development() */
     setsid();
     null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     out = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);

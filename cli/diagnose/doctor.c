@@ -8,10 +8,12 @@
 #include "cli/cluster/status_checks.h"
 #include "cli/commands.h"
 #include "cli/common/clock.h"
+#include "cli/common/credentials.h"
 #include "cli/common/remote.h"
 #include "cli/common/report.h"
 #include "cli/diagnose/certificate_check.h"
 #include "cli/diagnose/migration_check.h"
+#include "cli/diagnose/quota_check.h"
 #include "cli/diagnose/trigger_check.h"
 #include "core/base/errors.h"
 #include "core/client/access_file.h"
@@ -24,13 +26,9 @@ static struct status_checks statuses;
 
 /* --- the cluster --- */
 
-/* The leader that a responding server follows, or 0. */
 static uint32_t followed_leader(void)
 {
-    for (size_t i = 0; i < servers.count; i++) {
-        if (probes[i].node != 0 && probes[i].leader != 0) return probes[i].leader;
-    }
-    return 0;
+    return probe_followed_leader(probes, servers.count);
 }
 
 static bool has_quorum(void)
@@ -38,8 +36,8 @@ static bool has_quorum(void)
     return statuses.leader >= 0 && status_checks_tolerates(&statuses) >= 0;
 }
 
-/* True if no responding server has completed its first start. Release 0.1.0, which has
- * only format level 1, does not report this. */
+/* True if no responding server has completed its first start. Release 0.1.0 does not report
+ * this state, so a server that supports only format level 1 counts as started. */
 static bool is_bootstrapping(void)
 {
     for (size_t i = 0; i < servers.count; i++) {
@@ -50,17 +48,36 @@ static bool is_bootstrapping(void)
     return true;
 }
 
+static bool has_obsolete_server(void)
+{
+    for (size_t i = 0; i < servers.count; i++) {
+        if (statuses.at[i].obsolete) return true;
+    }
+    return false;
+}
+
 static void check_quorum(struct findings *f)
 {
     if (has_quorum()) {
         check_fault_tolerance(f, __builtin_popcount(statuses.at[statuses.leader].voters),
                               status_checks_tolerates(&statuses));
-    } else if (statuses.leader < 0 && probe_find_rejecting_leader(probes, &servers) >= 0) {
+    } else if (statuses.leader >= 0) {
+        findings_add(f, FINDING_BAD, "quorum",
+                     "start the stopped servers, and check the network between the servers",
+                     "server %u is the leader, but no majority responds to it",
+                     (unsigned) probes[statuses.leader].node);
+    } else if (probe_find_rejecting_leader(probes, &servers) >= 0) {
         findings_add(f, FINDING_WARN, "quorum", PROBE_CREDENTIALS_ADVICE,
                      "the leader, server %u, rejects this client, so the quorum was not "
                      "checked",
                      (unsigned) followed_leader());
-    } else if (statuses.leader < 0 && followed_leader() != 0) {
+    } else if (has_obsolete_server()) {
+        findings_add(f, FINDING_BAD, "quorum",
+                     "run `tidelock doctor` on the restored or recovered server, and start "
+                     "that server if it is down",
+                     "no leader of the rebuilt cluster was found, so its quorum was not "
+                     "checked");
+    } else if (followed_leader() != 0) {
         findings_add(
             f, FINDING_BAD, "quorum",
             "the leader may have just failed, so run `tidelock doctor` again. If the "
@@ -80,6 +97,14 @@ static void check_quorum(struct findings *f)
     } else {
         check_no_leader(f);
     }
+}
+
+static bool is_upgrade_unfinished(void)
+{
+    if (statuses.leader < 0) return false;
+    const struct probe *leader = &probes[statuses.leader];
+
+    return leader->level < leader->level_newest;
 }
 
 static void check_versions(struct findings *f)
@@ -102,8 +127,64 @@ static void check_versions(struct findings *f)
         return;
     }
     if (first == NULL) return;
+    if (is_upgrade_unfinished()) {
+        findings_add(
+            f, FINDING_WARN, "version",
+            "when all servers are upgraded and you will not roll back, run `tidelock "
+            "upgrade finish`",
+            "all reachable servers run version %s, but the upgrade is not finished",
+            first->version);
+        return;
+    }
     findings_add(f, FINDING_OK, "version", NULL, "all reachable servers run version %s",
                  first->version);
+}
+
+static bool is_voter(const struct probe *p)
+{
+    return p->node >= 1 && p->node <= NODES_MAX && !statuses.foreign[p - probes] &&
+           (statuses.at[statuses.leader].voters >> (p->node - 1) & 1) != 0;
+}
+
+static uint32_t voters_in_zone(const char *zone)
+{
+    uint32_t ids = 0;
+
+    for (const struct probe *p = probes; p < probes + servers.count; p++) {
+        if (is_voter(p) && strcmp(p->zone, zone) == 0) ids |= UINT32_C(1) << (p->node - 1);
+    }
+    return ids;
+}
+
+/* Checks whether losing one zone would cause an outage. With only two zones that risk is
+ * unavoidable, so it is a warning only if the voters could be spread more evenly. */
+static void check_zones(struct findings *f)
+{
+    if (!has_quorum()) return;
+    const int voters = __builtin_popcount(statuses.at[statuses.leader].voters);
+    const char *largest = "";
+    uint32_t seen = 0;
+    int zones = 0, most = 0;
+
+    for (const struct probe *p = probes; p < probes + servers.count; p++) {
+        const uint32_t ids = p->zone[0] == '\0' ? 0 : voters_in_zone(p->zone);
+
+        zones += (ids & ~seen) != 0;
+        seen |= ids;
+        if (__builtin_popcount(ids) <= most) continue;
+        most = __builtin_popcount(ids);
+        largest = p->zone;
+    }
+    if (zones < 2 || voters - most > voters / 2) return;
+    const bool avoidable = zones > 2 || most > voters / 2 + 1;
+
+    findings_add(
+        f, avoidable ? FINDING_WARN : FINDING_OK, "zones",
+        avoidable ? "spread the voters evenly over three zones (" MANUAL
+                    "operations/zones.md)"
+                  : NULL,
+        "%d of %d voting servers are in the zone %s, so losing it causes an outage", most,
+        voters, largest);
 }
 
 static void check_preferred_leader(struct findings *f)
@@ -113,11 +194,7 @@ static void check_preferred_leader(struct findings *f)
     char to_do[256];
 
     for (const struct probe *p = probes; p < probes + servers.count; p++) {
-        const bool votes = p->node >= 1 && p->node <= NODES_MAX &&
-                           !statuses.foreign[p - probes] &&
-                           (statuses.at[statuses.leader].voters >> (p->node - 1) & 1) != 0;
-
-        if (votes && p->lead_priority > best->lead_priority) best = p;
+        if (is_voter(p) && p->lead_priority > best->lead_priority) best = p;
     }
     if (best == leader) return;
     snprintf(to_do, sizeof to_do,
@@ -140,9 +217,9 @@ static bool has_responded(uint32_t node)
     return false;
 }
 
-/* A member may be listed under another name than the one that it advertises. An address
- * that does not respond is therefore obsolete only if every member is accounted for:
- * it responded, or its advertised address is a different one. */
+/* True if `address` no longer belongs to a cluster member. An unresponsive address could be a
+ * member's alias. It is therefore obsolete only if all members responded and none advertises
+ * it. */
 static bool is_obsolete(size_t i, const char *address)
 {
     if (statuses.leader < 0 || statuses.foreign[i]) return false;
@@ -182,6 +259,29 @@ static void report_obsolete(struct findings *f, const struct options *o,
     buf_fini(&to_do);
 }
 
+/* Reports a non-member address found in the local server's configuration. Used only while that
+ * server is down. Index 0 is the local server's own address. */
+static void report_configured_stranger(struct findings *f, size_t i, const char *address)
+{
+    if (i > 0) {
+        findings_add(
+            f, FINDING_WARN, "address",
+            "if that server should be a member, run `tidelock doctor` on its machine",
+            "%s is in this machine's server configuration, but is not a member of "
+            "the cluster",
+            address);
+        return;
+    }
+    findings_add(
+        f, FINDING_WARN, "address",
+        "`journalctl -u tidelockd` shows why it stopped. If you no longer need it, run "
+        "`systemctl disable tidelockd`. To add it to the cluster, run `tidelockd set-aside "
+        "--config /etc/tidelock/tidelockd.conf` and `systemctl start tidelockd`. If it was "
+        "removed, first run `tidelock member add` with its peer address on a running "
+        "server",
+        "this machine's server, %s, is down and is not a member of the cluster", address);
+}
+
 /* True if the member with this address responds to the leader. */
 static bool follows_leader(const char *address)
 {
@@ -203,7 +303,11 @@ static void report_silent(struct findings *f, size_t i, const char *address)
 {
     const char *to_do = "start the server, or restart it if it hangs";
 
-    if (follows_leader(address)) {
+    if (strstr(probes[i].why, "TLS") != NULL ||
+        strstr(probes[i].why, "certificate") != NULL) {
+        to_do = "the server is running, but TLS failed; compare its certificate with this "
+                "client's CA (" MANUAL "operations/certificates.md)";
+    } else if (follows_leader(address)) {
         to_do = "the server is connected to the leader, but this client cannot connect to "
                 "it; check the server's `client` and `advertise` addresses, the firewall "
                 "and this client's credentials";
@@ -223,6 +327,11 @@ static void check_address(struct findings *f, const struct options *o, size_t i)
     if (statuses.lacks_key[i]) {
         findings_add(f, FINDING_BAD, "connection", STATUS_SPLIT_ADVICE,
                      STATUS_SPLIT_FINDING, address);
+    } else if (statuses.at[i].obsolete) {
+        findings_add(f, FINDING_BAD, "connection", STATUS_OBSOLETE_ADVICE,
+                     STATUS_OBSOLETE_FINDING, (unsigned) probes[i].node);
+    } else if (is_obsolete(i, address) && credentials_use_configured_servers()) {
+        report_configured_stranger(f, i, address);
     } else if (is_obsolete(i, address)) {
         report_obsolete(f, o, address);
     } else if (probes[i].rejection != 0) {
@@ -297,7 +406,9 @@ static void check_servers(struct findings *f, const struct options *o)
         check_address(f, o, i);
         check_limits(f, &statuses.at[i]);
     }
-    if (are_servers_healthy()) {
+    const bool own_is_down = credentials_use_configured_servers() && probes[0].node == 0;
+
+    if (!own_is_down && are_servers_healthy()) {
         findings_add(
             f, FINDING_OK, "connection", NULL,
             "all servers respond; their disks, clocks and connections are healthy");
@@ -332,9 +443,8 @@ static int print(const struct options *o, struct findings *f)
     } else {
         put_plain(&text, f);
     }
-    const int status = report_write(o->command, buf_bytes(&text));
+    const int status = report_print(o->command, &text);
 
-    buf_fini(&text);
     findings_fini(f);
     return status == CLI_OK ? (int) worst : status;
 }
@@ -365,16 +475,18 @@ int command_doctor(const struct options *o)
 
     if (remote_servers(o->servers, &servers, why, sizeof why) != 0)
         return report_error(o->command, ERR_CONFIG, why);
-    const size_t responded = probe_all(probes, &servers, limit_ms);
-
-    status_checks_collect(&statuses, probes, &servers, limit_ms);
-    if (responded == 0) return report_no_response(o);
+    if (status_checks_survey(&statuses, probes, &servers, limit_ms) == 0)
+        return report_no_response(o);
     check_quorum(&f);
     check_servers(&f, o);
     check_versions(&f);
+    check_zones(&f);
     check_preferred_leader(&f);
+    if (has_quorum() && statuses.at[statuses.leader].has_quotas)
+        quota_check(&f, &servers.at[statuses.leader], limit_ms);
     certificate_check(&f, o);
-    /* The check needs `admin` or an `own` rule, and a needless attempt would be recorded as a denial. */
+    /* Check migrations only if there are any. The check needs `admin` or an `own` rule, and the
+     * server records a denial for users who have neither. */
     if (has_quorum() && statuses.at[statuses.leader].has_migrations) migration_check(&f, o);
     if (has_quorum() && statuses.facts[statuses.leader].enforcement == ENFORCEMENT_CLOSED)
         trigger_check(&f, &servers.at[statuses.leader], limit_ms);

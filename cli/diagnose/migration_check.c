@@ -2,42 +2,12 @@
 
 #include "cli/common/ask.h"
 #include "cli/common/children.h"
+#include "cli/common/fetch.h"
 #include "cli/common/report.h"
 #include "core/machine/migration_state.h"
 #include "core/machine/script.h"
 
 enum { CHECK_TIMEOUT_MS = 2000 };
-
-struct migration_node {
-    struct buf data;
-    uint64_t ctime_ms;
-};
-
-static void on_node(void *ctx, const msgpack_object *result)
-{
-    struct migration_node *n = ctx;
-
-    buf_clear(&n->data);
-    buf_put_bytes_raw(&n->data, rpc_bytes(rpc_member(result, "data")));
-    n->ctime_ms = rpc_uint(rpc_member(rpc_member(result, "stat"), "ctime"), 0);
-}
-
-static int node_fetch(const struct options *o, struct remote *remote, struct bytes name,
-                      struct migration_node *n)
-{
-    struct buf path = { 0 };
-    struct ask a;
-
-    migration_path(&path, name, "");
-    ask_init(&a, o, METHOD_GET, false);
-    pack_str(&a.params, buf_bytes(&path));
-    a.args_count = 1;
-    const int code = ask_send(&a, remote, on_node, n);
-
-    ask_fini(&a);
-    buf_fini(&path);
-    return code;
-}
 
 static void finding_add(struct findings *f, const struct migration_state *s,
                         uint64_t since_ms)
@@ -49,14 +19,14 @@ static void finding_add(struct findings *f, const struct migration_state *s,
         buf_printf(&to_do,
                    "wait for the migration to finish, or abort it with `tidelock recipe "
                    "rollback %.*s`",
-                   (int) s->lead.len, (const char *) s->lead.ptr);
+                   PRINTED(s->lead));
     } else {
         buf_put_text(&to_do, "wait for the migration to finish");
     }
     buf_put_u8(&to_do, '\0');
     findings_add(f, FINDING_WARN, "migration", (const char *) to_do.ptr,
                  "recipe %.*s; calls to this recipe have been blocked since %s",
-                 (int) what.len, (const char *) what.ptr, report_time(since_ms).text);
+                 PRINTED(what), report_time(since_ms).text);
     buf_fini(&what);
     buf_fini(&to_do);
 }
@@ -64,7 +34,7 @@ static void finding_add(struct findings *f, const struct migration_state *s,
 static int check_all(struct findings *f, const struct options *o, struct remote *remote)
 {
     struct buf names = { 0 };
-    struct migration_node n = { 0 };
+    struct fetched_node n = { 0 };
     struct migration_state s;
     int code = children_ask(o, remote, BYTES_LIT(SCRIPT_MIGRATIONS), &names);
 
@@ -73,7 +43,7 @@ static int check_all(struct findings *f, const struct options *o, struct remote 
         const struct bytes name = read_bytes(&r, SIZE_MAX);
 
         if (memchr(name.ptr, '.', name.len) != NULL) continue;
-        code = node_fetch(o, remote, name, &n);
+        code = fetch_node(o, remote, &n, SCRIPT_MIGRATIONS "/%.*s", PRINTED(name));
         if (code == 0 && migration_state_decode(name, buf_bytes(&n.data), &s) &&
             bytes_equal(s.lead, name)) {
             finding_add(f, &s, n.ctime_ms);

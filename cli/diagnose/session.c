@@ -29,18 +29,12 @@ static void put_plain(struct buf *text, const struct session_row *row)
                number_text(row->key, key), or_dash(row->name));
 }
 
-static void put_member(struct buf *text, const char *name, const char *value)
-{
-    buf_printf(text, ",\"%s\":", name);
-    json_put_string(text, bytes_str(value));
-}
-
 static void put_json(struct buf *text, const struct session_row *row)
 {
     buf_printf(text, "{\"id\":%" PRIu64 ",\"server\":%" PRIu64, row->id, row->node);
-    put_member(text, "address", row->address);
-    put_member(text, "name", row->name);
-    put_member(text, "user", row->user);
+    json_put_after(text, ",\"address\":", row->address);
+    json_put_after(text, ",\"name\":", row->name);
+    json_put_after(text, ",\"user\":", row->user);
     buf_printf(text, ",\"key\":%" PRIu64 "}", row->key);
 }
 

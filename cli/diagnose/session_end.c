@@ -15,10 +15,7 @@ static int end_session(const struct options *o, struct remote *remote, uint64_t 
     ask_init(&a, o, METHOD_SESSION_END, false);
     pack_uint(&a.params, id);
     a.args_count = 1;
-    const int code = ask_send(&a, remote, NULL, NULL);
-
-    ask_fini(&a);
-    return code;
+    return ask_send_once(&a, remote, NULL, NULL);
 }
 
 static int end_by_id(const struct options *o)
@@ -53,10 +50,7 @@ static int print_ended(const struct options *o, const struct buf *ids)
         else buf_printf(&text, "%" PRIu64 "\n", read_uint(&r));
     }
     if (o->json) buf_put_text(&text, "]}\n");
-    const int status = report_write(o->command, buf_bytes(&text));
-
-    buf_fini(&text);
-    return status;
+    return report_print(o->command, &text);
 }
 
 static int end_rows(const struct options *o, const struct session_rows *rows)

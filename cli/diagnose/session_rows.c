@@ -1,10 +1,10 @@
 #include "cli/diagnose/session_rows.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "cli/common/ask.h"
 #include "cli/common/broadcast.h"
+#include "cli/common/fields.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
 
@@ -28,37 +28,28 @@ static int compare_ids(const void *a, const void *b)
     return (x->id > y->id) - (x->id < y->id);
 }
 
-static void copy_member(char *to, size_t size, const msgpack_object *from, const char *name)
-{
-    const struct bytes s = rpc_bytes(rpc_member(from, name));
-
-    snprintf(to, size, "%.*s", (int) s.len, s.len > 0 ? (const char *) s.ptr : "");
-}
-
 static void take_row(struct fetching *f, uint64_t node, const msgpack_object *from)
 {
-    struct session_row row = { .id = rpc_uint(rpc_member(from, "id"), 0),
+    struct session_row row = { .id = field_uint(from, "id"),
                                .node = node,
-                               .key = rpc_uint(rpc_member(from, "key"), 0) };
+                               .key = field_uint(from, "key") };
 
     if (f->attached > 0 && bsearch(&row, rows_of(f), f->attached, sizeof row, compare_ids))
         return;
-    copy_member(row.user, sizeof row.user, from, "user");
-    copy_member(row.name, sizeof row.name, from, "name");
-    copy_member(row.address, sizeof row.address, from, "address");
+    field_copy(row.user, sizeof row.user, from, "user");
+    field_copy(row.name, sizeof row.name, from, "name");
+    field_copy(row.address, sizeof row.address, from, "address");
     buf_put(&f->rows, &row, sizeof row);
 }
 
 static void on_page(void *ctx, const msgpack_object *result)
 {
-    const msgpack_object *list = rpc_member(result, "sessions");
     struct fetching *f = ctx;
-    const uint64_t node = f->lists_all ? 0 : rpc_uint(rpc_member(result, "node"), 0);
+    const uint64_t node = f->lists_all ? 0 : field_uint(result, "node");
 
-    f->next = rpc_uint(rpc_member(result, "next"), 0);
-    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < list->via.array.size; i++)
-        take_row(f, node, &list->via.array.ptr[i]);
+    f->next = field_uint(result, "next");
+    for (struct items each = field_items(result, "sessions"); items_next(&each);)
+        take_row(f, node, each.item);
 }
 
 static int ask_page(struct fetching *f, const struct options *o, struct remote *remote)
@@ -66,26 +57,9 @@ static int ask_page(struct fetching *f, const struct options *o, struct remote *
     struct ask a;
 
     ask_init(&a, o, METHOD_SESSION_LIST, false);
-    ask_option(&a, "all");
-    pack_bool(&a.options, true);
-    ask_option(&a, "after");
-    pack_uint(&a.options, f->next);
-    const int code = ask_send(&a, remote, on_page, f);
-
-    ask_fini(&a);
-    return code;
-}
-
-/* After a strong read, the server has applied every session that was opened before. */
-static int catch_up(const struct options *o, struct remote *remote)
-{
-    struct ask a;
-
-    ask_init(&a, o, METHOD_MEMBER_LIST, false);
-    const int code = ask_send(&a, remote, NULL, NULL);
-
-    ask_fini(&a);
-    return code;
+    ask_option_true(&a, "all");
+    ask_option_uint(&a, "after", f->next);
+    return ask_send_once(&a, remote, on_page, f);
 }
 
 /* Returns the exit status. Servers before 0.3.0 can list attached sessions only. */
@@ -100,7 +74,8 @@ static int fetch_detached(struct fetching *f, const struct options *o)
         qsort(rows_of(f), f->attached, sizeof(struct session_row), compare_ids);
     f->lists_all = true;
     f->next = 0;
-    if (f->needs_all) code = catch_up(o, &remote);
+    /* After a linearizable read, the server has every session that was opened before. */
+    if (f->needs_all) code = ask_plain(o, &remote, METHOD_MEMBER_LIST, NULL, NULL);
     for (bool more = true; code == 0 && more; more = f->next != 0)
         code = ask_page(f, o, &remote);
     if (code != 0 && (code != ERR_BAD_OPTION || f->needs_all))

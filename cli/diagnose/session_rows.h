@@ -7,8 +7,8 @@
 struct session_row {
     uint64_t id;
     uint64_t node; /* 0: it is attached to no server that responded */
-    uint64_t
-        key; /* of its connection, or else the one that opened it; 0: none or unknown */
+    /* The key of its connection, or else the key that opened it; 0: none or unknown. */
+    uint64_t key;
     char user[72], name[72], address[128];
 };
 

@@ -3,13 +3,13 @@
  * Servers keep cumulative counters per connection, so a rate is the difference between
  * two samples. */
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "cli/common/clock.h"
 #include "cli/commands.h"
 #include "cli/common/broadcast.h"
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "cli/diagnose/top_groups.h"
@@ -25,7 +25,7 @@ struct busy_client {
 typedef int (*row_order)(const void *a, const void *b);
 
 struct look {
-    struct buf clients; /* of struct busy_client */
+    struct buf clients; /* an array of struct busy_client */
     uint64_t at_ms;
 };
 
@@ -39,32 +39,23 @@ static struct busy_client *at(const struct look *l, size_t i)
     return (struct busy_client *) (void *) l->clients.ptr + i;
 }
 
-static void copy(char *to, size_t size, const msgpack_object *from)
-{
-    const struct bytes s = rpc_bytes(from);
-
-    snprintf(to, size, "%.*s", (int) s.len, (const char *) s.ptr);
-}
-
 static void on_clients(void *ctx, const msgpack_object *result)
 {
-    const msgpack_object *list = rpc_member(result, "clients");
     struct look *l = ctx;
 
-    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < list->via.array.size; i++) {
-        const msgpack_object *from = &list->via.array.ptr[i];
-        struct busy_client c = { .node = rpc_uint(rpc_member(result, "node"), 0),
-                                 .number = rpc_uint(rpc_member(from, "number"), 0),
-                                 .requests = rpc_uint(rpc_member(from, "requests"), 0),
-                                 .work = rpc_uint(rpc_member(from, "work"), 0),
-                                 .sent = rpc_uint(rpc_member(from, "sent_bytes"), 0),
-                                 .unread = rpc_uint(rpc_member(from, "unread_bytes"), 0),
-                                 .watches = rpc_uint(rpc_member(from, "watches"), 0) };
-        c.key = rpc_uint(rpc_member(from, "key"), 0);
-        copy(c.user, sizeof c.user, rpc_member(from, "user"));
-        copy(c.name, sizeof c.name, rpc_member(from, "name"));
-        copy(c.address, sizeof c.address, rpc_member(from, "address"));
+    for (struct items each = field_items(result, "clients"); items_next(&each);) {
+        const msgpack_object *from = each.item;
+        struct busy_client c = { .node = field_uint(result, "node"),
+                                 .number = field_uint(from, "number"),
+                                 .requests = field_uint(from, "requests"),
+                                 .work = field_uint(from, "work"),
+                                 .sent = field_uint(from, "sent_bytes"),
+                                 .unread = field_uint(from, "unread_bytes"),
+                                 .watches = field_uint(from, "watches") };
+        c.key = field_uint(from, "key");
+        field_copy(c.user, sizeof c.user, from, "user");
+        field_copy(c.name, sizeof c.name, from, "name");
+        field_copy(c.address, sizeof c.address, from, "address");
         buf_put(&l->clients, &c, sizeof c);
     }
 }
@@ -85,8 +76,7 @@ static int by_work(const void *a, const void *b)
     return (x->requests < y->requests) - (x->requests > y->requests);
 }
 
-/* What was done since `before`, a second. One that came meanwhile has done all of it since.
- */
+/* Converts the counters to rates per second since `before`. A new client starts from zero. */
 static void subtract(struct look *now, const struct look *before)
 {
     const uint64_t ms = now->at_ms > before->at_ms ? now->at_ms - before->at_ms : 1;
@@ -133,8 +123,7 @@ static void put_json(struct buf *out, const struct look *l)
         const struct busy_client *c = at(l, i);
         buf_printf(out, "%s{\"name\":", i > 0 ? "," : "");
         json_put_string(out, bytes_str(c->name));
-        buf_printf(out, ",\"address\":");
-        json_put_string(out, bytes_str(c->address));
+        json_put_after(out, ",\"address\":", c->address);
         buf_printf(out, ",\"key\":%" PRIu64 ",\"user\":", c->key);
         json_put_string(out, bytes_str(c->user));
         buf_printf(out,
@@ -237,7 +226,7 @@ static int top_parts(const struct options *o, bool screen, bool recipes)
     return status;
 }
 
-/* On a terminal it goes on until it is interrupted. */
+/* On a terminal, the display refreshes until the command is interrupted. */
 int command_top(const struct options *o)
 {
     const char *by = options_text(o, FLAG_BY, "clients");

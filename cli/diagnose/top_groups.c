@@ -7,6 +7,7 @@
 
 #include "cli/common/clock.h"
 #include "cli/common/broadcast.h"
+#include "cli/common/fields.h"
 #include "core/base/escape.h"
 
 enum { PARTS_MAX = 4096, LOOK_US = 1000000 };
@@ -21,7 +22,7 @@ static struct top_group *at(const struct buf *list, size_t i)
     return (struct top_group *) (void *) list->ptr + i;
 }
 
-/* The row of that name, or a new one; NULL: there are too many. */
+/* Finds or adds the row with this name. Returns NULL if there are too many rows. */
 static struct top_group *part_of(struct buf *list, struct bytes name)
 {
     struct top_group made = { 0 };
@@ -50,26 +51,14 @@ static void sort(struct buf *list)
     if (list->len > 0) qsort(list->ptr, count_of(list), sizeof(struct top_group), by_asked);
 }
 
-/* Members of one server's answer. */
-static const msgpack_object *list_of(const msgpack_object *result, const char *name,
-                                     uint32_t *count)
-{
-    const msgpack_object *list = rpc_member(result, name);
-
-    *count = list != NULL && list->type == MSGPACK_OBJECT_ARRAY ? list->via.array.size : 0;
-    return *count == 0 ? NULL : list->via.array.ptr;
-}
-
 static void on_paths(void *ctx, const msgpack_object *result)
 {
-    const uint64_t ms = rpc_uint(rpc_member(result, "within_ms"), 0);
+    const uint64_t ms = field_uint(result, "within_ms");
     struct top_groups *p = ctx;
-    uint32_t count;
-    const msgpack_object *from = list_of(result, "paths", &count);
 
-    for (uint32_t i = 0; i < count; i++) {
-        struct top_group *part = part_of(&p->list, rpc_bytes(rpc_member(&from[i], "path")));
-        const uint64_t asked = rpc_uint(rpc_member(&from[i], "requests"), 0);
+    for (struct items each = field_items(result, "paths"); items_next(&each);) {
+        struct top_group *part = part_of(&p->list, field_bytes(each.item, "path"));
+        const uint64_t asked = field_uint(each.item, "requests");
         if (part != NULL) part->asked_s += asked * 1000 / (ms > 0 ? ms : 1);
     }
 }
@@ -85,14 +74,12 @@ int top_groups_paths(const struct options *o, struct top_groups *p)
 static void on_recipes(void *ctx, const msgpack_object *result)
 {
     struct top_groups *p = ctx;
-    uint32_t count;
-    const msgpack_object *from = list_of(result, "functions", &count);
 
-    for (uint32_t i = 0; i < count; i++) {
-        struct top_group *part = part_of(&p->list, rpc_bytes(rpc_member(&from[i], "name")));
+    for (struct items each = field_items(result, "functions"); items_next(&each);) {
+        struct top_group *part = part_of(&p->list, field_bytes(each.item, "name"));
         if (part == NULL) continue;
-        part->asked_s += rpc_uint(rpc_member(&from[i], "calls"), 0);
-        part->work_us_s += rpc_uint(rpc_member(&from[i], "time_us"), 0);
+        part->asked_s += field_uint(each.item, "calls");
+        part->work_us_s += field_uint(each.item, "time_us");
     }
 }
 
@@ -107,7 +94,7 @@ static int look(const struct options *o, struct top_groups *p)
     return broadcast_request(o, METHOD_RECIPE_STATS, on_recipes, p);
 }
 
-/* A server that began anew meanwhile counts from 0 again. */
+/* The counters of a restarted server begin at 0 again, so they can decrease. */
 static uint64_t rate(uint64_t now, uint64_t before, uint64_t ms)
 {
     return now > before ? (now - before) * 1000 / ms : 0;

@@ -1,25 +1,25 @@
 #include "cli/diagnose/trigger_check.h"
 
+#include "cli/common/ask.h"
+#include "cli/common/fields.h"
+#include "cli/common/report.h"
 #include "core/base/errors.h"
-
-#define PRINTED(b) (int) (b).len, (const char *) (b).ptr
 
 enum { NAMED_MAX = 4 };
 
 static void on_stats(void *ctx, const msgpack_object *result)
 {
     const msgpack_object *list = rpc_member(result, "skipped_triggers");
+    const uint32_t count = array_length(list);
     struct buf names = { 0 };
 
-    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY || list->via.array.size == 0)
-        return;
-    const uint32_t count = list->via.array.size;
+    if (count == 0) return;
 
     for (uint32_t i = 0; i < count && i < NAMED_MAX; i++) {
         const msgpack_object *t = &list->via.array.ptr[i];
-        const struct bytes recipe = rpc_bytes(rpc_member(t, "recipe")),
-                           function = rpc_bytes(rpc_member(t, "function")),
-                           owner = rpc_bytes(rpc_member(t, "owner"));
+        const struct bytes recipe = field_bytes(t, "recipe"),
+                           function = field_bytes(t, "function"),
+                           owner = field_bytes(t, "owner");
 
         buf_printf(&names, "%s%.*s.%.*s (owner %.*s)", i > 0 ? ", " : "", PRINTED(recipe),
                    PRINTED(function), PRINTED(owner));
@@ -38,13 +38,8 @@ static void on_stats(void *ctx, const msgpack_object *result)
 
 void trigger_check(struct findings *f, const struct server *leader, uint64_t limit_ms)
 {
-    struct client_request request = { .method = METHOD_RECIPE_STATS };
-    struct remote remote;
+    const int code = ask_one_server(leader, METHOD_RECIPE_STATS, limit_ms, on_stats, f);
 
-    remote_open_one(&remote, leader, (uint32_t) limit_ms);
-    const int code = remote_ask(&remote, &request, limit_ms, on_stats, f);
-
-    remote_close(&remote);
     if (code == 0) return;
     findings_add(f, FINDING_SKIPPED, "triggers", NULL,
                  "triggers were not checked: recipe.stats failed with %s",

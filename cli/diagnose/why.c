@@ -8,6 +8,7 @@
 #include "cli/common/ask.h"
 #include "cli/common/clock.h"
 #include "cli/commands.h"
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "cli/diagnose/why_slow.h"
@@ -16,7 +17,7 @@
 
 enum { HOLDERS_TOLD_MAX = 10 };
 
-/* `folder`: its children are the holders, and the node itself is none. */
+/* If `folder` is set, the holders are the node's children instead of the node itself. */
 static const struct layout {
     const char *name, *kind, *verb;
     bool folder;
@@ -30,13 +31,13 @@ static const struct layout {
     { "/members", "a group", "joined", true },
 };
 
-struct node_stat { /* what counts here of a node's */
+struct node_stat { /* the stat fields that this command uses */
     bool there;
     uint64_t owner, token, changed_by, children, bytes;
     uint64_t since_ms, changed_ms;
 };
 
-struct names { /* of the first children */
+struct names { /* the names of the first children */
     char at[HOLDERS_TOLD_MAX][PATH_BYTES_MAX + 1];
     size_t count;
 };
@@ -44,13 +45,13 @@ struct names { /* of the first children */
 struct why {
     const struct options *o;
     struct remote remote;
-    struct session_owners who; /* which client has which session */
+    struct session_owners who; /* the client that owns each session */
     struct buf text;
     uint64_t now_ms;
-    int code; /* of the last question that failed for another reason than a missing node */
+    int code; /* the last error other than ERR_NO_NODE */
 };
 
-/* --- asking --- */
+/* --- requests --- */
 
 static void take_stat(void *ctx, const msgpack_object *result)
 {
@@ -58,45 +59,37 @@ static void take_stat(void *ctx, const msgpack_object *result)
     struct node_stat *n = ctx;
 
     *n = (struct node_stat){ .there = true,
-                             .owner = rpc_uint(rpc_member(s, "ephemeralOwner"), 0),
-                             .token = rpc_uint(rpc_member(s, "czxid"), 0),
-                             .changed_by = rpc_uint(rpc_member(s, "mzxid"), 0),
-                             .children = rpc_uint(rpc_member(s, "numChildren"), 0),
-                             .bytes = rpc_uint(rpc_member(s, "dataLength"), 0),
-                             .since_ms = rpc_uint(rpc_member(s, "ctime"), 0),
-                             .changed_ms = rpc_uint(rpc_member(s, "mtime"), 0) };
+                             .owner = field_uint(s, "ephemeralOwner"),
+                             .token = field_uint(s, "czxid"),
+                             .changed_by = field_uint(s, "mzxid"),
+                             .children = field_uint(s, "numChildren"),
+                             .bytes = field_uint(s, "dataLength"),
+                             .since_ms = field_uint(s, "ctime"),
+                             .changed_ms = field_uint(s, "mtime") };
 }
 
 static void take_names(void *ctx, const msgpack_object *result)
 {
-    const msgpack_object *list = rpc_member(result, "children");
+    struct items each = field_items(result, "children");
     struct names *n = ctx;
 
-    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < list->via.array.size && n->count < HOLDERS_TOLD_MAX; i++) {
-        const struct bytes name = rpc_bytes(&list->via.array.ptr[i]);
+    while (n->count < HOLDERS_TOLD_MAX && items_next(&each)) {
+        const struct bytes name = rpc_bytes(each.item);
         if (name.len > PATH_BYTES_MAX) continue;
-        snprintf(n->at[n->count++], sizeof n->at[0], "%.*s", (int) name.len,
-                 (const char *) name.ptr);
+        snprintf(n->at[n->count++], sizeof n->at[0], "%.*s", PRINTED(name));
     }
 }
 
-/* Asks about a path. False: there is no such node, or w->code says why not. */
-static bool ask_about(struct why *w, enum method method, const char *path,
-                      remote_result_fn fn, void *ctx)
+/* Sends a read. Returns false if the node does not exist, or on an error, which sets w->code. */
+static bool read_about(struct why *w, enum method method, const char *path,
+                       remote_result_fn fn, void *ctx)
 {
     struct ask a;
 
-    ask_init(&a, w->o, method, false);
-    pack_cstr(&a.params, path);
-    a.args_count = 1;
+    ask_init_with(&a, w->o, method, false, bytes_str(path));
     ask_level(&a);
-    if (method == METHOD_CHILDREN) {
-        ask_option(&a, "limit");
-        pack_uint(&a.options, HOLDERS_TOLD_MAX);
-    }
-    const int code = ask_send(&a, &w->remote, fn, ctx);
-    ask_fini(&a);
+    if (method == METHOD_CHILDREN) ask_option_uint(&a, "limit", HOLDERS_TOLD_MAX);
+    const int code = ask_send_once(&a, &w->remote, fn, ctx);
     if (code != 0 && code != ERR_NO_NODE) w->code = code;
     return code == 0;
 }
@@ -108,11 +101,11 @@ static struct node_stat stat_of(struct why *w, const char *path, const char *bel
 
     snprintf(whole, sizeof whole, "%s%s",
              strcmp(path, "/") == 0 && *below != '\0' ? "" : path, below);
-    (void) ask_about(w, METHOD_STAT, whole, take_stat, &n);
+    (void) read_about(w, METHOD_STAT, whole, take_stat, &n);
     return n;
 }
 
-/* --- telling --- */
+/* --- output --- */
 
 static void put_age(struct buf *out, uint64_t ms)
 {
@@ -145,8 +138,9 @@ static void put_holder(struct why *w, const struct layout *l, const struct node_
     buf_printf(out, ", token %llu\n", (unsigned long long) n->token);
 }
 
-/* Each place in the queue is a call that waits, the lowest the next one. Nested locks may
- * add children to either directory, but each place has an entry in both. */
+/* Prints how many calls are waiting, and who is next (the first child of `queue`). Each waiting
+ * call has a child in both `queue` and `calls`. Nested locks can add other children to either
+ * node, so the smaller count is used. */
 static void put_queue(struct why *w, const char *path)
 {
     const struct node_stat queue = stat_of(w, path, "/queue");
@@ -158,7 +152,7 @@ static void put_queue(struct why *w, const char *path)
     if (count == 0) return;
     buf_printf(&w->text, "%llu waiting", (unsigned long long) count);
     snprintf(at, sizeof at, "%s/queue", path);
-    if (ask_about(w, METHOD_CHILDREN, at, take_names, &first) && first.count > 0) {
+    if (read_about(w, METHOD_CHILDREN, at, take_names, &first) && first.count > 0) {
         snprintf(below, sizeof below, "/%s", first.at[0]);
         const struct node_stat next = stat_of(w, at, below);
         if (next.there && next.owner != 0) {
@@ -178,7 +172,7 @@ static void put_folder(struct why *w, const char *path, const struct layout *l,
     char at[PATH_BYTES_MAX + 16], below[PATH_BYTES_MAX + 2];
 
     snprintf(at, sizeof at, "%s%s", path, l->name);
-    if (!ask_about(w, METHOD_CHILDREN, at, take_names, &names)) return;
+    if (!read_about(w, METHOD_CHILDREN, at, take_names, &names)) return;
     for (size_t i = 0; i < names.count; i++) {
         snprintf(below, sizeof below, "/%s", names.at[i]);
         const struct node_stat holder = stat_of(w, at, below);
@@ -189,7 +183,7 @@ static void put_folder(struct why *w, const char *path, const struct layout *l,
                    (unsigned long long) (folder->children - names.count));
 }
 
-/* What every node has. */
+/* Prints the facts that apply to any kind of node. */
 static void put_node(struct why *w, const struct node_stat *n)
 {
     buf_printf(&w->text, "%llu %s, %llu bytes of data, changed ",

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cli/common/broadcast.h"
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "core/base/escape.h"
@@ -18,34 +19,25 @@ struct slow {
 
 static void copy(char *to, size_t size, const msgpack_object *from, const char *name)
 {
-    const struct bytes s = rpc_bytes(rpc_member(from, name));
+    const struct bytes s = field_bytes(from, name);
 
     snprintf(to, size, "%.*s", (int) size - 1, escape_text(s).text);
 }
 
-static uint64_t number(const msgpack_object *from, const char *name)
-{
-    return rpc_uint(rpc_member(from, name), 0);
-}
-
 static void on_slow(void *ctx, const msgpack_object *result)
 {
-    const msgpack_object *list = rpc_member(result, "requests");
     struct buf *all = ctx;
 
-    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < list->via.array.size; i++) {
-        const msgpack_object *from = &list->via.array.ptr[i];
-        const msgpack_object *call = rpc_member(from, "call");
-        struct slow s = { .node = number(result, "node"),
-                          .took_us = number(from, "took_us"),
-                          .queued_us = number(from, "queued_us"),
-                          .disk_us = number(from, "disk_us"),
-                          .ago_ms = number(from, "ago_ms"),
-                          .leaders = number(from, "leader_changes"),
-                          .stalls = number(from, "stalls"),
-                          .is_call = call != NULL && call->type == MSGPACK_OBJECT_BOOLEAN &&
-                                     call->via.boolean };
+    for (struct items each = field_items(result, "requests"); items_next(&each);) {
+        const msgpack_object *from = each.item;
+        struct slow s = { .node = field_uint(result, "node"),
+                          .took_us = field_uint(from, "took_us"),
+                          .queued_us = field_uint(from, "queued_us"),
+                          .disk_us = field_uint(from, "disk_us"),
+                          .ago_ms = field_uint(from, "ago_ms"),
+                          .leaders = field_uint(from, "leader_changes"),
+                          .stalls = field_uint(from, "stalls"),
+                          .is_call = field_is_true(from, "call") };
         copy(s.method, sizeof s.method, from, "method");
         copy(s.about, sizeof s.about, from, "about");
         copy(s.result, sizeof s.result, from, "result");
@@ -56,7 +48,7 @@ static void on_slow(void *ctx, const msgpack_object *result)
     }
 }
 
-/* Calls last: they may have waited because they were meant to. */
+/* Recipe calls sort last, because they may have waited on purpose. */
 static int by_time(const void *a, const void *b)
 {
     const struct slow *x = a, *y = b;
@@ -65,7 +57,7 @@ static int by_time(const void *a, const void *b)
     return (x->took_us < y->took_us) - (x->took_us > y->took_us);
 }
 
-/* What it spent its time with, as far as the server can tell. */
+/* Appends what the request spent its time on, as far as the server has measured it. */
 static void put_why(struct buf *out, const struct slow *s)
 {
     const char *before = " (";
@@ -115,26 +107,18 @@ static void put_plain(struct buf *out, const struct slow *all, size_t count)
     }
 }
 
-static void put_text(struct buf *out, const char *name, const char *value)
-{
-    buf_printf(out, "\"%s\":", name);
-    json_put_string(out, bytes_str(value));
-    buf_put_u8(out, ',');
-}
-
 static void put_json(struct buf *out, const struct slow *all, size_t count)
 {
     buf_printf(out, "{\"requests\":[");
     for (size_t i = 0; i < count; i++) {
         const struct slow *s = &all[i];
-        buf_printf(out, "%s{", i > 0 ? "," : "");
-        put_text(out, "method", s->method);
-        put_text(out, "about", s->about);
-        put_text(out, "client", s->client);
-        put_text(out, "user", s->user);
-        put_text(out, "result", s->result);
+        json_put_after(out, i > 0 ? ",{\"method\":" : "{\"method\":", s->method);
+        json_put_after(out, ",\"about\":", s->about);
+        json_put_after(out, ",\"client\":", s->client);
+        json_put_after(out, ",\"user\":", s->user);
+        json_put_after(out, ",\"result\":", s->result);
         buf_printf(out,
-                   "\"server\":%" PRIu64 ",\"took_us\":%" PRIu64 ",\"queued_us\":%" PRIu64
+                   ",\"server\":%" PRIu64 ",\"took_us\":%" PRIu64 ",\"queued_us\":%" PRIu64
                    ",\"disk_us\":%" PRIu64 ",\"ago_ms\":%" PRIu64
                    ",\"leader_changes\":%" PRIu64 ",\"stalls\":%" PRIu64 ",\"call\":%s}",
                    s->node, s->took_us, s->queued_us, s->disk_us, s->ago_ms, s->leaders,

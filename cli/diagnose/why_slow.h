@@ -5,7 +5,7 @@
 
 #include "cli/common/options.h"
 
-int why_slow_print(
-    const struct options *o); /* prints any error and returns the exit status */
+/* Prints any error, and returns the exit status. */
+int why_slow_print(const struct options *o);
 
 #endif

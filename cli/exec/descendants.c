@@ -15,8 +15,7 @@
 #include "cli/common/clock.h"
 #include "core/base/bytes.h"
 
-/* From proc(5), behind the name: the state, the parent, the number of threads, the start.
- */
+/* The fields of proc(5) after the name: state, parent, number of threads and start time. */
 #define FIELDS                                                                             \
     " %c %d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %ld %*d %llu"
 
@@ -27,7 +26,7 @@ struct process {
     char name[32];
 };
 
-/* In the order of /proc, which is that of their numbers. */
+/* Sorted by PID, which is the order of /proc. */
 struct processes {
     struct process *at;
     size_t count, room;
@@ -43,7 +42,8 @@ static ssize_t read_all(const char *path, char *text, size_t size)
     return n;
 }
 
-/* A process whose first thread has ended looks dead while others go on. */
+/* Reads a process's details from /proc. A zombie with several threads counts as alive, because
+ * only its main thread has exited. */
 static bool read_process(pid_t pid, struct process *p)
 {
     char path[64], line[512], state = 0;
@@ -101,8 +101,8 @@ static int compare_pids(const void *a, const void *b)
     return (p->pid > q->pid) - (p->pid < q->pid);
 }
 
-/* Climbs to us, or to the top. A number that was used again meanwhile could make a circle.
- */
+/* Follows the parents up to this process or to the root. The steps are limited, because a
+ * reused PID could form a cycle. */
 static bool is_below(const struct processes *all, const struct process *p, uint64_t since)
 {
     const pid_t us = getpid();
@@ -116,9 +116,9 @@ static bool is_below(const struct processes *all, const struct process *p, uint6
     return false;
 }
 
-/* The pidfd keeps the number from meaning another process between the look and the signal.
- * Older kernels have none, and filters of containers refuse them, with EPERM too: then what
- * kill(2) says counts. Returns 0 or an errno. */
+/* Signals a process, and returns 0 or an errno. Uses a pidfd, so that a reused PID cannot
+ * receive the signal. Falls back to kill(2), because older kernels lack pidfds and containers
+ * may reject them with EPERM. */
 static int signal_process(const struct process *p, int signo)
 {
     const int fd = pidfd_open(p->pid, 0);
@@ -170,8 +170,8 @@ size_t children_kill(void)
     for (char *at = text, *end; *at != '\0'; at = end) {
         const long pid = strtol(at, &end, 10);
         if (end == at) break;
-        if (*end == '\0') break;    /* it may be cut; each number has a blank behind it */
-        kill((pid_t) pid, SIGKILL); /* ours until we reap it */
+        if (*end == '\0') break;    /* truncated: a complete PID ends with a space */
+        kill((pid_t) pid, SIGKILL); /* the PID is not reused until we reap it */
         count++;
     }
     return count;

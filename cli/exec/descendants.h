@@ -19,8 +19,8 @@ struct descendant {
 
 struct descendants {
     size_t count;              /* live descendants, whether or not they can be signalled */
-    struct descendant reached; /* one that may be signalled */
-    struct descendant refused; /* one of another user, which did not get the signal */
+    struct descendant reached; /* a descendant that may be signalled */
+    struct descendant refused; /* another user's process, which was not signalled */
 };
 
 /* Returns a process's start time in kernel clock ticks, or 0 if it does not exist. */

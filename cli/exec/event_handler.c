@@ -16,7 +16,8 @@
 
 enum { STOP_MS = 5000, LAST_WORDS_MS = 500 };
 
-/* Signals that are ignored stay so. Those that end us are passed on first. */
+/* Blocks SIGCHLD and the terminating signals, and returns a signalfd for them. This lets us
+ * forward a signal to the command before exiting. Ignored signals stay ignored. */
 static int catch_signals(sigset_t *old)
 {
     static const int all[] = { SIGCHLD, SIGINT, SIGTERM, SIGHUP, SIGQUIT };
@@ -32,7 +33,7 @@ static int catch_signals(sigset_t *old)
     return signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* Returns the signal that came for us, 0: none. */
+/* Waits for the command. Returns the signal that this process received meanwhile, or 0. */
 static int await_end(struct guardian *g, int signals)
 {
     struct pollfd fds[] = { { .fd = signals, .events = POLLIN }, { .events = POLLIN } };
@@ -49,6 +50,15 @@ static int await_end(struct guardian *g, int signals)
         }
     }
     return came;
+}
+
+/* Returns the status to exit with, or 0 to continue. */
+static int report_failure(const struct options *o, int status)
+{
+    /* A negative status means that the command's supervisor was killed. */
+    if (status < 0) status = CLI_FAILED;
+    report_note(o->command, "the --exec command failed with exit status %d", status);
+    return options_given(o, FLAG_ONCE) ? status : 0;
 }
 
 int event_handler_run(const struct options *o, int input)
@@ -75,12 +85,17 @@ int event_handler_run(const struct options *o, int input)
     guardian_run(&g);
     int came = await_end(&g, signals);
     if (came != 0) interrupt_note(came);
-    if (came == 0) came = guardian_ended_by(&g);
-    const int error = guardian_error(&g);
+    if (came == 0 && guardian_ended_by(&g) != 0) {
+        came = guardian_ended_by(&g);
+        stderr_queue_put(o->command, "the --exec command was terminated by signal %d",
+                         came);
+    }
+    const int error = guardian_error(&g), status = guardian_status(&g);
     guardian_finish(&g);
     close(signals);
     stderr_queue_flush(LAST_WORDS_MS);
     sigprocmask(SIG_SETMASK, &old, NULL);
     if (error != 0) return report_error(o->command, ERR_IO, strerror(error));
+    if (came == 0 && status != 0) return report_failure(o, status);
     return came == 0 ? 0 : 128 + came;
 }

@@ -7,9 +7,9 @@
 
 #include "cli/common/options.h"
 
-/* Runs `sh -c CMD` for --exec with our environment. `input` is its standard input, or -1
- * to inherit ours. Returns 0, or the status to exit with if a signal terminated the
- * command or arrived for this process. */
+/* Runs `sh -c CMD` for --exec with our environment. `input` is its standard input, or -1 to
+ * inherit ours. Returns 0 to continue watching, or an exit status to stop. The watch stops if a
+ * signal kills the command, if we receive a signal, or if the command fails with --once. */
 int event_handler_run(const struct options *o, int input);
 
 #endif

@@ -1,5 +1,6 @@
-/* guardian_shared.h -- the memory that the three processes of guardian.h share, and the
- * functions with which each of them can kill the command on its own. */
+/* guardian_shared.h -- memory shared by the holder, standby and supervisor (see guardian.h).
+ *
+ * It also declares the functions that let any one of them kill the command. */
 #ifndef CLI_EXEC_GUARDIAN_SHARED_H
 #define CLI_EXEC_GUARDIAN_SHARED_H
 
@@ -10,32 +11,37 @@
 #include "core/client/session_file.h"
 
 enum {
-    GUARDIAN_VARIABLES_BYTES = 32768, /* a list of servers has up to 64 * 272 */
+    GUARDIAN_VARIABLES_BYTES = 32768, /* a server list takes up to 64 * 272 bytes */
     GUARDIAN_POLL_MS = 20,            /* between two rounds of SIGKILL */
 };
 
 struct guardian_shared {
     /* Written by the holder, or by the standby after it takes over. */
-    _Atomic uint64_t deadline_ms; /* UINT64_MAX: none */
-    _Atomic uint64_t limit_ms;    /* the end of the maximum hold time; UINT64_MAX: none */
-    _Atomic bool over;            /* the session has ended: stop the command now */
-    _Atomic bool revoked;         /* set before `over`: the grant's node was deleted */
-    _Atomic uint64_t session;     /* 0: none; set after the secret */
+    _Atomic uint64_t
+        deadline_ms;           /* The lease's deadline, or UINT64_MAX if there is none. */
+    _Atomic uint64_t limit_ms; /* The end of the maximum hold time, or UINT64_MAX. */
+    _Atomic bool over;         /* The session has ended, so the command must stop now. */
+    _Atomic bool revoked;     /* The grant's node was deleted. This is set before `over`. */
+    _Atomic uint64_t session; /* The session ID, or 0. This is set after `secret`. */
     size_t secret_len;
     uint8_t secret[SESSION_SECRET_BYTES_MAX];
-    _Atomic bool run; /* set after the variables */
+    _Atomic bool run; /* The command may start. This is set after `variables`. */
     size_t variables_len;
-    char variables[GUARDIAN_VARIABLES_BYTES]; /* "NAME=VALUE\0" each */
-    _Atomic uint64_t signals;                 /* to forward, one bit each */
+    /* The command's additional environment, as NUL-terminated NAME=VALUE strings. */
+    char variables[GUARDIAN_VARIABLES_BYTES];
+    /* The signals to forward to the command, with one bit for each signal. */
+    _Atomic uint64_t signals;
 
     /* Written by the supervisor, or by the process that takes over from it. */
-    _Atomic pid_t supervisor, first; /* 0: not started */
-    _Atomic int error;               /* an errno: a process could not be started */
+    _Atomic pid_t supervisor, first; /* Each PID is 0 until its process has started. */
+    _Atomic int error;               /* The errno if a process could not be started. */
     _Atomic bool killing;            /* rounds of SIGKILL have begun */
-    _Atomic bool stopped;            /* the lease was about to end, or a guardian died */
-    _Atomic bool terminal;           /* the command was given the terminal */
-    _Atomic int status;              /* of the first process; -1: it has not ended */
-    _Atomic int ended_by;            /* the signal that ended it; 0: none */
+    /* The command was stopped because the lease was about to end or a supervising process
+     * died. */
+    _Atomic bool stopped;
+    _Atomic bool terminal; /* the command was given the terminal */
+    _Atomic int status;    /* the first process's status; -1: still running */
+    _Atomic int ended_by;  /* The signal that killed the first process, or 0. */
     _Atomic bool ended;
 };
 
@@ -45,17 +51,18 @@ bool guardian_kill_all(uint64_t since);
 /* Redirects `fd` to /dev/null, so that the process at its other end does not wait for
  * us. */
 void guardian_null(int fd);
-/* The earlier of this deadline and `limit_ms`. */
+/* Returns the earlier of `deadline_ms` and page->limit_ms. */
 uint64_t guardian_limited(const struct guardian_shared *page, uint64_t deadline_ms);
-/* True if the supervisor is not stopping the command and the time is almost up. */
+/* True if the lease is about to end and the supervisor has not yet begun to send SIGKILL. */
 bool guardian_is_late(const struct guardian_shared *page, uint32_t lease_ms,
                       uint64_t now_ms);
 
 struct guardian_ends {
-    int link; /* the supervisor's end; it closes when the holder dies */
+    /* The supervisor's end of its link to the holder. The link closes when the holder dies. */
+    int link;
     pid_t holder;
-    pid_t group;   /* the holder's */
-    sigset_t mask; /* with which the command starts */
+    pid_t group;   /* the holder's process group */
+    sigset_t mask; /* the command's initial signal mask */
 };
 
 _Noreturn void supervisor_main(const struct guardian_config *config,

@@ -21,7 +21,7 @@ struct guardian_standby {
     const struct guardian_config *config;
     struct guardian_shared *page;
     int signals;
-    bool alone; /* the supervisor is dead, and nothing of the command lives */
+    bool alone; /* the supervisor and all of the command's processes are dead */
 };
 
 static void reap(struct guardian_standby *s)
@@ -36,7 +36,7 @@ static void reap(struct guardian_standby *s)
     s->alone = pid < 0 && errno == ECHILD;
 }
 
-/* Returns for how long nothing has to be done, unless a signal comes. */
+/* Returns the time until the next check is due. */
 static int look_after_command(struct guardian_standby *s)
 {
     const uint64_t now = clock_now_ms(), deadline = s->page->deadline_ms;
@@ -96,7 +96,8 @@ _Noreturn void standby_main(const struct guardian_config *config,
     prctl(PR_SET_NAME, "tl-standby");
     proctitle_set("tl-standby");
     prctl(PR_SET_CHILD_SUBREAPER, 1);
-    prctl(PR_SET_PDEATHSIG, HOLDER_DIED); /* wakes us; what counts is who our parent is */
+    /* This signal only wakes the loop. getppid() tells whether the holder has died. */
+    prctl(PR_SET_PDEATHSIG, HOLDER_DIED);
     while (getppid() == ends->holder) {
         struct pollfd fd = { .fd = s.signals, .events = POLLIN };
         (void) poll(&fd, 1, look_after_command(&s));

@@ -24,7 +24,8 @@
 
 enum { STOP_MS_MAX = 5000, QUICK_ROUNDS = 50, REMIND_MS = 1000, REFUSED_LOOK_MS = 1000 };
 enum { UNSEEN_ROUNDS = 50 };
-enum { FORK_TICKS_MAX = 10 }; /* a process has begun so long before others can see it */
+/* A process that is being forked may be missing from /proc for this many clock ticks. */
+enum { FORK_TICKS_MAX = 10 };
 #define NEVER UINT64_MAX
 
 struct supervisor {
@@ -33,18 +34,22 @@ struct supervisor {
     const struct guardian_ends *ends;
     int signals, timer;
     bool orphan;         /* the holder is dead */
-    bool empty;          /* nothing runs below us */
-    bool stopping;       /* because the lease ends, or the holder is dead */
-    uint64_t kill_at_ms; /* the next round of SIGKILL */
-    int told;            /* the last signal for all, 0: none */
-    uint64_t told_at;    /* as process_started() */
-    bool adopted;        /* something ended since; what it left behind may be ours now */
-    uint64_t remind_ms;  /* the first process has ended: then we name one that has not */
-    unsigned unseen;     /* rounds in which /proc did not show what is left */
-    pid_t refused;       /* was told of: we may not signal it */
+    bool empty;          /* no descendant is left */
+    bool stopping;       /* the lease is expiring, or the holder is dead */
+    uint64_t kill_at_ms; /* The time of the next round of SIGKILL. */
+    int told;            /* The last signal that was sent to all descendants, or 0. */
+    /* When that signal was sent, in the clock ticks of process_started(). */
+    uint64_t told_at;
+    /* A child has exited since tell_orphans() last ran, so there may be new orphans. */
+    bool adopted;
+    /* When to report processes that still run after the command's first process has exited. */
+    uint64_t remind_ms;
+    unsigned unseen; /* rounds in which /proc showed no remaining process */
+    /* The last PID for which a "may not signal" message was printed. */
+    pid_t refused;
 };
 
-/* --- messages: none of them waits for its reader --- */
+/* --- messages, which never block --- */
 
 static void say_refused(struct supervisor *s, const struct descendant *d)
 {
@@ -67,7 +72,8 @@ static void say_refused(struct supervisor *s, const struct descendant *d)
     }
 }
 
-/* Without /proc, or where it hides other users' processes. */
+/* Reports a descendant that is running but invisible. This happens if /proc is not mounted, or
+ * hides other users' processes. */
 static void say_unseen(const struct supervisor *s)
 {
     stderr_queue_put(s->config->command,
@@ -102,8 +108,9 @@ static void say_stopped(const struct supervisor *s, int signo)
 
 /* --- the command --- */
 
-/* Before it runs, so that it does not read the terminal from the background. SIGTTOU is
- * blocked here. */
+/* Puts the command in its own process group, and moves that group to the terminal's foreground.
+ * This must precede exec, or the command could read the terminal from the background. SIGTTOU
+ * is blocked here. */
 static void take_terminal(const struct supervisor *s)
 {
     setpgid(0, 0);
@@ -116,7 +123,9 @@ _Noreturn static void run_command(const struct supervisor *s)
     const struct guardian_config *c = s->config;
     struct guardian_shared *page = s->page;
 
-    prctl(PR_SET_PDEATHSIG, SIGKILL); /* in case that no guardian is left to stop it */
+    /* The command is killed if the supervisor dies, because no other process may be left to
+     * stop it. */
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (c->job) {
         take_terminal(s);
     } else {
@@ -126,7 +135,7 @@ _Noreturn static void run_command(const struct supervisor *s)
     for (size_t at = 0; at < page->variables_len; at += strlen(page->variables + at) + 1) {
         putenv(page->variables + at);
     }
-    signal(SIGPIPE, SIG_DFL); /* an ignored signal would stay so in the command */
+    signal(SIGPIPE, SIG_DFL); /* The command must not inherit SIG_IGN. */
     sigprocmask(SIG_SETMASK, &s->ends->mask, NULL);
     execvp(c->argv[0], c->argv);
     const int status = errno == ENOENT ? 127 : 126;
@@ -139,7 +148,7 @@ static uint64_t before(uint64_t time_ms, uint64_t margin_ms)
     return time_ms > margin_ms ? time_ms - margin_ms : 0;
 }
 
-/* SIGTERM leaves the command a part of the lease to end well. */
+/* SIGTERM is sent early enough for the command to exit cleanly before the lease expires. */
 static uint64_t stop_at_ms(const struct supervisor *s)
 {
     const uint64_t deadline = s->page->deadline_ms;
@@ -150,11 +159,12 @@ static uint64_t stop_at_ms(const struct supervisor *s)
                : before(deadline, guardian_stop_margin_ms(s->config->lease_ms));
 }
 
-/* Its readers and writers shall see its ends of standard input and output close, not ours.
- */
+/* The supervisor closes its own standard input and output, so that other processes in the
+ * pipeline notice when the command closes them. */
 static void start_command(struct supervisor *s)
 {
-    const bool late = clock_now_ms() >= stop_at_ms(s); /* we stood still since the grant */
+    /* It may be too late to start the command if this process was paused after the grant. */
+    const bool late = clock_now_ms() >= stop_at_ms(s);
     const pid_t first = late ? -1 : fork();
 
     if (first == 0) run_command(s);
@@ -169,8 +179,8 @@ static void start_command(struct supervisor *s)
     if (s->config->input > STDERR_FILENO) close(s->config->input);
 }
 
-/* A command that has the terminal is suspended by ^Z. Nobody could wake it: its shell does
- * not know it. */
+/* Resumes the command after Ctrl-Z has suspended it. The user's shell cannot do that, because
+ * the command is not one of its jobs. */
 static void first_stands_still(const struct supervisor *s, int signo)
 {
     if (!s->config->job) return;
@@ -200,14 +210,16 @@ static void reap(struct supervisor *s)
         s->page->ended_by = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
         s->page->status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
         s->remind_ms = clock_now_ms() + REMIND_MS;
-        (void) send(s->ends->link, "", 1, MSG_NOSIGNAL); /* the holder looks */
+        (void) send(s->ends->link, "", 1, MSG_NOSIGNAL); /* wakes the holder */
     }
     s->empty = pid < 0 && errno == ECHILD;
 }
 
-/* --- to stop it --- */
+/* --- stopping the command --- */
 
-/* Its first process is ours until it is reaped, so its group's number is no other's. */
+/* Signals all descendants. If none is visible, signals the command's process group instead.
+ * That is safe only until the first process is reaped, after which the group ID may be
+ * reused. */
 static struct descendants signal_all(struct supervisor *s, int signo)
 {
     const struct descendants all = descendants_signal(signo, 0);
@@ -223,12 +235,12 @@ static void tell_all(struct supervisor *s, int signo)
     s->told_at = process_starts_now();
     const struct descendants all = signal_all(s, signo);
 
-    signal_all(s, SIGCONT); /* what stands still sees no other signal */
+    signal_all(s, SIGCONT); /* a stopped process handles no other signal */
     say_refused(s, &all.refused);
 }
 
-/* A process that was being forked then has heard nothing, and its parent is dead now. What
- * a living parent has begun since, such as the clean-up of a shell, is left to it. */
+/* Resends the last signal to new orphans, which may have missed it while being forked. Skips
+ * processes that have a live parent, such as a shell's cleanup commands. */
 static void tell_orphans(struct supervisor *s)
 {
     const uint64_t since = s->told_at - FORK_TICKS_MAX;
@@ -245,8 +257,8 @@ static void kill_by(struct supervisor *s, uint64_t time_ms)
     if (time_ms < s->kill_at_ms) s->kill_at_ms = time_ms;
 }
 
-/* The holder passes on what it was told. What a program gives a meaning of its own is for
- * the first process: others would die of it. */
+/* Forwards the signals that the holder received. Signals with an application-defined meaning go
+ * only to the first process, because they would kill the others. */
 static void pass_signals_on(struct supervisor *s)
 {
     const uint64_t signals = atomic_exchange(&s->page->signals, 0);
@@ -287,7 +299,8 @@ static void kill_all(struct supervisor *s)
     say_refused(s, &left.refused);
     reap(s);
     if (left.count == 0 && !s->empty && ++s->unseen == UNSEEN_ROUNDS) {
-        say_unseen(s); /* before, it may only have been dying */
+        /* Report only after several rounds, because the process may just be exiting. */
+        say_unseen(s);
     }
     const bool in_vain = left.refused.pid != 0 || s->unseen >= UNSEEN_ROUNDS;
     s->kill_at_ms = clock_now_ms() +
@@ -298,7 +311,7 @@ static void kill_all(struct supervisor *s)
 
 static void set_timer(const struct supervisor *s, uint64_t time_ms)
 {
-    struct itimerspec at = { 0 }; /* zero: never */
+    struct itimerspec at = { 0 }; /* A zero value disarms the timer. */
 
     if (time_ms != NEVER) {
         at.it_value.tv_sec = (time_t) (time_ms / 1000);
@@ -325,7 +338,7 @@ static void wait_until(struct supervisor *s, uint64_t time_ms)
     struct signalfd_siginfo info;
 
     set_timer(s, time_ms);
-    (void) poll(fds, 3, -1); /* an error means: look at once */
+    (void) poll(fds, 3, -1); /* after an error, check again at once */
     while (read(s->signals, &info, sizeof info) > 0) continue;
     read_link(s);
 }
@@ -344,7 +357,7 @@ static const char *why_lease_ends(const struct guardian_shared *page)
     return page->over ? "the session has expired" : "the session could not be renewed";
 }
 
-/* Returns when it wants to be called again. */
+/* Runs one supervision step, and returns the time at which the next step is due. */
 static uint64_t supervise(struct supervisor *s)
 {
     const uint64_t now = clock_now_ms();

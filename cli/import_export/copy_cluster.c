@@ -6,11 +6,15 @@
 
 #include "cli/common/ask.h"
 #include "cli/common/clock.h"
+#include "cli/common/fields.h"
 #include "cli/common/report.h"
+#include "cli/import_export/import_requests.h"
 #include "core/base/errors.h"
 #include "core/base/escape.h"
+#include "core/tree/acl.h"
 
-enum { SESSION_MS = 60000 }; /* It is not renewed while the command waits for ZooKeeper. */
+/* A long session timeout, because the session is not renewed during ZooKeeper requests. */
+enum { SESSION_MS = 60000 };
 
 static struct copy_cluster *self_of(struct copy_side *s)
 {
@@ -21,20 +25,6 @@ static bool check(struct copy_cluster *s, int code)
 {
     if (code != 0) s->side.status = ask_fail(s->o, code, s->remote.message);
     return code == 0;
-}
-
-static int send_once(struct copy_cluster *s, struct ask *a, remote_result_fn fn, void *ctx)
-{
-    const int code = ask_send(a, &s->remote, fn, ctx);
-
-    ask_fini(a);
-    return code;
-}
-
-/* The native port reports a missing node with a long path as too large. */
-static bool is_absent(int code, const char *path)
-{
-    return code == ERR_NO_NODE || (code == ERR_TOO_LARGE && strlen(path) > PATH_BYTES_MAX);
 }
 
 static void begin_multi(struct copy_cluster *s, struct ask *a, size_t ops)
@@ -56,25 +46,26 @@ static void begin_op(struct buf *out, const char *kind, const char *path, uint32
 struct copy_read {
     struct remote_question question;
     struct copy_node *node;
-    struct buf after; /* the last name so far, if further pages follow */
+    struct buf after; /* The child name after which the next page of the listing starts. */
 };
 
 static void take_node(void *ctx, const msgpack_object *result)
 {
     struct copy_node *n = ((struct copy_read *) ctx)->node;
     const msgpack_object *stat = rpc_member(result, "stat");
-    const struct bytes data = rpc_bytes(rpc_member(result, "data"));
+    const struct bytes data = field_bytes(result, "data");
 
     n->exists = true;
     n->null = data.ptr == NULL;
     buf_put_bytes_raw(&n->data, data);
-    n->ephemeral = rpc_uint(rpc_member(stat, "ephemeralOwner"), 0) != 0;
-    n->has_ttl = rpc_uint(rpc_member(stat, "ttl"), 0) != 0;
-    n->container = rpc_uint(rpc_member(stat, "container"), 0) != 0;
+    n->ephemeral = field_uint(stat, "ephemeralOwner") != 0;
+    n->ttl_ms = field_uint(stat, "ttl");
+    n->has_ttl = n->ttl_ms != 0;
+    n->container = field_uint(stat, "container") != 0;
     n->version = (int32_t) rpc_int(rpc_member(stat, "version"), 0);
     n->ctime = rpc_int(rpc_member(stat, "ctime"), 0);
     n->mtime = rpc_int(rpc_member(stat, "mtime"), 0);
-    n->children = (uint32_t) rpc_uint(rpc_member(stat, "numChildren"), 0);
+    n->children = (uint32_t) field_uint(stat, "numChildren");
     n->sequence =
         copy_sequence_of((int32_t) rpc_int(rpc_member(stat, "cversion"), 0), n->children);
 }
@@ -82,17 +73,15 @@ static void take_node(void *ctx, const msgpack_object *result)
 static void take_names(void *ctx, const msgpack_object *result)
 {
     struct copy_read *r = ctx;
-    const msgpack_object *names = rpc_member(result, "children");
     struct bytes name = { 0 };
 
     buf_clear(&r->after);
-    if (names == NULL || names->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < names->via.array.size; i++) {
-        name = rpc_bytes(&names->via.array.ptr[i]);
+    for (struct items each = field_items(result, "children"); items_next(&each);) {
+        name = rpc_bytes(each.item);
         buf_put_bytes_raw(&r->node->names, name);
         buf_put_u8(&r->node->names, '\0');
     }
-    if (rpc_is_true(rpc_member(result, "more"))) buf_put_bytes_raw(&r->after, name);
+    if (field_is_true(result, "more")) buf_put_bytes_raw(&r->after, name);
 }
 
 static void begin_read(struct copy_cluster *s, struct copy_read *r, enum method method)
@@ -127,7 +116,7 @@ static int await_read(struct copy_cluster *s, struct copy_read *r, enum method m
             remote_poll(&s->remote, &fd, 1,
                         q->ready_by_ms > clock_now_ms() ? q->ready_by_ms : q->until_ms);
         }
-        if (q->code != 0) return is_absent(q->code, r->node->path) ? 0 : q->code;
+        if (q->code != 0) return import_is_absent(q->code, r->node->path) ? 0 : q->code;
         if (r->after.len == 0) return 0;
         begin_read(s, r, method);
     }
@@ -164,22 +153,22 @@ static void take_acls(void *ctx, const msgpack_object *result)
 {
     const struct acl_reading *r = ctx;
     const msgpack_object *parts = rpc_member(result, "results");
-    const size_t count =
-        parts != NULL && parts->type == MSGPACK_OBJECT_ARRAY ? parts->via.array.size : 0;
 
     for (size_t i = 0; i < r->count; i++) {
-        const msgpack_object *part = i < count ? &parts->via.array.ptr[i] : NULL;
+        const msgpack_object *part = array_item(parts, (uint32_t) i);
         const msgpack_object *aversion = rpc_member(rpc_member(part, "stat"), "aversion");
         struct copy_node *n = r->nodes[i];
 
-        n->exists =
-            aversion != NULL; /* A node that was deleted meanwhile must not look open. */
+        /* Marks the node as missing if it was deleted after its data was read. Otherwise it
+         * would be copied with an empty ACL, which allows everything. */
+        n->exists = aversion != NULL;
         n->aversion = (int32_t) rpc_int(aversion, 0);
-        buf_put_bytes_raw(&n->acl, rpc_bytes(rpc_member(part, "data")));
+        buf_put_bytes_raw(&n->acl, field_bytes(part, "data"));
     }
 }
 
-/* The errors of a 0.2.0 server and of a 0.2.0 leader for an op that they lack. */
+/* Replaces the error message with upgrade advice if the server or its leader seems to run
+ * release 0.2.0. That release rejects unknown operations with one of these two errors. */
 static int explain_old_server(struct copy_cluster *s, int code)
 {
     if (code != ERR_BAD_PARAMS && code != ERR_BAD_MESSAGE) return code;
@@ -196,7 +185,7 @@ static int read_acls(struct copy_cluster *s, struct copy_node **nodes, size_t co
 
     begin_multi(s, &a, count);
     for (size_t i = 0; i < count; i++) begin_op(&a.params, "acl", nodes[i]->path, 0);
-    int code = send_once(s, &a, take_acls, &reading);
+    int code = ask_send_once(&a, &s->remote, take_acls, &reading);
 
     if (code != ERR_TOO_LARGE || count == 1) return explain_old_server(s, code);
     code = read_acls(s, nodes, count / 2);
@@ -223,33 +212,37 @@ static bool list_nodes(struct copy_side *side, struct copy_node *nodes, size_t c
 
 /* --- writing --- */
 
-static void put_int(struct buf *out, const char *name, int64_t value)
+static void put_data(struct buf *out, const struct copy_node *n, bool exists)
 {
-    pack_cstr(out, name);
-    pack_int(out, value);
+    const bool has_lifetime = !exists && (n->container || n->ttl_ms != 0);
+
+    begin_op(out, exists ? "set" : "create", n->path, has_lifetime ? 2 : 1);
+    pack_bin(out, copy_node_data(n));
+    if (!has_lifetime) return;
+    pack_map(out, 1);
+    pack_cstr(out, n->container ? "container" : "ttl_ms");
+    if (n->container) pack_bool(out, true);
+    else pack_int(out, (int64_t) n->ttl_ms);
 }
 
 static void put_change(struct buf *out, const struct copy_change *change)
 {
     const struct copy_node *n = change->from;
 
-    if (change->data) {
-        begin_op(out, change->to->exists ? "set" : "create", n->path, 1);
-        pack_bin(out, copy_node_data(n));
-    }
+    if (change->data) put_data(out, n, change->to->exists);
     if (change->placeholder) return;
     begin_op(out, "restore", n->path, 1);
     pack_map(out, 6);
-    put_int(out, "version", n->version);
-    put_int(out, "aversion", n->aversion);
-    put_int(out, "ctime", n->ctime);
-    put_int(out, "mtime", n->mtime);
-    put_int(out, "sequence", change->sequence);
+    pack_named_int(out, "version", n->version);
+    pack_named_int(out, "aversion", n->aversion);
+    pack_named_int(out, "ctime", n->ctime);
+    pack_named_int(out, "mtime", n->mtime);
+    pack_named_int(out, "sequence", change->sequence);
     pack_cstr(out, "acl");
     pack_bin(out, buf_bytes(&n->acl));
 }
 
-/* A node and its ACL are written in one transaction, so the node is never open meanwhile. */
+/* Writes the nodes and their ACLs in one transaction, so no node exists without its ACL. */
 static int send_changes(struct copy_cluster *s, const struct copy_change *changes,
                         size_t count)
 {
@@ -260,10 +253,11 @@ static int send_changes(struct copy_cluster *s, const struct copy_change *change
         ops += (size_t) changes[i].data + !changes[i].placeholder;
     begin_multi(s, &a, ops);
     for (size_t i = 0; i < count; i++) put_change(&a.params, &changes[i]);
-    return explain_old_server(s, send_once(s, &a, NULL, NULL));
+    return explain_old_server(s, ask_send_once(&a, &s->remote, NULL, NULL));
 }
 
-/* For data that fills a request by itself: the ACL first, then the data, then the versions. */
+/* Writes a node whose data alone fills a request: first the ACL, then the data, then the
+ * versions. */
 static int send_in_steps(struct copy_cluster *s, const struct copy_change *change)
 {
     struct copy_node empty = *change->from, existing = { .exists = true };
@@ -280,7 +274,8 @@ static int send_in_steps(struct copy_cluster *s, const struct copy_change *chang
     return code;
 }
 
-/* Halves a rejected batch until it fits, or until the node at fault is known. */
+/* Writes a batch of changes. If the batch is rejected, each half is retried separately. This
+ * handles a batch that is too large, and identifies the node that causes an error. */
 static bool write_changes(struct copy_side *side, const struct copy_change *changes,
                           size_t count)
 {
@@ -298,6 +293,13 @@ static bool write_changes(struct copy_side *side, const struct copy_change *chan
     }
     if (code == ERR_TOO_LARGE && changes->data) code = send_in_steps(s, changes);
     if (code == 0 || (code == ERR_NO_NODE && side->skips_orphans)) return true;
+    if (changes->from->acl.len > ACL_BYTES_MAX) {
+        code = ERR_TOO_LARGE;
+        snprintf(
+            s->remote.message, sizeof s->remote.message,
+            "the node's ACL has %zu bytes, and the limit is %d: shorten it in ZooKeeper",
+            changes->from->acl.len, ACL_BYTES_MAX);
+    }
     report_note(s->o->command, "cannot write %s",
                 escape_text(bytes_str(changes->from->path)).text);
     return check(s, code);
@@ -312,8 +314,8 @@ static void take_deletion(void *ctx, const msgpack_object *result)
 {
     struct deletion *d = ctx;
 
-    d->count += rpc_uint(rpc_member(result, "deleted"), 0);
-    d->more = rpc_is_true(rpc_member(result, "more"));
+    d->count += field_uint(result, "deleted");
+    d->more = field_is_true(result, "more");
 }
 
 static bool drop_tree(struct copy_cluster *s, const char *path, uint64_t *deleted)
@@ -327,15 +329,14 @@ static bool drop_tree(struct copy_cluster *s, const char *path, uint64_t *delete
         ask_init(&a, s->o, METHOD_DELETE_TREE, true);
         a.args_count = 1;
         pack_cstr(&a.params, path);
-        ask_option(&a, "partly");
-        pack_bool(&a.options, true);
-        code = send_once(s, &a, take_deletion, &d);
+        ask_option_true(&a, "partly");
+        code = ask_send_once(&a, &s->remote, take_deletion, &d);
     }
     *deleted += d.count;
-    return is_absent(code, path) || check(s, code);
+    return import_is_absent(code, path) || check(s, code);
 }
 
-/* Usually all nodes are leaves, and one transaction deletes them. */
+/* First tries to delete all nodes in one transaction, because they are usually leaves. */
 static bool drop(struct copy_side *side, const char *const *paths, size_t count,
                  uint64_t *deleted)
 {
@@ -344,7 +345,7 @@ static bool drop(struct copy_side *side, const char *const *paths, size_t count,
 
     begin_multi(s, &a, count);
     for (size_t i = count; i-- > 0;) begin_op(&a.params, "delete", paths[i], 0);
-    const int code = send_once(s, &a, NULL, NULL);
+    const int code = ask_send_once(&a, &s->remote, NULL, NULL);
 
     if (code == 0) *deleted += count;
     if (code != ERR_NOT_EMPTY && code != ERR_NO_NODE && code != ERR_TOO_LARGE)

@@ -6,7 +6,7 @@
 #include "cli/import_export/copy_side.h"
 
 struct copy_cluster {
-    struct copy_side side; /* the first member */
+    struct copy_side side; /* must be the first member */
     const struct options *o;
     struct remote remote;
 };

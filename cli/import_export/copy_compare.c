@@ -17,7 +17,9 @@ static bool has_same_acl(const struct copy_node *a, const struct copy_node *b)
     return bytes_equal(buf_bytes(&a->acl), buf_bytes(&b->acl));
 }
 
-/* The root also counts the service's own nodes, and no counter is below the number of children. */
+/* The sequence counter that the destination node should get. It is never below the number of
+ * children. The root's counter is never lowered, because it also counts the service's own
+ * nodes. */
 static uint32_t sequence_for(const struct copy_node *from, const struct copy_node *to,
                              bool lowers)
 {

@@ -5,7 +5,8 @@
 
 #include "cli/import_export/copy_side.h"
 
-/* ZooKeeper increments a version only by a write, and this many take a few seconds. */
+/* ZooKeeper cannot set a version, so a copy raises it with extra writes. This many writes take
+ * a few seconds. */
 enum { COPY_EXTRA_WRITES_MAX = 100000 };
 
 /* Only a mirror lowers a sequence counter. Otherwise the destination may have issued the higher

@@ -11,9 +11,10 @@
 enum {
     ALL_PERMISSIONS = 31,
     REQUEST_BYTES = 0xfffff, /* the default of jute.maxbuffer */
-    MULTI_OPS = 1000,        /* that advance a version or a counter together */
-    OP_BYTES = 64,           /* of one of them, without its path and data */
-    SLOW_COUNTER = 100000, /* Advancing a counter this far takes long enough to mention. */
+    /* The maximum number of operations per multi when raising a version or a counter. */
+    MULTI_OPS = 1000,
+    OP_BYTES = 64,         /* The size of an operation without its path and data. */
+    SLOW_COUNTER = 100000, /* Tells the user if a counter must advance this far. */
     WATCH_RECURSIVE = 1,
 };
 
@@ -22,7 +23,7 @@ static struct copy_ensemble *self_of(struct copy_side *s)
     return (struct copy_ensemble *) (void *) s;
 }
 
-static bool lost(struct copy_ensemble *s)
+static bool fail_connection(struct copy_ensemble *s)
 {
     if (s->side.status == 0)
         s->side.status = report_error(
@@ -31,48 +32,49 @@ static bool lost(struct copy_ensemble *s)
     return false;
 }
 
-static bool refused(struct copy_ensemble *s, const char *path, int status, const char *why)
+static bool fail_node(struct copy_ensemble *s, const char *path, int status,
+                      const char *why)
 {
     report_note(s->o->command, "%s: %s", escape_text(bytes_str(path)).text, why);
     s->side.status = status;
     return false;
 }
 
-static bool failed(struct copy_ensemble *s, const char *path, int error)
+static bool fail_request(struct copy_ensemble *s, const char *path, int error)
 {
     char text[64];
 
     switch (error) {
     case JUTE_NO_AUTH:
-        return refused(s, path, CLI_NOT_PERMITTED,
-                       "a ZooKeeper ACL denies this operation; set "
-                       "TIDELOCK_ZOOKEEPER_AUTH to the NAME:PASSWORD of the ensemble's "
-                       "super user");
+        return fail_node(s, path, CLI_NOT_PERMITTED,
+                         "a ZooKeeper ACL denies this operation; set "
+                         "TIDELOCK_ZOOKEEPER_AUTH to the NAME:PASSWORD of the ensemble's "
+                         "super user");
     case JUTE_INVALID_ACL:
-        return refused(s, path, CLI_FAILED,
-                       "ZooKeeper rejected the node's ACL, which uses a scheme that the "
-                       "ensemble does not support");
+        return fail_node(s, path, CLI_FAILED,
+                         "ZooKeeper rejected the node's ACL, which uses a scheme that the "
+                         "ensemble does not support");
     case JUTE_QUOTA_EXCEEDED:
-        return refused(s, path, CLI_FAILED,
-                       "a quota in the ZooKeeper ensemble is exceeded");
+        return fail_node(s, path, CLI_FAILED,
+                         "a quota in the ZooKeeper ensemble is exceeded");
     case JUTE_BAD_ARGUMENTS:
-        return refused(s, path, CLI_FAILED,
-                       "this path is not valid in ZooKeeper; rename the node");
+        return fail_node(s, path, CLI_FAILED,
+                         "this path is not valid in ZooKeeper; rename the node");
     case JUTE_NO_NODE:
     case JUTE_NODE_EXISTS:
-        return refused(
+        return fail_node(
             s, path, CLI_CONFLICT,
             "another client is modifying this node in ZooKeeper; run the command again");
     }
     snprintf(text, sizeof text, "ZooKeeper returned error %d", error);
-    return refused(s, path, CLI_FAILED, text);
+    return fail_node(s, path, CLI_FAILED, text);
 }
 
 /* --- reading --- */
 
-static bool malformed(struct copy_ensemble *s, const char *path)
+static bool fail_malformed(struct copy_ensemble *s, const char *path)
 {
-    return refused(s, path, CLI_FAILED, "ZooKeeper's response is malformed");
+    return fail_node(s, path, CLI_FAILED, "ZooKeeper's response is malformed");
 }
 
 static bool take_names(struct copy_ensemble *s, struct copy_node *n)
@@ -81,15 +83,15 @@ static bool take_names(struct copy_ensemble *s, struct copy_node *n)
     struct bytes name;
     int error;
 
-    if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
+    if (!zookeeper_client_receive(&s->client, &error, &r)) return fail_connection(s);
     if (error == JUTE_NO_NODE) return true; /* It was deleted meanwhile. */
-    if (error != JUTE_OK) return failed(s, n->path, error);
+    if (error != JUTE_OK) return fail_request(s, n->path, error);
     struct jute_list list = jute_strings(&r);
 
-    if (r.bad) return malformed(s, n->path);
+    if (r.bad) return fail_malformed(s, n->path);
     while (jute_string_next(&list, &name)) {
         if (name.len == 0 || memchr(name.ptr, '\0', name.len) != NULL)
-            return malformed(s, n->path);
+            return fail_malformed(s, n->path);
         buf_put_bytes_raw(&n->names, name);
         buf_put_u8(&n->names, '\0');
     }
@@ -125,9 +127,10 @@ static void take_stat(struct copy_node *n, struct reader *r)
     n->sequence = copy_sequence_of(cversion, n->children);
 }
 
-/* A list as it is kept: empty if it is open to all. Who has no right to administer a node
- * gets "name:x" for "name:HASH", and that would let nobody in. */
-static void take_list(struct copy_node *n, struct reader *r)
+/* Reads an ACL into its stored form, which is empty for an open node. Marks the node as
+ * unreadable if a digest is masked as "name:x", because copying it would lock everyone out.
+ * ZooKeeper masks digests for users without the admin permission. */
+static void take_acl(struct copy_node *n, struct reader *r)
 {
     const struct reader begin = *r;
     struct jute_list list = jute_acls(r);
@@ -153,10 +156,11 @@ static bool take_node(struct copy_ensemble *s, struct copy_node *n)
     struct reader r;
     int error;
 
-    if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
-    /* No other error may look like a missing node, which a mirror would delete. */
+    if (!zookeeper_client_receive(&s->client, &error, &r)) return fail_connection(s);
+    /* Fails on unexpected errors. Treating them as a missing node would make a mirror delete
+     * the node from the destination. */
     if (error != JUTE_OK && error != JUTE_NO_NODE && error != JUTE_NO_AUTH) {
-        return failed(s, n->path, error);
+        return fail_request(s, n->path, error);
     }
     n->unreadable = error == JUTE_NO_AUTH;
     n->exists = error == JUTE_OK;
@@ -165,13 +169,13 @@ static bool take_node(struct copy_ensemble *s, struct copy_node *n)
         n->null = data.ptr == NULL;
         buf_put_bytes_raw(&n->data, data);
         take_stat(n, &r);
-        if (r.bad) return malformed(s, n->path);
+        if (r.bad) return fail_malformed(s, n->path);
     }
-    if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
-    if (error == JUTE_OK) take_list(n, &r);
+    if (!zookeeper_client_receive(&s->client, &error, &r)) return fail_connection(s);
+    if (error == JUTE_OK) take_acl(n, &r);
     else if (error == JUTE_NO_NODE) n->exists = false; /* It was deleted meanwhile. */
     else if (error == JUTE_NO_AUTH) n->unreadable = true;
-    else return failed(s, n->path, error);
+    else return fail_request(s, n->path, error);
     return true;
 }
 
@@ -191,7 +195,7 @@ static bool read_nodes(struct copy_side *side, struct copy_node *some, size_t co
 
 /* --- writing --- */
 
-static void put_list(struct buf *body, const struct copy_node *n)
+static void put_acl(struct buf *body, const struct copy_node *n)
 {
     if (n->acl.len > 0) {
         buf_put_bytes_raw(body, buf_bytes(&n->acl));
@@ -203,8 +207,8 @@ static void put_list(struct buf *body, const struct copy_node *n)
     jute_put_bytes(body, BYTES_LIT("anyone"));
 }
 
-/* Flags or version, which stand last. */
-static int32_t number_of(int32_t op)
+/* The last field of a request: the flags of a create, or else the version. */
+static int32_t flags_or_version(int32_t op)
 {
     if (op == JUTE_CREATE) return JUTE_PERSISTENT;
     return op == JUTE_CREATE_CONTAINER ? JUTE_CONTAINER : -1;
@@ -214,11 +218,11 @@ static void put_request(struct buf *body, int32_t op, const struct copy_node *n)
 {
     jute_put_bytes(body, bytes_str(n->path));
     if (op != JUTE_SET_ACL && op != JUTE_DELETE) jute_put_bytes(body, copy_node_data(n));
-    if (op != JUTE_SET_DATA && op != JUTE_DELETE) put_list(body, n);
-    jute_put_int(body, number_of(op));
+    if (op != JUTE_SET_DATA && op != JUTE_DELETE) put_acl(body, n);
+    jute_put_int(body, flags_or_version(op));
 }
 
-static bool ask(struct copy_ensemble *s, int32_t op, const struct copy_node *n)
+static bool send_request(struct copy_ensemble *s, int32_t op, const struct copy_node *n)
 {
     struct buf body = { 0 };
 
@@ -227,22 +231,22 @@ static bool ask(struct copy_ensemble *s, int32_t op, const struct copy_node *n)
     if (fits) zookeeper_client_send(&s->client, op, buf_bytes(&body));
     buf_fini(&body);
     return fits ||
-           refused(s, n->path, CLI_FAILED,
-                   "the node is too large for ZooKeeper, which limits path and data "
-                   "together to 1 MiB");
+           fail_node(s, n->path, CLI_FAILED,
+                     "the node is too large for ZooKeeper, which limits path and data "
+                     "together to 1 MiB");
 }
 
-static bool ask_change(struct copy_ensemble *s, const struct copy_change *change)
+static bool send_change(struct copy_ensemble *s, const struct copy_change *change)
 {
     if (!change->to->exists) {
-        return ask(s, change->from->container ? JUTE_CREATE_CONTAINER : JUTE_CREATE,
-                   change->from);
+        return send_request(
+            s, change->from->container ? JUTE_CREATE_CONTAINER : JUTE_CREATE, change->from);
     }
-    return (!change->data || ask(s, JUTE_SET_DATA, change->from)) &&
-           (!change->acl || ask(s, JUTE_SET_ACL, change->from));
+    return (!change->data || send_request(s, JUTE_SET_DATA, change->from)) &&
+           (!change->acl || send_request(s, JUTE_SET_ACL, change->from));
 }
 
-/* Some writes take longer than the timeout of the cluster's session. */
+/* Renews the Tidelock session, which could otherwise expire during a long ZooKeeper write. */
 static void keep_session(struct copy_ensemble *s)
 {
     struct pollfd fd;
@@ -256,7 +260,8 @@ static void put_op(struct buf *body, int32_t op, const struct copy_node *n)
     put_request(body, op, n);
 }
 
-/* Sends the operations in `body`, which it frees. `error` is that of the one that failed. */
+/* Sends the operations in `body` as one multi, and frees `body`. If an operation fails, *error
+ * is set to its error code. */
 static bool run_multi(struct copy_ensemble *s, struct buf *body, int *error)
 {
     struct reader r;
@@ -264,7 +269,7 @@ static bool run_multi(struct copy_ensemble *s, struct buf *body, int *error)
     jute_put_head(body, -1, true, -1);
     zookeeper_client_send(&s->client, JUTE_MULTI, buf_bytes(body));
     buf_fini(body);
-    if (!zookeeper_client_receive(&s->client, error, &r)) return lost(s);
+    if (!zookeeper_client_receive(&s->client, error, &r)) return fail_connection(s);
     while (*error == JUTE_OK) {
         const struct jute_head head = jute_head_read(&r);
 
@@ -274,7 +279,8 @@ static bool run_multi(struct copy_ensemble *s, struct buf *body, int *error)
     return true;
 }
 
-/* How many of `wanted` operations on `path` fit into a multi that has `used` other bytes. */
+/* Returns how many operations on `path` fit into one multi, up to `wanted`. `used` is the
+ * number of bytes that the rest of the multi needs. */
 static uint32_t ops_that_fit(const char *path, size_t used, uint32_t wanted)
 {
     const size_t each = strlen(path) + OP_BYTES;
@@ -284,7 +290,8 @@ static uint32_t ops_that_fit(const char *path, size_t used, uint32_t wanted)
     return wanted < most ? wanted : most;
 }
 
-/* Each multi ends with the real data, so no reader sees the null data before it. */
+/* Raises the version by writing null data repeatedly. Each multi ends with a write of the real
+ * data, so readers never see the null data. */
 static bool advance_version(struct copy_ensemble *s, const struct copy_change *change)
 {
     const struct copy_node *n = change->from, empty = { .path = n->path, .null = true };
@@ -300,7 +307,7 @@ static bool advance_version(struct copy_ensemble *s, const struct copy_change *c
         keep_session(s);
         left -= count;
     }
-    if (error != JUTE_NO_AUTH) return error == JUTE_OK || failed(s, n->path, error);
+    if (error != JUTE_NO_AUTH) return error == JUTE_OK || fail_request(s, n->path, error);
     report_note(s->o->command,
                 "%s: the node's version number was not copied, because that requires "
                 "writing to the node in ZooKeeper, and its ACL denies writes",
@@ -308,7 +315,7 @@ static bool advance_version(struct copy_ensemble *s, const struct copy_change *c
     return true;
 }
 
-/* Creates and deletes a child for each missing number. */
+/* Advances a node's sequence counter by creating and deleting one child for each step. */
 static bool advance_sequence(struct copy_ensemble *s, const struct copy_change *change)
 {
     const char *parent = change->from->path;
@@ -339,7 +346,7 @@ static bool advance_sequence(struct copy_ensemble *s, const struct copy_change *
         left -= count;
     }
     buf_fini(&path);
-    return ok && (error == JUTE_OK || failed(s, parent, error));
+    return ok && (error == JUTE_OK || fail_request(s, parent, error));
 }
 
 static bool write_changes(struct copy_side *side, const struct copy_change *changes,
@@ -350,15 +357,16 @@ static bool write_changes(struct copy_side *side, const struct copy_change *chan
     int error;
 
     for (size_t i = 0; i < count; i++) {
-        if (!ask_change(s, &changes[i])) return false;
+        if (!send_change(s, &changes[i])) return false;
     }
     for (size_t i = 0; i < count; i++) {
         const struct copy_change *c = &changes[i];
         const int answers = c->to->exists ? c->data + c->acl : 1;
 
         for (int k = 0; k < answers; k++) {
-            if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
-            if (error != JUTE_OK) return failed(s, c->from->path, error);
+            if (!zookeeper_client_receive(&s->client, &error, &r))
+                return fail_connection(s);
+            if (error != JUTE_OK) return fail_request(s, c->from->path, error);
         }
     }
     for (size_t i = 0; i < count; i++) {
@@ -384,11 +392,11 @@ static bool drop_tree(struct copy_ensemble *s, const char *path, uint64_t *delet
         buf_fini(&child);
     }
     buf_fini(&n.names);
-    if (!ok || !ask(s, JUTE_DELETE, &n)) return false;
-    if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
+    if (!ok || !send_request(s, JUTE_DELETE, &n)) return false;
+    if (!zookeeper_client_receive(&s->client, &error, &r)) return fail_connection(s);
     keep_session(s);
     *deleted += error == JUTE_OK;
-    return error == JUTE_OK || error == JUTE_NO_NODE || failed(s, path, error);
+    return error == JUTE_OK || error == JUTE_NO_NODE || fail_request(s, path, error);
 }
 
 static bool drop(struct copy_side *side, const char *const *paths, size_t count,
@@ -412,16 +420,16 @@ bool copy_ensemble_watch(struct copy_ensemble *s, const char *top)
     jute_put_int(&body, WATCH_RECURSIVE);
     zookeeper_client_send(&s->client, JUTE_ADD_WATCH, buf_bytes(&body));
     buf_fini(&body);
-    if (!zookeeper_client_receive(&s->client, &error, &r)) return lost(s);
-    if (error != JUTE_UNIMPLEMENTED) return error == JUTE_OK || failed(s, top, error);
-    return refused(
+    if (!zookeeper_client_receive(&s->client, &error, &r)) return fail_connection(s);
+    if (error != JUTE_UNIMPLEMENTED) return error == JUTE_OK || fail_request(s, top, error);
+    return fail_node(
         s, top, CLI_FAILED,
         "--follow requires ZooKeeper 3.6 or later; repeat the import without --follow");
 }
 
 bool copy_ensemble_changes_take(struct copy_ensemble *s, struct buf *paths)
 {
-    if (!zookeeper_client_sync(&s->client)) return lost(s);
+    if (!zookeeper_client_sync(&s->client)) return fail_connection(s);
     *paths = s->client.changed;
     s->client.changed = (struct buf){ 0 };
     return true;
@@ -439,7 +447,7 @@ bool copy_ensemble_open(struct copy_ensemble *s, const struct options *o,
                                            .path_max = REQUEST_BYTES / 4 },
                                  .o = o,
                                  .address = address };
-    return zookeeper_client_open(&s->client, address, 0) || lost(s);
+    return zookeeper_client_open(&s->client, address, 0) || fail_connection(s);
 }
 
 bool copy_ensemble_reconnect(struct copy_ensemble *s)

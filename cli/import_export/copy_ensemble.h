@@ -10,24 +10,26 @@
 #include "cli/import_export/zookeeper_client.h"
 
 struct copy_ensemble {
-    struct copy_side side; /* the first member */
+    struct copy_side side; /* must be the first member */
     const struct options *o;
     const struct zookeeper_address *address;
     struct zookeeper_client client;
-    struct remote
-        *cluster; /* the other side; set it before writing, to keep its session alive */
+    /* The Tidelock connection to keep alive during long writes. Set it before writing. */
+    struct remote *cluster;
 };
 
 bool copy_ensemble_open(struct copy_ensemble *s, const struct options *o,
                         const struct zookeeper_address *address);
-/* Opens a new session, without the watch. Clears s->side.status, or fails silently. */
+/* Opens a new session, but does not restore the watch. Clears s->side.status on success. Prints
+ * nothing on failure. */
 bool copy_ensemble_reconnect(struct copy_ensemble *s);
 void copy_ensemble_close(struct copy_ensemble *s);
 
 /* From now on, records the paths within `top` that are created, written or deleted. */
 bool copy_ensemble_watch(struct copy_ensemble *s, const char *top);
-/* Moves these paths into the empty `paths`, each terminated by NUL. They include every change that
- * the ensemble had acknowledged before the call. */
+/* Moves the paths that were recorded since copy_ensemble_watch() or the previous call into
+ * `paths`, which must be empty. Each path ends with a NUL. The list covers every change that
+ * the ensemble acknowledged before this call. */
 bool copy_ensemble_changes_take(struct copy_ensemble *s, struct buf *paths);
 
 #endif

@@ -15,6 +15,7 @@ struct copy_node {
     bool wants_names; /* the input of `list` */
     int32_t version, aversion;
     int64_t ctime, mtime;
+    uint64_t ttl_ms; /* 0: none, or not known */
     uint32_t children;
     uint32_t sequence; /* the number of the next sequential child */
 };

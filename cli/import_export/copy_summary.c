@@ -32,10 +32,7 @@ static int print_counts(const struct copy *c, const struct copy_counts *n)
                    n->created, n->changed, n->same, n->deleted, temporary, n->with_acl,
                    skipped);
     }
-    const int status = report_write(c->o->command, buf_bytes(&text));
-
-    buf_fini(&text);
-    return status;
+    return report_print(c->o->command, &text);
 }
 
 static void note_count(const struct copy *c, uint64_t count, const char *text)
@@ -52,9 +49,6 @@ static void warn_of_losses(const struct copy *c, const struct copy_counts *n)
                "some nodes have a different data version or ACL version in ZooKeeper, "
                "because ZooKeeper does not allow setting versions. This matters only to "
                "applications that stored version numbers");
-    note_count(c, n->ttl,
-               "TTL nodes and their descendants were skipped, because ZooKeeper does not "
-               "accept TTL nodes by default");
 }
 
 int copy_summary(const struct copy *c, const struct copy_counts *n)
@@ -62,6 +56,9 @@ int copy_summary(const struct copy *c, const struct copy_counts *n)
     const int status = print_counts(c, n);
 
     if (!c->to->restores && !c->verifies) warn_of_losses(c, n);
+    note_count(c, n->ttl,
+               "TTL nodes and their descendants were skipped, because ZooKeeper does not "
+               "accept TTL nodes by default");
     if (n->too_long > 0) {
         report_note(c->o->command,
                     "some nodes were skipped, because their paths are longer than %zu "

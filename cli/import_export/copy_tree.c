@@ -10,13 +10,13 @@
 #include "core/base/escape.h"
 
 enum {
-    WRITE_BYTES = 256 << 10, /* are written together, or a single larger node */
+    WRITE_BYTES = 256 << 10, /* The size limit of a write. A single node may exceed it. */
     DIFFERENCES_PRINTED_MAX = 100,
     PROGRESS_MS = 1000,
 };
 
 struct copy_batch {
-    struct buf paths; /* which the nodes borrow */
+    struct buf paths; /* The nodes below point into this buffer for their paths. */
     struct copy_node from[COPY_BATCH_NODES], to[COPY_BATCH_NODES];
     struct copy_change changes[COPY_BATCH_NODES];
     const char *drops[COPY_BATCH_NODES];
@@ -77,7 +77,7 @@ static bool is_within(const char *path, const char *top)
     return strncmp(path, top, len) == 0 && (path[len] == '\0' || path[len] == '/');
 }
 
-/* Both services have nodes of their own. */
+/* Skips /zookeeper and /tidelock, which belong to the services themselves. */
 static bool is_copied(const struct copy *c, const char *path)
 {
     if (strcmp(c->top, "/") != 0) return is_within(path, c->top);
@@ -94,7 +94,9 @@ static void add_counter(struct copy_walk *w, struct bytes path)
 {
     const size_t size = path.len + 1;
 
-    if (w->parents.len > size) { /* Siblings follow each other, and need one entry. */
+    /* Skips the path if it was also the last one added. This is common, because siblings are
+     * visited consecutively. */
+    if (w->parents.len > size) {
         const uint8_t *last = w->parents.ptr + w->parents.len - size;
 
         if (last[-1] == '\0' && memcmp(last, path.ptr, path.len) == 0) return;
@@ -122,7 +124,7 @@ void copy_walk_add_changed(const struct copy *c, struct copy_walk *w, struct byt
     sort_unique(&w->queue);
 }
 
-/* Queues the children of either side. */
+/* Queues every child that the node has in the source or the destination. */
 static void add_children(const struct copy *c, struct copy_walk *w, struct copy_node *from,
                          const struct copy_node *to)
 {
@@ -160,7 +162,9 @@ static void verify_node(const struct copy *c, struct copy_counts *n, struct copy
 
     if (!to->exists) {
         n->created++;
-        print_difference(c, n, from->path, "is missing in Tidelock");
+        print_difference(c, n, from->path,
+                         c->to->restores ? "is missing in Tidelock"
+                                         : "is missing in ZooKeeper");
         from->wants_names = false;
     } else if (copy_list_differences(from, to, c->to->restores, &fields)) {
         n->changed++;
@@ -200,7 +204,9 @@ static void visit_absent(const struct copy *c, struct copy_walk *w, struct copy_
     if (!c->mirrors || !to->exists || is_temporary(to)) return;
     if (c->verifies) {
         w->counts.deleted++;
-        print_difference(c, &w->counts, to->path, "exists only in Tidelock");
+        print_difference(c, &w->counts, to->path,
+                         c->to->restores ? "exists only in Tidelock"
+                                         : "exists only in ZooKeeper");
     } else {
         add_parent(c, w, to->path);
         b->drops[b->drops_count++] = to->path;
@@ -230,7 +236,8 @@ static void visit(struct copy *c, struct copy_walk *w, struct copy_batch *b, siz
     }
 }
 
-/* A node that was created or deleted meanwhile is left to its event, or to the next copy. */
+/* Skips a node that was created or deleted during the walk. Its watch event or the next copy
+ * handles such a node. */
 static void visit_counter(struct copy *c, struct copy_walk *w, struct copy_batch *b,
                           size_t i)
 {
@@ -305,10 +312,67 @@ static bool batch_write(struct copy *c, const struct copy_batch *b)
            c->to->write(c->to, &b->changes[first], b->changes_count - first);
 }
 
-static bool batch_run(struct copy *c, struct copy_walk *w, struct copy_batch *b)
+static bool batch_read(struct copy *c, struct copy_batch *b)
 {
     if (!c->from->read(c->from, b->from, b->count)) return false;
     if (!c->to->read(c->to, b->to, b->count)) return false;
+    for (size_t i = 0; i < b->count; i++) {
+        if (copy_lifetimes_apply(c->lifetimes, &b->from[i], &b->to[i])) continue;
+        report_note(
+            c->o->command,
+            "%s: the node exists in Tidelock with a different lifetime than "
+            "--containers or --ttl-nodes gives it. Delete it there, and import again",
+            escape_text(bytes_str(b->to[i].path)).text);
+        c->to->status = CLI_CONFLICT;
+        return false;
+    }
+    return true;
+}
+
+static void add_with_ancestors(const struct copy *c, struct copy_walk *w, const char *path)
+{
+    for (const char *at = path + strlen(c->top); (at = strchr(at, '/')) != NULL; at++) {
+        buf_put(&w->queue, path, (size_t) (at - path));
+        buf_put_u8(&w->queue, '\0');
+    }
+    copy_walk_add(w, path);
+}
+
+/* Writes a batch, then visits the changed paths and their ancestors again. Tidelock deletes
+ * empty containers and TTL nodes automatically, so a parent can disappear during the copy. The
+ * second visit recreates it. */
+static bool batch_write_and_repair(struct copy *c, struct copy_walk *w,
+                                   const struct copy_batch *b)
+{
+    struct copy_walk again = { .repairs = true };
+    const bool skipped_orphans = c->to->skips_orphans;
+
+    c->to->skips_orphans = true;
+    bool ok = batch_write(c, b);
+
+    c->to->skips_orphans = skipped_orphans;
+    for (size_t i = 0; i < b->drops_count; i++) add_with_ancestors(c, &again, b->drops[i]);
+    for (size_t i = 0; i < b->changes_count; i++)
+        add_with_ancestors(c, &again, b->changes[i].from->path);
+    sort_unique(&again.queue);
+    while (ok && again.next < again.queue.len) ok = copy_walk_step(c, &again);
+    buf_put_bytes_raw(&w->parents, buf_bytes(&again.parents));
+    copy_walk_fini(&again);
+    return ok;
+}
+
+static bool may_lose_parents(const struct copy *c, const struct copy_walk *w,
+                             const struct copy_batch *b)
+{
+    for (size_t i = 0; i < b->count && !w->repairs && !w->writes_counters; i++) {
+        if (copy_lifetimes_cover_parent(c->lifetimes, b->from[i].path)) return true;
+    }
+    return false;
+}
+
+static bool batch_run(struct copy *c, struct copy_walk *w, struct copy_batch *b)
+{
+    if (!batch_read(c, b)) return false;
     for (size_t i = 0; i < b->count; i++) {
         if (w->writes_counters) visit_counter(c, w, b, i);
         else visit(c, w, b, i);
@@ -317,7 +381,8 @@ static bool batch_run(struct copy *c, struct copy_walk *w, struct copy_batch *b)
         !c->to->drop(c->to, b->drops, b->drops_count, &w->counts.deleted)) {
         return false;
     }
-    if (!batch_write(c, b)) return false;
+    if (!(may_lose_parents(c, w, b) ? batch_write_and_repair(c, w, b) : batch_write(c, b)))
+        return false;
     w->has_written |= b->changes_count + b->drops_count > 0;
     if (!c->from->list(c->from, b->from, b->count)) return false;
     if (!c->to->list(c->to, b->to, b->count)) return false;

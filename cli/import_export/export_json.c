@@ -17,15 +17,15 @@
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "cli/common/nodes_walk.h"
-#include "core/base/utf8.h"
 #include "core/tree/path.h"
 
 struct exporting {
     struct buf text;
     struct nodes_walk walk;
     uint64_t count, ephemeral, newest;
-    struct buf sequences; /* the members of that array */
-    /* By depth, the counters of the current node's ancestors; 0 once one is listed. */
+    struct buf sequences; /* The elements of the "sequences" array, as JSON text. */
+    /* The sequence counters of the current node and its ancestors, indexed by depth. An
+     * entry becomes 0 when its counter is added to `sequences`. */
     uint64_t unlisted[PATH_BYTES_MAX / 2 + 1];
 };
 
@@ -38,8 +38,8 @@ static void list_sequence(struct exporting *e, struct bytes path, uint64_t *next
     *next = 0;
 }
 
-/* A counter is listed only if creating the exported children does not reproduce it, that
- * is, if a child was deleted or is ephemeral. */
+/* Adds a counter to the "sequences" array if an import could not derive it from the exported
+ * children. This happens when a child was deleted or is ephemeral. */
 static void note_sequence(struct exporting *e, const struct walked_node *node)
 {
     size_t depth = 0;
@@ -63,18 +63,10 @@ static void put_node(void *ctx, const struct walked_node *node)
         e->ephemeral++;
         return;
     }
-    buf_put_bytes_raw(&e->text,
-                      bytes_str(e->count++ == 0 ? "{\"path\":" : ",\n{\"path\":"));
+    buf_put_text(&e->text, e->count++ == 0 ? "{\"path\":" : ",\n{\"path\":");
     json_put_string(&e->text, node->path);
-    if (utf8_is_text(node->data)) {
-        buf_put_bytes_raw(&e->text, BYTES_LIT(",\"data\":"));
-        if (node->data.ptr == NULL) buf_put_bytes_raw(&e->text, BYTES_LIT("null"));
-        else json_put_string(&e->text, node->data);
-    } else {
-        buf_put_bytes_raw(&e->text, BYTES_LIT(",\"data_base64\":"));
-        json_put_base64(&e->text, node->data);
-    }
-    if (node->container) buf_put_bytes_raw(&e->text, BYTES_LIT(",\"container\":true"));
+    json_put_data_member(&e->text, node->data);
+    if (node->container) buf_put_text(&e->text, ",\"container\":true");
     if (node->ttl_ms != 0) buf_printf(&e->text, ",\"ttl_ms\":%" PRIu64, node->ttl_ms);
     buf_put_u8(&e->text, '}');
 }
@@ -87,17 +79,15 @@ static int put_page(struct exporting *e, struct remote *remote, bool first)
 
     if (code != 0) return ask_fail(e->walk.o, code, remote->message);
     if (first) {
-        buf_put_bytes_raw(&head, BYTES_LIT("{\"path\":"));
-        json_put_string(&head, bytes_str(e->walk.path));
+        json_put_after(&head, "{\"path\":", e->walk.path);
         buf_printf(&head, ",\"zxid\":%" PRIu64 ",\"nodes\":[\n", e->walk.zxid);
-        status = report_write(e->walk.o->command, buf_bytes(&head));
-        buf_fini(&head);
+        status = report_print(e->walk.o->command, &head);
     }
     if (!e->walk.more && e->sequences.len > 0) {
-        buf_put_bytes_raw(&e->text, BYTES_LIT("\n],\"sequences\":[\n"));
+        buf_put_text(&e->text, "\n],\"sequences\":[\n");
         buf_put_bytes_raw(&e->text, buf_bytes(&e->sequences));
     }
-    if (!e->walk.more) buf_put_bytes_raw(&e->text, BYTES_LIT("\n]}\n"));
+    if (!e->walk.more) buf_put_text(&e->text, "\n]}\n");
     if (status == 0) status = report_write(e->walk.o->command, buf_bytes(&e->text));
     buf_clear(&e->text);
     return status;

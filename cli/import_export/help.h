@@ -20,6 +20,10 @@
     "ZooKeeper ensemble can stay in use during the copy. Run the command again to copy\n"   \
     "later changes, or pass --mirror --follow to copy them as they happen. --verify only\n" \
     "compares the two trees, and exits with status 5 if they differ.\n"                     \
+    "\n"                                                                                    \
+    "ZooKeeper does not reveal containers and TTL nodes, so they become persistent unless\n" \
+    "you name them: --containers '/locks/**' --ttl-nodes '/leases/*=60000'. A pattern is\n" \
+    "a full path, in which * matches one name and a final ** all descendants.\n"            \
     "\n"                    \
     ZOOKEEPER_HELP
 

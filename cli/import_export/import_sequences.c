@@ -4,6 +4,7 @@
 
 #include "cli/common/ask.h"
 #include "cli/common/report.h"
+#include "cli/import_export/import_requests.h"
 #include "core/base/errors.h"
 
 enum { OPS_MAX = 100 }; /* fits into one request with the longest paths */
@@ -22,15 +23,7 @@ static int raise_counters(const struct options *o, struct remote *remote,
         pack_uint(&a.params, at[i].next);
     }
     a.args_count = 1;
-    const int code = ask_send(&a, remote, NULL, NULL);
-    ask_fini(&a);
-    return code;
-}
-
-/* The errors of a 0.2.0 server, a 0.2.0 leader, and a cluster below format level 3. */
-static bool is_unsupported(int code)
-{
-    return code == ERR_BAD_PARAMS || code == ERR_BAD_MESSAGE || code == ERR_BAD_OPTION;
+    return ask_send_once(&a, remote, NULL, NULL);
 }
 
 /* A lower counter is harmless as long as it is above the numbers of all children. */
@@ -45,7 +38,7 @@ static int continue_without_counters(const struct options *o, struct remote *rem
             remote->message, sizeof remote->message,
             "the nodes were imported, but this cluster cannot set the sequence counter of "
             "%.*s: run `tidelock upgrade finish`, then import the file again",
-            (int) s->path.len, (const char *) s->path.ptr);
+            PRINTED(s->path));
         return ERR_BAD_OPTION;
     }
     report_note(o->command, "the nodes were imported with their names, but their sequence "
@@ -65,5 +58,5 @@ int import_sequences(const struct options *o, struct remote *remote,
         code =
             raise_counters(o, remote, &tree->sequences[i], left < OPS_MAX ? left : OPS_MAX);
     }
-    return is_unsupported(code) ? continue_without_counters(o, remote, tree) : code;
+    return import_is_unsupported(code) ? continue_without_counters(o, remote, tree) : code;
 }

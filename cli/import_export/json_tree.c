@@ -4,8 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/nodes_walk.h"
+#include "cli/common/report.h"
 #include "core/base/check.h"
 #include "core/rpc/rpc.h"
 #include "core/tree/path.h"
@@ -25,7 +27,9 @@ static const char *wrong(const char *format, ...)
 
 static uint8_t *room_for(struct json_tree *t, size_t size)
 {
-    uint8_t *room = msgpack_zone_malloc(t->made, size + 1); /* empty data is not null */
+    /* The extra byte gives empty data a non-NULL pointer, which distinguishes it from null
+     * data. */
+    uint8_t *room = msgpack_zone_malloc(t->made, size + 1);
 
     CHECK(room != NULL);
     return room;
@@ -72,7 +76,7 @@ static const char *read_member(struct json_tree *t, struct json_node *n, struct 
         return n->ttl_ms == 0 ? "ttl_ms must be a positive number of milliseconds" : NULL;
     }
     if (bytes_equal(key, BYTES_LIT("container"))) {
-        n->container = value->type == MSGPACK_OBJECT_BOOLEAN && value->via.boolean;
+        n->container = rpc_is_true(value);
         return value->type == MSGPACK_OBJECT_BOOLEAN ? NULL
                                                      : "container must be true or false";
     }
@@ -98,9 +102,9 @@ static const char *read_node(struct json_tree *t, struct json_node *n,
     return NULL;
 }
 
-/* --- where it goes --- */
+/* --- moving to another root --- */
 
-/* "/app/x" of "/app" becomes "/new/x"; the root is written as nothing in between. */
+/* Moving "/app" to "/new" turns "/app/x" into "/new/x". The path "/" counts as an empty prefix. */
 static const char *move(struct json_tree *t, struct json_node *n, struct bytes from,
                         struct bytes to)
 {
@@ -110,18 +114,18 @@ static const char *move(struct json_tree *t, struct json_node *n, struct bytes f
     if (!nodes_walk_is_below(n->path, from)) {
         return wrong("the node is outside the subtree %.*s; all nodes must be at or "
                      "below the file's top-level \"path\"",
-                     (int) from.len, (const char *) from.ptr);
+                     PRINTED(from));
     }
     uint8_t *path = room_for(t, front + rest);
 
     memcpy(path, to.ptr, front);
     memcpy(path + front, n->path.ptr + skip, rest);
-    path[front + rest] = '/'; /* of the root */
+    path[front + rest] = '/'; /* If the new path is empty, it becomes "/". */
     n->path = bytes_of(path, front + rest == 0 ? 1 : front + rest);
     return NULL;
 }
 
-/* --- all --- */
+/* --- all nodes --- */
 
 static int compare(const void *a, const void *b)
 {
@@ -134,8 +138,7 @@ static const char *sort(struct json_tree *t)
     if (t->count > 0) qsort(t->at, t->count, sizeof *t->at, compare);
     for (size_t i = 1; i < t->count; i++) {
         if (compare(&t->at[i - 1], &t->at[i]) != 0) continue;
-        return wrong("the node %.*s appears twice", (int) t->at[i].path.len,
-                     (const char *) t->at[i].path.ptr);
+        return wrong("the node %.*s appears twice", PRINTED(t->at[i].path));
     }
     return NULL;
 }
@@ -164,8 +167,8 @@ static const char *read_nodes(struct json_tree *t, const msgpack_object *nodes,
 
 /* --- sequence counters --- */
 
-/* Files of release 0.2.0 have no counters, so names must do. Ten digits that do not begin
- * with 0 are more likely a date than a sequence number. */
+/* The largest name suffix that counts as a sequence number. A larger one is probably a date.
+ * Counters are inferred from these suffixes for files of release 0.2.0, which list none. */
 #define INFERRED_MAX UINT64_C(999999999)
 
 /* Returns the index of the first node that is not before `path`. */
@@ -190,12 +193,13 @@ static int compare_sequences(const void *a, const void *b)
     return order != 0 ? order : (x->next < y->next) - (x->next > y->next);
 }
 
-/* A counter of a node that was removed from the file by hand is ignored. */
+/* Adds one entry of "sequences" to `all`. Ignores the entry if its subtree is not in the file,
+ * which can happen after manual editing. */
 static const char *read_sequence(struct json_tree *t, const msgpack_object *value,
                                  struct bytes from, struct bytes to, struct buf *all)
 {
-    struct json_node n = { .path = rpc_bytes(rpc_member(value, "path")) };
-    const uint64_t next = rpc_uint(rpc_member(value, "next"), 0);
+    struct json_node n = { .path = field_bytes(value, "path") };
+    const uint64_t next = field_uint(value, "next");
 
     if (n.path.len == 0 || n.path.ptr[0] != '/' || next == 0)
         return "each entry of \"sequences\" must have the fields \"path\" (starting with "
@@ -235,7 +239,8 @@ static void count_children(const struct json_tree *t, struct json_sequence *s)
     }
 }
 
-/* Keeps the highest counter of each path, unless its children alone reach it. */
+/* Reduces the counters to the highest one for each path. Also drops counters that the import
+ * will reach anyway by creating the children. */
 static void reduce_sequences(struct json_tree *t, size_t count)
 {
     struct bytes previous = { 0 };
@@ -288,7 +293,7 @@ static const char *read_packed(struct json_tree *t, const char *to)
         return "the file cannot be parsed";
     }
     const msgpack_object *nodes = rpc_member(&t->value.data, "nodes");
-    const struct bytes from = rpc_bytes(rpc_member(&t->value.data, "path"));
+    const struct bytes from = field_bytes(&t->value.data, "path");
 
     if (nodes == NULL || nodes->type != MSGPACK_OBJECT_ARRAY) {
         return "the file has no \"nodes\" array; the expected format is {\"path\": "

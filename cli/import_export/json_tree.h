@@ -21,7 +21,7 @@
 #include "core/base/os_input.h"
 
 struct json_node {
-    struct bytes path, data; /* data.ptr NULL: null */
+    struct bytes path, data; /* data.ptr is NULL if the node has no data. */
     uint64_t ttl_ms;
     bool container;
 };
@@ -29,15 +29,17 @@ struct json_node {
 struct json_sequence {
     struct bytes path;
     uint64_t next;
-    uint64_t children; /* of `path` in the file */
-    uint64_t needed;   /* the lowest counter that is above their sequence numbers */
+    uint64_t children; /* The number of children that `path` has in the file. */
+    /* The lowest counter that exceeds the sequence numbers of those children. */
+    uint64_t needed;
 };
 
 struct json_tree {
     struct json_node *at;
     size_t count;
-    struct json_sequence
-        *sequences; /* the counters that the nodes alone do not reproduce */
+    /* The sequence counters that the import must set explicitly, because creating the children
+     * would leave them too low. */
+    struct json_sequence *sequences;
     size_t sequences_count;
     struct bytes top;  /* the destination root; empty if the file names none */
     struct buf packed; /* the file; paths and data borrow from it or from `made` */

@@ -14,6 +14,7 @@ struct copy_command {
     bool imports;
     struct zookeeper_address address;
     struct buf top; /* terminated by NUL */
+    struct copy_lifetimes lifetimes;
     struct copy_ensemble ensemble;
     struct copy_cluster cluster;
 };
@@ -87,7 +88,8 @@ static int run_copy(struct copy_command *t)
                       .to = t->imports ? &t->cluster.side : &t->ensemble.side,
                       .top = (const char *) t->top.ptr,
                       .mirrors = verifies || options_given(t->o, FLAG_MIRROR),
-                      .verifies = verifies };
+                      .verifies = verifies,
+                      .lifetimes = &t->lifetimes };
 
     t->ensemble.cluster = &t->cluster.remote;
     if (!copy_begin(&c)) return copy_status(&c);
@@ -120,7 +122,10 @@ static int transfer(const struct options *o, bool imports)
     t->imports = imports;
     if (status == CLI_OK) status = read_address(t);
     if (status == CLI_OK) status = read_tls(t);
+    if (status == CLI_OK) status = copy_lifetimes_read(&t->lifetimes, o);
     if (status == CLI_OK) status = connect_and_copy(t);
+    if (status == CLI_OK) copy_lifetimes_warn_of_unused(&t->lifetimes, o);
+    copy_lifetimes_fini(&t->lifetimes);
     tls_keys_drop(t->address.tls);
     buf_fini(&t->top);
     free(t);

@@ -13,8 +13,8 @@ struct zookeeper_server {
 struct zookeeper_address {
     struct zookeeper_server servers[ZOOKEEPER_SERVERS_MAX];
     size_t count;
-    struct bytes
-        chroot; /* borrowed from the text, without a trailing slash; may be empty */
+    /* Borrowed from the text, without a trailing slash. It may be empty. */
+    struct bytes chroot;
     struct tls_keys *tls; /* for the caller to set; NULL: plain TCP */
 };
 

@@ -11,7 +11,6 @@ enum {
     SECRET_BYTES = 16,
     XID_EVENT = -1,
     CHANGED_BYTES_MAX = 256 << 20,
-    SASL_REQUIRED = -124,
 };
 
 static bool fail(struct zookeeper_client *c, const char *why)
@@ -31,7 +30,8 @@ static bool reject(struct zookeeper_client *c, const char *why)
 void zookeeper_client_send(struct zookeeper_client *c, int32_t op, struct bytes body)
 {
     jute_put_int(&c->link.out, (int32_t) body.len + 8);
-    jute_put_int(&c->link.out, 1); /* Responses arrive in order, so they need no number. */
+    /* All requests use the same ID, because responses arrive in order. */
+    jute_put_int(&c->link.out, 1);
     jute_put_int(&c->link.out, op);
     buf_put_bytes_raw(&c->link.out, body);
 }
@@ -79,7 +79,7 @@ bool zookeeper_client_receive(struct zookeeper_client *c, int *error, struct rea
             continue;
         }
         if (zxid > c->zxid) c->zxid = zxid;
-        if (*error != SASL_REQUIRED) return true;
+        if (*error != JUTE_LOGIN_REQUIRED) return true;
         return reject(c,
                       "ZooKeeper requires a SASL login: set TIDELOCK_ZOOKEEPER_SASL to a "
                       "valid NAME:PASSWORD");
@@ -87,7 +87,8 @@ bool zookeeper_client_receive(struct zookeeper_client *c, int *error, struct rea
     return false;
 }
 
-/* Events are only guaranteed to precede a read that could show their changes. */
+/* Sends a sync and then a read. The read flushes pending watch events: ZooKeeper guarantees to
+ * deliver them before a read's response, but not before a sync's. */
 bool zookeeper_client_sync(struct zookeeper_client *c)
 {
     struct reader body;

@@ -10,7 +10,7 @@
 struct zookeeper_client {
     struct zookeeper_link link;
     struct buf changed; /* the paths of watch events, each terminated by NUL */
-    int64_t zxid;       /* the highest in any response */
+    int64_t zxid;       /* The highest zxid in any response so far. */
     bool rejected;      /* the failure is a rejected login */
 };
 

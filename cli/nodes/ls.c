@@ -2,6 +2,7 @@
 #include "cli/common/ask.h"
 #include "cli/common/columns.h"
 #include "cli/commands.h"
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "core/base/limits.h"
@@ -37,61 +38,41 @@ static void take_name(struct ls_listing *l, struct bytes name)
 static void on_page(void *ctx, const msgpack_object *result)
 {
     struct ls_listing *l = ctx;
-    const msgpack_object *names = rpc_member(result, "children");
+    struct items names = field_items(result, "children");
 
-    l->more = rpc_is_true(rpc_member(result, "more"));
+    /* an empty page ends a listing, whatever it says */
+    l->more = array_length(names.array) > 0 && field_is_true(result, "more");
     l->zxid = rpc_uint(rpc_member(result, "zxid"), 0);
-    if (names == NULL || names->type != MSGPACK_OBJECT_ARRAY ||
-        names->via.array.size == 0) {
-        l->more = false; /* an empty page ends a listing, whatever it says */
-        return;
-    }
-    for (uint32_t i = 0; i < names->via.array.size && l->wanted > 0; i++) {
-        take_name(l, rpc_bytes(&names->via.array.ptr[i]));
-    }
+    while (l->wanted > 0 && items_next(&names)) take_name(l, rpc_bytes(names.item));
 }
 
 static int ask_page(struct ls_listing *l, struct remote *remote)
 {
     struct ask a;
-    int code;
 
-    ask_init(&a, l->o, METHOD_CHILDREN, false);
-    pack_cstr(&a.params, l->o->words[0]);
-    a.args_count = 1;
+    ask_init_with(&a, l->o, METHOD_CHILDREN, false, bytes_str(l->o->words[0]));
     ask_level(&a);
-    if (l->last.len > 0) {
-        ask_option(&a, "after");
-        pack_str(&a.options, buf_bytes(&l->last));
-    }
-    ask_option(&a, "limit");
-    pack_uint(&a.options, l->wanted < LIST_COUNT_MAX ? l->wanted : LIST_COUNT_MAX);
-    code = ask_send(&a, remote, on_page, l);
-    ask_fini(&a);
-    return code;
+    if (l->last.len > 0) ask_option_text(&a, "after", buf_bytes(&l->last));
+    ask_option_uint(&a, "limit", l->wanted < LIST_COUNT_MAX ? l->wanted : LIST_COUNT_MAX);
+    return ask_send_once(&a, remote, on_page, l);
 }
 
 static int print_listing(struct ls_listing *l)
 {
     struct buf out = { 0 };
-    int status;
 
-    if (!l->o->json && l->width > 0) {
+    if (l->o->json) {
+        json_put_after(&out, "{\"path\":", l->o->words[0]);
+        buf_put_bytes_raw(&out, BYTES_LIT(",\"children\":["));
+        buf_put_bytes_raw(&out, buf_bytes(&l->text));
+        buf_printf(&out, "],\"more\":%s,\"zxid\":%llu}\n", l->more ? "true" : "false",
+                   (unsigned long long) l->zxid);
+    } else if (l->width > 0) {
         columns_put(&out, buf_bytes(&l->text), l->width);
-        status = report_write(l->o->command, buf_bytes(&out));
-        buf_fini(&out);
-        return status;
+    } else {
+        return report_write(l->o->command, buf_bytes(&l->text));
     }
-    if (!l->o->json) return report_write(l->o->command, buf_bytes(&l->text));
-    buf_put_bytes_raw(&out, BYTES_LIT("{\"path\":"));
-    json_put_string(&out, bytes_str(l->o->words[0]));
-    buf_put_bytes_raw(&out, BYTES_LIT(",\"children\":["));
-    buf_put_bytes_raw(&out, buf_bytes(&l->text));
-    buf_printf(&out, "],\"more\":%s,\"zxid\":%llu}\n", l->more ? "true" : "false",
-               (unsigned long long) l->zxid);
-    status = report_write(l->o->command, buf_bytes(&out));
-    buf_fini(&out);
-    return status;
+    return report_print(l->o->command, &out);
 }
 
 int command_ls(const struct options *o)

@@ -3,25 +3,9 @@
 
 #include "cli/commands.h"
 #include "cli/common/ask.h"
-#include "cli/common/json.h"
+#include "cli/common/fields.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
-
-static void print_in_json_only(void *ctx, const msgpack_object *result)
-{
-    const struct printer *p = ctx;
-
-    if (!p->o->json) return;
-    json_from_msgpack(p->text, result);
-    buf_put_u8(p->text, '\n');
-}
-
-static void ask_about_path(struct ask *a, const struct options *o, enum method method)
-{
-    ask_init(a, o, method, true);
-    pack_cstr(&a->params, o->words[0]);
-    a->args_count = 1;
-}
 
 struct lease_setting {
     struct bytes path;
@@ -31,14 +15,12 @@ struct lease_setting {
 static void find_setting(void *ctx, const msgpack_object *result)
 {
     struct lease_setting *setting = ctx;
-    const msgpack_object *subtrees = rpc_member(result, "subtrees");
 
-    if (subtrees == NULL || subtrees->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < subtrees->via.array.size; i++) {
-        const msgpack_object *s = &subtrees->via.array.ptr[i];
+    for (struct items each = field_items(result, "subtrees"); items_next(&each);) {
+        const msgpack_object *s = each.item;
 
-        if (bytes_equal(rpc_bytes(rpc_member(s, "path")), setting->path))
-            setting->lease_ms = rpc_uint(rpc_member(s, "lease_ms"), 0);
+        if (bytes_equal(field_bytes(s, "path"), setting->path))
+            setting->lease_ms = field_uint(s, "lease_ms");
     }
 }
 
@@ -63,13 +45,10 @@ int command_mirror_enable(const struct options *o)
     struct ask a;
 
     if (status != CLI_OK) return status;
-    ask_about_path(&a, o, METHOD_MIRROR_ENABLE);
+    ask_init_with(&a, o, METHOD_MIRROR_ENABLE, true, current.path);
     ask_number(&a, FLAG_MIRROR_LEASE, "lease_ms");
-    if (current.lease_ms != 0) {
-        ask_option(&a, "lease_ms");
-        pack_uint(&a.options, current.lease_ms);
-    }
-    return ask_finish(&a, print_in_json_only);
+    if (current.lease_ms != 0) ask_option_uint(&a, "lease_ms", current.lease_ms);
+    return ask_finish(&a, ask_print_json);
 }
 
 /* The usual text for no_node would claim that the user's node does not exist. */
@@ -91,13 +70,12 @@ int command_mirror_disable(const struct options *o)
     int code = remote_open(&remote, o, SESSION_TIMEOUT_DEFAULT_MS);
 
     if (code != 0) return ask_fail(o, code, remote.message);
-    ask_about_path(&a, o, METHOD_MIRROR_DISABLE);
-    code = ask_send(&a, &remote, print_in_json_only, &p);
+    ask_init_with(&a, o, METHOD_MIRROR_DISABLE, true, bytes_str(o->words[0]));
+    code = ask_send_once(&a, &remote, ask_print_json, &p);
     const int status = code != 0 ? report_disable_error(o, code, remote.message)
                                  : report_write(o->command, buf_bytes(&text));
 
     remote_close(&remote);
-    ask_fini(&a);
     buf_fini(&text);
     return status;
 }
@@ -105,16 +83,14 @@ int command_mirror_disable(const struct options *o)
 static void print_subtrees(void *ctx, const msgpack_object *result)
 {
     const struct printer *p = ctx;
-    const msgpack_object *subtrees = rpc_member(result, "subtrees");
 
-    print_in_json_only(ctx, result);
-    if (p->o->json || subtrees == NULL || subtrees->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < subtrees->via.array.size; i++) {
-        const msgpack_object *s = &subtrees->via.array.ptr[i];
+    ask_print_json(ctx, result);
+    if (p->o->json) return;
+    for (struct items each = field_items(result, "subtrees"); items_next(&each);) {
+        const msgpack_object *s = each.item;
 
-        buf_put_bytes_raw(p->text, rpc_bytes(rpc_member(s, "path")));
-        buf_printf(p->text, "  lease %" PRIu64 " ms\n",
-                   rpc_uint(rpc_member(s, "lease_ms"), 0));
+        buf_put_bytes_raw(p->text, field_bytes(s, "path"));
+        buf_printf(p->text, "  lease %" PRIu64 " ms\n", field_uint(s, "lease_ms"));
     }
 }
 

@@ -7,14 +7,13 @@
 
 #include "cli/common/ask.h"
 #include "cli/commands.h"
+#include "cli/common/fields.h"
 #include "cli/common/input.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "cli/nodes/subtree.h"
 #include "core/base/limits.h"
-#include "core/base/utf8.h"
 
-/* What a result's printer needs beside the result. */
 /* --- input --- */
 
 /* Packs the data behind the path; null when there is none. Returns whether there is. */
@@ -33,16 +32,7 @@ static bool pack_data(struct ask *a)
 static void ask_begin(struct ask *a, const struct options *o, enum method method,
                       bool write)
 {
-    ask_init(a, o, method, write);
-    pack_cstr(&a->params, o->words[0]);
-    a->args_count = 1;
-}
-
-static void pack_switch(struct ask *a, enum flag flag, const char *name)
-{
-    if (!options_given(a->o, flag)) return;
-    ask_option(a, name);
-    pack_bool(&a->options, true);
+    ask_init_with(a, o, method, write, bytes_str(o->words[0]));
 }
 
 /* --- output --- */
@@ -83,25 +73,10 @@ static void print_write(void *ctx, const msgpack_object *result)
     buf_put_bytes_raw(p->text, BYTES_LIT("}\n"));
 }
 
-static void print_data(struct buf *text, struct bytes data)
-{
-    const bool readable = utf8_is_text(data);
-
-    put_key(text, readable ? "data" : "data_base64");
-    if (data.ptr == NULL) {
-        buf_put_bytes_raw(text, BYTES_LIT("null"));
-    } else if (readable) {
-        json_put_string(text, data);
-    } else {
-        json_put_base64(text, data);
-    }
-}
-
 static void print_get(void *ctx, const msgpack_object *result)
 {
     const struct printer *p = ctx;
-    const msgpack_object *object = rpc_member(result, "data");
-    const struct bytes data = object == NULL ? bytes_of(NULL, 0) : rpc_bytes(object);
+    const struct bytes data = field_bytes(result, "data");
 
     if (!p->o->json) {
         buf_put_bytes_raw(p->text, data);
@@ -111,7 +86,7 @@ static void print_get(void *ctx, const msgpack_object *result)
     buf_put_u8(p->text, '{');
     put_key(p->text, "path");
     json_put_string(p->text, bytes_str(p->o->words[0]));
-    print_data(p->text, data);
+    json_put_data_member(p->text, data);
     put_member(p->text, result, "stat");
     put_member(p->text, result, "zxid");
     put_member(p->text, result, "age_ms"); /* with --any */
@@ -131,8 +106,7 @@ static void print_stat(void *ctx, const msgpack_object *result)
     for (uint32_t i = 0; i < stat->via.map.size; i++) {
         const struct bytes name = rpc_bytes(&stat->via.map.ptr[i].key);
         buf_printf(p->text, "%-16.*s ", (int) name.len, (const char *) name.ptr);
-        json_from_msgpack(p->text, &stat->via.map.ptr[i].val);
-        buf_put_u8(p->text, '\n');
+        json_put_line(p->text, &stat->via.map.ptr[i].val);
     }
 }
 
@@ -150,9 +124,9 @@ int command_create(const struct options *o)
     ask_begin(&a, o, METHOD_CREATE, true);
     const bool given = pack_data(&a);
     ask_guard(&a);
-    pack_switch(&a, FLAG_SEQUENTIAL, "sequential");
-    pack_switch(&a, FLAG_PARENTS, "parents");
-    pack_switch(&a, FLAG_CONTAINER, "container");
+    ask_switch(&a, FLAG_SEQUENTIAL, "sequential");
+    ask_switch(&a, FLAG_PARENTS, "parents");
+    ask_switch(&a, FLAG_CONTAINER, "container");
     ask_number(&a, FLAG_TTL, "ttl_ms");
     const int status = ask_finish(&a, print_write);
 

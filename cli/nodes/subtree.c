@@ -5,7 +5,7 @@
 
 #include "cli/common/ask.h"
 #include "cli/commands.h"
-#include "cli/common/json.h"
+#include "cli/common/fields.h"
 #include "cli/common/report.h"
 #include "core/base/limits.h"
 
@@ -28,38 +28,25 @@ static int ask_step(const struct options *o, struct remote *remote, bool partly,
                     struct delete_step *s)
 {
     struct ask a;
-    int code;
 
-    ask_init(&a, o, METHOD_DELETE_TREE, true);
-    pack_cstr(&a.params, o->words[0]);
-    a.args_count = 1;
+    ask_init_with(&a, o, METHOD_DELETE_TREE, true, bytes_str(o->words[0]));
     ask_guard(&a);
-    if (partly) {
-        ask_option(&a, "partly");
-        pack_bool(&a.options, true);
-    }
+    if (partly) ask_option_true(&a, "partly");
     s->more = false;
-    code = a.mistake != 0 ? a.mistake : ask_send(&a, remote, on_step, s);
-    ask_fini(&a);
-    return code;
+    return ask_send_once(&a, remote, on_step, s);
 }
 
 int subtree_delete(const struct options *o)
 {
-    struct options_guard guard;
     struct delete_step s = { 0 };
     struct remote remote;
     struct buf text = { 0 };
-    int code, status;
+    int code;
 
     if (options_given(o, FLAG_VERSION)) {
         return report_usage(
             o->command,
             "--version applies to a single node and cannot be combined with --recursive");
-    }
-    if (!options_guard(o, &guard)) {
-        return report_usage(o->command, "--guard must be PATH:TOKEN, not '%s'",
-                            o->text[FLAG_GUARD]);
     }
     code = remote_open(&remote, o, SESSION_TIMEOUT_DEFAULT_MS);
     if (code != 0) return ask_fail(o, code, remote.message);
@@ -69,23 +56,10 @@ int subtree_delete(const struct options *o)
         while (code == 0 && s.more);
     }
     if (o->json) buf_printf(&text, "{\"deleted\":%" PRIu64 "}\n", s.deleted);
-    status = code != 0 ? ask_fail(o, code, remote.message)
-                       : report_write(o->command, buf_bytes(&text));
-    remote_close(&remote);
-    buf_fini(&text);
-    return status;
+    return ask_conclude(o, &remote, code, &text);
 }
 
 /* --- copy and quota --- */
-
-static void print_json(void *ctx, const msgpack_object *result)
-{
-    const struct printer *p = ctx;
-
-    if (!p->o->json) return;
-    json_from_msgpack(p->text, result);
-    buf_put_u8(p->text, '\n');
-}
 
 int command_copy(const struct options *o)
 {
@@ -96,12 +70,7 @@ int command_copy(const struct options *o)
     pack_cstr(&a.params, o->words[1]);
     a.args_count = 2;
     ask_guard(&a);
-    return ask_finish(&a, print_json);
-}
-
-static uint64_t member(const msgpack_object *map, const char *name)
-{
-    return rpc_uint(rpc_member(map, name), 0);
+    return ask_finish(&a, ask_print_json);
 }
 
 static void put_limit(struct buf *text, uint64_t used, uint64_t max, const char *what)
@@ -117,18 +86,18 @@ static void print_quotas(void *ctx, const msgpack_object *result)
     const msgpack_object *quotas = rpc_member(result, "quotas");
 
     if (p->o->json) {
-        print_json(ctx, result);
+        ask_print_json(ctx, result);
         return;
     }
     buf_printf(p->text, "the whole tree");
-    put_limit(p->text, member(result, "nodes"), 0, "nodes");
-    put_limit(p->text, member(result, "bytes"), 0, "bytes\n");
+    put_limit(p->text, field_uint(result, "nodes"), 0, "nodes");
+    put_limit(p->text, field_uint(result, "bytes"), 0, "bytes\n");
     for (uint32_t i = 0; quotas != NULL && i < quotas->via.array.size; i++) {
         const msgpack_object *q = &quotas->via.array.ptr[i];
 
         buf_put_bytes_raw(p->text, rpc_bytes(rpc_member(q, "path")));
-        put_limit(p->text, member(q, "nodes_used"), member(q, "nodes"), "nodes");
-        put_limit(p->text, member(q, "bytes_used"), member(q, "bytes"), "bytes\n");
+        put_limit(p->text, field_uint(q, "nodes_used"), field_uint(q, "nodes"), "nodes");
+        put_limit(p->text, field_uint(q, "bytes_used"), field_uint(q, "bytes"), "bytes\n");
     }
 }
 
@@ -149,5 +118,5 @@ int command_quota(const struct options *o)
         ask_number(&a, FLAG_QUOTA_NODES, "nodes");
         ask_number(&a, FLAG_QUOTA_BYTES, "bytes");
     }
-    return ask_finish(&a, sets ? print_json : print_quotas);
+    return ask_finish(&a, sets ? ask_print_json : print_quotas);
 }

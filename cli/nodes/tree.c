@@ -6,6 +6,7 @@
 #include "cli/common/ask.h"
 #include "cli/common/columns.h"
 #include "cli/commands.h"
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "core/base/escape.h"
@@ -144,12 +145,10 @@ static void put_node(struct printing *p, const msgpack_object *node)
 static void on_page(void *ctx, const msgpack_object *result)
 {
     struct printing *p = ctx;
-    const msgpack_object *nodes = rpc_member(result, "nodes");
 
     p->more = false; /* an empty page ends a listing, whatever it says */
-    if (nodes == NULL || nodes->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < nodes->via.array.size; i++) {
-        put_node(p, &nodes->via.array.ptr[i]);
+    for (struct items each = field_items(result, "nodes"); items_next(&each);) {
+        put_node(p, each.item);
         p->more = rpc_is_true(rpc_member(result, "more"));
     }
 }
@@ -157,27 +156,13 @@ static void on_page(void *ctx, const msgpack_object *result)
 static int ask_page(struct printing *p, struct remote *remote, const char *path)
 {
     struct ask a;
-    int code;
 
-    ask_init(&a, p->o, METHOD_TREE, false);
-    pack_cstr(&a.params, path);
-    a.args_count = 1;
+    ask_init_with(&a, p->o, METHOD_TREE, false, bytes_str(path));
     ask_level(&a);
-    if (p->last.len > 0) {
-        ask_option(&a, "after");
-        pack_str(&a.options, buf_bytes(&p->last));
-    }
-    if (options_given(p->o, FLAG_LEVELS)) {
-        ask_option(&a, "depth");
-        pack_uint(&a.options, p->levels);
-    }
-    if (options_given(p->o, FLAG_DATA)) {
-        ask_option(&a, "data");
-        pack_bool(&a.options, true);
-    }
-    code = ask_send(&a, remote, on_page, p);
-    ask_fini(&a);
-    return code;
+    if (p->last.len > 0) ask_option_text(&a, "after", buf_bytes(&p->last));
+    ask_number(&a, FLAG_LEVELS, "depth");
+    ask_switch(&a, FLAG_DATA, "data");
+    return ask_send_once(&a, remote, on_page, p);
 }
 
 static void flush(struct printing *p, size_t at_least)

@@ -8,6 +8,7 @@
 
 #include "cli/commands.h"
 #include "cli/common/ask.h"
+#include "cli/common/fields.h"
 #include "cli/common/input.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
@@ -28,8 +29,9 @@ struct txn_ops {
     const struct options *o;
     struct buf ops;
     uint32_t count;
-    bool from_input; /* the operations stand on standard input, so data cannot */
-    struct buf text; /* printed at the end */
+    /* The operations come from standard input, so their data cannot come from there too. */
+    bool from_input;
+    struct buf text; /* The output, which is printed at the end. */
 };
 
 /* --- packing an operation --- */
@@ -39,7 +41,7 @@ static void pack_version(struct buf *out, const struct options *o)
     if (options_given(o, FLAG_VERSION)) {
         pack_uint(out, o->number[FLAG_VERSION]);
     } else {
-        pack_int(out, -1); /* any */
+        pack_int(out, -1); /* any version */
     }
 }
 
@@ -66,7 +68,7 @@ static void pack_create_options(struct buf *out, const struct options *o)
     pack_uint(out, o->number[FLAG_TTL]);
 }
 
-/* The data behind the path; null when create has none. */
+/* Packs the data argument after the path, or null for a create without data. */
 static int pack_data(struct txn_ops *t, const struct options *o, bool needed)
 {
     const char *from = options_text(o, FLAG_FILE, o->words_count > 1 ? o->words[1] : "");
@@ -110,7 +112,7 @@ static int pack_op(struct txn_ops *t, const char *name, const struct options *o)
     if (create || set) {
         status = pack_data(t, o, set);
     } else if (o->words_count == 2) {
-        pack_cstr(&t->ops, o->words[1]); /* copy */
+        pack_cstr(&t->ops, o->words[1]); /* the destination of `copy` */
     }
     if (create) pack_create_options(&t->ops, o);
     if (versioned && !subtree) pack_version(&t->ops, o);
@@ -118,7 +120,7 @@ static int pack_op(struct txn_ops *t, const char *name, const struct options *o)
     return status;
 }
 
-/* --- reading one --- */
+/* --- parsing an operation --- */
 
 static const struct command *find(const struct txn_ops *t, const char *name)
 {
@@ -147,7 +149,7 @@ static int unknown(const struct txn_ops *t, const char *name)
                         near.word == NULL ? "" : near.word, near.word == NULL ? "" : "?)");
 }
 
-/* Of the whole transaction, not of one operation. */
+/* Rejects flags that apply to the whole transaction instead of one operation. */
 static int refuse_flags(const struct options *o)
 {
     const flag_bits whole = GLOBAL_FLAGS | FLAG_BIT(GUARD) | FLAG_BIT(ANY);
@@ -163,7 +165,7 @@ static int refuse_flags(const struct options *o)
     return 0;
 }
 
-/* The row is named so that messages tell which operation they are about. */
+/* Parses one operation. Its number becomes part of the command's name in error messages. */
 static int read_op(struct txn_ops *t, struct shell_words *w)
 {
     const struct command *c = find(t, w->at[0]);
@@ -179,7 +181,7 @@ static int read_op(struct txn_ops *t, struct shell_words *w)
 
     row.name = title;
     argv[0] = argv[1] = title;
-    memcpy(argv + 2, w->at + 1, w->count * sizeof *argv); /* with the NULL behind them */
+    memcpy(argv + 2, w->at + 1, w->count * sizeof *argv); /* including the final NULL */
     int status = options_parse(&table, argv, &o, &c);
 
     if (status < 0) status = refuse_flags(&o);
@@ -228,26 +230,25 @@ static int read_input(struct txn_ops *t)
     return status;
 }
 
-/* --- the answer --- */
+/* --- responses --- */
 
-/* What a script wants to read: the paths that were made, and the data that was read. */
+/* Prints what a script needs: the created paths and the data that was read. */
 static void print_results(void *ctx, const msgpack_object *result)
 {
     const msgpack_object *results = rpc_member(result, "results");
     struct txn_ops *t = ctx;
 
     if (t->o->json) {
-        json_from_msgpack(&t->text, result);
-        buf_put_u8(&t->text, '\n');
+        json_put_line(&t->text, result);
         return;
     }
     for (uint32_t i = 0; results != NULL && i < results->via.array.size; i++) {
         const msgpack_object *one = &results->via.array.ptr[i],
                              *data = rpc_member(one, "data");
-        const struct bytes kind = rpc_bytes(rpc_member(one, "kind"));
+        const struct bytes kind = field_bytes(one, "kind");
 
         if (bytes_equal(kind, BYTES_LIT("create"))) {
-            buf_put_bytes_raw(&t->text, rpc_bytes(rpc_member(one, "path")));
+            buf_put_bytes_raw(&t->text, field_bytes(one, "path"));
         } else if (bytes_equal(kind, BYTES_LIT("get")) && data != NULL) {
             buf_put_bytes_raw(&t->text, rpc_bytes(data));
         } else {

@@ -8,7 +8,6 @@
 #include "cli/exec/event_handler.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
-#include "core/base/utf8.h"
 
 static const char *kind_name(tl_event_kind kind)
 {
@@ -42,28 +41,13 @@ static bool carries_data(const struct follow *f, const tl_event *e)
             e->kind == TL_EVENT_NODE);
 }
 
-static void put_data(struct buf *out, struct bytes data)
-{
-    if (data.ptr == NULL) {
-        buf_printf(out, "null");
-    } else if (utf8_is_text(data)) {
-        json_put_string(out, data);
-    } else {
-        json_put_base64(out, data);
-    }
-}
-
 static void put_json(struct follow *f, const tl_event *e)
 {
     buf_printf(&f->lines,
                "{\"zxid\":%llu,\"kind\":\"%s\",\"path\":", (unsigned long long) e->zxid,
                kind_name(e->kind));
     json_put_string(&f->lines, bytes_str(e->path));
-    if (carries_data(f, e)) {
-        buf_printf(&f->lines, ",\"%s\":",
-                   utf8_is_text(bytes_of(e->data, e->len)) ? "data" : "data_base64");
-        put_data(&f->lines, bytes_of(e->data, e->len));
-    }
+    if (carries_data(f, e)) json_put_data_member(&f->lines, bytes_of(e->data, e->len));
     buf_printf(&f->lines, "}\n");
 }
 
@@ -73,7 +57,7 @@ static void put_plain(struct follow *f, const tl_event *e)
     buf_put_bytes_raw(&f->lines, bytes_str(e->path));
     if (carries_data(f, e)) {
         buf_put_u8(&f->lines, ' ');
-        put_data(&f->lines, bytes_of(e->data, e->len));
+        json_put_data(&f->lines, bytes_of(e->data, e->len));
     }
     buf_put_u8(&f->lines, '\n');
 }
@@ -123,9 +107,7 @@ static int fail(const struct options *o, int code)
 {
     struct ask a;
 
-    ask_init(&a, o, METHOD_STAT, false);
-    pack_cstr(&a.params, o->words[0]);
-    a.args_count = 1;
+    ask_init_with(&a, o, METHOD_STAT, false, bytes_str(o->words[0]));
     return follow_fail(&a, code);
 }
 

@@ -1,8 +1,8 @@
-# libtidelock for its users: target tidelock::client, as an archive or, with BUILD_SHARED_LIBS,
-# as a shared library. Installed are both.
+# Builds libtidelock as the target tidelock::client: a static library, or a shared library with
+# BUILD_SHARED_LIBS. Both are installed.
 #
-# Either holds the layers that it stands on in one object, of which only tl_* can be seen: a
-# program may have a buf_clear() or error_text() of its own.
+# Each has all its layers in one object that exports only tl_*, so an application may define its
+# own buf_clear() or error_text().
 set(client_objects $<TARGET_OBJECTS:tl_client> $<TARGET_OBJECTS:tl_rpc> $<TARGET_OBJECTS:tl_base>)
 set(client_layers tl_client tl_rpc tl_base)
 set(client_links ${TL_MSGPACK_LINK_LIBRARIES})
@@ -24,7 +24,7 @@ add_custom_command(
 add_custom_target(tidelock-object DEPENDS ${client_object})
 set_source_files_properties(${client_object} PROPERTIES EXTERNAL_OBJECT ON GENERATED ON)
 
-# A folder with nothing but the header that users include.
+# A directory that contains only the public header.
 configure_file(core/client/tidelock.h include/tidelock.h COPYONLY)
 
 add_library(tidelock-client STATIC ${client_object})
@@ -38,7 +38,7 @@ target_link_libraries(tidelock-client INTERFACE
   "$<BUILD_INTERFACE:${client_links}>" "$<INSTALL_INTERFACE:${client_installed_links}>"
   pthread)
 
-# Its code stays loaded, since the thread of a look-up may outlive dlclose().
+# The library is never unloaded, because a name lookup's thread may outlive dlclose().
 set(version_script ${PROJECT_SOURCE_DIR}/core/client/tidelock.map)
 target_link_libraries(tidelock-shared PRIVATE ${client_links} pthread)
 target_link_options(tidelock-shared PRIVATE -Wl,--version-script=${version_script}

@@ -1,9 +1,10 @@
 #!/bin/sh
-# Makes Debian packages:
-#   sh cli/packaging/packages.sh [FOLDER]      they go there; else to build-packages
-# It builds for itself, without tests, in FOLDER/build. TIDELOCK_BUILD names a build that is there already,
-# and is packed as it is. DEBFULLNAME and DEBEMAIL say who makes them; else it is who made the last commit.
-# Packages that this needs: sh .ci/packages build package
+# Builds the Debian packages:
+#   sh cli/packaging/packages.sh [FOLDER]      the output directory; default: build-packages
+# It builds without tests in FOLDER/build, or packages the existing build in TIDELOCK_BUILD.
+# TIDELOCK_PGO=ON builds the server as in a release, with profile-guided optimization.
+# DEBFULLNAME and DEBEMAIL name the maintainer; the default is the author of the last commit.
+# Install the prerequisites with: sh .ci/packages build package
 set -eu
 source=$(cd "$(dirname "$0")/../.." && pwd)
 mkdir -p "${1:-$source/build-packages}"
@@ -36,7 +37,7 @@ MAINTAINER=$maintainer perl -pi -e 's/\@MAINTAINER\@/$ENV{MAINTAINER}/' debian/c
 # --- packages ---
 
 export SOURCE="$source" BUILD="${TIDELOCK_BUILD:-$folder/build}"
-dpkg-checkbuilddeps -I # but for build-essential, whose C++ nothing needs
+dpkg-checkbuilddeps -I # ignores build-essential, because C++ is not needed
 DEB_RULES_REQUIRES_ROOT=no debian/rules binary >"$work/log" 2>&1 || {
     tail -n 40 "$work/log" >&2
     exit 1
@@ -44,7 +45,7 @@ DEB_RULES_REQUIRES_ROOT=no debian/rules binary >"$work/log" 2>&1 || {
 rm -f "$folder"/*.deb
 mkdir -p "$folder/debug"
 rm -f "$folder/debug"/*.deb
-mv "$work"/*-dbgsym_*.deb "$folder/debug/" 2>/dev/null || true # what a debugger wants, and `apt install ./*.deb` does not
+mv "$work"/*-dbgsym_*.deb "$folder/debug/" 2>/dev/null || true # not for `apt install ./*.deb`
 mv "$work"/*.deb "$folder/"
 rm -rf "$work"
 ls "$folder"/*.deb

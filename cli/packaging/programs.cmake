@@ -1,4 +1,4 @@
-# What is installed beside the client library (client.cmake). Each component is a Debian package:
+# Installs everything except the client library (client.cmake). Each component is a Debian package:
 # debian/control.
 install(TARGETS tidelock RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tidelock)
 # Messages refer to the manual as docs/PAGE.md. The layout matches the source tree, so links work.
@@ -28,6 +28,7 @@ install(FILES cli/tidelockd/tidelockd.conf DESTINATION ${CMAKE_INSTALL_DATADIR}/
 install(DIRECTORY cli/packaging/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/tidelock
         COMPONENT tidelock-server)
 
-# Python's folder has no place below /usr/local that is the same everywhere: for the package alone.
+# Python has no portable directory below /usr/local, so this is installed only for the Debian
+# package.
 install(DIRECTORY clients/python/tidelock DESTINATION lib/python3/dist-packages
         COMPONENT python3-tidelock EXCLUDE_FROM_ALL PATTERN __pycache__ EXCLUDE)

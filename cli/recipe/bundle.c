@@ -54,7 +54,7 @@ static int read_one(struct bundle *f, const char *file)
             "letters, digits, _ and -",
             r->file);
     }
-    snprintf(r->name, sizeof r->name, "%.*s", (int) name.len, (const char *) name.ptr);
+    snprintf(r->name, sizeof r->name, "%.*s", PRINTED(name));
     const int status = input_read(f->o, r->file, &r->source);
 
     if (status == 0 && lua_source_requires(buf_bytes(&r->source), "tidelock")) {
@@ -87,7 +87,7 @@ static bool may_be_placed(const struct bundle *f, const struct bundle_recipe *r)
     return true;
 }
 
-/* Those in a circle come last, and are refused like any such recipe. */
+/* Recipes in a dependency cycle come last, and are rejected when they are loaded. */
 static void place_all(struct bundle *f)
 {
     for (size_t placed = 0; placed < f->count; placed++) {

@@ -19,7 +19,7 @@ struct bundle {
         char *file;
         struct buf source;
         bool placed;
-    } read[BUNDLE_RECIPES_MAX];                 /* by name */
+    } read[BUNDLE_RECIPES_MAX];                 /* sorted by name */
     struct trial_recipe at[BUNDLE_RECIPES_MAX]; /* dependencies come first */
     size_t count;
 };

@@ -8,25 +8,26 @@
 #include "cli/common/ask.h"
 #include "cli/common/children.h"
 #include "cli/recipe/bundle_store.h"
+#include "cli/common/fetch.h"
+#include "cli/common/fields.h"
 #include "cli/recipe/declarations.h"
 #include "cli/recipe/migration.h"
 #include "cli/recipe/pending_timers.h"
 #include "cli/common/report.h"
+#include "cli/recipe/recipe.h"
 #include "core/base/limits.h"
 #include "core/machine/migration_state.h"
 #include "core/machine/script.h"
-#include "lua/host/shipped.h"
 
 struct path {
     char text[sizeof SCRIPT_HISTORY + RECIPE_NAME_BYTES_MAX + 32];
 };
 
-/* What the tree has of a recipe. */
+/* The stored state of one recipe. */
 struct folder_standing {
-    bool there; /* with data, at `version` */
-    uint64_t version;
-    uint64_t since; /* zxid that put it, or took it away; 0: it never was there */
-    struct buf source;
+    struct fetched_node node;
+    /* The zxid that stored or removed the recipe, or 0 if the recipe never existed. */
+    uint64_t since;
     struct pending_timers timers;
     bool removed;
 };
@@ -36,40 +37,19 @@ struct folder_store {
     const struct bundle *f;
     struct remote remote;
     struct folder_standing stand[BUNDLE_RECIPES_MAX];
-    const char *done[BUNDLE_RECIPES_MAX]; /* what becomes of it; NULL: nothing */
+    const char *done[BUNDLE_RECIPES_MAX]; /* the action to report; NULL: unchanged */
     struct buf ops;
     uint32_t ops_count;
     uint64_t zxid;
 };
 
-/* --- what stands there --- */
+/* --- reading the stored recipes --- */
 
-static void on_node(void *ctx, const msgpack_object *result)
+/* A missing node is not an error. */
+static int read_node(struct folder_store *s, const char *path, struct fetched_node *node)
 {
-    struct folder_standing *s = ctx;
-    const msgpack_object *stat = rpc_member(result, "stat");
-    const struct bytes data = rpc_bytes(rpc_member(result, "data"));
+    const int code = fetch_node(s->o, &s->remote, node, "%s", path);
 
-    s->there = data.ptr != NULL;
-    s->version = rpc_uint(rpc_member(stat, "version"), 0);
-    s->since = rpc_uint(rpc_member(stat, "mzxid"), 0);
-    buf_put_bytes_raw(&s->source, data);
-}
-
-/* 0, also when there is none. */
-static int read_node(struct folder_store *s, const char *path, struct folder_standing *out)
-{
-    struct ask a;
-    int code;
-
-    buf_clear(&out->source);
-    out->there = false;
-    out->since = 0;
-    ask_init(&a, s->o, METHOD_GET, false);
-    pack_cstr(&a.params, path);
-    a.args_count = 1;
-    code = ask_send(&a, &s->remote, on_node, out);
-    ask_fini(&a);
     return code == ERR_NO_NODE ? 0 : code;
 }
 
@@ -77,8 +57,7 @@ static struct path recipe_path(const struct bundle *f, size_t i)
 {
     struct path path;
 
-    snprintf(path.text, sizeof path.text, SCRIPT_DIRECTORY "/%.*s", (int) f->at[i].name.len,
-             (const char *) f->at[i].name.ptr);
+    snprintf(path.text, sizeof path.text, SCRIPT_DIRECTORY "/%.*s", PRINTED(f->at[i].name));
     return path;
 }
 
@@ -86,12 +65,11 @@ static struct path history_path(const struct bundle *f, size_t i)
 {
     struct path path;
 
-    snprintf(path.text, sizeof path.text, SCRIPT_HISTORY "/%.*s", (int) f->at[i].name.len,
-             (const char *) f->at[i].name.ptr);
+    snprintf(path.text, sizeof path.text, SCRIPT_HISTORY "/%.*s", PRINTED(f->at[i].name));
     return path;
 }
 
-/* The newest version that is kept from before `zxid`; 0: there is none. */
+/* Finds the newest version in the history that is older than `zxid`, or 0. */
 static int find_before(struct folder_store *s, size_t i, uint64_t zxid, uint64_t *before)
 {
     const struct path directory = history_path(s->f, i);
@@ -104,7 +82,7 @@ static int find_before(struct folder_store *s, size_t i, uint64_t zxid, uint64_t
         char name[32];
         const struct bytes one = read_bytes(&r, names.len);
 
-        snprintf(name, sizeof name, "%.*s", (int) one.len, (const char *) one.ptr);
+        snprintf(name, sizeof name, "%.*s", PRINTED(one));
         const uint64_t kept = strtoull(name, NULL, 10);
         if (kept < zxid) *before = kept;
     }
@@ -119,13 +97,16 @@ static int read_all(struct folder_store *s)
     for (size_t i = 0; i < s->f->count && code == 0; i++) {
         struct folder_standing *at = &s->stand[i];
 
-        code = read_node(s, recipe_path(s->f, i).text, at);
-        if (code == 0 && !at->there) code = find_before(s, i, UINT64_MAX, &at->since);
+        code = read_node(s, recipe_path(s->f, i).text, &at->node);
+        at->since = at->node.mzxid;
+        if (code == 0 && !at->node.has_data)
+            code = find_before(s, i, UINT64_MAX, &at->since);
     }
     return code;
 }
 
-/* A source that a failed migration restored is not a change to roll back. */
+/* Resets `since` to the original zxid for each source that was restored after a failed
+ * migration. Otherwise a rollback would treat the restore as the latest change and undo it. */
 static int apply_stamps(struct folder_store *s)
 {
     struct recipe_stamp stamp;
@@ -134,7 +115,7 @@ static int apply_stamps(struct folder_store *s)
     for (size_t i = 0; i < s->f->count && code == 0; i++) {
         struct folder_standing *at = &s->stand[i];
 
-        if (!at->there) continue;
+        if (!at->node.has_data) continue;
         code = migration_read_stamp(s->o, &s->remote, s->f->at[i].name, &stamp);
         if (code == 0 && stamp.source_mzxid == at->since) at->since = stamp.source_zxid;
     }
@@ -153,11 +134,11 @@ static void put_op(struct folder_store *s, size_t i, const char *kind, uint32_t 
 
 static void put_source(struct folder_store *s, size_t i, struct bytes source)
 {
-    if (s->stand[i].there) {
+    if (s->stand[i].node.has_data) {
         pending_timers_read(s->o, &s->remote, s->f->at[i].name, &s->stand[i].timers);
         put_op(s, i, "set", 4);
         pack_bin(&s->ops, source);
-        pack_uint(&s->ops, s->stand[i].version);
+        pack_uint(&s->ops, s->stand[i].node.version);
     } else {
         put_op(s, i, "create", 4);
         pack_bin(&s->ops, source);
@@ -172,7 +153,7 @@ static void put_delete(struct folder_store *s, size_t i)
     pending_timers_read(s->o, &s->remote, s->f->at[i].name, &s->stand[i].timers);
     s->stand[i].removed = true;
     put_op(s, i, "delete", 3);
-    pack_uint(&s->ops, s->stand[i].version);
+    pack_uint(&s->ops, s->stand[i].node.version);
 }
 
 /* Makes the transaction fail if the recipe's migration has ended meanwhile. */
@@ -192,35 +173,31 @@ static void on_stored(void *ctx, const msgpack_object *result)
 {
     struct folder_store *s = ctx;
 
-    s->zxid = rpc_uint(rpc_member(result, "zxid"), 0);
+    s->zxid = field_uint(result, "zxid");
 }
 
 static int commit(struct folder_store *s)
 {
     struct ask a;
-    int code;
 
     if (s->ops_count == 0) return 0;
     ask_init(&a, s->o, METHOD_MULTI, true);
     pack_array(&a.params, s->ops_count);
     buf_put_bytes_raw(&a.params, buf_bytes(&s->ops));
     a.args_count = 1;
-    code = ask_send(&a, &s->remote, on_stored, s);
-    ask_fini(&a);
-    return code;
+    return ask_send_once(&a, &s->remote, on_stored, s);
 }
 
-/* --- telling --- */
+/* --- output --- */
 
 static int tell(const struct folder_store *s)
 {
     struct buf text = { 0 };
-    int status;
 
     if (s->o->json) buf_printf(&text, "{\"zxid\":%" PRIu64 ",\"recipes\":[", s->zxid);
     for (size_t i = 0; i < s->f->count; i++) {
-        const char *name =
-            (const char *) s->f->at[i].name.ptr; /* of a struct bundle_recipe */
+        /* The name is NUL-terminated. */
+        const char *name = (const char *) s->f->at[i].name.ptr;
 
         if (s->o->json) {
             buf_printf(&text, "%s{\"name\":\"%s\",\"changed\":%s}", i > 0 ? "," : "", name,
@@ -231,9 +208,7 @@ static int tell(const struct folder_store *s)
         }
     }
     if (s->o->json) buf_printf(&text, "]}\n");
-    status = report_write(s->o->command, buf_bytes(&text));
-    buf_fini(&text);
-    return status;
+    return report_print(s->o->command, &text);
 }
 
 static int fail(const struct folder_store *s, int code)
@@ -251,7 +226,7 @@ static void drop(struct folder_store *s)
 {
     remote_close(&s->remote);
     for (size_t i = 0; i < s->f->count; i++) {
-        buf_fini(&s->stand[i].source);
+        buf_fini(&s->stand[i].node.data);
         pending_timers_fini(&s->stand[i].timers);
     }
     buf_fini(&s->ops);
@@ -284,7 +259,7 @@ static int finish(struct folder_store *s, int code)
     return status;
 }
 
-/* NULL: *status, and it was told. */
+/* On failure, prints the error, sets *status and returns NULL. */
 static struct folder_store *begin(const struct options *o, const struct bundle *f,
                                   int *status)
 {
@@ -302,14 +277,6 @@ static struct folder_store *begin(const struct options *o, const struct bundle *
 
 /* --- put --- */
 
-static bool is_shipped(struct bytes name)
-{
-    const struct recipe_shipped *r = RECIPES_SHIPPED;
-
-    while (r->name != NULL && !bytes_equal(bytes_str(r->name), name)) r++;
-    return r->name != NULL;
-}
-
 int bundle_put(const struct options *o, const struct bundle *f)
 {
     int status = 0, code;
@@ -320,16 +287,18 @@ int bundle_put(const struct options *o, const struct bundle *f)
     for (size_t i = 0; i < f->count && code == 0; i++) {
         const struct folder_standing *at = &s->stand[i];
 
-        if (!at->there && is_shipped(f->at[i].name) && !options_given(o, FLAG_SHIPPED)) {
+        if (!at->node.has_data && recipe_find_shipped(f->at[i].name) != NULL &&
+            !options_given(o, FLAG_SHIPPED)) {
             report_note(o->command,
                         "%.*s is a built-in recipe that other clients may rely on; rename "
                         "your recipe, or pass --shipped to override the built-in one",
-                        (int) f->at[i].name.len, (const char *) f->at[i].name.ptr);
+                        PRINTED(f->at[i].name));
             drop(s);
             return CLI_CONFLICT;
         }
-        if (at->there && bytes_equal(buf_bytes(&at->source), f->at[i].source)) continue;
-        /* Libraries are looked up in the directory of any of the files. */
+        if (at->node.has_data && bytes_equal(buf_bytes(&at->node.data), f->at[i].source))
+            continue;
+        /* Any file will do for finding libraries, because all are in one directory. */
         const int review = declarations_review(o, &s->remote, f->read[0].file,
                                                f->at[i].name, f->at[i].source);
 
@@ -347,7 +316,7 @@ int bundle_put(const struct options *o, const struct bundle *f)
 /* Restores the version that the recipe had after the transaction `zxid`. */
 static int restore(struct folder_store *s, size_t i, uint64_t zxid)
 {
-    struct folder_standing before = { 0 };
+    struct fetched_node before = { 0 };
     struct path path = history_path(s->f, i);
     bool migrates = false;
     uint64_t kept;
@@ -357,14 +326,14 @@ static int restore(struct folder_store *s, size_t i, uint64_t zxid)
     if (code == 0) code = read_node(s, path.text, &before);
     if (code == 0) code = migration_find(s->o, &s->remote, s->f->at[i].name, &migrates);
     if (code == 0 && migrates) put_migration_check(s, i);
-    if (code == 0 && before.there) {
-        put_source(s, i, buf_bytes(&before.source));
+    if (code == 0 && before.has_data) {
+        put_source(s, i, buf_bytes(&before.data));
         s->done[i] = "put back";
-    } else if (code == 0 && s->stand[i].there) {
+    } else if (code == 0 && s->stand[i].node.has_data) {
         put_delete(s, i);
         s->done[i] = "removed";
     }
-    buf_fini(&before.source);
+    buf_fini(&before.data);
     return code;
 }
 

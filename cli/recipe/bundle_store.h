@@ -7,10 +7,8 @@
 /* Skips the recipes that are unchanged. Returns the exit status. */
 int bundle_put(const struct options *o, const struct bundle *f);
 
-/* Restores the previous version of every recipe that changed together with the most
- * recently changed recipe. A second rollback undoes the first. Returns the exit status. */
-/* Restores the versions that were in place after the transaction `zxid`, or, if it is 0, before
- * the latest change. */
+/* Restores the versions that were in place after the transaction `zxid`. If it is 0, undoes the
+ * latest change, so a second rollback undoes the first. Returns the exit status. */
 int bundle_rollback(const struct options *o, const struct bundle *f, uint64_t zxid);
 
 #endif

@@ -9,11 +9,8 @@
 #include "core/base/errors.h"
 #include "lua/tools/tools.h"
 
-#define PRINTED(b) (int) (b).len, (const char *) (b).ptr
-
-enum {
-    LEVEL_OF_DECLARATIONS = 3
-}; /* from this format level on, every server checks them */
+/* From this format level on, every server checks declarations. */
+enum { LEVEL_OF_DECLARATIONS = 3 };
 
 /* --- from a cluster --- */
 
@@ -37,9 +34,8 @@ static int query_about(const struct options *o, struct remote *remote, struct by
     pack_str(&a.params, buf_bytes(&target));
     pack_nil(&a.params);
     a.args_count = 2;
-    const int code = ask_send(&a, remote, on_about, about);
+    const int code = ask_send_once(&a, remote, on_about, about);
 
-    ask_fini(&a);
     buf_fini(&target);
     return code;
 }
@@ -56,8 +52,9 @@ static bool load_stored(struct stored_sources *s, struct bytes name, struct buf 
     return loads;
 }
 
-/* A server of release 0.2.0 answers no_function and names the query, so the source is loaded here.
- * A newer server names only a function that does not exist. */
+/* A server of release 0.2.0 lacks the query for declarations, and fails with a no_function
+ * error that names the query. The source is then loaded here. With a newer server, no_function
+ * means that `function` does not exist. */
 int declarations_ask(const struct options *o, struct remote *remote, struct bytes name,
                      struct bytes function, struct buf *about)
 {
@@ -99,7 +96,6 @@ static void warn_if_unchecked(const struct options *o, struct remote *remote,
                               struct bytes name, struct bytes about)
 {
     uint64_t level = LEVEL_OF_DECLARATIONS;
-    struct ask a;
 
     if (has_member(about, "_unmarked")) {
         report_note(
@@ -110,9 +106,7 @@ static void warn_if_unchecked(const struct options *o, struct remote *remote,
             PRINTED(name));
     }
     if (!has_member(about, "_declarations")) return;
-    ask_init(&a, o, METHOD_STATUS, false);
-    (void) ask_send(&a, remote, on_status, &level);
-    ask_fini(&a);
+    (void) ask_plain(o, remote, METHOD_STATUS, on_status, &level);
     if (level >= LEVEL_OF_DECLARATIONS) return;
     report_note(
         o->command,

@@ -2,39 +2,32 @@
 #include "cli/common/ask.h"
 #include "cli/commands.h"
 #include "cli/common/broadcast.h"
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
 #include "core/base/escape.h"
 
-static const msgpack_object *item(const msgpack_object *list, uint32_t i)
-{
-    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY || i >= list->via.array.size) {
-        return NULL;
-    }
-    return &list->via.array.ptr[i];
-}
-
 static struct bytes text_at(const msgpack_object *list, uint32_t i)
 {
-    return rpc_bytes(item(list, i));
+    return rpc_bytes(array_item(list, i));
 }
 
-/* "would answer 5", "would wait for /a /b", "would fail: no_node: ..." */
+/* Appends text such as "would return 5", "would wait for /a /b" or "would fail: ...". */
 static void put_outcome(struct buf *out, const msgpack_object *e)
 {
     const msgpack_object *paths = rpc_member(e, "waits_for"),
                          *value = rpc_member(e, "value");
-    const uint64_t within_ms = rpc_uint(rpc_member(e, "within_ms"), 0);
+    const uint64_t within_ms = field_uint(e, "within_ms");
 
     if (rpc_member(e, "error") != NULL) {
-        buf_put_bytes_raw(out, BYTES_LIT("would fail: "));
-        escape_put(out, rpc_bytes(rpc_member(e, "message")));
-    } else if (!rpc_is_true(rpc_member(e, "waits"))) {
-        buf_put_bytes_raw(out, BYTES_LIT("would return "));
+        buf_put_text(out, "would fail: ");
+        escape_put(out, field_bytes(e, "message"));
+    } else if (!field_is_true(e, "waits")) {
+        buf_put_text(out, "would return ");
         json_from_msgpack(out, value);
     } else {
-        buf_put_bytes_raw(out, BYTES_LIT("would wait for"));
-        for (uint32_t i = 0; item(paths, i) != NULL; i++) {
+        buf_put_text(out, "would wait for");
+        for (uint32_t i = 0; array_item(paths, i) != NULL; i++) {
             buf_put_u8(out, ' ');
             escape_put(out, text_at(paths, i));
         }
@@ -47,14 +40,13 @@ static void put_outcome(struct buf *out, const msgpack_object *e)
 
 static void put_steps(struct buf *out, const msgpack_object *steps)
 {
-    for (uint32_t i = 0; item(steps, i) != NULL; i++) {
-        const msgpack_object *step = item(steps, i);
+    for (uint32_t i = 0; array_item(steps, i) != NULL; i++) {
+        const msgpack_object *step = array_item(steps, i);
         const struct bytes place = text_at(step, 0), function = text_at(step, 1);
 
-        buf_printf(out, "  %-20.*s %8llu  %-12.*s ", (int) place.len,
-                   (const char *) place.ptr,
-                   (unsigned long long) rpc_uint(item(step, 3), 0), (int) function.len,
-                   (const char *) function.ptr);
+        buf_printf(out, "  %-20.*s %8llu  %-12.*s ", PRINTED(place),
+                   (unsigned long long) rpc_uint(array_item(step, 3), 0),
+                   PRINTED(function));
         escape_put(out, text_at(step, 2));
         buf_put_u8(out, '\n');
     }
@@ -64,23 +56,23 @@ static void put_changes(struct buf *out, const msgpack_object *e)
 {
     const msgpack_object *writes = rpc_member(e, "writes"), *wakes = rpc_member(e, "wakes");
 
-    for (uint32_t i = 0; item(writes, i) != NULL; i++) {
-        const msgpack_object *write = item(writes, i);
+    for (uint32_t i = 0; array_item(writes, i) != NULL; i++) {
+        const msgpack_object *write = array_item(writes, i);
 
-        buf_put_bytes_raw(out, BYTES_LIT("writes "));
+        buf_put_text(out, "writes ");
         escape_put(out, text_at(write, 0));
         buf_put_u8(out, ' ');
         escape_put(out, text_at(write, 1));
         buf_printf(out, " (%llu bytes)\n",
-                   (unsigned long long) rpc_uint(item(write, 2), 0));
+                   (unsigned long long) rpc_uint(array_item(write, 2), 0));
     }
-    for (uint32_t i = 0; item(wakes, i) != NULL; i++) {
-        buf_put_bytes_raw(out, BYTES_LIT("wakes "));
+    for (uint32_t i = 0; array_item(wakes, i) != NULL; i++) {
+        buf_put_text(out, "wakes ");
         escape_put(out, text_at(wakes, i));
         buf_put_u8(out, '\n');
     }
     buf_printf(out, "uses %llu fuel units (a measure of CPU work); the limit is %u\n",
-               (unsigned long long) rpc_uint(rpc_member(e, "fuel"), 0), SCRIPT_FUEL_MAX);
+               (unsigned long long) field_uint(e, "fuel"), SCRIPT_FUEL_MAX);
 }
 
 static void print_explained(void *ctx, const msgpack_object *result)
@@ -90,8 +82,7 @@ static void print_explained(void *ctx, const msgpack_object *result)
 
     if (e == NULL) return;
     if (p->o->json) {
-        json_from_msgpack(p->text, e);
-        buf_put_u8(p->text, '\n');
+        json_put_line(p->text, e);
         return;
     }
     put_outcome(p->text, e);
@@ -104,8 +95,7 @@ int explain_ask(struct ask *a, struct remote *leader, remote_result_fn fn, void 
     a->method = METHOD_QUERY;
     a->write = false;
     a->limit_ms = a->o->timeout_ms;
-    ask_option(a, "explain");
-    pack_bool(&a->options, true);
+    ask_option_true(a, "explain");
     return ask_send(a, leader, fn, ctx);
 }
 
@@ -114,13 +104,10 @@ int explain_run(struct ask *a)
     struct buf text = { 0 };
     struct printer p = { .o = a->o, .text = &text };
     struct remote remote;
-    int code, status = a->mistake != 0 ? a->mistake : broadcast_open_leader(a->o, &remote);
+    const int status = a->mistake != 0 ? a->mistake : broadcast_open_leader(a->o, &remote);
 
     if (status != 0) return status;
-    code = explain_ask(a, &remote, print_explained, &p);
-    status = code == 0 ? report_write(a->o->command, buf_bytes(&text))
-                       : ask_fail(a->o, code, remote.message);
-    remote_close(&remote);
-    buf_fini(&text);
-    return status;
+    const int code = explain_ask(a, &remote, print_explained, &p);
+
+    return ask_conclude(a->o, &remote, code, &text);
 }

@@ -4,15 +4,16 @@
 
 #include "cli/common/ask.h"
 
-/* Encodes the command's second word, or its substitute, as the arguments of a call. */
+/* Encodes the JSON arguments of a call. They come from the command's second word or from the
+ * input that it names, such as @FILE. The default is null. */
 void explain_pack_arguments(struct ask *a);
 
 /* Sends the call in `a` to `leader` for explanation, and passes the response to `fn`.
  * Returns 0 or an error code. */
 int explain_ask(struct ask *a, struct remote *leader, remote_result_fn fn, void *ctx);
 
-/* Has the leader explain the unsent call in `a` instead of running it, and prints the
- * result. Returns the exit status. */
+/* Asks the leader what the call in `a` would do, and prints the answer. The call must not have
+ * been sent yet. Returns the exit status. */
 int explain_run(struct ask *a);
 
 /* Like ask_run(), but also prints the call's tx:log() output and failure to standard

@@ -5,17 +5,18 @@
 #include "cli/common/remote.h"
 #include "core/machine/recipe_stamp.h"
 
-/* Waits until the recipe is not part of a migration, and prints the progress of one that takes
- * long. `zxid` is that of the write that stored the recipe. Returns 0 if the migration
- * succeeded or if that write aborted it, which sets *aborted. Otherwise prints the error and
+/* Waits for the recipe's migration to end, and prints progress if it takes long. `zxid`
+ * identifies the write that stored the recipe. Returns 0 if the migration succeeded. If the
+ * write aborted a migration, sets *aborted and also returns 0. Otherwise prints the error and
  * returns the exit status. */
 int migration_await(const struct options *o, struct remote *remote, struct bytes name,
                     uint64_t zxid, bool *aborted);
 
-/* Call after reading what a rollback would restore, which is the version that `since_zxid`
- * replaced. If a migration of the recipe has failed after that transaction, it is already undone,
- * and the rollback was probably meant to abort it. The function then explains this, advises to
- * pass `zxid`, and returns the exit status. Otherwise it returns 0. */
+/* Rejects a rollback if a migration of the recipe failed after the transaction `since_zxid`.
+ * The user probably meant to abort that migration, but it has already been undone. Call this
+ * after reading the version to restore. Returns 0 if the rollback may proceed. Otherwise prints
+ * an error and returns the exit status. The error suggests rolling back to `zxid`, unless it is
+ * 0. */
 int migration_reject_late_abort(const struct options *o, struct remote *remote,
                                 struct bytes name, uint64_t since_zxid, uint64_t zxid);
 
@@ -24,8 +25,9 @@ int migration_reject_late_abort(const struct options *o, struct remote *remote,
 int migration_find(const struct options *o, struct remote *remote, struct bytes name,
                    bool *runs);
 
-/* Reads the stamp, which identifies a source that a failed migration has restored. Returns 0, also
- * if there is none, or an error code with remote->message. */
+/* Reads the recipe's stamp (recipe_stamp.h), which shows whether its source was restored after
+ * a failed migration. A missing stamp is not an error. Returns 0, or an error code with
+ * remote->message. */
 int migration_read_stamp(const struct options *o, struct remote *remote, struct bytes name,
                          struct recipe_stamp *stamp);
 

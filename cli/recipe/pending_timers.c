@@ -4,41 +4,12 @@
 
 #include "cli/common/ask.h"
 #include "cli/common/children.h"
+#include "cli/common/fetch.h"
 #include "cli/common/report.h"
 #include "cli/recipe/stored_sources.h"
 #include "core/base/escape.h"
 #include "core/base/errors.h"
 #include "core/machine/later.h"
-
-#define PRINTED(b) (int) (b).len, (const char *) (b).ptr
-
-struct timer_node {
-    struct buf data;
-    uint64_t children;
-};
-
-static void on_node(void *ctx, const msgpack_object *result)
-{
-    struct timer_node *n = ctx;
-
-    buf_put_bytes_raw(&n->data, rpc_bytes(rpc_member(result, "data")));
-    n->children = rpc_uint(rpc_member(rpc_member(result, "stat"), "numChildren"), 0);
-}
-
-static int fetch(const struct options *o, struct remote *remote, const struct buf *path,
-                 struct timer_node *n)
-{
-    struct ask a;
-
-    buf_clear(&n->data);
-    ask_init(&a, o, METHOD_GET, false);
-    pack_str(&a.params, buf_bytes(path));
-    a.args_count = 1;
-    const int code = ask_send(&a, remote, on_node, n);
-
-    ask_fini(&a);
-    return code;
-}
 
 /* --- the functions of the stored recipe --- */
 
@@ -61,13 +32,13 @@ static bool read_functions(const struct options *o, struct remote *remote,
 void pending_timers_read(const struct options *o, struct remote *remote, struct bytes name,
                          struct pending_timers *p)
 {
-    struct timer_node n = { 0 };
+    struct fetched_node n = { 0 };
     struct buf path = { 0 };
 
     *p = (struct pending_timers){ 0 };
     for (int retries = 0; retries <= 1; retries++) {
         later_directory(&path, name, retries);
-        if (fetch(o, remote, &path, &n) == 0) p->count += n.children;
+        if (fetch_node(o, remote, &n, "%.*s", PRINTED(path)) == 0) p->count += n.children;
     }
     if (p->count > 0) p->loads = read_functions(o, remote, name, &p->functions);
     buf_fini(&n.data);
@@ -94,8 +65,8 @@ static void find_called(const struct options *o, struct remote *remote,
                         const struct buf *directory, const struct buf *removed,
                         struct buf *called)
 {
-    struct buf names = { 0 }, path = { 0 };
-    struct timer_node n = { 0 };
+    struct buf names = { 0 };
+    struct fetched_node n = { 0 };
     int code = children_ask(o, remote, buf_bytes(directory), &names);
 
     for (struct reader r = reader_of(buf_bytes(&names));
@@ -105,9 +76,7 @@ static void find_called(const struct options *o, struct remote *remote,
         struct later l;
         int64_t time_ms;
 
-        buf_clear(&path);
-        buf_printf(&path, "%.*s/%.*s", PRINTED(*directory), PRINTED(timer));
-        code = fetch(o, remote, &path, &n);
+        code = fetch_node(o, remote, &n, "%.*s/%.*s", PRINTED(*directory), PRINTED(timer));
         if (code == 0 &&
             later_decode(timer, &(struct node){ .data = buf_bytes(&n.data) }, &l,
                          &time_ms) &&
@@ -117,7 +86,6 @@ static void find_called(const struct options *o, struct remote *remote,
         }
     }
     buf_fini(&names);
-    buf_fini(&path);
     buf_fini(&n.data);
 }
 

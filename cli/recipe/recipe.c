@@ -5,6 +5,7 @@
 
 #include "cli/common/ask.h"
 #include "cli/commands.h"
+#include "cli/common/fetch.h"
 #include "cli/recipe/bundle_store.h"
 #include "cli/recipe/declarations.h"
 #include "cli/common/input.h"
@@ -45,6 +46,14 @@ struct bytes recipe_name_of_file(const char *file)
     return name;
 }
 
+bool recipe_is_selected(const struct options *o, struct bytes function)
+{
+    const struct bytes word = bytes_str(o->words_count == 0 ? "" : o->words[0]);
+
+    return word.len == 0 || (bytes_begin_with(function, word) &&
+                             (function.len == word.len || function.ptr[word.len] == '.'));
+}
+
 struct recipe_path {
     char text[sizeof RECIPES_DIRECTORY + 1 + RECIPE_NAME_BYTES_MAX];
 };
@@ -66,8 +75,7 @@ static int make_path(const struct options *o, struct bytes name, struct recipe_p
 
 /* --- put --- */
 
-/* What is compiled into the servers, as this program has it too; NULL: it is none of these. */
-static const struct recipe_shipped *shipped_find(struct bytes name)
+const struct recipe_shipped *recipe_find_shipped(struct bytes name)
 {
     const struct recipe_shipped *s = RECIPES_SHIPPED;
 
@@ -91,22 +99,17 @@ static int write_source(const struct options *o, struct remote *remote, enum met
                         const char *path, struct bytes source, struct stored *s)
 {
     struct ask a;
-    int code;
 
     ask_init(&a, o, method, true);
     pack_cstr(&a.params, path);
     pack_bin(&a.params, source);
     a.args_count = 2;
     if (method == METHOD_CREATE) {
-        ask_option(&a, "parents");
-        pack_bool(&a.options, true);
-    } else if (options_given(o, FLAG_VERSION)) {
-        ask_option(&a, "version");
-        pack_uint(&a.options, o->number[FLAG_VERSION]);
+        ask_option_true(&a, "parents");
+    } else {
+        ask_number(&a, FLAG_VERSION, "version");
     }
-    code = ask_send(&a, remote, on_stored, s);
-    ask_fini(&a);
-    return code;
+    return ask_send_once(&a, remote, on_stored, s);
 }
 
 /* Somebody may create it between our two attempts, and then we replace theirs. */
@@ -124,7 +127,6 @@ static int store(const struct options *o, struct remote *remote, const char *pat
 static int print_stored(const struct options *o, struct bytes name, const struct stored *s)
 {
     struct buf text = { 0 };
-    int status;
 
     if (o->json) {
         buf_put_bytes_raw(&text, BYTES_LIT("{\"name\":"));
@@ -135,9 +137,7 @@ static int print_stored(const struct options *o, struct bytes name, const struct
         buf_printf(&text, "%.*s %llu\n", (int) name.len, (const char *) name.ptr,
                    (unsigned long long) s->version);
     }
-    status = report_write(o->command, buf_bytes(&text));
-    buf_fini(&text);
-    return status;
+    return report_print(o->command, &text);
 }
 
 static int store_and_await(const struct options *o, struct remote *remote, struct bytes name,
@@ -177,27 +177,20 @@ static int put_source(const struct options *o, struct bytes name, const char *pa
     return status;
 }
 
-static void on_own(void *ctx, const msgpack_object *result)
-{
-    *(bool *) ctx = rpc_bytes(rpc_member(result, "data")).ptr != NULL;
-}
-
 /* Whether the tree has a recipe at `path`. 0, or an exit status; errors were told. */
 static int find_own(const struct options *o, const char *path, bool *found)
 {
+    struct fetched_node n = { 0 };
     struct remote remote;
-    struct ask a;
     int code = remote_open(&remote, o, 0);
 
     *found = false;
     if (code != 0) return ask_fail(o, code, remote.message);
-    ask_init(&a, o, METHOD_GET, false);
-    pack_cstr(&a.params, path);
-    a.args_count = 1;
-    code = ask_send(&a, &remote, on_own, found);
-    ask_fini(&a);
+    code = fetch_node(o, &remote, &n, "%s", path);
     const int status = code == 0 || code == ERR_NO_NODE ? 0 : ask_fail(o, code, remote.message);
 
+    *found = n.has_data;
+    buf_fini(&n.data);
     remote_close(&remote);
     return status;
 }
@@ -208,7 +201,7 @@ static int check_shipped(const struct options *o, struct bytes name, const char 
 {
     bool own;
 
-    if (shipped_find(name) == NULL || options_given(o, FLAG_SHIPPED)) return 0;
+    if (recipe_find_shipped(name) == NULL || options_given(o, FLAG_SHIPPED)) return 0;
     const int status = find_own(o, path, &own);
 
     if (status != 0 || own) return status;
@@ -299,83 +292,43 @@ int recipe_fail_missing(const struct options *o, struct remote *remote)
     return status;
 }
 
-struct showing {
-    const struct options *o;
-    struct buf text;
-    bool found;
-};
-
 /* {"name", <what>, "source"}, or the source as it is. */
-static void put_source_text(struct showing *w, const char *what, struct bytes source)
+static int print_source(const struct options *o, const char *what, struct bytes source)
 {
-    const msgpack_object data = { .type = MSGPACK_OBJECT_BIN,
-                                  .via.bin = { (uint32_t) source.len,
-                                               (const char *) source.ptr } };
+    struct buf text = { 0 };
 
-    w->found = true;
-    if (!w->o->json) {
-        buf_put_bytes_raw(&w->text, source);
-        return;
-    }
-    buf_put_bytes_raw(&w->text, BYTES_LIT("{\"name\":"));
-    json_put_string(&w->text, bytes_str(w->o->words[0]));
-    buf_printf(&w->text, ",%s,\"source\":", what);
-    json_from_msgpack(&w->text, &data);
-    buf_put_bytes_raw(&w->text, BYTES_LIT("}\n"));
-}
-
-static void on_source(void *ctx, const msgpack_object *result)
-{
-    const msgpack_object *version = rpc_member(rpc_member(result, "stat"), "version");
-    const struct bytes source = rpc_bytes(rpc_member(result, "data"));
-    char what[40];
-
-    snprintf(what, sizeof what, "\"version\":%llu",
-             (unsigned long long) rpc_uint(version, 0));
-    if (source.ptr != NULL) put_source_text(ctx, what, source);
-}
-
-static void put_shipped(struct showing *w)
-{
-    const struct recipe_shipped *s = shipped_find(bytes_str(w->o->words[0]));
-
-    if (s != NULL) put_source_text(w, "\"shipped\":true", bytes_of(s->source, s->len));
+    if (!o->json) return report_write(o->command, source);
+    json_put_after(&text, "{\"name\":", o->words[0]);
+    buf_printf(&text, ",%s,\"source\":", what);
+    json_put_bytes(&text, source);
+    buf_put_bytes_raw(&text, BYTES_LIT("}\n"));
+    return report_print(o->command, &text);
 }
 
 int recipe_print_source(const struct options *o, uint64_t zxid, struct bytes source)
 {
-    struct showing w = { .o = o };
     char what[40];
-    int status;
 
     snprintf(what, sizeof what, "\"zxid\":%llu", (unsigned long long) zxid);
-    put_source_text(&w, what, source);
-    status = report_write(o->command, buf_bytes(&w.text));
-    buf_fini(&w.text);
-    return status;
+    return print_source(o, what, source);
 }
 
 static int show(const struct options *o, struct remote *remote, const char *path)
 {
-    struct showing w = { .o = o };
-    struct ask a;
-    int code, status;
+    const struct recipe_shipped *s = recipe_find_shipped(bytes_str(o->words[0]));
+    struct fetched_node n = { 0 };
+    char what[40];
 
     if (o->words_count > 1) return recipe_show_version(o, remote, path);
-    ask_init(&a, o, METHOD_GET, false);
-    pack_cstr(&a.params, path);
-    a.args_count = 1;
-    code = ask_send(&a, remote, on_source, &w);
-    ask_fini(&a);
-    if (code == ERR_NO_NODE) code = 0;
-    if (code == 0 && !w.found) put_shipped(&w);
-    if (code == 0 && !w.found) {
-        status = recipe_fail_missing(o, remote);
-    } else {
-        status = code == 0 ? report_write(o->command, buf_bytes(&w.text))
-                           : ask_fail(o, code, remote->message);
-    }
-    buf_fini(&w.text);
+    const int code = fetch_node(o, remote, &n, "%s", path);
+
+    if (code != 0 && code != ERR_NO_NODE) return ask_fail(o, code, remote->message);
+    if (!n.has_data && s == NULL) return recipe_fail_missing(o, remote);
+    if (!n.has_data) return print_source(o, "\"shipped\":true", bytes_of(s->source, s->len));
+    snprintf(what, sizeof what, "\"version\":%llu", (unsigned long long) n.version);
+    const int status = print_source(o, what, buf_bytes(&n.data));
+
+    buf_fini(&n.data);
     return status;
 }
 
@@ -388,15 +341,9 @@ static int rm(const struct options *o, struct remote *remote, const char *path)
 
     pending_timers_read(o, remote, bytes_str(o->words[0]), &timers);
     pending_timers_fini(&timers); /* only the count is needed */
-    ask_init(&a, o, METHOD_DELETE, true);
-    pack_cstr(&a.params, path);
-    a.args_count = 1;
-    if (options_given(o, FLAG_VERSION)) {
-        ask_option(&a, "version");
-        pack_uint(&a.options, o->number[FLAG_VERSION]);
-    }
-    code = ask_send(&a, remote, on_stored, &s);
-    ask_fini(&a);
+    ask_init_with(&a, o, METHOD_DELETE, true, bytes_str(path));
+    ask_number(&a, FLAG_VERSION, "version");
+    code = ask_send_once(&a, remote, on_stored, &s);
     if (code == ERR_NO_NODE) return recipe_fail_missing(o, remote);
     if (code != 0) return ask_fail(o, code, remote->message);
     bool aborted = false;
@@ -408,9 +355,7 @@ static int rm(const struct options *o, struct remote *remote, const char *path)
     struct buf text = { 0 };
     buf_printf(&text, "{\"name\":\"%s\",\"zxid\":%llu}\n", o->words[0],
                (unsigned long long) s.zxid);
-    const int status = report_write(o->command, buf_bytes(&text));
-    buf_fini(&text);
-    return status;
+    return report_print(o->command, &text);
 }
 
 int recipe_with(const struct options *o, uint32_t session_timeout_ms,

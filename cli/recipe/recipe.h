@@ -4,11 +4,18 @@
 
 #include "cli/common/remote.h"
 #include "cli/common/shipped.h"
+#include "lua/host/shipped.h"
 
 bool recipe_name_is_legal(struct bytes name);
 
 /* The file's base name without .lua. Borrowed. */
 struct bytes recipe_name_of_file(const char *file);
+
+/* Whether the first word, RECIPE or RECIPE.FUNCTION, selects this function. Without that word,
+ * every function is selected. */
+bool recipe_is_selected(const struct options *o, struct bytes function);
+/* The built-in recipe of this name in this program, or NULL. */
+const struct recipe_shipped *recipe_find_shipped(struct bytes name);
 
 /* Opens the service and runs `fn` with the path of the recipe that the first word names.
  * Returns the exit status. */

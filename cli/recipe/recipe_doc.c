@@ -85,8 +85,7 @@ static void put_json(struct buf *text, struct bytes about)
 
     msgpack_unpacked_init(&value);
     (void) msgpack_unpack_next(&value, (const char *) about.ptr, about.len, NULL);
-    json_from_msgpack(text, &value.data);
-    buf_put_u8(text, '\n');
+    json_put_line(text, &value.data);
     msgpack_unpacked_destroy(&value);
 }
 
@@ -101,7 +100,7 @@ static int print_text(const struct options *o, bool accepts_file, const char *to
 
     if (status == 0 && tool == NULL) put_json(&text, input.about);
     if (status == 0 && tool != NULL && !tool_run(tool, &input, &text)) {
-        report_note(o->command, "%.*s", (int) text.len, (const char *) text.ptr);
+        report_note(o->command, "%.*s", PRINTED(text));
         status = CLI_FAILED;
     }
     if (status == 0) status = report_write(o->command, buf_bytes(&text));
@@ -135,7 +134,8 @@ int command_recipe_client(const struct options *o)
     return print_text(o, true, language, package);
 }
 
-/* --help always succeeds. After an error, the whole help of the command would hide the message. */
+/* --help succeeds even if the declarations cannot be read. It then prints only a short usage
+ * text, so that the error stays visible. */
 int command_call_help(const struct options *o)
 {
     if (print_text(o, false, o->json ? NULL : "doc", NULL) == CLI_OK) return CLI_OK;

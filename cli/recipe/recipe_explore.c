@@ -64,7 +64,7 @@ static int read_old_version(struct exploring *e, struct bytes name)
     return status;
 }
 
-/* `what` has the recipes. The test file is optional, unless the user has named it. */
+/* The test file is optional, unless the user has named it. */
 static int explore_recipe(struct exploring *e, const char *file, struct trial_tests what)
 {
     const char *only = options_text(e->o, FLAG_ONLY, NULL);
@@ -87,8 +87,7 @@ static int explore_recipe(struct exploring *e, const char *file, struct trial_te
     e->has_progress_line = false;
     if (status == 0) status = report_write(e->o->command, buf_bytes(&e->report.text));
     if (status == 0 && e->report.error.len > 0) {
-        report_note(e->o->command, "%.*s", (int) e->report.error.len,
-                    (const char *) e->report.error.ptr);
+        report_note(e->o->command, "%.*s", PRINTED(e->report.error));
         status = CLI_USAGE;
     }
     buf_fini(&tests);

@@ -6,6 +6,7 @@
 #include "cli/common/ask.h"
 #include "cli/common/children.h"
 #include "cli/commands.h"
+#include "cli/common/fetch.h"
 #include "cli/recipe/bundle_store.h"
 #include "cli/common/json.h"
 #include "cli/recipe/migration.h"
@@ -17,37 +18,16 @@
 struct version {
     uint64_t zxid;
     int64_t since_ms; /* when it was put, or, of a kept one, when it was replaced */
-    bool found, gone; /* gone: from here on there was none in the tree */
-    struct buf source;
+    struct fetched_node node; /* without data: from here on there was none in the tree */
 };
 
-static void on_version(void *ctx, const msgpack_object *result)
-{
-    struct version *v = ctx;
-    const msgpack_object *stat = rpc_member(result, "stat");
-    const struct bytes data = rpc_bytes(rpc_member(result, "data"));
-
-    v->found = true;
-    v->gone = data.ptr == NULL;
-    if (v->zxid == 0) v->zxid = rpc_uint(rpc_member(stat, "mzxid"), 0);
-    v->since_ms = (int64_t) rpc_uint(rpc_member(stat, "mtime"), 0);
-    buf_clear(&v->source);
-    buf_put_bytes_raw(&v->source, data);
-}
-
-/* ERR_NO_NODE: there is none; v->found is false then. */
 static int read_version(const struct options *o, struct remote *remote, const char *path,
                         struct version *v)
 {
-    struct ask a;
-    int code;
+    const int code = fetch_node(o, remote, &v->node, "%s", path);
 
-    v->found = false;
-    ask_init(&a, o, METHOD_GET, false);
-    pack_cstr(&a.params, path);
-    a.args_count = 1;
-    code = ask_send(&a, remote, on_version, v);
-    ask_fini(&a);
+    if (v->zxid == 0) v->zxid = v->node.mzxid;
+    v->since_ms = (int64_t) v->node.mtime_ms;
     return code;
 }
 
@@ -88,7 +68,7 @@ static int find_version(const struct options *o, struct remote *remote, const ch
 
     v->zxid = zxid;
     code = read_version(o, remote, path_of_kept(o->words[0], zxid).text, v);
-    if (code != ERR_NO_NODE) return code == 0 && v->gone ? ERR_NO_NODE : code;
+    if (code != ERR_NO_NODE) return code == 0 && !v->node.has_data ? ERR_NO_NODE : code;
     code = read_current(o, remote, path, v);
     return code == 0 && v->zxid != zxid ? ERR_NO_NODE : code;
 }
@@ -122,8 +102,8 @@ int recipe_show_version(const struct options *o, struct remote *remote, const ch
     code = find_version(o, remote, path, zxid, &v);
     status = code == ERR_NO_NODE ? fail_no_version(o)
              : code != 0         ? ask_fail(o, code, remote->message)
-                                 : recipe_print_source(o, zxid, buf_bytes(&v.source));
-    buf_fini(&v.source);
+                                 : recipe_print_source(o, zxid, buf_bytes(&v.node.data));
+    buf_fini(&v.node.data);
     return status;
 }
 
@@ -132,17 +112,17 @@ int recipe_show_version(const struct options *o, struct remote *remote, const ch
 static void put_line(const struct options *o, struct buf *text, const struct version *v,
                      bool newest)
 {
-    const unsigned long long zxid = v->zxid, bytes = v->source.len;
+    const unsigned long long zxid = v->zxid, bytes = v->node.data.len;
     const struct report_time since = report_time((uint64_t)v->since_ms);
 
     if (o->json) {
         if (text->ptr[text->len - 1] == '}') buf_put_u8(text, ',');
         buf_printf(text, "{\"zxid\":%llu,\"bytes\":", zxid);
-        if (v->gone) buf_printf(text, "null,");
+        if (!v->node.has_data) buf_printf(text, "null,");
         else buf_printf(text, "%llu,", bytes);
         buf_printf(text, "\"newest\":%s,\"%s\":%lld}", newest ? "true" : "false",
                    newest ? "put_ms" : "replaced_ms", (long long) v->since_ms);
-    } else if (v->gone) {
+    } else if (!v->node.has_data) {
         buf_printf(text, "%llu removed\n", zxid);
     } else {
         buf_printf(text, "%llu %llu bytes, %s %s\n", zxid, bytes,
@@ -172,7 +152,7 @@ static int put_kept(const struct options *o, struct remote *remote, struct buf *
         if (code == ERR_NO_NODE) code = 0; /* it made room meanwhile */
     }
     buf_fini(&names);
-    buf_fini(&v.source);
+    buf_fini(&v.node.data);
     return code;
 }
 
@@ -186,14 +166,14 @@ static int history(const struct options *o, struct remote *remote, const char *p
     code = put_kept(o, remote, &text);
     const size_t kept = text.len;
     if (code == 0) code = read_current(o, remote, path, &newest);
-    if (code == 0 && !newest.gone) put_line(o, &text, &newest, true);
+    if (code == 0 && newest.node.has_data) put_line(o, &text, &newest, true);
     if (o->json) buf_printf(&text, "]}\n");
     if (code == ERR_NO_NODE && kept > (o->json ? strlen("{\"versions\":[") : 0)) code = 0;
     status = code == ERR_NO_NODE ? recipe_fail_missing(o, remote)
              : code != 0         ? ask_fail(o, code, remote->message)
                                  : report_write(o->command, buf_bytes(&text));
     buf_fini(&text);
-    buf_fini(&newest.source);
+    buf_fini(&newest.node.data);
     return status;
 }
 
@@ -224,10 +204,10 @@ static int find_newest(const struct options *o, struct remote *remote, uint64_t 
         snprintf(name, sizeof name, "%.*s", (int) one.len, (const char *) one.ptr);
         number = strtoull(name, NULL, 10);
         code = read_version(o, remote, path_of_kept(o->words[0], number).text, &v);
-        if (code == 0 && !v.gone) *zxid = number;
+        if (code == 0 && v.node.has_data) *zxid = number;
     }
     buf_fini(&names);
-    buf_fini(&v.source);
+    buf_fini(&v.node.data);
     return code;
 }
 
@@ -254,9 +234,9 @@ static int rollback(const struct options *o, struct remote *remote, const char *
     } else if (code != 0) {
         status = ask_fail(o, code, remote->message);
     } else {
-        status = recipe_store(o, remote, path, buf_bytes(&v.source));
+        status = recipe_store(o, remote, path, buf_bytes(&v.node.data));
     }
-    buf_fini(&v.source);
+    buf_fini(&v.node.data);
     return status;
 }
 

@@ -3,7 +3,6 @@
 #include "cli/common/children.h"
 #include "cli/commands.h"
 #include "cli/common/json.h"
-#include "cli/common/report.h"
 #include "cli/common/shipped.h"
 
 struct recipe_listing {
@@ -57,16 +56,11 @@ static int put_stored(struct recipe_listing *l, struct bytes name, struct buf *s
 {
     struct facts f = { 0 };
     struct buf path = { 0 };
-    struct ask a;
-    int code;
-
+    
     buf_put_bytes_raw(&path, BYTES_LIT(RECIPES_DIRECTORY "/"));
     buf_put_bytes_raw(&path, name);
-    ask_init(&a, l->o, METHOD_STAT, false);
-    pack_str(&a.params, buf_bytes(&path));
-    a.args_count = 1;
-    code = ask_send(&a, &l->remote, on_stat, &f);
-    ask_fini(&a);
+    const int code = ask_about(l->o, &l->remote, METHOD_STAT, buf_bytes(&path), on_stat, &f);
+
     buf_fini(&path);
     if (code == ERR_NO_NODE) return 0;
     if (code != 0 || f.bytes == 0) return code;
@@ -98,17 +92,13 @@ static int put_all(struct recipe_listing *l)
 int command_recipe_list(const struct options *o)
 {
     struct recipe_listing l = { .o = o };
-    int code = remote_open(&l.remote, o, 0), status;
+    int code = remote_open(&l.remote, o, 0);
 
     if (code != 0) return ask_fail(o, code, l.remote.message);
     if (o->json) buf_put_bytes_raw(&l.text, BYTES_LIT("{\"recipes\":["));
     code = shipped_ask(o, &l.remote, &l.shipped);
     if (code == 0) code = put_all(&l);
     if (o->json) buf_put_bytes_raw(&l.text, BYTES_LIT("]}\n"));
-    status = code == 0 ? report_write(o->command, buf_bytes(&l.text))
-                       : ask_fail(o, code, l.remote.message);
-    remote_close(&l.remote);
-    buf_fini(&l.text);
     buf_fini(&l.shipped);
-    return status;
+    return ask_conclude(o, &l.remote, code, &l.text);
 }

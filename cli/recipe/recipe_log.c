@@ -5,13 +5,15 @@
 
 #include "cli/commands.h"
 #include "cli/common/broadcast.h"
+#include "cli/common/fields.h"
 #include "cli/recipe/explain.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
+#include "cli/recipe/recipe.h"
 #include "core/base/escape.h"
 #include "core/client/protocol/core.h"
 
-/* Lines, each with the time by which all are put in order. */
+/* An output line, with the time by which the lines are sorted. */
 struct logged_line {
     uint64_t time_ms;
     size_t order;
@@ -20,19 +22,10 @@ struct logged_line {
 
 struct log_lines {
     const struct options *o;
-    uint64_t session; /* only of this one; 0: of all */
+    uint64_t session; /* If this is not 0, only this session is listed. */
     struct logged_line *at;
     size_t count, cap;
 };
-
-static bool is_wanted(const struct options *o, struct bytes function)
-{
-    const size_t len = o->words_count == 0 ? 0 : strlen(o->words[0]);
-
-    if (len == 0) return true;
-    return function.len >= len && memcmp(function.ptr, o->words[0], len) == 0 &&
-           (function.len == len || function.ptr[len] == '.');
-}
 
 static struct buf *line_add(struct log_lines *l, uint64_t time_ms)
 {
@@ -52,12 +45,12 @@ static int compare(const void *a, const void *b)
     return one->order < two->order ? -1 : 1;
 }
 
-/* Appends all in order and frees them. */
+/* Appends all lines in time order, and frees them. */
 static void lines_end(struct log_lines *l, struct buf *out, const char *separator)
 {
     if (l->count > 0) qsort(l->at, l->count, sizeof *l->at, compare);
     for (size_t i = 0; i < l->count; i++) {
-        if (i > 0) buf_put_bytes_raw(out, bytes_str(separator));
+        if (i > 0) buf_put_text(out, separator);
         buf_put_bytes_raw(out, buf_bytes(&l->at[i].text));
         buf_fini(&l->at[i].text);
     }
@@ -66,10 +59,10 @@ static void lines_end(struct log_lines *l, struct buf *out, const char *separato
 
 static void put_member(struct buf *out, const msgpack_object *map, const char *name)
 {
-    escape_put(out, rpc_bytes(rpc_member(map, name)));
+    escape_put(out, field_bytes(map, name));
 }
 
-/* --- what runs said --- */
+/* --- log output of runs --- */
 
 static void put_arguments(struct buf *out, const msgpack_object *args)
 {
@@ -84,45 +77,38 @@ static void put_failure(struct buf *out, const char *begin, const msgpack_object
 {
     const msgpack_object *args = rpc_member(run, "args");
 
-    buf_put_bytes_raw(out, bytes_str(begin));
-    buf_put_bytes_raw(out, BYTES_LIT(" failed: "));
-    /* The message of a call has only the name of the missing function. */
-    if (args != NULL &&
-        bytes_equal(rpc_bytes(rpc_member(run, "error")), BYTES_LIT("no_function")))
+    buf_put_text(out, begin);
+    buf_put_text(out, " failed: ");
+    /* For a no_function error, the message contains only the function's name. */
+    if (args != NULL && bytes_equal(field_bytes(run, "error"), BYTES_LIT("no_function")))
         buf_put_text(out, "no such function: ");
     put_member(out, run, "message");
-    if (rpc_bytes(rpc_member(run, "stack")).len > 0) {
-        buf_put_bytes_raw(out, BYTES_LIT("\n    at "));
+    if (field_bytes(run, "stack").len > 0) {
+        buf_put_text(out, "\n    at ");
         put_member(out, run, "stack");
     }
-    /* For a timer or a migration, `path` is a fixed text. */
-    if (bytes_begin_with(rpc_bytes(rpc_member(run, "path")), BYTES_LIT("/"))) {
-        buf_put_bytes_raw(out, BYTES_LIT("\n    for "));
+    /* For a timer or a migration, `path` is a label instead of a node's path. */
+    if (bytes_begin_with(field_bytes(run, "path"), BYTES_LIT("/"))) {
+        buf_put_text(out, "\n    for ");
         put_member(out, run, "path");
     } else if (args != NULL && args->type != MSGPACK_OBJECT_NIL) {
-        buf_put_bytes_raw(out, BYTES_LIT("\n    with "));
+        buf_put_text(out, "\n    with ");
         put_arguments(out, args);
     }
     buf_put_u8(out, '\n');
 }
 
-/* A line for each thing that was said, and some for a failure. */
+/* Appends one line for each logged message, and the details of a failure. */
 static void put_run(struct buf *out, const msgpack_object *run)
 {
-    const msgpack_object *said = rpc_member(run, "said");
-    const struct bytes function = rpc_bytes(rpc_member(run, "function"));
+    const struct bytes function = field_bytes(run, "function");
     char begin[sizeof(struct report_time) + ESCAPE_MAX];
 
-    snprintf(begin, sizeof begin, "%s %s",
-             report_time(rpc_uint(rpc_member(run, "time_ms"), 0)).text,
+    snprintf(begin, sizeof begin, "%s %s", report_time(field_uint(run, "time_ms")).text,
              escape_text(function).text);
-    for (uint32_t i = 0;
-         said != NULL && said->type == MSGPACK_OBJECT_ARRAY && i < said->via.array.size;
-         i++) {
-        const struct bytes text = rpc_bytes(&said->via.array.ptr[i]);
-
+    for (struct items each = field_items(run, "said"); items_next(&each);) {
         buf_printf(out, "%s: ", begin);
-        escape_put(out, text);
+        escape_put(out, rpc_bytes(each.item));
         buf_put_u8(out, '\n');
     }
     if (rpc_member(run, "error") != NULL) put_failure(out, begin, run);
@@ -131,25 +117,24 @@ static void put_run(struct buf *out, const msgpack_object *run)
 static void on_runs(void *ctx, const msgpack_object *result)
 {
     struct log_lines *l = ctx;
-    const msgpack_object *runs = rpc_member(result, "runs");
 
-    if (runs == NULL || runs->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < runs->via.array.size; i++) {
-        const msgpack_object *run = &runs->via.array.ptr[i];
-        const uint64_t session = rpc_uint(rpc_member(run, "session"), 0);
+    for (struct items each = field_items(result, "runs"); items_next(&each);) {
+        const msgpack_object *run = each.item;
+        const uint64_t session = field_uint(run, "session");
 
         if (l->session != 0 && l->session != session) continue;
-        if (l->session == 0 && !is_wanted(l->o, rpc_bytes(rpc_member(run, "function")))) {
+        if (l->session == 0 && !recipe_is_selected(l->o, field_bytes(run, "function"))) {
             continue;
         }
-        struct buf *out = line_add(l, rpc_uint(rpc_member(run, "time_ms"), 0));
+        struct buf *out = line_add(l, field_uint(run, "time_ms"));
 
         if (l->o->json && l->session == 0) json_from_msgpack(out, run);
         else put_run(out, run);
     }
 }
 
-/* Asks all servers, and prints the lines in their order; with -o json as {name: [...]}. */
+/* Queries all servers and prints the lines in time order. JSON output has the form {name:
+ * [...]}. */
 static int print_all(const struct options *o, enum method method, remote_result_fn fn,
                      const char *name)
 {
@@ -159,7 +144,7 @@ static int print_all(const struct options *o, enum method method, remote_result_
 
     if (o->json) buf_printf(&text, "{\"%s\":[", name);
     lines_end(&l, &text, o->json ? "," : "");
-    if (o->json) buf_put_bytes_raw(&text, BYTES_LIT("]}\n"));
+    if (o->json) buf_put_text(&text, "]}\n");
     if (status == 0) status = report_write(o->command, buf_bytes(&text));
     buf_fini(&text);
     return status;
@@ -192,28 +177,23 @@ int explain_run_logged(struct ask *a, remote_result_fn fn, void *ctx, struct buf
     return status;
 }
 
-/* --- calls that wait --- */
+/* --- waiting calls --- */
 
 static void put_call(struct buf *out, const msgpack_object *call)
 {
-    const msgpack_object *paths = rpc_member(call, "paths");
-    const uint64_t version = rpc_uint(rpc_member(call, "version"), 0);
-    const struct bytes function = rpc_bytes(rpc_member(call, "function"));
+    const uint64_t version = field_uint(call, "version");
+    const struct bytes function = field_bytes(call, "function");
 
     buf_printf(out, "%-28s since %s", escape_text(function).text,
-               report_time(rpc_uint(rpc_member(call, "since_ms"), 0)).text);
+               report_time(field_uint(call, "since_ms")).text);
     if (version != 0) {
         buf_printf(out, " on version %llu%s", (unsigned long long) version,
-                   rpc_is_true(rpc_member(call, "replaced")) ? " (replaced)" : "");
+                   field_is_true(call, "replaced") ? " (replaced)" : "");
     }
-    buf_put_bytes_raw(out, BYTES_LIT(" for"));
-    for (uint32_t i = 0;
-         paths != NULL && paths->type == MSGPACK_OBJECT_ARRAY && i < paths->via.array.size;
-         i++) {
-        const struct bytes path = rpc_bytes(&paths->via.array.ptr[i]);
-
+    buf_put_text(out, " for");
+    for (struct items each = field_items(call, "paths"); items_next(&each);) {
         buf_put_u8(out, ' ');
-        escape_put(out, path);
+        escape_put(out, rpc_bytes(each.item));
     }
     buf_put_u8(out, '\n');
 }
@@ -221,14 +201,12 @@ static void put_call(struct buf *out, const msgpack_object *call)
 static void on_calls(void *ctx, const msgpack_object *result)
 {
     struct log_lines *l = ctx;
-    const msgpack_object *calls = rpc_member(result, "calls");
 
-    if (calls == NULL || calls->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < calls->via.array.size; i++) {
-        const msgpack_object *call = &calls->via.array.ptr[i];
+    for (struct items each = field_items(result, "calls"); items_next(&each);) {
+        const msgpack_object *call = each.item;
 
-        if (!is_wanted(l->o, rpc_bytes(rpc_member(call, "function")))) continue;
-        struct buf *out = line_add(l, rpc_uint(rpc_member(call, "since_ms"), 0));
+        if (!recipe_is_selected(l->o, field_bytes(call, "function"))) continue;
+        struct buf *out = line_add(l, field_uint(call, "since_ms"));
 
         if (l->o->json) json_from_msgpack(out, call);
         else put_call(out, call);

@@ -100,6 +100,17 @@ static int write_new(const struct options *o, const char *suffix, const char *te
     return CLI_FAILED;
 }
 
+/* The name becomes a variable, which must not be a keyword or hide what the template uses. */
+static bool is_taken_in_lua(const char *name)
+{
+    static const char taken[] = " and break do else elseif end false for function goto if in local nil not or "
+                                "repeat return then true until while tonumber tostring _ENV ";
+    char word[RECIPE_NAME_BYTES_MAX + 3];
+
+    snprintf(word, sizeof word, " %s ", name);
+    return strstr(taken, word) != NULL;
+}
+
 int command_recipe_new(const struct options *o)
 {
     int status;
@@ -108,6 +119,10 @@ int command_recipe_new(const struct options *o)
         return report_usage(o->command,
                             "the name of a new recipe must start with a letter or _ and "
                             "contain only letters, digits and _, not '%s'",
+                            o->words[0]);
+    }
+    if (is_taken_in_lua(o->words[0])) {
+        return report_usage(o->command, "'%s' has a meaning in Lua: choose another name for the recipe",
                             o->words[0]);
     }
     status = write_new(o, ".lua", RECIPE);

@@ -6,6 +6,8 @@
 #include "cli/common/ask.h"
 #include "cli/commands.h"
 #include "cli/common/broadcast.h"
+#include "cli/common/fetch.h"
+#include "cli/common/fields.h"
 #include "cli/recipe/explain.h"
 #include "cli/common/json.h"
 #include "cli/recipe/recipe.h"
@@ -31,23 +33,17 @@ struct profile_of {
     size_t lines_count;
     struct recipe_text sources[SOURCES_MAX];
     size_t sources_count;
-    uint64_t fuel; /* of the whole call */
+    uint64_t fuel; /* The fuel that the whole call used. */
     char failed[300];
     bool is_denied;
-    bool told; /* by this server */
+    bool told; /* this server returned a profile */
 };
 
-/* --- what the leader tells --- */
-
-static const msgpack_object *item(const msgpack_object *list, uint32_t i)
-{
-    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return NULL;
-    return i < list->via.array.size ? &list->via.array.ptr[i] : NULL;
-}
+/* --- the leader's response --- */
 
 static void on_line(struct profile_of *p, const msgpack_object *from)
 {
-    const struct bytes place = rpc_bytes(item(from, 0));
+    const struct bytes place = rpc_bytes(array_item(from, 0));
     const uint8_t *colon = place.len == 0 ? NULL : memchr(place.ptr, ':', place.len);
     struct profile_line *l = &p->lines[p->lines_count];
 
@@ -58,9 +54,9 @@ static void on_line(struct profile_of *p, const msgpack_object *from)
     for (const uint8_t *at = colon + 1; at < place.ptr + place.len; at++) {
         l->number = 10 * l->number + (uint64_t) (*at - '0');
     }
-    l->times = rpc_uint(item(from, 1), 0);
-    l->fuel = rpc_uint(item(from, 2), 0);
-    l->ns = rpc_uint(item(from, 3), 0);
+    l->times = rpc_uint(array_item(from, 1), 0);
+    l->fuel = rpc_uint(array_item(from, 2), 0);
+    l->ns = rpc_uint(array_item(from, 3), 0);
 }
 
 static void on_explained(void *ctx, const msgpack_object *result)
@@ -68,42 +64,27 @@ static void on_explained(void *ctx, const msgpack_object *result)
     struct profile_of *p = ctx;
     const msgpack_object *e = rpc_member(result, "explained"),
                          *lines = rpc_member(e, "lines");
-    const struct bytes message = rpc_bytes(rpc_member(e, "message"));
 
     p->told = lines != NULL;
-    p->is_denied =
-        bytes_equal(rpc_bytes(rpc_member(e, "error")), BYTES_LIT("not_permitted"));
-    p->fuel = rpc_uint(rpc_member(e, "fuel"), 0);
-    snprintf(p->failed, sizeof p->failed, "%.*s", (int) message.len,
-             (const char *) message.ptr);
-    for (uint32_t i = 0; item(lines, i) != NULL; i++) on_line(p, item(lines, i));
+    p->is_denied = bytes_equal(field_bytes(e, "error"), BYTES_LIT("not_permitted"));
+    p->fuel = field_uint(e, "fuel");
+    field_copy(p->failed, sizeof p->failed, e, "message");
+    for (uint32_t i = 0; array_item(lines, i) != NULL; i++)
+        on_line(p, array_item(lines, i));
 }
 
 /* --- the text of the lines --- */
 
-static void on_data(void *ctx, const msgpack_object *result)
-{
-    const struct bytes data = rpc_bytes(rpc_member(result, "data"));
-
-    if (data.ptr != NULL) buf_put_bytes_raw(ctx, data);
-}
-
+/* Fetches the recipe's source. Ignores errors, because the profile is useful without it. */
 static void read_source(const struct options *o, struct remote *remote,
                         struct recipe_text *s)
 {
-    char path[sizeof SCRIPT_DIRECTORY + sizeof s->name + 1];
-    struct ask a;
+    const struct recipe_shipped *r = recipe_find_shipped(bytes_str(s->name));
+    struct fetched_node n = { 0 };
 
-    snprintf(path, sizeof path, SCRIPT_DIRECTORY "/%s", s->name);
-    ask_init(&a, o, METHOD_GET, false);
-    pack_cstr(&a.params, path);
-    a.args_count = 1;
-    (void) ask_send(&a, remote, on_data, &s->text); /* without it, the numbers still tell */
-    ask_fini(&a);
-    for (const struct recipe_shipped *r = RECIPES_SHIPPED;
-         s->text.len == 0 && r->name != NULL; r++) {
-        if (strcmp(r->name, s->name) == 0) buf_put(&s->text, r->source, r->len);
-    }
+    (void) fetch_node(o, remote, &n, SCRIPT_DIRECTORY "/%s", s->name);
+    s->text = n.data;
+    if (s->text.len == 0 && r != NULL) buf_put(&s->text, r->source, r->len);
 }
 
 static const struct recipe_text *source_of(const struct profile_of *p, const char *name)
@@ -125,7 +106,7 @@ static void read_sources(struct profile_of *p, struct remote *remote)
     }
 }
 
-/* Without the blanks in front. */
+/* Returns the source line without its indentation. */
 static struct bytes text_of(const struct profile_of *p, const struct profile_line *l)
 {
     const struct recipe_text *s = source_of(p, l->source);
@@ -164,11 +145,11 @@ static void put_json(const struct profile_of *p, struct buf *out)
             i == 0 ? "" : ",", l->source, (unsigned long long) l->number,
             (unsigned long long) l->times, (unsigned long long) l->fuel,
             (unsigned long long) l->ns);
-        buf_put_bytes_raw(out, BYTES_LIT("\"text\":"));
+        buf_put_text(out, "\"text\":");
         json_put_string(out, text_of(p, l));
         buf_put_u8(out, '}');
     }
-    buf_put_bytes_raw(out, BYTES_LIT("]}\n"));
+    buf_put_text(out, "]}\n");
 }
 
 static void put_plain(const struct profile_of *p, struct buf *out)
@@ -215,8 +196,7 @@ static int tell(const struct profile_of *p)
         return p->is_denied ? CLI_NOT_PERMITTED : CLI_FAILED;
     }
     (p->o->json ? put_json : put_plain)(p, &text);
-    status = report_write(p->o->command, buf_bytes(&text));
-    buf_fini(&text);
+    status = report_print(p->o->command, &text);
     if (status == 0 && p->failed[0] != '\0') {
         report_note(p->o->command, "the call would fail: %s", p->failed);
     }

@@ -5,8 +5,10 @@
 #include "cli/common/clock.h"
 #include "cli/commands.h"
 #include "cli/common/broadcast.h"
+#include "cli/common/fields.h"
 #include "cli/common/json.h"
 #include "cli/common/report.h"
+#include "cli/recipe/recipe.h"
 #include "core/base/escape.h"
 #include "core/base/errors.h"
 
@@ -30,12 +32,8 @@ struct stats {
 
 static bool is_wanted(const struct options *o, struct bytes name)
 {
-    const size_t len = o->words_count == 0 ? 0 : strlen(o->words[0]);
-
     if (name.len == 0 || name.len >= sizeof((struct function *) 0)->name) return false;
-    if (len == 0) return true;
-    return name.len >= len && memcmp(name.ptr, o->words[0], len) == 0 &&
-           (name.len == len || name.ptr[len] == '.');
+    return recipe_is_selected(o, name);
 }
 
 static struct function *function_of(struct stats *s, struct bytes name)
@@ -68,11 +66,8 @@ static void take_function(struct stats *s, const msgpack_object *from)
 
 static void on_stats(void *ctx, const msgpack_object *result)
 {
-    const msgpack_object *list = rpc_member(result, "functions");
-
-    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < list->via.array.size; i++) {
-        take_function(ctx, &list->via.array.ptr[i]);
+    for (struct items each = field_items(result, "functions"); items_next(&each);) {
+        take_function(ctx, each.item);
     }
 }
 
@@ -103,13 +98,11 @@ static void put_plain(struct buf *text, const struct function *f, uint64_t now_m
 
 static void put_json(struct buf *text, const struct function *f)
 {
-    buf_put_bytes_raw(text, BYTES_LIT("{\"name\":"));
-    json_put_string(text, bytes_str(f->name));
+    json_put_after(text, "{\"name\":", f->name);
     for (size_t i = 0; i < COUNTS; i++) {
         buf_printf(text, ",\"%s\":%llu", NAMES[i], ull(f->counts[i]));
     }
-    buf_put_bytes_raw(text, BYTES_LIT(",\"last_error\":"));
-    json_put_string(text, bytes_str(f->last_error));
+    json_put_after(text, ",\"last_error\":", f->last_error);
     buf_put_u8(text, '}');
 }
 

@@ -3,11 +3,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "cli/common/report.h"
 #include "core/base/limits.h"
 #include "core/base/os_file.h"
 #include "core/base/os_input.h"
 
-/* Appends the file; false: there is none that could be a recipe. */
+/* Appends the file's content. Returns false if it is unreadable or too large for a recipe. */
 static bool read_file(const char *path, struct buf *source)
 {
     const int fd = os_input_open(path);
@@ -28,8 +29,7 @@ static bool find(void *ctx, struct bytes name, struct bytes *source)
     while (i < l->count && !bytes_equal(bytes_str(l->at[i].name), name)) i++;
     if (i == l->count) {
         if (i == LIBRARIES_MAX || !recipe_name_is_legal(name)) return false;
-        snprintf(l->at[i].name, sizeof l->at[i].name, "%.*s", (int) name.len,
-                 (const char *) name.ptr);
+        snprintf(l->at[i].name, sizeof l->at[i].name, "%.*s", PRINTED(name));
         snprintf(path, sizeof path, "%.*s%s.lua", folder, l->file, l->at[i].name);
         if (!read_file(path, &l->at[i].source)) {
             buf_fini(&l->at[i].source);

@@ -1,12 +1,12 @@
 # shellcheck shell=bash
-# Completion of tidelock for bash: the program itself says what a word can become.
-# Use it at once by: source <(tidelock completion bash)
+# Bash completion for tidelock. The program itself computes the candidates.
+# To enable it now: source <(tidelock completion bash)
 
 _tidelock() {
     local rest=${COMP_LINE:0:COMP_POINT} part blanks front="" i line mode
     local -a words=() lines
 
-    # Bash also cuts words at ":" and "=": those between which no blank stands are one.
+    # Bash also splits words at ":" and "=". Rejoin the parts that no space separates.
     for ((i = 0; i <= COMP_CWORD; i++)); do
         blanks=${rest%%[![:space:]]*}
         rest=${rest#"$blanks"}

@@ -45,7 +45,7 @@ static enum command_line_kind kind_of(struct bytes name)
     return command_line_choice(&rest, &choice) ? COMMAND_LINE_CHOICE : COMMAND_LINE_OTHER;
 }
 
-/* Words that mean something else where they stand. */
+/* Classifies the placeholders whose meaning depends on the command. */
 static enum command_line_kind kind_in(const struct command *c, struct bytes name)
 {
     const bool recipe =
@@ -53,9 +53,11 @@ static enum command_line_kind kind_in(const struct command *c, struct bytes name
     struct bytes rest = name;
 
     if (strcmp(c->arguments, "FROM TO") == 0)
-        return COMMAND_LINE_PATH; /* of `config diff`: versions */
+        /* FROM and TO are paths in `copy`. `config diff` uses them for versions, but its usage
+         * line differs. */
+        return COMMAND_LINE_PATH;
     if (strcmp(c->name, "backup diff") == 0 && name.len == 1)
-        return COMMAND_LINE_FILE; /* A B */
+        return COMMAND_LINE_FILE; /* The arguments A and B are backup files. */
     if (recipe && bytes_equal(bytes_cut(&rest, '|'), BYTES_LIT("NAME")))
         return COMMAND_LINE_RECIPE;
     return kind_of(name);
@@ -79,7 +81,7 @@ flag_bits command_line_flags(const struct command_line_state *l)
     return GLOBAL_FLAGS | (l->command == NULL ? 0 : l->command->flags);
 }
 
-/* That of "--name" or "--name=value"; -1: there is none here. */
+/* Returns the flag that "--name" or "--name=value" names, or -1 if it is not allowed here. */
 static int find_flag(const struct command_line_state *l, const char *word)
 {
     const char *name = word + strspn(word, "-");
@@ -109,7 +111,9 @@ struct command_line_word command_line_next(const struct command_line_state *l,
                                            const char *word)
 {
     if (l->behind >= 0) {
-        /* Others than those that run a command take flags for another program there. */
+        /* If the command runs a program, the words after "--" are that program and its
+         * arguments. For other commands, they are flags for another program and are not
+         * completed. */
         const bool runs = strstr(l->command->arguments, "COMMAND") != NULL;
         const enum command_line_kind kind =
             l->behind == 0 ? COMMAND_LINE_PROGRAM : COMMAND_LINE_FILE;
@@ -128,8 +132,7 @@ struct command_line_word command_line_next(const struct command_line_state *l,
     return argument(l->command, l->position);
 }
 
-/* "help" and words that no command has stand for nothing, so that what follows has a
- * meaning. */
+/* Skips "help" and unknown words, so that a later word can still name the command. */
 static void take_name(struct command_line_state *l, const char *word)
 {
     const size_t group = l->group == NULL ? 0 : strlen(l->group), len = strlen(word);

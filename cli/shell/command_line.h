@@ -12,20 +12,20 @@
 enum command_line_kind {
     COMMAND_LINE_NONE,     /* no word belongs here */
     COMMAND_LINE_OTHER,    /* data, numbers, addresses: cannot be completed */
-    COMMAND_LINE_COMMAND,  /* a command's name, or its second half */
+    COMMAND_LINE_COMMAND,  /* the first or second word of a command's name */
     COMMAND_LINE_FLAG,     /* a flag without its value */
     COMMAND_LINE_PATH,     /* a node's path */
     COMMAND_LINE_FILE,     /* a local file or directory */
     COMMAND_LINE_RECIPE,   /* a recipe's name */
     COMMAND_LINE_FUNCTION, /* RECIPE.FUNCTION */
     COMMAND_LINE_ARGS,     /* the JSON arguments of that function */
-    COMMAND_LINE_CHOICE, /* one of the words in lower case that `name` lists: "json|plain" */
+    COMMAND_LINE_CHOICE,  /* one of the lowercase choices in `name`, such as "json|plain" */
     COMMAND_LINE_PROGRAM, /* a local program, after -- */
 };
 
 struct command_line_word {
     enum command_line_kind kind;
-    struct bytes name; /* what help calls it: "json|plain" */
+    struct bytes name; /* the word's placeholder in the help, such as "json|plain" */
     size_t front;      /* length of the prefix before the value: 8 for "--guard=/a" */
 };
 
@@ -37,12 +37,12 @@ struct command_line_state {
     size_t position;               /* words of the command so far */
     bool flags_end;                /* "--" was seen */
     int behind; /* words after the "--" of a command that accepts them; -1: none */
-    int flag;   /* it waits for its value; -1: none */
+    int flag;   /* the flag that needs a value next; -1: none */
     flag_bits given;
 };
 
 struct command_line_state line_of(const struct command_table *table);
-/* What this word would be if it came next. */
+/* Classifies `word` as the next word, without consuming it. */
 struct command_line_word command_line_next(const struct command_line_state *l,
                                            const char *word);
 void command_line_take(struct command_line_state *l, const char *word);

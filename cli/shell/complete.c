@@ -16,7 +16,7 @@ void complete_add(struct complete *c, struct bytes given, struct bytes word,
     if (!bytes_begin_with(word, given)) return;
     buf_put_bytes_raw(&c->words, word);
     buf_put_u8(&c->words, '\t');
-    buf_put_bytes_raw(&c->words, bytes_str(what));
+    buf_put_text(&c->words, what);
     buf_put_u8(&c->words, '\n');
     c->count++;
 }
@@ -81,7 +81,7 @@ static void add_choices(struct complete *c, struct bytes names, struct bytes giv
 
 /* --- from the cluster --- */
 
-/* That which the line names, with --servers and whatever else is for every command. */
+/* Parses the line's global flags, such as --servers, to find the cluster to query. */
 static bool read_options(const struct complete *c, char *const *words, struct options *o)
 {
     char *argv[GLOBALS_MAX + 8] = { "tidelock" };

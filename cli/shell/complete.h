@@ -10,8 +10,9 @@
 enum { COMPLETE_MS = 700, COMPLETE_COUNT_MAX = 1000 };
 
 enum complete_mode {
-    COMPLETE_WORDS,    /* the words found; a space follows the chosen word */
-    COMPLETE_GOES_ON,  /* the same, but the word may continue: a path, "lock." */
+    COMPLETE_WORDS, /* The shell offers `words`, and adds a space after the chosen word. */
+    /* Like COMPLETE_WORDS, but no space is added, because a path or "lock." may continue. */
+    COMPLETE_GOES_ON,
     COMPLETE_FILES,    /* the shell completes local files */
     COMPLETE_PROGRAMS, /* the shell completes local programs */
 };
@@ -22,7 +23,8 @@ struct complete {
     const struct options *o; /* connection options; NULL: use those in the line */
     /* Outputs: */
     enum complete_mode mode;
-    struct buf words; /* each "WORD\tWHAT IT IS\n"; the second half may be empty */
+    /* Each completion is a line "WORD\tDESCRIPTION\n". The description may be empty. */
+    struct buf words;
     size_t count;
 };
 
@@ -31,7 +33,7 @@ struct complete {
 void complete_line(struct complete *c, char *const *words);
 void complete_fini(struct complete *c);
 
-/* Adds a word that begins with `given`. */
+/* Adds `word` as a completion if it begins with `given`. */
 void complete_add(struct complete *c, struct bytes given, struct bytes word,
                   const char *what);
 

@@ -4,6 +4,7 @@
 
 #include "cli/common/ask.h"
 #include "cli/common/clock.h"
+#include "cli/common/fields.h"
 #include "cli/shell/complete.h"
 #include "cli/shell/path.h"
 #include "cli/common/shipped.h"
@@ -13,7 +14,7 @@
 
 enum { DESCRIPTION_BYTES_MAX = 100 };
 
-/* As ask_send(), but COMPLETE_MS is the end, whatever the servers do. */
+/* Like ask_send(), but always returns within COMPLETE_MS. */
 static bool ask(struct remote *r, struct ask *a, remote_result_fn fn, void *ctx)
 {
     struct client_request request = { .method = a->method,
@@ -35,19 +36,17 @@ static bool ask(struct remote *r, struct ask *a, remote_result_fn fn, void *ctx)
 /* --- paths --- */
 
 struct live_names {
-    struct buf all; /* as buf_put_bytes() */
+    struct buf all; /* The names, each encoded with buf_put_bytes(). */
     size_t count;
-    struct bytes given; /* what they begin with */
+    struct bytes given; /* the prefix of the names */
 };
 
 static void on_names(void *ctx, const msgpack_object *result)
 {
-    const msgpack_object *children = rpc_member(result, "children");
     struct live_names *n = ctx;
 
-    if (children == NULL || children->type != MSGPACK_OBJECT_ARRAY) return;
-    for (uint32_t i = 0; i < children->via.array.size; i++) {
-        const struct bytes name = rpc_bytes(&children->via.array.ptr[i]);
+    for (struct items each = field_items(result, "children"); items_next(&each);) {
+        const struct bytes name = rpc_bytes(each.item);
 
         if (name.len < n->given.len || memcmp(name.ptr, n->given.ptr, n->given.len) != 0)
             return;
@@ -56,19 +55,17 @@ static void on_names(void *ctx, const msgpack_object *result)
     }
 }
 
-/* The names in `folder` that begin with n->given. A page begins behind a name, so `after`
- * is the last text before it: no name of a node holds a byte 0xff. */
+/* Lists the names in `folder` that begin with n->given. The server has no prefix filter, so the
+ * listing starts after a string that sorts just before the prefix. That string is the prefix
+ * with its last byte decremented, plus 0xff, which no node name contains. */
 static bool ask_names(struct remote *r, const struct options *o, struct bytes folder,
                       struct live_names *n)
 {
     struct ask a;
 
-    ask_init(&a, o, METHOD_CHILDREN, false);
-    pack_str(&a.params, folder);
-    a.args_count = 1;
+    ask_init_with(&a, o, METHOD_CHILDREN, false, folder);
     ask_level(&a);
-    ask_option(&a, "limit");
-    pack_uint(&a.options, COMPLETE_COUNT_MAX);
+    ask_option_uint(&a, "limit", COMPLETE_COUNT_MAX);
     if (n->given.len > 0) {
         struct buf after = { 0 };
 
@@ -98,8 +95,8 @@ static void add_paths(struct complete *c, const struct live_names *n, struct byt
     }
 }
 
-/* The only node that can be meant may have children: then the word goes on, and if it is
- * whole already, it goes on with them. */
+/* Handles a single matching node. If it has children, no space is added after the word. If the
+ * user has already typed its full name, its children are offered. */
 static void go_on(struct complete *c, struct remote *r, const struct options *o,
                   struct bytes front, struct bytes given)
 {
@@ -148,18 +145,13 @@ void complete_path(struct complete *c, const struct options *o, struct bytes fro
 
 /* --- recipes --- */
 
-static bool stored(struct remote *r, const struct options *o, struct live_names *n)
-{
-    return ask_names(r, o, BYTES_LIT(RECIPES_DIRECTORY), n);
-}
-
 static void add_recipe(struct complete *c, struct bytes given, struct bytes name,
                        const char *end, const char *what)
 {
     struct buf word = { 0 };
 
     buf_put_bytes_raw(&word, name);
-    buf_put_bytes_raw(&word, bytes_str(end));
+    buf_put_text(&word, end);
     complete_add(c, given, buf_bytes(&word), what);
     buf_fini(&word);
 }
@@ -171,7 +163,7 @@ static void add_recipes(struct complete *c, const struct options *o, struct byte
     struct remote r;
 
     if (remote_open(&r, o, 0) == 0) {
-        (void) stored(&r, o, &n);
+        (void) ask_names(&r, o, BYTES_LIT(RECIPES_DIRECTORY), &n);
         remote_close(&r);
     }
     struct reader names = reader_of(buf_bytes(&n.all));
@@ -193,12 +185,10 @@ void complete_recipe(struct complete *c, const struct options *o, struct bytes g
 
 static void on_source(void *ctx, const msgpack_object *result)
 {
-    const msgpack_object *data = rpc_member(result, "data");
-
-    if (data != NULL) buf_put_bytes_raw(ctx, rpc_bytes(data));
+    buf_put_bytes_raw(ctx, field_bytes(result, "data"));
 }
 
-/* A stored source comes before a built-in one. `r` is NULL if no server responds. */
+/* A stored source takes precedence over a built-in one. `r` is NULL if no server responds. */
 static void source_of(struct remote *r, const struct options *o, struct bytes name,
                       struct buf *source)
 {
@@ -208,9 +198,7 @@ static void source_of(struct remote *r, const struct options *o, struct bytes na
     if (r != NULL) {
         buf_put_bytes_raw(&path, BYTES_LIT(RECIPES_DIRECTORY "/"));
         buf_put_bytes_raw(&path, name);
-        ask_init(&a, o, METHOD_GET, false);
-        pack_str(&a.params, buf_bytes(&path));
-        a.args_count = 1;
+        ask_init_with(&a, o, METHOD_GET, false, buf_bytes(&path));
         ask_level(&a);
         (void) ask(r, &a, on_source, source);
         buf_fini(&path);
@@ -248,7 +236,8 @@ static bool query_about(struct remote *r, const struct options *o, struct bytes 
     return ask(r, &a, on_about, about);
 }
 
-/* Without a server, or with one of release 0.2.0, the source is loaded here. */
+/* Gets the description of a recipe or function from the server. If no server responds, or it
+ * runs release 0.2.0, loads the recipe's source locally instead. */
 static bool find_about(const struct options *o, struct bytes recipe, struct bytes name,
                        struct buf *about)
 {

@@ -13,14 +13,14 @@
 #include "cli/common/tokenize.h"
 #include "lua/host/shipped.h"
 
-extern const struct recipe_shipped COMPLETION_SHIPPED[]; /* cli/shell */
+extern const struct recipe_shipped COMPLETION_SHIPPED[]; /* the scripts in cli/shell */
 
 static const char *const modes[] = { [COMPLETE_WORDS] = "words",
                                      [COMPLETE_GOES_ON] = "goes-on",
                                      [COMPLETE_FILES] = "files",
                                      [COMPLETE_PROGRAMS] = "programs" };
 
-/* Somebody is in the middle of writing a line: nothing may be printed into it. */
+/* The user is typing a command line, so error messages must not be printed into it. */
 static void be_silent(void)
 {
     const int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
@@ -30,14 +30,14 @@ static void be_silent(void)
     close(nowhere);
 }
 
-/* Bash hands over words as they are written, with their quotes. */
+/* Bash passes the words as they were typed, including their quotes. */
 static void unquote(char **words)
 {
     for (; *words != NULL; words++) {
         struct shell_words w;
 
-        (void) shell_words_split(&w, *words);      /* the last one may not be closed yet */
-        if (w.count == 1) strcpy(*words, w.at[0]); /* it is never longer */
+        (void) shell_words_split(&w, *words);      /* the last quote may still be open */
+        if (w.count == 1) strcpy(*words, w.at[0]); /* unquoting never lengthens a word */
         shell_words_free(&w);
     }
 }
@@ -52,9 +52,8 @@ static int answer(const struct options *o)
     complete_line(&c, o->rest);
     buf_printf(&text, "%s\n", modes[c.mode]);
     buf_put_bytes_raw(&text, buf_bytes(&c.words));
-    const int status = report_write(o->command, buf_bytes(&text));
+    const int status = report_print(o->command, &text);
 
-    buf_fini(&text);
     complete_fini(&c);
     return status;
 }

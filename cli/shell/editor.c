@@ -22,7 +22,7 @@ struct shell_edit {
     shell_complete_fn fn;
     void *ctx;
     bool cancelled;
-    bool has_invalid_bytes; /* in the line that is being typed */
+    bool has_invalid_bytes; /* the current line has bytes that are invalid in the locale */
     struct buf line;
 };
 
@@ -31,7 +31,7 @@ static char *prompt_of(EditLine *edit)
     struct shell_edit *e;
 
     el_get(edit, EL_CLIENTDATA, &e);
-    return (char *) (uintptr_t) e->prompt; /* it is only read */
+    return (char *) (uintptr_t) e->prompt; /* never modified */
 }
 
 /* Replaces libedit's reader, which silently drops bytes that are invalid in the locale. */
@@ -85,7 +85,7 @@ static struct bytes next_word(struct reader *r, struct bytes *what)
     return bytes_of(at, (size_t) (tab - at));
 }
 
-/* What all words begin with, whole characters only. */
+/* Returns the common prefix of all completions, without splitting a character. */
 static struct bytes common_start(const struct complete *c)
 {
     struct reader r = reader_of(buf_bytes(&c->words));
@@ -132,8 +132,8 @@ static unsigned char replace(EditLine *edit, const struct complete *c, size_t wr
     const bool grows = word.len - 1 > written;
 
     if (grows || c->count == 1) {
-        /* The line counts in characters, and we in bytes: what is written is taken away
-         * whole. */
+        /* Replaces the whole typed word. Appending only the new part would be harder, because
+         * libedit counts characters instead of bytes. */
         el_deletestr(edit, (int) written);
         el_insertstr(edit, (const char *) word.ptr);
     }
@@ -175,8 +175,8 @@ static unsigned char on_tab(EditLine *edit, int key)
 
 /* --- history --- */
 
-/* A line each, added at once, so that several shells share the file and a terminal that is
- * closed loses nothing. Data stands in it, so it is nobody else's. */
+/* Each line is appended immediately, so that several shells can share the file and a closed
+ * terminal loses nothing. The history contains data, so only its owner may read it. */
 static FILE *open_file(const struct shell_edit *e, const char *mode)
 {
     const mode_t before = umask(077);
@@ -222,7 +222,7 @@ static void load(struct shell_edit *e)
         e->file = NULL;
     }
     if (lines < 2 * HISTORY_LINES) return;
-    file = open_file(e, "we"); /* what is too old goes */
+    file = open_file(e, "we"); /* drops the oldest lines */
     for (int more = history(e->history, &event, H_LAST); file != NULL && more >= 0;
          more = history(e->history, &event, H_PREV)) {
         fprintf(file, "%s\n", event.str);
@@ -230,7 +230,7 @@ static void load(struct shell_edit *e)
     if (file != NULL) fclose(file);
 }
 
-/* --- the whole --- */
+/* --- the editor --- */
 
 struct shell_edit *shell_edit_open(const char *file, shell_complete_fn fn, void *ctx)
 {
@@ -257,8 +257,8 @@ struct shell_edit *shell_edit_open(const char *file, shell_complete_fn fn, void 
     el_set(e->edit, EL_ADDFN, "tidelock-cancel", "begin a new line", on_cancel);
     el_set(e->edit, EL_BIND, "^I", "tidelock-complete", NULL);
     el_set(e->edit, EL_BIND, "^R", "em-inc-search-prev", NULL);
-    el_source(e->edit, NULL); /* ~/.editrc: vi keys, and what else somebody likes */
-    el_set(e->edit, EL_SETTY, "-d", "-isig", NULL); /* ^C is a key */
+    el_source(e->edit, NULL);                       /* applies ~/.editrc */
+    el_set(e->edit, EL_SETTY, "-d", "-isig", NULL); /* ^C is read as a key, not a signal */
     el_set(e->edit, EL_BIND, "^C", "tidelock-cancel", NULL);
     return e;
 }
@@ -294,7 +294,7 @@ enum shell_read shell_edit_read(struct shell_edit *e, const char *prompt, const 
     buf_put(&e->line, text, strcspn(text, "\r\n"));
     buf_put_u8(&e->line, '\0');
     *line = (const char *) e->line.ptr;
-    /* As in other shells, a blank in front keeps a line out of the history. */
+    /* As in other shells, a leading space keeps a line out of the history. */
     if (**line != '\0' && **line != ' ') keep(e, *line);
     return SHELL_LINE;
 }

@@ -1,5 +1,5 @@
-# Completion of tidelock for fish: the program itself says what a word can become.
-# Use it at once by: tidelock completion fish | source
+# Fish completion for tidelock. The program itself computes the candidates.
+# To enable it now: tidelock completion fish | source
 
 function __tidelock_complete
     set -l words (commandline -opc)

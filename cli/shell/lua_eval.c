@@ -23,7 +23,8 @@ static void stop(lua_State *L, lua_Debug *ar)
     lua_error(L);
 }
 
-/* A hook may be set from a handler. Calls that wait for the cluster end by themselves. */
+/* Stops the running Lua code on ^C by installing a hook, which is safe in a signal handler.
+ * Calls that wait for the cluster do not need the hook to return. */
 static void on_interrupt(int signo)
 {
     (void) signo;
@@ -62,7 +63,7 @@ static int print_values(lua_State *L)
     return 0;
 }
 
-/* Leaves the function that runs a text: cli/shell/within.lua. */
+/* Leaves the evaluation function of cli/shell/within.lua on the stack. */
 static lua_State *open_state(const struct options *o)
 {
     const struct recipe_shipped *s = &SHELL_SHIPPED[0];

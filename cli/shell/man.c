@@ -12,19 +12,20 @@
 #include "cli/common/report.h"
 #include "core/base/errors.h"
 
-/* --- text as troff wants it --- */
+/* --- escaping for troff --- */
 
-/* A dash is a minus, so that flags can be copied; a dot or quote may not begin a line. */
+/* Writes a dash as a minus sign, so that flags can be copied. Escapes a dot or quote at the
+ * start of a line. */
 static void put_text(struct buf *out, const char *text, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
         const char c = text[i];
 
-        if (i == 0 && (c == '.' || c == '\'')) buf_put_bytes_raw(out, BYTES_LIT("\\&"));
+        if (i == 0 && (c == '.' || c == '\'')) buf_put_text(out, "\\&");
         if (c == '\\') {
-            buf_put_bytes_raw(out, BYTES_LIT("\\e"));
+            buf_put_text(out, "\\e");
         } else if (c == '-') {
-            buf_put_bytes_raw(out, BYTES_LIT("\\-"));
+            buf_put_text(out, "\\-");
         } else {
             buf_put_u8(out, (uint8_t) c);
         }
@@ -37,7 +38,7 @@ static void put_line(struct buf *out, const char *text)
     buf_put_u8(out, '\n');
 }
 
-/* Lines that begin with blanks are tables, and stay as they are. */
+/* Indented lines are tables, and keep their layout. */
 static void put_details(struct buf *out, const char *text)
 {
     bool table = false;
@@ -47,9 +48,9 @@ static void put_details(struct buf *out, const char *text)
 
         if ((*text == ' ') != table) {
             table = !table;
-            buf_put_bytes_raw(out, bytes_str(table ? ".PP\n.nf\n" : ".fi\n.PP\n"));
+            buf_put_text(out, table ? ".PP\n.nf\n" : ".fi\n.PP\n");
         } else if (len == 0 && text[1] != ' ') { /* a table starts its own paragraph */
-            buf_put_bytes_raw(out, BYTES_LIT(".PP\n"));
+            buf_put_text(out, ".PP\n");
         }
         if (len > 0) {
             put_text(out, text, len);
@@ -57,7 +58,7 @@ static void put_details(struct buf *out, const char *text)
         }
         text += len + (text[len] == '\n');
     }
-    if (table) buf_put_bytes_raw(out, BYTES_LIT(".fi\n"));
+    if (table) buf_put_text(out, ".fi\n");
 }
 
 /* "config put" -> "config-put" */
@@ -68,7 +69,7 @@ static void put_name(struct buf *out, const char *name)
 
 static void put_head(struct buf *out, const char *name, const char *summary)
 {
-    buf_put_bytes_raw(out, BYTES_LIT(".TH TIDELOCK"));
+    buf_put_text(out, ".TH TIDELOCK");
     if (name[0] != '\0') {
         buf_put_u8(out, '-');
         for (const char *c = name; *c != '\0'; c++) {
@@ -81,7 +82,7 @@ static void put_head(struct buf *out, const char *name, const char *summary)
                " 1 \"\" \"Tidelock " CLI_VERSION "\" \"Tidelock\"\n.SH NAME\ntidelock%s",
                name[0] == '\0' ? "" : "\\-");
     put_name(out, name);
-    buf_put_bytes_raw(out, BYTES_LIT(" \\- "));
+    buf_put_text(out, " \\- ");
     put_line(out, summary);
 }
 
@@ -93,13 +94,13 @@ static void put_flags(struct buf *out, const char *title, flag_bits flags)
         const struct options_flag_text f = options_flag((enum flag) i);
 
         if ((flags & ((flag_bits) 1 << i)) == 0) continue;
-        buf_put_bytes_raw(out, BYTES_LIT(".TP\n\\fB\\-\\-"));
+        buf_put_text(out, ".TP\n\\fB\\-\\-");
         put_text(out, f.name, strlen(f.name));
-        buf_put_bytes_raw(out, BYTES_LIT("\\fR"));
+        buf_put_text(out, "\\fR");
         if (f.value != NULL) {
-            buf_put_bytes_raw(out, BYTES_LIT(" \\fI"));
+            buf_put_text(out, " \\fI");
             put_text(out, f.value, strlen(f.value));
-            buf_put_bytes_raw(out, BYTES_LIT("\\fR"));
+            buf_put_text(out, "\\fR");
         }
         buf_put_u8(out, '\n');
         put_line(out, f.help);
@@ -111,61 +112,58 @@ static void put_flags(struct buf *out, const char *title, flag_bits flags)
 static void put_command(struct buf *out, const struct command *c)
 {
     put_head(out, c->name, c->summary);
-    buf_put_bytes_raw(out, BYTES_LIT(".SH SYNOPSIS\n\\fBtidelock "));
+    buf_put_text(out, ".SH SYNOPSIS\n\\fBtidelock ");
     put_text(out, c->name, strlen(c->name));
-    buf_put_bytes_raw(
-        out, bytes_str(c->arguments[0] == '\0' ? "\\fR [flags]" : "\\fR [flags] "));
+    buf_put_text(out, c->arguments[0] == '\0' ? "\\fR [flags]" : "\\fR [flags] ");
     put_line(out, c->arguments);
     if (c->details[0] != '\0') {
-        buf_put_bytes_raw(out, BYTES_LIT(".SH DESCRIPTION\n"));
+        buf_put_text(out, ".SH DESCRIPTION\n");
         put_details(out, c->details);
     }
     put_flags(out, "FLAGS", c->flags);
     put_flags(out, "GLOBAL FLAGS", GLOBAL_FLAGS);
-    buf_put_bytes_raw(out, BYTES_LIT(".SH SEE ALSO\n.BR tidelock (1)\n"));
+    buf_put_text(out, ".SH SEE ALSO\n.BR tidelock (1)\n");
 }
 
 static void put_overview(struct buf *out, const struct command_table *table)
 {
     put_head(out, "", "locks, elections, configuration and recipes on a Tidelock cluster");
-    buf_put_bytes_raw(
-        out, BYTES_LIT(".SH SYNOPSIS\n"
-                       "\\fBtidelock\\fR COMMAND [flags] [arguments]\n"
-                       ".SH DESCRIPTION\n"
-                       "Each command has its own manual page, such as\n"
-                       ".BR tidelock\\-config\\-put (1).\n"
-                       "\\fBtidelock COMMAND \\-\\-help\\fR prints the same text.\n"
-                       ".SH COMMANDS\n"));
+    buf_put_text(out, ".SH SYNOPSIS\n"
+                      "\\fBtidelock\\fR COMMAND [flags] [arguments]\n"
+                      ".SH DESCRIPTION\n"
+                      "Each command has its own manual page, such as\n"
+                      ".BR tidelock\\-config\\-put (1).\n"
+                      "\\fBtidelock COMMAND \\-\\-help\\fR prints the same text.\n"
+                      ".SH COMMANDS\n");
     for (size_t i = 0; i < table->count; i++) {
-        buf_put_bytes_raw(out, BYTES_LIT(".TP\n\\fB"));
+        buf_put_text(out, ".TP\n\\fB");
         put_text(out, table->commands[i].name, strlen(table->commands[i].name));
-        buf_put_bytes_raw(out, BYTES_LIT("\\fR\n"));
+        buf_put_text(out, "\\fR\n");
         put_line(out, table->commands[i].summary);
     }
     put_flags(out, "GLOBAL FLAGS", GLOBAL_FLAGS);
-    buf_put_bytes_raw(
-        out, BYTES_LIT(".SH EXIT STATUS\n"
-                       "0 success, 1 failure, 2 usage error, 3 no server is reachable or "
-                       "the outcome of a write is unknown, 4 not found, 5 conflict, 6 "
-                       "permission denied, 7 no quorum.\n"
-                       ".SH ENVIRONMENT\n"
-                       ".TP\n"
-                       ".B TIDELOCK_SERVERS\n"
-                       "The server list (host:port,host:port) to use if "
-                       "\\fB\\-\\-servers\\fR is not given.\n"
-                       ".SH SEE ALSO\n"
-                       ".BR tidelockd (8)\n"));
+    buf_put_text(out, ".SH EXIT STATUS\n"
+                      "0 success, 1 failure, 2 usage error, 3 no server is reachable or "
+                      "the outcome of a write is unknown, 4 not found, 5 conflict, 6 "
+                      "permission denied, 7 no quorum.\n"
+                      ".SH ENVIRONMENT\n"
+                      ".TP\n"
+                      ".B TIDELOCK_SERVERS\n"
+                      "The server list (host:port,host:port) to use if "
+                      "\\fB\\-\\-servers\\fR is not given.\n"
+                      ".SH SEE ALSO\n"
+                      ".BR tidelockd (8)\n");
 }
 
-/* --- where they go --- */
+/* --- writing the files --- */
 
 static int write_page(const struct options *o, const char *folder, const char *name,
                       const struct buf *page)
 {
     struct buf path = { 0 };
 
-    buf_put_bytes_raw(&path, bytes_str(folder));
-    buf_put_bytes_raw(&path, bytes_str(name[0] == '\0' ? "/tidelock" : "/tidelock-"));
+    buf_put_text(&path, folder);
+    buf_put_text(&path, name[0] == '\0' ? "/tidelock" : "/tidelock-");
     put_name(&path, name);
     buf_put(&path, ".1", 3);
     FILE *file = fopen((const char *) path.ptr, "we");
@@ -215,7 +213,6 @@ static const struct command *find(const struct options *o)
 int command_man(const struct options *o)
 {
     struct buf page = { 0 };
-    int status;
 
     if (options_given(o, FLAG_MAN_DIR)) return write_all(o, o->text[FLAG_MAN_DIR]);
     if (o->words_count == 0) {
@@ -226,7 +223,5 @@ int command_man(const struct options *o)
         if (c == NULL) return CLI_USAGE;
         put_command(&page, c);
     }
-    status = report_write(o->command, buf_bytes(&page));
-    buf_fini(&page);
-    return status;
+    return report_print(o->command, &page);
 }

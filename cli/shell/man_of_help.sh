@@ -1,5 +1,5 @@
 #!/bin/sh
-# man_of_help.sh PROGRAM -- the manual page tidelockd(8), made of what `tidelockd --help` says.
+# man_of_help.sh PROGRAM -- generates the manual page tidelockd(8) from `tidelockd --help`.
 set -eu
 "$1" --help | awk '
     function text(line) { gsub(/\\/, "\\e", line); gsub(/-/, "\\-", line); sub(/^[.]/, "\\\\\\&.", line); return line }

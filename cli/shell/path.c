@@ -7,7 +7,7 @@ static void up(char *path, size_t *len)
     path[*len] = '\0';
 }
 
-/* Appends "/part"; "." and ".." as everywhere. */
+/* Appends "/part", and resolves "." and "..". */
 static bool enter(char *path, size_t *len, struct bytes part)
 {
     if (part.len == 0 || bytes_equal(part, BYTES_LIT("."))) return true;

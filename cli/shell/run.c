@@ -25,9 +25,9 @@ static bool is_one_of(const char *word, const char *const *words)
     return *words != NULL;
 }
 
-/* Below where one stands; NULL: it stays as it is. create --sequential means something by a
- * slash at the end. What is too long is passed on, for the command tells what the limit is.
- */
+/* Resolves a path argument against `folder`, or returns NULL to leave the word unchanged. A
+ * trailing slash is kept for `create --sequential`. A path that is too long is passed on, so
+ * that the command reports the limit. */
 static char *absolute(const char *folder, const struct command_line_state *l,
                       const char *word)
 {
@@ -40,7 +40,7 @@ static char *absolute(const char *folder, const struct command_line_state *l,
     if (w.kind != COMMAND_LINE_PATH || len == 0) return NULL;
     buf_put(&text, word, w.front);
     if (shell_path(folder, bytes_str(path), whole)) {
-        buf_put_bytes_raw(&text, bytes_str(whole));
+        buf_put_text(&text, whole);
     } else {
         buf_printf(&text, "/%s", path);
     }
@@ -51,7 +51,8 @@ static char *absolute(const char *folder, const struct command_line_state *l,
     return (char *) text.ptr;
 }
 
-/* Words of `txn` are commands in turn. Its check and absent take what delete takes. */
+/* Each argument of `txn` is itself a command. `check` and `absent` take the same arguments as
+ * `delete`. */
 static char *absolute_op(const struct options *o, const char *folder, const char *op)
 {
     struct command_line_state l = line_of(o->table);
@@ -82,11 +83,12 @@ static int wait_for(pid_t pid)
         if (errno != EINTR) return CLI_FAILED;
     }
     if (!WIFSIGNALED(status)) return WEXITSTATUS(status);
-    if (WTERMSIG(status) == SIGINT) putchar('\n'); /* behind the terminal's ^C */
+    /* Ends the line on which the terminal has echoed ^C. */
+    if (WTERMSIG(status) == SIGINT) putchar('\n');
     return 128 + WTERMSIG(status);
 }
 
-/* The terminal sends its ^C to all of us; it is meant for the command. */
+/* The terminal sends ^C to the whole process group, but only the command should react. */
 static int run(char **argv, const posix_spawn_file_actions_t *files)
 {
     struct sigaction ignored = { .sa_handler = SIG_IGN }, before[2];
@@ -97,7 +99,7 @@ static int run(char **argv, const posix_spawn_file_actions_t *files)
     sigemptyset(&ours);
     sigaddset(&ours, SIGINT);
     sigaddset(&ours, SIGQUIT);
-    sigaddset(&ours, SIGPIPE); /* which tidelock itself ignores */
+    sigaddset(&ours, SIGPIPE); /* SIGPIPE is reset too, because tidelock ignores it. */
     posix_spawnattr_init(&how);
     posix_spawnattr_setsigdefault(&how, &ours);
     posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGDEF);
@@ -113,8 +115,8 @@ static int run(char **argv, const posix_spawn_file_actions_t *files)
     return status;
 }
 
-/* In a script, standard input is /dev/null. That suits the programs that a command starts, but
- * `set PATH -` must fail instead of storing an empty value. */
+/* Runs a command. In a script, standard input is made unreadable, so that `set PATH -` fails
+ * instead of storing an empty value. Commands that start programs keep a readable /dev/null. */
 static int run_with_input(char **argv, const struct command_line_state *l)
 {
     const bool starts_programs =
@@ -132,7 +134,7 @@ static int run_with_input(char **argv, const struct command_line_state *l)
     return status;
 }
 
-/* "--servers=..." and whatever else the shell was given for every command. */
+/* Passes on the shell's global flags, such as "--servers=...". */
 static size_t put_globals(const struct options *o, char **argv)
 {
     size_t count = 0;
@@ -172,7 +174,7 @@ int shell_run(const struct options *o, const char *folder, char **words, size_t 
     }
     if (l.command != NULL && l.position == 0 && l.flag < 0 &&
         is_one_of(l.command->name, looks) && (l.given & FLAG_BIT(HELP)) == 0) {
-        argv[n++] = (char *) (uintptr_t) folder; /* it is only read */
+        argv[n++] = (char *) (uintptr_t) folder; /* never modified */
     }
     const int status = run_with_input(argv, &l);
 

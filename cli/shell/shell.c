@@ -24,13 +24,15 @@
 #include "core/base/os_input.h"
 #include "core/base/text.h"
 
-enum { STATEMENT_BYTES_MAX = 8 << 20 }; /* the largest value, with every byte escaped */
+enum {
+    STATEMENT_BYTES_MAX = 8 << 20
+}; /* fits the largest node value, even fully escaped */
 
 struct shell {
     const struct options *o;
     char folder[SHELL_PATH_MAX];
     struct lua_State *lua;
-    struct buf text; /* Lua that goes on in the next line; or empty */
+    struct buf text; /* an incomplete Lua statement, or empty */
     bool in_lua;     /* lines are Lua until the end of input */
     bool ends;
     int status;      /* of the last command */
@@ -48,7 +50,7 @@ static const struct {
 };
 enum { BUILTINS = sizeof builtins / sizeof builtins[0] };
 
-/* --- what the shell does itself --- */
+/* --- built-in commands --- */
 
 static int change_folder(struct shell *s, const char *word)
 {
@@ -64,9 +66,7 @@ static int change_folder(struct shell *s, const char *word)
     o.command = "cd";
     o.words[0] = path;
     o.words_count = 1;
-    ask_init(&a, &o, METHOD_STAT, false);
-    pack_cstr(&a.params, path);
-    a.args_count = 1;
+    ask_init_with(&a, &o, METHOD_STAT, false, bytes_str(path));
     status = ask_run(&a, NULL, NULL, &none);
     ask_fini(&a);
     if (status == CLI_OK) strcpy(s->folder, path);
@@ -106,7 +106,7 @@ static int leave_with(struct shell *s, char **words, size_t count)
     return CLI_OK;
 }
 
-/* False: it is none of the shell's own. */
+/* Returns false if the command is not built into the shell. */
 static bool run_builtin(struct shell *s, char **words, size_t count)
 {
     if (strcmp(words[0], "cd") == 0) {
@@ -136,7 +136,7 @@ static void run_lua(struct shell *s, const char *line)
 {
     bool failed;
 
-    buf_put_bytes_raw(&s->text, bytes_str(line));
+    buf_put_text(&s->text, line);
     buf_put_u8(&s->text, '\0');
     if (shell_lua_run(&s->lua, s->o, (const char *) s->text.ptr, &failed)) {
         s->status = failed ? CLI_FAILED : CLI_OK;
@@ -146,7 +146,8 @@ static void run_lua(struct shell *s, const char *line)
     }
 }
 
-/* "lua" is followed by Lua, which has quotes of its own. */
+/* Returns the text after the word "lua", or NULL. It is not split, because Lua has its own
+ * quoting. */
 static const char *lua_of(const char *line)
 {
     line += strspn(line, " \t");
@@ -204,7 +205,7 @@ static void complete(void *ctx, const char *line, struct complete *c, size_t *st
     shell_words_free(&w);
 }
 
-/* NULL: there is none, or none is wanted. */
+/* Returns NULL if there is no history file, or the user has disabled it. */
 static char *history_file(void)
 {
     const char *named = getenv("TIDELOCK_HISTORY"), *home = getenv("HOME");
@@ -221,7 +222,7 @@ static void put_prompt(const struct shell *s, struct buf *prompt)
 {
     buf_clear(prompt);
     if (s->text.len > 0) {
-        buf_put_bytes_raw(prompt, BYTES_LIT("  >> "));
+        buf_put_text(prompt, "  >> ");
     } else {
         escape_put(prompt, bytes_str(s->in_lua ? "lua" : s->folder));
         buf_put_text(prompt, "> ");
@@ -229,7 +230,8 @@ static void put_prompt(const struct shell *s, struct buf *prompt)
     buf_put_u8(prompt, '\0');
 }
 
-/* ^C and ^D leave what was begun first. */
+/* Handles ^C and ^D. Both discard an unfinished Lua statement. If there is none, ^D leaves Lua
+ * mode, or exits the shell when not in Lua mode. */
 static void leave(struct shell *s, enum shell_read read)
 {
     const bool inside = s->in_lua || s->text.len > 0;
@@ -262,10 +264,9 @@ static int talk(struct shell *s)
     e = shell_edit_open(file, complete, s);
     if (e == NULL) {
         free(file);
-        return report_note(
-                   "shell",
-                   "this terminal is not supported; check the TERM environment variable"),
-               CLI_FAILED;
+        report_note("shell",
+                    "this terminal is not supported; check the TERM environment variable");
+        return CLI_FAILED;
     }
     while (!s->ends) {
         put_prompt(s, &prompt);
@@ -297,8 +298,8 @@ static int report_input(const struct os_input *in)
                         STATEMENT_BYTES_MAX);
 }
 
-/* Later commands usually depend on earlier ones: after a failed `cd`, they would work on other
- * nodes. */
+/* Stops at the first failure, because later commands usually depend on earlier ones. After a
+ * failed `cd`, they would change the wrong nodes. */
 static int run_lines(struct shell *s, struct os_input *in)
 {
     struct buf line = { 0 };
@@ -321,8 +322,8 @@ static int run_lines(struct shell *s, struct os_input *in)
     return report_usage("lua", "the input ends in the middle of a statement");
 }
 
-/* The script moves to another descriptor, so that no command can consume part of it. It may be
- * endless, as each statement runs and is forgotten. */
+/* The script is read from another descriptor, so that no command can consume part of it. Its
+ * size is not limited, because each statement is discarded after it has run. */
 static int run_script(struct shell *s)
 {
     const int fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);

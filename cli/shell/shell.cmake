@@ -1,5 +1,5 @@
-# What `tidelock shell` and completion need beside their sources: libedit, the client module for
-# Lua, and the texts of this folder, which are compiled in as the recipes are.
+# The dependencies of `tidelock shell` and completion: libedit, the Lua client module, and the
+# scripts in this directory, which are compiled in like the recipes.
 pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
 target_link_libraries(tl_cli PUBLIC PkgConfig::EDIT)
 target_sources(tidelock PRIVATE $<TARGET_OBJECTS:tidelock-lua>)
@@ -18,7 +18,7 @@ endfunction()
 tidelock_shell_texts(COMPLETION_SHIPPED bash.sh zsh.zsh fish.fish)
 tidelock_shell_texts(SHELL_SHIPPED within.lua)
 
-# Manual pages say what the programs say of themselves.
+# Manual pages are generated from the programs' help texts.
 add_custom_command(
   OUTPUT ${CMAKE_BINARY_DIR}/man/man1/tidelock.1 ${CMAKE_BINARY_DIR}/man/man8/tidelockd.8
   COMMAND ${CMAKE_COMMAND} -E make_directory ${CMAKE_BINARY_DIR}/man/man8

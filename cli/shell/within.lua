@@ -1,5 +1,5 @@
--- within.lua -- what `tidelock shell` does with a text in Lua. Returns a function that runs it,
--- prints its values, and returns false when the text goes on in the next line.
+-- within.lua -- evaluates Lua in `tidelock shell`. Returns a function that runs a text and prints
+-- its values, or returns false if the text continues on the next line.
 
 local tidelock <const>, servers <const>, write <const> = require "tidelock", ...
 local DEPTH <const> = 5
@@ -36,7 +36,7 @@ local function show(...)
     if #parts > 0 then write(table.concat(parts, "\t") .. "\n") end
 end
 
--- The connection is made when somebody uses it.
+-- Connects when `c` is first used.
 setmetatable(_G, { __index = function(_, name)
     if name ~= "c" then return nil end
     local c <const> = assert(tidelock.connect { servers = servers, session = true })

@@ -1,6 +1,6 @@
 #compdef tidelock
-# Completion of tidelock for zsh: the program itself says what a word can become.
-# Use it at once, behind compinit, by: source <(tidelock completion zsh)
+# Zsh completion for tidelock. The program itself computes the candidates.
+# To enable it now, after compinit: source <(tidelock completion zsh)
 
 _tidelock() {
     local -a lines found shown

@@ -15,6 +15,7 @@
 #include "core/server/recover.h"
 #include "core/server/restore.h"
 #include "core/server/server.h"
+#include "core/server/set_aside_command.h"
 
 enum { EXIT_USAGE = 2 };
 
@@ -43,6 +44,8 @@ static int help(void)
         "       tidelockd restore --from FILE --data DIR [flags]\n"
         "                                       create a cluster from a backup (tidelock "
         "backup save)\n"
+        "       tidelockd set-aside --data DIR|--config FILE\n"
+        "                                       move a stopped server's data to a subdirectory\n"
         "       tidelockd log dump DIR          print the log in a data directory\n"
         "       tidelockd log verify DIR        check the log without printing it\n"
         "       tidelockd --print-protocol | --print-metrics | --version | --help\n"
@@ -134,10 +137,10 @@ static int recover_usage(void)
             "  1. Choose ONE surviving server: the one that has applied the most log entries\n"
             "     (see tidelock status or tidelockd log dump).\n"
             "  2. Run the command on that server only.\n"
-            "  3. Keep all other servers stopped until they rejoin with empty data\n"
-            "     directories.\n"
+            "  3. Keep all other servers stopped until you have run tidelockd set-aside there.\n"
             "--from COPY copies the directory COPY into DIR; the old contents are moved aside.\n"
-            "--config FILE reads the server's settings from FILE.\n");
+            "--config FILE reads the server's settings from FILE.\n"
+            "--force-new-cluster lets the server start although it finds another cluster.\n");
     return EXIT_USAGE;
 }
 
@@ -185,6 +188,8 @@ static int recover_command(int argc, char **argv)
 
         if (strcmp(argv[i], "--i-lost-the-majority") == 0) {
             sure = true;
+        } else if (strcmp(argv[i], "--force-new-cluster") == 0) {
+            ask.forces = true;
         } else if (value != NULL && i + 1 < argc) {
             *value = argv[++i];
         } else {
@@ -225,6 +230,7 @@ int main(int argc, char **argv)
     if (strcmp(first, "log") == 0) return log_command(argc, argv);
     if (strcmp(first, "recover") == 0) return recover_command(argc, argv);
     if (strcmp(first, "restore") == 0) return restore_command(argc, argv);
+    if (strcmp(first, "set-aside") == 0) return set_aside_command(argc, argv);
     if (strcmp(first, "--help") == 0 || strcmp(first, "-h") == 0) return help();
     if (strcmp(first, "--print-protocol") == 0) return print_protocol();
     if (strcmp(first, "--print-metrics") == 0) return print_metrics();

@@ -64,6 +64,10 @@ func (a *access) readFile(path string) ([]*pem.Block, error) {
 	if err != nil {
 		return nil, errors.Unwrap(err)
 	}
+	return a.parseContent(content)
+}
+
+func (a *access) parseContent(content []byte) ([]*pem.Block, error) {
 	if err := checkEncoding(content); err != nil {
 		return nil, err
 	}

@@ -19,61 +19,82 @@ const holdRefreshShare = 20
 // acquire calls a function that returns a grant. It returns no grant if the function returns nil.
 // If the grant was deleted before the caller could get it, acquire fails with ErrLockLost.
 func (c *Client) acquire(ctx context.Context, function string, args Map, with []Option) (*Grant, Map, error) {
-	r, err := newCall(function, args, with)
+	r, err := newCall(function, args, c.options(with))
 	if err != nil {
 		return nil, nil, err
 	}
+	return c.acquireAt(ctx, r, r.path, asDuration(args["lease"]))
+}
+
+func (c *Client) acquireAt(ctx context.Context, r *request, path string, lease time.Duration) (g *Grant, _ Map, err error) {
+	r.adopts, r.lockPath = true, path
+	watch := c.measure(ctx, MeasuredWait, r.function, path)
+	defer func() { watch.stopWait(g, err) }()
 	began := time.Now()
 	result, err := c.do(ctx, r)
 	value := asMap(result["value"])
 	if err != nil || value == nil {
 		return nil, nil, err
 	}
-	g, err := r.adoptGrant(ctx, began)
-	return g, value, err
+	g, err = r.adoptGrant(ctx, began, lease)
+	return g, value, r.explain(err)
 }
 
-// adoptGrant returns the grant in the result of a call that started at began.
-func (r *request) adoptGrant(ctx context.Context, began time.Time) (*Grant, error) {
-	value := asMap(r.result["value"])
-	g, err := r.session.newGrant(value, releaseFunctions[r.function])
-	if err == nil && value["remaining"] != nil {
-		err = g.limit(ctx, began, asDuration(value["remaining"]))
+// adoptGrant returns the grant in the result of a call that started at began, or gives it back.
+func (r *request) adoptGrant(ctx context.Context, began time.Time, lease time.Duration) (*Grant, error) {
+	s, value := r.session, asMap(r.result["value"])
+	g, err := s.newGrant(value, releaseFunctions[r.function], lease)
+	if err == nil && (value["remaining"] != nil || lease != 0) {
+		err = g.limit(ctx, began, asDuration(value["remaining"])+lease)
 	}
 	if err == nil && time.Since(began) > confirmAfter {
 		err = g.confirm(ctx, r)
 	}
+	s.client.mu.Lock()
+	defer s.client.mu.Unlock()
+	if err == nil && !g.held() {
+		if err = g.err; err == nil || Name(err) == "no_node" {
+			err = g.lost(g.deleted())
+		}
+	}
+	if r.member != "" {
+		s.endJoin(r, value, err == nil)
+	}
 	if err != nil {
+		if g != nil {
+			g.end(nil)
+		}
+		s.undo(r, value)
 		return nil, err
 	}
-	g.delivered = true
+	g.hold = s.client.measure(ctx, MeasuredHold, r.function, r.lockPath)
 	return g, nil
 }
 
 func asDuration(ms any) time.Duration { return time.Duration(asInt(ms)) * time.Millisecond }
 
-// limit starts the local deadline of a maximum hold time. The remaining time counts from when the
-// call was sent, so after a wait it is read again.
+// limit starts the local deadline of a maximum hold time or a lease. The remaining time counts from
+// when the call was sent, so after a wait the hold time is read again, and the lease is restarted.
 func (g *Grant) limit(ctx context.Context, sent time.Time, remaining time.Duration) error {
 	c := g.session.client
 	if time.Since(sent) > remaining/holdRefreshShare {
+		if g.lease != 0 {
+			return g.extend(ctx, Wait(cleanupTimeout))
+		}
 		sent = time.Now()
-		current, err := c.call(ctx, "lock.remaining", Map{"path": g.Path, "token": g.Token}, []Option{Wait(cleanupTimeout)})
+		current, err := c.call(ctx, "lock.remaining", Map{"path": g.node, "token": g.Token}, []Option{Wait(cleanupTimeout)})
 		if err != nil {
-			g.startRelease(g.releaseFunction)
 			return err
 		}
 		remaining = asDuration(current["remaining"])
 	}
 	c.mu.Lock()
-	if g.deadline = sent.Add(remaining); !g.ended {
-		g.timer = c.after(time.Until(g.deadline), g.checkDeadline)
-	}
-	c.mu.Unlock()
-	return g.requireHeld()
+	defer c.mu.Unlock()
+	g.setDeadline(sent.Add(remaining))
+	return nil
 }
 
-func (s *Session) newGrant(value Map, releaseFunction string) (*Grant, error) {
+func (s *Session) newGrant(value Map, releaseFunction string, lease time.Duration) (*Grant, error) {
 	c := s.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -84,16 +105,17 @@ func (s *Session) newGrant(value Map, releaseFunction string) (*Grant, error) {
 		return nil, c.closed
 	}
 	g := &Grant{
-		Path: asString(value["path"]), Token: asInt(value["token"]),
-		session: s, releaseFunction: releaseFunction, confirmed: make(chan struct{}),
+		Path: c.localPath(asString(value["path"])), node: asString(value["path"]), Token: asInt(value["token"]),
+		session: s, releaseFunction: releaseFunction, lease: lease,
+		confirmed: make(chan struct{}), unconfirmed: map[string]bool{},
 	}
 	g.ctx, g.cancel = context.WithCancel(context.WithValue(context.Background(), ownContext{g}, true))
 	if g.paths = asList(value["paths"]); g.paths == nil {
-		g.paths = []any{g.Path}
+		g.paths = []any{g.node}
 	}
 	for _, path := range g.paths {
 		key := grantKey{asString(path), g.Token}
-		s.grants[key] = append(s.grants[key], g)
+		s.grants[key], g.unconfirmed[key.path] = append(s.grants[key], g), true
 	}
 	if s.unchecked = append(s.unchecked, g); len(s.unchecked) == 1 {
 		c.after(checkDelay, s.checkNewGrants)
@@ -121,25 +143,11 @@ func (g *Grant) confirm(ctx context.Context, acquisition *request) error {
 	case <-g.confirmed:
 	case <-g.ctx.Done():
 	case <-ctx.Done():
-		g.startRelease(g.releaseFunction)
 		return ctx.Err()
 	case <-overdue:
-		g.startRelease(g.releaseFunction)
 		return errOverdue()
 	}
-	return g.requireHeld()
-}
-
-// requireHeld releases a new grant and returns the reason if it is no longer held.
-func (g *Grant) requireHeld() error {
-	if g.Held() {
-		return nil
-	}
-	g.startRelease(g.releaseFunction)
-	if err := g.interruption(); err != nil && Name(err) != "no_node" {
-		return err
-	}
-	return g.lost(g.deleted())
+	return nil
 }
 
 // waitFor acquires a grant, and waits again if the grant is lost before the caller gets it.

@@ -2,7 +2,9 @@ package tidelock
 
 import (
 	"container/list"
+	"fmt"
 	"reflect"
+	"strings"
 )
 
 // A session can have 4,096 waiting calls. The server rejects a further call with busy, and all
@@ -11,6 +13,8 @@ import (
 const (
 	waitingCallsShared = 3072 // above this number, a path may have only one waiting call
 	waitingCallsMax    = 4000
+
+	reentrantLane = "reentrant " // a re-entrant call must not queue behind those that wait for its lock
 )
 
 // admission limits the calls that wait in the built-in recipes. Its lanes keep a crowded path from
@@ -23,20 +27,13 @@ type admission struct {
 
 // lane holds the calls for one path in order of arrival.
 type lane struct {
-	admitted int
-	queue    list.List
-	starved  bool
+	admitted  int
+	queue     list.List
+	starved   bool
+	reentrant bool // one call is always admitted, because the session may hold the lock
 }
 
-// describeCall returns the path of a call, and whether the call may wait in a first-come,
-// first-served queue.
-func describeCall(function string, args any) (path string, contends bool) {
-	switch function {
-	case "lock.acquire", "rwlock.read", "rwlock.write", "semaphore.acquire", "election.campaign",
-		"queue.take", "queue.claim", "id.lease":
-	default:
-		return "", false
-	}
+func argumentsOf(args any) Map {
 	entries := asMap(args)
 	if v := reflect.ValueOf(args); entries == nil && v.Kind() == reflect.Map {
 		entries = Map{} // another map type, such as map[string]string
@@ -44,22 +41,42 @@ func describeCall(function string, args any) (path string, contends bool) {
 			entries[entry.Key().String()] = entry.Value().Interface()
 		}
 	}
-	return asString(entries["path"]), entries["try"] != true && entries["reentrant"] != true
+	return entries
+}
+
+// laneOf returns the name of the lane of a call that may wait in a first-come, first-served queue,
+// and otherwise "".
+func laneOf(function string, args Map) string {
+	switch function {
+	case "lock.acquire", "lock.acquire_all", "rwlock.read", "rwlock.write", "semaphore.acquire",
+		"election.campaign", "queue.take", "queue.claim", "id.lease":
+	default:
+		return ""
+	}
+	switch {
+	case args["try"] == true:
+		return ""
+	case args["reentrant"] == true:
+		return reentrantLane + function + asString(args["path"])
+	case function == "lock.acquire_all":
+		return fmt.Sprint(args["paths"])
+	}
+	return asString(args["path"])
 }
 
 func (s *Session) admit(r *request) {
 	a := &s.admission
-	if !r.contends {
+	if r.laneName == "" {
 		r.enqueue(&s.unsent)
 		return
 	}
 	if a.lanes == nil {
 		a.lanes = map[string]*lane{}
 	}
-	if a.lanes[r.path] == nil {
-		a.lanes[r.path] = &lane{}
+	if a.lanes[r.laneName] == nil {
+		a.lanes[r.laneName] = &lane{reentrant: strings.HasPrefix(r.laneName, reentrantLane)}
 	}
-	r.lane = a.lanes[r.path]
+	r.lane = a.lanes[r.laneName]
 	r.enqueue(&r.lane.queue)
 	s.advance(r.lane)
 }
@@ -68,7 +85,7 @@ func (s *Session) admit(r *request) {
 func (s *Session) advance(l *lane) {
 	a := &s.admission
 	for l.queue.Len() > 0 &&
-		(a.admitted < waitingCallsShared || l.admitted == 0 && a.admitted < waitingCallsMax) {
+		(a.admitted < waitingCallsShared || l.admitted == 0 && (a.admitted < waitingCallsMax || l.reentrant)) {
 		r := front(&l.queue)
 		r.dequeue()
 		r.enqueue(&s.unsent)
@@ -96,7 +113,7 @@ func (s *Session) leaveLane(r *request) {
 	}
 	s.advance(r.lane)
 	if r.lane.admitted == 0 && r.lane.queue.Len() == 0 {
-		delete(a.lanes, r.path)
+		delete(a.lanes, r.laneName)
 	}
 }
 

@@ -36,3 +36,15 @@ func TestQueuedCallsAreAdmittedInOrderWithinTheLimit(t *testing.T) {
 		t.Fatalf("%d of %d calls were admitted; %d lanes remain", finished, calls, len(s.admission.lanes))
 	}
 }
+
+func TestEveryCallThatCanQueueForALockHasALane(t *testing.T) {
+	plain := laneOf("lock.acquire", Map{"path": "/a"})
+	for _, lane := range []string{
+		laneOf("lock.acquire", Map{"path": "/a", "reentrant": true}),
+		laneOf("lock.acquire_all", Map{"paths": []any{"/a", "/b"}}),
+	} {
+		if lane == "" || lane == plain {
+			t.Errorf("got the lane %q", lane)
+		}
+	}
+}

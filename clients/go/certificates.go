@@ -152,23 +152,19 @@ func (a *access) verifyServer(chain []*x509.Certificate, host string) error {
 	if _, err := leaf.Verify(options); err != nil {
 		return newError("unreachable", "the server's certificate is not trusted: %v", err)
 	}
-	for _, uri := range leaf.URIs {
-		cluster := strings.TrimPrefix(uri.String(), serverURIPrefix)
-		if cluster == uri.String() || cluster == "" {
-			continue
+	clusters := clustersOf(leaf)
+	for _, cluster := range clusters {
+		if a.cluster == "" || a.cluster == cluster {
+			return nil
 		}
-		if a.cluster != "" && a.cluster != cluster {
-			return newError("wrong_cluster", "the server's certificate belongs to cluster %s, "+
-				"but the access file is for cluster %s", cluster, a.cluster)
-		}
-		return nil
 	}
-	named := *leaf
-	if len(named.DNSNames) == 0 { // like the command line, fall back to the common name
-		named.DNSNames = []string{leaf.Subject.CommonName}
+	if len(clusters) > 0 {
+		return newError("wrong_cluster", "the server's certificate belongs to cluster %s, "+
+			"but the access file is for cluster %s", clusters[0], a.cluster)
 	}
-	if err := named.VerifyHostname(host); err != nil {
-		return newError("unreachable", "the server's certificate is not valid for %s: %v", host, err)
+	if !isValidFor(leaf, host) {
+		return newError("unreachable", "the server's certificate is not valid for %s: "+
+			"connect with a host name that the certificate lists", host)
 	}
 	return nil
 }

@@ -32,9 +32,9 @@ func (s *Session) undo(r *request, value Map) {
 		priority, _, _ := strings.Cut(asString(value["item"]), "-")
 		number, _ := strconv.Atoi(priority)
 		s.cleanUp("queue.add", Map{"path": r.path, "value": value["value"], "priority": number})
-	case r.function == "registry.join" && value["token"] != value["version"]:
-		// The call updated a membership that the session already had.
+	case r.member != "": // endJoin decides
 	case release != "":
+		r.replaces.loseToUpgrade()
 		s.cleanUp(release, releaseArgs(release, asString(value["path"]), value["token"], asList(value["paths"]), true))
 	}
 }
@@ -98,6 +98,16 @@ func (s *Session) movesQueueItem() bool {
 	for _, r := range append(requests(&s.unsent), requests(&s.open)...) {
 		if r.detached && (r.function == "queue.done" || r.function == "queue.add") ||
 			r.withdrawn && r.function == "queue.take" {
+			return true
+		}
+	}
+	return false
+}
+
+// returnsClaim reports whether closing the session now could cost a queue item an attempt.
+func (s *Session) returnsClaim() bool {
+	for _, r := range append(requests(&s.unsent), requests(&s.open)...) {
+		if r.function == "queue.give_back" || r.withdrawn && r.function == "queue.claim" {
 			return true
 		}
 	}

@@ -32,6 +32,14 @@ type Options struct {
 	// again for each connection. The default is $TIDELOCK_ACCESS, and then $TIDELOCK_TLS.
 	Access string
 
+	// Credentials replace Access and its defaults for secrets that are in memory.
+	Credentials Credentials
+
+	// Prefix, such as "/apps/a", is put before every path that the client is given, and removed from
+	// every path that it returns. Arguments and results of Call and Query are exempt: see
+	// [Client.FullPath].
+	Prefix string
+
 	// Cluster is the expected name of the cluster. The default is the name that the first server
 	// reports.
 	Cluster string
@@ -57,6 +65,13 @@ type Options struct {
 	// IgnoreDistance keeps the client on its server although another listed server is much nearer.
 	// TIDELOCK_IGNORE_DISTANCE=1 has the same effect.
 	IgnoreDistance bool
+
+	// Logger receives connection changes, lost grants and retried failures, for example
+	// slog.Default(). By default, the client logs nothing.
+	Logger Logger
+
+	// Telemetry receives the durations of requests, waits and holds, and the losses of grants.
+	Telemetry Telemetry
 }
 
 // Client is a connection to a cluster. It reconnects and renews its session in the background
@@ -84,6 +99,14 @@ type Client struct {
 	reads     list.List // unsent requests that have no sequence number and outlive a connection
 	watches   map[*Watch]struct{}
 	checkWait time.Duration // before the next check for a nearer server
+
+	server          string  // the address of the current or last connection attempt
+	expiredSessions []int64 // the newest; the servers may still have them
+	blocks          map[*scopedTask]struct{}
+	loops           map[*loop]struct{}
+	suspended       map[*Mirror]struct{} // mirrors that resume on the next link
+	logQueue        []func()             // the first is being written
+	measurements    []func()             // likewise
 }
 
 // Connect connects to the cluster and opens a session. It tries the servers until ctx is done, or
@@ -124,13 +147,17 @@ func newClient(options Options) (*Client, error) {
 	if !options.NoSession && (options.Session < sessionTimeoutMin || options.Session > sessionTimeoutMax) {
 		return nil, newError("bad_option", "Options.Session must be between 1 second and 10 minutes, not %v", options.Session)
 	}
+	if err := checkPrefix(options.Prefix); err != nil {
+		return nil, err
+	}
 	dialer, err := newDialer(&options)
 	if err != nil {
 		return nil, err
 	}
 	c := &Client{Options: options, dialer: dialer, stopped: make(chan struct{})}
 	c.lifetime, c.stop = context.WithCancel(context.Background())
-	c.watches = map[*Watch]struct{}{}
+	c.watches, c.suspended = map[*Watch]struct{}{}, map[*Mirror]struct{}{}
+	c.blocks, c.loops = map[*scopedTask]struct{}{}, map[*loop]struct{}{}
 	c.lastError = errors.New("no server responded")
 	if !options.NoSession {
 		c.session = newSession(c)
@@ -156,36 +183,60 @@ func connectError(contextError, cause error) error {
 	return newError("unreachable", "%v", cause)
 }
 
-// Close closes the session, which releases its grants immediately, and stops the client's
-// goroutines. It waits for a server for at most 3 seconds. Pending and later calls fail with
-// [ErrClosed].
+// Close stops the work under the client's grants, and then hands them over. It reports every grant as
+// lost with [ErrClosed], waits up to 3 seconds for the tasks of Do and [Client.WhileLeading] to
+// return, and closes the session, for which it waits up to 3 more seconds. Pending and later calls
+// fail with [ErrClosed]. Close may be called repeatedly, and from such a task.
 func (c *Client) Close() {
+	c.mu.Lock()
+	c.excuseBlocks(goroutineName())
+	c.mu.Unlock()
 	c.closeOnce.Do(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
-		defer cancel()
 		c.mu.Lock()
-		if c.closed == nil {
-			c.closed = newError("closed", "the client was closed")
-		}
-		c.changed.notify()
-		for w := range c.watches {
-			w.end(c.closed)
-		}
-		if c.link != nil {
-			c.link.discardMirrors("closed")
-		}
-		if c.session != nil {
-			c.session.close(ctx)
-		}
-		c.flushLeases(ctx)
-		c.dropLink(c.link, c.closed)
-		for c.reads.Len() > 0 {
-			c.finish(front(&c.reads), nil, c.closed)
-		}
+		c.stopWork()
+		c.awaitBlocks()
+		c.disconnect()
 		c.mu.Unlock()
 		c.stop()
 		<-c.stopped
 	})
+}
+
+func (c *Client) stopWork() {
+	if c.closed == nil {
+		c.closed = newError("closed", "the client was closed")
+	}
+	c.changed.notify()
+	for w := range c.watches {
+		w.end(c.closed)
+	}
+	for m := range c.suspended {
+		m.discard("closed")
+	}
+	if c.link != nil {
+		c.link.discardMirrors("closed")
+	}
+	if c.session != nil {
+		c.session.stopWork()
+	}
+}
+
+// disconnect releases the mutex while it waits.
+func (c *Client) disconnect() {
+	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
+	defer cancel()
+	if c.session != nil {
+		c.session.close(ctx)
+	}
+	c.flushLeases(ctx)
+	c.dropLink(c.link, c.closed)
+	for c.reads.Len() > 0 {
+		c.finish(front(&c.reads), nil, c.closed)
+	}
+	flush, cancel := context.WithTimeout(context.Background(), logFlushTimeout)
+	defer cancel()
+	for len(c.logQueue)+len(c.measurements) > 0 && c.changed.wait(flush, &c.mu) == nil {
+	}
 }
 
 // String describes the client without its credentials.

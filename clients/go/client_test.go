@@ -143,8 +143,8 @@ func TestOpenSessionRevivesAClientWhoseSessionExpired(t *testing.T) {
 func TestRequestsWithoutADeadlineEndDuringAnOutage(t *testing.T) {
 	_, _, path := begin(t)
 	server, ctx := tidelocktest.Start(t), context.Background()
-	plain := server.Connect(t, tidelock.Options{Session: time.Second})
-	reopening := server.Connect(t, tidelock.Options{Session: time.Second, ReopenSession: true})
+	plain := server.Connect(t, tidelock.Options{Session: 3 * time.Second})
+	reopening := server.Connect(t, tidelock.Options{Session: 3 * time.Second, ReopenSession: true})
 	server.Stop()
 	read := background(func() error { return errorOf(plain.Get(ctx, "/")) })
 	<-reopening.CurrentSession().Done()

@@ -34,7 +34,7 @@ func configVersion(value Map) ConfigVersion {
 }
 
 // Config returns the configuration value at path. It sends no request.
-func (c *Client) Config(path string) *Config { return &Config{c, path} }
+func (c *Client) Config(path string) *Config { return &Config{c, c.FullPath(path)} }
 
 // Get returns the latest version. It fails with [ErrNoNode] if no value is stored.
 func (c *Config) Get(ctx context.Context) (ConfigVersion, error) {
@@ -83,7 +83,7 @@ func (c *Config) store(ctx context.Context, function string, args Map, with []Op
 // done or an error occurs, including an error from apply.
 func (c *Config) Follow(ctx context.Context, apply func(ConfigVersion) error) error {
 	f := configFollower{path: c.path, apply: apply}
-	return c.client.follow(ctx, c.path, false, func(q querier) error {
+	return c.client.follow(ctx, c.path, "", false, func(q querier) error {
 		if !f.started {
 			return f.start(ctx, q)
 		}

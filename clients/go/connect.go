@@ -17,41 +17,90 @@ const (
 
 	// idleTimeoutMax takes the place of a longer session timeout on a link without a session.
 	idleTimeoutMax = 10 * time.Second
+
+	// After an outage that is longer than a failover, the client pauses between its rounds through the
+	// servers.
+	failoverTime    = 5 * time.Second
+	roundPauseMax   = 5 * time.Second
+	limitedPauseMax = time.Second // while a call with a time limit waits
 )
 
 // maintainConnection makes one connection after another until the client is closed.
 func (c *Client) maintainConnection() {
 	defer close(c.stopped)
-	var failures failureHistory
-	for destination := ""; ; {
+	failures := failureHistory{since: time.Now()}
+	for destination := ""; c.lifetime.Err() == nil; {
 		address := firstNonEmpty(destination, c.dialer.servers.next())
 		l, err := c.connect(address)
 		if err == nil {
-			failures = failureHistory{}
-			c.serve(l, address)
+			c.serve(l)
+			failures = failureHistory{since: time.Now()}
 		}
 		c.mu.Lock()
 		if err != nil {
-			c.lastError = fmt.Errorf("%s: %w", address, err)
+			c.noteConnectError(address, err, &failures)
 			c.handleConnectError(err, &failures)
 		}
 		c.failUnserved()
-		delay := retryDelay()
-		destination = ""
-		if err == nil && (l.err == errSessionChanged || l.err == errMoving) {
-			delay, destination = 0, l.destination
-		}
 		c.mu.Unlock()
-		if !sleep(c.lifetime, delay) {
+		if destination = ""; err == nil && (l.err == errSessionChanged || l.err == errMoving) {
+			destination = l.destination
+		} else {
+			c.pauseAfter(&failures)
+		}
+	}
+}
+
+func (c *Client) noteConnectError(address string, err error, failures *failureHistory) {
+	c.server, c.lastError = address, fmt.Errorf("%s: %w", address, err)
+	level := Logger.Debug
+	if failures.attempts++; failures.attempts == 1 || Name(err) != failures.lastName && Name(err) != "" {
+		level, failures.lastName = Logger.Warn, Name(err)
+	}
+	if c.closed == nil {
+		c.log(level, "connect_failed", "cause", err.Error())
+	}
+}
+
+// pauseAfter sleeps in short steps, because a new call can shorten the pause.
+func (c *Client) pauseAfter(failures *failureHistory) {
+	began, outage, share := time.Now(), time.Since(failures.since), float64(withJitter(time.Second))/float64(time.Second)
+	for sleep(c.lifetime, retryDelay()) && outage >= failoverTime && failures.attempts%c.dialer.servers.count() == 0 {
+		if float64(time.Since(began)+retryDelayMax/2) >= share*float64(c.roundPause(outage)) {
 			return
 		}
 	}
 }
 
-func (c *Client) serve(l *link, address string) {
+func (c *Client) roundPause(outage time.Duration) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	pause, waiting := clamp(outage/4, 0, roundPauseMax), requests(&c.reads)
+	if c.session.live() {
+		pause = clamp(pause, 0, time.Until(c.session.deadline)/4)
+	}
+	if c.session != nil {
+		waiting = append(waiting, c.session.unsentRequests()...)
+	}
+	limited := !c.connected || c.closed != nil
+	for _, r := range waiting {
+		limited = limited || !r.patient
+	}
+	if limited {
+		return clamp(pause, 0, limitedPauseMax)
+	}
+	return pause
+}
+
+func (c *Client) serve(l *link) {
 	ctx, cancel := context.WithCancel(c.lifetime)
 	defer cancel()
-	c.startNearestSearch(ctx, l, address)
+	c.startNearestSearch(ctx, l)
+	c.exchange(l)
+}
+
+// exchange runs the reader and the writer until the link fails.
+func (c *Client) exchange(l *link) {
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
@@ -74,6 +123,9 @@ func sleep(ctx context.Context, duration time.Duration) bool {
 
 // failureHistory describes the failed attempts since the last successful handshake.
 type failureHistory struct {
+	since       time.Time
+	attempts    int
+	lastName    string    // of the last error that was logged as a warning
 	untrusted   int       // TLS handshakes in which a certificate was rejected
 	deniedSince time.Time // the first rejection of the client's credentials
 }
@@ -131,6 +183,7 @@ func (c *Client) connect(address string) (*link, error) {
 		return nil, err
 	}
 	h.link = newLink(c, conn, socket)
+	h.address = address
 	defer closeOnCancel(c.lifetime, socket)()
 	if err = h.run(key); err != nil {
 		socket.Close()
@@ -207,19 +260,15 @@ func (h *handshake) run(key string) error {
 
 func (h *handshake) hello(key string) error {
 	d := h.client.dialer
-	options := Map{"members": true}
-	if d.cluster != "" {
-		options["cluster"] = d.cluster
-	}
-	if key != "" {
-		options["key"] = key
-	}
+	options := d.helloOptions(key)
+	options["members"] = true
 	result, err := h.call("hello", protocolVersion, options)
 	if err != nil {
 		return err
 	}
 	d.cluster = asString(result["cluster"]) // detects an address that moves to another cluster
 	d.servers.learn(asList(result["members"]))
+	h.dialer, h.origin = *d, fmt.Sprint(result["founding"], " ", result["recoveries"], " ", d.user())
 	h.mayHaveNearer = result["zone_count"] != nil && asInt(result["zone_count"]) != 1
 	for _, feature := range asList(result["features"]) {
 		h.features[asString(feature)] = true
@@ -256,7 +305,8 @@ func (h *handshake) open(s *Session) error {
 	s.id, s.secret = asInt(result["id"]), &secret
 	s.timeout = time.Duration(asInt(result["timeout_ms"])) * time.Millisecond
 	s.extend(sent)
-	h.session, c.current = s, s
+	h.session, c.current, c.server = s, s, h.address
+	c.log(Logger.Info, "session_opened", "session", s.id)
 	if !c.connected {
 		c.Session, c.dialer.sessionTimeout = s.timeout, s.timeout
 	}
@@ -283,24 +333,27 @@ func (h *handshake) establish() {
 	if l.session == nil && timeout > idleTimeoutMax {
 		timeout = idleTimeoutMax
 	}
-	l.conn.SetDeadline(time.Time{})
-	l.silence = timeout / 2
-	c.keepAlive(l, timeout/3)
+	c.startKeepalive(l, timeout)
 	if !c.connected {
 		c.Cluster = c.dialer.cluster
 	}
 	c.link, c.connected, c.lastError = l, true, errors.New("no server responded")
+	c.server = l.address
+	c.log(Logger.Info, "connected")
 	c.changed.notify()
 	if l.features["client_name"] {
 		l.send(newUpkeep("client.name", c.ClientName))
 	}
 	if l.session != nil {
 		l.session.acknowledge()
-		for _, g := range l.session.allGrants() {
+		for _, g := range l.session.heldGrants() {
 			g.check()
 		}
 	}
 	for w := range c.watches {
 		w.register()
+	}
+	for m := range c.suspended {
+		m.load(l)
 	}
 }

@@ -9,7 +9,7 @@ type Counter struct {
 }
 
 // Counter returns the counter at path. It sends no request.
-func (c *Client) Counter(path string) *Counter { return &Counter{c, path} }
+func (c *Client) Counter(path string) *Counter { return &Counter{c, c.FullPath(path)} }
 
 // Get returns the current value.
 func (c *Counter) Get(ctx context.Context) (int64, error) {

@@ -20,6 +20,7 @@ type dialer struct {
 	serversFromFile bool
 	cluster         string
 	sessionTimeout  time.Duration
+	credentials     Credentials // replace the files
 	accessPath      string
 	tlsPaths        []string // used if there is no access file, or if it has no certificates
 	access          *access  // nil without TLS
@@ -27,7 +28,10 @@ type dialer struct {
 
 // newDialer validates the options and fills in their defaults.
 func newDialer(o *Options) (*dialer, error) {
-	d := &dialer{cluster: o.Cluster, sessionTimeout: o.Session}
+	if err := checkAccessOptions(o); err != nil {
+		return nil, err
+	}
+	d := &dialer{cluster: o.Cluster, sessionTimeout: o.Session, credentials: o.Credentials}
 	if path := firstNonEmpty(o.Access, o.getenv("TIDELOCK_ACCESS")); path != "" {
 		d.accessPath = absolute(path)
 	}
@@ -36,12 +40,14 @@ func newDialer(o *Options) (*dialer, error) {
 			d.tlsPaths = append(d.tlsPaths, absolute(path))
 		}
 	}
-	o.Access = firstNonEmpty(o.Access, o.getenv("TIDELOCK_ACCESS"), o.getenv("TIDELOCK_TLS"))
+	if d.credentials == nil {
+		o.Access = firstNonEmpty(o.Access, o.getenv("TIDELOCK_ACCESS"), o.getenv("TIDELOCK_TLS"))
+	}
 	o.ClientName = clientName(o.ClientName)
 	o.IgnoreDistance = o.IgnoreDistance || firstNonEmpty(o.getenv("TIDELOCK_IGNORE_DISTANCE"), "0") != "0"
-	if o.Access != "" {
+	if o.Access != "" || d.credentials != nil {
 		var err error
-		if d.access, err = loadAccess(d.accessPath, d.tlsPaths); err != nil {
+		if d.access, err = d.load(); err != nil {
 			return nil, err
 		}
 		if o.Servers == "" && d.access.servers != "" {
@@ -58,6 +64,13 @@ func newDialer(o *Options) (*dialer, error) {
 		}
 	}
 	return d, nil
+}
+
+func (d *dialer) load() (*access, error) {
+	if d.credentials != nil {
+		return loadCredentials(d.credentials)
+	}
+	return loadAccess(d.accessPath, d.tlsPaths)
 }
 
 func (o *Options) getenv(name string) string {
@@ -109,8 +122,12 @@ func (d *dialer) checkCA(address string) error {
 	if d.access == nil || d.access.roots != nil || strings.HasPrefix(address, unixPrefix+"/") {
 		return nil
 	}
+	source := firstNonEmpty(d.accessPath, "TIDELOCK_TLS")
+	if d.credentials != nil {
+		source = credentialsName
+	}
 	return newError("config", "%s has no CA certificate, which the client needs to connect with TLS: append the "+
-		"cluster's ca.pem in PEM format", firstNonEmpty(d.accessPath, "TIDELOCK_TLS"))
+		"cluster's ca.pem in PEM format", source)
 }
 
 // reload reads the access file again. While the file is missing or incomplete, for example during
@@ -119,7 +136,7 @@ func (d *dialer) reload() {
 	if d.access == nil {
 		return
 	}
-	loaded, err := loadAccess(d.accessPath, d.tlsPaths)
+	loaded, err := d.load()
 	if err != nil || loaded.roots == nil && d.access.roots != nil {
 		return
 	}
@@ -152,6 +169,29 @@ func (d *dialer) open(ctx context.Context, address string, deadline time.Time) (
 	}
 	host, _, _ := net.SplitHostPort(address)
 	return tls.Client(socket, d.access.tlsConfig(host)), socket, d.access.key, nil
+}
+
+func (d *dialer) helloOptions(key string) Map {
+	options := Map{}
+	if d.cluster != "" {
+		options["cluster"] = d.cluster
+	}
+	if key != "" {
+		options["key"] = key
+	}
+	return options
+}
+
+// user returns a text that changes when the credentials name another user.
+func (d *dialer) user() string {
+	if d.access == nil {
+		return ""
+	}
+	name, _, _ := strings.Cut(d.access.key, ".")
+	if d.access.identity != nil {
+		name += "." + string(d.access.identity.Certificate[0])
+	}
+	return name
 }
 
 // classifyTLSError gives a name to the server's rejection of the client's certificate.

@@ -24,6 +24,8 @@
 // pending writes fail with [ErrSessionExpired]. Reads, watches and followers continue. Later writes
 // also fail until a new session opens; see [Options] and [Client.OpenSession].
 //
+// [Options.Logger] reports these events, and [Client.Status] serves health checks.
+//
 // # Cancellation
 //
 // A method returns ctx.Err() as soon as its context is done, even if no server responds. A write

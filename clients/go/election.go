@@ -21,7 +21,7 @@ type Leader struct {
 }
 
 // Election returns the election at path. It sends no request.
-func (c *Client) Election(path string) *Election { return &Election{c, path} }
+func (c *Client) Election(path string) *Election { return &Election{c, c.FullPath(path)} }
 
 // Lead waits to be elected once. It is short for c.Election(path).Campaign(ctx, value).
 func (c *Client) Lead(ctx context.Context, path, value string) (*Grant, error) {
@@ -35,22 +35,27 @@ func (c *Client) Lead(ctx context.Context, path, value string) (*Grant, error) {
 // If task returns during its term, WhileLeading resigns and returns the task's error. It also
 // returns when ctx is done, when the client is closed, or when the cluster rejects the campaign.
 func (c *Client) WhileLeading(ctx context.Context, path, value string, task func(ctx context.Context, term *Grant) error) error {
+	l := c.startLoop("leader", c.FullPath(path))
+	defer l.end()
 	for {
 		var term *Grant
 		_, err := c.OpenSession(ctx)
-		if err == nil {
+		if l.enter(loopWaiting); err == nil {
 			term, err = c.Lead(ctx, path, value)
 		}
-		switch name := Name(err); {
+		switch {
 		case err == nil:
-			if err = term.Do(ctx, task); term.interruption() == nil {
+			l.enter(loopActive)
+			if err = term.do(ctx, task, true); term.Err() == nil {
 				return err
 			}
-		case name == "session_expired", name == "unreachable":
-		case name == "busy", name == "disk_full":
-			sleep(ctx, time.Second) // a limit is reached until something is freed
-		default:
+			l.enter(loopWaiting)
+		case !isTransient(err):
 			return err
+		default:
+			if err = l.backOff(ctx, "election.campaign", err); err != nil {
+				return err
+			}
 		}
 	}
 }
@@ -93,7 +98,7 @@ func (e *Election) leader(ctx context.Context, q querier) (*Leader, error) {
 // handle.
 func (e *Election) Observe(ctx context.Context, handle func(*Leader) error) error {
 	last := Leader{Token: -1}
-	return e.client.follow(ctx, e.path+"/leader", false, func(q querier) error {
+	return e.client.follow(ctx, e.path, "/leader", false, func(q querier) error {
 		leader, err := e.leader(ctx, q)
 		var current Leader
 		if leader != nil {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"reflect"
 	"sync"
+	"unicode/utf8"
 
 	"github.com/vmihailenco/msgpack/v5"
 )
@@ -87,6 +88,8 @@ func (e *encoder) reflected(v reflect.Value, depth int) error {
 
 func (e *encoder) sized(v reflect.Value, depth int) error {
 	switch {
+	case v.Kind() == reflect.String && !utf8.ValidString(v.String()): // MessagePack's str is text
+		return e.EncodeBytes([]byte(v.String()))
 	case v.Kind() == reflect.String:
 		return e.EncodeString(v.String())
 	case v.Kind() != reflect.Map && v.Type().Elem().Kind() == reflect.Uint8:

@@ -100,6 +100,24 @@ func explainDenial(err error, action, permission, path string) error {
 	return &Error{Name: denial.Name, Message: message, Details: denial.Details}
 }
 
+// about adds the operation and the path to the message of an error of this package, unless the
+// message has them.
+func about(err error, operation, path string) error {
+	switch e := err.(type) {
+	case *causedError:
+		return &causedError{asError(about(e.err, operation, path)), e.cause}
+	case *Error:
+		if strings.Contains(e.Message, path) {
+			path = ""
+		}
+		if path != "" || !strings.Contains(e.Message, operation) {
+			subject := strings.TrimSpace(fmt.Sprintf("%.255s %.1024s", operation, path))
+			return &Error{e.Name, e.Message + " (" + subject + ")", e.Details}
+		}
+	}
+	return err
+}
+
 // causedError is an *Error that also matches its cause.
 type causedError struct {
 	err   *Error

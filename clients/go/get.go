@@ -33,6 +33,8 @@ type getRequest struct {
 	request
 	fields  nodeFields
 	encoder *encoder
+	target  string
+	watch   *stopwatch
 }
 
 // Get returns a node. It fails with [ErrNoNode] if the node does not exist.
@@ -68,7 +70,7 @@ func (c *Client) get(ctx context.Context, path string) (nodeFields, Map, error) 
 	if err := ctx.Err(); err != nil {
 		return nodeFields{}, nil, err
 	}
-	g, err := c.newGet(path)
+	g, err := c.newGet(ctx, path)
 	if err != nil {
 		return nodeFields{}, nil, err
 	}
@@ -76,16 +78,19 @@ func (c *Client) get(ctx context.Context, path string) (nodeFields, Map, error) 
 	err = c.submitGet(g)
 	c.mu.Unlock()
 	if err != nil {
+		g.watch.stop(err)
 		return nodeFields{}, nil, err
 	}
 	return c.awaitGet(ctx, g)
 }
 
-func (c *Client) newGet(path string) (*getRequest, error) {
+func (c *Client) newGet(ctx context.Context, path string) (*getRequest, error) {
 	g, _ := c.spareGets.Get().(*getRequest)
 	if g == nil {
 		g = &getRequest{request: request{done: make(chan struct{}, 1)}, encoder: newEncoder(requestBytesMax)}
 	}
+	path = c.FullPath(path)
+	g.target, g.watch = path, c.measure(ctx, MeasuredRequest, "get", path)
 	g.encoder.buffer.Reset()
 	if err := g.encoder.reserve(len(path)); err != nil {
 		return nil, err
@@ -96,17 +101,17 @@ func (c *Client) newGet(path string) (*getRequest, error) {
 // submitGet resets the request only now, with the mutex held, because the reader may not have
 // returned from finishing its previous use before.
 func (c *Client) submitGet(g *getRequest) error {
-	g.request = request{method: "get", args: g.encoder.buffer.Bytes(), argCount: 1, done: g.done, fields: &g.fields}
-	return c.submit(&g.request)
+	g.request = request{method: "get", path: g.target, args: g.encoder.buffer.Bytes(), argCount: 1, done: g.done, fields: &g.fields}
+	return g.explain(c.submit(&g.request))
 }
 
 func (c *Client) awaitGet(ctx context.Context, g *getRequest) (nodeFields, Map, error) {
 	result, err := c.await(ctx, &g.request)
-	if err != nil {
+	if g.watch.stop(err); err != nil {
 		return nodeFields{}, nil, err // a link or a timer may still refer to the request
 	}
 	fields := g.fields
-	g.fields.data = nil
+	g.fields.data, g.watch = nil, nil
 	select {
 	case <-g.done: // await returned the result together with a cancellation
 	default:

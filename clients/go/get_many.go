@@ -40,7 +40,7 @@ func (c *Client) GetMany(ctx context.Context, paths []string) ([]Entry, error) {
 func (c *Client) startGets(ctx context.Context, paths []string) ([]*getRequest, error) {
 	gets, err := make([]*getRequest, len(paths)), ctx.Err()
 	for i := 0; err == nil && i < len(gets); i++ {
-		gets[i], err = c.newGet(paths[i])
+		gets[i], err = c.newGet(ctx, paths[i])
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

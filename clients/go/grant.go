@@ -14,23 +14,28 @@ type Grant struct {
 	Path  string // the ephemeral node that represents the grant
 	Token int64  // the fencing token, which is higher than that of every earlier holder
 
+	node            string // Path with the prefix
 	session         *Session
 	releaseFunction string
 	paths           []any // all its nodes; only a MultiMutex has more than one
 	ctx             context.Context
 	cancel          context.CancelFunc
-	confirmed       chan struct{} // closed when a server has first checked the node
+	confirmed       chan struct{} // closed when a server has first checked all nodes
 
-	isConfirmed     bool
-	delivered       bool      // the application has it
-	deadline        time.Time // of the maximum hold time
-	timer           *time.Timer
-	ended           bool
-	closedWhileHeld bool
-	err             error
-	failure         []byte   // the error of a claim's task, which a dead letter keeps
-	release         *request // the only release, so that a second Release cannot end another hold
-	nodeWatch       int64    // the number of the watch on a server that lacks grant.watch
+	unconfirmed map[string]bool // the nodes that no server has checked yet
+	deadline    time.Time       // of the maximum hold time or the lease
+	lease       time.Duration
+	timer       *time.Timer
+	hold        *stopwatch
+	releasing   *stopwatch
+	blocks      []*scopedTask // the running tasks, outermost first
+	conversions int           // unfinished calls that delete the node if they succeed
+	ended       bool
+	err         error
+	unused      bool     // the release costs the claim's item no attempt
+	failure     []byte   // the error of a claim's task, which a dead letter keeps
+	release     *request // the only release, so that a second Release cannot end another hold
+	nodeWatch   int64    // the number of the watch on a server that lacks grant.watch
 }
 
 type grantKey struct {
@@ -58,7 +63,7 @@ func (g *Grant) Guard() Option {
 			token = math.MaxInt64
 		}
 		for _, path := range g.paths {
-			addGuard(options, path, token)
+			addGuard(options, completePath(asString(path)), token)
 		}
 	}
 }
@@ -69,11 +74,15 @@ func addGuard(options Map, path any, token int64) {
 }
 
 // Held reports whether the grant is held. It is false once a release has started, the grant's node
-// was deleted, or the session or the [MaxHold] time may have expired by this machine's clock.
+// was deleted, or the session, [MaxHold] or [Lease] may have expired by this machine's clock.
 func (g *Grant) Held() bool {
 	c := g.session.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return g.held()
+}
+
+func (g *Grant) held() bool {
 	g.checkDeadline()
 	return g.session.live() && !g.ended
 }
@@ -81,9 +90,9 @@ func (g *Grant) Held() bool {
 // Context returns a context that is cancelled when the grant is lost or released.
 func (g *Grant) Context() context.Context { return g.ctx }
 
-// Err returns why the grant was lost: [ErrNoNode] if its node was deleted or its time is up, or
-// [ErrSessionExpired]. It returns nil while the grant is held, and after the client has released it
-// or was closed.
+// Err returns why the grant was lost: [ErrNoNode] if its node was deleted or its time is up,
+// [ErrSessionExpired], or [ErrClosed]. It returns nil while the grant is held, and after a release
+// that found it still held.
 func (g *Grant) Err() error {
 	c := g.session.client
 	c.mu.Lock()
@@ -110,7 +119,7 @@ func (g *Grant) ReleaseContext(ctx context.Context) error {
 }
 
 func (g *Grant) awaitRelease(ctx context.Context, function string) (Map, error) {
-	r := g.startRelease(function)
+	r := g.startReleaseIn(g.taskOf(ctx), function)
 	ctx, cancel := g.outliving(ctx)
 	defer cancel()
 	result, err := g.session.client.await(ctx, r)
@@ -137,30 +146,99 @@ func (g *Grant) outliving(ctx context.Context) (context.Context, context.CancelF
 	return context.Background(), func() {}
 }
 
-// startRelease ends the grant locally before another client can acquire it.
-func (g *Grant) startRelease(function string) *request {
+func (g *Grant) startRelease(function string) *request { return g.startReleaseIn(nil, function) }
+
+func (g *Grant) startReleaseIn(caller *scopedTask, function string) *request {
 	c := g.session.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return g.releaseFor(caller, function)
+}
+
+// releaseFor ends the grant locally before another client can acquire it. It requires the client's
+// mutex.
+func (g *Grant) releaseFor(caller *scopedTask, function string) *request {
 	if g.release != nil {
 		return g.release
 	}
-	g.checkDeadline()
-	wasHeld := g.session.live() && !g.ended
-	g.end(nil)
-	args := releaseArgs(function, g.Path, g.Token, g.paths, !g.delivered)
+	wasHeld := g.held()
+	if wasHeld && function != "queue.done" { // any goroutine may finish an item
+		g.overtakeBlocks(caller)
+	}
+	if g.end(nil); g.err != nil {
+		function = g.releaseFunction // the item of a lost claim is delivered again
+	}
+	if function == "registry.leave" { // a repeated join has returned the same member
+		g.session.grantDeleted(grantKey{g.node, g.Token}, true)
+	}
+	args := releaseArgs(function, g.node, g.Token, g.paths, g.unused || Name(g.err) == "closed")
 	if g.failure != nil {
 		args["error"] = g.failure
 	}
 	g.release = g.session.cleanUp(function, args)
-	g.release.then = func(r *request) {
-		for _, outcome := range asMap(r.result["value"]) {
-			if wasHeld && outcome == false { // such as {released: false}
-				g.err = g.deleted()
-			}
+	if wasHeld {
+		g.release.then = g.released
+		if g.hold != nil {
+			g.releasing = g.session.client.measure(g.hold.ctx, MeasuredRequest, function, "")
+			g.releasing.Path = g.hold.Path
 		}
 	}
 	return g.release
+}
+
+// released takes the response to the release, which may be the first sign of a loss.
+func (g *Grant) released(r *request) {
+	g.session.client.stopLater(g.releasing, MeasuredRequest, r.err)
+	g.releasing = nil
+	for _, outcome := range asMap(r.result["value"]) {
+		if outcome == false { // such as {released: false}
+			g.lose(g.deleted())
+		}
+	}
+	switch {
+	case Name(r.err) == "session_expired", Name(r.err) == "closed": // no server has confirmed the grant
+		g.lose(r.err)
+	case Name(r.err) == "guard_failed":
+		g.lose(g.deleted())
+	case r.fallback != nil:
+		r.fallback.then = g.released
+	}
+}
+
+func (g *Grant) lose(cause error) {
+	g.err = cause
+	g.session.client.stopLater(g.hold, MeasuredLoss, cause)
+	level := Logger.Warn
+	if Name(cause) == "closed" {
+		level = Logger.Info
+	}
+	g.session.client.log(level, "grant_lost", "path", g.Path, "token", g.Token, "cause", cause.Error())
+}
+
+// setDeadline makes the grant end at a time on this machine's clock.
+func (g *Grant) setDeadline(deadline time.Time) {
+	if g.checkDeadline(); g.ended || deadline.Before(g.deadline) {
+		return
+	}
+	if g.deadline = deadline; g.timer != nil {
+		g.timer.Stop()
+	}
+	g.timer = g.session.client.after(time.Until(deadline), g.checkDeadline)
+}
+
+// beginConversion precedes a call that deletes the grant's node. Until endConversion, only the
+// call's response can tell whether a missing node is a loss.
+func (g *Grant) beginConversion() {
+	g.session.client.mu.Lock()
+	defer g.session.client.mu.Unlock()
+	g.conversions++
+}
+
+// endConversion requires the client's mutex.
+func (g *Grant) endConversion() {
+	if g.conversions--; g.conversions == 0 && !g.ended {
+		g.check()
+	}
 }
 
 func (g *Grant) deleted() error {
@@ -171,7 +249,11 @@ func (g *Grant) deleted() error {
 func (g *Grant) checkDeadline() {
 	g.session.checkDeadline()
 	if g.timer != nil && !g.ended && time.Until(g.deadline) <= 0 {
-		g.end(newError("no_node", "the lock %s has reached its maximum hold time", g.Path))
+		if g.lease != 0 {
+			g.end(newError("no_node", "the lease of the claim %s has expired", g.Path))
+		} else {
+			g.end(newError("no_node", "the lock %s has reached its maximum hold time", g.Path))
+		}
 	}
 }
 
@@ -180,8 +262,14 @@ func (g *Grant) end(cause error) {
 	if g.ended {
 		return
 	}
-	g.ended, g.err = true, cause
+	g.session.client.stopLater(g.hold, MeasuredHold, nil)
+	if g.ended = true; cause != nil {
+		g.lose(cause)
+	}
 	g.cancel()
+	for _, b := range g.blocks {
+		b.cancel()
+	}
 	if g.timer != nil {
 		g.timer.Stop()
 	}
@@ -209,17 +297,23 @@ func (s *Session) forgetGrant(key grantKey, g *Grant) {
 
 func (s *Session) grantDeleted(key grantKey, byOwner bool) {
 	for _, g := range s.grants[key] {
-		if byOwner {
-			g.end(nil)
-		} else {
+		if !byOwner || g.conversions == 0 && len(g.blocks) > 0 { // a task must not end unnoticed
 			g.end(g.deleted())
+		} else if g.conversions == 0 {
+			g.end(nil)
 		}
 	}
 }
 
 // check verifies that the node exists, and subscribes the current connection to its deletion.
 func (g *Grant) check() {
-	l := g.session.client.link
+	if l := g.session.client.link; l != nil {
+		g.checkOn(l)
+		g.checkOn(l.keepalive.auxiliary)
+	}
+}
+
+func (g *Grant) checkOn(l *link) {
 	if l == nil {
 		return
 	}
@@ -228,8 +322,9 @@ func (g *Grant) check() {
 		return
 	}
 	for _, path := range g.paths {
+		path := asString(path)
 		r := newUpkeep("grant.watch", g.session.id, path, g.Token)
-		r.then = func(r *request) { g.checked(r.err, r.result["held"] == true) }
+		r.then = func(r *request) { g.checked(path, r.err, r.result["held"] == true) }
 		l.send(r)
 	}
 }
@@ -239,73 +334,41 @@ func (g *Grant) check() {
 func (g *Grant) watchNode(l *link) {
 	l.lastWatch++
 	g.nodeWatch, l.grantWatches[l.lastWatch] = l.lastWatch, g
-	r := newUpkeep("watch", g.Path, g.nodeWatch, Map{"once": true})
+	r := newUpkeep("watch", g.node, g.nodeWatch, Map{"once": true})
 	r.insistent = false
 	r.then = func(r *request) {
 		if Name(r.err) != "" { // the user may not watch the node, so only the session is tracked
-			g.checked(nil, true)
+			g.checked(g.node, nil, true)
 			return
 		}
 		stat := asMap(r.result["stat"])
-		g.checked(r.err, asInt(stat["czxid"]) == g.Token && asInt(stat["ephemeralOwner"]) == g.session.id)
+		g.checked(g.node, r.err, asInt(stat["czxid"]) == g.Token && asInt(stat["ephemeralOwner"]) == g.session.id)
 	}
 	l.send(r)
 }
 
-func (g *Grant) checked(err error, held bool) {
+func (g *Grant) checked(path string, err error, held bool) {
 	switch {
 	case err == errLinkLost:
 	case err != nil:
 		g.end(err)
-	case !held:
+	case !held && g.conversions == 0:
 		g.end(g.deleted())
-	case !g.isConfirmed:
-		g.isConfirmed = true
-		close(g.confirmed)
+	case g.unconfirmed[path]:
+		if delete(g.unconfirmed, path); len(g.unconfirmed) == 0 {
+			close(g.confirmed)
+		}
 	}
 }
 
-// interruption returns why the grant ended, unless the application released it.
-func (g *Grant) interruption() error {
-	c := g.session.client
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	g.checkDeadline()
-	if g.err == nil && g.closedWhileHeld {
-		return c.closed
+// endCause returns why a grant that has ended is not held.
+func (g *Grant) endCause() error {
+	if cause := g.Err(); cause != nil {
+		return cause
 	}
-	return g.err
+	return newError("released", "it was already released, and a grant can be used only once: acquire a new one")
 }
 
 func (g *Grant) lost(cause error) error {
-	return withCause("lock_lost", "the grant "+g.Path+" was lost", cause)
-}
-
-// Do runs task and then releases the grant, even if task panics. The task's context is cancelled
-// when ctx is done or the grant is lost. If the grant was lost, Do returns an error that matches
-// [ErrLockLost] and the cause of the loss. Otherwise it returns the task's error.
-func (g *Grant) Do(ctx context.Context, task func(context.Context, *Grant) error) (err error) {
-	taskCtx, cancel := context.WithCancel(context.WithValue(ctx, ownContext{g}, true))
-	defer cancel()
-	go func() {
-		select {
-		case <-g.ctx.Done():
-			cancel()
-		case <-taskCtx.Done():
-		}
-	}()
-	defer func() {
-		releaseCtx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
-		defer cancel()
-		releaseErr := g.ReleaseContext(releaseCtx)
-		if cause := g.interruption(); cause != nil {
-			err = g.lost(cause)
-		} else if err == nil && releaseCtx.Err() == nil {
-			err = releaseErr
-		}
-	}()
-	if !g.Held() && g.interruption() != nil {
-		return nil // the deferred function reports the loss
-	}
-	return task(taskCtx, g)
+	return withCause("lock_lost", "the grant "+g.Path+" is no longer held", cause)
 }

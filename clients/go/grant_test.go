@@ -139,3 +139,59 @@ func TestWhileLeadingResignsWhenTheTaskReturns(t *testing.T) {
 	equal(t, must(c.Election(path).Leader(ctx)), nil)
 	expect(t, c.WhileLeading(ctx, "relative", "", nil), tidelock.ErrBadPath)
 }
+
+func TestAGrantServesOneTask(t *testing.T) {
+	ctx, c, path := begin(t)
+	lock := must(c.Lock(ctx, path))
+	idle := func(context.Context, *tidelock.Grant) error { return nil }
+	expect(t, lock.Do(ctx, func(taskCtx context.Context, _ *tidelock.Grant) error {
+		expect(t, <-background(func() error { return lock.Do(lock.Context(), idle) }), tidelock.ErrLockLost)
+		expect(t, lock.Do(ctx, idle), nil)
+		expect(t, <-background(func() error { return lock.Do(taskCtx, idle) }), nil)
+		equal(t, lock.Held(), true)
+		return taskCtx.Err()
+	}), nil)
+	equal(t, must(c.Mutex(path).Holder(ctx)), nil)
+}
+
+func TestOnlyATasksOwnReleaseIsASuccess(t *testing.T) {
+	ctx, c, path := begin(t)
+	do := func(end func(context.Context, *tidelock.Grant)) error {
+		return c.Mutex(path).Do(ctx, func(ctx context.Context, lock *tidelock.Grant) error {
+			end(ctx, lock)
+			<-ctx.Done()
+			return nil
+		}, tidelock.Delay(0))
+	}
+	expect(t, do(func(_ context.Context, lock *tidelock.Grant) { lock.Release() }), nil)
+	expect(t, do(func(ctx context.Context, lock *tidelock.Grant) { go lock.ReleaseContext(ctx) }), nil)
+	expect(t, do(func(_ context.Context, lock *tidelock.Grant) { go lock.Release() }), tidelock.ErrLockLost)
+	expect(t, do(func(_ context.Context, lock *tidelock.Grant) { c.Delete(ctx, lock.Path) }), tidelock.ErrLockLost)
+	expect(t, c.WhileLeading(ctx, path+"-led", "", func(ctx context.Context, term *tidelock.Grant) error {
+		go term.Release()
+		<-ctx.Done()
+		return nil
+	}), nil)
+}
+
+func TestANestedTaskFailsIfItOutlastsTheOuterOne(t *testing.T) {
+	ctx, c, path := begin(t)
+	entered, inner := make(chan struct{}), make(chan error)
+	expect(t, c.Mutex(path).Do(ctx, func(ctx context.Context, lock *tidelock.Grant) error {
+		go func() {
+			inner <- lock.Do(ctx, func(ctx context.Context, _ *tidelock.Grant) error {
+				close(entered)
+				<-ctx.Done()
+				return nil
+			})
+		}()
+		<-entered
+		return nil
+	}), nil)
+	expect(t, <-inner, tidelock.ErrLockLost)
+}
+
+func TestRegisterRejectsAnInvalidPath(t *testing.T) {
+	_, c, _ := begin(t)
+	expect(t, errorOf(c.Registry("no-slash").Register("a", "")), tidelock.ErrBadPath)
+}

@@ -8,6 +8,7 @@ import (
 	"net"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -22,11 +23,20 @@ type link struct {
 	socket   net.Conn // below TLS; closing it never blocks
 	input    *bufio.Reader
 	decoder  *decoder
-	received int           // bytes; used only by the reader
-	silence  time.Duration // the longest time without input; 0 during the handshake
-	farewell error         // the reason in the notification closing; used only by the reader
+	farewell error // the reason in the notification closing; used only by the reader
 	features map[string]bool
 	session  *Session // nil if no session is attached
+
+	address string
+	dialer  dialer // a copy, because the original belongs to another goroutine
+	origin  string // the cluster's history and the user; a mirror resumes only if it is unchanged
+	main    *link  // set for an auxiliary link
+
+	created       time.Time
+	received      atomic.Int64 // bytes
+	heardAfter    atomic.Int64 // the time.Duration from created to the last input
+	written       int64        // bytes
+	answeredBytes int64        // the output that has certainly arrived
 
 	mayHaveNearer bool   // the server reports that the cluster is not in a single zone
 	destination   string // the server to which the client moves after this link
@@ -37,7 +47,7 @@ type link struct {
 	lastID    uint32
 	pending   map[uint32]*request
 	upkeep    list.List // unsent requests that are scoped to this link
-	keepalive *time.Timer
+	keepalive keepalive
 
 	lastWatch    int64
 	watches      map[int64]*Watch
@@ -49,7 +59,7 @@ type link struct {
 
 func newLink(c *Client, conn, socket net.Conn) *link {
 	l := &link{
-		conn: conn, socket: socket, wake: sync.NewCond(&c.mu), features: map[string]bool{},
+		conn: conn, socket: socket, created: time.Now(), wake: sync.NewCond(&c.mu), features: map[string]bool{},
 		pending: map[uint32]*request{}, watches: map[int64]*Watch{}, grantWatches: map[int64]*Grant{},
 	}
 	l.input = bufio.NewReaderSize(l, 64<<10)
@@ -59,11 +69,9 @@ func newLink(c *Client, conn, socket net.Conn) *link {
 
 // Read feeds the input buffer.
 func (l *link) Read(buffer []byte) (int, error) {
-	if l.silence > 0 {
-		l.conn.SetReadDeadline(time.Now().Add(l.silence))
-	}
 	count, err := l.conn.Read(buffer)
-	l.received += count
+	l.received.Add(int64(count))
+	l.heardAfter.Store(int64(time.Since(l.created)))
 	return count, err
 }
 
@@ -78,13 +86,13 @@ type message struct {
 }
 
 func (l *link) receive() (message, error) {
-	start := l.received - l.input.Buffered()
+	start := int(l.received.Load()) - l.input.Buffered()
 	value, err := l.decoder.value(decodeDepthMax)
 	if err != nil {
 		return message{}, l.explain(err)
 	}
 	fields := asList(value)
-	m := message{size: l.received - l.input.Buffered() - start}
+	m := message{size: int(l.received.Load()) - l.input.Buffered() - start}
 	switch kind := asInt(at(fields, 0)); {
 	case kind == 1 && len(fields) >= 4:
 		m.id, m.result = uint32(asInt(fields[1])), asMap(fields[3])
@@ -151,7 +159,9 @@ func (c *Client) dispatch(l *link, m *message) {
 			c.handleResponse(l, r, m.result, m.failure, m.size)
 		}
 	case "members":
-		c.dialer.servers.learn(asList(at(m.params, 0)))
+		if l.main == nil {
+			c.dialer.servers.learn(asList(at(m.params, 0)))
+		}
 	case "session_ended":
 		if ownSession {
 			l.session.end(newError("session_expired", "the cluster has ended the session"))
@@ -192,17 +202,20 @@ func (c *Client) dropLink(l *link, cause error) {
 	if l == nil || l.err != nil {
 		return
 	}
-	l.err, c.link = cause, nil
-	if cause != errSessionChanged {
-		c.lastError = fmt.Errorf("%s: %w", l.socket.RemoteAddr(), cause)
+	l.err = cause
+	if l.main == nil {
+		c.disconnected(cause)
+		c.dropLink(l.keepalive.auxiliary, errLinkLost)
+	} else if l.main.keepalive.auxiliary = nil; retriesElsewhere(Name(cause)) {
+		c.dropLink(l.main, cause)
 	}
 	l.socket.Close()
-	l.keepalive.Stop()
+	l.keepalive.timer.Stop()
 	l.wakeWriter()
 	for _, w := range l.watches {
 		w.detach()
 	}
-	l.discardMirrors("unreachable")
+	l.suspendMirrors()
 	unanswered := requests(&l.upkeep)
 	for _, r := range l.pending {
 		unanswered = append(unanswered, r)
@@ -216,30 +229,14 @@ func (c *Client) dropLink(l *link, cause error) {
 	}
 }
 
-// keepAlive renews the session, or pings the server, after each interval. It drops the link if the
-// previous request is still unanswered by then.
-func (c *Client) keepAlive(l *link, interval time.Duration) {
-	answered := true
-	l.keepalive = c.after(interval, func() {
-		if !answered {
-			c.dropLink(l, errors.New("the server stopped responding"))
-		}
-		if l.err != nil {
-			return
-		}
-		answered = false
-		r, sent := newUpkeep("ping"), time.Now()
-		if l.session != nil {
-			r = newUpkeep("session.renew", l.session.id)
-		}
-		r.then = func(r *request) {
-			answered = true
-			if r.err == nil && l.session != nil {
-				l.session.extend(sent)
-			}
-		}
-		l.send(r)
-		l.upkeep.MoveToFront(r.element)
-		l.keepalive.Reset(interval)
-	})
+func (c *Client) disconnected(cause error) {
+	c.link = nil
+	if cause != errSessionChanged {
+		c.lastError = fmt.Errorf("%s: %w", c.server, cause)
+	}
+	if cause == errMoving || cause == errSessionChanged && c.closed == nil {
+		c.log(Logger.Info, "disconnected", "cause", cause.Error())
+	} else if c.closed == nil {
+		c.log(Logger.Warn, "disconnected", "cause", cause.Error())
+	}
 }

@@ -46,7 +46,7 @@ type Mirror struct {
 	// The client's mutex protects these fields.
 	copy    *mirrorCopy // nil if there is none
 	retryAt time.Time
-	pause   time.Duration
+	loop    *loop
 	stats   MirrorStats
 	closed  bool
 }
@@ -70,11 +70,9 @@ func (c *Client) Mirror(path string, options MirrorOptions) (*Mirror, error) {
 	if !options.Linearizable && options.MaxStaleness < time.Millisecond || options.MaxBytes < 0 {
 		return nil, newError("bad_option", "MaxStaleness must be at least 1 ms, and MaxBytes must not be negative")
 	}
-	if !strings.HasPrefix(path, "/") || len(path) > pathBytesMax {
-		return nil, newError("bad_path", "the path must start with a slash and have at most %d bytes", pathBytesMax)
-	}
-	if !hasValidNames(path) {
-		return nil, newError("bad_path", `the path must not contain control characters, empty components, or the components "." and ".."`)
+	path = c.FullPath(path)
+	if err := checkPath(path); err != nil {
+		return nil, err
 	}
 	if _, err := newRequest("watch", []any{path}, nil); err != nil {
 		return nil, err
@@ -82,7 +80,7 @@ func (c *Client) Mirror(path string, options MirrorOptions) (*Mirror, error) {
 	if options.MaxBytes == 0 {
 		options.MaxBytes = defaultMirrorBytes
 	}
-	m := &Mirror{client: c, root: path, options: options}
+	m := &Mirror{client: c, root: path, options: options, loop: c.startLoop("mirror", path)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed != nil {
@@ -146,6 +144,7 @@ func (m *Mirror) Close() {
 	defer m.client.mu.Unlock()
 	m.closed = true
 	m.discard("closed")
+	delete(m.client.loops, m.loop)
 }
 
 // read passes the node to use. If local is false, only a server can answer.
@@ -155,7 +154,7 @@ func (m *Mirror) read(path string, lists bool, use func(*mirrorEntry)) (local bo
 	if m.closed || m.client.closed != nil {
 		return true, newError("closed", "the mirror or its client was closed")
 	}
-	entry, local := m.find(path, lists)
+	entry, local := m.find(m.client.FullPath(path), lists)
 	if !local {
 		m.stats.ServerReads++
 		return false, nil
@@ -166,4 +165,14 @@ func (m *Mirror) read(path string, lists bool, use func(*mirrorEntry)) (local bo
 	}
 	use(entry)
 	return true, nil
+}
+
+func checkPath(path string) error {
+	if !strings.HasPrefix(path, "/") || len(path) > pathBytesMax {
+		return newError("bad_path", "the path must start with a slash and have at most %d bytes", pathBytesMax)
+	}
+	if !hasValidNames(path) {
+		return newError("bad_path", `the path must not contain control characters, empty components, or the components "." and ".."`)
+	}
+	return nil
 }

@@ -9,8 +9,7 @@ import (
 const (
 	mirrorNodeBytes   = 256 // what a node counts for in addition to its path and data
 	mirrorReadableMax = 4096
-	mirrorPauseMin    = 100 * time.Millisecond // before a reload; it doubles until a copy is confirmed
-	mirrorPauseMax    = time.Minute
+	mirrorPauseMax    = time.Minute // before a reload
 	pathBytesMax      = 1024
 
 	// The codes with which watch.many rejects a watch.
@@ -19,8 +18,8 @@ const (
 	watchNotPermitted = -67
 )
 
-// mirrorCopy is the subtree as one registration of one watch on one link reports it, and is
-// discarded with that registration. docs/clients/writing-a-client.md explains the protocol.
+// mirrorCopy is the subtree as a watch reports it. It serves reads only while the watch is registered
+// and confirmed. clients/WRITING.md explains the protocol.
 type mirrorCopy struct {
 	link   *link
 	number int64
@@ -30,7 +29,11 @@ type mirrorCopy struct {
 	bytes, readableBytes int
 	seesAll              bool // no permissions apply to this link
 
-	armedZxid    int64
+	position int64 // the copy has all events up to this zxid; 0 until it is complete
+	armed    bool  // the server has confirmed the registration
+	resumed  bool  // the user's permissions were not checked on this link yet
+
+	armedZxid    int64         // of the snapshot's watch
 	since        int64         // for the next confirmation; 0 for the first
 	confirmedAt  time.Time     // when the last successful confirmation or lease request was sent
 	validFor     time.Duration // the copy serves reads up to this age
@@ -141,7 +144,7 @@ func (m *Mirror) find(path string, lists bool) (entry *mirrorEntry, local bool) 
 func (m *Mirror) maintain(now time.Time) {
 	l := m.client.link
 	if k := m.copy; k != nil {
-		if k.idle && k.age(now) >= k.refreshAfter {
+		if k.link.err == nil && k.idle && k.age(now) >= k.refreshAfter {
 			m.confirm(k)
 		}
 	} else if l != nil && !now.Before(m.retryAt) {
@@ -149,15 +152,56 @@ func (m *Mirror) maintain(now time.Time) {
 	}
 }
 
+// load resumes a suspended copy if possible, and otherwise requests a snapshot.
 func (m *Mirror) load(l *link) {
+	delete(m.client.suspended, m)
+	k, options := m.copy, Map{"recursive": true, "value": true}
+	if k != nil && k.link.origin == l.origin {
+		resumed := *k // the responses on the previous link refer to the original
+		k, options["since"] = &resumed, k.position
+		if k.since != 0 {
+			k.armedZxid = k.since
+		}
+		k.since, k.resumed, k.armed, k.checking, k.readableBytes = 0, true, false, false, 0
+	} else {
+		k, options["snapshot"] = &mirrorCopy{nodes: map[string]*mirrorEntry{}}, true
+	}
 	l.lastWatch++
-	k := &mirrorCopy{link: l, number: l.lastWatch, nodes: map[string]*mirrorEntry{}, readable: map[string]bool{}}
+	k.link, k.number, k.readable = l, l.lastWatch, map[string]bool{}
 	if l.mirrors == nil {
 		l.mirrors = map[int64]*Mirror{}
 	}
 	m.copy, l.mirrors[k.number] = k, m
-	m.send(k, newUpkeep("watch", m.root, k.number, Map{"recursive": true, "value": true, "snapshot": true}),
-		func(result Map) { k.armedZxid = asInt(result["zxid"]) })
+	m.send(k, newUpkeep("watch", m.root, k.number, options), func(result Map) {
+		if k.armed = true; k.resumed {
+			m.confirm(k)
+		} else {
+			k.armedZxid = asInt(result["zxid"])
+		}
+	})
+}
+
+// suspendMirrors keeps the copies that were once confirmed, but stops their reads.
+func (l *link) suspendMirrors() {
+	for _, m := range l.mirrors {
+		k := m.copy
+		if k.confirmedAt.IsZero() {
+			m.discard("unreachable")
+			continue
+		}
+		if k.armed && k.position < l.eventsZxid {
+			k.position = l.eventsZxid
+		}
+		k.validFor, k.idle, m.stats.Problem = 0, false, "unreachable"
+		m.client.suspended[m] = struct{}{}
+	}
+}
+
+// reload replaces a copy that cannot be resumed.
+func (m *Mirror) reload() {
+	l := m.copy.link
+	m.discard("unreachable")
+	m.load(l)
 }
 
 // send sends a request that may register the copy's watch.
@@ -167,6 +211,9 @@ func (m *Mirror) send(k *mirrorCopy, r *request, succeeded func(Map)) {
 		switch {
 		case k != m.copy:
 			k.unwatch() // an earlier unwatch may have overtaken this request
+		case r.err == errLinkLost: // the copy is suspended
+		case k.resumed && Name(r.err) == "lagged":
+			m.reload()
 		case r.err != nil:
 			m.discard(Name(r.err))
 		default:
@@ -188,27 +235,29 @@ func (m *Mirror) discard(problem string) {
 		k.unwatch()
 	}
 	m.copy, m.stats.Problem = nil, problem
-	if problem == "unreachable" { // reconnection has its own pauses
-		return
+	delete(m.client.suspended, m)
+	if problem != "unreachable" && problem != "closed" { // reconnection has its own pauses
+		cause := newError(problem, "the mirror has discarded its copy")
+		m.retryAt = time.Now().Add(m.loop.failed("watch", cause, mirrorPauseMax))
 	}
-	if m.pause *= 2; m.pause < mirrorPauseMin {
-		m.pause = mirrorPauseMin
-	} else if m.pause > mirrorPauseMax {
-		m.pause = mirrorPauseMax
-	}
-	m.retryAt = time.Now().Add(m.pause)
 }
 
 func (m *Mirror) confirm(k *mirrorCopy) {
 	sent := time.Now()
 	k.idle = false
-	if m.options.Linearizable {
+	if m.options.Linearizable && !k.resumed {
 		m.requestLease(k, sent)
 		return
 	}
 	m.send(k, newUpkeep("watch.many", []any{[]any{k.number, m.root}}, Map{"since": k.since}), func(result Map) {
 		switch code := asInt(at(asList(at(asList(result["refused"]), 0)), 1)); {
+		case code == watchInUse && k.resumed && k.seesAll != (k.since == 0):
+			m.reload()
+		case code == watchInUse && m.options.Linearizable:
+			k.since, k.resumed = asInt(result["zxid"]), false
+			m.confirm(k)
 		case code == watchInUse:
+			k.resumed = false
 			k.seesAll = k.seesAll || k.since == 0
 			k.since = asInt(result["zxid"])
 			m.renew(k, sent, m.options.MaxStaleness)
@@ -217,6 +266,8 @@ func (m *Mirror) confirm(k *mirrorCopy) {
 			m.confirm(k)
 		case code == watchNotPermitted:
 			m.discard("not_permitted")
+		case k.resumed:
+			m.reload()
 		default:
 			m.discard("lagged")
 		}
@@ -225,7 +276,8 @@ func (m *Mirror) confirm(k *mirrorCopy) {
 
 func (m *Mirror) renew(k *mirrorCopy, sent time.Time, validFor time.Duration) {
 	k.confirmedAt, k.validFor, k.refreshAfter, k.idle = sent, validFor, validFor/3, true
-	m.pause, m.stats.Problem = 0, ""
+	m.loop.pause, m.stats.Problem = 0, ""
+	m.loop.change(loopActive)
 }
 
 // check finds out whether a missing path is valid and readable, for later reads.
@@ -266,7 +318,7 @@ func (l *link) dispatchToMirrors(notification string, params []any) {
 	switch notification {
 	case "nodes":
 		if m := l.mirrors[asInt(at(params, 1))]; m != nil {
-			m.receivePage(asList(at(params, 2)), at(params, 3) == true)
+			m.receivePage(asInt(at(params, 0)), asList(at(params, 2)), at(params, 3) == true)
 		}
 	case "events":
 		for _, event := range asList(at(params, 1)) {
@@ -281,13 +333,14 @@ func (l *link) dispatchToMirrors(notification string, params []any) {
 	}
 }
 
-func (m *Mirror) receivePage(nodes []any, more bool) {
+func (m *Mirror) receivePage(zxid int64, nodes []any, more bool) {
 	k := m.copy
 	for _, node := range nodes {
 		fields := asList(node)
 		k.put(asString(at(fields, 0)), asBytes(at(fields, 2)), asInt(at(fields, 1)))
 	}
 	if m.enforceLimit(k); !more && k == m.copy {
+		k.position = zxid
 		m.confirm(k)
 	}
 }
@@ -301,6 +354,9 @@ func (l *link) applyToMirrors(zxid int64, event []any) {
 		m := l.mirrors[asInt(number)]
 		if m == nil {
 			continue
+		}
+		if m.copy.position != 0 && m.copy.position < zxid {
+			m.copy.position = zxid
 		}
 		switch path := asString(at(event, 2)); asString(at(event, 1)) {
 		case EventCreated, EventChanged:

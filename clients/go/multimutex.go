@@ -14,7 +14,7 @@ type MultiMutex struct {
 func (c *Client) MultiMutex(paths ...string) *MultiMutex {
 	m := &MultiMutex{c, make([]any, len(paths))}
 	for i, path := range paths {
-		m.paths[i] = path
+		m.paths[i] = c.FullPath(path)
 	}
 	return m
 }

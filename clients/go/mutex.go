@@ -23,7 +23,7 @@ type Holder struct {
 }
 
 // Mutex returns the lock at path. It sends no request.
-func (c *Client) Mutex(path string) *Mutex { return &Mutex{c, path} }
+func (c *Client) Mutex(path string) *Mutex { return &Mutex{c, c.FullPath(path)} }
 
 // Lock waits for the lock at path. It is short for c.Mutex(path).Lock(ctx).
 func (c *Client) Lock(ctx context.Context, path string) (*Grant, error) {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// docs/clients/writing-a-client.md has the rules for moving to a nearer server.
+// clients/WRITING.md has the rules for moving to a nearer server.
 const (
 	pingCount     = 5                    // the shortest of so many round trips counts
 	gainMin       = 2 * time.Millisecond // no server is much nearer than one that responds in this time
@@ -30,8 +30,6 @@ func isMuchNearer(roundTrip, other time.Duration) bool {
 type nearestSearch struct {
 	client    *Client
 	link      *link
-	dialer    dialer // a copy, because the original belongs to another goroutine
-	address   string
 	others    []string
 	roundTrip time.Duration // the shortest on the link
 }
@@ -50,8 +48,8 @@ func (s *sample) canReplace(current *sample) bool {
 		asInt(s.hello["recoveries"]) == asInt(current.hello["recoveries"])
 }
 
-func (c *Client) startNearestSearch(ctx context.Context, l *link, address string) {
-	n := &nearestSearch{client: c, link: l, dialer: *c.dialer, address: address, roundTrip: unmeasured}
+func (c *Client) startNearestSearch(ctx context.Context, l *link) {
+	n, address := &nearestSearch{client: c, link: l, roundTrip: unmeasured}, l.address
 	listed := map[string]bool{}
 	for _, other := range c.dialer.servers.configured {
 		if !listed[other] && other != address && !strings.HasPrefix(other, unixPrefix+"/") {
@@ -120,7 +118,7 @@ func (n *nearestSearch) isDistant() bool {
 // survey returns the current server's sample first. It ends when that sample is complete, because
 // the servers that need longer are not nearer.
 func (n *nearestSearch) survey(ctx context.Context) []sample {
-	samples := []sample{{address: n.address, roundTrip: unmeasured}}
+	samples := []sample{{address: n.link.address, roundTrip: unmeasured}}
 	first := int(jitter(int64(len(n.others))))
 	for i := 0; i < len(n.others) && i < probedMax; i++ {
 		samples = append(samples, sample{address: n.others[(first+i)%len(n.others)], roundTrip: unmeasured})
@@ -142,7 +140,7 @@ func (n *nearestSearch) survey(ctx context.Context) []sample {
 
 // probe sends no key, so that it does not count as a connection of the user.
 func (n *nearestSearch) probe(ctx context.Context, s *sample) {
-	conn, socket, _, err := n.dialer.open(ctx, s.address, time.Time{})
+	conn, socket, _, err := n.link.dialer.open(ctx, s.address, time.Time{})
 	if err != nil {
 		return
 	}

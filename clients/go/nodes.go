@@ -35,7 +35,7 @@ func (c *Client) Create(ctx context.Context, path string, data any, with ...Opti
 
 // Set replaces a node's data and returns its new version. data is a string, a []byte or nil.
 func (c *Client) Set(ctx context.Context, path string, data any, with ...Option) (int64, error) {
-	r, err := newWrite("set", []any{path, data}, applyOptions(with))
+	r, err := newWrite("set", []any{c.FullPath(path), data}, c.options(with))
 	if err != nil {
 		return 0, err
 	}
@@ -57,6 +57,11 @@ func (c *Client) Delete(ctx context.Context, path string, with ...Option) error 
 // may be a [Map] of options. Read needs no session. Like every read, it fails with [ErrUnreachable]
 // if no server can be reached for a whole session timeout.
 func (c *Client) Read(ctx context.Context, method string, args ...any) (Map, error) {
+	result, err := c.sendRead(ctx, method, c.fullArgs(method, args, nil)...)
+	return c.localResult(method, result), err
+}
+
+func (c *Client) sendRead(ctx context.Context, method string, args ...any) (Map, error) {
 	r, err := newRequest(method, args, nil)
 	if err != nil {
 		return nil, err
@@ -66,7 +71,13 @@ func (c *Client) Read(ctx context.Context, method string, args ...any) (Map, err
 
 // Write sends any protocol method that takes a session, such as "multi" or "delete_tree".
 func (c *Client) Write(ctx context.Context, method string, args []any, with ...Option) (Map, error) {
-	r, err := newWrite(method, args, applyOptions(with))
+	options := c.options(with)
+	result, err := c.sendWrite(ctx, method, c.fullArgs(method, args, options), options)
+	return c.localResult(method, result), err
+}
+
+func (c *Client) sendWrite(ctx context.Context, method string, args []any, options Map) (Map, error) {
+	r, err := newWrite(method, args, options)
 	if err != nil {
 		return nil, err
 	}

@@ -54,6 +54,9 @@ func Reentrant() Option { return argument("reentrant", true) }
 // seconds, and the maximum is one minute. For [Queue.Add] and [Claim.Retry], it sets the time before
 // the item is delivered.
 func Delay(delay time.Duration) Option {
+	if delay < 0 { // as from time.Until
+		delay = 0
+	}
 	return checkUnit("Delay", delay, argument("delay", milliseconds(delay)))
 }
 

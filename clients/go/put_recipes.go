@@ -96,8 +96,9 @@ func librariesFirst(recipes []recipeFile) (ordered []recipeFile) {
 }
 
 func (c *Client) findNode(ctx context.Context, path string) (*Node, error) {
-	node, err := c.Get(ctx, path)
+	result, err := c.sendRead(ctx, "get", path) // recipes are outside the prefix
 	if err == nil {
+		node := nodeOf(result)
 		return &node, nil
 	}
 	if Name(err) == "no_node" {
@@ -166,7 +167,7 @@ func (c *Client) storeRecipes(ctx context.Context, recipes []recipeFile) (names 
 		}
 		names = append(names, recipe.name)
 	}
-	_, err = c.Write(ctx, "multi", []any{operations})
+	_, err = c.sendWrite(ctx, "multi", []any{operations}, nil)
 	return names, err
 }
 

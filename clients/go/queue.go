@@ -3,6 +3,7 @@ package tidelock
 import (
 	"context"
 	"fmt"
+	"time"
 )
 
 // Queue is a priority queue. Items with the same priority are delivered in the order in which they
@@ -24,7 +25,7 @@ type Claim struct {
 }
 
 // Queue returns the queue at path. It sends no request.
-func (c *Client) Queue(path string) *Queue { return &Queue{c, path} }
+func (c *Client) Queue(path string) *Queue { return &Queue{c, c.FullPath(path)} }
 
 // Add adds an item. It accepts [Priority], [Max], [Delay], [MaxAttempts] and guards. With a delay or
 // a limit of attempts, it returns the item's ID, for [Queue.Remove] and [Queue.Requeue]. Otherwise
@@ -88,7 +89,7 @@ func (c *Claim) take(ctx context.Context) (bool, error) {
 	case <-ctx.Done():
 		return true, nil // the removal continues in the background
 	}
-	if r.err == nil {
+	if r.err == nil || r.function != "queue.done" {
 		return asMap(r.result["value"])["done"] == true, nil
 	}
 	if r.seq == 0 || r.fallback != nil { // the item stays in the queue
@@ -104,29 +105,30 @@ func (q *Queue) Len(ctx context.Context) (int64, error) {
 }
 
 // Done removes the item permanently. It fails with [ErrLockLost] if the claim was lost or released
-// before, in which case the item is delivered again. If ctx is done first, the removal continues in
+// before, in which case the item may be delivered again. If ctx is done first, the removal continues in
 // the background.
 func (c *Claim) Done(ctx context.Context) error {
 	result, err := c.awaitRelease(ctx, "queue.done")
-	if cause := c.interruption(); cause != nil {
+	if cause := c.Err(); cause != nil {
 		return c.lost(cause)
 	}
 	if err == nil && asMap(result["value"])["done"] != true {
-		return c.lost(c.deleted())
+		return c.lost(c.endCause())
 	}
 	return err
 }
 
 // Do runs task as [Grant.Do] describes. If task returns nil, Do removes the item as [Claim.Done]
 // does, unless task has given it back. If task fails or panics, Do gives the item back. A dead letter
-// keeps the text of the task's error.
+// keeps the text of the task's error. If the client is closed meanwhile, the item keeps its attempt.
 func (c *Claim) Do(ctx context.Context, task func(context.Context, *Grant) error) error {
 	return c.Grant.Do(ctx, func(taskCtx context.Context, g *Grant) error {
 		if err := task(taskCtx, g); err != nil || !g.Held() {
 			c.noteFailure(err)
 			return err
 		}
-		return c.Done(ctx)
+		c.startRelease("queue.done") // Grant.Do waits for it, also if ctx is done
+		return nil
 	})
 }
 
@@ -142,11 +144,29 @@ func (c *Claim) noteFailure(err error) {
 
 // Extend restarts the claim's [Lease]. It fails with [ErrLockLost] if the claim has ended.
 func (c *Claim) Extend(ctx context.Context) error {
-	result, err := c.session.client.call(ctx, "queue.extend", Map{"path": c.Path, "token": c.Token}, nil)
-	if err == nil && result["extended"] != true {
-		return c.lost(c.deleted())
+	if !c.Held() {
+		return c.lost(c.endCause())
 	}
-	return err
+	return c.extend(ctx)
+}
+
+func (g *Grant) extend(ctx context.Context, with ...Option) error {
+	c, sent := g.session.client, time.Now()
+	result, err := c.call(ctx, "queue.extend", Map{"path": g.node, "token": g.Token}, with)
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if result["extended"] != true {
+		g.end(g.deleted())
+	} else if g.lease != 0 {
+		g.setDeadline(sent.Add(g.lease))
+	}
+	if !g.held() {
+		return g.lost(g.deleted())
+	}
+	return nil
 }
 
 // Retry ends the claim as a failed attempt. The item is queued again behind the other items, or
@@ -156,15 +176,18 @@ func (c *Claim) Retry(ctx context.Context, reason string, with ...Option) (dead 
 	ctx, cancel := c.outliving(ctx)
 	defer cancel()
 	client := c.session.client
-	result, err := client.call(ctx, "queue.retry", Map{"path": c.Path, "token": c.Token, "error": reason}, with)
+	c.beginConversion()
+	result, err := client.call(ctx, "queue.retry", Map{"path": c.node, "token": c.Token, "error": reason}, with)
+	client.mu.Lock()
+	defer client.mu.Unlock()
+	defer c.endConversion()
 	if err != nil {
 		return false, err
 	}
 	if result["returned"] != true {
+		c.end(c.deleted())
 		return false, c.lost(c.deleted())
 	}
-	client.mu.Lock()
-	defer client.mu.Unlock()
 	c.end(nil)
 	return result["dead"] == true, nil
 }
@@ -172,3 +195,12 @@ func (c *Claim) Retry(ctx context.Context, reason string, with ...Option) (dead 
 // GiveBack releases the claim, so that the item is delivered again. For a tracked item, this is a
 // failed attempt. It does nothing after [Claim.Done], so it can be deferred.
 func (c *Claim) GiveBack(ctx context.Context) error { return c.ReleaseContext(ctx) }
+
+// GiveBackUnused is like [Claim.GiveBack], but the item is delivered next and keeps its attempt. Use
+// it when a worker shuts down.
+func (c *Claim) GiveBackUnused(ctx context.Context) error {
+	c.session.client.mu.Lock()
+	c.unused = true
+	c.session.client.mu.Unlock()
+	return c.ReleaseContext(ctx)
+}

@@ -19,8 +19,7 @@ func (c *Client) Query(ctx context.Context, function string, args any) (any, err
 }
 
 // newCall prepares a call to a built-in recipe. Options such as Delay become arguments.
-func newCall(function string, args Map, with []Option) (*request, error) {
-	options := applyOptions(with)
+func newCall(function string, args, options Map) (*request, error) {
 	for name, value := range asMap(options[argumentsKey]) {
 		args[name] = value
 	}
@@ -29,7 +28,7 @@ func newCall(function string, args Map, with []Option) (*request, error) {
 }
 
 func (c *Client) call(ctx context.Context, function string, args Map, with []Option) (Map, error) {
-	r, err := newCall(function, args, with)
+	r, err := newCall(function, args, c.options(with))
 	if err != nil {
 		return nil, err
 	}
@@ -39,8 +38,8 @@ func (c *Client) call(ctx context.Context, function string, args Map, with []Opt
 
 // querier runs read-only functions of the built-in recipes.
 type querier struct {
-	client  *Client
-	patient bool // waits through an outage of any length
+	client *Client
+	loop   *loop // set for a follower, whose queries outlast any outage
 }
 
 func (q querier) query(ctx context.Context, function string, args Map) (Map, error) {
@@ -54,33 +53,51 @@ func (q querier) query(ctx context.Context, function string, args Map) (Map, err
 }
 
 func (q querier) send(ctx context.Context, method, function string, args Map) (Map, error) {
+	result, err := q.sendOnce(ctx, method, function, args)
+	for q.loop != nil && isTransient(err) {
+		if err = q.loop.backOff(ctx, function, err); err == nil {
+			result, err = q.sendOnce(ctx, method, function, args)
+		}
+	}
+	if q.loop != nil && err == nil {
+		q.loop.enter(loopActive)
+	}
+	recipe, _, _ := strings.Cut(function, ".")
+	return asMap(result["value"]), explainDenial(err, function, recipe, asString(args["path"]))
+}
+
+func (q querier) sendOnce(ctx context.Context, method, function string, args Map) (Map, error) {
 	r, err := newRequest(method, []any{function, args}, nil)
 	if err != nil {
 		return nil, err
 	}
-	r.patient = q.patient
-	result, err := q.client.do(ctx, r)
-	recipe, _, _ := strings.Cut(function, ".")
-	return asMap(result["value"]), explainDenial(err, function, recipe, asString(args["path"]))
+	r.patient = q.loop != nil
+	return q.client.do(ctx, r)
 }
 
 func (c *Client) query(ctx context.Context, function string, args Map) (Map, error) {
 	return querier{client: c}.query(ctx, function, args)
 }
 
-// follow calls refresh at the start, and again whenever the watched nodes may have changed.
-func (c *Client) follow(ctx context.Context, path string, recursive bool, refresh func(querier) error) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	w := c.startWatch(&Watch{path: path, recursive: recursive, signalOnly: true})
-	defer w.Close()
-	for {
-		if _, err := w.Next(ctx); err != nil {
+// follow calls refresh at the start, and again whenever the nodes at path+child may have changed.
+func (c *Client) follow(ctx context.Context, path, child string, recursive bool, refresh func(querier) error) error {
+	l := c.startLoop("follower", path)
+	defer l.end()
+	watch := func() *Watch { return c.startWatch(&Watch{path: path + child, recursive: recursive, signalOnly: true}) }
+	w := watch()
+	defer func() { w.Close() }()
+	for ctx.Err() == nil {
+		_, err := w.Next(ctx)
+		if err == nil {
+			l.enter(loopActive)
+			err = refresh(querier{c, l})
+		} else if isTransient(err) {
+			err = l.backOff(ctx, "watch", err)
+			w = watch()
+		}
+		if err != nil {
 			return err
 		}
-		if err := refresh(querier{client: c, patient: true}); err != nil {
-			return err
-		}
 	}
+	return ctx.Err()
 }

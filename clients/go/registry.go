@@ -2,7 +2,7 @@ package tidelock
 
 import (
 	"context"
-	"reflect"
+	"errors"
 	"time"
 )
 
@@ -35,42 +35,47 @@ type Member struct {
 // Membership is this client's entry in a [Registry]. Releasing it leaves the registry.
 type Membership struct {
 	*Grant
-	ID       string
-	registry *Registry
+	ID        string
+	registry  *Registry
+	published publication // used only by a Registration
 }
 
 // Registry returns the registry at path. It sends no request.
-func (c *Client) Registry(path string) *Registry { return &Registry{c, path} }
+func (c *Client) Registry(path string) *Registry { return &Registry{c, c.FullPath(path)} }
 
 // Join registers a member for the lifetime of the session. It fails with [ErrTaken] if another
 // session uses the ID. It accepts [TakeOver], [InState], [HealthTimeout] and guards.
+// [Registry.Register] also joins again after a loss.
 func (r *Registry) Join(ctx context.Context, id, data string, with ...Option) (*Membership, error) {
 	g, err := r.client.grant(ctx, "registry.join", Map{"path": r.path, "id": id, "data": data}, with)
+	if errors.Is(err, ErrTaken) && r.removeOwnMember(ctx, id) {
+		g, err = r.client.grant(ctx, "registry.join", Map{"path": r.path, "id": id, "data": data}, with)
+	}
 	if err != nil {
 		return nil, err
 	}
-	return &Membership{g, id, r}, nil
+	return &Membership{Grant: g, ID: id, registry: r}, nil
 }
 
 // SetState changes the member's state. It fails with [ErrGuardFailed] if the membership has ended.
 func (m *Membership) SetState(ctx context.Context, state MemberState) error {
-	return m.update(ctx, "state", state)
+	return m.update(ctx, Map{"state": state})
 }
 
 // SetData changes the member's data. It fails with [ErrGuardFailed] if the membership has ended.
 func (m *Membership) SetData(ctx context.Context, data string) error {
-	return m.update(ctx, "data", data)
+	return m.update(ctx, Map{"data": data})
 }
 
 // Heartbeat reports that the member is healthy; see [HealthTimeout]. It fails with [ErrGuardFailed]
 // if the membership has ended.
 func (m *Membership) Heartbeat(ctx context.Context) error {
-	_, err := m.registry.client.call(ctx, "registry.heartbeat", Map{"path": m.Path, "token": m.Token}, []Option{m.Guard()})
+	_, err := m.registry.client.call(ctx, "registry.heartbeat", Map{"path": m.node, "token": m.Token}, []Option{m.Guard()})
 	return err
 }
 
-func (m *Membership) update(ctx context.Context, field string, value any) error {
-	args := Map{"path": m.registry.path, "id": m.ID, field: value}
+func (m *Membership) update(ctx context.Context, args Map) error {
+	args["path"], args["id"] = m.registry.path, m.ID
 	_, err := m.registry.client.call(ctx, "registry.update", args, []Option{m.Guard()})
 	return err
 }
@@ -89,11 +94,7 @@ func (r *Registry) members(ctx context.Context, q querier) ([]Member, error) {
 			return nil, err
 		}
 		for _, entry := range asList(page["members"]) {
-			m := asMap(entry)
-			members = append(members, Member{
-				ID: asString(m["id"]), Data: asString(m["data"]), State: MemberState(asString(m["state"])),
-				Session: asInt(m["session"]), Token: asInt(m["token"]), Since: asTime(m["since"]),
-			})
+			members = append(members, memberOf(asMap(entry)))
 		}
 		if page["more"] != true {
 			return members, nil
@@ -102,17 +103,9 @@ func (r *Registry) members(ctx context.Context, q querier) ([]Member, error) {
 	}
 }
 
-// Follow calls handle with the current members, and again whenever the list changes. A state that
-// lasts only briefly may be skipped. Follow needs no session. It returns when ctx is done or an
-// error occurs, including an error from handle.
-func (r *Registry) Follow(ctx context.Context, handle func([]Member) error) error {
-	var last []Member
-	return r.client.follow(ctx, r.path+"/members", true, func(q querier) error {
-		members, err := r.members(ctx, q)
-		if err != nil || reflect.DeepEqual(members, last) {
-			return err
-		}
-		last = append([]Member{}, members...)
-		return handle(members)
-	})
+func memberOf(m Map) Member {
+	return Member{
+		ID: asString(m["id"]), Data: asString(m["data"]), State: MemberState(asString(m["state"])),
+		Session: asInt(m["session"]), Token: asInt(m["token"]), Since: asTime(m["since"]),
+	}
 }

@@ -3,6 +3,7 @@ package tidelock
 import (
 	"container/list"
 	"context"
+	"reflect"
 	"strings"
 	"time"
 )
@@ -13,9 +14,13 @@ const waitSlack = 500 * time.Millisecond
 // request is a request from its encoding to its final response, which the caller may not wait for.
 type request struct {
 	method   string
-	function string // of a call
-	path     string // the call's argument "path"
-	contends bool   // the call may wait in a built-in recipe's queue
+	function string // of a call or a query
+	path     string // the first path in the arguments
+	lockPath string // of an acquisition; an upgrade or a downgrade has a grant's node in path
+	laneName string // set if the call may wait in a built-in recipe's queue
+	member   string // the node of a registry.join
+	adopts   bool   // the caller turns the result into a Grant
+	replaces *Grant // the read lock of an upgrade
 
 	// The caller's goroutine encodes the parameters, so an invalid value fails only its own request.
 	args, options, guard  []byte
@@ -40,6 +45,7 @@ type request struct {
 	lane        *lane
 	admitted    bool
 	sentOn      *link // the connection on which a response is due
+	endsAt      int64 // the offset in that connection's output
 	waitingFrom time.Time
 
 	paused     bool      // waits before it is sent again
@@ -63,30 +69,65 @@ type request struct {
 
 func newRequest(method string, args []any, options Map) (*request, error) {
 	r := &request{method: method, argCount: len(args), done: make(chan struct{})}
+	if method == "call" || method == "query" {
+		r.function = asString(at(args, 0))
+		named := argumentsOf(at(args, 1))
+		r.path = firstNonEmpty(asString(named["path"]), firstPath(reflect.ValueOf(named["paths"]), 1))
+	} else {
+		r.path = firstPath(reflect.ValueOf(at(args, 0)), 2)
+	}
+	if err := r.encode(args, options); err != nil {
+		return nil, r.explain(err)
+	}
+	return r, nil
+}
+
+// firstPath searches up to depth levels of slices.
+func firstPath(v reflect.Value, depth int) (path string) {
+	switch v.Kind() {
+	case reflect.Interface:
+		return firstPath(v.Elem(), depth)
+	case reflect.String:
+		if strings.HasPrefix(v.String(), "/") {
+			return v.String()
+		}
+	case reflect.Slice:
+		for i := 0; depth > 0 && i < 2 && i < v.Len() && path == ""; i++ {
+			path = firstPath(v.Index(i), depth-1)
+		}
+	}
+	return path
+}
+
+func (r *request) operation() string { return firstNonEmpty(r.function, r.method) }
+
+func (r *request) explain(err error) error { return about(err, r.operation(), r.path) }
+
+func (r *request) encode(args []any, options Map) error {
 	e := requestEncoders.Get().(*encoder)
 	defer requestEncoders.Put(e)
 	e.buffer.Reset()
-	if len(method) > 255 {
-		return nil, newError("unknown_method", "the method name is too long: %d bytes", len(method))
+	if len(r.method) > 255 {
+		return newError("unknown_method", "the method name is too long: %d bytes", len(r.method))
 	}
 	for _, arg := range args {
 		if err := e.value(arg, argumentDepth); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	argsEnd := e.buffer.Len()
 	if err := r.encodeOptions(e, options); err != nil {
-		return nil, err
+		return err
 	}
 	optionsEnd := e.buffer.Len()
 	if guard, ok := options["guard"]; ok {
 		if err := e.value(guard, argumentDepth-1); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	encoded := append([]byte(nil), e.buffer.Bytes()...)
 	r.args, r.options, r.guard = encoded[:argsEnd], encoded[argsEnd:optionsEnd], encoded[optionsEnd:]
-	return r, nil
+	return nil
 }
 
 func (r *request) encodeOptions(e *encoder, options Map) error {
@@ -138,9 +179,12 @@ func newWrite(method string, args []any, options Map) (*request, error) {
 	}
 	r.isWrite = true
 	if method == "call" {
-		r.function = asString(args[0])
+		named := argumentsOf(args[1])
 		r.insistent = strings.HasSuffix(r.function, ".release") || strings.HasSuffix(r.function, ".resign")
-		r.path, r.contends = describeCall(r.function, args[1])
+		r.laneName = laneOf(r.function, named)
+		if r.function == "registry.join" {
+			r.member = r.path + "/members/" + asString(named["id"])
+		}
 	}
 	return r, nil
 }
@@ -176,6 +220,16 @@ func requests(queue *list.List) (all []*request) {
 
 // do sends a request and waits for its result.
 func (c *Client) do(ctx context.Context, r *request) (Map, error) {
+	if c.Telemetry == nil || r.patient { // a follower's queries are not the application's
+		return c.submitAndAwait(ctx, r)
+	}
+	watch := c.measure(ctx, MeasuredRequest, r.operation(), firstNonEmpty(r.lockPath, r.path))
+	result, err := c.submitAndAwait(ctx, r)
+	watch.stop(err)
+	return result, err
+}
+
+func (c *Client) submitAndAwait(ctx context.Context, r *request) (Map, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -184,7 +238,7 @@ func (c *Client) do(ctx context.Context, r *request) (Map, error) {
 	err := c.submit(r)
 	c.mu.Unlock()
 	if err != nil {
-		return nil, err
+		return nil, r.explain(err)
 	}
 	return c.await(ctx, r)
 }
@@ -201,6 +255,9 @@ func (c *Client) submit(r *request) error {
 			return err
 		}
 		r.session = s
+		if r.member != "" {
+			s.beginJoin(r)
+		}
 		s.admit(r)
 	}
 	c.link.wakeWriter()
@@ -208,6 +265,14 @@ func (c *Client) submit(r *request) error {
 }
 
 func (c *Client) await(ctx context.Context, r *request) (Map, error) {
+	result, err := c.outcome(ctx, r)
+	if err != nil {
+		err = r.explain(err)
+	}
+	return result, err
+}
+
+func (c *Client) outcome(ctx context.Context, r *request) (Map, error) {
 	if ctx.Done() == nil && !r.hasWait {
 		<-r.done // much cheaper than a select
 		return r.result, r.err
@@ -280,9 +345,13 @@ func (c *Client) finish(r *request, result Map, err error) {
 	if r.cleanupArgs != nil && err != nil {
 		r.session.cleanupFailed(r, err)
 	}
+	abandoned := r.withdrawn && (!r.settling || r.delivered)
 	r.deliver(result, err)
-	if r.withdrawn && !r.settling && err == nil {
+	if abandoned && err == nil {
 		r.session.undo(r, asMap(result["value"]))
+	}
+	if r.member != "" && (err != nil || abandoned || !r.adopts) {
+		r.session.endJoin(r, asMap(result["value"]), !abandoned)
 	}
 	if r.then != nil {
 		r.then(r)

@@ -46,6 +46,9 @@ func retryDelay() time.Duration {
 // handleResponse finishes or retries a request. size is the length of the response in bytes.
 func (c *Client) handleResponse(l *link, r *request, result Map, failure *Error, size int) {
 	r.sentOn = nil
+	if r.endsAt > l.answeredBytes {
+		l.answeredBytes = r.endsAt
+	}
 	if r.finished {
 		return
 	}
@@ -130,6 +133,7 @@ func (c *Client) pause(l *link, r *request, failure *Error) {
 	if delay <= 0 || delay > time.Second {
 		delay = retryDelay()
 	}
+	c.logRetry(Logger.Debug, r.operation(), r.path, failure, delay)
 	r.paused = true
 	r.dequeue()
 	c.after(delay, func() {
@@ -138,6 +142,7 @@ func (c *Client) pause(l *link, r *request, failure *Error) {
 			c.requeue(l, r)
 		}
 		c.link.wakeWriter()
+		l.wakeWriter()
 	})
 }
 
@@ -150,7 +155,7 @@ func (c *Client) requeue(l *link, r *request) {
 		s.resend = append(s.resend, nil)
 		copy(s.resend[i+1:], s.resend[i:])
 		s.resend[i] = r
-	case r.linkScoped && l == c.link:
+	case r.linkScoped && l.err == nil:
 		r.enqueue(&l.upkeep)
 	case r.linkScoped:
 		c.finish(r, nil, errLinkLost)

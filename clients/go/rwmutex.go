@@ -12,7 +12,7 @@ type RWMutex struct {
 }
 
 // RWMutex returns the read-write lock at path. It sends no request.
-func (c *Client) RWMutex(path string) *RWMutex { return &RWMutex{c, path} }
+func (c *Client) RWMutex(path string) *RWMutex { return &RWMutex{c, c.FullPath(path)} }
 
 // RLock waits for shared access.
 func (m *RWMutex) RLock(ctx context.Context, with ...Option) (*Grant, error) {
@@ -37,31 +37,62 @@ func (m *RWMutex) TryLock(ctx context.Context, with ...Option) (lock *Grant, ok 
 // Upgrade waits until the other readers have left, and replaces a read lock with the write lock. If
 // another reader is already upgrading, it fails with [ErrDeadlock].
 //
-// After an error the read lock is normally still held. It ends if the upgrade succeeds after the
-// caller has stopped waiting, because the write lock is then released.
-func (m *RWMutex) Upgrade(ctx context.Context, read *Grant, with ...Option) (*Grant, error) {
-	r, err := newCall("rwlock.upgrade", Map{"path": read.Path, "token": read.Token}, with)
+// A successful upgrade ends the read grant and cancels its context, also that of a task in its
+// [Grant.Do]; continue with the context of the write lock. After an error the read lock is normally
+// still held. It is lost if the upgrade succeeds after the caller has stopped waiting.
+func (m *RWMutex) Upgrade(ctx context.Context, read *Grant, with ...Option) (write *Grant, err error) {
+	r, err := newCall("rwlock.upgrade", Map{"path": read.node, "token": read.Token}, m.client.options(with))
 	if err != nil {
 		return nil, err
 	}
+	watch := m.client.measure(ctx, MeasuredWait, r.function, m.path)
+	defer func() { watch.stopWait(write, err) }()
+	r.replaces, r.lockPath = read, m.path
+	r.then = func(r *request) {
+		if r.err != nil {
+			read.endConversion()
+		}
+	}
+	read.beginConversion()
 	began := time.Now()
 	if _, err := m.client.do(ctx, r); err != nil {
+		read.endUnsubmitted(r)
 		return nil, err
 	}
-	read.replaced()
 	ctx, cancel := read.outliving(ctx)
 	defer cancel()
-	return r.adoptGrant(ctx, began)
+	write, err = r.adoptGrant(ctx, began, 0)
+	read.replaced() // after an error, it is already lost
+	return write, r.explain(err)
+}
+
+// endUnsubmitted ends the conversion for a request that will never finish.
+func (g *Grant) endUnsubmitted(r *request) {
+	g.session.client.mu.Lock()
+	defer g.session.client.mu.Unlock()
+	if r.session == nil {
+		g.endConversion()
+	}
+}
+
+// loseToUpgrade reports the loss of a read lock, before its unwanted write lock is released.
+func (g *Grant) loseToUpgrade() {
+	if g != nil {
+		g.end(newError("no_node", "the read lock %s has ended, because its upgrade was granted after it was cancelled", g.Path))
+	}
 }
 
 // Downgrade replaces the write lock with a read lock, without letting another writer in. If it
 // fails, the write lock is released.
 func (m *RWMutex) Downgrade(ctx context.Context, write *Grant) (*Grant, error) {
+	r, err := newCall("rwlock.downgrade", Map{"path": write.node, "token": write.Token}, nil)
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := write.outliving(ctx)
 	defer cancel()
 	write.replaced()
-	args := Map{"path": write.Path, "token": write.Token}
-	read, _, err := m.client.acquire(ctx, "rwlock.downgrade", args, nil)
+	read, _, err := m.client.acquireAt(ctx, r, m.path, 0)
 	if err != nil {
 		write.startRelease(write.releaseFunction)
 	}

@@ -12,7 +12,9 @@ type Semaphore struct {
 // Semaphore returns the semaphore at path, which has limit permits. It sends no request. If the
 // semaphore exists with a different limit, acquisitions fail with [ErrConflict]. A limit of 0 uses
 // whichever limit the existing semaphore has.
-func (c *Client) Semaphore(path string, limit int64) *Semaphore { return &Semaphore{c, path, limit} }
+func (c *Client) Semaphore(path string, limit int64) *Semaphore {
+	return &Semaphore{c, c.FullPath(path), limit}
+}
 
 func (s *Semaphore) args(weight int64) Map {
 	args := Map{"path": s.path, "weight": weight}

@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// expiredSessionsMax is more than can expire within the longest session timeout.
+const expiredSessionsMax = 1024
+
 // Session owns a client's grants and ephemeral nodes. A client has at most one live session.
 type Session struct {
 	client *Client
@@ -29,11 +32,12 @@ type Session struct {
 	lastSeq   int64
 	acks      acknowledgements
 	grants    map[grantKey][]*Grant
-	unchecked []*Grant // wait for checkDelay
+	joins     map[string]*joins // by the member's node
+	unchecked []*Grant          // wait for checkDelay
 }
 
 func newSession(c *Client) *Session {
-	return &Session{client: c, done: make(chan struct{}), grants: map[grantKey][]*Grant{}}
+	return &Session{client: c, done: make(chan struct{}), grants: map[grantKey][]*Grant{}, joins: map[string]*joins{}}
 }
 
 // ID returns the number under which the servers and the command line list the session.
@@ -167,7 +171,13 @@ func (s *Session) end(err error) {
 	if s.expiry != nil {
 		s.expiry.Stop()
 	}
-	for _, g := range s.allGrants() {
+	if s.id != 0 && c.closed == nil {
+		c.log(Logger.Warn, "session_expired", "session", s.id, "cause", err.Error())
+		if c.expiredSessions = append(c.expiredSessions, s.id); len(c.expiredSessions) > expiredSessionsMax {
+			c.expiredSessions = c.expiredSessions[1:]
+		}
+	}
+	for _, g := range s.heldGrants() {
 		g.end(err)
 	}
 	if c.link != nil && c.link.session == s {
@@ -184,28 +194,47 @@ func (s *Session) end(err error) {
 	c.changed.notify()
 }
 
-func (s *Session) allGrants() (all []*Grant) {
-	for _, grants := range s.grants {
-		all = append(all, grants...)
+func (s *Session) heldGrants() (held []*Grant) {
+	for key, grants := range s.grants {
+		for _, g := range grants {
+			if key.path == asString(g.paths[0]) {
+				held = append(held, g)
+			}
+		}
 	}
-	return all
+	return held
 }
 
 func (s *Session) unsentRequests() []*request {
 	return append(s.admission.queued(), requests(&s.unsent)...)
 }
 
-// close ends the session on the servers too. It releases the mutex while it waits.
-func (s *Session) close(ctx context.Context) {
+// stopWork reports the grants as lost and fails the acquisitions, but releases nothing.
+func (s *Session) stopWork() {
 	c := s.client
-	for _, g := range s.allGrants() {
-		g.closedWhileHeld = true
-		g.end(nil)
+	for _, g := range s.heldGrants() {
+		g.end(c.closed)
 	}
 	for _, r := range s.unsentRequests() {
 		if !r.detached {
 			c.finish(r, nil, c.closed)
 		}
+	}
+	for _, r := range requests(&s.open) {
+		if releaseFunctions[r.function] != "" && !r.delivered {
+			r.withdrawn = true
+			r.deliver(nil, c.closed)
+			c.sendCancel(r)
+		}
+	}
+}
+
+// close ends the session on the servers too. It releases the mutex while it waits.
+func (s *Session) close(ctx context.Context) {
+	c := s.client
+	returns, cancel := context.WithTimeout(ctx, cleanupTimeout/2)
+	defer cancel()
+	for s.live() && s.returnsClaim() && c.changed.wait(returns, &c.mu) == nil {
 	}
 	for s.opening && c.changed.wait(ctx, &c.mu) == nil {
 	}

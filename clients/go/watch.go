@@ -51,7 +51,7 @@ type Watch struct {
 // Watch starts a watch on a path, which need not exist. With recursive, it also covers all
 // descendants. Call [Watch.Close] when the watch is no longer needed.
 func (c *Client) Watch(path string, recursive bool) *Watch {
-	return c.startWatch(&Watch{path: path, recursive: recursive})
+	return c.startWatch(&Watch{path: c.FullPath(path), recursive: recursive})
 }
 
 func (c *Client) startWatch(w *Watch) *Watch {
@@ -105,6 +105,7 @@ func (w *Watch) put(event Event) {
 	if w.signalOnly && len(w.events) > 0 {
 		return
 	}
+	event.Path = w.client.localPath(event.Path)
 	w.events, w.started = append(w.events, event), true
 	w.bytes += event.size()
 	w.changed.notify()
@@ -165,7 +166,7 @@ func (w *Watch) registered(err error) {
 		w.since = 0
 		w.register()
 	default:
-		w.end(explainDenial(err, "watching", "read", w.path))
+		w.end(about(explainDenial(err, "watching", "read", w.path), "watch", w.path))
 	}
 }
 

@@ -35,7 +35,7 @@ func (c *Client) settle(r *request, cause error) {
 	}
 	c.mu.Lock()
 	r.settling = false
-	if r.err != nil {
+	if r.err != nil && c.closed == nil {
 		r.err = cause
 	}
 }

@@ -68,9 +68,16 @@ func (c *Client) gather(l *link, count int) {
 func (c *Client) fillBatch(l *link, e *encoder) {
 	for size := -1; l.err == nil && size < e.buffer.Len() && e.buffer.Len() < batchBytes; {
 		size = e.buffer.Len()
-		for _, r := range [...]*request{takeFirst(&l.upkeep), l.session.nextWrite(), takeFirst(&c.reads)} {
+		next := [3]*request{takeFirst(&l.upkeep)}
+		if l.main == nil {
+			next[1], next[2] = l.session.nextWrite(), takeFirst(&c.reads)
+		}
+		for _, r := range next {
 			if r != nil {
+				before := e.buffer.Len()
 				l.encode(e, r)
+				l.written += int64(e.buffer.Len() - before)
+				r.endsAt = l.written
 			}
 			if r != nil && r.withdrawn {
 				c.sendCancel(r)

@@ -10,44 +10,50 @@ export type Integer = number | bigint
 
 export interface ConnectOptions {
   /** `host:port` or `unix:/path`. One server is enough. Default: the access file's, then `TIDELOCK_SERVERS`. */
-  servers?: string | readonly string[]
+  servers?: string | readonly string[] | undefined
   /** An access file or a CA certificate. Default: `TIDELOCK_ACCESS`. `false` also ignores `TIDELOCK_TLS`. */
-  access?: string | false
+  access?: string | false | undefined
   /** PEM files, used if the access file contains no certificate. Default: `TIDELOCK_TLS`. */
-  tls?: string | readonly string[]
+  tls?: string | readonly string[] | undefined
+  /** Instead of `access`: the text of an access file, PEM certificates and a key. A function is called for each connection. */
+  credentials?: string | Uint8Array | (() => string | Uint8Array) | undefined
+  /** A path such as `/apps/a`, which the client treats as the root. */
+  prefix?: string | undefined
+  /** Receives the finished requests, waits and holds, and the losses, in the async context of their caller. */
+  telemetry?: ((event: TelemetryEvent) => unknown) | undefined
   /** The expected name of the cluster. */
-  cluster?: string
+  cluster?: string | undefined
   /** The session timeout in milliseconds, or `false` for a client that only reads and watches. Default: 10000. */
-  session?: number | false
+  session?: number | false | undefined
   /** Opens a new session when the current one expires. Default: later writes fail with `session_expired`. */
-  reopenSession?: boolean
+  reopenSession?: boolean | undefined
   /** Stays on the current server although another listed server is much nearer. Default: false. */
-  ignoreDistance?: boolean
+  ignoreDistance?: boolean | undefined
   /** The name that operators see. Default: `program@host:pid`. */
-  name?: string
+  name?: string | undefined
   /** Milliseconds to wait for the first server. Default: 10000. */
-  timeout?: number
+  timeout?: number | undefined
   /** Cancels the connection attempt. It has no effect on a connected client. */
-  signal?: AbortSignal
+  signal?: AbortSignal | undefined
 }
 
 export interface StopOptions {
   /** Ends the loop without an error. */
-  signal?: AbortSignal
+  signal?: AbortSignal | undefined
 }
 
 export interface Limits {
   /** Milliseconds after which the call fails with `timeout`, whether or not a server responds. */
-  timeout?: number
+  timeout?: number | undefined
   /** Cancels the call, which then fails with the signal's reason. */
-  signal?: AbortSignal
+  signal?: AbortSignal | undefined
 }
 
 export interface ReadOptions extends Limits {
   /** Default: `strong`, which is linearizable. */
-  consistency?: 'strong' | 'session' | 'bounded' | 'any'
-  at_least?: number
-  max_lag_ms?: number
+  consistency?: 'strong' | 'session' | 'bounded' | 'any' | undefined
+  at_least?: number | undefined
+  max_lag_ms?: number | undefined
 }
 
 /** A grant, or the path and token of another process's grant. */
@@ -63,27 +69,27 @@ export interface WriteOptions extends Limits {
 
 export interface VersionOptions extends WriteOptions {
   /** The write fails unless this is the current version. */
-  version?: number
+  version?: number | undefined
 }
 
 export interface CreateOptions extends WriteOptions {
   /** Creates missing parents. */
-  parents?: boolean
+  parents?: boolean | undefined
   /** The node is deleted when the session ends. */
-  ephemeral?: boolean
+  ephemeral?: boolean | undefined
   /** Appends an increasing number to the path. */
-  sequential?: boolean
+  sequential?: boolean | undefined
   /** The node is deleted together with its last child. */
-  container?: boolean
+  container?: boolean | undefined
   /** The node is deleted when it has no children and was unchanged for this long. */
-  ttl_ms?: number
+  ttl_ms?: number | undefined
   /** An empty node replaces an ephemeral node for this long after its session has expired. */
-  linger_ms?: number
+  linger_ms?: number | undefined
 }
 
 export interface WaitOptions extends WriteOptions {
   /** Milliseconds to wait in the server's queue. With 0, the call succeeds only if it need not wait. */
-  wait?: number
+  wait?: number | undefined
 }
 
 export interface AcquireOptions extends WaitOptions {
@@ -93,37 +99,37 @@ export interface AcquireOptions extends WaitOptions {
 
 export interface ReadWriteOptions extends AcquireOptions {
   /** Lets this client acquire what it already holds. Otherwise, a second acquisition waits for the first. */
-  reentrant?: boolean
+  reentrant?: boolean | undefined
 }
 
 export interface LockOptions extends ReadWriteOptions {
   /** Milliseconds for which the lock stays unavailable after it is lost, up to 60000. Default: 5000. */
-  delay?: number
+  delay?: number | undefined
   /** Milliseconds after which the lock is lost. Its signal is aborted before another client can get it. */
-  maxHold?: number
+  maxHold?: number | undefined
 }
 
 export interface ItemOptions extends WriteOptions {
   /** Lower priorities come first (0 to 999, default 500). */
-  priority?: number
+  priority?: number | undefined
   /** The call fails if the queue already has so many items. */
-  max?: number
+  max?: number | undefined
   /** Milliseconds before the first delivery. */
-  delay?: number
+  delay?: number | undefined
   /** The item becomes a dead letter when so many deliveries have failed. */
-  maxAttempts?: number
+  maxAttempts?: number | undefined
 }
 
 export interface ClaimOptions extends AcquireOptions {
   /** Milliseconds after which the claim is lost, unless it is extended. */
-  lease?: number
+  lease?: number | undefined
 }
 
 export interface SemaphoreOptions extends AcquireOptions {
   /** The total number of permits. The first caller must set it. */
-  limit?: number
+  limit?: number | undefined
   /** The number of permits to acquire. Default: 1. */
-  weight?: number
+  weight?: number | undefined
 }
 
 /** Options of a call that waits, and so never resolves to `null`. */
@@ -163,6 +169,47 @@ export interface ClientEvents {
   connected: []
 }
 
+export interface Status {
+  state: 'connecting' | 'connected' | 'expired' | 'closed'
+  /** Empty unless a server is connected. */
+  server: string
+  /** The ID of the session, or 0. */
+  session: number
+  sessionRemainingMs: number
+  grants: number
+  /** The last connection failure. It is empty while a server is connected. */
+  lastError: string
+  loops: Array<{
+    kind: 'leader' | 'registration' | 'follower' | 'mirror'
+    path: string
+    state: 'waiting' | 'active' | 'retrying'
+    /** The last failure, or empty. */
+    error: string
+  }>
+}
+
+/** A message on the diagnostics channel `tidelock`. The further fields depend on the event. */
+export interface LogEvent {
+  level: 'debug' | 'info' | 'warning'
+  event: string
+  /** The event and its fields as one line. */
+  message: string
+  server: string
+  [field: string]: string | number
+}
+
+export type GrantKind = 'lock' | 'read_lock' | 'write_lock' | 'semaphore' | 'election' | 'claim' | 'member' | 'custom'
+
+/**
+ * An event of the hook `telemetry`. `started` is like `Date.now()`, and `duration` is in milliseconds. `method` is the
+ * protocol method or recipe function. `outcome` is `acquired`, `taken` or an error's code.
+ */
+export type TelemetryEvent =
+  | { type: 'request', method: string, path: string, started: number, duration: number, error: string | null }
+  | { type: 'wait', kind: GrantKind, path: string, started: number, duration: number, outcome: string }
+  | { type: 'hold', kind: GrantKind, path: string, started: number, duration: number }
+  | { type: 'loss', kind: GrantKind, path: string, cause: 'session_expired' | 'no_node' | 'closed' }
+
 /** Connects to a cluster, and opens a session unless `session` is `false`. A string is a list of servers. */
 export function connect (options?: ConnectOptions | string): Promise<Client>
 
@@ -187,7 +234,12 @@ export class Client extends EventEmitter {
 
   /** Opens a new session, unless the client has a live one. */
   openSession (options?: Limits): Promise<void>
-  /** Closes the session, which releases its grants. It never fails, and waits for at most 3 seconds by default. */
+  /** The client's view of itself, for health checks. It sends no request. */
+  status (): Status
+  /**
+   * Aborts the signals of all grants, waits up to 3 seconds for running work, and closes the session. It never fails.
+   * By default, it waits up to 3 more seconds for a server.
+   */
   close (options?: Limits): Promise<void>
   [Symbol.asyncDispose] (): Promise<void>
 
@@ -208,6 +260,8 @@ export class Client extends EventEmitter {
   /** Reports the existing nodes, and then every change. A watch needs no session. */
   watch (path: string, options?: StopOptions & { recursive?: boolean }): Watch
 
+  /** Returns a reusable lock, without acquiring it. */
+  mutex (path: string, options?: Omit<LockOptions, 'try' | 'reentrant'>): Mutex
   /** Waits for an exclusive lock. */
   lock (path: string, options?: Waiting<LockOptions>): Promise<Grant>
   lock (path: string, options: LockOptions): Promise<Grant | null>
@@ -247,6 +301,8 @@ export class Client extends EventEmitter {
   counter (path: string): Counter
   registry (path: string): Registry
 
+  /** Returns a path with the client's prefix, for the arguments of `call` and `query`. */
+  fullPath (path: string): string
   /**
    * Runs a recipe function as one transaction. In the result, valid UTF-8 is a string and other bytes are a Buffer.
    * @param release the function that gets the result if it arrives after a cancellation or a timeout
@@ -277,25 +333,40 @@ export class Grant implements Guard {
   readonly held: boolean
   /** Is aborted when the grant is lost or released. */
   readonly signal: AbortSignal
-  /** Why the grant was lost (`no_node` or `session_expired`), or `null` if it is held or was released. */
+  /** Whether the work should stop, like `signal.aborted`. */
+  readonly aborted: boolean
+  /** What to throw once `aborted` is true: a `LockLostError`, or the reason for stopping a leader loop. */
+  readonly error: unknown
+  /** Why the grant was lost (`no_node`, `session_expired` or `closed`), or `null` if it is held or was released. */
   readonly loss: TidelockError | null
   /** Is harmless after a release or a loss. The limits end the waiting, but never the release itself. */
   release (options?: Limits): Promise<void>
-  /** Runs `work` and then releases the grant. Fails with {@link LockLostError} if the grant was lost meanwhile. */
+  /** Runs `work` and then releases the grant. Fails with {@link LockLostError} unless it is held throughout. */
   use<T> (work: (grant: this) => T | PromiseLike<T>): Promise<T>
   /** Releases the grant. Fails with {@link LockLostError} if the grant was lost. */
   [Symbol.asyncDispose] (): Promise<void>
   toJSON (): Guard
 }
 
+/** A lock that any number of tasks can share. The options of a call replace those of the mutex. */
+export interface Mutex {
+  readonly path: string
+  /** Like {@link Client.lock}, but {@link Client.close} waits for the grant's release as it does for a block. */
+  acquire (options?: Waiting<AcquireOptions>): Promise<Grant>
+  acquire (options: AcquireOptions): Promise<Grant | null>
+  /** Like {@link Client.withLock}. */
+  runExclusive<T> (work: (lock: Grant) => T | PromiseLike<T>, options?: Waiting<AcquireOptions>): Promise<T>
+  runExclusive<T> (work: (lock: Grant) => T | PromiseLike<T>, options: AcquireOptions): Promise<T | null>
+}
+
 export interface ReadLock extends Grant {
-  /** Exchanges this grant for exclusive access. A cancellation may release it, so check `held` afterwards. */
+  /** Exchanges this grant for exclusive access. If a cancellation comes too late, the grant is lost. */
   upgrade (options?: Waiting<AcquireOptions>): Promise<WriteLock>
   upgrade (options: AcquireOptions): Promise<WriteLock | null>
 }
 
 export interface WriteLock extends Grant {
-  /** Exchanges this grant for shared access. A cancellation may release it, so check `held` afterwards. */
+  /** Exchanges this grant for shared access. If a cancellation comes too late, the grant is lost. */
   downgrade (options?: WriteOptions): Promise<ReadLock>
 }
 
@@ -354,8 +425,8 @@ export interface Claim extends Grant {
   readonly data: Buffer
   /** Removes the item permanently. Fails with {@link LockLostError} if the claim has ended. */
   done (options?: Limits): Promise<void>
-  /** Returns the item to the queue, as `release` does. For a tracked item, this is a failed attempt. */
-  giveBack (options?: Limits): Promise<void>
+  /** Returns the item to the queue, as `release` does. Unless it is `unused`, this is a failed attempt. */
+  giveBack (options?: Limits & { unused?: boolean }): Promise<void>
   /** Restarts the lease. Fails with {@link LockLostError} if the claim has ended. */
   extend (options?: Limits): Promise<void>
   /** Ends the claim as a failed attempt. Resolves to true if the item has become a dead letter, which keeps `error`. */
@@ -423,11 +494,39 @@ export interface Membership extends Grant {
   heartbeat (options?: Limits): Promise<void>
 }
 
+export interface MemberOptions {
+  data?: string | undefined
+  state?: MemberState | undefined
+  takeOver?: boolean | undefined
+  healthTimeout?: number | undefined
+}
+
+/** A member that joins again after every loss. It is not a grant. */
+export interface Registration {
+  readonly path: string
+  readonly id: string
+  /** Whether the member is in the registry now. */
+  readonly registered: boolean
+  /** The last failure, or `null` while the member is registered. */
+  readonly error: TidelockError | null
+  /** Resolves when the member is registered. Fails with errors that a retry is unlikely to fix. */
+  wait (options?: Limits): Promise<void>
+  /** Changes the member now if it is registered, and for later joins. */
+  update (changes: { state?: MemberState, data?: string }, options?: Limits): Promise<void>
+  /** Reports that the member is healthy. It does nothing while the member is absent. */
+  heartbeat (options?: Limits): Promise<void>
+  /** Leaves the registry. */
+  close (options?: Limits): Promise<void>
+  [Symbol.asyncDispose] (): Promise<void>
+}
+
 /** The members of a service. `members` and `follow` need no session. */
 export interface Registry {
   readonly path: string
   /** If another session has the ID, the call is refused with the reason `taken`, unless `takeOver` is set. */
-  join (id: string, options?: WriteOptions & { data?: string, state?: MemberState, takeOver?: boolean, healthTimeout?: number }): Promise<Membership>
+  join (id: string, options?: WriteOptions & MemberOptions): Promise<Membership>
+  /** Joins in the background, and again after every loss, in a new session if necessary. `takeOver` applies once. */
+  register (id: string, options?: MemberOptions): Registration
   /** Resolves to all members, sorted by ID. */
   members (options?: ReadOptions & { state?: MemberState }): Promise<Member[]>
   /** Yields all members, and again after each change. Changes in quick succession may be merged. */
@@ -456,7 +555,7 @@ export class Watch implements AsyncIterable<WatchEvent> {
 
 export type MirrorOptions = {
   /** A larger subtree is read from a server. Default: 64 MiB. */
-  maxBytes?: number
+  maxBytes?: number | undefined
 } & ({
   /** A read includes every write that was acknowledged at least this many milliseconds before it started. */
   maxStaleness: number
@@ -493,6 +592,9 @@ export class TidelockError extends Error {
   readonly details: Record<string, any>
   /** After `timeout`, `session_expired` or `closed`: whether the write was sent, and so may have been applied. */
   readonly maybeDone: boolean
+  /** The protocol method or recipe function that failed, and its path. */
+  readonly operation?: string
+  readonly path?: string
 }
 
 export class BadVersionError extends TidelockError { readonly code: 'bad_version' }

@@ -12,7 +12,7 @@ void denials_fini(struct denials *r)
     r->row = NULL;
 }
 
-/* The equal one, else a free one, else the oldest. */
+/* Returns the row with this hash, or else a free row, or else the oldest row. */
 static struct denial_row *place_of(const struct denials *r, uint64_t hash)
 {
     struct denial_row *oldest = &r->row[0];

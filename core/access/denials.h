@@ -13,19 +13,19 @@
 enum { DENIALS_MAX = LIMIT(1024, 16), DENIAL_WORD_MAX = 32 };
 
 struct denial_row {
-    uint64_t by; /* core/access/principal.h */
+    uint64_t by; /* the denied principal (principal.h) */
     char right[DENIAL_WORD_MAX];
     struct buf path;
-    int64_t time_ms; /* UTC, of the latest denial */
+    int64_t time_ms; /* the time of the latest denial, in UTC */
     uint64_t count;
-    uint64_t told; /* how many of them the audit log has recorded */
-    uint64_t hash; /* 0: the row is free */
+    uint64_t told; /* how many of these denials the audit log has recorded */
+    uint64_t hash; /* a hash of 0 marks a free row */
     uint64_t order;
 };
 
-struct denials {            /* zeroed */
-    int64_t now_ms;         /* UTC: the owner sets it */
-    uint64_t orders;        /* how many `order` values were assigned */
+struct denials {            /* a zeroed struct is empty */
+    int64_t now_ms;         /* the current time in UTC, which the caller sets */
+    uint64_t orders;        /* the number of `order` values assigned so far */
     struct denial_row *row; /* DENIALS_MAX rows, allocated on first use */
 };
 

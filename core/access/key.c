@@ -14,7 +14,7 @@ bool access_name_fits(struct bytes name)
     return true;
 }
 
-/* One number has one text: no sign, no zero in front. */
+/* Accepts only the canonical form: no sign and no leading zero. */
 static bool number_read(struct bytes text, uint64_t *number)
 {
     *number = 0;
@@ -38,11 +38,12 @@ static void number_put(struct buf *out, uint64_t number)
     buf_put_bytes_raw(out, bytes_str(text));
 }
 
-/* --- the owner's line --- */
+/* --- the key in the form that its owner stores --- */
 
 enum { SECRET_LETTERS = (KEY_SECRET_BYTES * 8 + 5) / 6 };
 
-/* The last letter has two bits too many: they are 0, so that a secret has one text. */
+/* Decodes a secret from Base64. The last character has two unused bits, which must be 0, so
+ * that each secret has only one encoding. */
 static bool secret_read(struct bytes text, uint8_t secret[KEY_SECRET_BYTES])
 {
     uint32_t bits = 0, count = 0;
@@ -94,11 +95,11 @@ void key_put(struct buf *out, const struct access_key *k)
     secret_put(out, k->secret);
 }
 
-/* --- the cluster's node --- */
+/* --- the key's node in the cluster --- */
 
 static int small_digit(uint8_t c)
 {
-    return c >= 'A' && c <= 'F' ? -1 : hex_digit(c); /* a key is written in one way */
+    return c >= 'A' && c <= 'F' ? -1 : hex_digit(c); /* only lower case is canonical */
 }
 
 static bool hash_read(struct bytes text, uint8_t hash[KEY_HASH_BYTES])
@@ -171,7 +172,7 @@ void key_record_put(struct buf *out, const struct key_record *r)
     buf_put_u8(out, '\n');
 }
 
-/* All of them are looked at, whichever fits. */
+/* Compares every hash, so that the running time does not reveal which one matches. */
 bool key_record_fits(const struct key_record *r, struct bytes hash)
 {
     bool fits = false;

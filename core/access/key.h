@@ -27,7 +27,8 @@ enum {
     KEY_LINE_MAX = ACCESS_NAME_MAX + 1 + 20 + 1 + 43,
 };
 
-/* Allows letters, digits, _ and -, so a name is one path component and one word. */
+/* Checks that a name has only letters, digits, _ and -. Such a name is valid both as a path
+ * component and as a word in a rule. */
 bool access_name_fits(struct bytes name);
 
 struct access_key {
@@ -36,14 +37,16 @@ struct access_key {
     uint8_t secret[KEY_SECRET_BYTES];
 };
 
-bool key_read(struct bytes line, struct access_key *k); /* false: not a valid key */
+/* Parses a key. Returns false if `line` is not a valid key. */
+bool key_read(struct bytes line, struct access_key *k);
 void key_put(struct buf *out, const struct access_key *k);
 
 struct key_record {
-    struct bytes user, cert, note; /* borrowed; null: none */
+    /* These fields borrow from the parsed text, and are null if absent. */
+    struct bytes user, cert, note;
     uint8_t hashes[KEY_HASHES_MAX][KEY_HASH_BYTES];
     uint32_t hashes_count;
-    uint64_t until_ms; /* 0: never */
+    uint64_t until_ms; /* the expiry time; 0: the key never expires */
 };
 
 /* Returns false if the user name is missing or a line is invalid. */

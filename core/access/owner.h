@@ -6,9 +6,11 @@
 #define CORE_ACCESS_OWNER_H
 
 #include "core/access/key.h"
-#include "core/kv/kv.h"
+#include "core/tree/creators.h"
 
-#define RECIPE_OWNERS "/tidelock/owners"
+#define RECIPE_OWNERS TREE_OWNERS
+#define RECIPES_OWNED                                                                      \
+    "/tidelock/owned" /* core/machine/resolver/deployment/recipe_ownership.h */
 
 struct recipe_owner {
     char name[ACCESS_NAME_MAX + 1]; /* "": none */

@@ -10,22 +10,21 @@
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 
-enum {
-    STRING_CACHE_MAX = 1 << 14
-}; /* then all are forgotten, and those who ask on are read anew */
+enum { STRING_CACHE_MAX = 1 << 14 }; /* a full cache is cleared and refilled */
 
 struct permissions_of {
-    bool there; /* else the place is free */
+    bool there; /* false if this cache entry is free */
     bool admin;
-    bool administers; /* its rules allow `admin` at "/" */
+    bool administers; /* the principal's rules allow `admin` at "/" */
     char name[ACCESS_NAME_MAX + 1];
     uint64_t by;
     uint64_t since;
-    struct rules *rules; /* NULL: it may nothing */
+    struct rules *rules; /* NULL if the principal has no permissions */
 };
 
 struct named_rules {
-    struct user_usage user; /* must be first; only the name is used */
+    /* This field must be first. Only its name is used. */
+    struct user_usage user;
     bool is_read;
     struct rules *rules;
 };
@@ -93,7 +92,18 @@ static bool text_of(void *ctx, struct bytes user, struct bytes *text)
     return true;
 }
 
-/* A user that went, or came back, is a child that its parent lost or got. */
+static bool next_user(void *ctx, struct buf *name)
+{
+    struct permissions *r = ((struct reading *) ctx)->r;
+
+    buf_clear(&r->scratch);
+    buf_put_bytes_raw(&r->scratch, buf_bytes(name));
+    return node_child_next(r->state, BYTES_LIT(ACCESS_USERS), buf_bytes(&r->scratch),
+                           KV_FORWARD, name);
+}
+
+/* Returns a zxid that changes whenever a user is created or deleted: the pzxid of the parent
+ * node of all users. */
 static uint64_t users_changed(struct permissions *r)
 {
     struct node n;
@@ -104,11 +114,13 @@ static uint64_t users_changed(struct permissions *r)
 static struct rules *read_rules(struct permissions *r, struct bytes name, uint64_t *since)
 {
     struct reading reading = { .r = r };
-    const struct rules_source source = { .ctx = &reading, .text_of = text_of };
+    const struct rules_source source = { .ctx = &reading,
+                                         .text_of = text_of,
+                                         .next_user = next_user };
     struct bytes text = { 0 };
     struct buf own = { 0 };
 
-    (void) text_of(&reading, name, &text); /* nobody has written any: it may nothing */
+    (void) text_of(&reading, name, &text); /* a user without rules has no permissions */
     buf_put_bytes_raw(&own, text);
     struct rules *rules = rules_new(buf_bytes(&own), name, &source);
     buf_fini(&own);
@@ -147,7 +159,8 @@ static const struct permissions_of *find(struct permissions *r, uint64_t changed
 {
     struct access_principal who;
 
-    if (by == 0) by = PRINCIPAL_ANYBODY; /* it came from where nobody asks for names */
+    /* Principal 0 marks a request from a server that does not authenticate clients. */
+    if (by == 0) by = PRINCIPAL_ANYBODY;
     if (r->changed != changed) forget_principals(r); /* R1 */
     r->changed = changed;
     if (r->size > 0 && place_of(r, by)->there) return place_of(r, by);
@@ -182,7 +195,7 @@ const struct rules *permissions_of_user(struct permissions *r, uint64_t changed,
     return named->rules;
 }
 
-/* --- asking --- */
+/* --- checks --- */
 
 static bool may_through_called(const struct permissions_checker *a, unsigned right,
                                struct bytes path)
@@ -201,13 +214,25 @@ static bool may(const struct permission_request *ask, unsigned right, struct byt
     return a->of->rules != NULL && rules_may(a->of->rules, recipe, one, path);
 }
 
+/* Returns true if a rule for the running recipe would be enough to allow the denied access.
+ * Such a rule is preferable, because it grants less than direct access to the path. */
+static bool needs_only_recipe(const struct permission_request *ask)
+{
+    const struct bytes path = buf_bytes(&ask->denied_at);
+
+    return ask->recipe[0] != '\0' && strlen(ask->recipe) < DENIAL_WORD_MAX &&
+           (ask->denied & ~(unsigned) PERMISSION_DATA) == 0 && !path_is_reserved(path) &&
+           !path_is_root(path);
+}
+
 static void refused(const struct permission_request *ask)
 {
     const struct permissions_checker *a = (const struct permissions_checker *) ask;
     const struct requirement needed =
         requirement_of(ask->denied, buf_bytes(&ask->denied_at));
 
-    denials_add(a->denials, a->of->by, needed.rule_word, needed.path);
+    denials_add(a->denials, a->of->by,
+                needs_only_recipe(ask) ? ask->recipe : needed.rule_word, needed.path);
 }
 
 static bool hides(const struct permission_request *ask, struct bytes path)
@@ -229,7 +254,7 @@ struct permission_request *permissions_check(struct permissions *r, uint64_t cha
     if (a->of->admin) return NULL;
     a->recipe =
         recipe.len == 0 || a->of->rules == NULL ? 0 : rules_recipe(a->of->rules, recipe);
-    a->called = 0;
+    a->called = a->has_called = 0;
     a->ask.name = a->of->name;
     const size_t recipe_len = recipe.len < sizeof a->ask.recipe ? recipe.len : 0;
 
@@ -244,7 +269,8 @@ struct permission_request *permissions_check(struct permissions *r, uint64_t cha
     return &a->ask;
 }
 
-/* Reads the owner only if it matters. */
+/* Checks whether the rules allow a call of the function. The recipe's owner is read only if the
+ * result depends on it. */
 static bool may_call(struct permissions *r, const struct rules *rules, struct bytes recipe,
                      struct bytes function)
 {
@@ -320,7 +346,7 @@ uint64_t permissions_since(struct permissions *r, uint64_t changed, uint64_t by)
     return r->mode != ACCESS_CLOSED ? 0 : find(r, changed, by)->since;
 }
 
-/* --- for people --- */
+/* --- explanations --- */
 
 static void put_needed(struct buf *out, struct bytes word, struct bytes path)
 {
@@ -330,7 +356,7 @@ static void put_needed(struct buf *out, struct bytes word, struct bytes path)
     rule_put_path(out, path);
 }
 
-/* The first of the rights that is not there; else 0. */
+/* Returns the first of `permissions` that the rules do not grant, or 0. */
 static enum permission missing(const struct rules *rules, uint64_t recipe,
                                unsigned permissions, struct bytes path)
 {
@@ -371,7 +397,8 @@ static void explain_on_path(struct permissions *r, const struct rules *rules,
     }
 }
 
-/* A rule for a recipe allows nothing to the recipe's owner (core/machine/recipe_owner.h). */
+/* Returns true if `word` names a recipe that `user` owns. A rule that names a recipe grants
+ * nothing to the recipe's owner (core/machine/recipe_owner.h). */
 static bool names_own_recipe(struct permissions *r, struct bytes user, struct bytes word)
 {
     struct bytes recipe, function;

@@ -19,17 +19,22 @@ struct permissions_of; /* the cached rules of one principal */
 struct permissions {
     struct kv_view *state;
     enum access_mode mode;
-    struct denials *denials; /* set by the caller; NULL: denials are not recorded */
-    uint64_t changed;        /* `changed` at the time when the cache was filled */
+    /* The caller sets this field. If it is NULL, denials are not recorded. */
+    struct denials *denials;
+    uint64_t changed; /* the tree_tally value for which the cache is valid */
     struct permissions_of *known;
     uint32_t count, size;
     struct permissions_checker {
-        /* Must be first: its callbacks get no other context. */
+        /* This field must be first, because its callbacks cast its address to the enclosing
+         * struct. */
         struct permission_request ask;
         const struct permissions_of *of;
         uint64_t recipe;
-        uint64_t
-            called; /* permissions_function() of the functions that `recipe` is calling */
+        /* The permissions_function() values of the functions that `recipe` is calling
+         * now. */
+        uint64_t called;
+        /* The permissions_function() values of all functions that `recipe` has called. */
+        uint64_t has_called;
         struct denials *denials;
     } asker;
     struct permissions_by_name {
@@ -43,55 +48,61 @@ void permissions_init(struct permissions *r, struct kv_view *state, enum access_
 void permissions_fini(struct permissions *r);
 void permissions_forget(struct permissions *r);
 
-/* Prepares the checks for one transaction or read by `by`. `recipe` is the recipe being
- * called, or null. `changed` comes from the state's struct tree_tally. Returns NULL if
- * everything is allowed. The result is valid until the next call into this module. */
+/* Prepares the checks for one transaction or read by the principal `by`. `recipe` is the
+ * recipe being called, or null. `changed` comes from the state's struct tree_tally. Returns
+ * NULL if everything is allowed. The result is valid until the next call into this
+ * module. */
 struct permission_request *permissions_check(struct permissions *r, uint64_t changed,
                                              uint64_t by, struct bytes recipe);
 
-/* Continues the latest permissions_check(), which must not have returned NULL, for a call of
- * this function: rules that name the function apply from now on. Returns false if the
- * function must not run (rules_may_call()). The second function records such a denial. */
+/* Checks a function call, and activates the rules that name the function. It continues the
+ * latest permissions_check(), which must not have returned NULL. Returns false if the call is
+ * denied (rules_may_call()). Use permissions_note_denied_call() to record the denial. */
 bool permissions_begin_call(struct permissions *r, struct bytes recipe,
                             struct bytes function);
 void permissions_note_denied_call(struct permissions *r, struct bytes recipe);
 
-/* rules_function() for the principal of the latest permissions_check(). */
+/* Returns rules_function() for the principal of the latest permissions_check(). */
 uint64_t permissions_function(const struct permissions *r, struct bytes recipe,
                               struct bytes function);
 
-/* The rules of a named user; NULL if there is no such user. They are valid until this
- * function is called with another `changed`, and do not affect permissions_check(). */
+/* Returns the rules of the named user, or NULL if there is no such user. The result is
+ * valid until this function is called with a different `changed`. The call does not affect
+ * permissions_check(). */
 const struct rules *permissions_of_user(struct permissions *r, uint64_t changed,
                                         struct bytes user);
 
 /* Whether the rules grant a cluster permission. Always true on an open server. */
 bool permissions_grant(struct permissions *r, uint64_t changed, uint64_t by,
                        enum cluster_permission permission);
-/* Whether a request that needs it may proceed. It records a denial if it is not granted. */
+/* Returns true if a request that needs this cluster permission may proceed. Records a
+ * denial if the rules do not grant the permission. */
 bool permissions_require(struct permissions *r, uint64_t changed, uint64_t by,
                          enum cluster_permission permission);
 
 /* True if the principal is authenticated, or if rules exist for unauthenticated clients. */
 bool permissions_known(struct permissions *r, uint64_t changed, uint64_t by);
 
-/* The name of the user whose shares (user_shares.h) a request of `by` draws on. Empty if
- * none apply: the server is not closed, the user administers "/", or the key was deleted.
- * Borrowed like the result of permissions_check(). */
+/* Returns the name of the user whose limits (user_shares.h) apply to a request of principal
+ * `by`. The name is empty if no limits apply: the access mode is not `closed`, the user
+ * administers "/", or the key was deleted. The name is valid until the next call into this
+ * module. */
 struct bytes permissions_limited_user(struct permissions *r, uint64_t changed, uint64_t by);
 
-/* Returns the transaction that last changed these permissions, or 0 if none is known. */
+/* Returns the zxid of the latest change to this principal's permissions, or 0 if none is
+ * known. */
 uint64_t permissions_since(struct permissions *r, uint64_t changed, uint64_t by);
 
 /* The explanation of a decision about a named user, for display. */
 struct permissions_verdict {
     bool can;
     bool exists;      /* the user has a node, or is `admin` or `anybody` */
-    struct buf rule;  /* the rule that allowed or denied it; empty: none */
-    struct buf needs; /* the rule that would allow it */
+    struct buf rule;  /* the deciding rule; empty if none matched */
+    struct buf needs; /* the rule that would allow the access */
 };
-/* `word` is a permission, a recipe, a function or "own RECIPE". The last three need read,
- * create, write and delete. */
+/* Explains whether `user` may use `word` at `path`. `word` is a permission, a recipe, a
+ * function or "own RECIPE". If it is not a permission, the check covers read, create, write and
+ * delete together. */
 void permissions_explain(struct permissions *r, struct bytes user, struct bytes word,
                          struct bytes path, struct permissions_verdict *v);
 

@@ -56,7 +56,7 @@ bool principal_key_read(struct kv_view *v, uint64_t number, struct key_record *r
     return found && key_record_read(n.data, r);
 }
 
-/* A slash ends a part of a path; what stands for it must not stand for itself. */
+/* Escapes slashes, which would split the path, and the escape character itself. */
 bool principal_cert_path(struct buf *out, struct bytes cert)
 {
     buf_clear(out);

@@ -34,31 +34,32 @@ enum {
     PRINCIPAL_KEYS_FIRST = 3
 };
 
-/* How a server controls access. The leader applies its own mode. */
+/* The access control mode of a server. The leader checks requests in its own mode. */
 enum access_mode {
     ACCESS_OPEN = 0, /* everything is allowed */
-    ACCESS_WATCH,    /* everything is allowed; what `closed` would deny is recorded */
+    /* Everything is allowed, but the requests that `closed` would deny are recorded. */
+    ACCESS_WATCH,
     ACCESS_CLOSED,
 };
 
-const char *access_mode_name(enum access_mode mode); /* "open" */
+const char *access_mode_name(enum access_mode mode); /* for example, "open" */
 
 struct access_principal {
-    uint64_t key; /* the number in requests: `by` */
+    uint64_t key; /* the principal number, which requests carry as `by` */
     char name[ACCESS_NAME_MAX + 1];
-    bool admin; /* the principals 0 and 1 may do everything, regardless of rules */
+    bool admin; /* true for principals 0 and 1, which no rule restricts */
 };
 
-/* Looks up the principal with this number. Returns false if its key was deleted. It then
- * has no permissions, and its name is "". */
+/* Looks up the principal with this number. Returns false if its key was deleted. The
+ * principal then has no permissions, and its name is "". */
 bool principal_find(struct kv_view *v, uint64_t key, struct access_principal *who);
 
 /* Replaces the content of `out` with the path of a key's node. */
 void principal_key_path(struct buf *out, uint64_t number);
 bool principal_key_read(struct kv_view *v, uint64_t number, struct key_record *r);
 
-/* The same for the node that maps a certificate's name to its key number. Returns false
- * if the name cannot be a node's name. */
+/* Replaces the content of `out` with the path of the node that maps a certificate's name to
+ * its key number. Returns false if the certificate's name cannot be used as a node name. */
 bool principal_cert_path(struct buf *out, struct bytes cert);
 /* Returns the key number for this certificate name, or 0 if there is none. */
 uint64_t principal_cert_find(struct kv_view *v, struct bytes cert);

@@ -99,7 +99,8 @@ bool own_name_is_valid(struct bytes name)
 
 static bool name_matches(struct bytes name, struct bytes user, struct bytes recipe)
 {
-    if (take_prefix(&name, BYTES_LIT("${user}")) && !take_prefix(&recipe, user))
+    if (take_prefix(&name, BYTES_LIT("${user}")) &&
+        (user.ptr == NULL || !take_prefix(&recipe, user)))
         return false;
     const bool any_suffix = take_star(&name);
 
@@ -114,6 +115,25 @@ bool own_names_match(struct bytes names, struct bytes user, struct bytes recipe)
         if (name_matches(name, user, recipe)) return true;
     }
     return false;
+}
+
+bool own_name_has_user(struct bytes name)
+{
+    return take_prefix(&name, BYTES_LIT("${user}"));
+}
+
+void own_name_expand(struct buf *out, struct bytes name, struct bytes user)
+{
+    if (take_prefix(&name, BYTES_LIT("${user}"))) buf_put_bytes_raw(out, user);
+    buf_put_bytes_raw(out, name);
+}
+
+bool own_names_overlap(struct bytes one, struct bytes other)
+{
+    const bool one_is_open = take_star(&one), other_is_open = take_star(&other);
+
+    return (one_is_open && bytes_begin_with(other, one)) ||
+           (other_is_open && bytes_begin_with(one, other)) || bytes_equal(one, other);
 }
 
 /* --- the nodes of a recipe --- */

@@ -21,7 +21,14 @@ bool recipe_word_names(struct bytes word, struct bytes recipe, struct bytes func
  * rule. `own` alone names a recipe. */
 struct bytes own_names(struct bytes words);
 bool own_name_is_valid(struct bytes name);
+/* If `user` is null, the names that begin with ${user} match nothing. */
 bool own_names_match(struct bytes names, struct bytes user, struct bytes recipe);
+
+bool own_name_has_user(struct bytes name);
+/* Appends the name with ${user} replaced. */
+void own_name_expand(struct buf *out, struct bytes name, struct bytes user);
+/* Whether some recipe matches both expanded names. */
+bool own_names_overlap(struct bytes one, struct bytes other);
 
 /* Returns the name of the recipe that the node at `path` belongs to, if whoever deploys that
  * recipe has this permission on the node. Otherwise returns null bytes. */

@@ -44,7 +44,7 @@ bool rule_word(struct bytes *words, struct bytes *word)
     return len > 0;
 }
 
-/* --- mistakes --- */
+/* --- errors --- */
 
 bool rule_mistake(struct rule_reader *r, const char *format, ...)
 {
@@ -64,15 +64,15 @@ const char *rule_shown(struct bytes s, char text[RULE_SHOWN_MAX + 4])
     while (len < s.len && len < RULE_SHOWN_MAX && s.ptr[len] >= ' ' && s.ptr[len] != 127)
         len++;
     while (len > 0 && len < s.len && (s.ptr[len] & 0xc0) == 0x80)
-        len--; /* no half character */
+        len--; /* do not split a character */
     memcpy(text, s.ptr, len);
     memcpy(text + len, len < s.len ? "..." : "", len < s.len ? 4 : 1);
     return text;
 }
 
-/* --- characters that mislead --- */
+/* --- misleading characters --- */
 
-/* Decodes a character of two or three bytes. Returns 0 for anything else. */
+/* Decodes a UTF-8 character of two or three bytes. Returns 0 for any other input. */
 static uint32_t short_character(struct bytes s)
 {
     const size_t len = s.ptr[0] < 0x80 ? 1 : utf8_step(s);
@@ -98,7 +98,8 @@ uint32_t rule_lookalike(struct bytes s)
     return 0;
 }
 
-/* An editor shows these as line breaks, so a comment would hide the rule that follows. */
+/* Returns true for characters that editors show as line breaks, but that do not end a line
+ * here. A rule after such a character could look active while it is part of a comment. */
 static bool is_other_line_break(uint32_t c)
 {
     return c == '\v' || c == '\f' || c == 0x85 || c == 0x2028 || c == 0x2029;
@@ -233,7 +234,7 @@ static bool read_like(struct rule_reader *r, struct bytes rest)
                         rule_shown(more, text));
 }
 
-/* What begins with / or a quote is the path, and behind the words. */
+/* Returns the offset of a rule's path, which follows the words and begins with / or a quote. */
 static size_t path_at(struct bytes rest)
 {
     for (size_t i = 0; i < rest.len; i++) {

@@ -2,7 +2,7 @@
  *
  *     like  readers                      # includes its rules, and those that it inherits
  *     allow read create write delete /apps/web
- *     allow lock election /locks/${user} # recipes may do there what the user may not
+ *     allow lock election /locks/${user} # these recipes may use the path
  *     allow read /apps only              # this node, and nothing below it
  *     deny  read /apps/(any)/secrets     # (any) is written as a star: one path component
  *
@@ -15,9 +15,10 @@
 #include "core/tree/permission.h"
 
 enum {
-    RULES_BYTES_MAX = 64 << 10, /* of one user's text */
-    RULES_MAX = 1000,           /* including the rules inherited with `like` */
-    RULE_ANY = 1,               /* the single byte that represents a wildcard component */
+    RULES_BYTES_MAX = 64 << 10, /* the maximum size of one user's rules */
+    /* The maximum number of rules per user, including inherited rules. */
+    RULES_MAX = 1000,
+    RULE_ANY = 1, /* the single byte that represents a wildcard component */
 };
 
 enum rule_kind { RULE_ALLOW = 1, RULE_DENY, RULE_LIKE };
@@ -25,20 +26,20 @@ enum rule_kind { RULE_ALLOW = 1, RULE_DENY, RULE_LIKE };
 struct rule {
     enum rule_kind kind;
     struct bytes text;  /* the line, without its comment */
-    struct bytes words; /* of ALLOW and DENY: see rule_word() */
-    struct bytes like;  /* of LIKE: the name */
+    struct bytes words; /* for ALLOW and DENY: the words, which rule_word() splits */
+    struct bytes like;  /* for LIKE: the user whose rules are inherited */
     bool only;
-    struct buf path; /* with ${user} expanded, and RULE_ANY for each star */
+    struct buf path; /* the path, with ${user} expanded and RULE_ANY for each star */
 };
 
 struct rule_reader {
-    struct bytes text; /* not yet read */
-    /* Set by the caller for new text. It rejects rules that are valid, but probably do not
-     * mean what their author intended. Text that is already stored must stay readable. */
+    struct bytes text; /* the text that is not yet read */
+    /* If true, the reader also rejects rules that are valid but are probably a mistake. The
+     * caller sets it only for new text, because stored text must stay readable. */
     bool strict;
     struct bytes user; /* the user who owns or inherits the rules */
-    unsigned line;     /* of the rule that was read last */
-    char mistake[320]; /* empty: no error */
+    unsigned line;     /* the line number of the rule that was read last */
+    char mistake[320]; /* the error message; empty if there is no error */
     struct rule rule;
 };
 
@@ -51,9 +52,10 @@ bool rule_next(struct rule_reader *r);
 
 enum rules_edit_result { RULES_CHANGED, RULES_UNCHANGED, RULES_NOT_FOUND, RULES_INVALID };
 
-/* Adds the rule `line` to a user's rules, or removes its permissions from all rules of the
- * same kind and path, regardless of order and spelling. `out` is replaced by the new text, or
- * by the reason for RULES_INVALID. RULES_NOT_FOUND: one of the permissions was not there. */
+/* Adds the rule `line` to a user's rules. If `removes` is true, it instead removes the
+ * line's permissions from all rules of the same kind and path, regardless of order and
+ * spelling. `out` receives the new text, or the error message if the result is
+ * RULES_INVALID. The result is RULES_NOT_FOUND if a permission to remove was in no rule. */
 enum rules_edit_result rules_edit(struct bytes text, struct bytes line, bool removes,
                                   struct buf *out);
 
@@ -63,12 +65,12 @@ bool rule_line(struct bytes *text, struct bytes *line);
 bool rule_word(struct bytes *words, struct bytes *word);
 /* Returns the permission with this name, or 0. */
 enum permission right_of(struct bytes word);
-/* Returns the name of a permission, or of the first if several are set. */
+/* Returns the name of a permission. If several permissions are set, it names the first. */
 const char *right_name(unsigned right);
 /* Appends a node's path in rule syntax, so that every character is literal. */
 void rule_put_path(struct buf *out, struct bytes path);
-/* The same for a path that a person typed, in which a star and ${user} keep their meaning.
- * If it starts with a double quote, it is in rule syntax already. */
+/* Appends a path pattern that a user typed, in rule syntax. A star and ${user} keep their
+ * special meaning. A pattern that starts with a double quote is already in rule syntax. */
 void rule_put_pattern(struct buf *out, struct bytes pattern);
 
 #endif

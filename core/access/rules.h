@@ -1,12 +1,12 @@
 /* rules.h -- one user's rules (rule.h), compiled for fast permission checks.
  *
  * A rule applies to its node and everything below it. An action is allowed if any rule
- * allows it and no rule denies it. Neither order nor the longest match matters. If a
- * rule names a recipe, that recipe's functions may read, create, write and delete on
- * behalf of the user. `admin` also allows all of these, and is required for quotas and
- * for everything below /tidelock. Denying `admin` takes away all that `admin` allowed there.
- * `own` allows reading, creating, writing and deleting on its path, and gives access to the
- * nodes that store the named recipes (recipe_words.h).
+ * allows it and no rule denies it. Neither order nor the longest match matters. If a rule
+ * names a recipe, that recipe's functions may read, create, write and delete on behalf of
+ * the user. `admin` also allows all of these, and is required for quotas and for everything
+ * below /tidelock. A rule that denies `admin` on a path revokes everything that `admin`
+ * allowed on that path. `own` allows reading, creating, writing and deleting on its path,
+ * and gives access to the nodes that store the named recipes (recipe_words.h).
  *
  * The rules form a tree of path components, so the cost of a check depends on the depth
  * of the path and not on the number of rules. Pure. */
@@ -17,9 +17,9 @@
 
 struct rules;
 
-/* Permissions for the cluster as a whole, which a rule grants on "/". `admin` includes the
- * others. In a rule, those are spelled @backup and @monitor: a plain word names a recipe, and
- * a rule for a recipe must never come to grant more. */
+/* Cluster-wide permissions, which rules grant on "/". `admin` includes `backup` and `monitor`.
+ * Rules write these as @backup and @monitor, to distinguish them from recipes with the same
+ * names. */
 enum cluster_permission {
     CLUSTER_ADMIN,
     CLUSTER_BACKUP,
@@ -30,26 +30,33 @@ const char *cluster_permission_name(enum cluster_permission permission);
 /* Returns false if no cluster permission has this name. */
 bool cluster_permission_find(struct bytes word, enum cluster_permission *permission);
 
-/* The same two functions for the spelling in rules. */
+/* These functions convert between a cluster permission and its name in a rule. */
 const char *cluster_permission_word(enum cluster_permission permission);
 bool cluster_permission_of_word(struct bytes word, enum cluster_permission *permission);
 
 /* `backup` allows everything in this subtree, and `monitor` allows reading it. */
 #define RULES_BACKUP_NODES "/tidelock/backup"
 
-enum { RULES_INHERITED_MAX = 1000 }; /* users reached through `like`, at any depth */
+/* The most users whose rules one user can inherit through `like`, directly or
+ * indirectly. */
+enum { RULES_INHERITED_MAX = 1000 };
 
-/* The lookups in the state that rules depend on. */
+/* Callbacks that look up the recipes and users that rules refer to. */
 struct rules_source {
     void *ctx;
     /* Whether this recipe or function (recipe_words.h) exists. If NULL, every name is
      * accepted. */
     bool (*is_recipe)(void *ctx, struct bytes name);
-    /* The cluster may have servers that would ignore `own` rules and names of functions. */
+    /* True if the cluster may have older servers, which ignore `own` rules and function
+     * names. */
     bool before_level_3;
-    /* The text of another user's rules, borrowed until the next call; false: no such user.
-     */
+    /* Gets the text of another user's rules, which is valid until the next call. Returns
+     * false if there is no such user. */
     bool (*text_of)(void *ctx, struct bytes user, struct bytes *text);
+    /* Replaces `name` with the next user's name in byte order. Returns false after the last
+     * user. May be NULL. It is used to resolve overlapping patterns: with `own ${user}_*`, the
+     * user web must not own the recipes of the user web_eu. */
+    bool (*next_user)(void *ctx, struct buf *name);
 };
 
 /* Whether this text is valid as the rules of `user`. If not, `why` (cleared first) names
@@ -57,9 +64,9 @@ struct rules_source {
 bool rules_check(struct bytes text, struct bytes user, const struct rules_source *source,
                  struct buf *why);
 
-/* Commands accept `backup` and `monitor` for @backup and @monitor if no recipe has that name.
- * Replaces `out` with the rule `line` in that spelling, and returns whether it differs. If
- * `source` is NULL, no recipe exists. */
+/* Copies the rule `line` to `out`, and replaces `backup` and `monitor` by @backup and
+ * @monitor unless a recipe has that name. This lets commands accept the short spelling.
+ * Returns true if a word was replaced. A NULL `source` means that no recipe exists. */
 bool rules_spell_cluster_words(struct bytes line, const struct rules_source *source,
                                struct buf *out);
 
@@ -72,32 +79,34 @@ bool rules_inherit_from(struct bytes text, struct bytes parent);
 struct rules *rules_new(struct bytes text, struct bytes user,
                         const struct rules_source *source);
 void rules_free(struct rules *r);
-bool rules_are_empty(const struct rules *r); /* they allow nothing, anywhere */
+bool rules_are_empty(const struct rules *r); /* true if no rule allows anything */
 
-/* Returns the value that represents a recipe in these rules, or 0 if no rule names it. */
+/* Returns the bit that represents a recipe in these rules, or 0 if no rule names it. */
 uint64_t rules_recipe(const struct rules *r, struct bytes name);
 
-/* The same for all words that name this function, including its recipe's name. */
+/* Returns a bit mask of the rule words that name the function or its recipe. */
 uint64_t rules_function(const struct rules *r, struct bytes recipe, struct bytes function);
 
-/* Whether the function may run at all for this user; `r` may be NULL. A user who deploys the
- * recipe, or has a rule that names the function or the recipe, may call it. Permissions on
- * nodes are enough only if the recipe has no owner and no rule allows single functions of
- * it. */
+/* Returns true if the user may call the function; `r` may be NULL. The call is allowed if the
+ * user may deploy the recipe, or if a rule names the function or the recipe. Ordinary node
+ * permissions also allow it, unless the recipe has an owner or the user's rules allow specific
+ * functions of it. */
 bool rules_may_call(const struct rules *r, struct bytes recipe, struct bytes function,
                     bool has_owner);
 
 /* Whether the user may store this recipe, through an `own` rule or `admin` on its node. */
 bool rules_deploy(const struct rules *r, struct bytes recipe);
 bool rules_deploy_some(const struct rules *r);
-/* The `own` rule that names this recipe, or null bytes. */
+/* Appends the names in all `own` rules as they are written, each followed by a space. */
+void rules_put_own_names(const struct rules *r, struct buf *out);
+/* Returns the text of the `own` rule that names this recipe, or null bytes. */
 struct bytes rules_why_owned(const struct rules *r, struct bytes recipe);
 
 /* `recipe` comes from rules_recipe() or rules_function(), or is 0 for the user's direct requests. */
 bool rules_may(const struct rules *r, uint64_t recipe, enum permission right,
                struct bytes path);
 bool rules_grant(const struct rules *r, enum cluster_permission permission);
-/* Like rules_why(), for a cluster permission. */
+/* Returns the text of the rule that grants or denies a cluster permission, like rules_why(). */
 struct bytes rules_why_granted(const struct rules *r, enum cluster_permission permission);
 /* True if a rule denies reading the path. */
 bool rules_hide(const struct rules *r, uint64_t recipe, struct bytes path);

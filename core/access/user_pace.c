@@ -12,8 +12,8 @@ void pace_note_active(struct user_shares *s, const struct user_usage *u, uint64_
     s->active[0] = (struct active_user){ id_of(u), now_ms + PACE_ACTIVE_MS };
 }
 
-static bool is_limited(const struct user_shares *s, const struct user_usage *u,
-                       uint64_t now_ms)
+bool pace_is_limited(const struct user_shares *s, const struct user_usage *u,
+                     uint64_t now_ms)
 {
     const struct active_user *other = &s->active[s->active[0].user == id_of(u) ? 1 : 0];
 
@@ -36,7 +36,7 @@ void pace_charge(struct user_shares *s, const struct user_usage *u, struct user_
                  uint64_t work_us, uint64_t now_ms)
 {
     if (u != NULL) pace_note_active(s, u, now_ms);
-    if (!is_limited(s, u, now_ms)) return;
+    if (!pace_is_limited(s, u, now_ms)) return;
     const uint64_t percent = s->max[SHARE_WORK], now_us = 1000 * now_ms;
     const uint64_t owed_us = pace->paid_us > now_us ? pace->paid_us - now_us : 0;
 
@@ -47,5 +47,5 @@ void pace_charge(struct user_shares *s, const struct user_usage *u, struct user_
 bool pace_must_wait(const struct user_shares *s, const struct user_usage *u,
                     const struct user_pace *pace, uint64_t now_ms)
 {
-    return pace->paid_us > 1000 * now_ms + PACE_BURST_US && is_limited(s, u, now_ms);
+    return pace->paid_us > 1000 * now_ms + PACE_BURST_US && pace_is_limited(s, u, now_ms);
 }

@@ -25,6 +25,9 @@ enum {
 };
 
 void pace_note_active(struct user_shares *s, const struct user_usage *u, uint64_t now_ms);
+/* Whether `user-work-percent` applies to the user, because another one is active. */
+bool pace_is_limited(const struct user_shares *s, const struct user_usage *u,
+                     uint64_t now_ms);
 
 /* In these two, `u` is NULL for work of no user, which yields to every active user. */
 

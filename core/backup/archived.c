@@ -11,13 +11,23 @@ void archived_name(char name[ARCHIVED_NAME_MAX], uint64_t founding, uint64_t fir
              "%016" PRIx64 "-%020" PRIu64 "-%020" PRIu64 ".archive", founding, first, last);
 }
 
-bool archived_read(const char *name, uint64_t founding, uint64_t *first, uint64_t *last)
+bool archived_parse(const char *name, struct archived_file *f)
 {
     char same[ARCHIVED_NAME_MAX];
-    uint64_t of;
 
-    if (sscanf(name, "%16" SCNx64 "-%20" SCNu64 "-%20" SCNu64, &of, first, last) != 3)
+    if (sscanf(name, "%16" SCNx64 "-%20" SCNu64 "-%20" SCNu64, &f->founding, &f->first,
+               &f->last) != 3)
         return false;
-    archived_name(same, of, *first, *last);
-    return of == founding && strcmp(same, name) == 0;
+    archived_name(same, f->founding, f->first, f->last);
+    return strcmp(same, name) == 0;
+}
+
+bool archived_read(const char *name, uint64_t founding, uint64_t *first, uint64_t *last)
+{
+    struct archived_file f;
+
+    if (!archived_parse(name, &f)) return false;
+    *first = f.first;
+    *last = f.last;
+    return f.founding == founding;
 }

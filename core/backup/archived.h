@@ -8,6 +8,12 @@
 
 enum { ARCHIVED_NAME_MAX = 80 };
 
+struct archived_file {
+    uint64_t founding, first, last;
+};
+
+/* Returns false if the name is not that of an archive file. */
+bool archived_parse(const char *name, struct archived_file *f);
 void archived_name(char name[ARCHIVED_NAME_MAX], uint64_t founding, uint64_t first,
                    uint64_t last);
 /* Returns false if the file does not belong to this cluster's archive. */

@@ -7,11 +7,11 @@
 
 static const char WHAT[] = "backup";
 static const struct bytes level_key =
-    BYTES_LIT("mlevel"); /* core/machine/format_version.h */
+    BYTES_LIT("mlevel"); /* see core/machine/format_version.h */
 
 /* --- the head --- */
 
-/* The machine reads its own cells, in a state that has no others. */
+/* Fills in `h` from the metadata entries in `cells`. A temporary state machine decodes them. */
 static int describe(struct backup_head *h, struct kv_overlay *cells)
 {
     struct machine m;

@@ -11,7 +11,7 @@
  *           clock_ms | digest u64 | nodes | bytes | quotas | level |
  *           founding of the lineage u64 | recoveries | roster bytes
  *
- * Cells are the key-value entries of docs/internals/formats.md, at the format level in
+ * Cells are the key-value entries of core/FORMATS.md, at the format level in
  * the head. The head repeats some of their content, so that the first kilobyte is enough
  * to assess a backup. Pure.
  *
@@ -28,34 +28,36 @@ enum { BACKUP_NAME_MAX = 64 };
 struct backup_head {
     char cluster[BACKUP_NAME_MAX + 1], build[BACKUP_NAME_MAX + 1];
     uint64_t founding; /* the cluster ID in the data directories */
-    uint32_t node;     /* the server that supplied it */
+    uint32_t node;     /* the server that supplied the backup */
     uint64_t slot, zxid;
-    int64_t time_ms; /* of the newest change */
+    int64_t time_ms; /* the time of the newest change */
     uint64_t clock_ms, digest;
     struct tree_tally tally;
     struct format_version level;
     struct roster roster;
 };
 
-/* Fills in the head from the state's own metadata. `get` reads an entry, and clears
- * `value` first. Fails with ERR_NO_NODE if nothing was applied yet, or with ERR_DAMAGED
- * or ERR_OTHER_VERSION. */
+/* Fills in the head from the state's own metadata. The callback `get` clears `value` and
+ * then reads one entry into it. Fails with ERR_NO_NODE if nothing was applied yet, or with
+ * ERR_DAMAGED or ERR_OTHER_VERSION. */
 typedef bool (*backup_get_fn)(void *ctx, struct bytes key, struct buf *value);
 int backup_describe(struct backup_head *h, backup_get_fn get, void *ctx);
-void backup_head_encode(struct buf *out, const struct backup_head *h); /* appends */
-int backup_head_decode(struct bytes bytes, struct backup_head *h);     /* ERR_BAD_MESSAGE */
+/* Appends the encoded head to `out`. */
+void backup_head_encode(struct buf *out, const struct backup_head *h);
+/* Returns 0 or ERR_BAD_MESSAGE. */
+int backup_head_decode(struct bytes bytes, struct backup_head *h);
 
 /* --- reading --- */
 
 struct backup_in {
-    struct records_in records; /* records.why: what is wrong, and where */
+    struct records_in records; /* after an error, records.why holds the message */
     struct backup_head head;
     struct buf last; /* the key of the last cell */
     uint64_t cells, bytes;
     bool place_seen;
 };
 
-/* As records_open(), and reads the head. */
+/* Opens a backup and reads its head. Returns the same errors as records_open(). */
 int backup_open(struct backup_in *r, records_read_fn read, void *ctx);
 void backup_close(struct backup_in *r);
 /* Reads the next chunk of entries, which is valid until the next call. An empty chunk

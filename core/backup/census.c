@@ -40,7 +40,7 @@ int census_add(struct census *c, struct bytes key, struct bytes value)
     return 0;
 }
 
-/* The counts begin at nothing. */
+/* Resets the counts for the second pass. */
 bool census_again(struct census *c)
 {
     struct tree_context context = { 0 };

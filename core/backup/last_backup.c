@@ -1,17 +1,63 @@
 #include "core/backup/last_backup.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "core/tree/node.h"
+
+enum { DIGITS_MAX = 18 }; /* fit into an int64_t */
+
+static const uint8_t *find(struct bytes json, const char *text)
+{
+    return json.len == 0 ? NULL : memmem(json.ptr, json.len, text, strlen(text));
+}
+
+uint64_t last_backup_number(struct bytes json, const char *name)
+{
+    char key[32];
+    const int key_len = snprintf(key, sizeof key, "\"%s\":", name);
+    const uint8_t *at = find(json, key);
+    uint64_t value = 0;
+
+    if (at == NULL) return 0;
+    const uint8_t *end = json.ptr + json.len;
+
+    at += key_len;
+    while (at < end && *at == ' ') at++;
+    for (int i = 0; i < DIGITS_MAX && at < end && *at >= '0' && *at <= '9'; i++)
+        value = value * 10 + (uint64_t) (*at++ - '0');
+    return value;
+}
+
+static bool is_of_other_cluster(struct bytes json, uint64_t founding)
+{
+    char own[40];
+
+    snprintf(own, sizeof own, "\"cluster_id\":\"%016" PRIx64 "\"", founding);
+    return find(json, "\"cluster_id\":") != NULL && find(json, own) == NULL;
+}
+
+struct backup_record last_backup_read(struct kv_view *v, uint64_t founding)
+{
+    struct backup_record record = { 0 };
+    uint64_t saved_zxid = 0;
+    struct node n;
+
+    if (node_read(v, BYTES_LIT(BACKUP_LAST), &n)) saved_zxid = n.mzxid;
+    if (saved_zxid != 0 && !is_of_other_cluster(n.data, founding)) {
+        record.time_ms = last_backup_number(n.data, "time_ms");
+        record.bytes = last_backup_number(n.data, "bytes");
+        record.period_s = (uint32_t) last_backup_number(n.data, "period_s");
+    }
+    if (node_read(v, BYTES_LIT(BACKUP_FAILED), &n) && n.mzxid > saved_zxid)
+        record.failures = (uint32_t) last_backup_number(n.data, "failures");
+    return record;
+}
 
 uint64_t last_backup_slot(struct kv_view *v)
 {
-    const struct bytes key = BYTES_LIT("\"slot\":");
-    uint64_t slot = 0;
     struct node n;
 
-    if (!node_read(v, BYTES_LIT(BACKUP_LAST), &n) || n.data.len == 0) return 0;
-    const uint8_t *at = memmem(n.data.ptr, n.data.len, key.ptr, key.len);
-    if (at == NULL) return 0;
-    for (at += key.len; at < n.data.ptr + n.data.len && *at >= '0' && *at <= '9'; at++)
-        slot = 10 * slot + (uint64_t) (*at - '0');
-    return slot;
+    return node_read(v, BYTES_LIT(BACKUP_LAST), &n) ? last_backup_number(n.data, "slot")
+                                                    : 0;
 }

@@ -10,7 +10,7 @@
 
 enum { LINE_BYTES_MAX = 40, STEP_BYTES = 1 << 20 };
 
-/* The frame is hashed as what the body's hash begins with. */
+/* The record's kind and length are mixed into the seed of the body's hash. */
 static uint64_t chain_next(uint64_t before, uint8_t kind, struct bytes body)
 {
     const uint64_t frame = (uint64_t) kind << 32 | (uint32_t) body.len;
@@ -53,8 +53,8 @@ int records_refuse(struct records_in *r, const char *why)
     return ERR_DAMAGED;
 }
 
-/* Appends `len` bytes to r->body; `got`: how many there were. In steps: a length that was
- * altered must not cost memory for what is not there. */
+/* Appends up to `len` bytes to r->body, and stores their number in `got`. It reads in steps, so
+ * that a corrupt length cannot cause a huge allocation. */
 static int read_some(struct records_in *r, size_t len, size_t *got)
 {
     for (*got = 0; *got < len;) {

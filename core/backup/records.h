@@ -16,7 +16,7 @@
 
 enum {
     RECORD_END = 0,
-    RECORD_BYTES_MAX = 16 << 20, /* of a body */
+    RECORD_BYTES_MAX = 16 << 20, /* the size of a record's body */
     RECORDS_WHY_MAX = 400,
 };
 
@@ -39,10 +39,10 @@ typedef long (*records_read_fn)(void *ctx, uint8_t *to, size_t len);
 struct records_in {
     records_read_fn read;
     void *ctx;
-    const char *what; /* "backup" */
-    uint64_t at;      /* where the next record begins */
+    const char *what; /* the kind of file, such as "backup" */
+    uint64_t at;      /* the file offset of the next record */
     uint64_t chain;
-    struct buf body;           /* of the latest record */
+    struct buf body;           /* the body of the latest record */
     char why[RECORDS_WHY_MAX]; /* one line that describes the error and its offset */
 };
 
@@ -54,8 +54,8 @@ void records_close(struct records_in *r);
 /* Reads the next record, which is valid until the next call. RECORD_END is returned only
  * at the end of the file. Fails with ERR_DAMAGED or ERR_IO. */
 int records_next(struct records_in *r, uint8_t *kind, struct bytes *body);
-/* For a caller that finds a body invalid. Returns ERR_DAMAGED, and puts the offset into
- * the error message. */
+/* Call if the body of the last record read is invalid. Sets the error message to `why` plus the
+ * file offset, and returns ERR_DAMAGED. */
 int records_refuse(struct records_in *r, const char *why);
 
 #endif

@@ -27,14 +27,15 @@ void slots_begin(struct records_out *w, struct buf *out, const struct slots_head
 void slots_put(struct records_out *w, struct buf *out, const struct proposal *p);
 
 struct slots_in {
-    struct records_in records; /* records.why */
+    struct records_in records; /* after an error, records.why holds the message */
     struct slots_head head;
-    uint64_t slot; /* of the last proposal */
+    uint64_t slot; /* the slot of the last proposal that was read */
 };
 
 int slots_open(struct slots_in *r, records_read_fn read, void *ctx);
 void slots_close(struct slots_in *r);
-/* Reads the next slot. The caller gets a reference to its batch. *slot is 0 at the end. */
+/* Reads the next slot, and gives the caller a reference to the slot's batch. Sets *slot to 0 at
+ * the end of the file. */
 int slots_next(struct slots_in *r, uint64_t *slot, struct proposal *p);
 
 #endif

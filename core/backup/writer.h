@@ -10,7 +10,8 @@ enum { BACKUP_VERSION = 1, BACKUP_HEAD = 1, BACKUP_CELLS, BACKUP_COUNTS };
 
 struct backup_out {
     struct records_out records;
-    uint64_t cells, bytes; /* so far; bytes of keys and values */
+    /* The totals written so far. `bytes` counts the bytes of keys and values. */
+    uint64_t cells, bytes;
 };
 
 void backup_begin(struct backup_out *w, struct buf *out, struct bytes head);

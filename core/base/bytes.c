@@ -117,14 +117,13 @@ void buf_set_u32(struct buf *b, size_t at, uint32_t v)
     put_u32(b->ptr + at, v);
 }
 
-/* The position is a local variable, which the compiler can keep in a register. */
-uint64_t read_uint_long(struct reader *r)
+/* Continues a number whose first `done` bytes have the value `v`. */
+static uint64_t read_uint_rest(struct reader *r, size_t done, uint64_t v)
 {
     const uint8_t *at = r->at;
     const size_t left = reader_left(r), len_max = left < UINT_BYTES_MAX ? left : UINT_BYTES_MAX;
-    uint64_t v = 0;
 
-    for (size_t i = 0; i < len_max; i++) {
+    for (size_t i = done; i < len_max; i++) {
         v |= (uint64_t) (at[i] & 0x7f) << (7 * i);
         if (at[i] >= 0x80) continue;
         if (i == UINT_BYTES_MAX - 1 && at[i] > 1) break; /* would not fit in 64 bits */
@@ -133,4 +132,26 @@ uint64_t read_uint_long(struct reader *r)
     }
     r->bad = true;
     return 0;
+}
+
+/* Joins the low seven bits of eight bytes. */
+static inline uint64_t join_groups(uint64_t word)
+{
+    word = (word & 0x007f007f007f007f) | (word & 0x7f007f007f007f00) >> 1;
+    word = (word & 0x00003fff00003fff) | (word & 0x3fff00003fff0000) >> 2;
+    return (word & 0x000000000fffffff) | (word & 0x0fffffff00000000) >> 4;
+}
+
+uint64_t read_uint_long(struct reader *r)
+{
+    if (reader_left(r) < 8) return read_uint_rest(r, 0, 0);
+    const uint64_t word = get_u64(r->at), ends = ~word & 0x8080808080808080;
+
+    if ((word & 0x8080) == 0x0080) { /* two bytes, like most lengths */
+        r->at += 2;
+        return (word & 0x7f) | (word & 0x7f00) >> 1;
+    }
+    if (ends == 0) return read_uint_rest(r, 8, join_groups(word));
+    r->at += (unsigned) __builtin_ctzll(ends) / 8 + 1;
+    return join_groups(word & (ends ^ (ends - 1)));
 }

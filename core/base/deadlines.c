@@ -20,7 +20,7 @@ static void put(struct deadlines *all, size_t place, struct deadline *d)
     d->place = place;
 }
 
-/* `place` is free: it rises or sinks from there. */
+/* Sifts `d` up or down from the vacant position `place`. */
 static void settle(struct deadlines *all, size_t place, struct deadline *d)
 {
     for (; place > 1 && is_before(d, at(all, place / 2)); place /= 2) {

@@ -8,21 +8,23 @@
 
 struct deadline {
     uint64_t ms;
-    uint64_t order; /* breaks ties: the lowest comes first */
-    size_t place;   /* in the heap, from 1; 0 = not in it */
+    uint64_t order; /* breaks ties between equal deadlines: lowest first */
+    /* The position in the heap, counted from 1, or 0 if the entry is not in the heap. */
+    size_t place;
 };
 
 struct deadlines {
-    struct deadline **heap; /* place 1 is kept at index 0 */
+    struct deadline **heap; /* position 1 is stored at index 0 */
     size_t count, cap;
 };
 
-void deadlines_fini(struct deadlines *all); /* it is empty and usable again */
+void deadlines_fini(struct deadlines *all); /* leaves the heap empty and reusable */
 
 /* Adds the entry, or moves it if it is already in the heap. */
 void deadlines_set(struct deadlines *all, struct deadline *d, uint64_t ms);
-void deadlines_remove(struct deadlines *all, struct deadline *d); /* if it is there */
-struct deadline *deadlines_due(const struct deadlines *all,
-                               uint64_t now_ms); /* NULL: none */
+/* Does nothing if the entry is not in the heap. */
+void deadlines_remove(struct deadlines *all, struct deadline *d);
+/* Returns the earliest entry that is due, or NULL. */
+struct deadline *deadlines_due(const struct deadlines *all, uint64_t now_ms);
 
 #endif

@@ -16,8 +16,8 @@ static uint32_t code_point(struct bytes character)
     return c;
 }
 
-/* Terminals obey the C0 and C1 controls. The others separate lines, or change the direction
- * of the text that follows. */
+/* Returns true for the C0 and C1 control characters, which terminals obey, and for
+ * characters that separate lines or change the direction of text. */
 static bool is_control(uint32_t c)
 {
     return c < 0x20 || (c >= 0x7f && c <= 0x9f) || c == 0x61c || c == 0x200e ||
@@ -100,7 +100,8 @@ void escape_put(struct buf *out, struct bytes text)
     }
 }
 
-/* A CR without an LF would let the text overwrite its own line. */
+/* A CR counts as a line ending only before an LF. A lone CR would let the text overwrite
+ * its own line. */
 static bool is_layout(struct bytes text)
 {
     return text.ptr[0] == '\n' || text.ptr[0] == '\t' ||

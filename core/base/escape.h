@@ -1,8 +1,9 @@
 /* escape.h -- formats a user's text so that it cannot control a terminal or forge a line.
  *
  * Control characters, characters that change the direction of text, and bytes that are not
- * UTF-8 are escaped: a newline becomes `\n`, ESC `\x1b` and U+202E `\u202e`. So are invisible
- * characters, which reveals mistakes such as a no-break space copied from a web page. */
+ * UTF-8 are escaped: a newline becomes `\n`, ESC `\x1b` and U+202E `\u202e`. Invisible
+ * characters are escaped too, which reveals mistakes such as a no-break space copied from a
+ * web page. */
 #ifndef CORE_BASE_ESCAPE_H
 #define CORE_BASE_ESCAPE_H
 
@@ -10,7 +11,7 @@
 
 enum { ESCAPE_MAX = 256, ESCAPE_STEP_MAX = 8 };
 
-/* For a message. Truncated text ends in "...". */
+/* Escaped text of limited length, for use in a message. Truncated text ends in "...". */
 struct escaped_text {
     char text[ESCAPE_MAX];
 };
@@ -18,7 +19,8 @@ struct escaped_text escape_text(struct bytes text);
 
 /* Appends all of the text, on one line. */
 void escape_put(struct buf *out, struct bytes text);
-/* The same for a document: keeps its line endings, tabs and invisible characters. */
+/* Like escape_put(), but keeps line endings, tabs and invisible characters. Use it for
+ * documents. */
 void escape_put_lines(struct buf *out, struct bytes text);
 
 /* Writes as many characters as fit, and a NUL. Returns the number of bytes consumed. */

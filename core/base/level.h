@@ -5,10 +5,10 @@
  * the formats of that level. A build reads and writes all levels from LEVEL_OLDEST to
  * LEVEL_NEWEST, so servers of different releases work together. A new cluster starts at the
  * newest level that all its initial members support. An existing cluster changes its level
- * only on request. docs/internals/formats.md lists what each level changed.
+ * only on request. core/FORMATS.md lists what each level changed.
  *
  * Level 1 is what the first release writes. That release has no levels, so the state of a
- * cluster at level 1 is byte for byte what it would write. */
+ * cluster at level 1 is byte for byte what that release would write. */
 #ifndef CORE_BASE_LEVEL_H
 #define CORE_BASE_LEVEL_H
 

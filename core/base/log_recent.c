@@ -4,7 +4,8 @@
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static uint8_t ring[LOG_RECENT_BYTES];
-static size_t first, len; /* a ring: `len` bytes from `first` on */
+/* The ring buffer holds `len` bytes, starting at index `first`. */
+static size_t first, len;
 
 static void drop_line(void)
 {

@@ -5,11 +5,11 @@
 
 #include "core/base/bytes.h"
 
-enum { LOG_RECENT_BYTES = 64 << 10 }; /* some 400 lines */
+enum { LOG_RECENT_BYTES = 64 << 10 }; /* enough for about 400 log lines */
 
-/* Whole lines, each with its newline. From any thread. */
+/* Stores complete lines, each with its newline. Thread-safe. */
 void log_recent_keep(struct bytes line);
-/* Appends them, the oldest first. */
+/* Appends the stored lines, oldest first. */
 void log_recent_read(struct buf *out);
 
 #endif

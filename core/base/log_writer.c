@@ -17,10 +17,12 @@
 enum { FINISH_MS = 500, RETRY_MS = 1000, WRITE_BYTES = 4096 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t filled, written; /* by CLOCK_MONOTONIC */
-static bool started, failing;          /* all that follows is under `lock` */
+static pthread_cond_t filled, written; /* both use CLOCK_MONOTONIC */
+/* `lock` protects these two variables and all variables below. */
+static bool started, failing;
 static char waiting[LOG_WAITING_BYTES];
-static size_t first, len; /* a ring: `len` bytes from `first` on */
+/* The ring buffer holds `len` bytes, starting at index `first`. */
+static size_t first, len;
 static unsigned long lost;
 
 /* --- the ring --- */
@@ -51,7 +53,8 @@ static void tell_lost(void)
 
 /* --- the thread --- */
 
-/* 0 when it cannot be written now. Somebody else may have made stderr non-blocking. */
+/* Writes to stderr, and returns the number of bytes written, or 0 on failure. Waits on EAGAIN,
+ * because another process may have made stderr non-blocking. */
 static size_t write_some(const char *bytes, size_t count)
 {
     while (true) {
@@ -65,7 +68,8 @@ static size_t write_some(const char *bytes, size_t count)
     }
 }
 
-/* Under `lock`, which is free while it writes. */
+/* Writes the oldest buffered bytes. The caller holds `lock`, which is released during the
+ * write. */
 static void write_front(void)
 {
     char bytes[WRITE_BYTES];
@@ -105,7 +109,7 @@ void log_start(void)
     os_cond_init(&filled);
     os_cond_init(&written);
     sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are for the others */
+    pthread_sigmask(SIG_SETMASK, &all, &before); /* the new thread blocks all signals */
     started = pthread_create(&thread, NULL, run, NULL) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (started) pthread_detach(thread);
@@ -149,5 +153,5 @@ void log_exit(int status)
 {
     log_finish();
     end_of_process(status);
-    abort(); /* it does not return */
+    abort(); /* end_of_process() does not return */
 }

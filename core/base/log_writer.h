@@ -1,10 +1,9 @@
 /* log_writer.h -- the thread that log_start() starts, and its buffer. Only for log.c and
  * check.c.
  *
- * Lines are written whole and in order. Once a line is dropped, all further lines are
- * dropped until half of the buffer is free. A note with their number then takes their
- * place. A write that fails (a full disk, a pipe without a reader) is retried every
- * second. */
+ * Lines are written whole and in order. If the buffer overflows, new lines are dropped until it
+ * is half empty. A warning then reports how many were dropped. A failed write (a full disk, a
+ * pipe without a reader) is retried every second. */
 #ifndef CORE_BASE_LOG_WRITER_H
 #define CORE_BASE_LOG_WRITER_H
 
@@ -12,10 +11,10 @@
 
 enum {
     LOG_LINE_BYTES = 2048,
-    LOG_WAITING_BYTES = 256 << 10, /* some 1,500 lines */
+    LOG_WAITING_BYTES = 256 << 10, /* enough for about 1,500 log lines */
 };
 
-/* Never blocks after log_start(). Before that, it writes directly. */
+/* Queues a line without blocking. Before log_start(), it writes the line directly instead. */
 void log_put(const char *line, size_t len);
 
 /* Formats one line as log_line() does, and returns its length. */

@@ -78,7 +78,7 @@ void os_remove_tree(const char *path)
 
 int os_error_code(int error)
 {
-    /* EFBIG: the process's own limit on the size of files. */
+    /* EFBIG means that the process has reached its own file size limit. */
     if (error == ENOSPC || error == EDQUOT || error == EFBIG) return ERR_DISK_FULL;
     return error == EACCES || error == EPERM || error == EROFS ? ERR_NOT_PERMITTED : ERR_IO;
 }

@@ -6,16 +6,16 @@
 
 #include "core/base/bytes.h"
 
-long os_read(int fd, void *to, size_t len); /* as read() */
+long os_read(int fd, void *to, size_t len); /* like read(), but retries after a signal */
 /* Appends the rest of the file, or stops when `to` holds more than `len_max`. */
 bool os_read_all(int fd, struct buf *to, size_t len_max);
 bool os_write_all(int fd, struct bytes content);
 
 bool os_sync_folder(const char *folder);
 bool os_sync_folder_of(const char *path);
-void os_remove_tree(const char *path); /* as far as it can; follows no link */
+void os_remove_tree(const char *path); /* best effort; does not follow symbolic links */
 
-/* ERR_DISK_FULL, ERR_NOT_PERMITTED or ERR_IO, for an errno. */
+/* Maps an errno to ERR_DISK_FULL, ERR_NOT_PERMITTED or ERR_IO. */
 int os_error_code(int error);
 /* Returns os_error_code(errno), and writes "PATH: cannot WHAT: the reason" to `why`. */
 int os_fail(char *why, size_t why_size, const char *path, const char *what);

@@ -7,16 +7,17 @@
 #include <stdint.h>
 #include <time.h>
 
-/* A signal handler may call these three. */
+/* The next three functions are safe to call from a signal handler. */
 uint64_t os_ns(clockid_t clock);
 uint64_t os_us(clockid_t clock);
 uint64_t os_ms(clockid_t clock);
 
-/* For timed waits. Condition variables from os_cond_init() use CLOCK_MONOTONIC. */
+/* Returns the deadline for a timed wait. Condition variables from os_cond_init() use
+ * CLOCK_MONOTONIC. */
 struct timespec os_after_ms(clockid_t clock, uint64_t ms);
 void os_cond_init(pthread_cond_t *cond);
 
 uint64_t os_random(void); /* unpredictable; may block shortly after boot */
-uint64_t os_seed(void);   /* never waits */
+uint64_t os_seed(void);   /* never blocks, but may be predictable shortly after boot */
 
 #endif

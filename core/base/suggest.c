@@ -22,7 +22,7 @@ static bool same(char a, char b)
     return tolower((unsigned char) a) == tolower((unsigned char) b);
 }
 
-/* The distance of Damerau and Levenshtein, in which no letter is touched twice. */
+/* The restricted Damerau-Levenshtein distance, which edits no letter twice. */
 static unsigned distance(const char *a, size_t a_len, const char *b, size_t b_len)
 {
     unsigned rows[3][WORD_MAX + 1];
@@ -47,8 +47,8 @@ static unsigned distance(const char *a, size_t a_len, const char *b, size_t b_le
     return last[b_len];
 }
 
-/* One slip in a short word, two in one of six letters or more; the start of a word will do.
- */
+/* Accepts one edit in a short word, and two in a word of six or more letters. A prefix also
+ * matches. */
 void suggest_try(struct suggest *n, const char *word)
 {
     const size_t given_len = strlen(n->given), word_len = strlen(word);

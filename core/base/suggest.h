@@ -4,11 +4,13 @@
 
 struct suggest {
     const char *given;
-    const char *word; /* the nearest so far; NULL: none is near */
-    unsigned slips;   /* the edit distance: missing, extra, wrong or transposed letters */
+    /* The closest word so far, or NULL if no word is close enough. */
+    const char *word;
+    unsigned slips; /* the edit distance: missing, extra, wrong or transposed letters */
 };
 
 struct suggest suggest_of(const char *given);
-void suggest_try(struct suggest *n, const char *word); /* borrowed */
+/* Considers one known word. `n` keeps a pointer to the word if it is the closest so far. */
+void suggest_try(struct suggest *n, const char *word);
 
 #endif

@@ -10,7 +10,7 @@ size_t utf8_step(struct bytes text)
 
     if (at[0] < 0x80) return 1;
     if (at[0] < 0xc2 || at[0] > 0xf4 || text.len < len) return 0;
-    if (at[0] == 0xe0) low = 0xa0;  /* else shorter would do */
+    if (at[0] == 0xe0) low = 0xa0;  /* overlong encodings */
     if (at[0] == 0xed) high = 0x9f; /* surrogates */
     if (at[0] == 0xf0) low = 0x90;
     if (at[0] == 0xf4) high = 0x8f; /* above U+10FFFF */
@@ -21,7 +21,7 @@ size_t utf8_step(struct bytes text)
     return len;
 }
 
-/* Most text is ASCII, of which eight bytes are seen at a time. */
+/* Most text is ASCII, which is checked eight bytes at a time. */
 bool utf8_is_text(struct bytes text)
 {
     for (size_t at = 0, step; at < text.len; at += step) {

@@ -13,6 +13,6 @@ size_t utf8_step(struct bytes text);
 bool utf8_is_text(struct bytes text);
 /* Returns the longest prefix of at most `len_max` bytes that does not split a character. */
 struct bytes utf8_head(struct bytes text, size_t len_max);
-void utf8_put(struct buf *out, uint32_t c); /* a code point */
+void utf8_put(struct buf *out, uint32_t c); /* appends one code point */
 
 #endif

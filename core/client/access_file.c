@@ -22,7 +22,7 @@ static bool refuse(const char *path, const char *text, char why[ACCESS_FILE_WHY_
     return false;
 }
 
-/* All of it at once: nothing that a buffer of stdio keeps. */
+/* Avoids stdio, whose buffer would keep a copy of the key. */
 static const char *read_all(int fd, struct buf *text)
 {
     if (!os_read_all(fd, text, ACCESS_BYTES_MAX)) return strerror(errno);
@@ -37,7 +37,7 @@ bool access_file_read(struct access_file *f, const char *path,
     struct stat s;
 
     *f = (struct access_file){ 0 };
-    /* A pipe that nobody writes to would hold up the program. */
+    /* Without O_NONBLOCK, opening a pipe that has no writer would block. */
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 
     if (fd < 0 || fstat(fd, &s) != 0) {
@@ -46,7 +46,8 @@ bool access_file_read(struct access_file *f, const char *path,
         if (fd >= 0) close(fd);
         return refuse(path, strerror(error), why);
     }
-    /* What can be read once only would fail the next connection. */
+    /* Pipes are rejected: a pipe can be read only once, but each connection rereads the
+     * file. */
     const char *wrong = S_ISREG(s.st_mode) ? read_all(fd, &f->text)
                                            : "the file must be a regular file, because the "
                                              "client rereads it for each connection";

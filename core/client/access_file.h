@@ -1,8 +1,7 @@
-/* access_file.h -- a program's access file, read anew for each connection: a key that was
- * replaced, or a CA that came, needs no restart. What stands in it: protocol/access.h.
+/* access_file.h -- reads a client's access file, whose format is in protocol/access.h. The file
+ * is reread for each connection, so a new key or CA needs no restart.
  *
- * An access file means TLS: its key is sent over TLS and Unix sockets, never in the clear.
- */
+ * An access file implies TLS. Its key is sent only over TLS or a Unix socket. */
 #ifndef CORE_CLIENT_ACCESS_FILE_H
 #define CORE_CLIENT_ACCESS_FILE_H
 
@@ -11,19 +10,20 @@
 enum { ACCESS_FILE_WHY_MAX = 512 };
 
 struct access_file {
-    struct buf text; /* what `access` borrows from */
+    struct buf text; /* the file's content, which `access` points into */
     struct access access;
-    bool is_open_to_all; /* every user of this machine can read it */
+    bool is_open_to_all; /* every user of this machine can read the file */
 };
 
-/* The file that counts: `option`, or if that is NULL $TIDELOCK_ACCESS. NULL: none; so is
- * "". */
+/* Returns `option`, or $TIDELOCK_ACCESS if `option` is NULL. Returns NULL if that value is
+ * unset or empty. */
 const char *access_file_path(const char *option);
 
-/* False: it is of no use; `why` names the file, the line, and what to do.
- * access_file_wipe() is due in any case. Blocks on the disk. */
+/* Reads and parses the file, which may block on the disk. If the file is invalid, returns false
+ * and puts the file name, line and remedy in `why`. Call access_file_wipe() afterwards, even on
+ * failure. */
 bool access_file_read(struct access_file *f, const char *path,
                       char why[ACCESS_FILE_WHY_MAX]);
-void access_file_wipe(struct access_file *f); /* the key is left nowhere */
+void access_file_wipe(struct access_file *f); /* erases the key from memory */
 
 #endif

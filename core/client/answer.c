@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/base/escape.h"
 #include "core/client/call.h"
 
 /* A number of either sign, as the bits of 64. */
@@ -208,6 +209,35 @@ void answer_fail(struct answer *a, int code, const char *message)
     a->result.name = error_name(code);
 }
 
+static bool mentions(const char *message, struct bytes part)
+{
+    return part.len == 0 || memmem(message, strlen(message), part.ptr, part.len) != NULL;
+}
+
+void answer_describe(struct answer *a, const tl_client *c, enum method method, struct bytes params)
+{
+    const char *message = a->result.message;
+    struct call_params p;
+
+    call_params_read(&p, method, params);
+    const struct bytes path = prefix_strip(c, p.path);
+    /* A server names the operation of a transaction that failed, which need not be the first. */
+    const bool has_path = (method == METHOD_MULTI && a->result.failed >= 0) || mentions(message, path);
+
+    if (!mentions(message, p.operation) || !has_path) {
+        buf_printf(&a->described, "%s (%s", message, escape_text(p.operation).text);
+        if (!has_path) {
+            buf_put_u8(&a->described, ' ');
+            buf_put_bytes_raw(&a->described, path_is_well_formed(path) && path.len <= PATH_BYTES_MAX
+                                                 ? path
+                                                 : bytes_str(escape_text(path).text));
+        }
+        buf_put(&a->described, ")", sizeof ")");
+        a->result.message = (const char *) a->described.ptr;
+    }
+    call_params_fini(&p);
+}
+
 void answer_read_grant(struct answer *a, const tl_client *c, const msgpack_object *object)
 {
     const msgpack_object *value = rpc_member(object, "value");
@@ -235,6 +265,7 @@ void answer_fini(struct answer *a)
     buf_fini(&a->names);
     buf_fini(&a->value);
     buf_fini(&a->texts);
+    buf_fini(&a->described);
     free(a->nodes);
 }
 

@@ -23,7 +23,8 @@ void call_begin(struct client_call *call, tl_client *c, enum method method)
                        method == METHOD_DELETE_TREE || method == METHOD_COPY ||
                        method == METHOD_QUOTA_SET;
 
-    *call = (struct client_call){ .client = c,
+    *call = (struct client_call){ .client = client_retain(c),
+                           .interrupts = atomic_load(&c->interrupts),
                            .request = { .method = method, .write = write },
                            .timeout_ms = limit_of_ms(c->timeout_ms),
                            .stop_after_ms = NEVER_MS,
@@ -95,22 +96,6 @@ void call_path(struct client_call *call, const char *path)
     call_put_path(call, call_arg(call), path);
 }
 
-void call_guard(struct client_call *call, const tl_guard *guard)
-{
-    if (guard == NULL) return;
-    if (guard->path == NULL) {
-        pack_uint(call_option(call, "alive"), guard->token);
-        return;
-    }
-
-    struct buf *b = call_option(call, "guard");
-
-    pack_array(b, 1);
-    pack_array(b, 2);
-    call_put_path(call, b, guard->path);
-    pack_uint(b, guard->token);
-}
-
 void call_function(struct client_call *call, tl_client *c, enum method method,
                    const char *function)
 {
@@ -121,7 +106,15 @@ void call_function(struct client_call *call, tl_client *c, enum method method,
     }
     call->release = function_release(function);
     if (call->release == RELEASE_PLAIN) call->request.on_rejected = CLIENT_RETRY_ALWAYS;
-    if (method == METHOD_CALL) call->give_back = grant_release_of(function);
+    if (method == METHOD_CALL) {
+        call->give_back = grant_release_of(function);
+        call->is_sure = release_outcome_of(function) != NULL;
+        call->is_join = strcmp(function, "registry.join") == 0;
+        /* The loops that make these calls report each failure. */
+        call->request.reports_opening = call->is_join || strcmp(function, "election.campaign") == 0;
+        call->is_extend =
+            strcmp(function, "queue.extend") == 0 || strcmp(function, "queue.retry") == 0;
+    }
     pack_cstr(call_arg(call), function);
 }
 
@@ -160,6 +153,7 @@ static void call_fini(struct client_call *call)
 {
     buf_fini(&call->params);
     buf_fini(&call->options);
+    client_release(&call->client);
 }
 
 /* --- asking --- */
@@ -171,8 +165,13 @@ struct asking {
     uint64_t core_handle; /* differs once a rejected release has become a delete */
     struct buf node;      /* the path of the grant that this delete would remove; empty: none */
     uint64_t token;
-    const char *give_back;
-    bool reads_grant, reentrant, whole, is_pause, is_release;
+    enum method method;
+    struct buf params; /* decoded only after a failure, and for a grant */
+    uint64_t began_ms;
+    struct list join_link; /* of the client's `joins`; else alone */
+    uint64_t orphan; /* the token of a member that an earlier, abandoned join has created; 0: none */
+    const char *give_back, *outcome;
+    bool reads_grant, reentrant, whole, is_pause, is_release, is_sure, is_join, is_extend;
     bool abandoned;  /* cancelled: a grant that still arrives is given back */
     tl_done_fn done; /* NULL: nobody wants to know */
     void *ctx;
@@ -206,8 +205,59 @@ static void grant_check(const struct asking *a, struct answer *answer, const msg
 
 static void asking_free(struct asking *a)
 {
+    list_remove(&a->join_link);
+    buf_fini(&a->params);
     buf_fini(&a->node);
     free(a);
+}
+
+/* Joins of one session with the same ID share a member, so an abandoned join is undone only if no
+ * later join succeeds. The decision passes to the next join that has no response yet. */
+static void join_settle(struct asking *a, int code, const msgpack_object *result)
+{
+    const msgpack_object *value = rpc_member(result, "value");
+    const uint64_t token = rpc_uint(rpc_member(value, "token"), 0);
+    const bool is_new = code == 0 && token == rpc_uint(rpc_member(value, "version"), token);
+    const uint64_t orphan = is_new ? token : a->orphan;
+
+    list_remove(&a->join_link);
+    if ((code == 0 && a->done != NULL) || code == ERR_SESSION_EXPIRED || orphan == 0) return;
+    LIST_EACH(at, &a->client->joins) {
+        struct asking *later = CONTAINER_OF(at, struct asking, join_link);
+
+        if (!joins_are_same(buf_bytes(&a->params), buf_bytes(&later->params))) continue;
+        later->orphan = orphan;
+        return;
+    }
+    join_undo(a->client, buf_bytes(&a->params), orphan);
+}
+
+/* Hands a grant to its caller, or gives it back if the caller has gone. */
+static void grant_settle(struct asking *a, int code, const msgpack_object *result)
+{
+    const bool is_unwanted = a->done == NULL && (a->abandoned || a->reads_grant);
+
+    if (code == 0 && !is_unwanted && (a->give_back != NULL || a->is_extend)) {
+        grant_note_result(a->client, buf_bytes(&a->params), result, a->began_ms);
+    }
+    if (a->is_join && (is_unwanted || a->done != NULL)) {
+        join_settle(a, code, result);
+    } else if (code == 0 && is_unwanted && a->give_back != NULL) {
+        grant_return_late(a->client, a->give_back, result);
+    }
+}
+
+static void outcome_check(const struct asking *a, struct answer *answer,
+                          const msgpack_object *result)
+{
+    const msgpack_object *outcome = rpc_member(rpc_member(result, "value"), a->outcome);
+
+    if (answer->result.code != 0 || outcome == NULL || rpc_is_true(outcome)) return;
+    answer_fail(answer, ERR_NO_NODE,
+                strcmp(a->outcome, "done") == 0
+                    ? "the claim on this queue item has ended, so the item may be delivered again"
+                    : "the grant had been lost before its release, so another client may have "
+                      "held it at the same time");
 }
 
 static void asking_finish(struct asking *a, int code, const char *message,
@@ -226,11 +276,12 @@ static void asking_finish(struct asking *a, int code, const char *message,
     zxid_note(a->client, answer.result.zxid);
     if (a->whole) answer_read_whole(&answer, result);
     if (a->reads_grant) grant_check(a, &answer, result);
-    if (a->done != NULL) {
-        a->done(a->ctx, &answer.result);
-    } else if (code == 0 && (a->abandoned || a->reads_grant) && a->give_back != NULL) {
-        grant_return_late(a->client, a->give_back, result);
+    if (a->outcome != NULL) outcome_check(a, &answer, result);
+    if (a->in_core) grant_settle(a, code, result);
+    if (a->done != NULL && answer.result.code != 0 && !a->is_pause) {
+        answer_describe(&answer, a->client, a->method, buf_bytes(&a->params));
     }
+    if (a->done != NULL) a->done(a->ctx, &answer.result);
     answer_fini(&answer);
     asking_free(a);
 }
@@ -280,12 +331,16 @@ void call_refused_end(tl_client *c)
 
 /* --- stopping a request early --- */
 
-/* The request's callback is not called any more. */
+/* The request's callback is not called any more. A release goes on, or the grant would stay held. */
 static void asking_abandon(struct asking *a)
 {
     struct client_core *core = a->client->core;
 
     list_remove(&a->link);
+    if (a->in_core && a->is_sure) {
+        a->done = NULL;
+        return;
+    }
     if (a->in_core && a->give_back != NULL) {
         a->done = NULL;
         a->abandoned = true;
@@ -303,11 +358,13 @@ static void asking_stop(struct asking *a, int code)
     struct asking *end = mem_alloc(sizeof *end);
 
     *end = (struct asking){ .client = c, .handle = a->handle, .done = a->done, .ctx = a->ctx,
-                            .code = code,
+                            .code = code, .method = a->method, .is_pause = a->is_pause,
                             .maybe_done = a->in_core &&
                                           (a->is_release ||
                                            client_core_request_sent(c->core, a->handle)) };
     list_init(&end->link);
+    list_init(&end->join_link);
+    buf_put_bytes_raw(&end->params, buf_bytes(&a->params));
     list_push(&c->refused, &end->link);
     if (a->in_core && a->is_release) {
         a->done = NULL;
@@ -341,6 +398,15 @@ void calls_cancel_scope(tl_client *c, uint64_t scope_id)
         struct asking *a = CONTAINER_OF(at, struct asking, link);
 
         if (a->scope == scope_id) asking_stop(a, ERR_CANCELLED);
+    }
+}
+
+void calls_stop_waiting(tl_client *c)
+{
+    LIST_EACH_SAFE(at, after, &c->limited) {
+        struct asking *a = CONTAINER_OF(at, struct asking, link);
+
+        if (a->is_pause || a->give_back != NULL) asking_stop(a, ERR_CLOSED);
     }
 }
 
@@ -396,7 +462,7 @@ static uint64_t core_ask(struct client_call *call, struct asking *a)
 {
     struct client_request *r = &call->request;
 
-    r->params = buf_bytes(&call->params);
+    r->params = buf_bytes(&a->params);
     r->options = buf_bytes(&call->options);
     r->limit_ms = core_limit(call->limit_ms == 0 ? call->timeout_ms : call->limit_ms);
     r->send_limit_ms = call->persists ? 0 : core_limit(call->timeout_ms);
@@ -406,6 +472,7 @@ static uint64_t core_ask(struct client_call *call, struct asking *a)
     r->done = asking_ended;
     r->ctx = a;
     a->in_core = true;
+    if (a->is_join) list_push(&call->client->joins, &a->join_link);
     if (call->release == RELEASE_CREATES) (void) grant_of_params(r->params, &a->node, &a->token);
     return a->core_handle = client_core_request(call->client->core, client_now_ms(), r);
 }
@@ -416,6 +483,11 @@ static void take_limits(struct client_call *call, struct asking *a, const tl_sco
     const int ended = tl_scope_error(scope);
 
     if (call->stop_after_ms != NEVER_MS) a->stop_ms = client_now_ms() + call->stop_after_ms;
+    if (scope == NULL && a->is_sure && !call->persists && call->timeout_ms != CALL_LIMIT_NONE) {
+        a->stop_ms = client_now_ms() + call->timeout_ms;
+        a->stop_code = ERR_PENDING;
+    }
+    if (a->is_sure) call->timeout_ms = call->limit_ms = CALL_LIMIT_NONE;
     if (scope == NULL) return;
     a->scope = scope->id;
     if (scope->deadline_ms < a->stop_ms) {
@@ -433,7 +505,12 @@ static uint64_t asking_start(struct client_call *call, struct asking *a)
     tl_client *c = call->client;
     const tl_scope *scope = call->persists ? NULL : scope_current();
 
+    if (c->ending && a->give_back != NULL) call_fail(call, ERR_CLOSED, NULL);
     take_limits(call, a, scope);
+    if (a->is_sure && call->code == 0 && !grant_note_release(c, buf_bytes(&a->params)) &&
+        a->outcome != NULL && strcmp(a->outcome, "done") != 0) {
+        a->outcome = NULL; /* a repeated release is no error, nor is that of a known loss */
+    }
     a->code = call->code;
     a->why = call->why;
     const uint64_t handle = a->handle = call->code == 0 && !call->is_pause
@@ -442,7 +519,7 @@ static uint64_t asking_start(struct client_call *call, struct asking *a)
 
     if (call->code != 0) {
         list_push(&c->refused, &a->link);
-    } else if (a->scope != 0 || a->stop_ms != NEVER_MS || a->is_pause) {
+    } else if (a->scope != 0 || a->stop_ms != NEVER_MS || a->is_pause || a->give_back != NULL) {
         list_push(&c->limited, &a->link);
         if (a->stop_ms < c->limited_due_ms) c->limited_due_ms = a->stop_ms;
         if (a->is_release && tl_scope_error(scope) != 0) asking_stop(a, tl_scope_error(scope));
@@ -464,9 +541,15 @@ uint64_t call_ask(struct client_call *call, tl_done_fn done, void *ctx)
                               .reads_grant = call->reads_grant, .reentrant = call->reentrant,
                               .whole = call->whole, .is_pause = call->is_pause,
                               .is_release = call->release != RELEASE_NOT,
+                              .is_sure = call->is_sure && call->request.write && c->has_session,
+                              .is_join = call->is_join, .is_extend = call->is_extend,
+                              .outcome = call->outcome, .method = call->request.method,
+                              .params = call->params, .began_ms = client_now_ms(),
                               .done = done, .ctx = ctx, .stop_ms = NEVER_MS,
                               .stop_code = call->is_pause ? 0 : ERR_TIMEOUT };
+        call->params = (struct buf){ 0 };
         list_init(&a->link);
+        list_init(&a->join_link);
         handle = asking_start(call, a);
         turn_wake(c);
     }
@@ -491,7 +574,7 @@ struct waiter {
     unsigned interrupts; /* of the client, when it began */
     bool ended;
     tl_result result; /* its code, message, name and maybe_done */
-    char message[256], name[64], recipe_code[64];
+    char message[MESSAGE_BYTES], name[64], recipe_code[64];
 };
 
 static void waiting_ended(void *ctx, const tl_result *r)
@@ -536,8 +619,10 @@ void calls_interrupt(tl_client *c)
 
 const char *call_cannot_wait(const tl_client *c)
 {
-    if (!c->has_thread) return "blocking calls are not available, because this client has "
-                               "no background thread: use the _async functions";
+    if (!c->has_thread && !c->closes_itself) {
+        return "blocking calls are not available, because this client has no background thread: "
+               "use the _async functions";
+    }
     return c->in_turn ? "a callback must not make blocking calls: use the _async functions" : NULL;
 }
 
@@ -553,8 +638,9 @@ int call_wait(struct client_call *call, const struct call_out *out)
         call_fini(call);
         return client_fail(ERR_FORKED, NULL);
     }
-    /* Before the lock, because an interrupt also ends a call that is waiting for the lock. */
-    w.interrupts = atomic_load(&c->interrupts);
+    CLIENT_RETAINED(c);
+
+    w.interrupts = call->interrupts;
     client_lock(c);
     const char *why = call_cannot_wait(c);
 

@@ -35,11 +35,15 @@ struct client_call {
     bool whole;            /* the result itself is the value */
     bool persists;         /* also before it is first sent; belongs to no scope */
     bool own_timeout;      /* timeout_ms is the caller's own, so a scope does not replace it */
+    bool is_sure;          /* a built-in release: no timeout keeps it from being sent */
+    bool is_join, is_extend; /* registry.join; queue.extend or queue.retry */
     bool is_pause;         /* nothing is sent: it succeeds after stop_after_ms */
     uint64_t stop_after_ms; /* then it is cancelled and ends with ERR_TIMEOUT; NEVER_MS */
     const char *give_back; /* answers with a grant; the function to return it; else NULL */
     enum release release;
     bool reads_grant;      /* the caller gets that grant as a tl_lock */
+    const char *outcome;   /* a member of the result: if it is false, the grant had been lost */
+    unsigned interrupts;   /* the client's count when the call began */
     int code;              /* it will not be asked, but end with this; 0 = none */
     const char *why;       /* constant; NULL: the code's text */
 };
@@ -49,7 +53,6 @@ void call_path(struct client_call *call, const char *path); /* NULL: ends with E
 void call_put_path(struct client_call *call, struct buf *b, const char *path); /* within a value */
 struct buf *call_arg(struct client_call *call); /* pack exactly one value into it */
 struct buf *call_option(struct client_call *call, const char *name); /* and into this one */
-void call_guard(struct client_call *call, const tl_guard *guard);    /* NULL: none */
 void call_reads(struct client_call *call); /* a read: says how new it must be */
 /* What the caller gave; before anything that depends on it. NULL: nothing. */
 enum { USES_READS = 1, USES_LOCK = 2, USES_DEPTH = 4, USES_CALL = 8 };
@@ -71,7 +74,39 @@ void call_wait_limit(struct client_call *call, uint32_t wait_ms);
 /* call_wait() for a result that is a map with the integer `name`. `number` may be NULL. */
 int call_wait_number(struct client_call *call, const char *name, int64_t *number);
 
+/* --- guards.c --- */
+
+struct guard_list {
+    struct buf pairs; /* [path, token], packed */
+    uint32_t count;
+    bool has_session;
+};
+
+void call_guard(struct client_call *call, const tl_guard *guard); /* NULL: none */
+/* Adds the other locks that were acquired together with the guard's lock. */
+void guard_list_add_siblings(struct guard_list *list, tl_client *c, const tl_guard *guard);
+void guard_list_end(struct guard_list *list, struct client_call *call); /* frees the list */
+
 /* --- grants.c --- */
+
+/* A request's params, decoded. What it lacks is empty or NULL. */
+struct call_params {
+    msgpack_unpacked function, args;
+    struct bytes operation, path;
+};
+
+void call_params_read(struct call_params *p, enum method method, struct bytes params);
+void call_params_fini(struct call_params *p);
+/* The member of the result that says whether this built-in release had anything to release. NULL:
+ * it is no built-in release. */
+const char *release_outcome_of(const char *function);
+/* Under the lock: a release is about to be sent. False: the grant was not held. */
+bool grant_note_release(tl_client *c, struct bytes params);
+/* Under the lock: a call that concerns a grant has succeeded. */
+void grant_note_result(tl_client *c, struct bytes params, const msgpack_object *result,
+                       uint64_t sent_ms);
+/* Whether two joins are for the same member. */
+bool joins_are_same(struct bytes params, struct bytes other_params);
 
 /* The function that returns what the built-in `function` grants; NULL: it grants nothing. */
 const char *grant_release_of(const char *function);
@@ -92,14 +127,18 @@ void grant_mark_releasing(tl_client *c, const tl_guard *grant);
 void call_give_back(struct client_call *call, tl_client *c, const char *function,
                     const tl_guard *grant);
 int grant_release(tl_client *c, const char *function, const tl_lock *grant);
-/* The same, but the release goes on in the background when the caller's time is up. */
-int grant_release_surely(tl_client *c, const char *function, const tl_lock *grant);
 uint64_t grant_release_async(tl_client *c, const char *function, const tl_lock *grant,
                              tl_done_fn done, void *ctx);
 /* Under the lock: returns the grant in `result`, which its caller no longer wants. */
 void grant_return_late(tl_client *c, const char *function, const msgpack_object *result);
+/* Under the lock: removes the member that a join with these params has created. */
+void join_undo(tl_client *c, struct bytes params, uint64_t token);
 /* Under the lock: a re-entrant acquisition has succeeded. */
 void grant_count_hold(tl_client *c, const tl_result *r);
+
+/* --- value.c --- */
+
+bool value_is_sound(struct bytes value); /* it is exactly one MessagePack value, and not too deep */
 
 /* --- multi_lock.c --- */
 
@@ -108,11 +147,8 @@ enum { HOLD_REFRESH_SHARE = 20 };
 
 /* --- leader.c --- */
 
-enum { CAMPAIGN_PAUSE_MS = 500 }; /* of a leader loop, after a rejected campaign */
-
 void call_campaign(struct client_call *call, tl_client *c, const char *path, const char *value,
                    unsigned flags);
-bool campaign_may_succeed_later(int code);
 
 /* --- call.c --- */
 
@@ -148,6 +184,7 @@ struct answer {
     tl_node *nodes;
     tl_stat stat;
     tl_lock lock;
+    struct buf described; /* the message with the operation and the path */
     char message[384], name[64];
 };
 
@@ -158,6 +195,8 @@ void answer_init(struct answer *a, int code, const char *message,
 void answer_fill(struct answer *a, const tl_client *c, const msgpack_object *object);
 void answer_read_whole(struct answer *a, const msgpack_object *object);
 void answer_fail(struct answer *a, int code, const char *message);
+/* Adds to the message of a failure what it lacks of the request's operation and path. */
+void answer_describe(struct answer *a, const tl_client *c, enum method method, struct bytes params);
 void answer_read_grant(struct answer *a, const tl_client *c, const msgpack_object *object);
 void answer_fini(struct answer *a);
 void out_copy(const struct call_out *out, const tl_result *r);

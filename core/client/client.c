@@ -1,5 +1,4 @@
-/* A client's life: opened, with a thread of its own or without, and closed. */
-#include <limits.h>
+/* A client's life: opened, with a thread of its own or without. closing.c ends it. */
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -124,118 +123,27 @@ void objects_session_over(tl_client *c)
     }
 }
 
-/* --- closing --- */
+void objects_closing(tl_client *c)
+{
+    LIST_EACH(at, &c->objects) {
+        struct object *o = CONTAINER_OF(at, struct object, link);
+
+        if (!o->closed && o->kind->closing != NULL) o->kind->closing(o);
+    }
+}
+
+/* --- the client --- */
 
 void client_memory_free(tl_client *c)
 {
+    holds_clear(c);
+    table_fini(&c->holds);
     buf_fini(&c->extra_holds);
+    buf_fini(&c->retried);
     free(c->prefix);
     free(c->tls);
     free(c->access);
     free(c);
-}
-
-/* Completions and objects hear of it; nothing can be started any more. */
-static void client_free(tl_client *c)
-{
-    client_lock(c);
-    c->freeing = c->in_turn = true;
-    calls_end_unsent(c);
-    connection_close(&c->connection);
-    objects_free(c);
-    client_unlock(c);
-    forks_forget(c);
-    session_file_close(&c->session_file);
-    turn_close(c);
-    pthread_cond_destroy(&c->turned);
-    pthread_mutex_destroy(&c->lock);
-    local_end(&c->local);
-    client_memory_free(c);
-}
-
-/* An embedded server stops in exit(), possibly before a handler closes this client. */
-static bool local_server_is_gone(const tl_client *c)
-{
-    return c->local.server != NULL &&
-           connection_trouble(&c->connection, client_now_ms()) == ERR_UNREACHABLE;
-}
-
-/* Under the lock: waits for the answer for as long as a call may take. */
-static void session_close(tl_client *c)
-{
-    const uint64_t until = client_now_ms() + c->timeout_ms;
-    const unsigned interrupts = atomic_load(&c->interrupts);
-    uint64_t now;
-
-    client_core_close_session(c->core, client_now_ms());
-    turn_wake(c);
-    while (!c->inherited && !client_core_session_over(c->core) && (now = client_now_ms()) < until &&
-           atomic_load(&c->interrupts) == interrupts && !local_server_is_gone(c)) {
-        if (c->has_thread) {
-            client_wait(c, &c->turned, until);
-        } else {
-            turn_run(c, until - now > INT_MAX ? -1 : (int) (until - now));
-        }
-    }
-    if (!c->inherited && client_core_session_gone(c->core)) session_file_remove(&c->session_file);
-}
-
-/* Under the lock. Closing a socket may discard its output, so this waits briefly for the server. */
-static void leases_release(tl_client *c)
-{
-    enum { WAIT_MS = 500 };
-    const uint64_t until = client_now_ms() + WAIT_MS;
-    uint64_t now;
-
-    if (c->inherited || !client_core_leases_release(c->core, client_now_ms())) return;
-    turn_wake(c);
-    while (!c->inherited && client_core_let_in(c->core) && !client_core_can_ping(c->core) &&
-           (now = client_now_ms()) < until) {
-        if (c->has_thread) {
-            client_wait(c, &c->turned, until);
-        } else {
-            turn_run(c, (int) (until - now));
-        }
-    }
-}
-
-static void client_end(tl_client *c, bool closes_session)
-{
-    if (c == NULL) return;
-    if (c->inherited) {
-        inherited_free(c);
-        return;
-    }
-    client_lock(c);
-    if (c->ending) { /* from a callback that closing the client has caused */
-        client_unlock(c);
-        return;
-    }
-    if (c->in_turn) {
-        c->end_wanted = true;
-        c->close_wanted = closes_session;
-        turn_wake(c);
-        client_unlock(c);
-        return;
-    }
-    c->ending = c->session_ended = true;
-    if (closes_session && c->has_session) session_close(c);
-    leases_release(c);
-    c->stopping = true;
-    turn_wake(c);
-    client_unlock(c);
-    if (c->has_thread) pthread_join(c->thread, NULL);
-    client_free(c);
-}
-
-void tl_close(tl_client *c)
-{
-    client_end(c, true);
-}
-
-void tl_abandon(tl_client *c)
-{
-    client_end(c, false);
 }
 
 int tl_reachable(tl_client *c)
@@ -270,14 +178,18 @@ int tl_process(tl_client *c)
     int code = ERR_CONFIG;
 
     if (c->inherited) return client_fail(ERR_FORKED, NULL);
+    CLIENT_RETAINED(c);
+
     client_lock(c);
     const bool mine = !c->has_thread && !c->in_turn;
 
-    if (mine) {
+    if (mine && c->has_closer) {
+        code = ERR_CLOSED;
+    } else if (mine) {
         turn_run(c, 0);
         code = client_core_ready(c->core) < 0 ? client_core_ready(c->core) : c->file_code;
     }
-    const bool end = mine && c->end_wanted;
+    const bool end = mine && c->end_wanted && !c->has_closer;
     client_unlock(c);
     if (c->inherited) return client_fail(ERR_FORKED, NULL); /* a callback forked */
     if (!mine) {
@@ -286,7 +198,7 @@ int tl_process(tl_client *c)
                   "or on a client that has a background thread");
     }
     if (end) {
-        client_end(c, c->close_wanted);
+        client_end(c, c->close_wanted, false);
         return client_fail(ERR_CLOSED, NULL);
     }
     return code == 0 ? 0 : client_fail(code, NULL);
@@ -297,16 +209,18 @@ static void *client_thread(void *arg)
     tl_client *c = arg;
 
     client_lock(c);
-    while (!c->stopping && !c->end_wanted && !c->inherited) turn_run(c, -1);
+    while (!c->stopping && (!c->end_wanted || c->has_closer) && !c->inherited) turn_run(c, -1);
     if (c->inherited) return NULL; /* a callback forked, and went on in the child */
-    const bool end = !c->stopping;
+    const bool end = !c->stopping, closes_session = c->close_wanted;
+    CLIENT_RETAINED(c);
 
     if (end) { /* closed by a callback: nobody waits for this thread */
         pthread_detach(pthread_self());
         c->has_thread = false;
+        c->closes_itself = true;
     }
     client_unlock(c);
-    if (end) client_end(c, c->close_wanted);
+    if (end) client_end(c, closes_session, false);
     return NULL;
 }
 
@@ -382,6 +296,11 @@ static tl_client *client_new(const tl_options *o)
     c->on_session = o->on_session;
     c->on_session_event = o->on_session_event;
     c->session_ctx = o->session_ctx;
+    c->on_log = o->on_log;
+    c->log_ctx = o->log_ctx;
+    c->references = 1;
+    list_init(&c->loops);
+    list_init(&c->joins);
     c->told = c->has_session ? TL_SESSION_OPENING : TL_SESSION_NONE;
     list_init(&c->waiting);
     list_init(&c->sibling);
@@ -406,6 +325,7 @@ static void connection_begin(tl_client *c, const tl_options *o, const struct ser
     c->connection.access = c->access;
     if (!o->ignore_distance) connection_prefer_nearest(&c->connection);
     c->core = c->connection.core;
+    if (c->on_log != NULL) client_core_on_retry(c->core, log_note_retry, c);
 }
 
 struct noted {
@@ -438,7 +358,7 @@ static int open_with(const tl_options *options, const struct local *local,
     }
     connection_begin(c, options, servers, &noted.former);
     if (turn_init(c) != 0) {
-        client_free(c);
+        client_release(&c);
         return client_fail(ERR_IO, NULL);
     }
     c->local = *local;

@@ -1,7 +1,8 @@
 /* client.h -- what the files of libtidelock share around one client; the protocol itself is
  * core.h, the public contract tidelock.h.
  *
- *     client.c    opening, closing, the thread of a client that has one
+ *     client.c    opening, the thread of a client that has one
+ *     closing.c   stopping and freeing it
  *     turn.c      one turn: what came, what is due, callbacks
  *     connection.c dial.c lookup.c   bytes in and out, and to which server
  *     fork.c      what is left of it in a child of the process
@@ -9,6 +10,9 @@
  *     failure.c   codes and the last message of each thread
  *     call.c      building a request; asking it, with a callback or waiting
  *     scope.c     the calling thread's deadline and cancellation
+ *     holds.c     what the session holds: leases, the locks of a guard
+ *     loops.c log.c   the state and backoff of loops, tl_health(); the log
+ *     registration.c registry_follower.c second_connection.c   as their names say
  *     grants.c    what every acquisition and release has in common
  *     locks.c leader.c queue.c counter.c registry.c   typed calls of the built-in recipes
  *     answer.c    a completion's result, as the program gets it
@@ -26,12 +30,15 @@
 #include <stdatomic.h>
 
 #include "core/base/list.h"
+#include "core/base/table.h"
 #include "core/client/connection.h"
 #include "core/client/local.h"
 #include "core/client/session_file.h"
 #include "core/client/tidelock.h"
 
 #define NEVER_MS UINT64_MAX
+
+enum { MESSAGE_BYTES = 2 * PATH_BYTES_MAX + 640 }; /* a server's message, an operation and a path */
 
 struct tl_client {
     struct list sibling; /* all of this process: fork.h */
@@ -55,6 +62,13 @@ struct tl_client {
     tl_session_fn on_session; /* may be NULL */
     tl_session_event_fn on_session_event; /* may be NULL */
     void *session_ctx;
+    tl_log_fn on_log; /* may be NULL */
+    void *log_ctx;
+    uint64_t logged_ends; /* of connection.dial */
+    bool logged_up, logged_failure;
+    struct buf retried; /* the operation and path of a retry that is not logged yet */
+    int retried_code;
+    uint64_t retried_delay_ms;
 
     struct local local; /* the server, when it is within this process */
     struct session_file session_file;
@@ -62,6 +76,8 @@ struct tl_client {
 
     pthread_t thread;
     struct connection connection; /* of whoever runs the turns */
+    struct connection *second;    /* NULL: there is none */
+    uint64_t second_of, second_retry_ms; /* connection.dial.ends when it was opened */
     int fd, wake_fd, timer_fd;    /* fd: epoll, over the other two and the connection's */
 
     pthread_mutex_t lock;
@@ -72,7 +88,18 @@ struct tl_client {
     bool in_turn;           /* callbacks may be running: the holder of the lock is in one */
     bool stopping;          /* no more turns */
     bool freeing;           /* nothing can be started any more */
-    bool ending;            /* tl_close() or tl_abandon() is running */
+    bool ending;            /* a shutdown has begun: no grant can be requested */
+    bool signal_due;        /* ... and its work has not heard of that yet */
+    bool has_closer;        /* a thread is completing the shutdown, */
+    bool abandoned;         /* without closing the session */
+    bool stopped;           /* the shutdown is complete */
+    bool closes_itself;     /* on its own thread, which is why has_thread is false */
+    bool free_wanted, freed; /* the application has given up its reference; it has been dropped */
+    atomic_uint references; /* the application's, and one for each call in progress */
+    struct list loops;      /* struct client_loop */
+    struct list joins;      /* registry joins without a response: struct asking */
+    struct table holds;     /* struct hold, by token */
+    atomic_uint multi_locks; /* how many of them have several locks */
     bool end_wanted;        /* a callback closed or abandoned it: at the end of the turn */
     bool close_wanted;      /* closed, then */
     tl_session_state told;
@@ -93,6 +120,7 @@ struct object;
 
 struct object_kind {
     void (*session_over)(struct object *o); /* may be NULL */
+    void (*closing)(struct object *o);      /* the first step of a shutdown; may be NULL */
     void (*end)(struct object *o); /* closed: its requests and watches are to be ended */
     void (*free)(struct object *o);
 };
@@ -108,7 +136,78 @@ void object_add(struct object *o, tl_client *c, const struct object_kind *kind);
 void object_close(struct object *o); /* NULL is fine */
 void objects_sweep(tl_client *c);
 void objects_session_over(tl_client *c);
+void objects_closing(tl_client *c);
 void objects_free(tl_client *c);
+
+/* --- loops.c: what runs until the application stops it. All under the lock --- */
+
+enum loop_state { LOOP_WAITING, LOOP_ACTIVE, LOOP_RETRYING };
+
+struct client_loop {
+    struct list link;
+    const char *kind, *path; /* borrowed */
+    enum loop_state state;
+    unsigned failures; /* in a row */
+    uint64_t active_ms; /* since then; 0: not since the last failure */
+    bool in_task;      /* a leader's task is running, */
+    pthread_t thread;  /* on this thread */
+    char error[256];
+};
+
+void loop_begin(struct client_loop *l, tl_client *c, const char *kind, const char *path);
+void loop_end(struct client_loop *l); /* may be repeated */
+void loop_activate(struct client_loop *l);
+/* A loop whose task runs on this thread, or else on another one. NULL: there is none. */
+const struct client_loop *loop_in_task(const tl_client *c, bool on_this_thread);
+bool loop_can_retry(int code);
+/* Records and logs a failure, and returns the pause before the next attempt. */
+uint32_t loop_failed(struct client_loop *l, tl_client *c, const char *operation, int code,
+                     const char *message);
+/* The pause after so many failures in a row, with jitter. */
+uint32_t backoff_ms(tl_client *c, unsigned failures, uint32_t ms_max);
+
+/* --- log.c: under the lock --- */
+
+/* Fills in `message`, `server` and the strings that are NULL. */
+void log_event(tl_client *c, tl_log_event event);
+void log_connection(tl_client *c); /* what has changed since the last call */
+/* A client_retry_fn. The next log_connection() reports the retry. */
+void log_note_retry(void *client, enum method method, struct bytes params, int code,
+                    uint64_t delay_ms);
+void log_grant_lost(tl_client *c, const char *path, uint64_t token, int code);
+
+/* --- holds.c: the grants of the built-in recipes, by token. All under the lock --- */
+
+struct hold {
+    struct table_link by_token;
+    uint64_t token;
+    unsigned count;    /* of releases that are still due: one for each lock and re-entry */
+    bool lost;
+    bool loss_returned; /* by tl_lock_held() or tl_lock_wait(), so the release need not fail */
+    uint64_t lease_ms, deadline_ms; /* of a claim; 0 and NEVER_MS: it has no lease */
+    struct buf paths;  /* of several locks, each as buf_put_bytes(); else empty */
+};
+
+struct hold *hold_find(const tl_client *c, uint64_t token); /* NULL: none */
+struct hold *hold_add(tl_client *c, const msgpack_object *grant);
+/* One lock or re-entry less. False: the grant was not held. */
+bool hold_release(tl_client *c, uint64_t token, struct bytes path);
+void hold_forget(tl_client *c, uint64_t token);
+size_t holds_count(const tl_client *c); /* without the lost ones */
+void holds_clear(tl_client *c);
+
+/* --- second_connection.c --- */
+uint64_t second_connection_tick(tl_client *c, epoll_data_t data); /* returns its next time */
+void second_connection_close(tl_client *c);
+
+/* --- closing.c --- */
+void client_signal_work(tl_client *c); /* within a turn, if that is due */
+void client_end(tl_client *c, bool closes_session, bool frees);
+tl_client *client_retain(tl_client *c);
+void client_release(tl_client *const *c); /* the last reference frees the client */
+/* Keeps the client's memory until the end of the block, whichever thread closes it meanwhile. */
+#define CLIENT_RETAINED(c)                                                                 \
+    __attribute__((cleanup(client_release), unused)) tl_client *const retained = client_retain(c)
 
 /* --- client.c --- */
 uint64_t client_now_ms(void);
@@ -133,6 +232,7 @@ void call_refused_end(tl_client *c); /* tells the callers of what could not be a
 void calls_end_unsent(tl_client *c); /* the same when the client is freed; pauses end too */
 /* Stops the requests whose deadline has passed; their callers hear of it in call_refused_end(). */
 void calls_expire(tl_client *c);
+void calls_stop_waiting(tl_client *c); /* acquisitions and pauses end with ERR_CLOSED */
 void calls_cancel_scope(tl_client *c, uint64_t scope_id);
 
 /* --- scope.c --- */
@@ -142,6 +242,8 @@ const tl_scope *scope_current(void); /* NULL: none */
 /* Under the lock: client_core_grant_watch() of a lock as the program sees it. */
 struct client_grant *grant_watch(tl_client *c, const tl_lock *lock, client_grant_fn fn, void *ctx);
 
+/* Its waits end for good once the client's count of interrupts differs from this one. */
+void lock_watcher_of_loop(tl_lock_watcher *w, unsigned interrupts);
 /* Reports the locks whose maximum hold time has passed. */
 void lock_watchers_expire(tl_client *c);
 
@@ -163,6 +265,10 @@ void client_warn_flags(const char *what, unsigned unknown);
 const char *client_error_text(int code);        /* in the words of a program with a client */
 
 /* --- prefix.c --- */
+/* It begins with a slash, and has no control character and no name that is empty, "." or "..". */
+bool path_is_well_formed(struct bytes path);
+/* For the path of an object or a watch: 0, or the thread's last failure. */
+int client_check_path(const char *operation, const char *path);
 bool prefix_is_good(const char *prefix);
 void prefix_put(const tl_client *c, struct buf *out, const char *path); /* appends */
 struct bytes prefix_strip(const tl_client *c, struct bytes path);

@@ -18,6 +18,7 @@ struct tl_config {
     tl_config_fn fn;
     void *ctx;
 
+    struct client_loop loop;
     uint64_t watch, watch_rollout, asked;
     uint64_t number, zxid; /* of the version told last; 0 = none */
     uint64_t after;  /* of a member: names the value told last; 0 = none */
@@ -54,6 +55,7 @@ static void end_questions(tl_config *f)
     tl_unwatch(f->object.client, f->watch_rollout);
     tl_cancel(f->object.client, f->asked);
     f->watch = f->watch_rollout = f->asked = 0;
+    loop_end(&f->loop);
 }
 
 static void tell_end(tl_config *f, int code)
@@ -106,6 +108,15 @@ static bool take(tl_config *f, const tl_result *r)
 }
 
 static void ask(tl_config *f);
+static const char *function_of(const tl_config *f);
+
+static void on_pause_over(void *ctx, const tl_result *r)
+{
+    tl_config *f = ctx;
+
+    f->asked = 0;
+    if (r->code == 0) ask(f);
+}
 
 static void on_answer(void *ctx, const tl_result *r)
 {
@@ -117,10 +128,18 @@ static void on_answer(void *ctx, const tl_result *r)
         ask(f);
         return;
     }
+    if (loop_can_retry(r->code)) {
+        tl_client *c = f->object.client;
+        const uint32_t pause_ms = loop_failed(&f->loop, c, function_of(f), r->code, r->message);
+
+        if (!f->object.closed) f->asked = tl_sleep_async(c, pause_ms, on_pause_over, f);
+        return;
+    }
     if (r->code != 0) {
         tell_end(f, r->code);
         return;
     }
+    loop_activate(&f->loop);
     f->writes = false;
     const bool more = take(f, r);
 
@@ -188,6 +207,7 @@ static void config_free(struct object *o)
 {
     tl_config *f = CONTAINER_OF(o, tl_config, object);
 
+    loop_end(&f->loop);
     free(f->path);
     free(f->member);
     free(f);
@@ -232,6 +252,7 @@ static int follow(tl_client *c, tl_config *f, tl_config **config)
     client_lock(c);
     code = watch_nodes(f, c);
     if (code == 0) object_add(&f->object, c, &config_kind);
+    if (code == 0) loop_begin(&f->loop, c, "follower", f->path);
     client_unlock(c);
     if (code == 0) *config = f;
     else config_free(&f->object);

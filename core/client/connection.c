@@ -11,14 +11,18 @@
 
 #include "core/base/close_reasons.h"
 #include "core/base/errors.h"
+#include "core/base/hash.h"
 #include "core/client/access_file.h"
 
 enum {
     READ_BYTES = 64 << 10,
     ROUNDS_MAX = 2,
-    NO_QUORUM_MS_MAX = 1000, /* servers say it only when an election takes too long */
+    /* How long the client waits for a quorum before it reports ERR_NO_QUORUM itself. Servers
+     * report that error only after a long election. */
+    NO_QUORUM_MS_MAX = 1000,
     HANDSHAKE_MS_MAX = 10000,
-    HANDSHAKE_DOUBLINGS_MAX = 5, /* enough to reach that from the shortest limit */
+    /* Enough doublings to raise the shortest handshake timeout to HANDSHAKE_MS_MAX. */
+    HANDSHAKE_DOUBLINGS_MAX = 5,
 };
 
 static const char SILENT[] =
@@ -31,7 +35,7 @@ static void on_members(void *ctx, const struct learnt *members)
     if (!c->alone) dial_learn(&c->dial, members);
 }
 
-/* "program@host:pid", in the characters that a name may have. */
+/* The default client name is "program@host:pid", restricted to the allowed characters. */
 static void name_usual(char *name, size_t size)
 {
     char host[HOST_NAME_MAX + 1] = "";
@@ -59,12 +63,19 @@ void connection_open(struct connection *c, const struct servers *servers,
     dial_init(&c->dial, servers, config->seed);
 }
 
-void connection_close(struct connection *c)
+void connection_stop(struct connection *c)
 {
-    client_core_free(c->core);
+    client_core_stop(c->core);
     client_tls_free(c->secure);
+    c->secure = NULL;
     nearest_reset(&c->nearest);
     dial_fini(&c->dial);
+}
+
+void connection_close(struct connection *c)
+{
+    connection_stop(c);
+    client_core_free(c->core);
 }
 
 void connection_prefer_nearest(struct connection *c)
@@ -103,8 +114,8 @@ static bool is_shaking(const struct connection *c)
     return c->secure != NULL && !client_tls_is_ready(c->secure);
 }
 
-/* The core comes last: it tells of requests that are lost, and whoever hears of it may
- * fork. */
+/* Cleans up after a connection ends. Notify the client core last: it runs the callbacks of lost
+ * requests, and a callback may fork. */
 static void connection_ended(struct connection *c, uint64_t now_ms)
 {
     c->next_ms = 0;
@@ -134,17 +145,19 @@ static void move_if_nearer(struct connection *c, uint64_t now_ms)
 
 static void core_connected(struct connection *c, uint64_t now_ms)
 {
-    c->next_ms = 0; /* the core has new times */
+    c->next_ms = 0; /* the client core's deadlines have changed */
     client_core_connected(c->core, now_ms);
 }
 
-/* With an access file the connection is encrypted, or fails: `why` is not empty then. */
+/* With an access file, a TCP connection must be encrypted. Sets `why` on failure. */
 static void secure_with_access(struct connection *c, const struct server *server,
                                char why[CLIENT_TLS_WHY_MAX])
 {
     struct access_file f;
 
     if (access_file_read(&f, c->access, why)) {
+        c->user_hash = hash_bytes(bytes_of(f.access.key, strcspn(f.access.key, ".")),
+                                  hash_bytes(f.access.pem, 0));
         if (!server_is_path(server)) {
             c->secure =
                 client_tls_new_with(&f.access, c->access, c->tls, server->host, why);
@@ -156,10 +169,10 @@ static void secure_with_access(struct connection *c, const struct server *server
     access_file_wipe(&f);
 }
 
-/* A silent handshake gets no more time than a silent hello, so that a frozen server is left
- * quickly. But when thousands of clients connect at once, a server queues their handshakes,
- * and a client that leaves loses its position. The limit therefore doubles with each timeout
- * in a row, and a client without another address waits for as long as it may. */
+/* Sets the deadline of the TLS handshake. The timeout starts as short as that of a `hello`, so
+ * that the client leaves a frozen server quickly. It doubles each time it expires in a row: a
+ * busy server queues handshakes, and reconnecting would send the client to the back of the
+ * queue. A client with only one address always waits for HANDSHAKE_MS_MAX. */
 static void handshake_extend(struct connection *c, uint64_t now_ms)
 {
     const uint64_t latest_ms = c->dial.at_ms + HANDSHAKE_MS_MAX;
@@ -170,7 +183,7 @@ static void handshake_extend(struct connection *c, uint64_t now_ms)
     c->shake_until_ms = has_other && until_ms < latest_ms ? until_ms : latest_ms;
 }
 
-/* The socket is connected. */
+/* Called when the socket has connected. */
 static void connection_made(struct connection *c, uint64_t now_ms)
 {
     const struct server *server = dial_server(&c->dial);
@@ -188,7 +201,9 @@ static void connection_made(struct connection *c, uint64_t now_ms)
         connection_lost(c, now_ms, why);
     } else if (c->secure == NULL) {
         core_connected(c, now_ms);
-    } else { /* in case the caller gives up before the handshake times out */
+    } else if (c->dial.failures == 0) {
+        /* Sets the error message now, in case the caller gives up before the handshake times
+         * out. */
         char name[SERVER_TEXT_MAX];
 
         snprintf(c->dial.why, sizeof c->dial.why, "%s: %s", server_text(server, name),
@@ -233,7 +248,7 @@ static void open_encrypted(struct connection *c, uint64_t now_ms, struct bytes r
         return;
     }
     if (is_shaking(c)) {
-        handshake_extend(c, now_ms); /* a slow link is not a silent one */
+        handshake_extend(c, now_ms); /* data has arrived, so the server is not frozen */
     } else if (was_shaking) {
         c->handshake_timeouts = 0;
         core_connected(c, now_ms);
@@ -241,7 +256,7 @@ static void open_encrypted(struct connection *c, uint64_t now_ms, struct bytes r
     if (is_up(c) && said.len > 0) core_input(c, now_ms, said);
 }
 
-/* `error`: of recv(); 0: the server has closed it. */
+/* `error` is the errno of recv(), or 0 if the server closed the connection. */
 static const char *why_ended(const struct connection *c, int error)
 {
     if (is_shaking(c))
@@ -265,7 +280,7 @@ static void receive(struct connection *c, uint64_t now_ms)
     }
 }
 
-/* What is to be sent next. */
+/* Returns the bytes to send next. */
 static struct buf *output(const struct connection *c)
 {
     struct buf *out = client_core_output(c->core);
@@ -307,7 +322,8 @@ void connection_tick(struct connection *c, uint64_t now_ms)
     uint64_t next;
 
     c->next_ms = client_core_tick(c->core, now_ms);
-    /* Within a handshake the core still speaks of the server before. */
+    /* Drops the connection if the client core wants another server. Skipped during a TLS
+     * handshake, when the core's state still describes the previous server. */
     if (is_up(c) && !is_shaking(c) && client_core_wants_other(c->core)) {
         connection_lost(c, now_ms,
                         client_core_let_in(c->core)
@@ -319,18 +335,22 @@ void connection_tick(struct connection *c, uint64_t now_ms)
         c->handshake_timeouts += c->handshake_timeouts < HANDSHAKE_DOUBLINGS_MAX;
         connection_lost(c, now_ms, SILENT);
     }
-    if (client_core_ready(c->core) < 0) return; /* it has ended: no server will do */
+    if (client_core_ready(c->core) < 0) return; /* the core has failed permanently */
     if (is_up(c)) move_if_nearer(c, now_ms);
 
     const bool was_up = is_up(c);
 
+    c->dial.rest_ms_max = client_core_pause_ms_max(c->core, now_ms);
+    if (c->is_awaited && c->dial.rest_ms_max > AWAITED_PAUSE_MS_MAX) {
+        c->dial.rest_ms_max = AWAITED_PAUSE_MS_MAX;
+    }
     next = dial_tick(&c->dial, now_ms);
     if (next < c->next_ms) c->next_ms = next;
     if (!was_up && is_up(c)) connection_made(c, now_ms);
     if (is_shaking(c) && c->shake_until_ms < c->next_ms) c->next_ms = c->shake_until_ms;
 }
 
-/* Why it fails is told by reading, behind the server's last words. */
+/* Ignores write errors. The next read reports them, after the server's last messages. */
 void connection_flush(struct connection *c)
 {
     if (!is_up(c)) return;
@@ -345,8 +365,8 @@ void connection_flush(struct connection *c)
     if (n > 0) buf_drop(out, (size_t) n);
 }
 
-/* The descriptor may be another one under the same number; those that were left are taken
- * out by dial.c. */
+/* Detects a new descriptor by dial.fd_serial, because descriptor numbers are reused. dial.c
+ * removes old descriptors from the epoll set. */
 void connection_await(struct connection *c, uint64_t now_ms, epoll_data_t data)
 {
     const bool is_known = c->dial.fd_serial == c->awaited_serial;
@@ -362,7 +382,7 @@ void connection_await(struct connection *c, uint64_t now_ms, epoll_data_t data)
         return;
     }
     if (is_up(c)) {
-        connection_lost(c, now_ms, strerror(errno)); /* as without memory */
+        connection_lost(c, now_ms, strerror(errno)); /* for example, out of memory */
     } else {
         c->next_ms = 0;
         dial_give_up(&c->dial, now_ms, strerror(errno));

@@ -1,17 +1,15 @@
-/* connection.h -- one client_core and the socket that it speaks through: the I/O that the
- * pure protocol leaves out, without a thread of its own and without waiting. libtidelock,
- * the command line, the load generator and servers that join stand on it.
+/* connection.h -- performs the socket I/O for one client_core, without blocking and without a
+ * thread. It is used by libtidelock, the command line, the load generator and joining servers.
  *
- * No other file reads or writes a client's socket, so TLS (tls.h) is here and nowhere
- * else. The core is told of a connection once the handshake is done. Unix sockets stay
- * plain. A key of an access file is sent over either, and never in the clear.
+ * No other file reads or writes a client's socket, so TLS (tls.h) is applied here. The core
+ * learns of a connection after the handshake. Unix sockets are not encrypted. An access key is
+ * sent only over TLS or a Unix socket.
  *
- * The caller waits, by poll or epoll, for connection_events() on dial.fd and for the time
- * next_ms; then it calls connection_input() with what came, connection_tick() and
- * connection_flush(). The descriptor changes with every connection and every look-up of a
- * name: look at it again after each call, or have connection_await() tell an epoll.
- * Callbacks of the core's requests run within all of these but the flush. One of
- * them may fork: in the child the connection is over (dial_inherited()). */
+ * The caller polls dial.fd for connection_events(), until the time next_ms. It then calls
+ * connection_input(), connection_tick() and connection_flush(). The descriptor changes with
+ * every connection and name lookup, so reread it after each call, or let connection_await()
+ * update an epoll set. All of these functions except the flush can run request callbacks. If a
+ * callback forks, the connection is closed in the child (dial_inherited()). */
 #ifndef CORE_CLIENT_CONNECTION_H
 #define CORE_CLIENT_CONNECTION_H
 
@@ -26,46 +24,60 @@ struct connection {
     struct dial dial;
     struct nearest nearest;
     struct client_core *core;
-    const char *tls;             /* as client_tls_new() takes it; borrowed */
-    const char *access;          /* an access file; NULL: none; borrowed */
-    struct secure *secure;       /* NULL: the connection is plain, or there is none */
-    uint64_t shake_until_ms;     /* the handshake's limit */
-    unsigned handshake_timeouts; /* in a row */
-    unsigned shut_out;           /* so many servers, in a row, did not let the user in: */
-    int shut_out_code;           /* ERR_BAD_KEY, or ERR_BUSY at its limit of connections */
-    char shut_out_why[256]; /* that server's message, which outlasts the next attempt */
-    char full_why[400]; /* the same if the latest server had no connection slot; else "" */
-    bool alone;         /* asks none but the servers that it was given */
-    bool anonymous;     /* sends no key, and so does not count against a user's limits */
-    uint64_t next_ms;   /* it wants its tick then; 0: at once */
-    uint64_t awaited_serial; /* of dial.fd, when an epoll was told of it */
+    const char *tls;             /* the `files` argument of client_tls_new(); borrowed */
+    const char *access;          /* the path of an access file, or NULL; borrowed */
+    struct secure *secure;       /* the TLS state; NULL if unencrypted or disconnected */
+    uint64_t shake_until_ms;     /* the TLS handshake's deadline */
+    unsigned handshake_timeouts; /* the number of consecutive handshake timeouts */
+    unsigned shut_out; /* the number of consecutive servers that rejected the user */
+    int shut_out_code; /* ERR_BAD_KEY, or ERR_BUSY if the user has too many connections */
+    /* The message of the latest rejection. The next connection attempt does not clear it. */
+    char shut_out_why[256];
+    /* The error message if the latest server was at its connection limit; otherwise "". */
+    char full_why[400];
+    bool alone;     /* connects only to the given servers */
+    bool anonymous; /* sends no key, and so does not count against a user's limits */
+    /* A hash of the user name and the certificates in the access file. */
+    uint64_t user_hash;
+    /* Shortens the pause between connection attempts. Set while a call is waiting whose
+     * deadline is tracked outside the client core. */
+    bool is_awaited;
+    /* The time at which the next tick is due, or 0 if it is due now. */
+    uint64_t next_ms;
+    uint64_t awaited_serial; /* the serial number of the descriptor in the epoll set */
     uint32_t awaited_events;
 };
 
-/* It stays where it is until connection_close(), which does not wait for anybody.
- * config->members is filled in here. */
+/* Initializes `c`, which must not move until connection_close(). The `members` callback in
+ * `config` is replaced by the connection's own. Closing does not block. */
 void connection_open(struct connection *c, const struct servers *servers,
                      const struct client_core_config *config);
 void connection_close(struct connection *c);
+/* Ends all requests and closes the socket. Unlike connection_close(), it does not free the
+ * client core. */
+void connection_stop(struct connection *c);
 /* Lets the connection move to a much nearer server, unless $TIDELOCK_IGNORE_DISTANCE is set. A
  * caller that does not use connection_await() must then also wait for nearest_fd(). */
 void connection_prefer_nearest(struct connection *c);
-/* As dial_inherited(). */
+/* Call in a forked child, where the connection belongs to the parent. `is_whole` is true if no
+ * thread was changing the connection during the fork. */
 void connection_inherited(struct connection *c, bool is_whole);
 
-/* As tl_reachable(), and ERR_BAD_KEY: two servers do not know the key. It is tried
- * again all the same, since the file may get another one. dial.why says more, but of
- * ERR_NO_QUORUM. */
+/* Returns the connection's status, with the same codes as tl_reachable(). Details are in
+ * dial.why, except for ERR_NO_QUORUM. Returns `shut_out_code` if two servers in a row, or the
+ * only server, rejected the user. Retries continue even then, because the access file may get a
+ * new key. */
 int connection_trouble(const struct connection *c, uint64_t now_ms);
 
-short connection_events(const struct connection *c); /* POLLIN | POLLOUT to wait for */
-/* `events`: what poll() said. */
+/* Returns the poll() events to wait for. */
+short connection_events(const struct connection *c);
+/* `events` is the result of poll(). */
 void connection_input(struct connection *c, uint64_t now_ms, short events);
-/* Does what is due; connects. */
+/* Handles timeouts, and connects if necessary. */
 void connection_tick(struct connection *c, uint64_t now_ms);
-/* Sends what there is, in one write. */
+/* Sends the pending output in one write. */
 void connection_flush(struct connection *c);
-/* Has the epoll dial.poll_fd wait for the connection, with `data`. */
+/* Registers the connection in the epoll set dial.poll_fd, with `data`. */
 void connection_await(struct connection *c, uint64_t now_ms, epoll_data_t data);
 
 #endif

@@ -14,15 +14,19 @@
 
 enum {
     CONNECT_MS_MAX = 1000,
-    LOOK_MS_MAX = 1000,      /* then the next server has its turn; the look-up goes on */
-    LOOK_KNOWN_MS_MAX = 200, /* the same, when the name was found before */
-    NAMES_EVERY_MS = 60000,  /* those that were never found are looked up again */
-    KEEPALIVE_S = 30,        /* an idle connection is probed after this time, */
-    KEEPALIVE_EVERY_S = 10,  /* then every so many seconds, */
-    KEEPALIVE_TIMES = 3,     /* and is lost after so many probes without an answer */
+    /* The longest wait for a name lookup before the next server is tried. */
+    LOOK_MS_MAX = 1000,
+    /* The longest wait for a name lookup if an earlier result is cached. */
+    LOOK_KNOWN_MS_MAX = 200,
+    NAMES_EVERY_MS = 60000, /* the retry interval for unresolved names */
+    KEEPALIVE_S = 30,       /* idle time before the first probe */
+    KEEPALIVE_EVERY_S = 10, /* time between probes */
+    KEEPALIVE_TIMES = 3,    /* unanswered probes before the connection is lost */
     PAUSE_MS_MIN = 10,
     PAUSE_MS_MAX = 500,
-    LASTED_MS = 1000, /* a connection that lived so long was a good one */
+    FAILOVER_MS_MAX = 5000,
+    REST_MS_MAX = 5000,
+    LASTED_MS = 1000, /* a connection that lasts this long counts as a success */
 };
 
 void dial_init(struct dial *d, const struct servers *servers, uint64_t seed)
@@ -46,8 +50,8 @@ void dial_heard(struct dial *d)
     d->failures = 0;
 }
 
-/* An epoll keeps a descriptor that was closed for as long as a child of the process has it,
- * so it is told before. */
+/* Removes the old descriptor from the epoll set before it is closed. Otherwise it would stay in
+ * the set for as long as a child process has a copy. */
 static void fd_set_to(struct dial *d, int fd)
 {
     if (d->poll_fd >= 0 && d->fd >= 0) {
@@ -57,7 +61,7 @@ static void fd_set_to(struct dial *d, int fd)
     d->fd_serial++;
 }
 
-/* --- what was found last --- */
+/* --- cached lookup results --- */
 
 static void lookup_forget(struct lookup **at)
 {
@@ -86,7 +90,7 @@ static void known_note(struct dial *d, const struct server *s,
     size_t i = 0;
 
     while (i < d->known_count && !server_equal(&d->known[i].server, s)) i++;
-    if (i == SERVERS_MAX) { /* of members that went */
+    if (i == SERVERS_MAX) { /* the cache is full of former members */
         known_forget(d);
         i = 0;
     }
@@ -96,7 +100,7 @@ static void known_note(struct dial *d, const struct server *s,
     d->known[i] = (struct known_name){ .server = *s, .addresses = *found };
 }
 
-/* A look-up that is done, and nobody waits for. */
+/* Collects a lookup that has finished in the background. */
 static void lookup_reap(struct dial *d, struct lookup **at)
 {
     struct addresses found;
@@ -115,8 +119,9 @@ static void lookups_reap(struct dial *d)
     }
 }
 
-/* The server's own, or where one may be put; NULL: too many are under way. One that is done
- * makes room: its server has not had its turn for long. */
+/* Returns the entry of d->lookups to use for server `s`. Prefers an existing lookup of `s`,
+ * then a free entry, and then reclaims a finished lookup of another server. Returns NULL if all
+ * entries are busy. */
 static struct lookup **lookup_room(struct dial *d, const struct server *s)
 {
     struct lookup **room = NULL;
@@ -131,7 +136,7 @@ static struct lookup **lookup_room(struct dial *d, const struct server *s)
     return room;
 }
 
-/* Of the servers that the connection may go to next. */
+/* Starts lookups for the servers that may be tried next. */
 static void names_look_up(struct dial *d, uint64_t now_ms)
 {
     struct addresses at_hand;
@@ -159,7 +164,8 @@ static void dial_down(struct dial *d)
 
     fd_set_to(d, -1);
     if (has_socket(d)) {
-        (void) shutdown(fd, SHUT_RDWR); /* the server hears of it though a child has it */
+        /* shutdown() ends the connection even if a child process has a copy of the socket. */
+        (void) shutdown(fd, SHUT_RDWR);
         close(fd);
     }
     d->state = DIAL_DOWN;
@@ -185,14 +191,14 @@ void dial_fini(struct dial *d)
     known_forget(d);
 }
 
-/* --- whose turn it is --- */
+/* --- choosing the next server --- */
 
 static bool has_address_left(const struct dial *d)
 {
     return d->found_next < d->found.count;
 }
 
-/* The server whose turn it is, or was. */
+/* Returns the server that is being tried, or was tried last. */
 static const struct server *server_at_hand(const struct dial *d)
 {
     return &d->servers.at[(d->next + d->servers.count - 1) % d->servers.count];
@@ -203,6 +209,33 @@ const struct server *dial_server(const struct dial *d)
     return server_at_hand(d);
 }
 
+static void note_end(struct dial *d, bool has_moved)
+{
+    d->ends++;
+    d->has_moved = has_moved;
+    d->ended_server = *server_at_hand(d);
+    d->rest_ms = 0;
+}
+
+static void plan_rest(struct dial *d, uint64_t now_ms)
+{
+    if (d->outage_ms == 0) d->outage_ms = now_ms;
+    const uint64_t lasted_ms = now_ms - d->outage_ms;
+
+    if (lasted_ms < FAILOVER_MS_MAX || d->next != 0) return;
+    d->failed_ms = now_ms;
+    d->rest_ms = lasted_ms / 4 < REST_MS_MAX ? lasted_ms / 4 : REST_MS_MAX;
+    d->rest_percent = 50 + (unsigned) rng_below(&d->rng, 51);
+}
+
+static uint64_t next_attempt_ms(const struct dial *d)
+{
+    const uint64_t rest_ms = d->rest_ms < d->rest_ms_max ? d->rest_ms : d->rest_ms_max;
+    const uint64_t rested_ms = d->failed_ms + rest_ms * d->rest_percent / 100;
+
+    return rest_ms > 0 && rested_ms > d->at_ms ? rested_ms : d->at_ms;
+}
+
 void dial_move(struct dial *d, uint64_t now_ms, const struct server *to)
 {
     char name[SERVER_TEXT_MAX];
@@ -210,6 +243,7 @@ void dial_move(struct dial *d, uint64_t now_ms, const struct server *to)
     CHECK(d->state == DIAL_UP);
     snprintf(d->why, sizeof d->why, "the client is switching to the nearer server %s",
              server_text(to, name));
+    note_end(d, true);
     dial_down(d);
     dial_begin_with(d, to);
     d->found.count = d->found_next = 0;
@@ -218,15 +252,17 @@ void dial_move(struct dial *d, uint64_t now_ms, const struct server *to)
     d->at_ms = now_ms;
 }
 
-/* Another address of the same server at once, another server after the pause. */
+/* Tries the server's next address immediately, or the next server after a pause. */
 static void dial_fail(struct dial *d, uint64_t now_ms, const char *why)
 {
     char name[SERVER_TEXT_MAX];
 
     snprintf(d->why, sizeof d->why, "%s: %s", server_text(server_at_hand(d), name), why);
+    note_end(d, false);
     dial_down(d);
     d->at_ms = now_ms;
     if (has_address_left(d)) return;
+    plan_rest(d, now_ms);
     d->failures++;
     d->at_ms += d->pause_ms / 2 + rng_below(&d->rng, d->pause_ms / 2 + 1);
     d->pause_ms = d->pause_ms * 2 > PAUSE_MS_MAX ? PAUSE_MS_MAX : d->pause_ms * 2;
@@ -243,7 +279,8 @@ static void addresses_shuffle(struct addresses *a, struct rng *r)
     }
 }
 
-/* The one that was left comes last; where it is alone, other servers come first. */
+/* Moves the address that the client just disconnected from to the end of d->found. If the
+ * server has no other address, skips it in favor of the other servers. */
 static void left_put_off(struct dial *d)
 {
     struct addresses *a = &d->found;
@@ -273,11 +310,12 @@ void dial_learn(struct dial *d, const struct learnt *named)
 
 static void option_set(const struct dial *d, int level, int option, int value)
 {
-    (void) setsockopt(d->fd, level, option, &value, sizeof value); /* it works without */
+    /* A failure is ignored, because the connection works without these options. */
+    (void) setsockopt(d->fd, level, option, &value, sizeof value);
 }
 
-/* An idle client would never notice a server that vanished, nor keep its place in the
- * tables of the firewalls between them. */
+/* Without keepalive, an idle client would not notice a vanished server, and firewalls would
+ * drop its connection. */
 static void dial_up(struct dial *d, uint64_t now_ms)
 {
     option_set(d, IPPROTO_TCP, TCP_NODELAY, 1);
@@ -292,7 +330,8 @@ static void dial_up(struct dial *d, uint64_t now_ms)
 
 static void connect_failed(struct dial *d, uint64_t now_ms, const char *why)
 {
-    d->left.ss_family = AF_UNSPEC; /* another one was tried */
+    /* Stops avoiding the previous connection's address, now that another one has been tried. */
+    d->left.ss_family = AF_UNSPEC;
     dial_fail(d, now_ms, why);
 }
 
@@ -302,7 +341,8 @@ void dial_give_up(struct dial *d, uint64_t now_ms, const char *why)
     connect_failed(d, now_ms, why);
 }
 
-/* Of a Unix socket the usual texts do not say what to do. */
+/* Returns the message for a failed connect(). Unix sockets get their own messages, because
+ * strerror() does not suggest a remedy. */
 static const char *connect_why(const struct sockaddr_storage *to, int error)
 {
     if (to->ss_family != AF_UNIX) return strerror(error);
@@ -345,7 +385,10 @@ void dial_drop(struct dial *d, uint64_t now_ms, bool served, const char *why)
     const bool was_of_use = served || now_ms - d->at_ms >= LASTED_MS;
     const bool alone = d->servers.count == 1 && d->found.count == 1;
 
-    if (was_of_use) d->pause_ms = PAUSE_MS_MIN;
+    if (was_of_use) {
+        d->pause_ms = PAUSE_MS_MIN;
+        d->outage_ms = 0;
+    }
     d->left = d->found.at[d->found_next - 1];
     d->found.count = d->found_next = 0;
     lookups_reap(d);
@@ -355,7 +398,7 @@ void dial_drop(struct dial *d, uint64_t now_ms, bool served, const char *why)
 
 /* --- looking up --- */
 
-/* False: nothing was ever found. */
+/* Uses the cached addresses. Returns false if the name has never been resolved. */
 static bool known_take(struct dial *d)
 {
     const struct known_name *known = known_find(d, server_at_hand(d));
@@ -392,7 +435,7 @@ static void lookup_take(struct dial *d, struct lookup **from, uint64_t now_ms)
     found_take(d, now_ms);
 }
 
-/* There is no answer, or none in time. */
+/* Called when a lookup fails or times out. */
 static void look_up_failed(struct dial *d, uint64_t now_ms, const char *why)
 {
     if (!known_take(d)) {
@@ -429,7 +472,7 @@ static void look_up(struct dial *d, uint64_t now_ms)
     d->at_ms = now_ms + (known_find(d, s) != NULL ? LOOK_KNOWN_MS_MAX : LOOK_MS_MAX);
 }
 
-/* The look-up of the server at hand: fd is its descriptor. */
+/* Checks the current server's lookup, whose descriptor is d->fd. */
 static void look_again(struct dial *d, uint64_t now_ms)
 {
     struct lookup **at = d->lookups;
@@ -442,7 +485,7 @@ static void look_again(struct dial *d, uint64_t now_ms)
     }
 }
 
-/* --- what drives it --- */
+/* --- entry points --- */
 
 uint64_t dial_tick(struct dial *d, uint64_t now_ms)
 {
@@ -450,13 +493,14 @@ uint64_t dial_tick(struct dial *d, uint64_t now_ms)
     if (d->state == DIAL_CONNECTING && now_ms >= d->at_ms) {
         connect_failed(d, now_ms, "the connection attempt timed out");
     }
-    if (d->state == DIAL_DOWN && now_ms >= d->at_ms) {
+    if (d->state == DIAL_DOWN && now_ms >= next_attempt_ms(d)) {
         if (has_address_left(d)) {
             dial_connect(d, now_ms);
         } else {
             look_up(d, now_ms);
         }
     }
+    if (d->state == DIAL_DOWN) return next_attempt_ms(d);
     if (d->state != DIAL_UP) return d->at_ms;
     if (now_ms >= d->names_at_ms) names_look_up(d, now_ms);
     return d->names_at_ms;

@@ -23,7 +23,8 @@
  *
  * The pause between servers doubles until a connection was of use: it served, or lasted for
  * a while. The end of such a one is followed by no pause at all, since that server may just
- * have stopped, and the others are well. */
+ * have stopped, and the others are well. When an outage has lasted longer than any failover, each
+ * round through the servers is followed by a rest that grows with the outage. */
 #ifndef CORE_CLIENT_DIAL_H
 #define CORE_CLIENT_DIAL_H
 
@@ -58,6 +59,14 @@ struct dial {
     struct sockaddr_storage left; /* the last one that was UP; no family: none */
     uint64_t at_ms; /* DOWN: try then. LOOKING, CONNECTING: give up then. UP: since */
     uint32_t pause_ms;
+    uint64_t outage_ms; /* since then no connection was of use; 0: one was */
+    uint64_t failed_ms; /* of the last failure */
+    uint64_t rest_ms;   /* the longest rest after that failure; 0: none */
+    uint64_t rest_ms_max; /* set by the caller before each tick; 0: no rests */
+    unsigned rest_percent; /* 50 to 100 */
+    uint64_t ends;      /* the number of attempts and connections that have ended */
+    bool has_moved;     /* the last of them, for a nearer server */
+    struct server ended_server;
     unsigned failures; /* in a row, of servers that said nothing */
     char why[800];     /* of the last failure: the server and the reason */
 };

@@ -29,6 +29,7 @@ struct tl_election {
     struct client_grant *grant; /* LEADING: watches the leader's node */
     bool withdrawn;   /* STANDING: the program wants no more of it */
     bool is_loop;
+    struct client_loop loop; /* if it is one */
     bool resigned;    /* a loop rests until tl_election_stand() */
 };
 
@@ -59,17 +60,22 @@ static void stand_again(void *ctx, const tl_result *r)
 /* A loop reports the end of a term, but not a failed campaign that it repeats. */
 static void election_over(tl_election *e, int code, const char *message)
 {
+    tl_client *c = e->object.client;
     const bool led = e->state == ELECTION_LEADING;
     const bool repeats = e->is_loop && !e->resigned && !e->object.closed &&
                          !e->object.client->session_ended &&
-                         (code == ERR_NO_NODE ? led : campaign_may_succeed_later(code));
+                         (code == ERR_NO_NODE ? led : loop_can_retry(code));
 
     ask_nothing(e);
     e->state = ELECTION_IDLE;
+    e->loop.state = LOOP_WAITING;
+    if (led && code != 0) log_grant_lost(c, e->term.path, e->term.token, c->ending ? ERR_CLOSED : code);
+    if (led) hold_forget(c, e->term.token);
+    if (!repeats) loop_end(&e->loop);
     if (repeats) {
-        const bool at_once = led || code == ERR_SESSION_EXPIRED;
+        const uint32_t pause_ms = led ? 0 : loop_failed(&e->loop, c, "election.campaign", code, message);
 
-        e->asked = tl_sleep_async(e->object.client, at_once ? 0 : CAMPAIGN_PAUSE_MS, stand_again, e);
+        if (!e->object.closed) e->asked = tl_sleep_async(c, pause_ms, stand_again, e);
     }
     if (e->object.closed || (repeats && !led)) return;
     e->fn(e->ctx, &(tl_term){ .leads = false, .code = code, .message = message });
@@ -124,6 +130,7 @@ static void lead(tl_election *e, const tl_lock *term)
         ask_resign(e, on_resigned);
         return;
     }
+    loop_activate(&e->loop);
     e->grant = grant_watch(e->object.client, &e->term, on_term_end, e);
     e->fn(e->ctx, &(tl_term){ .leads = true, .guard = guard, .message = "" });
 }
@@ -147,6 +154,9 @@ static void election_stand(tl_election *e)
     struct client_call call;
 
     ask_nothing(e);
+    if (e->is_loop && (e->loop.kind == NULL || list_empty(&e->loop.link))) {
+        loop_begin(&e->loop, c, "leader", e->path);
+    }
     call_campaign(&call, c, e->path, e->value, 0);
     call.persists = true;
     e->state = ELECTION_STANDING;
@@ -164,6 +174,14 @@ static void election_session_over(struct object *o)
     election_over(e, ERR_SESSION_EXPIRED, tl_error_text(ERR_SESSION_EXPIRED));
 }
 
+static void election_closing(struct object *o)
+{
+    const int code = o->client->abandoned ? ERR_CLOSED : ERR_SESSION_EXPIRED;
+    tl_election *e = CONTAINER_OF(o, tl_election, object);
+
+    if (e->state == ELECTION_LEADING) election_over(e, code, tl_error_text(code));
+}
+
 /* What was granted must be given back even when a resignation was cancelled unsent. */
 static void election_end(struct object *o)
 {
@@ -171,6 +189,7 @@ static void election_end(struct object *o)
     const bool leads = e->state == ELECTION_LEADING || e->state == ELECTION_RESIGNING;
 
     ask_nothing(e);
+    loop_end(&e->loop);
     if (leads) ask_resign(e, NULL);
 }
 
@@ -179,12 +198,14 @@ static void election_free(struct object *o)
     tl_election *e = CONTAINER_OF(o, tl_election, object);
 
     client_grant_free(e->grant);
+    loop_end(&e->loop);
     free(e->path);
     free(e->value);
     free(e);
 }
 
 static const struct object_kind election_kind = { .session_over = election_session_over,
+                                                  .closing = election_closing,
                                                   .end = election_end,
                                                   .free = election_free };
 
@@ -241,6 +262,7 @@ void tl_election_resign(tl_election *e)
     e->resigned = true;
     if (e->state == ELECTION_IDLE) {
         ask_nothing(e);
+        loop_end(&e->loop);
     } else if (e->state == ELECTION_STANDING) {
         e->withdrawn = true;
         call_withdraw(e->object.client, e->asked);

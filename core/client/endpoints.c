@@ -37,7 +37,8 @@ static bool any_address(const struct servers *s)
     return false;
 }
 
-/* Of a program that has no other way to tell its user. */
+/* Warns if all local users can read the access file. The warning goes to the application's
+ * stderr, so it is printed only if $TIDELOCK_DEBUG is set. */
 static void tell_of_readers(const struct access_file *f, const char *path)
 {
     if (!f->is_open_to_all || getenv("TIDELOCK_DEBUG") == NULL) return;

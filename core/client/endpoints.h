@@ -6,10 +6,11 @@
 #include "core/client/protocol/servers.h"
 #include "core/client/tidelock.h"
 
-/* The access file that counts; NULL: none. A server within the program needs none. */
+/* Returns the access file to use, or NULL. An embedded server needs none. */
 const char *endpoints_access(const tl_options *o);
-/* A local server is running then. ERR_CONFIG, with the message set: files that are of no
- * use now may be later, but the first connection would fail. */
+/* Finds the servers, and starts an embedded server if the options name one. Also validates the
+ * access and CA files up front: if one is invalid, sets the error message and returns
+ * ERR_CONFIG. */
 int endpoints_find(const tl_options *o, struct local *local, struct servers *servers);
 
 #endif

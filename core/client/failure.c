@@ -50,7 +50,7 @@ SAME(UNREACHABLE);
 SAME(CLOSED);
 SAME(FORKED);
 
-static _Thread_local char last_message[256], last_name[64], last_recipe_code[64];
+static _Thread_local char last_message[MESSAGE_BYTES], last_name[64], last_recipe_code[64];
 static _Thread_local bool last_maybe_done;
 
 const char *client_error_text(int code)

@@ -47,13 +47,14 @@ static void in_child(void)
         c->inherited = true;
         c->torn = !c->held || c->in_turn;
         connection_inherited(&c->connection, c->held);
+        if (c->second != NULL) connection_inherited(c->second, c->held);
         session_file_inherited(&c->session_file);
         list_remove(at);
     }
     pthread_mutex_init(&clients_lock, NULL);
 }
 
-/* --- which clients there are --- */
+/* --- the list of clients --- */
 
 static int follow_error;
 
@@ -86,12 +87,16 @@ void forks_forget(tl_client *c)
 
 /* --- in the child --- */
 
-/* Without destroying lock and signals: threads that there are no more may wait there. */
+/* Does not destroy the mutex and condition variables, because the parent's threads may have
+ * been waiting on them. */
 void inherited_free(tl_client *c)
 {
     turn_close(c);
-    if (c->torn) return;
+    /* Frees nothing more if the client may still be in use. For example, a child forked by a
+     * leader task returns to that task's loop. */
+    if (c->torn || loop_in_task(c, true) != NULL) return;
     calls_end_unsent(c);
+    second_connection_close(c);
     connection_close(&c->connection);
     objects_free(c);
     session_file_close(&c->session_file);

@@ -1,24 +1,25 @@
-/* fork.h -- what becomes of clients when their process forks.
+/* fork.h -- handles the clients of a process that forks.
  *
- * A child gets a copy of each client, but none of the threads that run it, and shares its
- * descriptors with the parent. So there a client is `inherited`: each call of it ends with
- * ERR_FORKED at once, does no I/O and runs no callback, and closing it frees what is the
- * child's. What must not outlive the parent in a child, the connection and the lock of the
- * session file, is closed in the child as soon as there is one.
+ * A child process gets a copy of each client and shares its descriptors with the parent, but
+ * has none of its threads. Such a client is `inherited`: every call fails immediately with
+ * ERR_FORKED, without I/O or callbacks, and closing it frees only the child's resources. The
+ * child closes the connection and the lock on the session file right after the fork, so that
+ * they do not outlive the parent.
  *
- * fork() takes the locks of all clients, so that the child gets whole ones. It waits for
- * that no longer than a moment, since a callback may wait for the thread that forks. A
- * client whose lock could not be had, or whose callback forked, is `torn`: nobody can tell
- * what of its memory is sound or in use, and so the child never frees it.
+ * fork() takes the locks of all clients, so that the child gets consistent copies. It waits
+ * only briefly, because a callback may be waiting for the forking thread. A client is `torn` if
+ * its lock was unavailable or its own callback forked. Its memory may then be inconsistent or
+ * in use, so the child never frees it.
  *
- * A child that was made without fork(), by clone(2) say, does not know that it is one. */
+ * A child that is created without fork(), for example by clone(2), is not detected. */
 #ifndef CORE_CLIENT_FORK_H
 #define CORE_CLIENT_FORK_H
 
 #include "core/client/client.h"
 
-/* The client is known from here on. `begin` opens what a child must not keep, and no fork
- * happens meanwhile. ERR_IO: nobody could be told of forks; else what `begin` returns. */
+/* Registers the client for fork handling, and calls `begin` with forks blocked. `begin` should
+ * open the resources that a child must not keep. Returns the result of `begin`, or ERR_IO if
+ * the fork handlers cannot be installed. */
 int forks_follow(tl_client *c, int (*begin)(tl_client *c, void *arg), void *arg);
 void forks_forget(tl_client *c);
 

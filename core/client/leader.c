@@ -41,45 +41,121 @@ uint64_t tl_resign_async(tl_client *c, const tl_lock *term, tl_done_fn done, voi
 
 /* --- the loop --- */
 
-bool campaign_may_succeed_later(int code)
+enum { SHORT_TERM_MS = 500 }; /* the loop pauses for up to this long after a shorter term */
+
+struct leader_loop {
+    tl_client *client;
+    struct client_loop loop;
+    unsigned interrupts;  /* of the client, when the loop began */
+    unsigned short_terms; /* in a row */
+    uint32_t pause_ms;    /* before the next campaign */
+    tl_leader_task task;
+    void *ctx;
+};
+
+static void set_in_task(struct leader_loop *l, bool in_task)
 {
-    return code == ERR_SESSION_EXPIRED || code == ERR_UNREACHABLE ||
-           code == ERR_NO_QUORUM || code == ERR_BUSY || code == ERR_DISK_FULL ||
-           code == ERR_RESTING;
+    tl_client *c = l->client;
+
+    client_lock(c);
+    l->loop.in_task = in_task;
+    l->loop.thread = pthread_self();
+    l->loop.state = LOOP_WAITING;
+    if (in_task) loop_activate(&l->loop);
+    if (c->ending) turn_wake(c); /* a shutdown may be waiting for the task */
+    client_unlock(c);
 }
 
-/* Returns whether to campaign again. */
-static bool serve_term(tl_client *c, const tl_lock *term, tl_leader_task task, void *ctx)
+static void end_term(struct leader_loop *l, const tl_lock *term, bool was_short)
 {
-    tl_lock_watcher *watcher;
+    tl_client *c = l->client;
 
-    if (tl_lock_watch(c, term, NULL, NULL, &watcher) != 0)
-        return true; /* already expired */
-    const bool again = task(ctx, term, watcher);
-
-    tl_lock_unwatch(watcher);
     client_lock(c);
-    const bool session_lives = !c->inherited && session_covers(c, term->token);
+    const bool must_resign = !c->inherited && !c->ending && session_covers(c, term->token);
+
+    l->short_terms = was_short ? l->short_terms + 1 : 0;
+    if (was_short) l->pause_ms = backoff_ms(c, l->short_terms, SHORT_TERM_MS);
     client_unlock(c);
-    if (session_lives) (void) grant_release_surely(c, "election.resign", term);
+    if (must_resign) (void) tl_resign(c, term);
+}
+
+/* Returns whether to campaign again. The task counts as running before it can start, so either
+ * a shutdown waits for it, or it does not start. */
+static bool serve_term(struct leader_loop *l, const tl_lock *term)
+{
+    const uint64_t began_ms = client_now_ms();
+    tl_lock_watcher *watcher;
+    bool again = true, was_short = false;
+
+    set_in_task(l, true);
+    if (tl_lock_watch(l->client, term, NULL, NULL, &watcher) == 0) {
+        lock_watcher_of_loop(watcher, l->interrupts);
+        again = l->task(l->ctx, term, watcher);
+        was_short = tl_lock_held(watcher) && client_now_ms() - began_ms < SHORT_TERM_MS;
+        tl_lock_unwatch(watcher);
+    }
+    set_in_task(l, false);
+    end_term(l, term, was_short);
     return again;
+}
+
+static int campaign(struct leader_loop *l, const char *value, tl_lock *term)
+{
+    struct client_call call;
+    int code = l->pause_ms == 0 ? 0 : tl_sleep(l->client, l->pause_ms);
+
+    l->pause_ms = 0;
+    if (code == 0) code = tl_reopen_session(l->client);
+    if (code != 0) return code;
+    if (atomic_load(&l->client->interrupts) != l->interrupts) {
+        return client_fail(ERR_CANCELLED, NULL);
+    }
+    call_campaign(&call, l->client, l->loop.path, value, 0);
+    call.interrupts = l->interrupts;
+    return call_wait(&call, &(struct call_out){ .lock = term });
+}
+
+static int lead_repeatedly(struct leader_loop *l, const char *value)
+{
+    for (tl_lock term;;) {
+        const int code = campaign(l, value, &term);
+
+        if (code == 0 && !serve_term(l, &term)) return 0;
+        if (code == 0) continue;
+        if (!loop_can_retry(code) ||
+            (code == ERR_TIMEOUT && tl_scope_error(scope_current()) != 0)) {
+            return code;
+        }
+        client_lock(l->client);
+        const bool has_ended = client_core_ready(l->client->core) < 0;
+
+        if (!has_ended) {
+            l->pause_ms =
+                loop_failed(&l->loop, l->client, "election.campaign", code, tl_message());
+        }
+        client_unlock(l->client);
+        if (has_ended) return code;
+    }
 }
 
 int tl_while_leading(tl_client *c, const char *path, const char *value, tl_leader_task task,
                      void *ctx)
 {
-    const unsigned interrupts = atomic_load(&c->interrupts);
-    tl_lock term;
-    int code;
+    struct leader_loop l = {
+        .client = c, .interrupts = atomic_load(&c->interrupts), .task = task, .ctx = ctx
+    };
 
-    while ((code = tl_reopen_session(c)) == 0) {
-        if (atomic_load(&c->interrupts) != interrupts)
-            return client_fail(ERR_CANCELLED, NULL);
-        code = tl_lead(c, path, value, 0, 0, &term);
-        if (code == 0 && !serve_term(c, &term, task, ctx)) return 0;
-        if (code == 0 || code == ERR_SESSION_EXPIRED) continue;
-        if (campaign_may_succeed_later(code)) code = tl_sleep(c, CAMPAIGN_PAUSE_MS);
-        if (code != 0) return code;
-    }
+    if (c->inherited) return client_fail(ERR_FORKED, NULL);
+    if (path == NULL) return client_check_path("election.campaign", path);
+    CLIENT_RETAINED(c);
+
+    client_lock(c);
+    loop_begin(&l.loop, c, "leader", path);
+    client_unlock(c);
+    const int code = lead_repeatedly(&l, value);
+
+    client_lock(c);
+    loop_end(&l.loop);
+    client_unlock(c);
     return code;
 }

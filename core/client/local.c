@@ -7,8 +7,9 @@
 
 #include "core/base/errors.h"
 
-/* Recipes run in Lua 5.4. Where the program has another Lua in it, the library must find
- * its own first; else not, since it would also find another malloc() than the program's. */
+/* Returns the flags for dlopen(). Adds RTLD_DEEPBIND if the application contains a Lua other
+ * than 5.4, so that recipes use the library's own Lua. The flag is avoided otherwise, because
+ * it also bypasses the application's malloc(). */
 static int load_mode(void)
 {
     static const char ours[] = "$LuaVersion: Lua 5.4";

@@ -1,8 +1,8 @@
-/* local_library.h -- what libtidelock expects of libtidelock-local.so, which has a server
- * for the program's own process: servers = "local:" or "local:/directory".
+/* local_library.h -- the interface between libtidelock and libtidelock-local.so, which contains
+ * the embedded server for servers = "local:" or "local:/directory".
  *
- * A library of its own, so that the client stays small. A new form gets a new name: the two
- * may be of different releases. */
+ * The server is a separate library so that the client stays small. The two libraries may be
+ * from different releases, so a changed function needs a new name. */
 #ifndef CORE_CLIENT_LOCAL_LIBRARY_H
 #define CORE_CLIENT_LOCAL_LIBRARY_H
 
@@ -12,12 +12,12 @@ enum { LOCAL_ADDRESS_MAX = 128, LOCAL_WHY_MAX = 1024 };
 
 struct tl_local;
 
-/* The server whose data is in the directory `place`, or "" for one in memory. One that this
- * process has open there is shared. 0, with where it listens in `address`; or a code, with
- * one line in `why`. */
+/* Opens the server whose data is in the directory `place`, or in memory if `place` is "". If
+ * this process has already opened that server, the server is shared. Returns 0 and sets
+ * `address`, or returns an error code and sets `why`. */
 typedef int tl_local_open_fn(const char *place, struct tl_local **local,
                              char address[LOCAL_ADDRESS_MAX], char why[LOCAL_WHY_MAX]);
-/* Whoever has it last stops it; what was in memory is gone then. */
+/* The last close stops the server, which discards in-memory data. */
 typedef void tl_local_close_fn(struct tl_local *local);
 
 __attribute__((visibility("default"))) extern tl_local_open_fn tl_local_open;

@@ -8,6 +8,10 @@ struct tl_lock_watcher {
     struct object object;
     uint64_t token;
     uint64_t deadline_ms; /* of the maximum hold time; NEVER_MS: none */
+    char *path;           /* of its first lock */
+    bool is_of_loop;
+    unsigned interrupts; /* of the client, when that loop began */
+    bool by_shutdown;    /* it has ended */
     bool ended;
     int code; /* once it has ended */
     tl_lock_end_fn fn;
@@ -16,6 +20,33 @@ struct tl_lock_watcher {
     struct client_grant *grants[];
 };
 
+static bool is_releasing(const tl_lock_watcher *w)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        if (client_grant_is_releasing(w->grants[i])) return true;
+    }
+    return false;
+}
+
+/* The earlier of the maximum hold time and a claim's lease. */
+static uint64_t deadline_of(const tl_lock_watcher *w)
+{
+    const struct hold *h = hold_find(w->object.client, w->token);
+
+    return h != NULL && h->deadline_ms < w->deadline_ms ? h->deadline_ms : w->deadline_ms;
+}
+
+static void note_end(const tl_lock_watcher *w)
+{
+    tl_client *c = w->object.client;
+    struct hold *h = hold_find(c, w->token);
+
+    if (h != NULL) h->lost = true;
+    if (w->code != 0 || w->by_shutdown) {
+        log_grant_lost(c, w->path, w->token, w->by_shutdown ? ERR_CLOSED : w->code);
+    }
+}
+
 static void on_end(void *ctx, int code)
 {
     tl_lock_watcher *w = ctx;
@@ -23,6 +54,7 @@ static void on_end(void *ctx, int code)
     if (w->ended) return;
     w->ended = true;
     w->code = code;
+    if (!w->object.closed && !w->object.client->inherited) note_end(w);
     if (w->fn != NULL && !w->object.closed && !w->object.client->inherited)
         w->fn(w->ctx, code);
 }
@@ -41,13 +73,28 @@ static void watcher_session_over(struct object *o)
            client_core_session_closing(o->client->core) ? 0 : ERR_SESSION_EXPIRED);
 }
 
+static void watcher_closing(struct object *o)
+{
+    tl_lock_watcher *w = CONTAINER_OF(o, tl_lock_watcher, object);
+    const bool has_expired = !session_covers(o->client, w->token);
+
+    if (w->ended) return;
+    w->by_shutdown = !has_expired && !is_releasing(w);
+    on_end(w, has_expired && !client_core_session_closing(o->client->core)
+                  ? ERR_SESSION_EXPIRED
+              : o->client->abandoned ? ERR_CLOSED
+                                     : 0);
+}
+
 static void watcher_free(struct object *o)
 {
     watcher_end(o);
+    free(CONTAINER_OF(o, tl_lock_watcher, object)->path);
     free(CONTAINER_OF(o, tl_lock_watcher, object));
 }
 
 static const struct object_kind watcher_kind = { .session_over = watcher_session_over,
+                                                 .closing = watcher_closing,
                                                  .end = watcher_end,
                                                  .free = watcher_free };
 
@@ -66,8 +113,8 @@ void lock_watchers_expire(tl_client *c)
         if (o->kind != &watcher_kind || o->closed) continue;
         tl_lock_watcher *w = CONTAINER_OF(o, tl_lock_watcher, object);
 
-        if (w->deadline_ms <= now_ms) on_end(w, ERR_NO_NODE);
-        if (!w->ended && w->deadline_ms < c->holds_due_ms) c->holds_due_ms = w->deadline_ms;
+        if (deadline_of(w) <= now_ms) on_end(w, ERR_NO_NODE);
+        if (!w->ended && deadline_of(w) < c->holds_due_ms) c->holds_due_ms = deadline_of(w);
     }
 }
 
@@ -110,7 +157,7 @@ int tl_lock_watch_all(tl_client *c, const tl_lock *locks, size_t count,
         return client_fail(ERR_CONFIG,
                            "a lock needs a session, but this client has no session");
     client_lock(c);
-    const int code = c->freeing                        ? ERR_CLOSED
+    const int code = c->ending                         ? ERR_CLOSED
                      : session_covers(c, locks->token) ? 0
                                                        : ERR_SESSION_EXPIRED;
 
@@ -119,10 +166,11 @@ int tl_lock_watch_all(tl_client *c, const tl_lock *locks, size_t count,
 
         w->token = locks->token;
         w->deadline_ms = deadline_ms == 0 ? NEVER_MS : deadline_ms;
-        if (w->deadline_ms < c->holds_due_ms) c->holds_due_ms = w->deadline_ms;
+        w->path = text_dup(locks->path);
         w->fn = fn;
         w->ctx = ctx;
         object_add(&w->object, c, &watcher_kind);
+        if (deadline_of(w) < c->holds_due_ms) c->holds_due_ms = deadline_of(w);
         for (; w->count < count; w->count++) {
             w->grants[w->count] = grant_watch(c, &locks[w->count], on_end, w);
         }
@@ -132,24 +180,32 @@ int tl_lock_watch_all(tl_client *c, const tl_lock *locks, size_t count,
     return code == 0 ? 0 : client_fail(code, NULL);
 }
 
-static bool is_releasing(const tl_lock_watcher *w)
+void lock_watcher_of_loop(tl_lock_watcher *w, unsigned interrupts)
 {
-    for (size_t i = 0; i < w->count; i++) {
-        if (client_grant_is_releasing(w->grants[i])) return true;
-    }
-    return false;
+    w->is_of_loop = true;
+    w->interrupts = interrupts;
 }
 
 /* A deadline may have passed before the client's thread has seen it. */
+static void note_loss_returned(const tl_lock_watcher *w)
+{
+    struct hold *h =
+        w->ended && w->code != 0 ? hold_find(w->object.client, w->token) : NULL;
+
+    if (h != NULL) h->loss_returned = true;
+}
+
 bool tl_lock_held(tl_lock_watcher *w)
 {
     tl_client *c = w->object.client;
 
     if (c->inherited) return false;
     client_lock(c);
-    const bool held = !w->ended && !is_releasing(w) && client_now_ms() < w->deadline_ms &&
-                      session_covers(c, w->token) && !client_core_session_closing(c->core);
+    const bool held = !w->ended && !c->ending && !is_releasing(w) &&
+                      client_now_ms() < deadline_of(w) && session_covers(c, w->token) &&
+                      !client_core_session_closing(c->core);
 
+    note_loss_returned(w);
     client_unlock(c);
     return held;
 }
@@ -165,7 +221,8 @@ static int wait_error(const tl_client *c, unsigned interrupts, uint64_t until_ms
 int tl_lock_wait(tl_lock_watcher *w, uint32_t wait_ms)
 {
     tl_client *c = w->object.client;
-    const unsigned interrupts = atomic_load(&c->interrupts);
+    CLIENT_RETAINED(c);
+    const unsigned interrupts = w->is_of_loop ? w->interrupts : atomic_load(&c->interrupts);
     const tl_scope *scope = scope_current();
     uint64_t until_ms =
         wait_ms == 0 || wait_ms == TL_FOREVER ? NEVER_MS : client_now_ms() + wait_ms;
@@ -176,10 +233,14 @@ int tl_lock_wait(tl_lock_watcher *w, uint32_t wait_ms)
     const char *why = call_cannot_wait(c);
     int code = why == NULL ? 0 : ERR_CONFIG;
 
+    /* A task takes ERR_TIMEOUT for "still the leader", and would spin. */
+    if (code == 0 && w->is_of_loop && !w->ended && tl_scope_error(scope) != 0)
+        code = ERR_CANCELLED;
     while (code == 0 && !w->ended && (code = wait_error(c, interrupts, until_ms)) == 0) {
         client_wait(c, &c->turned, until_ms);
     }
-    if (code == 0) code = w->code;
+    if (code == 0) code = w->by_shutdown ? ERR_CLOSED : w->code;
+    if (code == w->code) note_loss_returned(w);
     client_unlock(c);
     return code == 0 ? 0 : client_fail(code, why);
 }

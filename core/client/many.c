@@ -84,6 +84,37 @@ static void pack_op(struct client_call *call, const tl_op *op)
     call_fail(call, ERR_BAD_PARAMS, "an operation in the transaction has an unknown type");
 }
 
+/* True: an earlier operation has the same token, or the transaction guards each lock itself. */
+static bool is_covered(const tl_op *ops, size_t count, size_t at, uint32_t siblings)
+{
+    size_t others = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (i == at || ops[i].kind != TL_OP_GUARD || ops[i].token != ops[at].token) continue;
+        if (i < at) return true;
+        others++;
+    }
+    return others >= siblings;
+}
+
+/* The other locks of a guard go into an option, so that the operations keep their indexes. */
+static void guard_siblings(struct client_call *call, const tl_op *ops, size_t count)
+{
+    struct guard_list list = { 0 };
+
+    for (size_t i = 0; i < count; i++) {
+        const uint32_t before = list.count;
+        const size_t len = list.pairs.len;
+
+        if (ops[i].kind != TL_OP_GUARD) continue;
+        guard_list_add_siblings(&list, call->client, &(tl_guard){ ops[i].path, ops[i].token });
+        if (list.count == before || !is_covered(ops, count, i, list.count - before)) continue;
+        list.count = before;
+        list.pairs.len = len;
+    }
+    guard_list_end(&list, call);
+}
+
 static void build_multi(struct client_call *call, tl_client *c, const tl_op *ops, size_t count)
 {
     call_begin(call, c, METHOD_MULTI);
@@ -93,6 +124,7 @@ static void build_multi(struct client_call *call, tl_client *c, const tl_op *ops
     }
     pack_array(call_arg(call), (uint32_t) count);
     for (size_t i = 0; i < count; i++) pack_op(call, &ops[i]);
+    guard_siblings(call, ops, count);
 }
 
 int tl_multi(tl_client *c, const tl_op *ops, size_t count, char **paths, uint64_t *zxid,
@@ -204,6 +236,7 @@ static int delete_tree_step(tl_client *c, const char *path, bool partly,
 
 int tl_delete_tree(tl_client *c, const char *path, const tl_guard *guard, uint64_t *deleted)
 {
+    CLIENT_RETAINED(c);
     uint64_t sum = 0;
     size_t count = 0;
     bool more = false;

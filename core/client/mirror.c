@@ -1,30 +1,57 @@
 #include "core/client/mirror.h"
 
 #include "core/base/check.h"
+#include "core/base/hash.h"
 
-enum {
-    PAUSE_MS_MIN = 100, /* before a reload; it doubles until a copy is confirmed */
-    PAUSE_MS_MAX = 60000,
-    READABLE_MAX = 4096,
-};
+enum { READABLE_MAX = 4096 };
 
-void mirror_discard(tl_mirror *m, int problem)
+static void stop_serving(tl_mirror *m, int problem)
 {
     struct client_core *core = m->object.client->core;
-    const uint64_t now_ms = client_now_ms();
 
     if (m->confirmation != 0) client_core_cancel(core, m->confirmation);
     if (m->check != 0) client_core_cancel(core, m->check);
-    if (m->watch != 0) (void) client_core_unwatch(core, now_ms, m->watch);
-    m->watch = m->confirmation = m->check = m->since = m->refresh_ms = m->expires_ms = 0;
-    m->loaded = m->sees_all = false;
-    mirror_tree_clear(&m->nodes);
+    m->confirmation = m->check = m->since = m->refresh_ms = m->expires_ms = 0;
+    m->loaded = false;
+    m->loop.state = LOOP_WAITING;
     mirror_tree_clear(&m->readable);
     m->problem = problem;
-    if (problem == ERR_UNREACHABLE) return; /* reconnection has its own pauses */
-    m->pause_ms = m->pause_ms == 0 ? PAUSE_MS_MIN : 2 * m->pause_ms;
-    if (m->pause_ms > PAUSE_MS_MAX) m->pause_ms = PAUSE_MS_MAX;
-    m->retry_ms = now_ms + m->pause_ms;
+}
+
+static void drop_copy(tl_mirror *m)
+{
+    m->sees_all = m->confirmed = m->resumed = false;
+    m->position = 0;
+    mirror_tree_clear(&m->nodes);
+}
+
+void mirror_discard(tl_mirror *m, int problem)
+{
+    tl_client *c = m->object.client;
+
+    stop_serving(m, problem);
+    drop_copy(m);
+    if (m->watch != 0) (void) client_core_unwatch(c->core, client_now_ms(), m->watch);
+    m->watch = 0;
+    /* Reconnection has its own pauses. */
+    if (problem == ERR_UNREACHABLE || problem == ERR_CLOSED || c->ending) return;
+    m->retry_ms = client_now_ms() + loop_failed(&m->loop, c, "watch", problem, NULL);
+}
+
+/* False: the user's permissions are not those with which the copy was loaded. */
+static bool note_confirmed(tl_mirror *m, bool sees_all)
+{
+    if (m->resumed && sees_all != m->sees_all) {
+        mirror_discard(m, ERR_LAGGED);
+        return false;
+    }
+    m->sees_all = sees_all;
+    m->confirmed = true;
+    m->resumed = false;
+    m->problem = 0;
+    m->loop.failures = 0;
+    loop_activate(&m->loop);
+    return true;
 }
 
 static void enforce_limit(tl_mirror *m)
@@ -82,12 +109,12 @@ static void on_confirmation(void *ctx, int code, const char *message,
     (void) message;
     m->confirmation = 0;
     if (code == 0 && refusal == ERR_BAD_PARAMS) {
-        m->sees_all |= m->since == 0;
+        const bool was_active = m->confirmed && !m->resumed;
+
+        if (!note_confirmed(m, m->since == 0 || (was_active && m->sees_all))) return;
         m->since = rpc_uint(rpc_member(result, "zxid"), 0);
         m->refresh_ms = m->sent_ms + m->max_staleness_ms / 3;
         m->expires_ms = m->sent_ms + m->max_staleness_ms;
-        m->pause_ms = 0;
-        m->problem = 0;
     } else if (refusal == ERR_LAGGED && m->since == 0 && m->armed_zxid != 0) {
         m->since =
             m->armed_zxid; /* the user has permissions, which were set at some time */
@@ -127,9 +154,7 @@ static void on_lease(void *ctx, int code, const char *message, const msgpack_obj
         mirror_discard(m, code);
         return;
     }
-    m->sees_all = rpc_is_true(rpc_member(result, "sees_all"));
-    m->pause_ms = 0;
-    m->problem = 0;
+    (void) note_confirmed(m, rpc_is_true(rpc_member(result, "sees_all")));
 }
 
 static void confirm_if_due(tl_mirror *m, uint64_t now_ms)
@@ -152,13 +177,52 @@ static bool is_current(const tl_mirror *m, uint64_t now_ms)
 
 /* --- loading --- */
 
+/* Changes when the cluster has another history, or the connection has another user. */
+static uint64_t view_of(const tl_client *c)
+{
+    const struct client_server server = client_core_server(c->core);
+
+    return hash_u64(server.founding, hash_u64(server.recoveries, c->connection.user_hash));
+}
+
+static void on_armed(tl_mirror *m, uint64_t zxid)
+{
+    const uint64_t view = view_of(m->object.client);
+
+    if (!m->resumed) {
+        m->armed_zxid = zxid;
+        m->view = view;
+    } else if (view != m->view) {
+        mirror_discard(m, ERR_UNREACHABLE);
+    } else {
+        m->loaded = true;
+        confirm_if_due(m, client_now_ms());
+    }
+}
+
+/* A watch that ends before it has resumed may have received events of another cluster's history. */
+static void on_ended(tl_mirror *m, const struct client_event *e)
+{
+    const bool is_sound = m->view == view_of(m->object.client);
+
+    m->watch = 0;
+    if (e->code != ERR_UNREACHABLE || !m->confirmed || !is_sound || e->zxid == 0) {
+        mirror_discard(m, e->code);
+        return;
+    }
+    if (m->since != 0 && !m->resumed) m->armed_zxid = m->since;
+    stop_serving(m, e->code);
+    m->position = e->zxid;
+    m->resumed = true;
+}
+
 static void on_event(void *ctx, const struct client_event *e)
 {
     tl_mirror *m = ctx;
 
     switch (e->kind) {
     case CLIENT_EVENT_ARMED:
-        m->armed_zxid = e->zxid;
+        on_armed(m, e->zxid);
         break;
     case CLIENT_EVENT_NODE:
     case CLIENT_EVENT_CREATED:
@@ -174,12 +238,12 @@ static void on_event(void *ctx, const struct client_event *e)
         m->loaded = true;
         confirm_if_due(m, client_now_ms());
         break;
-    case CLIENT_EVENT_LAGGED:
-        mirror_discard(m, ERR_LAGGED);
+    case CLIENT_EVENT_LAGGED: /* the watch could not resume, and a snapshot follows */
+        drop_copy(m);
+        on_armed(m, e->zxid);
         break;
     case CLIENT_EVENT_ENDED:
-        m->watch = 0;
-        mirror_discard(m, e->code);
+        on_ended(m, e);
         break;
     case CLIENT_EVENT_CHILDREN:
         break;
@@ -197,6 +261,7 @@ static void load(tl_mirror *m, uint64_t now_ms)
                                 .value = true,
                                 .snapshot = true,
                                 .for_mirror = true,
+                                .since = m->position,
                                 .leased = m->linearizable ? on_lease : NULL,
                                 .fn = on_event,
                                 .ctx = m });
@@ -206,7 +271,7 @@ static void load(tl_mirror *m, uint64_t now_ms)
 
 void mirror_maintain(tl_mirror *m, uint64_t now_ms)
 {
-    if (m->object.client->freeing) return;
+    if (m->object.client->freeing || m->object.closed) return;
     if (m->watch == 0 && now_ms >= m->retry_ms) load(m, now_ms);
     if (m->loaded) confirm_if_due(m, now_ms);
 }
@@ -244,15 +309,13 @@ static bool is_within(struct bytes path, struct bytes top)
            (top.len == 1 || path.len == top.len || path.ptr[top.len] == '/');
 }
 
-/* True only for valid paths: printable ASCII, and no name that is empty or starts with a dot. */
+/* Whether other characters are valid in a path is left to a server. */
 static bool is_plain(struct bytes path)
 {
     for (size_t i = 0; i < path.len; i++) {
-        const uint8_t c = path.ptr[i], next = i + 1 < path.len ? path.ptr[i + 1] : '/';
-
-        if (c < ' ' || c > '~' || (c == '/' && (next == '/' || next == '.'))) return false;
+        if (path.ptr[i] > '~') return false;
     }
-    return path.len <= PATH_BYTES_MAX;
+    return path.len <= PATH_BYTES_MAX && path_is_well_formed(path);
 }
 
 /* Here, a server lists the names of nodes that the user may not read. */

@@ -1,11 +1,12 @@
 /* mirror.h -- keeps a copy of a subtree current, and decides whether it may serve a read.
- * mirror_api.c has the public functions. docs/clients/writing-a-client.md explains the protocol.
+ * mirror_api.c has the public functions. clients/WRITING.md explains the protocol.
  *
  * Reads drive everything: there are no timers, and an unused mirror sends nothing. All functions
  * run under the client's lock.
  *
  * Invariants:
- * M1 The copy belongs to one registration of one watch on one connection, and is discarded with it.
+ * M1 The copy is used only while its watch is registered. After a reconnection the watch resumes
+ *    if the cluster, the user and the permissions are the same; otherwise the copy is discarded.
  *    Events precede responses, so the copy includes every write that this client has seen.
  * M2 The copy is used only within `max_staleness_ms` of sending a confirmation that succeeded or,
  *    if the mirror is linearizable, while its watch holds a lease (protocol/leases.c).
@@ -27,8 +28,13 @@ struct tl_mirror {
     struct mirror_tree readable; /* paths for which a server has returned ERR_NO_NODE */
     bool sees_all;               /* no permissions apply to this connection */
 
-    uint64_t watch; /* 0: there is no copy */
-    bool loaded;
+    uint64_t watch; /* 0: the copy is not being updated */
+    bool loaded;    /* the watch is registered, and the copy is complete */
+    bool confirmed; /* the copy has been usable, so `sees_all` and `view` are known */
+    bool resumed;   /* ... but not since the last reconnection */
+    uint64_t
+        position;  /* the zxid from which the next watch resumes; 0: it loads a snapshot */
+    uint64_t view; /* the cluster's history and the user, as a hash */
     uint64_t armed_zxid;
     uint64_t since;        /* for the next confirmation; 0 for the first */
     uint64_t confirmation; /* the request in flight, or 0 */
@@ -37,7 +43,9 @@ struct tl_mirror {
     uint64_t check; /* the request in flight for `checked`, or 0 */
     struct buf checked;
 
-    uint64_t retry_ms, pause_ms;
+    char *given_root; /* without the prefix */
+    struct client_loop loop;
+    uint64_t retry_ms;
     int problem;
     uint64_t local_reads, server_reads;
     struct buf path; /* work space */

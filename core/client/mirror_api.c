@@ -24,6 +24,8 @@ static void mirror_free(struct object *object)
 
     mirror_tree_clear(&m->nodes);
     mirror_tree_clear(&m->readable);
+    loop_end(&m->loop);
+    free(m->given_root);
     buf_fini(&m->root);
     buf_fini(&m->checked);
     buf_fini(&m->path);
@@ -50,20 +52,6 @@ static const char *options_wrong(const tl_mirror_options *o)
     return NULL;
 }
 
-/* The path begins with a slash. */
-static bool has_valid_names(const char *path)
-{
-    if (path[1] == '\0') return true;
-    for (const char *at = path; *at != '\0'; at++) {
-        if ((uint8_t) *at < ' ' || *at == 0x7f) return false;
-        if (*at != '/') continue;
-        const size_t len = strcspn(at + 1, "/");
-
-        if (len <= 2 && strspn(at + 1, ".") == len) return false; /* empty, "." or ".." */
-    }
-    return true;
-}
-
 int tl_mirror_open(tl_client *c, const char *path, const tl_mirror_options *options,
                    tl_mirror **mirror)
 {
@@ -71,15 +59,9 @@ int tl_mirror_open(tl_client *c, const char *path, const tl_mirror_options *opti
 
     *mirror = NULL;
     if (wrong != NULL) return client_fail(ERR_BAD_OPTION, wrong);
-    if (path == NULL || path[0] != '/') {
-        return client_fail(ERR_BAD_PATH, "the path must begin with a slash");
-    }
-    if (strlen(path) > PATH_BYTES_MAX) return client_fail(ERR_TOO_LARGE, NULL);
-    if (!has_valid_names(path)) {
-        return client_fail(ERR_BAD_PATH,
-                           "the path must not contain control characters, empty "
-                           "components, or the components \".\" and \"..\"");
-    }
+    const int code = client_check_path("mirror", path);
+
+    if (code != 0) return code;
     if (c->inherited) return client_fail(ERR_FORKED, NULL);
     tl_mirror *m = *mirror = mem_zalloc(sizeof *m);
 
@@ -91,6 +73,8 @@ int tl_mirror_open(tl_client *c, const char *path, const tl_mirror_options *opti
     mirror_tree_init(&m->readable, m->nodes.seed);
     client_lock(c);
     object_add(&m->object, c, &mirror_kind);
+    m->given_root = text_dup(path);
+    loop_begin(&m->loop, c, "mirror", m->given_root);
     mirror_maintain(m, client_now_ms());
     client_unlock(c);
     return 0;
@@ -124,7 +108,7 @@ static int read_begin(tl_mirror *m, const char *path, bool lists, struct mirror_
 
     client_lock(c);
     if (c->inherited) return ERR_FORKED;
-    if (m->object.closed) return ERR_CLOSED;
+    if (m->object.closed || c->freeing) return ERR_CLOSED;
     if (path == NULL || path[0] != '/') return ERR_BAD_PATH;
     buf_clear(&m->path);
     prefix_put(c, &m->path, path);
@@ -200,6 +184,7 @@ int tl_mirror_exists(tl_mirror *m, const char *path, bool *exists)
 static int children_from_server(tl_client *c, const char *path, struct buf *all,
                                 size_t *total)
 {
+    CLIENT_RETAINED(c);
     size_t last = 0;
 
     for (bool more = true; more;) {

@@ -69,6 +69,7 @@ static void build_release(struct client_call *call, tl_client *c, const tl_lock 
 
     pack_array(list, (uint32_t) count);
     for (size_t i = 0; i < count; i++) call_put_path(call, list, locks[i].path);
+    call->outcome = release_outcome_of("lock.release");
     call_end_grant(call, &(tl_guard){ locks[0].path, locks[0].token });
     for (size_t i = 1; i < count && call->code == 0; i++) {
         grant_mark_releasing(c, &(tl_guard){ locks[i].path, locks[i].token });
@@ -116,6 +117,7 @@ int tl_lock_acquire_all(tl_client *c, const char *const *paths, size_t count,
     int64_t remaining_ms;
     void *value = NULL;
     size_t len = 0;
+    CLIENT_RETAINED(c);
 
     if (watcher != NULL) *watcher = NULL;
     if (why != NULL) return client_fail(ERR_BAD_OPTION, why);

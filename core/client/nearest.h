@@ -1,6 +1,6 @@
 /* nearest.h -- finds a server that is much nearer than the one of a connection.
  *
- * docs/clients/writing-a-client.md has the rules. In short: a few pings show whether the
+ * clients/WRITING.md has the rules. In short: a few pings show whether the
  * current server is near. Only if it is not, a survey measures the listed servers on
  * connections of their own. connection.c calls all of this, and performs the move.
  *

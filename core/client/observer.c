@@ -12,6 +12,8 @@ struct tl_observer {
     tl_observer_fn fn;
     void *ctx;
 
+    char *path;
+    struct client_loop loop;
     uint64_t watch, asked;
     uint64_t zxid;  /* of the last change that is known */
     uint64_t token; /* as told; 0 = nobody leads */
@@ -25,6 +27,7 @@ static void tell(tl_observer *o, uint64_t token, const char *value, size_t len)
     const tl_leader leader = { .token = token, .value = value, .len = len,
                                .lagged = o->lagged };
 
+    loop_activate(&o->loop);
     if (o->told && !o->lagged && token == 0 && o->token == 0) return;
     o->told = true;
     o->lagged = false;
@@ -37,7 +40,18 @@ static void tell_end(tl_observer *o, int code)
     tl_unwatch(o->object.client, o->watch);
     tl_cancel(o->object.client, o->asked);
     o->watch = o->asked = 0;
+    loop_end(&o->loop);
     o->fn(o->ctx, &(tl_leader){ .code = code });
+}
+
+static void read_node(tl_observer *o);
+
+static void on_pause_over(void *ctx, const tl_result *r)
+{
+    tl_observer *o = ctx;
+
+    o->asked = 0;
+    if (r->code == 0) read_node(o);
 }
 
 static void on_read(void *ctx, const tl_result *r)
@@ -47,6 +61,10 @@ static void on_read(void *ctx, const tl_result *r)
     o->asked = 0;
     if (r->code == ERR_NO_NODE) {
         tell(o, 0, NULL, 0);
+    } else if (loop_can_retry(r->code)) {
+        const uint32_t pause_ms = loop_failed(&o->loop, o->object.client, "get", r->code, r->message);
+
+        if (!o->object.closed) o->asked = tl_sleep_async(o->object.client, pause_ms, on_pause_over, o);
     } else if (r->code != 0) {
         tell_end(o, r->code);
     } else if (r->stat->mzxid > o->zxid) {
@@ -135,6 +153,8 @@ static void observer_free(struct object *object)
 {
     tl_observer *o = CONTAINER_OF(object, tl_observer, object);
 
+    loop_end(&o->loop);
+    free(o->path);
     free(o->node);
     free(o);
 }
@@ -165,7 +185,11 @@ int tl_observer_open(tl_client *c, const char *path, tl_observer_fn fn, void *ct
     o->ctx = ctx;
     client_lock(c);
     code = tl_watch(c, o->node, TL_WATCH_DATA | TL_WATCH_VALUE, on_event, o, &o->watch);
-    if (code == 0) object_add(&o->object, c, &observer_kind);
+    if (code == 0) {
+        object_add(&o->object, c, &observer_kind);
+        o->path = text_dup(path);
+        loop_begin(&o->loop, c, "follower", o->path);
+    }
     client_unlock(c);
     if (code == 0) {
         *observer = o;

@@ -1,5 +1,5 @@
-/* The options of one call. A program may know fewer of them than this library, or more:
- * what it did not know is zero, and what the library does not know must be. */
+/* Reads the options of one call. The application's struct may be older or newer than the
+ * library's. Missing fields are zero, and fields unknown to the library must be zero. */
 #include "core/client/call.h"
 
 static const char size_wrong[] = "options.size must be sizeof(tl_call_options)";
@@ -41,7 +41,8 @@ static void take_reads(struct client_call *call, const tl_call_options *o)
     }
 }
 
-/* An option that would do nothing is a mistake that nobody would notice. */
+/* Returns an error message if the caller set an option that this call does not use. Silently
+ * ignoring it would hide the mistake. */
 static const char *useless(const tl_call_options *o, unsigned uses)
 {
     if ((uses & USES_READS) == 0 && (o->consistency != NULL || o->max_lag_ms != 0)) {

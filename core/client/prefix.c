@@ -1,26 +1,43 @@
 /* The prefix: the part of the tree that the program takes for the whole. */
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "core/base/escape.h"
 #include "core/base/limits.h"
 #include "core/client/client.h"
 
-static bool part_is_good(const char *part, size_t len)
+bool path_is_well_formed(struct bytes path)
 {
-    return len > 0 && !(len == 1 && part[0] == '.') &&
-           !(len == 2 && part[0] == '.' && part[1] == '.');
+    size_t name_at = 1;
+
+    if (path.len == 0 || path.ptr[0] != '/') return false;
+    for (size_t i = 1; i <= path.len && path.len > 1; i++) {
+        if (i < path.len && (path.ptr[i] < ' ' || path.ptr[i] == 0x7f)) return false;
+        if (i < path.len && path.ptr[i] != '/') continue;
+        if (i - name_at <= 2 && memcmp(path.ptr + name_at, "..", i - name_at) == 0) return false;
+        name_at = i + 1;
+    }
+    return true;
+}
+
+int client_check_path(const char *operation, const char *path)
+{
+    char why[512];
+
+    if (path != NULL && strlen(path) > PATH_BYTES_MAX) return client_fail(ERR_TOO_LARGE, NULL);
+    if (path != NULL && path_is_well_formed(bytes_str(path))) return 0;
+    snprintf(why, sizeof why,
+             "the path must begin with a slash, and must not contain control characters, empty "
+             "components, or the components \".\" and \"..\" (%s %.200s)",
+             operation, path == NULL ? "NULL" : escape_text(bytes_str(path)).text);
+    return client_fail(ERR_BAD_PATH, why);
 }
 
 bool prefix_is_good(const char *prefix)
 {
-    if (*prefix == '\0') return true;
-    if (strlen(prefix) >= PATH_BYTES_MAX) return false;
-    while (*prefix == '/') {
-        const size_t len = strcspn(prefix + 1, "/");
+    const size_t len = strlen(prefix);
 
-        if (!part_is_good(prefix + 1, len)) return false;
-        prefix += 1 + len;
-    }
-    return *prefix == '\0';
+    return len == 0 || (len > 1 && len < PATH_BYTES_MAX && path_is_well_formed(bytes_str(prefix)));
 }
 
 /* What does not begin with a slash, or is the root with a name to come, would leave the

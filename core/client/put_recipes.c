@@ -1,4 +1,4 @@
-/* put_recipes.c -- tl_put_recipes(), by the algorithm in docs/clients/writing-a-client.md.
+/* put_recipes.c -- tl_put_recipes(), by the algorithm in clients/WRITING.md.
  *
  * It builds its own requests, because recipes are outside the client's prefix and their sources
  * must be read linearizably. */
@@ -293,6 +293,7 @@ static int deploy(struct put_directory *d, size_t *stored)
 
 int tl_put_recipes(tl_client *c, const char *directory, size_t *stored)
 {
+    CLIENT_RETAINED(c);
     struct put_directory d = { .client = c };
 
     if (stored != NULL) *stored = 0;

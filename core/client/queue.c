@@ -59,6 +59,11 @@ uint64_t tl_queue_claim_async(tl_client *c, const char *path, uint32_t wait_ms,
     return call_ask(&call, done, ctx);
 }
 
+int tl_queue_done(tl_client *c, const tl_lock *claim)
+{
+    return grant_release(c, "queue.done", claim);
+}
+
 uint64_t tl_queue_done_async(tl_client *c, const tl_lock *claim, tl_done_fn done, void *ctx)
 {
     return grant_release_async(c, "queue.done", claim, done, ctx);
@@ -75,16 +80,42 @@ uint64_t tl_queue_give_back_async(tl_client *c, const tl_lock *claim, tl_done_fn
     return grant_release_async(c, "queue.give_back", claim, done, ctx);
 }
 
+static void build_unused(struct client_call *call, tl_client *c, const tl_lock *claim)
+{
+    call_recipe(call, c, METHOD_CALL, "queue.give_back", claim->path, 2);
+    pack_bool(call_member(call, "unused"), true);
+    call->outcome = release_outcome_of("queue.give_back");
+    call_end_grant(call, &(tl_guard){ claim->path, claim->token });
+}
+
+int tl_queue_give_back_unused(tl_client *c, const tl_lock *claim)
+{
+    struct client_call call;
+
+    build_unused(&call, c, claim);
+    return call_wait(&call, &(struct call_out){ 0 });
+}
+
+uint64_t tl_queue_give_back_unused_async(tl_client *c, const tl_lock *claim,
+                                         tl_done_fn done, void *ctx)
+{
+    struct client_call call;
+
+    build_unused(&call, c, claim);
+    return call_ask(&call, done, ctx);
+}
+
 /* A claim can be given back after a cancellation, unlike the result of `queue.take`. Once
  * `queue.done` may take effect, the caller must get the item, or it would be lost. */
 int tl_queue_take(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
                   char **data, size_t *len)
 {
+    CLIENT_RETAINED(c);
     tl_lock claim;
     int code = tl_queue_claim(c, path, wait_ms, flags, &claim, data, len);
 
     if (code != 0) return code;
-    code = grant_release_surely(c, "queue.done", &claim);
+    code = tl_queue_done(c, &claim);
     if (code == 0 || tl_maybe_done()) return 0;
     drop_item(data, len);
     return code;

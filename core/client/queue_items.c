@@ -127,14 +127,6 @@ int tl_queue_claim_as(tl_client *c, const char *path, uint32_t wait_ms, unsigned
     return code;
 }
 
-int tl_queue_done(tl_client *c, const tl_lock *claim)
-{
-    struct client_call call;
-
-    call_give_back(&call, c, "queue.done", &(tl_guard){ claim->path, claim->token });
-    return wait_for_flags(&call, "done", CLAIM_ENDED, NULL, NULL);
-}
-
 int tl_queue_extend(tl_client *c, const tl_lock *claim)
 {
     struct client_call call;
@@ -148,6 +140,7 @@ int tl_queue_extend(tl_client *c, const tl_lock *claim)
 int tl_queue_retry(tl_client *c, const tl_lock *claim, uint64_t delay_ms, const char *error,
                    bool *dead)
 {
+    CLIENT_RETAINED(c);
     struct client_call call;
 
     call_recipe(&call, c, METHOD_CALL, "queue.retry", claim->path, 2u + (error != NULL));

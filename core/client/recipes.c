@@ -261,6 +261,7 @@ static int take_version(struct bytes answer, char **data, size_t *len, uint64_t 
 int tl_config_get(tl_client *c, const char *path, uint64_t version, char **data,
                   size_t *len, uint64_t *number)
 {
+    CLIENT_RETAINED(c);
     void *value = NULL;
     size_t value_len = 0;
     struct call_out out = { .value = &value, .value_len = &value_len };

@@ -192,6 +192,7 @@ static tl_member *members_of(const struct member_listing *l)
 
 int tl_registry_members(tl_client *c, const char *path, tl_member **members, size_t *count)
 {
+    CLIENT_RETAINED(c);
     struct member_listing l = { 0 };
     int code;
 

@@ -1,5 +1,5 @@
-/* What the service tells of itself. The answers are handed on whole, since they have a
- * member more with every other release of the servers. */
+/* Requests for information about the service. Responses are returned whole, because new server
+ * releases add fields to them. */
 #include "core/client/call.h"
 
 static void build(struct client_call *call, tl_client *c, enum method method)

@@ -37,7 +37,17 @@ static void end_grants(tl_client *c)
 {
     c->zxid_expired = c->zxid_newest;
     buf_clear(&c->extra_holds);
+    holds_clear(c);
     objects_session_over(c);
+}
+
+static void log_expiry(tl_client *c)
+{
+    log_event(c, (tl_log_event){ TL_LOG_WARNING, "session_expired",
+                                 .cause = client_core_session_gone(c->core)
+                                              ? "session_expired: the servers have ended it"
+                                              : "session_expired: no server renewed it in time",
+                                 .session = client_core_session(c->core) });
 }
 
 /* The next session starts before the callbacks run, so that their writes belong to it. */
@@ -50,6 +60,7 @@ static void tell(tl_client *c, tl_session_state state)
                                      .code = code,
                                      .message = code == 0 ? "" : client_error_text(code) };
 
+    if (code == ERR_SESSION_EXPIRED) log_expiry(c);
     if (state == TL_SESSION_OVER) end_grants(c);
     if (state == TL_SESSION_OVER && (c->reopens || c->reopen_wanted)) reopen(c);
     if (c->on_session != NULL) c->on_session(c->session_ctx, state);
@@ -63,6 +74,7 @@ static void note(tl_client *c)
                                             .secret = client_core_secret(c->core) };
 
     c->file_code = session_file_write(&c->session_file, &session);
+    log_event(c, (tl_log_event){ TL_LOG_INFO, "session_opened", .session = session.id });
 }
 
 uint64_t session_tell(tl_client *c)

@@ -37,7 +37,7 @@
 #define TIDELOCK_H
 
 /* Of this header, for #if: major * 10000 + minor * 100 + patch. */
-#define TL_VERSION 300
+#define TL_VERSION 400
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -50,7 +50,7 @@ extern "C" {
 #pragma GCC visibility push(default)
 #endif
 
-/* Of the library that runs, which may be a newer one than the header: "0.3.0", and as
+/* Of the library that runs, which may be a newer one than the header: "0.4.0", and as
  * TL_VERSION. */
 const char *tl_library_version(void);
 unsigned tl_library_version_number(void);
@@ -158,6 +158,18 @@ typedef struct tl_session_event {
 } tl_session_event;
 typedef void (*tl_session_event_fn)(void *ctx, const tl_session_event *event);
 
+typedef enum tl_log_level { TL_LOG_DEBUG, TL_LOG_INFO, TL_LOG_WARNING } tl_log_level;
+
+/* clients/README.md lists the events. A field that an event does not have is "" or 0. */
+typedef struct tl_log_event {
+    tl_log_level level;
+    const char *event;   /* "disconnected", "grant_lost", ... */
+    const char *message; /* the event and its fields in one line */
+    const char *server, *cause, *operation, *path;
+    uint64_t session, token, delay_ms;
+} tl_log_event;
+typedef void (*tl_log_fn)(void *ctx, const tl_log_event *event);
+
 typedef enum tl_reads {
     TL_READS_STRONG, /* as new as the service is when it is asked; needs a majority */
     TL_READS_ANY,    /* what the server at hand has, at once: it may be old, or older than
@@ -186,7 +198,9 @@ typedef struct tl_options {
     const char *access;                   /* see below; NULL: $TIDELOCK_ACCESS; "": none */
     uint64_t reopen_session;              /* 1: tl_reopen_session() after every expiry */
     uint64_t ignore_distance;             /* 1: never move to a much nearer server */
-    uint64_t reserved[10];                /* zero */
+    tl_log_fn on_log;                     /* a callback like any other; NULL: no logging */
+    void *log_ctx;
+    uint64_t reserved[8];                 /* zero */
 } tl_options;
 
 /* `access` names the access file that `tidelock user add` wrote: the servers' addresses (used when
@@ -225,11 +239,20 @@ int tl_fd(tl_client *c);
  * TL_WRONG_CLUSTER (every call will end with it), or TL_IO, when the session file could not
  * be written: what is left is to close it. */
 int tl_process(tl_client *c);
-/* Closes the session (its ephemeral nodes go at once) if the service can be reached within
- * the time limit, and frees the client and its objects: what is still asked ends with
- * TL_CLOSED. Nobody may use any of them any more. It waits for a server's answer; if you
- * must not wait, tl_end_session() first, and close when OVER was told. NULL is fine.
- * A session that has expired by the local clock is not closed, so that lock delays apply. */
+/* Stops the client in three steps. Any thread or callback may call it, also repeatedly.
+ *  1. Watchers report the end of their grants. Acquisitions, running pauses and leader loops end
+ *     with TL_CLOSED.
+ *  2. It waits up to 3 seconds for the tasks of tl_while_leading() on other threads.
+ *  3. It closes the session, which releases its grants, if a server responds within the client's
+ *     timeout. Other pending calls, and all later calls, fail with TL_CLOSED.
+ * If you must not wait, call tl_end_session() first, and this function when OVER is reported. A
+ * session that has expired by the local clock is not closed, so that lock delays apply. */
+void tl_shutdown(tl_client *c);
+/* Only step 1, and it returns at once. The grants stay held and other calls keep working, so that
+ * the application can stop its own threads or callbacks before it closes the client. */
+void tl_drain(tl_client *c);
+/* tl_shutdown(), and then frees the client and its objects. Calls that are blocked in other
+ * threads return first, but no new call may start, except in a running leader task. NULL is fine. */
 void tl_close(tl_client *c);
 /* Frees the client but leaves the session to expire: as if the process had died. */
 void tl_abandon(tl_client *c);
@@ -283,6 +306,28 @@ int tl_sleep(tl_client *c, uint32_t ms);
  * tl_message() names the server that was tried last, and what was wrong. */
 int tl_reachable(tl_client *c);
 
+typedef struct tl_loop_report {
+    const char *kind;  /* "leader", "registration", "follower" or "mirror" */
+    const char *path;
+    const char *state; /* "waiting", "active" or "retrying" */
+    const char *error; /* the last failure, or "" */
+    uint64_t reserved[4];
+} tl_loop_report;
+
+typedef struct tl_health_report {
+    const char *state;      /* "connecting", "connected", "expired" or "closed" */
+    const char *server;     /* "" unless it is connected */
+    const char *last_error; /* why it is not connected, or "" */
+    uint64_t session;       /* 0: none */
+    uint64_t session_remaining_ms;
+    size_t grants; /* held; the locks of one tl_lock_acquire_all() count as one */
+    const tl_loop_report *loops;
+    size_t loops_count;
+} tl_health_report;
+
+/* The client's own state, without a request. Never NULL; one tl_free() frees all of it. */
+tl_health_report *tl_health(tl_client *c);
+
 tl_session_state tl_session(tl_client *c);
 /* Milliseconds for which the session certainly lives on the servers, counted from the
  * sending of the last renewal that was answered; 0 = it may be over. Any time. */
@@ -324,6 +369,15 @@ typedef struct tl_guard {
                        * and the write happens only while it lives */
     uint64_t token;
 } tl_guard;
+
+/* The guard of any lock from tl_lock_acquire_all() covers all of its locks. To combine other
+ * guards, pass the result of tl_guard_all(), which borrows `group` and `guards`. */
+typedef struct tl_guard_group {
+    tl_guard guard; /* private */
+    const tl_guard *guards;
+    size_t count;
+} tl_guard_group;
+const tl_guard *tl_guard_all(tl_guard_group *group, const tl_guard *guards, size_t count);
 
 /* TL_CONTAINER: it goes with its last child, in the same transaction. */
 enum { TL_EPHEMERAL = 1, TL_SEQUENTIAL = 2, TL_PARENTS = 4, TL_CONTAINER = 8 };
@@ -464,6 +518,10 @@ typedef struct tl_lock {
 int tl_lock_acquire(tl_client *c, const char *path, uint32_t wait_ms, tl_lock *lock);
 /* TL_REFUSED at once when somebody holds it. */
 int tl_lock_try(tl_client *c, const char *path, tl_lock *lock);
+/* Like the release of every grant: TL_NO_NODE or TL_SESSION_EXPIRED if it had been lost, so the work
+ * under it may have overlapped with another holder's. After a timeout (TL_PENDING) or a
+ * cancellation, the release continues in the background. A second release returns 0, and so does
+ * the release of a deleted grant whose loss tl_lock_held() or tl_lock_wait() has returned. */
 int tl_lock_release(tl_client *c, const tl_lock *lock);
 
 /* --- other grants. They need a session, and work like the lock: `wait_ms`, guards and
@@ -502,6 +560,8 @@ int tl_queue_claim(tl_client *c, const char *path, uint32_t wait_ms, unsigned fl
 /* TL_NO_NODE: the claim had ended, so the item may be delivered again. */
 int tl_queue_done(tl_client *c, const tl_lock *claim);
 int tl_queue_give_back(tl_client *c, const tl_lock *claim);
+/* The same, but the delivery does not count as an attempt. For a worker that shuts down. */
+int tl_queue_give_back_unused(tl_client *c, const tl_lock *claim);
 /* tl_queue_claim() and tl_queue_done(). If it fails, the item stays in the queue. */
 int tl_queue_take(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags, char **data,
                   size_t *len);
@@ -527,7 +587,8 @@ typedef struct tl_item {
 /* `*added` is false if the ID is already in the queue. `added` may be NULL. */
 int tl_queue_add_as(tl_client *c, const char *path, const void *data, size_t len, int priority,
                     const tl_item_options *options, const tl_guard *guard, bool *added);
-/* The claim ends `lease_ms` after it was granted or extended; 0: only with the session. */
+/* The claim ends `lease_ms` after it was granted or extended; 0: only with the session. Its watcher
+ * reports that by the local clock, with TL_NO_NODE. */
 int tl_queue_claim_as(tl_client *c, const char *path, uint32_t wait_ms, unsigned flags,
                       uint32_t lease_ms, tl_lock *claim, tl_item **item);
 /* Restarts the lease. TL_NO_NODE: the claim had ended. */
@@ -575,6 +636,38 @@ int tl_registry_update(tl_client *c, const tl_lock *membership, const char *stat
 int tl_registry_leave(tl_client *c, const tl_lock *membership);
 /* All members, sorted by ID. One tl_free() frees the array and its strings. */
 int tl_registry_members(tl_client *c, const char *path, tl_member **members, size_t *count);
+
+/* A membership that joins again after every loss, in a new session if necessary. It retries every
+ * failure. None of these functions blocks. */
+typedef struct tl_registration tl_registration;
+
+typedef struct tl_registration_options {
+    size_t size;                /* sizeof(tl_registration_options) */
+    const char *state;          /* NULL: "up" */
+    uint32_t health_timeout_ms; /* as in tl_registry_join_as() */
+    uint32_t take_over;         /* 1: the first join replaces another session's member */
+} tl_registration_options;
+
+/* `data` and `options` may be NULL. */
+int tl_register(tl_client *c, const char *path, const char *id, const char *data,
+                const tl_registration_options *options, tl_registration **registration);
+/* 0 while it is a member with the latest state and data. Otherwise TL_PENDING, the last failure,
+ * or TL_CLOSED. */
+int tl_registration_status(tl_registration *r);
+/* Also for all later joins. A `state` or `data` of NULL stays unchanged. */
+int tl_registration_update(tl_registration *r, const char *state, const char *data);
+void tl_registration_heartbeat(tl_registration *r);
+/* Leaves the registry. NULL is fine. */
+void tl_registration_close(tl_registration *r);
+
+/* Reports all members, sorted by ID: at first, and after each change. Only the changes are
+ * transferred. It needs no session. With a `code` other than 0, the follower has ended. */
+typedef struct tl_registry_follower tl_registry_follower;
+typedef void (*tl_members_fn)(void *ctx, int code, const tl_member *members, size_t count);
+
+int tl_registry_follow(tl_client *c, const char *path, tl_members_fn fn, void *ctx,
+                       tl_registry_follower **follower);
+void tl_registry_unfollow(tl_registry_follower *f); /* NULL is fine */
 
 /* --- a configuration value with versions: recipe "config" --- */
 
@@ -722,6 +815,8 @@ uint64_t tl_queue_claim_async(tl_client *c, const char *path, uint32_t wait_ms, 
 uint64_t tl_queue_done_async(tl_client *c, const tl_lock *claim, tl_done_fn done, void *ctx);
 uint64_t tl_queue_give_back_async(tl_client *c, const tl_lock *claim, tl_done_fn done,
                                   void *ctx);
+uint64_t tl_queue_give_back_unused_async(tl_client *c, const tl_lock *claim, tl_done_fn done,
+                                         void *ctx);
 /* result.value: a map with "value" */
 uint64_t tl_counter_add_async(tl_client *c, const char *path, int64_t by, const tl_guard *guard,
                               tl_done_fn done, void *ctx);
@@ -898,7 +993,9 @@ int tl_lock_watch(tl_client *c, const tl_lock *lock, tl_lock_end_fn fn, void *ct
  * server. A loss takes time to be reported, so writes should still carry the lock as a guard. */
 bool tl_lock_held(tl_lock_watcher *w);
 /* Blocks until the lock ends, and returns the callback's `code`. TL_TIMEOUT after `wait_ms`
- * (0 = without limit) and TL_CANCELLED say nothing about the lock. */
+ * (0 = without limit) and TL_CANCELLED say nothing about the lock. TL_CLOSED: the client is
+ * shutting down. In a leader task, it keeps returning TL_CANCELLED after tl_interrupt()
+ * and after the end of the thread's scope. */
 int tl_lock_wait(tl_lock_watcher *w, uint32_t wait_ms);
 /* Frees the watcher without releasing the lock; `fn` is not called any more. Accepts NULL. */
 void tl_lock_unwatch(tl_lock_watcher *w);
@@ -938,7 +1035,7 @@ typedef bool (*tl_leader_task)(void *ctx, const tl_lock *term, tl_lock_watcher *
 
 /* The leader loop: campaigns, runs `task` on the calling thread, resigns, and campaigns again. It
  * outlasts any outage and reopens an expired session. Returns 0 when the task stops it, TL_CANCELLED
- * or TL_TIMEOUT by tl_interrupt() or the scope, or a permanent error. */
+ * or TL_TIMEOUT by tl_interrupt() or the scope, TL_CLOSED, or a permanent error. */
 int tl_while_leading(tl_client *c, const char *path, const char *value, tl_leader_task task,
                      void *ctx);
 

@@ -10,7 +10,9 @@
 #include "core/base/hash.h"
 #include "core/tls/functions.h"
 
-enum { WIRE_AIM = 1 << 20 }; /* what is sealed cannot be taken back */
+/* Encryption pauses while more than this many encrypted bytes are unsent. A request can no
+ * longer be withdrawn once it is encrypted. */
+enum { WIRE_AIM = 1 << 20 };
 
 static_assert((int) CLIENT_TLS_WHY_MAX == (int) TLS_WHY_MAX, "one is given for the other");
 
@@ -19,14 +21,14 @@ struct secure {
     struct buf wire, said;
 };
 
-/* --- what all connections of the process share, under the lock --- */
+/* --- state shared by all connections, protected by the lock --- */
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static const struct tls_functions *f; /* NULL: not loaded yet */
-static struct tls_keys *keys;         /* read last */
-static uint64_t keys_print;           /* of their files */
+static struct tls_keys *keys;         /* the most recently loaded keys */
+static uint64_t keys_print; /* the fingerprint of the files that `keys` came from */
 
-/* Programs that have it in them need no library. */
+/* Defined only if the TLS code is linked statically. Otherwise load() opens TLS_LIBRARY. */
 #pragma weak tl_seal_functions
 
 static bool load(char why[CLIENT_TLS_WHY_MAX])
@@ -51,7 +53,7 @@ static bool load(char why[CLIENT_TLS_WHY_MAX])
     return f != NULL;
 }
 
-/* What the files were when they were read. */
+/* Returns a fingerprint of the files, which shows when they have changed. */
 static uint64_t print_of(const char *files)
 {
     uint64_t print = hash_bytes(bytes_str(files), 0);
@@ -69,7 +71,7 @@ static uint64_t print_of(const char *files)
     return print;
 }
 
-/* Takes what was read in place of what stands there. */
+/* Replaces the cached keys. */
 static void keys_keep(struct tls_keys *read, uint64_t print)
 {
     f->keys_drop(keys);
@@ -77,7 +79,8 @@ static void keys_keep(struct tls_keys *read, uint64_t print)
     keys_print = print;
 }
 
-/* `a` is an access file of this name, or NULL. */
+/* Returns the TLS keys for `files`. If `files` is an access file, `a` is its parsed content;
+ * otherwise `a` is NULL. */
 static struct tls_keys *keys_of(const struct access *a, const char *files,
                                 char why[CLIENT_TLS_WHY_MAX])
 {
@@ -93,7 +96,7 @@ static struct tls_keys *keys_of(const struct access *a, const char *files,
 
 /* --- one connection --- */
 
-/* NULL: no TLS is asked for. */
+/* Returns NULL if TLS is not configured. */
 static const char *files_of(const char *option)
 {
     const char *files = option != NULL ? option : getenv("TIDELOCK_TLS");
@@ -180,7 +183,7 @@ bool client_tls_take(struct secure *s, struct bytes received, struct bytes *said
     return works;
 }
 
-/* If it fails, reading finds out why. */
+/* Ignores encryption errors, because the next read reports them. */
 void client_tls_put(struct secure *s, struct buf *out)
 {
     if (out->len == 0 || s->wire.len > WIRE_AIM) return;

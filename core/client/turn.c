@@ -15,9 +15,9 @@
 #include "core/client/call.h"
 #include "core/client/descriptor.h"
 
-enum { EVENTS_MAX = 3 };
+enum { EVENTS_MAX = 4 };
 
-enum turn_source { SOURCE_WAKE = 1, SOURCE_TIMER, SOURCE_SOCKET };
+enum turn_source { SOURCE_WAKE = 1, SOURCE_TIMER, SOURCE_SOCKET, SOURCE_SECOND };
 
 static int source_add(tl_client *c, int fd, enum turn_source source)
 {
@@ -129,6 +129,10 @@ static void take_event(tl_client *c, const struct epoll_event *e)
     case SOURCE_SOCKET:
         if (connection->awaited_serial != connection->dial.fd_serial) break; /* that one is closed */
         connection_input(&c->connection, client_now_ms(), (short) e->events);
+        log_connection(c);
+        break;
+    case SOURCE_SECOND:
+        if (c->second != NULL) connection_input(c->second, client_now_ms(), (short) e->events);
         break;
     }
 }
@@ -138,11 +142,16 @@ static void do_what_is_due(tl_client *c)
 {
     lock_watchers_expire(c);
     call_refused_end(c);
+    c->connection.is_awaited = c->limited_due_ms != NEVER_MS;
     connection_tick(&c->connection, client_now_ms());
+    log_connection(c);
 
     uint64_t next_ms = session_tell(c);
 
     if (c->inherited) return; /* a callback forked */
+    const uint64_t second_ms = second_connection_tick(c, (epoll_data_t){ .u32 = SOURCE_SECOND });
+
+    if (second_ms < next_ms) next_ms = second_ms;
     connection_flush(&c->connection);
     objects_sweep(c);
     connection_await(&c->connection, client_now_ms(), (epoll_data_t){ .u32 = SOURCE_SOCKET });
@@ -155,6 +164,7 @@ static void do_what_is_due(tl_client *c)
 static void turn_take(tl_client *c, const struct epoll_event *events, int count)
 {
     c->in_turn = true;
+    client_signal_work(c);
     calls_expire(c);
     for (int i = 0; i < count && !c->inherited; i++) take_event(c, &events[i]);
     if (c->inherited) return;

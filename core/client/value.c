@@ -21,7 +21,7 @@ void *tl_map(const tl_pair *pairs, size_t count, size_t *len)
 }
 
 /* The scan takes messages, so the value is put into one, and is as deep as that may be. */
-static bool is_sound(struct bytes value)
+bool value_is_sound(struct bytes value)
 {
     struct buf message = { 0 };
     struct rpc_scan scan;
@@ -45,7 +45,7 @@ static bool find(struct bytes value, const char *name, msgpack_object *found)
     msgpack_zone *zone;
     size_t end = 0;
 
-    if (value.ptr == NULL || !is_sound(value)) return false;
+    if (value.ptr == NULL || !value_is_sound(value)) return false;
     zone = msgpack_zone_new(MSGPACK_ZONE_CHUNK_SIZE);
     CHECK(zone != NULL);
 
@@ -154,7 +154,7 @@ bool tl_value_item(const void *value, size_t value_len, const char *name, size_t
     struct bytes list = bytes_of(value, value_len), at = { 0 };
     struct parts parts;
 
-    if (value == NULL || !is_sound(list)) return false;
+    if (value == NULL || !value_is_sound(list)) return false;
     if (name != NULL) list = member_bytes(list, name);
     if (list.ptr == NULL || !parts_begin(&parts, list, 0x90, 0xdc)) return false;
     if (i >= parts.count) return false;

@@ -3,9 +3,19 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS };
+#include "core/health/backup_check.h"
+
+enum { MINUTE_MS = 60 * 1000 };
 
 /* --- quorum --- */
+
+int quorum_tolerates(uint32_t voters, uint32_t responding, uint32_t helping)
+{
+    const int majority = __builtin_popcount(voters) / 2 + 1;
+    const int spare = __builtin_popcount(helping & voters) - majority;
+
+    return spare < 0 && __builtin_popcount(responding & voters) >= majority ? 0 : spare;
+}
 
 void check_fault_tolerance(struct findings *f, int voters, int tolerates)
 {
@@ -22,9 +32,9 @@ void check_fault_tolerance(struct findings *f, int voters, int tolerates)
             voters, voters == 1 ? "" : "s");
     } else {
         findings_add(f, FINDING_BAD, "quorum",
-                     "run `tidelock status`, and restart each server that is not "
-                     "responding. Until those servers are back, do not stop any other "
-                     "server",
+                     "run `tidelock status`, restart each server that is not "
+                     "responding, and free space on each full disk. Until those servers "
+                     "are healthy, do not stop any other server",
                      "one more server failure will cause an outage");
     }
 }
@@ -147,16 +157,38 @@ static void check_disk(struct findings *f, const struct server_facts *s)
     }
 }
 
+static void check_background_work(struct findings *f, const struct server_facts *s)
+{
+    if (s->background_suspended) {
+        findings_add(f, FINDING_WARN, "background_work",
+                     "when the repair is done, restart the server without "
+                     "`suspend-background-work`",
+                     "server %" PRIu32
+                     " has suspended its background work: while it leads, "
+                     "no session or node expires, and no timer runs",
+                     s->node);
+    }
+    if (s->background_skipped > 0) {
+        findings_add(f, FINDING_BAD, "background_work",
+                     "search that server's log for 'skipped an item', delete the data that "
+                     "it names, and report a Tidelock bug",
+                     "server %" PRIu32 " skips %" PRIu32 " expiries, timers or migrations "
+                     "that it cannot process",
+                     s->node, s->background_skipped);
+    }
+}
+
 void check_server(struct findings *f, const struct server_facts *s)
 {
     check_disk(f, s);
+    check_background_work(f, s);
     if (s->quarantined > 0) {
         findings_add(
             f, FINDING_WARN, "quarantine",
-            "report the crash as a Tidelock bug, and stop the client that sent the "
+            "report it as a Tidelock bug, and stop the client that sent the "
             "request. To find that client, search the server logs for 'quarantined'",
             "server %" PRIu32 " has quarantined (blocked) a request, because that request "
-            "crashed a server in the last 10 minutes",
+            "crashed a server, or stalled it, in the last 10 minutes",
             s->node);
     }
     if (s->clock_offset_s >= CHECK_CLOCK_OFFSET_S ||
@@ -169,46 +201,6 @@ void check_server(struct findings *f, const struct server_facts *s)
 }
 
 /* --- backups and timers --- */
-
-static void report_backup_age(struct findings *f, uint64_t age_ms)
-{
-    const bool old = age_ms > (uint64_t) CHECK_BACKUP_AGE_HOURS * HOUR_MS;
-    const bool hours = age_ms >= 2 * HOUR_MS;
-
-    findings_add(f, old ? FINDING_WARN : FINDING_OK, "backup",
-                 old ? "check `journalctl -u tidelock-backup` on each machine" : NULL,
-                 "the latest scheduled backup is %" PRIu64 " %s old",
-                 age_ms / (hours ? HOUR_MS : MINUTE_MS), hours ? "h" : "min");
-}
-
-static void check_backups(struct findings *f, const struct cluster_facts *c)
-{
-    uint64_t latest_ms = 0;
-    bool known = false;
-
-    for (size_t i = 0; i < c->count; i++) {
-        const struct server_facts *s = &c->servers[i];
-
-        known |= s->reports_backups;
-        if (s->backup_time_ms > latest_ms) latest_ms = s->backup_time_ms;
-    }
-    if (!known) return;
-    if (latest_ms == 0) {
-        findings_add(
-            f, FINDING_WARN, "backup",
-            "enable tidelock-backup.timer, or run `tidelock backup save --dir DIR` "
-            "regularly (" MANUAL "operations/backup-restore.md)",
-            "no scheduled backup has ever succeeded");
-    } else if (latest_ms > c->now_ms + HOUR_MS) {
-        findings_add(
-            f, FINDING_WARN, "backup",
-            "check the clock of the machine that takes backups, and then take a new backup",
-            "the latest scheduled backup is dated in the future, so its age is "
-            "unknown");
-    } else {
-        report_backup_age(f, c->now_ms > latest_ms ? c->now_ms - latest_ms : 0);
-    }
-}
 
 static void check_archive(struct findings *f, const struct server_facts *s)
 {

@@ -29,6 +29,10 @@ struct cluster_facts {
     uint64_t now_ms; /* UTC */
 };
 
+/* How many more voters may fail; negative if no majority responds. The arguments are sets of
+ * IDs. `helping` are the voters that respond, are up to date and have a usable disk. */
+int quorum_tolerates(uint32_t voters, uint32_t responding, uint32_t helping);
+
 /* `tolerates`: how many more voters may fail. */
 void check_fault_tolerance(struct findings *f, int voters, int tolerates);
 void check_no_leader(struct findings *f);

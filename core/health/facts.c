@@ -46,6 +46,14 @@ void server_facts_put(struct buf *out, const struct server_facts *s)
 #undef PUT
     buf_put_bytes(out, bytes_str(s->archive_error));
     buf_put_bytes(out, bytes_str(s->timer_names));
+    if (s->background_skipped == 0 && !s->background_suspended && s->backup_period_s == 0 &&
+        s->backup_failures == 0) {
+        return;
+    }
+    buf_put_uint(out, s->background_skipped);
+    buf_put_uint(out, s->background_suspended);
+    buf_put_uint(out, s->backup_period_s);
+    buf_put_uint(out, s->backup_failures);
 }
 
 static void read_text(struct reader *r, char out[FACTS_TEXT_MAX])
@@ -53,6 +61,19 @@ static void read_text(struct reader *r, char out[FACTS_TEXT_MAX])
     const struct bytes text = read_bytes(r, FACTS_TEXT_MAX - 1);
 
     if (text.len > 0) memcpy(out, text.ptr, text.len);
+}
+
+/* These fields are optional, and release 0.3.0 never sends them. */
+static void read_optional(struct reader *r, struct server_facts *s)
+{
+    const uint64_t skipped = read_uint(r), suspended = read_uint(r);
+    const uint64_t period_s = read_uint(r), failures = read_uint(r);
+
+    if (r->bad) return;
+    s->background_skipped = (uint32_t) skipped;
+    s->background_suspended = suspended != 0;
+    s->backup_period_s = (uint32_t) period_s;
+    s->backup_failures = (uint32_t) failures;
 }
 
 bool server_facts_read(struct bytes in, struct server_facts *s)
@@ -65,5 +86,7 @@ bool server_facts_read(struct bytes in, struct server_facts *s)
 #undef READ
     read_text(&r, s->archive_error);
     read_text(&r, s->timer_names);
-    return !r.bad;
+    if (r.bad) return false;
+    read_optional(&r, s);
+    return true;
 }

@@ -28,12 +28,16 @@ struct server_facts {
     bool tls_expires;
     uint32_t tls_days;
     bool reports_backups;
-    uint64_t backup_time_ms; /* UTC, of the latest scheduled backup; 0: there was none */
+    uint64_t backup_time_ms;  /* UTC, of the latest scheduled backup; 0: there was none */
+    uint32_t backup_period_s; /* between scheduled backups; 0: unknown */
+    uint32_t backup_failures; /* scheduled runs that have failed since the latest backup */
     char archive_error[FACTS_TEXT_MAX]; /* why it cannot be written; "": it can */
     bool archive_gap;
     uint64_t archive_delay_ms; /* the age of the oldest change that is not archived */
     uint32_t timers_failing;   /* only the leader reports them */
     char timer_names[FACTS_TEXT_MAX]; /* of the first few, separated by commas */
+    uint32_t background_skipped;      /* items; only the leader reports them */
+    bool background_suspended;
 };
 
 /* Adds to timer_names, if it fits. `error` is the name of the latest error, and may be empty. */

@@ -1,6 +1,6 @@
 #include "core/jute/jute.h"
 
-/* --- in --- */
+/* --- decoding --- */
 
 int32_t jute_int(struct reader *r)
 {
@@ -35,7 +35,8 @@ static struct jute_acl acl_read(struct reader *r)
     return a;
 }
 
-/* An item takes four bytes at least, so a count cannot make this long. */
+/* Each item takes at least four bytes of input, so a forged count cannot make the loop run
+ * long. */
 static struct jute_list list_read(struct reader *r, bool acls)
 {
     struct jute_list l = { .count = jute_int(r) };
@@ -78,7 +79,7 @@ bool jute_acl_next(struct jute_list *l, struct jute_acl *a)
     return true;
 }
 
-/* --- out --- */
+/* --- encoding --- */
 
 void jute_put_int(struct buf *out, int32_t v)
 {

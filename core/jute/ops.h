@@ -59,9 +59,10 @@ enum jute_op {
 enum jute_error {
     JUTE_OK = 0,
     JUTE_SYSTEM_ERROR = -1,
-    JUTE_NOT_LOOKED_AT = -2, /* for the operations of a multi after the one that failed */
+    JUTE_NOT_LOOKED_AT = -2, /* in a multi: skipped because an earlier operation failed */
     JUTE_BAD_BYTES = -5,
     JUTE_UNIMPLEMENTED = -6,
+    JUTE_OPERATION_TIMEOUT = -7,
     JUTE_BAD_ARGUMENTS = -8,
     JUTE_NO_NODE = -101,
     JUTE_NO_AUTH = -102,
@@ -74,10 +75,11 @@ enum jute_error {
     JUTE_READ_ONLY = -119, /* ZooKeeper calls it NotReadOnly */
     JUTE_NO_WATCHER = -121,
     JUTE_RECONFIG_DISABLED = -123,
+    JUTE_LOGIN_REQUIRED = -124, /* ZooKeeper calls it SessionClosedRequireAuth */
     JUTE_QUOTA_EXCEEDED = -125,
 };
 
-enum jute_flags { /* of a create */
+enum jute_flags { /* the flags of a create */
                   JUTE_PERSISTENT = 0,
                   JUTE_EPHEMERAL = 1,
                   JUTE_SEQUENTIAL = 2,
@@ -91,7 +93,7 @@ enum { JUTE_LISTS_MAX = 5 };
 
 struct jute_ask {
     int32_t type;
-    struct bytes path; /* the first string */
+    struct bytes path; /* the request's first string field */
     struct bytes data;
     struct jute_list acl, lists[JUTE_LISTS_MAX];
     int32_t number;

@@ -1,30 +1,34 @@
 /* stored_acl.h -- the stored form of a node's ZooKeeper ACL: the data of a separate node
  * below STORED_ACL_ROOT. Servers use it for authorization, and tree copies include it.
  *
- * An ACL that is created in the same transaction as its node identifies the node by
- * their common czxid. An ACL that is created `later` contains the node's czxid. A node's
- * newest ACL applies. Pure. */
+ * An ACL is matched to its node by czxid. If both were created in one transaction, they have
+ * the same czxid. Otherwise the ACL stores the node's czxid and sets `later`. If a node has
+ * several ACLs, the newest applies. Pure. */
 #ifndef CORE_JUTE_STORED_ACL_H
 #define CORE_JUTE_STORED_ACL_H
 
 #include "core/base/bytes.h"
 
 #define STORED_ACL_ROOT "/zookeeper/.acl"
-/* Created with the first ACL and recreated whenever an ACL is replaced, so that a
- * permission check made before the change is detected as stale. */
+/* A marker node that lets a write detect an ACL change since its permission check. It is
+ * created with the first ACL, and recreated whenever an ACL is replaced. */
 #define STORED_ACL_MARKER "/zookeeper/.mark"
 
 struct jute_stored_acl {
-    bool later; /* its node already existed, with this czxid; false: created together */
+    /* True if the ACL was created after its node, whose czxid is in `czxid`. False if both
+     * were created in one transaction. */
+    bool later;
     uint64_t czxid;
     int32_t aversion;
-    bool sequential;        /* `path` lacks the sequence number */
-    struct bytes path, acl; /* acl: in Jute encoding; empty: open to all */
+    /* The node is sequential, and `path` does not include its sequence number. */
+    bool sequential;
+    /* `acl` is in Jute encoding. An empty ACL allows all access. */
+    struct bytes path, acl;
 };
 
 void jute_stored_acl_encode(struct buf *out, const struct jute_stored_acl *k);
-bool jute_stored_acl_read(struct bytes data,
-                          struct jute_stored_acl *k); /* borrows from `data` */
+/* The fields of `k` point into `data`. */
+bool jute_stored_acl_read(struct bytes data, struct jute_stored_acl *k);
 bool jute_stored_acl_is_of(const struct jute_stored_acl *k, struct bytes path);
 
 #endif

@@ -68,10 +68,11 @@ static bool is_settled(const struct kv_gaps *g, size_t place)
     return (g->settled[place / 64] >> place % 64 & 1) != 0;
 }
 
-/* Where the family with this name has its place, whoever is there now. */
+/* Where the family with this name has its place, whoever is there now. Clients choose only
+ * the names of nodes, so the other kinds need no hash. */
 static size_t place_of(const struct kv_gaps *g, struct bytes name)
 {
-    return hash_bytes(name, g->seed) % FAMILIES_MAX;
+    return name.len == 1 ? name.ptr[0] : hash_bytes(name, g->seed) % FAMILIES_MAX;
 }
 
 static struct bytes name_of(struct bytes key)
@@ -81,7 +82,7 @@ static struct bytes name_of(struct bytes key)
 
 /* What is known where the family of this key has its place, or NULL. It may be of another
  * family, which does no harm: its gaps are true, and the key does not lie in them. */
-static struct family *family_of(const struct kv_gaps *g, struct bytes key)
+static inline struct family *family_of(const struct kv_gaps *g, struct bytes key)
 {
     const struct bytes name = g->count == 0 ? (struct bytes){ 0 } : name_of(key);
     const size_t place = name.len == 0 ? 0 : place_of(g, name);

@@ -5,6 +5,8 @@
 #include "core/base/check.h"
 #include "core/kv/gaps.h"
 #include "core/kv/order.h"
+#include "core/kv/place.h"
+#include "core/kv/probe.h"
 #include "core/kv/seek.h"
 
 enum {
@@ -71,8 +73,8 @@ static size_t entry_room(size_t key_len, size_t value_room)
     return offsetof(struct kv_entry, data) + key_len + value_room;
 }
 
-static struct kv_entry *entry_new(struct kv_overlay *o, struct bytes key, uint64_t hash,
-                                  size_t value_len)
+static inline struct kv_entry *entry_new(struct kv_overlay *o, struct bytes key, uint64_t hash,
+                                         size_t value_len)
 {
     size_t room = kv_pool_room(entry_room(key.len, value_len));
     struct kv_entry *e = kv_pool_alloc(&o->pool, room);
@@ -99,13 +101,16 @@ static bool entry_fits(const struct kv_entry *e, size_t len)
     return len <= e->value_room && e->value_room - len <= ROOM_SPARE_MAX;
 }
 
-/* value->ptr == NULL makes it a deletion. `value` may lie in this very entry. */
-static void entry_set(struct kv_entry *e, struct bytes value)
+/* `tail` may lie in this very entry, so it is moved first. A null `tail` makes a deletion. */
+static inline void entry_set(struct kv_entry *e, struct bytes head, struct bytes tail)
 {
-    CHECK(value.len <= e->value_room);
-    if (value.len > 0) memmove(e->data + e->key_len, value.ptr, value.len);
-    e->value_len = (uint32_t) value.len;
-    e->deleted = value.ptr == NULL;
+    uint8_t *value = e->data + e->key_len;
+
+    CHECK(head.len + tail.len <= e->value_room);
+    e->value_len = (uint32_t) (head.len + tail.len);
+    e->deleted = tail.ptr == NULL;
+    if (tail.len > 0 && tail.ptr != value + head.len) memmove(value + head.len, tail.ptr, tail.len);
+    if (head.len > 0) memcpy(value, head.ptr, head.len);
 }
 
 static size_t entry_bytes(const struct kv_entry *e)
@@ -114,7 +119,7 @@ static size_t entry_bytes(const struct kv_entry *e)
 }
 
 /* Makes `e`, which is in no list, the newest change. */
-static void overlay_stamp(struct kv_overlay *o, struct kv_entry *e, uint64_t stamp)
+static inline void overlay_stamp(struct kv_overlay *o, struct kv_entry *e, uint64_t stamp)
 {
     struct list *newest = o->by_stamp.prev;
 
@@ -123,13 +128,13 @@ static void overlay_stamp(struct kv_overlay *o, struct kv_entry *e, uint64_t sta
     list_push(&o->by_stamp, &e->by_stamp);
 }
 
-static void overlay_loosen(struct kv_overlay *o, struct kv_entry *e)
+static inline void overlay_loosen(struct kv_overlay *o, struct kv_entry *e)
 {
     e->loose = true;
     list_push(&o->loose[loose_of(entry_key(e))], &e->by_loose);
 }
 
-static void overlay_insert(struct kv_overlay *o, struct kv_entry *e, uint64_t stamp)
+static inline void overlay_insert(struct kv_overlay *o, struct kv_entry *e, uint64_t stamp)
 {
     kv_table_add(&o->table, o->count, e);
     overlay_loosen(o, e);
@@ -169,19 +174,70 @@ static void overlay_replace(struct kv_overlay *o, struct kv_entry *old, struct k
     entry_free(o, old);
 }
 
-static void overlay_rewrite(struct kv_overlay *o, struct kv_entry *e, struct bytes value,
-                            uint64_t stamp)
+static inline void overlay_rewrite(struct kv_overlay *o, struct kv_entry *e, struct bytes head,
+                                   struct bytes tail, uint64_t stamp)
 {
-    o->bytes -= entry_bytes(e);
-    entry_set(e, value);
-    o->bytes += entry_bytes(e);
+    o->bytes += head.len + tail.len - e->value_len; /* wraps as it should for a shorter value */
     list_remove(&e->by_stamp);
     overlay_stamp(o, e, stamp);
+    entry_set(e, head, tail);
+}
+
+/* -- Reading -------------------------------------------------------------------------- */
+
+static bool entry_read(const struct kv_entry *e, struct bytes *value)
+{
+    if (!e->deleted) *value = entry_value(e);
+    return !e->deleted; /* K2 */
+}
+
+static bool overlay_get(struct kv_view *v, struct bytes key, uint64_t hash, struct bytes *value)
+{
+    const uint64_t seed = v->seed;
+
+    do {
+        const struct kv_overlay *o = (const struct kv_overlay *) v;
+        const struct kv_entry *e = o->count == 0 ? NULL : table_find(&o->table, key, hash);
+
+        if (e != NULL) return entry_read(e, value);
+        v = o->below;
+    } while (v != NULL && v->get == overlay_get && v->seed == seed);
+    if (v == NULL) return false;
+    return v->seed == seed ? v->get(v, key, hash, value) : kv_get(v, key, value);
+}
+
+/* What the layers below the own one say. */
+static bool below_get(const struct kv_overlay *o, struct bytes key, uint64_t hash,
+                      struct bytes *value)
+{
+    if (o->below == NULL) return false;
+    if (o->below->seed != o->view.seed) return kv_get(o->below, key, value);
+    return o->below->get(o->below, key, hash, value);
+}
+
+static inline __attribute__((always_inline)) struct kv_place locate(const struct kv_overlay *o,
+                                                                    struct bytes key)
+{
+    const uint64_t hash = kv_hash(key, o->view.seed);
+
+    return (struct kv_place){ key, hash, table_find(&o->table, key, hash) };
+}
+
+void kv_locate(const struct kv_overlay *o, struct bytes key, struct kv_place *at)
+{
+    *at = locate(o, key);
+}
+
+bool kv_get_place(const struct kv_overlay *o, struct bytes key, struct kv_place *at,
+                  struct bytes *value)
+{
+    *at = locate(o, key);
+    return at->own != NULL ? entry_read(at->own, value) : below_get(o, key, at->hash, value);
 }
 
 /* -- Changes -------------------------------------------------------------------------- */
 
-static void digest_change(struct kv_overlay *o, struct bytes key, struct bytes value)
+static inline void digest_change(struct kv_overlay *o, struct bytes key, struct bytes value)
 {
     if (!o->digesting) return;
     o->digest = hash_bytes(key, o->digest);
@@ -195,49 +251,34 @@ static bool needs_mark(const struct kv_overlay *o, const struct kv_entry *old)
     return o->below != NULL && !(o->settled && old != NULL && old->is_new); /* K4 */
 }
 
-/* A key on its way into an overlay, and the own entry of it that is there by now. */
-struct kv_place {
-    struct bytes key;
-    uint64_t hash;
-    struct kv_entry *old;
-};
-
-static struct kv_place place_of(const struct kv_overlay *o, struct bytes key)
+/* A put, or with a null `tail` a deletion that needs a mark. Returns the entry. */
+static inline __attribute__((always_inline)) struct kv_entry *
+store(struct kv_overlay *o, const struct kv_place *at, struct bytes head, struct bytes tail,
+      uint64_t stamp)
 {
-    uint64_t hash = kv_hash(key, o->view.seed);
+    struct kv_entry *old = at->own, *e;
 
-    return (struct kv_place){ key, hash, kv_table_find(&o->table, key, hash) };
+    if (old == NULL || old->deleted != (tail.ptr == NULL)) seek_note(o, at->key, tail.ptr != NULL);
+    if (old != NULL && entry_fits(old, head.len + tail.len)) {
+        overlay_rewrite(o, old, head, tail, stamp);
+        return old;
+    }
+    e = entry_new(o, at->key, at->hash, head.len + tail.len);
+    entry_set(e, head, tail);
+    e->is_new = false;
+    if (old == NULL) overlay_insert(o, e, stamp);
+    else overlay_replace(o, old, e, stamp);
+    return e;
 }
 
-/* A put, or with a value->ptr == NULL a deletion that needs a mark. */
-static void put_at(struct kv_overlay *o, const struct kv_place *at, struct bytes value,
-                   bool is_new, uint64_t stamp)
+static struct kv_entry *put(struct kv_overlay *o, const struct kv_place *at, struct bytes head,
+                            struct bytes tail, uint64_t stamp)
 {
-    struct kv_entry *e;
+    if (tail.ptr == NULL) tail = BYTES_LIT(""); /* it is a value, even when null */
+    struct kv_entry *e = store(o, at, head, tail, stamp);
 
-    if (at->old == NULL || at->old->deleted != (value.ptr == NULL)) {
-        seek_note(o, at->key, value.ptr != NULL);
-    }
-    if (at->old != NULL && entry_fits(at->old, value.len)) {
-        overlay_rewrite(o, at->old, value, stamp);
-        return;
-    }
-    e = entry_new(o, at->key, at->hash, value.len);
-    entry_set(e, value);
-    e->is_new = is_new;
-    if (at->old == NULL) overlay_insert(o, e, stamp);
-    else overlay_replace(o, at->old, e, stamp);
-}
-
-static void put(struct kv_overlay *o, struct bytes key, struct bytes value, bool is_new,
-                uint64_t stamp)
-{
-    struct kv_place at = place_of(o, key);
-
-    if (value.len == 0) value = BYTES_LIT(""); /* it is a value, even when null */
-    CHECK(IMPLIES(is_new, at.old == NULL || at.old->deleted));
-    digest_change(o, key, value);
-    put_at(o, &at, value, is_new, stamp);
+    digest_change(o, entry_key(e), entry_value(e));
+    return e;
 }
 
 static void delete_at(struct kv_overlay *o, const struct kv_place *at, uint64_t stamp)
@@ -245,38 +286,48 @@ static void delete_at(struct kv_overlay *o, const struct kv_place *at, uint64_t 
     const struct bytes none = { 0 };
 
     digest_change(o, at->key, none);
-    if (needs_mark(o, at->old)) {
-        put_at(o, at, none, false, stamp);
-    } else if (at->old != NULL) {
+    if (needs_mark(o, at->own)) {
+        store(o, at, none, none, stamp);
+    } else if (at->own != NULL) {
         seek_note(o, at->key, false);
-        overlay_remove(o, at->old);
+        overlay_remove(o, at->own);
     }
+}
+
+void kv_put_at(struct kv_overlay *o, const struct kv_place *at, struct bytes head,
+               struct bytes tail, uint64_t stamp)
+{
+    put(o, at, head, tail, stamp);
+}
+
+void kv_put_new_at(struct kv_overlay *o, const struct kv_place *at, struct bytes head,
+                   struct bytes tail, uint64_t stamp)
+{
+    CHECK(at->own == NULL || at->own->deleted);
+    struct kv_entry *e = put(o, at, head, tail, stamp);
+
+    if (at->own == NULL) e->is_new = true; /* a mark may hide a key below: K4 */
 }
 
 void kv_put(struct kv_overlay *o, struct bytes key, struct bytes value, uint64_t stamp)
 {
-    put(o, key, value, false, stamp);
+    const struct kv_place at = locate(o, key);
+
+    put(o, &at, (struct bytes){ 0 }, value, stamp);
 }
 
 void kv_put_new(struct kv_overlay *o, struct bytes key, struct bytes value, uint64_t stamp)
 {
-    put(o, key, value, true, stamp);
+    const struct kv_place at = locate(o, key);
+
+    kv_put_new_at(o, &at, (struct bytes){ 0 }, value, stamp);
 }
 
 void kv_delete(struct kv_overlay *o, struct bytes key, uint64_t stamp)
 {
-    struct kv_place at = place_of(o, key);
+    const struct kv_place at = locate(o, key);
 
     delete_at(o, &at, stamp);
-}
-
-/* What the layers below the own one say. */
-static bool below_get(const struct kv_overlay *o, struct bytes key, uint64_t hash,
-                      struct bytes *value)
-{
-    if (o->below == NULL) return false;
-    if (o->below->seed != o->view.seed) return kv_get(o->below, key, value);
-    return o->below->get(o->below, key, hash, value);
 }
 
 bool kv_take(struct kv_overlay *o, struct bytes key, uint64_t stamp)
@@ -288,12 +339,11 @@ bool kv_take(struct kv_overlay *o, struct bytes key, uint64_t stamp)
 
 bool kv_take_sized(struct kv_overlay *o, struct bytes key, uint64_t stamp, size_t *len)
 {
-    struct kv_place at = place_of(o, key);
+    struct kv_place at;
     struct bytes value;
 
-    if (at.old == NULL && !below_get(o, key, at.hash, &value)) return false;
-    if (at.old != NULL && at.old->deleted) return false;
-    *len = at.old != NULL ? at.old->value_len : value.len;
+    if (!kv_get_place(o, key, &at, &value)) return false;
+    *len = value.len;
     delete_at(o, &at, stamp);
     return true;
 }
@@ -364,13 +414,13 @@ static void move_entry(void *ctx, struct kv_entry *e)
 
     digest_change(to, entry_key(e), value);
     if (m->rehash) e->hash = kv_hash(entry_key(e), to->view.seed);
-    old = kv_table_find(&to->table, entry_key(e), e->hash);
-    seek_note(to, entry_key(e), !e->deleted);
+    old = table_find(&to->table, entry_key(e), e->hash);
+    if (old == NULL || old->deleted != e->deleted) seek_note(to, entry_key(e), !e->deleted);
     if (e->deleted && !needs_mark(to, old)) {
         if (old != NULL) overlay_remove(to, old);
         entry_free(m->from, e);
     } else if (old != NULL && value.len <= COPY_BYTES_MAX && entry_fits(old, value.len)) {
-        overlay_rewrite(to, old, value, m->stamp);
+        overlay_rewrite(to, old, (struct bytes){ 0 }, value, m->stamp);
         entry_free(m->from, e);
     } else if (old != NULL) {
         overlay_replace(to, old, entry_take(m->from, to, e), m->stamp);
@@ -419,23 +469,11 @@ void kv_overlay_hand(struct kv_overlay *from, struct kv_overlay *to)
     from->pool = old.pool;
 }
 
-/* -- Reading -------------------------------------------------------------------------- */
-
-static bool overlay_get(struct kv_view *v, struct bytes key, uint64_t hash,
-                        struct bytes *value)
-{
-    const struct kv_overlay *o = (const struct kv_overlay *) v;
-    const struct kv_entry *e = NULL;
-
-    if (o->count > 0) e = kv_table_find(&o->table, key, hash);
-    if (e == NULL) return below_get(o, key, hash, value);
-    if (!e->deleted) *value = entry_value(e);
-    return !e->deleted; /* K2 */
-}
+/* -- Walking -------------------------------------------------------------------------- */
 
 bool kv_overlay_changes(const struct kv_overlay *o, struct bytes key, uint64_t hash)
 {
-    return o->count > 0 && kv_table_find(&o->table, key, hash) != NULL;
+    return o->count > 0 && table_find(&o->table, key, hash) != NULL;
 }
 
 void kv_overlay_order(struct kv_overlay *o)

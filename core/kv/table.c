@@ -3,42 +3,13 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
-#include "core/kv/order.h"
+#include "core/kv/probe.h"
 
 enum { SIZE_MIN = 16, SIZE_MIN_SHIFT = 28 }; /* 2^(32 - shift) is the size */
 
-/* Never 0; the lowest bit of a hash is no loss. */
-static uint32_t tag_of(uint64_t hash)
-{
-    return (uint32_t) (hash >> 32) | 1;
-}
-
-static size_t home_of(const struct kv_table *t, uint32_t tag)
-{
-    return tag >> t->shift;
-}
-
-static size_t after(const struct kv_table *t, size_t place)
-{
-    return (place + 1) & (t->size - 1);
-}
-
-struct kv_entry *kv_table_find(const struct kv_table *t, struct bytes key, uint64_t hash)
-{
-    const uint32_t tag = tag_of(hash);
-
-    if (t->size == 0) return NULL;
-    for (size_t at = home_of(t, tag); t->tags[at] != 0; at = after(t, at)) {
-        if (t->tags[at] == tag && bytes_equal(entry_key(t->entries[at]), key)) {
-            return t->entries[at];
-        }
-    }
-    return NULL;
-}
-
 static size_t place_of(const struct kv_table *t, const struct kv_entry *e)
 {
-    for (size_t at = home_of(t, tag_of(e->hash));; at = after(t, at)) {
+    for (size_t at = home_of(t, tag_of(e->hash));; at = slot_after(t, at)) {
         CHECK(t->tags[at] != 0); /* H1 */
         if (t->entries[at] == e) return at;
     }
@@ -48,7 +19,7 @@ static void put(struct kv_table *t, uint32_t tag, struct kv_entry *e)
 {
     size_t at = home_of(t, tag);
 
-    while (t->tags[at] != 0) at = after(t, at);
+    while (t->tags[at] != 0) at = slot_after(t, at);
     t->tags[at] = tag;
     t->entries[at] = e;
 }
@@ -79,7 +50,7 @@ void kv_table_remove(struct kv_table *t, const struct kv_entry *e)
 {
     size_t hole = place_of(t, e);
 
-    for (size_t at = after(t, hole); t->tags[at] != 0; at = after(t, at)) {
+    for (size_t at = slot_after(t, hole); t->tags[at] != 0; at = slot_after(t, at)) {
         size_t home = home_of(t, t->tags[at]);
 
         if (((at - home) & (t->size - 1)) < ((at - hole) & (t->size - 1))) continue;
@@ -119,7 +90,7 @@ size_t kv_table_check(const struct kv_table *t)
         if (t->tags[i] == 0) continue;
         const struct kv_entry *e = t->entries[i];
         CHECK(t->tags[i] == tag_of(e->hash));
-        CHECK(kv_table_find(t, entry_key(e), e->hash) == e); /* H1 */
+        CHECK(table_find(t, entry_key(e), e->hash) == e); /* H1 */
         count++;
     }
     return count;

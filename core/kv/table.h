@@ -1,4 +1,4 @@
-/* table.h -- inside of an overlay: finds an entry by its key. For core/kv/ only.
+/* table.h -- inside of an overlay: finds an entry by its key (probe.h). For core/kv/ only.
  *
  * Open addressing with linear probing. Beside the entries stands a row of tags, 32 bits of
  * each hash: most questions are for keys that are not there, and are answered by the tags
@@ -21,8 +21,6 @@ struct kv_table {
     struct kv_entry **entries;
 };
 
-/* The entry of a key whose hash is `hash`, or NULL. */
-struct kv_entry *kv_table_find(const struct kv_table *t, struct bytes key, uint64_t hash);
 /* The table has `count` entries; the key of `e` is not among them. */
 void kv_table_add(struct kv_table *t, size_t count, struct kv_entry *e);
 void kv_table_remove(struct kv_table *t, const struct kv_entry *e);

@@ -16,7 +16,8 @@
 
 #define ROOM_NAME "tidelock-local-"
 
-/* The descriptor, or -1: it is another one's, or gone. */
+/* Opens and locks the directory. Returns -1 if it is gone, or belongs to another user or
+ * process. */
 static int lock_of(const char *path)
 {
     struct stat held, there;
@@ -51,8 +52,8 @@ static void remove_left(const char *base)
     closedir(dir);
 }
 
-/* Whoever tidies up between the two steps may take a new one for a left one: then another.
- */
+/* Creates and locks a new directory below `base`. Retries if another program's cleanup removes
+ * the directory before it is locked. */
 static int make_in(struct local_directory *r, const char *base)
 {
     enum { TRIES_MAX = 10 };

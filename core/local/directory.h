@@ -8,14 +8,14 @@
 
 #include <stddef.h>
 
-enum { LOCAL_DIRECTORY_PATH_MAX = 80 }; /* a socket's path has 107 characters at most */
+enum { LOCAL_DIRECTORY_PATH_MAX = 80 }; /* a socket path has at most 107 bytes */
 
 struct local_directory {
     char path[LOCAL_DIRECTORY_PATH_MAX];
-    int lock; /* descriptor */
+    int lock; /* the descriptor that holds the directory's lock */
 };
 
-/* 0; or a code, and one line in `why`. */
+/* Returns 0, or an error code with a message in `why`. */
 int local_directory_make(struct local_directory *r, char *why, size_t why_size);
 void local_directory_remove(struct local_directory *r);
 

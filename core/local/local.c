@@ -1,11 +1,11 @@
-/* A server in threads of the program: opened, shared by the program's clients, and stopped.
- */
+/* The embedded server, which runs in threads of the application and is shared by its clients. */
 #include <locale.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "core/base/check.h"
@@ -17,7 +17,8 @@
 #include "core/local/directory.h"
 #include "core/server/serve.h"
 
-/* In memory, where a container may have 64 MB, less is kept for watches that come back. */
+/* Log sizes for an in-memory server. They are small because a container may have only 64 MB of
+ * shared memory. Resumed watches can therefore catch up on less history. */
 enum { MEMORY_SEGMENT_BYTES = 1 << 20, MEMORY_KEEP_BYTES = 4 << 20 };
 
 enum { EXIT_LOCK_MS = 2000 };
@@ -31,7 +32,7 @@ struct tl_local {
     struct stopper stopper;
     pthread_t thread;
     bool has_thread, stopped;
-    bool listens, ended; /* under `changes_lock`, as is what follows */
+    bool listens, ended; /* `changes_lock` protects these two fields and all fields below */
     int code;
     char why[CONFIG_WHY_MAX];
 };
@@ -40,13 +41,14 @@ static pthread_mutex_t all_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct list all = { &all, &all };
 
 static pthread_mutex_t changes_lock = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t changed = PTHREAD_COND_INITIALIZER; /* one listens, or has ended */
-static bool broken; /* a disk has failed, and a thread of some server stands still */
+/* This condition is signalled when a server starts listening, exits or fails. */
+static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
+static bool broken; /* a disk has failed, and a server's thread is parked */
 
-/* --- its thread --- */
+/* --- the server's thread --- */
 
-/* What ends tidelockd leaves the program alone: its clients get no answer any more. The
- * data is as after a kill. */
+/* Handles a fatal server error by parking the thread, so that the application keeps running.
+ * The server's clients get no more responses. Its data is left as after a crash. */
 static void stand_still(int status)
 {
     (void) status;
@@ -54,7 +56,7 @@ static void stand_still(int status)
     broken = true;
     pthread_cond_broadcast(&changed);
     pthread_mutex_unlock(&changes_lock);
-    while (true) pause(); /* no signal comes to this thread */
+    while (true) pause(); /* this thread blocks all signals */
 }
 
 static void on_listens(void *ctx)
@@ -75,7 +77,8 @@ static void *run(void *arg)
                                      .ctx = l };
     char why[CONFIG_WHY_MAX] = "";
     bool removed;
-    /* Recipes must format, parse and sort as on any server, whatever the application's locale. */
+    /* Recipes must format, parse and sort text in the same way on every server, regardless of
+     * the application's locale. */
     const locale_t c_locale = newlocale(LC_ALL_MASK, "C", (locale_t) 0);
 
     CHECK(c_locale != (locale_t) 0);
@@ -113,7 +116,7 @@ static int configure(struct tl_local *l, char *why)
     return code;
 }
 
-/* False: it has ended, or never will. */
+/* Waits until *is_so is true. Returns false if the server exits or fails first. */
 static bool await(const struct tl_local *l, const bool *is_so)
 {
     pthread_mutex_lock(&changes_lock);
@@ -139,7 +142,8 @@ static int refuse_broken(char *why)
     return ERR_IO;
 }
 
-/* All its threads inherit that they take no signals: those are the program's. */
+/* The server's threads block all signals, so that only the application's threads receive
+ * them. */
 static int start(struct tl_local *l, char *why)
 {
     sigset_t all_signals, before;
@@ -159,17 +163,25 @@ static int start(struct tl_local *l, char *why)
     return l->code;
 }
 
+static bool is_same_place(const char *a, const char *b)
+{
+    struct stat of_a, of_b;
+
+    return strcmp(a, b) == 0 || (stat(a, &of_a) == 0 && stat(b, &of_b) == 0 &&
+                                 of_a.st_dev == of_b.st_dev && of_a.st_ino == of_b.st_ino);
+}
+
 static struct tl_local *find(const char *place)
 {
     LIST_EACH(at, &all)
     {
         struct tl_local *l = CONTAINER_OF(at, struct tl_local, link);
-        if (strcmp(l->place, place) == 0) return l;
+        if (is_same_place(l->place, place)) return l;
     }
     return NULL;
 }
 
-/* One whose disk has failed stays: threads of it may live. */
+/* A server whose disk has failed is not freed, because its threads may still run. */
 static void discard(struct tl_local *l)
 {
     if (l->has_thread && !l->ended) return;
@@ -199,7 +211,7 @@ static int open_new(const char *place, struct tl_local **local, char *why)
 
 /* --- the process --- */
 
-/* The threads are the parent's, and so are the servers. */
+/* A forked child has none of the parent's threads, so it forgets the parent's servers. */
 static void in_child(void)
 {
     pthread_mutex_init(&all_lock, NULL);
@@ -209,9 +221,10 @@ static void in_child(void)
     broken = false;
 }
 
-static pid_t first_server_pid; /* under `all_lock`; 0: no server has run yet */
+/* The process that started the first server, or 0. Protected by `all_lock`. */
+static pid_t first_server_pid;
 
-static bool exiting; /* under `all_lock` */
+static bool exiting; /* protected by `all_lock` */
 
 static void stop(struct tl_local *l)
 {
@@ -221,7 +234,8 @@ static void stop(struct tl_local *l)
     (void) await(l, &l->ended);
 }
 
-/* The lock is not awaited for long, because a signal handler may have called exit() under it. */
+/* Stops all servers at exit. Gives up if `all_lock` stays locked, because a signal handler may
+ * have called exit() in the thread that holds it. */
 static void stop_all(void)
 {
     const struct timespec until = os_after_ms(CLOCK_REALTIME, EXIT_LOCK_MS);
@@ -232,8 +246,9 @@ static void stop_all(void)
     pthread_mutex_unlock(&all_lock);
 }
 
-/* This handler is registered after RocksDB's static destructors, so it runs before them. They
- * would crash a running server. In a forked child, they would join threads that do not exist. */
+/* This exit handler is registered after RocksDB's static destructors, so it runs before them.
+ * The destructors would crash a running server, and in a forked child they would join threads
+ * that do not exist. */
 static void on_process_exit(int status, void *unused)
 {
     (void) unused;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "core/base/cursor.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/machine/format_version.h"
@@ -30,15 +31,17 @@ void batch_begin(struct buf *out, const struct batch *b)
 
 void txn_encode(struct buf *out, const struct txn *t)
 {
-    buf_put_u8(out, (uint8_t)(t->flags | (t->by != 0 ? TXN_BY : 0)));
-    buf_put_uint(out, t->origin);
-    buf_put_uint(out, t->tag);
-    buf_put_uint(out, t->session);
-    buf_put_uint(out, t->seq);
-    buf_put_uint(out, t->ack);
-    if (t->by != 0) buf_put_uint(out, t->by);
-    buf_put_bytes(out, t->ops);
-    buf_put_bytes(out, t->result);
+    uint8_t *at = cursor_begin(out, 9, t->ops.len + t->result.len);
+
+    *at++ = (uint8_t)(t->flags | (t->by != 0 ? TXN_BY : 0));
+    at = cursor_uint(at, t->origin);
+    at = cursor_uint(at, t->tag);
+    at = cursor_uint(at, t->session);
+    at = cursor_uint(at, t->seq);
+    at = cursor_uint(at, t->ack);
+    if (t->by != 0) at = cursor_uint(at, t->by);
+    at = cursor_bytes(at, t->ops);
+    cursor_end(out, cursor_bytes(at, t->result));
 }
 
 static void read_txn(struct reader *r, struct txn *t)

@@ -23,22 +23,23 @@ struct format_version {
     bool created_at_0_3; /* the cluster has never had a level below LEVEL_0_3 */
 };
 
-void format_version_encode(struct buf *out, const struct format_version *l); /* appends */
-/* Fails with ERR_BAD_MESSAGE, or with ERR_OTHER_VERSION for a level above LEVEL_NEWEST.
- * l->number is then that level. */
+/* Appends the encoded version to `out`. */
+void format_version_encode(struct buf *out, const struct format_version *l);
+/* Fails with ERR_BAD_MESSAGE, or with ERR_OTHER_VERSION if the level is above LEVEL_NEWEST.
+ * After ERR_OTHER_VERSION, l->number is the unsupported level. */
 int format_version_decode(struct bytes bytes, struct format_version *l);
 
 /* Reads the stored entry. Fails with ERR_DAMAGED or ERR_OTHER_VERSION. */
 int format_version_read(struct kv_view *v, struct format_version *l);
-/* Updates the entry for an OP_LEVEL, in the leader's pending state or the applied state. */
+/* Applies an OP_LEVEL to `o`, which is the leader's pending state or the applied state. */
 void format_version_apply(struct kv_overlay *o, uint64_t zxid, struct bytes level);
 /* Stores the level in an empty state before machine_init(), without a transaction. For
  * in-memory clusters, which have no bootstrap. */
 void format_version_preset(struct kv_overlay *o, uint32_t number);
 void format_version_put(struct tx *t, const struct format_version *l);
 
-/* For code that copies entries without a state machine. Returns the level if this is the
- * level entry, and otherwise 0. */
+/* Returns the format level in `value` if `key` is the level's key, and otherwise 0. For code
+ * that copies entries without a state machine. */
 uint32_t format_version_peek(struct bytes key, struct bytes value);
 
 #endif

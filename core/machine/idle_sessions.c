@@ -11,7 +11,7 @@ struct silence {
     uint64_t session, since_ms;
 };
 
-/* Ids are zxids, which nobody chooses, so no seed is needed. */
+/* Session IDs are zxids, which clients cannot choose, so the hash needs no seed. */
 static uint64_t hash_of(uint64_t session)
 {
     return hash_u64(session, 0);

@@ -8,13 +8,13 @@
  *     term 1 (3 s) | term 2: marks A and B at 100 s | term 3: A has its full timeout,
  *                  | A renews, which clears its mark | B's timeout runs from 100 s
  *
- * A marker is a transaction without operations, so every format level can apply it. It has
- * origin 0, the session and seq 0. Its tag is 1 plus the service time since which the session
- * is idle, or 0 to clear the marker. Markers are not part of the state: a replica that has
- * applied none since it started gives the session its full timeout.
+ * A marker is a transaction without operations, so every format level can apply it. It names
+ * the session, and its origin and seq are 0. Its tag is the service time at which the session
+ * became idle, plus 1. A tag of 0 clears the marker. Markers are not part of the state, so a
+ * restarted replica forgets them and gives each session its full timeout.
  *
  * Invariants:
- * N1  A leader acknowledges no renewal or request of a session that it has marked until the
+ * N1  After marking a session, a leader acknowledges none of its renewals or requests until the
  *     transaction that clears the marker is chosen.
  * N2  A marker applies to the next term only, whose leader may not support markers. A leader
  *     that does support them marks the session again. */
@@ -26,10 +26,10 @@
 #include "core/machine/batch.h"
 
 struct idle_sessions {
-    struct table marks; /* of the newest term, by session */
+    struct table marks; /* the markers of the newest term, by session */
     struct list all;
-    bool saw_reign;    /* this replica saw that term begin */
-    uint64_t reign_ms; /* the service time at which it began */
+    bool saw_reign;    /* this replica saw the newest term begin */
+    uint64_t reign_ms; /* the service time at which that term began */
 };
 
 void idle_sessions_init(struct idle_sessions *s);
@@ -37,10 +37,10 @@ void idle_sessions_fini(struct idle_sessions *s);
 /* Moves the markers to `to`, which must be newly initialized. `from` is left empty. */
 void idle_sessions_move(struct idle_sessions *from, struct idle_sessions *to);
 
-/* Call these as batches are applied. */
+/* Call the next two functions while applying batches. */
 void idle_sessions_new_term(struct idle_sessions *s, uint64_t clock_ms);
 void idle_sessions_txn(struct idle_sessions *s,
-                       const struct txn *t); /* `t` has a session and no seq */
+                       const struct txn *t); /* `t` must have a session and no seq */
 
 /* Returns false if the session has no marker. */
 bool idle_sessions_since(const struct idle_sessions *s, uint64_t session,

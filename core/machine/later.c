@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "core/access/permissions.h"
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/machine/recipe_stamp.h"
@@ -90,7 +91,16 @@ static uint64_t timers_count(struct kv_view *v, struct bytes recipe)
     return count;
 }
 
-static int admit(struct tx *t, struct bytes recipe, struct bytes args)
+/* All users share a built-in recipe, so it has no limit of its own where each of them has one
+ * (later_share.h), and none for finishing work. */
+static bool has_recipe_limit(const struct tx *t, const struct later *l)
+{
+    const bool is_closed = t->permissions != NULL && t->permissions->mode == ACCESS_CLOSED;
+
+    return l->recipe_czxid != 0 || (!is_closed && t->overdraft != OVERDRAFT_ALL);
+}
+
+static int admit(struct tx *t, struct bytes recipe, const struct later *l)
 {
     buf_clear(&t->why);
     if (t->read_only) return ERR_READ_ONLY;
@@ -100,14 +110,14 @@ static int admit(struct tx *t, struct bytes recipe, struct bytes args)
             "one-shot timers require format level 3: run `tidelock upgrade finish`");
         return ERR_NOT_ALL_READY;
     }
-    if (args.len > LATER_ARGS_BYTES_MAX) {
+    if (l->args.len > LATER_ARGS_BYTES_MAX) {
         buf_printf(&t->why,
                    "a timer's arguments are limited to %d bytes: store the data in a node "
                    "and pass its path",
                    LATER_ARGS_BYTES_MAX);
         return ERR_TOO_LARGE;
     }
-    if (timers_count(&t->over.view, recipe) >= LATER_TIMERS_MAX) {
+    if (has_recipe_limit(t, l) && timers_count(&t->over.view, recipe) >= LATER_TIMERS_MAX) {
         buf_printf(&t->why,
                    "this recipe has reached the limit of %d pending timers: retry after "
                    "some of the timers have run",
@@ -155,7 +165,7 @@ int later_add(struct tx *t, struct bytes recipe, struct bytes function, struct b
                              .due_ms = t->time_ms + (int64_t) delay_ms,
                              .recipe_czxid = later_recipe_czxid(&t->over.view, recipe) };
     struct buf prefix = { 0 }, data = { 0 };
-    int code = admit(t, recipe, args);
+    int code = admit(t, recipe, &l);
 
     if (code != 0) return code;
     later_prefix(&prefix, recipe, false, l.due_ms);

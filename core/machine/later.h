@@ -1,4 +1,4 @@
-/* later.h -- how one-shot timers (`tx:later`) are stored. resolver/timer_queue.c runs them.
+/* later.h -- how one-shot timers (`tx:later`) are stored. resolver/triggers/timer_queue.c runs them.
  *
  *     /tidelock/later/<recipe>/<time>-<number>        a timer that has not run yet
  *     /tidelock/later/<recipe>.retry/<time>-<number>  a timer whose latest run failed

@@ -3,6 +3,7 @@
 #include "core/access/principal.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/first_slot.h"
 #include "core/machine/result.h"
 #include "core/machine/roster.h"
 #include "core/session/session.h"
@@ -137,6 +138,14 @@ void machine_refound(struct machine *m, const struct roster *roster, uint64_t zx
     count_recovery(m, &bytes);
     m->applied->digesting = false;
     buf_fini(&bytes);
+    put_place(m);
+}
+
+void machine_skip_first_slot(struct machine *m, uint64_t zxid)
+{
+    CHECK(m->run.slot == 0 && m->zxid == 0);
+    m->run.slot = m->digests_first = 1;
+    m->zxid = m->tally.access_zxid = m->tally.internal_zxid = zxid;
     put_place(m);
 }
 

@@ -1,5 +1,5 @@
 /* migration_state.h -- the node that marks a recipe as part of a running migration, and that
- * holds the migration's progress. resolver/recipe_migrations.h describes migrations.
+ * holds the migration's progress. resolver/deployment/recipe_migrations.h describes migrations.
  *
  * Data of SCRIPT_MIGRATIONS/<name> (numbers as LEB128):
  *

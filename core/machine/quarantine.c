@@ -1,5 +1,7 @@
 #include "core/machine/quarantine.h"
 
+#include <stdatomic.h>
+
 #include "core/base/hash.h"
 
 /* Servers compare fingerprints, so the seed is fixed. */
@@ -20,18 +22,41 @@ static struct quarantined *find(struct quarantine *q, uint64_t fingerprint)
     return NULL;
 }
 
+static const struct guarded_work **innermost(struct quarantine *q,
+                                             const struct guarded_work *w)
+{
+    return w->is_background ? &q->background : &q->current;
+}
+
+static uint32_t cpu_ms(const struct quarantine *q)
+{
+    if (q->clock == NULL) return 0;
+    return atomic_load_explicit(&q->clock->cpu_ms, memory_order_relaxed);
+}
+
 bool quarantine_enter(struct quarantine *q, struct guarded_work *w)
 {
     if (q == NULL) return true;
     if (q->count > 0 && find(q, work_fingerprint(w)) != NULL) return false;
-    w->outer = q->current;
-    q->current = w;
+    w->outer = *innermost(q, w);
+    w->began_cpu_ms = cpu_ms(q);
+    *innermost(q, w) = w;
     return true;
 }
 
 void quarantine_leave(struct quarantine *q, const struct guarded_work *w)
 {
-    if (q != NULL) q->current = w->outer;
+    if (q == NULL) return;
+    const uint32_t took_ms = cpu_ms(q) - w->began_cpu_ms;
+
+    *innermost(q, w) = w->outer;
+    if (took_ms >= WORK_SLOW_MS) q->clock->slow(q->clock, w, took_ms);
+}
+
+const struct guarded_work *quarantine_suspect(const struct quarantine *q)
+{
+    if (q == NULL) return NULL;
+    return q->current != NULL ? q->current : q->background;
 }
 
 uint32_t quarantine_count(const struct quarantine *q)

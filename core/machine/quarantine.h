@@ -1,10 +1,11 @@
-/* quarantine.h -- keeps a request that crashed one server from crashing the others.
+/* quarantine.h -- keeps work that crashed or stalled one server from stopping the others.
  *
- * Clients and servers resend an unanswered request, so a bug that one request triggers would
- * otherwise stop every server in turn. Code that executes client input brackets it with
- * quarantine_enter() and quarantine_leave(). If the process crashes in between, the crash
- * handler (core/server/crash_report.h) sends the fingerprint of that work to the other servers.
- * For QUARANTINE_MS, work with that fingerprint fails with ERR_QUARANTINED and is not executed.
+ * Clients and servers resend an unanswered request, and every leader finds the same expiries and
+ * timers due, so a bug that one of them triggers would otherwise stop every server in turn. Code
+ * that executes such work brackets it with quarantine_enter() and quarantine_leave(). If the process
+ * crashes in between (core/server/crash_report.h), or the work takes too long
+ * (core/server/watchdog.h), the server sends the work's fingerprint to the other servers. For
+ * QUARANTINE_MS, work with that fingerprint is not executed, and a request gets ERR_QUARANTINED.
  *
  * The fingerprint covers the content and not the session, so a restarted client that sends the
  * same request is rejected too. It expires because the request may not have caused the crash.
@@ -16,8 +17,9 @@
 #include "core/base/limits.h"
 
 #define QUARANTINE_WHY                                                                     \
-    "a server crashed while executing this request, so the request is rejected for 10 "    \
-    "minutes: search the servers' logs for 'crashed while executing' and report the bug"
+    "a server crashed or stalled while executing this request, so the request is "         \
+    "rejected for 10 minutes: search the servers' logs for 'while executing' and report "  \
+    "the bug"
 static_assert(QUARANTINE_MS == 10 * 60 * 1000, "the message names it");
 
 /* All members are borrowed until quarantine_leave(). */
@@ -29,11 +31,25 @@ struct guarded_work {
 
     struct bytes path;                /* for the log; may be empty */
     uint64_t session, seq, by;        /* for the log; 0: none */
+    bool is_background;               /* the leader started it, and not a client */
     const struct guarded_work *outer; /* set by quarantine_enter() */
+    uint32_t began_cpu_ms;            /* likewise */
+};
+
+enum { WORK_SLOW_MS = 20 };
+
+struct work_clock {
+    _Atomic uint32_t
+        cpu_ms; /* of the thread that does the work; another thread advances it */
+    /* Called by quarantine_leave() for work that took at least WORK_SLOW_MS. */
+    void (*slow)(struct work_clock *clock, const struct guarded_work *w, uint32_t cpu_ms);
 };
 
 struct quarantine {
-    const struct guarded_work *current; /* the innermost work in progress; NULL: none */
+    const struct guarded_work *current;    /* the innermost work in progress; NULL: none */
+    const struct guarded_work *background; /* likewise; it is never `current` */
+    struct work_clock *clock;              /* may be NULL */
+    bool suspends_background;              /* the leader starts no background work at all */
     uint32_t count;
     struct quarantined {
         uint64_t fingerprint, until_ms;
@@ -46,6 +62,10 @@ uint64_t work_fingerprint(const struct guarded_work *w);
  * and calls quarantine_leave(). Both functions accept NULL for `q`. */
 bool quarantine_enter(struct quarantine *q, struct guarded_work *w);
 void quarantine_leave(struct quarantine *q, const struct guarded_work *w);
+
+/* What a crash is blamed on, or NULL. A trigger comes before the expiry that fired it, so that the
+ * expiry can proceed without the trigger. */
+const struct guarded_work *quarantine_suspect(const struct quarantine *q);
 
 uint32_t quarantine_count(const struct quarantine *q); /* 0 for NULL */
 /* When the quarantine is full, this replaces the entry that expires first. */

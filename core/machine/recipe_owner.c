@@ -131,6 +131,8 @@ static void confine(struct owner_scope *s, struct tx *t, const struct script_cal
 {
     s->own_words = s->rules == NULL ? 0 : rules_recipe(s->rules, call->recipe);
     s->ask.name = t->who != NULL ? t->who->name : s->owner.name;
+    s->ask.owner = s->owner.name;
+    s->ask.owner_since = s->owner.since;
     s->ask.may = may;
     s->ask.hides = hides;
     s->ask.only_notes = t->permissions->mode != ACCESS_CLOSED;
@@ -170,6 +172,7 @@ static void apply_function_rules(struct owner_scope *inner, struct tx *t)
         if (caller != NULL && s->around != NULL && involves_owner(s)) {
             caller->called |=
                 permissions_function(t->permissions, s->call->recipe, s->call->function);
+            caller->has_called |= caller->called;
         }
     }
 }
@@ -309,6 +312,15 @@ static bool pass_waits(struct owner_scope *s, struct tx *t, const struct script_
 
 static void report_denial(const struct owner_scope *s, struct script_result *out)
 {
+    if ((s->ask.denied & PERMISSION_ALONE) != 0) {
+        buf_printf(
+            deny(out),
+            "the recipe is limited to the permissions of its owner %s, who lacks the "
+            "`admin` permission on %.*s, an ephemeral node of another user. A recipe may "
+            "change such a node only if it created the node for its caller",
+            s->owner.name, PRINTED(s->ask.denied_at));
+        return;
+    }
     buf_printf(deny(out),
                "the recipe is limited to the permissions of its owner %s, who lacks the "
                "`%s` permission on %.*s",

@@ -1,6 +1,6 @@
 /* recipe_owner.h -- confines a recipe's code to the permissions of its owner.
  *
- * resolver/recipe_ownership.c assigns owners. The script host encloses every run in a scope,
+ * resolver/deployment/recipe_ownership.c assigns owners. The script host encloses every run in a scope,
  * whatever started the run. A recipe without an owner is not confined.
  *
  * Invariants:
@@ -12,6 +12,8 @@
  * O4 A replaced version never runs under a later owner.
  * O5 A rule for a function applies while that function runs, to the caller and to the owners of
  *    the enclosing runs. It allows nothing to the function's own owner, who writes its code.
+ * O6 Code of an owned recipe changes another user's ephemeral node only if the owner has `admin`
+ *    there, or if the owner's code created it for the same caller (core/tree/creators.h).
  *
  * With access = open, owners have no effect. Pure. */
 #ifndef CORE_MACHINE_RECIPE_OWNER_H

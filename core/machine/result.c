@@ -1,5 +1,6 @@
 #include "core/machine/result.h"
 
+#include "core/base/cursor.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/base/utf8.h"
@@ -7,21 +8,24 @@
 
 enum { RESULT_VERSION = 2, RESULT_VERSION_FIRST = 1 };
 
-static void put_stat(struct buf *out, const struct stat_view *s)
+enum { STAT_FIELDS = 13 };
+
+static uint8_t *put_stat(uint8_t *at, const struct stat_view *s)
 {
-    buf_put_uint(out, s->czxid);
-    buf_put_uint(out, s->mzxid);
-    buf_put_uint(out, s->pzxid);
-    buf_put_uint(out, (uint64_t)s->ctime);
-    buf_put_uint(out, (uint64_t)s->mtime);
-    buf_put_u32(out, (uint32_t)s->version);
-    buf_put_u32(out, (uint32_t)s->cversion);
-    buf_put_u32(out, (uint32_t)s->aversion);
-    buf_put_uint(out, s->ephemeral_owner);
-    buf_put_uint(out, s->data_length);
-    buf_put_uint(out, s->num_children);
-    buf_put_uint(out, s->ttl);
-    buf_put_u8(out, (uint8_t)s->container);
+    at = cursor_uint(at, s->czxid);
+    at = cursor_uint(at, s->mzxid);
+    at = cursor_uint(at, s->pzxid);
+    at = cursor_uint(at, (uint64_t)s->ctime);
+    at = cursor_uint(at, (uint64_t)s->mtime);
+    at = cursor_u32(at, (uint32_t)s->version);
+    at = cursor_u32(at, (uint32_t)s->cversion);
+    at = cursor_u32(at, (uint32_t)s->aversion);
+    at = cursor_uint(at, s->ephemeral_owner);
+    at = cursor_uint(at, s->data_length);
+    at = cursor_uint(at, s->num_children);
+    at = cursor_uint(at, s->ttl);
+    *at++ = (uint8_t)s->container;
+    return at;
 }
 
 static void read_stat(struct reader *r, struct stat_view *s, uint8_t version)
@@ -44,13 +48,16 @@ static void read_stat(struct reader *r, struct stat_view *s, uint8_t version)
 
 void result_part_encode(struct buf *out, const struct result_part *p)
 {
-    buf_put_u8(out, (uint8_t)p->kind);
-    buf_put_bytes(out, p->path);
-    buf_put_uint(out, p->id);
-    buf_put_u8(out, p->has_stat);
-    if (p->has_stat) put_stat(out, &p->stat);
-    if (p->kind == WANT_GET) buf_put_bytes(out, p->data);
-    if (p->kind == WANT_DELETE_TREE) buf_put_u8(out, p->more);
+    uint8_t *at = cursor_begin(out, 6 + STAT_FIELDS, p->path.len + p->data.len);
+
+    *at++ = (uint8_t)p->kind;
+    at = cursor_bytes(at, p->path);
+    at = cursor_uint(at, p->id);
+    *at++ = p->has_stat;
+    if (p->has_stat) at = put_stat(at, &p->stat);
+    if (p->kind == WANT_GET) at = cursor_bytes(at, p->data);
+    if (p->kind == WANT_DELETE_TREE) *at++ = p->more;
+    cursor_end(out, at);
 }
 
 struct result_parts result_parts_of(const struct result *r)
@@ -78,14 +85,17 @@ int result_part_next(struct result_parts *parts, struct result_part *p)
 /* Codes are 0 or small and negative, so they stand negated. */
 void result_encode(struct buf *out, const struct result *r)
 {
-    buf_put_u8(out, RESULT_VERSION);
-    buf_put_uint(out, (uint64_t)-r->code);
-    buf_put_uint(out, r->zxid);
-    buf_put_bytes(out, r->message);
-    buf_put_uint(out, (uint64_t)(r->index + 1));
-    buf_put_uint(out, r->parts_count);
-    buf_put_bytes_raw(out, r->parts);
-    buf_put_bytes(out, r->value);
+    uint8_t *at = cursor_begin(out, 7, r->message.len + r->parts.len + r->value.len);
+
+    *at++ = RESULT_VERSION;
+    at = cursor_uint(at, (uint64_t)-r->code);
+    at = cursor_uint(at, r->zxid);
+    at = cursor_bytes(at, r->message);
+    at = cursor_uint(at, (uint64_t)(r->index + 1));
+    at = cursor_uint(at, r->parts_count);
+    at = cursor_raw(at, r->parts);
+    at = cursor_bytes(at, r->value);
+    cursor_end(out, at);
 }
 
 static int read_parts(struct reader *reader, struct result *r)
@@ -97,7 +107,7 @@ static int read_parts(struct reader *reader, struct result *r)
 
     if (reader->bad || count > REQUEST_WANTS_MAX) return ERR_BAD_MESSAGE;
     for (uint64_t i = 0; i < count; i++) {
-        int code = result_part_next(&walk, &p);
+        int code = result_part_next(&walk, i == 0 ? &r->first : &p);
 
         if (code != 0) return code;
     }

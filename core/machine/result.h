@@ -31,6 +31,7 @@ struct result {
     struct bytes parts;   /* encoded; see result_part_next() */
     struct bytes value;   /* CALL: one MessagePack value; MEMBER: the roster (roster.h), and
                              its part of kind 0 names the member; null bytes = none */
+    struct result_part first; /* decoded: the first of the parts; zero if there is none */
 };
 
 void result_encode(struct buf *out, const struct result *r); /* appends */

@@ -31,7 +31,7 @@ enum {
 };
 
 /* The progress of scheduled functions, and the pattern of a schedule among the bindings:
- * resolver/trigger_schedule.c. */
+ * resolver/triggers/trigger_schedule.c. */
 #define SCRIPT_TIMES "/tidelock/times"
 #define SCRIPT_TIME_PATTERN "/../%" SCNd64 "/%" SCNd64 /* every so many ms, so many behind */
 enum { SCRIPT_EVERY_MS_MIN = 1000 };
@@ -96,6 +96,8 @@ struct script_event {
     struct bytes path;
     struct bytes data;   /* what is there now; null: null data, or nothing */
     struct bytes before; /* what was there before that write */
+    size_t op_end; /* the offset behind the write in tx->ops; 0: none; SIZE_MAX: tx_judge() */
+    const struct tx *written_in; /* whose ops those are; NULL: the run's own */
     int64_t due_ms, missed; /* UTC; how many times before it were left out */
 };
 

@@ -18,21 +18,23 @@
 #include "core/base/limits.h"
 
 struct service_clock {
-    uint64_t told_ms;   /* the time in the newest batch */
-    uint64_t passed_ms; /* elapsed since then, while there was a leader */
-    uint64_t at_ms;     /* monotonic: of the newest step */
+    uint64_t told_ms; /* the time in the newest batch */
+    /* The time since that batch, counted only while there is a leader. */
+    uint64_t passed_ms;
+    uint64_t at_ms; /* the monotonic time of the latest service_clock_step() */
     int64_t wall_ms;
 };
 
-/* Call when a batch is applied. It may carry the same time as the previous batch, if its
- * leader observed no elapsed time. The clock still continues from that value. */
+/* Call when a batch is applied. The estimate restarts from the batch's time, even if that
+ * time equals the time of the previous batch. */
 static inline void service_clock_tell(struct service_clock *c)
 {
     c->told_ms = UINT64_MAX;
 }
 
-/* Call on each tick. `told_ms` is the time in the newest applied batch, and `led` is
- * true while there is a leader. A process that was paused cannot know what it missed. */
+/* Call on each tick. `told_ms` is the time in the newest applied batch, and `led` is true
+ * while there is a leader. A gap of more than STALL_MS is not counted, because a paused
+ * process cannot know whether there was a leader. */
 static inline void service_clock_step(struct service_clock *c, uint64_t told_ms,
                                       uint64_t now_ms, int64_t wall_ms, bool led)
 {
@@ -45,7 +47,7 @@ static inline void service_clock_step(struct service_clock *c, uint64_t told_ms,
     c->wall_ms = wall_ms;
 }
 
-/* Returns the current service time. `told_ms` is as above. */
+/* Returns the current service time. `told_ms` is the time in the newest applied batch. */
 static inline uint64_t service_clock_ms(const struct service_clock *c, uint64_t told_ms)
 {
     return told_ms == c->told_ms ? told_ms + c->passed_ms : told_ms;

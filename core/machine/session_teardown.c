@@ -20,7 +20,8 @@ static struct teardown_entry *take_place(struct session_teardown *e, uint64_t se
     return end;
 }
 
-/* Functions that follow may delete other nodes, behind the first one. */
+/* Saves the step's first deleted path as the point to resume from. Later deletions may come
+ * from triggers and be unrelated to the session. */
 void session_teardown_step(struct session_teardown *e, uint64_t session, struct bytes ops)
 {
     struct reader r = reader_of(ops);

@@ -13,11 +13,12 @@
 
 #include "core/base/bytes.h"
 
-enum { SESSION_TEARDOWN_MAX = 16 }; /* tracked at once; the oldest are dropped */
+/* The most sessions that are tracked at once. The oldest entry is dropped to make space. */
+enum { SESSION_TEARDOWN_MAX = 16 };
 
 struct session_teardown {
     struct teardown_entry {
-        uint64_t session; /* 0: free */
+        uint64_t session; /* 0 if the entry is free */
         struct buf path;
     } at[SESSION_TEARDOWN_MAX];
     unsigned next;
@@ -26,9 +27,9 @@ struct session_teardown {
 void session_teardown_fini(struct session_teardown *e);
 /* Records an applied step of a session that has ended but is not yet fully deleted. */
 void session_teardown_step(struct session_teardown *e, uint64_t session, struct bytes ops);
-void session_teardown_over(struct session_teardown *e,
-                           uint64_t session); /* the session need not be tracked */
-/* Returns a path before which the session has no nodes left, or an empty path if that is
+/* Stops tracking the session. Does nothing if the session is not tracked. */
+void session_teardown_over(struct session_teardown *e, uint64_t session);
+/* Returns the path at which to resume deleting the session's nodes, or an empty path if
  * unknown. The result is borrowed. */
 struct bytes session_teardown_path(const struct session_teardown *e, uint64_t session);
 

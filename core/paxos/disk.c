@@ -32,6 +32,7 @@ void disk_durable(struct disk *d, uint64_t seq, uint64_t now_ms)
     const uint64_t us = us_since(d->since_ms, now_ms);
     const uint64_t before = d->smooth_us == 0 ? us : d->smooth_us;
 
+    d->latest_us = (uint32_t)us;
     d->smooth_us = (uint32_t)((7 * before + us) / 8);
     if (d->smooth_us == 0) d->smooth_us = 1; /* less than the clock shows, and known */
     d->seq = 0;
@@ -59,6 +60,12 @@ static uint32_t fastest(const struct paxos_peers *peers, nodes_set among)
     return best;
 }
 
+static bool is_still_slow(const struct disk *d, uint64_t now_ms)
+{
+    if (d->seq != 0 && us_since(d->since_ms, now_ms) > DISK_SLOW_US) return true;
+    return d->since_ms > d->bad_ms && d->latest_us > DISK_SLOW_US && d->seq == 0;
+}
+
 uint32_t disk_step_aside(struct disk *d, const struct paxos_peers *peers, nodes_set voters,
                          uint64_t now_ms)
 {
@@ -72,6 +79,7 @@ uint32_t disk_step_aside(struct disk *d, const struct paxos_peers *peers, nodes_
     }
     if (d->bad_ms == 0) d->bad_ms = now_ms;
     if (now_ms - d->bad_ms < DISK_BAD_MS || now_ms < d->rest_ms) return 0;
+    if (!is_still_slow(d, now_ms)) return 0;
     d->bad_ms = 0;
     d->rest_ms = now_ms + DISK_REST_MS;
     return best;

@@ -4,7 +4,8 @@
  * is the slowest should not lead.  The figure is smoothed, and grows while a write hangs.
  * A leader hands over when its own was more than four times the best voter's, and bad as
  * such, all through DISK_BAD_MS; and then not again for DISK_REST_MS, whatever comes of
- * it. */
+ * it.  The figure stays as it is while nothing is written, so the latest write must be
+ * slow too, and more recent than the one that spoiled the figure. */
 #ifndef CORE_PAXOS_DISK_H
 #define CORE_PAXOS_DISK_H
 
@@ -20,6 +21,7 @@ enum {
 struct disk {
     uint64_t seq;       /* this write is being watched, */
     uint64_t since_ms;  /* handed out here; seq 0 = none is */
+    uint32_t latest_us; /* of the latest watched write that has ended */
     uint32_t smooth_us; /* 0 = not known yet */
     uint32_t told_us;   /* counts instead: a step may come late, and the disk is not to blame */
     uint64_t bad_ms;    /* as leader: the slowest since here; 0 = it is not */

@@ -75,6 +75,20 @@ bool paxos_can_propose(const struct paxos *p)
            proposer_has_room(&p->proposer, &p->acceptor);
 }
 
+bool paxos_awaits_first_vote(const struct paxos *p)
+{
+    const nodes_set voters = p->acceptor.members.voters & paxos_others(p);
+    nodes_set waiting = peers_listening(&p->peers);
+
+    if (p->role != PAXOS_LEADING || !proposer_has_open(&p->proposer, &p->acceptor)) return false;
+    for (uint64_t s = p->acceptor.chosen + 1; s < p->proposer.slot_next; s++) {
+        const struct proposer_slot *slot = &p->proposer.slots[s % WINDOW_MAX];
+
+        waiting |= slot->accepted | slot->urgent;
+    }
+    return voters != 0 && (waiting & voters) == 0;
+}
+
 bool paxos_transferring(const struct paxos *p)
 {
     return p->transfer.on;

@@ -229,6 +229,9 @@ uint64_t paxos_slot_next(const struct paxos *p);    /* LEADING: where a batch wo
 uint64_t paxos_due_ms(const struct paxos *p);
 bool paxos_can_propose(const struct paxos *p);      /* LEADING, the window has room, and no
                                                        hand-over goes on */
+/* True: PAXOS_IN_DURABLE would neither choose a slot nor announce a vote, so it can wait until
+ * the next other input. */
+bool paxos_awaits_first_vote(const struct paxos *p);
 bool paxos_transferring(const struct paxos *p);     /* LEADING, and handing over */
 nodes_set paxos_quorum_heard(const struct paxos *p); /* LEADING: voters that answered
                                                         lately, itself included */

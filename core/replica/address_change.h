@@ -9,8 +9,8 @@
 void replica_address_changed(struct replica *r, struct replica_peer peer,
                              const char *address, const char *client);
 
-/* The cluster was recovered from a survivor without this server. The replica stops
- * participating, and rejects requests as if it had no quorum. */
+/* Call when the cluster has been recovered from a surviving server and no longer includes this
+ * server. The replica stops participating, and rejects requests as if it had no quorum. */
 void replica_superseded(struct replica *r);
 
 #endif

@@ -45,6 +45,7 @@ static void offer_snapshot(struct replica *r, uint32_t node)
     s->offered_at = paxos_ballot(r->paxos);
     s->chosen_at_offer = paxos_peer_chosen(r->paxos, node);
     r->catch_up.offered |= node_bit(node);
+    if (nodes_has(full_nodes(r), node)) snapshots_renew(&r->snapshots, r->time.now_ms);
     install_offer(r, node, s->first);
 }
 
@@ -128,6 +129,16 @@ static bool awaits_snapshot(const struct replica *r, uint32_t node)
            (chosen < s->first || chosen == s->chosen_at_offer);
 }
 
+/* A request can arrive after its sender has caught up by other means. If that server's vote
+ * is needed, its prefix cannot advance without an ACCEPT, so the series alone must not decide. */
+static uint64_t first_missing(const struct replica *r, uint32_t node)
+{
+    const uint64_t reported = paxos_peer_chosen(r->paxos, node) + 1;
+    const uint64_t next = r->catch_up.to[node - 1].next;
+
+    return reported > next ? reported : next;
+}
+
 nodes_set catch_up_too_far_behind(const struct replica *r, uint64_t slot)
 {
     nodes_set behind = 0;
@@ -137,7 +148,7 @@ nodes_set catch_up_too_far_behind(const struct replica *r, uint64_t slot)
         const uint32_t id = (uint32_t) __builtin_ctz(set) + 1;
 
         if (nodes_has(r->catch_up.offered, id) && !awaits_snapshot(r, id)) continue;
-        if (slot >= r->catch_up.to[id - 1].next + WINDOW_MAX) behind |= node_bit(id);
+        if (slot >= first_missing(r, id) + WINDOW_MAX) behind |= node_bit(id);
     }
     return behind;
 }

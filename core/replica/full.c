@@ -12,12 +12,16 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/request.h"
+#include "core/replica/full_members.h"
 #include "core/replica/internal.h"
 
 enum {
     FULL_SAY_MS = 300,
     FULL_KEEP_MS = 4 * FULL_SAY_MS, /* what was told holds so long */
     FULL_MOVE_MS = 1000,            /* between tries to hand over */
+    REPLACE_AFTER_MS = 2000,        /* a stuck state may get its space by itself */
+    REPLACE_OFFER_MS = 1000,        /* an attempt waits so long for a snapshot */
+    REPLACE_AGAIN_MS = 10000,       /* each attempt disconnects the clients */
     FULL_BATCH_MAX = 64,            /* the bytes of a batch without transactions, at most */
 };
 
@@ -30,10 +34,17 @@ nodes_set full_nodes(const struct replica *r)
 {
     nodes_set full = is_short(r) ? node_bit(r->self) : 0;
 
-    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+    for (nodes_set set = r->full.reported; set != 0; set &= set - 1) {
+        const uint32_t id = (uint32_t) __builtin_ctz(set) + 1;
+
         if (r->full.until_ms[id - 1] > r->time.now_ms) full |= node_bit(id);
     }
     return full;
+}
+
+nodes_set replica_full_members(const struct replica *r)
+{
+    return full_nodes(r);
 }
 
 bool replica_cluster_full(const struct replica *r)
@@ -88,7 +99,9 @@ static bool is_for_a_reign(const struct paxos_message *m)
 bool full_drops(const struct replica *r, const struct frame *f)
 {
     if (!r->full.self) return false;
-    if (f->kind == FRAME_FORWARD || f->kind == FRAME_SNAPSHOT_CHUNK) return true;
+    if (f->kind == FRAME_FORWARD) return true;
+    if (f->kind == FRAME_SNAPSHOT_OFFER || f->kind == FRAME_SNAPSHOT_CHUNK)
+        return r->full.replacing_ms == 0;
     if (f->kind != FRAME_PAXOS) return false;
     if (f->paxos.kind == PAXOS_ACCEPT) return !is_for_a_reign(&f->paxos);
     return f->paxos.kind == PAXOS_LEARN;
@@ -108,6 +121,7 @@ static void say(struct replica *r)
 void full_frame_came(struct replica *r, uint32_t from, const struct frame *f)
 {
     r->full.until_ms[from - 1] = f->again ? r->time.now_ms + FULL_KEEP_MS : 0;
+    r->full.reported |= node_bit(from);
 }
 
 static void set(struct replica *r, bool *what, bool is)
@@ -127,6 +141,44 @@ void replica_full(struct replica *r, bool full)
 void replica_nearly_full(struct replica *r, bool nearly_full)
 {
     set(r, &r->full.nearly_full, nearly_full);
+}
+
+static bool others_have_room(const struct replica *r)
+{
+    const uint32_t leader = paxos_leader(r->paxos);
+
+    return leader != 0 && leader != r->self && (full_nodes(r) & node_bit(leader)) == 0 &&
+           !replica_cluster_full(r);
+}
+
+/* If the state is also corrupt, install_turn() resumes the repair. */
+static void end_replacement_if_over(struct replica *r)
+{
+    struct full *f = &r->full;
+
+    if (r->snapshots.phase != SNAPSHOT_NONE) return;
+    if (r->snapshots.repairs && r->time.now_ms - f->replacing_ms < REPLACE_OFFER_MS) return;
+    r->snapshots.repairs = false;
+    f->replacing_ms = 0;
+    f->replace_ms = r->time.now_ms + REPLACE_AGAIN_MS;
+}
+
+void replica_state_is_stuck(struct replica *r, bool stuck)
+{
+    struct full *f = &r->full;
+    /* A full server drops the chunks of an ordinary transfer, which therefore never ends. */
+    const bool is_receiving = snapshots_receiving(&r->snapshots) && !f->self;
+
+    if (f->replacing_ms != 0) {
+        end_replacement_if_over(r);
+    } else if (!stuck || !others_have_room(r) || is_receiving) {
+        f->replace_ms = 0;
+    } else if (f->replace_ms == 0) {
+        f->replace_ms = r->time.now_ms + REPLACE_AFTER_MS;
+    } else if (r->time.now_ms >= f->replace_ms) {
+        f->replacing_ms = r->time.now_ms;
+        snapshots_repair(&r->snapshots);
+    }
 }
 
 /* Whether anything is chosen while others are full. */

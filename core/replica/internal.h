@@ -155,10 +155,13 @@ struct digests { /* the case at hand; slot 0 = there is none */
 /* --- full disks --- */
 
 struct full {
+    uint64_t replace_ms; /* when a stuck state is next replaced with a snapshot; 0: it is not stuck */
+    uint64_t replacing_ms; /* when that attempt began; 0: there is none */
     bool self, nearly_full;
     uint64_t slot, slot_ms; /* the last slot that was applied, and since when it is */
     bool stuck; /* what others were given to store is not chosen */
     uint64_t until_ms[NODES_MAX]; /* by id - 1: full as far as known, until then */
+    nodes_set reported;           /* those for which until_ms was ever set */
     uint64_t since_ms, said_ms, moved_ms;
 };
 

@@ -7,9 +7,9 @@
  * messages. The driver is notified first (io.level), so that an older version cannot
  * open the data directory.
  *
- * The level in effect is the state's (core/machine/format_version.h), and it rises only
- * when all members support it. This file covers the time around that change, and servers
- * that return with an older version. */
+ * The cluster's current level is stored in the state (core/machine/format_version.h). It rises
+ * only when all members support the new level. This file protects servers during that change,
+ * and servers that rejoin with an older version. */
 #include "core/base/check.h"
 #include "core/paxos/nodes.h"
 #include "core/replica/internal.h"
@@ -20,7 +20,7 @@ void levels_init(struct replica *r)
 
     r->levels.newest = c->level_newest != 0 ? c->level_newest : LEVEL_NEWEST;
     r->levels.used = c->level_used != 0 ? c->level_used : LEVEL_FIRST;
-    CHECK(r->levels.used <= r->levels.newest); /* the driver has looked */
+    CHECK(r->levels.used <= r->levels.newest); /* the driver has checked this */
 }
 
 void levels_use(struct replica *r, uint64_t slot, uint32_t level)
@@ -50,7 +50,7 @@ nodes_set levels_deaf(const struct replica *r)
 {
     nodes_set deaf = 0;
 
-    if (r->levels.used == LEVEL_FIRST) return 0; /* which all speak */
+    if (r->levels.used == LEVEL_FIRST) return 0; /* every release supports level 1 */
     for (uint32_t id = 1; id <= NODES_MAX; id++) {
         if (id != r->self && levels_is_deaf(r, id)) deaf |= node_bit(id);
     }
@@ -116,7 +116,8 @@ bool replica_awaits_levels(const struct replica *r)
     return !r->membership.stated && common_level(r) == 0;
 }
 
-/* A member that has not reported its level may run the first release. */
+/* Returns the format version of a new cluster. It is level 1 if a member has not reported
+ * its level, because that member may run the first release. */
 struct format_version levels_initial(const struct replica *r)
 {
     const uint32_t common = common_level(r);
@@ -127,7 +128,8 @@ struct format_version levels_initial(const struct replica *r)
                                     .created_at_0_3 = common >= LEVEL_0_3 };
 }
 
-/* Before the leader resolves: who could follow it to the next level. */
+/* Tells the resolver which members support the next level. Call it before the leader resolves
+ * requests. */
 void levels_turn(struct replica *r)
 {
     const uint32_t next = r->machine.level.number + 1;

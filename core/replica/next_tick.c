@@ -2,11 +2,13 @@
 
 #include "core/replica/internal.h"
 
-enum { BACKLOG_MS = 1 }; /* less than one tick's share of work takes */
+/* The delay between ticks while timers are overdue. It is shorter than the work of one
+ * tick, so the ticks run back to back. */
+enum { BACKLOG_MS = 1 };
 
 static_assert(CALM_MS < STALL_MS, "a calm server is not taken for one that stood still");
 
-/* Somebody waits for an answer, to be woken, or for an end that takes several ticks. */
+/* True if a request awaits a response, a call is waiting, or the resolver has a backlog. */
 static bool is_waited_for(const struct replica *r)
 {
     const struct resolver_stats s = resolver_stats(r->resolver);
@@ -22,4 +24,9 @@ uint64_t replica_tick_within_ms(const struct replica *r)
     if (resolver_stats(r->resolver).timers_backlog) return BACKLOG_MS;
     if (is_waited_for(r) || due_ms <= r->ticked_ms + TICK_MS) return TICK_MS;
     return due_ms - r->ticked_ms < CALM_MS ? due_ms - r->ticked_ms : CALM_MS;
+}
+
+bool replica_awaits_sync(const struct replica *r)
+{
+    return !paxos_awaits_first_vote(r->paxos);
 }

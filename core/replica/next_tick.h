@@ -1,4 +1,4 @@
-/* next_tick.h -- computes when a replica needs its next tick.
+/* next_tick.h -- computes when a replica needs its next tick or input.
  *
  * Waking a process costs more than a tick does, and most servers are idle most of the
  * time. A driver may therefore skip the ticks in which nothing is due. It must recompute
@@ -10,11 +10,17 @@
 #include "core/replica/replica.h"
 
 enum {
+    /* The maximum time between ticks. It is below STALL_MS, because a gap that long
+     * indicates a fault. */
     CALM_MS = 100
-}; /* the maximum time between ticks; less than STALL_MS, which indicates a fault */
+};
 
-/* Returns the time from the last tick to the next: TICK_MS while any work is in
- * progress, and less while timers are overdue, so that they run back to back. */
+/* Returns the delay between the last tick and the next. It is TICK_MS while work is in
+ * progress. It is shorter while timers are overdue, so that ticks run back to back. */
 uint64_t replica_tick_within_ms(const struct replica *r);
+
+/* True if the replica is waiting for replica_durable(). If false, a completed log sync need not
+ * wake the event loop. */
+bool replica_awaits_sync(const struct replica *r);
 
 #endif

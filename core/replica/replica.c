@@ -240,15 +240,26 @@ static void tick_resolver(struct replica *r)
     membership_tick(r);
 }
 
+static void tick_paxos(struct replica *r)
+{
+    replica_step(r, &(struct paxos_input){
+                        .kind = PAXOS_IN_TICK,
+                        .disk_us = r->io.disk_us == NULL ? 0 : r->io.disk_us(r->io.ctx) });
+}
+
+void replica_heartbeat(struct replica *r, struct replica_time time)
+{
+    if (paxos_role(r->paxos) != PAXOS_LEADING || !enter(r, time)) return;
+    if (paxos_due_ms(r->paxos) <= time.now_ms) tick_paxos(r);
+}
+
 void replica_tick(struct replica *r, struct replica_time time)
 {
     if (!enter(r, time)) return;
     r->ticked_ms = time.now_ms;
     service_clock_step(&r->machine.clock, r->machine.clock_ms, time.now_ms, time.wall_ms,
                paxos_leader(r->paxos) != 0);
-    replica_step(r, &(struct paxos_input){
-                        .kind = PAXOS_IN_TICK,
-                        .disk_us = r->io.disk_us == NULL ? 0 : r->io.disk_us(r->io.ctx) });
+    tick_paxos(r);
     if (resolves(r) && has_quorum(r) && !r->full.self) tick_resolver(r);
     if (replica_hopeless(r)) {
         writes_refuse(r);
@@ -494,7 +505,7 @@ int replica_load(struct replica *r)
     const struct resolver_config resolver = { r->config.scripts, r->config.seed,
                                               r->config.limits, r->config.access,
                                               r->config.denials, r->config.shares,
-                                              &r->quarantine };
+                                              &r->quarantine, r->config.container_delay_ms };
     int code = machine_init(&r->machine, r->config.applied);
 
     r->resolver = resolver_new(&resolver, &r->machine); /* on what machine_init() loaded */
@@ -662,6 +673,11 @@ struct queries *replica_queries(struct replica *r)
 struct resolver *replica_resolver(struct replica *r)
 {
     return r->resolver;
+}
+
+bool replica_installing(const struct replica *r)
+{
+    return snapshots_receiving(&r->snapshots);
 }
 
 uint64_t replica_sending(const struct replica *r)

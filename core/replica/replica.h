@@ -120,6 +120,7 @@ struct replica_config {
     struct snapshot_store store;
     struct scripts *scripts;      /* may be NULL */
     struct tx_limits limits;      /* of the whole tree, when it leads; 0 = none */
+    uint32_t container_delay_ms;  /* when it leads: see resolver_config */
     enum access_mode access;      /* whether those who ask here, or of whom it leads, are judged */
     struct denials *denials;    /* where those who were refused are noted; may be NULL */
     struct user_shares *shares;   /* of each user, when it leads; NULL: no limits */
@@ -185,6 +186,9 @@ void replica_level_settle(struct replica *r);
 
 /* Inputs. */
 void replica_tick(struct replica *r, struct replica_time time);
+/* Between ticks that are late: a leader sends its heartbeat if that is due. Other replicas do
+ * nothing, because a heartbeat may be waiting unread. */
+void replica_heartbeat(struct replica *r, struct replica_time time);
 /* False when the bytes are no frame: the driver closes that connection. */
 bool replica_receive(struct replica *r, struct replica_time time, struct replica_peer from,
                      struct bytes frame);
@@ -282,6 +286,7 @@ struct queries *replica_queries(struct replica *r);
 struct resolver *replica_resolver(struct replica *r);
 /* The slot whose state is being sent to a peer: it will ask for the log above. 0 = none. */
 uint64_t replica_sending(const struct replica *r);
+bool replica_installing(const struct replica *r); /* as in replica_status() */
 
 /* Every invariant that one replica can show; for tests and the simulator. */
 void replica_check(struct replica *r);

@@ -79,6 +79,16 @@ static bool is_pulled(const struct snapshots *s)
     return false;
 }
 
+void snapshots_renew(struct snapshots *s, uint64_t now_ms)
+{
+    for (uint32_t i = 0; i < NODES_MAX; i++) {
+        const struct snapshot_pull *p = &s->pulls[i];
+
+        if (p->asked_ms != 0 && now_ms - p->pulled_ms < SNAPSHOT_IDLE_MS) return;
+    }
+    snapshots_close(s);
+}
+
 /* A state is open that helps whoever lacks slots from `slot_first` on. */
 static bool open_for(struct snapshots *s, uint64_t slot_first)
 {
@@ -105,6 +115,7 @@ static void offer_to(struct snapshots *s, uint64_t now_ms, uint32_t node)
         p->number = p->limit = 0;
         p->sum = sum_first(s->slot_open);
         p->ended = false;
+        p->pulled_ms = now_ms;
     }
     p->asked_ms = now_ms;
     send_offer(s, node);
@@ -133,6 +144,7 @@ void snapshots_asked(struct snapshots *s, uint64_t now_ms, uint32_t from,
 {
     struct snapshot_pull *p = &s->pulls[from - 1];
 
+    if (f->slot == 0) snapshots_renew(s, now_ms);
     if (s->slot_open == 0 || f->slot != s->slot_open) {
         snapshots_offer(s, now_ms, from, 1);
         if (s->slot_open == 0 || f->slot != s->slot_open) return;
@@ -143,7 +155,7 @@ void snapshots_asked(struct snapshots *s, uint64_t now_ms, uint32_t from,
         buf_set(&p->cursor, f->cursor);
         p->ended = false;
     }
-    p->asked_ms = now_ms;
+    p->asked_ms = p->pulled_ms = now_ms;
     p->limit = f->limit < f->number + SNAPSHOT_WINDOW ? f->limit
                                                       : f->number + SNAPSHOT_WINDOW; /* T2 */
 }
@@ -185,6 +197,7 @@ static bool is_ready(const struct snapshots *s, const struct snapshot_pull *p)
 static void send_some(struct snapshots *s, uint64_t now_ms)
 {
     s->waits = false;
+    if (s->slot_open == 0) return;
     for (uint32_t i = 0; i < NODES_MAX; i++) {
         struct snapshot_pull *p = &s->pulls[s->next];
         uint32_t node = s->next + 1;
@@ -451,7 +464,7 @@ void snapshots_turn(struct snapshots *s, uint64_t now_ms, uint64_t chosen, nodes
 
 bool snapshots_again(const struct snapshots *s)
 {
-    if (s->waits) return false;
+    if (s->waits || s->slot_open == 0) return false;
     for (uint32_t i = 0; i < NODES_MAX; i++) {
         if (wants_chunk(s, i + 1)) return true;
     }

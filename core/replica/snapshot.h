@@ -43,6 +43,7 @@ enum {
     SNAPSHOT_SILENT_MS = 2000,    /* nothing came: ask others too */
     SNAPSHOT_GIVE_UP_MS = 10000,  /* nothing came: begin again when somebody offers */
     SNAPSHOT_HOLD_MS = 10000,
+    SNAPSHOT_IDLE_MS = 4000,      /* longer than a transfer's pauses, shorter than a retry's */
     SNAPSHOT_BAR_MS = 30000,      /* a sender of damaged chunks is not asked for so long */
     SNAPSHOT_DAMAGES_MAX = 3,     /* in one place, before the sender is held to be damaged */
     SNAPSHOT_RETRY_MS = 5000,     /* the own disk failed: begin again after this */
@@ -88,6 +89,7 @@ enum snapshot_phase {
 
 struct snapshot_pull { /* one receiver, at the sender */
     uint64_t asked_ms; /* 0: it does not pull */
+    uint64_t pulled_ms; /* of the first offer or the last ask for chunks */
     uint64_t number;   /* of the last chunk sent */
     uint64_t sent_ms;  /* of that chunk */
     uint64_t limit;    /* the last that it has room for */
@@ -139,6 +141,9 @@ void snapshots_offer(struct snapshots *s, uint64_t now_ms, uint32_t node,
                      uint64_t slot_first);
 void snapshots_asked(struct snapshots *s, uint64_t now_ms, uint32_t from,
                      const struct frame *f);
+/* Before an offer to a server that may have no space for the open state: if no server is
+ * pulling that state, closes it, so that the offer names the present one. */
+void snapshots_renew(struct snapshots *s, uint64_t now_ms);
 /* Lets go of what is open: nobody can go on from here. */
 void snapshots_close(struct snapshots *s);
 /* The slot whose state is being sent: the log above it will be asked for; 0 = none. */

@@ -1,4 +1,5 @@
 /* The envelopes: what stands before and around the values of a message. */
+#include "core/rpc/packer.h"
 #include "core/rpc/rpc.h"
 
 enum { TYPE_REQUEST = 0, TYPE_RESPONSE = 1, TYPE_NOTIFICATION = 2 };
@@ -14,10 +15,12 @@ void rpc_request_begin(struct buf *b, uint32_t msgid, enum method method)
 
 void rpc_response_begin(struct buf *b, uint32_t msgid)
 {
-    pack_array(b, 4);
-    pack_uint(b, TYPE_RESPONSE);
-    pack_uint(b, msgid);
-    pack_nil(b);
+    uint8_t *at = cursor_begin(b, 2, 2);
+
+    *at++ = 0x94; /* an array of 4 */
+    at = packer_uint(packer_uint(at, TYPE_RESPONSE), msgid);
+    *at++ = 0xc0; /* nil: no error */
+    cursor_end(b, at);
 }
 
 uint64_t rpc_retry_ms(uint32_t msgid)

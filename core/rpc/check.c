@@ -39,7 +39,7 @@ static bool guards_fit(const msgpack_object *o)
         const msgpack_object *guard = &o->via.array.ptr[i];
 
         if (guard->type != MSGPACK_OBJECT_ARRAY || guard->via.array.size != 2) return false;
-        if (!rpc_is_text(&guard->via.array.ptr[0])) return false;
+        if (!is_text(&guard->via.array.ptr[0])) return false;
         if (guard->via.array.ptr[1].type != MSGPACK_OBJECT_POSITIVE_INTEGER) return false;
     }
     return true;
@@ -52,7 +52,7 @@ static bool ops_fit(const msgpack_object *o)
         const msgpack_object *op = &o->via.array.ptr[i];
 
         if (op->type != MSGPACK_OBJECT_ARRAY || op->via.array.size == 0) return false;
-        if (!rpc_is_text(&op->via.array.ptr[0])) return false;
+        if (!is_text(&op->via.array.ptr[0])) return false;
     }
     return true;
 }
@@ -66,7 +66,7 @@ static bool watches_fit(const msgpack_object *o)
         if (o->via.array.ptr[i].type != MSGPACK_OBJECT_ARRAY) return false;
         if (watch->size < 2 || watch->size > 3) return false;
         if (watch->ptr[0].type != MSGPACK_OBJECT_POSITIVE_INTEGER) return false;
-        if (!rpc_is_text(&watch->ptr[1])) return false;
+        if (!is_text(&watch->ptr[1])) return false;
         if (watch->size == 3 && watch->ptr[2].type != MSGPACK_OBJECT_MAP) return false;
     }
     return true;
@@ -94,21 +94,20 @@ static bool integer_take(const msgpack_object *o, struct rpc_value *v)
 /* Takes a value of the wanted type; false: it is of another type. */
 static bool value_take(char type, const msgpack_object *o, struct rpc_value *v)
 {
-    const bool is_nil = o->type == MSGPACK_OBJECT_NIL;
-
     v->given = true;
-    v->bytes = rpc_bytes(o);
+    v->bytes = text_of(o);
     v->any = o;
     switch (type) {
     case 'p':
     case 's':
     case 'x':
-        return rpc_is_text(o);
+        return is_text(o);
     case 'd':
-        return rpc_is_text(o) || is_nil;
+        return is_text(o) || o->type == MSGPACK_OBJECT_NIL;
     case 'u':
-        v->number = rpc_uint(o, 0);
-        return o->type == MSGPACK_OBJECT_POSITIVE_INTEGER;
+        if (o->type != MSGPACK_OBJECT_POSITIVE_INTEGER) return false;
+        v->number = o->via.u64;
+        return true;
     case 'i':
         return integer_take(o, v);
     case 'b':
@@ -161,7 +160,7 @@ void rpc_settle_integers(struct rpc_message *m)
 static int option_check(const struct spec *spec, const msgpack_object_kv *option,
                         struct rpc_values *values)
 {
-    const struct bytes name = rpc_bytes(&option->key);
+    const struct bytes name = text_of(&option->key);
     unsigned i = spec->arguments_count;
 
     while (i < spec->count && !bytes_equal(spec->at[i].name, name)) i++;

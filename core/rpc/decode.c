@@ -1,5 +1,6 @@
 #include "core/base/check.h"
 #include "core/rpc/rpc.h"
+#include "core/rpc/small.h"
 #include "core/rpc/spec.h"
 
 static bool is_uint(const msgpack_object *o, uint64_t max)
@@ -7,14 +8,9 @@ static bool is_uint(const msgpack_object *o, uint64_t max)
     return o->type == MSGPACK_OBJECT_POSITIVE_INTEGER && o->via.u64 <= max;
 }
 
-static bool is_str(const msgpack_object *o)
-{
-    return o->type == MSGPACK_OBJECT_STR;
-}
-
 bool rpc_is_text(const msgpack_object *o)
 {
-    return is_str(o) || o->type == MSGPACK_OBJECT_BIN;
+    return is_text(o);
 }
 
 /* Some libraries send nil where there are no params. */
@@ -54,6 +50,21 @@ static int notification_decode(const msgpack_object *part, struct rpc_message *m
                : ERR_BAD_MESSAGE;
 }
 
+int rpc_message_of(const msgpack_object *root, struct rpc_message *m)
+{
+    *m = (struct rpc_message){ 0 };
+    if (root->type != MSGPACK_OBJECT_ARRAY) return ERR_BAD_MESSAGE;
+
+    const msgpack_object *part = root->via.array.ptr;
+    const uint32_t count = root->via.array.size;
+
+    if (count < 3 || !is_uint(&part[0], 2)) return ERR_BAD_MESSAGE;
+    m->type = (unsigned) part[0].via.u64;
+    if (count != (m->type == 2 ? 3 : 4)) return ERR_BAD_MESSAGE;
+    if (m->type == 0) return request_decode(part, m);
+    return m->type == 1 ? response_decode(part, m) : notification_decode(part, m);
+}
+
 int rpc_decode(struct bytes bytes, msgpack_zone *zone, struct rpc_message *m)
 {
     msgpack_object root;
@@ -65,25 +76,18 @@ int rpc_decode(struct bytes bytes, msgpack_zone *zone, struct rpc_message *m)
         return ERR_BAD_MESSAGE;
     }
     CHECK(end == bytes.len); /* the scan found this end */
-    if (root.type != MSGPACK_OBJECT_ARRAY) return ERR_BAD_MESSAGE;
-
-    const msgpack_object *part = root.via.array.ptr;
-    const uint32_t count = root.via.array.size;
-
-    if (count < 3 || !is_uint(&part[0], 2)) return ERR_BAD_MESSAGE;
-    m->type = (unsigned) part[0].via.u64;
-    if (count != (m->type == 2 ? 3 : 4)) return ERR_BAD_MESSAGE;
-    if (m->type == 0) return request_decode(part, m);
-    return m->type == 1 ? response_decode(part, m) : notification_decode(part, m);
+    return rpc_message_of(&root, m);
 }
 
 const msgpack_object *rpc_member(const msgpack_object *map, const char *name)
 {
     if (map == NULL || map->type != MSGPACK_OBJECT_MAP) return NULL;
+    const struct bytes wanted = bytes_str(name);
+
     for (uint32_t i = 0; i < map->via.map.size; i++) {
         const msgpack_object_kv *member = &map->via.map.ptr[i];
 
-        if (rpc_is_text(&member->key) && bytes_equal(rpc_bytes(&member->key), bytes_str(name))) {
+        if (rpc_is_text(&member->key) && bytes_equal(rpc_bytes(&member->key), wanted)) {
             return &member->val;
         }
     }
@@ -109,8 +113,5 @@ bool rpc_is_true(const msgpack_object *o)
 
 struct bytes rpc_bytes(const msgpack_object *o)
 {
-    if (o == NULL) return (struct bytes){ 0 };
-    if (is_str(o)) return bytes_of(o->via.str.ptr, o->via.str.size);
-    if (o->type == MSGPACK_OBJECT_BIN) return bytes_of(o->via.bin.ptr, o->via.bin.size);
-    return (struct bytes){ 0 };
+    return o == NULL ? (struct bytes){ 0 } : text_of(o);
 }

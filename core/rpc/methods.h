@@ -52,6 +52,7 @@ enum { STAT_FIELDS_COUNT = 13 };
     F("grant_watch",                                                                       \
       "The method `grant.watch` reports when a session's ephemeral nodes are deleted.")    \
     F("mirror_lease", "The method `mirror.lease` grants leases for linearizable mirrors.") \
+    F("auxiliary", "The method `session.attach` has the option `auxiliary`.")              \
     F("session_ended", "The server sends the notification `session_ended` when a session ends.")
 
 /* What a method takes where `access = closed`: F(word, meaning). */
@@ -118,11 +119,16 @@ enum method_needs {
       "client renews it within `timeout_ms` milliseconds (default: 10000).\n\n" \
       "Keep the `id` and the `secret` from the result. You need both to call " \
       "`session.attach` after a reconnect.") \
-    M(SESSION_ATTACH, "session.attach", NAME, V(id, u) V(secret, x), , \
+    M(SESSION_ATTACH, "session.attach", NAME, V(id, u) V(secret, x), V(auxiliary, b), \
       "{timeout_ms, last, zxid}", \
       "Attaches an existing session to this connection and renews the session. In the result, " \
       "`last` is the highest sequence number (`seq`) that the leader has processed for the " \
-      "session.") \
+      "session.\n\n" \
+      "With `auxiliary`, the session stays on its main connection. This connection can " \
+      "call `session.renew` and `grant.watch`, and receives `session_ended` and " \
+      "`ephemeral_deleted`, so that these messages do not wait behind large ones. Its " \
+      "writes in the session fail with `not_attached`. A session has at most one auxiliary " \
+      "connection on each server; an earlier one receives `moved`.") \
     M(SESSION_RENEW, "session.renew", NAME, V(id, u), , \
       "{timeout_ms, zxid}", \
       "Renews a session that is attached to this connection. The session then remains valid " \
@@ -399,8 +405,15 @@ enum method_needs {
       "| `has_migrations` | True if a recipe may be in the middle of migrating its data. |\n" \
       "| `backup_time_ms` | The time of the latest scheduled backup, or 0 if there is none. " \
       "|\n" \
+      "| `backup_period_s` | The time between scheduled backups, or 0 if it is unknown. |\n" \
+      "| `backup_failures` | The number of scheduled backups that have failed since the " \
+      "latest successful one. |\n" \
       "| `archive_error` | The error that prevents this server from writing its log archive, " \
       "if any. |\n" \
+      "| `background_skipped` | The number of expiries and cleanups that the leader has " \
+      "skipped and will retry. |\n" \
+      "| `background_suspended` | True if the server was started with " \
+      "`suspend-background-work`. |\n" \
       "| `archive_gap` | True if the log archive is missing some of the changes made since " \
       "the latest scheduled backup. |\n" \
       "| `archive_delay_ms` | The age of the oldest change that has not been archived yet. |") \
@@ -650,7 +663,7 @@ enum method_needs {
       "set the option `after` to the last key in the previous chunk.\n\n" \
       "The request fails with `busy` while another backup or a snapshot transfer is running. " \
       "If the request fails with `stale`, start the backup again from the beginning. The " \
-      "encoding of the fields `head` and `cells` is described in docs/internals/formats.md.")
+      "encoding of the fields `head` and `cells` is described in core/FORMATS.md.")
 /* clang-format on */
 
 enum method {

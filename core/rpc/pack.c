@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/utf8.h"
+#include "core/rpc/packer.h"
 #include "core/rpc/rpc.h"
 
 static inline int append(void *buffer, const char *bytes, size_t len)
@@ -16,23 +17,22 @@ static inline int append(void *buffer, const char *bytes, size_t len)
 
 void pack_nil(struct buf *b)
 {
-    msgpack_pack_nil(PACKER(b));
+    buf_put_u8(b, 0xc0);
 }
 
 void pack_bool(struct buf *b, bool v)
 {
-    if (v) msgpack_pack_true(PACKER(b));
-    else msgpack_pack_false(PACKER(b));
+    buf_put_u8(b, v ? 0xc3 : 0xc2);
 }
 
 void pack_uint(struct buf *b, uint64_t v)
 {
-    msgpack_pack_uint64(PACKER(b), v);
+    cursor_end(b, packer_uint(cursor_begin(b, 1, 0), v));
 }
 
 void pack_int(struct buf *b, int64_t v)
 {
-    msgpack_pack_int64(PACKER(b), v);
+    cursor_end(b, packer_int(cursor_begin(b, 1, 0), v));
 }
 
 void pack_array(struct buf *b, uint32_t count)

@@ -5,9 +5,9 @@
  *     notification [2, method, params]
  *     error = {code: int, name: str, message: str, details: nil or a map}
  *
- * Every decode is preceded by the bounded pre-scan: it bounds size, depth and element
+ * rpc_decode() is preceded by the bounded pre-scan: it bounds size, depth and element
  * counts before anything is allocated (msgpack-c allocates what a header announces).
- * Server and client both stand on this file. */
+ * small.h has a shortcut that allocates nothing. Server and client both use this file. */
 #ifndef CORE_RPC_RPC_H
 #define CORE_RPC_RPC_H
 

@@ -31,11 +31,13 @@ const struct spec *spec_of(enum method method)
     return &specs[method];
 }
 
+/* The compiler turns comparisons with literals into a few comparisons of numbers. */
 enum method spec_find(struct bytes name)
 {
-    for (enum method m = METHOD_NONE + 1; m < METHOD_COUNT; m++) {
-        if (bytes_equal(specs[m].name, name)) return m;
-    }
+#define M(id, literal, needs, arguments, options, result, text)                            \
+    if (bytes_equal(BYTES_LIT(literal), name)) return METHOD_##id;
+    METHODS(M)
+#undef M
     return METHOD_NONE;
 }
 

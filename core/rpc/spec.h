@@ -18,6 +18,19 @@ struct spec {
     struct spec_value at[RPC_VALUES_MAX];
 };
 
+/* rpc_is_text() and rpc_bytes(), for the loops of this module. */
+static inline bool is_text(const msgpack_object *o)
+{
+    return o->type == MSGPACK_OBJECT_STR || o->type == MSGPACK_OBJECT_BIN;
+}
+
+static inline struct bytes text_of(const msgpack_object *o)
+{
+    if (o->type == MSGPACK_OBJECT_STR) return bytes_of(o->via.str.ptr, o->via.str.size);
+    if (o->type == MSGPACK_OBJECT_BIN) return bytes_of(o->via.bin.ptr, o->via.bin.size);
+    return (struct bytes){ 0 };
+}
+
 const struct spec *spec_of(enum method method); /* not METHOD_NONE */
 enum method spec_find(struct bytes name);       /* METHOD_NONE: there is none */
 const char *spec_type_text(char type);          /* "a path (str)" */

@@ -11,18 +11,24 @@
 struct sasl {
     Gsasl *library;
     Gsasl_session *session;
-    const struct sasl_users *users; /* NULL on a client */
-    unsigned steps;                 /* on a server */
+    const struct sasl_users *users;     /* NULL on a client */
+    unsigned steps;                     /* on a server */
+    char user[SASL_USER_BYTES_MAX + 1]; /* if the token was rewritten; otherwise empty */
     enum sasl_status status;
     const char *error;
 };
 
 /* --- start and end --- */
 
+static const char *user_of(const struct sasl *s, Gsasl_session *session)
+{
+    return s->user[0] != '\0' ? s->user : gsasl_property_fast(session, GSASL_AUTHID);
+}
+
 static int on_property(Gsasl *library, Gsasl_session *session, Gsasl_property property)
 {
     const struct sasl *s = gsasl_callback_hook_get(library);
-    const char *user = gsasl_property_fast(session, GSASL_AUTHID);
+    const char *user = user_of(s, session);
 
     if (property != GSASL_PASSWORD || s->users == NULL || user == NULL) {
         return GSASL_NO_CALLBACK;
@@ -111,6 +117,55 @@ static bool is_well_formed(const char *at, bool needs_realm)
     return !needs_realm;
 }
 
+static void unescape_backslashes(char *text)
+{
+    for (char *to = text; (*to++ = *text) != '\0'; text++)
+        text += text[0] == '\\' && text[1] == '\\';
+}
+
+static bool is_latin1_pair(const char *at)
+{
+    return ((uint8_t) at[0] & 0xfe) == 0xc2 && ((uint8_t) at[1] & 0xc0) == 0x80;
+}
+
+/* Converts the first `len` bytes of `text` from UTF-8, if ISO 8859-1 has all their characters. */
+static void convert_to_latin1(char *text, size_t len)
+{
+    char *to = text, *const end = text + len;
+
+    for (const char *at = text; at < end; at++) {
+        if (is_latin1_pair(at)) at++;
+        else if ((uint8_t) *at >= 0x80) return;
+    }
+    for (const char *at = text; at < end; at++) {
+        if (!is_latin1_pair(at)) {
+            *to++ = *at;
+            continue;
+        }
+        *to++ = (char) ((at[0] & 0x03) << 6 | (at[1] & 0x3f));
+        at++;
+    }
+    memmove(to, end, strlen(end) + 1);
+}
+
+/* Java follows RFC 2831: it escapes backslashes, and hashes the user name in ISO 8859-1 if it can.
+ * GNU SASL and several clients use the name's bytes as they are sent. So only a response in Java's
+ * layout is rewritten, to contain the bytes that were hashed. */
+static void adapt_java_response(struct sasl *s, char *text)
+{
+    static const char start[] = "charset=utf-8,username=\"";
+
+    if (strncmp(text, start, strlen(start)) != 0) return;
+    char *name = text + strlen(start);
+
+    unescape_backslashes(name);
+    const size_t len = strcspn(name, "\"");
+
+    if (len >= sizeof s->user) return;
+    memcpy(s->user, name, len);
+    convert_to_latin1(name, len);
+}
+
 /* gsasl_strerror() is not used, because it binds a process-wide message catalog. */
 static const char *error_of(const struct sasl *s, int code)
 {
@@ -140,10 +195,10 @@ enum sasl_status sasl_step(struct sasl *s, struct bytes in, struct buf *out)
     text[in.len] = '\0';
     const bool is_response = s->users != NULL && s->steps++ > 0;
 
-    if (strlen(text) != in.len || !is_well_formed(text, is_response)) {
-        return fail(s, MALFORMED);
-    }
-    const int code = gsasl_step(s->session, text, in.len, &token, &len);
+    if (strlen(text) != in.len) return fail(s, MALFORMED);
+    if (is_response) adapt_java_response(s, text);
+    if (!is_well_formed(text, is_response)) return fail(s, MALFORMED);
+    const int code = gsasl_step(s->session, text, strlen(text), &token, &len);
 
     if (code != GSASL_OK && code != GSASL_NEEDS_MORE) return fail(s, error_of(s, code));
     buf_put(out, token, len);
@@ -153,7 +208,7 @@ enum sasl_status sasl_step(struct sasl *s, struct bytes in, struct buf *out)
 
 const char *sasl_user(const struct sasl *s)
 {
-    return s->status == SASL_DONE ? gsasl_property_fast(s->session, GSASL_AUTHID) : NULL;
+    return s->status == SASL_DONE ? user_of(s, s->session) : NULL;
 }
 
 const char *sasl_error(const struct sasl *s)

@@ -11,13 +11,17 @@
 
 enum {
     LOOK_MS = 1000,
-    AGAIN_MS = 10,          /* while there is more than one look takes */
-    LOOK_BYTES = 256 << 10, /* read from the log at once */
+    AGAIN_MS = 10,          /* the delay between log reads while there is a backlog */
+    LOOK_BYTES = 256 << 10, /* the number of bytes to read from the log at once */
     LOOK_SLOTS = 512,
     FILE_BYTES = 16 << 20,
-    LEADER_MS = 55000, /* so that at most a minute is lost */
-    OTHERS_MS = 70000, /* the other servers then find what the leader wrote */
-    CHECK_MS = 60000,  /* between tests of the directory while nothing is written */
+    /* The leader writes a file after this time, so that at most a minute of changes is lost. */
+    LEADER_MS = 55000,
+    /* Followers wait longer, so that they find the leader's file and need not write their
+     * own. */
+    OTHERS_MS = 70000,
+    /* How often an idle archiver checks that the directory is writable. */
+    CHECK_MS = 60000,
     RETRY_MS = 5000,
 };
 
@@ -45,8 +49,8 @@ static void file_end(struct archive_file *f)
     f->ended = true;
 }
 
-/* Another server may have archived these slots, so only a survey shows whether this
- * leaves a gap. */
+/* Skips the slots that the log no longer has. Another server may have archived them, so only a
+ * scan of the directory shows whether the archive has a gap. */
 static void skip_lost_slots(struct archive *a, struct archive_file *f, uint64_t applied)
 {
     const uint64_t first = driver_stats(a->driver).log_slot_first;
@@ -110,7 +114,8 @@ static void report_error(const struct archive *a, int error)
     counters.archive_error = error;
 }
 
-/* Slots that the last scheduled backup contains are not needed to restore the present. */
+/* Reports a gap only if it is after the last scheduled backup. Earlier slots are not needed to
+ * restore the current state. */
 static void report_gap(const struct archive *a)
 {
     const bool has_any = a->found.first != 0;
@@ -128,9 +133,10 @@ static void report_gap(const struct archive *a)
 
 /* --- the thread --- */
 
-/* If another server has written the file's first slots, the loop reads the remaining ones
- * again later, if the log still has them. The probe reveals an unwritable directory on a server that never has to
- * write. */
+/* Writes the job's file, on the worker thread. First checks that the directory is writable,
+ * even if there is no file to write. Skips the file if another server has already archived its
+ * first slots and the log still has the rest. The event loop then rereads the rest into a new
+ * file. */
 static void on_work(uv_work_t *work)
 {
     struct archive *a = work->data;
@@ -159,9 +165,10 @@ static uint64_t log_first(const struct archive *a)
     return first != 0 ? first : driver_status(a->driver).applied + 1;
 }
 
-/* A starting server continues at the first slot of its log that the directory lacks, which
- * also fills gaps that other servers left. An empty directory gets the whole log: it may be
- * empty because of a crash or pruning, and a backup may need any of those slots. */
+/* Uses the directory scan to choose the next slot to archive. After startup, that is the first
+ * log slot missing from the directory, which also fills gaps left by other servers. If the
+ * directory is empty, archiving starts at the beginning of the log, because a backup may need
+ * any of those slots. */
 static void take_survey(struct archive *a)
 {
     a->found = a->job.survey;
@@ -245,8 +252,8 @@ void archive_start(struct archive *a, uv_loop_t *loop, const struct config *conf
 
 /* --- shutdown --- */
 
-/* There is no later chance to add slots, so the file is written unless the directory has
- * every one of them. */
+/* Writes the file unless the directory already has all of its slots. A partial overlap is
+ * accepted, because at shutdown there is no later chance to reread the remaining slots. */
 static int write_unless_archived(struct archive *a, struct archive_file *f)
 {
     const uint64_t founding = driver_founding(a->driver);
@@ -257,7 +264,8 @@ static int write_unless_archived(struct archive *a, struct archive_file *f)
     return a->found.missing > f->last ? 0 : file_write(a->config->archive, founding, f);
 }
 
-/* The thread may still be writing `a->file`, so later slots go into separate files. */
+/* Writes all remaining slots at shutdown. Puts new slots into separate files, because the
+ * worker thread may still be writing `a->file`. */
 static int write_rest(struct archive *a)
 {
     const uint64_t applied = driver_status(a->driver).applied;

@@ -16,33 +16,36 @@
 #include <uv.h>
 
 #include "core/backup/slots.h"
-#include "core/server/archived.h"
+#include "core/archive/directory.h"
 #include "core/server/setup/config.h"
 #include "core/server/loop/driver.h"
 
 struct archive_file {
-    uint64_t first, last; /* its slots; 0: it is empty */
-    bool ended;           /* `bytes` is complete and must be written */
+    /* The first and last slots in the file, or 0 if the file is empty. */
+    uint64_t first, last;
+    bool ended; /* `bytes` is complete and must be written */
     struct records_out out;
     struct buf bytes;
 };
 
 struct archive {
     const struct config *config; /* borrowed */
-    struct driver *driver;       /* borrowed; NULL: there is no archive */
+    struct driver *driver;       /* borrowed; NULL if archiving is off */
     uv_timer_t timer;
-    uint64_t next; /* the slot that is read next; 0: not known yet */
+    uint64_t next; /* the next slot to read, or 0 if it is not known yet */
     struct archive_file file;
-    uint64_t begun_ms;            /* when `file` got its first slot */
-    uint64_t checked_ms;          /* when the thread last finished; 0: never */
-    struct archived_survey found; /* by the thread's last successful run */
+    uint64_t begun_ms;   /* when `file` got its first slot */
+    uint64_t checked_ms; /* when the worker thread last finished a job, or 0 if never */
+    /* The result of the thread's last successful directory scan. */
+    struct archived_survey found;
 
     uv_work_t work;
     bool busy;
-    struct {                             /* belongs to the thread while `busy` */
-        uint64_t founding, from;         /* what to survey */
-        uint64_t log_first;              /* earlier slots cannot be read again */
-        const struct archive_file *file; /* to write; it stays unchanged. NULL: none */
+    struct {                     /* only the worker thread uses this while `busy` is true */
+        uint64_t founding, from; /* the arguments of archived_survey() */
+        uint64_t log_first;      /* the log's first slot; earlier slots cannot be reread */
+        /* The file to write, or NULL. It does not change during the job. */
+        const struct archive_file *file;
         struct archived_survey survey;
         int error;
     } job;

@@ -12,10 +12,11 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
+#include "core/base/errors.h"
 #include "core/base/escape.h"
 #include "core/sasl/users.h"
 #include "core/server/net/keyring.h"
-#include "core/server/setup/identity.h"
+#include "core/server/setup/datadir.h"
 
 #define FLAG           "--check-config"
 #define CONFIG_DEFAULT "/etc/tidelock/tidelockd.conf"
@@ -26,6 +27,7 @@ enum severity { WARNING, ERROR };
 struct check {
     struct config config;
     unsigned count[2]; /* by severity */
+    bool has_joined;   /* the data is here, so this is the server's own machine */
     char user[64];     /* whose permissions apply; "": those of the caller */
 };
 
@@ -91,23 +93,53 @@ static void check_directory(struct check *k, enum severity severity, const char 
     else report(k, severity, "%s: cannot write to %s: %s", key, path, strerror(errno));
 }
 
+/* A server that root has run by hand and killed leaves files that only root can use. */
+static void check_data_files(struct check *k)
+{
+    static const char *const names[] = { "lock", "log", "state", "state/CURRENT" };
+    char path[CONFIG_PATH_MAX + 16];
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        snprintf(path, sizeof path, "%s/%s", k->config.data, names[i]);
+        if (faccessat(AT_FDCWD, path, R_OK | W_OK, AT_EACCESS) == 0 || errno == ENOENT)
+            continue;
+        report(k, ERROR, "data: cannot use %s: %s; run `chown -R --reference=%s %s`", path,
+               strerror(errno), k->config.data, k->config.data);
+        return;
+    }
+}
+
 /* With `rejoin`, the server moves the old data aside, whatever it is. */
 static void check_identity(struct check *k)
 {
     struct config *c = &k->config;
-    struct identity identity;
     char why[CONFIG_WHY_MAX] = "";
 
     if (c->data[0] == '\0' || c->rejoin || !is_writable_directory(c->data)) return;
-    const int found = identity_open(&identity, c->data, c, why);
+    check_data_files(k);
+    const int code = datadir_check(c, &k->has_joined, why);
 
-    if (found < 0) {
-        report(k, ERROR, "%s", why);
-    } else if (found > 0 && identity.removed) {
+    if (code == ERR_NO_MEMBER) {
         report(k, ERROR,
                "data: %s belongs to a server that was removed from the cluster: to add the "
                "server again, set `join = HOST:PORT` and `rejoin = yes`",
                c->data);
+    } else if (code != 0) {
+        report(k, ERROR, "%s", why);
+    }
+}
+
+/* A member that has joined may have moved to an address that `members` still gives another. */
+static void check_intent(struct check *k)
+{
+    char why[CONFIG_WHY_MAX];
+
+    if (config_has_wrong_id(&k->config, why))
+        report(k, k->has_joined ? WARNING : ERROR, "%s", why);
+    if (k->config.force_new_cluster) {
+        report(k, WARNING,
+               "force-new-cluster disables the checks that prevent a second "
+               "cluster: remove it after one start");
     }
 }
 
@@ -121,19 +153,20 @@ struct listen_address {
 /* Binding port 0 does not disturb a running server. */
 static void check_host(struct check *k, uv_loop_t *loop, struct listen_address l)
 {
+    const enum severity severity = k->has_joined ? ERROR : WARNING;
     struct address any_port = *l.address;
     struct sockaddr_storage name = { 0 };
 
     any_port.port = 0;
     if (address_resolve(loop, &any_port, &name) != 0) {
-        report(k, WARNING, "%s: cannot resolve %s on this machine", l.key, any_port.host);
+        report(k, severity, "%s: cannot resolve %s on this machine", l.key, any_port.host);
         return;
     }
     const int fd = socket(name.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
     if (fd < 0 || bind(fd, (const struct sockaddr *) &name, sizeof name) != 0) {
-        report(k, WARNING, "%s: this machine cannot listen on %s: %s", l.key, any_port.host,
-               strerror(errno));
+        report(k, severity, "%s: this machine cannot listen on %s: %s", l.key,
+               any_port.host, strerror(errno));
     }
     if (fd >= 0) close(fd);
 }
@@ -273,6 +306,7 @@ static void check_all(struct check *k)
 {
     check_directory(k, ERROR, "data", k->config.data);
     check_identity(k);
+    check_intent(k);
     check_directory(k, WARNING, "archive", k->config.archive);
     /* The service manager may create a socket's directory at the start. */
     check_parent(k, WARNING, "client", k->config.client_path);

@@ -15,7 +15,6 @@
 #include "core/base/log.h"
 #include "core/base/os_file.h"
 #include "core/base/os_time.h"
-#include "core/base/escape.h"
 #include "core/server/net/clock.h"
 
 enum {
@@ -89,8 +88,7 @@ static void file_load(void)
 
 /* --- the report --- */
 
-/* A double quote would end the value in the log line. */
-static struct escaped_text quotable(struct bytes text)
+struct escaped_text quotable(struct bytes text)
 {
     struct escaped_text v = escape_text(text);
 
@@ -98,30 +96,42 @@ static struct escaped_text quotable(struct bytes text)
     return v;
 }
 
-/* Arguments and data may be secret, so only the names appear. */
-static void log_work(const struct guarded_work *w, uint64_t fingerprint)
+void work_describe(const struct guarded_work *w, char *text, size_t size)
 {
-    log_line(LOG_ERROR, "server",
-             "msg=\"crashed while executing a request\" text=\"this is a bug in Tidelock. "
-             "Identical requests are now rejected for 10 minutes (quarantined)\" signal=%s "
+    snprintf(text, size,
              "stage=%s operation=\"%s%s%s\" path=\"%s\" session=%" PRIu64 " seq=%" PRIu64
              " key=%" PRIu64 " bytes=%zu fingerprint=%016" PRIx64,
-             sigabbrev_np(reporter.signal), w->stage, quotable(w->recipe).text,
-             w->recipe.len > 0 ? "." : "", quotable(w->operation).text,
-             quotable(w->path).text, w->session, w->seq, w->by, w->content.len,
-             fingerprint);
+             w->stage, quotable(w->recipe).text, w->recipe.len > 0 ? "." : "",
+             quotable(w->operation).text, quotable(w->path).text, w->session, w->seq, w->by,
+             w->content.len, work_fingerprint(w));
+}
+
+static void log_work(const struct guarded_work *w)
+{
+    char text[WORK_TEXT_MAX];
+
+    work_describe(w, text, sizeof text);
+    log_line(
+        LOG_ERROR, "server",
+        "msg=\"crashed while executing a request\" text=\"this is a bug in Tidelock. "
+        "Identical requests are now rejected for 10 minutes (quarantined)\" signal=%s %s",
+        sigabbrev_np(reporter.signal), text);
     log_finish();
+}
+
+void crash_report_quarantine(uint64_t fingerprint)
+{
+    file_append(fingerprint);
+    driver_quarantine_add(reporter.driver, fingerprint, QUARANTINE_MS);
 }
 
 static void *report_when_crashed(void *unused)
 {
     while (sem_wait(&reporter.crashed) != 0) CHECK(errno == EINTR);
-    const struct guarded_work *w = driver_quarantine(reporter.driver)->current;
-    const uint64_t fingerprint = work_fingerprint(w);
+    const struct guarded_work *w = quarantine_suspect(driver_quarantine(reporter.driver));
 
-    file_append(fingerprint);
-    driver_quarantine_add(reporter.driver, fingerprint, QUARANTINE_MS);
-    log_work(w, fingerprint);
+    crash_report_quarantine(work_fingerprint(w));
+    log_work(w);
     usleep(HEAD_START_US);
     sem_post(&reporter.reported);
     return unused;
@@ -132,9 +142,7 @@ static bool is_in_request(void)
     if (!pthread_equal(pthread_self(), reporter.loop_thread) || reporter.driver == NULL) {
         return false;
     }
-    const struct quarantine *q = driver_quarantine(reporter.driver);
-
-    return q != NULL && q->current != NULL;
+    return quarantine_suspect(driver_quarantine(reporter.driver)) != NULL;
 }
 
 static void on_fatal_signal(int number, siginfo_t *info, void *context)

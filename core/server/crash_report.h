@@ -17,10 +17,20 @@
 #ifndef CORE_SERVER_CRASH_REPORT_H
 #define CORE_SERVER_CRASH_REPORT_H
 
+#include "core/base/escape.h"
+#include "core/machine/quarantine.h"
 #include "core/server/loop/driver.h"
+
+enum { WORK_TEXT_MAX = 3 * sizeof(struct escaped_text) + 256 };
 
 /* On the event loop's thread. Also loads the entries of earlier crashes. */
 void crash_report_start(struct driver *driver, const char *directory);
+/* Steps 1 and 2, for work that has not crashed. On the event loop's thread. */
+void crash_report_quarantine(uint64_t fingerprint);
+/* The fields of a log line that identify the work. They have no arguments and no data. */
+void work_describe(const struct guarded_work *w, char *text, size_t size);
+/* Without a double quote, which would end the value in a log line. */
+struct escaped_text quotable(struct bytes text);
 /* Before the driver is closed. */
 void crash_report_stop(void);
 

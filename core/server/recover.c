@@ -9,11 +9,13 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/os_file.h"
 #include "core/log/log.h"
 #include "core/machine/machine.h"
 #include "core/replica/refound.h"
 #include "core/server/setup/datadir.h"
 #include "core/server/setup/datadir_copy.h"
+#include "core/server/setup/markers.h"
 #include "core/server/loop/store.h"
 #include "core/server/net/clock.h"
 #include "core/session/session.h"
@@ -29,6 +31,8 @@ struct recovery {
     struct log_recovered found; /* by the log */
     struct machine machine;
     struct roster roster; /* the old one, then the new one */
+    struct buf former;    /* the other members of the old roster: MARKER_UNCONFIRMED */
+    bool resumes;         /* an interrupted attempt has already written the new state */
     uint64_t adopted;     /* slots that it had voted for only */
     char *why;
     size_t why_size;
@@ -88,12 +92,26 @@ static bool log_is_there(const struct recovery *r)
     return access(r->dir.log, F_OK) == 0;
 }
 
-/* Without a log, which an earlier try has set aside, the state has it all. */
+/* The state's roster is then the one that identity_keep() was called for. */
+static bool has_new_state(struct recovery *r)
+{
+    const struct identity *i = &r->dir.identity;
+    struct roster roster;
+    char name[40];
+
+    if (!i->recovering || machine_roster(&r->machine, &roster) != 0) return false;
+    snprintf(name, sizeof name, "identity.before-%u", (unsigned) roster.number);
+    return roster.number > i->number && marker_exists(r->dir.path, name);
+}
+
+/* After an interrupted attempt, the state may have it all. The log is then gone, or is the new
+ * one, which does not match the identity yet. */
 static int open_log(struct recovery *r)
 {
     const struct log_config config = log_config_of(r);
 
-    if (!log_is_there(r)) return 0;
+    r->resumes = has_new_state(r);
+    if (r->resumes || !log_is_there(r)) return 0;
     return log_open(&config, &r->log, &r->found, r->why, r->why_size);
 }
 
@@ -149,6 +167,22 @@ static void become(const struct recover_ask *ask, struct config *c)
     c->members_count = 1;
 }
 
+/* A server with an address that the old cluster did not use may be a test of a backup, which
+ * must work while that cluster runs. */
+static void list_former(struct recovery *r, const struct roster *old, const char *own)
+{
+    bool was_member = false;
+
+    for (uint32_t i = 0; i < old->count; i++) {
+        const struct member *m = &old->at[i];
+
+        if (m->peer[0] == '\0') continue;
+        if (strcmp(m->peer, own) == 0) was_member = true;
+        else buf_printf(&r->former, "%u=%s\n", (unsigned) m->id, m->peer);
+    }
+    if (!was_member) buf_clear(&r->former);
+}
+
 static int make_roster(struct recovery *r)
 {
     struct member self = { .kind = MEMBER_VOTER, .incarnation = r->dir.identity.incarnation };
@@ -167,7 +201,9 @@ static int make_roster(struct recovery *r)
     become(r->ask, &next);
     self.id = next.id;
     if (!config_was_alone(&next)) address_format(&next.members[next.id - 1], self.peer);
-    r->roster = (struct roster){ .number = old.number + RECOVER_NUMBER_LEAP, .count = 1 };
+    list_former(r, &old, self.peer);
+    r->roster = (struct roster){ .number = old.number + (r->resumes ? 0 : RECOVER_NUMBER_LEAP),
+                                 .count = 1 };
     r->roster.at[0] = self;
     return 0;
 }
@@ -230,6 +266,10 @@ static int put_log_away(struct recovery *r)
 
     if (!log_is_there(r)) return 0;
     snprintf(away, sizeof away, "%s.before-%u", r->dir.log, (unsigned)r->roster.number);
+    if (r->resumes && access(away, F_OK) == 0) { /* this is the new log, perhaps incomplete */
+        os_remove_tree(r->dir.log);
+        return 0;
+    }
     if (rename(r->dir.log, away) == 0) return 0;
     snprintf(r->why, r->why_size, "cannot rename the log directory %s: %s", r->dir.log,
              strerror(errno));
@@ -254,6 +294,26 @@ static int write_log(struct recovery *r, uint64_t round)
     return 0;
 }
 
+/* After a second recovery in a row, the roster no longer has the former members. */
+static int write_markers(struct recovery *r)
+{
+    const char *path = r->dir.path;
+    int code = 0;
+
+    if (r->former.len > 0 || !r->dir.identity.unconfirmed)
+        code = marker_write(path, MARKER_UNCONFIRMED, buf_bytes(&r->former), r->why);
+    if (code == 0 && !r->ask->restores)
+        code = marker_write(path, MARKER_MAJORITY_LOST, BYTES_LIT(""), r->why);
+    return code == 0 ? marker_remove(path, MARKER_OBSOLETE, r->why) : code;
+}
+
+static int finish_markers(struct recovery *r)
+{
+    int code = r->ask->forces ? marker_confirm(r->dir.path, r->why) : 0;
+
+    return code == 0 ? marker_remove(r->dir.path, MARKER_FILLING, r->why) : code;
+}
+
 /* The identity comes last: with it the directory may be started. */
 static int begin_anew(struct recovery *r)
 {
@@ -266,12 +326,13 @@ static int begin_anew(struct recovery *r)
         code = identity_keep(&r->dir.identity, r->roster.number, r->why);
     }
     if (code == 0) code = identity_recovering(&r->dir.identity, r->why);
+    if (code == 0) code = write_markers(r);
     if (code == 0) code = write_state(r);
     if (code == 0) code = put_log_away(r);
     become(r->ask, &r->config);
     if (code == 0) code = write_log(r, round + RECOVER_LEAP);
     if (code == 0) code = identity_refound(&r->dir.identity, r->roster.number, r->why);
-    return code;
+    return code == 0 ? finish_markers(r) : code;
 }
 
 /* --- the whole --- */
@@ -323,8 +384,8 @@ static void tell(const struct recovery *r, struct buf *say)
              "%s"
              "start this server. Then, on each other server, remove the settings `id`, "
              "`members` and `bootstrap` (or `found-or-join`), set `join` to this server's "
-             "client address, and start that server with an empty data "
-             "directory\n" RECOVER_JOIN_WARNING,
+             "client address, run `tidelockd set-aside`, and start that "
+             "server\n" RECOVER_ONE_MACHINE,
              (unsigned) r->config.id, stamp,
              r->adopted > 0 ? "writes that were still in progress on this server were "
                               "applied, although their clients may never have received a "
@@ -333,12 +394,13 @@ static void tell(const struct recovery *r, struct buf *say)
     buf_put_bytes_raw(say, bytes_str(text));
 }
 
-static int fill(const char *data, const char *from, char *why)
+static int fill(const struct recover_ask *ask, char *why)
 {
     struct stat s;
 
-    if (from != NULL) return datadir_copy(from, data, why);
-    return stat(data, &s) == 0 ? datadir_copy_expect_whole(data, why) : 0;
+    if (ask->from != NULL) return datadir_copy(ask->from, ask->data, why);
+    if (!ask->restores && datadir_expect_filled(ask->data, why) != 0) return ERR_DAMAGED;
+    return stat(ask->data, &s) == 0 ? datadir_copy_expect_whole(ask->data, why) : 0;
 }
 
 int recover_run(const struct recover_ask *ask, struct buf *say, char *why, size_t why_size)
@@ -349,7 +411,7 @@ int recover_run(const struct recover_ask *ask, struct buf *say, char *why, size_
     r->why = why;
     r->why_size = why_size;
     r->ask = ask;
-    int code = fill(ask->data, ask->from, why);
+    int code = fill(ask, why);
     if (code == 0) code = open_dir(r, ask->data);
     if (code == 0) {
         code = load(r);
@@ -360,6 +422,7 @@ int recover_run(const struct recover_ask *ask, struct buf *say, char *why, size_
         if (code == 0) code = datadir_copy_owner(ask->data, why);
         datadir_close(&r->dir);
     }
+    buf_fini(&r->former);
     free(r);
     return code;
 }

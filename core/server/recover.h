@@ -16,22 +16,23 @@
 
 #include "core/base/bytes.h"
 #include "core/server/net/address.h"
+#include "core/server/setup/first_zxid.h"
+#include "core/server/setup/identity.h"
 
-enum { RECOVER_NUMBER_LEAP = 1000 };
+enum { RECOVER_NUMBER_LEAP = IDENTITY_NUMBER_LEAP };
 #define RECOVER_LEAP (UINT64_C(1) << 32) /* of rounds; and of zxids where clocks are wrong */
 /* More than a cluster gives out in a millisecond. They stay below 2^53, which is what a double holds,
  * until the year 2290. */
 #define RECOVER_ZXIDS 1024
 #define RECOVER_EPOCH_MS INT64_C(1577836800000) /* 2020 */
-/* LuaJIT, Lua 5.1 and awk print 14 digits of a number. At this lower rate, zxids keep to 14 digits
- * until 2038. A cluster must use one rate for all its backups, or a later restore could give lower
- * zxids. Release 0.2.0 uses the higher rate, so only clusters that were created later use this one. */
-#define RECOVER_SHORT_ZXIDS 256
-#define RECOVER_SHORT_EPOCH_MS INT64_C(1767225600000) /* 2026 */
+/* A cluster must use one rate for all its backups, or a later restore could give lower zxids.
+ * Release 0.2.0 uses the higher rate, so only clusters that were created later use that of
+ * first_zxid.h. */
+#define RECOVER_SHORT_ZXIDS FIRST_ZXID_PER_MS
+#define RECOVER_SHORT_EPOCH_MS FIRST_ZXID_EPOCH_MS
 
-#define RECOVER_JOIN_WARNING                                                               \
-    "warning: if the other servers start with empty data directories and a `members` "     \
-    "list that omits this server, they create a second, empty cluster\n"
+#define RECOVER_ONE_MACHINE \
+    "warning: run this command on one machine only. The other servers start empty\n"
 
 struct recover_ask {
     const char *data;
@@ -41,6 +42,7 @@ struct recover_ask {
     uint32_t id;
     struct address peer;
     struct address client; /* what clients are told; not given: as before */
+    bool forces; /* --force-new-cluster: the first start does not check the other servers */
     bool restores; /* from a backup, which may be done again: its lineage counts by the time, and all
                       sessions end */
 };

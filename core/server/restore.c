@@ -13,6 +13,7 @@
 #include "core/base/errors.h"
 #include "core/base/os_file.h"
 #include "core/server/setup/datadir.h"
+#include "core/server/setup/markers.h"
 #include "core/server/recover.h"
 #include "core/state/state.h"
 
@@ -25,7 +26,7 @@ struct restoring {
     struct backup_in in;
     struct datadir dir;
     struct state *state;
-    uint64_t pieces; /* given to the stage */
+    uint64_t pieces; /* the number of chunks passed to the state's staging area so far */
     struct replayed at;
 };
 
@@ -75,11 +76,13 @@ static int expect_cluster(struct restoring *r)
 
 /* --- the directory --- */
 
-/* The root of a file system contains lost+found, which a restore must leave alone. */
+/* Returns true if the check for an empty directory ignores this name. That covers lost+found
+ * and whatever `tidelockd set-aside` leaves behind. */
 static bool is_in_empty_directory(const char *name)
 {
     return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
-           strcmp(name, "lost+found") == 0;
+           strcmp(name, "lost+found") == 0 || strncmp(name, "aside-", 6) == 0 ||
+           strcmp(name, "lock") == 0 || strcmp(name, "admin.sock") == 0;
 }
 
 static int expect_empty(struct restoring *r, const char *data)
@@ -89,45 +92,78 @@ static int expect_empty(struct restoring *r, const char *data)
 
     if (dir == NULL) return os_fail(r->why, CONFIG_WHY_MAX, data, "read it");
     for (const struct dirent *e; code == 0 && (e = readdir(dir)) != NULL;) {
-        if (is_in_empty_directory(e->d_name)) continue;
-        snprintf(r->why, CONFIG_WHY_MAX,
-                 "%.300s is not empty (it contains %.100s), and a restore never overwrites "
-                 "data: move the directory's contents elsewhere, or use another directory",
-                 data, e->d_name);
+        if (is_in_empty_directory(e->d_name) || strcmp(e->d_name, MARKER_FILLING) == 0)
+            continue;
+        snprintf(
+            r->why, CONFIG_WHY_MAX,
+            "%.300s is not empty (it contains %.100s), and a restore never overwrites "
+            "data. Stop the server and run `tidelockd set-aside`, or use another directory",
+            data, e->d_name);
         code = ERR_IN_USE;
     }
     closedir(dir);
     return code;
 }
 
-static int take_directory(struct restoring *r)
-{
-    const char *data = r->ask->config->data;
-
-    if (mkdir(data, 0700) != 0 && errno != EEXIST)
-        return os_fail(r->why, CONFIG_WHY_MAX, data, "create it");
-    const int code = expect_empty(r, data);
-    return code == 0 ? datadir_clear(&r->dir, data, r->why) : code;
-}
-
-/* expect_empty() has made sure that this restore created everything else. */
-static void empty_directory(const struct restoring *r)
+/* Removes the files of an incomplete restore. No unrelated file is lost, because that restore
+ * began with an empty directory. */
+static void remove_partial_files(const struct restoring *r)
 {
     DIR *dir = opendir(r->dir.path);
     char path[PATH_MAX];
 
     if (dir == NULL) return;
     for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
-        if (is_in_empty_directory(e->d_name)) continue;
+        if (is_in_empty_directory(e->d_name) || strcmp(e->d_name, MARKER_FILLING) == 0)
+            continue;
         snprintf(path, sizeof path, "%s/%s", r->dir.path, e->d_name);
         os_remove_tree(path);
     }
     closedir(dir);
 }
 
+static void undo(const struct restoring *r)
+{
+    /* Errors are ignored, because the next restore accepts leftover files. */
+    char ignored[CONFIG_WHY_MAX];
+
+    remove_partial_files(r);
+    (void) marker_remove(r->dir.path, MARKER_FILLING, ignored);
+    (void) marker_remove(r->dir.path, "lock", ignored);
+}
+
+static bool has_partial_restore(const char *data)
+{
+    struct buf content = { 0 };
+    const bool found = marker_read(data, MARKER_FILLING, &content) &&
+                       strcmp((const char *) content.ptr, "restore") == 0;
+
+    buf_fini(&content);
+    return found;
+}
+
+/* Creates and locks the data directory. Checks that it is empty before locking it, to avoid
+ * leaving a lock file in an unrelated directory. */
+static int take_directory(struct restoring *r)
+{
+    const char *data = r->ask->config->data;
+
+    if (mkdir(data, 0700) != 0 && errno != EEXIST)
+        return os_fail(r->why, CONFIG_WHY_MAX, data, "create it");
+    int code = has_partial_restore(data) ? 0 : expect_empty(r, data);
+
+    if (code == 0) code = datadir_lock(&r->dir, data, r->why);
+    if (code != 0) return code;
+    if (has_partial_restore(data)) remove_partial_files(r);
+    else if ((code = expect_empty(r, data)) == 0)
+        code = marker_write(data, MARKER_FILLING, BYTES_LIT("restore"), r->why);
+    if (code != 0) datadir_close(&r->dir);
+    return code;
+}
+
 /* --- the state --- */
 
-/* Waits until so many pieces at most are on their way to the disk. */
+/* Waits until at most `ahead` pieces remain to be written. */
 static int await_stage(struct restoring *r, uint64_t ahead)
 {
     uint64_t done;
@@ -178,9 +214,8 @@ static int fill_state(struct restoring *r)
 
 /* --- the identity --- */
 
-/* That of a server of the cluster that was saved, whose recovery has begun: so the
- * directory is not started before recover_run() has made another cluster of it, which knows
- * the old one. */
+/* Writes an identity file for the backed-up cluster, marked as being recovered. The mark keeps
+ * a server from starting until recover_run() has turned the directory into a new cluster. */
 static int write_identity(struct restoring *r)
 {
     struct config *c = mem_alloc(sizeof *c);
@@ -205,7 +240,7 @@ static int write_identity(struct restoring *r)
     return code;
 }
 
-/* --- the whole --- */
+/* --- the restore --- */
 
 static void put_warnings(const struct restoring *r, const char *stamp, struct buf *say)
 {
@@ -234,7 +269,8 @@ static const struct address *client_told(const struct config *c)
     return address_given(&c->advertise) ? &c->advertise : &c->client;
 }
 
-/* A server without a peer address stays alone until it is given one. */
+/* Explains how other servers can join. Adds nothing if this server has no peer address, because
+ * no server can join then. */
 static void put_join_advice(const struct config *c, struct buf *say)
 {
     const struct address *client = client_told(c);
@@ -245,7 +281,7 @@ static void put_join_advice(const struct config *c, struct buf *say)
         address_format(client, text);
     buf_printf(say, "the other servers join at this server's client address: join = %s\n",
                text);
-    buf_put_text(say, RECOVER_JOIN_WARNING);
+    buf_put_text(say, RECOVER_ONE_MACHINE);
 }
 
 static void tell(const struct restoring *r, struct buf *say)
@@ -273,7 +309,7 @@ static int fill(struct restoring *r)
     if (code != 0) return code;
     code = fill_state(r);
     if (code == 0) code = write_identity(r);
-    if (code != 0) empty_directory(r);
+    if (code != 0) undo(r);
     datadir_close(&r->dir);
     return code;
 }
@@ -286,6 +322,7 @@ static int found(struct restoring *r, struct buf *say)
         .id = c->id,
         .peer = *config_peer_told(c),
         .client = *client_told(c),
+        .forces = c->force_new_cluster,
         .restores = true,
     };
 

@@ -4,7 +4,8 @@
  *
  * The result is a different cluster than the saved one, as after a recovery (recover.h).
  * Nothing is overwritten: the directory must be empty, and a failed restore removes its
- * files. A directory left by a crash has no identity file, so no server starts from it. */
+ * files. No server starts from the files of an interrupted restore, and the next restore
+ * replaces them. */
 #ifndef CORE_SERVER_RESTORE_H
 #define CORE_SERVER_RESTORE_H
 
@@ -13,8 +14,9 @@
 
 struct restore_ask {
     const struct config *config; /* the server's new identity and addresses */
-    const char *from;            /* the file; "-": standard input */
-    struct replay_ask moment;    /* the target, if it is later than the backup */
+    const char *from;            /* the backup file, or "-" for standard input */
+    /* The point in time to restore to. Needed only to go beyond the end of the backup. */
+    struct replay_ask moment;
     /* Called periodically. May be NULL. */
     void (*progress)(void *ctx, uint64_t bytes);
     void *ctx;
@@ -24,7 +26,7 @@ struct restore_ask {
  * `why`. */
 int restore_run(const struct restore_ask *ask, struct buf *say, char why[CONFIG_WHY_MAX]);
 
-/* `tidelockd restore ...`. Prints any error, and returns the exit status. */
+/* Runs `tidelockd restore`. Prints any error, and returns the exit status. */
 int restore_command(int argc, char **argv);
 
 #endif

@@ -24,30 +24,16 @@ static int usage(void)
         "           [--archive DIR] [--to-zxid N | --to-time 2026-01-31T14:05:00Z]\n"
         "Creates a single-server cluster from a backup that `tidelock backup save` wrote.\n"
         "The server's addresses come from the flags or the configuration file.\n"
-        "The data directory must be empty.\n"
+        "Run it on ONE machine. Its data directory must be empty: see tidelockd "
+        "set-aside.\n"
         "Afterwards, start the server with the same settings and let other servers join "
         "it.\n"
+        "  --from -        read the backup from standard input\n"
         "  --archive DIR   also replay all changes that were archived after the backup\n"
         "  --to-zxid N     stop the replay at this transaction ID\n"
         "  --to-time TIME  stop the replay at this time (UTC)\n"
         "The restore fails if the archive ends before the requested zxid or time.\n");
     return EXIT_USAGE;
-}
-
-static bool read_time(const char *text, int64_t *time_ms)
-{
-    static const char *const forms[] = { "%Y-%m-%dT%H:%M:%S", "%Y-%m-%dT%H:%M",
-                                         "%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M" };
-
-    for (unsigned i = 0; i < sizeof forms / sizeof forms[0]; i++) {
-        struct tm utc = { 0 };
-        const char *end = strptime(text, forms[i], &utc);
-
-        if (end == NULL || (*end != '\0' && strcmp(end, "Z") != 0)) continue;
-        *time_ms = (int64_t) timegm(&utc) * 1000;
-        return *time_ms > 0;
-    }
-    return false;
 }
 
 static bool read_zxid(const char *text, uint64_t *zxid)
@@ -68,7 +54,7 @@ static bool take_flag(const char *name, const char *value, struct restore_ask *a
     } else if (strcmp(name, "--to-zxid") == 0) {
         return read_zxid(value, &ask->moment.to_zxid);
     } else {
-        return read_time(value, &ask->moment.to_time_ms);
+        return replay_parse_time(value, &ask->moment.to_time_ms);
     }
     return true;
 }
@@ -79,7 +65,8 @@ static bool is_ours(const char *name)
            strcmp(name, "--to-zxid") == 0 || strcmp(name, "--to-time") == 0;
 }
 
-/* As a flag of the server, --archive=DIR would be accepted but not applied. */
+/* Splits each restore flag of the form --NAME=VALUE into two words. Otherwise --archive=DIR
+ * would be parsed as a server flag, and the archive would not be replayed. */
 static void split_flags(int argc, char **argv, char **words, int *count)
 {
     for (int i = 0; i < argc; i++) {
@@ -93,7 +80,8 @@ static void split_flags(int argc, char **argv, char **words, int *count)
     }
 }
 
-/* A misspelled --from is among the server's flags, which are not parsed without it. */
+/* Reports that --from is missing. Also lists unknown flags, since one may be a misspelled
+ * --from and the server's flag parser does not run in this case. */
 static void report_missing_from(char **rest, int count)
 {
     for (int i = 1; i < count; i++) {
@@ -108,8 +96,8 @@ static void report_missing_from(char **rest, int count)
     fprintf(stderr, "tidelockd: restore: no backup file specified: pass --from FILE\n");
 }
 
-/* The server's flags are left in `rest`. False: one of ours lacks its value, or has a wrong
- * one. */
+/* Parses the restore flags, and leaves the server's flags in `rest`. Returns false if a restore
+ * flag has a missing or invalid value. */
 static bool take_flags(int argc, char **argv, struct restore_ask *ask, char **rest,
                        int *count)
 {
@@ -171,7 +159,7 @@ static int run(const struct restore_ask *flags)
     return EXIT_FAILURE;
 }
 
-/* A server that is told nothing else is the first. */
+/* The server ID defaults to 1. */
 static bool read_config(struct config *c, int count, char **arguments, char *why)
 {
     int code = config_read(c, count, arguments, why);

@@ -19,14 +19,17 @@
 #include "core/server/setup/version.h"
 #include "core/server/loop/driver.h"
 #include "core/server/state_repair.h"
+#include "core/server/watchdog.h"
 
-/* Each step of stopping ends when its work is done, after so long at the latest. */
+/* The time limits of the shutdown steps. A step ends earlier if its work is done. */
 enum {
-    HAND_OVER_MS = 500, /* the leadership: a transfer, and another try if that failed */
-    ANSWER_MS = 300,    /* what was asked before */
-    PART_MS = 200,      /* until the clients have closed their ends */
-    LEFT_MS = LEAVE_MS_MAX + 100, /* until the others can go on without a removed one */
-    /* Log and state are closed; beyond any step: so long the loop may be stuck in it. */
+    HAND_OVER_MS = 500, /* the time for a leadership transfer and one retry */
+    ANSWER_MS = 300,    /* the time to respond to pending requests */
+    PART_MS = 200,      /* the time for clients to close their connections */
+    /* The time that a removed server waits until the other servers no longer need it. */
+    LEFT_MS = LEAVE_MS_MAX + 100,
+    /* The time limit for closing the log and the state. Each other step also gets this much
+     * time past its deadline before a stuck event loop forces an exit. */
     CLOSE_S = 5,
     STOP_LOOK_MS = 10,
 };
@@ -46,14 +49,15 @@ struct serving {
     uv_loop_t loop;
     uv_timer_t stop;
     enum stopping stopping;
-    uint64_t step_ms; /* when the present step of it ends at the latest */
-    bool hands_over;  /* it led when it was told to stop */
-    bool ended;       /* it is no member any more */
+    uint64_t step_ms; /* the deadline of the current shutdown step */
+    bool hands_over;  /* this server was the leader when the shutdown began */
+    bool ended;       /* this server is no longer a member */
     struct address client, advertise, zookeeper;
     struct driver *driver;
     struct service service;
     struct admin admin;
     struct archive archive;
+    struct watchdog watchdog;
 };
 
 /* --- stopping --- */
@@ -63,13 +67,14 @@ static bool is_only_voter(const struct serving *s)
     return (roster_sets(driver_roster(s->driver)).voters & ~node_bit(s->config->id)) == 0;
 }
 
-/* True when it does not lead, and another one does if it led before: what its clients have
- * asked is answered then, and they find a leader wherever they go. */
+/* Tries to transfer leadership, and returns true when done. A former leader waits until another
+ * server has taken over, so that pending requests complete and reconnecting clients find a
+ * leader. */
 static bool handed_over(struct serving *s)
 {
     const struct replica_status r = driver_status(s->driver);
 
-    if (is_only_voter(s)) return true; /* nobody to hand over to */
+    if (is_only_voter(s)) return true; /* no server can take over */
     if (driver_step_down(s->driver) == 0) s->hands_over = true;
     if (r.role == PAXOS_FOLLOWER || r.role == PAXOS_ASKING)
         return r.leader != 0 || !s->hands_over;
@@ -128,7 +133,7 @@ static void on_stop_look(uv_timer_t *timer)
 
 static void stop(struct serving *s)
 {
-    admin_stop(&s->admin); /* before clients are sent away */
+    admin_stop(&s->admin); /* this must happen before clients are disconnected */
     service_stop(&s->service);
     step_begin(s, STOP_HANDING_OVER, HAND_OVER_MS);
     uv_timer_start(&s->stop, on_stop_look, 0, STOP_LOOK_MS);
@@ -142,7 +147,8 @@ static void on_asked(void *ctx, int number)
     if (s->stopping == STOP_NOT) stop(s);
 }
 
-/* Clients are told to go elsewhere, as for any other end. */
+/* A server that was removed from the cluster shuts down normally, so its clients move to other
+ * servers. */
 static void on_ended(void *ctx)
 {
     struct serving *s = ctx;
@@ -191,7 +197,18 @@ static int listen_for_clients(struct serving *s, char *why)
                         CONFIG_WHY_MAX);
 }
 
-/* A Unix socket is of no use to clients elsewhere, so nobody is told of it. */
+static void suspend_background_work(struct serving *s)
+{
+    driver_quarantine(s->driver)->suspends_background = true;
+    log_line(
+        LOG_WARN, "server",
+        "msg=\"background work is suspended\" text=\"while this server leads, no session "
+        "or "
+        "node expires, and no timer or migration runs\" to_do=\"restart the server without "
+        "suspend-background-work\"");
+}
+
+/* A Unix socket is not advertised, because remote clients cannot use it. */
 static int parts_open(struct serving *s, char *why)
 {
     int code = listen_for_clients(s, why);
@@ -211,6 +228,8 @@ static int parts_open(struct serving *s, char *why)
     if (code != 0) return code;
     s->service.keyring = peers_keyring(driver_peers(s->driver));
     if (s->host->reports_crashes) crash_report_start(s->driver, s->datadir.path);
+    watchdog_start(&s->watchdog, &s->loop, s->driver, s->config, s->host->reports_crashes);
+    if (s->config->suspend_background_work) suspend_background_work(s);
     service_start(&s->service, s->driver);
     audit_log_open(&s->service, s->datadir.path);
     admin_start(&s->admin, s->driver, s->datadir.path, s->datadir.state);
@@ -248,6 +267,7 @@ static void say_listening(const struct serving *s)
 static void parts_close(struct serving *s)
 {
     host_limit(s, CLOSE_S);
+    watchdog_close(&s->watchdog);
     if (s->host->reports_crashes) crash_report_stop();
     service_close(&s->service);
     admin_close(&s->admin);
@@ -256,11 +276,11 @@ static void parts_close(struct serving *s)
     uv_close((uv_handle_t *) &s->stop, NULL);
     audit_log_close(&s->service);
     if (s->driver != NULL) driver_close(s->driver);
-    uv_run(&s->loop, UV_RUN_DEFAULT); /* the close callbacks */
+    uv_run(&s->loop, UV_RUN_DEFAULT); /* runs the close callbacks */
     service_fini(&s->service);
     archive_fini(&s->archive);
     if (s->driver != NULL) driver_free(s->driver);
-    CHECK(uv_loop_close(&s->loop) == 0); /* nothing was left open */
+    CHECK(uv_loop_close(&s->loop) == 0); /* fails if a handle is still open */
 }
 
 static int run(struct serving *s, char *why)
@@ -278,14 +298,14 @@ static int run(struct serving *s, char *why)
     return code;
 }
 
-/* A state that cannot be used makes way for another one. One of a newer program is whole.
- */
+/* Replaces an unusable state (state_repair.h). A state that a newer version wrote is intact,
+ * and is left alone. */
 static int run_rescued(struct serving *s, char *why)
 {
     struct datadir *d = &s->datadir;
 
     if (strstr(why, REPLICA_OTHER_LEVEL) != NULL) return ERR_DAMAGED;
-    host_limit(s, 0); /* what closing what had failed might take */
+    host_limit(s, 0); /* clears the time limit of the previous shutdown */
     const int code = state_repair(d, s->config, &s->advertise, s->host->stopper, why);
     if (code == ERR_STOPPING) return 0;
     s->driver = NULL;

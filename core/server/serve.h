@@ -13,16 +13,18 @@
 
 struct serve_host {
     struct stopper *stopper; /* requests a graceful shutdown */
-    /* Sets the time limit for the next step; 0: no limit. May be NULL. */
+    /* Sets the time limit for the next shutdown step; 0 means no limit. May be NULL. */
     void (*limit)(unsigned seconds);
     void (*listens)(void *ctx); /* called once clients can connect; may be NULL */
     void *ctx;
-    bool reports_crashes; /* the process is the server's own: crash_report.h */
+    /* True if the server has its own process, and may install crash handlers
+     * (crash_report.h). */
+    bool reports_crashes;
 };
 
-/* Runs until it is stopped, and returns 0. `ended` is set if it stopped by itself
- * because it is no longer a member. If it cannot start, returns an error code and one
- * line in `why`. */
+/* Runs the server until it stops, and returns 0. Sets `ended` if the server stopped because
+ * it is no longer a member. If the server cannot start, returns an error code and one line
+ * in `why`. */
 int serve(struct config *config, const struct serve_host *host, bool *ended,
           char why[CONFIG_WHY_MAX]);
 

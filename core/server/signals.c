@@ -13,12 +13,12 @@
 #include "core/server/server.h"
 
 enum {
-    HEARD_S = 5, /* until the loop has taken the signal up */
+    HEARD_S = 5, /* the time limit for the event loop to start handling a signal */
     ECHO_US = 300000,
 };
 
-static uint64_t
-    told_us; /* when it was told to stop, 0 = not; of the thread that waits for signals */
+/* When the signal thread received the first signal, or 0 if none has arrived. */
+static uint64_t told_us;
 
 static sigset_t ours(void)
 {
@@ -28,12 +28,12 @@ static sigset_t ours(void)
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
     sigaddset(&set, SIGHUP);
-    sigaddset(&set, SIGALRM); /* the limit: see alarm() */
+    sigaddset(&set, SIGALRM); /* signals_limit() uses alarm() */
     return set;
 }
 
-/* Others read their configuration anew; who sends this one the same hears that it does not.
- */
+/* SIGHUP reloads only the TLS files. A server without TLS files logs a warning, because
+ * operators may expect SIGHUP to reload the configuration. */
 static void hung_up(void)
 {
     if (keyring_hang_up()) {
@@ -50,12 +50,13 @@ static _Noreturn void limit_is_over(void)
     log_line(LOG_ERROR, "server",
              "msg=\"shutdown timed out, possibly because a disk is not responding; "
              "exiting. No acknowledged write is lost\"");
-    /* One that was not told to stop may be started again: cli/tidelockd/tidelockd.service.in */
+    /* If no shutdown was requested, exits with a status that makes systemd restart the server
+     * (cli/tidelockd/tidelockd.service.in). */
     log_exit(told_us != 0 ? EXIT_FAILURE : SERVER_EXIT_BROKEN);
 }
 
-/* timeout(1) and service managers tell the process and then its group, at once: that is one
- * signal, and no hurry. */
+/* Returns true if this signal closely follows the first one, and so must not force an exit.
+ * timeout(1) and service managers signal the process and then its process group. */
 static bool is_echo(void)
 {
     const uint64_t now_us = clock_us();
@@ -67,8 +68,10 @@ static bool is_echo(void)
 static void stop(struct stopper *s, int number)
 {
     if (is_echo()) return;
-    signals_limit(HEARD_S);                           /* first: the loop sets its own */
-    if (!stopper_ask(s, number)) _exit(EXIT_FAILURE); /* asked twice: in a hurry */
+    /* Sets the time limit before requesting the shutdown. In the other order, it could
+     * overwrite the limit that the event loop sets for the shutdown. */
+    signals_limit(HEARD_S);
+    if (!stopper_ask(s, number)) _exit(EXIT_FAILURE); /* a second signal forces the exit */
 }
 
 static void *run(void *arg)
@@ -84,8 +87,8 @@ static void *run(void *arg)
     return arg;
 }
 
-/* One that is ignored, as a shell does for what it runs in the background, would not come.
- */
+/* Restores the default action of the signals. A shell starts background jobs with SIGINT
+ * ignored, and an ignored signal would never arrive. */
 void signals_begin(struct stopper *s)
 {
     const sigset_t set = ours();

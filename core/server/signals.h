@@ -1,10 +1,10 @@
 /* signals.h -- stops the server on SIGTERM and SIGINT, even if its event loop is blocked
  * on an unresponsive disk.
  *
- * A thread waits for these signals. It passes the first to the loop, and a second
- * terminates the process immediately. The loop's shutdown has a time limit
- * (signals_limit()), after which the process exits anyway. That loses nothing, because a
- * server may be killed at any time. */
+ * A thread waits for these signals. It passes the first signal to the event loop. A second
+ * signal terminates the process immediately. The loop's shutdown has a time limit
+ * (signals_limit()), after which the process exits anyway. No data is lost, because a
+ * server can be killed safely at any time. */
 #ifndef CORE_SERVER_SIGNALS_H
 #define CORE_SERVER_SIGNALS_H
 

@@ -16,7 +16,7 @@
 
 enum {
     TURN_MS = 10,
-    LONELY_MS = 10000, /* nobody sends anything: somebody should look */
+    LONELY_MS = 10000, /* a warning is logged if no peer sends anything for this long */
     CACHE_BYTES = 1 << 20,
     DIRTY_BYTES = 1 << 20,
 };
@@ -27,15 +27,16 @@ struct rescue {
     uv_timer_t turn;
     struct stopper *stopper;
     struct peers *peers;
-    struct state *state; /* at DIR/state-coming */
+    struct state *state; /* the incoming state, in DIR/state-coming */
     struct store store;
     struct snapshots snapshots;
     struct buf frame;
     nodes_set others;
-    uint64_t slot_min; /* the log goes on from a state that stands there, or later */
+    /* A snapshot must reach at least this slot, or the log cannot continue from it. */
+    uint64_t slot_min;
     uint64_t began_ms;
     bool told;
-    int code; /* of its end */
+    int code; /* the result of the repair */
     char *why;
 };
 
@@ -57,7 +58,7 @@ static void send_frame(void *ctx, nodes_set to, const struct frame *f, struct by
     peers_send(r->peers, to, 0, buf_bytes(&r->frame));
 }
 
-/* A state that stands at this slot is of no use. */
+/* Returns the highest slot at which a snapshot is too old to use. */
 static uint64_t slot_too_old(const struct rescue *r)
 {
     return r->slot_min == 0 ? 0 : r->slot_min - 1;
@@ -75,7 +76,8 @@ static bool on_frame(void *ctx, struct peer_id from, struct bytes bytes)
     } else if (f.kind == FRAME_SNAPSHOT_CHUNK) {
         snapshots_came(&r->snapshots, now_ms, from.node, &f);
     } else if (f.kind == FRAME_PAXOS) {
-        blob_unref(f.paxos.vote.proposal.batch); /* as if it were lost on the way */
+        /* The message is dropped. Paxos tolerates this, as it does any lost message. */
+        blob_unref(f.paxos.vote.proposal.batch);
     }
     return true;
 }
@@ -85,7 +87,8 @@ static bool on_meets(void *ctx, struct peer_id peer, const struct witness_claim 
     (void) ctx;
     (void) peer;
     (void) claim;
-    return true; /* it is judged by servers that take part */
+    /* Accepts every peer. Checking peers is left to the servers that take part in consensus. */
+    return true;
 }
 
 static bool on_speaks(void *ctx, uint32_t node, uint32_t newest)
@@ -96,7 +99,7 @@ static bool on_speaks(void *ctx, uint32_t node, uint32_t newest)
     return true;
 }
 
-/* It is asked at once. */
+/* Requests a snapshot as soon as a peer is connected. */
 static void on_up(void *ctx, uint32_t node)
 {
     struct rescue *r = ctx;
@@ -105,7 +108,7 @@ static void on_up(void *ctx, uint32_t node)
     r->snapshots.others_ms = 0;
 }
 
-/* There is no election timer to extend. */
+/* Does nothing, because a server under repair has no election timer to extend. */
 static void on_active(void *ctx, struct peer_id peer)
 {
     (void) ctx;
@@ -131,7 +134,7 @@ static void on_refused(void *ctx, uint32_t node, int code)
     end(r, ERR_DAMAGED);
 }
 
-/* --- a turn --- */
+/* --- one loop iteration --- */
 
 static void on_installed(void *ctx)
 {
@@ -192,7 +195,8 @@ static void coming_remove(const struct datadir *d)
     os_remove_tree(path);
 }
 
-/* After a crash between the two there is no state, and all of this begins again. */
+/* Moves the old state aside and renames the received state into its place. A crash in between
+ * leaves no state, so the next start repeats the repair. */
 static int coming_take(const struct datadir *d, char *why)
 {
     char path[CONFIG_PATH_MAX + 16];
@@ -206,7 +210,7 @@ static int coming_take(const struct datadir *d, char *why)
     return ERR_IO;
 }
 
-/* --- the whole --- */
+/* --- the repair --- */
 
 static int state_begin(struct rescue *r)
 {
@@ -256,13 +260,13 @@ static int fetch(struct rescue *r, const struct config *c, const struct address 
     uv_close((uv_handle_t *) &r->turn, NULL);
     stopper_close(r->stopper);
     peers_stop(r->peers);
-    uv_run(&r->loop, UV_RUN_DEFAULT); /* the close callbacks */
+    uv_run(&r->loop, UV_RUN_DEFAULT); /* runs the close callbacks */
     peers_free(r->peers);
     CHECK(uv_loop_close(&r->loop) == 0);
     return r->code;
 }
 
-/* What the log has, which is all that this server ever promised. */
+/* Reads the log, which holds every promise that this server has made. */
 static int log_look(const struct datadir *d, const struct config *c,
                     struct witness_claim *claim, struct log_recovered *log, char *why)
 {
@@ -336,7 +340,9 @@ int state_repair(struct datadir *d, const struct config *c, const struct address
     const uint64_t slot_first = log->slot_first, chosen = log->chosen;
     free(log);
     if (code != 0) return code;
-    if (slot_first == 1 && chosen > 0) {
+    const bool skipped_first = slot_first == 2 && identity_first_zxid(&d->identity) != 0;
+
+    if ((slot_first == 1 || skipped_first) && chosen > 0) {
         log_line(LOG_ERROR, "state",
                  "msg=\"the state cannot be used: rebuilding this server's database from "
                  "its transaction log\" why=\"%s\"",

@@ -8,7 +8,7 @@ void stopper_init(struct stopper *s)
     CHECK(pthread_mutex_init(&s->lock, NULL) == 0);
 }
 
-/* Under the lock. */
+/* The caller holds the lock. */
 static void tell(struct stopper *s)
 {
     if (s->listening && s->asked != 0) CHECK(uv_async_send(&s->told) == 0);
@@ -38,7 +38,7 @@ static void on_told(uv_async_t *told)
 {
     struct stopper *s = told->data;
 
-    s->stop(s->ctx, s->asked); /* it does not change any more */
+    s->stop(s->ctx, s->asked); /* `asked` never changes once it is set */
 }
 
 void stopper_listen(struct stopper *s, uv_loop_t *loop, void (*stop)(void *ctx, int number),

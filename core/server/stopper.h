@@ -10,11 +10,12 @@
 
 struct stopper {
     uv_async_t told;
-    void (*stop)(void *ctx, int number); /* in the loop, once */
+    void (*stop)(void *ctx, int number); /* called once, in the event loop */
     void *ctx;
     pthread_mutex_t lock;
-    bool listening; /* under `lock`, as is what follows */
-    int asked;      /* the requested number; 0: none */
+    bool listening; /* `lock` protects this field and `asked` */
+    /* The signal number of the shutdown request, or 0 if there is none yet. */
+    int asked;
 };
 
 void stopper_init(struct stopper *s);
@@ -25,7 +26,8 @@ bool stopper_ask(struct stopper *s, int number);
 
 bool stopper_was_asked(struct stopper *s);
 
-/* Call in the loop. From now on stop() is called there, also for an earlier request. */
+/* Call from the event loop's thread. From then on, a shutdown request calls stop() in that
+ * loop, even if the request arrived earlier. */
 void stopper_listen(struct stopper *s, uv_loop_t *loop, void (*stop)(void *ctx, int number),
                     void *ctx);
 void stopper_close(struct stopper *s);

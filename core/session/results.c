@@ -158,6 +158,12 @@ static struct bytes exceptions_of(struct kv_view *v, const struct session *s)
     return list;
 }
 
+uint64_t session_results_in(struct kv_view *v, const struct session *s, uint64_t ack)
+{
+    if (ack > s->last) ack = s->last;
+    return list_count(exceptions_of(v, s)) + (ack > s->ack_high ? ack - s->ack_high : 0);
+}
+
 /* --- dropping --- */
 
 /* A request that stored no result leaves a gap, so the cell may be missing. */
@@ -331,19 +337,25 @@ static void put_later(struct kv_overlay *o, uint64_t zxid, struct session *s, ui
 void session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
                     uint64_t ack, struct bytes result)
 {
+    uint8_t room[KV_ID_KEY_BYTES];
+    struct kv_place at;
+    struct bytes cell;
     struct session s;
 
-    if (!session_read(&o->view, id, &s)) return;
+    if (!kv_get_place(o, kv_id_key(room, 's', id), &at, &cell)) return;
+    session_cell_decode(cell, id, &s);
+    if (s.timeout_ms == 0) return; /* it is over */
     const uint64_t bytes_before = s.result_bytes;
     const bool first = seq > s.last;
 
     CHECK(seq >= 1);
     CHECK(seq <= s.last + 1);
-    drop_through(o, zxid, &s, ack_after(&s, seq, ack));
+    ack = ack_after(&s, seq, ack);
+    if (ack > s.ack) drop_through(o, zxid, &s, ack);
     if (first) s.last = seq;
-    if (!s.counted) session_cell_put(o, &s, zxid);
+    if (!s.counted) session_cell_put_at(o, &at, &s, zxid);
     (first ? put_first : put_later)(o, zxid, &s, seq, result);
-    if (s.counted) session_cell_put(o, &s, zxid);
+    if (s.counted) session_cell_put_at(o, &at, &s, zxid);
     charge_user(o, zxid, &s, bytes_before);
 }
 

@@ -6,6 +6,7 @@
 #include "core/session/session_cell.h"
 #include "core/tree/node_lease.h"
 #include "core/tree/node.h"
+#include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
 
 enum {
@@ -13,33 +14,39 @@ enum {
     CELL_BYTES = 1 + 8 + SESSION_SECRET_BYTES + 8 + 8,
     FORMAT_COUNTED = 2,
     CELL_BYTES_COUNTED = CELL_BYTES + 8 + 8,
-    CLOSE_BYTES_AIM = TX_BYTES_MAX / 4, /* leaves room for what event functions write */
+    CLOSE_BYTES_AIM = TX_BYTES_MAX / 4, /* leaves room for containers and triggers */
 };
 
 /* -- Cells ---------------------------------------------------------------------------- */
 
-void session_cell_put(struct kv_overlay *o, const struct session *s, uint64_t stamp)
+void session_cell_put_at(struct kv_overlay *o, const struct kv_place *at, const struct session *s,
+                         uint64_t zxid)
 {
-    uint8_t cell[CELL_BYTES_COUNTED] = { s->counted ? FORMAT_COUNTED : FORMAT };
-    uint8_t room[KV_ID_KEY_BYTES];
+    uint8_t cell[CELL_BYTES_COUNTED];
 
     CHECK(s->ack <= s->last); /* S1 */
+    cell[0] = s->counted ? FORMAT_COUNTED : FORMAT;
     put_u64(cell + 1, s->timeout_ms);
     memcpy(cell + 9, s->secret, SESSION_SECRET_BYTES);
     put_u64(cell + 9 + SESSION_SECRET_BYTES, s->last);
     put_u64(cell + 17 + SESSION_SECRET_BYTES, s->ack);
     put_u64(cell + CELL_BYTES, s->ack_high);
     put_u64(cell + CELL_BYTES + 8, s->result_bytes);
-    kv_put(o, kv_id_key(room, 's', s->id),
-           bytes_of(cell, s->counted ? CELL_BYTES_COUNTED : CELL_BYTES), stamp);
+    kv_put_at(o, at, (struct bytes){ 0 },
+              bytes_of(cell, s->counted ? CELL_BYTES_COUNTED : CELL_BYTES), zxid);
 }
 
-bool session_cell_read(struct kv_view *v, uint64_t id, struct session *s)
+void session_cell_put(struct kv_overlay *o, const struct session *s, uint64_t zxid)
 {
     uint8_t room[KV_ID_KEY_BYTES];
-    struct bytes cell;
+    struct kv_place at;
 
-    if (!kv_get(v, kv_id_key(room, 's', id), &cell)) return false;
+    kv_locate(o, kv_id_key(room, 's', s->id), &at);
+    session_cell_put_at(o, &at, s, zxid);
+}
+
+void session_cell_decode(struct bytes cell, uint64_t id, struct session *s)
+{
     s->counted = cell.len == CELL_BYTES_COUNTED;
     CHECK(s->counted || cell.len == CELL_BYTES);
     CHECK(cell.ptr[0] == (s->counted ? FORMAT_COUNTED : FORMAT));
@@ -50,6 +57,15 @@ bool session_cell_read(struct kv_view *v, uint64_t id, struct session *s)
     s->ack = get_u64(cell.ptr + 17 + SESSION_SECRET_BYTES);
     s->ack_high = s->counted ? get_u64(cell.ptr + CELL_BYTES) : s->ack;
     s->result_bytes = s->counted ? get_u64(cell.ptr + CELL_BYTES + 8) : 0;
+}
+
+bool session_cell_read(struct kv_view *v, uint64_t id, struct session *s)
+{
+    uint8_t room[KV_ID_KEY_BYTES];
+    struct bytes cell;
+
+    if (!kv_get(v, kv_id_key(room, 's', id), &cell)) return false;
+    session_cell_decode(cell, id, s);
     return true;
 }
 
@@ -200,6 +216,15 @@ static uint64_t end_ephemeral(struct tx *t, struct bytes path, bool expired)
     return work;
 }
 
+/* A session ends in one transaction as long as the servers can afford it, and else in small steps. */
+static bool takes_more(struct tx *t, uint64_t work, uint64_t nodes_max)
+{
+    const bool is_large = t->cost >= TX_COST_MAX / 4 || t->over.bytes >= TX_HELD_BYTES_MAX / 2;
+    const bool is_full = nodes_max > END_STEP_NODES_MAX ? is_large : tx_step_is_full(t);
+
+    return work < nodes_max && t->ops.len < CLOSE_BYTES_AIM && !is_full && !tx_gives_way(t);
+}
+
 /* True when none is left. */
 static bool end_ephemerals(struct tx *t, uint64_t id, bool expired, uint64_t nodes_max,
                            struct buf *last)
@@ -210,8 +235,8 @@ static bool end_ephemerals(struct tx *t, uint64_t id, bool expired, uint64_t nod
 
     node_owner_prefix(&prefix, id);
     if (last->len > 0) node_owner_key(&key, id, buf_bytes(last));
-    while ((more = kv_next(&t->over.view, buf_bytes(&prefix), &key)) && work < nodes_max &&
-           t->ops.len < CLOSE_BYTES_AIM && !tx_gives_way(t)) {
+    while ((more = kv_next(&t->over.view, buf_bytes(&prefix), &key)) &&
+           takes_more(t, work, nodes_max)) {
         const struct bytes path = node_owner_key_path(buf_bytes(&key));
 
         work += end_ephemeral(t, path, expired);
@@ -221,6 +246,22 @@ static bool end_ephemerals(struct tx *t, uint64_t id, bool expired, uint64_t nod
     buf_fini(&prefix);
     buf_fini(&key);
     return !more;
+}
+
+size_t session_release(struct tx *t, uint64_t id, bool expired, uint64_t nodes_max,
+                       struct bytes paths)
+{
+    struct reader r = reader_of(paths);
+    uint64_t work = 0;
+    struct node n;
+
+    while (reader_left(&r) > 0 && takes_more(t, work, nodes_max)) {
+        const struct bytes path = read_bytes(&r, LONG_PATH_BYTES_MAX);
+
+        if (!node_find(&t->over.view, path, &n) || n.owner != id) continue;
+        work += end_ephemeral(t, path, expired);
+    }
+    return paths.len - reader_left(&r);
 }
 
 void session_mark_ended(struct tx *t, uint64_t id)

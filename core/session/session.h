@@ -71,6 +71,12 @@ int session_open(struct tx *t, uint64_t timeout_ms, struct bytes secret);
 int session_close(struct tx *t, uint64_t id, bool expired, uint64_t nodes_max,
                   struct buf *last);
 
+/* Deletes nodes of a session that is over, like session_close() but in another order. `paths` has
+ * each as buf_put_bytes(); those that it no longer owns are skipped. Returns how many bytes of
+ * `paths` are done. */
+size_t session_release(struct tx *t, uint64_t id, bool expired, uint64_t nodes_max,
+                       struct bytes paths);
+
 /* Marks a live session as over and deletes no node yet; session_close() does the rest. */
 void session_mark_ended(struct tx *t, uint64_t id);
 
@@ -109,6 +115,8 @@ enum { SESSION_SEQ_BYTES = 8 };
 void session_ack(struct tx *t, uint64_t id, uint64_t through, struct bytes except);
 bool session_list_is_valid(struct bytes list);
 
+/* How many results an acknowledgement up to `ack` has to look at, at most. */
+uint64_t session_results_in(struct kv_view *v, const struct session *s, uint64_t ack);
 /* The bytes that a stored result of this length is counted as. */
 uint64_t session_result_cost(size_t len);
 /* What is left of s->result_bytes once request `seq` has brought its `ack`. */

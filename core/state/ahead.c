@@ -175,8 +175,12 @@ void ahead_note_read(struct ahead *a, uint64_t began_us)
 bool ahead_is_cold(struct ahead *a)
 {
     if (a->always || atomic_load(&a->doubts) > 0) return true;
-    const uint64_t until_ms = atomic_load(&a->cold_until_ms);
-    return until_ms != 0 && os_ms(CLOCK_MONOTONIC_COARSE) < until_ms;
+    uint64_t until_ms = atomic_load(&a->cold_until_ms);
+
+    if (until_ms == 0) return false;
+    if (os_ms(CLOCK_MONOTONIC_COARSE) < until_ms) return true;
+    /* Later calls need no clock. The exchange fails if a thread has just seen a cold disk. */
+    return !atomic_compare_exchange_strong(&a->cold_until_ms, &until_ms, 0);
 }
 
 static void start(struct ahead *a)

@@ -16,7 +16,10 @@ static void write_frozen(struct behind *b)
     const struct list *at = NULL;
     struct kv_change change;
 
-    while (kv_overlay_step(&b->frozen, &at, &change)) rocks_gather(b->rocks, &change);
+    while (kv_overlay_step(&b->frozen, &at, &change)) {
+        node_filter_add(&b->nodes, &change); /* F2 */
+        rocks_gather(b->rocks, &change);
+    }
     if (rocks_write(b->rocks)) atomic_store(&b->flushed, b->frozen_slot);
     pthread_mutex_lock(&b->lock);
     atomic_store(&b->phase, BEHIND_WRITTEN);
@@ -39,6 +42,7 @@ static uint64_t do_chores(struct behind *b)
 {
     const uint64_t audit = rocks_audit(b->rocks, b->audit_ms);
 
+    node_filter_scan(&b->nodes, b->rocks);
     if (!rocks_is_short(b->rocks) && reclaim_phase(&b->rocks->reclaim) == RECLAIM_IDLE) {
         return audit < CHORES_MS_MAX ? audit : CHORES_MS_MAX;
     }
@@ -53,6 +57,7 @@ static void wait_for_work(struct behind *b)
     const uint64_t ms = do_chores(b);
     pthread_mutex_lock(&b->lock);
     if (b->stopping || behind_phase(b) == BEHIND_WRITING || atomic_load(&b->spent_full)) return;
+    if (atomic_load(&b->nodes.chunk_due)) return;
     const struct timespec until = os_after_ms(CLOCK_MONOTONIC, ms);
 
     (void) pthread_cond_timedwait(&b->wake, &b->lock, &until);
@@ -87,7 +92,7 @@ static void *writer_run(void *arg)
 void behind_init(struct behind *b, struct rocks *rocks, struct kv_view *below, uint64_t seed,
                  uint64_t audit_ms)
 {
-    *b = (struct behind){ .rocks = rocks, .audit_ms = audit_ms };
+    *b = (struct behind){ .rocks = rocks, .audit_ms = audit_ms, .nodes.seed = seed };
     atomic_init(&b->phase, BEHIND_EMPTY);
     kv_overlay_init(&b->frozen, below, seed);
     kv_overlay_remember(&b->frozen); /* what leaves it is below by then */
@@ -106,6 +111,7 @@ void behind_fini(struct behind *b)
     CHECK(pthread_join(b->writer, NULL) == 0);
     kv_overlay_fini(&b->frozen);
     kv_overlay_fini(&b->spent);
+    node_filter_fini(&b->nodes);
     pthread_cond_destroy(&b->wake);
     pthread_mutex_destroy(&b->lock);
 }

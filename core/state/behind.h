@@ -22,6 +22,7 @@
 #include <stdatomic.h>
 
 #include "core/state/cache.h"
+#include "core/state/node_filter.h"
 #include "core/state/rocks.h"
 
 enum behind_phase { BEHIND_EMPTY = 1, BEHIND_WRITING, BEHIND_WRITTEN };
@@ -35,6 +36,7 @@ struct behind {
     struct kv_overlay frozen;   /* its view is always to be read, whatever the phase */
     uint64_t frozen_slot;       /* what it is the state at; fixed while WRITING */
     const struct list *settled; /* up to here cells have renewed the cache */
+    struct node_filter nodes;   /* of RocksDB */
 
     pthread_t writer;
     pthread_mutex_t lock;

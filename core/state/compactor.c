@@ -24,8 +24,8 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* What RocksDB merges beside us can wait: to write a million cells again takes seconds of a
- * processor, which the loop needs for everybody who asks. */
+/* RocksDB's compactions run at low priority. Rewriting a million entries takes seconds of CPU
+ * time, which the event loop needs for clients. */
 static void lower_priority(void)
 {
     rocksdb_env_t *env = rocksdb_create_default_env();

@@ -10,8 +10,8 @@
  *     the range has at least COMPACTOR_TOMBSTONES_MIN tombstones
  *     at least one in COMPACTOR_SHARE of its entries is a tombstone
  *
- * This limits how many entries are rewritten for each tombstone. Only performance
- * depends on it. The thread also runs the compaction of reclaim.h. Only the event loop
+ * This limits how many entries are rewritten for each tombstone. The compaction affects
+ * only performance. The thread also runs the compaction of reclaim.h. Only the event loop
  * calls these functions. */
 #ifndef CORE_STATE_COMPACTOR_H
 #define CORE_STATE_COMPACTOR_H
@@ -28,12 +28,12 @@ struct compactor {
     pthread_t thread;
     pthread_mutex_t lock;
     pthread_cond_t wake;
-    bool asked, stopping; /* under `lock` */
+    bool asked, stopping; /* protected by `lock` */
 };
 
-/* Starts with an immediate check. */
+/* Starts the thread, which checks for tombstones immediately. */
 void compactor_begin(struct compactor *t, struct rocks *rocks);
-void compactor_check(struct compactor *t); /* something was written */
+void compactor_check(struct compactor *t); /* call after a write */
 /* Aborts any running compaction, which is always safe. RocksDB may then be closed. */
 void compactor_end(struct compactor *t);
 

@@ -2,7 +2,7 @@
 
 #include "core/base/check.h"
 
-/* What cannot be read the loop will meet, and say so. */
+/* A read error is ignored here. The event loop repeats the read and reports it. */
 static bool get(struct kv_view *v, struct bytes key, uint64_t hash, struct bytes *value)
 {
     struct disk_view *d = CONTAINER_OF(v, struct disk_view, view);

@@ -9,7 +9,7 @@
 #include "core/state/rocks.h"
 
 struct disk_view {
-    struct kv_view view; /* forward only */
+    struct kv_view view; /* iterates forward only */
     const struct rocks *rocks;
     rocksdb_pinnableslice_t *value;
     rocksdb_readoptions_t *listing; /* bounded by `end` */

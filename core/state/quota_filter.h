@@ -16,17 +16,19 @@
 
 #include "core/state/rocks.h"
 
-enum { QUOTA_FILTER_BITS = 8192 }; /* QUOTAS_MAX quotas leave 7/8 of the bits clear */
+/* Even with QUOTAS_MAX quotas, 7/8 of the bits stay clear. */
+enum { QUOTA_FILTER_BITS = 8192 };
 
 struct quota_filter {
     bool loaded;
     uint8_t marks[QUOTA_FILTER_BITS / 8];
 };
 
-/* False: RocksDB has no such entry. The first call loads the existing entries. */
+/* Returns false if this quota entry is certainly not in RocksDB. The first call builds the
+ * filter from the stored quota entries. */
 bool quota_filter_may_have(struct quota_filter *r, struct rocks *rocks, struct bytes key,
                            uint64_t seed, uint64_t hash);
-/* A change of this key is on its way to RocksDB. */
+/* Call before a change to this key is flushed to RocksDB. */
 void quota_filter_note(struct quota_filter *r, struct bytes key, uint64_t hash);
 
 #endif

@@ -24,13 +24,14 @@ static bool set_size(struct reserve *r, uint64_t bytes)
     if (bytes < r->bytes) {
         done = ftruncate(fd, (off_t) bytes) == 0;
     } else {
-        /* Not posix_fallocate(): where the system cannot, that writes all of it. */
+        /* Does not use posix_fallocate(), which writes the whole range if the file system
+         * cannot preallocate. */
         done = fallocate(fd, 0, 0, (off_t) bytes) == 0;
         if (!done && errno == EOPNOTSUPP) {
             close(fd);
             return true;
         }
-        if (!done) (void) ftruncate(fd, (off_t) r->bytes); /* some had a part of it */
+        if (!done) (void) ftruncate(fd, (off_t) r->bytes); /* undoes a partial allocation */
     }
     close(fd);
     if (done) r->bytes = bytes;

@@ -13,10 +13,11 @@
 
 struct reserve {
     int dir_fd;     /* borrowed */
-    uint64_t bytes; /* allocated */
+    uint64_t bytes; /* the allocated size of the file */
 };
 
-void reserve_init(struct reserve *r, int dir_fd); /* finds what an earlier run has left */
+/* Takes over the reserve file if an earlier run left one. */
+void reserve_init(struct reserve *r, int dir_fd);
 /* Grows or shrinks the reserve to `bytes`. Returns false if there is not enough space. */
 bool reserve_keep(struct reserve *r, uint64_t bytes);
 /* Releases `bytes` of the reserve, or all of it if it is smaller. */

@@ -84,6 +84,8 @@ struct rocks {
  * disk a state that is there can be read. It may be an earlier one than was written last.
  */
 int rocks_open(struct rocks *r, const char *dir, char *why, size_t why_size);
+/* The same for a snapshot that is being received, which must fit into little free space. */
+int rocks_open_stage(struct rocks *r, const char *dir, char *why, size_t why_size);
 void rocks_close(struct rocks *r);
 
 /* The value is pinned: release it with rocksdb_pinnableslice_destroy(). NULL: none. */
@@ -111,6 +113,10 @@ bool rocks_is_short(const struct rocks *r); /* full or scarce */
 /* The writer's, now and then: reads a chunk when it is due, so that all is read in a period. Returns
  * in how many ms the next is due. */
 uint64_t rocks_audit(struct rocks *r, uint64_t period_ms);
+/* The writer's: passes the keys from `cursor` on that begin with the same byte to `each`, until it
+ * has read about `bytes_max`, and moves `cursor` to the next key. True: it has passed the last. */
+bool rocks_scan(struct rocks *r, struct buf *cursor, size_t bytes_max,
+                void (*each)(void *ctx, struct bytes key), void *ctx);
 /* The writer asks for rocks_mend(), to be called when no copy is open. It takes as long as
  * a start. Values and keys that were given out stay as they are. */
 bool rocks_asks(const struct rocks *r);

@@ -3,13 +3,15 @@
 
 enum { COPY_READAHEAD_BYTES = 512 << 10 };
 
-/* An iterator alone, and no snapshot: files that are taken in between making one and the
- * other would be seen by one of them. */
+/* Opens the copy as an iterator, which already has a fixed view. No RocksDB snapshot is added:
+ * a file ingested between creating the two would be visible to only one of them. */
 void rocks_copy_open(struct rocks *r, struct rocks_copy *c)
 {
     c->dir_fd = r->dir_fd;
     c->reading = rocksdb_readoptions_create();
-    rocksdb_readoptions_set_fill_cache(c->reading, 0); /* that is for cells in use */
+    /* The copy bypasses the block cache, so that it does not evict entries that are in
+     * use. */
+    rocksdb_readoptions_set_fill_cache(c->reading, 0);
     rocksdb_readoptions_set_readahead_size(c->reading, COPY_READAHEAD_BYTES);
     c->iterator = rocksdb_create_iterator(r->db, c->reading);
 }

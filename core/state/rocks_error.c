@@ -10,8 +10,9 @@
 
 int rocks_errno_code(int number)
 {
-    if (number == ENOENT) return ERR_DAMAGED; /* it was there when it was written */
-    /* Another process has locked it, or, by ENOLCK, this one has. */
+    if (number == ENOENT) return ERR_DAMAGED; /* a file of the state has disappeared */
+    /* Both errors mean that the database is locked: EAGAIN by another process, and ENOLCK by
+     * this one. */
     return number == EAGAIN || number == ENOLCK ? ERR_IN_USE : os_error_code(number);
 }
 

@@ -9,9 +9,10 @@
 #ifndef CORE_STATE_ROCKS_ERROR_H
 #define CORE_STATE_ROCKS_ERROR_H
 
-/* ERR_DAMAGED, ERR_DISK_FULL, ERR_IN_USE, ERR_NOT_PERMITTED or ERR_IO. */
+/* Maps a RocksDB error to ERR_DAMAGED, ERR_DISK_FULL, ERR_IN_USE, ERR_NOT_PERMITTED or
+ * ERR_IO. */
 int rocks_error_code(const char *error);
-/* The same for an errno. */
+/* Maps an errno to the same codes as rocks_error_code(). */
 int rocks_errno_code(int number);
 /* Returns a message for the operator: why the state is unusable, and what to do. */
 const char *rocks_error_advice(int code);

@@ -12,7 +12,8 @@
 #include "core/base/log.h"
 
 enum {
-    RESERVE_STEP = 1 << 20, /* it is not made anew for less */
+    /* The reserve's target size is rounded up to a multiple of this size. */
+    RESERVE_STEP = 1 << 20,
     LOOKS_A_COMMIT = 5,
 };
 
@@ -39,7 +40,9 @@ uint64_t rocks_space(const struct rocks *r)
 {
     struct statvfs disk;
 
-    if (fstatvfs(r->dir_fd, &disk) != 0) return UINT64_MAX; /* a write will tell */
+    /* If the free space is unknown, it counts as unlimited. The next write reveals any
+     * problem. */
+    if (fstatvfs(r->dir_fd, &disk) != 0) return UINT64_MAX;
     return (uint64_t) disk.f_bavail * disk.f_frsize;
 }
 
@@ -52,8 +55,8 @@ bool rocks_make_room(struct rocks *r, uint64_t bytes)
     return rocks_space(r) >= bytes;
 }
 
-/* What a quota, or the limit on the size of a file, leaves is known by trying only: a small
- * file before all the work of a write. */
+/* Returns true if a test file of `bytes` can be allocated. This detects disk quotas and file
+ * size limits, which the free space does not show. */
 static bool can_allocate(const struct rocks *r, uint64_t bytes)
 {
     const int fd =
@@ -81,7 +84,8 @@ bool rocks_asks(const struct rocks *r)
     return atomic_load(&r->phase) == ROCKS_ASKS;
 }
 
-/* Whether a write may be tried now. While it asks, the database is not the writer's. */
+/* Returns true if a write may be attempted now. The writer thread must not use the database
+ * while a request to reopen the database is pending. */
 static bool may_write(struct rocks *r)
 {
     if (rocks_asks(r)) return false;
@@ -104,8 +108,8 @@ bool rocks_wait_for_room(struct rocks *r)
     return !atomic_load(&r->gave_up);
 }
 
-/* It covers the next write, twice, and what RocksDB needs to be opened and to merge files.
- */
+/* The reserve covers twice the next write, plus the space that RocksDB needs to open and to
+ * compact. */
 static uint64_t reserve_due(const struct rocks *r)
 {
     const uint64_t due = 2 * SPACE_BYTES_MIN + 2 * r->largest + reclaim_room_bytes(r);
@@ -113,8 +117,8 @@ static uint64_t reserve_due(const struct rocks *r)
     return due + RESERVE_STEP - due % RESERVE_STEP;
 }
 
-/* The room that a reclaim released is allocated again, even if the reserve stays too small.
- */
+/* Grows the reserve back towards its size before the last reclaim (reclaim.h), as far as the
+ * free space allows. */
 static void refill_partly(struct rocks *r)
 {
     const uint64_t space = rocks_space(r);
@@ -126,8 +130,8 @@ static void refill_partly(struct rocks *r)
     (void) reserve_keep(&r->reserve, r->reserve.bytes + more);
 }
 
-/* Returns whether the reserve is whole. It stays released during a compaction, unless the
- * disk has room for both. */
+/* Tries to bring the reserve to its full size, and returns true on success. During a
+ * compaction, does so only if the disk has space for both the reserve and the compaction. */
 static bool keep_reserve(struct rocks *r)
 {
     const enum reclaim_phase phase = reclaim_phase(&r->reclaim);
@@ -143,7 +147,8 @@ static bool keep_reserve(struct rocks *r)
     return false;
 }
 
-/* btrfs gives the room of deleted files back when it commits, up to half a minute later. */
+/* On btrfs, forces a commit so that the space of deleted files becomes free. Otherwise that can
+ * take half a minute. */
 static void ask_for_freed_room(const struct rocks *r)
 {
     struct statfs fs;
@@ -157,7 +162,7 @@ void rocks_look(struct rocks *r)
     if (rocks_is_short(r) && r->looks++ % LOOKS_A_COMMIT == 0) ask_for_freed_room(r);
     bool room = may_write(r);
 
-    if (rocks_asks(r)) return; /* it is opened anew first */
+    if (rocks_asks(r)) return; /* the database must be reopened first */
     const bool settled = reclaim_phase(&r->reclaim) == RECLAIM_SETTLING;
 
     reclaim_step(r, room);

@@ -16,23 +16,24 @@
 #include "core/state/rocks.h"
 #include "core/state/rocks_error.h"
 
-/* Free space needed to open, and on top of each write. */
+/* The free space that is needed to open the database. Each write also needs this much space in
+ * addition to its own size. */
 enum { SPACE_BYTES_MIN = 2 << 20 };
 
-/* Exits on an error. This is not a CHECK, because a disk failure is external. A server
- * that cannot read or write its state must not respond, and the log restores everything
- * at the next start. */
+/* Exits the process if `error` is set, because a server that cannot use its state must not
+ * respond. The next start recovers from the log. This is not a CHECK, since a disk failure is
+ * not a bug. */
 void rocks_stop_if_failed(int dir_fd, const char *what, const char *error);
-/* Corruption that stopped an earlier run is recorded in DIR/damaged, so that the next
- * run does not serve clients until it hits the corruption again. Returns NULL, or the
- * error, which the caller frees with rocksdb_free(). */
+/* Returns the corruption error that an earlier run saved in DIR/damaged, or NULL. The caller
+ * frees it with rocksdb_free(). The file keeps a restarted server from serving clients from a
+ * corrupt state. */
 char *rocks_damage_told(int dir_fd);
 
 /* Deletes the partial files that a crash or a failed write left. Returns 0, or an error
  * code if some remain. */
 int rocks_remove_parts(const struct rocks *r);
-/* Rewrites the unchanged slot entry as a separate file. It tries once, and returns false
- * if there is no space. */
+/* Writes a new table file that contains only the current slot-number entry. Tries only once,
+ * and returns false if there is no space. */
 bool rocks_rewrite_slot_cell(struct rocks *r);
 /* Returns the disk space available to this user, excluding the reserve. */
 uint64_t rocks_space(const struct rocks *r);
@@ -40,12 +41,12 @@ uint64_t rocks_space(const struct rocks *r);
  * cannot. */
 bool rocks_make_room(struct rocks *r, uint64_t bytes);
 void rocks_set_full(struct rocks *r, bool full);
-/* Maintain the scrub's checksum for a write, while filling a new state, and after
- * opening. */
+/* These functions update the scrub's checksum for a write, for an entry of a new state, and for
+ * a newly opened database, respectively. */
 void rocks_scrub_write(struct rocks *r);
 void rocks_scrub_put(struct rocks *r, struct bytes key, struct bytes value);
 void rocks_scrub_open(struct rocks *r);
-/* After reopening: whether the state is at the same position as before. */
+/* Call after reopening. Returns true if the state is at the same position as before. */
 bool rocks_scrub_is_same(const struct rocks *r);
 /* Waits until the pending changes can be written. Returns false if the server is
  * stopping. */

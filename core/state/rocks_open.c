@@ -1,4 +1,4 @@
-/* rocks_open.c -- how it is opened, anew too, and closed. */
+/* rocks_open.c -- opens, reopens and closes RocksDB. */
 #include "core/state/rocks_inside.h"
 
 #include <dirent.h>
@@ -13,36 +13,42 @@
 #include "core/base/log.h"
 
 enum {
-    BLOCK_CACHE_BYTES = 4 << 20,  /* small: the cells in use are in our own cache */
-    WRITE_BUFFER_BYTES = 8 << 20, /* of a new state; else nothing goes through it */
+    BLOCK_CACHE_BYTES = 4 << 20,  /* small, because Tidelock has its own cache */
+    WRITE_BUFFER_BYTES = 8 << 20, /* used only to fill a new state */
     WRITE_BUFFERS_MAX = 3,
-    OPEN_FILES_MAX = 512, /* an open file takes some 50 kB of memory */
-    BLOOM_BITS = 14, /* of a key; 0.1 % of the questions for absent keys read a block */
-    ROCKS_TABLE_FORMAT =
-        5, /* of its files: docs/internals/formats.md. Debian 12's reads no later one */
+    OPEN_FILES_MAX = 512, /* an open file takes about 50 kB of memory */
+    /* Bloom filter bits per key. With 14, 0.1% of the lookups of absent keys read a
+     * block. */
+    BLOOM_BITS = 14,
+    /* The newest table format that Debian 12 reads (core/FORMATS.md). */
+    ROCKS_TABLE_FORMAT = 5,
     INFO_LOG_HEADER = 5, /* HEADER_LEVEL, the highest level that RocksDB defines */
     INFO_LOGS_MAX = 1,
-    /* Every write leaves some small files there, which few questions have to look into; to
-     * compact at each of them would cost more than all else. */
+    STAGE_MANIFEST_BYTES = 64 << 10, /* by default, RocksDB preallocates 4 MiB */
+    /* The number of level-0 files that triggers a compaction. It is high because every write
+     * adds small files, and compacting each time would dominate the cost. Few lookups search
+     * these files. */
     L0_FILES_COMPACT = 32,
-    /* A write that RocksDB holds up lets the changes in memory grow, so that is the last
-     * resort; long before it, reads have become slow. */
+    /* The numbers of level-0 files at which RocksDB slows and stops writes. They are high
+     * because unflushed changes pile up in memory during a stall. Reads become slow much
+     * earlier. */
     L0_FILES_SLOW = 100,
     L0_FILES_STOP = 200,
 };
 
-/* RocksDB's log of its own stays empty: what it says there it also returns, and after a
- * write to it that found no room some builds end the process. */
+/* Keeps RocksDB's own log empty, because some builds abort if writing it fails on a full disk.
+ * Errors are still returned to the caller. */
 static void set_info_log(rocksdb_options_t *o)
 {
     rocksdb_options_set_info_log_level(o, INFO_LOG_HEADER);
-    rocksdb_options_set_max_log_file_size(o, 0); /* else its head is written at any level */
+    /* Sets no size limit. With a limit, RocksDB always writes a header to the log. */
+    rocksdb_options_set_max_log_file_size(o, 0);
     rocksdb_options_set_keep_log_file_num(o, INFO_LOGS_MAX);
     rocksdb_options_set_stats_dump_period_sec(o, 0);
 }
 
-/* RocksDB starts its threads once. A child of fork() has none of them, and would wait for
- * ever for what it has left to them. */
+/* Returns false in a child that was forked after RocksDB started its threads. RocksDB does not
+ * start them again, so the child would wait forever for background work. */
 static bool has_threads(void)
 {
     static _Atomic pid_t starter;
@@ -51,9 +57,9 @@ static bool has_threads(void)
     return atomic_compare_exchange_strong(&starter, &first, getpid()) || first == getpid();
 }
 
-/* A compaction must fit into the reserve: reclaim.h. By default RocksDB 7.8 adds any number
- * of input files beyond the limit. Versions without that option never do, and may reject
- * its name. */
+/* Limits the size of a compaction so that it fits into the reserve (reclaim.h). RocksDB 7.8
+ * exceeds the limit unless ignore_max_compaction_bytes_for_input is false. Versions without
+ * that option keep to the limit, so an "unknown option" error is ignored. */
 static void limit_compactions(rocksdb_options_t *o)
 {
     char *unknown = NULL;
@@ -92,11 +98,12 @@ static void set_options(struct rocks *r)
     rocksdb_options_set_level0_slowdown_writes_trigger(o, L0_FILES_SLOW);
     rocksdb_options_set_level0_stop_writes_trigger(o, L0_FILES_STOP);
     limit_compactions(o);
-    /* The default changed in RocksDB 8.4. Files stay in their levels across versions. */
+    /* This option is set explicitly, because its default changed in RocksDB 8.4. Files thus
+     * stay in their levels when the RocksDB version changes. */
     rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 0);
     rocksdb_options_set_bytes_per_sync(o, 1 << 20);
-    /* Else the loop removes the files that it was the last to read, which took up to 40 ms.
-     */
+    /* Deletes obsolete files in the background. Otherwise the event loop deletes a file when it
+     * is the last reader, which can take 40 ms. */
     rocksdb_options_set_avoid_unnecessary_blocking_io(o, has_threads());
     set_info_log(o);
     rocksdb_options_set_skip_stats_update_on_db_open(o, 1);
@@ -121,13 +128,14 @@ static void destroy_options(struct rocks *r)
     *r = (struct rocks){ 0 };
 }
 
-/* RocksDB takes files by another name for them, and syncs that too. */
+/* Creates the option objects. With `move_files`, RocksDB ingests a file by linking it under
+ * a new name, and also syncs that name. */
 static void make_tools(struct rocks *r)
 {
     r->reading = rocksdb_readoptions_create(); /* verifies the blocks' checksums */
     r->listing = rocksdb_readoptions_create();
     r->writing = rocksdb_writeoptions_create();
-    rocksdb_writeoptions_disable_WAL(r->writing, 1); /* the Paxos log is the truth */
+    rocksdb_writeoptions_disable_WAL(r->writing, 1); /* the Paxos log provides durability */
     r->flushing = rocksdb_flushoptions_create();
     rocksdb_flushoptions_set_wait(r->flushing, 1);
     r->files = rocksdb_envoptions_create();
@@ -158,14 +166,14 @@ static rocksdb_t *open_as(const struct rocks *r, const rocksdb_options_t *option
     return rocksdb_open_for_read_only(options, r->dir, 0, error);
 }
 
-/* False: it is to be made, so there is nothing to read. */
+/* Returns false if the database does not exist yet. */
 static bool is_there(const struct rocks *r)
 {
     return faccessat(r->dir_fd, "CURRENT", F_OK, 0) == 0;
 }
 
-/* CURRENT names what all else is part of. RocksDB would take the directory for a new one
- * without it, and remove the files of the state. */
+/* True if table files exist but RocksDB's CURRENT file is missing. RocksDB would treat such a
+ * directory as new, and delete the table files. */
 static bool is_headless(const struct rocks *r)
 {
     DIR *listing = is_there(r) ? NULL : opendir(r->dir);
@@ -180,7 +188,7 @@ static bool is_headless(const struct rocks *r)
     return found;
 }
 
-/* To open it for writing RocksDB writes some files. */
+/* Opening for writing needs disk space, because RocksDB creates some files. */
 static rocksdb_t *open_whole(const struct rocks *r, bool *writes, char **error)
 {
     rocksdb_t *db = open_as(r, r->options, *writes, error);
@@ -193,8 +201,8 @@ static rocksdb_t *open_whole(const struct rocks *r, bool *writes, char **error)
     return open_as(r, r->options, false, error);
 }
 
-/* The newest state whose files are all there. A write whose sync failed may stand in the
- * MANIFEST while RocksDB has removed its files again. *error stays when there is none. */
+/* Opens the newest version of the database whose files all exist. This is needed after a failed
+ * sync, when the MANIFEST may list deleted files. Leaves *error unchanged on failure. */
 static rocksdb_t *open_earlier(const struct rocks *r, bool writes, char **error)
 {
     rocksdb_options_t *options = rocksdb_options_create_copy(r->options);
@@ -218,11 +226,10 @@ static rocksdb_t *open_earlier(const struct rocks *r, bool writes, char **error)
     return db;
 }
 
-/* For reading only, when there is no room; and when it is an earlier state, as that would
- * remove the files of all later ones: this waits until the log has turned out to go on from
- * there
- * (`sure`). False: *error says why. */
-static bool open_somehow(struct rocks *r, bool sure, char **error)
+/* Opens the database, read-only if the disk is full. If it is damaged, falls back to an earlier
+ * version. Opening that version for writing deletes all later files, so it requires `sure`: the
+ * log is known to continue from that version. Returns false and sets *error on failure. */
+static bool open_somehow(struct rocks *r, bool sure, bool *is_writable, char **error)
 {
     if (is_headless(r)) {
         *error = strdup("Corruption: the file CURRENT is missing");
@@ -238,8 +245,7 @@ static bool open_somehow(struct rocks *r, bool sure, char **error)
     }
     if (db == NULL) return false;
     r->db = db;
-    /* Last: from here on the writer uses it. */
-    atomic_store(&r->phase, writes ? ROCKS_SOUND : ROCKS_BROKEN);
+    *is_writable = writes;
     return true;
 }
 
@@ -254,8 +260,8 @@ static int refuse_open(struct rocks *r, char *error, char *why, size_t why_size)
     return code;
 }
 
-/* A write beyond the process's limit on the size of files is to fail, and not to end the
- * process by a signal: in this thread, and in those of RocksDB, which inherit that. */
+/* Blocks SIGXFSZ, so that a write beyond the file size limit fails instead of killing the
+ * process. RocksDB's threads inherit the mask. */
 static void block_signal_of_limit(void)
 {
     sigset_t set;
@@ -265,41 +271,61 @@ static void block_signal_of_limit(void)
     CHECK(pthread_sigmask(SIG_BLOCK, &set, NULL) == 0);
 }
 
-int rocks_open(struct rocks *r, const char *dir, char *why, size_t why_size)
+static int open_dir(struct rocks *r, const char *dir, bool is_stage, char *why,
+                    size_t why_size)
 {
     char *error = NULL;
+    bool writes = false;
 
     block_signal_of_limit();
     *r = (struct rocks){ .dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC) };
     set_options(r);
+    if (is_stage)
+        rocksdb_options_set_manifest_preallocation_size(r->options, STAGE_MANIFEST_BYTES);
     r->dir = mem_alloc(strlen(dir) + 1);
     memcpy(r->dir, dir, strlen(dir) + 1);
     reserve_init(&r->reserve, r->dir_fd);
     reclaim_init(&r->reclaim);
-    (void) rocks_remove_parts(r); /* before: they take room */
+    /* Partial files are removed first, because they take up space. */
+    (void) rocks_remove_parts(r);
     remove_leftovers(r);
     error = rocks_damage_told(r->dir_fd);
-    if (error != NULL || !open_somehow(r, false, &error))
+    if (error != NULL || !open_somehow(r, false, &writes, &error))
         return refuse_open(r, error, why, why_size);
+    atomic_store(&r->phase, writes ? ROCKS_SOUND : ROCKS_BROKEN);
     make_tools(r);
     rocks_scrub_open(r);
     return 0;
 }
 
+int rocks_open(struct rocks *r, const char *dir, char *why, size_t why_size)
+{
+    return open_dir(r, dir, false, why, why_size);
+}
+
+int rocks_open_stage(struct rocks *r, const char *dir, char *why, size_t why_size)
+{
+    return open_dir(r, dir, true, why, why_size);
+}
+
 void rocks_mend(struct rocks *r)
 {
     char *error = NULL;
+    bool writes = false;
 
     CHECK(rocks_asks(r));
     rocks_refresh(r);
     rocksdb_close(r->db);
-    (void) open_somehow(r, true, &error);
+    (void) open_somehow(r, true, &writes, &error);
     rocks_stop_if_failed(r->dir_fd, "cannot reopen the state database", error);
     if (!rocks_scrub_is_same(r)) {
         rocks_stop_if_failed(r->dir_fd, "cannot reopen the state database",
                              "Corruption: the state database changed while it was closed");
     }
     atomic_store(&r->compactor_stops, false);
+    /* Stores the phase last. From here on the writer thread may change the state, which would
+     * break the check above. */
+    atomic_store(&r->phase, writes ? ROCKS_SOUND : ROCKS_BROKEN);
 }
 
 void rocks_close(struct rocks *r)

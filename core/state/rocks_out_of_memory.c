@@ -16,7 +16,7 @@ static void stop(void)
     log_exit(70);
 }
 
-/* An exception that nobody takes: a thread that cannot be made, mostly. */
+/* Handles an uncaught exception, which usually means that a thread could not be started. */
 static void stop_too(void)
 {
     log_line(LOG_ERROR, "state",
@@ -25,15 +25,16 @@ static void stop_too(void)
     log_exit(70);
 }
 
-/* A function of the C++ library, by the name that every compiler of this platform gives it.
- * The library comes with RocksDB; without the function all stays as it was. */
+/* Looks up a function of the C++ library, which RocksDB links, by its mangled name. Does
+ * nothing if the function is missing. */
 static void set_handler(const char *function, new_handler handler)
 {
     void *symbol = dlsym(RTLD_DEFAULT, function);
     new_handler (*set)(new_handler to);
 
     if (symbol == NULL) return;
-    memcpy(&set, &symbol, sizeof symbol); /* ISO C has no cast to a function */
+    /* ISO C cannot cast void * to a function pointer. */
+    memcpy(&set, &symbol, sizeof symbol);
     (void) set(handler);
 }
 

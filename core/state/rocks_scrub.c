@@ -1,4 +1,5 @@
-/* rocks_scrub.c -- feeds RocksDB's writes and background reads to scrub.h. */
+/* rocks_scrub.c -- updates the state's checksum (scrub.h) on each write, and verifies it by
+ * rereading RocksDB in the background. It also has the key scan, rocks_scan(). */
 #include "core/base/os_time.h"
 #include "core/state/rocks_inside.h"
 
@@ -6,9 +7,11 @@
 #include "core/base/log.h"
 
 enum {
-    AUDIT_CHUNK_BYTES = 4 << 20, /* some 10 ms, in which nothing is written behind */
+    /* The scrub reads this much at a time. A chunk takes about 10 ms and delays any flush. */
+    AUDIT_CHUNK_BYTES = 4 << 20,
     AUDIT_READAHEAD_BYTES = 512 << 10,
-    STRETCH_MIN = 64, /* deleted cells in a row: from here on a seek may pay */
+    /* A run of at least this many deletions is read with an iterator instead of lookups. */
+    STRETCH_MIN = 64,
 };
 
 static void set_differs(struct rocks *r, const char *why)
@@ -20,7 +23,7 @@ static void set_differs(struct rocks *r, const char *why)
              why);
 }
 
-/* What cannot be read is damage, too; false: there was an error. */
+/* Returns true if `error` is NULL. Otherwise marks the state as corrupt and frees `error`. */
 static bool is_readable(struct rocks *r, char *error)
 {
     if (error == NULL) return true;
@@ -29,7 +32,8 @@ static bool is_readable(struct rocks *r, char *error)
     return false;
 }
 
-/* The cell that names the slot is the first of its kind: core/kv/kv.h. */
+/* Returns true for a metadata key that sorts before `first`, if `first` is set. This finds the
+ * first metadata entry, which stores the slot number (core/kv/kv.h). */
 static bool names_slot(struct bytes key, struct bytes first)
 {
     return key.len > 0 && key.ptr[0] == 'm' &&
@@ -62,7 +66,8 @@ static struct bytes value_at(const rocksdb_iterator_t *it)
     return value;
 }
 
-/* This is the only place that reads the value that a write replaces. */
+/* Updates the checksum for one change, and counts the old value as garbage (reclaim.h). Garbage
+ * is counted here because no other code reads the old value. */
 static void replace(struct rocks *r, const struct kv_change *c, struct bytes old)
 {
     scrub_change(&r->audit, c->key, old, c->value);
@@ -86,7 +91,7 @@ static void change(struct rocks *r, const struct kv_change *c)
     if (slice != NULL) rocksdb_pinnableslice_destroy(slice);
 }
 
-/* How many cells from `at` on are deleted. */
+/* Counts the consecutive deletions from `at`. */
 static size_t deleted_from(const struct sorted *s, size_t at)
 {
     size_t end = at;
@@ -95,8 +100,9 @@ static size_t deleted_from(const struct sorted *s, size_t at)
     return end - at;
 }
 
-/* Deleted cells mostly were neighbours, and a step to the next one takes a twentieth of a
- * lookup. Where they were not, lookups go on for a while. */
+/* Updates the checksum for a run of deletions. Deleted keys are usually adjacent, so an
+ * iterator reads their old values, about 20 times faster than lookups. If the iterator is not
+ * at the next key, a lookup is used. The iterator seeks at most once per STRETCH_MIN keys. */
 static void change_deleted(struct rocks *r, const struct kv_change *cells, size_t count)
 {
     rocksdb_readoptions_t *reading = rocksdb_readoptions_create();
@@ -150,7 +156,7 @@ void rocks_scrub_put(struct rocks *r, struct bytes key, struct bytes value)
     scrub_end(&r->audit);
 }
 
-/* Of the cell on disk that names the slot; 0: there is none. */
+/* Returns the hash of the entry that stores the slot number, or 0 if there is none. */
 static uint64_t mark_at_rest(const struct rocks *r, bool *is_new)
 {
     rocksdb_readoptions_t *reading = rocksdb_readoptions_create();
@@ -186,7 +192,7 @@ void rocks_scrub_open(struct rocks *r)
                        "restarted");
 }
 
-/* Reads on from the cursor, and adds up. True: to the end. */
+/* Adds the next chunk after the cursor to the sum. Returns true at the end of the state. */
 static bool read_chunk(struct rocks *r, uint64_t *bytes)
 {
     rocksdb_readoptions_t *reading = rocksdb_readoptions_create();
@@ -207,6 +213,33 @@ static bool read_chunk(struct rocks *r, uint64_t *bytes)
     return is_readable(r, error) && ended;
 }
 
+bool rocks_scan(struct rocks *r, struct buf *cursor, size_t bytes_max,
+                void (*each)(void *ctx, struct bytes key), void *ctx)
+{
+    const uint8_t end = (uint8_t) (cursor->ptr[0] + 1);
+    char *error = NULL;
+
+    if (rocks_asks(r) || atomic_load(&r->differs) || atomic_load(&r->closing)) return false;
+    rocksdb_readoptions_t *reading = rocksdb_readoptions_create();
+
+    rocksdb_readoptions_set_iterate_upper_bound(reading, (const char *) &end, 1);
+    rocksdb_iterator_t *it = iterator_from(r, buf_bytes(cursor), reading);
+
+    for (size_t bytes = 0; rocksdb_iter_valid(it) && bytes < bytes_max;
+         rocksdb_iter_next(it)) {
+        each(ctx, key_at(it));
+        bytes += key_at(it).len + value_at(it).len;
+    }
+    const bool ended = !rocksdb_iter_valid(it);
+
+    if (!ended) buf_clear(cursor);
+    if (!ended) buf_put_bytes_raw(cursor, key_at(it));
+    rocksdb_iter_get_error(it, &error);
+    rocksdb_iter_destroy(it);
+    rocksdb_readoptions_destroy(reading);
+    return is_readable(r, error) && ended;
+}
+
 uint64_t rocks_audit(struct rocks *r, uint64_t period_ms)
 {
     const uint64_t now = os_ms(CLOCK_MONOTONIC);
@@ -215,8 +248,8 @@ uint64_t rocks_audit(struct rocks *r, uint64_t period_ms)
     if (period_ms == ROCKS_AUDIT_NEVER) return period_ms;
     if (now < r->audit.due_ms) return r->audit.due_ms - now;
     if (rocks_asks(r) || atomic_load(&r->differs)) return period_ms;
-    if (atomic_load(&r->closing))
-        return period_ms; /* a write may have been given up half way */
+    /* Skips the scrub during shutdown, because a write may have been abandoned halfway. */
+    if (atomic_load(&r->closing)) return period_ms;
     if (read_chunk(r, &bytes)) {
         if (!scrub_matches(&r->audit))
             set_differs(r, "the contents of the state database do not match the stored "

@@ -5,7 +5,8 @@
 #include "core/base/check.h"
 #include "core/state/rocks.h"
 
-enum { FILE_MARKS_MIN = 50, BOTTOMMOST_TOO = 3 }; /* once: kForceOptimized */
+/* BOTTOMMOST_TOO is RocksDB's kForceOptimized. */
+enum { FILE_MARKS_MIN = 50, BOTTOMMOST_TOO = 3 };
 
 struct marks_stretch {
     struct bytes first, last; /* borrowed from the list of files */
@@ -32,7 +33,7 @@ static bool is_mostly_marks(const struct marks_stretch *f)
     return f->marks >= FILE_MARKS_MIN && 2 * f->marks >= f->cells;
 }
 
-/* What all files have in the stretch of keys that this one covers. */
+/* Adds up the entries and tombstones of all files that overlap this key range. */
 static struct marks_stretch stretch_of(const rocksdb_livefiles_t *files,
                                        struct marks_stretch of)
 {
@@ -70,7 +71,7 @@ static void merge(struct rocks *r, const struct marks_stretch *s)
     rocksdb_compactoptions_destroy(how);
 }
 
-/* Merges one stretch that is worth it; false: there is none. */
+/* Compacts one range that has enough tombstones. Returns false if there is none. */
 static bool compact_one(struct rocks *r, uint64_t marks_min, uint64_t share)
 {
     const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
@@ -88,8 +89,9 @@ static bool compact_one(struct rocks *r, uint64_t marks_min, uint64_t share)
     return found;
 }
 
-/* A copy for a peer keeps what it shows, marks too: then it is for another time. A disk
- * without room has none for this either: there a reclaim removes the marks. */
+/* Compacts ranges until the number of tombstones stops falling. Some tombstones may remain,
+ * because an open snapshot still needs them. Does nothing on a full disk, where reclaim.h
+ * removes tombstones instead. */
 void rocks_compactor(struct rocks *r, uint64_t marks_min, uint64_t share)
 {
     uint64_t before = UINT64_MAX, now = rocks_marks(r);

@@ -10,7 +10,7 @@
 #include "core/base/log.h"
 
 enum {
-    ADVICE_BYTES = 128 << 10, /* what the system reads ahead at once, by default */
+    ADVICE_BYTES = 128 << 10, /* the kernel's default readahead size */
     PART_NAME_MAX = 4300,
 };
 
@@ -46,11 +46,12 @@ static void write_cell(rocksdb_sstfilewriter_t *w, const struct kv_change *c, ch
     }
 }
 
-/* RocksDB tells the system to forget what it has written to such a file, and the C API has
- * no way to forbid it. What was just written is what is asked for next, and each such
- * question would be a read from the disk, in the loop: with a million nodes, 5,700 sets a
- * second in place of 17,700. So the system is asked to read it again, in the background; it
- * takes only so much of each such advice. Nothing rests on it. */
+/* Asks the kernel to load a newly written file into the page cache in the background. The
+ * kernel caps each request, so the file is requested in pieces.
+ *
+ * This affects only performance. RocksDB evicts the files that it writes, and its C API cannot
+ * prevent that. New entries are likely to be read next, and each cache miss blocks the event
+ * loop. With a million nodes, this raises sets per second from 5,700 to 17,700. */
 static void want_in_memory(const char *name)
 {
     const int fd = open(name, O_RDONLY | O_CLOEXEC);
@@ -62,7 +63,7 @@ static void want_in_memory(const char *name)
     if (fd >= 0) close(fd);
 }
 
-/* The cells first..end-1 as one file, synced. */
+/* Writes the entries from `first` up to `end` as one file, and syncs it. */
 static char *write_part(struct rocks *r, size_t first, size_t end, const char *name)
 {
     rocksdb_sstfilewriter_t *w = rocksdb_sstfilewriter_create(r->files, r->options);
@@ -78,7 +79,7 @@ static char *write_part(struct rocks *r, size_t first, size_t end, const char *n
     return error;
 }
 
-/* False, when there was no space for it: then it is to be repeated. */
+/* Returns false if the disk was full, so that the write must be retried. */
 static bool judge_write(struct rocks *r, char *error)
 {
     r->failed = error != NULL;
@@ -101,8 +102,8 @@ static bool judge_write(struct rocks *r, char *error)
     return false;
 }
 
-/* What is written must be new files: one that was taken in, and has kept this name too, is
- * a part of the state. */
+/* Deletes the SST files that an earlier write left behind. The database may hold a hard link to
+ * such a file, so overwriting it is unsafe. Returns false if the disk is full. */
 static bool begin_parts(struct rocks *r)
 {
     const int code = rocks_remove_parts(r);
@@ -117,7 +118,8 @@ static bool begin_parts(struct rocks *r)
     return code == 0;
 }
 
-/* A database that has failed to take files in takes no more until it is opened anew. */
+/* Writes the gathered changes to SST files and ingests them. If ingestion fails, marks the
+ * database as broken, because RocksDB then accepts no files until it is reopened. */
 static bool write_gathered(struct rocks *r)
 {
     char names[SORTED_PARTS_MAX][PART_NAME_MAX];
@@ -126,7 +128,9 @@ static bool write_gathered(struct rocks *r)
     size_t count = sorted_part(&r->gathered, first);
     char *error = NULL;
 
-    if (rocks_is_short(r)) count = 1; /* it has the slot cell: see begin() in reclaim.c */
+    /* On a full disk, writes a single file, so that the changes and their slot number stay
+     * together. See begin() in reclaim.c. */
+    if (rocks_is_short(r)) count = 1;
     first[count] = r->gathered.count;
     for (size_t i = 0; i < count && error == NULL; i++) {
         list[i] = names[i];
@@ -139,7 +143,7 @@ static bool write_gathered(struct rocks *r)
     return judge_write(r, error);
 }
 
-/* One that failed may have happened all the same: to do it again changes nothing then. */
+/* A failed write may have taken effect. Repeating it is harmless. */
 bool rocks_write(struct rocks *r)
 {
     bool written = false, added = r->gathered.count == 0;
@@ -200,7 +204,7 @@ int rocks_put_cells(struct rocks *r, struct bytes cells, char *why, size_t why_s
     while (reader_left(&from) > 0) {
         struct bytes key = read_bytes(&from, SIZE_MAX);
         struct bytes value = read_bytes(&from, SIZE_MAX);
-        CHECK(!from.bad); /* it was looked at when it came */
+        CHECK(!from.bad); /* the chunk was validated when it was received */
         rocksdb_writebatch_put(batch, (const char *) key.ptr, key.len,
                                (const char *) value.ptr, value.len);
         rocks_scrub_put(r, key, value);

@@ -9,10 +9,12 @@
 enum {
     FLAG_KNOWN = 1,
     FLAG_WRONG = 2,
-    STORED_BYTES_MAX = 64 << 10, /* far above the longest key */
+    /* The size limit of DIR/sum. The file holds one key, and every key is far shorter. */
+    STORED_BYTES_MAX = 64 << 10,
 };
 static const char name[] = "sum";
-static const uint64_t seed = UINT64_C(0x73756d); /* of the hash; part of what is stored */
+/* Changing the seed invalidates all stored sums. */
+static const uint64_t seed = UINT64_C(0x73756d);
 
 static uint64_t cell_hash(struct bytes key, struct bytes value)
 {
@@ -81,7 +83,7 @@ static struct scrub_sums read_sums(struct reader *r)
     return s;
 }
 
-/* Takes over what fits the state. */
+/* Loads the stored sums that match the state. */
 static void take(struct scrub *a, struct bytes stored, uint64_t mark)
 {
     struct reader r = reader_of(stored);
@@ -119,8 +121,8 @@ void scrub_load(struct scrub *a, int dir_fd, uint64_t mark, bool is_new)
     free(stored);
 }
 
-/* In place, and not synced: what a crash of the machine leaves of it fits no state or no
- * checksum, and then the sum is found anew. */
+/* Overwrites DIR/sum in place, without a sync. A machine crash may leave the file stale or
+ * damaged. scrub_load() then ignores it, and the next pass recomputes the sum. */
 void scrub_store(const struct scrub *a, int dir_fd)
 {
     struct buf rest = { 0 }, all = { 0 };

@@ -17,12 +17,13 @@
  * be equal, or the state is corrupt. The scrub blocks no other thread and keeps no old
  * files.
  *
- * DIR/sum stores the cursor, and `sum` and `part` for the states before and after a
- * write. Each pair has a MARK, the hash of the entry that contains the slot. After a
- * restart, the scrub resumes from the pair that matches, so a large state is covered
- * even if the server restarts daily. If neither matches, for example after an older
- * version ran, the first pass recomputes the sum. Only the writer thread calls these
- * functions.
+ * DIR/sum saves the cursor, so that a pass can finish even if the server restarts daily. It
+ * also saves two pairs of `sum` and `part`: from before and after the latest write. Each pair
+ * has a MARK that identifies its state: the hash of the entry that stores the slot number.
+ * After a restart, the scrub resumes from the pair whose mark matches. If neither matches, for
+ * example after an older version ran, the first pass recomputes the sum.
+ *
+ * Only the writer thread calls these functions.
  *
  * Invariant A1: a state that equals what was written is never reported as corrupt. */
 #ifndef CORE_STATE_SCRUB_H
@@ -35,11 +36,12 @@ struct scrub_sums {
 };
 
 struct scrub {
-    struct scrub_sums now, next; /* next: once the current write is on disk */
-    /* False: `sum` is unknown, and is set to `part` at the last key. */
+    struct scrub_sums now, next; /* the sums before and after the current write */
+    /* If false, `sum` is unknown, and is set to `part` when the scrub reaches the last
+     * key. */
     bool known;
     bool wrong;        /* this run or an earlier run found a mismatch */
-    struct buf cursor; /* empty: at the beginning */
+    struct buf cursor; /* the last key that was read; empty at the start of a pass */
     uint64_t due_ms;   /* when the next chunk is read */
 };
 
@@ -48,22 +50,23 @@ void scrub_fini(struct scrub *a);
 /* --- for each write, in this order --- */
 
 void scrub_begin(struct scrub *a);
-/* `old` is the stored value. Its ptr is NULL if there is none, as is that of `value` for
- * a delete. */
+/* Records one changed entry. `old.ptr` is NULL if the key is new. `value.ptr` is NULL if the
+ * key is deleted. */
 void scrub_change(struct scrub *a, struct bytes key, struct bytes old, struct bytes value);
-void scrub_end(struct scrub *a); /* it is on disk */
+void scrub_end(struct scrub *a); /* the write is on disk */
 
 /* --- reading --- */
 
 /* Adds the next entry after the cursor. */
 void scrub_read(struct scrub *a, struct bytes key, struct bytes value);
-/* Call after the last entry. Returns false if the state is corrupt, which is remembered
- * across restarts. The scrub then starts over. */
+/* Ends a pass and starts the next. Call it after the last entry. Returns false if the state is
+ * corrupt. A corrupt result is remembered across restarts. */
 bool scrub_matches(struct scrub *a);
 
 /* --- between starts --- */
 
-/* `mark` is that of the opened state. `is_new` is true if the state has no entries. */
+/* Loads the saved progress from DIR/sum. `mark` is the hash of the entry that stores the slot
+ * number. `is_new` is true if the state has no entries. */
 void scrub_load(struct scrub *a, int dir_fd, uint64_t mark, bool is_new);
 void scrub_store(const struct scrub *a, int dir_fd);
 

@@ -2,8 +2,7 @@
  *
  * Internal to core/state. Most of a snapshot comes from disk, which would block the loop
  * at every chunk. A thread therefore reads the next chunk, and the loop takes it when it
- * is ready. A caller that does not check for readiness first blocks until the chunk is
- * read.
+ * is ready. If the loop asks for a chunk that is not ready, it blocks.
  *
  * Only the loop calls these functions. The thread uses the snapshot only between
  * snapshot_reader_ready() and the end of that chunk. Other uses of the snapshot wait
@@ -19,13 +18,14 @@ struct snapshot_reader {
     void (*on_read)(void *ctx); /* called on the reader thread when a chunk is ready */
     void *ctx;
 
-    struct rocks_copy copy; /* iterator NULL: none is open */
-    bool started;           /* the thread */
+    struct rocks_copy copy; /* its iterator is NULL if no snapshot is open */
+    bool started;           /* the thread is running */
     pthread_t thread;
     pthread_mutex_t lock;
     pthread_cond_t wake;
-    bool reading, stopping; /* under `lock` */
-    /* These belong to the thread while `reading`, and then to the loop. */
+    bool reading, stopping; /* protected by `lock` */
+    /* The following fields belong to the thread while `reading` is true, and otherwise to
+     * the event loop. */
     bool there; /* `cells` holds the entries that follow `after` */
     bool last;
     size_t bytes_aim;
@@ -36,16 +36,17 @@ void snapshot_reader_init(struct snapshot_reader *c);
 void snapshot_reader_fini(struct snapshot_reader *c);
 
 void snapshot_reader_open(struct snapshot_reader *c, struct rocks *rocks);
-void snapshot_reader_close(struct snapshot_reader *c); /* also when none is open */
+/* Does nothing if no snapshot is open. */
+void snapshot_reader_close(struct snapshot_reader *c);
 static inline bool snapshot_reader_is_open(const struct snapshot_reader *c)
 {
     return c->copy.iterator != NULL;
 }
 
 bool snapshot_reader_get(struct snapshot_reader *c, struct bytes key, struct buf *value);
-/* True if snapshot_reader_read() with the same arguments will not block. Otherwise the
- * chunk is read now, or after the current read; retry after on_read(). A chunk that was
- * read for another position is discarded. */
+/* Returns true if snapshot_reader_read() with the same arguments will not block. Otherwise,
+ * call again after on_read(). If the thread is idle, it starts to read this chunk and discards
+ * any other chunk that it holds. */
 bool snapshot_reader_ready(struct snapshot_reader *c, struct bytes after, size_t bytes_aim);
 /* Appends the entries that follow `after`: at least one, and up to `bytes_aim` bytes.
  * Returns true if there are no more. */

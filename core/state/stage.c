@@ -47,7 +47,7 @@ static int begin(struct stage *s, char *why, size_t why_size)
 
     if (code != 0) return code;
     if (mkdir(s->dirs->stage, 0700) != 0) return failed(why, why_size);
-    code = rocks_open(&s->rocks, s->dirs->stage, why, why_size);
+    code = rocks_open_stage(&s->rocks, s->dirs->stage, why, why_size);
     s->open = code == 0;
     return code;
 }

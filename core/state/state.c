@@ -16,6 +16,7 @@
 #include "core/state/snapshot_reader.h"
 #include "core/state/dirs.h"
 #include "core/state/rocks.h"
+#include "core/state/rocks_inside.h"
 #include "core/state/stage.h"
 #include "core/state/compactor.h"
 
@@ -65,6 +66,7 @@ static bool clean_get(struct kv_view *v, struct bytes key, uint64_t hash,
     if (!quota_filter_may_have(&s->cache.quota_filter, &s->rocks, key, v->seed, hash)) return false;
     if (cache_get(&s->cache, key, hash, value)) return true;
     *value = (struct bytes){ 0 };
+    if (!node_filter_may_have(&s->behind.nodes, key, hash)) return false;
     if (absent_has(&s->cache.absent, key, hash)) return false;
 
     const uint64_t began_us = os_us(CLOCK_MONOTONIC);
@@ -72,6 +74,7 @@ static bool clean_get(struct kv_view *v, struct bytes key, uint64_t hash,
     ahead_note_read(&s->ahead, began_us);
     if (slice == NULL) {
         absent_put(&s->cache.absent, key, hash);
+        if (node_filter_miss(&s->behind.nodes, key)) behind_wake(&s->behind);
         return false;
     }
     *value = cache_put(&s->cache, key, hash, *value);
@@ -273,6 +276,16 @@ bool state_full(const struct state *s)
     return rocks_is_short(&s->rocks);
 }
 
+bool state_is_stuck(const struct state *s)
+{
+    return atomic_load(&s->rocks.full) && behind_phase(&s->behind) == BEHIND_WRITING;
+}
+
+uint64_t state_free_bytes(const struct state *s)
+{
+    return rocks_space(&s->rocks);
+}
+
 bool state_spent(const struct state *s)
 {
     return atomic_load(&s->rocks.full) &&
@@ -334,6 +347,7 @@ void state_ahead_get(struct state *s, struct buf *cells, struct bytes key)
 
     if (kv_overlay_changes(&s->dirty, key, hash)) return;
     if (kv_overlay_changes(&s->behind.frozen, key, hash)) return;
+    if (!node_filter_may_have(&s->behind.nodes, key, hash)) return;
     if (absent_has(&s->cache.absent, key, hash)) return;
     if (!quota_filter_may_have(&s->cache.quota_filter, &s->rocks, key, s->config.seed, hash)) return;
     if (!cache_get(&s->cache, key, hash, &value)) put_cells(cells, 0, 0, key);
@@ -429,6 +443,7 @@ int state_install(struct state *s, char *why, size_t why_size)
 {
     ahead_pause(&s->ahead);
     kv_overlay_clear(&s->dirty);
+    rocks_close_soon(&s->rocks); /* a write may be waiting for space that never comes */
     close_layers(s);
     int err = state_dirs_swap(&s->dirs);
     if (err != 0) {

@@ -58,6 +58,10 @@ void state_turn(struct state *s, uint64_t slot);
 bool state_full(const struct state *s);
 /* ... until that is used up as well: then no more changes must come. */
 bool state_spent(const struct state *s);
+/* A write is waiting for disk space, and the reserve is used up. Deletes cannot help then,
+ * because they are written after it. */
+bool state_is_stuck(const struct state *s);
+uint64_t state_free_bytes(const struct state *s);
 /* Call this every few milliseconds, between turns. While the state or the log is out of space, it
  * frees the space of deleted and overwritten values (reclaim.h). True: the reserve is released
  * for a compaction, and nothing else should allocate disk space. */

@@ -130,6 +130,20 @@ static EVP_PKEY *key_decode(const struct pem_part *block)
     return key;
 }
 
+static bool can_sign_tls13(const EVP_PKEY *key)
+{
+    char curve[64] = "";
+
+    if (EVP_PKEY_is_a(key, "DSA") || EVP_PKEY_is_a(key, "SM2")) return false;
+    if (!EVP_PKEY_is_a(key, "EC")) return EVP_PKEY_can_sign(key) == 1;
+    (void) EVP_PKEY_get_group_name(key, curve, sizeof curve, NULL);
+    if (OpenSSL_version_num() >= 0x30200000 && strncmp(curve, "brainpoolP", 10) == 0) {
+        return strstr("256r1 384r1 512r1", curve + 10) != NULL;
+    }
+    return strcmp(curve, "prime256v1") == 0 || strcmp(curve, "secp384r1") == 0 ||
+           strcmp(curve, "secp521r1") == 0;
+}
+
 static const char *take_key(struct tls_bundle *b, const struct pem_part *block)
 {
     if (pem_is(block, "ENCRYPTED PRIVATE KEY") ||
@@ -144,6 +158,12 @@ static const char *take_key(struct tls_bundle *b, const struct pem_part *block)
     EVP_PKEY *key = key_decode(block);
 
     if (key == NULL) return "the private key is damaged";
+    if (!can_sign_tls13(key)) {
+        EVP_PKEY_free(key);
+        return "TLS 1.3 cannot sign with this type of private key: use RSA, Ed25519, or "
+               "ECDSA "
+               "with P-256, P-384 or P-521";
+    }
     if (b->key == NULL) {
         b->key = key;
         return NULL;

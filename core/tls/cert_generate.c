@@ -11,7 +11,7 @@
 enum { SERIAL_BYTES = 16 };
 #define CA_NAME "Tidelock CA"
 
-static const char for_ever[] = "99991231235959Z"; /* as RFC 5280 has it: there is no end */
+static const char for_ever[] = "99991231235959Z"; /* RFC 5280's value for "never expires" */
 
 /* --- a certificate --- */
 
@@ -40,7 +40,8 @@ static void put_serial(X509 *x)
     uint8_t bytes[SERIAL_BYTES];
 
     CHECK(RAND_bytes(bytes, sizeof bytes) == 1);
-    bytes[0] = (uint8_t) ((bytes[0] & 0x7f) | 0x40); /* above zero, and of full length */
+    /* Makes the serial number positive, with no leading zero byte. */
+    bytes[0] = (uint8_t) ((bytes[0] & 0x7f) | 0x40);
     BIGNUM *number = BN_bin2bn(bytes, sizeof bytes, NULL);
     CHECK(number != NULL && BN_to_ASN1_INTEGER(number, X509_get_serialNumber(x)) != NULL);
     BN_free(number);
@@ -57,7 +58,7 @@ static X509 *begin(EVP_PKEY *key, const char *cluster, const char *common)
     return x;
 }
 
-/* `value` as openssl.cnf has it. */
+/* `value` has the syntax of openssl.cnf. */
 static void extend(X509 *x, X509 *issuer, int nid, const char *value)
 {
     X509V3_CTX context;
@@ -139,7 +140,7 @@ static void put_key(const EVP_PKEY *key, struct buf *out)
     take(bio, out);
 }
 
-/* --- what is ordered --- */
+/* --- entry points --- */
 
 void tls_make_ca(const char *cluster, struct buf *key_out, struct buf *certificate)
 {
@@ -200,8 +201,9 @@ bool tls_make_server(const struct tls_cert_request *order, struct bytes ca_key,
     return ca != NULL;
 }
 
-/* tls_make_ca() stores the cluster's name as the organization. Other CAs are rejected,
- * because their keys and extensions may not suit make_server(). */
+/* Reads the cluster name from the CA's organization field. Returns false unless the CA looks
+ * like one from tls_make_ca(). Other CAs may have keys or extensions that make_server() cannot
+ * use. */
 static bool take_cluster(const X509 *ca, char cluster[TLS_CLUSTER_MAX + 1])
 {
     X509_NAME *name = X509_get_subject_name(ca);

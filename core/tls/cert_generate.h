@@ -10,9 +10,12 @@
 #include "core/tls/keys.h"
 
 struct tls_cert_request {
-    const char *cluster;     /* for the role; NULL: no role, as from other issuers */
-    const char *host;        /* DNS names and IP addresses, comma-separated; or NULL */
-    int64_t from_s, until_s; /* UTC; 0: no limit */
+    /* The cluster name for the certificate's role URI. If it is NULL, the certificate has no
+     * role URI, like certificates from other issuers. */
+    const char *cluster;
+    const char *host; /* DNS names and IP addresses, comma-separated; or NULL */
+    /* The validity period in Unix time. A value of 0 means no limit. */
+    int64_t from_s, until_s;
 };
 
 /* The output is PEM. The caller must wipe buffers that hold a key with tls_wipe().
@@ -26,6 +29,6 @@ bool tls_make_server(const struct tls_cert_request *order, struct bytes ca_key,
  * `ca_file` holds the key and the certificate from tls_make_ca(). */
 bool tls_issue_server(const char *ca_file, const char *hosts, struct buf *out,
                       char why[TLS_WHY_MAX]);
-void tls_wipe(struct buf *b); /* overwrites and frees */
+void tls_wipe(struct buf *b); /* overwrites the buffer and frees it */
 
 #endif

@@ -23,7 +23,8 @@ const char *words_of_this(enum tls_kind kind)
     return kind == TLS_CLIENT ? "this client" : "this server";
 }
 
-/* What the other side's alert says of our certificate; NULL: it is about something else. */
+/* Explains an alert in which the other side rejects our certificate. Returns NULL for any other
+ * alert. */
 static const char *complaint_of(int reason)
 {
     switch (reason) {
@@ -42,7 +43,7 @@ static const char *complaint_of(int reason)
     return NULL;
 }
 
-/* False: the reason has no explanation of its own. */
+/* Returns false if there is no specific explanation for `reason`. */
 static bool explain_reason(const struct tls_conn *s, int reason, char why[TLS_WHY_MAX])
 {
     const char *other = words_of_other(s->kind);

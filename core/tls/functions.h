@@ -1,5 +1,6 @@
-/* functions.h -- the functions of core/tls as a table. libtidelock loads it only when
- * TLS is requested, so other applications do not need OpenSSL.
+/* functions.h -- a table of pointers to the functions of core/tls, exported by libtidelock-tls.
+ * libtidelock loads that library only when TLS is requested, so applications without TLS do not
+ * need OpenSSL.
  *
  * Add fields only at the end, because the two libraries may be from different releases. */
 #ifndef CORE_TLS_FUNCTIONS_H
@@ -10,9 +11,9 @@
 #define TLS_LIBRARY "libtidelock-tls.so.0"
 
 struct tls_functions {
-    size_t size; /* of this struct in the library that provides it */
+    size_t size; /* the size of this struct in the library that provides it */
     bool (*file_next)(const char **files, char path[TLS_PATH_MAX]);
-    /* For a client, so the files need only contain a CA. */
+    /* Loads a client's keys. The files only need to contain a CA. */
     struct tls_keys *(*keys_read)(const char *files, char why[TLS_WHY_MAX]);
     struct tls_keys *(*keys_hold)(struct tls_keys *k);
     void (*keys_drop)(struct tls_keys *k);

@@ -1,4 +1,4 @@
-/* inside.h -- what the files of core/tls share. Internal to them. */
+/* inside.h -- internal declarations that the files of core/tls share. */
 #ifndef CORE_TLS_INSIDE_H
 #define CORE_TLS_INSIDE_H
 
@@ -8,15 +8,16 @@
 #include "core/tls/names.h"
 #include "core/tls/tls.h"
 
-enum { TEXT_MAX = 300 }; /* a part of what tls_error() says */
+enum { TEXT_MAX = 300 }; /* the maximum size of one part of a tls_error() message */
 
 struct tls_keys {
     atomic_uint holders;
     SSL_CTX *context;
-    char cluster[TLS_CLUSTER_MAX + 1]; /* of its own certificate */
-    char *peers;                       /* NULL: none */
-    int64_t ends_s;                    /* INT64_MAX: never */
-    uint64_t print;                    /* of what was read */
+    char cluster[TLS_CLUSTER_MAX + 1]; /* the cluster name in this side's certificate */
+    char *peers;                       /* a copy of tls_source.peers, or NULL */
+    /* The earliest expiry time in the chain, or INT64_MAX if no certificate expires. */
+    int64_t ends_s;
+    uint64_t print; /* a fingerprint of the loaded PEM */
     bool has_crl;
 };
 
@@ -25,10 +26,12 @@ struct tls_conn {
     struct tls_keys *keys;
     enum tls_kind kind;
     char *host;
-    char cluster[TLS_CLUSTER_MAX + 1], by[TEXT_MAX / 4]; /* tls_expect(); "": any */
-    struct bytes in;      /* what is at hand, within tls_open() */
-    struct buf *out;      /* within a call */
-    uint8_t header_bytes; /* received of the current record; 0: between records */
+    /* The arguments of tls_expect(). An empty `cluster` accepts any cluster. */
+    char cluster[TLS_CLUSTER_MAX + 1], by[TEXT_MAX / 4];
+    struct bytes in; /* the received bytes, valid only during tls_open() */
+    struct buf *out; /* the output buffer of the call in progress */
+    /* The number of header bytes received for the current record; 0 between records. */
+    uint8_t header_bytes;
     uint16_t body_left;
     bool has_begun, was_heard, is_ready, rests, is_server, failed, closed;
     char why[TLS_WHY_MAX];
@@ -36,12 +39,12 @@ struct tls_conn {
 
 /* --- tls.c --- */
 
-/* False once OpenSSL has freed its global state in exit(). That happens only if the application
- * initialized OpenSSL first. */
+/* Initializes OpenSSL. Returns false if exit() has already freed OpenSSL's global state. We
+ * disable that cleanup, but cannot do so if the application initialized OpenSSL first. */
 bool tls_library_ready(void);
 #define TLS_LIBRARY_GONE "OpenSSL is not available because the process is exiting"
 
-/* --- verify.c: who the other side is, and what is wrong with certificates --- */
+/* --- verify.c: the other side's identity, and certificate errors --- */
 
 /* Calls `fn` with each subject alternative name as text, until it returns true. */
 typedef bool (*certificate_name_fn)(void *ctx, enum tls_name_kind kind, struct bytes name);
@@ -50,18 +53,22 @@ bool certificate_has_names(const X509 *x);
 bool certificate_has_host(X509 *x, const char *host);
 bool certificate_is_peer(const struct tls_keys *k, X509 *x);
 
-/* For SSL_CTX_set_cert_verify_callback(): chain, dates and role. */
+/* Verifies the chain, the dates and the role. This is the callback for
+ * SSL_CTX_set_cert_verify_callback(). */
 int judge_certificate(X509_STORE_CTX *store, void *unused);
-/* What `error` of X509_verify_cert() says of `certificate`, which belongs to `whose`. */
+/* Explains an `error` that X509_verify_cert() reported for `certificate`. `whose` names the
+ * certificate's owner in the message. */
 void judge_explain(int error, X509 *certificate, const char *whose, char text[TEXT_MAX]);
-/* "" where it names none; at most TLS_CLUSTER_MAX bytes of it. */
+/* Extracts the certificate's cluster name, up to TLS_CLUSTER_MAX bytes, or "" if it has none. */
 void judge_cluster(X509 *certificate, char cluster[TLS_CLUSTER_MAX + 1]);
 
 /* --- errors.c --- */
 
-/* Why the handshake has failed, as far as OpenSSL's queue of errors says. */
+/* Explains a failed handshake from OpenSSL's error queue. */
 void words_of_failure(const struct tls_conn *s, char why[TLS_WHY_MAX]);
-const char *words_of_other(enum tls_kind kind); /* "the other server" */
-const char *words_of_this(enum tls_kind kind);  /* "this server" */
+/* These return the name of a side for messages, such as "the other server" or "this
+ * server". */
+const char *words_of_other(enum tls_kind kind);
+const char *words_of_this(enum tls_kind kind);
 
 #endif

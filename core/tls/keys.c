@@ -16,8 +16,9 @@ enum { DAY_S = 86400, CHAIN_BYTES_MAX = 32 << 10 };
 struct load {
     const struct tls_source *from;
     struct tls_bundle bundle;
-    X509 *own;              /* borrowed from `bundle`; NULL: a client has none */
-    STACK_OF(X509) * chain; /* `own` and its issuers, also borrowed */
+    /* This side's certificate, borrowed from `bundle`. NULL for a client that has none. */
+    X509 *own;
+    STACK_OF(X509) * chain; /* `own` and its issuers, borrowed from `bundle` */
     X509_STORE *trusted;
 };
 
@@ -93,7 +94,7 @@ static bool trust_others(struct load *l)
     return count > 0 || refuse(l, "the CA certificate is missing");
 }
 
-/* --- what can never work --- */
+/* --- checks for unusable certificates --- */
 
 static bool verify_own(const struct load *l, X509_STORE *trusted)
 {
@@ -114,7 +115,9 @@ static bool verify_own(const struct load *l, X509_STORE *trusted)
     return valid || refuse(l, text);
 }
 
-/* A user's certificate may come from a CA that only the servers have. */
+/* Verifies a client's own certificate. The issuer may be missing from the client's files,
+ * because only the servers need it. In that case, the certificate is verified without a
+ * chain. */
 static bool check_client(const struct load *l)
 {
     if (sk_X509_num(l->chain) > 1) return verify_own(l, l->trusted);
@@ -160,7 +163,8 @@ static bool check_server(const struct load *l, const struct tls_keys *k)
 
 static bool check_chain_size(const struct load *l)
 {
-    enum { OVERHEAD_BYTES = 5 }; /* of each certificate in the handshake, and of the list */
+    /* Framing bytes in the handshake: once per certificate, and once for the whole chain. */
+    enum { OVERHEAD_BYTES = 5 };
     int bytes = OVERHEAD_BYTES;
 
     for (int i = 0; i < sk_X509_num(l->chain); i++) {
@@ -183,22 +187,23 @@ static SSL_CTX *context_new(struct load *l)
     CHECK(SSL_CTX_set_min_proto_version(c, TLS1_3_VERSION) == 1);
     CHECK(SSL_CTX_set_ciphersuites(c, "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:"
                                       "TLS_CHACHA20_POLY1305_SHA256") == 1);
-    /* These two apply only after tls_allow_version_1_2(). */
+    /* The next two settings apply only after tls_allow_version_1_2(). */
     CHECK(SSL_CTX_set_cipher_list(c, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1);
     SSL_CTX_set_options(c, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
-    CHECK(SSL_CTX_set_num_tickets(c, 0) == 1);     /* nothing is resumed */
-    SSL_CTX_set_max_cert_list(c, CHAIN_BYTES_MAX); /* of a stranger */
+    CHECK(SSL_CTX_set_num_tickets(c, 0) == 1); /* sessions are never resumed */
+    /* Limits the size of the chain that an unauthenticated peer can send. */
+    SSL_CTX_set_max_cert_list(c, CHAIN_BYTES_MAX);
     SSL_CTX_set_session_cache_mode(c, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_mode(c, SSL_MODE_NO_AUTO_CHAIN);
-    SSL_CTX_set_read_ahead(c, 1); /* all that is at hand in one go */
+    SSL_CTX_set_read_ahead(c, 1); /* reads all available input at once */
     SSL_CTX_set_cert_verify_callback(c, judge_certificate, NULL);
     CHECK(X509_STORE_up_ref(l->trusted) == 1);
     SSL_CTX_set_cert_store(c, l->trusted);
     return c;
 }
 
-/* OpenSSL keeps one chain per key type, and adds to that of the current certificate, so the
- * certificate must be set before its intermediates. */
+/* OpenSSL keeps one chain per key type, and adds intermediates to the chain of the current
+ * certificate. The certificate must therefore be set before its intermediates. */
 static bool use_chain(const struct load *l, struct tls_keys *k)
 {
     bool usable = SSL_CTX_use_certificate(k->context, l->own) == 1 &&
@@ -277,7 +282,7 @@ struct tls_keys *tls_keys_read(const struct tls_source *from, char why[TLS_WHY_M
     return k;
 }
 
-/* --- holders --- */
+/* --- reference counts --- */
 
 struct tls_keys *tls_keys_hold(struct tls_keys *k)
 {

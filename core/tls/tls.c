@@ -6,9 +6,9 @@
 #include "core/base/check.h"
 #include "core/tls/inside.h"
 
-enum { RECORD_BYTES = 16384 }; /* what one record says, at most */
+enum { RECORD_BYTES = 16384 }; /* the maximum plaintext of one record */
 
-/* --- OpenSSL's end of the wire: the bytes at hand, and a buffer that takes all --- */
+/* --- OpenSSL's BIO, which reads the current input and appends to a buffer --- */
 
 static int wire_read(BIO *bio, char *out, size_t size, size_t *got)
 {
@@ -69,7 +69,7 @@ static BIO *wire_new(struct tls_conn *s)
 
 /* --- a connection --- */
 
-/* A client's thread keeps running during exit(), so OpenSSL must not clean up there. */
+/* Disables OpenSSL's cleanup at exit, because a client's thread keeps running during exit(). */
 bool tls_library_ready(void)
 {
     return OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL) == 1;
@@ -134,12 +134,13 @@ void tls_allow_version_1_2(struct tls_conn *s)
     if (is_usable(s)) CHECK(SSL_set_min_proto_version(s->ssl, TLS1_2_VERSION) == 1);
 }
 
-/* The queue of errors belongs to the thread, and an old one would be taken for a new one.
- */
+/* OpenSSL's error queue is per thread. It is cleared, so that an old error is not mistaken for
+ * a new one. */
 static void enter(struct tls_conn *s, struct bytes in, struct buf *out)
 {
-    if (ERR_peek_error() != 0)
-        ERR_clear_error(); /* clearing visits every slot of the queue */
+    /* Clearing is slow, because it visits every slot of the queue, so an empty queue is
+     * skipped. */
+    if (ERR_peek_error() != 0) ERR_clear_error();
     s->rests = false;
     s->in = in;
     s->out = out;
@@ -160,7 +161,7 @@ static bool fail(struct tls_conn *s)
     return false;
 }
 
-/* True also when more has to come. */
+/* Continues the handshake. Returns true if it is complete or needs more input. */
 static bool shake(struct tls_conn *s)
 {
     const int done = SSL_do_handshake(s->ssl);
@@ -196,8 +197,8 @@ bool tls_begin(struct tls_conn *s, struct buf *out)
     return leave(s, shake(s));
 }
 
-/* Tracks the boundaries of the received records, each of which has a header of five bytes that
- * ends with the length of its body. */
+/* Tracks where each received record ends. A record starts with a five-byte header, whose last
+ * two bytes give the length of the body. */
 static void count_records(struct tls_conn *s, struct bytes in)
 {
     enum { HEADER_BYTES = 5 };
@@ -244,7 +245,8 @@ bool tls_put(struct tls_conn *s, struct bytes plain, struct buf *out)
     if (plain.len == 0) return true;
     enter(s, (struct bytes){ 0 }, out);
     if (SSL_write_ex(s->ssl, plain.ptr, plain.len, &written) != 1) return leave(s, fail(s));
-    CHECK(written == plain.len); /* the wire takes all */
+    /* Writes are never partial, because the output buffer grows as needed. */
+    CHECK(written == plain.len);
     return leave(s, true);
 }
 
@@ -260,8 +262,8 @@ void tls_close(struct tls_conn *s, struct buf *out)
     (void) leave(s, SSL_shutdown(s->ssl) >= 0);
 }
 
-/* Before 3.0.14, SSL_free_buffers() also frees a record that has arrived only in part, which
- * is then used after it was freed (CVE-2024-4741). */
+/* Before OpenSSL 3.0.14, SSL_free_buffers() also frees a partly received record, which causes a
+ * use after free (CVE-2024-4741). */
 void tls_release_buffers(struct tls_conn *s)
 {
     if (s->is_ready && !s->rests && s->header_bytes == 0) {

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "core/base/escape.h"
 #include "core/tls/inside.h"
@@ -54,7 +55,39 @@ bool certificate_has_names(const X509 *x)
 
 bool certificate_has_host(X509 *x, const char *host)
 {
-    return X509_check_host(x, host, 0, 0, NULL) == 1 || X509_check_ip_asc(x, host, 0) == 1;
+    /* The result is negative if `host` is not an IP address. */
+    const int as_address = X509_check_ip_asc(x, host, 0);
+    const size_t len = strlen(host), dot = len > 1 && host[len - 1] == '.';
+
+    if (as_address >= 0) return as_address == 1;
+    return X509_check_host(x, host, len, 0, NULL) == 1 ||
+           X509_check_host(x, host, len - dot, 0, NULL) == 1;
+}
+
+/* Matches a short wildcard such as `*.internal`. OpenSSL rejects it, because OpenSSL requires
+ * two labels after the wildcard. */
+static bool is_short_wildcard_for(void *host, enum tls_name_kind kind, struct bytes name)
+{
+    const char *label_end = strchr(host, '.');
+
+    if (kind != TLS_NAME_DNS || name.len < 3 || name.ptr[0] != '*' || label_end == NULL ||
+        label_end == host || memchr(name.ptr + 2, '.', name.len - 2) != NULL ||
+        memchr(name.ptr, '\0', name.len) != NULL) {
+        return false;
+    }
+    const size_t len = name.len - 1;
+
+    return strncasecmp(label_end, (const char *) name.ptr + 1, len) == 0 &&
+           (label_end[len] == '\0' || strcmp(label_end + len, ".") == 0);
+}
+
+/* Returns true if a client accepts the certificate for `host`. This includes an IP address that
+ * is listed as a DNS name. Some older clients reject that form, so servers warn about it. */
+static bool is_valid_for(X509 *x, const char *host)
+{
+    return certificate_has_host(x, host) ||
+           certificate_any_name(x, is_short_wildcard_for, (char *) host) ||
+           X509_check_host(x, host, 0, X509_CHECK_FLAG_NO_WILDCARDS, NULL) == 1;
 }
 
 static bool take_cluster(void *ctx, enum tls_name_kind kind, struct bytes name)
@@ -117,7 +150,8 @@ static bool judge_peer(struct tls_conn *s, X509 *x)
     return false;
 }
 
-/* True: it names another cluster than this client wants, and that was told. */
+/* Returns true, and records the error, if the certificate names another cluster than the client
+ * expects. */
 static bool is_of_another(struct tls_conn *s, X509 *x)
 {
     char cluster[TLS_CLUSTER_MAX + 1];
@@ -140,7 +174,7 @@ static bool judge_server(struct tls_conn *s, X509 *x)
     if (is_of_another(s, x)) return false;
     judge_cluster(x, cluster);
     s->is_server = cluster[0] != '\0';
-    if (!s->is_server && s->host != NULL) s->is_server = certificate_has_host(x, s->host);
+    if (!s->is_server && s->host != NULL) s->is_server = is_valid_for(x, s->host);
     if (s->is_server) return true;
     snprintf(s->why, TLS_WHY_MAX,
              "the certificate of the server is not valid for %.200s: connect with a name "

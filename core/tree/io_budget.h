@@ -15,14 +15,16 @@
 
 enum {
     IO_BUDGET_US = 3000,
-    IO_BUDGET_MORE_US = 30,  /* for each earlier attempt */
-    IO_BUDGET_FREE_US = 100, /* the reads of a small write, which are counted with it */
+    IO_BUDGET_MORE_US = 30, /* the extra budget for each earlier attempt */
+    /* Cached reads cost nothing up to this total time. The cost of a small write already covers
+     * them. */
+    IO_BUDGET_FREE_US = 100,
 };
 
 struct io_budget {
     const struct kv_view *view;
-    uint64_t began_us, max_us; /* by kv_waited_us() */
-    uint64_t took_before_us;   /* by kv_took_us() */
+    uint64_t began_us, max_us; /* measured by kv_waited_us() */
+    uint64_t took_before_us;   /* measured by kv_took_us() */
     bool gave_way;
 };
 
@@ -41,8 +43,9 @@ static inline uint64_t io_budget_spent_us(const struct io_budget *p)
     return kv_waited_us(p->view) - p->began_us;
 }
 
-/* The attempt's cost to its loop iteration. Cached reads never abort an attempt, because
- * a retry would be no faster, but they reduce how many attempts fit into an iteration. */
+/* Returns the time to charge to this loop iteration: all read time if it exceeds
+ * IO_BUDGET_FREE_US, otherwise only disk waits. Only disk waits can abort an attempt, because
+ * retrying cached reads is no faster. */
 static inline uint64_t io_budget_cost_us(const struct io_budget *p)
 {
     const uint64_t took_us = kv_took_us(p->view) - p->took_before_us;

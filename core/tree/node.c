@@ -60,8 +60,8 @@ static void key_put(struct buf *out, struct bytes parent, struct bytes name)
     out->len += parent.len + name.len + 2;
 }
 
-/* Some dozen times for every write. */
-void node_key(struct buf *out, struct bytes path)
+/* Writes the key into `key`, which has room for path.len + 2 bytes, and returns its length. */
+static inline size_t key_write(uint8_t *key, struct bytes path)
 {
     const uint8_t *last = memrchr(path.ptr, '/', path.len);
 
@@ -70,15 +70,18 @@ void node_key(struct buf *out, struct bytes path)
     /* A zero replaces the last slash. The root, as a parent, keeps its slash too. */
     const size_t start = slash == 0 && path.len > 1 ? 2 : 1;
 
-    buf_clear(out);
-    buf_reserve(out, start + path.len);
-    uint8_t *key = out->ptr;
-
-    out->len = start + path.len;
     key[0] = 'n';
     key[1] = '/';
     memcpy(key + start, path.ptr, path.len);
     key[start + slash] = 0;
+    return start + path.len;
+}
+
+void node_key(struct buf *out, struct bytes path)
+{
+    buf_clear(out);
+    buf_reserve(out, path.len + 2);
+    out->len = key_write(out->ptr, path);
 }
 
 void node_children_prefix(struct buf *out, struct bytes parent)
@@ -144,15 +147,14 @@ struct bytes node_expiry_key_path(struct bytes key)
 
 /* -- Values --------------------------------------------------------------------------- */
 
-void node_encode(struct buf *out, const struct node *n)
+struct bytes node_encode_head(uint8_t head[NODE_HEAD_BYTES_MAX], const struct node *n)
 {
     const bool plain = n->life == NODE_STAYS;
-    const size_t head_len = plain ? HEAD_BYTES : HEAD_BYTES + LIFE_BYTES;
-    uint8_t head[HEAD_BYTES + LIFE_BYTES] = { plain ? FORMAT_PLAIN : FORMAT_WITH_LIFE };
 
-    if (n->acl.len > 0) head[0] = FORMAT_WITH_ACL;
+    head[0] = n->acl.len > 0 ? FORMAT_WITH_ACL : plain ? FORMAT_PLAIN : FORMAT_WITH_LIFE;
     head[1] = n->data.ptr == NULL ? FLAG_NULL : 0;
     head[2] = (uint8_t) n->life;
+    head[3] = 0;
     put_u32(head + 4, (uint32_t) n->version);
     put_u32(head + 8, (uint32_t) n->aversion);
     put_u32(head + 12, (uint32_t) n->acl.len);
@@ -166,9 +168,17 @@ void node_encode(struct buf *out, const struct node *n)
     put_u64(head + 72, n->created);
     put_u64(head + 80, n->life_ms);
     put_u64(head + 88, n->expires);
+    return bytes_of(head, plain ? HEAD_BYTES : HEAD_BYTES + LIFE_BYTES);
+}
+
+void node_encode(struct buf *out, const struct node *n)
+{
+    uint8_t room[NODE_HEAD_BYTES_MAX];
+    const struct bytes head = node_encode_head(room, n);
+
     buf_clear(out);
-    buf_reserve(out, head_len + n->acl.len + n->data.len);
-    buf_put(out, head, head_len);
+    buf_reserve(out, head.len + n->acl.len + n->data.len);
+    buf_put_bytes_raw(out, head);
     if (n->acl.len > 0) buf_put_bytes_raw(out, n->acl);
     buf_put_bytes_raw(out, n->data);
 }
@@ -253,13 +263,11 @@ bool node_read(struct kv_view *v, struct bytes path, struct node *n)
 
 bool node_find(struct kv_view *v, struct bytes path, struct node *n)
 {
-    uint8_t room[NODE_KEY_BYTES_MAX];
-    struct buf key = { .ptr = room, .cap = sizeof room }; /* must not grow */
+    uint8_t key[NODE_KEY_BYTES_MAX];
     struct bytes cell;
 
     if (path.len > LONG_PATH_BYTES_MAX) return false;
-    node_key(&key, path);
-    if (!kv_get(v, buf_bytes(&key), &cell)) return false;
+    if (!kv_get(v, bytes_of(key, key_write(key, path)), &cell)) return false;
     CHECK(node_decode(cell, n) == 0);
     return true;
 }
@@ -273,6 +281,8 @@ bool node_child_next(struct kv_view *v, struct bytes parent, struct bytes name,
     bool found;
 
     if (path_check_long(parent) != 0) return false;
+    /* Views remember where a seek began. No child has so long a name, so the order is kept. */
+    if (name.len > LONG_PATH_BYTES_MAX) name.len = LONG_PATH_BYTES_MAX;
     if (parent.len + name.len + 2 > sizeof rooms[1]) from = (struct buf){ 0 };
     node_children_prefix(&prefix, parent);
     if (name.len == 0 && direction == KV_BACKWARD) {

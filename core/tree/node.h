@@ -120,6 +120,8 @@ struct bytes node_expiry_key_path(struct bytes key);
 
 /* Values. node_decode() fails with ERR_DAMAGED or ERR_OTHER_VERSION. */
 void node_encode(struct buf *out, const struct node *n); /* cleared first */
+/* The part of the cell that precedes the ACL and the data; it borrows from `head`. */
+struct bytes node_encode_head(uint8_t head[NODE_HEAD_BYTES_MAX], const struct node *n);
 int node_decode(struct bytes cell, struct node *n);
 
 /* Reads the node at `path`; false when there is none. A cell that does not decode is a

@@ -47,26 +47,12 @@ static bool is_plain(uint8_t c)
     return c >= 0x20 && c < 0x7f;
 }
 
-/* The same of eight bytes at once. Both additions are made without the top bits, so no
- * carry leaves its byte. */
-static bool are_plain(const uint8_t *eight)
-{
-    const uint64_t ones = UINT64_MAX / 0xff, tops = ones * 0x80;
-    uint64_t word, low;
-
-    memcpy(&word, eight, sizeof word);
-    low = word & ~tops;
-    /* The first addition sets the top bit of 0x20 and more, the second that of 0x7f. */
-    return ((word | ~(low + ones * 0x60) | (low + ones)) & tops) == 0;
-}
-
 /* The first character that is forbidden, or ALL_LEGAL. */
 static uint32_t first_forbidden(struct bytes path)
 {
     struct reader r = reader_of(path);
 
     for (;;) {
-        while (r.end - r.at >= 8 && are_plain(r.at)) r.at += 8; /* nearly all are */
         while (r.at < r.end && is_plain(*r.at)) r.at++;
         if (r.at == r.end) return ALL_LEGAL;
         const uint32_t c = utf8_next(&r);
@@ -102,42 +88,47 @@ static bool parts_are_legal(struct bytes path)
     return part_is_legal(part, (size_t) (end - part));
 }
 
-/* The top bit of each byte that is `c`. */
-static uint64_t bytes_that_are(uint64_t word, uint8_t c)
-{
-    const uint64_t ones = UINT64_MAX / 0xff, tops = ones * 0x80, x = word ^ ones * c;
+typedef uint8_t eight_bytes __attribute__((vector_size(8)));
 
-    return ~(((x & ~tops) + ~tops) | x) & tops;
+/* is_simple() for the eight bytes that follow `before`. */
+static inline bool eight_are_simple(const uint8_t *before)
+{
+    eight_bytes previous, these;
+
+    memcpy(&previous, before, sizeof previous);
+    memcpy(&these, before + 1, sizeof these);
+    /* A dot and a slash differ in the lowest bit. */
+    return (uint64_t) ((these - 0x20 > 0x5e) | ((previous == '/') & ((these | 1) == '/'))) == 0;
 }
 
 /* Printing ASCII, and no slash that the end, another one or a dot follows: as nearly all paths
  * are, and each is checked several times on its way. False: it may be legal all the same. */
 static bool is_simple(struct bytes path)
 {
-    const uint64_t even = UINT64_MAX / 0xff * 0xfe; /* a dot and a slash differ in one bit */
-    uint64_t before = 0;
+    const uint8_t *at = path.ptr, *last = path.ptr + path.len - 1;
 
-    if (path.len < 8 || path.ptr[path.len - 1] == '/') return false;
-    for (size_t at = 0;; at += 8) {
-        if (at + 8 > path.len) {
-            at = path.len - 8; /* once more some that were seen, and what precedes them */
-            before = 0;
-        }
-        const uint64_t word = get_u64(path.ptr + at), slashes = bytes_that_are(word, '/');
-
-        if (!are_plain(path.ptr + at)) return false;
-        if (((slashes << 8 | before >> 56) & bytes_that_are(word & even, '.')) != 0) return false;
-        if (at + 8 == path.len) return true;
-        before = slashes;
+    if (*last == '/') return false;
+    if (path.len <= 8) {
+        while (at < last && is_plain(at[1]) && (at[0] != '/' || (at[1] | 1) != '/')) at++;
+        return at == last;
     }
+    for (; last - at > 8; at += 8) {
+        if (!eight_are_simple(at)) return false;
+    }
+    return eight_are_simple(last - 8);
+}
+
+/* Not inline, so that a simple path does not pay for its registers. */
+static __attribute__((noinline)) bool is_legal(struct bytes path)
+{
+    return parts_are_legal(path) && first_forbidden(path) == ALL_LEGAL;
 }
 
 int path_check(struct bytes path)
 {
     if (path.len == 0 || path.ptr[0] != '/') return ERR_BAD_PATH;
     if (path.len > PATH_BYTES_MAX) return ERR_TOO_LARGE;
-    if (path.len == 1 || is_simple(path)) return 0;
-    return parts_are_legal(path) && first_forbidden(path) == ALL_LEGAL ? 0 : ERR_BAD_PATH;
+    return path.len == 1 || is_simple(path) || is_legal(path) ? 0 : ERR_BAD_PATH;
 }
 
 int path_check_long(struct bytes path)
@@ -148,7 +139,7 @@ int path_check_long(struct bytes path)
     if (path.len > LONG_PATH_BYTES_MAX || path_is_reserved(path)) return ERR_TOO_LARGE;
     for (size_t i = 0; i < path.len; i++) depth += path.ptr[i] == '/';
     /* An invalid long path has the same error as in path_check(). */
-    const bool valid = parts_are_legal(path) && first_forbidden(path) == ALL_LEGAL;
+    const bool valid = is_simple(path) || is_legal(path);
 
     return valid && depth <= PATH_DEPTH_MAX ? 0 : ERR_TOO_LARGE;
 }

@@ -4,6 +4,19 @@ bool permission_check(struct permission_request *who, unsigned right, struct byt
 {
     if (who == NULL) return true;
     if (who->around != NULL && !permission_check(who->around, right, path)) return false;
+    return permission_check_one(who, right, path);
+}
+
+bool permission_holds(const struct permission_request *who, unsigned right,
+                      struct bytes path)
+{
+    while (who != NULL && (who->only_notes || who->may(who, right, path)))
+        who = who->around;
+    return who == NULL;
+}
+
+bool permission_check_one(struct permission_request *who, unsigned right, struct bytes path)
+{
     if (who->may(who, right, path)) return true;
     if (who->denied == 0) {
         who->denied = right;

@@ -22,29 +22,42 @@ enum {
     PERMISSION_DATA =
         PERMISSION_READ | PERMISSION_CREATE | PERMISSION_WRITE | PERMISSION_DELETE
 };
-/* Combined with a permission: the user must have it directly, not through a recipe. */
+/* A flag to combine with a permission. The user must then hold the permission directly, not
+ * through a recipe. */
 enum { PERMISSION_ALONE = 1 << PERMISSIONS_COUNT };
 
-/* The principal that a transaction acts for. Denials are recorded here, so they are not
- * lost whether a function fails or continues. The committer checks for them last. */
+/* The principal that a transaction acts for. A denial is recorded here, so that a recipe cannot
+ * hide it by catching the error. Permissions are checked again just before the commit. */
 struct permission_request {
     const char *name;
     bool (*may)(const struct permission_request *who, unsigned right, struct bytes path);
-    /* True if a rule hides the node from readers of its parent, so that listings omit
-     * it. */
+    /* True if listings of the parent must omit this node, because a rule hides it. */
     bool (*hides)(const struct permission_request *who, struct bytes path);
     /* Called on the first denial, which is in `denied`. May be NULL. */
     void (*refused)(const struct permission_request *who);
     bool only_notes; /* denials are recorded but not enforced */
-    unsigned denied; /* the first denied permission; 0: none */
+    unsigned denied; /* the first denied permission, or 0 */
     struct buf denied_at;
-    char recipe[72]; /* the recipe that was called, for the error message; or "" */
-    /* A principal that must be allowed too, or NULL. While a recipe acts as its owner, this is
-     * the recipe's caller. */
+    /* The name of the called recipe, for the error message. It may be empty. */
+    char recipe[72];
+    /* A second principal that must also have the permission, or NULL. While a recipe acts as
+     * its owner, this is the recipe's caller. */
     struct permission_request *around;
+    /* Set only if this principal is a recipe's owner. `owner` is the owner's name, or NULL.
+     * `owner_since` is the zxid at which the ownership began. If `owner` is set, `name` names
+     * the recipe's caller, if any. */
+    const char *owner;
+    uint64_t owner_since;
 };
 
 /* Whether the operation may proceed. If `who` is NULL, everything is allowed. */
 bool permission_check(struct permission_request *who, unsigned right, struct bytes path);
+/* Like permission_check(), but ignores the principals in `around`. `who` must not be
+ * NULL. */
+bool permission_check_one(struct permission_request *who, unsigned right,
+                          struct bytes path);
+/* Returns the same result as permission_check(), but records no denial. */
+bool permission_holds(const struct permission_request *who, unsigned right,
+                      struct bytes path);
 
 #endif

@@ -5,6 +5,7 @@
 #include "core/tree/walk.h"
 
 enum { FORMAT = 1, CELL_BYTES = 1 + 4 * 8, KEY_BYTES_MAX = 1 + LONG_PATH_BYTES_MAX };
+enum { MISSES_BEFORE_SEEK = 12 }; /* a seek costs about as much as these lookups */
 
 /* In `room`, of KEY_BYTES_MAX. */
 static struct bytes quota_key(uint8_t *room, struct bytes path)
@@ -36,14 +37,34 @@ bool quota_read(struct kv_view *v, struct bytes path, struct quota *q)
     return path.len <= PATH_BYTES_MAX && read_cell(v, quota_key(room, path), q);
 }
 
+/* The nearest ancestor of `at` that may have a quota, or the root. The key of such an ancestor is
+ * a prefix of every key between it and that of `at`, so one seek skips all the others. */
+static struct bytes skip_ancestors(struct kv_view *v, struct bytes key, struct bytes at)
+{
+    struct buf before = { 0 };
+    size_t shared = 0;
+
+    if (kv_seek(v, BYTES_LIT("q"), bytes_of(key.ptr, 1 + at.len), KV_BACKWARD, &before)) {
+        while (shared + 1 < before.len && shared < at.len && before.ptr[shared + 1] == at.ptr[shared])
+            shared++;
+    }
+    buf_fini(&before);
+    do at = path_parent(at);
+    while (at.len > shared && !path_is_root(at));
+    return at;
+}
+
 /* The nearest quota at or above *at, which moves there; `key` is that of a path that *at is the
  * start of, as each path is of what lies below it. */
 static bool next_above(struct kv_view *v, struct bytes key, struct bytes *at, struct quota *q)
 {
-    for (;; *at = path_parent(*at)) {
-        if (read_cell(v, bytes_of(key.ptr, 1 + at->len), q)) return true;
+    size_t misses = 0;
+
+    while (!read_cell(v, bytes_of(key.ptr, 1 + at->len), q)) {
         if (path_is_root(*at)) return false;
+        *at = ++misses < MISSES_BEFORE_SEEK ? path_parent(*at) : skip_ancestors(v, key, *at);
     }
+    return true;
 }
 
 static void quota_put(struct kv_overlay *o, uint64_t zxid, struct bytes path,

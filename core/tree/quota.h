@@ -4,7 +4,7 @@
  * and below it and the bytes of their data; of several above a node each one counts. It is
  * checked when a change is resolved (tx.h) and counted as ops are applied, by every server
  * alike. While there is no quota at all a change costs nothing for it; while there is one,
- * a look at each ancestor.
+ * a lookup for each of the nearest ancestors, and a seek for the rest of a deep path.
  *
  * Cell 'q' path: version u8 (1) | nodes_max | bytes_max | nodes | bytes, as u64, little-endian;
  * a limit of 0 is none. Pure. */

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "core/base/errors.h"
+#include "core/tree/path.h"
 #include "core/tree/tx_inside.h"
 
 /* The op is a touch only in its encoding, so it must not require a touch's permission. */
@@ -24,6 +25,34 @@ int tx_reject_sequence(struct tx *t, struct bytes path)
            "`tidelock upgrade finish` first (node %.*s)",
            (int) path.len, (const char *) path.ptr);
     return ERR_BAD_OPTION;
+}
+
+static bool has_shorter_number(struct bytes sibling, struct bytes name, size_t digits)
+{
+    const size_t prefix_len = name.len - digits;
+
+    if (sibling.len < prefix_len + 10 || sibling.len >= name.len) return false;
+    for (size_t i = prefix_len; i < sibling.len; i++) {
+        if (sibling.ptr[i] < '0' || sibling.ptr[i] > '9') return false;
+    }
+    return memcmp(sibling.ptr, name.ptr, prefix_len) == 0;
+}
+
+int tx_check_sorts_last(struct tx *t, struct bytes path, size_t digits)
+{
+    const struct bytes name = path_name(path);
+    struct buf next = { 0 };
+    const bool overtakes =
+        node_child_next(&t->over.view, path_parent(path), name, KV_FORWARD, &next) &&
+        has_shorter_number(buf_bytes(&next), name, digits);
+
+    buf_fini(&next);
+    if (!overtakes) return 0;
+    tx_why(
+        t,
+        "the next sequence number has more digits than those of the existing children, "
+        "and would sort before them: retry when they are deleted, or use another parent");
+    return ERR_TOO_LARGE;
 }
 
 int tx_raise_sequence(struct tx *t, struct bytes path, uint64_t next)

@@ -19,6 +19,10 @@ int tx_raise_sequence(struct tx *t, struct bytes path, uint64_t next);
 /* The same without any check, for a node that this transaction has created. */
 void tx_append_sequence(struct tx *t, struct bytes path, uint64_t next);
 
+/* For a new sequential node whose number has more than ten `digits`: ERR_TOO_LARGE while an older
+ * sibling with a shorter number would sort after it. */
+int tx_check_sorts_last(struct tx *t, struct bytes path, size_t digits);
+
 /* Explains that the cluster's format level is too low, and returns ERR_BAD_OPTION. */
 int tx_reject_sequence(struct tx *t, struct bytes path);
 

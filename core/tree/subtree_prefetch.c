@@ -5,15 +5,17 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/tree/path.h"
+#include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
 
 enum {
-    SUBTREE_PREFETCHES_MAX = 16, /* at a time; others wait for their turn */
-    IDLE_TURNS_MAX = 1000,       /* then nobody is left who wanted it */
+    /* The maximum number of concurrent prefetches. Further requests wait. */
+    SUBTREE_PREFETCHES_MAX = 16,
+    IDLE_TURNS_MAX = 1000, /* an unused prefetch is dropped after this many iterations */
 };
 
-/* The keys of what is below a node: its children, then all that is deeper. Of the root all
- * lies in one part. */
+/* A node's descendants have two key prefixes: one for its children and one for all deeper
+ * nodes. The root needs only one. */
 static void put_prefixes(struct subtree_prefetch *s, struct bytes top)
 {
     buf_put_u8(&s->prefix[0], 'n');
@@ -95,7 +97,8 @@ int subtree_prefetches_request(struct subtree_prefetches *all, struct bytes top,
 {
     all->wanted = true;
     if (find(all, top, kind) != NULL) return ERR_PENDING;
-    /* Those that are done may be kept for the very transaction that asks for one more. */
+    /* At the limit, waits only if a prefetch is still running. Otherwise one transaction could
+     * hold all the finished prefetches and wait forever for another. */
     if (all->count >= SUBTREE_PREFETCHES_MAX && all->open > 0) return ERR_PENDING;
     struct subtree_prefetch *s = mem_zalloc(sizeof *s);
     s->kind = kind;
@@ -143,21 +146,22 @@ static void note(struct subtree_prefetch *s, struct bytes path, const struct nod
     if (s->kind == SUBTREE_PREFETCH_COUNT) return;
     buf_put(&s->places, &place, sizeof place);
     buf_put_bytes(&s->paths, path);
-    s->too_large = s->nodes > SUBTREE_NODES_MAX || s->paths.len > TX_BYTES_MAX ||
-                   (s->kind == SUBTREE_PREFETCH_COPY && s->bytes > TX_BYTES_MAX);
+    s->too_large =
+        s->nodes > SUBTREE_NODES_MAX || s->paths.len > TX_BYTES_MAX ||
+        s->bytes > (s->kind == SUBTREE_PREFETCH_COPY ? TX_BYTES_MAX : TX_LOADED_BYTES_MAX);
 }
 
-/* What it costs, in nodes. */
+/* Returns the cost of the read, in nodes. */
 static uint64_t read_node(struct subtree_prefetch *s, struct kv_view *v, struct bytes path)
 {
     struct node n;
 
-    if (!node_find(v, path, &n)) return 1; /* the top is not there */
+    if (!node_find(v, path, &n)) return 1; /* the subtree's root does not exist */
     note(s, path, &n);
     return 1 + n.data.len / WALK_WORK_BYTES;
 }
 
-/* On to the next key, into s->at. False: there is none. */
+/* Advances s->at to the next key. Returns false at the end. */
 static bool next_key(struct subtree_prefetch *s, struct kv_view *v)
 {
     struct buf key = { 0 };
@@ -211,7 +215,7 @@ bool subtree_prefetches_step(struct subtree_prefetches *all, uint64_t nodes)
 
         while (s->done) s = subtree_prefetch_of(s->link.next);
         subtree_prefetch_run(s, all->view, nodes);
-        list_remove(&s->link); /* they take turns */
+        list_remove(&s->link); /* round-robin */
         list_push(&all->all, &s->link);
         done = s->done;
         all->open -= done;
@@ -221,7 +225,7 @@ bool subtree_prefetches_step(struct subtree_prefetches *all, uint64_t nodes)
     return done;
 }
 
-/* --- counting on --- */
+/* --- keeping counts up to date --- */
 
 static bool has_passed(const struct subtree_prefetch *s, struct bytes key)
 {

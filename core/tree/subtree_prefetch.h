@@ -6,10 +6,10 @@
  * When it is done, the transaction runs again, and finds the nodes cached and their
  * paths already listed.
  *
- * The subtree may change meanwhile. A LIST of paths remains valid if all its nodes exist
- * and none has gained or lost a child since the prefetch began (T1). Otherwise the
- * transaction walks the subtree itself. A COUNT stays exact, because changes to the part
- * that was already read are added immediately.
+ * The subtree may change during a prefetch. A list of paths stays valid if all its nodes still
+ * exist and none has gained or lost a child (T1). Otherwise the transaction walks the subtree
+ * itself. A count of nodes and bytes stays exact, because it is adjusted whenever a counted
+ * part of the subtree changes.
  *
  * Nodes are read in key order, in which parents precede their children. Pure. */
 #ifndef CORE_TREE_SUBTREE_PREFETCH_H
@@ -20,34 +20,39 @@
 
 enum subtree_prefetch_kind {
     SUBTREE_PREFETCH_DELETE = 1, /* lists all nodes, SUBTREE_NODES_MAX at most */
-    SUBTREE_PREFETCH_COPY,       /* lists those that are not ephemeral */
-    SUBTREE_PREFETCH_COUNT,      /* counts nodes and bytes, however many */
+    SUBTREE_PREFETCH_COPY,       /* lists the nodes that are not ephemeral */
+    SUBTREE_PREFETCH_COUNT,      /* counts nodes and bytes, without a limit */
 };
 
 struct subtree_prefetch {
     struct list link;
     enum subtree_prefetch_kind kind;
     struct buf top;
-    uint64_t zxid; /* the newest transaction when it began */
-    struct buf paths,
-        places;            /* the list, by buf_put_bytes(), and where each begins, as u32 */
-    uint64_t nodes, bytes; /* of the list; or of the count, with the bytes of data */
+    uint64_t zxid; /* the newest zxid when the prefetch began */
+    /* `paths` holds the paths, each encoded with buf_put_bytes(). `places` holds the offset of
+     * each path as a u32. */
+    struct buf paths, places;
+    /* The number of nodes listed or counted, and the number of data bytes counted. */
+    uint64_t nodes, bytes;
     bool begun, done;
-    bool too_large; /* it stopped early: too many for one transaction */
-    bool used;      /* by the current transaction */
-    uint32_t idle;  /* loop iterations since it finished */
-    int part;       /* of the keys: see subtree_prefetch.c */
+    /* The subtree is too large for one transaction, so the prefetch stopped. */
+    bool too_large;
+    bool used;     /* the current transaction has used this prefetch */
+    uint32_t idle; /* loop iterations since the prefetch finished */
+    int part;      /* the index of the key prefix that is being read */
     struct buf prefix[2];
-    struct buf at; /* the key that was read last in this part; empty: none yet */
+    /* The last key that was read under the current prefix, or empty if none was read yet. */
+    struct buf at;
 };
 
 struct subtree_prefetches {
     struct kv_view *view; /* borrowed */
     struct list all;
-    /* All; those of kind SUBTREE_PREFETCH_COUNT; those still running. */
+    /* `count` is the number of prefetches. Of these, `counts` have the kind
+     * SUBTREE_PREFETCH_COUNT, and `open` are still running. */
     uint32_t count, counts, open;
-    bool freed;  /* a slot became free since the last step */
-    bool wanted; /* the current transaction requested one, and must be aborted */
+    bool freed;  /* a prefetch was released since the last step */
+    bool wanted; /* the current transaction requested a prefetch, and must be aborted */
 };
 
 void subtree_prefetches_init(struct subtree_prefetches *s, struct kv_view *view);
@@ -62,13 +67,14 @@ const struct subtree_prefetch *subtree_prefetches_find(struct subtree_prefetches
  * ERR_PENDING. */
 int subtree_prefetches_request(struct subtree_prefetches *s, struct bytes top,
                                enum subtree_prefetch_kind kind, uint64_t zxid);
-/* Call when the current transaction ends. Releases the prefetches that it used, unless
- * it must run again. */
+/* Call when the current transaction ends. Releases the prefetches that it used, unless the
+ * transaction will be retried. */
 void subtree_prefetches_end(struct subtree_prefetches *s);
 
-/* Reads about `nodes` nodes. Returns true if a prefetch finished or a slot became free. */
+/* Advances the prefetches by about `nodes` nodes. Returns true if a prefetch finished or was
+ * released. */
 bool subtree_prefetches_step(struct subtree_prefetches *s, uint64_t nodes);
-/* These changes are about to go into the view. */
+/* Adjusts the prefetched counts for `changes`. Call it before applying them to the view. */
 void subtree_prefetches_follow(struct subtree_prefetches *s,
                                const struct kv_overlay *changes);
 

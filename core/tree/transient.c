@@ -2,9 +2,11 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/tree/containers.h"
 #include "core/tree/node_lease.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_inside.h"
+#include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
 
 /* A parent with more children is not searched for attached nodes. */
@@ -32,14 +34,19 @@ static bool list_below(struct tx *t, struct bytes top,
                        bool (*may_delete)(const struct node *), struct buf *paths)
 {
     struct tree_walk w;
-    struct node n;
+    struct node n, parent;
+    uint64_t cost = t->cost;
     bool all = true;
 
     tree_walk_init(&w, &t->over.view, top, BYTES_LIT(""));
     for (size_t count = 0; all && tree_walk_up(&w) && w.path.len > top.len; count++) {
         CHECK(node_find(&t->over.view, buf_bytes(&w.path), &n));
         buf_put_bytes(paths, buf_bytes(&w.path));
-        all = may_delete(&n) && count < TRANSIENT_TREE_NODES_MAX &&
+        all = may_delete(&n);
+        cost += cost_of_load(&n);
+        CHECK(node_find(&t->over.view, path_parent(buf_bytes(&w.path)), &parent));
+        cost += cost_of_rewrite(&parent);
+        all = all && count < TRANSIENT_TREE_NODES_MAX && cost < TX_COST_MAX &&
               t->ops.len + paths->len < TX_BYTES_MAX / 2 && !tx_gives_way(t);
     }
     tree_walk_fini(&w);
@@ -90,6 +97,7 @@ void tx_expire(struct tx *t, struct bytes path)
         tx_append(t, &(struct op){ .kind = OP_TOUCH, .path = path });
         return;
     }
+    containers_resume(t, path, &n);
     tx_append_delete(t, path);
     tx_append_placeholder(t, path, node_linger_ms(n.life, n.life_ms)); /* E2 */
     if (n.life == NODE_TRANSIENT) delete_attached(t, path_parent(path));

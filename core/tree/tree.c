@@ -1,66 +1,88 @@
 #include "core/tree/tree.h"
 
 #include "core/base/check.h"
+#include "core/kv/place.h"
 #include "core/tree/node.h"
 #include "core/tree/node_lease.h"
 #include "core/tree/path.h"
 #include "core/tree/quota.h"
 #include "core/tree/transient.h"
+#include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
 
-enum {
-    ROOM_BYTES = KV_ID_KEY_BYTES + NODE_KEY_BYTES_MAX, /* the keys of nodes and of owners */
-    CELL_ROOM_BYTES = 512, /* most cells fit; a larger one is worth a malloc */
-};
+enum { KEY_ROOM_BYTES = KV_ID_KEY_BYTES + NODE_KEY_BYTES_MAX }; /* of nodes and of owners */
 
-/* One change being applied: where, when, and work space for its keys. */
+/* One change being applied: where, when, and work space for its keys. Paths are bounded, so the
+ * buffers never grow out of their rooms. */
 struct change {
     struct kv_overlay *o;
     const struct tree_context *context;
-    struct buf key; /* lies in a room of ROOM_BYTES: paths are bounded, so it never grows */
+    struct kv_place place; /* of the node that was read last */
+    struct buf node_key;   /* of that place */
+    struct buf key;
+    uint8_t rooms[2][KEY_ROOM_BYTES];
 };
 
-static struct change change_begin(struct kv_overlay *o, const struct tree_context *c,
-                                  uint8_t room[ROOM_BYTES])
+static void change_begin(struct change *c, struct kv_overlay *o, const struct tree_context *context)
 {
-    return (struct change){ .o = o,
-                            .context = c,
-                            .key = { .ptr = room, .cap = ROOM_BYTES } };
+    c->o = o;
+    c->context = context;
+    c->node_key = (struct buf){ .ptr = c->rooms[0], .cap = KEY_ROOM_BYTES };
+    c->key = (struct buf){ .ptr = c->rooms[1], .cap = KEY_ROOM_BYTES };
 }
 
 static void change_end(const struct change *c)
 {
-    CHECK(c->key.cap == ROOM_BYTES);
-}
-
-static void put_cell(struct change *c, struct bytes path, const struct node *n,
-                     void (*put)(struct kv_overlay *, struct bytes, struct bytes, uint64_t))
-{
-    uint8_t room[CELL_ROOM_BYTES];
-    struct buf cell = { 0 };
-
-    if (NODE_HEAD_BYTES_MAX + n->acl.len + n->data.len <= sizeof room) {
-        cell = (struct buf){ .ptr = room, .cap = sizeof room };
-    }
-    node_key(&c->key, path);
-    node_encode(&cell, n);
-    put(c->o, buf_bytes(&c->key), buf_bytes(&cell), c->context->zxid);
-    if (cell.ptr != room) buf_fini(&cell);
-}
-
-static void put_node(struct change *c, struct bytes path, const struct node *n)
-{
-    put_cell(c, path, n, kv_put);
+    CHECK(c->node_key.cap == KEY_ROOM_BYTES && c->key.cap == KEY_ROOM_BYTES);
 }
 
 /* The node that the op rests on: resolving made sure that it is there. */
-static struct node need_node(struct change *c, struct bytes path)
+static void need_node(struct change *c, struct bytes path, struct node *n)
 {
-    struct node n;
-    bool found = node_find(&c->o->view, path, &n);
+    struct bytes cell;
 
-    CHECK(found);
-    return n;
+    node_key(&c->node_key, path);
+    CHECK(kv_get_place(c->o, buf_bytes(&c->node_key), &c->place, &cell));
+    CHECK(node_decode(cell, n) == 0);
+}
+
+/* Replaces the node that need_node() read last. */
+static void put_node(struct change *c, const struct node *n)
+{
+    uint8_t head[NODE_HEAD_BYTES_MAX];
+    struct bytes tail = n->data;
+    struct buf cell = { 0 };
+
+    if (n->acl.len > 0 && n->acl.ptr + n->acl.len != n->data.ptr) {
+        node_encode(&cell, n);
+        kv_put_at(c->o, &c->place, (struct bytes){ 0 }, buf_bytes(&cell), c->context->zxid);
+        buf_fini(&cell);
+        return;
+    }
+    if (n->acl.len > 0) tail = bytes_of(n->acl.ptr, n->acl.len + n->data.len);
+    kv_put_at(c->o, &c->place, node_encode_head(head, n), tail, c->context->zxid);
+}
+
+/* A new node has no ACL. */
+static void put_new_node(struct change *c, struct bytes path, const struct node *n)
+{
+    uint8_t head[NODE_HEAD_BYTES_MAX];
+
+    node_key(&c->node_key, path);
+    kv_locate(c->o, buf_bytes(&c->node_key), &c->place);
+    kv_put_new_at(c->o, &c->place, node_encode_head(head, n), n->data, c->context->zxid);
+}
+
+static void charge(struct change *c, uint64_t cost)
+{
+    if (c->context->cost != NULL) *c->context->cost += cost;
+}
+
+/* For a node whose data stays: the whole cell is stored and hashed again all the same. */
+static void rewrite_node(struct change *c, const struct node *n)
+{
+    charge(c, cost_of_rewrite(n));
+    put_node(c, n);
 }
 
 /* -- What expires --------------------------------------------------------------------- */
@@ -117,14 +139,15 @@ static void account(struct change *c, struct bytes path, int64_t nodes, int64_t 
 
 static void parent_gains(struct change *c, struct bytes path)
 {
-    struct node parent = need_node(c, path);
+    struct node parent;
 
+    need_node(c, path, &parent);
     CHECK(parent.owner == 0); /* T2 */
     parent.children++;
     parent.created++;
     parent.pzxid = c->context->zxid;
     if (parent.life != NODE_TRANSIENT) expiry_forget(c, path, &parent);
-    put_node(c, path, &parent);
+    rewrite_node(c, &parent);
 }
 
 /* A transient child was in use only until its own last use, so the directories of a path expire
@@ -132,14 +155,15 @@ static void parent_gains(struct change *c, struct bytes path)
 static void parent_loses(struct change *c, struct bytes path, const struct node *child)
 {
     const uint64_t used_ms = node_is_transient(child) ? child->used_ms : c->context->clock_ms;
-    struct node parent = need_node(c, path);
+    struct node parent;
 
+    need_node(c, path, &parent);
     CHECK(parent.children > 0); /* T1 */
     if (parent.life == NODE_TRANSIENT && used_ms > parent.used_ms) parent.used_ms = used_ms;
     parent.children--;
     parent.pzxid = c->context->zxid;
     expiry_begin(c, path, &parent);
-    put_node(c, path, &parent);
+    rewrite_node(c, &parent);
 }
 
 static void apply_create(struct change *c, const struct op *op)
@@ -159,7 +183,7 @@ static void apply_create(struct change *c, const struct op *op)
     parent_gains(c, path_parent(op->path));
     if (n.life == NODE_TRANSIENT) n.used_ms = c->context->clock_ms;
     expiry_begin(c, op->path, &n);
-    put_cell(c, op->path, &n, kv_put_new);
+    put_new_node(c, op->path, &n);
     account(c, op->path, 1, (int64_t) op->data.len);
     if (op->owner == 0) return;
     node_owner_key(&c->key, op->owner, op->path);
@@ -168,31 +192,36 @@ static void apply_create(struct change *c, const struct op *op)
 
 static void apply_set(struct change *c, const struct op *op)
 {
-    struct node n = need_node(c, op->path);
+    struct node n;
+
+    need_node(c, op->path, &n);
     const int64_t grown = (int64_t) op->data.len - (int64_t) n.data.len;
 
+    charge(c, cost_of_load(&n));
     n.version = node_version_after(n.version);
     n.mzxid = c->context->zxid;
     n.mtime = c->context->time_ms;
     n.data = op->data;
     expiry_begin(c, op->path, &n);
-    put_node(c, op->path, &n);
+    put_node(c, &n);
     account(c, op->path, 0, grown);
 }
 
 static void apply_acl(struct change *c, const struct op *op)
 {
-    struct node n = need_node(c, op->path);
+    struct node n;
 
+    need_node(c, op->path, &n);
     n.acl = op->acl.list;
     n.aversion = op->acl.version;
-    put_node(c, op->path, &n);
+    rewrite_node(c, &n);
 }
 
 static void apply_restore(struct change *c, const struct op *op)
 {
-    struct node n = need_node(c, op->path);
+    struct node n;
 
+    need_node(c, op->path, &n);
     n.version = op->history.version;
     n.ctime = op->history.ctime;
     n.mtime = op->history.mtime;
@@ -201,17 +230,18 @@ static void apply_restore(struct change *c, const struct op *op)
         expiry_forget(c, op->path, &n);
         expiry_begin(c, op->path, &n);
     }
-    put_node(c, op->path, &n);
+    rewrite_node(c, &n);
 }
 
 static void apply_touch(struct change *c, const struct op *op)
 {
-    struct node n = need_node(c, op->path);
+    struct node n;
 
+    need_node(c, op->path, &n);
     if (op->sequence != 0) {
         if (op->sequence > n.created) n.created = op->sequence;
         if (n.life == NODE_GRACE_CONTAINER) expiry_begin(c, op->path, &n);
-        put_node(c, op->path, &n);
+        rewrite_node(c, &n);
         return;
     }
     if (node_is_transient(&n)) expiry_forget(c, op->path, &n);
@@ -222,14 +252,16 @@ static void apply_touch(struct change *c, const struct op *op)
         n.used_ms = 0;
     }
     expiry_begin(c, op->path, &n);
-    put_node(c, op->path, &n);
+    rewrite_node(c, &n);
 }
 
 static void apply_delete(struct change *c, const struct op *op)
 {
-    struct node n = need_node(c, op->path);
+    struct node n;
 
+    need_node(c, op->path, &n);
     CHECK(n.children == 0); /* T3 */
+    charge(c, cost_of_load(&n));
     if (c->context->deletions != NULL) deletions_add(c->context->deletions, op->path, &n);
     account(c, op->path, -1, -(int64_t) n.data.len);
     expiry_forget(c, op->path, &n);
@@ -256,9 +288,9 @@ static void note_change(struct tree_tally *tally, struct bytes path, uint64_t zx
 
 void tree_apply(struct kv_overlay *o, const struct tree_context *c, const struct op *op)
 {
-    uint8_t room[ROOM_BYTES];
-    struct change change = change_begin(o, c, room);
+    struct change change;
 
+    change_begin(&change, o, c);
     if (c->tally != NULL) note_change(c->tally, op->path, c->zxid);
     CHECK(op_is_of_tree(op->kind)); /* session_apply() and roster_apply() have the others */
     switch (op->kind) {
@@ -290,14 +322,16 @@ void tree_apply(struct kv_overlay *o, const struct tree_context *c, const struct
 
 void tree_found(struct kv_overlay *o)
 {
-    uint8_t room[ROOM_BYTES];
-    struct change change = change_begin(o, &(struct tree_context){ 0 }, room);
+    struct buf key = { 0 }, cell = { 0 };
     struct node root = { .data = BYTES_LIT("") };
     bool taken = node_read(&o->view, BYTES_LIT("/"), &root);
 
     CHECK(!taken);
-    put_node(&change, BYTES_LIT("/"), &root);
-    change_end(&change);
+    node_key(&key, BYTES_LIT("/"));
+    node_encode(&cell, &root);
+    kv_put(o, buf_bytes(&key), buf_bytes(&cell), 0);
+    buf_fini(&key);
+    buf_fini(&cell);
 }
 
 /* -- Checking ------------------------------------------------------------------------- */

@@ -43,6 +43,7 @@ struct tree_context {
     uint32_t level;           /* that the state stands at; for the ops of sessions */
     struct buf *deleted;      /* receives a struct deleted_ephemeral for each; may be NULL */
     struct deletions *deletions; /* receives every deleted node; may be NULL */
+    uint64_t *cost; /* receives the cost of the op's existing nodes (tx_meter.h); may be NULL */
 };
 
 /* An op for which op_is_of_tree() holds. It fits the state (CHECK). Cells are stamped with

@@ -8,12 +8,15 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/base/limits.h"
+#include "core/tree/creators.h"
 #include "core/tree/lock_delay.h"
 #include "core/tree/node_lease.h"
 #include "core/tree/path.h"
 #include "core/tree/quota.h"
+#include "core/tree/sequence.h"
 #include "core/tree/transient.h"
 #include "core/tree/tx_inside.h"
+#include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
 
 enum { REMEMBER_MIN = 24 }; /* changes from which on a table of gaps costs less */
@@ -33,6 +36,7 @@ void tx_fini(struct tx *t)
     buf_fini(&t->why);
     buf_fini(&t->judged);
     buf_fini(&t->unasked);
+    buf_fini(&t->authors);
 }
 
 void tx_reset(struct tx *t)
@@ -44,8 +48,10 @@ void tx_reset(struct tx *t)
     buf_clear(&t->why);
     buf_clear(&t->judged);
     buf_clear(&t->unasked);
+    buf_clear(&t->authors);
+    t->overdraft = OVERDRAFT_NONE;
     t->ops_count = t->ops_max = t->subtree_ops = t->level = 0;
-    t->zxid = t->session = t->clock_ms = t->clock_lag_ms = 0;
+    t->zxid = t->session = t->clock_ms = t->clock_lag_ms = t->cost = 0;
     t->time_ms = 0;
     t->tally = (struct tree_tally){ 0 };
     t->limits = (struct tx_limits){ 0 };
@@ -91,6 +97,14 @@ bool tx_find(struct tx *t, struct bytes path, struct node *n)
     return node_find(&t->over.view, path, n);
 }
 
+/* A read cannot return an error. So once the meter is spent, the next hidden child counts as a
+ * denied read, which fails the transaction. */
+static bool may_pass_over(struct tx *t, struct bytes path)
+{
+    tx_charge(t, COST_OF_HIDDEN_NODE);
+    return t->cost <= TX_COST_MAX || permission_check(t->who, PERMISSION_READ, path);
+}
+
 /* Passes over those that a rule hides. */
 static bool seen_child_next(struct tx *t, struct bytes parent, struct bytes name,
                             enum kv_direction direction, struct buf *out)
@@ -105,10 +119,10 @@ static bool seen_child_next(struct tx *t, struct bytes parent, struct bytes name
         hidden = found && !t->who->only_notes && t->who->hides(t->who, buf_bytes(&path));
         buf_clear(&from);
         buf_put_bytes_raw(&from, buf_bytes(out));
-    } while (hidden);
+    } while (hidden && may_pass_over(t, buf_bytes(&path)));
     buf_fini(&path);
     buf_fini(&from);
-    return found;
+    return found && !hidden;
 }
 
 bool tx_child_next(struct tx *t, struct bytes parent, struct bytes name,
@@ -163,14 +177,17 @@ void tx_append_session(struct tx *t, const struct op *op)
 
 void tx_append(struct tx *t, const struct op *op)
 {
+    uint64_t cost = 0;
     const struct tree_context c = { .zxid = t->zxid,
                                     .time_ms = t->time_ms,
                                     .clock_ms = t->clock_ms,
-                                    .tally = &t->tally };
+                                    .tally = &t->tally,
+                                    .cost = &cost };
 
     /* The log first: the op may borrow from a cell that its effect replaces. */
     tx_append_session(t, op);
     tree_apply(&t->over, &c, op);
+    if (cost > 0) tx_charge(t, cost);
 }
 
 void tx_append_uncounted(struct tx *t, const struct op *op)
@@ -203,7 +220,7 @@ int tx_check_room(struct tx *t, uint64_t count, uint64_t bytes)
         tx_why(t, "a transaction is limited to %u bytes", TX_BYTES_MAX);
         return ERR_TOO_LARGE;
     }
-    return 0;
+    return tx_check_cost(t, 0);
 }
 
 static int check_path(const struct tx *t, struct bytes path)
@@ -267,6 +284,7 @@ int tx_check_quotas(struct tx *t, struct bytes path, uint64_t nodes, uint64_t by
     struct bytes at = BYTES_LIT("the whole tree");
     struct quota q = whole;
 
+    if (overdraft_allows(t, path, nodes, bytes)) return 0;
     if (t->full && nodes + bytes > 0 && !shrinks_overall(t, nodes, bytes)) {
         tx_why(t, "until disk space is freed, the cluster accepts only deletes, session "
                   "operations and writes that add no data");
@@ -360,7 +378,9 @@ static int resolve_name(struct tx *t, struct bytes path, unsigned flags,
     created->len = path.len;
     snprintf(number, sizeof number, "%010llu", (unsigned long long) parent.created);
     buf_put_bytes_raw(created, bytes_str(number));
-    return tx_check_writable(t, PERMISSION_CREATE, buf_bytes(created));
+    err = tx_check_writable(t, PERMISSION_CREATE, buf_bytes(created));
+    if (err != 0 || parent.created <= SEQUENCE_RAISE_MAX) return err;
+    return tx_check_sorts_last(t, buf_bytes(created), strlen(number));
 }
 
 static bool session_is_alive(struct tx *t, uint64_t id)
@@ -520,6 +540,7 @@ int tx_create_as(struct tx *t, struct bytes path, struct bytes data,
     if (life == NODE_STAYS) tx_keep(t, missing.above, &missing.ancestor);
     if (missing.count > 0) create_parents(t, op.path, life);
     tx_append(t, &op);
+    if (op.owner != 0) creators_record(t, op.path);
     return 0;
 }
 
@@ -624,33 +645,14 @@ void tx_append_delete(struct tx *t, struct bytes path)
     }
 }
 
-/* One that went already, or got another child, or was made anew, is passed over. */
-static bool is_left_empty(struct tx *t, struct bytes path)
-{
-    struct node n;
-
-    return node_read(&t->over.view, path, &n) && n.life == NODE_CONTAINER &&
-           n.children == 0 && n.created > 0;
-}
-
-void tx_finish(struct tx *t)
-{
-    struct buf emptied = t->emptied;
-    struct reader r = reader_of(buf_bytes(&emptied));
-
-    t->emptied = (struct buf){ 0 }; /* those above a container are found here */
-    while (reader_left(&r) > 0) {
-        struct bytes path = read_bytes(&r, LONG_PATH_BYTES_MAX);
-
-        for (; !path_is_root(path) && is_left_empty(t, path); path = path_parent(path)) {
-            tx_append(t, &(struct op){ .kind = OP_DELETE, .path = path });
-        }
-    }
-    buf_clear(&emptied);
-    t->emptied = emptied;
-}
-
 /* -- Conditions ----------------------------------------------------------------------- */
+
+/* A condition adds no op, so it pays for its node here. */
+static int pay_for_condition(struct tx *t, const struct node *n)
+{
+    tx_charge(t, cost_of_load(n));
+    return tx_check_cost(t, 0);
+}
 
 int tx_check(struct tx *t, struct bytes path, int64_t version)
 {
@@ -658,7 +660,8 @@ int tx_check(struct tx *t, struct bytes path, int64_t version)
     int err = check_path(t, path);
 
     if (err == 0) err = tx_ask(t, PERMISSION_READ, path);
-    return err != 0 ? err : read_at_version(t, path, version, &n);
+    if (err == 0) err = read_at_version(t, path, version, &n);
+    return err != 0 ? err : pay_for_condition(t, &n);
 }
 
 int tx_check_absent(struct tx *t, struct bytes path)
@@ -678,7 +681,10 @@ int tx_guard(struct tx *t, struct bytes path, uint64_t token)
 
     if (err != 0) return err;
     /* Who has the token may ask whether it stands. */
-    return tx_find(t, path, &n) && n.czxid == token ? 0 : ERR_GUARD_FAILED;
+    if (!tx_find(t, path, &n) || n.czxid != token) return ERR_GUARD_FAILED;
+    /* A lock's directory has the czxid of its first grant, and outlives that grant. */
+    if (n.life == NODE_TRANSIENT && n.created > 0) return ERR_GUARD_FAILED;
+    return pay_for_condition(t, &n);
 }
 
 int tx_judge(struct tx *t, struct bytes path, struct bytes data)

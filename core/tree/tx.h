@@ -10,8 +10,9 @@
  *
  * Invariants: X1 a failed change leaves the transaction as it was. X2 replaying `ops` with
  * tree_apply() on what the transaction was built upon gives exactly the cells of `over`.
- * X3 one that is read-only has neither. X4 after tx_finish() no container is there whose
- * last child went in this transaction. X5 only an administrator of its path changes or deletes
+ * X3 one that is read-only has neither. X4 after tx_finish() every container whose last
+ * child went in this transaction is deleted, or is listed for a later one (containers.h).
+ * X5 only an administrator of its path changes or deletes
  * an ephemeral node of another user. X6 a node with a lock delay that is deleted by anyone but its
  * own session starts that delay (lock_delay.h). */
 #ifndef CORE_TREE_TX_H
@@ -21,6 +22,7 @@
 #include "core/tree/node.h"
 #include "core/tree/op.h"
 #include "core/tree/io_budget.h"
+#include "core/tree/overdraft.h"
 #include "core/tree/permission.h"
 #include "core/tree/subtree_prefetch.h"
 #include "core/tree/tree.h"
@@ -66,6 +68,8 @@ struct tx {
     uint32_t subtree_ops;    /* of ops_count: what whole subtrees took, bounded by itself */
     uint64_t *work;          /* nodes that whole subtrees took, read or written, are added to it,
                                 also when they are refused; NULL: nobody asks */
+    uint64_t cost;           /* see tx_meter.h */
+    uint64_t cost_remainder; /* not added to *work yet; kept by tx_reset() */
     struct buf emptied; /* containers that may have lost their last child, buf_put_bytes() */
     struct buf why;     /* of a refusal: what its code does not tell; else empty */
     struct subtree_prefetches *prefetches; /* of what it stands on; NULL: it reads what it needs at once */
@@ -84,6 +88,8 @@ struct tx {
     struct legacy_acls *legacy_acls;
     struct kv_view *legacy_view;
     struct buf unasked; /* stretches of `ops` that the server adds by itself: tx_unasked_begin() */
+    struct buf authors; /* stretches of `ops` that owners' recipes wrote: core/machine/recipe_caller.h */
+    enum overdraft overdraft;
 };
 
 /* What the transaction does from here to the end is the server's own matter, and takes nobody's

@@ -2,7 +2,9 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
+#include "core/tree/containers.h"
 #include "core/tree/tx.h"
+#include "core/tree/tx_meter.h"
 
 uint32_t tx_ops_left(const struct tx *t)
 {
@@ -24,9 +26,11 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->tally = around->tally;
     t->limits = around->limits;
     t->full = around->full;
+    t->overdraft = around->overdraft;
     t->nodes_before = around->nodes_before;
     t->bytes_before = around->bytes_before;
     t->work = around->work;
+    t->cost = around->cost;
     t->prefetches = around->prefetches;
     t->session = around->session;
     t->reserved_allowed = around->reserved_allowed;
@@ -42,7 +46,10 @@ void tx_begin_inside(struct tx *t, struct tx *around)
 
 int tx_join(struct tx *around, struct tx *t)
 {
-    if (around->ops.len + t->ops.len > TX_BYTES_MAX) return ERR_TOO_LARGE;
+    if (tx_bytes(around) + tx_bytes(t) > TX_BYTES_MAX) return ERR_TOO_LARGE;
+    /* Each has checked only its own cells, and they may be the same ones. */
+    if (t->ops.len > 0 && around->over.bytes + t->over.bytes > 2 * (size_t) TX_HELD_BYTES_MAX)
+        return ERR_TOO_LARGE;
     for (struct reader unasked = reader_of(buf_bytes(&t->unasked)); reader_left(&unasked) > 0;) {
         buf_put_uint(&around->unasked, around->ops.len + read_uint(&unasked));
     }
@@ -53,6 +60,7 @@ int tx_join(struct tx *around, struct tx *t)
     around->ops_count += t->ops_count - around->subtree_ops;
     around->subtree_ops = t->subtree_ops;
     around->tally = t->tally;
+    around->cost = t->cost;
     kv_overlay_move(&t->over, &around->over, around->zxid);
     return 0;
 }

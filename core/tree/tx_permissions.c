@@ -3,12 +3,14 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/jute/stored_acl.h"
+#include "core/tree/creators.h"
 #include "core/tree/lock_delay.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_inside.h"
 
-/* A change there overrides the ACLs of other nodes. Below LEVEL_0_3, servers of release 0.2.0
- * write the records in the name of their clients. */
+/* Returns true if a write to `path` can override the ACLs of other nodes. Paths under
+ * STORED_ACL_ROOT count only from LEVEL_0_3 on, because 0.2.0 servers write there on behalf of
+ * their clients. */
 static bool controls_acls(const struct tx *t, struct bytes path)
 {
     return path_is_within(path, BYTES_LIT(ACL_SUPERUSER_NODE)) ||
@@ -24,20 +26,41 @@ int tx_ask(struct tx *t, enum permission right, struct bytes path)
     return permission_check(t->who, right, path) ? 0 : ERR_NOT_PERMITTED;
 }
 
-/* Tokens are no secret, and a recipe may write anything at its paths, so permissions alone
- * do not protect a grant. The 'w' cell of a session holds its user, if it was opened by
- * one. */
+/* Whether `who` may change the ephemeral node `n` without the `admin` permission. `user` opened
+ * the session that owns `n`. */
+static bool is_entitled(struct tx *t, const struct permission_request *who,
+                        const struct node *n, struct bytes user)
+{
+    const bool is_callers =
+        n->owner == t->session || bytes_equal(user, bytes_str(who->name));
+
+    if (who->owner == NULL) return is_callers;
+    return bytes_equal(user, bytes_str(who->owner)) ||
+           (is_callers && creators_include(t, n, who));
+}
+
+/* Checks that the caller may change this ephemeral node. The owner of each running recipe must
+ * also be allowed to. Path permissions alone cannot protect a grant: tokens are not secret, and
+ * a recipe may write anything at its paths.
+ *
+ * The session's 'w' entry names the user that opened the session, if any. */
 int tx_ask_owner(struct tx *t, struct bytes path, const struct node *n)
 {
     uint8_t room[KV_ID_KEY_BYTES];
-    struct bytes user;
+    struct bytes cell;
 
-    if (t->who == NULL || n->owner == 0 || n->owner == t->session) return 0;
-    if (!kv_get(&t->over.view, kv_id_key(room, 'w', n->owner), &user)) return 0;
-    if (bytes_equal(bytes_cut(&user, 0), bytes_str(t->who->name))) return 0;
-    return permission_check(t->who, PERMISSION_ADMIN | PERMISSION_ALONE, path)
-               ? 0
-               : ERR_NOT_PERMITTED;
+    if (t->who == NULL || n->owner == 0) return 0;
+    if (n->owner == t->session && t->who->owner == NULL) return 0;
+    if (!kv_get(&t->over.view, kv_id_key(room, 'w', n->owner), &cell)) return 0;
+    const struct bytes user = bytes_cut(&cell, 0);
+
+    for (struct permission_request *who = t->who; who != NULL; who = who->around) {
+        if (!is_entitled(t, who, n, user) &&
+            !permission_check_one(who, PERMISSION_ADMIN | PERMISSION_ALONE, path)) {
+            return ERR_NOT_PERMITTED;
+        }
+    }
+    return 0;
 }
 
 struct tx_unasked tx_unasked_begin(struct tx *t)
@@ -56,7 +79,7 @@ void tx_unasked_end(struct tx *t, struct tx_unasked u)
     buf_put_uint(&t->unasked, t->ops.len);
 }
 
-/* 0: none is needed. */
+/* Returns the permission that the op needs, or 0 if it needs none. */
 static enum permission right_of_op(const struct op *op)
 {
     switch (op->kind) {
@@ -76,12 +99,12 @@ static enum permission right_of_op(const struct op *op)
         return 0;
     case OP_MEMBERS:
     case OP_LEVEL:
-        return PERMISSION_ADMIN; /* their path is empty, which no rule allows */
+        return PERMISSION_ADMIN; /* these ops have an empty path, which no rule matches */
     }
     return PERMISSION_ADMIN;
 }
 
-/* Missing parents come right before what is created below them. */
+/* Returns true if the op creates a missing parent for the node that the next op creates. */
 static bool is_parent(const struct op *op, struct reader next)
 {
     struct op below;
@@ -92,7 +115,8 @@ static bool is_parent(const struct op *op, struct reader next)
            below.kind == OP_CREATE && bytes_equal(path_parent(below.path), op->path);
 }
 
-/* The server adds these ops as the consequence of another op, which needs a permission. */
+/* Returns true if the server added this op as a side effect of another op. Such an op needs no
+ * permission of its own. */
 static bool is_consequence(const struct op *op)
 {
     return op->keeps || path_is_within(op->path, BYTES_LIT(TREE_LOCK_DELAYS));

@@ -9,6 +9,7 @@
 #include "core/tree/sequence.h"
 #include "core/tree/tx_acl.h"
 #include "core/tree/tx_inside.h"
+#include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
 
 /* How many more ops of subtrees there may be, and how many bytes of them with their heads. */
@@ -33,7 +34,28 @@ static int too_large(struct tx *t, const char *what)
 static void walk_end(struct tx *t, struct tree_walk *w)
 {
     if (t->work != NULL) *t->work += w->nodes;
+    t->cost += w->nodes * COST_OF_WALKED_NODE;
     tree_walk_fini(w);
+}
+
+/* What the ops that are being gathered will cost: the meter charges them once they are appended. */
+struct estimate {
+    uint64_t cost;
+    struct buf parent; /* of the latest node, which most nodes share with their predecessor */
+    uint64_t parent_cost;
+};
+
+static void estimate_parent(struct tx *t, struct estimate *e, struct bytes path)
+{
+    const struct bytes parent = path_parent(path);
+    struct node n;
+
+    if (!bytes_equal(buf_bytes(&e->parent), parent)) {
+        buf_clear(&e->parent);
+        buf_put_bytes_raw(&e->parent, parent);
+        e->parent_cost = node_find(&t->over.view, parent, &n) ? cost_of_rewrite(&n) : 0;
+    }
+    e->cost += e->parent_cost;
 }
 
 /* The survey that a transaction may use: NULL, as long as there is none. */
@@ -66,14 +88,16 @@ static uint64_t work_max_of(const struct tx *t, const struct subtree_prefetch *s
 
 /* -- Delete --------------------------------------------------------------------------- */
 
-static int ask_to_delete(struct tx *t, struct bytes path)
+static int ask_to_delete(struct tx *t, struct bytes path, struct estimate *e)
 {
     struct node n;
     const int err = tx_ask(t, PERMISSION_DELETE, path);
 
-    if (err != 0 || t->who == NULL) return err;
+    if (err != 0) return err;
     CHECK(node_find(&t->over.view, path, &n));
-    return tx_ask_owner(t, path, &n);
+    e->cost += cost_of_load(&n);
+    estimate_parent(t, e, path);
+    return t->who == NULL ? 0 : tx_ask_owner(t, path, &n);
 }
 
 static void delete_one(struct tx *t, struct bytes path)
@@ -88,25 +112,30 @@ static void delete_one(struct tx *t, struct bytes path)
 }
 
 /* Paths, leaves first, until there is no room for more, or `work_max` is done. */
-static int gather_up(struct tx *t, struct bytes top, uint64_t work_max, struct buf *paths,
-                     struct tx_deleted *deleted)
+static int gather_up(struct tx *t, struct bytes top, uint64_t work_max, bool partly,
+                     struct buf *paths, struct tx_deleted *deleted)
 {
+    struct estimate e = { 0 };
     struct tree_walk w;
     uint64_t bytes = 0;
     int err = 0;
 
     tree_walk_init(&w, &t->over.view, top, BYTES_LIT(""));
     while (err == 0 && !deleted->more && tree_walk_up(&w)) {
-        err = ask_to_delete(t, buf_bytes(&w.path));
+        const bool step_is_full = partly && e.cost >= TX_STEP_COST_MAX;
+
+        err = ask_to_delete(t, buf_bytes(&w.path), &e);
         if (work_max == UINT64_MAX && tx_gives_way(t)) err = ERR_PENDING;
         bytes += w.path.len + OP_HEAD_BYTES_MAX;
         deleted->more = deleted->nodes == ops_left(t) || bytes > bytes_left(t) ||
-                        (tree_walk_work(&w) > work_max && deleted->nodes > 0);
+                        (tree_walk_work(&w) > work_max && deleted->nodes > 0) || step_is_full;
         if (deleted->more) break;
+        if (err == 0) err = tx_check_cost(t, e.cost);
         deleted->nodes++;
         buf_put_bytes(paths, buf_bytes(&w.path));
     }
     walk_end(t, &w);
+    buf_fini(&e.parent);
     return err;
 }
 
@@ -120,7 +149,7 @@ static void delete_gathered(struct tx *t, struct bytes paths)
 static int delete_partly(struct tx *t, struct bytes path, struct tx_deleted *deleted)
 {
     struct buf paths = { 0 };
-    const int err = gather_up(t, path, STEP_NODES_MAX, &paths, deleted);
+    const int err = gather_up(t, path, STEP_NODES_MAX, true, &paths, deleted);
 
     if (err == 0) delete_gathered(t, buf_bytes(&paths));
     buf_fini(&paths);
@@ -132,13 +161,18 @@ static int delete_partly(struct tx *t, struct bytes path, struct tx_deleted *del
 static int delete_listed(struct tx *t, const struct subtree_prefetch *s, struct tx_deleted *deleted)
 {
     const uint64_t bytes = s->paths.len + s->nodes * OP_HEAD_BYTES_MAX;
+    struct estimate e = { 0 };
+    int err = 0;
 
     if (s->nodes > ops_left(t) || bytes > bytes_left(t)) {
         return too_large(t, "the subtree must be deleted in smaller parts");
     }
-    for (uint64_t i = 0; i < s->nodes; i++) {
-        if (ask_to_delete(t, subtree_prefetch_path(s, i)) != 0) return ERR_NOT_PERMITTED;
+    for (uint64_t i = 0; i < s->nodes && err == 0; i++) {
+        err = ask_to_delete(t, subtree_prefetch_path(s, i), &e);
+        if (err == 0) err = tx_check_cost(t, e.cost);
     }
+    buf_fini(&e.parent);
+    if (err != 0) return err;
     for (uint64_t i = s->nodes; i > 0; i--) delete_one(t, subtree_prefetch_path(s, i - 1));
     deleted->nodes = s->nodes;
     return 0;
@@ -150,10 +184,11 @@ static int delete_whole(struct tx *t, struct bytes path, struct tx_deleted *dele
     struct buf paths = { 0 };
     int err = 0;
 
+    if (s != NULL && s->bytes > TX_LOADED_BYTES_MAX) return tx_check_cost(t, TX_COST_MAX + 1);
     if (s != NULL && s->too_large)
         return too_large(t, "the subtree must be deleted in smaller parts");
     if (s != NULL && subtree_prefetch_holds(t, s, NULL)) return delete_listed(t, s, deleted);
-    err = gather_up(t, path, work_max_of(t, s), &paths, deleted);
+    err = gather_up(t, path, work_max_of(t, s), false, &paths, deleted);
     if (err != 0) {
         *deleted = (struct tx_deleted){ 0 };
     } else if (!deleted->more) {
@@ -191,6 +226,8 @@ struct subtree_copy {
     struct buf path;     /* ... where it goes */
     struct buf counters; /* path and sequence counter of each copy whose source has one */
     uint64_t nodes, bytes, data;
+    struct estimate estimate;
+    bool admitted; /* it has passed all checks, and must not fail half done */
 };
 
 static void put_target(struct subtree_copy *c, struct bytes path)
@@ -235,6 +272,7 @@ static int copy_each(struct subtree_copy *c, copy_each_fn each)
         const bool prefetches = c->work_max != UINT64_MAX;
 
         if (prefetches ? tree_walk_work(&w) > c->work_max : tx_gives_way(c->t)) err = ERR_PENDING;
+        if (err == 0 && !c->admitted) err = tx_check_cost(c->t, w.nodes * COST_OF_WALKED_NODE);
         if (err != 0 || n.owner != 0) continue;
         put_target(c, buf_bytes(&w.path));
         err = each(c, &n);
@@ -287,6 +325,8 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
     if (c->nodes > ops_left(c->t) || c->bytes > bytes_left(c->t)) {
         return too_large(c->t, "the copy is too large");
     }
+    estimate_parent(c->t, &c->estimate, c->nodes == 1 ? c->to : c->source);
+    if (err == 0) err = tx_check_cost(c->t, c->estimate.cost);
     if (err == 0) err = tx_ask(c->t, PERMISSION_CREATE, buf_bytes(&c->path));
     if (err == 0 && c->t->level < LEVEL_0_3) err = check_name_below_counter(c);
     return err;
@@ -355,6 +395,7 @@ static int check_quotas_below(const struct subtree_copy *c)
         if (!path_is_within(buf_bytes(&at), c->to)) continue;
         count_below(c, buf_bytes(&at), &nodes, &bytes);
         err = tx_check_quotas(c->t, buf_bytes(&at), nodes, bytes);
+        if (err == 0) err = tx_check_cost(c->t, c->estimate.cost);
     }
     buf_fini(&at);
     return err;
@@ -399,6 +440,7 @@ int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes)
     c.work_max = UINT64_MAX; /* it has been read */
     if (err == 0) err = tx_check_quotas(t, to, c.nodes, c.data);
     if (err == 0) err = check_quotas_below(&c);
+    c.admitted = true;
     if (err == 0) err = copy_each(&c, copy_node);
     if (err == 0) copy_counters(&c);
     if (err == 0) *nodes = c.nodes;
@@ -406,5 +448,6 @@ int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes)
     buf_fini(&c.path);
     buf_fini(&c.found);
     buf_fini(&c.counters);
+    buf_fini(&c.estimate.parent);
     return err;
 }

@@ -4,54 +4,167 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/hash.h"
 #include "core/tree/node.h"
 #include "core/tree/path.h"
+
+/* An owner that has replays or snapshots. It is freed with the last of them. */
+struct loader {
+    struct table_link link;
+    uint64_t owner;
+    struct list awake, paging;      /* of the feed's lists with these names */
+    struct list replays, snapshots; /* all that it has */
+    struct list ready;              /* its snapshots that do not wait for the disk */
+};
 
 /* Watches of one owner on their way through the log. */
 struct replay {
     struct list all; /* of feed->replays */
-    uint64_t owner;
+    struct list of_loader;
+    struct loader *loader;
     struct watch_run *run;
     struct buf tags; /* u64 each */
     uint64_t tag;    /* the last of them */
     uint64_t slot;   /* the next to be looked at */
-    bool failed;
+    uint64_t passed; /* the last zxid of that slot that was looked at; 0: none */
 };
 
 struct snapshot {
-    struct list all; /* of feed->snapshots */
-    uint64_t owner, id;
+    struct list queue; /* of loader->ready or feed->asked */
+    struct list of_loader;
+    struct loader *loader;
+    uint64_t id;
     bool value;
     struct watch_run *run; /* of its watch */
     struct walk walk;
     uint64_t number;
-    bool asked, read; /* its next page: io.ahead */
+    bool read; /* its next page: io.ahead */
 };
 
 void feed_init(struct feed *f, const struct feed_io *io, uint64_t seed)
 {
     *f = (struct feed){ .io = *io, .page_nodes = FEED_PAGE_NODES, .watches_max = WATCHES_MAX };
     watch_table_init(&f->watches, seed);
+    f->watches.afford = io->afford;
+    f->watches.afford_ctx = io->ctx;
     changes_init(&f->changes, seed);
     history_init(&f->history, FEED_HISTORY_SLOTS);
+    list_init(&f->awake);
     list_init(&f->replays);
-    list_init(&f->snapshots);
+    list_init(&f->paging);
+    list_init(&f->asked);
 }
 
 static bool is_idle(const struct feed *f)
 {
-    return watch_count(&f->watches) == 0 && list_empty(&f->replays) &&
-           list_empty(&f->snapshots);
+    return watch_count(&f->watches) == 0 && f->loaders.count == 0;
 }
 
 void feed_fini(struct feed *f)
 {
     CHECK(is_idle(f));
     watch_table_fini(&f->watches);
+    table_fini(&f->loaders);
     changes_fini(&f->changes);
     history_fini(&f->history);
     buf_fini(&f->ids);
     buf_fini(&f->kept);
+}
+
+/* --- loaders --- */
+
+static struct loader *loader_find(const struct feed *f, uint64_t owner)
+{
+    if (f->loaders.count == 0) return NULL;
+    struct table_link *at = table_chain(&f->loaders, hash_u64(owner, 0));
+
+    while (at != NULL && CONTAINER_OF(at, struct loader, link)->owner != owner) at = at->next;
+    return at == NULL ? NULL : CONTAINER_OF(at, struct loader, link);
+}
+
+static struct loader *loader_take(struct feed *f, uint64_t owner)
+{
+    struct loader *l = loader_find(f, owner);
+
+    if (l != NULL) return l;
+    l = mem_zalloc(sizeof *l);
+    l->owner = owner;
+    list_init(&l->paging);
+    list_init(&l->replays);
+    list_init(&l->snapshots);
+    list_init(&l->ready);
+    list_push(&f->awake, &l->awake);
+    table_add(&f->loaders, &l->link, hash_u64(owner, 0));
+    return l;
+}
+
+static bool loader_is_awake(const struct loader *l)
+{
+    return !list_empty(&l->awake);
+}
+
+/* Call it when the loader's lists have changed. It may free the loader. */
+static void loader_settle(struct feed *f, struct loader *l)
+{
+    if (!loader_is_awake(l) || list_empty(&l->ready)) list_remove(&l->paging);
+    else if (list_empty(&l->paging)) list_push(&f->paging, &l->paging);
+    if (!list_empty(&l->replays) || !list_empty(&l->snapshots)) return;
+    list_remove(&l->awake);
+    table_remove(&f->loaders, &l->link);
+    free(l);
+}
+
+/* True: the owner has much unread, and no turn visits it before feed_wake(). */
+static bool loader_waits(struct feed *f, struct loader *l)
+{
+    if (!f->io.waits(f->io.ctx, l->owner)) return false;
+    list_remove(&l->awake);
+    list_remove(&l->paging);
+    LIST_EACH(at, &l->replays) list_remove(&CONTAINER_OF(at, struct replay, of_loader)->all);
+    return true;
+}
+
+void feed_wake(struct feed *f, uint64_t owner)
+{
+    struct loader *l = loader_find(f, owner);
+
+    if (l == NULL || loader_is_awake(l)) return;
+    list_push(&f->awake, &l->awake);
+    LIST_EACH(at, &l->replays) {
+        list_push(&f->replays, &CONTAINER_OF(at, struct replay, of_loader)->all);
+    }
+    loader_settle(f, l);
+}
+
+static void replay_free(struct feed *f, struct replay *r)
+{
+    list_remove(&r->all);
+    list_remove(&r->of_loader);
+    loader_settle(f, r->loader);
+    watch_run_let_go(r->run);
+    buf_fini(&r->tags);
+    free(r);
+}
+
+static void snapshot_free(struct feed *f, struct snapshot *s)
+{
+    list_remove(&s->queue);
+    list_remove(&s->of_loader);
+    loader_settle(f, s->loader);
+    watch_run_let_go(s->run);
+    walk_fini(&s->walk);
+    free(s);
+}
+
+void feed_unarm(struct feed *f, uint64_t owner, uint64_t id)
+{
+    struct watch_spec spec;
+
+    if (f->loaders.count > 0 && watch_describe(&f->watches, owner, id, &spec) &&
+        spec.run != NULL && spec.run->walk != NULL) {
+        snapshot_free(f, CONTAINER_OF(spec.run->walk, struct snapshot, walk));
+    }
+    watch_remove(&f->watches, owner, id);
 }
 
 /* --- firing --- */
@@ -65,7 +178,7 @@ static void lag(struct feed *f, uint64_t owner, uint64_t zxid,
         const uint64_t id = firings[i].id;
 
         if (!firings[i].once && !watch_armed(&f->watches, owner, id)) continue;
-        if (!firings[i].once) watch_remove(&f->watches, owner, id);
+        if (!firings[i].once) feed_unarm(f, owner, id);
         buf_put(&f->ids, &id, sizeof id);
     }
     if (f->ids.len == 0) return;
@@ -120,9 +233,9 @@ static void fire_live(void *ctx, uint64_t owner, uint64_t zxid,
         count = too_much_lag(f, owner, zxid - 1, firings, count);
         firings = kept(f);
     }
-    if (count == 0) return;
-    if (f->io.events(f->io.ctx, owner, zxid, changes, firings, count)) return;
-    lag(f, owner, zxid - 1, firings, count);
+    if (count > 0 && !f->io.events(f->io.ctx, owner, zxid, changes, firings, count))
+        lag(f, owner, zxid - 1, firings, count);
+    watch_space_clear(&f->kept);
 }
 
 static void fire_replay(void *ctx, uint64_t owner, uint64_t zxid,
@@ -132,27 +245,27 @@ static void fire_replay(void *ctx, uint64_t owner, uint64_t zxid,
     struct feed *f = ctx;
 
     if (f->io.events(f->io.ctx, owner, zxid, changes, firings, count)) return;
-    LIST_EACH(at, &f->replays) {
-        struct replay *r = CONTAINER_OF(at, struct replay, all);
+    LIST_EACH(at, &loader_find(f, owner)->replays) {
+        struct watch_run *run = CONTAINER_OF(at, struct replay, of_loader)->run;
 
-        if (r->owner != owner || !r->run->now) continue;
-        r->failed = true;
-        r->run->now = false; /* nothing may be told behind a gap */
+        run->failed |= run->now; /* nothing may be told behind a gap */
     }
 }
 
-static void txn_fire(struct feed *f, const struct txn *t, uint64_t zxid, bool replay)
+/* Returns the steps that it took. */
+static uint64_t txn_fire(struct feed *f, const struct txn *t, uint64_t zxid, bool replay)
 {
-    if (watch_count(&f->watches) == 0 || t->ops.len == 0) return;
+    if (watch_count(&f->watches) == 0 || t->ops.len == 0) return 0;
     changes_gather(&f->changes, t->ops);
-    watch_fire(&f->watches, &f->changes, zxid, replay, replay ? fire_replay : fire_live, f);
+    return watch_fire(&f->watches, &f->changes, zxid, replay,
+                      replay ? fire_replay : fire_live, f);
 }
 
 void feed_txn(struct feed *f, const struct txn *t, uint64_t zxid)
 {
     if (f->zxid_first == 0) f->zxid_first = zxid;
     f->zxid_last = zxid;
-    txn_fire(f, t, zxid, false);
+    (void) txn_fire(f, t, zxid, false);
 }
 
 void feed_applied(struct feed *f, uint64_t slot)
@@ -187,38 +300,34 @@ static int arm_refusal(const struct feed *f, const struct feed_wish *wish)
     return watch_count(&f->watches) >= f->watches_max ? ERR_BUSY : 0;
 }
 
-static struct replay *replay_new(struct feed *f, uint64_t owner, uint64_t slot)
+static struct replay *replay_new(struct feed *f, struct loader *l, uint64_t slot)
 {
     struct replay *r = mem_zalloc(sizeof *r);
 
-    r->owner = owner;
+    r->loader = l;
     r->slot = slot;
     r->run = watch_run_new();
-    list_push(&f->replays, &r->all);
+    list_init(&r->all);
+    list_init(&r->of_loader);
+    if (loader_is_awake(l)) list_push(&f->replays, &r->all);
     return r;
 }
 
-static void replay_free(struct replay *r)
-{
-    list_remove(&r->all);
-    watch_run_let_go(r->run);
-    buf_fini(&r->tags);
-    free(r);
-}
-
-/* Joins watches of the owner that have not passed that slot, those with its tag first. */
+/* Joins watches of the owner that have not passed its first event. The replay that was joined
+ * last is tried first, which keeps the watches of one tag together. */
 static void replay_join(struct feed *f, struct watch_spec spec, uint64_t slot, uint64_t tag)
 {
+    struct loader *l = loader_take(f, spec.owner);
     struct replay *r = NULL;
 
-    LIST_EACH(at, &f->replays) {
-        struct replay *other = CONTAINER_OF(at, struct replay, all);
+    for (struct list *at = l->replays.prev; r == NULL && at != &l->replays; at = at->prev) {
+        struct replay *other = CONTAINER_OF(at, struct replay, of_loader);
 
-        if (other->owner != spec.owner || other->slot > slot || other->failed) continue;
-        r = other;
-        if (r->tag == tag) break;
+        if (other->slot <= slot && other->passed <= spec.since && !other->run->failed) r = other;
     }
-    if (r == NULL) r = replay_new(f, spec.owner, slot);
+    if (r == NULL) r = replay_new(f, l, slot);
+    list_remove(&r->of_loader);
+    list_push(&l->replays, &r->of_loader);
     spec.run = r->run;
     CHECK(watch_add(&f->watches, &spec));
     if (r->tag == tag && r->tags.len > 0) return;
@@ -230,7 +339,7 @@ static void snapshot_begin(struct feed *f, struct watch_spec spec)
 {
     struct snapshot *s = mem_zalloc(sizeof *s);
 
-    s->owner = spec.owner;
+    s->loader = loader_take(f, spec.owner);
     s->id = spec.id;
     s->value = spec.value;
     s->number = ++f->snapshots_ever;
@@ -239,15 +348,9 @@ static void snapshot_begin(struct feed *f, struct watch_spec spec)
     s->run->live = true;
     s->run->walk = &s->walk;
     CHECK(watch_add(&f->watches, &spec));
-    list_push(&f->snapshots, &s->all);
-}
-
-static void snapshot_free(struct snapshot *s)
-{
-    list_remove(&s->all);
-    watch_run_let_go(s->run);
-    walk_fini(&s->walk);
-    free(s);
+    list_push(&s->loader->snapshots, &s->of_loader);
+    list_push(&s->loader->ready, &s->queue);
+    loader_settle(f, s->loader);
 }
 
 int feed_arm(struct feed *f, const struct feed_wish *wish, uint64_t zxid)
@@ -285,26 +388,11 @@ size_t feed_count_of(const struct feed *f, uint64_t owner)
     return watch_count_of(&f->watches, owner);
 }
 
-/* A snapshot that has lost its watch ends when its turn comes. */
-void feed_unarm(struct feed *f, uint64_t owner, uint64_t id)
-{
-    watch_remove(&f->watches, owner, id);
-}
-
 struct review {
     struct feed *f;
     bool (*keeps)(void *ctx, const struct watch_spec *spec);
     void *ctx;
 };
-
-static void replay_fail(struct feed *f, const struct watch_run *run)
-{
-    LIST_EACH(at, &f->replays) {
-        struct replay *r = CONTAINER_OF(at, struct replay, all);
-
-        r->failed |= r->run == run;
-    }
-}
 
 /* The owner does not know yet that a watch that catches up is armed, and would ignore io.lagged. */
 static void review_one(void *ctx, const struct watch_spec *spec)
@@ -312,7 +400,7 @@ static void review_one(void *ctx, const struct watch_spec *spec)
     struct review *r = ctx;
 
     if (r->keeps(r->ctx, spec)) return;
-    if (spec->run != NULL && !spec->run->live) replay_fail(r->f, spec->run);
+    if (spec->run != NULL && !spec->run->live) spec->run->failed = true;
     else buf_put(&r->f->ids, &spec->id, sizeof spec->id);
 }
 
@@ -326,14 +414,13 @@ void feed_review(struct feed *f, uint64_t owner, uint64_t zxid,
     const size_t count = f->ids.len / sizeof(uint64_t);
     const uint64_t *ids = (const uint64_t *) (const void *) f->ids.ptr;
 
-    for (size_t i = 0; i < count; i++) watch_remove(&f->watches, owner, ids[i]);
+    for (size_t i = 0; i < count; i++) feed_unarm(f, owner, ids[i]);
     if (count > 0) f->io.lagged(f->io.ctx, owner, zxid, ids, count);
 }
 
 void feed_each_loading(struct feed *f, void (*each)(uint64_t owner))
 {
-    LIST_EACH(at, &f->replays) each(CONTAINER_OF(at, struct replay, all)->owner);
-    LIST_EACH(at, &f->snapshots) each(CONTAINER_OF(at, struct snapshot, all)->owner);
+    LIST_EACH_SAFE(at, after, &f->awake) each(CONTAINER_OF(at, struct loader, awake)->owner);
 }
 
 void feed_read(struct feed *f, uint64_t owner)
@@ -343,16 +430,13 @@ void feed_read(struct feed *f, uint64_t owner)
 
 void feed_forget(struct feed *f, uint64_t owner)
 {
+    struct loader *l;
+
     watch_drop(&f->watches, owner);
-    LIST_EACH_SAFE(at, after, &f->replays) {
-        struct replay *r = CONTAINER_OF(at, struct replay, all);
-
-        if (r->owner == owner) replay_free(r);
-    }
-    LIST_EACH_SAFE(at, after, &f->snapshots) {
-        struct snapshot *s = CONTAINER_OF(at, struct snapshot, all);
-
-        if (s->owner == owner) snapshot_free(s);
+    while ((l = loader_find(f, owner)) != NULL) {
+        if (list_empty(&l->replays))
+            snapshot_free(f, LIST_FIRST(&l->snapshots, struct snapshot, of_loader));
+        else replay_free(f, LIST_FIRST(&l->replays, struct replay, of_loader));
     }
 }
 
@@ -363,40 +447,51 @@ static void replay_end(struct feed *f, struct replay *r)
 {
     struct reader tags = reader_of(buf_bytes(&r->tags));
 
-    if (r->failed) watch_run_drop(&f->watches, r->owner, r->run);
+    if (r->run->failed) watch_run_drop(&f->watches, r->loader->owner, r->run);
     while (reader_left(&tags) > 0) {
-        f->io.ended(f->io.ctx, read_u64(&tags), r->failed ? ERR_LAGGED : 0);
+        f->io.ended(f->io.ctx, read_u64(&tags), r->run->failed ? ERR_LAGGED : 0);
     }
-    replay_free(r);
+    replay_free(f, r);
 }
 
-/* The one that is furthest behind of those that may go on. */
-static struct replay *replay_next(const struct feed *f)
+static bool is_behind(const struct replay *r, const struct replay *other)
+{
+    return r->slot != other->slot ? r->slot < other->slot : r->passed < other->passed;
+}
+
+/* The one that is furthest behind, so that it reaches the others and they go together. In every
+ * second turn it is the first in the list, so that new replays cannot starve the older ones. */
+static struct replay *replay_next(struct feed *f)
 {
     struct replay *next = NULL;
 
+    LIST_EACH_SAFE(at, after, &f->awake) {
+        struct loader *l = CONTAINER_OF(at, struct loader, awake);
+
+        if (!list_empty(&l->replays)) (void) loader_waits(f, l);
+    }
     LIST_EACH(at, &f->replays) {
         struct replay *r = CONTAINER_OF(at, struct replay, all);
 
-        if (f->io.waits(f->io.ctx, r->owner)) continue;
-        if (next == NULL || r->slot < next->slot) next = r;
+        if (next == NULL || (f->turns % 2 == 0 && is_behind(r, next))) next = r;
     }
     return next;
 }
 
-/* Those that wait stay where they are. */
-static void slot_begin(struct feed *f, uint64_t slot)
+static void slot_begin(struct feed *f, const struct replay *next)
 {
     LIST_EACH(at, &f->replays) {
         struct replay *r = CONTAINER_OF(at, struct replay, all);
 
-        r->run->now = !r->failed && r->slot == slot && !f->io.waits(f->io.ctx, r->owner);
+        r->run->now = r->slot == next->slot && r->passed == next->passed;
     }
 }
 
-/* False: the slot is not there any more. */
-static bool slot_replay(struct feed *f, uint64_t slot)
+/* Fires what comes after *passed, until the steps are used up. Sets *passed as in struct replay.
+ * False: the slot is not there any more. */
+static bool slot_replay(struct feed *f, uint64_t slot, uint64_t *passed, uint64_t *steps)
 {
+    const uint64_t from = *passed;
     struct blob *batch;
     struct batch b;
     struct txn t;
@@ -406,59 +501,62 @@ static bool slot_replay(struct feed *f, uint64_t slot)
     batch = f->io.batch(f->io.ctx, slot);
     if (batch == NULL) return false;
     CHECK(batch_decode(blob_bytes(batch), &b) == 0); /* it was applied */
-    for (uint64_t zxid = b.zxid_first; zxid < b.zxid_first + b.count; zxid++) {
+    *passed = 0;
+    for (uint64_t zxid = b.zxid_first, end = zxid + b.count; zxid < end; zxid++) {
         CHECK(txn_next(&b, &t) == 0);
-        txn_fire(f, &t, zxid, true);
+        if (zxid <= from) continue;
+        *steps += txn_fire(f, &t, zxid, true);
+        if (*steps < FEED_REPLAY_STEPS_A_TURN || zxid + 1 == end) continue;
+        *passed = zxid;
+        break;
     }
+    *steps += batch->len / WATCH_STEP_BYTES;
     blob_unref(batch);
     return true;
 }
 
-static void slot_end(struct feed *f, bool kept)
+static void slot_end(struct feed *f, bool kept, uint64_t passed)
 {
+    LIST_EACH(at, &f->replays) {
+        struct replay *r = CONTAINER_OF(at, struct replay, all);
+
+        if (!r->run->now) continue;
+        r->run->now = false;
+        r->run->failed |= !kept;
+        r->passed = passed;
+        r->slot += passed == 0;
+    }
     LIST_EACH_SAFE(at, after, &f->replays) {
         struct replay *r = CONTAINER_OF(at, struct replay, all);
 
-        if (!r->run->now && !r->failed) continue;
-        r->run->now = false;
-        r->failed |= !kept;
-        r->slot++;
-        if (r->failed || r->slot > f->history.slot_last) replay_end(f, r);
+        if (r->run->failed || r->slot > f->history.slot_last) replay_end(f, r);
     }
 }
 
 static void replays_turn(struct feed *f)
 {
-    size_t replays = 0;
+    size_t visits = 0;
+    uint64_t steps = 0;
 
-    LIST_EACH(at, &f->replays) replays++;
-    for (size_t i = 0; i < FEED_SLOTS_A_TURN && i * replays < FEED_REPLAY_VISITS_A_TURN; i++) {
+    LIST_EACH(at, &f->replays) visits++;
+    if (visits == 0) return;
+    if (visits < f->loaders.count) visits = f->loaders.count;
+    for (size_t i = 0; i < FEED_SLOTS_A_TURN && i * visits < FEED_REPLAY_VISITS_A_TURN &&
+                       steps < FEED_REPLAY_STEPS_A_TURN; i++) {
         const struct replay *next = replay_next(f);
 
-        if (next == NULL) return;
-        const uint64_t slot = next->slot;
+        if (next == NULL) break;
+        uint64_t passed = next->passed;
 
-        slot_begin(f, slot);
-        slot_end(f, slot_replay(f, slot));
+        slot_begin(f, next);
+        const bool kept = slot_replay(f, next->slot, &passed, &steps);
+
+        slot_end(f, kept, passed);
     }
+    f->turns++;
 }
 
 /* --- snapshots --- */
-
-static bool snapshot_may_go_on(const struct feed *f, const struct snapshot *s)
-{
-    return s->run->watches == 0 || (!s->asked && !f->io.waits(f->io.ctx, s->owner));
-}
-
-static struct snapshot *snapshot_next(const struct feed *f)
-{
-    LIST_EACH(at, &f->snapshots) {
-        struct snapshot *s = CONTAINER_OF(at, struct snapshot, all);
-
-        if (snapshot_may_go_on(f, s)) return s;
-    }
-    return NULL;
-}
 
 /* False: it was the last one. */
 static bool page_tell(struct feed *f, struct snapshot *s, struct kv_view *view,
@@ -474,42 +572,58 @@ static bool page_tell(struct feed *f, struct snapshot *s, struct kv_view *view,
         const struct bytes path = buf_bytes(&s->walk.passed);
 
         CHECK(node_read(view, path, &n));
-        f->io.node(f->io.ctx, s->owner, path, n.mzxid, s->value, n.data);
-        bytes += path.len + (s->value ? n.data.len : 0);
+        f->io.node(f->io.ctx, s->loader->owner, path, n.mzxid, s->value, n.data);
+        bytes += path.len + (s->value ? n.data.len : n.data.len / 16); /* it was loaded */
     }
-    f->io.page(f->io.ctx, s->owner, s->id, zxid, more);
+    f->io.page(f->io.ctx, s->loader->owner, s->id, zxid, more);
     return more;
 }
 
 static bool page_waits(struct feed *f, struct snapshot *s)
 {
-    s->asked = !s->read && f->io.ahead != NULL &&
-               f->io.ahead(f->io.ctx, s->number, &s->walk, f->page_nodes);
+    const bool asked = !s->read && f->io.ahead != NULL &&
+                       f->io.ahead(f->io.ctx, s->number, &s->walk, f->page_nodes);
+
     s->read = false;
-    return s->asked;
+    return asked;
 }
 
+/* The disk answers about in order, so the search is short. */
 void feed_page_is_read(struct feed *f, uint64_t snapshot)
 {
-    LIST_EACH(at, &f->snapshots) {
-        struct snapshot *s = CONTAINER_OF(at, struct snapshot, all);
+    LIST_EACH(at, &f->asked) {
+        struct snapshot *s = CONTAINER_OF(at, struct snapshot, queue);
 
         if (s->number != snapshot) continue;
-        s->asked = false;
         s->read = true;
+        list_remove(&s->queue);
+        list_push(&s->loader->ready, &s->queue);
+        loader_settle(f, s->loader);
+        return;
     }
+}
+
+/* Owners take turns, and so do the snapshots of each owner. */
+static void loader_page(struct feed *f, struct loader *l, struct kv_view *view, uint64_t zxid)
+{
+    struct snapshot *s = LIST_FIRST(&l->ready, struct snapshot, queue);
+    const bool waits = page_waits(f, s);
+
+    list_remove(&l->paging);
+    list_remove(&s->queue);
+    list_push(waits ? &f->asked : &l->ready, &s->queue);
+    if (waits || page_tell(f, s, view, zxid)) loader_settle(f, l);
+    else snapshot_free(f, s);
 }
 
 static void snapshots_turn(struct feed *f, struct kv_view *view, uint64_t zxid)
 {
-    for (int i = 0; i < FEED_PAGES_A_TURN; i++) {
-        struct snapshot *s = snapshot_next(f);
+    for (int pages = 0; pages < FEED_PAGES_A_TURN && !list_empty(&f->paging);) {
+        struct loader *l = LIST_FIRST(&f->paging, struct loader, paging);
 
-        if (s == NULL) return;
-        list_remove(&s->all);
-        list_push(&f->snapshots, &s->all);
-        if (s->run->watches > 0 && page_waits(f, s)) continue;
-        if (s->run->watches == 0 || !page_tell(f, s, view, zxid)) snapshot_free(s);
+        if (loader_waits(f, l)) continue;
+        loader_page(f, l, view, zxid);
+        pages++;
     }
 }
 
@@ -524,7 +638,14 @@ bool feed_listens(const struct feed *f)
     return f->watches.count > 0;
 }
 
+/* The next turn finds every owner that waits, so these searches do not repeat. */
 bool feed_again(const struct feed *f)
 {
-    return replay_next(f) != NULL || snapshot_next(f) != NULL;
+    LIST_EACH(at, &f->replays) {
+        if (!f->io.waits(f->io.ctx, CONTAINER_OF(at, struct replay, all)->loader->owner)) return true;
+    }
+    LIST_EACH(at, &f->paging) {
+        if (!f->io.waits(f->io.ctx, CONTAINER_OF(at, struct loader, paging)->owner)) return true;
+    }
+    return false;
 }

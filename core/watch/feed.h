@@ -19,7 +19,7 @@
  * told already, and of no other. So when the last page was told, all that was told adds up
  * to the tree at exactly that page's zxid, and every transaction after it is told whole.
  *
- * BUDGET  When a watch has too much unread (watch.h), or its owner cannot be told more
+ * BUDGET  When a watch has too much unread or costs too much (watch.h), or its owner cannot be told more
  * (io.events says so), the watches that would have heard are gone, those of other events
  * stay, and io.lagged names them and the last zxid of which they were told everything; a
  * watch whose catching up is too much in one piece ends with ERR_LAGGED. After either the
@@ -51,12 +51,13 @@ enum {
     FEED_SLOTS_A_TURN = LIMIT(256, 4),     /* of the log, for catching up */
     /* Each slot visits every replay, and a failed server's clients all resume at once. */
     FEED_REPLAY_VISITS_A_TURN = 16384,
+    FEED_REPLAY_STEPS_A_TURN = LIMIT(1 << 16, 1 << 10), /* watch.h; then within a slot too */
     FEED_PAGES_A_TURN = 4,                 /* of all snapshots, each in its turn */
     FEED_PAGE_NODES = LIMIT(64, 4),
     FEED_PAGE_BYTES = LIMIT(64 << 10, 1024), /* a page ends as soon as it has so many */
 };
 
-/* Effects. None may call back into the feed, except as feed_review() allows. */
+/* Effects. None may call back into the feed, except with feed_read() and as feed_review() allows. */
 struct feed_io {
     void *ctx;
     /* What one transaction means to one owner; borrowed. False: it has too much unread, and
@@ -66,8 +67,11 @@ struct feed_io {
     /* These watches of the owner are gone; they were told everything up to `zxid`. */
     void (*lagged)(void *ctx, uint64_t owner, uint64_t zxid, const uint64_t *ids,
                    size_t count);
-    /* True: it has much unread, so its catching up and its snapshots wait. */
+    /* True: it has much unread, so its catching up and its snapshots wait, at no cost,
+     * until feed_wake(). */
     bool (*waits)(void *ctx, uint64_t owner);
+    /* As watch_table.afford; may be NULL. */
+    bool (*afford)(void *ctx, uint64_t owner, uint64_t steps, size_t watches);
     /* The batch that was chosen in a slot, a reference for the feed; NULL: no longer kept. */
     struct blob *(*batch)(void *ctx, uint64_t slot);
     /* What feed_arm() put off, of all watches with this tag: they have caught up and are
@@ -91,8 +95,12 @@ struct feed {
     struct changes changes; /* of the transaction at hand */
     struct history history;
     uint64_t zxid_first, zxid_last; /* of the slot that is being applied; 0 = none yet */
-    struct list replays;            /* of struct replay */
-    struct list snapshots;          /* of struct snapshot; the next one first */
+    struct table loaders;           /* owners that have replays or snapshots */
+    struct list awake;              /* the loaders that do not wait for feed_wake() */
+    struct list replays;            /* of those loaders */
+    struct list paging;             /* those that have a page to send; the next one first */
+    struct list asked;              /* snapshots that wait for the disk */
+    uint64_t turns;
     uint64_t snapshots_ever;
     struct buf ids, kept;           /* work space */
 };
@@ -140,6 +148,7 @@ void feed_review(struct feed *f, uint64_t owner, uint64_t zxid,
 void feed_each_loading(struct feed *f, void (*each)(uint64_t owner));
 void feed_forget(struct feed *f, uint64_t owner); /* all of it, tags too */
 void feed_read(struct feed *f, uint64_t owner);   /* it has read all that it was told */
+void feed_wake(struct feed *f, uint64_t owner);   /* io.waits may be false again */
 
 void feed_page_is_read(struct feed *f, uint64_t snapshot); /* which may be gone */
 

@@ -214,6 +214,7 @@ bool watch_add(struct watch_table *t, const struct watch_spec *spec)
                          .what = spec->what & 7u,
                          .once = spec->once,
                          .value = spec->value };
+    w->path->what |= (uint8_t) spec->what;
     if (w->run != NULL) w->run->watches++;
     if (w->owner->count++ == 0) w->owner->account = spec->account;
     if (w->owner->account != NULL) *w->owner->account += watch_weight(w->path->len);
@@ -240,7 +241,8 @@ bool watch_describe(const struct watch_table *t, uint64_t owner, uint64_t id,
     *spec = (struct watch_spec){ .path = bytes_of(w->path->bytes, w->path->len),
                                  .what = w->what,
                                  .once = w->once,
-                                 .since = w->since };
+                                 .since = w->since,
+                                 .run = w->run };
     return true;
 }
 
@@ -311,15 +313,15 @@ void watch_remove(struct watch_table *t, uint64_t owner, uint64_t id)
     if (place != 0) watch_release(t, place);
 }
 
-/* Of one run only, unless that is NULL. */
-static void owner_drop(struct watch_table *t, struct watch_owner *o,
-                       const struct watch_run *run)
+static void owner_drop(struct watch_table *t, struct watch_owner *o, bool only_failed)
 {
     size_t left = o->count; /* the owner goes with the last one */
 
     for (uint32_t place = o->watches.first, next; left > 0; left--, place = next) {
-        next = watch_at(t, place)->next[OF_OWNER];
-        if (run == NULL || watch_at(t, place)->run == run) watch_release(t, place);
+        const struct watch *w = watch_at(t, place);
+
+        next = w->next[OF_OWNER];
+        if (!only_failed || (w->run != NULL && w->run->failed)) watch_release(t, place);
     }
 }
 
@@ -327,7 +329,7 @@ void watch_drop(struct watch_table *t, uint64_t owner)
 {
     struct watch_owner *o = owner_find(t, owner);
 
-    if (o != NULL) owner_drop(t, o, NULL);
+    if (o != NULL) owner_drop(t, o, false);
 }
 
 void watch_owner_each(const struct watch_table *t, uint64_t owner,
@@ -355,7 +357,7 @@ void watch_table_fini(struct watch_table *t)
 {
     for (size_t i = 0; i < t->owners.size; i++) {
         while (t->owners.chains[i] != NULL) {
-            owner_drop(t, CONTAINER_OF(t->owners.chains[i], struct watch_owner, link), NULL);
+            owner_drop(t, CONTAINER_OF(t->owners.chains[i], struct watch_owner, link), false);
         }
     }
     table_fini(&t->owners);
@@ -363,6 +365,10 @@ void watch_table_fini(struct watch_table *t)
     for (uint32_t i = 0; i < t->places / WATCH_CHUNK; i++) free(t->chunks[i]);
     free(t->chunks);
     free(t->ids);
+    buf_fini(&t->hits);
+    buf_fini(&t->hit_paths);
+    buf_fini(&t->members);
+    buf_fini(&t->cursors);
     buf_fini(&t->found);
     buf_fini(&t->groups);
     buf_fini(&t->firings);
@@ -392,7 +398,8 @@ void watch_run_drop(struct watch_table *t, uint64_t owner, struct watch_run *run
     struct watch_owner *o = owner_find(t, owner);
 
     CHECK(run->held);
-    if (o != NULL) owner_drop(t, o, run);
+    run->failed = true;
+    if (o != NULL && run->watches > 0) owner_drop(t, o, true);
     CHECK(run->watches == 0);
 }
 

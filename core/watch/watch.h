@@ -15,6 +15,10 @@
  * BUDGET  Of each watch is known how much live events came to since its owner had read all,
  * as watch_owner_read() says. What would be more than WATCH_UNREAD_MAX is marked `too_much`.
  *
+ * WORK  is counted in steps, of about 30 ns each. An owner's steps for a transaction are known
+ * before they are taken. If the owner cannot afford them, each of its watches on the affected paths
+ * fires once, marked `too_much`, or fails its run. No other owner's watch is affected.
+ *
  * Not here: reading the log, bytes of the wire, what becomes of it (feed.h). Pure.
  *
  * Invariants: W1 an id is armed at most once per owner. W2 firings of one owner come in the
@@ -38,11 +42,16 @@ enum watch_what {
 enum {
     WATCH_UNREAD_UNIT = 64,
     WATCH_UNREAD_MAX = LIMIT(1 << 20, 16 << 10), /* bytes; a single event may be more */
+    WATCH_STEP_BYTES = 32,     /* of a path or a message that count as one step */
+    WATCH_DELIVERY_STEPS = 8,  /* for each owner and transaction */
+    /* Of one owner in one transaction. It bounds the memory for firings. */
+    WATCH_OWNER_STEPS_MAX = 1 << 20,
 };
 
 struct watch_run {
     bool live;                /* what was its own is live now */
     bool now;                 /* the transaction at hand is one of the log that it needs */
+    bool failed;              /* it has missed events, and fires no more */
     bool held;                /* by the caller; else it goes with its last watch */
     uint32_t watches;
     const struct walk *walk;  /* or NULL; the caller's */
@@ -91,10 +100,18 @@ struct watch_table {
     uint32_t *ids;             /* chains of watches by owner and id */
     size_t ids_size, count;
     size_t trees;              /* paths with watches of trees */
-    struct buf found;          /* firings of the transaction at hand: struct watch_found */
-    struct buf groups;         /* its owners by first firing: struct watch_group */
-    struct buf firings;        /* work space */
+    struct buf hits, hit_paths, found, groups, members, cursors, firings; /* watch_fire.c */
+    /* Charges an owner that has `watches` watches. False: it cannot pay. NULL: all is free. */
+    bool (*afford)(void *ctx, uint64_t owner, uint64_t steps, size_t watches);
+    void *afford_ctx;
 };
+
+/* Empties work space, and frees it if one large transaction has inflated it. */
+static inline void watch_space_clear(struct buf *b)
+{
+    if (b->cap > 1 << 20) buf_fini(b);
+    else buf_clear(b);
+}
 
 void watch_table_init(struct watch_table *t, uint64_t seed);
 void watch_table_fini(struct watch_table *t); /* frees every watch */
@@ -102,7 +119,7 @@ void watch_table_fini(struct watch_table *t); /* frees every watch */
 /* False when the owner has that id armed already. */
 bool watch_add(struct watch_table *t, const struct watch_spec *spec);
 bool watch_armed(const struct watch_table *t, uint64_t owner, uint64_t id);
-/* Sets `path` (borrowed), `what`, `once` and `since`. False if there is no such watch. */
+/* Sets `path` (borrowed), `what`, `once`, `since` and `run`. False if there is no such watch. */
 bool watch_describe(const struct watch_table *t, uint64_t owner, uint64_t id,
                     struct watch_spec *spec);
 void watch_remove(struct watch_table *t, uint64_t owner, uint64_t id); /* none: fine */
@@ -126,7 +143,7 @@ void watch_each(const struct watch_table *t, watch_each_fn each, void *ctx);
  * then on. */
 struct watch_run *watch_run_new(void);
 void watch_run_let_go(struct watch_run *run);
-/* Ends the watches of a run, which are all of that owner. */
+/* Ends the watches of a run, which are all of that owner, and those of its other failed runs. */
 void watch_run_drop(struct watch_table *t, uint64_t owner, struct watch_run *run);
 
 /* Firings are borrowed for the call, which may end watches of any owner. */
@@ -134,9 +151,9 @@ typedef void (*watch_fire_fn)(void *ctx, uint64_t owner, uint64_t zxid,
                               const struct changes *changes,
                               const struct watch_firing *firings, size_t count);
 /* A transaction: one that was applied just now, or (`replay`) one of the log, for the runs
- * that are at hand. */
-void watch_fire(struct watch_table *t, const struct changes *changes, uint64_t zxid,
-                bool replay, watch_fire_fn each, void *ctx);
+ * that are at hand. Returns the steps that it took. */
+uint64_t watch_fire(struct watch_table *t, const struct changes *changes, uint64_t zxid,
+                    bool replay, watch_fire_fn each, void *ctx);
 
 /* W1 and the counts; for tests. */
 void watch_table_check(const struct watch_table *t);

@@ -1,81 +1,190 @@
-/* What a transaction fires: found event by event, told owner by owner. */
+/* What a transaction fires. Only the last of three passes multiplies watches by events. It does
+ * so for one owner at a time, and only if that owner can afford it.
+ *
+ *     1. Each event finds the watched paths that it hits.
+ *     2. The watches of those paths are grouped by owner, which gives each owner's cost.
+ *     3. An owner's watches are merged with the hits of their paths into firings. */
 #include "core/base/check.h"
 #include "core/watch/watch_inside.h"
 
-struct watch_found {
+/* Links are indexes from 1, and 0 ends a list. */
+
+struct hit { /* hits are numbered in the order of W2 */
+    uint32_t event;
+    uint32_t next; /* of the same path */
+};
+
+struct hit_path {
+    struct watch_path *path; /* only until pass 2 ends */
+    uint32_t first, last, count;
+    size_t bytes; /* of the events' paths */
+};
+
+struct found {
     uint32_t watch;
-    size_t group;
-    struct watch_firing firing;
+    uint32_t hit;  /* the first of its path */
+    uint32_t next; /* of the same group */
 };
 
-struct watch_group {
-    uint64_t owner;
-    size_t count, placed;
+struct group {
+    uint64_t handle;
+    struct watch_owner *owner; /* only until pass 2 ends */
+    uint32_t first, last;
+    uint64_t steps;
+    size_t watches; /* all that the owner has */
 };
 
-static struct watch_found *found_at(const struct watch_table *t, size_t i)
-{
-    return (struct watch_found *) (void *) t->found.ptr + i;
-}
+struct cursor { /* one path of the current owner */
+    uint32_t hit;
+    uint32_t begin, end; /* its watches that can still fire, in t->members */
+};
 
-static size_t found_count(const struct watch_table *t)
-{
-    return t->found.len / sizeof(struct watch_found);
-}
-
-static struct watch_group *group_at(const struct watch_table *t, size_t i)
-{
-    return (struct watch_group *) (void *) t->groups.ptr + i;
-}
-
-static size_t groups_count(const struct watch_table *t)
-{
-    return t->groups.len / sizeof(struct watch_group);
-}
-
-static size_t group_of(struct watch_table *t, struct watch_owner *o)
-{
-    if (o->group == 0) {
-        const struct watch_group g = { .owner = o->handle };
-
-        buf_put(&t->groups, &g, sizeof g);
-        o->group = (uint32_t) groups_count(t);
-    }
-    return o->group - 1;
-}
-
-struct matching { /* one event of the transaction at hand */
+struct matching {
     struct watch_table *t;
-    const struct event *event;
-    uint32_t index;
+    const struct changes *changes;
     uint64_t zxid;
     bool replay;
+    uint64_t steps;
 };
 
-static bool concerns(const struct watch *w, const struct event *e)
+#define ITEMS(buf, type) ((type *) (void *) (buf).ptr)
+#define COUNT(buf, type) ((uint32_t) ((buf).len / sizeof(type)))
+
+static struct hit *hit_at(const struct watch_table *t, uint32_t link)
+{
+    return &ITEMS(t->hits, struct hit)[link - 1];
+}
+
+static struct found *found_at(const struct watch_table *t, uint32_t link)
+{
+    return &ITEMS(t->found, struct found)[link - 1];
+}
+
+static bool concerns(unsigned what, const struct event *e)
 {
     switch (e->kind) {
     case EVENT_CREATED:
     case EVENT_CHANGED:
-        return (w->what & (WATCH_DATA | WATCH_TREE)) != 0;
+        return (what & (WATCH_DATA | WATCH_TREE)) != 0;
     case EVENT_CHILDREN:
-        return (w->what & WATCH_CHILDREN) != 0;
+        return (what & WATCH_CHILDREN) != 0;
     case EVENT_DELETED:
         break;
     }
     return true; /* without the node there is nothing of it to watch for */
 }
 
-/* Whether it is the watch's turn to hear of this transaction, and of this path. */
+static bool is_replaying(const struct watch *w)
+{
+    return w->run != NULL && !w->run->live;
+}
+
+/* Whether it is the watch's turn to hear of this transaction. */
 static bool listens(const struct watch *w, const struct matching *m)
 {
     const struct watch_run *run = w->run;
 
-    if (m->zxid <= w->since || (w->once && w->fired)) return false;
-    if (run == NULL) return !m->replay;
-    if (!run->live) return m->replay && run->now;
-    return !m->replay && (run->walk == NULL || walk_has_passed(run->walk, m->event->path));
+    if (m->zxid <= w->since) return false;
+    if (!is_replaying(w)) return !m->replay;
+    return m->replay && run->now && !run->failed;
 }
+
+static const struct walk *walk_of(const struct watch *w)
+{
+    return w->run == NULL ? NULL : w->run->walk;
+}
+
+/* --- pass 1: hits --- */
+
+static void path_hit(const struct matching *m, struct watch_path *p, uint32_t event)
+{
+    struct watch_table *t = m->t;
+    const struct event *e = changes_at(m->changes, event);
+
+    if (p == NULL || !concerns(p->what, e)) return;
+    buf_put(&t->hits, &(struct hit){ .event = event }, sizeof(struct hit));
+    const uint32_t link = COUNT(t->hits, struct hit);
+
+    if (p->hit == 0) {
+        const struct hit_path first = { .path = p, .first = link };
+
+        buf_put(&t->hit_paths, &first, sizeof first);
+        p->hit = COUNT(t->hit_paths, struct hit_path);
+    }
+    struct hit_path *h = &ITEMS(t->hit_paths, struct hit_path)[p->hit - 1];
+
+    if (h->count++ > 0) hit_at(t, h->last)->next = link;
+    h->last = link;
+    h->bytes += e->path.len;
+}
+
+/* The root, then each path on the way down to that of the event, which is the last. */
+static void trees_hit(struct matching *m, struct bytes path, uint32_t event)
+{
+    uint64_t hash = m->t->seed;
+
+    path_hit(m, watch_path_find(m->t, bytes_of(path.ptr, 1), hash, true), event);
+    for (size_t at = 1; at < path.len; at++, m->steps++) {
+        hash = watch_hash_part(path, &at, hash);
+        path_hit(m, watch_path_find(m->t, bytes_of(path.ptr, at), hash, true), event);
+    }
+}
+
+static void event_hit(struct matching *m, uint32_t event)
+{
+    const struct event *e = changes_at(m->changes, event);
+
+    m->steps += 1 + e->path.len / WATCH_STEP_BYTES;
+    path_hit(m, watch_path_find(m->t, e->path, watch_hash_path(m->t, e->path), false), event);
+    if (m->t->trees > 0 && e->kind != EVENT_CHILDREN) trees_hit(m, e->path, event);
+}
+
+/* --- pass 2: groups --- */
+
+static struct group *group_of(struct watch_table *t, struct watch_owner *o)
+{
+    if (o->group == 0) {
+        const struct group g = { .handle = o->handle, .owner = o, .watches = o->count };
+
+        buf_put(&t->groups, &g, sizeof g);
+        o->group = COUNT(t->groups, struct group);
+    }
+    return &ITEMS(t->groups, struct group)[o->group - 1];
+}
+
+static uint64_t steps_of(const struct watch *w, const struct hit_path *h,
+                         const struct matching *m)
+{
+    if (w->once || !listens(w, m)) return 1;
+    return h->count + (walk_of(w) == NULL ? 0 : h->bytes / WATCH_STEP_BYTES);
+}
+
+/* A live transaction also charges for the watches that it passes over, because it cannot wait.
+ * A replay can, and must not cost the owners of other watches anything. */
+static void path_group(struct matching *m, const struct hit_path *h)
+{
+    struct watch_table *t = m->t;
+
+    h->path->hit = 0;
+    for (uint32_t place = h->path->watches.first, next; place != 0; place = next) {
+        struct watch *w = watch_at(t, place);
+
+        next = w->next[OF_PATH];
+        m->steps++;
+        if (m->replay && !listens(w, m)) continue;
+        struct group *g = group_of(t, w->owner);
+
+        buf_put(&t->found, &(struct found){ place, h->first, 0 }, sizeof(struct found));
+        const uint32_t link = COUNT(t->found, struct found);
+
+        if (g->first == 0) g->first = link;
+        else found_at(t, g->last)->next = link;
+        g->last = link;
+        g->steps += steps_of(w, h, m);
+    }
+}
+
+/* --- pass 3: firings --- */
 
 /* Counts the event as unread; false, and it is not counted: that would be too much. */
 static bool unread_add(struct watch *w, const struct event *e)
@@ -91,104 +200,148 @@ static bool unread_add(struct watch *w, const struct event *e)
     return true;
 }
 
-static void path_fire(const struct matching *m, const struct watch_path *p)
+static void firing_add(struct watch_table *t, uint32_t place, uint32_t event, bool too_much)
 {
-    for (uint32_t place = p->watches.first; place != 0;) {
-        struct watch *w = watch_at(m->t, place);
+    const struct watch *w = watch_at(t, place);
+    const struct watch_firing firing = {
+        w->id, event, w->value, w->once, too_much, w->what == WATCH_TREE, w->since
+    };
 
-        if (listens(w, m) && concerns(w, m->event)) {
-            const bool too_much = !m->replay && !unread_add(w, m->event);
-            const struct watch_firing firing = {
-                w->id, m->index, w->value, w->once, too_much, w->what == WATCH_TREE, w->since
-            };
-            const struct watch_found f = { place, group_of(m->t, w->owner), firing };
+    buf_put(&t->firings, &firing, sizeof firing);
+    if (w->once) watch_release(t, place); /* W3 */
+}
 
-            w->fired = true;
-            buf_put(&m->t->found, &f, sizeof f);
-            group_at(m->t, f.group)->count++;
+/* False: the watch fires no more in this transaction. */
+static bool member_fire(const struct matching *m, uint32_t place, uint32_t event)
+{
+    struct watch *w = watch_at(m->t, place);
+    const struct event *e = changes_at(m->changes, event);
+
+    if (!concerns(w->what, e)) return true;
+    if (walk_of(w) != NULL && !walk_has_passed(walk_of(w), e->path)) return true;
+    const bool too_much = !m->replay && !unread_add(w, e);
+    const bool stays = !too_much && !w->once;
+
+    firing_add(m->t, place, event, too_much);
+    return stays;
+}
+
+/* Fires the cursor's hit, and moves to the next one. False: there is nothing more to fire. */
+static bool cursor_fire(const struct matching *m, struct cursor *c)
+{
+    uint32_t *members = ITEMS(m->t->members, uint32_t), kept = c->begin;
+    const struct hit *hit = hit_at(m->t, c->hit);
+
+    for (uint32_t i = c->begin; i < c->end; i++) {
+        if (member_fire(m, members[i], hit->event)) members[kept++] = members[i];
+    }
+    c->end = kept;
+    c->hit = hit->next;
+    return c->hit != 0 && c->begin < c->end;
+}
+
+static void heap_sink_first(struct cursor *heap, uint32_t count)
+{
+    for (uint32_t at = 0, child; (child = 2 * at + 1) < count; at = child) {
+        const struct cursor parent = heap[at];
+
+        if (child + 1 < count && heap[child + 1].hit < heap[child].hit) child++;
+        if (parent.hit < heap[child].hit) return;
+        heap[at] = heap[child];
+        heap[child] = parent;
+    }
+}
+
+/* The cursors come sorted by their first hit, so they form a heap. */
+static void cursors_gather(const struct matching *m, const struct group *g)
+{
+    struct watch_table *t = m->t;
+    uint32_t hit = 0;
+
+    buf_clear(&t->members);
+    buf_clear(&t->cursors);
+    for (uint32_t link = g->first; link != 0; link = found_at(t, link)->next) {
+        const struct found *f = found_at(t, link);
+        const struct watch *w = watch_at(t, f->watch);
+        const uint32_t at = COUNT(t->members, uint32_t);
+
+        if (w->path == NULL || !listens(w, m)) continue; /* a callback may have ended it */
+        if (f->hit != hit)
+            buf_put(&t->cursors, &(struct cursor){ f->hit, at, at }, sizeof(struct cursor));
+        hit = f->hit;
+        buf_put(&t->members, &f->watch, sizeof f->watch);
+        ITEMS(t->cursors, struct cursor)[COUNT(t->cursors, struct cursor) - 1].end++;
+    }
+}
+
+static void group_fire(struct matching *m, const struct group *g)
+{
+    cursors_gather(m, g);
+    struct cursor *heap = ITEMS(m->t->cursors, struct cursor);
+
+    for (uint32_t count = COUNT(m->t->cursors, struct cursor); count > 0;) {
+        if (!cursor_fire(m, &heap[0])) heap[0] = heap[--count];
+        heap_sink_first(heap, count);
+    }
+    m->steps += g->steps;
+}
+
+/* All its watches on the hit paths end, so that they cost nothing in the next transaction. */
+static void group_refuse(struct watch_table *t, const struct group *g)
+{
+    for (uint32_t link = g->first; link != 0; link = found_at(t, link)->next) {
+        const struct found *f = found_at(t, link);
+        const struct watch *w = watch_at(t, f->watch);
+
+        if (w->path == NULL) continue;
+        if (is_replaying(w)) {
+            w->run->failed = true;
+            watch_release(t, f->watch);
+        } else {
+            firing_add(t, f->watch, hit_at(t, f->hit)->event, true);
         }
-        place = w->next[OF_PATH];
     }
 }
 
-/* The root, then each path on the way down to that of the event, which is the last. */
-static void trees_fire(const struct matching *m)
+static bool is_affordable(const struct watch_table *t, const struct group *g)
 {
-    const struct bytes path = m->event->path;
-    uint64_t hash = m->t->seed;
-    const struct watch_path *p = watch_path_find(m->t, bytes_of(path.ptr, 1), hash, true);
+    if (g->steps > WATCH_OWNER_STEPS_MAX && g->steps > g->watches) return false;
+    return t->afford == NULL || t->afford(t->afford_ctx, g->handle, g->steps, g->watches);
+}
 
-    if (p != NULL) path_fire(m, p);
-    for (size_t at = 1; at < path.len; at++) {
-        hash = watch_hash_part(path, &at, hash);
-        p = watch_path_find(m->t, bytes_of(path.ptr, at), hash, true);
-        if (p != NULL) path_fire(m, p);
+static void groups_fire(struct matching *m, watch_fire_fn each, void *ctx)
+{
+    struct watch_table *t = m->t;
+    const struct group *groups = ITEMS(t->groups, struct group);
+    const uint32_t count = COUNT(t->groups, struct group);
+
+    for (uint32_t i = 0; i < count; i++) groups[i].owner->group = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        buf_clear(&t->firings);
+        if (is_affordable(t, &groups[i])) group_fire(m, &groups[i]);
+        else group_refuse(t, &groups[i]);
+        if (t->firings.len == 0) continue;
+        m->steps += WATCH_DELIVERY_STEPS;
+        each(ctx, groups[i].handle, m->zxid, m->changes, ITEMS(t->firings, struct watch_firing),
+             COUNT(t->firings, struct watch_firing));
     }
 }
 
-static void event_fire(const struct matching *m)
+uint64_t watch_fire(struct watch_table *t, const struct changes *changes, uint64_t zxid,
+                    bool replay, watch_fire_fn each, void *ctx)
 {
-    const struct bytes path = m->event->path;
-    const uint64_t hash = watch_hash_path(m->t, path);
-    const struct watch_path *p = watch_path_find(m->t, path, hash, false);
+    struct matching m = { t, changes, zxid, replay, 0 };
 
-    if (p != NULL) path_fire(m, p);
-    if (m->t->trees > 0 && m->event->kind != EVENT_CHILDREN) trees_fire(m);
-}
-
-/* Forgets the marks, and the watches that were armed once; afterwards no firing needs its
- * watch. */
-static void marks_clear(struct watch_table *t)
-{
-    for (size_t i = 0; i < found_count(t); i++) {
-        const uint32_t place = found_at(t, i)->watch;
-        struct watch *w = watch_at(t, place);
-
-        w->fired = false;
-        w->owner->group = 0;
-        if (w->once) watch_release(t, place); /* W3; it stands here once */
-    }
-}
-
-/* The firings of each group beside each other, in their order. */
-static struct watch_firing *firings_sort(struct watch_table *t)
-{
-    struct watch_firing *firings;
-    size_t first = 0;
-
-    buf_clear(&t->firings);
-    buf_reserve(&t->firings, found_count(t) * sizeof(struct watch_firing));
-    firings = (struct watch_firing *) (void *) t->firings.ptr;
-    for (size_t g = 0; g < groups_count(t); g++) {
-        group_at(t, g)->placed = first;
-        first += group_at(t, g)->count;
-    }
-    for (size_t i = 0; i < found_count(t); i++) {
-        firings[group_at(t, found_at(t, i)->group)->placed++] = found_at(t, i)->firing;
-    }
-    return firings;
-}
-
-void watch_fire(struct watch_table *t, const struct changes *changes, uint64_t zxid,
-                bool replay, watch_fire_fn each, void *ctx)
-{
-    const struct watch_firing *firings;
-
-    if (t->count == 0) return;
-    for (size_t i = 0; i < changes_count(changes); i++) {
-        const struct matching m = { t, changes_at(changes, i), (uint32_t) i, zxid, replay };
-
-        event_fire(&m);
-    }
-    if (t->found.len == 0) return;
-    firings = firings_sort(t);
-    marks_clear(t);
-    for (size_t g = 0; g < groups_count(t); g++) {
-        const struct watch_group *group = group_at(t, g);
-
-        each(ctx, group->owner, zxid, changes, firings, group->count);
-        firings += group->count;
-    }
+    if (t->count == 0) return 0;
+    for (uint32_t i = 0; i < changes_count(changes); i++) event_hit(&m, i);
+    if (t->hits.len == 0) return m.steps;
+    for (uint32_t i = 0; i < COUNT(t->hit_paths, struct hit_path); i++)
+        path_group(&m, &ITEMS(t->hit_paths, struct hit_path)[i]);
+    groups_fire(&m, each, ctx);
+    watch_space_clear(&t->hits);
+    watch_space_clear(&t->firings);
+    buf_clear(&t->hit_paths);
     buf_clear(&t->found);
     buf_clear(&t->groups);
+    return m.steps;
 }

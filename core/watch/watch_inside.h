@@ -16,7 +16,9 @@ enum list_of { OF_PATH = 0, OF_OWNER = 1 };
 struct watch_path { /* goes with its last watch */
     struct table_link link;
     struct watch_place watches; /* in the order of arming */
+    uint32_t hit; /* its entry in hit_paths + 1; 0 = the transaction has not hit it */
     uint16_t len;
+    uint8_t what; /* of all watches that it has had */
     bool tree; /* watches of the tree below it: apart from those of the node */
     uint8_t bytes[];
 };
@@ -42,7 +44,6 @@ struct watch {
     uint8_t reading;             /* of another one nothing counts any more */
     unsigned what : 3;
     unsigned once : 1, value : 1;
-    unsigned fired : 1; /* by the transaction at hand */
 };
 
 static_assert(WATCH_UNREAD_MAX / WATCH_UNREAD_UNIT <= UINT16_MAX, "units fit");

@@ -1,54 +1,4 @@
-# Three Tidelock servers, without an operator. README.md beside this file tells how to use it.
-#
-# Every pod has the same flags for ever: an empty volume founds the cluster with the others, or joins it if
-# it is there. So a pod may lose its address, its node and its volume.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: tidelock
-  labels: { app: tidelock }
-data:
-  tidelockd.conf: |
-    cluster = tidelock
-    data    = /var/lib/tidelock
-    client  = 0.0.0.0:7400
-    peer    = 0.0.0.0:7401
-    admin   = 0.0.0.0:7402
-
-    # A pod's number says which of them it is: tidelock-0 is server 1.
-    members = 1=tidelock-0.tidelock-peers:7401, 2=tidelock-1.tidelock-peers:7401, 3=tidelock-2.tidelock-peers:7401
-    found-or-join = yes
-
-    # The secret tidelock-server, made of what `tidelock cert new` writes.
-    tls = /etc/tidelock/tls/server.pem
-    access = closed
----
-# For applications: one of the servers that are ready. It names the others.
-apiVersion: v1
-kind: Service
-metadata:
-  name: tidelock
-  labels: { app: tidelock }
-spec:
-  selector: { app: tidelock }
-  ports:
-    - { name: client, port: 7400, targetPort: client }
----
-# Names for the servers among themselves. They need them before they are ready: a new cluster begins when
-# all have met.
-apiVersion: v1
-kind: Service
-metadata:
-  name: tidelock-peers
-  labels: { app: tidelock }
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector: { app: tidelock }
-  ports:
-    - { name: client, port: 7400, targetPort: client }
-    - { name: peer, port: 7401, targetPort: peer }
-    - { name: admin, port: 7402, targetPort: admin }
+# Generated from the Helm chart by tests/kubernetes/generate.py (9c7eac41a2c24d2a).
 ---
 # Only servers may connect to the peer port. Clients authenticate, so their port is not restricted.
 apiVersion: networking.k8s.io/v1
@@ -65,7 +15,7 @@ spec:
     - ports: [{ port: 7401 }]
       from: [{ podSelector: { matchLabels: { app: tidelock } } }]
 ---
-# Nodes are drained one after the other: two of three servers always serve.
+# Nodes are drained one at a time, so the cluster keeps its quorum.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -76,6 +26,61 @@ spec:
   selector:
     matchLabels: { app: tidelock }
 ---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: tidelock
+  labels: { app: tidelock }
+data:
+  tidelockd.conf: |
+    cluster = tidelock
+    data    = /var/lib/tidelock
+    client  = 0.0.0.0:7400
+    peer    = 0.0.0.0:7401
+    admin   = 0.0.0.0:7402
+    tls     = /etc/tidelock/tls/server.pem
+    access  = closed
+    # The pod tidelock-0 is server 1. A pod with an empty volume joins the cluster if it exists.
+    members = 1=tidelock-0.tidelock-peers:7401, 2=tidelock-1.tidelock-peers:7401, 3=tidelock-2.tidelock-peers:7401
+    bootstrap = auto
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: tidelock-backup
+  labels: { app: tidelock-backup }
+  annotations: { helm.sh/resource-policy: keep }
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: { requests: { storage: 20Gi } }
+---
+# For applications: any server that is ready. It reports the addresses of the others.
+apiVersion: v1
+kind: Service
+metadata:
+  name: tidelock
+  labels: { app: tidelock }
+spec:
+  selector: { app: tidelock }
+  ports:
+    - { name: client, port: 7400, targetPort: client }
+---
+# The servers' names. They must resolve before the pods are ready, because a new cluster starts
+# only when all servers are connected.
+apiVersion: v1
+kind: Service
+metadata:
+  name: tidelock-peers
+  labels: { app: tidelock }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: tidelock }
+  ports:
+    - { name: client, port: 7400, targetPort: client }
+    - { name: peer, port: 7401, targetPort: peer }
+    - { name: admin, port: 7402, targetPort: admin }
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -83,8 +88,8 @@ metadata:
   labels: { app: tidelock }
 spec:
   serviceName: tidelock-peers
-  replicas: 3 # change it here, together with `members`: `kubectl apply` reverts `kubectl scale`
-  podManagementPolicy: Parallel # the first start needs all of them
+  replicas: 3 # must match `members`
+  podManagementPolicy: Parallel # the first start needs all pods
   minReadySeconds: 10
   selector:
     matchLabels: { app: tidelock }
@@ -94,8 +99,10 @@ spec:
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "7402"
+        checksum/config: "0c9fad56cef0316b"
     spec:
-      terminationGracePeriodSeconds: 30 # it hands over, and answers what it was asked
+      automountServiceAccountToken: false
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 999
@@ -103,6 +110,7 @@ spec:
         fsGroup: 999
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
+      terminationGracePeriodSeconds: 30 # to transfer leadership and finish requests
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
@@ -114,7 +122,12 @@ spec:
           labelSelector: { matchLabels: { app: tidelock } }
       containers:
         - name: tidelockd
-          image: registry.example/tidelock:1 # your build of the Containerfile
+          image: registry.example/tidelock:0.4.0
+          resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"250m","memory":"256Mi"}}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           args:
             - --config=/etc/tidelock/tidelockd.conf
             - --advertise=$(POD_NAME).tidelock-peers.$(POD_NAMESPACE).svc:7400
@@ -131,7 +144,7 @@ spec:
             - { name: client, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }
             - { name: admin, containerPort: 7402 }
-          # A restart cures what /livez tells, and nothing that /readyz tells.
+          # A restart helps if /livez fails, but not if /readyz fails.
           startupProbe:
             httpGet: { path: /livez, port: admin }
             periodSeconds: 10
@@ -146,14 +159,6 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
-          # No limit of the processor: a leader that is held up for 150 ms is taken for dead.
-          resources:
-            requests: { cpu: 250m, memory: 256Mi }
-            limits: { memory: 512Mi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/tidelock }
             - { name: configuration, mountPath: /etc/tidelock/tidelockd.conf, subPath: tidelockd.conf }
@@ -170,3 +175,69 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: tidelock-backup
+  labels: { app: tidelock-backup }
+spec:
+  schedule: "0 * * * *"
+  suspend: false
+  concurrencyPolicy: Forbid
+  successfulJobsHistoryLimit: 1
+  jobTemplate:
+    spec:
+      backoffLimit: 3
+      activeDeadlineSeconds: 3000 # a pod that hangs must not block later backups
+      template:
+        metadata:
+          labels: { app: tidelock-backup }
+        spec:
+          automountServiceAccountToken: false
+          enableServiceLinks: false
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 999
+            runAsGroup: 999
+            fsGroup: 999
+            fsGroupChangePolicy: OnRootMismatch
+            seccompProfile: { type: RuntimeDefault }
+          restartPolicy: Never
+          initContainers:
+            - name: save
+              image: registry.example/tidelock:0.4.0
+              resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"250m","memory":"256Mi"}}
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: { drop: [ALL] }
+              command: [tidelock, backup, save]
+              args:
+                - --dir=/var/lib/tidelock-backup
+                - --keep=24h,14d,8w
+                - --every=1h
+              env:
+                - { name: TIDELOCK_SERVERS, value: "tidelock-0.tidelock-peers:7400,tidelock-1.tidelock-peers:7400,tidelock-2.tidelock-peers:7400" }
+                # With the servers' certificate, backups work before any user exists.
+                - { name: TIDELOCK_TLS, value: /etc/tidelock/tls/server.pem }
+              volumeMounts:
+                - { name: backup, mountPath: /var/lib/tidelock-backup }
+                - { name: tls, mountPath: /etc/tidelock/tls, readOnly: true }
+          # The image has no shell, so this log is where you look up the files.
+          containers:
+            - name: list
+              image: registry.example/tidelock:0.4.0
+              resources: {"limits":{"memory":"512Mi"},"requests":{"cpu":"250m","memory":"256Mi"}}
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: { drop: [ALL] }
+              command: [tidelock, backup, list, /var/lib/tidelock-backup]
+              volumeMounts:
+                - { name: backup, mountPath: /var/lib/tidelock-backup }
+          volumes:
+            - name: backup
+              persistentVolumeClaim: { claimName: tidelock-backup }
+            - name: tls
+              secret: { secretName: tidelock-server, defaultMode: 0440 }

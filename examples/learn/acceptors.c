@@ -1,13 +1,13 @@
-/* acceptors.c -- three acceptors of Paxos, and you are all the proposers.
+/* acceptors.c -- three Paxos acceptors, for which you play the proposers.
  *
- * These are the acceptors of the server (core/paxos/acceptor.h), without network and disk.
- * A line is a message, and goes to the acceptors named at its end:
+ * These are the server's acceptors (core/paxos/acceptor.h), without a network or a disk. Each
+ * input line is a message to the acceptors listed at its end:
  *
  *     prepare 1.1 to 1 2 3          phase 1: will you take part in ballot 1.1?
  *     accept 1.1 red to 1 2         phase 2: please accept this value at ballot 1.1
  *
- * A ballot is a round and the proposer's number. Which value to propose is yours to decide:
- * it is the whole art. docs/concepts/paxos-tutorial.md plays the classic games. */
+ * A ballot is a round and a proposer's number. You choose the value to propose, which is the
+ * crucial step of Paxos. examples/learn/README.md works through the classic scenarios. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -24,7 +24,7 @@ static const char *value_of(const struct proposal *p)
     return (const char *) blob_bytes(p->batch).ptr;
 }
 
-/* What it answers, as the one message that says it. */
+/* Prints the acceptor's response. */
 static void tell(int id)
 {
     const struct paxos_message *m = &out.sends[0].message;
@@ -45,7 +45,8 @@ static void tell(int id)
     }
 }
 
-/* Chosen is what a majority accepted at one ballot, whether anybody knows it or not. */
+/* A value is chosen once a majority has accepted it at one ballot, even if no proposer knows
+ * that yet. */
 static void tell_chosen(struct ballot ballot)
 {
     const struct vote *one = NULL;
@@ -73,7 +74,7 @@ static void send_to(int id, struct paxos_message *m)
     tell(id);
 }
 
-/* False: the line is none of the two messages. */
+/* Returns false if the line is neither a prepare nor an accept. */
 static bool obey(char *line)
 {
     struct paxos_message m = { .slot = SLOT };

@@ -1,9 +1,10 @@
--- luv_worker.lua -- Tidelock in an event loop of libuv (lua-luv): coroutines wait, the loop goes on.
+-- luv_worker.lua -- uses Tidelock in a libuv event loop (lua-luv). Coroutines wait without blocking
+-- it.
 --
 --     TIDELOCK_SERVERS=host:port,... lua5.4 luv_worker.lua NAME COUNT
 --
--- Two coroutines: one raises a counter COUNT times, each time under a lock; the other one tells each
--- value that the counter has, whoever wrote it. Works in LuaJIT, too, and in Lua 5.1 and 5.3.
+-- One coroutine increments a counter COUNT times under a lock. Another prints each new value of the
+-- counter, whichever client wrote it. Also works in LuaJIT, Lua 5.1 and Lua 5.3.
 local uv = require "luv"
 local tidelock = require "tidelock"
 local name, count = arg[1] or "worker", tonumber(arg[2] or 10)
@@ -11,7 +12,7 @@ local COUNTER = "/examples/luv/counter"
 
 local c = assert(tidelock.open { session = true }) -- returns at once
 local poll = uv.new_poll(c:fd())
-poll:start("r", function() c:process() end) -- resumes the coroutines whose answers have come
+poll:start("r", function() c:process() end) -- resumes the coroutines whose responses have arrived
 
 local function check(value, err)
   if value == nil then error(tostring(err), 2) end

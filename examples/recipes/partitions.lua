@@ -1,21 +1,21 @@
---- Divides numbered partitions among the workers that are there. A worker that comes gets its
--- part from those that have more, and what a worker had that dies goes to the others.
+--- Divides numbered partitions evenly among the live workers. A new worker takes partitions
+-- from the workers that have the most. When a worker dies, the others take over its partitions.
 --
 -- See partitions_worker.lua for a worker.
 -- @module partitions
 
--- Tree      <path>                     how many partitions there are
+-- Tree      <path>                     the number of partitions
 --           <path>/workers/<session>   ephemeral; a worker
---           <path>/owners/<partition>  ephemeral; its czxid is the token of who works on it
--- Invariant P1  A partition has one owner at most: the next one has it when the last one gave it
---               back, or is gone.
---           P2  When all have done what next told them, no worker has two more than another.
+--           <path>/owners/<partition>  ephemeral; its czxid is the owner's fencing token
+-- Invariant P1  A partition has at most one owner. It gets a new owner only after the previous
+--               owner has released it or died.
+--           P2  Once all workers have followed `next`, their counts differ by at most one.
 
 local partitions <const> = {}
 
 local MINE <const> = { ephemeral = true, parents = true }
 
--- How many of `count` are the caller's part. Only the first `count` workers get any.
+-- Returns the caller's share of `count` partitions. Only the first `count` workers get any.
 local function share_of(tx, workers, count)
   local all <const> = tx:children(workers, nil, count)
   local me <const> = tostring(tx.session)
@@ -25,7 +25,7 @@ local function share_of(tx, workers, count)
   return 0
 end
 
--- What the caller has and shall keep, as a number; what it shall give back, as grants.
+-- Returns how many partitions the caller keeps, and the grants that it must release.
 local function sort_mine(tx, owners, share, count)
   local kept, give = 0, {}
   local path = tx:owned(owners)
@@ -53,11 +53,11 @@ local function take_free(tx, owners, wanted, count)
   return take
 end
 
---- Set how many partitions there are: 1 to 1000. It may change while workers are there.
+--- Sets the number of partitions, from 1 to 1000. The number may change while workers run.
 -- @param tx
 -- @param args
 -- @param args.path   the directory
--- @param args.count  how many: their numbers are 0 to count - 1
+-- @param args.count  the number of partitions, which are numbered from 0 to count - 1
 function partitions.set(tx, args)
   tx:check(args, { path = "path", count = "natural" })
   if args.count < 1 or args.count > 1000 then
@@ -67,8 +67,9 @@ function partitions.set(tx, args)
   tx:set(args.path, tostring(args.count))
 end
 
---- What the caller is to do next; waits until there is something. The first call makes it a worker,
--- until its session is over. Give back what `give` names before you ask again.
+--- Waits until the caller must take or release partitions, and returns them. The first call
+-- registers the caller as a worker until its session ends. Release the partitions in `give`
+-- before the next call.
 -- @param tx
 -- @param args
 -- @param args.path  the directory
@@ -91,12 +92,12 @@ function partitions.next(tx, args)
   return tx:wait(args.path, workers, owners)
 end
 
---- Give a partition back.
+--- Releases a partition.
 -- @param tx
 -- @param args
--- @param args.path   as next answered it
--- @param args.token  as next answered it
--- @return {released = boolean}  false: it is another's by now
+-- @param args.path   the path that `next` returned
+-- @param args.token  the token that `next` returned
+-- @return {released = boolean}  false if the caller no longer owns the partition
 function partitions.release(tx, args)
   tx:check(args, { path = "path", token = "integer", ["..."] = "any" })
   local held <const> = tx:granted(args.path, args.token)

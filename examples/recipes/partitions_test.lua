@@ -6,7 +6,8 @@ local function worker(t)
   return one
 end
 
--- Each does what it is told, until all wait; how many each of them has, and all.
+-- Each worker follows its instructions until all wait. Returns their partition counts and the
+-- total.
 local function settle(t, workers)
   for _ = 1, 100 do
     local busy = false

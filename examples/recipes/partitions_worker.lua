@@ -1,17 +1,18 @@
--- partitions_worker.lua -- one of many that read the partitions of a stream; see partitions.lua.
+-- partitions_worker.lua -- one of several workers that read a stream's partitions; see
+-- partitions.lua.
 --
 --     tidelock recipe put partitions.lua
 --     tidelock call partitions.set '{"path": "/stream", "count": 8}'
 --     TIDELOCK_SERVERS=host:port,... lua5.4 partitions_worker.lua NAME
 --
--- It goes on until it is told to end. Start as many as you like.
+-- It runs until it is stopped. Start as many as you like.
 
 local tidelock <const> = require "tidelock"
 
 local name <const> = arg[1] or error "usage: partitions_worker.lua NAME"
 
--- The work itself: how far a partition is read. The guard makes the service refuse what comes after
--- the partition has gone to another worker.
+-- Advances a partition's offset. The guard rejects the write if the partition has moved to another
+-- worker.
 local function read_on(client, grant)
   local path <const> = "/offsets/" .. grant.partition
   local offset <const> = tonumber(client:get(path) or "0") + 1

@@ -1,15 +1,15 @@
---- A deploy train: releases pass through stages in the order in which they came. Each stage has one
--- at a time, nobody overtakes, and one that fails stops all behind it until somebody says how to go on.
+--- A deploy train: releases pass through stages in their order of arrival. Each stage deploys
+-- one release at a time. A failed release stops the train until an operator calls train.go.
 --
 -- See train_deployer.lua for the program that deploys.
 -- @module train
 
 -- Tree      <path>                   the stages' names, as JSON
---           <path>/lines/<stage>/<n> release <n> is to be deployed there; the lowest is next
---           <path>/now/<stage>       ephemeral; its czxid is the token of who deploys there
---           <path>/red/<stage>       why it failed there; while there is one, nothing leaves
--- Invariant R1  A release stands in one line, and goes on when its stage is done.
---           R2  Numbers stay: in each line releases stand in the order in which they came.
+--           <path>/lines/<stage>/<n> release <n> waits for this stage; the lowest is next
+--           <path>/now/<stage>       ephemeral; its czxid is the deployer's fencing token
+--           <path>/red/<stage>       the reason for a failure, which stops the whole train
+-- Invariant R1  A release is in one line, and moves to the next when its stage is done.
+--           R2  A release keeps its number, so every line is in order of arrival.
 
 local train <const> = {}
 
@@ -21,7 +21,7 @@ local function stages_of(tx, path)
                      tx:fail("no_train", ("no train at %s: call train.make first"):format(path)))
 end
 
---- Lay the track.
+--- Creates a train with the given stages.
 -- @param tx
 -- @param args
 -- @param args.path    the train's directory, created by this call
@@ -34,23 +34,24 @@ function train.make(tx, args)
   end
 end
 
---- A release comes aboard.
+--- Adds a release to the line of the first stage.
 -- @param tx
 -- @param args
 -- @param args.path     the train's directory
--- @param args.release  what is to be deployed: a version, an image
--- @return {number = string}  its place in the order
+-- @param args.release  what to deploy, such as a version or an image
+-- @return {number = string}  the release's sequence number
 function train.board(tx, args)
   tx:check(args, { path = "path", release = "string" })
   local first <const> = args.path .. "/lines/" .. stages_of(tx, args.path)[1] .. "/"
   return { number = tx:create(first, args.release, { sequential = true }):match("%d+$") }
 end
 
---- The next release to deploy at a stage; waits until there is one, and the signal is green.
+--- Returns the next release to deploy at a stage. Waits until the stage has a release and is
+-- not deploying another, and until no stage of the train has a failure.
 -- @param tx
 -- @param args
 -- @param args.path   the train's directory
--- @param args.stage  one of its stages
+-- @param args.stage  the stage's name
 -- @return {release = string, number = string, stage = string, path = string, token = integer}
 function train.next(tx, args)
   tx:check(args, { path = "path", stage = "string" })
@@ -65,14 +66,14 @@ function train.next(tx, args)
            path = now, token = tx.zxid }
 end
 
---- The deployment has ended. A release that did well goes on to the next stage; after one that failed
--- the signal is red, and the release stays where it is.
+--- Reports the result of a deployment. A successful release moves to the next stage. A failed
+-- release stays in its line and stops the train.
 -- @param tx
 -- @param args
--- @param args.path    as next answered it
--- @param args.token   as next answered it
--- @param args.failed  why, if it did
--- @return {done = boolean}  false: another one deploys by now, and this changed nothing
+-- @param args.path    the path that `next` returned
+-- @param args.token   the token that `next` returned
+-- @param args.failed  the reason, if the deployment failed
+-- @return {done = boolean}  false if the caller no longer holds the stage; nothing changes then
 function train.done(tx, args)
   tx:check(args, { path = "path", token = "integer", failed = "string?", ["..."] = "any" })
   if not tx:granted(args.path, args.token) then return { done = false } end
@@ -94,13 +95,13 @@ function train.done(tx, args)
   return { done = true }
 end
 
---- What failed at a stage is deployed once more, or leaves the train; the others go on.
+--- Clears the failure of a stage. The failed release is deployed again, or is dropped.
 -- @param tx
 -- @param args
 -- @param args.path   the train's directory
--- @param args.stage  where it failed
--- @param args.drop   true: the release that failed does not go on
--- @return string  its number, and why it failed; nil when none did there
+-- @param args.stage  the stage that failed
+-- @param args.drop   true removes the failed release from the train
+-- @return string  the failed release's number and the reason; nil if the stage has no failure
 function train.go(tx, args)
   tx:check(args, { path = "path", stage = "string", drop = "boolean?" })
   local red <const> = args.path .. "/red/" .. args.stage

@@ -1,19 +1,19 @@
--- train_deployer.lua -- deploys what passes one stage of a train; see train.lua.
+-- train_deployer.lua -- deploys the releases of one stage of a train; see train.lua.
 --
 --     tidelock recipe put train.lua
 --     tidelock call train.make '{"path": "/train", "stages": ["staging", "production"]}'
 --     tidelock call train.board '{"path": "/train", "release": "shop:41"}'
 --     TIDELOCK_SERVERS=host:port,... lua5.4 train_deployer.lua STAGE 'COMMAND'
 --
--- COMMAND is run with $RELEASE; when it fails the train stops, until somebody says
--- `tidelock call train.go '{"path": "/train", "stage": "staging"}'`, or with "drop": true.
+-- COMMAND runs with $RELEASE set. If it fails, the train stops until an operator runs `tidelock
+-- call train.go '{"path": "/train", "stage": "staging"}'`. Add "drop": true to discard the release.
 
 local tidelock <const> = require "tidelock"
 
 local stage <const>, command <const> = arg[1], arg[2]
 if not stage or not command then error "usage: train_deployer.lua STAGE 'COMMAND'" end
 
--- The command gets the release as a word of the shell, whatever stands in it.
+-- Quotes the release as one shell word, whatever it contains.
 local function deploy(release)
   local word <const> = "'" .. release:gsub("'", "'\\''") .. "'"
   local good <const>, how <const>, status <const> = os.execute("RELEASE=" .. word .. "; " .. command)

@@ -239,6 +239,7 @@ static bool fits_well(lua_State *L, const struct check_kind *kind)
 
     if (kind != KIND_PATH || !is_string(L, -1)) return kind->fits(L, -1);
     text = lua_tolstring(L, -1, &len);
+    tx_charge_path(L, len);
     return len > 1 && path_check(bytes_of(text, len)) == 0;
 }
 

@@ -76,6 +76,12 @@ static const struct reserved_name {
 };
 #define RESERVED_NAMES_END (RESERVED_NAMES + sizeof RESERVED_NAMES / sizeof *RESERVED_NAMES)
 
+static bool is_reserved_as(struct bytes name, const struct reserved_name *r)
+{
+    return name.len == r->len && name.ptr[0] == (uint8_t) r->name[0] &&
+           memcmp(name.ptr, r->name, r->len) == 0;
+}
+
 /* A node that is being examined. */
 struct subject {
     struct tx_run *run;
@@ -238,8 +244,9 @@ static enum recipe_kind reserver_of(lua_State *L, struct tx_run *run, struct byt
     struct subject parent;
 
     for (const struct reserved_name *r = RESERVED_NAMES; r < RESERVED_NAMES_END; r++) {
-        if (!bytes_equal(name, bytes_of(r->name, r->len))) continue;
+        if (!is_reserved_as(name, r)) continue;
         tx_charge_read(L, run, TX_READ_FUEL);
+        tx_charge_path(L, path.len);
         if (subject_read(&parent, run, path_parent(path)) && is_of_kind(&parent, r->kind))
             return r->kind;
     }
@@ -251,6 +258,12 @@ const char *kinds_reserver_of(lua_State *L, struct tx_run *run, struct bytes pat
     const enum recipe_kind kind = reserver_of(L, run, path);
 
     return kind == NO_KIND ? NULL : NOUNS[kind];
+}
+
+bool kinds_are_visible(const struct tx_run *run, struct bytes path)
+{
+    return permission_holds(run->tx->who, PERMISSION_READ, path) ||
+           permission_holds(run->tx->who, PERMISSION_CREATE, path);
 }
 
 _Noreturn void kinds_refuse(lua_State *L)
@@ -267,20 +280,23 @@ static bool is_named_like_grant(struct bytes path, enum recipe_kind kind)
         if (r->kind != kind || r->role == STATE) continue;
         const struct bytes at = r->role == GRANT_DIRECTORY ? path_parent(path) : path;
 
-        if (!path_is_root(at) && bytes_equal(path_name(at), bytes_of(r->name, r->len)))
-            return true;
+        if (!path_is_root(at) && is_reserved_as(path_name(at), r)) return true;
     }
     return false;
 }
 
-/* The directory comes first, because a member of a registry may be named "leader". */
-static enum recipe_kind kind_of_ephemeral(lua_State *L, const struct subject *s)
+/* The directory comes first, because a member of a registry may be named "leader". Only the lock
+ * reserves the name "holder", so its own calls need not look at the lock again. */
+static enum recipe_kind kind_of_ephemeral(lua_State *L, const struct subject *s,
+                                          enum recipe_kind own)
 {
     const struct bytes parent = path_parent(s->path);
     const enum recipe_kind kind =
         path_is_root(parent) ? NO_KIND : reserver_of(L, s->run, parent);
 
-    return kind != NO_KIND ? kind : reserver_of(L, s->run, s->path);
+    if (kind != NO_KIND) return kind;
+    if (own == LOCK && bytes_equal(path_name(s->path), BYTES_LIT("holder"))) return LOCK;
+    return reserver_of(L, s->run, s->path);
 }
 
 /* A recipe may always use its own state, also where an earlier release let two share a path. */
@@ -352,32 +368,58 @@ static void check_zookeeper_lock(lua_State *L, const struct subject *s,
               "use the same ZooKeeper library as that client");
 }
 
+/* The results of tx:check_kind() spare the most frequent calls of a recipe their other reads. */
+static int push_unused(lua_State *L, const struct subject *s)
+{
+    if (!permission_holds(s->run->tx->who, PERMISSION_READ, s->path)) return 0;
+    lua_pushboolean(L, true);
+    return 1;
+}
+
+/* Call before other reads, which may invalidate the node's data. */
+static int push_grant_data(lua_State *L, const struct subject *s)
+{
+    const struct node *n = &s->node;
+
+    if (n->owner == 0 || n->data.ptr == NULL || n->data.len > TX_FREE_BYTES) return 0;
+    if (!lua_isinteger(L, AT_TOKEN) || n->czxid != (uint64_t) lua_tointeger(L, AT_TOKEN))
+        return 0;
+    if (!permission_holds(s->run->tx->who, PERMISSION_READ, s->path)) return 0;
+    text_push(L, n->data);
+    return 1;
+}
+
 int tx_object_check_kind(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
     const struct bytes path = tx_path_at(L, AT_PATH);
     const enum recipe_kind own =
         (enum recipe_kind) luaL_checkoption(L, AT_RECIPE, NULL, RECIPES);
+    const bool has_token = !lua_isnoneornil(L, AT_TOKEN);
     struct subject s;
 
     tx_charge_read(L, run, TX_READ_FUEL);
-    if (path_is_root(path) || !subject_read(&s, run, path)) return 0;
+    if (path_is_root(path) || !kinds_are_visible(run, path)) return 0;
+    if (!subject_read(&s, run, path)) return has_token ? 0 : push_unused(L, &s);
+    const int results = has_token              ? push_grant_data(L, &s)
+                        : s.node.children == 0 ? push_unused(L, &s)
+                                               : 0;
+
     if (s.node.children > 0) sandbox_charge(L, 4 * TX_READ_FUEL);
     /* A free lock for which calls have waited looks like this. The names of all other recipes
      * would be looked up in vain, which usually reaches RocksDB. */
     s.has_only_queue =
         s.node.children == 2 && has_child(&s, "queue") && has_child(&s, "calls");
     const enum recipe_kind found =
-        s.node.owner != 0 ? kind_of_ephemeral(L, &s) : other_kind(&s, own);
+        s.node.owner != 0 ? kind_of_ephemeral(L, &s, own) : other_kind(&s, own);
 
     if (found != NO_KIND && found != own) refuse_kind(L, &s, found);
-    if (lua_isnoneornil(L, AT_TOKEN)) check_zookeeper_lock(L, &s, own);
-    if (s.node.owner != 0 && !lua_isnoneornil(L, AT_TOKEN) &&
-        !is_named_like_grant(path, own)) {
+    if (!has_token) check_zookeeper_lock(L, &s, own);
+    if (s.node.owner != 0 && has_token && !is_named_like_grant(path, own)) {
         refuse_as(L, &s,
                   lua_pushfstring(L, "is the wrong path for a token of the %s recipe",
                                   RECIPES[own]),
                   "pass the `path` that was returned together with the token");
     }
-    return 0;
+    return results;
 }

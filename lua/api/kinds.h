@@ -19,4 +19,8 @@ const char *kinds_reserver_of(lua_State *L, struct tx_run *run, struct bytes pat
 /* Fails the call with the code `wrong_kind` and the message on top of the stack. */
 _Noreturn void kinds_refuse(lua_State *L);
 
+/* Whether a check of `path` may depend on what is there. A producer needs no `read` permission, and
+ * its own creates reveal as much. For anyone else the check passes, and the next access is denied. */
+bool kinds_are_visible(const struct tx_run *run, struct bytes path);
+
 #endif

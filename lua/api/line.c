@@ -62,8 +62,10 @@ static struct bytes find_place(lua_State *L, struct tx_run *run)
     put_below(&run->note, path, "/calls/");
     tx_put_id(L, run, &run->note);
     tx_charge_read(L, run, TX_READ_FUEL);
-    if (!some_wait(run, path) || !tx_read(run->tx, buf_bytes(&run->note), &n) ||
-        n.data.ptr == NULL || n.owner == 0) {
+    /* A denial would reveal that some call waits there. */
+    if (!some_wait(run, path) ||
+        !permission_holds(run->tx->who, PERMISSION_READ, buf_bytes(&run->note)) ||
+        !tx_read(run->tx, buf_bytes(&run->note), &n) || n.data.ptr == NULL || n.owner == 0) {
         return (struct bytes){ 0 };
     }
     if (path_check(n.data) != 0 || path_is_root(n.data)) {
@@ -101,6 +103,7 @@ static bool step_to_place(lua_State *L, struct tx_run *run, struct bytes queue,
     if (run->name.len == 0) buf_put_u8(&run->name, direction == KV_FORWARD ? '0' : '9' + 1);
     do {
         tx_charge_read(L, run, TX_SEEK_FUEL);
+        tx_charge_path(L, queue.len + run->name.len);
         if (!tx_child_next(run->tx, queue, buf_bytes(&run->name), direction, &run->other) ||
             run->other.ptr[0] < '0' || run->other.ptr[0] > '9') {
             return false;
@@ -277,6 +280,7 @@ int tx_object_waiting(lua_State *L)
 static int create_place(struct tx_run *run, struct tx *t, struct bytes queue, struct bytes data,
                         unsigned flags)
 {
+    enum { SUFFIXES_MAX = 16 };
     int err = tx_create(t, queue, data, flags | TX_SEQUENTIAL, &run->name);
     struct node n;
     char name[24];
@@ -284,7 +288,7 @@ static int create_place(struct tx_run *run, struct tx *t, struct bytes queue, st
     if (err != ERR_NODE_EXISTS || !tx_read(t, bytes_of(queue.ptr, queue.len - 1), &n)) return err;
     snprintf(name, sizeof name, "%010" PRIu64, n.created);
     put_below(&run->other, queue, name);
-    while (err == ERR_NODE_EXISTS) { /* ends at the limit of a path's length, if not before */
+    for (int i = 0; i < SUFFIXES_MAX && err == ERR_NODE_EXISTS; i++) {
         buf_put_u8(&run->other, '+');
         err = tx_create(t, buf_bytes(&run->other), data, flags, &run->name);
     }
@@ -322,6 +326,7 @@ int tx_object_enter(lua_State *L)
 
     if (place.ptr == NULL) {
         tx_charge_writes(L, run, 2);
+        tx_charge_ancestors(L, text_strictly_at(L, AT_PATH));
         put_below(&run->queue, text_strictly_at(L, AT_PATH), "/queue/");
         err = create_both(run, buf_bytes(&run->queue), tx_data_at(L, AT_DATA), &refused);
         raise_if(L, err, refused);
@@ -347,5 +352,7 @@ int tx_object_leave(lua_State *L)
     }
     err = tx_delete(run->tx, buf_bytes(&run->note), -1);
     raise_if(L, err, buf_bytes(&run->note));
+    /* Its turn has come. A standby must not fail just when it has to take over. */
+    if (run->is_built_in) run->tx->overdraft = OVERDRAFT_ALL;
     return 0;
 }

@@ -16,6 +16,7 @@
 #include "lua/api/tx_inside.h"
 
 enum { AT_PATH = 2, AT_FIRST_NAME }; /* on the stack */
+enum { WALK_FUEL = TRANSIENT_TREE_NODES_MAX * TX_SEEK_FUEL };
 
 static void check_component(lua_State *L, struct tx_run *run, struct bytes path)
 {
@@ -42,13 +43,18 @@ static void claim_name(lua_State *L, struct tx_run *run, struct bytes path,
 
     path_join(&run->note, path, bytes_of(name.ptr, name.len - directory));
     tx_charge_read(L, run, TX_READ_FUEL);
+    tx_charge_path(L, run->note.len);
     if (!tx_read(run->tx, buf_bytes(&run->note), &n)) return;
     if (n.children == 0 &&
         (directory ? n.data.len == 0 : n.owner != 0 || n.life == NODE_TTL))
         return;
     tx_charge_writes(L, run, 1);
+    const size_t ops_len = run->tx->ops.len;
     const int err = tx_reclaim(run->tx, buf_bytes(&run->note));
 
+    /* A recipe can catch the error and have the whole subtree walked again. */
+    if (err != 0 && n.children > 0) sandbox_charge(L, WALK_FUEL);
+    sandbox_charge(L, (run->tx->ops.len - ops_len) / TX_PATH_BYTES_OF_FUEL);
     if (err == 0) return;
     text_push(L, buf_bytes(&run->note));
     if (err != ERR_NOT_EMPTY || tx_is_put_off(run->tx)) tx_raise_if(L, err, -1);
@@ -67,7 +73,9 @@ int tx_object_reserve(lua_State *L)
     const int last = lua_gettop(L);
 
     sandbox_charge(L, TX_TIME_FUEL + path.len / 4);
-    for (struct bytes at = path; !path_is_root(at); at = path_parent(at)) {
+    const bool is_visible = kinds_are_visible(run, path);
+
+    for (struct bytes at = path; is_visible && !path_is_root(at); at = path_parent(at)) {
         check_component(L, run, at);
     }
     for (int i = AT_FIRST_NAME; i <= last; i++) {

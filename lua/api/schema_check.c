@@ -5,13 +5,14 @@
 #include "core/base/utf8.h"
 #include "core/tree/path.h"
 #include "lua/api/schema.h"
+#include "lua/api/tx.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/keys.h"
 #include "lua/sandbox/sandbox.h"
 #include "lua/sandbox/text.h"
 #include "lua/sandbox/value.h"
 
-enum { VALUE_FUEL = 5 };
+enum { VALUE_FUEL = 5, ENTRIES_OF_FUEL = 2, ENTRIES_MAX = 8 };
 
 /* The position of the value on top of the stack, such as items[2].path. */
 struct value_place {
@@ -187,9 +188,10 @@ static void check_name(const struct schema_checker *c, struct bytes name,
              NULL);
 }
 
-static const struct schema_type *find_part(const struct schema *s,
+static const struct schema_type *find_part(lua_State *L, const struct schema *s,
                                            struct schema_range parts, struct bytes name)
 {
+    sandbox_charge(L, parts.count);
     for (uint32_t i = 0; i < parts.count; i++) {
         const struct schema_type *part = schema_type_at(s, parts.first + i);
 
@@ -201,8 +203,7 @@ static const struct schema_type *find_part(const struct schema *s,
 static void check_choice(const struct schema_checker *c, const struct schema_type *t,
                          struct bytes text, const struct value_place *at)
 {
-    sandbox_charge(c->L, t->parts.count);
-    if (find_part(c->schema, t->parts, text) != NULL) return;
+    if (find_part(c->L, c->schema, t->parts, text) != NULL) return;
     lua_pushliteral(c->L, "");
     for (uint32_t i = 0; i < t->parts.count; i++) {
         lua_pushstring(c->L, i == 0 ? "" : i + 1 == t->parts.count ? " or " : ", ");
@@ -227,6 +228,7 @@ static void check_string(const struct schema_checker *c, const struct schema_typ
                  is_long ? "%s is longer than %s bytes" : "%s is shorter than %s bytes",
                  lua_pushfstring(c->L, "%I", (lua_Integer) (is_long ? t->max : t->min)));
     }
+    if (t->kind == SCHEMA_PATH || t->kind == SCHEMA_NAME) tx_charge_path(c->L, text.len);
     if (t->kind == SCHEMA_PATH) check_path(c, text, at);
     if (t->kind == SCHEMA_NAME) check_name(c, text, at);
     if (t->kind != SCHEMA_STRING) return;
@@ -245,6 +247,7 @@ static size_t count_entries(lua_State *L)
     size_t count = 0;
 
     for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1)) count++;
+    sandbox_charge(L, count / ENTRIES_OF_FUEL);
     return count;
 }
 
@@ -279,7 +282,7 @@ static void check_misspelling(const struct schema_checker *c, const struct schem
         const char *name = k.at[i].str;
 
         if (name == NULL ||
-            find_part(c->schema, t->parts, bytes_of(name, k.at[i].len)) != NULL)
+            find_part(c->L, c->schema, t->parts, bytes_of(name, k.at[i].len)) != NULL)
             continue;
         mismatch(c, at, "%s is missing; unknown argument %s",
                  push_place(c->L, &(struct value_place){ at->outer, name, 0 }));
@@ -287,20 +290,61 @@ static void check_misspelling(const struct schema_checker *c, const struct schem
     lua_settop(c->L, top);
 }
 
-/* Checks the member of the table at `table`, and returns true if it is present. */
-static bool check_member(const struct schema_checker *c, const struct schema_type *record,
-                         const struct schema_type *t, int table,
-                         const struct value_place *at)
-{
-    const bool present = lua_getfield(c->L, table, at->field) != LUA_TNIL;
+/* The entries of a small table. Most calls pass few of the declared fields, and visiting an entry
+ * costs less than looking up a name. */
+struct record_entries {
+    int table; /* its stack index. Each key and value follows it */
+    bool is_complete;
+    int count;
+    struct bytes names[ENTRIES_MAX]; /* empty for a key that is not a string */
+};
 
-    if (!present && t->optional) {
-        lua_pop(c->L, 1);
+/* Of the table on top of the stack. */
+static void push_entries(lua_State *L, struct record_entries *e)
+{
+    e->table = lua_gettop(L);
+    e->count = 0;
+    e->is_complete = false;
+    if (lua_getmetatable(L, e->table)) return; /* it may supply fields */
+    for (lua_pushnil(L); lua_next(L, e->table) != 0; lua_pushvalue(L, -2)) {
+        if (e->count == ENTRIES_MAX) return;
+        e->names[e->count++] =
+            lua_type(L, -2) == LUA_TSTRING ? text_at(L, -2) : BYTES_LIT("");
+    }
+    e->is_complete = true;
+}
+
+/* Returns false, and pushes nothing, if the field is nil. */
+static bool push_field(lua_State *L, const struct record_entries *e, const char *field)
+{
+    if (!e->is_complete) {
+        if (lua_getfield(L, e->table, field) != LUA_TNIL) return true;
+        lua_pop(L, 1);
         return false;
     }
+    for (int i = 0; i < e->count; i++) {
+        const struct bytes name = e->names[i];
+
+        if (name.len == 0 || name.ptr[0] != (uint8_t) field[0]) continue;
+        if (!bytes_equal(name, bytes_str(field))) continue;
+        lua_pushvalue(L, e->table + 2 * (i + 1));
+        return true;
+    }
+    return false;
+}
+
+/* Checks one member of a record, and returns true if it is present. */
+static bool check_member(const struct schema_checker *c, const struct schema_type *record,
+                         const struct schema_type *t, const struct record_entries *e,
+                         const struct value_place *at)
+{
+    const bool present = push_field(c->L, e, at->field);
+
+    if (!present && t->optional) return false;
+    if (!present) lua_pushnil(c->L);
     if (!present && c->is_input && !record->open && t->kind != SCHEMA_NIL)
-        check_misspelling(c, record, table, at);
-    if (check_value(c, t, at)) lua_setfield(c->L, table, at->field);
+        check_misspelling(c, record, e->table, at);
+    if (check_value(c, t, at)) lua_setfield(c->L, e->table, at->field);
     else lua_pop(c->L, 1);
     return present;
 }
@@ -319,6 +363,7 @@ static void check_map(const struct schema_checker *c, const struct schema_type *
             !utf8_is_text(bytes_of(k.at[i].str, k.at[i].len))) {
             wrong_type(c, t, at);
         }
+        sandbox_charge(c->L, k.at[i].len / SANDBOX_FUEL_BYTES);
         key_push(c->L, &k.at[i]);
         lua_pushvalue(c->L, -1);
         lua_rawget(c->L, table);
@@ -341,7 +386,7 @@ static _Noreturn void raise_unknown_field(const struct schema_checker *c,
         key_push(c->L, &k.at[i]);
         const struct bytes name = text_at(c->L, -1);
 
-        if (k.at[i].str == NULL || find_part(c->schema, t->parts, name) == NULL) {
+        if (k.at[i].str == NULL || find_part(c->L, c->schema, t->parts, name) == NULL) {
             mismatch(c, &(struct value_place){ at, (const char *) name.ptr, 0 },
                      c->is_input ? "unknown argument %s" : "%s is not declared", NULL);
         }
@@ -353,25 +398,30 @@ static _Noreturn void raise_unknown_field(const struct schema_checker *c,
 static void check_record(const struct schema_checker *c, const struct schema_type *t,
                          const struct value_place *at)
 {
-    const int table = lua_gettop(c->L);
+    struct record_entries e;
     size_t present = 0;
 
+    push_entries(c->L, &e);
     sandbox_charge(c->L, t->parts.count);
     for (uint32_t i = 0; i < t->parts.count; i++) {
         const struct schema_type *field = schema_type_at(c->schema, t->parts.first + i);
 
         present += check_member(
-            c, t, field, table,
+            c, t, field, &e,
             &(struct value_place){ at, schema_name(c->schema, field->name), 0 });
     }
-    if (!t->open && count_entries(c->L) != present) raise_unknown_field(c, t, at);
+    lua_settop(c->L, e.table);
+    if (t->open) return;
+    if ((e.is_complete ? (size_t) e.count : count_entries(c->L)) != present)
+        raise_unknown_field(c, t, at);
 }
 
 static void check_table(const struct schema_checker *c, const struct schema_type *t,
                         const struct value_place *at)
 {
     if (!lua_istable(c->L, -1)) wrong_type(c, t, at);
-    luaL_checkstack(c->L, 12, NULL);
+    luaL_checkstack(c->L, 2 * ENTRIES_MAX + 14, NULL);
+    sandbox_check_stall(c->L);
     if (t->kind == SCHEMA_LIST) check_list(c, t, at);
     if (t->kind == SCHEMA_MAP) check_map(c, t, at);
     if (t->kind == SCHEMA_RECORD) check_record(c, t, at);
@@ -456,7 +506,7 @@ void schema_check_error(lua_State *L, const struct schema *s,
 
     if (!lua_istable(L, -1) || lua_getfield(L, -1, "code") != LUA_TSTRING) return;
     const char *code = lua_tostring(L, -1);
-    const struct schema_type *declared = find_part(s, f->errors, text_at(L, -1));
+    const struct schema_type *declared = find_part(L, s, f->errors, text_at(L, -1));
 
     if (declared != NULL) {
         lua_pushvalue(L, -2);

@@ -6,6 +6,7 @@
 #include "core/access/principal.h"
 #include "core/base/errors.h"
 #include "core/base/limits.h"
+#include "core/tree/creators.h"
 #include "core/tree/path.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/sandbox.h"
@@ -34,6 +35,7 @@ struct bytes tx_path_at(lua_State *L, int index)
     if (err == ERR_TOO_LARGE)
         fault_raise(L, err, "the path is longer than the limit of %d bytes",
                     (int) PATH_BYTES_MAX);
+    tx_charge_path(L, path.len);
     if (err != 0) fault_raise(L, err, "%s: %s", path.ptr, path_mistake(path));
     return path;
 }
@@ -51,55 +53,85 @@ struct bytes tx_child_at(lua_State *L, int index)
 
 struct bytes tx_data_at(lua_State *L, int index)
 {
-    return lua_isnoneornil(L, index) ? (struct bytes){ 0 } : text_strictly_at(L, index);
+    if (lua_isnoneornil(L, index)) return (struct bytes){ 0 };
+    const struct bytes data = text_strictly_at(L, index);
+
+    if (data.len > TX_FREE_BYTES) sandbox_charge(L, data.len / TX_DATA_BYTES_OF_FUEL);
+    return data;
 }
 
-/* An option that does not exist must not be overlooked. Returns a bit for each of `names`, which
- * is clear if that option need not be looked up. */
-static unsigned check_options(lua_State *L, int index, const char *const names[])
-{
-    unsigned given = 0;
+enum { OPTIONS_MAX = 9 };
 
-    if (lua_isnoneornil(L, index)) return 0;
+/* The masks have a bit for each of `names`. */
+struct tx_options {
+    const char *const *names;
+    unsigned given, is_true, is_integer;
+    lua_Integer integers[OPTIONS_MAX];
+};
+
+/* Pops the value of the option `i`. */
+static void take_option(lua_State *L, struct tx_options *o, size_t i)
+{
+    const int type = lua_type(L, -1);
+
+    if (type != LUA_TNIL) o->given |= 1u << i;
+    if (lua_toboolean(L, -1)) o->is_true |= 1u << i;
+    if (type == LUA_TNUMBER && lua_isinteger(L, -1)) {
+        o->is_integer |= 1u << i;
+        o->integers[i] = lua_tointeger(L, -1);
+    }
+    lua_pop(L, 1);
+}
+
+/* One walk finds unknown options and reads the others, because a lookup by name costs more. */
+static void read_options(lua_State *L, int index, const char *const names[], struct tx_options *o)
+{
+    o->names = names;
+    o->given = o->is_true = o->is_integer = 0;
+    if (lua_isnoneornil(L, index)) return;
     luaL_checktype(L, index, LUA_TTABLE);
-    for (lua_pushnil(L); lua_next(L, index) != 0; lua_pop(L, 1)) {
-        const char *name = lua_type(L, -2) == LUA_TSTRING ? lua_tostring(L, -2) : "?";
-        size_t i = 0;
+    for (lua_pushnil(L); lua_next(L, index) != 0;) {
+        size_t i = 0, len = 1;
+        const char *name = lua_type(L, -2) == LUA_TSTRING ? lua_tolstring(L, -2, &len) : "?";
 
         while (names[i] != NULL && (names[i][0] != name[0] || strcmp(names[i], name) != 0)) i++;
         if (names[i] == NULL) fault_raise(L, ERR_BAD_OPTION, "no such option: %s", name);
-        given |= 1u << i;
+        if (len == strlen(name)) take_option(L, o, i);
+        else lua_pop(L, 1);
     }
-    if (!lua_getmetatable(L, index)) return given;
+    if (!lua_getmetatable(L, index)) return;
     lua_pop(L, 1);
-    return ~0u;
+    for (size_t i = 0; names[i] != NULL; i++) {
+        lua_getfield(L, index, names[i]);
+        take_option(L, o, i);
+    }
 }
 
-static unsigned flag_at(lua_State *L, int index, const char *name, unsigned flag)
+static bool has_bit(unsigned mask, unsigned i)
 {
-    bool set;
-
-    if (lua_isnoneornil(L, index)) return 0;
-    lua_getfield(L, index, name);
-    set = lua_toboolean(L, -1);
-    lua_pop(L, 1);
-    return set ? flag : 0;
+    return (mask >> i & 1) != 0;
 }
 
-/* `names` lists all options of the function, and begins with "version". */
-static int64_t version_at(lua_State *L, int index, const char *const names[])
+/* The option `i` as a version; -1 if it is not given. */
+static int64_t option_version(lua_State *L, const struct tx_options *o, unsigned i)
 {
-    int64_t version = -1;
-
-    if ((check_options(L, index, names) & 1) == 0) return version;
-    if (lua_getfield(L, index, "version") != LUA_TNIL) {
-        if (!lua_isinteger(L, -1)) {
-            fault_raise(L, ERR_BAD_OPTION, "the option `version` must be an integer");
-        }
-        version = lua_tointeger(L, -1);
+    if (!has_bit(o->given, i)) return -1;
+    if (!has_bit(o->is_integer, i)) {
+        fault_raise(L, ERR_BAD_OPTION, "the option `version` must be an integer");
     }
-    lua_pop(L, 1);
-    return version;
+    return o->integers[i];
+}
+
+/* The option `i` in milliseconds; 0 if it is not given. */
+static uint64_t option_ms(lua_State *L, const struct tx_options *o, unsigned i)
+{
+    if (!has_bit(o->given, i)) return 0;
+    if (!has_bit(o->is_integer, i) || o->integers[i] <= 0) {
+        fault_raise(L, ERR_BAD_OPTION,
+                    "the option `%s` must be a positive whole number of milliseconds",
+                    o->names[i]);
+    }
+    return (uint64_t) o->integers[i];
 }
 
 /* Which limit of one node it was, and the way around it. */
@@ -167,10 +199,8 @@ static void charge_far(lua_State *L, struct tx_run *run)
 /* Of the function of `tx` that runs: the path at 2, mostly. */
 static void tell_step(lua_State *L, struct tx_run *run)
 {
-    size_t len = 0;
-    const char *text = lua_type(L, 2) == LUA_TSTRING ? lua_tolstring(L, 2, &len) : "";
-
-    if (run->call->steps != NULL) run->step(L, run, bytes_of(text, len));
+    if (run->call->steps == NULL) return;
+    run->step(L, run, lua_type(L, 2) == LUA_TSTRING ? text_at(L, 2) : BYTES_LIT(""));
 }
 
 void tx_charge_read(lua_State *L, struct tx_run *run, uint64_t fuel)
@@ -189,294 +219,16 @@ void tx_charge_writes(lua_State *L, struct tx_run *run, uint64_t count)
     sandbox_charge(L, count * TX_WRITE_FUEL);
 }
 
-/* --- reading --- */
-
-static int tx_object_now(lua_State *L)
+void tx_charge_ancestors(lua_State *L, struct bytes path)
 {
-    sandbox_charge(L, TX_TIME_FUEL);
-    lua_pushinteger(L, tx_run_of(L)->tx->time_ms);
-    return 1;
-}
+    uint64_t depth = 0;
 
-static int tx_object_clock(lua_State *L)
-{
-    sandbox_charge(L, TX_TIME_FUEL);
-    lua_pushinteger(L, (lua_Integer)tx_run_of(L)->tx->clock_ms);
-    return 1;
-}
-
-static bool read_node(lua_State *L, struct node *n)
-{
-    struct tx_run *run = tx_run_of(L);
-    struct bytes path = tx_path_at(L, 2);
-
-    tx_charge_read(L, run, TX_READ_FUEL);
-    return tx_read(run->tx, path, n);
-}
-
-static int tx_object_exists(lua_State *L)
-{
-    struct node n;
-
-    lua_pushboolean(L, read_node(L, &n));
-    return 1;
-}
-
-static int tx_object_count(lua_State *L)
-{
-    struct node n;
-
-    lua_pushinteger(L, read_node(L, &n) ? (lua_Integer) n.children : 0);
-    return 1;
-}
-
-static int tx_object_get(lua_State *L)
-{
-    struct node n;
-
-    if (read_node(L, &n) && n.data.ptr != NULL) {
-        text_push(L, n.data);
-    } else {
-        lua_pushnil(L);
-    }
-    return 1;
-}
-
-enum { STAT_FIELDS = 13 };
-static const char *const STAT_NAMES[STAT_FIELDS] = {
-    "czxid",    "mzxid",          "pzxid",      "ctime",       "mtime", "version",   "cversion",
-    "aversion", "ephemeralOwner", "dataLength", "numChildren", "ttl",   "container",
-};
-
-/* tx:stat() has the names as upvalues after the object, because making the strings takes longer
- * than all the rest of it. */
-static void push_stat(lua_State *L, const struct stat_view *s, bool has_names)
-{
-    const uint64_t values[STAT_FIELDS] = {
-        s->czxid,            s->mzxid,               s->pzxid,
-        (uint64_t) s->ctime, (uint64_t) s->mtime,    (uint64_t) s->version,
-        (uint64_t) s->cversion, (uint64_t) s->aversion, s->ephemeral_owner,
-        s->data_length,      s->num_children,        s->ttl,
-        s->container,
-    };
-
-    lua_createtable(L, 0, STAT_FIELDS);
-    for (int i = 0; i < STAT_FIELDS; i++) {
-        if (has_names) lua_pushvalue(L, lua_upvalueindex(2 + i));
-        else lua_pushstring(L, STAT_NAMES[i]);
-        lua_pushinteger(L, (lua_Integer) values[i]);
-        lua_rawset(L, -3);
-    }
-}
-
-void tx_stat_push(lua_State *L, const struct stat_view *s)
-{
-    push_stat(L, s, false);
-}
-
-static int tx_object_stat(lua_State *L)
-{
-    struct stat_view stat;
-    struct node n;
-
-    if (!read_node(L, &n)) {
-        lua_pushnil(L);
-        return 1;
-    }
-    stat = node_stat(&n);
-    push_stat(L, &stat, true);
-    return 1;
-}
-
-/* Steps run->name to the child of `parent` after (before) it. */
-static bool step(struct tx_run *run, struct bytes parent,
-                 enum kv_direction direction)
-{
-    struct buf reached;
-
-    if (!tx_child_next(run->tx, parent, buf_bytes(&run->name), direction, &run->other)) {
-        return false;
-    }
-    reached = run->other;
-    run->other = run->name;
-    run->name = reached;
-    return true;
-}
-
-static int tx_object_children(lua_State *L)
-{
-    struct tx_run *run = tx_run_of(L);
-    struct bytes path = tx_path_at(L, 2), after = tx_data_at(L, 3);
-    lua_Integer limit = luaL_optinteger(L, 4, LIST_COUNT_MAX), count = 0;
-
-    if (limit < 0 || limit > (lua_Integer) LIST_COUNT_MAX) {
-        fault_raise(L, ERR_BAD_PARAMS,
-                    "tx:children: the limit must be 0 to %d. To list more children, read "
-                    "them in pages: pass the last name of each page to the next "
-                    "tx:children call",
-                    (int) LIST_COUNT_MAX);
-    }
-    lua_newtable(L);
-    buf_clear(&run->name);
-    buf_put_bytes_raw(&run->name, after);
-    tx_charge_read(L, run, TX_SEEK_FUEL);
-    while (count < limit && step(run, path, KV_FORWARD)) {
-        if (tx_gives_way(run->tx)) sandbox_put_off(L);
-        sandbox_charge(L, TX_NAME_FUEL);
-        text_push(L, buf_bytes(&run->name));
-        lua_rawseti(L, -2, ++count);
-    }
-    run->far_known = false; /* a name's price holds what it takes to fetch many */
-    return 1;
-}
-
-/* Upvalues: the object, the path. Argument 2 is the name before: any may go meanwhile. */
-static int each_next(lua_State *L)
-{
-    struct tx_run *run = *(struct tx_run **) lua_touserdata(L, lua_upvalueindex(1));
-    struct bytes path, name = tx_data_at(L, 2);
-    struct node n;
-    size_t len;
-
-    path.ptr = (const uint8_t *) lua_tolstring(L, lua_upvalueindex(2), &len);
-    path.len = len;
-    tx_charge_read(L, run, TX_NAME_FUEL + TX_READ_FUEL);
-    buf_clear(&run->name);
-    buf_put_bytes_raw(&run->name, name);
-    if (!step(run, path, KV_FORWARD)) return 0;
-    text_push(L, buf_bytes(&run->name));
-    path_join(&run->other, path, buf_bytes(&run->name));
-    if (!tx_read(run->tx, buf_bytes(&run->other), &n) || n.data.ptr == NULL) return 1;
-    text_push(L, n.data);
-    return 2;
-}
-
-static int tx_object_each(lua_State *L)
-{
-    (void) tx_run_of(L);
-    (void) tx_path_at(L, 2);
-    (void) tx_data_at(L, 3);
-    lua_settop(L, 3);
-    lua_pushvalue(L, lua_upvalueindex(1));
-    lua_pushvalue(L, 2);
-    lua_pushcclosure(L, each_next, 2);
-    lua_pushnil(L);
-    lua_pushvalue(L, 3);
-    return 3;
-}
-
-int tx_push_neighbour(lua_State *L, struct tx_run *run, struct bytes parent,
-                      enum kv_direction direction)
-{
-    tx_charge_read(L, run, TX_SEEK_FUEL);
-    if (step(run, parent, direction)) {
-        path_join(&run->other, parent, buf_bytes(&run->name));
-        text_push(L, buf_bytes(&run->other));
-    } else {
-        lua_pushnil(L);
-    }
-    return 1;
-}
-
-static int push_end(lua_State *L, enum kv_direction direction)
-{
-    struct tx_run *run = tx_run_of(L);
-
-    buf_clear(&run->name);
-    return tx_push_neighbour(L, run, tx_path_at(L, 2), direction);
-}
-
-static int push_sibling(lua_State *L, enum kv_direction direction)
-{
-    struct tx_run *run = tx_run_of(L);
-    struct bytes path = tx_child_at(L, 2);
-
-    buf_clear(&run->name);
-    buf_put_bytes_raw(&run->name, path_name(path));
-    return tx_push_neighbour(L, run, path_parent(path), direction);
-}
-
-static int tx_object_first(lua_State *L)
-{
-    return push_end(L, KV_FORWARD);
-}
-
-static int tx_object_last(lua_State *L)
-{
-    return push_end(L, KV_BACKWARD);
-}
-
-static int tx_object_next(lua_State *L)
-{
-    return push_sibling(L, KV_FORWARD);
-}
-
-static int tx_object_previous(lua_State *L)
-{
-    return push_sibling(L, KV_BACKWARD);
-}
-
-/* The first child whose name begins so: the name itself, else the one behind it. */
-static int tx_object_find(lua_State *L)
-{
-    struct tx_run *run = tx_run_of(L);
-    struct bytes path = tx_path_at(L, 2), prefix = text_strictly_at(L, 3);
-    struct node n;
-
-    buf_clear(&run->name);
-    buf_put_bytes_raw(&run->name, prefix);
-    path_join(&run->other, path, prefix);
-    tx_charge_read(L, run, TX_READ_FUEL + TX_SEEK_FUEL);
-    if (path_check(buf_bytes(&run->other)) == 0 &&
-        tx_read(run->tx, buf_bytes(&run->other), &n)) {
-        text_push(L, buf_bytes(&run->other));
-        return 1;
-    }
-    if (step(run, path, KV_FORWARD) && run->name.len >= prefix.len &&
-        memcmp(run->name.ptr, prefix.ptr, prefix.len) == 0) {
-        path_join(&run->other, path, buf_bytes(&run->name));
-        text_push(L, buf_bytes(&run->other));
-        return 1;
-    }
-    lua_pushnil(L);
-    return 1;
-}
-
-static int tx_object_owned(lua_State *L)
-{
-    struct tx_run *run = tx_run_of(L);
-    struct bytes path = tx_path_at(L, 2), after = { 0 };
-
-    if (!lua_isnoneornil(L, 3)) after = tx_path_at(L, 3);
-    tx_charge_read(L, run, TX_SEEK_FUEL);
-    if (run->call->session != 0 &&
-        tx_owned_next(run->tx, run->call->session, path, after, &run->name)) {
-        text_push(L, buf_bytes(&run->name));
-    } else {
-        lua_pushnil(L);
-    }
-    return 1;
+    if (path.len <= TX_FREE_BYTES || path.len > PATH_BYTES_MAX) return;
+    for (size_t i = 0; i < path.len; i++) depth += path.ptr[i] == '/';
+    sandbox_charge(L, depth * path.len / (2 * SANDBOX_FUEL_BYTES));
 }
 
 /* --- writing --- */
-
-/* An option in milliseconds; 0 when it is not given. */
-static uint64_t ms_at(lua_State *L, int index, const char *name)
-{
-    lua_Integer ms = 0;
-
-    if (lua_isnoneornil(L, index)) return 0;
-    if (lua_getfield(L, index, name) != LUA_TNIL) {
-        ms = lua_isinteger(L, -1) ? lua_tointeger(L, -1) : 0;
-        if (ms <= 0) {
-            fault_raise(L, ERR_BAD_OPTION,
-                        "the option `%s` must be a positive whole number of milliseconds",
-                        name);
-        }
-    }
-    lua_pop(L, 1);
-    return (uint64_t) ms;
-}
 
 /* Only a recipe can pass the first one. The flags come last, in the order of CREATE_FLAGS. */
 enum { OPTION_LEASE, OPTION_TTL, OPTION_LINGER, OPTION_FIRST_FLAG };
@@ -486,19 +238,21 @@ static const char *const CREATE_OPTIONS[] = { "lease",     "ttl",        "linger
 static const unsigned CREATE_FLAGS[] = { TX_EPHEMERAL, TX_SEQUENTIAL, TX_PARENTS,
                                          TX_CONTAINER, TX_TRANSIENT,  TX_ATTACHED };
 
+static_assert(sizeof CREATE_OPTIONS / sizeof *CREATE_OPTIONS <= OPTIONS_MAX + 1, "they fit");
+
 /* Accepts the options from `first` on. */
 static struct tx_creation creation_at(lua_State *L, int index, unsigned first)
 {
-    const unsigned given = check_options(L, index, CREATE_OPTIONS + first) << first;
     struct tx_creation how = { 0 };
+    struct tx_options o;
 
+    read_options(L, index, CREATE_OPTIONS + first, &o);
     for (unsigned i = OPTION_FIRST_FLAG; CREATE_OPTIONS[i] != NULL; i++) {
-        if ((given & 1u << i) == 0) continue;
-        how.flags |= flag_at(L, index, CREATE_OPTIONS[i], CREATE_FLAGS[i - OPTION_FIRST_FLAG]);
+        if (has_bit(o.is_true, i - first)) how.flags |= CREATE_FLAGS[i - OPTION_FIRST_FLAG];
     }
-    if (given & 1u << OPTION_TTL) how.ttl_ms = ms_at(L, index, "ttl");
-    if (given & 1u << OPTION_LINGER) how.linger_ms = ms_at(L, index, "linger");
-    if (given & 1u << OPTION_LEASE) how.lease_ms = ms_at(L, index, "lease");
+    how.ttl_ms = option_ms(L, &o, OPTION_TTL - first);
+    how.linger_ms = option_ms(L, &o, OPTION_LINGER - first);
+    if (first == OPTION_LEASE) how.lease_ms = option_ms(L, &o, OPTION_LEASE);
     return how;
 }
 
@@ -515,6 +269,7 @@ static int tx_object_create(lua_State *L)
     int err;
 
     tx_charge_writes(L, run, 1);
+    tx_charge_ancestors(L, path);
     err = tx_create_as(run->tx, path, data, &how, &run->name);
     if (err == ERR_SESSION_EXPIRED) tx_raise_no_session(L, 2);
     if (err == ERR_NO_NODE) {
@@ -524,7 +279,8 @@ static int tx_object_create(lua_State *L)
             path.ptr);
     }
     tx_raise_if(L, err, 2);
-    text_push(L, buf_bytes(&run->name));
+    if ((how.flags & TX_SEQUENTIAL) != 0) text_push(L, buf_bytes(&run->name));
+    else lua_pushvalue(L, 2);
     return 1;
 }
 
@@ -542,10 +298,14 @@ static int tx_object_delete_tree(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
     struct bytes path = tx_path_at(L, 2);
-    struct tx_deleted deleted;
+    struct tx_deleted deleted = { 0 };
 
     tx_charge_writes(L, run, 1);
-    tx_raise_if(L, tx_delete_tree(run->tx, path, false, &deleted), 2);
+    const int err = tx_delete_tree(run->tx, path, false, &deleted);
+
+    /* A recipe can catch the error and have the whole subtree walked again. */
+    if (err == ERR_TOO_LARGE || err == ERR_NOT_PERMITTED) sandbox_charge(L, SUBTREE_NODES_MAX * TX_SEEK_FUEL);
+    tx_raise_if(L, err, 2);
     tx_charge_writes(L, run, deleted.nodes / 2);
     lua_pushinteger(L, (lua_Integer) deleted.nodes);
     return 1;
@@ -553,13 +313,18 @@ static int tx_object_delete_tree(lua_State *L)
 
 static int tx_object_set(lua_State *L)
 {
+    enum { VERSION, TRANSIENT, SHARED };
     static const char *const names[] = { "version", "transient", "shared", NULL };
     struct tx_run *run = tx_run_of(L);
     struct bytes path = tx_path_at(L, 2), data = tx_data_at(L, 3);
-    int64_t version = version_at(L, 4, names);
-    const unsigned flags =
-        flag_at(L, 4, "transient", TX_TRANSIENT) | flag_at(L, 4, "shared", TX_SHARED);
+    struct tx_options o;
 
+    read_options(L, 4, names, &o);
+    const int64_t version = option_version(L, &o, VERSION);
+    unsigned flags = has_bit(o.is_true, TRANSIENT) ? TX_TRANSIENT : 0;
+
+    if (has_bit(o.is_true, SHARED) && (run->owner[0] == '\0' || creators_may_share(run->tx, path)))
+        flags |= TX_SHARED;
     tx_charge_writes(L, run, 1);
     tx_raise_if(L, tx_set_as(run->tx, path, data, version, flags), 2);
     return 0;
@@ -567,11 +332,15 @@ static int tx_object_set(lua_State *L)
 
 static int tx_object_delete(lua_State *L)
 {
+    enum { VERSION, NO_DELAY };
     static const char *const names[] = { "version", "no_delay", NULL };
     struct tx_run *run = tx_run_of(L);
     struct bytes path = tx_path_at(L, 2);
-    int64_t version = version_at(L, 3, names);
-    const bool no_delay = !lua_isnoneornil(L, 3) && flag_at(L, 3, "no_delay", 1) != 0;
+    struct tx_options o;
+
+    read_options(L, 3, names, &o);
+    const int64_t version = option_version(L, &o, VERSION);
+    const bool no_delay = has_bit(o.is_true, NO_DELAY);
 
     tx_charge_writes(L, run, 1);
     tx_raise_if(L, (no_delay ? tx_delete_without_delay : tx_delete)(run->tx, path, version), 2);
@@ -592,12 +361,13 @@ static int tx_object_validate(lua_State *L)
 
 static bool is_word(struct bytes text)
 {
+    if (text.len > TX_CODE_BYTES_MAX) return false;
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.ptr[i];
 
         if (!(c >= 'a' && c <= 'z') && !(c >= '0' && c <= '9') && c != '_') return false;
     }
-    return text.len > 0 && text.len <= TX_CODE_BYTES_MAX;
+    return text.len > 0;
 }
 
 /* fail([code,] message [, details]): a code is a word, and a message stands behind it. */
@@ -629,11 +399,13 @@ static int tx_object_fail(lua_State *L)
  * stays, and is refused as no string. Returns `within`, and adds `deleted` to the paths. */
 static uint64_t take_options(lua_State *L, struct tx_run *run, const char *const names[])
 {
-    uint64_t ms;
+    enum { WITHIN }; /* the first of `names` */
+    struct tx_options o;
 
     if (!lua_istable(L, -1) || lua_rawlen(L, -1) > 0) return 0;
-    check_options(L, lua_gettop(L), names);
-    ms = ms_at(L, lua_gettop(L), "within");
+    read_options(L, lua_gettop(L), names, &o);
+    const uint64_t ms = option_ms(L, &o, WITHIN);
+
     if (lua_getfield(L, -1, "deleted") != LUA_TNIL) {
         script_wait_put_deletion(&run->out->paths, tx_path_at(L, lua_gettop(L)));
     }
@@ -751,7 +523,9 @@ static int tx_object_value(lua_State *L)
     struct tx_run *run = *(struct tx_run **) lua_touserdata(L, lua_upvalueindex(1));
     const char *name = lua_type(L, 2) == LUA_TSTRING ? lua_tostring(L, 2) : "";
 
-    if (strcmp(name, "id") == 0) {
+    if (strcmp(name, "zxid") == 0) {
+        lua_pushinteger(L, (lua_Integer) run->tx->zxid);
+    } else if (strcmp(name, "id") == 0) {
         buf_clear(&run->name);
         tx_put_id(L, run, &run->name);
         text_push(L, buf_bytes(&run->name));
@@ -759,8 +533,9 @@ static int tx_object_value(lua_State *L)
         lua_pushinteger(L, (lua_Integer) run->call->session);
     } else if (strcmp(name, "user") == 0) {
         push_user(L, run);
-    } else if (strcmp(name, "zxid") == 0) {
-        lua_pushinteger(L, (lua_Integer) run->tx->zxid);
+    } else if (strcmp(name, "caller") == 0) {
+        if (run->via[0] != '\0') lua_pushstring(L, run->via);
+        else push_user(L, run);
     } else {
         lua_pushnil(L);
     }
@@ -796,10 +571,7 @@ static void push_functions(lua_State *L, int object)
     luaL_newlibtable(L, METHODS);
     lua_pushvalue(L, object);
     luaL_setfuncs(L, METHODS, 1);
-    luaL_checkstack(L, 1 + STAT_FIELDS, NULL); /* tx:stat() needs more upvalues */
-    lua_pushvalue(L, object);
-    for (int i = 0; i < STAT_FIELDS; i++) lua_pushstring(L, STAT_NAMES[i]);
-    lua_pushcclosure(L, tx_object_stat, 1 + STAT_FIELDS);
+    tx_push_stat_method(L, object);
     lua_setfield(L, -2, "stat");
 }
 

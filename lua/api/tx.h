@@ -9,6 +9,8 @@
  *     tx.session  tx.zxid  the caller's session (0 = none); what this transaction will be
  *     tx.user              the user whose request caused the run; in a timer or migration, the
  *                          recipe's owner; else nil
+ *     tx.caller            the same, unless another owner's recipe called this function or fired
+ *                          this trigger: then that owner (core/machine/recipe_caller.h)
  *     tx:now()             the batch's time, milliseconds of UTC
  *
  *     tx:exists(path)      boolean
@@ -33,7 +35,9 @@
  *                          `linger` was deleted there by another session, and the path of the node
  *                          that records this delay; or nil
  *     tx:check_kind(path, recipe [, token])  fails with wrong_kind if another built-in recipe uses
- *                          `path`. With a token, an ephemeral node must be a grant of `recipe`
+ *                          `path`. With a token, an ephemeral node must be a grant of `recipe`.
+ *                          If the caller may read `path`, returns true if it has no children, or
+ *                          with a token the data of that grant, up to TX_FREE_BYTES; else nil
  *     tx:reserve(path, name, ...)  fails with wrong_kind if `path` runs through the state of a
  *                          built-in recipe, or if one of these children is used for something
  *                          else. "name" must be a grant or missing, "name/" empty or missing
@@ -87,6 +91,7 @@
 #include <lua.h>
 #include <stdbool.h>
 
+#include "core/machine/later_share.h"
 #include "core/machine/script.h"
 #include "lua/sandbox/sandbox.h"
 
@@ -99,6 +104,9 @@ enum {
     TX_FAR_FUEL = 120,   /* more, for each read that memory does not answer (kv.h) */
     TX_WRITE_FUEL = 150, /* with what it costs to apply it */
     TX_CALL_FUEL = 500,  /* no less than what runs before the hook asks */
+    TX_FREE_BYTES = 256,        /* of a path or data: the prices above include so many */
+    TX_PATH_BYTES_OF_FUEL = 32, /* beyond that: a path is checked, hashed and authorized */
+    TX_DATA_BYTES_OF_FUEL = 256,
     TX_WAIT_PATHS_MAX = 128,
     TX_WITHIN_MS_MIN = 10, /* a server looks at its clock no more often */
     TX_CODE_BYTES_MAX = 64,
@@ -127,6 +135,10 @@ struct tx_run {
     void (*say)(lua_State *L, struct tx_run *run);
     void (*step)(lua_State *L, struct tx_run *run, struct bytes what);
     const char *default_user; /* tx.user if no client caused the run; may be "" */
+    const char *via;          /* tx.caller if that is not tx.user; else "" */
+    const char *owner;        /* of the running recipe; "": none */
+    bool is_built_in;         /* likewise */
+    struct later_payer payer; /* of the run's timers */
     struct lua_host *host;
 };
 
@@ -137,6 +149,12 @@ void tx_object_push_methods(lua_State *L);
 
 /* Pushes the object, for this run; the state has one. */
 void tx_object_push(lua_State *L, struct tx_run *run);
+
+/* Pays for using a path of this length once. */
+static inline void tx_charge_path(lua_State *L, size_t len)
+{
+    if (len > TX_FREE_BYTES) sandbox_charge(L, len / TX_PATH_BYTES_OF_FUEL);
+}
 
 int tx_object_check(lua_State *L); /* tx:check(), in check.c */
 

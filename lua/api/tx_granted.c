@@ -1,9 +1,9 @@
 /* tx_granted.c -- tx:granted() finds a grant's node by its own path or by the path of
  * its lock. tx:delay() sets how long the path of a deleted grant must stay free.
  *
- * A token is the zxid that created the node, and there is no index by token. Most
- * callers release their own grant, so the index of the session's nodes is searched
- * first. Otherwise the children are scanned. */
+ * A grant's token is the zxid that created its node. Nodes are not indexed by token, so a
+ * search is needed. It tries the nodes of the caller's session first, because most callers
+ * release their own grant. It then scans the lock's children. */
 #include <lauxlib.h>
 
 #include "core/base/errors.h"
@@ -14,10 +14,11 @@
 #include "lua/api/tx_inside.h"
 
 enum {
-    AT_PATH = 2, /* on the stack */
+    AT_PATH = 2, /* These are indexes into the Lua stack. */
     AT_TOKEN,
     AT_NAME,
-    LOOKED_MAX = 1200, /* by either way: a third of a run's fuel */
+    /* The most nodes that one search examines. That many cost a third of a run's fuel. */
+    LOOKED_MAX = 1200,
 };
 
 static bool is_grant(lua_State *L, struct tx_run *run, struct bytes path, uint64_t token)
@@ -25,6 +26,7 @@ static bool is_grant(lua_State *L, struct tx_run *run, struct bytes path, uint64
     struct node n;
 
     sandbox_charge(L, TX_READ_FUEL);
+    tx_charge_path(L, path.len);
     return tx_read(run->tx, path, &n) && n.czxid == token && n.owner != 0;
 }
 
@@ -34,7 +36,7 @@ static int push_path(lua_State *L, struct bytes path)
     return 1;
 }
 
-/* run->name becomes the path of a node of the caller's session. */
+/* Searches the nodes of the caller's session, and stores the path in run->name. */
 static bool find_own(lua_State *L, struct tx_run *run, struct bytes directory,
                      uint64_t token)
 {
@@ -44,6 +46,7 @@ static bool find_own(lua_State *L, struct tx_run *run, struct bytes directory,
     for (int i = 0; session != 0 && i < LOOKED_MAX; i++) {
         sandbox_charge(L, TX_READ_FUEL);
         if (!tx_owned_next(run->tx, session, directory, after, &run->name)) return false;
+        tx_charge_path(L, run->name.len);
         if (bytes_equal(path_parent(buf_bytes(&run->name)), directory) &&
             is_grant(L, run, buf_bytes(&run->name), token)) {
             return true;
@@ -55,7 +58,7 @@ static bool find_own(lua_State *L, struct tx_run *run, struct bytes directory,
     return false;
 }
 
-/* The same of anybody's, by which run->note becomes the path. */
+/* Searches all children of the directory, and stores the path in run->note. */
 static bool find_any(lua_State *L, struct tx_run *run, struct bytes directory,
                      uint64_t token)
 {
@@ -93,7 +96,7 @@ int tx_object_granted(lua_State *L)
     const struct bytes directory = text_strictly_at(L, lua_gettop(L));
 
     lua_pushnil(L);
-    if (path_check(directory) != 0) return 1; /* too long: it has no children */
+    if (path_check(directory) != 0) return 1; /* the path is too long to have children */
     if (find_own(L, run, directory, token)) return push_path(L, buf_bytes(&run->name));
     if (find_any(L, run, directory, token)) return push_path(L, buf_bytes(&run->note));
     return 1;

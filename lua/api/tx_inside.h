@@ -17,10 +17,30 @@ void tx_put_id(lua_State *L, const struct tx_run *run, struct buf *out); /* appe
 /* Pays for one read, or `count` writes; and for what the reads before it had to fetch. */
 void tx_charge_read(lua_State *L, struct tx_run *run, uint64_t fuel);
 void tx_charge_writes(lua_State *L, struct tx_run *run, uint64_t count);
+/* Pays for looking up each ancestor of a long path, as a create with missing parents does. */
+void tx_charge_ancestors(lua_State *L, struct bytes path);
 
 /* Pushes the path of the child of `parent` next to run->name, or nil. */
 int tx_push_neighbour(lua_State *L, struct tx_run *run, struct bytes parent,
                       enum kv_direction direction);
+
+/* The methods that read, in tx_reads.c. */
+int tx_object_now(lua_State *L);
+int tx_object_clock(lua_State *L);
+int tx_object_exists(lua_State *L);
+int tx_object_count(lua_State *L);
+int tx_object_get(lua_State *L);
+int tx_object_stat(lua_State *L);
+int tx_object_children(lua_State *L);
+int tx_object_each(lua_State *L);
+int tx_object_first(lua_State *L);
+int tx_object_last(lua_State *L);
+int tx_object_next(lua_State *L);
+int tx_object_previous(lua_State *L);
+int tx_object_find(lua_State *L);
+int tx_object_owned(lua_State *L);
+/* Pushes tx:stat() for the object at this stack index, with the upvalues that it needs. */
+void tx_push_stat_method(lua_State *L, int object);
 
 /* The queue of waiting calls, in line.c. */
 /* Finds the first child of a short queue without a seek, and needs no permission. `node` is the

@@ -12,13 +12,12 @@
 
 enum {
     PAGE_NODES_MAX = 1000,
-    PAGE_BYTES_MAX =
-        REQUEST_BYTES_MAX / 4, /* from here on it ends: what is left is room for one
-                                * large node, or for what else is answered */
+    /* A page ends once it reaches this size, which leaves space for one more large node. */
+    PAGE_BYTES_MAX = REQUEST_BYTES_MAX / 4,
     STAT_BYTES = 160,
 };
 
-/* {name, data, stat}; how many bytes it takes in an answer. */
+/* Pushes {name, data, stat}, and returns its size in a response. */
 static size_t push_node(lua_State *L, struct tx_run *run, struct bytes path)
 {
     struct stat_view stat;
@@ -26,6 +25,7 @@ static size_t push_node(lua_State *L, struct tx_run *run, struct bytes path)
 
     tx_charge_read(L, run, TX_NAME_FUEL + TX_READ_FUEL);
     path_join(&run->other, path, buf_bytes(&run->name));
+    tx_charge_path(L, run->other.len);
     (void) tx_read(run->tx, buf_bytes(&run->other), &n);
     lua_createtable(L, 0, 3);
     text_push(L, buf_bytes(&run->name));
@@ -52,7 +52,8 @@ static bool step(struct tx_run *run, struct bytes path)
     return true;
 }
 
-/* (path, after, limit): {nodes = {...}, more = the last name, if there are more} */
+/* tx:page(path, after, limit) returns {nodes = {...}, more = NAME}. `more` is the last name in
+ * the page, and is set only if further children remain. */
 int tx_object_page(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
@@ -68,7 +69,8 @@ int tx_object_page(lua_State *L)
     }
     lua_createtable(L, 0, 2);
     lua_newtable(L);
-    luaL_setmetatable(L, VALUE_ARRAY); /* also when it is empty */
+    /* Marks the table as an array, even if it stays empty. */
+    luaL_setmetatable(L, VALUE_ARRAY);
     buf_clear(&run->name);
     buf_put_bytes_raw(&run->name, after);
     tx_charge_read(L, run, TX_SEEK_FUEL);

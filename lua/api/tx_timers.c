@@ -2,6 +2,7 @@
  * tx:fuel(). */
 #include <lauxlib.h>
 
+#include "core/access/permissions.h"
 #include "core/base/errors.h"
 #include "core/machine/later.h"
 #include "lua/api/tx_inside.h"
@@ -31,6 +32,49 @@ static uint64_t delay_at(lua_State *L, int index)
     return (uint64_t) ms;
 }
 
+/* The user against whom the run's timers count, or NULL. The name may be stored in `client`. */
+static const char *payer_of(const struct tx_run *run, struct access_principal *client)
+{
+    struct tx *t = run->tx;
+
+    if (t->permissions == NULL || t->permissions->mode != ACCESS_CLOSED) return NULL;
+    if (run->owner[0] != '\0') return run->owner;
+    if (!run->is_built_in) return NULL;
+    if (run->via[0] != '\0') return run->via;
+    return principal_find(&t->over.view, t->by, client) && !client->admin ? client->name
+                                                                          : NULL;
+}
+
+/* A timer may always set its successor, or a user above the limit could never get below it. */
+static bool replaces_own_timer(struct tx_run *run, struct bytes args)
+{
+    const struct script_event *event = run->call->event;
+
+    if (event == NULL || event->cause != SCRIPT_LATER || run->payer.has_replaced)
+        return false;
+    run->payer.has_replaced = args.len <= event->data.len;
+    return run->payer.has_replaced;
+}
+
+static int add_timer(struct tx_run *run, struct bytes function, struct bytes args,
+                     uint64_t delay_ms)
+{
+    struct access_principal client;
+    const struct later_charge charge = { .recipe = run->call->recipe,
+                                         .user = payer_of(run, &client),
+                                         .by_caller = run->is_built_in,
+                                         .args_len = args.len,
+                                         .delay_ms = delay_ms };
+    const bool is_charged = charge.user != NULL && args.len <= LATER_ARGS_BYTES_MAX;
+    int code = 0;
+
+    if (is_charged && !replaces_own_timer(run, args))
+        code = later_share_admit(run->tx, &run->payer, &charge);
+    if (code == 0) code = later_add(run->tx, charge.recipe, function, args, delay_ms);
+    if (code == 0 && is_charged) later_share_record(run->tx, &charge);
+    return code;
+}
+
 int tx_object_later(lua_State *L)
 {
     struct tx_run *run = tx_run_of(L);
@@ -51,9 +95,11 @@ int tx_object_later(lua_State *L)
     buf_clear(&run->note);
     value_encode(L, 4, &run->note);
     tx_charge_writes(L, run, 1);
-    const int code =
-        later_add(run->tx, run->call->recipe, function, buf_bytes(&run->note), delay_ms);
+    const int code = add_timer(run, function, buf_bytes(&run->note), delay_ms);
+    const uint64_t reads = run->payer.reads;
 
+    run->payer.reads = 0;
+    sandbox_charge(L, reads * TX_READ_FUEL);
     lua_settop(L, 1);
     lua_pushliteral(L, "later");
     tx_raise_if(L, code, 2);

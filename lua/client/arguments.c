@@ -1,5 +1,6 @@
 #include <lauxlib.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "lua/client/module.h"
 
@@ -81,10 +82,25 @@ bool option_flag(lua_State *L, int arg, const char *name)
     return flag;
 }
 
+/* Rounds the duration on top of the stack up to a millisecond. A negative delay is 0. */
+static void round_duration(lua_State *L, const char *name)
+{
+    const char *unit = strrchr(name, '_');
+    const lua_Number ms = lua_tonumber(L, -1);
+
+    if (lua_type(L, -1) != LUA_TNUMBER || unit == NULL || strcmp(unit, "_ms") != 0) return;
+    if (!(ms <= UINT32_MAX * 1024.0) || (ms < 0 && strcmp(name, "delay_ms") != 0)) return;
+    const lua_Integer whole = ms < 0 ? 0 : (lua_Integer) ms;
+
+    lua_pop(L, 1);
+    lua_pushinteger(L, whole + ((lua_Number) whole < ms));
+}
+
 lua_Integer option_integer(lua_State *L, int arg, const char *name, lua_Integer otherwise,
                            lua_Integer max)
 {
     if (!option_push(L, arg, name)) return otherwise;
+    round_duration(L, name);
     if (!lua_isinteger(L, -1)) refuse(L, arg, name, "an integer", -1);
     const lua_Integer number = lua_tointeger(L, -1);
     if (number < 0 || number > max) {
@@ -115,9 +131,9 @@ uint64_t guard_token(lua_State *L, uint64_t token)
     return lost ? INT64_MAX : token;
 }
 
-const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard)
+/* Reads the table on top of the stack, and pushes its path. */
+static void read_guard(lua_State *L, int arg, tl_guard *guard)
 {
-    if (!option_push(L, arg, "guard")) return NULL;
     if (!lua_istable(L, -1)) refuse(L, arg, "guard", "a lock or a table", -1);
     lua_getfield(L, -1, "token");
     if (!lua_isinteger(L, -1)) refuse(L, arg, "guard.token", "an integer", -1);
@@ -127,7 +143,43 @@ const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard)
     lua_getfield(L, -1, "path");
     if (!is_text(L, -1)) refuse(L, arg, "guard.path", "a string", -1);
     guard->path = text_at(L, -1);
-    return guard;
+}
+
+/* The highest index counts, so that a nil among the guards is an error and is not skipped. */
+static int guards_count(lua_State *L, int list)
+{
+    lua_Integer count = 0;
+
+    if (!lua_istable(L, list)) return 0;
+    for (lua_pushnil(L); lua_next(L, list) != 0; lua_pop(L, 1)) {
+        if (!lua_isinteger(L, -2)) {
+            lua_pop(L, 2);
+            return 0;
+        }
+        if (lua_tointeger(L, -2) > count) count = lua_tointeger(L, -2);
+    }
+    return count > TL_LOCKS_MAX ? TL_LOCKS_MAX + 1 : (int) count;
+}
+
+const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard)
+{
+    if (!option_push(L, arg, "guard")) return NULL;
+    const int list = lua_gettop(L), count = guards_count(L, list);
+
+    if (count == 0) {
+        read_guard(L, arg, guard);
+        return guard;
+    }
+    luaL_argcheck(L, count <= TL_LOCKS_MAX, arg, "a guard can list at most 64 grants");
+    luaL_checkstack(L, 2 * count + LUA_MINSTACK, NULL);
+    tl_guard_group *group = lua_newuserdatauv(L, sizeof *group + (size_t) count * sizeof *guard, 0);
+    tl_guard *guards = (tl_guard *) (group + 1);
+
+    for (int i = 0; i < count; i++) {
+        lua_rawgeti(L, list, i + 1);
+        read_guard(L, arg, &guards[i]);
+    }
+    return tl_guard_all(group, guards, (size_t) count);
 }
 
 /* In C, 0 is "as without it". Here that is leaving it out, and 0 is as short as can be. */

@@ -2,6 +2,7 @@
  * configuration stand on all of these in tidelock.lua. */
 #include <pthread.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "core/base/check.h"
 #include "core/base/list.h"
@@ -15,6 +16,8 @@ struct client {
     tl_client *tl; /* NULL: closed */
     struct list open; /* in `clients` as long as it is not */
     struct answers *answers; /* of one in an event loop; NULL: it is in none */
+    struct lua_log *log;     /* NULL: it has no option `log` */
+    pid_t thread;            /* that opened it */
 };
 
 /* Of all Lua states. */
@@ -28,10 +31,18 @@ tl_client *client_open(lua_State *L, int index)
     return c->tl;
 }
 
+void client_deliver_log(lua_State *L, int index)
+{
+    const struct client *c = luaL_checkudata(L, index, CLIENT);
+
+    log_queue_deliver(L, index, c->log);
+}
+
 tl_client *ask_begin(lua_State *L, int options)
 {
     const struct client *c = luaL_checkudata(L, 1, CLIENT);
 
+    log_queue_deliver(L, 1, c->log);
     (void) tl_scope_use(option_scope(L, options));
     wait_begin(&c->tl, NULL);
     return c->tl;
@@ -41,13 +52,19 @@ int ask_end(lua_State *L, int code)
 {
     (void) tl_scope_use(NULL);
     wait_end(L);
+    /* After a failure, the function could replace the thread's last error or catch a signal's. */
+    if (code == 0 && !wait_was_interrupted() && lua_isuserdata(L, 1)) client_deliver_log(L, 1);
     return code;
 }
 
-void clients_end_sessions(void)
+void clients_end_sessions(pid_t thread)
 {
     pthread_mutex_lock(&clients_lock);
-    LIST_EACH(at, &clients) tl_end_session(CONTAINER_OF(at, struct client, open)->tl);
+    LIST_EACH(at, &clients) {
+        const struct client *c = CONTAINER_OF(at, struct client, open);
+
+        if (c->thread == thread) tl_end_session(c->tl);
+    }
     pthread_mutex_unlock(&clients_lock);
 }
 
@@ -261,7 +278,7 @@ static int client_sleep(lua_State *L)
     return push_done(L, ask_end(L, tl == NULL ? TL_CLOSED : tl_sleep(tl, ms)));
 }
 
-static int client_close(lua_State *L)
+static int client_end(lua_State *L, void (*end)(tl_client *tl))
 {
     struct client *c = luaL_checkudata(L, 1, CLIENT);
     tl_client *tl = c->tl;
@@ -271,10 +288,47 @@ static int client_close(lua_State *L)
     pthread_mutex_unlock(&clients_lock);
     c->tl = NULL;
     wait_begin(&tl, NULL);
-    tl_close(tl);
+    end(tl);
     wait_end(L);
+    if (!wait_was_interrupted()) log_queue_deliver(L, 1, c->log);
     lua_pushboolean(L, 1);
     return 1;
+}
+
+static int client_close(lua_State *L)
+{
+    return client_end(L, tl_close);
+}
+
+static int client_abandon(lua_State *L)
+{
+    return client_end(L, tl_abandon);
+}
+
+static int client_end_session(lua_State *L)
+{
+    tl_client *tl = client_open(L, 1);
+
+    if (tl != NULL) tl_end_session(tl);
+    return 0;
+}
+
+static int client_drain(lua_State *L)
+{
+    tl_client *tl = client_open(L, 1);
+
+    if (tl != NULL) tl_drain(tl);
+    return 0;
+}
+
+/* (client, event), for the events of the Lua half. */
+static int client_log(lua_State *L)
+{
+    client_deliver_log(L, 1);
+    lua_getiuservalue(L, 1, 1);
+    lua_pushvalue(L, 2);
+    if (lua_isfunction(L, -2)) (void) lua_pcall(L, 1, 0, 0);
+    return 0;
 }
 
 static int client_describe(lua_State *L)
@@ -319,7 +373,7 @@ static tl_options connect_options(lua_State *L)
     static const char *const names[] = { "servers",      "cluster",    "session",
                                          "session_file", "timeout_ms", "prefix",
                                          "reads",        "max_lag_ms", "tls", "name", "access",
-                                         "reopen_session", "ignore_distance",
+                                         "reopen_session", "ignore_distance", "log",
                                          NULL };
     tl_options o = { 0 };
 
@@ -351,30 +405,38 @@ static tl_options connect_options(lua_State *L)
     return o;
 }
 
-static struct client *client_push(lua_State *L)
+/* Its user value is the option `log`. */
+static struct client *client_push(lua_State *L, tl_options *o)
 {
-    struct client *c = lua_newuserdatauv(L, sizeof *c, 0);
+    struct client *c = lua_newuserdatauv(L, sizeof *c, 1);
 
-    c->tl = NULL;
-    c->answers = NULL;
+    *c = (struct client){ .thread = gettid() };
     list_init(&c->open);
     luaL_setmetatable(L, CLIENT);
+    if (lua_getfield(L, 1, "log") != LUA_TNIL) {
+        luaL_argcheck(L, lua_isfunction(L, -1), 1, "the option `log` must be a function");
+        o->on_log = log_queue_put;
+        o->log_ctx = c->log = log_queue_new();
+    }
+    lua_setiuservalue(L, -2, 1);
     return c;
 }
 
 static int client_note(lua_State *L, struct client *c, int code)
 {
-    if (code != 0) return fail(L, code);
+    const int index = lua_gettop(L), results = code == 0 ? 1 : fail(L, code);
+
     pthread_mutex_lock(&clients_lock);
-    list_push(&clients, &c->open);
+    if (code == 0) list_push(&clients, &c->open);
     pthread_mutex_unlock(&clients_lock);
-    return 1;
+    if (!wait_was_interrupted()) log_queue_deliver(L, index, c->log);
+    return results;
 }
 
 static int client_connect(lua_State *L)
 {
-    const tl_options o = connect_options(L);
-    struct client *c = client_push(L);
+    tl_options o = connect_options(L);
+    struct client *c = client_push(L, &o);
 
     wait_begin(&c->tl, NULL);
     return client_note(L, c, ask_end(L, tl_connect(&o, &c->tl)));
@@ -382,8 +444,8 @@ static int client_connect(lua_State *L)
 
 int client_open_in_loop(lua_State *L)
 {
-    const tl_options o = connect_options(L);
-    struct client *c = client_push(L);
+    tl_options o = connect_options(L);
+    struct client *c = client_push(L, &o);
 
     c->answers = answers_new();
     return client_note(L, c, tl_open(&o, &c->tl));
@@ -401,22 +463,30 @@ struct answers *client_answers(lua_State *L, int index)
 static int client_collect(lua_State *L)
 {
     struct client *c = luaL_checkudata(L, 1, CLIENT);
+    struct lua_log *log = c->log;
 
+    c->log = NULL; /* a finalizer calls no function of the application */
     client_close(L);
+    log_queue_free(log);
     answers_free(c->answers);
     c->answers = NULL;
     return 0;
 }
 
-void client_setup(lua_State *L, int module)
+void client_setup(lua_State *L, int module, int shared, int native)
 {
+    static const luaL_Reg hidden[] = {
+        { "watch_lock", watch_new_of_lock }, { "bell", watch_bell },   { "clock_ms", watch_clock },
+        { "health", client_health },         { "drain", client_drain }, { "log", client_log },
+        { "is_held", watch_is_held },        { "end_session", client_end_session },
+        { "abandon", client_abandon },       { NULL, NULL },
+    };
     static const luaL_Reg methods[] = {
         { "call", client_call },       { "query", client_query },
         { "status", client_status },   { "members", client_members },
         { "quotas", client_quotas },
         { "scope", scope_new },        { "sleep", client_sleep },
         { "reopen_session", client_reopen_session },
-        { "watch_lock", watch_new_of_lock }, { "clock_ms", watch_clock },
         { "watch", watch_new },        { "lock_acquire", client_lock_acquire },
         { "session", client_session }, { "close", client_close },
         { "path", client_path },       { "reachable", client_reachable },
@@ -434,8 +504,11 @@ void client_setup(lua_State *L, int module)
     luaL_newlib(L, methods);
     luaL_setfuncs(L, NODE_METHODS, 0);
     lua_pushvalue(L, -1);
-    lua_setfield(L, module, "methods");
+    lua_setfield(L, shared, "client");
     lua_setfield(L, -2, "__index");
+    lua_pop(L, 1);
+    lua_pushvalue(L, native);
+    luaL_setfuncs(L, hidden, 0);
     lua_pop(L, 1);
     lua_pushcfunction(L, client_connect);
     lua_setfield(L, module, "connect");

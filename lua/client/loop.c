@@ -1,25 +1,29 @@
-/* loop.c -- clients that live in a program's event loop: nothing here waits.
+/* loop.c -- non-blocking clients for an application's own event loop.
  *
- * Each function sends a request and returns its ticket. What becomes of it is kept until
- * answer() takes it, since no Lua may run within tl_process(). tidelock.lua makes methods
- * of these, which suspend the coroutine that calls them. */
+ * Each function sends a request and returns a ticket. The result is stored until answer() takes
+ * it, because no Lua code may run inside tl_process(). event_loop.lua wraps these functions in
+ * methods that suspend the calling coroutine. */
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/base/list.h"
 #include "lua/client/module.h"
 
 enum lua_answer_kind { DATA, STAT, PATH, DONE, NAMES, VALUE, GRANT };
 
 struct lua_answer {
     struct lua_answer *next;
+    struct list pending; /* the link in in->pending, until the request ends */
+    uint64_t handle;
     struct answers *in;
     lua_Integer ticket;
     enum lua_answer_kind kind;
     int code;
-    char name[64]; /* of a failure; with its text in `text` */
+    char name[64]; /* the error's name; its message is in `text` */
     bool maybe_done, more, null;
-    struct buf details; /* of a failure */
-    char *text;         /* data, names, a value, a path; NULL: none */
+    struct buf details; /* the details of a failure */
+    char *text;         /* the result (data, names, a value or a path), or NULL */
     size_t len, count;
     tl_stat stat;
     tl_lock lock;
@@ -27,6 +31,7 @@ struct lua_answer {
 
 struct answers {
     struct lua_answer *first, **end;
+    struct list pending;
     lua_Integer tickets;
 };
 
@@ -35,11 +40,13 @@ struct answers *answers_new(void)
     struct answers *in = mem_zalloc(sizeof *in);
 
     in->end = &in->first;
+    list_init(&in->pending);
     return in;
 }
 
 static void answer_free(struct lua_answer *a)
 {
+    list_remove(&a->pending);
     buf_fini(&a->details);
     free(a->text);
     free(a);
@@ -56,7 +63,7 @@ void answers_free(struct answers *in)
     free(in);
 }
 
-/* --- asking --- */
+/* --- requests --- */
 
 static void keep(struct lua_answer *a, const void *bytes, size_t len)
 {
@@ -102,7 +109,14 @@ static void keep_result(struct lua_answer *a, const tl_result *r)
     a->more = r->more;
 }
 
-/* Within tl_process() or tl_close(). */
+static void enqueue(struct lua_answer *a)
+{
+    list_remove(&a->pending);
+    *a->in->end = a;
+    a->in->end = &a->next;
+}
+
+/* Runs inside tl_process() or tl_close(). */
 static void on_done(void *ctx, const tl_result *r)
 {
     struct lua_answer *a = ctx;
@@ -116,18 +130,33 @@ static void on_done(void *ctx, const tl_result *r)
         keep(a, r->message, strlen(r->message));
         if (r->value != NULL) buf_put(&a->details, r->value, r->value_len);
     }
-    *a->in->end = a;
-    a->in->end = &a->next;
+    enqueue(a);
 }
 
-/* Between this and started() nothing of Lua runs: see M2. */
+lua_Integer answers_ticket(struct answers *in)
+{
+    return ++in->tickets;
+}
+
+void answers_put_done(struct answers *in, lua_Integer ticket)
+{
+    struct lua_answer *a = mem_alloc(sizeof *a);
+
+    *a = (struct lua_answer){ .in = in, .ticket = ticket, .kind = DONE };
+    list_init(&a->pending);
+    enqueue(a);
+}
+
+/* No Lua code may run between this call and started(), because a finalizer could close the
+ * client (M2 in module.h). */
 static struct lua_answer *expect(struct answers *in, enum lua_answer_kind kind)
 {
     struct lua_answer *a = mem_zalloc(sizeof *a);
 
     a->in = in;
     a->kind = kind;
-    a->ticket = ++in->tickets;
+    a->ticket = answers_ticket(in);
+    list_push(&in->pending, &a->pending);
     return a;
 }
 
@@ -138,12 +167,14 @@ static int started(lua_State *L, struct lua_answer *a, uint64_t handle)
         answer_free(a);
         return fail_plainly(L, TL_CLOSED);
     }
+    a->handle = handle;
     lua_pushinteger(L, a->ticket);
     return 1;
 }
 
-/* Sends it, if the client is open, in the scope of the options at `options`. EXPRESSION is a call
- * that has `tl` and `a`. */
+/* Sends a request if the client is open. `expression` is the C call that sends it, and may use
+ * the variables `tl` and `a`. `options` is the stack index of the options table, which supplies
+ * the request's scope. */
 #define START(kind, options, expression)                                                   \
     do {                                                                                   \
         tl_scope *scope = option_scope(L, options);                                        \
@@ -293,7 +324,27 @@ static int loop_sleep(lua_State *L)
     START(DONE, 3, tl_sleep_async(tl, ms, on_done, a));
 }
 
-/* --- answers --- */
+/* cancel(client, ticket) -> true if the request was still pending. It then gets no result. */
+static int loop_cancel(lua_State *L)
+{
+    const lua_Integer ticket = luaL_checkinteger(L, 2);
+    tl_client *tl = client_open(L, 1);
+
+    if (tl == NULL) return 0;
+    LIST_EACH(at, &client_answers(L, 1)->pending)
+    {
+        struct lua_answer *a = CONTAINER_OF(at, struct lua_answer, pending);
+
+        if (a->ticket != ticket) continue;
+        tl_cancel(tl, a->handle);
+        answer_free(a);
+        lua_pushboolean(L, true);
+        return 1;
+    }
+    return 0;
+}
+
+/* --- responses --- */
 
 static int push_failure(lua_State *L, const struct lua_answer *a)
 {
@@ -307,7 +358,7 @@ static int push_failure(lua_State *L, const struct lua_answer *a)
     return 2;
 }
 
-/* What the method returns that waits. */
+/* Pushes the results that the blocking method would return. */
 static int push_answer(lua_State *L, const struct lua_answer *a)
 {
     if (a->code != 0) return push_failure(L, a);
@@ -341,16 +392,15 @@ static int push_answer(lua_State *L, const struct lua_answer *a)
     return 2;
 }
 
-/* answer(client) -> the ticket of the next request that is over, and what came of it; or
- * nothing */
+/* answer(client) -> the ticket and results of the next completed request, or nothing */
 static int loop_answer(lua_State *L)
 {
     struct answers *in = client_answers(L, 1);
     struct lua_answer *a = in->first;
 
     if (a == NULL) return 0;
-    const int count =
-        push_answer(L, a); /* an error leaves it where it is: nothing is lost */
+    /* If this raises a Lua error, the result stays queued. */
+    const int count = push_answer(L, a);
 
     lua_pushinteger(L, a->ticket);
     lua_insert(L, -count - 1);
@@ -371,21 +421,29 @@ static int loop_fd(lua_State *L)
     return 1;
 }
 
+/* process(client, wait_ms) */
 static int loop_process(lua_State *L)
 {
+    const int wait_ms = (int) luaL_optinteger(L, 2, 0);
     tl_client *tl = client_open(L, 1);
+
+    if (tl != NULL && wait_ms > 0) {
+        (void) poll(&(struct pollfd){ .fd = tl_fd(tl), .events = POLLIN }, 1, wait_ms);
+    }
     const int code = tl == NULL ? TL_CLOSED : tl_process(tl);
 
     if (code != 0) return fail(L, code);
+    client_deliver_log(L, 1);
     lua_pushboolean(L, 1);
     return 1;
 }
 
-void loop_setup(lua_State *L, int module)
+void loop_setup(lua_State *L, int native)
 {
     static const luaL_Reg functions[] = {
-        { "open", client_open_in_loop }, { "fd", loop_fd }, { "process", loop_process },
-        { "answer", loop_answer },       { NULL, NULL },
+        { "open", client_open_in_loop }, { "fd", loop_fd },
+        { "process", loop_process },     { "answer", loop_answer },
+        { "cancel", loop_cancel },       { NULL, NULL },
     };
     static const luaL_Reg starts[] = {
         { "get", loop_get },
@@ -401,8 +459,9 @@ void loop_setup(lua_State *L, int module)
         { NULL, NULL },
     };
 
-    luaL_newlib(L, functions);
+    lua_pushvalue(L, native);
+    luaL_setfuncs(L, functions, 0);
     luaL_newlib(L, starts);
     lua_setfield(L, -2, "starts");
-    lua_setfield(L, module, "loop");
+    lua_pop(L, 1);
 }

@@ -77,10 +77,13 @@ int fail_with_details(lua_State *L, int code, struct scratch *s, size_t len)
     return 2;
 }
 
-/* failure(code, message), for the Lua half. */
+/* failure(code, message, maybe_done), for the Lua half. */
 static int failure_new(lua_State *L)
 {
-    lua_createtable(L, 0, 2);
+    lua_settop(L, 3);
+    lua_createtable(L, 0, 3);
+    lua_pushboolean(L, lua_toboolean(L, 3));
+    lua_setfield(L, -2, "maybe_done");
     lua_pushvalue(L, 1);
     lua_setfield(L, -2, "code");
     lua_pushvalue(L, 2);
@@ -100,20 +103,37 @@ static int failure_text(lua_State *L)
     return 1;
 }
 
+static int failure_concat(lua_State *L)
+{
+    (void) luaL_tolstring(L, 1, NULL);
+    (void) luaL_tolstring(L, 2, NULL);
+    lua_concat(L, 2);
+    return 1;
+}
+
 /* --- the entry --- */
 
-/* Lua before 5.4 knows no <const>: blanks stand there for it, so that lines and columns agree. */
-static void half_load(lua_State *L, const char *source, size_t len)
+/* Lua before 5.4 has no attributes. Blanks replace them, so that lines and columns agree. */
+static void blank_out(struct buf *source, const char *attribute)
 {
+    char *text = (char *) source->ptr, *const end = text + source->len;
+    const size_t len = strlen(attribute);
+
+    if (LUA_VERSION_NUM >= 504) return;
+    while ((text = memmem(text, (size_t) (end - text), attribute, len)) != NULL) {
+        memset(text, ' ', len);
+    }
+}
+
+static void part_load(lua_State *L, const struct recipe_shipped *part)
+{
+    const char *name = lua_pushfstring(L, "=%s.lua", part->name);
     struct scratch *s = scratch_push(L);
 
-    buf_put(&s->packed, source, len);
-#if LUA_VERSION_NUM < 504
-    char *text = (char *) s->packed.ptr, *const end = text + len;
-
-    while ((text = memmem(text, (size_t) (end - text), "<const>", 7)) != NULL) memset(text, ' ', 7);
-#endif
-    const int code = luaL_loadbufferx(L, (const char *) s->packed.ptr, len, "=tidelock.lua", "t");
+    buf_put(&s->packed, part->source, part->len);
+    blank_out(&s->packed, "<const>");
+    blank_out(&s->packed, "<close>");
+    const int code = luaL_loadbufferx(L, (const char *) s->packed.ptr, part->len, name, "t");
 
     scratch_drop(s);
     if (code != LUA_OK) lua_error(L);
@@ -131,28 +151,36 @@ __attribute__((visibility("default"))) int luaopen_tidelock(lua_State *L);
 
 int luaopen_tidelock(lua_State *L)
 {
-    const struct recipe_shipped *half = &CLIENT_SHIPPED[0];
-
     luaL_checkversion(L);
     meta_setup(L, SCRATCH, "__gc", scratch_collect);
     meta_setup(L, FAILURE, "__tostring", failure_text);
+    meta_setup(L, FAILURE, "__concat", failure_concat);
     watch_setup(L);
     scope_setup(L);
     lua_newtable(L);
-    const int module = lua_gettop(L);
+    lua_newtable(L);
+    lua_newtable(L);
+    const int native = lua_gettop(L), shared = native - 1, module = native - 2;
 
     codec_setup(L, module);
-    client_setup(L, module);
-    loop_setup(L, module);
-    mirror_setup(L, module);
-    signals_setup(L);
+    client_setup(L, module, shared, native);
+    loop_setup(L, native);
+    mirror_setup(L, native);
+    registration_setup(L, native);
+    signals_setup(L, native);
+    lua_setfield(L, shared, "native");
+    lua_pushcfunction(L, failure_new);
+    lua_setfield(L, shared, "failure");
     lua_pushstring(L, tl_library_version());
     lua_setfield(L, module, "version");
     lua_pushinteger(L, TL_FOREVER);
     lua_setfield(L, module, "forever");
-    half_load(L, (const char *) half->source, half->len);
+    for (const struct recipe_shipped *part = CLIENT_SHIPPED; part->name != NULL; part++) {
+        part_load(L, part);
+        lua_pushvalue(L, module);
+        lua_pushvalue(L, shared);
+        lua_call(L, 2, 0);
+    }
     lua_pushvalue(L, module);
-    lua_pushcfunction(L, failure_new);
-    lua_call(L, 2, 1);
     return 1;
 }

@@ -1,8 +1,9 @@
 /* module.h -- what the files of the Lua module `tidelock` share: arguments, failures, and
  * memory that no Lua error can leak.
  *
- * The module stands on tidelock.h and runs in any Lua from 5.1 on, built for each (older.h). tidelock.lua, which is compiled
- * in, is its upper half and tells users what there is.
+ * The module stands on tidelock.h and runs in any Lua from 5.1 on, built for each (older.h). The Lua files,
+ * which are compiled in, are its upper half. Each gets the module and a table `shared`, whose field
+ * `native` has the C functions that applications do not see.
  *
  * M1  Whatever is allocated in C belongs to a userdata on the stack (struct scratch),
  *     which frees it if an error unwinds this function. So any Lua function may raise.
@@ -16,6 +17,7 @@
 #include <msgpack.h>
 #include <semaphore.h>
 #include <stdbool.h>
+#include <sys/types.h>
 
 #include "core/base/bytes.h"
 #include "core/client/tidelock.h"
@@ -56,8 +58,8 @@ bool option_flag(lua_State *L, int arg, const char *name);
 lua_Integer option_integer(lua_State *L, int arg, const char *name, lua_Integer otherwise,
                            lua_Integer max); /* 0 .. max */
 const char *option_text(lua_State *L, int arg, const char *name); /* NULL: not given */
-/* A table or an object with path and token, such as a lock; leaves its path on the stack.
- * NULL: not given. */
+/* A table with path and token, such as a lock, or an array of those. It leaves what the result
+ * borrows on the stack. NULL: not given. */
 const tl_guard *option_guard(lua_State *L, int arg, tl_guard *guard);
 
 /* Returns `token`, or one that never matches if the table on top of the stack is a lost grant.
@@ -100,13 +102,26 @@ tl_client *client_open(lua_State *L, int index);
  * to the scope in the options at `options` (0: there are none). */
 tl_client *ask_begin(lua_State *L, int options);
 int ask_end(lua_State *L, int code);
-void client_setup(lua_State *L, int module); /* module.connect, module.methods */
+void client_setup(lua_State *L, int module, int shared, int native); /* shared.client: methods */
 /* Options of a lock, at `arg`. */
 tl_call_options lock_options(lua_State *L, int arg, bool *try_only, uint32_t *wait_ms);
 /* Options of client:call, at `arg`, other than the guard. */
 tl_call_options recipe_options(lua_State *L, int arg, bool *null, uint32_t *wait_ms);
-/* Begins to end all sessions, on any thread. */
-void clients_end_sessions(void);
+/* Begins to end the sessions of the clients that this thread has opened. Any thread may call it. */
+void clients_end_sessions(pid_t thread);
+
+/* --- the log, see log.c --- */
+
+struct lua_log;
+struct lua_log *log_queue_new(void);
+void log_queue_free(struct lua_log *log);              /* accepts NULL */
+void log_queue_put(void *log, const tl_log_event *e);  /* a tl_log_fn */
+/* Passes the queued events to the function that is the user value of the client at `index`. */
+void log_queue_deliver(lua_State *L, int index, struct lua_log *log);
+void client_deliver_log(lua_State *L, int index); /* the same, if that is a client with a log */
+int client_health(lua_State *L);                  /* (client) -> tl_health() as a table */
+
+void registration_setup(lua_State *L, int native); /* native.register */
 
 /* --- clients in an event loop, see loop.c --- */
 
@@ -115,7 +130,9 @@ struct answers *answers_new(void);
 void answers_free(struct answers *in);
 struct answers *client_answers(lua_State *L, int index); /* CHECK: it is in a loop */
 int client_open_in_loop(lua_State *L);                   /* as connect(), and returns at once */
-void loop_setup(lua_State *L, int module);               /* module.loop */
+void loop_setup(lua_State *L, int native);
+lua_Integer answers_ticket(struct answers *in);
+void answers_put_done(struct answers *in, lua_Integer ticket);
 
 /* --- nodes --- */
 
@@ -129,7 +146,7 @@ int client_multi(lua_State *L);
 
 /* --- signals, see signals.c --- */
 
-void signals_setup(lua_State *L);
+void signals_setup(lua_State *L, int native); /* native.is_ending */
 /* Around whatever waits. `client`: where it stands; `wakes`: posted when a signal comes. Both may
  * be NULL. */
 void wait_begin(tl_client *const *client, sem_t *wakes);
@@ -139,7 +156,7 @@ bool wait_was_interrupted(void); /* the last one of this thread, by a signal */
 
 /* --- mirrors --- */
 
-void mirror_setup(lua_State *L, int module); /* module.open_mirror */
+void mirror_setup(lua_State *L, int module); /* sets its field open_mirror */
 
 /* --- watches --- */
 
@@ -148,6 +165,9 @@ int watch_new(lua_State *L); /* client:watch(path, options) */
 /* (client, token, deadline, path, ...): a watch whose next() fails with the reason once one of
  * these locks has ended. */
 int watch_new_of_lock(lua_State *L);
+/* (watch) -> the ticket that its event-loop client delivers when the watch has news. */
+int watch_bell(lua_State *L);
+int watch_is_held(lua_State *L); /* (such a watch) -> tl_lock_held() */
 int watch_clock(lua_State *L); /* () -> the milliseconds of the clock of such deadlines */
 
 #endif

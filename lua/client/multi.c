@@ -1,15 +1,15 @@
-/* client:multi(): several ops, all or none. An op is a table, {"set", "/a", "data", version
- * = 3}: its kind, its path, what the kind needs, and options by name. */
+/* client:multi() runs several operations atomically. Each is a table such as {"set", "/a",
+ * "data", version = 3}: its kind, its path, any further argument, and named options. */
 #include "core/base/check.h"
 #include "lua/client/module.h"
 
 enum { AT_OPS = 2, AT_OPTIONS, AT_KEPT, OPS_MAX = 100000 };
 
-/* Where an op differs from "a path and nothing else". */
+/* The arguments that each kind of operation takes in addition to its path. */
 struct kind {
     const char *name;
     tl_op_kind kind;
-    const char *third;            /* what stands behind the path; NULL: nothing */
+    const char *third;            /* the argument after the path; NULL: none */
     const char *const options[8]; /* ends with NULL */
 };
 
@@ -39,10 +39,10 @@ static _Noreturn void refuse(lua_State *L, lua_Integer number, const char *why)
     luaL_argerror(
         L, AT_OPS,
         lua_pushfstring(L, "op " INTEGER_FORMAT " %s", INTEGER_ARGUMENT(number), why));
-    abort(); /* it does not return */
+    abort(); /* not reached */
 }
 
-/* Keeps the string on top of the stack alive for the call, and takes it off. */
+/* Pops a string, and keeps it alive until the call ends. */
 static struct bytes keep(lua_State *L)
 {
     size_t len;
@@ -75,7 +75,8 @@ static const struct kind *kind_of(lua_State *L, int op, lua_Integer number)
            "guard, alive, get, stat, touch, delete_tree or copy");
 }
 
-/* Positions up to `last` and the options of the kind, no others. */
+/* Raises an error if the operation's table has an index above `last`, or an option that this
+ * kind of operation does not take. */
 static void check_members(lua_State *L, int op, lua_Integer number, const struct kind *kind,
                           lua_Integer last)
 {
@@ -105,7 +106,7 @@ static uint64_t token_of(lua_State *L, lua_Integer number, const char *why)
     return (uint64_t) token;
 }
 
-/* {"guard", lock}: a table with path and token in the place of both. */
+/* Reads the operation {"guard", lock}, in which the table `lock` has the path and the token. */
 static lua_Integer read_grant(lua_State *L, lua_Integer number, tl_op *out)
 {
     lua_getfield(L, -1, "token");
@@ -117,7 +118,7 @@ static lua_Integer read_grant(lua_State *L, lua_Integer number, tl_op *out)
     return 2;
 }
 
-/* What stands at 3. */
+/* Reads the operation's third element. */
 static void read_third(lua_State *L, int op, lua_Integer number, const struct kind *kind,
                        tl_op *out)
 {
@@ -166,7 +167,7 @@ static void read_op(lua_State *L, int op, lua_Integer number, tl_op *out)
     out->linger_ms = how.linger_ms;
 }
 
-/* What the op has to tell: {path, stat}, and what the kind adds. */
+/* Pushes the operation's result: {path, stat}, plus the fields of its kind. */
 static void push_told(lua_State *L, const tl_op *op, const tl_node *n)
 {
     const bool reads = op->kind == TL_OP_GET || op->kind == TL_OP_STAT;
@@ -192,7 +193,7 @@ static int push_failed(lua_State *L, int code, int failed)
     return 2;
 }
 
-/* multi(ops, {timeout_ms}) -> array of what each op tells, zxid */
+/* multi(ops, {timeout_ms}) -> an array of the operations' results, zxid */
 int client_multi(lua_State *L)
 {
     static const char *const names[] = { "timeout_ms", "scope", NULL };
@@ -208,7 +209,7 @@ int client_multi(lua_State *L)
 
     luaL_argcheck(L, count <= OPS_MAX, AT_OPS,
                   "the transaction has more than 100,000 operations");
-    lua_newtable(L); /* AT_KEPT */
+    lua_newtable(L); /* this table is at stack index AT_KEPT */
     tl_op *ops = lua_newuserdatauv(L, (size_t) count * sizeof *ops + 1, 0);
 
     for (lua_Integer i = 0; i < count; i++) {

@@ -1,5 +1,4 @@
-/* The calls on nodes, one for one as in tidelock.h, and the whole of a multi's in multi.c.
- */
+/* The methods on nodes, which correspond to the functions of tidelock.h. multi() is in multi.c. */
 #include <lauxlib.h>
 
 #include "core/rpc/methods.h"
@@ -290,7 +289,7 @@ static int client_tree(lua_State *L)
     return 2;
 }
 
-/* quota(path, {nodes, bytes}): left out or 0 is no bound */
+/* put_recipes(directory, options) */
 static int client_put_recipes(lua_State *L)
 {
     static const char *const names[] = { "scope", NULL };

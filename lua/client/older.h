@@ -1,8 +1,8 @@
-/* older.h -- what the module uses of Lua 5.4's C interface, for 5.1 (and LuaJIT), 5.2
- * and 5.3.
+/* older.h -- emulates the parts of Lua 5.4's C API that the module uses, for Lua 5.1, LuaJIT,
+ * 5.2 and 5.3.
  *
- * Their numbers are doubles before 5.3: a whole one counts as an integer, and above 2^53 it
- * is not exact. Nothing is <close>d before 5.4: what is open ends by close(), or by the
+ * Before 5.3, numbers are doubles: a whole number counts as an integer, and is inexact above
+ * 2^53. Before 5.4 there is no <close>, so objects are closed by close() or by the garbage
  * collector. */
 #ifndef LUA_CLIENT_OLDER_H
 #define LUA_CLIENT_OLDER_H
@@ -14,13 +14,14 @@
 #define INTEGER_FORMAT      "%I"
 #define INTEGER_ARGUMENT(n) (n)
 #else
-#define INTEGER_FORMAT      "%f" /* whole numbers have no point there */
+/* In these Lua versions, "%f" prints whole numbers without a decimal point. */
+#define INTEGER_FORMAT      "%f"
 #define INTEGER_ARGUMENT(n) ((lua_Number) (n))
 #endif
 
 #if LUA_VERSION_NUM < 504
 
-/* One value of its own for a userdata, in a table. */
+/* Emulates a userdata's user value with a table. */
 static inline void *older_newuserdata(lua_State *L, size_t size, int values)
 {
     void *got = lua_newuserdata(L, size);
@@ -66,7 +67,7 @@ static inline void older_getvalue(lua_State *L, int index)
 
 #if LUA_VERSION_NUM < 503
 #define LUA_MAXINTEGER  ((lua_Integer) 1 << 53)
-#define OLDER_WHOLE_MAX 9007199254740992.0 /* the same */
+#define OLDER_WHOLE_MAX 9007199254740992.0 /* 2^53 */
 
 static inline int older_isinteger(lua_State *L, int index)
 {

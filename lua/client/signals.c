@@ -1,23 +1,24 @@
-/* Signals that come while one of our calls waits. Lua runs no handler and no hook before a
- * C function has returned, so without this a program that waits for a lock could not be
- * stopped.
+/* Handles signals that arrive while a client call is blocked. Lua runs no handler or hook until
+ * a C function returns, so a program that waits for a lock could otherwise not be stopped.
  *
- * The call ends (tl_interrupt), and the signal then has its usual effect, but for one
- * thing: a signal that would kill the program at once becomes an error "interrupted" first,
- * so that what is declared <close> is given back. It ends the program when its Lua state is
- * closed, and after GRACE_S in any case: somebody may have caught the error.
+ * A signal's effect depends on its disposition:
  *
- *     ignored                     nothing comes of it: the call waits on
- *     has a handler (lua5.4's     the call fails with code "interrupted", and that handler
- *       for INT, posix.signal)      runs
- *     neither                     as above; another signal after a moment ends the program
- *                                   at once */
+ *     ignored     The call keeps waiting.
+ *     handled     The call fails with the code "interrupted" (tl_interrupt). The handler
+ *                 then runs, such as lua5.4's for SIGINT or one from posix.signal.
+ *     default     The error "interrupted" is raised, which releases <close> variables. The
+ *                 signal then kills the program when its Lua state is closed.
+ *
+ * In the default case, the program might catch the error, so it is also killed after about
+ * GRACE_S. Its thread is first frozen and its sessions are then closed, so that it never runs
+ * without its locks. A second signal after ECHO_MS kills the program at once. */
 #include <errno.h>
 #include <lauxlib.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "core/base/check.h"
@@ -26,30 +27,33 @@
 
 #define ENDING "tidelock.ending"
 
-enum { SIGNALS = 3, GRACE_S = 5, PARTING_US = 300000, ECHO_MS = 100 };
+enum { SIGNALS = 3, GRACE_S = 5, PARTING_US = 300000, FREEZE_US = 100000, ECHO_MS = 100 };
 static const int NUMBERS[SIGNALS] = { SIGINT, SIGTERM, SIGHUP };
 
-/* One call at a time: of a program with several Lua states in threads, the first one's. */
+/* The blocked call that a signal interrupts. If calls block in several threads, only the first
+ * is tracked. */
 static struct {
     atomic_flag taken;
-    _Atomic(tl_client *const *) client; /* where it is, or will be: see tl_connect() */
-    _Atomic(sem_t *) wakes;             /* a watch, whose events we wait for ourselves */
+    /* Points to the caller's client pointer, which tl_connect() may not have set yet. */
+    _Atomic(tl_client *const *) client;
+    /* The semaphore that wakes the call, if the call waits for a watch's events. */
+    _Atomic(sem_t *) wakes;
     volatile sig_atomic_t came;
     _Atomic uint64_t came_ms;
     struct sigaction before[SIGNALS];
-    bool ours[SIGNALS]; /* the handler is */
+    bool ours[SIGNALS]; /* whether our handler is installed for each signal */
 } the_wait = { .taken = ATOMIC_FLAG_INIT };
 
 static _Thread_local bool waits, interrupted;
 static volatile sig_atomic_t ends_by; /* the signal that ends the program; 0: none */
 
-/* While the program ends. timeout(1) and service managers tell the process and then its
- * group, at once: that is one signal. */
+/* Handles a further signal while the program is exiting. A signal within ECHO_MS of the first
+ * is ignored, because timeout(1) and service managers signal both the process and its group. */
 static void on_another(int number)
 {
     if (os_ms(CLOCK_MONOTONIC) < the_wait.came_ms + ECHO_MS) return;
     (void) signal(number, SIG_DFL);
-    (void) raise(number); /* when we have returned */
+    (void) raise(number); /* delivered when this handler returns */
 }
 
 static void on_signal(int number)
@@ -92,11 +96,33 @@ _Noreturn static void end_by(int number)
     for (;;) (void) pause();
 }
 
+static pid_t ending_thread;
+static atomic_bool is_frozen;
+
+static void freeze(int number)
+{
+    (void) number;
+    is_frozen = true;
+    for (;;) (void) pause();
+}
+
+/* Waits GRACE_S, freezes the program's thread, and ends its sessions. Ending them may block if
+ * the frozen thread holds a mutex. The sessions then expire instead. */
+static void *close_late(void *unused)
+{
+    (void) unused;
+    (void) sleep(GRACE_S);
+    (void) signal(SIGRTMAX, freeze);
+    (void) syscall(SYS_tgkill, getpid(), ending_thread, SIGRTMAX);
+    for (int us = 0; us < FREEZE_US && !is_frozen; us += 1000) (void) usleep(1000);
+    if (is_frozen) clients_end_sessions(ending_thread);
+    return NULL;
+}
+
 static void *end_late(void *unused)
 {
     (void) unused;
     (void) sleep(GRACE_S);
-    clients_end_sessions();
     (void) usleep(PARTING_US);
     end_by(ends_by);
 }
@@ -107,14 +133,18 @@ static void begin_end(int number)
     pthread_t thread;
 
     ends_by = number;
+    ending_thread = gettid();
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    if (pthread_create(&thread, NULL, end_late, NULL) == 0) pthread_detach(thread);
+    if (pthread_create(&thread, NULL, end_late, NULL) == 0) {
+        pthread_detach(thread);
+        if (pthread_create(&thread, NULL, close_late, NULL) == 0) pthread_detach(thread);
+    }
     pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
-/* Once, at the next instruction: so that it unwinds the program and no C function of ours.
- */
+/* A Lua hook that raises "interrupted" at the next Lua instruction. Raising it there avoids
+ * unwinding through our C functions. */
 static void raise_interrupted(lua_State *L, lua_Debug *unused)
 {
     (void) unused;
@@ -133,7 +163,7 @@ static void deliver(lua_State *L, int number, const struct sigaction *before)
                 LUA_MASKCALL | LUA_MASKRET | LUA_MASKLINE | LUA_MASKCOUNT, 1);
 }
 
-/* What came has its usual effect, and that is the end. */
+/* True if the signal's default action applies, which terminates the program. */
 static bool program_ends(void)
 {
     for (int i = 0; i < SIGNALS; i++) {
@@ -176,7 +206,8 @@ bool wait_was_interrupted(void)
     return interrupted;
 }
 
-/* The state is closed, and all clients were, since they are younger. */
+/* Runs when the Lua state is closed. All clients were created after this object, so Lua has
+ * already finalized them. */
 static int ending_collect(lua_State *L)
 {
     (void) L;
@@ -184,8 +215,16 @@ static int ending_collect(lua_State *L)
     return 0;
 }
 
-void signals_setup(lua_State *L)
+static int is_ending(lua_State *L)
 {
+    lua_pushboolean(L, ends_by != 0);
+    return 1;
+}
+
+void signals_setup(lua_State *L, int native)
+{
+    lua_pushcfunction(L, is_ending);
+    lua_setfield(L, native, "is_ending");
     (void) lua_newuserdatauv(L, 0, 0);
     luaL_newmetatable(L, ENDING);
     lua_pushcfunction(L, ending_collect);

@@ -1,8 +1,8 @@
 -- tidelock.lua -- the client of Tidelock for Lua: what `require "tidelock"` gives.
 --
 -- The C half (client.c, nodes.c, multi.c, watch.c, codec.c) has one method for each call of
--- tidelock.h. Here stand the objects made of them: locks, elections, configuration. All calls
--- block; signals.c says what a signal does then.
+-- tidelock.h. Here stand the objects made of them: locks, elections, mirrors. All calls
+-- block, except in event_loop.lua; signals.c says what a signal does then.
 --
 -- Every failure is `nil, err`, where err is {code = "no_node", message = "...", maybe_done =
 -- false} and reads well as a string, so assert() works on methods. maybe_done: a write was sent,
@@ -16,59 +16,15 @@
 -- Null data (a node without any) is tidelock.null, never nil. tidelock.version is the library's,
 -- "0.1.0". Of a time limit 0 is as short as can be, and tidelock.forever none.
 
-local tidelock <const>, failure <const> = ...
-local client <const> = tidelock.methods
-local loop <const> = tidelock.loop
-tidelock.methods, tidelock.loop = nil, nil
+local _, shared <const> = ...
+local client <const>, native <const>, failure <const> = shared.client, shared.native, shared.failure
+local check <const>, check_optional <const> = shared.check, shared.check_optional
+local check_options <const>, accepts <const>, PLAIN <const> = shared.check_options, shared.accepts, shared.PLAIN
+local follow <const>, grants <const> = shared.follow, shared.grant
+local grant_class <const>, granted <const>, grant_of <const> = grants.class_of, grants.adopt, grants.args_of
+local lock_acquire <const>, clock_ms <const> = client.lock_acquire, native.clock_ms
+client.lock_acquire = nil
 
-local lock_acquire <const>, watch_lock <const> = client.lock_acquire, client.watch_lock
-local unpack <const> = table.unpack or rawget(_G, "unpack")
-local clock_ms <const> = client.clock_ms
-client.lock_acquire, client.watch_lock, client.clock_ms = nil, nil, nil
-
--- "integer" and "float" for numbers. Before Lua 5.3 a whole one counts as an integer.
-local function kind_of(value)
-  if type(value) ~= "number" then return type(value) end
-  if math.type then return math.type(value) end
-  return value % 1 == 0 and "integer" or "float"
-end
-
--- What a caller gave wrong is told with the caller's line.
-local function check(value, kind, name)
-  if kind_of(value) ~= kind then
-    error(("%s must be of type %s, not %s"):format(name, kind, type(value)), 3)
-  end
-end
-
-local function check_optional(value, kind, name)
-  if value ~= nil and kind_of(value) ~= kind then
-    error(("%s must be of type %s, not %s"):format(name, kind, type(value)), 3)
-  end
-end
-
--- Only those options that are there to be given; a misspelt one must not be overlooked.
-local function check_options(options, kinds)
-  if options == nil then return {} end
-  if type(options) ~= "table" then
-    error("options must be of type table, not " .. type(options), 3)
-  end
-  for name, value in pairs(options) do
-    local kind <const> = kinds[name]
-    if not kind then error("unknown option " .. tostring(name), 3) end
-    if kind_of(value) ~= kind then
-      error(("the option %s must be of type %s"):format(name, kind), 3)
-    end
-  end
-  return options
-end
-
--- The options of a method that can wait.
-local function accepts(kinds)
-  kinds.scope = "userdata"
-  return kinds
-end
-
-local PLAIN <const> = accepts {}
 local GUARDED <const> = accepts { guard = "table" }
 local WAIT <const> = accepts { wait_ms = "integer" }
 local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean" }
@@ -91,6 +47,7 @@ local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean" }
 --                            then; left out: $TIDELOCK_TLS
 -- @param options.name        what `tidelock top` and `tidelock why` call this client; left out:
 --                            program@host:pid
+-- @param options.log         function(event), for connection changes, expiries, losses and retries
 -- @param options.timeout_ms  the limit of one call; left out or 0: 10000
 -- @param options.prefix      "/apps/a": stands before every path given, and is taken off
 --                            each path told: the program sees only what is below it
@@ -114,7 +71,7 @@ local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean" }
 -- @param path
 -- @param data             a string, or tidelock.null
 -- @param options.version  only if the node has this version
--- @param options.guard    only while this lock or leadership is held
+-- @param options.guard    only while this grant, or each grant in this array, is held
 -- @return stat, or nil, err
 
 --- Create a node.
@@ -285,140 +242,10 @@ local ACQUIRE <const> = accepts { wait_ms = "integer", try = "boolean" }
 -- @function client:close
 -- @return true
 
--- Recipes know nothing of prefixes: they are given full paths, and tell such.
-local function grant_of(object)
-  local grant <const> = { path = object.client:path(object.path), token = object.token }
-  for i, path in ipairs(object.paths or {}) do
-    grant.paths = grant.paths or {}
-    grant.paths[i] = object.client:path(path)
-  end
-  return grant
-end
-
 local function below_prefix(c, path)
   local prefix <const> = c:path("/")
   if prefix == "/" or not prefix then return path end
   return path:sub(#prefix + 1)
-end
-
--- --- following ---
-
--- An iterator that tells whatever `look` finds, at once and after each change at `path`. `look`
--- gets the options for its reads, which outlast any outage. It returns nil when there is nothing new; or nil, err.
-local function follow(client, path, options, scope, look)
-  local watch
-  local closer <const> = setmetatable({}, { __close = function()
-    if watch then watch:close() end
-  end })
-  local function fail(err)
-    if watch then watch:close() end
-    watch = nil
-    error(err, 0)
-  end
-  local function wait_for_change()
-    local event, err
-    if not watch then watch, err = client:watch(path, options) end
-    if watch then event, err = watch:next(nil, { scope = scope }) end -- the first one: the watch is armed
-    if not event then fail(err) end
-    while watch:next(0) do end -- one look finds what all of them tell
-  end
-  return function()
-    while true do
-      local found <const>, err <const> = look({ scope = scope, timeout_ms = tidelock.forever })
-      if err then fail(err) end
-      if found then return found end
-      wait_for_change()
-    end
-  end, nil, nil, closer
-end
-
--- --- the loss of a lock or a leadership ---
-
-local evented_watch <const> = {}
-
--- A watch of a client that lives in an event loop.
-local function wrap_watch(c, raw)
-  return setmetatable({ raw = raw, client = c }, evented_watch)
-end
-
--- By object: a watch without events, whose next() fails once the grant has ended.
-local loss_watch <const> = setmetatable({}, { __mode = "k" })
-
-local releasing <const> = setmetatable({}, { __mode = "k" })
-
--- By lock: when its maximum hold time ends, by clock_ms().
-local deadlines <const> = setmetatable({}, { __mode = "k" })
-
--- By claim: the error that ended its block, which a dead letter keeps.
-local failures <const> = setmetatable({}, { __mode = "k" })
-
--- Releases or resigns. A grant whose release was certainly rejected is still held.
--- A release that may still take effect is not repeated, because it would end another re-entrant hold.
-local function give_back(grant, name, flag, options)
-  if grant[flag] or releasing[grant] then return true end
-  -- A release in a later session would skip the lock delay that follows the expiry.
-  local _, lost = loss_watch[grant]:next(0)
-  if lost.code == "session_expired" then return nil, lost end
-  releasing[grant] = true
-  local args <const> = grant_of(grant)
-  args.error = failures[grant]
-  local done <const>, err <const> = grant.client:call(name, args, options)
-  releasing[grant] = nil
-  if done or err.maybe_done then
-    loss_watch[grant]:close()
-    grant[flag] = true
-  end
-  if not done then return nil, err end
-  return true, done
-end
-
---- Whether a lock or a leadership is still held, as far as this client knows. It does not contact
--- a server. A loss takes time to be reported, so writes should still carry the guard.
--- @function lock:held
--- @return true; or false, err: code "no_node" when it was deleted or its time is up, "session_expired",
---         or "closed" after this client released it
-local function held(self)
-  if releasing[self] then return false, failure("closed", "this client is already releasing the lock, permit or " ..
-                                                          "other resource") end
-  local state <const> = self.client:session() -- first, because a new session may open meanwhile
-  local _, err = loss_watch[self]:next(0)
-  if err.code ~= "timeout" then return false, err end
-  if state == "over" then
-    return false, failure("session_expired", "the session has expired")
-  end
-  if deadlines[self] and clock_ms() >= deadlines[self] then
-    return false, failure("no_node", "the lock was lost because its maximum hold time has passed")
-  end
-  return true
-end
-
--- The C half calls this for a guard.
-local function is_lost(grant)
-  if not loss_watch[grant] then return false end
-  local _, err = held(grant)
-  return err ~= nil and err.code ~= "closed"
-end
-
---- Wait until a lock or a leadership ends.
--- @function lock:wait_lost
--- @param timeout_ms  default: no limit
--- @return the err that held() returns; or nil, err with code "timeout" if it is still held
-local function wait_lost(self, timeout_ms, options)
-  local watch = loss_watch[self]
-  if self.client.raw then watch = wrap_watch(self.client, watch) end
-  local _, err = watch:next(timeout_ms, options)
-  if err.code == "timeout" or err.code == "cancelled" then return nil, err end
-  return err
-end
-
--- The process may have been paused past the session's deadline since the grant arrived.
-local function granted(class, grant)
-  local c <const> = grant.client
-  loss_watch[grant] = watch_lock(c.raw or c, grant.token, deadlines[grant] or 0,
-                                 unpack(grant.paths or { grant.path }))
-  local _, err = held(grant)
-  if err and err.code == "session_expired" then return nil, err end
-  return setmetatable(grant, class)
 end
 
 -- Calls a function that returns a grant. `taken` describes a failed `try`.
@@ -431,39 +258,26 @@ local function acquire(c, class, name, path, args, given, taken)
   args.path, args.try = full, given.try
   local grant <const>, err <const> = c:call(name, args, { wait_ms = given.wait_ms, scope = given.scope })
   if err then return nil, err end
-  if not grant then return nil, failure("refused", taken .. " at " .. path) end
+  if not grant then return nil, failure("refused", ("%s at %s (%s)"):format(taken, path, name)) end
   grant.client, grant.path = c, below_prefix(c, grant.path)
   return granted(class, grant)
 end
 
---- Give the lock back. Doing it twice is no error.
--- @function lock:release
--- @return true, or nil, err
-local function grant_class(release_function)
-  local class <const> = { held = held, wait_lost = wait_lost, __lost = is_lost }
-  class.__index = class
-  function class:release(options)
-    local done <const>, err <const> = give_back(self, release_function, "released", check_options(options, PLAIN))
-    if not done then return nil, err end
-    return true
-  end
-  -- What cannot be released now, is when the session ends.
-  function class:__close()
-    self:release()
-  end
-  return class
-end
+-- For configuration.lua, queues.lua and registries.lua.
+shared.GUARDED = GUARDED
+shared.WAIT = WAIT
+shared.acquire = acquire
 
 -- --- locks ---
 
-local lock <const> = grant_class("lock.release")
+local lock <const> = grant_class("lock.release", "released")
 local LOCKS <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer" }
 local LIMITED <const> = accepts { wait_ms = "integer", try = "boolean", delay_ms = "integer", max_hold_ms = "integer",
                                   reentrant = "boolean", timeout_ms = "integer" }
 local HOLD_REFRESH_SHARE <const> = 20
 
 -- `remaining` counts from `sent`. If the call has waited, a second call gets a current value.
-local function set_deadline(grant, remaining, sent, scope)
+local function find_deadline(grant, remaining, sent, scope)
   if clock_ms() - sent > remaining / HOLD_REFRESH_SHARE then
     sent = clock_ms()
     local now <const>, err <const> = grant.client:call("lock.remaining", grant_of(grant),
@@ -471,8 +285,7 @@ local function set_deadline(grant, remaining, sent, scope)
     if not now then return nil, err end
     remaining = now.remaining
   end
-  deadlines[grant] = sent + remaining
-  if clock_ms() < deadlines[grant] then return true end
+  if clock_ms() < sent + remaining then return sent + remaining end
   return nil, failure("no_node", "the lock was lost immediately after it was acquired; check whether " ..
                                  "`max_hold_ms` is too short")
 end
@@ -485,24 +298,30 @@ local function acquire_limited(c, name, args, given)
   local sent <const> = clock_ms()
   local value <const>, err <const> = c:call(name, args, { wait_ms = given.wait_ms, scope = given.scope,
                                                           timeout_ms = given.timeout_ms })
-  if not value then return nil, err or failure("refused", "another client holds the lock or is waiting for it") end
+  if not value then
+    return nil, err or failure("refused", ("another client holds the lock or is waiting for it (%s %s)")
+                                          :format(name, args.path or args.paths[1]))
+  end
   local grant <const> = { client = c, path = below_prefix(c, value.path), token = value.token, paths = value.paths }
   for i, path in ipairs(grant.paths or {}) do grant.paths[i] = below_prefix(c, path) end
-  if value.remaining then
-    local set <const>, why <const> = set_deadline(grant, value.remaining, sent, given.scope)
-    if not set then
-      c:call("lock.release", grant_of(grant), { scope = c:scope(1) }) -- it continues in the background
-      return nil, why
-    end
+  if not value.remaining then return granted(lock, grant) end
+  local deadline, why
+  local function give_up() -- the release continues in the background
+    if not deadline then grants.send_release(grant, "lock.release", grant_of(grant), { scope = c:scope(1) }) end
+    deadline = deadline or 0
   end
-  return granted(lock, grant)
+  local _ <close> = setmetatable({}, { __close = give_up })
+  deadline, why = find_deadline(grant, value.remaining, sent, given.scope)
+  if deadline then return granted(lock, grant, deadline) end
+  give_up()
+  return nil, why
 end
 
 --- Take several locks in one transaction, without deadlock.
 -- @param paths  an array of 1 to 64 lock directories
 -- @param options.wait_ms, options.try, options.delay_ms, options.max_hold_ms  as in lock
 -- @return a lock that is lost when any of them is. Its `paths` are the holder nodes, sorted, and as a
---         guard it stands for the first of them. Or nil, err
+--         guard it checks all of them. Or nil, err
 function client:lock_all(paths, options)
   check(paths, "table", "paths")
   local given <const>, full <const> = check_options(options, LOCKS), {}
@@ -539,7 +358,8 @@ function client:lock(path, options)
   return granted(lock, { client = self, path = node, token = token })
 end
 
-local rwlock <const>, permit <const> = grant_class("rwlock.release"), grant_class("semaphore.release")
+local rwlock <const> = grant_class("rwlock.release", "released")
+local permit <const> = grant_class("semaphore.release", "released")
 local RWLOCK <const> = accepts { wait_ms = "integer", try = "boolean", reentrant = "boolean" }
 local SEMAPHORE <const> = accepts { wait_ms = "integer", try = "boolean", limit = "integer", weight = "integer" }
 
@@ -575,8 +395,8 @@ end
 
 -- --- elections ---
 
-local leadership <const>, election <const> = { held = held, wait_lost = wait_lost, __lost = is_lost }, {}
-leadership.__index, election.__index = leadership, election
+local leadership <const>, election <const> = grant_class("election.resign", "resigned"), {}
+election.__index = election
 
 --- An election, by its directory.
 -- @param path  created on first use
@@ -597,9 +417,7 @@ function election:campaign(value, options)
                  check_options(options, ACQUIRE), "another candidate is the leader")
 end
 
-local CAMPAIGN_PAUSE_MS <const> = 500
-local MAY_SUCCEED_LATER <const> = { unreachable = true, no_quorum = true, busy = true, disk_full = true,
-                                    resting = true }
+local SHORT_TERM_MS <const> = 500 -- the loop pauses for up to this long after a shorter term
 
 -- Lua 5.1 cannot yield across pcall, unlike LuaJIT. There, an error of the task does not resign.
 local function run_task(c, task, term)
@@ -607,32 +425,57 @@ local function run_task(c, task, term)
   return pcall(task, term)
 end
 
+-- Returns true to campaign again, false to stop, or nil and the task's error.
+local function serve_term(loop, term, task, scope)
+  local c <const>, state <const>, began_ms <const> = loop.client, grants.states[term], clock_ms()
+  local _ <close> = term -- for a coroutine that is closed
+  state.in_loop, state.scope = true, scope
+  loop:activate()
+  loop.task = coroutine.running()
+  local ran <const>, result <const> = run_task(c, task, term)
+  loop.task, loop.state = nil, "waiting"
+  grants.release(term, nil, { scope = scope })
+  grants.finish(term)
+  local lost <const> = grants.report(term, state.loss)
+  if not ran and (not lost or tostring(result):find("interrupted")) then return nil, result end
+  loop.short_terms = not lost and clock_ms() - began_ms < SHORT_TERM_MS and (loop.short_terms or 0) + 1 or nil
+  return not ran or result ~= false
+end
+
 --- The leader loop: campaign, run the task, resign, and campaign again. It outlasts any outage, and
 -- reopens an expired session.
 -- @param value  as in campaign
 -- @param task   function(term). It should return soon after term:held() turns false or the scope
---               ends. It returns false to stop the loop. An error is raised again after resigning
+--               ends. It returns false to stop the loop. An error is raised again after resigning,
+--               unless the term had been lost
 -- @return true when the task has stopped the loop; or nil, err when the scope has ended or the
 --         error is permanent
 function election:while_leading(value, task, options)
   check_optional(value, "string", "value")
   check(task, "function", "task")
   local c <const>, given <const> = self.client, check_options(options, PLAIN)
-  while true do
-    local term, err = c:reopen_session()
+  local loop <close> = shared.begin_loop(c, "leader", self.path)
+  local again, err = true, nil
+  while again do
+    local term
+    term, err = c:reopen_session()
     if term then term, err = self:campaign(value, given) end
-    if term then
-      local ran <const>, result <const> = run_task(c, task, term)
-      if term:held() then term:resign(given) else loss_watch[term]:close() end
-      if not ran then error(result, 0) end
-      if result == false then return true end
-    elseif MAY_SUCCEED_LATER[err.code] then
-      local slept <const>, why <const> = c:sleep(CAMPAIGN_PAUSE_MS, given)
-      if not slept then return nil, why end
-    elseif err.code ~= "session_expired" then
-      return nil, err
+    if not term then
+      again, err = loop:retry("election.campaign", err, given.scope)
+    else
+      again, err = serve_term(loop, term, task, given.scope)
+      if again == nil then
+        loop:finish()
+        error(err, 0)
+      end
+      if again and loop.short_terms then
+        again, err = c:sleep(shared.backoff_ms(loop.short_terms, SHORT_TERM_MS), given)
+      end
     end
   end
+  loop:finish()
+  if again == false then return true end
+  return nil, err
 end
 
 --- Who leads: at once, or when there is something new.
@@ -667,7 +510,9 @@ end
 -- @return an iterator of what observe() returns, without the moments when nobody leads
 function election:leaders(options)
   local after = 0
-  return follow(self.client, self.path .. "/leader", {}, check_options(options, PLAIN).scope, function(how)
+  local what <const> = { path = self.path, node = self.path .. "/leader", operation = "election.observe",
+                         scope = check_options(options, PLAIN).scope }
+  return follow(self.client, what, function(how)
     local leader <const>, err <const> = observe(self, nil, how)
     if not leader then return nil, err end
     if not leader.token or leader.after == after then return nil end
@@ -689,299 +534,13 @@ end
 
 --- Step down: the next candidate is elected. Doing it twice is no error.
 -- @return true, or nil, err
-function leadership:resign(options)
-  local done <const>, err <const> = give_back(self, "election.resign", "resigned", check_options(options, PLAIN))
-  if not done then return nil, err end
-  return true
-end
-
--- What cannot be resigned now, is when the session ends.
-function leadership:__close()
-  self:resign()
-end
-
--- --- configuration ---
-
-local config <const> = {}
-config.__index = config
-
--- A value that was written past the recipe first has to become a version: by a call. That call
--- can be repeated, and must work after the session has expired.
-local function read(client, name, args, how)
-  local found <const>, err <const> = client:query(name, args, how)
-  if not err or err.code ~= "read_only" then return found, err end
-  return client:call(name, args, { scope = how.scope, timeout_ms = how.timeout_ms, without_session = true })
-end
-
-local function read_version(self, version, how)
-  local found <const>, err <const> = read(self.client, "config.get", { path = self.full, version = version }, how)
-  if found or err then return found, err end
-  return nil, failure("no_node", "no value has been stored at " .. self.path)
-end
-
---- A value with numbered versions, by the path of its node.
-function client:config(path)
-  check(path, "string", "path")
-  return setmetatable({ client = self, path = path, full = self:path(path) }, config)
-end
-
---- Store a value as a new version.
--- @param data             a string
--- @param options.version  refused unless this is the newest version (0: there is none)
--- @param options.keep     how many versions to keep from now on
--- @param options.guard    as in set
--- @return {version, zxid}, or nil, err
-function config:put(data, options)
-  check(data, "string", "data")
-  local given <const> = check_options(options, accepts { version = "integer", keep = "integer", guard = "table" })
-  return self.client:call("config.put", { path = self.full, data = data,
-                                          version = given.version, keep = given.keep },
-                          { scope = given.scope, guard = given.guard })
-end
-
---- A version and its value.
--- @param version  left out: the newest
--- @return {version, data, zxid, time, size, session}, or nil, err: code "no_node" when
---         nothing was ever stored, "refused" when that version is not kept
-function config:get(version, options)
-  check_optional(version, "integer", "version")
-  return read_version(self, version, check_options(options, PLAIN))
-end
-
---- The kept versions without their values, the oldest first.
--- @return array of {version, zxid, time, size, session}, or nil, err
-function config:versions(options)
-  return read(self.client, "config.versions", { path = self.full }, check_options(options, PLAIN))
-end
-
---- Store the value of a kept version once more, as a new version.
--- @return {version, zxid}, or nil, err
-function config:rollback(version, options)
-  check(version, "integer", "version")
-  return self.client:call("config.rollback", { path = self.full, version = version },
-                          check_options(options, GUARDED))
-end
-
---- The version after the one that you have, waiting for it if need be.
--- @param after            what get() or watch() answered, or a version's number; 0: none
--- @param options.wait_ms  how long to wait: err.code is "timeout" then
--- @return as get, with skipped = true when versions between are not kept any more, and
---         anew = true when the configuration was deleted and made again: its versions begin
---         with 1 once more; or nil, err
-function config:watch(after, options)
-  local have <const> = type(after) == "table" and after or { version = after }
-  check(have.version, "integer", "after")
-  check_options(options, WAIT)
-  return self.client:call("config.watch", { path = self.full, after = have.version,
-                                            zxid = have.zxid }, options)
-end
-
--- What is to be told after `have`: an array of versions; or nil, err. Who is too far behind is
--- told the newest one next.
-local function read_newer(self, have, how)
-  local found <const>, err <const> = read(self.client, "config.history",
-    { path = self.full, after = have.version, zxid = have.zxid }, how)
-  if not found then return nil, err end
-  local versions <const> = found.versions
-  if not versions[1] then return versions end
-  if found.skipped then
-    local newest <const>, why <const> = read_version(self, nil, how)
-    if not newest then return nil, why end
-    newest.skipped, newest.anew = true, found.anew
-    return { newest }
-  end
-  versions[1].anew = found.anew
-  return versions
-end
-
---- Each version in turn, the newest of now first: `for v in c:config(path):follow() do`.
--- It waits for as long as it takes, and needs no session: when one has expired, it goes on. An
--- error is raised.
--- @param after  left out: begin with the newest. Else the version that you have, as for watch
--- @return an iterator of what watch() returns
-function config:follow(after, options)
-  local have = type(after) == "number" and { version = after } or after
-  local read_ahead = {}
-  return follow(self.client, self.path, {}, check_options(options, PLAIN).scope, function(how)
-    local found, err
-    if not have then
-      found, err = read_version(self, nil, how)
-      if err and err.code ~= "no_node" then return nil, err end
-      have = found or { version = 0 }
-      return found
-    end
-    if not read_ahead[1] then
-      found, err = read_newer(self, have, how)
-      if err then return nil, err end
-      read_ahead = found
-    end
-    found = table.remove(read_ahead, 1)
-    have = found or have
-    return found
-  end)
-end
-
---- The same for one member, to whom another value may be rolled out (recipe rollout): what it
--- is to use, and again whenever that is another value.
--- @param member  its name, a string
--- @return an iterator of {data, new, version, ...}; while new is true the value is rolled out,
---         and has no version yet
-function config:follow_as(member, options)
-  check(member, "string", "member")
-  local after = 0
-  return follow(self.client, self.path, { recursive = true }, check_options(options, PLAIN).scope, function(how)
-    local value <const>, err <const> =
-      read(self.client, "rollout.get", { path = self.full, member = member }, how)
-    if not value then return nil, err end
-    if value.after == after then return nil end
-    after = value.after
-    return value
-  end)
-end
-
--- --- queues ---
-
-local queue <const>, claim <const> = {}, grant_class("queue.give_back")
-queue.__index, claim.give_back = queue, claim.release
-local ADD <const> = accepts { priority = "integer", max = "integer", guard = "table", id = "string",
-                              delay_ms = "integer", max_attempts = "integer" }
-local CLAIM <const> = accepts { wait_ms = "integer", try = "boolean", lease_ms = "integer" }
-local FAILURE_BYTES_MAX <const> = 1024 -- the queue keeps no more
-local RETRY <const> = accepts { delay_ms = "integer", error = "string" }
-
---- A work queue, by its directory.
-function client:queue(path)
-  check(path, "string", "path")
-  return setmetatable({ client = self, path = path, full = self:path(path) }, queue)
-end
-
---- Add an item.
--- @param value             a string
--- @param options.priority  0 (first) to 999; left out: 500
--- @param options.max       refused if the queue already has so many items
--- @param options.delay_ms  it is not delivered before
--- @param options.max_attempts  after so many failed deliveries it becomes a dead letter
--- @param options.id        while an item with this ID is in the queue, nothing is added
--- @param options.guard     as in set
--- @return the ID of an item with options.id, delay_ms or max_attempts, or the name of another item;
---         and with options.id whether it was added. Or nil, err
-function queue:add(value, options)
-  check(value, "string", "value")
-  local given <const> = check_options(options, ADD)
-  local added <const>, err <const> = self.client:call("queue.add",
-    { path = self.full, value = value, priority = given.priority, max = given.max, id = given.id,
-      delay = given.delay_ms, max_attempts = given.max_attempts },
-    { scope = given.scope, guard = given.guard })
-  if not added then return nil, err end
-  if given.id then return added.id, added.added end
-  return added.id or added.item
-end
-
---- Wait for an item, which is delivered again unless claim:done() is called.
--- @param options.wait_ms, options.try  as in lock
--- @param options.lease_ms  the claim ends this long after it was granted or extended
--- @return a claim {value, item, path, token} with the methods of a lock; release(), give_back() and
---         <close> return the item to the queue. A tracked item has `id` and `attempts`. Or nil, err
-function queue:claim(options)
-  local given <const> = check_options(options, CLAIM)
-  return acquire(self.client, claim, "queue.claim", self.path, { lease = given.lease_ms }, given,
-                 "the queue is empty")
-end
-
-function claim:__close(err)
-  if err ~= nil then failures[self] = tostring(err):sub(1, FAILURE_BYTES_MAX) end
-  self:release()
-end
-
-local function claim_ended()
-  return nil, failure("no_node", "this client no longer holds the queue item, so the item may be delivered again")
-end
-
---- Remove the claimed item for good.
--- @return true, or nil, err: code "no_node" when the claim was lost
-function claim:done(options)
-  local done <const>, result <const> = give_back(self, "queue.done", "released", check_options(options, PLAIN))
-  if not done then return nil, result end
-  if result then self.stale = not result.done end
-  if self.stale then return claim_ended() end
-  return true
-end
-
---- Restart the claim's lease.
--- @return true, or nil, err: code "no_node" when the claim has ended
-function claim:extend(options)
-  local result <const>, err <const> = self.client:call("queue.extend", grant_of(self), check_options(options, PLAIN))
-  if not result then return nil, err end
-  if not result.extended then return claim_ended() end
-  return true
-end
-
---- End the claim as a failed attempt. The item goes behind the others, or becomes a dead letter.
--- @param options.delay_ms  it is not delivered again before
--- @param options.error     a text to keep with a dead letter
--- @return true, and whether it is a dead letter; or nil, err: code "no_node" when the claim has ended
-function claim:retry(options)
-  local given <const>, args <const> = check_options(options, RETRY), grant_of(self)
-  args.delay, args.error = given.delay_ms, given.error
-  local result <const>, err <const> = self.client:call("queue.retry", args, { scope = given.scope })
-  if not result then return nil, err end
-  if not result.returned then return claim_ended() end
-  loss_watch[self]:close()
-  self.released, self.stale = true, true
-  return true, result.dead
-end
-
---- All dead letters, sorted by ID.
--- @return an array of {id, value, attempts, error}, or nil, err
-function queue:dead_letters(options)
-  local letters <const>, after = {}, nil
-  repeat
-    local page <const>, err <const> =
-      self.client:query("queue.dead", { path = self.full, after = after }, check_options(options, PLAIN))
-    if not page then return nil, err end
-    for _, letter in ipairs(page.items) do letters[#letters + 1] = letter end
-    after = page.after
-  until not page.more
-  return letters
-end
-
-local function by_id(name, outcome)
-  return function(self, id, options)
-    check(id, "string", "id")
-    local result <const>, err <const> =
-      self.client:call(name, { path = self.full, id = id }, check_options(options, GUARDED))
-    if not result then return nil, err end
-    return result[outcome]
-  end
-end
-
---- Queue a dead letter again, with all its attempts.
--- @function queue:requeue
--- @param id
--- @return whether a dead letter had this ID; or nil, err
-queue.requeue = by_id("queue.requeue", "requeued")
-
---- Delete a queued, delayed or dead item.
--- @function queue:remove
--- @param id
--- @return whether an item had this ID; or nil, err
-queue.remove = by_id("queue.remove", "removed")
-
---- Wait for an item and remove it. If this fails, the item stays in the queue.
--- @param options  as in claim
--- @return the item's value, or nil, err
-function queue:take(options)
-  local claimed <const>, err <const> = self:claim(options)
-  if not claimed then return nil, err end
-  local done <const>, why <const> = claimed:done { scope = options and options.scope or self.client:scope() }
-  if done or why.maybe_done then return claimed.value end
-  return nil, why
-end
+-- @function leadership:resign
+leadership.resign = leadership.release
 
 -- --- mirrors ---
 
-local open_mirror <const>, mirror <const> = tidelock.open_mirror, {}
-mirror.__index, tidelock.open_mirror = mirror, nil
+local mirror <const> = {}
+mirror.__index = mirror
 local MIRROR_READ <const> = accepts { timeout_ms = "integer" }
 
 -- Whatever the client's default is: a weaker read could be older than the bound.
@@ -999,7 +558,7 @@ end
 -- @param options.max_bytes         a larger subtree is read from a server; default: 64 MiB
 -- @return a mirror, which may be <close>d, or nil, err
 function client:mirror(path, options)
-  local memory <const>, err <const> = open_mirror(self.raw or self, path, options)
+  local memory <const>, err <const> = native.open_mirror(self.raw or self, path, options)
   if not memory then return nil, err end
   return setmetatable({ client = self, memory = memory }, mirror)
 end
@@ -1094,248 +653,3 @@ end
 function counter:get(options)
   return value_of(self.client:query("counter.get", { path = self.full }, check_options(options, PLAIN)))
 end
-
--- --- service registries ---
-
-local registry <const>, membership <const> = {}, grant_class("registry.leave")
-registry.__index, membership.leave = registry, membership.release
-
---- A service registry, by its directory.
-function client:registry(path)
-  check(path, "string", "path")
-  return setmetatable({ client = self, path = path, full = self:path(path) }, registry)
-end
-
---- Become a member for as long as the session lives.
--- @param id             unique in the registry
--- @param data           what others see, such as an address
--- @param options.state  "up" (the default), "draining" or "down"
--- @param options.health_timeout_ms  the member is marked down whenever this long passes without a
---         heartbeat()
--- @return a membership with the methods of a lock, and update() and leave(); or nil, err
-function registry:join(id, data, options)
-  check(id, "string", "id")
-  check_optional(data, "string", "data")
-  local given <const> = check_options(options, accepts { state = "string", health_timeout_ms = "integer" })
-  local joined <const>, err <const> = acquire(self.client, membership, "registry.join", self.path,
-    { id = id, data = data, state = given.state, health_timeout = given.health_timeout_ms }, given)
-  if joined then joined.id, joined.registry = id, self end
-  return joined, err
-end
-
---- Change this member's state or data.
--- @param changes  {state, data}; what is left out stays
--- @return true, or nil, err: code "guard_failed" when the membership is lost
-function membership:update(changes, options)
-  local new <const> = check_options(changes, { state = "string", data = "string" })
-  local done <const>, err <const> = self.client:call("registry.update",
-    { path = self.registry.full, id = self.id, state = new.state, data = new.data },
-    { scope = check_options(options, PLAIN).scope, guard = self })
-  if not done then return nil, err end
-  return true
-end
-
---- Report that this member is healthy.
--- @return true, or nil, err: code "guard_failed" when the membership is lost
-function membership:heartbeat(options)
-  local done <const>, err <const> = self.client:call("registry.heartbeat", grant_of(self),
-    { scope = check_options(options, PLAIN).scope, guard = self })
-  if not done then return nil, err end
-  return true
-end
-
--- Returns the members and the version of the first page; or nil, err.
-local function list_members(self, how)
-  local members <const>, version, after = {}, nil, nil
-  repeat
-    local page <const>, err <const> = self.client:query("registry.list", { path = self.full, after = after }, how)
-    if not page then return nil, err end
-    for _, member in ipairs(page.members) do members[#members + 1] = member end
-    version, after = version or page.version, page.after
-  until not page.more
-  return members, version
-end
-
---- All members, sorted by ID.
--- @return an array of {id, state, data, session, token, since}, or nil, err
-function registry:members(options)
-  local members <const>, err <const> = list_members(self, check_options(options, PLAIN))
-  if not members then return nil, err end
-  return members
-end
-
---- The members now and after each change: `for members in r:follow() do`. It needs no session; an
--- error is raised.
-function registry:follow(options)
-  local told
-  return follow(self.client, self.path .. "/members", { recursive = true }, check_options(options, PLAIN).scope,
-    function(how)
-      local members <const>, version <const> = list_members(self, how)
-      if not members then return nil, version end
-      if version == told then return nil end
-      told = version
-      return members
-    end)
-end
-
--- --- event loops ---
-
--- A client without a thread: `raw` is the C half's. What would wait suspends the coroutine that
--- calls it, until process() has its answer.
-local evented <const> = {}
-evented.__index, evented_watch.__index = evented, evented_watch
-
---- Open a client that lives in your event loop, and never waits.
--- Its methods are those of a client, but for tree, multi, copy, touch, delete_tree, quota, status,
--- members and quotas; they are called in coroutines, and suspend them. Whenever c:fd() is readable, call
--- c:process(): it resumes those that have an answer. With lua-luv:
---
---     local poll = uv.new_poll(c:fd())
---     poll:start("r", function() c:process() end)
--- @param options  as for connect
--- @return a client, or nil, err. Whether a server can be reached shows later
-function tidelock.open(options)
-  local raw <const>, err <const> = loop.open(options)
-  if not raw then return nil, err end
-  return setmetatable({ raw = raw, waiting = {}, watching = {} }, evented)
-end
-
-for name, method in pairs(client) do
-  evented[name] = not loop.starts[name] and method or nil
-end
-
-local function this_coroutine()
-  local this <const>, is_main <const> = coroutine.running()
-  if this and not is_main then return this end
-  error("this client runs in an event loop: call its methods from a coroutine", 3)
-end
-
-for name, start in pairs(loop.starts) do
-  evented[name] = function(self, ...)
-    local this <const> = this_coroutine()
-    local ticket <const>, err <const> = start(self.raw, ...)
-    if not ticket then return nil, err end
-    self.waiting[ticket] = this
-    return coroutine.yield()
-  end
-end
-
-for _, name in ipairs { "tree", "multi", "copy", "touch", "delete_tree", "quota", "status", "members",
-                        "quotas" } do
-  evented[name] = function()
-    error(("%s() is not available on an event-loop client, because it blocks. Call it on a client from " ..
-           "tidelock.connect()"):format(name), 2)
-  end
-end
-
-for _, name in ipairs { "session", "path", "reachable", "scope", "reopen_session" } do
-  local method <const> = client[name]
-  evented[name] = function(self, ...) return method(self.raw, ...) end
-end
-
--- Resumes who has an answer. An error of theirs is raised when all were.
-local function deliver(self)
-  local failure_of
-  local function wake(this, ...)
-    local done <const>, why <const> = coroutine.resume(this, ...)
-    if not done then failure_of = failure_of or debug.traceback(this, tostring(why)) end
-  end
-  local function take(ticket, ...)
-    local this <const> = self.waiting[ticket]
-    if not ticket then return false end
-    self.waiting[ticket] = nil
-    wake(this, ...)
-    return true
-  end
-  while take(loop.answer(self.raw)) do end
-  local watching <const> = self.watching
-  self.watching = {}
-  for _, this in ipairs(watching) do wake(this) end
-  if failure_of then error(failure_of, 0) end
-  return true
-end
-
---- The descriptor to wait for: readable when process() has something to do. Do nothing else with it.
-function evented:fd()
-  return loop.fd(self.raw)
-end
-
---- Call fn("expired") or fn("opened") from process() when a session has expired, or another one
--- has been opened in its place.
-function evented:on_session(fn)
-  check_optional(fn, "function", "fn")
-  self.session_fn = fn
-end
-
-local function report_session(self)
-  local state <const>, _, id = self:session()
-  local live <const> = (state == "ok" or state == "jeopardy") and id or nil
-  local before <const>, fn <const> = self.live_session, self.session_fn
-  if not state or live == before then return end
-  local is_first <const> = not self.had_session
-  self.live_session, self.had_session = live, true
-  if fn and before then fn("expired") end
-  if fn and live and not is_first then fn("opened") end
-end
-
---- Do what there is to do, and resume the coroutines that have an answer.
--- @return true; or nil, err when the client is over, and to be closed
-function evented:process()
-  local done <const>, err <const> = loop.process(self.raw)
-  deliver(self)
-  report_session(self)
-  return done, err
-end
-
---- Close: who still waits gets code "closed".
-function evented:close()
-  client.close(self.raw)
-  return deliver(self)
-end
-evented.__close = evented.close
-
-function evented:__tostring()
-  return tostring(self.raw)
-end
-
---- As the watch of a client.
-function evented:watch(path, options)
-  local raw <const>, err <const> = client.watch(self.raw, path, options)
-  if not raw then return nil, err end
-  return wrap_watch(self, raw)
-end
-
--- process() resumes every coroutine that watches, so a timer only has to make it run in time.
-local function start_timer(c, ms)
-  local timer <const> = { scope = c:scope() }
-  local ticket <const> = loop.starts.sleep(c.raw, ms, { scope = timer.scope })
-  if ticket then c.waiting[ticket] = coroutine.create(function() timer.fired = true end) end
-  return timer
-end
-
-function evented_watch:next(timeout_ms, options)
-  check_optional(timeout_ms, "integer", "timeout_ms")
-  local scope <const>, timer = check_options(options, PLAIN).scope, nil
-  while true do
-    local event <const>, err <const> = self.raw:next(0, options)
-    local limit_ms <const> = math.min(timeout_ms or tidelock.forever, scope and scope:left_ms() or tidelock.forever)
-    if event or err.code ~= "timeout" or limit_ms == 0 or timer and timer.fired then
-      if timer then timer.scope:cancel() end
-      return event, err
-    end
-    table.insert(self.client.watching, this_coroutine())
-    if not timer and limit_ms < tidelock.forever then timer = start_timer(self.client, limit_ms) end
-    coroutine.yield()
-  end
-end
-
-function evented_watch:zxid()
-  return self.raw:zxid()
-end
-
-function evented_watch:close()
-  return self.raw:close()
-end
-evented_watch.__close = evented_watch.close
-
-return tidelock

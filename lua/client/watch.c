@@ -34,6 +34,8 @@ struct lua_watch {
     uint64_t handle; /* 0: there is none (any more) */
     tl_lock_watcher *grant; /* in place of a handle: it has no events, and ends with the lock */
     bool with_value;
+    struct answers *answers; /* of its event-loop client, */
+    lua_Integer bell;        /* which gets this ticket with the next news; 0: nobody waits */
     unsigned flags;
     char *path;
     pid_t process; /* a child of fork() has neither the thread nor, perhaps, the lock */
@@ -128,6 +130,8 @@ static void on_event(void *ctx, const tl_event *e)
                                   .zxid = e->zxid });
     }
     if ((w->flags & TL_WATCH_ONCE) != 0 && e->kind <= TL_EVENT_CHILDREN) w->ended = TL_CLOSED;
+    if (w->bell != 0) answers_put_done(w->answers, w->bell);
+    w->bell = 0;
     wake(w);
     pthread_mutex_unlock(&w->lock);
 }
@@ -229,23 +233,41 @@ static int watch_next(lua_State *L)
     options_check(L, 3, names);
     const tl_scope *scope = option_scope(L, 3);
     const lua_Integer left_ms = scope_left_ms(scope);
-    struct scratch *s = scratch_push(L);
     int code;
+
+    lua_getiuservalue(L, 1, 1);
+    client_deliver_log(L, -1);
+    struct scratch *s = scratch_push(L);
 
     luaL_argcheck(L, timeout_ms >= -1 && timeout_ms <= UINT32_MAX, 2,
                   "timeout_ms must be 0 to 4294967295");
     if (is_inherited(w)) return fail_plainly(L, TL_FORKED);
     if (tl_scope_error(scope) != 0) return fail_plainly(L, tl_scope_error(scope));
     if (left_ms >= 0 && (timeout_ms < 0 || left_ms < timeout_ms)) timeout_ms = left_ms;
-    wait_begin(NULL, &w->came);
-    struct lua_told *t = wait_event(w, timeout_ms == TL_FOREVER ? -1 : timeout_ms, &code);
+    struct lua_told *t = look_for_event(w, &code);
 
-    wait_end(L);
+    if (t == NULL && code == 0 && timeout_ms != 0) {
+        wait_begin(NULL, &w->came);
+        t = wait_event(w, timeout_ms == TL_FOREVER ? -1 : timeout_ms, &code);
+        wait_end(L);
+    }
+    if (code == 0) code = TL_TIMEOUT;
     s->got = t;
     if (t == NULL) return code == TL_CANCELLED ? fail(L, code) : fail_plainly(L, code);
     push_event(L, w, t);
     scratch_drop(s);
     watch_renew(L, w);
+    return 1;
+}
+
+int watch_bell(lua_State *L)
+{
+    struct lua_watch *w = luaL_checkudata(L, 1, WATCH);
+
+    lua_getiuservalue(L, 1, 1);
+    w->answers = client_answers(L, -1);
+    if (w->bell == 0) w->bell = answers_ticket(w->answers);
+    lua_pushinteger(L, w->bell);
     return 1;
 }
 
@@ -379,6 +401,15 @@ int watch_new_of_lock(lua_State *L)
                                                     on_lock_end, w, &w->grant);
 
     if (code != 0) on_lock_end(w, code);
+    return 1;
+}
+
+int watch_is_held(lua_State *L)
+{
+    const struct lua_watch *w = luaL_checkudata(L, 1, WATCH);
+
+    lua_getiuservalue(L, 1, 1);
+    lua_pushboolean(L, client_open(L, -1) != NULL && w->grant != NULL && tl_lock_held(w->grant));
     return 1;
 }
 

@@ -81,7 +81,7 @@ static void load_and_run(struct lua_host *h, const struct recipe_source *source,
         run_frame(f, out, NULL);
     }
     h->depth = 0;
-    owner_leave(&f->scope, f->run.tx, out);
+    host_leave(f, out);
 }
 
 /* The first frame: what the resolver asked for. */
@@ -94,8 +94,9 @@ static void run_source(struct lua_host *h, const struct recipe_source *source,
                                .time_ms = f->run.tx->time_ms,
                                .clock_ms = (int64_t)f->run.tx->clock_ms };
     uint64_t began_ns = os_ns(CLOCK_MONOTONIC);
+    struct host_record *record = record_find(h, call);
 
-    if (record_rests(record_find(h, call), call, &facts, out)) return;
+    if (record_rests(record, call, &facts, out)) return;
     const enum owner_verdict verdict = host_enter(f, source, out);
 
     if (verdict == OWNER_IGNORES) {
@@ -111,7 +112,7 @@ static void run_source(struct lua_host *h, const struct recipe_source *source,
     out->has_cancel = out->outcome == SCRIPT_WAIT && !source->shipped && f->state->has_cancel;
     tell_version(source, out);
     facts.took_ns = os_ns(CLOCK_MONOTONIC) - began_ns;
-    if (!tx_is_put_off(f->run.tx)) record_run(h, call, out, &facts);
+    if (!tx_is_put_off(f->run.tx)) record_run(h, record, call, out, &facts);
 }
 
 static void host_run(struct scripts *scripts, const struct script_call *call, struct tx *tx,

@@ -8,6 +8,8 @@
 #include "lua/sandbox/text.h"
 #include "lua/sandbox/value.h"
 
+enum { FREE_FUNCTIONS = 64 }; /* the price of a run includes a search among so many */
+
 static struct recipe_state *state_of(lua_State *L)
 {
     return CONTAINER_OF(sandbox_of(L), struct recipe_state, sandbox);
@@ -85,6 +87,7 @@ void about_check_args(lua_State *L, const struct script_call *call, int index)
     if (call->event != NULL && call->event->cause != SCRIPT_LATER) return;
     const struct schema_function *f = schema_find(&s->schema, s->declared, call->function);
 
+    if (s->declared.count > FREE_FUNCTIONS) sandbox_charge(L, s->declared.count / 2);
     if (f != NULL) schema_check_args(L, &s->schema, f, s->name, index);
 }
 

@@ -9,12 +9,14 @@
  *     host_about.c    checks runs against the declarations in `about`
  *     host_migrations.c  calls wait while their recipe's tree goes to a new version
  *     host_owners.c   runs act as their recipe's owner
+ *     host_overdraft.c  built-in functions that finish work at a quota
  *     host_log.c      what they say: tx:log(), errors with their stack, steps
  *     host_records.c  what every function did; who goes over the budget too often rests */
 #ifndef LUA_HOST_HOST_INSIDE_H
 #define LUA_HOST_HOST_INSIDE_H
 
 #include "core/base/table.h"
+#include "core/machine/recipe_caller.h"
 #include "core/machine/recipe_owner.h"
 #include "lua/host/host.h"
 #include "lua/sandbox/profile.h"
@@ -66,6 +68,7 @@ struct host_frame {
     bool tx_open;
     struct script_result out;
     struct owner_scope scope;
+    struct recipe_caller caller;
     struct buf args, name;
 };
 
@@ -94,6 +97,7 @@ struct lua_host {
     uint64_t uses;
     struct host_frame frames[HOST_DEPTH_MAX];
     int depth;                   /* frames in use */
+    enum overdraft inherited;    /* by a trigger and all that it calls, from the call that fired it */
     /* Where the libraries of a recipe come from that is looked for, or loaded. */
     struct {
         struct tx *tx;  /* NULL: no tree is at hand */
@@ -102,6 +106,7 @@ struct lua_host {
         struct buf scratch;
     } from;
     struct host_beside beside;
+    uint64_t failed_load_fuel; /* what the latest load that failed has cost */
     bool checks_outcomes;
     struct host_record *records; /* NULL until there is one */
     size_t records_count;
@@ -150,6 +155,7 @@ bool host_find_source(struct lua_host *h, struct tx *t, const struct script_call
 /* owner_enter() for this frame, whose `run` is ready. */
 enum owner_verdict host_enter(struct host_frame *f, const struct recipe_source *source,
                               struct script_result *out);
+void host_leave(struct host_frame *f, struct script_result *out); /* owner_leave() likewise */
 /* False if the owner who reads the log of the outermost run does not own this one. */
 bool host_may_log(const struct tx_run *run);
 /* How much of this run the reader of its steps may see. */
@@ -161,7 +167,12 @@ void host_hide_trigger_error(const struct script_call *call, struct tx *tx,
                              struct script_result *out);
 void host_owner_of(const struct tx *tx, struct bytes recipe, char name[ACCESS_NAME_MAX + 1]);
 
+/* host_overdraft.c: the overdraft of a run whose arguments are at the index `args`. */
+enum overdraft host_overdraft(lua_State *L, const struct tx_run *run, int args);
+
 /* host_states.c */
+/* Compiles a recipe or a library and pushes its function, or raises. */
+void host_push_compiled(lua_State *L, const char *name, struct bytes source);
 /* The state with exactly that source compiled, or NULL, and `out` says why. */
 struct recipe_state *recipe_state_for(struct lua_host *h, struct bytes name,
                                       struct bytes source, struct script_result *out);
@@ -224,7 +235,8 @@ struct run_facts {
 /* True: the function rests, and `out` says until when. */
 bool record_rests(const struct host_record *r, const struct script_call *call,
                   const struct run_facts *facts, struct script_result *out);
-void record_run(struct lua_host *h, const struct script_call *call,
+/* `r` is what record_find() returned before the run. */
+void record_run(struct lua_host *h, struct host_record *r, const struct script_call *call,
                 const struct script_result *out, const struct run_facts *facts);
 /* The `undone` of core/machine/script.h. */
 void host_undone(struct scripts *scripts, const struct script_call *call,

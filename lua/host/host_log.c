@@ -37,13 +37,13 @@ static void pack_member(msgpack_packer *pk, const char *name, struct bytes text)
 
 /* --- tx:log() --- */
 
-/* Each argument as text, with blanks between; a table as JSON. */
+/* Joins the arguments with spaces, and formats tables as JSON. Overlong text is truncated. */
 static void put_line(lua_State *L, struct buf *line)
 {
     size_t len;
 
     buf_clear(line);
-    for (int i = 2; i <= lua_gettop(L); i++) {
+    for (int i = 2; i <= lua_gettop(L) && line->len <= HOST_STEPS_BYTES_MAX; i++) {
         if (i > 2) buf_put_u8(line, ' ');
         if (lua_istable(L, i)) {
             json_value_put(L, i, line);
@@ -71,7 +71,7 @@ void host_say(lua_State *L, struct tx_run *run)
 
 /* --- steps --- */
 
-/* ["recipe:line", "get", "/path" or what it was, fuel spent so far] */
+/* Records ["recipe:line", "get", "/path" or another subject, fuel spent so far]. */
 void host_step(lua_State *L, struct tx_run *run, struct bytes what)
 {
     struct script_steps *steps = run->call->steps;
@@ -97,7 +97,7 @@ void host_step(lua_State *L, struct tx_run *run, struct bytes what)
     steps->count++;
 }
 
-/* --- what is kept --- */
+/* --- log entries --- */
 
 static uint32_t count_lines(const struct buf *said)
 {
@@ -117,7 +117,8 @@ static void pack_lines(msgpack_packer *pk, const struct buf *said)
     while (reader_left(&r) > 0) pack_text(pk, read_bytes(&r, SIZE_MAX));
 }
 
-/* The arguments as they came, if they are short; of an event function the path. */
+/* Records a trigger's path or cause. For other calls, records the arguments if they are
+ * short. */
 static void pack_args(msgpack_packer *pk, const struct script_call *call, struct buf *out)
 {
     pack_text(pk, bytes_str(call->event != NULL ? "path" : "args"));
@@ -165,14 +166,16 @@ static void keep(struct lua_host *h, const struct script_call *call, const struc
     pack_member(&pk, "stack", buf_bytes(&h->stack));
 }
 
-/* A refusal is an answer like any other, but for a function that follows what was written:
- * nobody may be there to be told. */
+/* Returns true if the run produced log output or failed unexpectedly. A deliberate rejection is
+ * normally not logged. It is logged for a reacting trigger, because there may be no client to
+ * receive the error. */
 static bool is_worth_a_note(const struct lua_host *h, const struct script_call *call,
                             const struct tx *tx, const struct script_result *out)
 {
     if (h->said.len > 0) return true;
     if (out->outcome != SCRIPT_ERROR || out->code == ERR_RESTING) return false;
-    /* `recipe put` asks for the previous declarations, even of a recipe that is new. */
+    /* Does not log a missing recipe here. `recipe put` always asks for the previous
+     * declarations, even for a new recipe. */
     if (call->describes && out->code == ERR_NO_RECIPE) return false;
     return out->code != ERR_REFUSED || (call->event != NULL && !tx->read_only);
 }

@@ -1,14 +1,18 @@
-/* host_migrations.c -- keeps recipe code away from data that is being migrated, or that has
- * another version than the code (core/machine/resolver/recipe_migrations.h).
+/* host_migrations.c -- protects recipes from data migrations
+ * (core/machine/resolver/deployment/recipe_migrations.h).
  *
- * Both checks start with one read of SCRIPT_MIGRATIONS, which settles them unless a migration is
- * running or has run since the call began. */
+ * host_is_held() blocks a recipe while its data is being migrated. host_sources_zxid() keeps a
+ * waiting call from running old code on migrated data. Both usually read only the node
+ * SCRIPT_MIGRATIONS. They read more if a migration is running or has run since the call
+ * began. */
 #include "core/base/errors.h"
 #include "core/machine/migration_state.h"
 #include "core/machine/recipe_stamp.h"
 #include "lua/host/host_inside.h"
 
-/* A migration may run its own members, and those of a migration whose data is already final. */
+/* Returns true if a migration blocks the recipe `name` from running. `running` identifies the
+ * migration that makes the call, and is null for an ordinary call. A migration may call the
+ * recipes that it migrates, and the recipes of any migration that is finishing. */
 static bool is_held(struct kv_view *v, struct bytes name, struct bytes running)
 {
     struct migration_state s;
@@ -58,7 +62,8 @@ static uint64_t later_of(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* The latest migration of the libraries that the recipe required at `call->began`. */
+/* Finds the libraries that the recipe required at `call->began`. Returns the zxid of the latest
+ * migration among them. */
 static uint64_t libraries_migrated_zxid(struct lua_host *h, struct tx *t,
                                         const struct script_call *call)
 {
@@ -90,7 +95,9 @@ static uint64_t libraries_migrated_zxid(struct lua_host *h, struct tx *t,
     return zxid;
 }
 
-/* The newer sources may require other libraries, so the search repeats. */
+/* Returns the zxid at which to read the call's sources. This is `call->began`, or the zxid of a
+ * later migration of the recipe or its libraries. Newer sources may require other libraries, so
+ * the search repeats until the zxid stops changing. */
 uint64_t host_sources_zxid(struct lua_host *h, struct tx *t, const struct script_call *call)
 {
     struct script_call at = *call;

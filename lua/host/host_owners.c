@@ -20,8 +20,24 @@ enum owner_verdict host_enter(struct host_frame *f, const struct recipe_source *
     /* A trigger must not take a write that no client made for a write of its own owner. */
     f->run.default_user =
         event != NULL && event->path.len == 0 ? first->scope.owner.name : "";
-    return owner_enter(&f->scope, f == first ? NULL : &f[-1].scope, f->run.tx, f->run.call,
-                       about, out);
+    const enum owner_verdict verdict = owner_enter(
+        &f->scope, f == first ? NULL : &f[-1].scope, f->run.tx, f->run.call, about, out);
+
+    caller_enter(&f->caller, f == first ? NULL : &f[-1].caller, f->run.tx,
+                 f->scope.owner.name, event);
+    if (f == first) f->run.host->inherited = f->run.tx->overdraft;
+    f->run.via = f->caller.via;
+    f->run.is_built_in = source->shipped;
+    f->run.owner = f->scope.owner.name;
+    f->run.payer = (struct later_payer){ 0 };
+    return verdict;
+}
+
+void host_leave(struct host_frame *f, struct script_result *out)
+{
+    f->run.tx->overdraft = f->run.host->inherited;
+    caller_leave(&f->caller, f->run.tx);
+    owner_leave(&f->scope, f->run.tx, out);
 }
 
 bool host_may_log(const struct tx_run *run)

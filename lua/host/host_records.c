@@ -232,11 +232,11 @@ static void count_run(struct host_stats *s, const struct script_call *call,
     s->time_ns += took_ns;
 }
 
-void record_run(struct lua_host *h, const struct script_call *call,
+void record_run(struct lua_host *h, struct host_record *r, const struct script_call *call,
                 const struct script_result *out, const struct run_facts *facts)
 {
-    struct host_record *r = call->steps == NULL ? record_make(h, call, out) : NULL;
-
+    if (call->steps != NULL) return;
+    if (r == NULL) r = record_make(h, call, out);
     if (r == NULL) return;
     count_run(&r->stats, call, out, facts->took_ns);
     if (out->outcome != SCRIPT_ERROR) forget_error(r, facts->source);

@@ -2,9 +2,9 @@
  * source in the same Lua state and returns the result, so recipes can share code without
  * a call.
  *
- * A library is looked up like a recipe (host_sources.c): in the transaction's view, or
- * for a waiting call as it was when the call began. A Lua state records every source
- * that was loaded into it. */
+ * A library is looked up like a recipe (host_sources.c), normally in the transaction's view. A
+ * waiting call uses the version from when the call began. A Lua state records every source that
+ * was loaded into it. */
 #include <lauxlib.h>
 #include <string.h>
 
@@ -15,10 +15,10 @@
 
 enum { LIBRARIES_MAX = 16, REQUIRED_BYTES_MAX = 4 * LIBRARIES_MAX * HOST_NAME_BYTES_MAX };
 
-static const char
-    LOADED; /* its address is the registry's name for what libraries returned */
+/* The address of this variable is the registry key for the libraries' results. */
+static const char LOADED;
 
-/* Null bytes: there is none. */
+/* Returns the library's source, or null bytes. */
 static struct bytes find(struct lua_host *h, struct bytes name)
 {
     const struct script_call call = { .recipe = name,
@@ -58,7 +58,7 @@ static void push_loaded(lua_State *L)
     lua_rawsetp(L, LUA_REGISTRYINDEX, &LOADED);
 }
 
-/* The chunk's value, for the name at 1. */
+/* Runs the source of the library named at stack index 1, and pushes its result. */
 static void load(lua_State *L, struct recipe_state *s, struct bytes source)
 {
     const struct bytes name = bytes_str(lua_tostring(L, 1));
@@ -66,7 +66,7 @@ static void load(lua_State *L, struct recipe_state *s, struct bytes source)
     buf_put_bytes(&s->libraries, name);
     buf_put_bytes(&s->libraries, source);
     sandbox_charge(L, source.len);
-    sandbox_push_compiled(L, lua_tostring(L, 1), source);
+    host_push_compiled(L, lua_tostring(L, 1), source);
     host_push_environment(L);
     lua_setupvalue(L, -2, 1);
     lua_call(L, 0, 1);
@@ -77,7 +77,8 @@ static void load(lua_State *L, struct recipe_state *s, struct bytes source)
     about_load_library(L);
 }
 
-/* The libraries that are still loading form the chain that leads back to the name at 1. */
+/* Raises the error for a circular require of the library named at stack index 1. The message
+ * shows the cycle by listing the libraries that are still loading. */
 static _Noreturn void raise_cycle(lua_State *L, const struct recipe_state *s)
 {
     const char *name = lua_tostring(L, 1);
@@ -98,7 +99,8 @@ static _Noreturn void raise_cycle(lua_State *L, const struct recipe_state *s)
                 lua_tostring(L, -2), name);
 }
 
-/* A missing library is noted too, because storing it changes how the recipe loads. */
+/* Records a required library, even a missing one. Storing that library later changes how the
+ * recipe loads. */
 static void note_required(struct lua_host *h, struct bytes name)
 {
     if (!host_name_is_legal(name) || h->required.len > REQUIRED_BYTES_MAX) return;
@@ -143,10 +145,11 @@ static int require(lua_State *L)
         fault_raise(L, ERR_SCRIPT_FAILED,
                     "require: a recipe cannot load more than %d libraries", LIBRARIES_MAX);
     }
-    lua_pushboolean(L, 1); /* it is on its way */
+    lua_pushboolean(L, 1); /* marks the library as loading */
     lua_setfield(L, 2, lua_tostring(L, 1));
     lua_pushvalue(L, 1);
-    lua_rawseti(L, 2, (lua_Integer) lua_rawlen(L, 2) + 1); /* lists them in order */
+    /* Appends the library's name to the same table, to record the order of loading. */
+    lua_rawseti(L, 2, (lua_Integer) lua_rawlen(L, 2) + 1);
     load(L, s, source);
     lua_pushvalue(L, -1);
     lua_setfield(L, 2, lua_tostring(L, 1));

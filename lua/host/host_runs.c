@@ -84,21 +84,13 @@ void end_with_error_value(struct recipe_state *s, struct script_result *out)
 
 /* --- one run --- */
 
-/* Replaces the module on top by its function; false when there is none. */
-static bool take_function(lua_State *L, struct bytes name)
-{
-    text_push(L, name);
-    lua_rawget(L, -2);
-    lua_remove(L, -2);
-    return lua_type(L, -1) == LUA_TFUNCTION;
-}
-
 bool run_has_function(lua_State *L, struct bytes name)
 {
     recipe_state_push_module(L);
-    const bool found = take_function(L, name);
+    text_push(L, name);
+    const bool found = lua_rawget(L, -2) == LUA_TFUNCTION;
 
-    lua_pop(L, 1);
+    lua_pop(L, 2);
     return found && host_name_is_legal(name);
 }
 
@@ -116,7 +108,9 @@ static void take_result(lua_State *L, const struct host_call *c)
             "the function called tx:wait() without `return`: write `return tx:wait(...)`");
     }
     buf_clear(&c->out->paths);
-    value_encode(L, -1, &c->out->value);
+    const bool is_for_client = c->run == &c->run->host->frames[0].run && c->call->event == NULL;
+
+    (is_for_client ? value_encode_result : value_encode)(L, -1, &c->out->value);
     /* A timer that knows nothing of steps may return any value, such as that of tx:call(). */
     c->out->continues = c->run->uses_steps && lua_toboolean(L, -1) && !value_is_null(L, -1);
     c->out->outcome = SCRIPT_DONE;
@@ -250,8 +244,8 @@ static void override_event(lua_State *L, struct bytes args)
     lua_settop(L, event);
 }
 
-/* The two arguments after `tx`. */
-static void push_arguments(lua_State *L, const struct host_call *c)
+/* The two arguments after `tx`. The function's name is at the index `name`. */
+static void push_arguments(lua_State *L, const struct host_call *c, int name)
 {
     const struct script_event *event = c->call->event;
 
@@ -261,18 +255,23 @@ static void push_arguments(lua_State *L, const struct host_call *c)
         return;
     }
     if (event != NULL) push_event(L, c->run, event);
-    else value_push(L, c->call->args);
+    else value_push_arguments(L, c->call->args);
     if (event != NULL && c->call->args.len > 0) override_event(L, c->call->args);
-    text_push(L, c->call->function);
+    lua_pushvalue(L, name);
 }
 
 static int run_protected(lua_State *L)
 {
+    enum { AT_NAME = 2, AT_MODULE, AT_FUNCTION, AT_TX, AT_ARGS }; /* on the stack */
     const struct host_call *c = lua_touserdata(L, 1);
     const struct script_call *call = c->call;
 
+    lua_settop(L, 1);
+    text_push(L, call->function);
     recipe_state_push_module(L);
-    if (!take_function(L, call->cancel ? BYTES_LIT("cancel") : call->function)) {
+    if (call->cancel) lua_pushliteral(L, "cancel");
+    else lua_pushvalue(L, AT_NAME);
+    if (lua_rawget(L, AT_MODULE) != LUA_TFUNCTION) {
         if (call->event != NULL) {
             text_push(L, call->recipe);
             text_push(L, call->function);
@@ -289,8 +288,9 @@ static int run_protected(lua_State *L)
         return 0;
     }
     tx_object_push(L, c->run);
-    push_arguments(L, c);
-    about_check_args(L, call, lua_gettop(L) - 1);
+    push_arguments(L, c, AT_NAME);
+    about_check_args(L, call, AT_ARGS);
+    c->run->tx->overdraft = host_overdraft(L, c->run, AT_ARGS);
     lua_call(L, 3, 1);
     take_result(L, c);
     return 0;
@@ -308,7 +308,12 @@ uint64_t fuel_spent(const struct sandbox *b, uint64_t fuel_first)
 /* What the system does for large recipes is the turn's, not the run's. */
 static uint64_t pages_fuel(const struct recipe_state *s)
 {
-    return s->sandbox.heap.shelf.is_frozen ? HOST_PAGES_FUEL : 0;
+    enum { FREE_BYTES = 64 << 10, BYTES_OF_FUEL = 128 };
+    /* Each run compares the sources with those that its state was compiled from. */
+    const size_t compared = (s->built_in == NULL ? s->source.len : 0) + s->libraries.len;
+
+    return (s->sandbox.heap.shelf.is_frozen ? HOST_PAGES_FUEL : 0) +
+           (compared > FREE_BYTES ? compared / BYTES_OF_FUEL : 0);
 }
 
 /* A function that a recipe called waits: its error value says so. */
@@ -464,6 +469,7 @@ static void find_state(lua_State *L, struct lua_host *h, struct host_frame *f)
     }
     f->state = recipe_state_for(h, f->call.recipe, source.text, &f->out);
     if (f->state == NULL) {
+        sandbox_charge(L, h->failed_load_fuel);
         lua_pushnil(L);
         fault_raise_again(L, f->out.code, buf_bytes(&f->out.message));
     }
@@ -490,11 +496,14 @@ static void end_inside(lua_State *L, struct host_frame *f, struct tx_run *run)
             lua_pushnil(L);
         fault_raise_again(L, out->code, buf_bytes(&out->message));
     }
+    const size_t joined_at = run->tx->ops.len;
+
     if (tx_join(run->tx, &f->tx) != 0) {
         fault_raise(L, ERR_TOO_LARGE,
                     "%s: the called function's writes exceed the transaction size limit",
                     lua_tostring(L, 2));
     }
+    caller_join(run->tx, &f->tx, joined_at);
     if (out->outcome == SCRIPT_WAIT) {
         buf_clear(&run->out->paths);
         buf_put_bytes_raw(&run->out->paths, buf_bytes(&out->paths));
@@ -533,7 +542,7 @@ void run_other(lua_State *L, struct tx_run *run)
     h->depth++;
     over = run_frame(f, &f->out, sandbox_of(L));
     h->depth--;
-    owner_leave(&f->scope, f->run.tx, &f->out);
+    host_leave(f, &f->out);
     sandbox_settle(&f->state->sandbox, over, L);
     end_inside(L, f, run);
 }

@@ -6,11 +6,16 @@
 #include "lua/host/host_inside.h"
 #include "lua/host/shipped.h"
 
+static bool is_named(const struct recipe_shipped *r, struct bytes name)
+{
+    return name.len > 0 && r->name[0] == (char) name.ptr[0] && bytes_equal(bytes_str(r->name), name);
+}
+
 static bool find_shipped(const struct script_call *call, struct recipe_source *source)
 {
     const struct recipe_shipped *r = RECIPES_SHIPPED;
 
-    while (r->name != NULL && !bytes_equal(bytes_str(r->name), call->recipe)) r++;
+    while (r->name != NULL && !is_named(r, call->recipe)) r++;
     if (r->name == NULL) return false;
     *source = (struct recipe_source){ .text = bytes_of(r->source, r->len), .shipped = true };
     return true;
@@ -66,7 +71,7 @@ static bool find_in_tree(struct tx *t, struct bytes name, uint64_t began,
     bool there;
 
     put_path(scratch, SCRIPT_DIRECTORY, name);
-    there = tx_read(t, buf_bytes(scratch), &newest) && newest.data.ptr != NULL;
+    there = node_find(&t->over.view, buf_bytes(scratch), &newest) && newest.data.ptr != NULL;
     if (there) *source = (struct recipe_source){ .text = newest.data };
     if (began == 0 || (there && newest.mzxid <= began)) return there;
     if (there && recipe_source_zxid(&t->over.view, name, newest.mzxid) <= began) return true;

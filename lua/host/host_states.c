@@ -11,9 +11,12 @@
 enum {
     VERSIONS_MAX = 8, /* of one recipe, so that replaced sources do not fill the cache */
     LOAD_WORK = 4,    /* a new state, in the units of tx->work: near 20 us each */
+    US_OF_WORK = 20,
+    FUEL_OF_US = 100,
     SOURCE_BYTES_OF_WORK = 512,
     STATES_CROWDED = 256,
     RUN_STACK_SLOTS = 72,
+    SPARE_SOURCE_MAX = 16 << 10,  /* a failed load is repeated, so it must not take long */
     SPARE_MEMORY_MAX = 256 << 10, /* a larger recipe needs its garbage collected after loading */
 };
 
@@ -150,11 +153,18 @@ void recipe_states_free(struct lua_host *h)
  * what they leave goes at once (heap.h). */
 enum { COLLECT_AT = 1000 };
 
+void host_push_compiled(lua_State *L, const char *name, struct bytes source)
+{
+    (is_built_in(source) ? sandbox_push_built_in : sandbox_push_compiled)(L, name, source);
+}
+
 static int run_chunk(lua_State *L)
 {
     struct recipe_state *s = lua_touserdata(L, 1);
 
-    sandbox_push_compiled(L, s->name, buf_bytes(&s->source));
+    host_push_compiled(L, s->name,
+                       s->built_in != NULL ? bytes_of(s->built_in, s->source.len)
+                                           : buf_bytes(&s->source));
     host_push_environment(L);
     lua_setupvalue(L, -2, 1);
     lua_call(L, 0, 1);
@@ -182,6 +192,16 @@ static int load(lua_State *L)
     /* The collection shrinks the stack, which every run would have to grow again. */
     MAYBE(lua_checkstack(L, RUN_STACK_SLOTS));
     return 0;
+}
+
+/* Compiling costs no fuel, but many loads in one turn would delay the leader's heartbeats. */
+static void charge_turn(const struct lua_host *h, const struct recipe_state *s, size_t work)
+{
+    const uint64_t by_size = (s->source.len + s->libraries.len) / SOURCE_BYTES_OF_WORK;
+    const uint64_t by_time = s->sandbox.compiled.cpu_us / US_OF_WORK;
+
+    if (h->from.tx == NULL || h->from.tx->work == NULL) return;
+    *h->from.tx->work += work + (by_size > by_time ? by_size : by_time);
 }
 
 /* Has `loader` run the source in the open state. False: the error value is on the stack. */
@@ -216,21 +236,18 @@ bool recipe_state_open(struct lua_host *h, struct recipe_state *s, struct bytes 
                            "for recipes"));
         return false;
     }
-    if (recipe_state_load(h, s, name, source, load)) {
+    const bool loaded = recipe_state_load(h, s, name, source, load);
+
+    charge_turn(h, s, LOAD_WORK);
+    if (loaded) {
         keep(s);
         return true;
     }
+    h->failed_load_fuel = s->load_fuel + s->sandbox.compiled.cpu_us * FUEL_OF_US;
     out->fuel = h->budget.fuel_max; /* the compiler pays none, and may have done much */
     end_with_error_value(s, out);
     recipe_state_close(s);
     return false;
-}
-
-/* Compiling costs no fuel, but many loads in one turn would delay the leader's heartbeats. */
-static void charge_turn(const struct lua_host *h, const struct recipe_state *s, size_t work)
-{
-    if (h->from.tx == NULL || h->from.tx->work == NULL) return;
-    *h->from.tx->work += work + (s->source.len + s->libraries.len) / SOURCE_BYTES_OF_WORK;
 }
 
 /* A new state costs far more than compiling a small recipe. With thousands of recipes, one gets a
@@ -279,8 +296,9 @@ struct recipe_state *recipe_state_for(struct lua_host *h, struct bytes name,
                                       struct bytes source, struct script_result *out)
 {
     struct recipe_state *s = recipe_state_find(h, name, source);
+    const bool is_small = source.len <= SPARE_SOURCE_MAX;
 
-    if (s == NULL && is_rarely_used(h, name) && spare_load(h, name, source)) return &h->spare;
+    if (s == NULL && is_small && is_rarely_used(h, name) && spare_load(h, name, source)) return &h->spare;
     if (s == NULL) {
         s = mem_zalloc(sizeof *s);
         if (!recipe_state_open(h, s, name, source, out)) {
@@ -288,7 +306,6 @@ struct recipe_state *recipe_state_for(struct lua_host *h, struct bytes name,
             free(s);
             return NULL;
         }
-        charge_turn(h, s, LOAD_WORK);
         cache_add(h, s);
     }
     list_remove(&s->by_use);

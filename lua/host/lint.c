@@ -238,7 +238,8 @@ static void note_locals(struct lint *l)
 
 static bool is_field_of_tx(const struct token *t)
 {
-    return is(t, "id") || is(t, "session") || is(t, "zxid") || is(t, "user");
+    return is(t, "id") || is(t, "session") || is(t, "zxid") || is(t, "user") ||
+           is(t, "caller");
 }
 
 /* "tx.name". A method may be passed on, or be called with `tx` as its first argument. */
@@ -251,7 +252,7 @@ static void check_field_of_tx(struct lint *l)
     if (l->tx_is_variable || is(&l->earlier, ".") || is_field_of_tx(&l->after)) return;
     if (!has(l->L, 3, l->after.text)) {
         tell(l, l->after.line,
-             "%s is not a field of tx: the fields are id, session, user and zxid",
+             "%s is not a field of tx: the fields are caller, id, session, user and zxid",
              l->after.text);
     } else if (called) {
         tell(l, l->after.line, "%s is a method of tx: call it with a colon, not a dot",

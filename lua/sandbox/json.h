@@ -17,12 +17,12 @@
 
 enum { JSON_NESTING_MAX = 64 };
 
-/* Pushes the one value that the text holds, or raises ERR_BAD_PARAMS with the line. `room`
- * is work space of the caller's. */
+/* Parses the text and pushes its value, or raises ERR_BAD_PARAMS with the line number. `room`
+ * is scratch space that the caller owns. */
 void json_value_push(lua_State *L, struct bytes text, struct buf *room);
 
-/* Appends the value at `index`; raises ERR_SCRIPT_FAILED, or ERR_TOO_LARGE when `out` would
- * become longer than REQUEST_BYTES_MAX. `out` is the caller's, whatever happens. */
+/* Appends the value at `index`. Raises ERR_SCRIPT_FAILED, or ERR_TOO_LARGE if `out` would
+ * exceed REQUEST_BYTES_MAX. The caller owns `out`, also after an error. */
 void json_value_put(lua_State *L, int index, struct buf *out);
 
 #endif

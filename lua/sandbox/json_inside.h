@@ -7,7 +7,7 @@
 #include "lua/sandbox/json.h"
 
 enum {
-    ITEM_FUEL = 4,   /* for each value, in addition to its memory */
+    ITEM_FUEL = 4,   /* the fuel for each value, in addition to the fuel for its memory */
     ITEMS_PAID = 32, /* values are charged in batches of this size */
     BYTES_OF_FUEL = 8,
 };

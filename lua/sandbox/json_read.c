@@ -12,7 +12,7 @@
 
 enum {
     FLOAT_BYTES_MAX = 64, /* more digits cannot change a double */
-    PENDING_MAX = 64,     /* keys and values that wait on the stack for their table */
+    PENDING_MAX = 64,     /* the most values stacked before they are moved into a table */
 };
 
 struct json_reader {
@@ -20,7 +20,7 @@ struct json_reader {
     struct json_parser json;
     const uint8_t *start;
     unsigned depth;
-    unsigned items; /* not charged yet */
+    unsigned items; /* the number of values not yet charged as fuel */
 };
 
 static void push_value(struct json_reader *r);
@@ -67,8 +67,8 @@ static void push_integer(struct json_reader *r)
     lua_pushinteger(r->L, (lua_Integer) (negative ? 0 - v : v));
 }
 
-/* Moves the values above `table` into it, as its last elements. The table is created only
- * now, so that a small one gets its final size at once and costs less fuel. */
+/* Appends the values above stack index `table` to the table at that index. Creates the table on
+ * the first call. A small table thus gets its final size at once, which costs less fuel. */
 static void store_elements(lua_State *L, int table, size_t count)
 {
     if (lua_isnil(L, table)) {
@@ -94,7 +94,8 @@ static void push_array(struct json_reader *r, int table)
     luaL_setmetatable(r->L, count == 0 ? VALUE_ARRAY : VALUE_DECODED);
 }
 
-/* The same for keys and values. They are stored in order, so the last duplicate wins. */
+/* Moves the keys and values above `table` into the table. They are stored in order, so the
+ * last duplicate key wins. */
 static void store_members(lua_State *L, int table)
 {
     const int top = lua_gettop(L);
@@ -127,7 +128,7 @@ static void push_container(struct json_reader *r, bool object)
 {
     if (++r->depth > JSON_NESTING_MAX) fail(r, "arrays or objects are nested too deeply");
     luaL_checkstack(r->L, PENDING_MAX + 8, NULL);
-    lua_pushnil(r->L); /* the table's place */
+    lua_pushnil(r->L); /* reserves the stack slot of the table */
     (object ? push_object : push_array)(r, lua_gettop(r->L));
     if (r->json.why != NULL) fail(r, NULL);
     r->depth--;

@@ -1,4 +1,4 @@
-/* Lua values to JSON: json.h. */
+/* Converts Lua values to JSON. See json.h. */
 #include <lauxlib.h>
 #include <locale.h>
 #include <math.h>
@@ -19,9 +19,10 @@ struct json_writer {
     lua_State *L;
     struct buf *out;
     unsigned depth;
-    unsigned items; /* that are not paid for yet */
-    bool doubts;    /* a table seemed to be a list, and was none: the others are looked at
-                       first */
+    unsigned items; /* the number of values not yet charged as fuel */
+    /* Set when encoding a table as an array fails partway. To avoid more wasted work, later
+     * tables are checked first. */
+    bool doubts;
 };
 
 static void put_value(struct json_writer *p, int index);
@@ -48,7 +49,7 @@ static void put_escaped(struct buf *out, uint8_t c)
     buf_put(out, text, 6);
 }
 
-/* Whether one of these eight is a quote, a backslash, a control or no ASCII. */
+/* True if any of these eight bytes is a quote, a backslash, a control character or not ASCII. */
 static bool is_special(uint64_t eight)
 {
     const uint64_t ones = UINT64_MAX / 255, high = ones << 7;
@@ -57,8 +58,8 @@ static bool is_special(uint64_t eight)
     return ((eight | (eight - ones * 0x20) | (quote - ones) | (slash - ones)) & high) != 0;
 }
 
-/* Nearly all strings stand in JSON as they are. False: this one may not, and nothing is
- * put. */
+/* The fast path for strings that need no escaping. Returns false, and writes nothing, if this
+ * string may need it. */
 static bool put_plain(struct buf *out, const char *s, size_t len)
 {
     uint8_t *to;
@@ -117,7 +118,8 @@ static void put_integer(struct buf *out, lua_Integer v)
     buf_put(out, digits + at, sizeof digits - at);
 }
 
-/* Writes the fewest digits that read back as the same number, and keeps it a float. */
+/* Writes a float with the fewest digits that preserve its value. Appends ".0" if the text would
+ * otherwise parse as an integer. */
 static void put_float(struct json_writer *p, double number)
 {
     char text[32];
@@ -130,7 +132,8 @@ static void put_float(struct json_writer *p, double number)
         snprintf(text, sizeof text, "%.*g", digits, number);
         if (strtod(text, NULL) == number) break;
     }
-    /* A program with an embedded server may have set a locale. */
+    /* Replaces the locale's decimal point with '.'. A program that embeds the server may have
+     * set a locale. */
     char *point = strchr(text, lua_getlocaledecpoint());
 
     if (point != NULL) *point = '.';
@@ -138,7 +141,7 @@ static void put_float(struct json_writer *p, double number)
     if (strpbrk(text, ".e") == NULL) buf_put_bytes_raw(p->out, BYTES_LIT(".0"));
 }
 
-/* False: the table is no list, and nothing is put. */
+/* Returns false, and writes nothing, if the table is not an array. */
 static bool put_list(struct json_writer *p, int index, size_t count)
 {
     const size_t begun = p->out->len;
@@ -236,6 +239,7 @@ static void put_table(struct json_writer *p, int index)
         fault_raise(p->L, ERR_SCRIPT_FAILED, "json: binary data cannot be encoded");
     }
     luaL_checkstack(p->L, 8, NULL);
+    sandbox_check_stall(p->L);
     put_keys(p, index, mark);
     lua_settop(p->L, top);
     p->depth--;

@@ -18,7 +18,7 @@ enum {
     HANDFUL = 8,
     VALUES_MAX =
         1024, /* on the stack, of one table with their keys: 64 may lie in each other */
-    STACK_STEP = 32, /* room is asked for so many at a time */
+    STACK_STEP = 8, /* entries that room is reserved for at a time; more would grow the stack */
 };
 
 /* The first eight bytes as a number that sorts as they do; zeros for those that lack. */
@@ -166,6 +166,7 @@ void keys_gather(lua_State *L, int table, struct keys *k)
     int index = lua_absindex(L, table);
 
     luaL_checkstack(L, 6, NULL);
+    sandbox_check_stall(L);
     count(L, index, k);
     sandbox_charge(L, price(k->count));
     if (k->sequence || k->count <= KEYS_SMALL) {

@@ -18,6 +18,7 @@
 enum price {
     PRICE_NONE = 0, /* bounded by what it allocates, or constant */
     PRICE_ARGUMENTS, /* by their number */
+    PRICE_NUMBERS,   /* ... and by the length of strings among them, which it parses or compares */
     PRICE_CALLS,     /* it will be called again and again */
     PRICE_TEXT,      /* by the length of its first argument */
     PRICE_SPAN,      /* ... if it is asked for a span of it */
@@ -27,7 +28,7 @@ enum price {
     PRICE_UNPACK,
     PRICE_SORT,
     PRICE_MOVE,
-    PRICE_RESULT, /* by the length of what it gives, beside that of its first argument */
+    PRICE_RESULT, /* by the length of what it gives, beside that of its arguments */
 };
 
 struct entry {
@@ -46,7 +47,7 @@ static const struct entry ENTRIES_MATH[] = {
     { "atan", PRICE_NONE },       { "ceil", PRICE_NONE },       { "cos", PRICE_NONE },
     { "deg", PRICE_NONE },        { "exp", PRICE_NONE },        { "floor", PRICE_NONE },
     { "fmod", PRICE_NONE },       { "huge", PRICE_NONE },       { "log", PRICE_NONE },
-    { "max", PRICE_ARGUMENTS },   { "maxinteger", PRICE_NONE }, { "min", PRICE_ARGUMENTS },
+    { "max", PRICE_NUMBERS },     { "maxinteger", PRICE_NONE }, { "min", PRICE_NUMBERS },
     { "mininteger", PRICE_NONE }, { "modf", PRICE_NONE },       { "pi", PRICE_NONE },
     { "rad", PRICE_NONE },        { "sin", PRICE_NONE },        { "sqrt", PRICE_NONE },
     { "tan", PRICE_NONE },        { "tointeger", PRICE_NONE },  { "type", PRICE_NONE },
@@ -54,7 +55,7 @@ static const struct entry ENTRIES_MATH[] = {
 };
 
 static const struct entry ENTRIES_STRING[] = {
-    { "byte", PRICE_SPAN },  { "char", PRICE_ARGUMENTS }, { "len", PRICE_NONE },
+    { "byte", PRICE_SPAN },  { "char", PRICE_NUMBERS },   { "len", PRICE_NONE },
     { "lower", PRICE_NONE }, { "reverse", PRICE_NONE },   { "sub", PRICE_NONE },
     { "upper", PRICE_NONE }, { "pack", PRICE_RESULT },    { "packsize", PRICE_TEXT },
     { "unpack", PRICE_TEXT }, { NULL, PRICE_NONE },
@@ -67,7 +68,7 @@ static const struct entry ENTRIES_TABLE[] = {
 };
 
 static const struct entry ENTRIES_UTF8[] = {
-    { "char", PRICE_ARGUMENTS }, { "codepoint", PRICE_TEXT }, { "len", PRICE_TEXT },
+    { "char", PRICE_NUMBERS },   { "codepoint", PRICE_TEXT }, { "len", PRICE_TEXT },
     { "offset", PRICE_TEXT },    { NULL, PRICE_NONE },
 };
 
@@ -76,6 +77,14 @@ static const struct entry ENTRIES_UTF8[] = {
 static uint64_t text_price(lua_State *L, int index)
 {
     return lua_type(L, index) == LUA_TSTRING ? lua_rawlen(L, index) : 0;
+}
+
+static uint64_t texts_price(lua_State *L)
+{
+    uint64_t len = 0;
+
+    for (int i = lua_gettop(L); i > 0; i--) len += text_price(L, i);
+    return len;
 }
 
 static uint64_t list_price(lua_State *L)
@@ -124,8 +133,9 @@ static uint64_t price_of(lua_State *L, enum price price)
     case PRICE_NONE: break;
     case PRICE_CALLS: return 5;
     case PRICE_ARGUMENTS: return (uint64_t) lua_gettop(L) / 8;
-    case PRICE_TEXT:
-    case PRICE_RESULT: return text_price(L, 1) / 2;
+    case PRICE_NUMBERS: return (uint64_t) lua_gettop(L) / 8 + texts_price(L);
+    case PRICE_TEXT: return text_price(L, 1) / 2;
+    case PRICE_RESULT: return text_price(L, 1) / 2 + texts_price(L) / SANDBOX_FUEL_BYTES;
     case PRICE_SPAN: return span_price(L);
     case PRICE_INSERT: return lua_gettop(L) < 3 ? 0 : list_price(L);
     case PRICE_REMOVE: return lua_gettop(L) < 2 ? 0 : list_price(L);
@@ -137,6 +147,44 @@ static uint64_t price_of(lua_State *L, enum price price)
     return 0;
 }
 
+/* Lua compares strings piece by piece between their zero bytes. */
+static bool has_slow_strings(lua_State *L)
+{
+    enum { FAST_BYTES_MAX = 1024, FAST_BINARY_BYTES_MAX = 16 };
+    bool is_slow = false;
+
+    for (lua_Integer i = (lua_Integer) list_price(L); i > 0 && !is_slow; i--) {
+        size_t len = 0;
+        const char *text = lua_rawgeti(L, 1, i) == LUA_TSTRING ? lua_tolstring(L, -1, &len) : "";
+
+        is_slow = len > FAST_BYTES_MAX || (len > FAST_BINARY_BYTES_MAX && strlen(text) < len);
+        lua_pop(L, 1);
+    }
+    return is_slow;
+}
+
+/* Upvalue: a C function that compares, or nil. */
+static int compare_slow(lua_State *L)
+{
+    sandbox_check_stall(L);
+    if (lua_isnil(L, lua_upvalueindex(1))) {
+        lua_pushboolean(L, lua_compare(L, 1, 2, LUA_OPLT));
+        return 1;
+    }
+    lua_pushvalue(L, lua_upvalueindex(1));
+    lua_insert(L, 1);
+    lua_call(L, 2, 1);
+    return 1;
+}
+
+/* Unless a Lua function compares, a sort executes no instruction, and the hook cannot end it. */
+static void guard_sort(lua_State *L)
+{
+    if (!lua_iscfunction(L, 2) && !(lua_isnoneornil(L, 2) && has_slow_strings(L))) return;
+    lua_settop(L, 2);
+    lua_pushcclosure(L, compare_slow, 1);
+}
+
 /* Upvalues: the library's function, its price. It runs in this very frame, so that its
  * errors name the recipe's line. */
 static int priced(lua_State *L)
@@ -146,6 +194,7 @@ static int priced(lua_State *L)
     int results;
 
     sandbox_charge(L, price_of(L, price));
+    if (price == PRICE_SORT) guard_sort(L);
     results = function(L);
     if (price == PRICE_RESULT) sandbox_charge(L, text_price(L, -1) / 4);
     return results;

@@ -7,7 +7,7 @@
 #include "lua/sandbox/sandbox.h"
 
 enum { CAPTURE_OPEN = -1, CAPTURE_PLACE = -2 }; /* in place of a length */
-enum { STEPS_PAID_AT_ONCE = 64, BEGIN_FUEL = 8 };
+enum { STEPS_PAID_AT_ONCE = 64, BEGIN_FUEL = 8, SET_BYTES_FREE = 32, SET_BYTES_OF_FUEL = 4 };
 
 /* Where matching stands in the pattern and in the text. */
 typedef const char *place;
@@ -60,7 +60,7 @@ static void pay_rest(struct pattern *p)
 /* Where the class that begins at `at` ends. */
 static place class_end(struct pattern *p, place at)
 {
-    const place end = pattern_end(p);
+    const place begin = at, end = pattern_end(p);
 
     if (*at == '%') {
         if (at + 1 == end) luaL_error(p->L, "malformed pattern (ends with '%%')");
@@ -74,6 +74,8 @@ static place class_end(struct pattern *p, place at)
         if (*at++ == '%') at++;
         if (at > end) luaL_error(p->L, "malformed pattern (missing ']')");
     } while (at == end || *at != ']');
+    if (at - begin > SET_BYTES_FREE)
+        sandbox_charge(p->L, (uint64_t) (at - begin - SET_BYTES_FREE) / SET_BYTES_OF_FUEL);
     return at + 1;
 }
 

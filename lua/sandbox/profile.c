@@ -16,7 +16,7 @@ static size_t count(const struct profile *p)
     return p->lines->len / sizeof(struct script_line);
 }
 
-/* Where that line has its place in the table, or the free one that it would take. */
+/* Returns the line's slot in the hash table, or the free slot for it. */
 static uint16_t *place_of(struct profile *p, const char *source, uint32_t line)
 {
     size_t at = hash_u64(line, hash_bytes(bytes_str(source), 0)) % PROFILE_TABLE;
@@ -41,7 +41,7 @@ void profile_begin(struct profile *p, struct buf *lines)
     }
 }
 
-/* What was spent since the last call is the line's at hand. */
+/* Charges the cost since the previous call to the current line. */
 static void settle(struct profile *p)
 {
     const uint64_t now = os_ns(CLOCK_MONOTONIC), took = now - p->ns;
@@ -78,7 +78,7 @@ static void stand_at(struct profile *p, const lua_Debug *activation)
     p->here = *place;
 }
 
-/* A return leads back into the middle of a line, which is no new one. */
+/* On a return, switches to the caller's line without counting another run of that line. */
 bool profile_hook(struct profile *p, lua_State *L, lua_Debug *activation)
 {
     const bool returns = activation->event == LUA_HOOKRET;

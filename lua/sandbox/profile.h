@@ -5,8 +5,8 @@
  * the C functions that it called. The hook takes longer than most lines, so only the
  * first SCRIPT_LINES_MAX executed lines are reported.
  *
- * A line's time is the elapsed time minus that of the fastest line, which is mostly the
- * hook's overhead. */
+ * To remove the hook's overhead, the time of the fastest line is subtracted from each line's
+ * time. */
 #ifndef LUA_SANDBOX_PROFILE_H
 #define LUA_SANDBOX_PROFILE_H
 
@@ -15,23 +15,24 @@
 #include "core/machine/script.h"
 
 enum {
-    PROFILE_PLACES_MAX = 2000, /* distinct lines; further lines are not reported */
+    PROFILE_PLACES_MAX = 2000, /* the most distinct lines that a profile reports */
     PROFILE_TABLE = 2 * 2048,
 };
 
 struct sandbox;
 
 struct profile {
-    struct buf *lines;             /* of struct script_line */
-    uint16_t table[PROFILE_TABLE]; /* by hash: index + 1 */
-    uint32_t ran;                  /* lines */
+    struct buf *lines;             /* an array of struct script_line */
+    uint16_t table[PROFILE_TABLE]; /* a hash table of indexes into `lines`, plus 1 */
+    uint32_t ran;                  /* the number of lines executed */
     uint16_t here;                 /* index + 1 of the current line; 0: none */
     const struct sandbox *at;
-    uint64_t fuel, ns; /* as they were when that line was entered */
+    uint64_t fuel,
+        ns; /* The fuel counter and the clock when the current line was entered. */
     uint64_t ns_least; /* the time of the fastest line */
 };
 
-/* `lines` outlives it, and may hold what earlier runs spent. */
+/* `lines` must outlive the profile. It may already hold the costs of earlier runs. */
 void profile_begin(struct profile *p, struct buf *lines);
 
 /* Call when execution moves to this sandbox, and with NULL at the end. */

@@ -8,9 +8,22 @@
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/library.h"
 #include "lua/sandbox/profile.h"
+#include "lua/sandbox/slow_time.h"
 #include "lua/sandbox/value.h"
 
 #define ENVIRONMENT "tidelock.environment" /* the metatable of every run's environment */
+
+/* The bytes of strings that the instructions between two hooks can compare. */
+enum { HOOK_BYTES_MAX = 2 << 20, HOOK_COUNT_MIN = 2 };
+/* Hooks that are more frequent take much time themselves, so only a stall ends the run. */
+enum { HOOK_COUNT_CHEAP = 32 };
+
+/* A run stalls at this percentage of its CPU time limit. Sanitizers make all work slower. */
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+enum { STALL_PERCENT = 2000 };
+#else
+enum { STALL_PERCENT = 150 };
+#endif
 
 static int line_of(lua_State *L);
 
@@ -49,6 +62,38 @@ static bool may_grow(struct sandbox *s, size_t old, size_t size)
     return true;
 }
 
+static uint64_t stall_ns_of(const struct sandbox_budget *b)
+{
+    return b->cpu_ms_max * STALL_PERCENT * 10000;
+}
+
+/* Reads the CPU clock, which takes a system call, only once for each tick of the coarse clock. */
+static bool is_stalling(struct sandbox *s)
+{
+    if (s->budget.cpu_ms_max == 0) return false;
+    const uint64_t tick_ns = os_ns(CLOCK_MONOTONIC_COARSE);
+    if (tick_ns == s->stall_tick_ns) return false;
+    const uint64_t now = slow_time_read_cpu_ns() + 1;
+
+    s->stall_tick_ns = tick_ns;
+    if (s->stall_first_ns == 0) s->stall_first_ns = now;
+    return now - s->stall_first_ns > s->stall_ns_max;
+}
+
+/* One instruction can compare or convert a whole string. lua_sethook() is safe at any moment. It
+ * restarts the count, so it is called only for a much longer string. */
+static void note_string(struct sandbox *s, size_t size)
+{
+    if (size * (size_t) s->hook_count <= HOOK_BYTES_MAX * 5 / 4) return;
+    if (s->budget.cpu_ms_max == 0 || s->over != SANDBOX_WITHIN) return;
+    const int count = (int) (HOOK_BYTES_MAX / size);
+
+    if (s->hook_count == HOOK_COUNT_MIN) return;
+    s->hook_count = count > HOOK_COUNT_MIN ? count : HOOK_COUNT_MIN;
+    lua_sethook(s->lua, lua_gethook(s->lua), lua_gethookmask(s->lua), s->hook_count);
+    (void) is_stalling(s); /* starts the clock */
+}
+
 static void *allocate(void *ctx, void *ptr, size_t size_old, size_t size)
 {
     struct sandbox *s = ctx;
@@ -62,6 +107,7 @@ static void *allocate(void *ctx, void *ptr, size_t size_old, size_t size)
         return NULL;
     }
     if (size > old && !may_grow(s, old, size)) return NULL;
+    if (ptr == NULL && size_old == LUA_TSTRING) note_string(s, size);
     moved = ptr == NULL ? heap_alloc(&s->heap, size) : heap_move(&s->heap, ptr, old, size);
     s->memory = s->memory - old + size;
     CHECK(s->memory <= s->memory_limit); /* B1 */
@@ -113,8 +159,8 @@ static bool cpu_spent(struct sandbox *s)
 {
     uint64_t now;
 
-    if (s->budget.cpu_ms_max == 0) return false;
-    now = os_ns(CLOCK_THREAD_CPUTIME_ID) + 1;
+    if (s->budget.cpu_ms_max == 0 || s->hook_count < HOOK_COUNT_CHEAP) return false;
+    now = slow_time_read_cpu_ns() + 1;
     if (s->cpu_first_ns == 0) s->cpu_first_ns = now;
     return now - s->cpu_first_ns > s->budget.cpu_ms_max * 1000000u;
 }
@@ -127,11 +173,17 @@ static void hook(lua_State *L, lua_Debug *activation)
     if (s->profile != NULL && s->over == SANDBOX_WITHIN &&
         !profile_hook(s->profile, L, activation)) {
         sandbox_profile_end(s);
-        lua_sethook(L, hook, LUA_MASKCOUNT, SANDBOX_HOOK_COUNT);
+        lua_sethook(L, hook, LUA_MASKCOUNT, s->hook_count);
     }
     if (activation->event == LUA_HOOKLINE && observer != NULL)
         observer->line(observer, L, activation);
     if (!counts) return;
+    if (s->over == SANDBOX_WITHIN && s->hook_count < SANDBOX_HOOK_COUNT) {
+        sandbox_check_stall(L);
+        s->unpaid += s->hook_count;
+        if (s->unpaid < SANDBOX_HOOK_COUNT) return;
+        s->unpaid -= SANDBOX_HOOK_COUNT;
+    }
     if (s->over == SANDBOX_WITHIN && cpu_spent(s)) end_run(L, SANDBOX_TIME);
     sandbox_charge(L, SANDBOX_HOOK_FUEL);
 }
@@ -146,6 +198,11 @@ void sandbox_charge(lua_State *L, uint64_t fuel)
         end_run(L, SANDBOX_FUEL);
     }
     s->fuel -= fuel;
+}
+
+void sandbox_check_stall(lua_State *L)
+{
+    if (is_stalling(sandbox_of(L))) end_run(L, SANDBOX_TIME);
 }
 
 void sandbox_put_off(lua_State *L)
@@ -166,11 +223,14 @@ void sandbox_refill(struct sandbox *s)
     CHECK(s->over == SANDBOX_WITHIN); /* B2 */
     s->fuel = s->budget.fuel_max;
     s->memory_limit = s->budget.memory_max;
-    s->cpu_first_ns = 0;
+    s->cpu_first_ns = s->stall_first_ns = 0;
+    s->stall_ns_max = stall_ns_of(&s->budget);
+    s->unpaid = 0;
+    s->compiled = (struct compile_meter){ 0 };
     s->over_line = 0;
     s->profile = NULL;
     lua_sethook(s->lua, hook, LUA_MASKCOUNT | (observer != NULL ? LUA_MASKLINE : 0),
-                SANDBOX_HOOK_COUNT);
+                s->hook_count);
 }
 
 void sandbox_observe_lines(struct line_observer *o)
@@ -183,12 +243,18 @@ void sandbox_profile(struct sandbox *s, struct profile *profile)
     if (profile == NULL) return;
     s->profile = profile;
     profile_move(profile, s);
-    lua_sethook(s->lua, hook, LUA_MASKCOUNT | LUA_MASKLINE | LUA_MASKRET, SANDBOX_HOOK_COUNT);
+    lua_sethook(s->lua, hook, LUA_MASKCOUNT | LUA_MASKLINE | LUA_MASKRET, s->hook_count);
 }
 
+/* Runs that share their fuel also share their time, except that each gets a third at least. */
 void sandbox_limit(struct sandbox *s, uint64_t fuel_max)
 {
-    if (fuel_max != 0 && fuel_max < s->fuel) s->fuel = fuel_max;
+    if (fuel_max == 0 || fuel_max >= s->fuel) return;
+    const uint64_t full_ns = stall_ns_of(&s->budget);
+    const uint64_t share_ns = full_ns / s->budget.fuel_max * fuel_max;
+
+    s->fuel = fuel_max;
+    s->stall_ns_max = share_ns > full_ns / 3 ? share_ns : full_ns / 3;
 }
 
 void sandbox_profile_end(struct sandbox *s)
@@ -203,6 +269,8 @@ void sandbox_share(struct sandbox *inner, const struct sandbox *outer)
     inner->fuel = outer->fuel;
     inner->memory_limit = inner->memory + (outer->memory_limit - outer->memory);
     inner->cpu_first_ns = outer->cpu_first_ns;
+    inner->stall_first_ns = outer->stall_first_ns;
+    inner->stall_ns_max = outer->stall_ns_max;
     sandbox_profile(inner, outer->profile);
 }
 
@@ -212,8 +280,10 @@ void sandbox_settle(const struct sandbox *inner, enum sandbox_over over, lua_Sta
 
     s->fuel = inner->fuel < s->fuel ? inner->fuel : s->fuel;
     s->cpu_first_ns = inner->cpu_first_ns;
+    s->stall_first_ns = inner->stall_first_ns;
     if (s->profile != NULL) profile_move(s->profile, s);
     if (over != SANDBOX_WITHIN) end_run(outer, over);
+    sandbox_check_stall(outer); /* each inner run restarts the count of instructions */
 }
 
 void sandbox_describe_over(const struct sandbox *s, struct buf *out)
@@ -238,6 +308,10 @@ void sandbox_describe_over(const struct sandbox *s, struct buf *out)
                        "time: the call exceeded its CPU time limit of %llu ms",
                        (unsigned long long) s->budget.cpu_ms_max);
         break;
+    case SANDBOX_COMPILE_TIME:
+        buf_put_bytes_raw(out, BYTES_LIT("time: the source takes too long to compile; replace "
+                                         "long chains of `or`, `and` or `elseif` with a table"));
+        return;
     case SANDBOX_PUT_OFF:
         return; /* nobody is told */
     case SANDBOX_WITHIN:
@@ -256,6 +330,7 @@ void sandbox_describe_over(const struct sandbox *s, struct buf *out)
 /* --- calls --- */
 
 enum { STACK_LEVELS_MAX = 12, STACK_BYTES_MAX = 1000 };
+enum { CALL_FUEL = 100 }; /* stands for the time of a call that does nothing */
 
 /* The recipe's own functions, the innermost first: "gate:7 in bad < gate:20 in pass". Runs
  * where the error is raised, and allocates nothing of the sandbox's. */
@@ -278,6 +353,24 @@ static int note_stack(lua_State *L)
     return 1;
 }
 
+/* A call that has taken a part of the time at which it would stall costs at least that part of the
+ * fuel. The call itself does not fail for it. */
+static int call_timed(struct sandbox *s, int arguments)
+{
+    const uint64_t fuel = s->fuel, stall_ns = stall_ns_of(&s->budget);
+
+    if (stall_ns <= s->budget.fuel_max) return lua_pcall(s->lua, arguments, 0, 1);
+    const uint64_t fuel_ns = stall_ns / s->budget.fuel_max;
+
+    slow_time_begin();
+    const int status = lua_pcall(s->lua, arguments, 0, 1);
+    const uint64_t spent = fuel > s->fuel ? fuel - s->fuel : 0;
+    const uint64_t slow_ns = slow_time_end_ns((spent + CALL_FUEL) * fuel_ns);
+
+    if (slow_ns > 0) s->fuel -= slow_ns / fuel_ns < s->fuel ? slow_ns / fuel_ns : s->fuel;
+    return status;
+}
+
 int sandbox_call(struct sandbox *s, lua_CFunction function, void *ctx)
 {
     int status, given = lua_gettop(s->lua);
@@ -288,7 +381,7 @@ int sandbox_call(struct sandbox *s, lua_CFunction function, void *ctx)
     lua_pushcfunction(s->lua, function);
     lua_pushlightuserdata(s->lua, ctx);
     lua_rotate(s->lua, 1, 3);
-    status = lua_pcall(s->lua, given + 1, 0, 1);
+    status = call_timed(s, given + 1);
     lua_remove(s->lua, 1);
     if (status == LUA_ERRMEM && s->over == SANDBOX_WITHIN) s->over = s->refused;
     return status;
@@ -302,19 +395,39 @@ static struct bytes without_mark(struct bytes source)
     return marked ? bytes_of(source.ptr + 3, source.len - 3) : source;
 }
 
-void sandbox_push_compiled(lua_State *L, const char *name, struct bytes source)
+static void push_compiled(lua_State *L, const char *name, struct bytes source,
+                          uint64_t cpu_ms_max)
 {
+    struct sandbox *s = sandbox_of(L);
     const char *title = lua_pushfstring(L, "=%s", name);
 
     if (source.len >= 2 && (source.ptr[0] ^ source.ptr[1]) == 0x01 && source.ptr[0] >= 0xfe) {
         luaL_error(L, "%s:1: the file is UTF-16: save it as UTF-8", name);
     }
     source = without_mark(source);
-    int status = luaL_loadbufferx(L, (const char *) source.ptr, source.len, title, "t");
+    const uint64_t began_ns = os_ns(CLOCK_MONOTONIC);
 
+    if (source.len > 5 * COMPILE_JUMPS_MAX && compile_count_jumps(source) > COMPILE_JUMPS_MAX) {
+        luaL_error(L, "%s: a source may contain the words `goto` and `break` at most %d times: "
+                      "move some of its code into a library", name, COMPILE_JUMPS_MAX);
+    }
+    int status = compile_text(L, title, source, cpu_ms_max, &s->compiled);
+
+    slow_time_explain(os_ns(CLOCK_MONOTONIC) - began_ns);
+    if (status == COMPILE_TOO_SLOW) end_run(L, SANDBOX_COMPILE_TIME);
     sandbox_after_pcall(L, status);
     if (status != LUA_OK) lua_error(L);
     lua_remove(L, -2);
+}
+
+void sandbox_push_built_in(lua_State *L, const char *name, struct bytes source)
+{
+    push_compiled(L, name, source, 0);
+}
+
+void sandbox_push_compiled(lua_State *L, const char *name, struct bytes source)
+{
+    push_compiled(L, name, source, sandbox_of(L)->budget.cpu_ms_max);
 }
 
 void sandbox_push_environment(lua_State *L)
@@ -339,6 +452,8 @@ int sandbox_open(struct sandbox *s, struct sandbox_budget budget)
 {
     *s = (struct sandbox){ .budget = budget,
                            .memory_limit = budget.memory_max,
+                           .stall_ns_max = stall_ns_of(&budget),
+                           .hook_count = SANDBOX_HOOK_COUNT,
                            .fuel = FUEL_UNBOUNDED };
     heap_init(&s->heap);
     s->lua = lua_newstate(allocate, s);
@@ -371,6 +486,7 @@ void sandbox_keep(struct sandbox *s)
     heap_keep(&s->heap);
     s->is_kept = true;
     s->memory_kept = s->memory;
+    s->hook_count_kept = s->hook_count;
 }
 
 void sandbox_restore(struct sandbox *s)
@@ -378,5 +494,6 @@ void sandbox_restore(struct sandbox *s)
     CHECK(s->is_kept);
     heap_restore(&s->heap);
     s->memory = s->memory_kept;
+    s->hook_count = s->hook_count_kept;
     s->over = s->refused = SANDBOX_WITHIN;
 }

@@ -6,7 +6,9 @@
  * Fuel is counted, not timed, so that a run costs the same everywhere, and one unit is near
  * 10 ns whatever it is spent on: half a unit an instruction (asked every 1,000), some for each
  * block of memory and its bytes, and what the library's C functions charge for their work. Processor time is the last resort, for the
- * few instructions that cost more than they seem (comparing two long strings).
+ * few instructions that cost more than they seem (comparing two long strings). The longer a state's
+ * strings are, the more often its hook looks at the clock. A run that is far slower than its fuel
+ * says pays for its time afterwards (slow_time.h).
  *
  * Invariants
  *   B1  `memory` is the bytes that the state holds, never above memory_limit.
@@ -24,6 +26,7 @@
 #include <stdint.h>
 
 #include "core/base/bytes.h"
+#include "lua/sandbox/compile.h"
 #include "lua/sandbox/heap.h"
 
 enum {
@@ -38,6 +41,7 @@ enum sandbox_over {
     SANDBOX_FUEL,
     SANDBOX_MEMORY,
     SANDBOX_TIME,
+    SANDBOX_COMPILE_TIME,
     SANDBOX_PUT_OFF, /* by no fault of the recipe: it runs again later */
 };
 
@@ -57,6 +61,13 @@ struct sandbox {
     size_t memory_limit; /* of this run: the budget's, or what a run around it has left */
     uint64_t fuel;             /* left */
     uint64_t cpu_first_ns;     /* when the hook first asked in this run; 0 = not yet */
+    uint64_t stall_first_ns;   /* the same for sandbox_check_stall() */
+    uint64_t stall_ns_max;     /* of this run */
+    uint64_t stall_tick_ns;    /* the coarse clock at its latest check */
+    int hook_count;            /* instructions between two hooks; lower with long strings */
+    int hook_count_kept;
+    int unpaid;                /* instructions that the hook has not charged yet */
+    struct compile_meter compiled; /* in this run; it costs no fuel */
     enum sandbox_over refused; /* why memory was last not given */
     enum sandbox_over over;
     int over_line; /* of the recipe, when it went over; 0 = not known */
@@ -110,6 +121,10 @@ struct sandbox *sandbox_of(lua_State *L);
 /* Pays for work done in C; raises when the fuel does not last. */
 void sandbox_charge(lua_State *L, uint64_t fuel);
 
+/* For each step of a C loop whose cost Lua does not reveal, such as the walk of a table that was
+ * once large. Ends a run that is far beyond its CPU time. It costs a few nanoseconds. */
+void sandbox_check_stall(lua_State *L);
+
 void sandbox_put_off(lua_State *L); /* raises, as at the end of a budget */
 
 /* After a lua_pcall() of somebody else's code: sets `over` by its status, and raises again
@@ -118,6 +133,8 @@ void sandbox_after_pcall(lua_State *L, int status);
 
 /* Compiles text (never bytecode) and pushes the function, or raises. */
 void sandbox_push_compiled(lua_State *L, const char *name, struct bytes source);
+/* The same without a time limit, so that our own sources load on the slowest machine. */
+void sandbox_push_built_in(lua_State *L, const char *name, struct bytes source);
 
 /* Pushes an empty environment, through which the library is seen. */
 void sandbox_push_environment(lua_State *L);

@@ -266,6 +266,8 @@ static int string_format(lua_State *L)
                               ? CONVERSION_FUEL
                               : float_fuel(L, argument, format[i]));
         if (format[i] == 'p') luaL_error(L, "string.format: %%p is not supported");
+        if (format[i] != 's' && lua_type(L, argument) == LUA_TSTRING)
+            sandbox_charge(L, lua_rawlen(L, argument) / 16); /* it is parsed */
         if (format[i] != 's') continue;
         fault_push_text(L, argument);
         lua_replace(L, argument);

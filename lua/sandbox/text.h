@@ -21,11 +21,16 @@ static inline struct bytes text_at(lua_State *L, int index)
     return bytes_of(text, len);
 }
 
-/* The same, but a number also raises an error. */
+/* Like text_at(), but a number also raises an error. */
 static inline struct bytes text_strictly_at(lua_State *L, int index)
 {
-    luaL_checktype(L, index, LUA_TSTRING);
-    return text_at(L, index);
+    size_t len;
+
+    if (lua_type(L, index) != LUA_TSTRING)
+        luaL_checktype(L, index, LUA_TSTRING); /* This call raises the type error. */
+    const char *text = lua_tolstring(L, index, &len);
+
+    return bytes_of(text, len);
 }
 
 #endif

@@ -37,10 +37,14 @@ void value_setup(lua_State *L); /* once a state */
 
 /* Pushes the one value that `msgpack` holds, or raises ERR_BAD_PARAMS. */
 void value_push(lua_State *L, struct bytes msgpack);
+/* The same, but it also rejects NaN and infinities, which pass a recipe's comparisons. */
+void value_push_arguments(lua_State *L, struct bytes msgpack);
 
 /* Appends the value at `index`; raises ERR_SCRIPT_FAILED, or ERR_TOO_LARGE when `out` would
  * become longer than REQUEST_BYTES_MAX. `out` is the caller's, whatever happens. */
 void value_encode(lua_State *L, int index, struct buf *out);
+/* The same, but it also rejects a map with keys such as 1 and "1": clients receive both as "1". */
+void value_encode_result(lua_State *L, int index, struct buf *out);
 
 /* Is that a table with this mark? */
 bool value_has_mark(lua_State *L, int index, const char *mark);

@@ -1,5 +1,6 @@
-/* MessagePack to Lua values: value.h. */
+/* Converts MessagePack to Lua values. See value.h. */
 #include <lauxlib.h>
+#include <math.h>
 
 #include "core/base/limits.h"
 #include "lua/sandbox/fault.h"
@@ -7,20 +8,21 @@
 #include "lua/sandbox/value.h"
 
 enum {
-    ITEM_FUEL = 2,   /* a value, beside the memory that it takes */
-    ITEMS_PAID = 32, /* ... so many at a time */
+    ITEM_FUEL = 2,   /* the fuel for each value, in addition to the fuel for its memory */
+    ITEMS_PAID = 32, /* values are charged in batches of this size */
 };
 
 struct value_decoder {
     struct reader in;
     unsigned depth;
     unsigned integer_keys;
-    unsigned items; /* that are not paid for yet */
+    unsigned items; /* the number of values not yet charged as fuel */
+    bool is_finite; /* NaN and infinities are rejected */
 };
 
 static void decode_value(lua_State *L, struct value_decoder *d);
 
-/* `size` bytes, most significant first; zero once the bytes have ended, see reader.bad. */
+/* Reads `size` big-endian bytes. At the end of the input it returns zero and sets reader.bad. */
 static uint64_t read_be(struct value_decoder *d, unsigned size)
 {
     uint64_t v = 0;
@@ -29,7 +31,7 @@ static uint64_t read_be(struct value_decoder *d, unsigned size)
     return v;
 }
 
-/* Nothing is made of bytes that are not there. */
+/* Raises an error if the input was truncated, before a value is built from it. */
 static void check_bytes(lua_State *L, const struct value_decoder *d)
 {
     if (d->in.bad) fault_raise(L, ERR_BAD_PARAMS, "the MessagePack value is truncated");
@@ -64,6 +66,10 @@ static void decode_float(lua_State *L, struct value_decoder *d, unsigned size)
     } else {
         memcpy(&number, &bits, 8);
     }
+    if (d->is_finite && !isfinite(number)) {
+        fault_raise(L, ERR_BAD_PARAMS, "the arguments contain a number that is %s",
+                    isnan(number) ? "NaN" : "infinite");
+    }
     lua_pushnumber(L, number);
 }
 
@@ -76,7 +82,7 @@ static void decode_string(lua_State *L, struct value_decoder *d, uint64_t len)
     d->in.at += len;
 }
 
-/* Opens a container of `count` parts; each part is a byte at least. */
+/* Begins a container of `count` items, each of which needs at least one byte of input. */
 static int open_table(lua_State *L, struct value_decoder *d, uint64_t count)
 {
     check_bytes(L, d);
@@ -87,7 +93,8 @@ static int open_table(lua_State *L, struct value_decoder *d, uint64_t count)
                     VALUE_DEPTH_MAX);
     }
     luaL_checkstack(L, 8, NULL);
-    return count < 1024 ? (int) count : 1024; /* room to begin with; no more on trust */
+    /* The table's initial size is capped, because the count comes from untrusted input. */
+    return count < 1024 ? (int) count : 1024;
 }
 
 static void decode_array(lua_State *L, struct value_decoder *d, uint64_t count)
@@ -130,12 +137,13 @@ static void decode_map(lua_State *L, struct value_decoder *d, uint64_t count)
         decode_value(L, d);
         lua_rawset(L, -3);
     }
-    /* Its keys may be 1 to n, and yet it is no array. */
+    /* Marks the table as a map, because keys from 1 to n would make it look like an
+     * array. */
     if (d->integer_keys != integer_keys) luaL_setmetatable(L, VALUE_MAP);
     d->depth--;
 }
 
-/* The tags 0xc0 to 0xdf; the others hold their value or their length themselves. */
+/* Decodes the tags 0xc0 to 0xdf. All other tags embed a value or length in the tag byte. */
 static void decode_tagged(lua_State *L, struct value_decoder *d, uint8_t tag)
 {
     switch (tag) {
@@ -220,9 +228,9 @@ static void decode_value(lua_State *L, struct value_decoder *d)
     check_bytes(L, d);
 }
 
-void value_push(lua_State *L, struct bytes msgpack)
+static void push(lua_State *L, struct bytes msgpack, bool is_finite)
 {
-    struct value_decoder d = { .in = reader_of(msgpack) };
+    struct value_decoder d = { .in = reader_of(msgpack), .is_finite = is_finite };
 
     luaL_checkstack(L, 8, NULL);
     sandbox_charge(L, msgpack.len / SANDBOX_FUEL_BYTES + 1);
@@ -232,6 +240,16 @@ void value_push(lua_State *L, struct bytes msgpack)
         fault_raise(L, ERR_BAD_PARAMS,
                     "there are unexpected bytes after the MessagePack value");
     }
+}
+
+void value_push(lua_State *L, struct bytes msgpack)
+{
+    push(L, msgpack, false);
+}
+
+void value_push_arguments(lua_State *L, struct bytes msgpack)
+{
+    push(L, msgpack, true);
 }
 
 /* Reads the rest of a header. Returns how many bytes of content follow it. */
@@ -247,7 +265,8 @@ static uint64_t content_len(struct value_decoder *d, uint8_t tag)
     return 0;
 }
 
-/* msgpack-c is not used here, because it allocates as much as a header announces. */
+/* Skips one value. msgpack-c is unsuitable for this, because it allocates whatever size an
+ * untrusted header claims. */
 static bool skip_value(struct value_decoder *d, unsigned levels)
 {
     const uint8_t tag = read_u8(&d->in);

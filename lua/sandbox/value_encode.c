@@ -1,4 +1,4 @@
-/* Lua values to MessagePack: value.h. */
+/* Converts Lua values to MessagePack. See value.h. */
 #include <lauxlib.h>
 #include <math.h>
 #include <msgpack.h>
@@ -10,8 +10,8 @@
 #include "lua/sandbox/sandbox.h"
 #include "lua/sandbox/value.h"
 
-/* The library's packers once more, as put_nil() and so on: they put their few bytes into
- * the buffer themselves, where the others call a function for each. */
+/* Instantiates msgpack-c's packer templates under the names put_nil() and so on. These copies
+ * write directly into the buffer, which avoids a callback for every few bytes. */
 #define msgpack_pack_inline_func(name)      __attribute__((unused)) static inline int put##name
 #define msgpack_pack_inline_func_cint(name) msgpack_pack_inline_func(name)
 #define msgpack_pack_inline_func_fixint(name)                                              \
@@ -25,8 +25,8 @@
 #include <msgpack/pack_template.h>
 
 enum {
-    ITEM_FUEL = 3,   /* a value or a key */
-    ITEMS_PAID = 32, /* ... so many at a time */
+    ITEM_FUEL = 3,   /* the fuel for each value or key */
+    ITEMS_PAID = 32, /* values are charged in batches of this size */
 };
 
 static_assert(VALUE_DEPTH_MAX + 4 <= RPC_DEPTH_MAX, "a value fits into its message");
@@ -35,9 +35,12 @@ struct encoder {
     struct buf *out;
     msgpack_packer pk;
     unsigned depth;
-    unsigned items; /* that are not paid for yet */
-    bool doubts;    /* a table seemed to be a list, and was none: the others are looked at
-                       first */
+    unsigned items; /* the number of values not yet charged as fuel */
+    /* True in value_encode_result(), which rejects keys such as 1 and "1" in one map. */
+    bool is_result;
+    /* Set once a table that was partly encoded as an array proves not to be one. From then on,
+     * each table's keys are inspected before it is encoded. */
+    bool doubts;
 };
 
 static void encode_value(lua_State *L, int index, struct encoder *e);
@@ -49,7 +52,7 @@ static void pay_item(lua_State *L, struct encoder *e)
     e->items = 0;
 }
 
-/* `more` bytes of content and a header fit. */
+/* Raises ERR_TOO_LARGE if a header and `more` bytes would exceed REQUEST_BYTES_MAX. */
 static void check_size(lua_State *L, const struct encoder *e, size_t more)
 {
     if (more <= REQUEST_BYTES_MAX && e->out->len + more + 9 <= REQUEST_BYTES_MAX) return;
@@ -82,7 +85,7 @@ static void encode_number(lua_State *L, int index, struct encoder *e)
     put_double(&e->pk, number);
 }
 
-/* False: the table is no list, and nothing is encoded. */
+/* Returns false, and writes nothing, if the table is not an array. */
 static bool encode_list(lua_State *L, int index, struct encoder *e, size_t count)
 {
     const size_t begun = e->out->len;
@@ -122,14 +125,32 @@ static void encode_key(lua_State *L, struct encoder *e, const struct key *key)
     encode_string(e, key->str, key->len);
 }
 
+static void check_distinct(lua_State *L, int table, lua_Integer key)
+{
+    lua_pushfstring(L, "%I", key);
+    if (lua_rawget(L, table) != LUA_TNIL) {
+        fault_raise(L, ERR_SCRIPT_FAILED,
+                    "a table in the result has both the keys %I and \"%I\", which clients "
+                    "cannot tell apart: use one type of key",
+                    key, key);
+    }
+    lua_pop(L, 1);
+}
+
 static void encode_map(lua_State *L, int index, struct encoder *e, const struct keys *k)
 {
+    /* Integer keys sort before string keys, so the last key shows whether the map has any
+     * string key. */
+    const bool may_collide =
+        e->is_result && !k->sequence && k->count > 0 && k->at[k->count - 1].str != NULL;
+
     check_size(L, e, k->count);
     put_map(&e->pk, k->count);
     for (size_t i = 0; i < k->count; i++) {
         const struct key place = { .integer = (lua_Integer) i + 1 };
         const struct key *key = k->sequence ? &place : &k->at[i];
 
+        if (may_collide && key->str == NULL) check_distinct(L, index, key->integer);
         encode_key(L, e, key);
         if (key->value != 0) {
             encode_value(L, key->value, e);
@@ -189,6 +210,7 @@ static void encode_table(lua_State *L, int index, struct encoder *e)
                     "a table is cyclic or nested deeper than %d levels", VALUE_DEPTH_MAX);
     }
     luaL_checkstack(L, 8, NULL);
+    sandbox_check_stall(L);
     if (mark == MARK_BINARY) encode_binary(L, index, e);
     else encode_keys(L, index, e, mark);
     lua_settop(L, top);
@@ -224,11 +246,21 @@ static void encode_value(lua_State *L, int index, struct encoder *e)
     }
 }
 
-void value_encode(lua_State *L, int index, struct buf *out)
+static void encode(lua_State *L, int index, struct buf *out, bool is_result)
 {
-    struct encoder e = { .out = out, .pk = { .data = out } };
+    struct encoder e = { .out = out, .pk = { .data = out }, .is_result = is_result };
 
     luaL_checkstack(L, 8, NULL);
     encode_value(L, lua_absindex(L, index), &e);
     sandbox_charge(L, e.items * ITEM_FUEL);
+}
+
+void value_encode(lua_State *L, int index, struct buf *out)
+{
+    encode(L, index, out, false);
+}
+
+void value_encode_result(lua_State *L, int index, struct buf *out)
+{
+    encode(L, index, out, true);
 }

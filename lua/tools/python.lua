@@ -124,7 +124,9 @@ class _Caller:
         return other
 
     def _send(self, client: Any, function: str, args: Any) -> Any:
-        return (client.query if self._is_query else client.call)(function, _pack(args), **self._options)
+        if self._is_query:
+            return client.query(function, _pack(args), timeout=self._options.get("timeout"))
+        return client.call(function, _pack(args), **self._options)
 ]=]
 
 local CLASS <const> = [[

@@ -45,11 +45,11 @@ const read = {
     typeof value === "string" ? Buffer.from(value) : Buffer.isBuffer(value) ? value : mismatch(value, "a string"),
   entries: (value: any): Map<string, unknown> => typeof value === "object" && value !== null &&
     (!Array.isArray(value) || value.length === 0) ? new Map(Object.entries(value)) : mismatch(value, "a map"),
-  list: <T>(item: Reader<T>): Reader<T[]> => value =>
+  list: <T,>(item: Reader<T>): Reader<T[]> => value =>
     Array.isArray(value) ? value.map(one => item(one)) : isEmpty(value) ? [] : mismatch(value, "an array"),
-  map: <T>(item: Reader<T>): Reader<Record<string, T>> => value =>
+  map: <T,>(item: Reader<T>): Reader<Record<string, T>> => value =>
     Object.fromEntries(Array.from(read.entries(value), ([key, one]) => [key, item(one)])),
-  optional: <T>(item: Reader<T>): Reader<T | undefined> => value =>
+  optional: <T,>(item: Reader<T>): Reader<T | undefined> => value =>
     value === null || value === undefined ? undefined : item(value)
 }
 $readers

@@ -50,6 +50,7 @@ local function check_invariant(run, name)
   local good <const>, result <const> = pcall(invariant, lib.world, run.clients)
   local kind <const>, message <const> = check_errors(run)
   if kind then return kind, message end
+  if run.is_reordered then return end -- it ran to keep the model up to date
   if not good then return "invariant", name .. ": " .. tostring(result) end
   if result == false then return "invariant", name .. " returned false" end
 end
@@ -67,13 +68,13 @@ local function time_has_passed(run)
   return host.now() ~= run.began_ms
 end
 
--- The kind of failure that a result of host.rerun() suggests. A call with `within` may be waiting
--- for a time, so it is late only if a write has unblocked it.
+-- The kind of failure that a result of host.rerun() suggests. A call with `within` may be polling
+-- for a time, so it gets longer unless a write has unblocked it.
 local function suspicion(run, outcome, again_ms, by_write)
   local kind = "lost_wakeup"
   if outcome == "accumulates" then
     kind = "not_idempotent"
-  elseif not outcome or again_ms > 0 and (again_ms <= GRACE_MS or not by_write) then
+  elseif not outcome or again_ms > 0 and again_ms <= (by_write and GRACE_MS or TIMER_GRACE_MS) then
     return nil
   elseif again_ms > 0 then
     kind = "late_wakeup"
@@ -117,7 +118,11 @@ local function check_wakeups(run)
   for _, handle in ipairs(host.waiting() or NONE) do
     local outcome <const>, path <const>, again_ms <const> = host.rerun(handle)
     local kind <const> = suspicion(run, outcome, again_ms, by_write)
-    if kind == "not_idempotent" then
+    if kind == "not_idempotent" and path:find("^/tidelock/later/") then
+      return kind, ("the call %s sets another timer each time the server reruns it. A waiting call can be rerun " ..
+                    "many times, so call tx:later only in the run that first writes the call's own node")
+                   :format(lib.describe_call(handle))
+    elseif kind == "not_idempotent" then
       return kind, ("the call %s writes something new to %s each time the server reruns it. A waiting call can be " ..
                     "rerun many times, so it must write only once. Store tx.id in the node, and skip the write " ..
                     "if that ID is already there")
@@ -211,8 +216,20 @@ local function find_unlisted(spec, directory)
   end
 end
 
+-- A call that returns its entry's name may use the entry as a grant.
+local function find_stale_entry(run)
+  for _, entry in ipairs(host.stale_entries()) do
+    local path <const>, handle <const> = table.unpack(entry)
+    local result <const> = lib.literal((select(2, host.state(handle))))
+    if not is_kept(run.spec, path) and not result:find(path:match("[^/]+$"), 1, true) then
+      return ("the call %s returned, but left its entry %s in the wait queue, where it blocks later calls. Call " ..
+              "tx:leave before the function returns"):format(lib.describe_call(handle), path)
+    end
+  end
+end
+
 local function find_leftover(run, sessions_are_closed)
-  return find_abandoned(run, sessions_are_closed) or
+  return find_abandoned(run, sessions_are_closed) or not sessions_are_closed and find_stale_entry(run) or
          sessions_are_closed and run.spec.keeps and find_unlisted(run.spec, "")
 end
 
@@ -293,10 +310,10 @@ local FINAL_CHECKS <const> = {
   function(run) return check_leftovers(run, true) end,
 }
 
---- The checks at the end of a sequence.
+--- The checks at the end of a sequence. After calls were resent out of order, only the first applies.
 function lib.finish(run)
   host.finish_upgrade()
-  for i = 1, #FINAL_CHECKS do
+  for i = 1, run.is_reordered and 1 or #FINAL_CHECKS do
     local kind <const>, message <const> = FINAL_CHECKS[i](run)
     local error_kind <const>, error_message <const> = check_errors(run)
     if error_kind then return error_kind, error_message end

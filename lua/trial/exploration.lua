@@ -119,6 +119,32 @@ local CLUSTER_FAULTS <const> = {
   end,
 }
 
+-- After a real leader change, other requests can arrive before the waiting calls are resent, and the
+-- clients resend in any order. A model need not expect that, so only wake-ups and errors are checked
+-- afterwards.
+local function resend_in_reverse()
+  if not run.unsent then return false end
+  local waiting <const>, is_resent <const> = run.unsent, {}
+  for i = #waiting, 1, -1 do
+    local session <const> = host.session_of(waiting[i])
+    for _, handle in ipairs(is_resent[session] and NONE or waiting) do
+      if host.session_of(handle) == session then host.resend(handle) end
+    end
+    is_resent[session] = true
+  end
+  run.unsent = nil
+end
+
+local REORDER_STEPS <const> = {
+  lose_leader = function()
+    local waiting <const> = host.waiting() or NONE
+    if run.is_reordered or run.spec.from or #waiting < 2 then return false end
+    run.is_reordered, run.unsent = true, waiting
+    host.lose_leader()
+  end,
+  resend = resend_in_reverse,
+}
+
 local UPGRADE_STEPS <const> = {
   upgrade = function()
     if not run.is_old then return false end
@@ -258,6 +284,7 @@ local function list_actions(spec)
   for _, name in ipairs(spec.faults) do
     for client = 1, CLIENT_FAULTS[name] and spec.clients or 0 do add(name, CLIENT_FAULTS[name], client, true) end
     if CLUSTER_FAULTS[name] then add(name, CLUSTER_FAULTS[name], 0, true) end
+    for part, step in pairs(name == "new_leader" and REORDER_STEPS or NONE) do add(part, step, 0, true) end
   end
   return actions
 end
@@ -334,6 +361,9 @@ end
 local function take_step(action, pick)
   local client <const> = run.clients[action.client]
   if client and not action.is_fault and not run.spec.concurrent and host.waiting(client.id) then return DISABLED end
+  if run.unsent and action.step ~= resend_in_reverse and (action.is_fault or client and host.waiting(client.id)) then
+    return DISABLED
+  end
   local requests <const> = host.requests()
   lib.begin_step(action)
   local good <const>, result <const> = pcall(action.step, client, pick, world, run)
@@ -351,10 +381,12 @@ local function take_step(action, pick)
     kind, message = "step", ("%s: %s"):format(action.name, tostring(result))
   end
   if not kind then return TAKEN end
+  if kind == "step" and run.is_reordered then return DEAD_END end
   return run.is_old and DEAD_END or FAILED, kind, message -- the old version's bugs are not reported
 end
 
 local function finish()
+  resend_in_reverse()
   if run.is_old then return lib.is_suspect(run) and DEAD_END or TAKEN end
   local kind <const>, message <const> = lib.finish(run)
   return kind and FAILED or TAKEN, kind, message
@@ -540,7 +572,10 @@ lib.explorer = {
   end,
   is_suspect = function() return lib.is_suspect(run) end,
   finish = finish,
-  model = function() return run.clients, world.model, run.pool, world.seed, lib.abandoned_paths() end,
+  model = function()
+    return run.clients, world.model, run.pool, world.seed, run.unsent and #run.unsent or run.is_reordered,
+           lib.abandoned_paths()
+  end,
   save = function()
     run.saved_world = { world.model, world.seed, world.upgraded }
     return run, spec

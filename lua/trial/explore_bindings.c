@@ -1,10 +1,12 @@
 #include "lua/trial/explore_bindings.h"
 
 #include <lauxlib.h>
+#include <stdio.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/wait_probe.h"
+#include "core/tree/path.h"
 #include "lua/host/shipped.h"
 #include "lua/sandbox/text.h"
 #include "lua/sandbox/value.h"
@@ -302,6 +304,18 @@ static int time_out(lua_State *L)
     return 0;
 }
 
+static int lose_leader(lua_State *L)
+{
+    trial_lose_leader(&file_of(L)->trial);
+    return 0;
+}
+
+static int resend(lua_State *L)
+{
+    trial_resend(&file_of(L)->trial, handle_at(L, 1));
+    return 0;
+}
+
 static void push_paths(lua_State *L, struct bytes paths)
 {
     struct reader reader = reader_of(paths);
@@ -381,8 +395,8 @@ static int collect_paths(lua_State *L)
     return 0;
 }
 
-/* The handle of the call if it has ended without a result, or else -1. */
-static lua_Integer find_failed(struct trial *t, uint64_t session, uint64_t seq)
+/* The handle of the call if it has ended, with an error or without as required; or else -1. */
+static lua_Integer find_ended(struct trial *t, uint64_t session, uint64_t seq, bool failed)
 {
     struct result result;
 
@@ -390,7 +404,8 @@ static lua_Integer find_failed(struct trial *t, uint64_t session, uint64_t seq)
         const struct trial_call *c = trial_call_at(t, i);
 
         if (c->session != session || c->seq != seq) continue;
-        return trial_answer(t, i, &result) && result.code != 0 ? (lua_Integer) i : -1;
+        return trial_answer(t, i, &result) && (result.code != 0) == failed ? (lua_Integer) i
+                                                                           : -1;
     }
     return -1;
 }
@@ -405,7 +420,7 @@ static int abandoned_nodes(lua_State *L)
     lua_Integer count = 0;
 
     while (monitor_next_node(&nodes, &w)) {
-        const lua_Integer handle = find_failed(&f->trial, w.session, w.seq);
+        const lua_Integer handle = find_ended(&f->trial, w.session, w.seq, true);
         struct node n;
 
         if (handle < 0 || !node_read(trial_view(&f->trial), w.path, &n) ||
@@ -422,6 +437,46 @@ static int abandoned_nodes(lua_State *L)
         lua_rawseti(L, -2, ++count);
     }
     return count > 0;
+}
+
+/* The handle of the call that has returned and whose note of tx:enter() is at `path`, or else -1. */
+static lua_Integer find_entered(struct trial *t, struct bytes path)
+{
+    const struct bytes name = path_name(path), parent = path_parent(path);
+    uint64_t session, seq;
+    char id[48];
+
+    snprintf(id, sizeof id, "%.*s", (int) name.len, (const char *) name.ptr);
+    if (path_is_root(parent) || !bytes_equal(path_name(parent), BYTES_LIT("calls")) ||
+        sscanf(id, "s%" SCNu64 "-%" SCNu64, &session, &seq) != 2)
+        return -1;
+    return find_ended(t, session, seq, false);
+}
+
+/* A list of {path, handle} of the entries in wait queues whose call has returned. */
+static int stale_entries(lua_State *L)
+{
+    struct test_file *f = file_of(L);
+    struct buf *key = &f->bindings.next;
+    struct node note, entry;
+
+    lua_newtable(L);
+    for (buf_clear(key); kv_next(trial_view(&f->trial), BYTES_LIT("e"), key);) {
+        const struct bytes path = node_owner_key_path(buf_bytes(key));
+        const lua_Integer handle = find_entered(&f->trial, path);
+
+        if (handle < 0 || !node_read(trial_view(&f->trial), path, &note) ||
+            note.data.len == 0 || !node_read(trial_view(&f->trial), note.data, &entry) ||
+            entry.czxid != note.czxid)
+            continue;
+        lua_createtable(L, 2, 0);
+        text_push(L, note.data);
+        lua_rawseti(L, -2, 1);
+        lua_pushinteger(L, handle);
+        lua_rawseti(L, -2, 2);
+        lua_rawseti(L, -2, (lua_Integer) lua_rawlen(L, -2) + 1);
+    }
+    return 1;
 }
 
 /* choose(count) returns the choice, from 1, of the running step's next pick. */
@@ -463,7 +518,10 @@ static const luaL_Reg FUNCTIONS[] = {
     { "request", request },
     { "collect_paths", collect_paths },
     { "time_out", time_out },
+    { "lose_leader", lose_leader },
+    { "resend", resend },
     { "rerun", rerun },
+    { "stale_entries", stale_entries },
     { "take_error", take_error },
     { "abandoned_nodes", abandoned_nodes },
     { "choose", choose },

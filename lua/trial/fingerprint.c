@@ -122,11 +122,12 @@ static void add_node(struct fingerprint *p, struct bytes key, struct bytes cell)
 
 static void add_waiting(struct fingerprint *p, const struct trial_call *c)
 {
-    struct wait_condition w;
+    struct wait_condition w = { 0 }; /* also of a call that is yet to be resent */
     struct request q;
 
     buf_clear(&p->paths);
-    if (!wait_probe_condition(p->trial->resolver, c->session, c->seq, &w, &p->paths))
+    if (!wait_probe_condition(p->trial->resolver, c->session, c->seq, &w, &p->paths) &&
+        c->seq == 0)
         return;
     CHECK(request_decode(buf_bytes(&c->request), &q) == 0);
     add_number(p, c->session);

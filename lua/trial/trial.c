@@ -8,6 +8,7 @@
 
 enum {
     STEP_MS = 50,
+    TICK_MS = 10, /* a server looks at its clock this often while a deadline is near */
     EXPIRY_STEP_MS = 250, /* of a frozen trial, while a session is about to expire */
     /* Work counts as endless when one request or step of time leads to either of these. Both are
      * several times what a job over 100,000 nodes needs. */
@@ -458,6 +459,14 @@ static void advance_by_deadlines(struct trial *t, uint64_t ms)
     }
 }
 
+/* With rounds_max, a test counts on the number of steps. */
+static uint64_t next_step_ms(const struct trial *t)
+{
+    const uint64_t idle_ms = t->rounds_max == 0 ? wait_probe_idle_ms(t->resolver) : STEP_MS;
+
+    return idle_ms >= STEP_MS ? STEP_MS : (idle_ms + TICK_MS - 1) / TICK_MS * TICK_MS;
+}
+
 void trial_advance(struct trial *t, uint64_t ms)
 {
     if (t->base.is_frozen) {
@@ -465,7 +474,7 @@ void trial_advance(struct trial *t, uint64_t ms)
         return;
     }
     while (ms > 0 && t->endless.len == 0) {
-        const uint64_t step = ms < STEP_MS ? ms : STEP_MS;
+        const uint64_t next_ms = next_step_ms(t), step = ms < next_ms ? ms : next_ms;
 
         renew_all(t);
         t->now.now_ms += step;
@@ -475,11 +484,22 @@ void trial_advance(struct trial *t, uint64_t ms)
     }
 }
 
-void trial_new_leader(struct trial *t)
+void trial_lose_leader(struct trial *t)
 {
     resolver_stop(t->resolver);
     reign_begin(t);
     if (t->base.is_frozen) renew_all(t); /* the sessions of an exploration have the shortest timeout */
+}
+
+void trial_resend(struct trial *t, size_t call)
+{
+    if (!call_at(t, call)->answered) submit(t, call);
+    settle(t);
+}
+
+void trial_new_leader(struct trial *t)
+{
+    trial_lose_leader(t);
     for (size_t i = 0; i < calls_count(t); i++) {
         if (!call_at(t, i)->answered) submit(t, i);
     }

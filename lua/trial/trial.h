@@ -113,6 +113,9 @@ void trial_leap(struct trial *t, int64_t ms);
 
 /* The leader dies: calls that wait are sent again to its successor. */
 void trial_new_leader(struct trial *t);
+/* The same in parts: the successor knows no waiting call until it is resent. */
+void trial_lose_leader(struct trial *t);
+void trial_resend(struct trial *t, size_t call);
 
 struct kv_view *trial_view(struct trial *t); /* the applied state */
 uint64_t trial_runs(const struct trial *t);  /* of recipe functions, until now */

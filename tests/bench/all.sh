@@ -1,52 +1,53 @@
 #!/bin/sh
-# Runs every measurement of docs/internals/benchmarks.md with one release build.
-#   sh tests/bench/peers.sh      once: downloads ZooKeeper and etcd
-#   sh tests/bench/all.sh DIR    use an idle machine
-# The output of each step goes to DIR/STEP.txt. The first steps also update their tables on the page.
-# The exit status is 1 if a script failed or missed its own threshold; later steps still run.
-# The build is ./build, or TIDELOCK_BUILD.
+# Runs the measurements of docs/internals/benchmarks.md with one build, and writes their tables.
+#   sh tests/bench/peers.sh                once: fetches ZooKeeper and etcd
+#   sh tests/bench/all.sh DIR [STEP...]    use an idle machine; default: all steps, in about 20 minutes
+# The output of each step goes to DIR/STEP.txt. The exit status is 1 if a script failed or missed
+# its own threshold; later steps still run. The build is ./build, or TIDELOCK_BUILD.
 set -eu
-[ $# -eq 1 ] || {
-    echo "usage: sh tests/bench/all.sh DIR (the directory for the results)" >&2
+[ $# -ge 1 ] || {
+    echo "usage: sh tests/bench/all.sh DIR [STEP...], where DIR is the directory for the results" >&2
     exit 2
 }
 mkdir -p "$1"
 out=$(cd "$1" && pwd)
-cd "$(dirname "$0")/../.."
-
-TIDELOCK_BUILD=${TIDELOCK_BUILD:-$PWD/build}
-TIDELOCK_PEERS=${TIDELOCK_PEERS:-$TIDELOCK_BUILD/peers}
+shift
+selected=$*
+TIDELOCK_BUILD=$(cd "${TIDELOCK_BUILD:-$(dirname "$0")/../../build}" && pwd)
+TIDELOCK_PEERS=$(realpath -m "${TIDELOCK_PEERS:-$TIDELOCK_BUILD/peers}")
 export TIDELOCK_BUILD TIDELOCK_PEERS
+cd "$(dirname "$0")/../.."
 page=docs/internals/benchmarks.md
-status=0
+steps="compare round-trips many-clients client-libraries instructions"
 
-step() {
-    name=$1
-    shift
-    echo "$(date +%T) $name"
-    "$@" >"$out/$name.txt" 2>&1 || {
-        echo "$name exited with status $?: see $out/$name.txt" >&2
-        status=1
-    }
+count_instructions() {
+    counts=$(python3 -B tests/bench/instructions.py "$TIDELOCK_BUILD" --rounds 3 \
+        --rows set,create,get,zookeeper-set,locks,handoffs) || return
+    echo "$counts"
+    TABLE=$(echo "$counts" | sed '1s/.*/| Load | Event loop + other threads |/') perl -0pi -e \
+        's/(<!-- instructions.py: begin -->\n).*?(<!-- )/$1$ENV{TABLE}\n$2/s' $page
 }
 
-step compare sh tests/bench/compare.sh --rounds 3 --seconds 2 --warmup 1 --outages 3 --out "$out/compare"
-step compare-tables sh tests/bench/compare.sh --from "$out/compare/results.json" --doc $page
-step round-trips sh tests/bench/delay.sh --doc $page
-step many-clients python3 tests/bench/many_clients.py --doc $page
-step many-clients-leader python3 tests/bench/many_clients.py --kill-leader --doc $page
-step many-clients-tls python3 tests/bench/many_clients.py --tls --clients 10000 --doc $page
-step client-libraries python3 tests/clients/bench.py --rounds 3 --update
+run_step() {
+    case $1 in
+    compare)
+        sh tests/bench/compare.sh --rounds 3 --seconds 2 --warmup 1 --jvm-warmup 55 --outages 3 \
+            --out "$out/compare" --doc $page
+        ;;
+    round-trips) sh tests/bench/delay.sh --samples 3 --doc $page ;;
+    many-clients) python3 -B tests/bench/many_clients.py --kill-leader --doc $page ;;
+    client-libraries) python3 -B tests/clients/bench.py --rounds 3 --update ;;
+    instructions) count_instructions ;;
+    *) echo "unknown step: use $steps" && return 2 ;;
+    esac
+}
 
-# Copy the figures of these steps to the page by hand.
-step timers python3 tests/bench/timers.py
-step zookeeper-port sh tests/bench/compare_zookeeper.sh --rounds 3 --seconds 2
-step explorer python3 tests/bench/explore.py
-step mirrors python3 tests/bench/mirror_leases.py
-step import python3 tests/bench/zookeeper_import.py local
-step isolation python3 tests/bench/shares.py "$TIDELOCK_BUILD"
-step security python3 tests/bench/secure.py "$TIDELOCK_BUILD" --rounds 3 --seconds 2
-step instructions python3 tests/bench/instructions.py "$TIDELOCK_BUILD" \
-    --rows set,create,get,zookeeper-set,locks,handoffs
-step recipe-instructions python3 tests/bench/recipe_instructions.py --counts 1000,10000,20000
+status=0
+for step in ${selected:-$steps}; do
+    echo "$(date +%T) $step"
+    run_step "$step" >"$out/$step.txt" 2>&1 || {
+        echo "$step exited with status $?: see $out/$step.txt" >&2
+        status=1
+    }
+done
 exit $status

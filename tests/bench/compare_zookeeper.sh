@@ -1,9 +1,9 @@
 #!/bin/sh
-# The same ZooKeeper clients on Tidelock's port for them and on ZooKeeper itself: three servers
-# of each on this machine, one system at a time, in turns. Prints one table of medians and ratios.
-#   sh tests/bench/peers.sh               once: fetches ZooKeeper (nothing is installed)
-#   sh tests/bench/compare_zookeeper.sh   5 minutes; --rounds 1 --seconds 2 is a quick look
-# The build is ./build (TIDELOCK_BUILD names another).
+# Runs the same ZooKeeper clients against Tidelock's ZooKeeper port and against ZooKeeper. Each
+# system has three servers on this machine, and they take turns. Prints medians and ratios.
+#   sh tests/bench/peers.sh               once: downloads ZooKeeper without installing it
+#   sh tests/bench/compare_zookeeper.sh   8 minutes; --rounds 1 --seconds 2 is a quick run
+# TIDELOCK_BUILD selects the build. Default: ./build.
 set -eu
 cd "$(dirname "$0")/../.."
 

@@ -166,6 +166,8 @@ def main() -> None:
     args = parser.parse_args()
     if not set(args.rows.split(",")) <= set(ROWS):
         parser.error("unknown row: use " + ", ".join(ROWS))
+    if args.keep:
+        os.makedirs(args.keep, exist_ok=True)
     begin(3600)
     head("Event loop + other threads", *args.builds)
     for name in args.rows.split(","):

@@ -3,7 +3,7 @@
     TIDELOCK_BUILD=build python3 tests/bench/many_clients.py [--clients N] [--tls]
         [--kill-leader] [--doc FILE]
 
-Needs the build target bench-watchers. docs/internals/benchmarks.md describes the method.
+Needs the build target bench-watchers. tests/bench/README.md describes the method.
 The exit status is 1 if a session or an event was lost, or if there was an election
 other than the one that replaces a killed leader."""
 import argparse

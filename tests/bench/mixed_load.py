@@ -1,16 +1,16 @@
 #!/usr/bin/env python3
-"""mixed_load.py -- three servers under constant small writes and reads, while somebody else does
-what happens in a service's life, one thing after the other: large trees come and go, disks fill,
-readers of logs stop, servers move, one loses its volume, a backup is restored beside them.
+"""mixed_load.py -- runs constant small writes and reads on three servers during a series of
+operational events: large trees are created and deleted, disks fill up, log readers stall, servers
+move, a server loses its volume, and a backup is restored.
 
     export TIDELOCK_BUILD=...
     python3 tests/bench/mixed_load.py                     one minute
     python3 tests/bench/mixed_load.py --seconds 600       as every night
 
-It fails when an acknowledged write is lost or was done twice, when a server ends that was not told
-to, or when a client waits longer than `--limit-ms` (300). A majority is there all the time. What
-the machine itself holds up is measured beside, and such a wait does not count. Full disks are small
-file systems in memory, which only root may mount; others leave them out.
+It fails if an acknowledged write is lost or duplicated, if a server exits unexpectedly, or if a
+client waits longer than `--limit-ms` (300). A majority is always available. Pauses of the machine
+itself are measured separately and excluded. Full disks need root to mount a tmpfs, and are skipped
+for other users.
 """
 import argparse
 import json
@@ -33,16 +33,16 @@ IDS = (1, 2, 3)
 CLIENTS = 4
 EVERY_S = 0.005
 DISK_BYTES = 1 << 30
-PAUSE_S = 0.05  # so much later than asked a process wakes up: the machine is at fault
+PAUSE_S = 0.05  # a wake-up this late counts as a pause of the machine
 
-Waits = List[Tuple[float, float, str]]  # when it was over, how long it took, what
+Waits = List[Tuple[float, float, str]]  # end time, duration, description
 
 
-# --- the clients: a process each, so that what the others do does not hold them up ---
+# --- the clients, each in its own process so that they do not delay each other ---
 
 
 def watch_machine(pauses: List[Tuple[float, float]], over: threading.Event) -> None:
-    """Notes when this process did not run, though it would have."""
+    """Records the periods in which this process was runnable but did not run."""
     while not over.is_set():
         began = time.monotonic()
         time.sleep(EVERY_S)
@@ -52,7 +52,7 @@ def watch_machine(pauses: List[Tuple[float, float]], over: threading.Event) -> N
 
 
 def set_node(session: Session, path: str, data: bytes) -> int:
-    """The node's version behind it. A server whose disk is full sends its clients elsewhere."""
+    """Returns the node's new version. Retries if a server with a full disk disconnects it."""
     session.seq += 1
     while True:
         try:
@@ -94,7 +94,7 @@ def use(number: int, addresses: List[str], limit_s: float, pipe: Pipe) -> None:
 
 
 class Member:
-    """A server with the flags of a founder, which stay the same but for its own address."""
+    """A server with an initial member's flags, of which only its own address changes."""
 
     def __init__(self, node: int, world: "World") -> None:
         self.node, self.world = node, world
@@ -158,7 +158,7 @@ class World:
         return done.stdout
 
     def wait_whole(self) -> None:
-        """All vote and have caught up: the next one may be taken away."""
+        """Waits until all servers vote and have caught up, so that another may be stopped."""
         def whole() -> bool:
             for s in self.servers.values():
                 assert s.process.poll() is None, "server %d has ended by itself" % s.node
@@ -182,7 +182,7 @@ class World:
 
 
 def trees(w: World) -> None:
-    """As many nodes as were asked for, made, copied in part, and deleted."""
+    """Creates the configured number of nodes, copies some, and deletes them."""
     with Connection(w.servers[1].client, 120) as c:
         c.call("create", "/big", b"", parents=True)
         for first in range(0, w.nodes, 500):
@@ -231,7 +231,7 @@ def volume_is_lost(w: World) -> None:
 
 
 def backup_is_restored(w: World) -> None:
-    """As another cluster, beside this one."""
+    """Restores a backup as a second cluster."""
     s = w.follower()
     copy, data = os.path.join(w.folder, "copy"), os.path.join(w.folder, "restored")
     s.end()

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
-"""secure.py -- what TLS and a name cost: the same load on an open and on a secured cluster.
+"""secure.py -- measures the cost of TLS and authentication, with the same load on an open and on a
+secured cluster.
 
     python3 tests/bench/secure.py BUILD                   all rows, 5 rounds, 5 minutes
     python3 tests/bench/secure.py BUILD --rounds 9 --rows set-12x100
 
-A round runs each row on both, one after the other, and begins with another one each time; the ratio
-is taken within the round, and the median over the rounds is printed. What counts is the CPU time of
-an operation in all processes together: aims are 10 % more for pipelined sets, 20 % for any load.
-Run it on a quiet machine. Not a test: it judges nothing.
+Each round runs every row on both clusters, alternating which goes first. The script prints the
+median of the rounds' ratios. The metric is the CPU time per operation in all processes. The targets
+are 10% more for pipelined sets and 20% for any load. Run it on a quiet machine. It is a benchmark
+and never fails.
 """
 import argparse
 import os

@@ -20,15 +20,13 @@ runnable but had no CPU.
 """
 import argparse
 import itertools
-import multiprocessing
 import os
-import re
 import resource
 import socket
 import sys
 import threading
 import time
-from typing import Any, Callable, Dict, List, Tuple
+from typing import Any, Callable, Dict, List
 
 parser = argparse.ArgumentParser(description=(__doc__ or "").split("\n", maxsplit=1)[0])
 parser.add_argument("build")
@@ -39,11 +37,10 @@ os.environ["TIDELOCK_BUILD"] = os.path.abspath(args.build)
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../lib"))
 from secured import Client, Secured  # noqa: E402
-from tidelock import Closed, Refused, begin, pack  # noqa: E402
+from tidelock import Closed, Refused, begin  # noqa: E402
+from two_users import (SERVERS, WAIT_MS_MAX, Request, Tally, counters,  # noqa: E402
+                       end_greedy_sessions, exchange, lock_worker, packed, spawn)
 
-WAIT_MS_MAX = 100
-SERVERS = range(3)
-LAST = 0x7EADBEEF  # the id of a batch's last request, which is easy to find in the responses
 LARGE = bytes(900000)
 RECIPE = b"""
 local m = {}
@@ -51,24 +48,9 @@ function m.sum(tx, n) local s = 0 for i = 1, n do s = s + i end return s end
 function m.block(tx) return tx:wait("/greedy/bell") end
 return m
 """
-Request = Tuple[Any, ...]  # the method, then its parameters
 
 
 # --- the greedy user; its process is killed at the end of the phase ---
-
-def packed(requests: List[Request]) -> bytes:
-    ids = range(LAST - len(requests) + 1, LAST + 1)
-    return b"".join(pack([0, id_, r[0], list(r[1:])]) for id_, r in zip(ids, requests))
-
-
-def exchange(client: Client, batch: bytes) -> None:
-    """Decodes nothing, so that the load costs this machine little more than the servers' work."""
-    client.send_raw(batch)
-    while LAST.to_bytes(4, "big") not in client.buffer:
-        del client.buffer[:-3]
-        client.fill()
-    client.buffer.clear()
-
 
 def on_connections(each: int, load: Callable[[Client], None]) -> None:
     """Runs the load on this many connections to every server, and reconnects when it ends."""
@@ -181,52 +163,6 @@ PHASES: Dict[str, Callable[[], None]] = {
 
 # --- the other user ---
 
-class Tally:
-    """What the workers measured in the current phase. They run in their own processes."""
-
-    def __init__(self) -> None:
-        self.values = multiprocessing.Array("d", 3)
-
-    def measure(self, request: Callable[[], Any]) -> Any:
-        began, result = time.monotonic(), None
-        try:
-            result = request()
-        except (Closed, Refused) as error:
-            print("# error: %s" % error, file=sys.stderr, flush=True)
-            time.sleep(0.1)
-        with self.values.get_lock():
-            self.values[0] += 1
-            self.values[1] += result is None
-            self.values[2] = max(self.values[2], (time.monotonic() - began) * 1000)
-        return result
-
-    def take(self) -> List[float]:
-        """The number of requests, the number of errors, and the longest wait in milliseconds."""
-        with self.values.get_lock():
-            taken = [float(self.values[i]) for i in range(3)]
-            for i in range(3):
-                self.values[i] = 0
-        return taken
-
-
-def lock_worker(server: int) -> None:
-    client = cluster.connect("locker", server)
-    session, seqs = client.call("session.open", timeout_ms=60000)["id"], itertools.count(1)
-    path = "/locks/%d" % (server // 2)
-
-    def call(function: str, **arguments: Any) -> Any:
-        """After an error it resends the call, so that one error does not cause more."""
-        seq, result = next(seqs), None
-        while result is None:
-            result = locks.measure(lambda: client.call(
-                "call", function, dict(arguments, path=path), session=session, seq=seq,
-                ack=seq - 1))
-        return result
-    while True:
-        call("lock.release", token=call("lock.acquire")["value"]["token"])
-        time.sleep(0.005)
-
-
 def newcomer() -> None:
     def visit(server: int) -> Any:
         with cluster.connect("locker", server) as client:
@@ -259,51 +195,23 @@ def cpu_waits() -> List[float]:
 
 # --- the run ---
 
-def spawn(function: Callable[..., None], *arguments: Any) -> Any:
-    process = multiprocessing.get_context("fork").Process(target=function, args=arguments,
-                                                          daemon=True)
-    process.start()
-    return process
-
-
-def end_greedy_sessions() -> None:
-    with cluster.root() as root:
-        root.call("stat", "/")
-        page = {"next": 0, "sessions": []}  # type: Any
-        while "next" in page:
-            page = root.call("session.list", all=True, after=page["next"])
-            ids = [s["id"] for s in page["sessions"] if s["user"] == "greedy"]
-            for number in [root.send("session.end", id_) for id_ in ids]:
-                root.answer(number)
-
-
-def counters() -> Dict[str, int]:
-    found: Dict[str, int] = {}
-    pattern = (r'^tidelock_(?:user_limit_hits_total\{limit="(\S+)"\}|'
-               r"(connections_evicted|leader_changes)_total) (\d+)$")
-    for server in SERVERS:
-        for key, name, value in re.findall(pattern, cluster.metrics(server), re.M):
-            found[key or name] = found.get(key or name, 0) + int(value)
-    return found
-
-
 def run_greedy(name: str) -> None:
     os.nice(19)
     PHASES[name]()
 
 
 def run_phase(name: str, seconds: float) -> bool:
-    before = counters()
+    before = counters(cluster)
     began, waits = time.monotonic(), cpu_waits()
     greedy = spawn(run_greedy, name)
     time.sleep(seconds)
     greedy.kill()
     greedy.join()
-    end_greedy_sessions()
+    end_greedy_sessions(cluster)
     time.sleep(0.5)
     calls, errors, wait_ms = locks.take()
     _, visit_errors, visit_ms = visits.take()
-    reached = {key: n - before[key] for key, n in counters().items() if n > before[key]}
+    reached = {key: n - before[key] for key, n in counters(cluster).items() if n > before[key]}
     no_cpu = max(b - a for a, b in zip(waits, cpu_waits())) / (time.monotonic() - began)
     print("| %s | %d | %d | %.0f | %.0f | %.0f | %.0f | %s |" % (
         name, calls, errors + visit_errors, wait_ms, visit_ms, syncs.take()[2], 100 * no_cpu,
@@ -326,7 +234,7 @@ with cluster.root() as setup:
 cluster.add_user("greedy", "read,write /greedy")
 cluster.add_user("locker", "read,lock /locks")
 locks, visits, syncs = Tally(), Tally(), Tally()
-workers = [spawn(lock_worker, number) for number in SERVERS]
+workers = [spawn(lock_worker, cluster, number, locks) for number in SERVERS]
 workers += [spawn(newcomer), spawn(sync_probe)]
 print("| phase | lock calls | errors | longest, ms | newcomer, ms | disk sync, ms | no CPU, % "
       "| limits reached |")

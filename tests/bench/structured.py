@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
-"""structured.py -- what JSON and MessagePack of 10 KB cost in a recipe, each way, as a table.
+"""structured.py -- measures the cost of encoding and decoding 10 KB of JSON and MessagePack in a
+recipe.
 
     export TIDELOCK_BUILD=...
     python3 tests/bench/structured.py
 
-One server runs queries that turn the same text or table again and again, and ones that do not: the
-difference of its CPU time is the price. The least of many rounds counts, since whatever else the
-machine does only adds to it. Not a test: it judges nothing.
+One server runs queries that convert the same value repeatedly, and queries that do not. The cost is
+the difference in CPU time. The minimum of many rounds is used, because other load only adds time.
+It is a benchmark and never fails.
 """
 import json
 from typing import Any, Dict
@@ -15,7 +16,7 @@ from measure import cpu_s, head, row
 from tidelock import Cluster, Connection, begin
 
 BYTES = 10240
-TIMES = 20  # in one query: less than half of its budget of fuel
+TIMES = 20  # per query: less than half of its fuel
 QUERIES = 5
 ROUNDS = 30
 RECIPE = """
@@ -39,7 +40,7 @@ return m
 
 
 def grown(make: Any) -> str:
-    """As many members as 10 KB hold."""
+    """Returns an object with as many members as fit into 10 KB."""
     value: Dict[str, Any] = {}
     while len(json.dumps(value, separators=(",", ":"))) < BYTES:
         value["member%d" % len(value)] = make(len(value))
@@ -58,7 +59,7 @@ def main() -> None:
     source = RECIPE % ("{%s}" % texts, TIMES)
     with Connection(cluster.servers) as c:
         def price(function: str, kind: str) -> float:
-            """Microseconds of the server for one query, at best."""
+            """Returns the server's minimum CPU time for one query, in microseconds."""
             best = float("inf")
             for _ in range(ROUNDS):
                 begun = cpu_s(cluster.pid(1))

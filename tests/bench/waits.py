@@ -1,17 +1,17 @@
 #!/usr/bin/env python3
-"""waits.py -- how long one client's large work makes others wait, at a usual size and at ten times
-that, on a large tree of which nothing was read since the servers started.
+"""waits.py -- measures how long one client's large operation delays other clients, at a typical
+size and at ten times that size, on a large tree with a cold cache.
 
     export TIDELOCK_BUILD=...
     python3 tests/bench/waits.py                 every row, on 1,000,000 nodes
     python3 tests/bench/waits.py delete copy     these
     python3 tests/bench/waits.py --size 1000 --nodes 20000
 
-The tree is made once. Before each row the servers are stopped, the system forgets what it has read
-of their files, and they are started again. "Others" is a process of its own that writes a small
-value every 10 ms, at whichever server answers: the figure is its longest wait. "Alone" is the same
-in the two seconds before, with nothing beside: what the machine makes it wait. CPU is that of all
-servers, growth that of the one that grew most. Not a test: it judges nothing.
+The tree is created once. Before each row, the servers are restarted and their files are evicted
+from the page cache. "Others" is the longest wait of a separate process that writes a small value
+every 10 ms. "Alone" is the same for the two preceding idle seconds, and shows the machine's own
+delays. CPU is the total of all servers, and growth is the maximum of any server. It is a benchmark
+and never fails.
 """
 import argparse
 import multiprocessing
@@ -31,8 +31,8 @@ EVERY_S = 0.01
 COPIED_MAX = 9900  # near the largest copy
 LARGE = 1000000   # bytes of a configuration
 ALIVE_MS = 10000
-FLUSHED_S = 11  # as often at least the state is written behind
-KEEP_BYTES = 16 << 20  # of the log: a server that was away for more gets a copy of the state
+FLUSHED_S = 11  # the longest time between flushes of the state
+KEEP_BYTES = 16 << 20  # of the log: a server that misses more needs a snapshot
 READ = """
 local read = {}
 function read.all(tx, args)
@@ -71,7 +71,7 @@ def leader() -> Connection:
 
 
 def plant(paths: Any, **options: Any) -> None:
-    """Creates them in this order; parents come before."""
+    """Creates the paths in order, so parents must come first."""
     pipeline = Pipeline(cluster.nodes[cluster.leader()])
     waiting, ops, seq = 0, [], 0
 
@@ -97,7 +97,7 @@ def plant(paths: Any, **options: Any) -> None:
 
 
 def below(top: str, count: int) -> Any:
-    """So many nodes with the top, a hundred in each directory."""
+    """Yields `count` paths including `top`, a hundred per directory."""
     yield top
     for i in range(count - 1):
         yield "%s/%05d" % (top, i // 100) + ("/%02d" % (i % 100) if i % 100 else "")
@@ -119,7 +119,7 @@ def start_cold() -> None:
     cluster.leader()
 
 
-# --- the rows: each returns what is measured; its nodes stand at `top` ---
+# --- the rows: each returns the work to measure, with its nodes below `top` ---
 
 
 def nothing(_top: str, _size: int) -> Work:
@@ -188,7 +188,7 @@ def close(top: str, size: int) -> Work:
 
 
 def die(top: str, size: int) -> Work:
-    """Measured until none of its nodes is left."""
+    """Measures until all of the session's nodes are deleted."""
     client, look = leader(), leader()
     mine = client.call("session.open", timeout_ms=ALIVE_MS)["id"]
     plant_owned(client, mine, top, size)
@@ -208,7 +208,7 @@ def plant_owned(client: Connection, mine: int, top: str, size: int) -> None:
 
 
 def waiting(top: str, size: int) -> Work:
-    """A hundredth of so many calls wait for one lock, which is given back, and are then closed."""
+    """size / 100 calls wait for one lock, which is released. Their sessions are then closed."""
     client, holder = leader(), leader()
     held = holder.call("session.open", timeout_ms=60000)["id"]
     holder.call("call", "lock.acquire", {"path": top}, session=held, seq=1)
@@ -223,7 +223,7 @@ def waiting(top: str, size: int) -> Work:
 
 
 def configuration(top: str, size: int) -> Work:
-    """One of 1 MB changes, and a hundredth of so many followers read it."""
+    """A configuration of 1 MB changes, and size / 100 clients read it."""
     clients = [leader() for _ in range(size // 100)]
 
     def run() -> None:
@@ -235,12 +235,12 @@ def configuration(top: str, size: int) -> Work:
 
 
 def peer(_top: str, _size: int) -> Work:
-    """A server was away for so long that it gets a copy of the whole state."""
+    """A server was down for so long that it needs a snapshot."""
     servers = cluster
     away = servers.follower()
     servers.kill(away)
     with leader() as client:
-        for _ in range(3):  # what is in the log only stays there until it is written behind
+        for _ in range(3):  # the log is truncated only after a flush
             for _ in range(2 * KEEP_BYTES // LARGE):
                 client.call("set", "/others", bytes(LARGE))
             time.sleep(FLUSHED_S)
@@ -258,13 +258,13 @@ def peer(_top: str, _size: int) -> Work:
 
 
 def backup(_top: str, _size: int) -> Work:
-    """Of the whole state, whatever the size."""
+    """Saves the whole state, regardless of `size`."""
     save = [TIDELOCK, "backup", "save", os.path.join(cluster.dir, "backup"), "--servers",
             cluster.servers]
     return lambda: subprocess.run(save, check=True, capture_output=True)
 
 
-# What it is, how many nodes it needs of `size`, in which shape, and what is done.
+# The description, the nodes that the row needs for `size`, and the work.
 Row = Tuple[str, Any, Callable[[str, int], Work]]
 ROWS: Dict[str, Row] = {
     "nothing": ("nothing", None, nothing),

@@ -8,7 +8,7 @@ import os
 import signal
 import subprocess
 import threading
-from typing import Any, Dict, Iterator, Optional
+from typing import Any, Dict, Iterator, List, Optional
 
 from tidelock import make_folder, pack, same, unpack
 
@@ -45,7 +45,7 @@ class Driver:
     """One driver process. Any thread may send commands."""
 
     def __init__(self, command: str, name: str = "") -> None:
-        self.name = name
+        self.command, self.name = command, name
         log = os.path.join(make_folder(), "stderr")
         environment = {name: value for name, value in os.environ.items()
                        if name not in ("TIDELOCK_SERVERS", "TIDELOCK_ACCESS", "TIDELOCK_TLS",
@@ -58,6 +58,7 @@ class Driver:
         self.log = open(log, encoding="utf-8", errors="replace")
         self.number, self.writing = 0, threading.Lock()
         self.responses: Dict[int, Any] = {}
+        self.events: List[List[Any]] = []  # what the driver has reported without a command
         self.changed, self.exited = threading.Condition(), ""
         threading.Thread(target=self.read, daemon=True).start()
 
@@ -71,7 +72,10 @@ class Driver:
                 why = "the driver printed %r, which is not a response in hexadecimal" % line[:200]
                 break
             with self.changed:
-                self.responses[number] = error, value
+                if number:
+                    self.responses[number] = error, value
+                else:
+                    self.events.append(value)
                 self.changed.notify_all()
         with self.changed:
             self.exited = why

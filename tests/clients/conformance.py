@@ -23,7 +23,7 @@ import rules  # noqa: E402,F401  (registers the rules)
 from commands import LANGUAGES, Driver, Failed, Skipped, run_script  # noqa: E402
 from context import RULES, Context  # noqa: E402
 from servers import SecuredServers, Servers  # noqa: E402
-from tidelock import Closed, Refused, begin  # noqa: E402
+from tidelock import PATIENT, Closed, Refused, begin  # noqa: E402
 
 Rule = Callable[[Context], None]
 START_S = 120  # a runtime can take long to start on a busy machine
@@ -132,7 +132,7 @@ def workers(number: int, driver: str, selected: List[Rule], cluster: Servers,
 def main() -> None:
     drivers = parse(sys.argv[1:])
     begin(1200)
-    cluster = SecuredServers(3) if "--secured" in sys.argv else Servers(3)
+    cluster = (SecuredServers if "--secured" in sys.argv else Servers)(3, *PATIENT)
     cluster.add_echo_recipe()
     report = Report(sum(len(selected) for _, selected in drivers))
     threads = [thread for number, (driver, selected) in enumerate(drivers, 1)

@@ -29,6 +29,7 @@ class Context(contextlib.ExitStack):
     def __init__(self, driver: Driver, cluster: Servers) -> None:
         super().__init__()
         self.driver, self.connected = driver, False
+        driver.events.clear()
         self.path = "/rule-%d" % next(_numbers)
         self.use(cluster)
 
@@ -92,6 +93,15 @@ class Context(contextlib.ExitStack):
         except Refused as e:
             same(e.name, "no_node", "the error of get")
             return False
+
+    def children(self, path: str) -> List[str]:
+        """A busy server returns short pages."""
+        page = self.other.insist("children", path)
+        names = page["children"]
+        while page["more"]:
+            page = self.other.insist("children", path, after=names[-1])
+            names += page["children"]
+        return names
 
     def call(self, function: str, name: str, **args: Any) -> Any:
         return self.other.write("call", function, {"path": self.at(name), **args})["value"]

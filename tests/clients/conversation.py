@@ -1,8 +1,8 @@
-"""conversation.py -- the example in docs/clients/writing-a-client.md matches a real server.
+"""conversation.py -- the example in clients/WRITING.md matches a real server.
 
-Method: its conversation is held with a new server, and compared with the page. With `--write` the
-page gets it. What differs each time, as times do, is left out; so are bytes of answers, which may
-grow.
+Method: the page's conversation is replayed against a new server and compared with the page.
+`--write` updates the page. Values that vary, such as times, are omitted. So are the bytes of
+responses, which may gain fields.
 """
 import os
 import re
@@ -15,7 +15,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../lib"))
 from tidelock import TIDELOCKD, Cluster, Connection, begin, pack  # noqa: E402
 
-PAGE = os.path.join(HERE, "../../docs/clients/writing-a-client.md")
+PAGE = os.path.join(HERE, "../../clients/WRITING.md")
 SHOWN = {"proto", "node", "members", "id", "client", "secret", "timeout_ms", "zxid", "path", "stat",
          "czxid", "version", "value", "token", "code", "name", "message", "last", "data"}
 SECRET = "(secret)"
@@ -26,13 +26,13 @@ def plain(raw: bytes) -> bool:
 
 
 def words(value: Any, whole: bool = True) -> str:
-    """A value as people read it; unless `whole`, without members that say nothing here."""
+    """Formats a value for the page. Unless `whole`, omits the irrelevant members."""
     if isinstance(value, dict):
         some = []
         for name, member in value.items():
             if name == "client":
                 member = "10.0.0.1:7400"
-            # A version may be that of a node, or of the program.
+            # `version` is either a node's version or the server's.
             if whole or name in SHOWN and (name, type(member)) != ("version", str):
                 some.append("%s: %s" % (name, words(member, whole)))
         return "{%s}" % ", ".join(some + (["..."] if len(some) < len(value) else []))
@@ -58,7 +58,7 @@ class Talk:
         self.lines += ["", text] if self.lines else [text]
 
     def ask(self, method: str, *params: Any, answered: bool = True) -> Any:
-        """All messages up to the answer."""
+        """Sends a request, and records all messages up to its response."""
         self.msgid += 1
         message = [0, self.msgid, method, list(params)]
         raw = pack(message)
@@ -91,7 +91,7 @@ def talk(address: str) -> str:
     t.say("# The second write. The connection fails before the response arrives.")
     second = ("/colour", b"green", {**ids, "seq": 2, "ack": 1})
     t.ask("set", *second, answered=False)
-    t.connection.receive()  # it came, but the client does not see it
+    t.connection.receive()  # simulates a lost response
     t.connection.close()
     t.say("# Connect to any server, attach the session and resend the write. It is applied "
           "only once:\n# the version is 1.")
@@ -121,7 +121,7 @@ def main() -> None:
     with open(PAGE, encoding="utf-8") as file:
         page = file.read()
     found = re.search(r"```text\n(# The first request.*?)\n```", page, re.S)
-    assert found, "docs/clients/writing-a-client.md has no conversation"
+    assert found, "clients/WRITING.md has no conversation"
     held = talk(Cluster(1).addresses[0])
     if sys.argv[1:] == ["--write"]:
         with open(PAGE, "w", encoding="utf-8") as file:

@@ -15,9 +15,10 @@ from typing import Any, Callable, Dict, Iterator, List, Optional, Set, Tuple
 from tidelock import Incomplete, pack, unpack, wait_for
 
 CODES = {"lagged": -21, "no_quorum": -30, "busy": -31, "stopping": -33,
-         "unknown_method": -40, "disk_full": -62}
+         "unknown_method": -40, "bad_params": -41, "disk_full": -62, "bad_key": -73}
 CAUSE = "the proxy rejects this request"
 OWN_MSGID = 0xffffffff
+SLICE_BYTES = 2048  # on a slow link
 UNKNOWN = {"since": 2, "why": ["later", None]}  # a value that no client knows
 
 
@@ -104,7 +105,7 @@ class Request:
     """A request of the client, and the server's response."""
 
     def __init__(self, connection: int, method: str, params: List[Any]) -> None:
-        self.connection, self.method = connection, method
+        self.connection, self.method, self.arrived = connection, method, time.monotonic()
         self.options = params[-1] if params and isinstance(params[-1], dict) else {}
         self.args = params[:-1] if self.options else params
         self.error: Any = None
@@ -113,16 +114,18 @@ class Request:
 
 
 class Proxy:
-    """`tls` is the pair of contexts toward the client and toward the servers."""
+    """`tls` is the pair of contexts toward the client and toward the servers (None: no TLS)."""
 
     def __init__(self, servers: List[str],
-                 tls: Optional[Tuple[ssl.SSLContext, ssl.SSLContext]] = None) -> None:
+                 tls: Optional[Tuple[ssl.SSLContext, Any]] = None) -> None:
         self.tls = tls
         self.requests: List[Request] = []
         self.notifications: List[Tuple[str, List[Any]]] = []  # of the servers, with their params
         self.rejections: List[Tuple[str, str]] = []  # method and error; see rejection()
         self.after_loss: List[Tuple[str, str]] = []  # become rejections once a response is lost
         self.hidden: List[str] = []  # features and notifications that the client does not get
+        self.unknown = ""  # an option or argument that is renamed, so that the servers reject it
+        self.cluster = ""  # the name under which the client knows the cluster; "": the real one
         self.losing = ""  # the method whose next response is lost
         self.extended = False  # add unknown fields and notifications
         self.client_session_ms = 0  # the session timeout that the client sees; 0: the real one
@@ -132,6 +135,8 @@ class Proxy:
         self.zone_count = 1  # in `hello`; in a single zone, a client opens no extra connections
         self.latency: Dict[str, float] = {}  # seconds that requests to each server take
         self.delayed: Set[str] = set()  # "requests", "responses"
+        self.rates: Dict[str, int] = {}  # bytes per second of each connection, by direction
+        self.holding = False  # see hold_responses()
         self.down, self.refused = False, 0
         self.connections: List[Connection] = []
         self.lock = threading.Lock()
@@ -192,6 +197,16 @@ class Proxy:
         """Keeps the server's messages back until drop_watches()."""
         self.connections[-1].held = bytearray()
 
+    def hold_responses(self) -> None:
+        """Records the servers' messages on all connections, but keeps them until deliver()."""
+        self.holding = True
+
+    def deliver(self) -> None:
+        self.holding = False
+        for connection in list(self.connections):
+            with contextlib.suppress(OSError):
+                connection.to_client(b"")
+
     def unwatch(self, path: str) -> List[int]:
         """Removes the watches on a path without the client's knowledge."""
         numbers = {r.args[1] for r in self.requests
@@ -227,6 +242,7 @@ class Proxy:
         """The bytes that the client receives instead of a server's message."""
         result = message[3] if message[0] == 1 and isinstance(message[3], dict) else {}
         if "features" in result:
+            result["cluster"] = self.cluster or result["cluster"]
             result["members"] = self.members(result["members"])
             result["features"] = [f for f in result["features"] if f not in self.hidden]
         if "timeout_ms" in result and self.client_session_ms:
@@ -258,11 +274,14 @@ class Connection:
                  upstream: socket.socket) -> None:
         self.proxy, self.server, self.sockets = proxy, server, (client, upstream)
         self.client: Any = TlsStream(client, proxy.tls[0], True) if proxy.tls else client
-        self.upstream: Any = TlsStream(upstream, proxy.tls[1], False) if proxy.tls else upstream
+        self.upstream: Any = upstream
+        if proxy.tls and proxy.tls[1]:
+            self.upstream = TlsStream(upstream, proxy.tls[1], False)
         self.pending: Dict[int, List[Request]] = {}  # the C client shares a msgid among cancels
         self.lost: Optional[Request] = None
         self.held: Optional[bytearray] = None
-        self.lock, self.closed = threading.Lock(), False
+        self.undelivered = b""
+        self.lock, self.closed = threading.RLock(), False
         with proxy.lock:
             self.number = len(proxy.connections)
             proxy.connections.append(self)
@@ -281,7 +300,10 @@ class Connection:
         data = bytearray()
         with contextlib.suppress(OSError):
             while True:
-                received = source.recv(1 << 16)
+                rate = self.proxy.rates.get(direction) if direction == "requests" else None
+                received = source.recv(SLICE_BYTES if rate else 1 << 16)
+                if rate:
+                    time.sleep(len(received) / rate)
                 while self.proxy.unresponsive == self.server or direction in self.proxy.delayed:
                     time.sleep(0.01)
                 if not received:
@@ -315,6 +337,11 @@ class Connection:
             self.lost = request
         if request.method == "session.open" and self.proxy.client_session_ms:
             message = message[:3] + [[dict(request.options, timeout_ms=60000)]]
+        if request.method == "hello" and self.proxy.cluster:
+            request.options.pop("cluster", None)
+        for each in message[3] if self.proxy.unknown else ():
+            if isinstance(each, dict) and self.proxy.unknown in each:
+                each[self.proxy.unknown + "_"] = each.pop(self.proxy.unknown)
         self.upstream.sendall(pack(message))
 
     def from_server(self, message: List[Any]) -> None:
@@ -330,8 +357,21 @@ class Connection:
                 request.result["ready"] &= self.server != self.proxy.not_ready
         with self.lock:
             if self.held is None:
-                self.client.sendall(self.proxy.rewrite(message))
+                self.to_client(self.proxy.rewrite(message))
             else:
                 self.held += self.proxy.rewrite(message)
             if message[0] == 2:
                 self.proxy.notifications.append((message[1], message[2]))
+
+    def to_client(self, data: bytes) -> None:
+        with self.lock:
+            self.undelivered += data
+            if self.proxy.holding:
+                return
+            data, self.undelivered = self.undelivered, b""
+            while data and (rate := self.proxy.rates.get("responses")):
+                self.client.sendall(data[:SLICE_BYTES])
+                time.sleep(len(data[:SLICE_BYTES]) / rate)
+                data = data[SLICE_BYTES:]
+            if data:
+                self.client.sendall(data)

@@ -126,10 +126,10 @@ class Servers(Files):
 class SecuredServers(Servers):
     """A cluster with `access = closed`. `access` is the access file of the administrator `app`."""
 
-    def __init__(self, count: int) -> None:
+    def __init__(self, count: int, *flags: str) -> None:
         self.certificates = Files()
         self.certificate = self.certificates.cluster_certificate("prod")
-        super().__init__(count, "--tls", self.certificate, "--access", "closed")
+        super().__init__(count, "--tls", self.certificate, "--access", "closed", *flags)
         self.cli("user", "add", "app", "--admin")
         self.access = self.path("app.access")
         for address in self.sockets:  # a linearizable read waits until the server knows the user

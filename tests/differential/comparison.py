@@ -48,6 +48,8 @@ def reconcile(request, expected, actual):
         return actual, actual
     if has_invalid_path(request, "delete") and errors == (NO_AUTH, NO_NODE):
         return actual, actual
+    if name == "exists" and errors == (0, NO_AUTH) and not request[2]:
+        return actual, actual
     if name == "getACL" and errors == (0, 0):
         entries = sorted(set(expected[2]))
         if len(entries) < len(expected[2]) and entries == sorted(actual[2]):

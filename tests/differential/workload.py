@@ -90,7 +90,8 @@ class Workload:
     def acl(self):
         if self.is_odd():
             odd = ((31, *self.rng.choice(ODD_IDENTITIES)),)
-            return self.rng.choice(((), odd, odd + OPEN_ACL, OPEN_ACL * 2))
+            alone = (odd,) if self.acl_share > 0 else ()
+            return self.rng.choice(((), odd + OPEN_ACL, OPEN_ACL * 2, *alone))
         if self.rng.random() >= self.acl_share:
             return OPEN_ACL
         return tuple((self.rng.choice((31, self.rng.randrange(64))), *self.rng.choice(IDENTITIES))
@@ -147,6 +148,8 @@ class Workload:
     def read(self, watcher):
         path = self.path()
         name = self.rng.choice(("exists", "getData", "getChildren", "getChildren2"))
+        if name == "exists" and self.acl_share > 0:  # ZooKeeper 3.8.0 watches unreadable nodes
+            return name, path, False
         return name, path, watcher.kind(path) == ONE_TIME and self.rng.random() < 0.7
 
     def multi_read(self, _):

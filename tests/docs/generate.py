@@ -12,14 +12,20 @@ import os
 import re
 import subprocess
 import sys
-import tempfile
-from typing import Callable, Dict, Iterable, List, Sequence
+from typing import Callable, Dict, List
+
+import protocol_page
+import recipe_page
+from markdown_tables import table
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(__file__), "../.."))
 BUILD = os.environ.get("TIDELOCK_BUILD", os.path.join(ROOT, "build"))
 COMMAND = "python3 tests/docs/generate.py"
 BEGIN = "<!-- Generated from the code. To update, run: %s -->\n" % COMMAND
 END = "<!-- End of generated text. -->\n"
+# configuration.md states these once for all keys that begin with `user-`.
+PER_USER_NOTES = re.compile(r" The value 0 means no limit\. The limit applies only with "
+                            r"`access = closed`\.( Administrators are exempt\.)?")
 
 
 def output(program: str, *arguments: str) -> str:
@@ -31,18 +37,6 @@ def rows_of(name: str) -> List[List[str]]:
     return [line.split("\t") for line in output("doc-tables", name).splitlines()]
 
 
-def escape(text: str) -> str:
-    """Makes plain text, which may contain `code`, safe for a Markdown table cell."""
-    parts = text.replace("|", "\\|").split("`")
-    parts[::2] = [re.sub(r"([*<])", r"\\\1", part) for part in parts[::2]]
-    return "`".join(parts)
-
-
-def table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
-    lines = ["| %s |\n" % " | ".join(escape(cell) for cell in row) for row in [head, *rows]]
-    return lines[0] + "|---" * len(head) + "|\n" + "".join(lines[1:])
-
-
 def block(text: str) -> str:
     return "```text\n%s\n```\n" % text.strip("\n")
 
@@ -51,6 +45,7 @@ def configuration() -> str:
     rows = []
     for name, alias, values, text in rows_of("keys"):
         description, _, default = text.partition(" Default: ")
+        description = PER_USER_NOTES.sub("", description)
         if alias:
             description += " Older name: `%s`." % alias
         rows.append(["`%s`" % name, description, values, default])
@@ -62,34 +57,17 @@ def errors() -> str:
                  [["`%s`" % name, *rest] for name, *rest in rows_of("errors")])
 
 
-def command_names(overview: str) -> List[str]:
-    """Each command has a manual page. The order is that of `tidelock --help`."""
-    def position(name: str) -> int:
-        found = re.search(r"^ +%s\b" % name, overview, re.M)
-        return found.start() if found else len(overview)
-
-    with tempfile.TemporaryDirectory() as pages:
-        output("tidelock", "man", "--dir", pages)
-        names = [page[len("tidelock-"):-len(".1")].replace("-", " ", 1)
-                 for page in sorted(os.listdir(pages)) if page.startswith("tidelock-")]
-    return sorted(names, key=position)
-
-
 def cli() -> str:
-    overview = output("tidelock", "--help")
-    helps = {name: output("tidelock", *name.split(), "--help").strip().split("\n\n")
-             for name in command_names(overview)}
-    text = "## Overview\n\n" + block(overview)
-    global_flags = helps["get"][-1]  # the overview lists them already
-    for name, paragraphs in helps.items():
-        own = [paragraph for paragraph in paragraphs if paragraph != global_flags]
-        text += "\n## tidelock %s\n\n%s" % (name, block("\n\n".join(own)))
-    return text
+    return block(output("tidelock", "--help"))
+
+
+def protocol() -> str:
+    return protocol_page.condensed(output("tidelockd", "--print-protocol"))
 
 
 def recipe(name: str) -> str:
     text = output("tidelock", "recipe", "doc", "--markdown", "%s/recipes/%s.lua" % (ROOT, name))
-    return text[text.index("### "):]
+    return recipe_page.condensed(text)
 
 
 def built_in_recipes(page: str) -> str:
@@ -110,7 +88,7 @@ PAGES: Dict[str, Callable[[str], str]] = {
     "configuration.md": lambda page: updated(page, configuration),
     "errors.md": lambda page: updated(page, errors),
     "metrics.md": lambda page: updated(page, lambda: output("tidelockd", "--print-metrics")),
-    "protocol.md": lambda page: updated(page, lambda: output("tidelockd", "--print-protocol")),
+    "protocol.md": lambda page: updated(page, protocol),
 }
 
 

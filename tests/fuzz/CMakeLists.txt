@@ -1,6 +1,6 @@
-# The request fuzzer (requests/README.md). It needs libFuzzer, so only a clang build whose
-# CMAKE_C_FLAGS contain -fsanitize=fuzzer-no-link has it: see the preset `fuzz`.
-if(NOT CMAKE_C_FLAGS MATCHES "fuzzer-no-link")
+# The request fuzzer (requests/README.md) and its cost mode (cost/README.md). Each needs an
+# instrumented server, so it exists only in its own build: see the presets `fuzz` and `fuzz-cost`.
+if(NOT CMAKE_C_FLAGS MATCHES "fuzzer-no-link" AND NOT TIDELOCK_FUZZ_COST)
   return()
 endif()
 
@@ -30,19 +30,47 @@ add_custom_command(
   DEPENDS ${probes} ${PROJECT_SOURCE_DIR}/recipes/embed.sh VERBATIM)
 
 file(GLOB sources CONFIGURE_DEPENDS requests/*.c)
-add_executable(tidelock-fuzz-requests ${sources} probes.c ../lib/memory_store.c
-               ../sim/base.c ../sim/events.c ../sim/front.c ../sim/no_backups.c ../sim/sockets.c)
-target_include_directories(tidelock-fuzz-requests PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-# Only the server's coverage guides the search.
-target_compile_options(tidelock-fuzz-requests PRIVATE -fno-sanitize=fuzzer-no-link)
-target_link_libraries(tidelock-fuzz-requests tl_server)
+set(stubbed driver_host address_parse address_of_caller)
+if(TIDELOCK_FUZZ_COST)
+  set(fuzzer tidelock-fuzz-cost)
+  add_custom_command(
+    OUTPUT load.c
+    COMMAND sh ${PROJECT_SOURCE_DIR}/recipes/embed.sh load.c LOAD_RECIPE ${CMAKE_CURRENT_SOURCE_DIR}/cost/load.lua
+    DEPENDS cost/load.lua ${PROJECT_SOURCE_DIR}/recipes/embed.sh VERBATIM)
+  file(GLOB cost_sources CONFIGURE_DEPENDS cost/*.c)
+  list(FILTER sources EXCLUDE REGEX "/main\\.c$")
+  add_executable(${fuzzer} ${cost_sources} load.c)
+  list(APPEND stubbed uv_hrtime)
+  get_directory_property(layers DIRECTORY ${PROJECT_SOURCE_DIR} BUILDSYSTEM_TARGETS)
+  list(FILTER layers INCLUDE REGEX "^tl_")
+  foreach(layer ${layers})
+    target_compile_options(${layer} PRIVATE -fsanitize-coverage=trace-pc)
+  endforeach()
+  # Hashing is counted by its bytes, like copying.
+  set_source_files_properties(${PROJECT_SOURCE_DIR}/core/base/hash.c TARGET_DIRECTORY tl_base
+                              PROPERTIES COMPILE_OPTIONS "-O2;-fno-sanitize-coverage=trace-pc")
+  target_link_options(${fuzzer} PRIVATE -no-pie LINKER:--wrap=check_failed # cost/oracles.c
+    LINKER:--wrap=memcpy,--wrap=memmove,--wrap=memset,--wrap=memcmp,--wrap=memchr,--wrap=hash_bytes) # cost/counters.c
+else()
+  set(fuzzer tidelock-fuzz-requests)
+  add_executable(${fuzzer})
+  # Only the server's coverage guides the search.
+  target_compile_options(${fuzzer} PRIVATE -fno-sanitize=fuzzer-no-link)
+  target_link_options(${fuzzer} PRIVATE -fsanitize=fuzzer)
+endif()
+
+target_sources(${fuzzer} PRIVATE ${sources} probes.c ../lib/storage/memory_store.c
+               ../sim/world/base.c ../sim/world/events.c ../sim/server/front.c
+               ../sim/server/no_backups.c ../sim/server/sockets.c)
+target_include_directories(${fuzzer} PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+target_link_libraries(${fuzzer} tl_server)
 # Unused functions of the simulator's files refer to parts of it that are not linked.
-target_compile_options(tidelock-fuzz-requests PRIVATE -ffunction-sections)
-target_link_options(tidelock-fuzz-requests PRIVATE LINKER:--gc-sections)
-# The simulator's clients never reach these functions, so it has stubs for them. Renaming the
-# stubs makes room for the real ones.
-set_source_files_properties(../sim/front.c ../sim/sockets.c PROPERTIES COMPILE_DEFINITIONS
-  "driver_host=stub_driver_host;address_parse=stub_address_parse;address_of_caller=stub_address_of_caller")
-target_link_options(tidelock-fuzz-requests PRIVATE -fsanitize=fuzzer
+target_compile_options(${fuzzer} PRIVATE -ffunction-sections)
+target_link_options(${fuzzer} PRIVATE LINKER:--gc-sections)
+# The simulator has stubs for these functions. Renaming the stubs makes room for the real ones.
+list(TRANSFORM stubbed REPLACE ".+" "\\0=stub_\\0")
+set_source_files_properties(../sim/server/front.c ../sim/server/sockets.c
+                            PROPERTIES COMPILE_DEFINITIONS "${stubbed}")
+target_link_options(${fuzzer} PRIVATE
   LINKER:--wrap=tls_accept_is_plain,--wrap=tls_accept_is_server,--wrap=tls_accept_names # requests/identity.c
   LINKER:--wrap=clock_gettime,--wrap=getpid) # requests/determinism.c

@@ -20,7 +20,7 @@
 #include "core/base/rng.h"
 #include "core/tree/tree.h"
 #include "lua/host/shipped.h"
-#include "tests/lib/recipe_bench.h"
+#include "tests/lib/recipes/recipe_bench.h"
 
 enum {
     SCRIPT_BYTES_MAX = 4000,

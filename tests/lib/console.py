@@ -1,8 +1,8 @@
-"""console.py -- pages that show a session in a terminal are true: the commands are typed, and give
-what the page shows.
+"""console.py -- runs the terminal sessions that a page shows, and compares their output with the
+page.
 
-A block marked `console` holds commands behind "$ " (and "> " where they go on), each followed by
-what it prints. "..." there stands for anything, also for several lines.
+In a `console` block, a command follows "$ " and continues after "> ". Its output comes next, where
+"..." matches any text, including several lines.
 """
 import os
 import re

@@ -30,7 +30,9 @@ rm "$STATE"
 class Unit:
     def __init__(self, name):
         self.name = name if "." in name else name + ".service"
-        self.path, self.state = "/lib/systemd/system/" + self.name, "/run/active-" + self.name
+        places = [top + "/lib/systemd/system/" + self.name for top in ("/usr/local", "")]
+        self.path = next(filter(os.path.exists, places), places[-1])
+        self.state = "/run/active-" + self.name
         self.lines = []
         for path in [self.path, *sorted(glob.glob("/etc/systemd/system/%s.d/*.conf" % self.name))]:
             with open(path, encoding="utf-8") as file:
@@ -56,12 +58,14 @@ class Unit:
         own += ["/run/" + name for name in self.all("RuntimeDirectory")]
         script = ["mkdir -p -m 700 %s; chown -R %s: %s" % (path, user, path) for path in own]
         if self.all("ProtectSystem") == ["strict"]:
-            script += ["mount --bind %s %s" % (p, p) for p in own + self.all("ReadWritePaths")]
+            script += ["mount --bind {0} {0}".format(path.lstrip("-"))
+                       for path in own + self.all("ReadWritePaths")]
             script += ["for m in / /backup /archive; do case ' %s ' in *\" $m \"*) ;; "
                        "*) mount -o remount,bind,ro $m ;; esac; done"
                        % " ".join(self.all("ReadWritePaths"))]
+        start = re.sub(r"\$\{\w+\}", r'"\g<0>"', self.all("ExecStart")[0])  # ${X} is one word
         script += [shlex.join(["exec", "setpriv", "--reuid", user, "--regid", user,
-                               "--clear-groups"]) + " " + self.all("ExecStart")[0]]
+                               "--clear-groups"]) + " " + start]
         return ["unshare", "--mount", "sh", "-ec", "\n".join(script)]
 
     def start(self):

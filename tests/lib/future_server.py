@@ -1,9 +1,9 @@
-"""future_server.py -- a server as a later version may be: it says more than its clients know.
+"""future_server.py -- simulates a later release, which sends more than its clients know.
 
-It stands in front of the servers of a cluster and adds to what they say, within the rules of
-"Compatibility" (`tidelockd --print-protocol`): members of maps, elements at the end of arrays,
-notifications, kinds of members, roles, features, and an error without a known code. What recipes
-answer is theirs, and stays. Clients are told the addresses of these fronts, so none goes past them.
+It is a proxy that extends the servers' messages as "Compatibility" in `tidelockd --print-protocol`
+allows: map members, trailing array elements, notifications, kinds of members, roles, features, and
+an unknown error code. Recipe results are unchanged. Clients learn only the proxies' addresses, so
+they cannot bypass them.
 """
 import socket
 import threading
@@ -17,7 +17,7 @@ UNHEARD = {"code": -999, "name": "unheard", "message": "no client of today knows
 
 
 def grown(value: Any) -> Any:
-    """A copy with one more member in every map but those that recipes answered."""
+    """Returns a copy with an additional member in every map, except in recipe results."""
     if isinstance(value, list):
         return [grown(v) for v in value]
     if not isinstance(value, dict):
@@ -33,13 +33,13 @@ def grown(value: Any) -> Any:
 
 
 def events(told: list[Any], kinds: bool) -> list[Any]:
-    """With `kinds` also some that no client of today has asked for."""
+    """Extends the events. With `kinds`, also adds events of an unknown kind."""
     more = [e + [None] * (4 - len(e)) + [LATER] for e in told]
     return [[e[0], "renamed", e[2], None, LATER] for e in more if kinds] + more
 
 
 class Front:
-    """One server, behind a port of its own."""
+    """The proxy for one server."""
 
     def __init__(self, server: str, fronts: dict[str, str], kinds: bool) -> None:
         self.server, self.fronts, self.kinds = server, fronts, kinds
@@ -64,11 +64,11 @@ class Front:
             threading.Thread(target=self.answer, args=(far, near), daemon=True).start()
 
     def ask(self, near: socket.socket, far: socket.socket) -> None:
-        """From the client: as it is."""
+        """Forwards the client's data unchanged."""
         self.pump(near, far, lambda data: data)
 
     def answer(self, far: socket.socket, near: socket.socket) -> None:
-        """To the client: message by message, each with more in it."""
+        """Forwards the server's messages, and extends each."""
         rest = bytearray()
 
         def more(data: bytes) -> bytes:
@@ -123,7 +123,8 @@ class Front:
 
 
 def grow(servers: list[str], kinds: bool = False) -> str:
-    """Fronts of all of these; their addresses as a list for clients. `kinds`: of events, too, which
-    by the rules come only to watches that asked for them; clients of 0.1.0 do not survive them."""
+    """Starts a proxy for each server, and returns their addresses. `kinds` adds unknown event
+    kinds. The rules allow those only for watches that request them, and 0.1.0 clients fail on
+    them."""
     fronts: dict[str, str] = {}
     return ",".join([Front(server, fronts, kinds).address for server in servers])

@@ -39,12 +39,12 @@ def stop(node: int, signo: int = signal.SIGTERM) -> None:
 
 
 def told(node: int) -> Any:
-    """Its status; one of nobody when it does not answer."""
+    """Returns the server's status, or an empty status if it does not respond."""
     return Cluster.told_at(clients[node]) or {"role": None, "leader": 0, "members": {}, "chosen": 0}
 
 
 def write(*nodes: int) -> None:
-    """One more acknowledged write, by any of these servers."""
+    """Makes one acknowledged write through any of these servers."""
     path = "/w%d" % len(acknowledged)
     session = Session([clients[i] for i in nodes], 60000)
     session.write("create", path, b"")

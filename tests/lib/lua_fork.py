@@ -1,7 +1,6 @@
-"""lua_fork.py -- a Lua program with a client forks: the child is told that it has none, and its
-parent goes on. Stock Lua cannot fork, so this is Python with Lua 5.4 as a library; a test runs
-it as a process of its own. $TIDELOCK_SERVERS and $LUA_CPATH are set.
-"""
+"""lua_fork.py -- a Lua program with a client forks. The child's calls fail, and the parent
+continues. Stock Lua cannot fork, so this script embeds Lua 5.4 in Python. A test runs it as a
+separate process, with $TIDELOCK_SERVERS and $LUA_CPATH set."""
 import ctypes
 import os
 import sys

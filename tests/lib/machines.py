@@ -1,9 +1,9 @@
-"""machines.py -- several machines on this one: each with a network, /etc and /var/lib of its own.
+"""machines.py -- simulates several machines, each with its own network, /etc and /var/lib.
 
-The test runs itself again in namespaces of its own, so nothing of it is seen outside, and all of
-it is gone with the program. Needs root and `ip` (iproute2); machines.missing() says what is not
-there. Beside the machines 10.0.0.1, 10.0.0.2, ... the test itself is the administrator's, at
-10.0.0.100. On each of them `systemctl restart tidelockd` and `sudo` do what a reader expects.
+The test re-executes itself in new namespaces, so it affects nothing outside and leaves nothing
+behind. It needs root and `ip` (iproute2); machines.missing() reports what is lacking. The machines
+are 10.0.0.1, 10.0.0.2, ..., and the test itself is the administrator's machine, 10.0.0.100. Each
+machine supports `systemctl restart tidelockd` and `sudo`.
 """
 import ctypes
 import os
@@ -36,7 +36,7 @@ SUDO = '#!/bin/sh\nexec env -u TIDELOCK_ACCESS -u TIDELOCK_SERVERS -u TIDELOCK_T
 
 
 def missing() -> str:
-    """Why there can be no machines; "" when there can."""
+    """Returns why machines cannot be simulated, or ""."""
     if os.geteuid() != 0:
         return "it needs root"
     for program in ("ip", "unshare", "nsenter", "setpriv"):
@@ -47,7 +47,7 @@ def missing() -> str:
 
 
 def enter() -> None:
-    """Runs this program once more, where nothing that it does to the network is seen."""
+    """Re-executes this program in its own namespaces."""
     if os.environ.get(HERE):
         return
     os.environ[HERE] = "1"
@@ -70,7 +70,7 @@ def end_with_parent() -> None:
 
 
 class Machine:
-    """One of them. Its processes end when run() or the test does."""
+    """One machine. Its processes end with run() or with the test."""
 
     def __init__(self, number: int, of: int) -> None:
         self.address = "10.0.0.%d" % number
@@ -85,7 +85,7 @@ class Machine:
         self.give_network(number)
 
     def wait_inside(self) -> int:
-        """The first process within: its namespaces are the machine."""
+        """Returns the machine's first process, whose namespaces define the machine."""
         while True:
             with open("/proc/%d/task/%d/children" % (self.holder.pid, self.holder.pid),
                       encoding="ascii") as file:
@@ -95,7 +95,7 @@ class Machine:
 
     def run(self, command: str, user: int = 0,
             folder: str = "/") -> subprocess.CompletedProcess[str]:
-        """Lines of a shell, typed there by root or another user."""
+        """Runs shell commands on the machine, as root or another user."""
         env = {"PATH": "/usr/local/bin:" + os.environ["PATH"]}
         if user == 0:
             env.update(SUDO_UID=str(ANN), SUDO_GID=str(ANN))

@@ -8,7 +8,7 @@ import signal
 import subprocess
 import threading
 import time
-from typing import Callable, Dict, List, Optional
+from typing import Callable, Dict, List, Optional, Tuple
 
 from tidelock import (BIN, Closed, Connection, Refused, Server, Session, free_port, make_folder,
                       same, wait_for)
@@ -26,6 +26,17 @@ def released(version: str = "0.1.0") -> str:
     return os.path.join(done.stdout.strip(), "bin")
 
 
+def edit_file(path: str, *replacements: Tuple[str, str]) -> None:
+    """Adapts the copy of a released file. Each old text must occur exactly once."""
+    with open(path, encoding="utf-8") as file:
+        text = file.read()
+    for old, new in replacements:
+        same(text.count(old), 1, "the occurrences of " + old)
+        text = text.replace(old, new)
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(text)
+
+
 class Node(Server):
     """One server process; `programs` is the folder that its tidelockd is in."""
 
@@ -35,7 +46,7 @@ class Node(Server):
 
 
 class Mixed:
-    """Servers 1 to n, each started by the program that it is given."""
+    """Servers 1 to n, each of which runs the given version."""
 
     def __init__(self, programs: List[str], *flags: str) -> None:
         self.dir, self.flags = make_folder(), list(flags)
@@ -65,7 +76,7 @@ class Mixed:
         self.running.pop(node).end(signo)
 
     def roll(self, node: int, programs: str) -> None:
-        """As an operator does it: the next server's turn comes when this one has caught up."""
+        """Restarts a server with another version, and waits until it has caught up."""
         self.stop(node)
         self.start(node, programs)
         goal = max(t["applied"] for t in map(self.told, self.nodes) if t)
@@ -93,7 +104,7 @@ class Mixed:
         return next(i for i in self.running if i != leader)
 
     def wait_equal(self) -> List[dict]:
-        """What the servers tell of themselves once they have applied the same."""
+        """Waits until all servers have applied the same log, and returns their statuses."""
         def equal() -> Optional[List[dict]]:
             told = [t for t in map(self.told, self.running) if t]
             places = {(t["applied"], t["zxid"], t["digest"]) for t in told}
@@ -130,8 +141,7 @@ class Mixed:
 
 
 class Client(threading.Thread):
-    """Does one step after the other, each on the clock, until it is told to stop. `failure` is
-    what a step raised: nothing may."""
+    """Runs and times steps until it is stopped. `failure` is the exception of a failed step."""
 
     slowest = 0.0
 
@@ -176,15 +186,15 @@ class Writer(Client):
 
 
 class Locker(Client):
-    """Adds one to a ledger under a lock that all of them want: calls that wait in the leader,
-    and writes that only the holder can make."""
+    """Increments a ledger under a contended lock, which exercises waiting calls and guarded
+    writes."""
 
     tokens: List[int] = []
 
     def step(self) -> None:
         def call(function: str, **args: object) -> dict:
             return self.session.write("call", function, args)["value"]
-        grant = call("lock.acquire", path="/l")  # waits for the others: not on the clock
+        grant = call("lock.acquire", path="/l")  # waiting for the lock is not timed
         count = int(self.timed(self.session.insist, "get", "/ledger")["data"])
         self.timed(self.session.write, "set", "/ledger", b"%d" % (count + 1),
                    guard=[[grant["path"], grant["token"]]])
@@ -193,7 +203,7 @@ class Locker(Client):
 
 
 class Watcher(Client):
-    """Follows a node from zxid to zxid, at one server after the other, and misses no change."""
+    """Watches a node through one server after another, and must miss no change."""
 
     def __init__(self, cluster: Mixed, number: int, path: str) -> None:
         super().__init__(cluster, number)
@@ -209,7 +219,7 @@ class Watcher(Client):
                 for _ in range(50):
                     self.take(c.notes.pop(0) if c.notes else c.receive()[1:])
         except (Closed, Refused):
-            time.sleep(0.01)  # that server is being exchanged
+            time.sleep(0.01)  # that server is restarting
 
     def take(self, note: list) -> None:
         method, params = note
@@ -226,7 +236,7 @@ class Watcher(Client):
 
 
 class Load:
-    """Clients of all kinds, and what became of their promises."""
+    """Runs clients of all kinds, and checks their guarantees."""
 
     def __init__(self, cluster: Mixed, writers: int = 3, lockers: int = 3) -> None:
         self.cluster = cluster
@@ -246,7 +256,7 @@ class Load:
                 raise client.failure
 
     def get_on(self, steps: int = 20) -> None:
-        """All clients do so many steps more."""
+        """Waits until all clients have done `steps` more steps."""
         marks = [(c, c.steps + steps) for c in [*self.writers, *self.lockers]]
 
         def passed() -> bool:
@@ -255,14 +265,15 @@ class Load:
         wait_for(passed, "every client gets on", 60)
 
     def slowest(self) -> float:
-        """Since it was asked last."""
+        """Returns the slowest step since the previous call."""
         worst = max(c.slowest for c in self.all)
         for client in self.all:
             client.slowest = 0.0
         return worst
 
     def end(self) -> None:
-        """Every write that was acknowledged is there once; no two held the lock at a time."""
+        """Checks that each acknowledged write applied once, and that the lock never had two
+        holders."""
         for client in [*self.lockers, *self.writers]:
             client.go_on = False
         for client in [*self.lockers, *self.writers]:

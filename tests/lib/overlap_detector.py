@@ -1,11 +1,11 @@
-"""overlap_detector.py -- a job that notices when another one is at work at the same time.
+"""overlap_detector.py -- a job that detects another job running at the same time.
 
     python3 overlap_detector.py FOLDER NAME KIND SECONDS
 
-Each of its processes holds a lock on a file of its own, which the kernel lets go with its last
-breath, and then looks for files of other names that are held. Of two processes that ever run at
-the same time, the later one finds the earlier: it is written to FOLDER/overlaps.
-FOLDER/up-NAME appears when all of them are there. KIND says what becomes of the processes:
+Each process locks its own file, which the kernel unlocks when the process exits, and then looks for
+locked files of other jobs. Of any two overlapping processes, the later one therefore finds the
+earlier, and records it in FOLDER/overlaps. FOLDER/up-NAME appears once all processes have started.
+KIND selects the processes:
 
     plain     a child, in the same process group
     groups    a process group of its own, and a session of its own
@@ -13,7 +13,7 @@ FOLDER/up-NAME appears when all of them are there. KIND says what becomes of the
     root      it becomes root (this program must be set-uid) and ends by itself
     stubborn  all of it, and SIGTERM is ignored
 
-They run until they are told to end, or for SECONDS.
+They run until they are signalled, or for SECONDS.
 """
 import fcntl
 import os
@@ -23,7 +23,7 @@ import time
 
 
 def enter(folder: str, name: str) -> int:
-    """Says that this process is at work; the descriptor must stay open."""
+    """Marks this process as running. The descriptor must stay open."""
     mine = os.open("%s/%s.%d" % (folder, name, os.getpid()), os.O_CREAT | os.O_RDWR, 0o666)
     fcntl.flock(mine, fcntl.LOCK_EX)
     for other in os.listdir(folder):
@@ -43,7 +43,7 @@ def enter(folder: str, name: str) -> int:
 
 
 def leave_home(how: str) -> None:
-    """In a new child."""
+    """Detaches a new child process in the given way."""
     if how == "group":
         os.setpgid(0, 0)
     if how in ("session", "daemon"):

@@ -15,11 +15,13 @@ from machines import tell, write
 from tidelock import adopt
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+PATH = "/usr/sbin:/usr/bin:/usr/local/bin"
 SCP = r"""#!/bin/sh
 for word; do
     shift
     case $word in
     -rp) set -- "$@" -r --preserve=mode,timestamps ;;
+    root@*:) word=${word#root@}; set -- "$@" "/hosts/${word%:}/root/work" ;;
     root@*:*) word=${word#root@}; set -- "$@" "/hosts/${word%%:*}${word#*:}" ;;
     *) set -- "$@" "$word" ;;
     esac
@@ -88,7 +90,7 @@ class Machine:
         """Starts a shell script as root in /root/work. It stops at the first failure."""
         return subprocess.Popen(
             ["nsenter", "-t", self.pid, "--net", "--mount", "--pid", "sh", "-ec",
-             "cd /root/work\n" + script], env={"PATH": "/usr/sbin:/usr/bin", "HOME": "/root"},
+             "cd /root/work\n" + script], env={"PATH": PATH, "HOME": "/root"},
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
     def run(self, script):

@@ -31,9 +31,12 @@ class Relay:
             host, port = self.to.rsplit(":", 1)
             far = socket.create_connection((host, int(port)), 5)
             far.settimeout(None)
-            hello = near.recv(1 << 16)
+            hello = b""
             while len(hello) < HELLO_FROM + 4:
-                hello += near.recv(1 << 16)
+                more = near.recv(1 << 16)
+                if not more:
+                    raise ConnectionResetError
+                hello += more
         except OSError:
             near.close()
             return

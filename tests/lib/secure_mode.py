@@ -3,6 +3,8 @@
 Every server then requires TLS and authentication (`access = closed`). Every client, including
 the programs that the test starts, authenticates as an administrator with a certificate.
 tidelock.py calls this module, so tests need no changes.
+
+As a program, it prints a TIDELOCK_TEST_EXCEPT that leaves out the tests that the switch ignores.
 """
 import atexit
 import fnmatch
@@ -20,6 +22,9 @@ RELAYED = "its relays read the unencrypted peer protocol"
 # These tests choose the security settings of their servers, and the switch leaves them alone.
 OWN_SETTINGS = {
     "../clients/*": "the conformance suite secures its servers itself",
+    "clients/*.sh": "it runs a program of ../clients",
+    "../porcupine/*": RELAYED,
+    "faults/porcupine.sh": RELAYED,
     "security/*": "it tests the security settings",
     "upgrade/*": "it runs release 0.1.0, which has no TLS",
     "docs/*": "it runs the manual's commands as printed",
@@ -28,6 +33,7 @@ OWN_SETTINGS = {
     "faults/slow_links.py": "it configures TLS itself",
     "operations/admin_page.py": "health_reports.py covers the page of secured servers",
     "operations/health_reports.py": "it secures its servers itself",
+    "operations/self_contained.py": "it secures its servers itself",
     "operations/kubernetes.py": "it runs the manifest, which secures its servers",
     "clients/zookeeper*": "zookeeper_acl.py covers the ZooKeeper port of secured servers",
     "cli/certificate_commands.py": SCRIPTED,
@@ -108,3 +114,9 @@ class Mode:
                 if enabled:
                     os.environ["TIDELOCK_ACCESS"] = self.pem
         return without_security
+
+
+if __name__ == "__main__":
+    # A test in Python may be listed under the name of its wrapper in sh.
+    print("|".join("/cluster/" + pattern.replace(".py", ".").replace(".", "[.]").replace("*", ".*")
+                   for pattern in OWN_SETTINGS))

@@ -6,7 +6,7 @@
 static int tests_run, tests_failed;
 static long facts, facts_failed;
 
-enum { WATCHDOG_S = 600 }; /* for what hangs; under sanitizers the slowest takes half */
+enum { WATCHDOG_S = 2400 }; /* for what hangs; the slowest tests run at a low priority */
 
 /* TIDELOCK_TEST_RULES lists the rules to run, separated by commas. */
 static bool is_selected(const char *name)

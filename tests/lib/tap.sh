@@ -1,11 +1,11 @@
 # shellcheck shell=sh
-# tap.sh -- what tests in the shell share: a folder that goes at the end, and ways to tell of a rule.
+# tap.sh -- helpers for shell tests: a temporary directory and TAP output.
 dir=$(mktemp -d) || exit 1
 trap 'rm -rf "$dir"' EXIT
 count=0
 failed=0
 
-result() { # STATUS NAME [FILE]: of a failure the end of the file, or of $dir/out, is shown
+result() { # STATUS NAME [FILE]: on failure, shows the end of FILE or of $dir/out
     count=$((count + 1))
     if [ "$1" -eq 0 ]; then
         echo "ok $count - $2"

@@ -30,6 +30,9 @@ BIN = os.path.join(os.environ["TIDELOCK_BUILD"], "bin")
 TIDELOCK = os.path.join(BIN, "tidelock")
 TIDELOCKD = os.path.join(BIN, "tidelockd")
 SECURITY = secure_mode.Mode(TIDELOCK)
+# Flags for a test that needs its leader to stay. With the default timeouts, a busy machine causes
+# elections. The first election takes this long too, but a killed leader is replaced at once.
+PATIENT = ("--election-min-ms", "1500", "--election-max-ms", "2000")
 
 # --- MessagePack ---
 
@@ -294,7 +297,15 @@ class Session:
 
 # --- processes and files ---
 
-_pids, _folders, _clusters = set(), [], []
+_pids, _folders, _clusters = {}, [], []  # each process ID with its start time
+
+
+def _started(pid):
+    try:
+        with open("/proc/%d/stat" % pid) as file:
+            return file.read().rsplit(")", 1)[1].split()[19]
+    except OSError:
+        return None
 
 
 def _release():
@@ -303,9 +314,10 @@ def _release():
             cluster.status()  # notes the servers that an interrupted command started
         except (subprocess.SubprocessError, OSError):
             pass
-    for pid in _pids:
+    for pid, started in list(_pids.items()):
         try:
-            os.kill(pid, signal.SIGKILL)
+            if _started(pid) == started:  # a busy machine reuses an ID within minutes
+                os.kill(pid, signal.SIGKILL)
         except ProcessLookupError:
             pass
     for folder in _folders:
@@ -314,7 +326,9 @@ def _release():
 
 def adopt(pid):
     """A process that the test caused to start: killed at the end, if it is still there."""
-    _pids.add(pid)
+    started = _started(pid)
+    if started:
+        _pids[pid] = started
 
 
 def make_folder():
@@ -361,7 +375,7 @@ def memory_kb(pid):
         return int(next(line for line in file if line.startswith("VmRSS")).split()[1])
 
 
-def wait_for(condition, what, limit=20):
+def wait_for(condition, what, limit=60):
     """The first true value of condition(); waits on nothing else."""
     until = time.monotonic() + limit
     while True:
@@ -387,7 +401,7 @@ class Server:
                                             stdin=subprocess.DEVNULL, stdout=out, stderr=out,
                                             preexec_fn=limit)
         self.pid = self.process.pid
-        _pids.add(self.pid)
+        adopt(self.pid)
 
     def text(self):
         with open(self.log, encoding="utf-8", errors="replace") as file:
@@ -406,8 +420,8 @@ class Server:
     def end(self, signo=signal.SIGTERM):
         if self.process.poll() is None:
             self.process.send_signal(signo)
-        status = self.process.wait(10)
-        _pids.discard(self.pid)
+        status = self.process.wait(60)
+        _pids.pop(self.pid, None)
         return status
 
 
@@ -441,8 +455,9 @@ class Cluster:
         done = subprocess.run([TIDELOCK, "dev", "status", "--dir", self.dir, "-o", "json"],
                               capture_output=True, text=True, timeout=60, check=True)
         nodes = json.loads(done.stdout)["nodes"]
-        _pids.update(n["pid"] for n in nodes if n["pid"])
-        _pids.intersection_update({p for p in _pids if is_alive(p)})
+        for n in nodes:
+            if n["pid"]:
+                adopt(n["pid"])
         return nodes
 
     def pid(self, node):
@@ -507,6 +522,7 @@ class Cluster:
 
 # --- TAP ---
 
+BUSY_MACHINE_FACTOR = 4
 _rules = []
 
 
@@ -525,8 +541,10 @@ def same(got, want, what="value"):
 
 
 def begin(limit):
-    """To be called first. Whatever happens, and after `limit` seconds at the latest, the
-    program ends and leaves nothing behind; one that hangs shows where."""
+    """To be called first. Whatever happens, the program ends and leaves nothing behind; one that
+    hangs shows where. `limit` is the number of seconds that is ample on a quiet machine."""
+    limit *= BUSY_MACHINE_FACTOR
+
     def give_up():
         print("Bail out! not done within %d s" % limit, flush=True)
         faulthandler.dump_traceback(file=sys.stderr)

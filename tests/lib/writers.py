@@ -1,6 +1,6 @@
-"""writers.py -- threads that set a node of their own to 1, 2, 3, ... while a test makes trouble.
+"""writers.py -- threads that each set a node to 1, 2, 3, ... while a test injects faults.
 
-A number that is missing, doubled or refused is a failure, which get_on() and stop_all() raise.
+A missing, duplicated or rejected number is a failure, which get_on() and stop_all() raise.
 """
 import threading
 import time
@@ -10,7 +10,7 @@ from tidelock import Session, same, wait_for
 
 
 class Writer(threading.Thread):
-    """In a session that goes where it is served; `done` is the last number acknowledged."""
+    """Writes in a session that fails over. `done` is the last acknowledged number."""
 
     def __init__(self, path: str, addresses: Optional[List[str]], first: int = 0) -> None:
         super().__init__(daemon=True)
@@ -40,7 +40,7 @@ class Writer(threading.Thread):
 
 
 def get_on(writers: Sequence[Writer], steps: int) -> None:
-    """Every one that was not stopped gets on by so many steps."""
+    """Waits until every running writer has done `steps` more steps."""
     marks = [(w, w.done + steps) for w in writers if w.go_on]
 
     def passed() -> bool:

@@ -1,7 +1,7 @@
-"""zk_client.py -- a small client of ZooKeeper's protocol, from docs of that protocol alone.
+"""zk_client.py -- a small ZooKeeper client, written only from the protocol's documentation.
 
-It does what clients' libraries do when a connection ends: goes to the next server with its
-session, and sets its watches again.
+Like the client libraries, it reacts to a closed connection by resuming its session on the next
+server and setting its watches again.
 """
 import socket
 import struct
@@ -16,7 +16,7 @@ QUOTA_EXCEEDED = -125
 
 
 class Lost(Exception):
-    """The connection ended: whatever was asked on it may have been done or not."""
+    """The connection closed, so the outcome of its pending requests is unknown."""
 
 
 class Expired(Exception):
@@ -58,7 +58,7 @@ class Client:
         self.connect(patience)
 
     def connect(self, patience: float = 20) -> None:
-        """To the first server that takes the session."""
+        """Connects to the first server that accepts the session."""
         until = time.monotonic() + patience
         while True:
             self.servers.append(self.servers.pop(0))
@@ -71,7 +71,7 @@ class Client:
                 time.sleep(0.05)
 
     def greet(self, server: str) -> None:
-        """One try; Expired when the session is over."""
+        """Makes one attempt. Raises Expired if the session has expired."""
         self.drop()
         host, port = server.rsplit(":", 1)
         self.sock = socket.create_connection((host, int(port)), 5)
@@ -92,11 +92,11 @@ class Client:
         self.sock = None
 
     def send(self, message: bytes) -> None:
-        """Its length comes before it."""
+        """Sends a message with its length prefix."""
         self.sock.sendall(text(message))
 
     def exactly(self, size: int) -> bytes:
-        """So many bytes; Lost when they do not come."""
+        """Reads exactly `size` bytes, or raises Lost."""
         got = bytearray()
         while len(got) < size:
             try:
@@ -113,7 +113,7 @@ class Client:
         return self.exactly(struct.unpack(">i", self.exactly(4))[0])
 
     def ask(self, kind: int, body: bytes = b"") -> int:
-        """Sends a request; its xid."""
+        """Sends a request, and returns its xid."""
         self.xid += 1
         try:
             self.send(struct.pack(">ii", self.xid, kind) + body)

@@ -13,26 +13,26 @@ AREAS = {
     "tls": """core/tls/* core/server/net/tls_* core/server/net/keyring.c core/client/tls.c
               cli/auth/cert* cli/diagnose/certificate_check.c
               core/server/clients/msgpack/certificates.c""",
-    "backup": """core/backup/* cli/backup/* core/server/archive* core/server/restore*
+    "backup": """core/backup/* core/archive/* cli/backup/* core/server/archive*
+                 core/server/restore*
                  core/server/replay.c core/server/loop/backup_snapshot.c
                  core/server/clients/msgpack/backups.c""",
     "upgrades": """core/machine/format_version.c core/machine/resolver/upgrade.c
                    core/replica/levels.c core/server/loop/downgrade.c cli/cluster/upgrade.c
                    cli/cluster/restart.c core/machine/resolver/acl_upgrade.c
                    core/tree/legacy_acls.c""",
-    "recipes": """core/machine/resolver/recipe_* core/machine/resolver/trigger_*
-                  core/machine/resolver/undo.c lua/host/* lua/api/nesting.c lua/api/tx_page.c
+    "recipes": """core/machine/resolver/triggers/trigger_*
+                  core/machine/resolver/triggers/timer* core/machine/resolver/timer*
+                  core/machine/resolver/deployment/* core/machine/resolver/txn/bookkeeping.c
+                  lua/host/* lua/api/nesting.c lua/api/tx_page.c
                   cli/recipe/* core/machine/later.c core/machine/migration_state.c
                   core/machine/recipe_stamp.c core/machine/script.c
-                  core/machine/resolver/migration_* core/machine/resolver/timer*
-                  core/machine/resolver/bookkeeping.c core/machine/resolver/dependents.c
-                  core/machine/resolver/deployment.c core/machine/resolver/pinned_versions.c
                   lua/api/kinds.c lua/api/tx_timers.c cli/diagnose/migration_check.c
                   cli/diagnose/trigger_check.c""",
     "zookeeper": """core/jute/* core/server/clients/zookeeper/* core/sasl/* core/tree/acl.c
                     core/tree/tx_acl.c core/tree/deletions.c lua/api/zookeeper_locks.c
                     core/machine/resolver/zookeeper_writes.c
-                    core/machine/resolver/session_fence.c""",
+                    core/machine/resolver/sessions/session_fence.c""",
 }
 
 

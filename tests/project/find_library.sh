@@ -1,11 +1,11 @@
 #!/bin/sh
-# Programs outside the checkout find the client library in each of the usual ways, and what they
-# define themselves stays theirs: libtidelock shows tl_* alone.
+# Programs outside the checkout can find the client library in each of the usual ways. libtidelock
+# exports only tl_*, so it never collides with their own symbols.
 cd "$(dirname "$0")/../.." || exit 1
 checkout=$PWD
 . tests/lib/tap.sh
 
-# Its functions have names that the library uses inside.
+# The program defines functions with names that the library uses internally.
 mkdir "$dir/app"
 cat >"$dir/app/program.c" <<'END'
 #include <stdlib.h>
@@ -26,7 +26,7 @@ int main(void)
 }
 END
 
-# Programs must then be built with the same.
+# If the library was built with sanitizers, programs need them too.
 nm "$TIDELOCK_BUILD/libtidelock.a" 2>/dev/null | grep -q __asan_init && SANITIZE=-fsanitize=address,undefined
 prefix=$dir/a/usr
 try "it is installed" cmake --install "$TIDELOCK_BUILD" --prefix "$prefix"
@@ -36,7 +36,7 @@ export PKG_CONFIG_PATH
 
 # --- by pkg-config ---
 
-build() { # with these words of the linker's
+build() { # LINKER-ARGUMENTS...
     # shellcheck disable=SC2086  # a word, or none
     cc "$dir/app/program.c" ${SANITIZE:-} -I"$prefix/include" -o "$dir/program" "$@" && "$dir/program"
 }
@@ -87,12 +87,12 @@ if git rev-parse --git-dir >"$dir/out" 2>&1; then
 $fetch" tidelock::client
 fi
 
-# --- what can be seen ---
+# --- exported symbols ---
 
 functions() { # of the header
     grep -o '\btl_[a-z_]*(' "$prefix/include/tidelock.h" | tr -d '(' | sort -u
 }
-see() { # NM'S OPTION FILE: the header's functions, and nothing else
+see() { # NM-OPTION FILE: it exports exactly the header's functions
     nm "$1" --defined-only "$2" | awk 'NF == 3 && $2 ~ /^[BDGRSTVW]$/ { print $3 }' |
         sort >"$dir/seen"
     [ "$1" = -g ] || { grep -v '@@TIDELOCK_0' "$dir/seen" && return 1; sed -i 's/@@.*//' "$dir/seen"; }
@@ -109,7 +109,7 @@ try "the Lua module shows its one function" see_module
 
 cat >"$dir/plugin.py" <<'END'
 import _ctypes, ctypes, sys, threading
-for _ in range(3):  # a name is looked up by a thread that outlives the client, and dlclose()
+for _ in range(3):  # a name lookup's thread outlives the client and dlclose()
     library = ctypes.CDLL(sys.argv[1])
     client = ctypes.c_void_p()
     options = (ctypes.c_char_p * 64)(b"no.such.host.invalid:1")

@@ -1,7 +1,6 @@
 #!/bin/sh
-# tidelock.h is read without a warning by each C and C++ compiler, in each standard that
-# programs use, and programs of its first release are compiled as they were written. These
-# programs are not edited to fit.
+# tidelock.h compiles without warnings with each C and C++ compiler and each common standard.
+# Programs for its first release compile unchanged; never edit them to make this test pass.
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/tap.sh
 

@@ -3,6 +3,15 @@
 # libraries that do I/O. A directory that is missing from the table below fails the test.
 cd "$(dirname "$0")/../.." || exit 1
 
+# Prints the subjects of the resolver that come before this one. Fails for an unknown subject.
+subjects_before() {
+    for subject in txn mirrors triggers calls sessions deployment all; do
+        [ "$subject" = "$1" ] && return
+        printf 'core/machine/resolver/%s ' "$subject"
+    done
+    return 1
+}
+
 # Prints the directories that a directory may include, in addition to itself and core/base.
 allowed() {
     state="core/kv core/tree core/session core/access"
@@ -18,8 +27,11 @@ allowed() {
     core/state) echo "core/kv" ;;
     core/session | core/access) echo "core/kv core/tree" ;;
     core/machine) echo "$state core/paxos" ;; # only two headers of core/paxos, see below
-    core/machine/resolver | core/watch) echo "$state core/machine" ;;
+    core/watch) echo "$state core/machine" ;;
+    core/machine/resolver) echo "$state core/machine $(subjects_before all)" ;;
+    core/machine/resolver/*) subjects_before "${1##*/}" && echo "$machine" ;; # not inside.h, see below
     core/backup) echo "core/kv core/tree core/machine" ;;
+    core/archive) echo "core/machine core/backup" ;;
     core/replica) echo "$machine core/paxos" ;;
     core/log) echo "core/paxos" ;;
     core/client/protocol) echo "core/rpc" ;;
@@ -34,12 +46,12 @@ allowed() {
     core/server/setup) echo "$client core/access core/machine core/paxos core/server/net" ;;
     core/server/peers) echo "core/tls core/paxos core/replica core/server/net core/server/setup" ;;
     core/server/loop) echo "$machine $lua $loop core/replica core/log core/state core/server/peers" ;;
-    core/server/clients) echo "$service" ;;
+    core/server/clients) echo "$service core/backup" ;;
     core/server/clients/msgpack) echo "$service core/rpc core/backup" ;;
     core/server/clients/zookeeper) echo "$service core/sasl core/jute" ;;
     core/server/admin) echo "$machine $lua $loop core/tls core/health core/server/peers core/server/clients" ;;
     core/server) echo "$service core/rpc core/sasl core/jute core/backup core/replica core/log core/server/peers \
-core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
+core/archive core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
     core/local) echo "core/client core/server/setup core/server" ;;
     cli/common) echo "$client core/health" ;;
     cli/exec) echo "$client cli/common" ;;
@@ -48,11 +60,13 @@ core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
     cli/diagnose) echo "$command cli/cluster core/machine" ;;
     cli/auth) echo "$command core/access" ;;
     cli/dev) echo "$command cli/cluster cli/auth" ;;
-    cli/backup) echo "$command core/backup" ;;
+    cli/deploy) echo "$command cli/auth core/access core/backup" ;;
+    cli/backup) echo "$command core/kv core/tree core/machine core/backup core/archive cli/import_export" ;;
     cli/import_export) echo "$command core/sasl core/jute core/tree" ;;
     cli/recipe) echo "$command core/machine lua/host lua/trial lua/tools" ;;
     cli/shell) echo "$command lua/host lua/tools" ;;
     cli/tidelockd) echo "cli/common core/log core/machine core/rpc core/server core/server/admin core/server/setup" ;;
+    cli/packaging/release) ;;
     cli) echo cli/* ;;
     *) return 1 ;;
     esac
@@ -87,12 +101,15 @@ finds_nothing "no pure layer names a library that does I/O" \
 finds_nothing "no pure layer asks for the time or for randomness" \
     "$(grep -nE '\b(time|clock_gettime|gettimeofday|rand|random|getrandom)\(' -r $pure \
         --include='*.c' | grep -v '^core/base/\(log\|os_\)')"
-finds_nothing "only core/tls names OpenSSL" \
-    "$(grep -n '#include <openssl' -r core lua cli --include='*.[ch]' | grep -v '^core/tls/')"
+finds_nothing "only core/tls and the static runtime name OpenSSL" \
+    "$(grep -n '#include <openssl' -r core lua cli --include='*.[ch]' | grep -vE '^(core/tls|cli/packaging/release)/')"
 finds_nothing "order, shares and watches of clients know of no wire's library" \
     "$(grep -n '#include <msgpack' core/server/clients/*.[ch])"
 finds_nothing "machine takes from paxos only its words and the run rule" \
     "$(grep -n '#include "core/paxos/' core/machine/*.[ch] | grep -vE 'paxos/(types|run)\.h')"
+finds_nothing "the resolver's subjects take only public headers from its top directory" \
+    "$(grep -nE '#include "core/machine/resolver/[a-z_]*\.h' core/machine/resolver/*/*.[ch] |
+        grep -vE '/(resolver|background|mirror_recalls|rejected_request|timer_failures)\.h"')"
 finds_nothing "the modules of core/server/clients form no include cycle" \
     "$(grep '^#include "core/server/clients/' core/server/clients/*.[ch] |
         sed 's|.*/\(.*\)\.[ch]:.*/\(.*\)\.h"|\1 \2|' | tsort 2>&1 >/dev/null)"

@@ -1,6 +1,6 @@
 #!/bin/sh
-# A server within a program (servers = "local:") lives with what else is in the program: another
-# Lua than its own, and a disk that fails.
+# An embedded server (servers = "local:") tolerates another Lua version in the program, and a
+# failing disk.
 cd "$(dirname "$0")/../.." || exit 1
 if nm "$TIDELOCK_BUILD/libtidelock.a" | grep -q __asan_init; then
     echo "1..0 # SKIP sanitizers refuse what is loaded here; builds without them check it"

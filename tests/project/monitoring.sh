@@ -1,6 +1,6 @@
 #!/bin/sh
-# What is installed for Prometheus fits the servers: the rules are sound and fire for what they are
-# about, they name metrics that there are, and the docs' table is the program's.
+# The packaged Prometheus files match the servers: the rules are valid, fire for their faults and
+# use existing metrics, and the manual's table matches the program's.
 cd "$(dirname "$0")/../.." || exit 1
 build=${TIDELOCK_BUILD:-$PWD/build}
 rules=cli/packaging/monitoring/alerts.yml
@@ -15,7 +15,7 @@ result $? "the alerts are sound"
 "$promtool" test rules tests/project/monitoring/alerts_test.yml >"$dir/out" 2>&1
 result $? "each alert fires for what it is about, and for nothing else"
 
-# Each question of the dashboard as a rule of its own, since promtool reads no dashboards.
+# promtool cannot read dashboards, so each dashboard query is checked as a rule.
 python3 - "$dir/rules.yml" <<'PYTHON' >"$dir/out" 2>&1
 import json, sys
 panels = json.load(open("cli/packaging/monitoring/dashboard.json", encoding="utf-8"))["panels"]

@@ -1,6 +1,6 @@
 #!/bin/sh
-# One name, one thing: no tag of a struct, enum or union stands for two things in the programs'
-# sources, and no function or variable that other files can see is defined twice.
+# Names are unique: no struct, enum or union tag has two meanings in the programs' sources, and no
+# external function or variable is defined twice.
 cd "$(dirname "$0")/../.." || exit 1
 build=${TIDELOCK_BUILD:-$PWD/build}
 . tests/lib/tap.sh
@@ -10,7 +10,7 @@ tags=$(find core cli lua -name '*.[ch]' -exec grep -HoE '^(struct|enum|union) [a
     awk '$2 == tag { print tag ": " file " and " $1 } { tag = $2; file = $1 }')
 finds_nothing "no tag is defined twice" "$tags"
 
-# libtidelock.a has the objects of other libraries in it.
+# libtidelock.a is skipped, because it contains the other libraries' objects.
 symbols=$(for library in "$build"/libtl_*.a; do nm -g --defined-only "$library" 2>/dev/null; done |
     awk 'NF == 3 { print $3 }' | sort | uniq -d)
 finds_nothing "no symbol is defined twice" "$symbols"

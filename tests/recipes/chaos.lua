@@ -1,5 +1,5 @@
--- chaos.lua -- a recipe for chaos_test.lua, which draws what it does: programs that write, call,
--- wait and fail, and whose writes hold the programs of those that react.
+-- chaos.lua -- a recipe that runs the random programs of chaos_test.lua. They write, call, wait and
+-- fail, and the values that they write contain the programs of the reacting triggers.
 --
 -- Tree      /a/<key>  {v, next = program, last = program}, as JSON; v 0 does not validate
 --           /b/<key>  the same, of calls that wait

@@ -1,4 +1,4 @@
--- The rules of docs/recipes/tutorial.md as a plain model, and random programs that must do the same in both.
+-- A simple model of the rules in docs/recipes/tutorial.md. Random programs must behave like it.
 local INNER <const> = [[
 local inner = { on = { { path = "/a/*", react = "_also" } } }
 function inner.run(tx, program)
@@ -16,7 +16,7 @@ return inner
 
 -- --- the model ---
 
--- A transaction: the values by path, whose they are, what was heard, and its writes in order.
+-- A transaction: the values and owners by path, the triggers' log, and the writes in order.
 local function begin(below)
   local tx <const> = { values = {}, owners = {}, log = {}, writes = {} }
   for path, value in pairs(below.values) do tx.values[path] = value end
@@ -59,7 +59,7 @@ local function judge(event)
   end
 end
 
--- The functions that react, in their order.
+-- Runs the reacting triggers in order.
 local function follow(tx, event)
   tx.log[#tx.log + 1] = ("%s %s %s>%s"):format(event.kind, event.path, event.before, event.data)
   if event.data then run(tx, json.decode(event.data).next or {})
@@ -69,7 +69,7 @@ local function also(tx, event)
   if event.path:find("^/a/") then tx.log[#tx.log + 1] = "also " .. event.path end
 end
 
--- What somebody asks for: all of it, with all that it brings with it, or nothing.
+-- Runs a request and all its triggers atomically.
 local function ask(state, what)
   local tx <const> = begin(state)
   local good <const> = pcall(function()
@@ -86,7 +86,7 @@ local function ask(state, what)
   return good
 end
 
--- Each function on its own; what it wrote is judged, and then followed in its turn.
+-- Runs one trigger in its own transaction. Its writes are validated, and fire further triggers.
 local function apart(chain, reacts, event)
   local tx <const> = begin(chain)
   local good <const> = pcall(function()
@@ -96,7 +96,7 @@ local function apart(chain, reacts, event)
   if good then join(chain, tx) end
 end
 
--- The end of a session, which nobody refuses.
+-- Ends a session, which no trigger can reject.
 local function finish(state, owner)
   local gone <const> = {}
   for path, value in pairs(state.values) do
@@ -160,7 +160,7 @@ local function compare(t, state, what)
   t:equal(log, state.log, what)
 end
 
--- A call that waits is answered as soon as its node is there behind a transaction.
+-- A waiting call completes once its node exists after a transaction.
 local function settle(state, waiting)
   for _, one in ipairs(waiting) do one.found = one.found or state.values["/a/" .. one.key] end
 end

@@ -1,8 +1,8 @@
--- data.lua -- recipes for data_test.lua: tables to text and back.
+-- data.lua -- recipes for data_test.lua, which convert tables to text and back.
 local data <const> = {}
 function data.to_json(_, value) return json.encode(value) end
 function data.from_json(_, text) return json.decode(text) end
--- Each form gives the same again, and the same text.
+-- A round trip through each format gives the same value and the same text.
 function data.round(_, text)
   local value <const> = json.decode(text)
   local packed <const> = msgpack.encode(value)

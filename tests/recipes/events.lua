@@ -1,4 +1,4 @@
--- events.lua -- recipes for events_test.lua: functions that watch over paths, in each other.
+-- events.lua -- recipes for events_test.lua, with triggers that fire each other.
 local events <const> = {}
 
 events.on = {
@@ -12,7 +12,7 @@ events.on = {
 
 local NUMBERED <const> = { sequential = true, parents = true }
 
--- What was there before, and what came.
+-- Records the old and the new value.
 function events._note(tx, event)
   tx:create("/notes/", ("%s %s %s>%s"):format(event.kind, event.path, event.before, event.data),
             NUMBERED)
@@ -64,7 +64,7 @@ function events.overwrite(tx)
   tx:set("/audit/a", nil)
 end
 
--- Jobs of a worker that died are open again; whoever announces them may fail.
+-- Reopens the jobs of a dead worker. The trigger that announces them may fail.
 function events.begin(tx, args)
   tx:create("/workers/" .. args.name, nil, { ephemeral = true, parents = true })
 end
@@ -85,7 +85,7 @@ function events._is_job(tx, event)
   if event.data == "junk" then tx:fail("no job") end
 end
 
--- Takes what is there one by one, as long as there is some.
+-- Takes the children one by one until none is left.
 function events.take_all(tx, args)
   local count = 0
   for path in function() return tx:first(args.path) end do
@@ -94,7 +94,7 @@ function events.take_all(tx, args)
   end
   return count
 end
--- A page of a directory: how many names, and where to go on.
+-- Returns the number of names in one page, and the cursor.
 function events.page(tx, args)
   local names <const> = tx:children(args.path, args.after)
   return { count = #names, last = names[#names] }

@@ -1,5 +1,5 @@
--- grants_test.lua -- what was answered is handed back: to tx:check(), tx:granted(), and to each
--- shipped function that takes a token.
+-- grants_test.lua -- a returned grant can be passed back: to tx:check(), tx:granted(), and every
+-- built-in function that takes a token.
 
 test("a function that names ... takes others, too, and checks those that it knows", function(t)
   t:equal(t:call("grants.find", { path = "/x", token = 1, colour = "red" }), nil)
@@ -55,7 +55,7 @@ test("a token that is one of too many says so", function(t)
             "pass the `path` that was returned together with the token")
 end)
 
--- How something is taken, what it is taken from, and how it is given back.
+-- The function that acquires, its arguments, the function that releases, and its result field.
 local TAKEN <const> = {
   { "lock.acquire", { path = "/o", delay = 0 }, "lock.release", "released" },
   { "rwlock.read", { path = "/o" }, "rwlock.release", "released" },
@@ -69,7 +69,7 @@ local TAKEN <const> = {
   { "registry.join", { path = "/o", id = "me" }, "registry.leave", "left" },
 }
 
--- What the answer says more in a later version must not matter.
+-- Fields that a later version adds to the result must not matter.
 local function as_it_is(_, answer)
   answer.more = { "news" }
   return answer

@@ -1,6 +1,6 @@
 local PATH <const> = "/tidelock/recipes/migrations"
 
--- Version 2 keeps cents, and says so: 50 accounts a slice.
+-- Version 2 stores cents, and migrates 50 accounts per step.
 local CENTS <const> = [[
 local m <const> = { on = { { version = 2, migrate = "_to_cents" } } }
 function m._to_cents(tx, event)

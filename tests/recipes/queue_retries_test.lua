@@ -271,6 +271,19 @@ local function is_stored(t, id)
   return found == 1
 end
 
+test("the most urgent of many due items is delivered first", function(t)
+  for i, case in ipairs { { 300, false }, { 700, false }, { 700, true } } do
+    local path <const>, count <const>, try <const> = "/q" .. i, table.unpack(case)
+    for _ = 1, count do t:call("queue.add", { path = path, value = "bulk", priority = 900, delay = 1000 }) end
+    t:call("queue.add", { path = path, value = "urgent", priority = 0, delay = 1001 })
+    t:advance(2000)
+    local call <const> = t:session():start("queue.take", { path = path, try = try })
+    t:equal(call:waits(), count > 550)
+    t:advance(100)
+    t:equal(call:value().value, "urgent")
+  end
+end)
+
 explore("an item is stored once until it is done, and never exceeds its attempts", {
   clients = 2, depth = 4, seeds = 200,
   steps = {

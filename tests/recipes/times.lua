@@ -1,4 +1,4 @@
--- times.lua -- a recipe for times_test.lua: functions that run when it is time.
+-- times.lua -- a recipe with scheduled triggers, for times_test.lua.
 local times <const> = {}
 local HOUR <const> = 3600000
 times.on = {

@@ -56,7 +56,7 @@ local function both(t, how)
   return how == "call" and t:call("times.both") or t:query("times.both").value
 end
 
--- The clock may be a turn of the leader's loop behind, 50 ms here.
+-- The clock may lag by one iteration of the leader's loop, which is 50 ms here.
 local function passed(t, before, after, ms)
   t:equal(after[1] - before[1], ms)
   t:ok(after[2] - before[2] >= ms - 50 and after[2] - before[2] <= ms + 50, after[2] - before[2])

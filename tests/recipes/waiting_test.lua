@@ -103,3 +103,13 @@ test("when nothing is there, a change is waited for, and no call runs for ever",
   t:equal(t:runs(), runs + 1)
   t:refused(t:session():start("waiting.nothing", {}), "pass at least one path")
 end)
+
+test("one long step of the test's clock has the effect of many short ones", function(t)
+  t:put("tick", [[return { f = function(tx, args)
+    tx:call("counter.add", args)
+    return tx:wait("/nothing", { within = 10 })
+  end }]])
+  t:session():start("tick.f", { path = "/runs" })
+  t:advance(100)
+  t:equal(t:get("/runs"), "11")
+end)

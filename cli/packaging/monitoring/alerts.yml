@@ -36,10 +36,17 @@ groups:
         labels: { severity: page }
         annotations:
           summary: Cluster {{ or $labels.tidelock_cluster $labels.job }} has no leader; writes and linearizable reads block or fail.
+      - alert: TidelockHasSeveralLeaders
+        expr: sum by (job, namespace, tidelock_cluster) (tidelock_is_leader * on (job, instance) group_left (tidelock_cluster) (tidelock:server:info{tidelock_cluster!=""})) > 1
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} servers lead a cluster named {{ $labels.tidelock_cluster }}; separate clusters may grant the same locks."
+      # A cluster that has always had one server does not alert.
       - alert: TidelockNextFailureIsAnOutage
         expr: >
           max by (job, namespace, tidelock_cluster) (
-            (tidelock_failures_tolerated and on (job, instance) tidelock_voters > 2)
+            (tidelock_failures_tolerated and on (job, instance) max_over_time(tidelock_voters[1d]) > 1)
             * on (job, instance) group_left (tidelock_cluster) tidelock:server:info) < 1
         for: 5m
         labels: { severity: page }
@@ -122,6 +129,17 @@ groups:
           summary: >-
             {{ if lt $value 0.0 }}No scheduled backup of {{ or $labels.tidelock_cluster $labels.job }} has ever succeeded.{{ else }}The newest
             scheduled backup of {{ or $labels.tidelock_cluster $labels.job }} is {{ $value | humanizeDuration }} old.{{ end }}
+      # The value is the number of runs that have failed or have not started.
+      - alert: TidelockBackupsAreFailing
+        expr: >
+          max by (job, namespace, tidelock_cluster) ((
+            tidelock_backup_failures >= 2
+            or floor((time() - tidelock_backup_time_seconds) / tidelock_backup_period_seconds) >= 2
+          ) * on (job, instance) group_left (tidelock_cluster) tidelock:server:info)
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: The last {{ $value }} scheduled backups of {{ or $labels.tidelock_cluster $labels.job }} have failed or did not run.
       - alert: TidelockArchiveIsBehind
         expr: >
           min by (job, namespace, tidelock_cluster) (
@@ -166,6 +184,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "Failing recipe timers in {{ or $labels.tidelock_cluster $labels.job }}: {{ $value }}; tidelock doctor names them."
+      - alert: TidelockBackgroundWorkIsNotDone
+        expr: tidelock_background_skipped + tidelock_background_suspended > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} skips or has suspended expiries, timers or migrations; run tidelock doctor."
       - alert: TidelockRequestIsQuarantined
         expr: tidelock_quarantined_requests > 0
         labels: { severity: ticket }

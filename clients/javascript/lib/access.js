@@ -1,7 +1,8 @@
 /** Finds the servers and the credentials in the options, the environment and the access file. */
 'use strict'
 
-const fs = require('node:fs')
+const fs = require('./node').fs
+const { types: { isPromise, isUint8Array } } = require('./node').util
 const { createError } = require('./errors')
 const { createTrust } = require('./tls')
 
@@ -11,6 +12,8 @@ const HOST_AND_PORT = /^(?:\[([^\]]+)\]|([^:[\]/]+))(?::(\d+))?$/
 const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[^]*?-----END \1-----/g
 const SETTINGS = ['cluster', 'servers', 'key']
 const QUOTED = /^(["'])((?:(?!\1).)*)\1\s*(?:#.*)?$/
+const OPTION = 'the option `credentials`'
+const FILE_TEXT = /\n|-----BEGIN |^\s*key\s*=/
 const KEY = /^[!-~]+\.[!-~]+\.[!-~]+$/
 
 /** Returns the options of net.connect for an address, or null if the address is invalid. */
@@ -31,12 +34,28 @@ function parseServers (list) {
   return servers
 }
 
-function readText (file) {
+function readBytes (file) {
   const stat = fs.statSync(file)
   if (!stat.isFile()) throw new Error('the file must be a regular file, because the client rereads it for each connection')
   if (stat.size > FILE_BYTES_MAX) throw new Error('the file is larger than 16 MiB, which is too large for an access ' +
     'file or a PEM file: check the path')
-  const bytes = fs.readFileSync(file)
+  return fs.readFileSync(file)
+}
+
+/** An error of the application's function is not quoted, because it may contain a secret. */
+function fetchBytes (credentials) {
+  let text = credentials
+  try {
+    if (typeof credentials === 'function') text = credentials()
+  } catch (cause) {
+    throw new Error('the function threw an error', { cause })
+  }
+  if (typeof text === 'string' || isUint8Array(text)) return Buffer.from(text)
+  if (isPromise(text)) text.catch(() => {})
+  throw new Error('it must be a string, a Buffer, or a function that returns one of them and not a promise')
+}
+
+function toText (bytes) {
   if (bytes[0] === 0x30 && bytes[1] >= 0x80 && bytes[1] <= 0x84) {
     throw new Error('the file is in DER or PKCS#12 format: convert it to PEM with `openssl x509` or `openssl pkcs12`')
   }
@@ -74,9 +93,9 @@ function parseSettings (text) {
 }
 
 /** Returns a file's settings and PEM blocks. Errors never quote the file, because it contains secrets. */
-function readFile (file) {
+function parse (source, read) {
   try {
-    const text = readText(file)
+    const text = toText(read())
     const rest = text.replace(PEM_BLOCK, '\n')
     if (/^\s*-----BEGIN /m.test(rest)) throw new Error('a PEM block is incomplete: copy the whole file')
     if (rest.includes('-----END ')) throw new Error('a PEM END line has no matching BEGIN line: copy or remove the whole block')
@@ -89,8 +108,17 @@ function readFile (file) {
     }
     return { settings, blocks: text.match(PEM_BLOCK) ?? [] }
   } catch (error) {
-    throw createError('config', `cannot use ${file}: ${error.message}`)
+    throw createError('config', `cannot use ${source}: ${error.message}`, undefined, error.cause && { cause: error.cause })
   }
+}
+
+const readFile = file => parse(file, () => readBytes(file))
+
+function readCredentials (credentials) {
+  const parsed = parse(OPTION, () => fetchBytes(credentials))
+  if (parsed.blocks.length > 0 || Object.keys(parsed.settings).length > 0) return parsed
+  throw createError('config', `${OPTION} contains no setting and no PEM block: pass the text of an access file, or pass the ` +
+    'file\'s name as `access`')
 }
 
 const splitFiles = list => [list || []].flat().flatMap(files => String(files).split(',')).map(file => file.trim())
@@ -99,20 +127,27 @@ class Access {
   #servers
   #fallbackServers = process.env.TIDELOCK_SERVERS
   #file
+  #credentials
   #tlsFiles
   #pem = ''
   #trust = null
 
-  constructor ({ servers, access, tls }) {
+  constructor ({ servers, access, tls, credentials = null }) {
+    if (access && credentials !== null) throw createError('config', 'pass either `access` or `credentials`, but not both')
     const useEnvironment = access !== false
     this.#servers = servers
-    this.#file = access || (useEnvironment && process.env.TIDELOCK_ACCESS)
+    this.#file = access || (useEnvironment && credentials === null && process.env.TIDELOCK_ACCESS)
+    this.#credentials = credentials
     this.#tlsFiles = splitFiles(tls || (useEnvironment && process.env.TIDELOCK_TLS)).filter(Boolean)
+    if ([this.#file, ...this.#tlsFiles].some(file => FILE_TEXT.test(file))) { // later errors would quote the secret
+      throw createError('config', '`access`, `tls` and their environment variables must be names of files: pass the text of ' +
+        'a file as `credentials`')
+    }
   }
 
   /** Reads the files again, so that keys, certificates and CAs can be rotated. Fails with `config`. */
   load () {
-    const files = this.#file ? [readFile(this.#file)] : []
+    const files = this.#credentials !== null ? [readCredentials(this.#credentials)] : this.#file ? [readFile(this.#file)] : []
     if (!files[0]?.blocks.length) files.push(...this.#tlsFiles.map(readFile))
     const { servers: listed, cluster, key } = files[0]?.settings ?? {}
     const servers = parseServers(this.#servers || listed || this.#fallbackServers)
@@ -128,7 +163,8 @@ class Access {
     try {
       this.#trust = createTrust(blocks)
     } catch (error) {
-      throw createError('config', `cannot use ${this.#file || this.#tlsFiles}: ${error.message}`)
+      const source = this.#credentials !== null ? OPTION : this.#file || this.#tlsFiles
+      throw createError('config', `cannot use ${source}: ${error.message}`)
     }
     this.#pem = pem
     return this.#trust

@@ -1,32 +1,31 @@
 /** The public client. tidelock.d.ts documents its methods. */
 'use strict'
 
-const { EventEmitter } = require('node:events')
-const { inspect } = require('node:util')
+const { EventEmitter } = require('./node').events
+const { inspect } = require('./node').util
 const { Core } = require('./core')
 const { putRecipes } = require('./deployment')
 const { createError } = require('./errors')
+const { checkWork } = require('./grant')
 const { Mirror } = require('./mirror')
-const { call, checkOptions, query, read, write } = require('./operations')
+const { call, checkOptions, query, read, withPrefix, write } = require('./operations')
 const { Config } = require('./recipes/config')
 const { Counter } = require('./recipes/counter')
 const { Election, lead, whileLeading } = require('./recipes/election')
 const locks = require('./recipes/locks')
 const { Queue } = require('./recipes/queue')
 const { Registry } = require('./recipes/registry')
-const { asyncDispose, getCore } = require('./symbols')
+const { asyncDispose, getCore, runBlock } = require('./symbols')
 const { shareTimeout } = require('./time')
 const { Watch } = require('./watch')
-
-function checkWork (work) {
-  if (typeof work !== 'function') throw createError('bad_params', 'the `work` argument must be a function')
-}
 
 /** The spellings that are mistaken for each option of `connect`, in lower case and without separators. */
 const SPELLINGS = Object.entries({
   access: /^access(file)?$/,
   cluster: /^cluster$/,
+  credentials: /^credentials$/,
   ignoreDistance: /^ignoredistance$/,
+  prefix: /^prefix$/,
   reopenSession: /^reopen(sessions?)?$/,
   servers: /^servers$/,
   session: /^session(timeout)?(ms)?$/,
@@ -64,6 +63,7 @@ class Client extends EventEmitter {
   get hasSession () { return !this.#core.isClosed && Boolean(this.#core.session?.isAlive) }
   get over () { return this.#core.writeError }
 
+  status () { return this.#core.status }
   async openSession (options) { await this.#core.openSession(checkOptions(options)) }
   async close (options) { await this.#core.close(checkOptions(options)) }
   [asyncDispose] () { return this.close() }
@@ -71,7 +71,7 @@ class Client extends EventEmitter {
   // Nodes
 
   async get (path, options) {
-    const { data, stat } = await read(this.#core, 'get', [path], options)
+    const { data, stat } = await read(this.#core, 'get', [this.#core.prefix.add(path)], options)
     return { data, version: stat.version, token: stat.czxid, stat }
   }
 
@@ -94,14 +94,15 @@ class Client extends EventEmitter {
     return names
   }
 
-  async create (path, data, options) { return (await write(this.#core, 'create', [path, data], options)).path }
-  async set (path, data, options) { return (await write(this.#core, 'set', [path, data], options)).stat.version }
-  async delete (path, options) { await write(this.#core, 'delete', [path], options) }
+  async create (path, data, options) { return (await withPrefix(write, this.#core, 'create', [path, data], options)).path }
+  async set (path, data, options) { return (await withPrefix(write, this.#core, 'set', [path, data], options)).stat.version }
+  async delete (path, options) { await withPrefix(write, this.#core, 'delete', [path], options) }
   mirror (path, options) { return new Mirror(this, path, options) }
   watch (path, options) { return new Watch(this.#core, path, options) }
 
   // Locks and elections
 
+  mutex (path, options) { return new locks.Mutex(this, path, options) }
   lock (path, options) { return locks.lock(this, path, options) }
   lockAll (paths, options) { return locks.lockAll(this, paths, options) }
   readLock (path, options) { return locks.readLock(this, path, options) }
@@ -112,7 +113,7 @@ class Client extends EventEmitter {
   async withLock (path, work, options) {
     checkWork(work)
     const lock = await this.lock(path, options)
-    return lock && lock.use(work)
+    return lock && lock[runBlock](work)
   }
 
   async whileLeading (path, value, work, options) {
@@ -123,7 +124,7 @@ class Client extends EventEmitter {
   async * leaders (path, { signal = undefined } = {}) {
     try {
       for (let after; ;) {
-        const seen = await this.call('election.observe', { path, after }, { signal })
+        const seen = await this.call('election.observe', { path: this.fullPath(path), after }, { signal })
         yield seen?.value
         after = seen?.after ?? 0
       }
@@ -134,7 +135,7 @@ class Client extends EventEmitter {
 
   // Other recipes
 
-  async putRecipes (directory, options) { return putRecipes(this, directory, checkOptions(options)) }
+  async putRecipes (directory, options) { return putRecipes(this.#core, directory, checkOptions(options)) }
   election (path) { return new Election(this, path) }
   config (path) { return new Config(this, path) }
   queue (path) { return new Queue(this, path) }
@@ -143,10 +144,11 @@ class Client extends EventEmitter {
 
   // Untyped requests
 
+  fullPath (path) { return this.#core.prefix.add(path) }
   call (name, args, options, release) { return call(this.#core, name, args, options, { release: release ?? undefined }) }
   query (name, args, options) { return query(this.#core, name, args, options) }
-  async read (method, args, options) { return read(this.#core, method, args, options) }
-  async write (method, args, options) { return write(this.#core, method, args, options) }
+  async read (method, args, options) { return withPrefix(read, this.#core, method, args, options) }
+  async write (method, args, options) { return withPrefix(write, this.#core, method, args, options) }
 
   toJSON () { return { cluster: this.cluster, id: this.id, hasSession: this.hasSession } }
   [inspect.custom] (_depth, options) { return `Client ${inspect(this.toJSON(), options)}` }

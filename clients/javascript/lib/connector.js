@@ -1,18 +1,20 @@
 /** Chooses servers, connects to them and performs the handshake, one attempt after another. */
 'use strict'
 
-const net = require('node:net')
-const { hostname } = require('node:os')
-const { basename } = require('node:path')
+const net = require('./node').net
+const { hostname } = require('./node').os
+const { basename } = require('./node').path
 const { Access, parseAddress } = require('./access')
 const { TidelockError, createError, isRefusal } = require('./errors')
 const { Link } = require('./link')
 const { Nearest } = require('./nearest')
-const { after, retryDelay } = require('./time')
+const { after, now, retryDelay } = require('./time')
 const { connectTls } = require('./tls')
 
 const PROTOCOL = 2
 const NAME_LENGTH_MAX = 63
+const FAILOVER_MS = 5000 // the pauses between attempts grow only in a longer outage
+const [PAUSE_MS_MAX, URGENT_PAUSE_MS_MAX] = [5000, 1000]
 const WILDCARD_ADDRESS = /^(0\.0\.0\.0|\[::\]):/
 const TLS_ERROR_CODE = /^(?!EAI_)[A-Z]+_/ // system errors such as ECONNRESET have no underscore
 
@@ -30,6 +32,8 @@ class Connector {
   link = null
   /** Describes the last failure. */
   trouble = 'no server has responded'
+  /** The address of the current or last link. */
+  address = ''
   cluster
   #owner
   #name
@@ -39,6 +43,9 @@ class Connector {
   #turn = Math.floor(Math.random() * 1000)
   #attempt = null
   #cancelPause = null
+  #pauseEnd = 0
+  #downSince = 0 // the start of the outage; 0 if there is none
+  #hasFailed = false // an attempt in this outage
   #tlsFailures = new Set()
   #nearest = null
   #destination = null // of a move, until it is dialled
@@ -61,6 +68,17 @@ class Connector {
     if (!this.#attempt && !this.#cancelPause) this.#connect()
   }
 
+  /** Shortens a long pause, because a call with a time limit is waiting. */
+  hurry () {
+    if (this.#cancelPause && this.#pauseEnd > now() + URGENT_PAUSE_MS_MAX) this.#pause(retryDelay())
+  }
+
+  /** Opens another link to the current server. */
+  dialAgain (listener) {
+    const link = new Link(this.#dial(parseAddress(this.address)), listener)
+    return { link, greeted: link.ask('hello', PROTOCOL, this.#helloOptions()) }
+  }
+
   /** Closes the link. Another attempt follows if the owner still needs a connection. */
   drop (reason) { this.#attempt?.close(reason) }
 
@@ -68,6 +86,7 @@ class Connector {
     this.drop(reason)
     this.#cancelPause?.()
     this.#cancelPause = null
+    this.#downSince = 0
   }
 
   notified (link, name, params) {
@@ -81,16 +100,43 @@ class Connector {
     this.link = this.#attempt = null
     this.#isMoving = this.#destination !== null
     this.#nearest?.disconnected()
-    this.#cancelPause = after(this.#isMoving ? 0 : retryDelay(), () => {
-      this.#cancelPause = null
-      if (this.#owner.needsConnection) this.#connect()
-    })
+    this.#downSince ||= now()
+    this.#pause(this.#isMoving ? 0 : this.#pauseMs())
+    this.#logClose(wasReady, link.error.message)
     if (wasReady) {
       this.trouble = link.error.message
       this.#owner.disconnected()
     }
     if ((wasReady && !this.#isMoving) || moveFailed) this.#owner.announce('disconnected', link.error)
   }
+
+  #pause (ms) {
+    this.#cancelPause?.()
+    this.#pauseEnd = now() + ms
+    this.#cancelPause = after(ms, () => {
+      this.#cancelPause = null
+      if (this.#owner.needsConnection) this.#connect()
+      else this.#downSince = 0
+    })
+  }
+
+  /** In a long outage, each round through the servers ends with a growing pause. */
+  #pauseMs () {
+    const outage = now() - this.#downSince
+    if (outage < FAILOVER_MS || this.#turn % this.#servers().length !== 0) return retryDelay()
+    const { isUrgent, session } = this.#owner
+    const longest = Math.min(outage / 4, isUrgent ? URGENT_PAUSE_MS_MAX : PAUSE_MS_MAX, (session?.remaining ?? Infinity) / 4)
+    return Math.max(retryDelay(), longest * (1 + Math.random()) / 2)
+  }
+
+  #logClose (wasReady, cause) {
+    if (this.#owner.isClosed) return
+    if (wasReady) return this.#owner.log(this.#isMoving ? 'info' : 'warning', 'disconnected', { cause })
+    this.#owner.log(this.#hasFailed ? 'debug' : 'warning', 'connect_failed', { cause })
+    this.#hasFailed = true
+  }
+
+  #servers () { return [...new Set([...this.#credentials.servers, ...this.#members])] }
 
   #move (address) {
     if (!this.#owner.canMove) return false
@@ -101,14 +147,14 @@ class Connector {
 
   async #connect () {
     const fileProblem = this.#reloadCredentials()
-    const servers = [...new Set([...this.#credentials.servers, ...this.#members])]
-    const address = this.#destination ?? servers[this.#turn++ % servers.length]
+    const servers = this.#servers()
+    const address = this.address = this.#destination ?? servers[this.#turn++ % servers.length]
     this.#destination = null
     const socket = this.#dial(parseAddress(address))
     const link = this.#attempt = new Link(socket, this)
     const cancelLimit = after(this.#owner.handshakeLimit, () => link.close(new Error('the server did not respond')))
     try {
-      await this.#hello(link, address)
+      await this.#hello(link)
       await this.#owner.attach(link)
       if (link.error) throw link.error
     } catch (error) {
@@ -120,6 +166,9 @@ class Connector {
     }
     this.#tlsFailures.clear()
     this.link = link
+    this.#downSince = 0
+    this.#hasFailed = false
+    this.#owner.log('info', 'connected')
     const hasMoved = this.#isMoving
     this.#isMoving = false
     this.#nearest?.connected(link, address, this.#credentials.servers)
@@ -139,13 +188,20 @@ class Connector {
 
   #dial (target) {
     const { trust, cluster } = this.#credentials
-    return trust && !target.path ? connectTls(target, trust, cluster) : net.connect(target)
+    const options = { ...target, autoSelectFamily: true } // tries every address of a name, as Node.js 20 does by default
+    return trust && !target.path ? connectTls(options, trust, cluster) : net.connect(options)
   }
 
-  async #hello (link, address) {
+  #helloOptions () {
     const { trust, key } = this.#credentials
-    const isPrivate = trust || address.startsWith('unix:')
-    const hello = await link.ask('hello', PROTOCOL, { members: true, cluster: this.cluster, key: isPrivate ? key : undefined })
+    return { cluster: this.cluster, key: trust || this.address.startsWith('unix:') ? key : undefined }
+  }
+
+  async #hello (link) {
+    const options = this.#helloOptions()
+    const user = [options.key?.replace(/(\.[^.]*){2}$/, ''), this.#credentials.trust, this.address.startsWith('unix:')]
+    const hello = await link.ask('hello', PROTOCOL, { members: true, ...options })
+    link.origin = [...user, Buffer.isBuffer(hello.founding) ? hello.founding.toString('hex') : hello.founding, hello.recoveries]
     this.cluster = hello.cluster // detects an address that is reassigned to another cluster
     link.features = new Set(hello.features)
     link.zoneCount = hello.zone_count ?? 1

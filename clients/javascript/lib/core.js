@@ -8,14 +8,17 @@
  */
 'use strict'
 
-const { nextTick } = require('node:process')
-const { clearInterval, setInterval } = require('node:timers')
+const { nextTick } = require('./node').process
+const { clearInterval, setInterval } = require('./node').timers
 const { Backlog } = require('./backlog')
 const { Connector } = require('./connector')
 const { Dispatcher } = require('./dispatcher')
-const { encodeBody } = require('./encode')
-const { createError, isRefusal, isTemporary } = require('./errors')
+const { encodeBody, encodeWrite } = require('./encode')
+const { TidelockError, createError, isRefusal, isTemporary, nameSubject } = require('./errors')
 const { Holdings } = require('./holdings')
+const { publish } = require('./log')
+const { Prefix } = require('./prefix')
+const { Reporter } = require('./reporter')
 const { Request, Write } = require('./request')
 const { Session } = require('./session')
 const { Subscriptions } = require('./subscriptions')
@@ -23,7 +26,9 @@ const { after, checkSignal, duration, now, onAbort, timedOut, waitFor } = requir
 
 const DEFAULT_TIMEOUT_MS = 10000
 const RESPONSE_LIMIT_MS = 3000 // rejecting an invalid key takes a server one second
+const BLOCKS_LIMIT_MS = 3000 // for running blocks to end when the client closes
 const CLOSE_LIMIT_MS = 3000
+const SESSIONS_REMEMBERED = 64
 const HEARTBEAT_MS = 1000
 const HEARTBEATS_PER_PING = 3
 const HEARTBEATS_PER_QUORUM_CHECK = 30
@@ -42,7 +47,17 @@ class Core {
   dispatcher = new Dispatcher(this)
   subscriptions = new Subscriptions(this)
   holdings = new Holdings(this)
-  #backlog = new Backlog(write => this.dispatcher.submit(write))
+  /** @type {Set<import('./loop').Loop>} */
+  loops = new Set()
+  /** The IDs of this client's latest sessions. */
+  sessionIds = []
+  /** The memberships of abandoned joins, by their node, while later joins are in flight. */
+  orphans = new Map()
+  /** The releases in flight. Their outcomes may show a loss, so the session is closed after them. */
+  releases = new Set()
+  hasWarnedAboutGuard = false
+  #closeController = new AbortController()
+  #backlog = new Backlog(write => this.dispatcher.submit(write), () => this.#barrier())
   #connector
   #emit
   #timeout
@@ -68,12 +83,33 @@ class Core {
       const timeout = duration('session', options.session ?? DEFAULT_TIMEOUT_MS)
       this.sessionInfo.timeout = Math.ceil(Math.min(timeout, Number.MAX_SAFE_INTEGER))
     }
+    this.prefix = new Prefix(options.prefix ?? '')
+    this.reporter = options.telemetry ? new Reporter(this, options.telemetry) : null
     this.#connector = new Connector(this, options)
   }
 
   get link () { return this.#connector.link }
   get cluster () { return this.#connector.cluster }
   get trouble () { return this.#connector.trouble }
+
+  get closeSignal () { return this.#closeController.signal }
+
+  get status () {
+    const { link, session, isClosed } = this
+    const remaining = isClosed ? 0 : session?.remaining ?? 0
+    const isExpired = !remaining && Boolean(session || this.#expiryReason)
+    return {
+      state: isClosed ? 'closed' : isExpired ? 'expired' : link ? 'connected' : 'connecting',
+      server: link && !isClosed ? this.#connector.address : '',
+      session: remaining ? session.id : 0,
+      sessionRemainingMs: Math.ceil(remaining),
+      grants: remaining ? this.holdings.size : 0,
+      lastError: link || isClosed ? '' : this.trouble,
+      loops: isClosed ? [] : [...this.loops].map(loop => ({ ...loop.status }))
+    }
+  }
+
+  log (level, event, fields) { publish(level, event, { server: this.#connector.address, ...fields }) }
 
   /** The error that a write would get now, or null. */
   get writeError () {
@@ -111,21 +147,27 @@ class Core {
    * @param {(result: any) => any} [convert] runs before any later message is handled, and must not throw
    */
   run (request, { timeout, signal }, convert) {
-    return new Promise((resolve, reject) => {
+    request.prefix = this.prefix
+    const outcome = new Promise((resolve, reject) => {
       checkSignal(signal)
       const ms = duration('timeout', timeout)
       if (ms === 0) throw timedOut()
       request.resolve = convert ? result => resolve(convert(result)) : resolve
       request.reject = reject
-      request.hasLimit = timeout !== undefined
+      request.hasLimit = timeout !== undefined && timeout !== null
+      request.isUrgent = ms < Infinity
       if (ms < Infinity) request.onSettled(after(ms, () => this.#withdraw(request, withOutcome(timedOut(), request))))
       if (signal) request.onSettled(onAbort(signal, reason => this.#withdraw(request, reason)))
       this.submit(request)
     })
+    this.reporter?.observe(request, outcome)
+    return outcome.catch(error => {
+      throw error instanceof TidelockError && error !== signal?.reason ? nameSubject(error, request.subject) : error
+    })
   }
 
   submit (request) {
-    if (this.isClosed) return request.fail(closedError())
+    if (this.isClosed && !(request.isCleanup && this.session)) return request.fail(closedError())
     if (request instanceof Write) return this.#submitWrite(request)
     if (!this.session) this.#wake()
     this.dispatcher.submit(request)
@@ -139,19 +181,35 @@ class Core {
     if (this.session) return
     const waiter = new Request(null)
     const opened = new Promise((resolve, reject) => Object.assign(waiter, { resolve, reject }))
-    waiter.hasLimit = limits.timeout !== undefined
+    waiter.hasLimit = limits.timeout !== undefined && limits.timeout !== null
+    waiter.isUrgent = duration('timeout', limits.timeout) < Infinity
     this.#awaitSession(waiter)
     await waitFor(opened, limits).finally(() => waiter.fail(null))
   }
 
   close (limits = {}) {
-    this.#closing ??= this.#close(limits)
+    if (!this.#closing) {
+      let adopt = _outcome => {} // a listener of a grant's signal may call `close` again before `#close` returns
+      this.#closing = new Promise(resolve => { adopt = resolve })
+      adopt(this.#close(limits))
+    }
     return this.#closing
   }
 
   // Callbacks of the connector, the dispatcher and the session.
 
-  get needsConnection () { return !this.#isStopped && this.#isInUse }
+  get needsConnection () {
+    return !this.#isStopped && (this.#isInUse || [...this.loops].some(loop => loop.status.kind === 'mirror'))
+  }
+
+  /** Whether a call with a time limit is waiting for a server. */
+  get isUrgent () {
+    const isUrgent = request => request.isUrgent && !request.settled
+    return Boolean(this.isClosed || this.#starting) || [...this.#sessionWaiters].some(isUrgent) ||
+      this.dispatcher.filter(isUrgent).length > 0
+  }
+
+  dialAgain (listener) { return this.#connector.dialAgain(listener) }
 
   /** With a session, an attempt must leave time for other servers. */
   get handshakeLimit () { return this.session ? this.session.timeout / 6 + 200 : RESPONSE_LIMIT_MS }
@@ -168,6 +226,7 @@ class Core {
   }
 
   disconnected () {
+    this.session?.lifeline.close()
     this.dispatcher.disconnected()
     this.subscriptions.disconnected()
   }
@@ -200,8 +259,10 @@ class Core {
 
   /** Limits the time for which a request waits for a server, unless its session or its caller does. */
   stalled (request) {
-    if (request.hasLimit || request.session) return
-    request.hasLimit = true
+    const needsLimit = !request.hasLimit && !request.session
+    if (request.isUrgent || needsLimit) this.#connector.hurry()
+    if (!needsLimit) return
+    request.hasLimit = request.isUrgent = true
     request.onSettled(after(this.#stallLimit, () => {
       if (request.session) return
       const code = this.writeError?.code === 'session_expired' ? 'session_expired' : 'unreachable'
@@ -210,6 +271,7 @@ class Core {
   }
 
   sessionEnded (reason, mayStillExist) {
+    if (!this.isClosed) this.log('warning', 'session_expired', { session: this.session.id, cause: `session_expired: ${reason}` })
     this.session = null
     this.#expiryReason = reason
     this.#wantsSession = this.#reopens && !this.isClosed
@@ -237,11 +299,18 @@ class Core {
   #submitWrite (write) {
     if (this.session) {
       write.session = this.session
-      return write.waitKey === undefined ? this.dispatcher.submit(write) : this.#backlog.add(write)
+      return this.#backlog.add(write)
     }
     const error = this.#sessionWaiters.size > 0 ? null : this.writeError
     if (error) write.fail(error)
     else this.#awaitSession(write)
+  }
+
+  /** Sends a write without any effect. Its response follows those of all earlier calls that do not wait. */
+  #barrier () {
+    const write = new Write('multi', encodeWrite('multi', [[['check', '/', -1]]], {}))
+    write.session = this.session
+    return new Promise(resolve => this.dispatcher.submit(Object.assign(write, { resolve, reject: resolve })))
   }
 
   #failWrites (errorOf) {
@@ -262,7 +331,7 @@ class Core {
     if (!link || this.session || this.#opening || this.isClosed) return
     if (!this.#wantsSession && this.#sessionWaiters.size === 0) return
     const sentAt = now()
-    const cancelLimit = after(RESPONSE_LIMIT_MS, () => link.close(new Error('the server did not respond')))
+    const cancelLimit = link.expectResponse(RESPONSE_LIMIT_MS)
     this.#opening = link.ask('session.open', { timeout_ms: this.sessionInfo.timeout })
       .then(opened => this.#opened(link, new Session(this, opened, sentAt)), error => this.#openFailed(link, error))
       .finally(() => {
@@ -275,6 +344,8 @@ class Core {
     if (this.#isStopped) return session.stop()
     this.session = session
     this.sessionInfo = { id: session.id, timeout: session.timeout }
+    this.sessionIds = [session.id, ...this.sessionIds].slice(0, SESSIONS_REMEMBERED)
+    this.log('info', 'session_opened', { session: session.id })
     this.#wantsSession = false
     if (this.link !== link) this.#connector.drop(new Error('the connection changed while a new session was being opened'))
     if (this.#starting) this.#starting.resolve()
@@ -314,7 +385,7 @@ class Core {
   #checkServer () {
     const { link } = this
     if (!link || ++this.#heartbeats % HEARTBEATS_PER_PING !== 0) return
-    const cancelLimit = after(RESPONSE_LIMIT_MS, () => link.close(new Error('the server stopped responding')))
+    const cancelLimit = link.expectResponse(RESPONSE_LIMIT_MS)
     link.ask('ping').then(cancelLimit, cancelLimit)
     if (this.#heartbeats % HEARTBEATS_PER_QUORUM_CHECK === 0 && this.subscriptions.size > 0) {
       link.ask('stat', '/').catch(error => isTemporary(error) && link.close(error))
@@ -327,15 +398,21 @@ class Core {
     this.#connector.stop(reason)
   }
 
-  /** If no server confirms the close in time, the session expires by itself. */
-  async #close ({ timeout = CLOSE_LIMIT_MS, signal = undefined }) {
+  /** Stops the work before it hands over the grants. If no server confirms in time, the session expires by itself. */
+  async #close (limits) {
     this.session?.checkDeadline()
     this.isClosed = true
     this.#wantsSession = false
-    this.holdings.releaseAll()
+    this.#heartbeat?.ref()
+    this.#connector.hurry()
+    const interrupted = this.holdings.interruptAll(closedError())
+    this.#closeController.abort()
     this.subscriptions.endAll(closedError())
     for (const waiter of [...this.#sessionWaiters, ...this.#backlog.clear()]) waiter.fail(closedError())
-    await waitFor(this.#closeSessions(), { timeout, signal }).catch(() => {})
+    for (const call of this.dispatcher.filter(request => request.acquires && request.mayWait && !request.settled)) {
+      this.#withdraw(call, withOutcome(closedError(), call))
+    }
+    await waitFor(this.#handOver(interrupted, limits), limits).catch(() => {})
     this.#isStopped = true
     this.session?.stop()
     this.session = null
@@ -343,10 +420,18 @@ class Core {
     this.#rest(new Error('the client was closed'))
   }
 
+  async #handOver (interrupted, limits) {
+    const running = await this.holdings.awaitBlocks(BLOCKS_LIMIT_MS)
+    if (running) this.log('warning', 'close_timeout', { path: this.prefix.strip(running.path) })
+    if (this.#isStopped) return
+    for (const holding of interrupted) holding.giveBack?.()
+    await waitFor(this.#closeSessions(), { timeout: limits.timeout ?? CLOSE_LIMIT_MS })
+  }
+
   /** The request follows the application's earlier writes, so that those are applied first. */
   async #closeSessions () {
+    while (this.releases.size > 0) await Promise.allSettled(this.releases)
     const { link } = this
-    this.#heartbeat?.ref()
     if (link) await this.#opening
     // `unwatch` releases a mirror's lease, but closing the connection could discard that request.
     if (!this.session && link?.isLeased) await link.ask('ping')

@@ -49,11 +49,16 @@ function scan (data, at) {
   return { end: at, needsCare }
 }
 
+function prefixedKey (bytes) {
+  const text = bytes.toString()
+  return Buffer.from(text).equals(bytes) ? `.${text}` : `#${bytes.toString('hex')}`
+}
+
 // The library rejects the key __proto__ and keys that are not text, so the careful path prefixes every key.
 const CAREFUL = {
   useBigInt64: true,
-  keyDecoder: { canBeCached: () => true, decode: (bytes, at, length) => `.${bytes.toString('utf8', at, at + length)}` },
-  mapKeyConverter: key => typeof key === 'string' ? key : `.${key}`
+  keyDecoder: { canBeCached: () => true, decode: (bytes, at, length) => prefixedKey(bytes.subarray(at, at + length)) },
+  mapKeyConverter: key => typeof key === 'string' ? key : Buffer.isBuffer(key) ? prefixedKey(key) : `.${key}`
 }
 
 /** Takes the types from one decoding of a value, and the bytes of its strings from another. */
@@ -62,7 +67,10 @@ function merge (typed, raw) {
   if (typeof typed === 'bigint') return Number.isSafeInteger(Number(typed)) ? Number(typed) : typed
   if (typeof typed !== 'object' || typed === null || typed instanceof Uint8Array) return typed
   if (Array.isArray(typed)) return typed.map((item, i) => merge(item, raw[i]))
-  return Object.fromEntries(Object.keys(typed).map(key => [key.slice(1), merge(typed[key], raw[key])]))
+  /** @type {[any, any][]} */
+  const entries = Object.keys(typed)
+    .map(key => [key[0] === '#' ? Buffer.from(key.slice(1), 'hex') : key.slice(1), merge(typed[key], raw[key])])
+  return entries.every(([key]) => typeof key === 'string') ? Object.fromEntries(entries) : new Map(entries)
 }
 
 const decoder = new Decoder()

@@ -1,10 +1,11 @@
-/** Stores a directory of recipes, by the algorithm in docs/clients/writing-a-client.md. */
+/** Stores a directory of recipes, by the algorithm in clients/WRITING.md. */
 'use strict'
 
-const { readFile, readdir } = require('node:fs/promises')
-const { join } = require('node:path')
-const { fileURLToPath } = require('node:url')
+const { promises: { readFile, readdir } } = require('./node').fs
+const { join } = require('./node').path
+const { fileURLToPath } = require('./node').url
 const { createError } = require('./errors')
+const { read, write } = require('./operations')
 const { shareTimeout, sleep } = require('./time')
 
 const [RECIPES, MIGRATIONS] = ['/tidelock/recipes/', '/tidelock/migrations/']
@@ -62,9 +63,9 @@ function order (files) {
   return recipes
 }
 
-async function find (client, path, limits) {
+async function find (core, path, limits) {
   try {
-    return await client.get(path, limits())
+    return await read(core, 'get', [path], limits())
   } catch (error) {
     if (error?.code === 'no_node') return null
     throw error
@@ -72,46 +73,46 @@ async function find (client, path, limits) {
 }
 
 /** Waits for migrations, and then returns the recipes whose stored source differs. */
-async function compare (client, recipes, limits) {
+async function compare (core, recipes, limits) {
   for (const { name } of recipes) {
-    while (await find(client, MIGRATIONS + name, limits)) await sleep(POLL_MS, true)
+    while (await find(core, MIGRATIONS + name, limits)) await sleep(POLL_MS, true)
   }
   const changed = []
   for (const recipe of recipes) {
-    const node = await find(client, RECIPES + recipe.name, limits)
+    const node = await find(core, RECIPES + recipe.name, limits)
     if (!node?.data?.equals(recipe.source)) changed.push({ ...recipe, node })
   }
   return changed
 }
 
-async function store (client, recipes, limits) {
-  const changed = await compare(client, recipes, limits)
+async function store (core, recipes, limits) {
+  const changed = await compare(core, recipes, limits)
   if (changed.length === 0) return []
-  const { shipped } = await client.read('status', [], limits())
+  const { shipped } = await read(core, 'status', [], limits())
   const builtIn = changed.find(({ name, node }) => !node && shipped.includes(name))
   if (builtIn) {
     throw createError('refused', `${builtIn.name} is a built-in recipe: rename your file. To override the built-in ` +
       'recipe instead, deploy your file once with `tidelock recipe put --shipped` (shipped means built-in)')
   }
   const writes = changed.map(({ name, source, node }) =>
-    node ? ['set', RECIPES + name, source, node.version] : ['create', RECIPES + name, source, { parents: true }])
-  await client.write('multi', [writes], limits())
+    node ? ['set', RECIPES + name, source, node.stat.version] : ['create', RECIPES + name, source, { parents: true }])
+  await write(core, 'multi', [writes], limits())
   return changed.map(({ name }) => name)
 }
 
-async function putRecipes (client, directory, options) {
+async function putRecipes (core, directory, options) {
   const limits = shareTimeout(options)
   const recipes = order(await readFiles(directory))
   let stored
   for (let attempt = 1; !stored; attempt++) {
     try {
-      stored = await store(client, recipes, limits)
+      stored = await store(core, recipes, limits)
     } catch (error) {
       if (!RACES.includes(error?.code) || attempt === ATTEMPTS) throw error
     }
   }
-  for (const { name } of await compare(client, recipes, limits)) {
-    const failure = await find(client, `${MIGRATIONS}${name}.failed`, limits)
+  for (const { name } of await compare(core, recipes, limits)) {
+    const failure = await find(core, `${MIGRATIONS}${name}.failed`, limits)
     if (failure) throw createError('refused', `the data migration of recipe ${name} failed and was undone: ${failure.data}`)
   }
   return stored

@@ -35,6 +35,8 @@ class Dispatcher {
 
   get size () { return this.#unfinished.size }
 
+  filter (matches) { return [...this.#unfinished].filter(matches) }
+
   submit (request) {
     request.order = ++this.#submitted
     this.#unfinished.add(request)
@@ -53,7 +55,7 @@ class Dispatcher {
 
   /** Finishes the matching requests, and fails each with the error that `errorOf` returns for it. */
   failAll (matches, errorOf) {
-    for (const request of [...this.#unfinished].filter(matches)) {
+    for (const request of this.filter(matches)) {
       this.#finish(request)
       request.fail(errorOf(request))
     }
@@ -82,6 +84,7 @@ class Dispatcher {
 
   #finish (request) {
     if (this.#delayed.size > 0) this.#delayed.delete(request)
+    if (request.finished) Promise.resolve().then(request.finished) // after the result has been handled
     return this.#unfinished.delete(request)
   }
 
@@ -119,8 +122,10 @@ class Dispatcher {
     const copy = { slots: Math.ceil(body.length / BYTES_PER_WINDOW_SLOT) }
     this.#load += copy.slots
     if (request.mayWait) this.#waitingCopies.add(copy)
+    const written = link.written + body.length
     link.send(body, request.tail(link), (error, result, size) => {
       if (link !== this.#link) return
+      link.confirm(written)
       this.#leaveWindow(copy)
       this.#answered(request, error, result, size)
       this.#pump()
@@ -158,7 +163,9 @@ class Dispatcher {
     } else {
       this.#delayed.add(request)
       this.#owner.stalled(request)
-      this.#cancelRetry ??= after(crowded ? CROWDED_RETRY_MS : retryDelay(error), () => this.#resendDelayed())
+      const pause = crowded ? CROWDED_RETRY_MS : retryDelay(error)
+      this.#owner.log('debug', 'retrying', { ...request.subject, cause: error.message, delayMs: Math.round(pause) })
+      this.#cancelRetry ??= after(pause, () => this.#resendDelayed())
     }
   }
 

@@ -4,7 +4,7 @@
  */
 'use strict'
 
-const { isAnyArrayBuffer, isDataView, isMap, isUint8Array } = require('node:util').types
+const { types: { isAnyArrayBuffer, isDataView, isMap, isUint8Array } } = require('./node').util
 const { Encoder } = require('@msgpack/msgpack')
 const { TidelockError, createError } = require('./errors')
 
@@ -22,6 +22,8 @@ const wireNumber = n => (n > 0xffffffff || n < -0x80000000) && Number.isSafeInte
 
 /** Copies a value into the types that the encoder writes faithfully. */
 class Normalizer {
+  /** Whether the copy contains a Map, because some key is binary. */
+  hasMap = false
   #budget
 
   /** The budget counts a lower bound of the size. It stops structures that share their parts from exploding. */
@@ -81,10 +83,14 @@ class Normalizer {
   }
 
   #map (map, levels) {
-    for (const key of map.keys()) {
-      if (typeof key !== 'string') throw unencodable('the keys of a Map must be strings')
+    const keys = [...map.keys()]
+    if (keys.every(key => typeof key === 'string')) return this.#fields(Object.fromEntries(map), levels)
+    if (!keys.every(key => typeof key === 'string' || isUint8Array(key))) {
+      throw unencodable('the keys of a Map must be strings or Buffers')
     }
-    return this.#fields(Object.fromEntries(map), levels)
+    this.hasMap = true
+    return new Map([...map].filter(([, field]) => field !== undefined)
+      .map(([key, field]) => [this.value(key, levels - 1), this.value(field, levels - 1)]))
   }
 
   /** An instance of a class is sent as the result of its toJSON method, or else as its public fields. */
@@ -100,9 +106,9 @@ class Normalizer {
   }
 }
 
-function normalize (value, levels, budget = REQUEST_BYTES_MAX) {
+function normalize (value, levels, normalizer = new Normalizer(REQUEST_BYTES_MAX)) {
   try {
-    return new Normalizer(budget).value(value, levels)
+    return normalizer.value(value, levels)
   } catch (cause) {
     if (cause instanceof TidelockError) throw cause
     throw createError('bad_params', `the request cannot be encoded: ${cause?.message}`, undefined, { cause })
@@ -112,29 +118,26 @@ function normalize (value, levels, budget = REQUEST_BYTES_MAX) {
 /** Encodes a value that needs no checks. The result is valid until the next use of the encoder. */
 const encodeTrusted = value => encoder.encodeSharedRef(value)
 
-const GET_START = Buffer.from([...encodeTrusted(['get', []]).subarray(1, -1), 0x91, 0xd9]) // one str8 argument
+/** The encoder writes only text keys, so this writes the containers of a value that has others. */
+function encodeWithMaps (value) {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return Buffer.from(encodeTrusted(value))
+  const isArray = Array.isArray(value)
+  const items = isArray ? value : [...isMap(value) ? value : Object.entries(value)]
+  const header = Buffer.of(items.length < 16 ? (isArray ? 0x90 : 0x80) + items.length : isArray ? 0xdd : 0xdf, 0, 0, 0, 0)
+  header.writeUInt32BE(items.length, 1)
+  return Buffer.concat([header.subarray(0, items.length < 16 ? 1 : 5), ...(isArray ? items : items.flat()).map(encodeWithMaps)])
+}
 
-/** Encodes the most frequent request without intermediate copies. Returns null unless the path is short ASCII. */
-function encodeGet (path) {
-  if (typeof path !== 'string' || path.length > 0xff) return null
-  const body = Buffer.allocUnsafe(GET_START.length + 1 + path.length)
-  let at = 0
-  for (; at < GET_START.length; at++) body[at] = GET_START[at]
-  body[at++] = path.length
-  for (let i = 0; i < path.length; i++) {
-    const code = path.charCodeAt(i)
-    if (code >= 0x80) return null
-    body[at++] = code
-  }
-  return body
+function encodeChecked (value, levels, budget) {
+  const normalizer = new Normalizer(budget)
+  const copy = normalize(value, levels, normalizer)
+  return normalizer.hasMap ? encodeWithMaps(copy) : encodeTrusted(copy)
 }
 
 /** Returns the bytes of `method, params`, which end a request message. */
 function encodeBody (method, params) {
   if (typeof method !== 'string') throw createError('bad_params', 'the method name must be a string')
-  const get = method === 'get' && params.length === 1 && encodeGet(params[0])
-  if (get) return get
-  const bytes = encodeTrusted(normalize([method, params], DEPTH_MAX))
+  const bytes = encodeChecked([method, params], DEPTH_MAX, REQUEST_BYTES_MAX)
   if (bytes.length > REQUEST_BYTES_MAX) throw tooLarge()
   return Buffer.from(bytes.subarray(1))
 }
@@ -152,6 +155,6 @@ function encodeWrite (method, args, options) {
 }
 
 /** Encodes one value as MessagePack. */
-const pack = value => Buffer.from(encodeTrusted(normalize(value, 99, Infinity)))
+const pack = value => Buffer.from(encodeChecked(value, 99, Infinity))
 
 module.exports = { encodeBody, encodeTrusted, encodeWrite, pack, wireNumber }

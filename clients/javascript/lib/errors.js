@@ -74,6 +74,16 @@ function serverError ({ name, message, details }) {
   return createError(name, message && message !== name ? message : description, details)
 }
 
+/**
+ * Returns a copy that names the operation and its path. Made in a promise's handler, its stack shows the callers.
+ * @param {TidelockError} error
+ */
+function nameSubject (error, { operation, path }) {
+  const message = `${error.message} (${path ? `${operation} ${path}` : operation})`
+  const named = createError(error.code, message, error.details, error.cause ? { cause: error.cause } : undefined)
+  return Object.assign(named, { maybeDone: error.maybeDone, operation, path })
+}
+
 const RETRY_HERE = new Set(['busy', 'pending'])
 const RETRY_ELSEWHERE = new Set(['no_quorum', 'stopping', 'disk_full', 'closed', 'not_attached'])
 
@@ -105,6 +115,7 @@ module.exports = {
   isRefusal,
   isRetryable,
   isTemporary,
+  nameSubject,
   needsOtherServer,
   serverError
 }

@@ -9,6 +9,8 @@ class Fifo {
 
   get length () { return this.#items.length - this.#head }
 
+  get first () { return this.#items[this.#head] }
+
   push (item) { this.#items.push(item) }
 
   shift () {

@@ -1,11 +1,14 @@
 /** Grants: what a session holds until it releases it or loses it. */
 'use strict'
 
-const { inspect } = require('node:util')
+const { inspect } = require('./node').util
 const { createError } = require('./errors')
-const { deletedError } = require('./holdings')
-const { RELEASE_OF, call, endGrant } = require('./operations')
-const { asyncDispose, getCore, interrupt, limitHold, replaced, surrender } = require('./symbols')
+const { deletedError, releasedError } = require('./holdings')
+const { RELEASE_OF, call, checkOptions, endGrant } = require('./operations')
+const { nameOf } = require('./reporter')
+const {
+  asyncDispose, exchange, getCore, holding, interrupt, limitHold, reference, runBlock, setDeadline, surrender
+} = require('./symbols')
 const { after, now, waitFor } = require('./time')
 
 // `lock.remaining` is called if an acquisition took more than one in so many of the maximum hold time.
@@ -14,19 +17,35 @@ const FAILURE_LENGTH_MAX = 1024 // the queue keeps no more
 
 const describe = error => Buffer.from((error instanceof Error ? String(error) : inspect(error)).slice(0, FAILURE_LENGTH_MAX))
 
-const lostError = (path, cause) =>
-  createError('lock_lost', `the lock or other grant ${path} was lost (${cause.message})`, undefined, { cause })
+function lostError (path, cause) {
+  const what = cause.code === 'released' ? 'is not held' : 'was lost'
+  return createError('lock_lost', `the lock or other grant ${path} ${what} (${cause.message})`, undefined, { cause })
+}
+
+/** The body of a generator would run after the release. */
+function checkWork (work) {
+  if (typeof work !== 'function' || /GeneratorFunction$/.test(work[Symbol.toStringTag])) {
+    throw createError('bad_params', 'the `work` argument must be a function, and not a generator; options follow it')
+  }
+}
+
+/** A release cannot be made conditional, so a guard would be ignored. */
+function checkLimits (limits) {
+  if (checkOptions(limits).guard) throw createError('bad_option', 'ending a grant accepts no `guard`')
+  return checkOptions(limits)
+}
 
 class Grant {
   #client
   #core
   #holding
   #releaseFunction
-  #deadline = Infinity // of the maximum hold time
+  #deadline = Infinity // of the maximum hold time, or of a claim's lease
   #ending = null
-  #hasFailed = false
+  #mayRemain = false // on the servers, although the holding is over
   #failure // what the work on a claim has thrown, which a dead letter keeps
-  #lateLoss = null // a loss that only the response to the release has shown
+  #blocks = 0
+  #isInUse = false
 
   /**
    * @param {import('./client').Client} client
@@ -34,39 +53,43 @@ class Grant {
    * @param {string} releaseFunction
    */
   constructor (client, { path, token, paths }, releaseFunction) {
-    this.path = path
-    this.token = token
     this.#client = client
     this.#core = client[getCore]()
+    const { prefix, reporter } = this.#core
+    this.path = prefix.strip(path)
+    this.token = token
     this.#releaseFunction = releaseFunction
-    this.#holding = this.#core.holdings.add(path, token)
-    if (paths && releaseFunction === 'lock.release') this.#holdAll(paths)
+    if (paths && releaseFunction === 'lock.release') this.paths = paths.map(each => prefix.strip(each))
+    this.#holding = this.#core.holdings.add(this.paths ? paths : [path], token)
+    if (reporter) this.#holding.origin = reporter.begin('', this.path)
+    this.#holding.isShared = releaseFunction === 'registry.leave'
+    this.#mayRemain = Boolean(this.paths) // after the loss of one of several locks, the others are still held
+    if (this.#isClaim) this.#holding.giveBack = () => this.#callToEnd(releaseFunction, true).catch(() => {})
   }
 
-  /** The end of any of several locks ends the grant. */
-  #holdAll (paths) {
-    const { holdings } = this.#core
-    this.paths = paths
-    for (const path of paths.slice(1)) {
-      const other = holdings.add(path, this.token)
-      other.signal.addEventListener('abort', () => holdings.end(this.#holding, other.loss))
-      this.signal.addEventListener('abort', () => holdings.end(other, null))
-    }
-  }
+  get #isClaim () { return this.#releaseFunction === 'queue.give_back' }
 
   /** Starts the local deadline. `remaining` counts from `sent`, so after a wait it is read again. */
   async [limitHold] (remaining, sent, signal) {
     if (now() - sent > remaining / HOLD_REFRESH_SHARE) {
       sent = now()
-      remaining = (await call(this.#core, 'lock.remaining', this.toJSON(), { timeout: remaining, signal })).remaining
+      remaining = (await call(this.#core, 'lock.remaining', this[reference](), { timeout: remaining, signal })).remaining
     }
-    this.#deadline = sent + remaining
-    if (this.#holding.isOver) return
-    this.signal.addEventListener('abort', after(this.#deadline - now(), () => this.#expire()))
+    this[setDeadline](sent + remaining)
+  }
+
+  [setDeadline] (deadline) {
+    if (!this.held) return
+    this.#deadline = deadline
+    this.#holding.cancelDeadline?.()
+    this.#holding.cancelDeadline = after(deadline - now(), () => this.#expire())
   }
 
   #expire () {
-    this.#core.holdings.end(this.#holding, createError('no_node', `the lock ${this.path} has reached its maximum hold time`))
+    const what = this.#isClaim ? `the lease of the claim ${this.path} has expired` : `the lock ${this.path} has reached its ` +
+      'maximum hold time'
+    this.#core.holdings.end(this.#holding, createError('no_node', what))
+    if (this.#isClaim) this.#mayRemain = true
   }
 
   /** The timer may be late, for example after the event loop was blocked. */
@@ -77,6 +100,15 @@ class Grant {
   get client () { return this.#client }
   get signal () { return this.#holding.signal }
 
+  /** Redlock passes a signal where this package passes a grant. */
+  get aborted () { return !this.held || this.signal.aborted }
+
+  /** What Redlock's users throw after `aborted`. */
+  get error () {
+    if (this.held) return this.signal.reason
+    return lostError(this.path, this.loss ?? releasedError(this.path))
+  }
+
   get held () {
     this.#checkDeadline()
     return !this.#holding.isOver && this.#holding.session.isAlive
@@ -85,33 +117,80 @@ class Grant {
   get loss () {
     this.#checkDeadline()
     this.#holding.session?.checkDeadline()
-    return this.#holding.loss ?? this.#lateLoss
+    return this.#holding.loss
   }
 
-  async release (limits) { await waitFor(this[surrender](this.#releaseFunction), limits) }
+  async release (limits) {
+    const { timeout, signal } = checkLimits(limits)
+    await waitFor(this[surrender](this.#releaseFunction), { timeout, signal })
+  }
 
   async use (work) {
+    checkWork(work)
+    if (this.#isInUse) {
+      throw createError('lock_lost', `${this.path} is in use by another block, and a grant serves only one: share ` +
+        'client.mutex(path) instead')
+    }
+    this.#isInUse = true
+    try {
+      return await this[runBlock](work)
+    } finally {
+      this.#isInUse = false
+    }
+  }
+
+  async [runBlock] (work) {
+    this.#enter()
+    this.#blocks++
     let result
     try {
-      this.#checkLoss()
       result = await work(this)
     } catch (error) {
-      if (this.#releaseFunction === 'queue.give_back') this.#failure = describe(error)
-      await this.release().catch(() => {}) // the error of the work is more informative
+      if (this.#isClaim) this.#failure = describe(error)
+      await this.#leave().catch(() => {}) // the error of the work is more informative
       // Work that passed the signal on has failed because of the loss.
       if (this.loss && [error, error?.cause].includes(this.loss)) this.#checkLoss()
       throw error
     }
-    await this[asyncDispose]()
+    await this.#leave()
+    this.#checkLoss()
     return result
   }
 
-  async [asyncDispose] () {
-    await this.release()
-    this.#checkLoss()
+  /** `await using` reads this property when its block starts, which is the only sign of that start. */
+  get [asyncDispose] () {
+    if (!(#holding in this)) return undefined // a read from the prototype
+    this.#enter()
+    return async () => {
+      this.#blocks++
+      await this.#leave()
+      this.#checkLoss()
+    }
+  }
+
+  #enter () {
+    if (this.held) return this.#core.holdings.enter(this.#holding)
+    if (this.#blocks === 0) this.release().catch(() => {})
+    throw lostError(this.path, this.loss ?? releasedError(this.path))
+  }
+
+  /** Only the outermost block releases the grant. */
+  async #leave () {
+    if (--this.#blocks > 0) return
+    const released = this.release()
+    this.#core.holdings.leave(this.#holding)
+    await released
   }
 
   toJSON () { return { path: this.path, token: this.token, ...(this.paths && { paths: this.paths }) } }
+
+  /** Like `toJSON`, but with full paths, for the arguments of a recipe function. */
+  [reference] () {
+    const { path, paths, token } = this.#holding
+    return { path, token, ...(this.paths && { paths }) }
+  }
+
+  get [holding] () { return this.#holding }
 
   [inspect.custom] (_depth, options) {
     return `${this.constructor.name} ${inspect({ ...this.toJSON(), held: this.held }, options)}`
@@ -119,40 +198,56 @@ class Grant {
 
   [interrupt] (reason) { this.#holding.interrupt(reason) }
 
-  /** Ends a grant that was exchanged for another. An older server reports the exchange like a loss. */
-  [replaced] () {
-    this.#core.holdings.end(this.#holding, null)
-    this.#holding.loss = null
+  /**
+   * Runs a call that deletes the grant's node if it resolves to a true value. If the call is abandoned and the node is
+   * deleted nevertheless, that is a loss.
+   */
+  async [exchange] (send) {
+    const { holdings } = this.#core
+    const conversion = this.#holding.conversion = { isGone: false }
+    try {
+      const result = await send(() => holdings.end(this.#holding, deletedError(this.path)))
+      if (result) holdings.end(this.#holding, null)
+      return result
+    } catch (error) {
+      this.#holding.mayBeConverted = true
+      throw error
+    } finally {
+      this.#holding.conversion = null
+      if (conversion.isGone) holdings.end(this.#holding, deletedError(this.path))
+    }
   }
 
   /**
    * Ends the grant with a recipe function, once: a second release would end another re-entrant hold.
    * Resolves to true if that function has ended it.
    */
-  [surrender] (name) {
+  [surrender] (name, unused = false) {
     if (this.#ending) return this.#ending.then(() => false)
-    this.#holding.session?.checkDeadline()
-    this.#checkDeadline()
-    // After the loss of one of several locks, the others are still held.
-    const needsCall = !this.#holding.isOver || this.#hasFailed || Boolean(this.paths && this.#holding.session)
+    const isLost = Boolean(this.loss)
+    const needsCall = !this.#holding.isOver || this.#mayRemain
     // The signal's listeners run before another client can acquire the grant, and may call release again.
     let send = _outcome => {}
     this.#ending = new Promise(resolve => { send = resolve })
     this.#core.holdings.end(this.#holding, null)
-    send(needsCall && this.#callToEnd(name))
+    if (this.#blocks === 0) this.#core.holdings.leave(this.#holding)
+    if (needsCall && isLost && this.#isClaim) this.#callToEnd(this.#releaseFunction, unused).catch(() => {})
+    send(needsCall && !(isLost && this.#isClaim) && this.#callToEnd(name, unused))
     return this.#ending
   }
 
-  async #callToEnd (name) {
+  async #callToEnd (name, unused) {
     const { session } = this.#holding
+    const args = { ...this[reference](), ...(unused ? { unused } : this.#failure && { error: this.#failure }) }
     try {
-      if (session.isOver) return false
-      if (await endGrant(this.#core, name, { ...this.toJSON(), ...(this.#failure && { error: this.#failure }) })) return true
-      this.#lateLoss = deletedError(this.path)
+      if (!session || session.isOver) return false
+      if (await endGrant(this.#core, name, args)) return true
+      this.#core.holdings.lose(this.#holding, deletedError(this.path))
     } catch (error) {
+      if (error.code === 'session_expired' || error.code === 'closed') this.#core.holdings.lose(this.#holding, error)
       if (session.isOver || this.#core.isClosed) return false // the grant ends with its session
       this.#ending = null // the application may try again
-      this.#hasFailed = true
+      this.#mayRemain = true
       throw error
     }
     return false
@@ -166,15 +261,23 @@ class Grant {
 /**
  * Calls a function that returns a grant. Returns null if a `try` has failed.
  * @param {new (client: any, value: any, release: string) => Grant} GrantClass
+ * @param {() => void} [late] is called before a result that arrives too late is given back
+ * @param {Grant} [converted] the grant that the call replaces
  */
-async function acquire (client, name, args, options, GrantClass = Grant) {
+async function acquire (client, name, args, options, GrantClass = Grant, late = undefined, converted = undefined) {
+  const core = client[getCore]()
   const sent = now()
+  const origin = core.reporter?.begin(name, converted?.[holding].origin.path ?? core.prefix.strip(args.path ?? args.paths?.[0]))
   let remaining
   const convert = value => {
     remaining = value?.remaining
-    return value ? new GrantClass(client, value, RELEASE_OF.get(name)) : null
+    const granted = value ? new GrantClass(client, value, RELEASE_OF.get(name)) : null
+    if (origin && granted) granted[holding].origin = origin.next()
+    return granted
   }
-  const grant = await call(client[getCore](), name, args, options, { convert })
+  const outcome = call(core, name, args, options, { convert, late })
+  if (origin) outcome.then(granted => origin.waited(granted ? 'acquired' : 'taken'), error => origin.waited(nameOf(error)))
+  const grant = await outcome
   try {
     if (remaining !== undefined) await grant[limitHold](remaining, sent, options?.signal)
     if (grant && !grant.held) throw grant.loss ?? grant.signal.reason
@@ -185,4 +288,4 @@ async function acquire (client, name, args, options, GrantClass = Grant) {
   return grant
 }
 
-module.exports = { Grant, acquire, lostError }
+module.exports = { Grant, acquire, checkLimits, checkWork, lostError }

@@ -8,20 +8,32 @@ const CHECK_DELAY_MS = 10 // a grant that is held more briefly needs no request 
 
 const deletedError = path => createError('no_node', `the node ${path} was deleted, so this client no longer holds ` +
   'the lock or other grant')
+const releasedError = path => createError('released', `this client released the lock or other grant ${path}`)
 
-/** The state of one grant. Re-entrant grants have separate holdings with the same path and token. */
+/** The state of one grant. Re-entrant grants have separate holdings with the same paths and token. */
 class Holding {
   isOver = false
   /** Why the grant was lost, or null if it is held or was released. */
   loss = null
-  subscription = null
+  subscriptions = new Map() // by path
+  /** Whether another grant of this client may have the same node, and release it. */
+  isShared = false
+  /** While a call is about to delete the node: whether the node is already gone. */
+  conversion = null
+  /** Whether such a call has failed. If the caller abandoned it, it can still delete the node. */
+  mayBeConverted = false
+  /** @type {(() => void) | null} Returns a claim's item without using an attempt. */
+  giveBack = null
+  cancelDeadline = null
+  /** Where the grant was acquired. It is set only if there is a telemetry hook. */
+  origin = null
   #controller = null // created on demand, because aborting is expensive
 
-  constructor (session, path, token) {
+  constructor (session, paths, token) {
     this.session = session
-    this.path = path
+    this.paths = paths
+    this.path = paths[0]
     this.token = token
-    this.key = `${token}${path}`
   }
 
   get signal () {
@@ -39,89 +51,148 @@ class Holding {
   end (loss) {
     this.isOver = true
     this.loss = loss
+    this.cancelDeadline?.()
     if (this.#controller) this.#abort()
   }
 
   #abort () {
-    if (this.#controller.signal.aborted) return
-    this.#controller.abort(this.loss ?? createError('released', `this client released the lock or other grant ${this.path}`))
+    if (!this.#controller.signal.aborted) this.#controller.abort(this.loss ?? releasedError(this.path))
   }
 }
 
 class Holdings {
   #core
-  #byKey = new Map()
+  #all = new Set()
+  #byNode = new Map()
   #unchecked = []
+  #inBlocks = new Set() // the holdings under which application code is running, even if they are lost
+  #blocksEnded = null
 
   /** @param {import('./core').Core} core */
   constructor (core) { this.#core = core }
 
-  add (path, token) {
+  get size () { return this.#all.size }
+
+  has (path, token) { return this.#byNode.has(`${token}${path}`) }
+
+  add (paths, token) {
     const { session, isClosed } = this.#core
-    const holding = new Holding(session, path, token)
+    const holding = new Holding(session, paths, token)
     if (isClosed || !session) {
       holding.end(this.#core.writeError ?? createError('session_expired', 'the session has ended'))
       return holding
     }
-    if (!this.#byKey.has(holding.key)) this.#byKey.set(holding.key, new Set())
-    this.#byKey.get(holding.key).add(holding)
+    this.#all.add(holding)
+    for (const path of paths) {
+      this.#byNode.set(`${token}${path}`, (this.#byNode.get(`${token}${path}`) ?? new Set()).add(holding))
+    }
     if (this.#unchecked.push(holding) === 1) after(CHECK_DELAY_MS, () => this.#checkNew())
     return holding
   }
 
   /** @param {Error | null} loss null for a release */
   end (holding, loss) {
-    if (holding.isOver) return
-    const sharers = this.#byKey.get(holding.key)
-    sharers.delete(holding)
-    if (sharers.size === 0) this.#byKey.delete(holding.key)
-    if (holding.subscription) this.#core.subscriptions.remove(holding.subscription)
+    if (!this.#all.delete(holding)) return
+    for (const path of holding.paths) {
+      const sharers = this.#byNode.get(`${holding.token}${path}`)
+      if (sharers?.delete(holding) && sharers.size === 0) this.#byNode.delete(`${holding.token}${path}`)
+    }
+    for (const subscription of holding.subscriptions.values()) this.#core.subscriptions.remove(subscription)
+    holding.origin?.ended()
+    if (loss) this.#log(holding, loss)
     holding.end(loss)
   }
 
-  endAll (loss) { this.#all().forEach(holding => this.end(holding, loss)) }
+  /** Also corrects an end that seemed to be the holder's own. */
+  lose (holding, loss) {
+    if (!holding.isOver) return this.end(holding, loss)
+    if (!holding.loss) this.#log(holding, holding.loss = loss)
+  }
 
-  releaseAll () { this.endAll(null) }
+  endAll (loss) { [...this.#all].forEach(holding => this.end(holding, loss)) }
+
+  enter (holding) { this.#inBlocks.add(holding) }
+
+  leave (holding) {
+    if (this.#inBlocks.delete(holding) && this.#inBlocks.size === 0) this.#blocksEnded?.()
+  }
+
+  /** Ends all holdings, and returns those that had a running block. */
+  interruptAll (loss) {
+    const interrupted = [...this.#inBlocks].filter(holding => !holding.isOver)
+    this.endAll(loss)
+    return interrupted
+  }
+
+  /** Resolves when no block is running, or after `ms` to a holding whose block still is. */
+  async awaitBlocks (ms) {
+    let cancel = () => {}
+    if (this.#inBlocks.size > 0) await new Promise(resolve => { cancel = after(ms, this.#blocksEnded = resolve) })
+    cancel()
+    return this.#inBlocks.values().next().value
+  }
 
   deleted (path, token, byOwner) {
-    for (const holding of this.#byKey.get(`${token}${path}`) ?? []) this.end(holding, byOwner ? null : deletedError(path))
+    for (const holding of [...this.#byNode.get(`${token}${path}`) ?? []]) {
+      // Other code of this client must not end a block or a membership unnoticed.
+      const isOwn = !holding.conversion && !holding.mayBeConverted && !this.#inBlocks.has(holding) && !holding.isShared
+      if (byOwner && isOwn) this.end(holding, null)
+      else if (byOwner) this.#vanished(holding, path)
+      else this.end(holding, deletedError(path))
+    }
   }
 
   /** Notifications are not repeated, so each connection checks every grant. */
-  connected (link) { this.#all().forEach(holding => this.#watch(holding, link)) }
+  connected (link) { [...this.#all].forEach(holding => this.#watch(holding, link)) }
 
-  #all () { return [...this.#byKey.values()].flatMap(sharers => [...sharers]) }
+  #log ({ path: fullPath, token, origin }, loss) {
+    const path = this.#core.prefix.strip(fullPath)
+    origin?.lost(loss)
+    this.#core.log(loss.code === 'closed' ? 'info' : 'warning', 'grant_lost', { path, token, cause: loss.message })
+  }
+
+  #vanished (holding, path) {
+    if (holding.conversion) holding.conversion.isGone = true
+    else this.end(holding, deletedError(path))
+  }
 
   #checkNew () {
-    const { link } = this.#core
+    const links = [this.#core.link, this.#core.session?.lifeline.ready].filter(Boolean)
     for (const holding of this.#unchecked.splice(0)) {
-      if (link && !holding.isOver) this.#watch(holding, link)
+      if (!holding.isOver) links.forEach(link => this.#watch(holding, link))
     }
   }
 
   #watch (holding, link) {
-    if (!link.features.has('grant_watch')) return this.#watchNode(holding)
-    link.insist('grant.watch', holding.session.id, holding.path, holding.token).then(state => {
-      if (!state.held) this.end(holding, deletedError(holding.path))
+    for (const path of holding.paths) {
+      if (link.features.has('grant_watch')) this.#watchGrant(holding, path, link)
+      else this.#watchNode(holding, path)
+    }
+  }
+
+  #watchGrant (holding, path, link) {
+    link.insist('grant.watch', holding.session.id, path, holding.token).then(state => {
+      if (!state.held) this.#vanished(holding, path)
     }, error => {
       if (endsSession(error)) holding.session.end(error.message)
-      else if (isRefusal(error)) this.#watchNode(holding)
+      else if (isRefusal(error)) this.#watchNode(holding, path)
     })
   }
 
   /** Older servers offer only an ordinary watch. If the user may not read the node, only the session is tracked. */
-  #watchNode (holding) {
-    if (holding.subscription || holding.isOver) return
-    const lose = () => this.end(holding, deletedError(holding.path))
-    holding.subscription = {
-      path: holding.path,
+  #watchNode (holding, path) {
+    if (holding.subscriptions.has(path) || holding.isOver) return
+    const lose = () => this.#vanished(holding, path)
+    const subscription = {
+      path,
       options: () => ({}),
       armed: ({ stat }) => stat?.czxid === holding.token && stat.ephemeralOwner === holding.session.id ? null : lose(),
       event: kind => kind === 'deleted' && lose(),
       end () {}
     }
-    this.#core.subscriptions.add(holding.subscription)
+    holding.subscriptions.set(path, subscription)
+    this.#core.subscriptions.add(subscription)
   }
 }
 
-module.exports = { Holdings, deletedError }
+module.exports = { Holdings, deletedError, releasedError }

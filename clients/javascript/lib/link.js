@@ -4,17 +4,25 @@
  */
 'use strict'
 
-const { nextTick } = require('node:process')
+const { nextTick } = require('./node').process
 const { MessageReader } = require('./decode')
 const { encodeBody } = require('./encode')
 const { TidelockError, serverError, isRetryable, needsOtherServer } = require('./errors')
-const { retryDelay, sleep } = require('./time')
+const { after, now, retryDelay, sleep } = require('./time')
 
 const [RESPONSE, NOTIFICATION] = [1, 2]
 const REQUEST_START = 0x9400ce // an array of four, the type 0, and the marker of a 32-bit msgid
 const HEADER_BYTES = 7
 const OUTPUT_BYTES = 64 << 10
 const BATCH_MAX = 32 // the server starts on these requests while the application prepares more
+const UPLOAD_BYTES = 32 << 10
+const UPLOAD_BYTES_PER_MS_MIN = 16 // a slower link counts as dead
+const RECHECK_MS = 100
+
+/** If all addresses of a name fail, Node.js reports an AggregateError without a message. */
+const withMessage = error => error.message || !error.errors
+  ? error
+  : Object.assign(new Error(error.errors.map(each => each.message).join(', '), { cause: error }), { code: error.code })
 
 class Link {
   /** The server's optional features, from `hello`. */
@@ -25,6 +33,13 @@ class Link {
   isLeased = false
   /** Why the link has closed, or null while it is open. */
   error = null
+  /** Equal only for the same user and the same history of data. */
+  origin = []
+  /** The bytes in each direction. */
+  received = 0
+  written = 0
+  #delivered = 0 // the bytes that a response has shown to have reached the server
+  #heardAt = 0
   #socket
   #listener
   #callbacks = new Map()
@@ -45,9 +60,11 @@ class Link {
     const reader = new MessageReader()
     const receive = this.#receive.bind(this)
     socket.setNoDelay(true).unref()
-    socket.on('error', error => this.close(this.#closeReason ?? error))
+    socket.on('error', error => this.close(this.#closeReason ?? withMessage(error)))
     socket.on('close', () => this.close(this.#closeReason ?? new Error('the server closed the connection')))
     socket.on('data', chunk => {
+      this.received += chunk.length
+      this.#heardAt = now()
       try {
         reader.push(chunk, receive)
       } catch (cause) {
@@ -77,14 +94,40 @@ class Link {
     this.#output.set(body, this.#filled + HEADER_BYTES)
     if (tail) this.#output.set(tail, this.#filled + HEADER_BYTES + body.length)
     this.#filled += size
+    this.written += size
     if (++this.#batched === BATCH_MAX) this.#flush()
   }
 
   /** Sends a request once. */
   ask (method, ...params) {
     return new Promise((resolve, reject) => {
-      this.send(encodeBody(method, params), null, (error, result) => error ? reject(error) : resolve(result))
+      const { written } = this
+      this.send(encodeBody(method, params), null, (error, result) => {
+        this.confirm(written)
+        return error ? reject(error) : resolve(result)
+      })
     })
+  }
+
+  /** A response shows that the server has read so many bytes. */
+  confirm (written) { this.#delivered = Math.max(this.#delivered, written) }
+
+  /** Whether a request may still be waiting behind others in the network's buffers. */
+  get isUploading () { return this.written - this.#delivered >= UPLOAD_BYTES }
+
+  /**
+   * Closes the link once it has been silent for `ms`, unless the returned function is called first. A response may
+   * be behind other data, so arriving bytes restart the wait, and an upload extends it by up to `allowance()`.
+   */
+  expectResponse (ms, allowance = () => Infinity) {
+    const check = () => {
+      const upload = this.isUploading ? (this.written - this.#delivered) / UPLOAD_BYTES_PER_MS_MIN : 0
+      if (now() < Math.max(began, this.#heardAt) + ms + Math.min(upload, allowance())) cancel = after(RECHECK_MS, check)
+      else this.close(new Error('the server stopped responding'))
+    }
+    const began = now()
+    let cancel = after(ms, check)
+    return () => cancel()
   }
 
   /** Retries a request for as long as this link lasts, even after a persistent rejection. */

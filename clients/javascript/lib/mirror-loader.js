@@ -1,8 +1,9 @@
 /**
- * Loads and confirms the copies of one mirror. docs/clients/writing-a-client.md explains the protocol.
+ * Loads and confirms the copies of one mirror. clients/WRITING.md explains the protocol.
  *
  * Invariants:
- *   1. A copy belongs to one registration of one watch on one link, and is discarded with it.
+ *   1. A copy belongs to one registration of one watch on one link. The next link of the same user may continue
+ *      with its nodes.
  *   2. It is used only within `maxStaleness` of sending a confirmation that succeeded. The confirmation of a
  *      linearizable mirror is a lease, which also ends with a recall.
  *   3. A path is reported as missing only if the user is known to be allowed to read it.
@@ -10,13 +11,13 @@
 'use strict'
 
 const { encodeBody } = require('./encode')
+const { Loop } = require('./loop')
 const { now } = require('./time')
 
 const NODE_BYTES = 256 // what a node counts for in addition to its path and data
 const READABLE_MAX = 4096
 const PATH_BYTES_MAX = 1024
-const PAUSE_MS_MIN = 100 // before a reload; it doubles until a copy is confirmed
-const PAUSE_MS_MAX = 60000
+const PAUSE_MS_MAX = 60000 // before a reload
 const [IN_USE, LAGGED, NOT_PERMITTED] = [-41, -21, -67] // the codes with which `watch.many` rejects a watch
 /** Only valid paths match: printable ASCII, and no name that is empty or starts with a dot. */
 const PLAIN_PATH = /^(\/(?!\.)[ -.0-~]+)+$/
@@ -36,7 +37,10 @@ class Copy {
   bytes = 0
   readableBytes = 0
   seesAll = false // no permissions apply to this link
-  armedZxid = 0
+  sawAll = undefined // `seesAll` when its nodes were last confirmed
+  armedZxid = 0 // it reflects the permissions at this zxid
+  isArmed = false // it has all events up to the newest zxid of its link
+  position = 0 // it has all events up to this zxid; 0 until the snapshot is complete
   since = 0 // for the next confirmation; 0 for the first
   confirmedAt = null // when the last successful confirmation was sent
   validFor = 0 // the copy serves reads up to this age
@@ -88,7 +92,8 @@ class MirrorLoader {
   #maxBytes
   #copy = null
   #retryAt = -Infinity
-  #pause = 0
+  #suspended = null // the copy of a lost link; it serves no reads
+  #loop
 
   /** @param {import('./core').Core} core */
   constructor (core, root, maxStaleness, maxBytes) {
@@ -96,9 +101,10 @@ class MirrorLoader {
     this.#root = root
     this.#maxStaleness = maxStaleness
     this.#maxBytes = maxBytes
+    this.#loop = new Loop(core, 'mirror', root)
   }
 
-  get bytes () { return this.#copy ? this.#copy.bytes + this.#copy.readableBytes : 0 }
+  get bytes () { return this.#copy ? this.#copy.bytes + this.#copy.readableBytes : this.#suspended?.bytes ?? 0 }
 
   /** Returns the node, null if it does not exist, or undefined if only a server can answer. */
   find (path, lists) {
@@ -127,30 +133,47 @@ class MirrorLoader {
     }
   }
 
-  discard (problem) {
+  /** The link was lost after it had delivered all events up to `zxid`. */
+  suspend (zxid) {
     const copy = this.#copy
-    this.#copy = null
+    this.discard('unreachable')
+    if (copy.sawAll === undefined) return
+    copy.position = Math.max(copy.position, copy.isArmed ? zxid : 0)
+    this.#suspended = copy
+  }
+
+  /** Reconnection has its own pauses. */
+  discard (problem, pauses = problem !== 'unreachable' && problem !== 'closed') {
+    const copy = this.#copy
+    this.#copy = this.#suspended = null
     this.problem = problem
     if (copy) this.#core.subscriptions.mirrors.delete(copy.number)
     if (copy && !copy.link.error) copy.link.post('unwatch', copy.number)
-    if (problem === 'unreachable') return // reconnection has its own pauses
-    this.#pause = Math.min(Math.max(2 * this.#pause, PAUSE_MS_MIN), PAUSE_MS_MAX)
-    this.#retryAt = now() + this.#pause
+    if (pauses) this.#retryAt = now() + this.#loop.failed('watch', problem, PAUSE_MS_MAX)
+    else this.#loop.wait()
+  }
+
+  close () {
+    this.discard('closed')
+    this.#loop.end()
   }
 
   /** Stops the reads from memory until a new lease is granted. */
   recall () { this.#copy.validFor = this.#copy.refreshAfter = 0 }
 
-  page (nodes, more) {
+  page (nodes, zxid, more) {
     const copy = this.#copy
     for (const [path, mzxid, data] of nodes) copy.put(path, data, mzxid)
     this.#enforceLimit(copy)
-    if (!more && this.#copy) this.#confirm(copy)
+    if (more || !this.#copy) return
+    copy.position = zxid
+    this.#confirm(copy)
   }
 
   event (kind, path, data, zxid) {
     if (kind === 'deleted') this.#copy.remove(path)
     else this.#copy.put(path, data, zxid)
+    this.#copy.position &&= zxid
     this.#enforceLimit(this.#copy)
   }
 
@@ -166,14 +189,31 @@ class MirrorLoader {
     const { subscriptions } = this.#core
     const copy = this.#copy = new Copy(link, subscriptions.nextNumber())
     subscriptions.mirrors.set(copy.number, this)
-    const options = { recursive: true, value: true, snapshot: true }
-    this.#send(copy, 'watch', [this.#root, copy.number, options], ({ zxid }) => { copy.armedZxid = zxid })
+    const old = this.#suspended
+    const resumes = old?.link.origin.every((part, i) => part === link.origin[i])
+    this.#suspended = null
+    if (resumes) {
+      const { nodes, bytes, sawAll, position } = old
+      Object.assign(copy, { nodes, bytes, sawAll, position, armedZxid: position })
+    }
+    const options = { recursive: true, value: true, ...(resumes ? { since: old.position } : { snapshot: true }) }
+    this.#send(copy, 'watch', [this.#root, copy.number, options], ({ zxid }) => {
+      copy.isArmed = true
+      if (resumes) this.#confirm(copy)
+      else copy.armedZxid = zxid
+    })
+  }
+
+  #reload () {
+    this.discard('lagged', false)
+    this.maintain()
   }
 
   /** Uses no promise, because a lease that was applied after a later recall would be revived. */
   #send (copy, method, params, succeeded) {
     copy.link.send(encodeBody(method, params), null, (error, result) => {
-      if (copy === this.#copy && error) this.discard(copy.link.error ? 'unreachable' : error.code)
+      if (copy === this.#copy && error?.code === 'lagged' && !copy.isArmed && copy.position) this.#reload()
+      else if (copy === this.#copy && error) this.discard(copy.link.error ? 'unreachable' : error.code)
       else if (copy === this.#copy) succeeded(result)
       else if (!error) copy.link.post('unwatch', copy.number) // an earlier `unwatch` may have overtaken this request
     })
@@ -208,8 +248,10 @@ class MirrorLoader {
   }
 
   #renew (copy, sent, validFor) {
+    if ((copy.sawAll ??= copy.seesAll) !== copy.seesAll) return this.#reload() // other nodes are visible now
     Object.assign(copy, { confirmedAt: sent, validFor, refreshAfter: validFor / 3, isConfirming: false })
-    this.#pause = 0
+    this.#loop.failures = 0
+    this.#loop.activate()
     this.problem = null
   }
 

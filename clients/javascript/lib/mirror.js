@@ -1,25 +1,20 @@
 /** Reads a subtree from memory, or from a server. tidelock.d.ts documents the methods. */
 'use strict'
 
-const { createError } = require('./errors')
+const { createError, nameSubject } = require('./errors')
 const { MirrorLoader } = require('./mirror-loader')
 const { checkOptions } = require('./operations')
 const { dispose, getCore } = require('./symbols')
 const { checkSignal } = require('./time')
-const { checkPath } = require('./watch')
+const { checkWellFormed } = require('./watch')
 
 const byBytes = (a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b))
 /** Options such as `consistency` are not passed on, because a weaker read could be older than the bound. */
 const limitsOf = options => ({ timeout: options?.timeout, signal: options?.signal })
 
-function existing (node, path) {
-  if (!node) throw createError('no_node', `no_node: ${path}`)
+function existing (node, operation, path) {
+  if (!node) throw nameSubject(createError('no_node', `no_node: ${path}`), { operation, path })
   return node
-}
-
-function isWellFormed (path) {
-  const isName = name => name !== '' && name !== '.' && name !== '..' && [...name].every(c => c >= ' ' && c !== '\x7f')
-  return path === '/' || (path.startsWith('/') && path.slice(1).split('/').every(isName))
 }
 
 class Mirror {
@@ -40,14 +35,10 @@ class Mirror {
     if (!((linearizable || (Number.isFinite(maxStaleness) && maxStaleness > 0)) && maxBytes > 0)) {
       throw createError('bad_option', 'maxStaleness and maxBytes must be positive numbers')
     }
-    checkPath(path)
-    if (!isWellFormed(path)) {
-      throw createError('bad_path', 'the path must start with a slash. It must not contain control characters, ' +
-        'empty components, or the components "." and ".."')
-    }
+    checkWellFormed(path)
     this.path = path
     this.#client = client
-    this.#loader = new MirrorLoader(client[getCore](), path, maxStaleness, maxBytes)
+    this.#loader = new MirrorLoader(client[getCore](), client.fullPath(path), maxStaleness, maxBytes)
     this.#loader.maintain()
   }
 
@@ -62,7 +53,7 @@ class Mirror {
       const { data, stat } = await this.#client.get(path, limitsOf(options))
       return { data, mzxid: stat.mzxid }
     }
-    const { data, mzxid } = existing(node, path)
+    const { data, mzxid } = existing(node, 'get', path)
     return { data: data === null ? null : Buffer.from(data, 'latin1'), mzxid }
   }
 
@@ -74,13 +65,13 @@ class Mirror {
   async children (path, options) {
     const node = this.#find(path, true, options)
     if (node === undefined) return this.#client.children(path, limitsOf(options))
-    existing(node, path).sorted ??= [...node.children ?? []].sort(byBytes)
+    existing(node, 'children', path).sorted ??= [...node.children ?? []].sort(byBytes)
     return [...node.sorted]
   }
 
   close () {
     this.#isClosed = true
-    this.#loader.discard('closed')
+    this.#loader.close()
   }
 
   [dispose] () { this.close() }
@@ -90,7 +81,7 @@ class Mirror {
     if (this.#isClosed || this.#client[getCore]().isClosed) {
       throw createError('closed', 'the mirror or its client was closed')
     }
-    const node = this.#loader.find(path, lists)
+    const node = this.#loader.find(this.#client.fullPath(path), lists)
     if (node === undefined) this.#serverReads++
     else this.#localReads++
     return node

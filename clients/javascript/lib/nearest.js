@@ -1,4 +1,4 @@
-/** Finds a much nearer server. docs/clients/writing-a-client.md has the rules. */
+/** Finds a much nearer server. clients/WRITING.md has the rules. */
 'use strict'
 
 const { Link } = require('./link')

@@ -1,15 +1,16 @@
 /** Turns the application's reads, writes and recipe calls into requests. */
 'use strict'
 
-const { isAnyArrayBuffer, isDataView, isUint8Array } = require('node:util').types
+const { types: { isAnyArrayBuffer, isDataView, isUint8Array } } = require('./node').util
 const { encodeBody, encodeWrite } = require('./encode')
 const { createError, isRetryable } = require('./errors')
 const { Request, Write } = require('./request')
-const { duration, now } = require('./time')
+const { reference } = require('./symbols')
+const { duration, now, wholeMs } = require('./time')
 
 const WAIT_GRACE_MS = 500 // lets the server's response arrive, so that a wait of 0 still gets a free lock
 const WAIT_KEY_BYTES_MAX = 2048
-const NO_LIMITS = {}
+const NO_LIMITS = { timeout: undefined, signal: undefined }
 const IMPOSSIBLE_TOKEN = 2n ** 63n - 1n
 
 /** The built-in functions that return a grant, with the function that releases it. */
@@ -26,6 +27,7 @@ const RELEASE_OF = new Map(Object.entries({
   'rwlock.write': 'rwlock.release',
   'semaphore.acquire': 'semaphore.release'
 }))
+const DURATIONS = new Set(['delay', 'healthTimeout', 'lease', 'maxHold'])
 const ONLY_DELETES = /\.(release|resign)$|^queue\.done$/ // these succeed even on a full disk
 const NEVER_WAITS = new RegExp('^(counter\\.(add|get|set)|config\\.(put|get)|id\\.next|lock\\.remaining|' +
   'queue\\.(add|give_back|extend|retry|requeue|remove)|registry\\.(leave|heartbeat))$')
@@ -42,6 +44,7 @@ function checkData (data) {
 function checkOptions (options) {
   if (options === undefined || options === null) return {}
   if (typeof options !== 'object' || Array.isArray(options)) throw createError('bad_params', 'the options must be an object')
+  if (typeof options.addEventListener === 'function') throw createError('bad_params', 'pass a signal as the option { signal }')
   return options
 }
 
@@ -49,7 +52,7 @@ function checkOptions (options) {
 function splitOptions (args, allOptions, names) {
   const options = { ...checkOptions(allOptions) }
   for (const name of names) {
-    args[name] = options[name]
+    args[name] = DURATIONS.has(name) ? wholeMs(options[name]) : options[name]
     delete options[name]
   }
   return [args, options]
@@ -58,32 +61,48 @@ function splitOptions (args, allOptions, names) {
 /** Sends a request that belongs to no session. Invalid arguments cause a synchronous error. */
 function read (core, method, args, allOptions) {
   checkArguments(args)
-  if (allOptions === undefined) return core.run(new Request(encodeBody(method, args)), NO_LIMITS)
-  const { timeout, signal, ...options } = checkOptions(allOptions)
-  const params = Object.keys(options).length > 0 ? [...args, options] : args
-  return core.run(new Request(encodeBody(method, params)), { timeout, signal })
+  const { timeout, signal, ...options } = allOptions === undefined ? NO_LIMITS : checkOptions(allOptions)
+  const request = new Request(encodeBody(method, allOptions && Object.keys(options).length > 0 ? [...args, options] : args))
+  request.method = method
+  request.args = args
+  return core.run(request, { timeout, signal })
 }
 
 /** The servers keep a grant for a short time after the client has reported its loss. */
-function guardsOf (grant) {
+function guardsOf (grant, prefix) {
+  if (grant?.token === undefined) {
+    throw createError('bad_option', 'a `guard` must be a grant, such as the awaited result of `lock` or `mutex.acquire`')
+  }
   const { loss } = grant ?? {}
   if (loss?.code === 'no_node') {
     throw createError('guard_failed', `the lock that guards this write is no longer held (${loss.message})`)
   }
   // After an expiry, the write fails with `session_expired` unless it has another session.
   const token = loss?.code === 'session_expired' ? IMPOSSIBLE_TOKEN : grant?.token
-  return (Array.isArray(grant?.paths) ? grant.paths : [grant?.path]).map(path => [path, token])
+  // A grant has its full paths, even if it belongs to a client with another prefix.
+  const own = grant[reference]?.()
+  const { path, paths } = own ?? grant
+  return (Array.isArray(paths) ? paths : [path]).map(each => [own ? each : prefix.add(each), token])
 }
 
-function createWrite (method, args, { guard = null, ...options }) {
+function createWrite (core, method, args, allOptions) {
+  const { guard, ...options } = allOptions
   checkArguments(args)
-  if (guard) options.guard = [guard].flat().flatMap(guardsOf)
-  return new Write(method, encodeWrite(method, args, options))
+  if (guard) options.guard = [guard].flat().flatMap(grant => guardsOf(grant, core.prefix))
+  const request = new Write(method, encodeWrite(method, args, options))
+  request.args = args
+  request.prefix = core.prefix
+  if ('guard' in allOptions && !options.guard?.length && !core.hasWarnedAboutGuard) {
+    core.hasWarnedAboutGuard = true
+    core.log('warning', 'unguarded_write', request.subject)
+  }
+  return request
 }
 
 /** Deletes an ephemeral node unless it was replaced. Returns false if it was gone. This is never abandoned. */
 async function deleteOwnNode (core, { path, token }) {
-  const request = Object.assign(createWrite('delete', [path], { guard: { path, token } }), { insists: true })
+  const guard = { token, [reference]: () => ({ path }) }
+  const request = Object.assign(createWrite(core, 'delete', [path], { guard }), { insists: true, isCleanup: true })
   try {
     await core.run(request, NO_LIMITS)
     return true
@@ -99,7 +118,7 @@ function cleanUp (promise) { promise.catch(() => {}) }
 /** Sends a request of the session. Invalid arguments cause a synchronous error. */
 function write (core, method, args, allOptions) {
   const { timeout, signal, ...options } = checkOptions(allOptions)
-  const request = createWrite(method, args, options)
+  const request = createWrite(core, method, args, options)
   request.mayWait = method === 'call'
   if (method === 'create' && options.ephemeral) {
     request.undo = ({ path, stat }) => cleanUp(deleteOwnNode(core, { path, token: stat.czxid }))
@@ -112,50 +131,77 @@ function undoOf (core, name, args, release) {
   if (name === 'queue.take') {
     const { path } = args ?? {}
     return ({ value: taken }) => taken &&
-      cleanUp(call(core, 'queue.add', { path, value: taken.value, priority: parseInt(taken.item, 10) }))
+      cleanUp(endGrant(core, 'queue.add', { path, value: taken.value, priority: parseInt(taken.item, 10) }))
   }
-  // Joining twice changes a membership that the application already holds.
-  const isNew = grant => name !== 'registry.join' || grant.token === grant.version
   // A claim that the application never saw costs no attempt.
   const argsOf = grant => release === 'queue.give_back' ? { path: grant.path, token: grant.token, unused: true } : grant
-  return release && (({ value: grant }) => grant && isNew(grant) && cleanUp(endGrant(core, release, argsOf(grant))))
+  return release && (({ value: grant }) => grant && cleanUp(endGrant(core, release, argsOf(grant))))
+}
+
+/** The joins of a session share one membership, which an abandoned join may remove only if no other join has it. */
+function trackJoin (core, request, { path, id }) {
+  const member = request.member = `${path}/members/${id}`
+  request.undo = ({ value }) => value.token === value.version && core.orphans.set(member, { ...value, session: request.session })
+  request.finished = () => {
+    const orphan = core.orphans.get(member)
+    if (!orphan || core.dispatcher.filter(other => other.member === member).length > 0) return
+    core.orphans.delete(member)
+    if (orphan.session === core.session) cleanUp(endGrant(core, 'registry.leave', { path: orphan.path, token: orphan.token }))
+  }
 }
 
 function waitKeyOf (name, args, body) {
-  if (args?.try || args?.reentrant || name === 'registry.join') return undefined
-  if (RELEASE_OF.has(name)) return `${name} ${args?.path ?? JSON.stringify(args?.paths)}`
+  if (args?.try || name === 'registry.join') return undefined
+  if (RELEASE_OF.has(name)) return `${name} ${Boolean(args?.reentrant)} ${args?.path ?? JSON.stringify(args?.paths)}`
   return body.length <= WAIT_KEY_BYTES_MAX ? body.toString('latin1') : undefined
 }
 
 /**
  * Calls a recipe function, and returns its value. `release` names the function that gets a late result, and
  * `convert` processes the value before any later message is handled.
+ * @param {{ release?: string, convert?: (value: any) => any, late?: () => void, isCleanup?: boolean }} how
  */
-async function call (core, name, args, allOptions, { release = RELEASE_OF.get(name), convert = value => value } = {}) {
+async function call (core, name, args, allOptions, how = {}) {
+  const { release = RELEASE_OF.get(name), convert = value => value, late, isCleanup = false } = how
   if (typeof name !== 'string') throw createError('bad_params', 'the name of the recipe function must be a string')
   const { wait, timeout, signal, ...options } = checkOptions(allOptions)
-  const waitMs = duration('wait', wait === undefined ? options.timeout_ms || undefined : wait)
+  const waitMs = duration('wait', wait ?? (options.timeout_ms || undefined))
   const timeoutMs = duration('timeout', timeout)
-  const request = createWrite('call', [name, args], options)
+  const request = createWrite(core, 'call', [name, args], options)
   request.waitUntil = now() + Math.min(waitMs, timeoutMs)
   request.insists = ONLY_DELETES.test(name)
   request.patient = name === 'election.campaign'
   request.acquires = Boolean(release)
   request.mayWait = !request.insists && !NEVER_WAITS.test(name)
   request.waitKey = request.mayWait ? waitKeyOf(name, args, request.body) : undefined
-  request.undo = undoOf(core, name, args, release)
-  const limit = wait === undefined && waitMs === Infinity ? timeout : Math.min(timeoutMs, waitMs + WAIT_GRACE_MS)
-  return core.run(request, { timeout: limit, signal }, result => convert(result.value))
+  request.isCleanup = isCleanup
+  const undo = undoOf(core, name, args, release)
+  request.undo = result => {
+    if (result.value) late?.()
+    if (undo) undo(result)
+  }
+  if (name === 'registry.join') trackJoin(core, request, { ...args })
+  const limit = (wait ?? undefined) === undefined && waitMs === Infinity ? timeout : Math.min(timeoutMs, waitMs + WAIT_GRACE_MS)
+  return core.run(request, { timeout: limit, signal }, result => {
+    core.orphans.delete(request.member)
+    return convert(result.value)
+  })
 }
 
 /** Ends a grant with a recipe function. Returns false if the grant no longer existed. */
-async function endGrant (core, name, grant) {
+function endGrant (core, name, grant) {
+  const release = callToEnd(core, name, grant).finally(() => core.releases.delete(release))
+  core.releases.add(release)
+  return release
+}
+
+async function callToEnd (core, name, grant) {
   try {
-    const { released, resigned, returned, done, left } = await call(core, name, grant) ?? {}
+    const { released, resigned, returned, done, left } = await call(core, name, grant, undefined, { isCleanup: true }) ?? {}
     return (released ?? resigned ?? returned ?? done ?? left) !== false
   } catch (error) {
     // Giving an item back and leaving a registry need disk space. The recipes treat a deleted node like a crash.
-    if (!isRetryable(error) || core.isClosed) throw error
+    if (!isRetryable(error) || error.code === 'closed' || !grant.token) throw error
     return deleteOwnNode(core, grant)
   }
 }
@@ -163,4 +209,11 @@ async function endGrant (core, name, grant) {
 /** Runs a recipe function read-only, and returns its value. */
 async function query (core, name, args, options) { return (await read(core, 'query', [name, args], options)).value }
 
-module.exports = { RELEASE_OF, call, checkData, checkOptions, endGrant, query, read, splitOptions, write }
+/** Calls `read` or `write` with paths as the application sees them. */
+function withPrefix (send, core, method, args, options) {
+  if (!core.prefix.root) return send(core, method, args, options)
+  checkArguments(args)
+  return core.prefix.around((full, fullOptions) => send(core, method, full, fullOptions), method, args, checkOptions(options))
+}
+
+module.exports = { RELEASE_OF, call, checkData, checkOptions, endGrant, query, read, splitOptions, withPrefix, write }

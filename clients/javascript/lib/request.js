@@ -24,6 +24,13 @@ class Request {
   mayWait = false
   /** Whether the caller has set a time limit, possibly an infinite one. */
   hasLimit = false
+  /** Whether a finite time limit is running. */
+  isUrgent = false
+  /** The method and its arguments, for error messages. */
+  method = ''
+  args = null
+  /** @type {import('./prefix').Prefix | null} */
+  prefix = null
   /** @type {((result: any) => void) | undefined} Reverses a result that arrives after the caller has left. */
   undo = undefined
   /** @type {(result: any) => void} Is called synchronously, before any later message is handled. */
@@ -37,6 +44,19 @@ class Request {
 
   /** @returns {Uint8Array | null} the end of the next copy */
   tail (_link) { return null }
+
+  /** The method or recipe function, and its path. */
+  get subject () { return { operation: this.#isRecipe ? String(this.args[0]) : this.method, path: this.paths.join(', ') } }
+
+  /** The paths that the request names, as the application sees them. */
+  get paths () {
+    const [first, second] = this.args ?? []
+    const paths = [this.#isRecipe ? second?.path ?? second?.paths : first].flat()
+    if (!paths.every(path => typeof path === 'string' && path.startsWith('/'))) return []
+    return paths.map(path => this.prefix?.strip(path) ?? path)
+  }
+
+  get #isRecipe () { return this.method === 'call' || this.method === 'query' }
 
   onSettled (cleanup) { (this.#cleanups ??= []).push(cleanup) }
 
@@ -77,6 +97,12 @@ class Write extends Request {
   waitUntil = Infinity
   /** Calls with the same key wait for the same thing. */
   waitKey = undefined
+  /** Whether the write gives something back, which a closing client still does. */
+  isCleanup = false
+  /** The node of a `registry.join`. */
+  member = undefined
+  /** @type {(() => void) | undefined} Is called when no further response will arrive. */
+  finished = undefined
   #rejectedAt = Infinity
 
   constructor (method, { body, options }) {

@@ -2,6 +2,7 @@
 'use strict'
 
 const { endsSession, isRefusal } = require('./errors')
+const { Lifeline } = require('./lifeline')
 const { after, now } = require('./time')
 
 // Limits for the results that no write has acknowledged. The overhead also limits their number.
@@ -36,11 +37,14 @@ class Session {
     this.#secret = opened.secret
     this.id = opened.id
     this.timeout = opened.timeout_ms
-    this.#schedule(sentAt)
+    this.lifeline = new Lifeline(owner, this)
+    this.#renewed(sentAt)
   }
 
   /** Compares the clock itself, because timers are late after the process was paused. */
   get isAlive () { return !this.isOver && now() < this.#deadline }
+
+  get remaining () { return this.isOver ? 0 : Math.max(0, this.#deadline - now()) }
 
   get isInJeopardy () { return this.#deadline - now() < this.timeout / 2 }
 
@@ -62,6 +66,8 @@ class Session {
     }
   }
 
+  attachAuxiliary (link) { return link.ask('session.attach', this.id, this.#secret, { auxiliary: true }) }
+
   /** @param {boolean} [mayStillExist] whether the servers may still have the session */
   end (reason, mayStillExist = false) {
     if (this.isOver) return
@@ -74,6 +80,7 @@ class Session {
     this.#cancelDeadline()
     this.#cancelRenewal()
     this.#cancelAck?.()
+    this.lifeline.close()
   }
 
   /** Returns the seq of a new write. */
@@ -114,19 +121,22 @@ class Session {
 
   #expire () { this.end(`the session was not renewed within ${this.timeout} ms (${this.#owner.trouble})`, true) }
 
-  /** A late response must not revive the session: `held` may already have been false. */
-  #renewed (sentAt) {
-    this.checkDeadline()
-    if (!this.isOver && sentAt + this.timeout > this.#deadline) this.#schedule(sentAt)
-  }
-
-  /** The session lives for one timeout from the moment when its last successful renewal was sent. */
-  #schedule (sentAt) {
+  /**
+   * The session lives for one timeout from the moment when its last successful renewal was sent. A late response
+   * must not revive it: `held` may already have been false.
+   */
+  extend (sentAt) {
+    if (this.#deadline) this.checkDeadline()
+    if (this.isOver || sentAt + this.timeout <= this.#deadline) return
     this.#deadline = sentAt + this.timeout
     this.#cancelDeadline?.()
-    this.#cancelRenewal?.()
     this.#cancelDeadline = after(this.#deadline - now(), () => this.#expire())
-    this.#cancelRenewal = after(sentAt + this.timeout / 3 - now(), () => this.#renew())
+  }
+
+  #renewed (sentAt) {
+    this.extend(sentAt)
+    this.#cancelRenewal?.()
+    if (!this.isOver) this.#cancelRenewal = after(this.#deadline - this.timeout * 2 / 3 - now(), () => this.#renew())
   }
 
   /** Without a link there is nothing to do, because the next attachment also renews the session. */
@@ -134,7 +144,8 @@ class Session {
     const { link } = this.#owner
     if (!link) return
     const sentAt = now()
-    const cancelLimit = after(this.timeout / 6, () => link.close(new Error('the server stopped responding')))
+    const cancelLimit = link.expectResponse(this.timeout / 6, () => this.lifeline.allowanceFor(link))
+    const unwatch = this.lifeline.watchRenewal(link)
     try {
       await link.insist('session.renew', this.id)
       this.#renewed(sentAt)
@@ -143,6 +154,7 @@ class Session {
       else link.close(error)
     } finally {
       cancelLimit()
+      unwatch()
     }
   }
 }

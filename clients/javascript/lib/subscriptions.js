@@ -11,6 +11,7 @@
  * @property {() => object} options returns the options of the next registration
  * @property {(error: Error) => void} end
  * @property {(kind: string, path: string, data: Buffer, zxid: number) => void} event
+ * @property {import('./loop').Loop} [loop] of a follower, which survives transient errors
  * @property {(result: any) => void} [armed]
  * @property {(nodes: any[], zxid: number, more: boolean) => void} [page]
  * @property {() => void} [delivered] follows the last event of a transaction
@@ -20,14 +21,15 @@
 'use strict'
 
 const { encodeBody } = require('./encode')
-const { createError } = require('./errors')
+const { createError, nameSubject } = require('./errors')
 const { Request } = require('./request')
+const { after } = require('./time')
 
 const EVENT_KINDS = new Set(['created', 'changed', 'deleted'])
 
 /** A follower's caller may not know that it uses a watch, which needs its own permission. */
 function explain (error, path) {
-  if (error.code !== 'not_permitted') return error
+  if (error.code !== 'not_permitted') return error.details ? nameSubject(error, { operation: 'watch', path }) : error
   const advice = `watching or following ${path} requires the permission 'read' on that path`
   return createError(error.code, `${error.message}: ${advice}`, error.details)
 }
@@ -59,10 +61,11 @@ class Subscriptions {
       this.#byNumber.set(registration.number = this.nextNumber(), registration)
       return encodeBody('watch', [subscription.path, registration.number, subscription.options()])
     })
-    request.hasLimit = true
+    Object.assign(request, { hasLimit: true, method: 'watch', args: [subscription.path], prefix: this.#core.prefix })
     request.undo = () => this.#core.link.post('unwatch', registration.number)
     request.resolve = result => {
       registration.isArmed = true
+      subscription.loop?.activate()
       subscription.armed?.(result)
     }
     request.reject = error => error && this.#failed(registration, error)
@@ -87,13 +90,14 @@ class Subscriptions {
   endAll (error) {
     for (const mirror of [...this.mirrors.values()]) mirror.discard(error.code)
     for (const subscription of [...this.#registrations.keys()]) {
+      if (subscription.loop?.survives(error)) continue
       this.remove(subscription)
       subscription.end(error)
     }
   }
 
   disconnected () {
-    for (const mirror of [...this.mirrors.values()]) mirror.discard('unreachable')
+    for (const mirror of [...this.mirrors.values()]) mirror.suspend(this.#position)
     for (const registration of [...this.#byNumber.values()]) {
       if (registration.isArmed) this.#renew(registration, this.#position)
     }
@@ -105,7 +109,7 @@ class Subscriptions {
     if (name === 'events' || name === 'progress') this.#position = Math.max(this.#position, zxid)
     if (name === 'events') this.#deliver(zxid, params[1])
     if (name === 'nodes') this.#page(this.#byNumber.get(params[1]), params[2], zxid, params[3])
-    if (name === 'nodes') this.mirrors.get(params[1])?.page(params[2], params[3])
+    if (name === 'nodes') this.mirrors.get(params[1])?.page(params[2], zxid, params[3])
     if (name === 'recall') this.#recall(params[0], params[1])
     if (name !== 'lagged') return
     for (const number of params[1]) {
@@ -156,6 +160,7 @@ class Subscriptions {
     this.#registrations.delete(subscription)
     this.#byNumber.delete(registration.number)
     if (registration.isArmed) subscription.interrupted?.(position)
+    if (registration.isArmed) subscription.loop?.wait()
     if (!request) return
     request.fail(null)
     this.#core.dispatcher.withdraw(request)
@@ -166,10 +171,16 @@ class Subscriptions {
     this.add(registration.subscription)
   }
 
+  #addLater (subscription, error) {
+    this.pause(subscription)
+    after(subscription.loop.failed('watch', error.message), () => this.#registrations.has(subscription) && this.add(subscription))
+  }
+
   #failed (registration, error) {
     const { subscription } = registration
     this.#forget(registration, 0)
-    if (error.code !== 'lagged') return subscription.end(explain(error, subscription.path))
+    if (subscription.loop?.survives(error)) return this.#addLater(subscription, error)
+    if (error.code !== 'lagged') return subscription.end(explain(error, this.#core.prefix.strip(subscription.path)))
     subscription.lagged?.()
     this.add(subscription)
   }

@@ -7,10 +7,16 @@ const dispose = Symbol.dispose ?? /** @type {any} */ (Symbol.for('Symbol.dispose
 const asyncDispose = Symbol.asyncDispose ?? /** @type {any} */ (Symbol.for('Symbol.asyncDispose'))
 
 /** Keys of methods that only this package uses. */
+const exchange = Symbol('exchange')
 const getCore = Symbol('getCore')
+const holding = Symbol('holding')
 const interrupt = Symbol('interrupt')
 const limitHold = Symbol('limitHold')
-const replaced = Symbol('replaced')
+const reference = Symbol('reference')
+const runBlock = Symbol('runBlock')
+const setDeadline = Symbol('setDeadline')
 const surrender = Symbol('surrender')
 
-module.exports = { asyncDispose, dispose, getCore, interrupt, limitHold, replaced, surrender }
+module.exports = {
+  asyncDispose, dispose, exchange, getCore, holding, interrupt, limitHold, reference, runBlock, setDeadline, surrender
+}

@@ -1,8 +1,8 @@
 /** Timers and abort signals. The timers are captured at load time, so fake timers do not stop renewals. */
 'use strict'
 
-const { performance } = require('node:perf_hooks')
-const { clearTimeout, setImmediate, setTimeout } = require('node:timers')
+const { performance } = require('./node').perf_hooks
+const { clearTimeout, setImmediate, setTimeout } = require('./node').timers
 const { createError } = require('./errors')
 
 const TIMER_MAX_MS = 2 ** 31 - 1 // Node.js runs longer timers immediately
@@ -36,11 +36,14 @@ const retryDelay = error => error?.details?.retry_ms || 20 + Math.random() * 180
 
 /** Returns a duration option as a number. An omitted duration is unlimited. */
 function duration (name, value) {
-  if (value === undefined) return Infinity
+  if (value === undefined || value === null) return Infinity
   const ms = typeof value === 'symbol' ? NaN : Number(value)
   if (Number.isNaN(ms)) throw createError('bad_params', `the option ${name} must be a number of milliseconds`)
   return Math.max(0, ms)
 }
+
+/** Recipes take whole milliseconds. Values of other types are left to their checks. */
+const wholeMs = value => typeof value === 'number' ? Math.max(0, Math.ceil(value)) : value
 
 /** Returns a function that gives each step of an operation the rest of the operation's timeout. */
 function shareTimeout (options) {
@@ -97,4 +100,4 @@ function waitFor (promise, { timeout, signal } = {}) {
   }).finally(() => cleanups.forEach(cleanup => cleanup()))
 }
 
-module.exports = { after, checkSignal, duration, now, onAbort, retryDelay, shareTimeout, sleep, timedOut, waitFor }
+module.exports = { after, checkSignal, duration, now, onAbort, retryDelay, shareTimeout, sleep, timedOut, waitFor, wholeMs }

@@ -1,12 +1,14 @@
 /** Builds a TLS context from PEM blocks and verifies servers, by the same rules as the command line. */
 'use strict'
 
-const { X509Certificate, createPrivateKey } = require('node:crypto')
-const { isIP } = require('node:net')
-const tls = require('node:tls')
+const { X509Certificate, createPrivateKey } = require('./node').crypto
+const { isIP } = require('./node').net
+const tls = require('./node').tls
 const { createError } = require('./errors')
 
-const SERVER_URI = /^URI:"?tidelock:server:(.+?)"?$/
+const ROLE = 'tidelock:server:' // precedes the cluster's name in certificates of `tidelock cert new`
+// Node.js writes a name with special characters as a JSON string.
+const ALTERNATIVE_NAME = /([^:,]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/g
 // OpenSSL's trust attribute for serverAuth: SEQUENCE { SEQUENCE { OID 1.3.6.1.5.5.7.3.1 } }
 const TRUSTED_FOR_SERVERS = Buffer.from('300c300a06082b06010505070301', 'hex')
 
@@ -64,24 +66,33 @@ function createTrust (blocks) {
   return tls.createSecureContext({ ca: authorities.map(asTrustAnchor), minVersion: 'TLSv1.3', ...identity })
 }
 
+const namesOf = (certificate, wanted) => [...(certificate.subjectAltName ?? '').matchAll(ALTERNATIVE_NAME)]
+  .filter(([, kind]) => kind === wanted).map(([, , name]) => name.startsWith('"') ? JSON.parse(name) : name)
+
+function isValidFor (certificate, host) {
+  if (isIP(host)) return certificate.checkIP(host) || certificate.checkHost(host, { wildcards: false })
+  // OpenSSL ignores a wildcard that is followed by only one label, such as *.internal.
+  const wildcard = host.toLowerCase().replace(/^[^.]+(?=\.)/, '*')
+  return certificate.checkHost(host) || namesOf(certificate, 'DNS').some(name => name.toLowerCase() === wildcard)
+}
+
 /** A certificate from `tidelock cert new` names its cluster. Any other certificate must name the host. */
 function checkServer (certificate, host, cluster) {
-  const names = certificate.subjectAltName?.split(', ') ?? []
-  const clusters = names.map(name => SERVER_URI.exec(name)?.[1]).filter(Boolean)
+  const clusters = namesOf(certificate, 'URI').filter(uri => uri.startsWith(ROLE)).map(uri => uri.slice(ROLE.length))
   if (clusters.length > 0) {
     if (!cluster || clusters.includes(cluster)) return undefined
     return createError('wrong_cluster',
       `the server belongs to cluster ${clusters}, but the access file is for cluster ${cluster}`)
   }
-  if (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host.replace(/\.$/, ''))) return undefined
+  if (isValidFor(certificate, host)) return undefined
   const message = `the server's certificate is not valid for ${host}: connect with a host name that the certificate lists`
   return Object.assign(new Error(message), { code: 'ERR_TLS_CERT_ALTNAME_INVALID' })
 }
 
-function connectTls ({ host, port }, secureContext, cluster) {
+function connectTls (target, secureContext, cluster) {
+  const host = target.host.replace(/\.$/, '')
   return tls.connect({
-    host,
-    port,
+    ...target,
     secureContext,
     servername: isIP(host) ? undefined : host,
     rejectUnauthorized: true, // overrides NODE_TLS_REJECT_UNAUTHORIZED

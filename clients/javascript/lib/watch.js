@@ -3,6 +3,8 @@
 
 const { createError } = require('./errors')
 const { Fifo } = require('./fifo')
+const { Loop } = require('./loop')
+const { isWellFormed } = require('./prefix')
 const { dispose } = require('./symbols')
 const { after, checkSignal, duration, onAbort } = require('./time')
 const { encodeBody } = require('./encode')
@@ -20,7 +22,17 @@ function checkPath (path) {
   encodeBody('watch', [path])
 }
 
+/** For an object that would otherwise learn of the mistake only in the background. */
+function checkWellFormed (path) {
+  checkPath(path)
+  if (!isWellFormed(path)) {
+    throw createError('bad_path', 'the path must start with a slash. It must not contain control characters, ' +
+      'empty components, or the components "." and ".."')
+  }
+}
+
 class Watch {
+  #prefix
   #subscriptions
   #subscription
   #signal
@@ -36,11 +48,13 @@ class Watch {
   /** @param {import('./core').Core} core */
   constructor (core, path, { recursive = false, signal = undefined } = {}) {
     this.path = path
+    this.#prefix = core.prefix
     this.#signal = signal
     this.#subscriptions = core.subscriptions
     this.#subscription = this.#subscribe(Boolean(recursive))
     try {
       checkPath(path)
+      this.#subscription.path = core.prefix.add(path)
       checkSignal(signal)
     } catch (error) {
       this.#end(error)
@@ -91,7 +105,7 @@ class Watch {
       options: () => ({ value: true, recursive, ...this.#startingPoint() }),
       page: (nodes, zxid, more) => this.#page(nodes, zxid, more),
       event: (kind, path, data, zxid) => {
-        this.#put({ kind, path, data, zxid })
+        this.#put({ kind, path: this.#prefix.strip(path), data, zxid })
         advance(zxid)
       },
       delivered: () => this.#limitBuffer(),
@@ -109,7 +123,7 @@ class Watch {
   }
 
   #page (nodes, zxid, more) {
-    for (const [path, changed, data] of nodes) this.#put({ kind: 'node', path, data, zxid: changed })
+    for (const [path, changed, data] of nodes) this.#put({ kind: 'node', path: this.#prefix.strip(path), data, zxid: changed })
     if (more) return
     this.#put({ kind: 'ready', path: this.path, data: null, zxid })
     this.#since = zxid
@@ -155,13 +169,15 @@ class Watch {
  * @template T
  * @param {import('./core').Core} core
  * @param {string} path
- * @param {{ recursive?: boolean, signal?: AbortSignal }} options
+ * @param {{ below?: string, recursive?: boolean, signal?: AbortSignal, notice?: Function }} options `below` extends
+ *   the path to the watched one, and `notice` gets the watch's events
  * @param {(limits: object) => AsyncIterable<T>} read
  */
-async function * follow (core, path, { recursive = false, signal }, read) {
+async function * follow (core, path, { below = '', recursive = false, signal, notice = undefined }, read) {
   if (signal?.aborted) return
   checkSignal(signal)
   checkPath(path)
+  const loop = new Loop(core, 'follower', path)
   let isStale = false
   let failure = null
   let wake = null
@@ -173,8 +189,13 @@ async function * follow (core, path, { recursive = false, signal }, read) {
     failure = error
     changed()
   }
-  const subscription = { path, options: () => ({ recursive }), armed: changed, event: changed, end }
+  const event = (kind, changedPath, _data, zxid) => {
+    notice?.(kind, changedPath, zxid)
+    changed()
+  }
+  const subscription = { path: path + below, loop, options: () => ({ recursive }), armed: changed, event, end }
   const unsubscribe = onAbort(signal, () => {
+    loop.end()
     core.subscriptions.remove(subscription)
     changed()
   })
@@ -184,14 +205,22 @@ async function * follow (core, path, { recursive = false, signal }, read) {
       if (!isStale) await new Promise(resolve => { wake = resolve })
       if (failure) throw failure
       isStale = false
-      yield * read({ signal, timeout: Infinity })
+      try {
+        yield * read({ signal, timeout: Infinity })
+        if (loop.status.state === 'retrying' && core.link) loop.activate()
+      } catch (error) {
+        if (signal?.aborted || !loop.survives(error)) throw error
+        isStale = true
+        await loop.backOff(error.operation, error, signal)
+      }
     }
   } catch (error) {
     if (!signal?.aborted) throw error
   } finally {
+    loop.end()
     unsubscribe()
     core.subscriptions.remove(subscription)
   }
 }
 
-module.exports = { checkPath, Watch, follow }
+module.exports = { checkPath, checkWellFormed, Watch, follow }

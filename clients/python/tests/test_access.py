@@ -63,3 +63,43 @@ def test_a_denied_follower_names_the_path_and_the_permission(secured, pki):
     with tidelock.Client(servers, access=pki["directory"] / "ca.crt", session=None) as client:
         with pytest.raises(tidelock.NotPermitted, match="/app requires the permission 'read'"):
             client.config("/app").follow().next(20)
+
+
+def test_credentials_come_from_memory(pki, secured, monkeypatch, caplog):
+    text = pki["web.crt"] + pki["web.key"] + pki["ca.crt"] + f"servers = {secured.address}\n"
+    monkeypatch.setenv("TIDELOCK_ACCESS", "/absent")
+    monkeypatch.setattr("tempfile.mkstemp", None)
+    caplog.set_level("DEBUG", "tidelock")
+
+    async def connect():
+        async with tidelock.AsyncClient(credentials=text.encode()) as client:
+            await client.lock("/from-memory")
+
+    asyncio.run(connect())
+    vault = [text]
+    with tidelock.Client(credentials=lambda: vault[0], session=60) as client:
+        lock = client.lock("/from-memory")
+        vault.clear()  # the function is called again, and fails
+        secured.stop()
+        secured.start()
+        client.create("/after-restart", guard=lock)
+    assert "credentials_failed" in caplog.text
+    assert pki["web.key"].splitlines()[1] not in caplog.text
+
+
+def test_no_error_quotes_credentials(pki, secured):
+    def broken():
+        raise RuntimeError("SECRET")
+
+    key = "key = web.1.SECRET\n"
+    for options, cause in [
+        ({"credentials": key}, "needs it to connect with TLS"),
+        ({"credentials": key + pki["ca.crt"][:200]}, "incomplete"),
+        ({"credentials": ""}, "no setting"), ({"credentials": "/run/SECRET"}, "no setting"),
+        ({"credentials": broken}, "raised RuntimeError"), ({"credentials": [key]}, "not list"),
+        ({"credentials": key, "access": "file"}, "not both"),
+        ({"access": key + pki["ca.crt"]}, "name of a file"),
+    ]:
+        with pytest.raises(tidelock.ConfigError, match=cause) as caught:
+            tidelock.Client(secured.address, **options)
+        assert "SECRET" not in str(caught.value)

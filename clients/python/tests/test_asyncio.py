@@ -7,7 +7,7 @@ import pytest
 
 import tidelock
 
-BLOCKING_ONLY = ("start_read", "start_write", "leaders", "wait")
+BLOCKING_ONLY = ("start_read", "start_write")
 
 
 def in_loop(test):
@@ -26,7 +26,7 @@ def in_loop(test):
 
 @pytest.mark.parametrize("name", ["Client", "Grant", "ReadLock", "WriteLock", "Term", "Claim",
                                   "Membership", "Config", "Queue", "Counter", "Registry", "Watch",
-                                  "Follower"])
+                                  "Follower", "Mutex", "Registration"])
 def test_both_clients_have_the_same_methods(name):
     def methods(kind):
         return {method: [(p.name, p.kind, p.default)

@@ -67,12 +67,14 @@ def test_held_stays_false_after_the_local_deadline(client, path):
     assert not lock.held and lock.error.name == "session_expired"
 
 
-def test_a_timeout_keeps_its_text_and_names_the_function_in_a_note(client, other, path):
-    with client.lock(path), pytest.raises(tidelock.Timeout) as caught:
+def test_an_error_names_the_operation_and_the_path(client, other, path):
+    with client.lock(path), pytest.raises(TimeoutError) as caught:
         other.lock(path, wait=0.01)
-    assert str(caught.value) == "timeout"
-    if hasattr(caught.value, "add_note"):
-        assert caught.value.__notes__[0].startswith("lock.acquire was still waiting")
+    error = caught.value
+    assert str(error).endswith(f"(lock.acquire {path})")
+    assert (error.operation, error.path, error.message) == ("lock.acquire", path, "timeout")
+    rebuilt = type(error)(*error.args)
+    assert (rebuilt.name, str(rebuilt)) == ("timeout", str(error))
 
 
 def test_a_read_lock_can_be_upgraded_and_downgraded(client, other, path):

@@ -40,7 +40,8 @@ def test_a_child_never_uses_the_session_of_its_parent(server, path, reopen):
 
 def test_a_child_does_not_keep_the_connection_open(client):
     with multiprocessing.get_context("fork").Pool(1) as pool:
-        link = pool.apply(os.readlink, [f"/proc/self/fd/{client._driver.socket.fileno()}"])
+        channel, = client._driver.channels.values()
+        link = pool.apply(os.readlink, [f"/proc/self/fd/{channel.socket.fileno()}"])
     assert link == os.devnull
 
 

@@ -1,17 +1,10 @@
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
 
-import msgpack
 import pytest
 
 import tidelock
-from tidelock._core.codec import encode_get
 from tidelock.testing import Server
-
-
-def test_the_encoder_for_get_agrees_with_msgpack():
-    for path in [*("/" * size for size in range(300)), "/\u00e9", b"/bytes"]:
-        assert msgpack.unpackb(b"\x92" + encode_get(path)) == ["get", [path]]
 
 
 def test_get_many_returns_a_node_or_none_for_each_path(client, server, path):

@@ -1,3 +1,4 @@
+import contextvars
 import threading
 
 import pytest
@@ -131,8 +132,8 @@ def test_the_loss_of_a_term_cancels_the_calls_of_its_block(client, other, path, 
 def test_a_lost_term_ends_its_wait_and_hides_no_outer_cancellation(client, other, path):
     terms, waits = client.terms(path), []
     term = next(terms)
-    other.delete(term.path)
     with pytest.raises(tidelock.Cancelled), tidelock.CancelScope() as outer, term:
+        contextvars.Context().run(other.delete, term.path)  # outside the scope of the term
         waits += [term.wait(20), term.wait(20)]
         outer.cancel()
         client.exists(path)
@@ -172,11 +173,8 @@ def test_a_dead_letter_has_the_id_from_add_and_the_exception_of_the_block(client
     assert queue.remove(item)
 
 
-def test_a_negative_delay_is_rejected(client, path):
+def test_a_negative_delay_is_zero(client, path):
     queue = client.queue(path)
-    queue.add("x")
-    with queue.claim() as claim:
-        for call in (lambda: queue.add("y", delay=-1), lambda: claim.retry(-1),
-                     lambda: client.lock(path + "-lock", delay=-1)):
-            with pytest.raises(tidelock.Error, match="delay must be 0 or more seconds"):
-                call()
+    queue.add("x", delay=-0.001)
+    assert not queue.claim(wait=20).retry(-1)
+    assert queue.take(wait=20) == b"x"

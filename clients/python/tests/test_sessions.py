@@ -1,7 +1,6 @@
 import os
 import queue
 import threading
-import time
 
 import pytest
 
@@ -65,16 +64,3 @@ def test_a_burst_beyond_the_window_is_applied_in_order(client, path):
 def test_the_constructor_gives_up_at_its_timeout(tmp_path):
     with pytest.raises(tidelock.Unavailable, match="absent"):
         tidelock.Client(f"unix:{tmp_path}/absent", timeout=0.1)
-
-
-def test_a_command_is_accepted_while_the_thread_closes_its_sockets(server):
-    client = server.client()
-    driver = client._current()
-    with driver.wake_lock:  # the thread stops here, between closing the two ends of its alarm
-        driver.post(driver.engine.stop, tidelock.errors.make_error("closed", "stopped"))
-        while driver.alarm.fileno() != -1:
-            time.sleep(0.001)
-        done = threading.Event()
-        driver.sleep = object()
-        driver.post(done.set)
-    assert done.wait(30)

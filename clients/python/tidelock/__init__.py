@@ -23,9 +23,12 @@ from .errors import (BadArgument, BadVersion, Cancelled, Closed, ConfigError, Er
                      SessionExpired, Timeout, TooLarge, Unavailable)
 from .grants import Claim, Grant, LoopTerm, Membership, ReadLock, Term, WriteLock
 from .mirrors import AsyncMirror, Mirror
+from .mutexes import AsyncMutex, Mutex
 from .recipes import Config, Counter, Queue, Registry
-from .values import (Data, DeadLetter, Event, Leader, Member, MirrorNode, MirrorStats, Node, State,
-                     Version)
+from .registrations import AsyncRegistration, Registration
+from .telemetry import HoldEvent, LossEvent, RequestEvent, TelemetryEvent, WaitEvent
+from .values import (Data, DeadLetter, Event, Leader, LoopStatus, Member, MemberState, MirrorNode,
+                     MirrorStats, Node, State, Status, Version)
 from .watches import Follower, Watch
 
 __all__ = [
@@ -39,4 +42,6 @@ __all__ = [
     "SessionExpired", "State", "Term", "Timeout", "TooLarge", "Unavailable", "Version", "Watch",
     "WriteLock", "pack", "unpack",
     "AsyncMirror", "Mirror", "MirrorNode", "MirrorStats",
+    "AsyncMutex", "AsyncRegistration", "LoopStatus", "MemberState", "Mutex", "Registration",
+    "Status", "HoldEvent", "LossEvent", "RequestEvent", "TelemetryEvent", "WaitEvent",
 ]

@@ -1,23 +1,28 @@
 """Where the servers are and how to authenticate: options, the environment and access files."""
 from __future__ import annotations
 
+import logging
 import os
 import re
 import socket
 import ssl
 import stat
 import sys
-from typing import Dict, List, Optional, Sequence, Tuple, Union
+from typing import Callable, Dict, List, Optional, Sequence, Tuple, Union
 
+from ._log import log_later
 from ._tls import BLOCK, make_context
 from .errors import Error, make_error
 
 Servers = Union[str, Sequence[str], None]
 File = Union[str, "os.PathLike[str]", None]
+Credentials = Union[str, bytes, Callable[[], Union[str, bytes]], None]
 
 DEFAULT_PORT = 7400
 FILE_BYTES_MAX = 16 << 20
 _ADDRESS = re.compile(r"(?:\[([0-9A-Fa-f:.]+(?:%\w+)?)\]|([^:\[\]/\x00-\x20]+))(?::([0-9]{1,5}))?")
+_OPTION = "the option `credentials`"
+_FILE_TEXT = re.compile(r"\n|-----BEGIN |^\s*key\s*=")
 _SETTINGS = ("cluster", "servers", "key")
 _VALUE = re.compile(r"""(["'])((?:(?!\1).)*)\1\s*(?:#.*)?""")
 
@@ -32,17 +37,27 @@ class Target:
         self.unix_path = address[5:] if address.startswith("unix:") else ""
         self.host, self.port = ("", 0) if self.unix_path else _split(address)
         self.context = None if self.unix_path else context
+        # This is equal only for the same user.
+        self.identity = self.key.rsplit(".", 2)[0], self.context, self.unix_path
+        self.server_name = self.host[:-1] if self.host.endswith(".") else self.host
 
 
 class Access:
     """Rereads the access file for each connection, so that keys and CAs can be rotated."""
 
-    def __init__(self, servers: Servers, file: File) -> None:
+    def __init__(self, servers: Servers, file: File, credentials: Credentials = None) -> None:
+        if file and credentials is not None:
+            raise _config("pass either `access` or `credentials`, but not both")
+        self.credentials, self.fetched = credentials, b""
+        file = file or (os.environ.get("TIDELOCK_ACCESS") if credentials is None else None)
+        if file and _FILE_TEXT.search(os.fsdecode(file)):  # later errors would quote the secret
+            raise _config("`access` and TIDELOCK_ACCESS must be the name of a file: pass the text "
+                          "of an access file as `credentials`")
         # Paths are made absolute because the process may change its directory.
-        file = file or os.environ.get("TIDELOCK_ACCESS")
         self.ca_files = [os.path.abspath(name.strip()) for name in
                          os.environ.get("TIDELOCK_TLS", "").split(",") if name.strip()]
         self.files = [os.path.abspath(file)] if file else self.ca_files
+        self.source = ", ".join(self.files) if credentials is None else _OPTION
         self.given = servers if isinstance(servers, str) else ",".join(servers or ())
         self.fallback = os.environ.get("TIDELOCK_SERVERS", "")
         self.cached: Optional[Tuple[bytes, ssl.SSLContext]] = None
@@ -60,23 +75,34 @@ class Access:
         return Target(address, servers, settings, context)
 
     def _load(self) -> Tuple[List[str], Dict[str, str], Optional[ssl.SSLContext]]:
-        text = b"\n".join(map(_read_lines, self.files))
-        settings = _parse_settings(BLOCK.sub(b"\n", text).decode(), ", ".join(self.files))
+        text = _read_files(self.files) if self.credentials is None else self._fetch()
+        settings = _parse_settings(BLOCK.sub(b"\n", text).decode(), self.source)
         servers = _parse_servers(self.given or settings.get("servers") or self.fallback)
-        files = self.files
+        source = self.source
         if b"-----BEGIN " not in text:
-            files, text = self.ca_files, b"\n".join(map(_read_lines, self.ca_files))
+            source, text = ", ".join(self.ca_files), _read_files(self.ca_files)
         if not text:
             return servers, settings, None
         cached = self.cached
         # gevent may have replaced the class since then, in a worker of a preloaded application.
         if not cached or cached[0] != text or type(cached[1]) is not ssl.SSLContext:
-            cached = self.cached = text, make_context(text, ", ".join(files))
+            cached = self.cached = text, make_context(text, source)
         return servers, settings, cached[1]
 
+    def _fetch(self) -> bytes:
+        """An outage of a secret manager must not cost the session."""
+        try:
+            self.fetched = _fetch(self.credentials)
+        except Error as error:
+            if not self.fetched:
+                raise
+            log_later(lambda log: log(), logging.WARNING, "credentials_failed",
+                      {"cause": str(error)})
+        return self.fetched
+
     def _require_tls(self, address: str, context: Optional[ssl.SSLContext]) -> None:
-        if self.files and not context and not address.startswith("unix:"):
-            raise _config(f"{self.files[0]}: the CA certificate is missing, and the client needs "
+        if self.source and not context and not address.startswith("unix:"):
+            raise _config(f"{self.source}: the CA certificate is missing, and the client needs "
                           "it to connect with TLS: append the cluster's ca.pem, in PEM format")
 
 
@@ -84,9 +110,33 @@ def _config(message: str) -> Error:
     return make_error("config", message)
 
 
-def _read_lines(file: str) -> bytes:
+def _read_files(files: List[str]) -> bytes:
+    return b"\n".join(_lines(_read(file), file) for file in files)
+
+
+def _fetch(credentials: Credentials) -> bytes:
+    try:
+        text = credentials() if callable(credentials) else credentials
+    except Exception as cause:  # its message is logged nowhere, because it may contain a secret
+        raise _config(f"the function `credentials` raised {type(cause).__name__}") from cause
+    if not isinstance(text, (str, bytes)):
+        raise _config("the option `credentials` must be a str, bytes, or a plain function that "
+                      f"returns one of them, not {type(text).__name__}")
+    data = _lines(text.encode(errors="replace") if isinstance(text, str) else text, _OPTION)
+    if b"-----BEGIN " not in data and not _parse_settings(data.decode(), _OPTION):
+        raise _config("the option `credentials` contains no setting and no PEM block: pass the "
+                      "text of an access file, or pass the file's name as `access`")
+    return data
+
+
+def _lines(data: bytes, source: str) -> bytes:
     """Removes indentation and comment lines. A certificate in a comment must not be trusted."""
-    text = _read(file).decode("utf-8", "replace").replace("\ufeff", "")
+    if data[:1] == b"\x30" and data[1:2] in (b"\x80", b"\x81", b"\x82", b"\x83"):
+        raise _config(f"{source} is in DER, PKCS#7 or PKCS#12 format: convert it to PEM with "
+                      "openssl")
+    if data[:2] in (b"\xff\xfe", b"\xfe\xff") or b"\0" in data[:2]:
+        raise _config(f"{source} is encoded as UTF-16: save it as UTF-8")
+    text = data.decode("utf-8", "replace").replace("\ufeff", "")
     lines = (line.strip() for line in re.split(r"[\r\n]", text))
     return "\n".join(line for line in lines if not line.startswith(("#", ";"))).encode()
 
@@ -131,10 +181,6 @@ def _read(file: str) -> bytes:
     if len(data) > FILE_BYTES_MAX:
         raise _config(f"{file} is larger than 16 MiB, which is too large for an access file or a "
                       "PEM file: check the path")
-    if data[:1] == b"\x30" and data[1:2] in (b"\x80", b"\x81", b"\x82", b"\x83"):
-        raise _config(f"{file} is in DER, PKCS#7 or PKCS#12 format: convert it to PEM with openssl")
-    if data[:2] in (b"\xff\xfe", b"\xfe\xff") or b"\0" in data[:2]:
-        raise _config(f"{file} is encoded as UTF-16: save it as UTF-8")
     return data
 
 

@@ -2,19 +2,26 @@
 from __future__ import annotations
 
 import contextlib
+import inspect
+import logging
 import traceback
-from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple, Union
+from typing import Any, Dict, Iterator, List, Optional, Sequence, Union
 
 from . import _operations as ops
-from ._access import Access, File, Servers, process_name
+from ._access import Access, Credentials, File, Servers, process_name
 from ._core.engine import Engine
-from ._core.grants import Hold
-from ._core.request import Control, Write
+from ._core.grants import Block, Hold
+from ._core.loops import Loop
+from ._core.prefix import NO_PREFIX, Prefix
+from ._core.reporter import Reporter
+from ._core.request import Request, Write
+from ._core.timers import clock
 from ._core.watches import Item, Subscription, event_size
 from ._loop_driver import LoopDriver
 from ._thread_driver import ThreadDriver
 from .errors import Error, copy_error, make_error
-from .values import Event, State
+from .telemetry import TelemetryHook
+from .values import Event, State, Status
 
 Driver = Union[ThreadDriver, LoopDriver]
 
@@ -22,18 +29,45 @@ _FAILURE_LENGTH_MAX = 1024  # the queue keeps no more
 
 
 class BaseClient:
+    _driver: Optional[Driver]
+
     def __init__(self, servers: Servers, access: File, cluster: str, session: Optional[float],
                  timeout: float, request_timeout: Optional[float], reopen_session: bool,
-                 name: str, ignore_distance: bool) -> None:
+                 name: str, ignore_distance: bool, lazy: bool, prefix: str,
+                 credentials: Credentials, telemetry: Optional[TelemetryHook]) -> None:
         self._options = ops.client_options(session, reopen_session, timeout, request_timeout)
-        self._access = Access(servers, access)
+        self._given = servers, access, credentials
+        self._lazy, self._access = lazy, Access(*self._given)
+        self._prefix, self._telemetry = Prefix(prefix), telemetry
+        self._full, self._guard = self._prefix.add, self._prefix.guard
         self._cluster, self._name, self._ignore_distance = cluster, name, ignore_distance
         if not isinstance(cluster or "", str):
             raise make_error("config", "the option `cluster` must be a str")
+        if telemetry is not None and (not callable(telemetry) or inspect.isclass(telemetry)
+                                      or inspect.iscoroutinefunction(telemetry)):
+            raise make_error("config", "the option `telemetry` must be a plain function of one "
+                                       "event, or an object such as OpenTelemetry()")
+
+    def full_path(self, path: str) -> str:
+        """Returns a path with the client's prefix, for `call`, `query` and `acquire`."""
+        return self._full(path)
+
+    def _read_request(self, method: str, args: Sequence[Any], options: Dict[str, Any],
+                      timeout: Optional[float]) -> Request:
+        args = self._prefix.arguments(method, args, options)
+        return ops.read_request(method, args, options, ops.deadline(timeout))
+
+    def _write_request(self, method: str, args: Sequence[Any], options: Dict[str, Any],
+                       guard: ops.Guard, timeout: Optional[float]) -> Write:
+        args = self._prefix.arguments(method, args, options)
+        return ops.write_request(method, args, options, self._guard(guard), timeout)
 
     def _new_engine(self) -> Engine:
+        if self._lazy:  # the environment may have been set after the import
+            self._access = Access(*self._given)
         engine = Engine(self._options, self._access.servers(), self._cluster,
-                        process_name(self._name))
+                        process_name(self._name), self._prefix,
+                        None if self._telemetry is None else Reporter(self._telemetry))
         engine.link.nearest.is_enabled &= not self._ignore_distance
         return engine
 
@@ -42,7 +76,7 @@ class BaseClient:
 
     @property
     def state(self) -> State:
-        """The current state. A client that belongs to the parent process is `State.CLOSED`."""
+        """The current state. A client that only the parent process can use is `State.CLOSED`."""
         engine = self._own_engine()
         return engine.state if engine else State.CLOSED
 
@@ -53,23 +87,46 @@ class BaseClient:
         session = engine.session if engine else None
         return session.id if session and session.is_alive() else None
 
+    def status(self) -> Status:
+        """Returns the client's view of itself, for health checks. It sends no request."""
+        engine = self._own_engine()
+        if not engine or engine.closing:
+            return Status("closed", "", 0, 0.0, 0, "", [])
+        connection, session = engine.link.ready, engine.session
+        remaining = session.until - clock() if session and session.is_alive() else 0.0
+        is_expired = engine.state is State.EXPIRED or session and not remaining
+        return Status(
+            "expired" if is_expired else "connected" if engine.state is State.CONNECTED
+            else "connecting",
+            connection.address if connection else "", session.id if session and remaining else 0,
+            remaining, engine.grants.count if remaining else 0,
+            "" if connection else engine.link.trouble, [loop.status for loop in list(engine.loops)])
+
     def __repr__(self) -> str:
+        if not self._driver or self._driver.forked:  # `state` could start to connect
+            return f"<{type(self).__name__} not connected>"
         return f"<{type(self).__name__} {self.state.value}, session {self.session_id}>"
+
+
+class BaseRecipe:
+    def __init__(self, client: BaseClient, path: str) -> None:
+        self.path, self._full_path, self._guard = path, client.full_path(path), client._guard
 
 
 class BaseGrant:
     _driver: Driver
     _hold: Hold
+    _keeps = False  # a mutex has further acquisitions, so the end of a block releases nothing
 
     @property
     def path(self) -> str:
         """The path of the grant's node."""
-        return self._hold.path
+        return self._hold.shown_path
 
     @property
     def paths(self) -> List[str]:
         """The nodes of all locks of a grant from `lock_all`. For other grants, only `path`."""
-        return list(self._hold.paths)
+        return [self._driver.engine.prefix.strip(path) for path in self._hold.paths]
 
     @property
     def token(self) -> int:
@@ -99,11 +156,42 @@ class BaseGrant:
     def check(self) -> None:
         """Raises `LockLost` unless the grant is held."""
         if not self.held:
-            raise ops.lock_lost(self._hold, self.error or make_error(
-                "closed", "this client has already released the lock"))
+            raise ops.lock_lost(self._hold, self.error or ops.loss(self._hold))
 
-    def _release_call(self, timeout: Optional[float], function: str = "") -> Write:
-        write = self._hold.release_call(function)
+    def _enter(self, block: Block) -> None:
+        """Registers the block first, so that a concurrent `close` is noticed by one side."""
+        hold = self._hold
+        try:
+            hold.blocks.append(block)
+            self._driver.engine.grants.blocks[block] = None
+            self.check()
+            if hold.blocks[0].owner != block.owner:
+                raise make_error("lock_lost", f"{self.path} is in use by the block of another "
+                                 "thread or task, and a grant serves only one: share "
+                                 "client.mutex(path) instead")
+        except BaseException:
+            if self.error and len(hold.blocks) == 1:  # the other locks of `lock_all` are held
+                self._release_soon()
+            self._exited(block)
+            raise
+
+    def _exited(self, block: Block) -> None:
+        self._hold.blocks.remove(block)
+        engine = self._driver.engine
+        engine.grants.blocks.pop(block, None)
+        if engine.closing and not self._driver.forked:
+            self._driver.post(engine.shutdown.advance)
+
+    def _is_nested(self, block: Block) -> bool:
+        """Only the outermost block releases the grant."""
+        return self._keeps or self._hold.blocks[0] is not block
+
+    def _loss(self) -> Optional[Error]:
+        error = None if self._driver.forked else self.error
+        return error and ops.lock_lost(self._hold, error)
+
+    def _release_call(self, timeout: Optional[float], function: str, unused: bool) -> Write:
+        write = self._hold.release_call(function, unused)
         write.deadline = ops.deadline(timeout)
         return write
 
@@ -127,7 +215,7 @@ class BaseGrant:
         """Raises an error if a claim has ended in a way that leaves its item in the queue."""
         self._driver.require_owner()
         if self._hold.ended_with != "queue.done":
-            cause = make_error("closed",
+            cause = make_error("released",
                                "the queue item was not marked as done, because this client no "
                                "longer had a claim on it")
             raise ops.lock_lost(self._hold, cause)
@@ -137,25 +225,34 @@ class BaseGrant:
         return not self._driver.forked and self._hold.ended_with != "queue.give_back"
 
     def _ends_term(self, error: Optional[BaseException]) -> bool:
-        """Whether an exception merely reports that this grant was lost."""
-        return isinstance(error, Error) and self.error is not None \
-            and error.name in ("lock_lost", "guard_failed", "session_expired")
+        """Whether a leader loop ignores the exception. Work fails in many ways after a loss."""
+        if not isinstance(error, Exception) or self.error is None or self._driver.forked:
+            return False
+        if not isinstance(error, Error):
+            self._driver.engine.log(logging.WARNING, "retrying", operation="election.campaign",
+                                    path=self.path.rpartition("/")[0], cause=repr(error),
+                                    delay_ms=0)
+        return True
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.path} token={self.token} held={self.held}>"
 
 
 class BaseWatch:
-    def __init__(self, driver: Driver, subscription: Subscription) -> None:
+    def __init__(self, driver: Driver, subscription: Subscription, followed: Optional[str]) -> None:
         driver.require_owner()
+        if followed is not None:
+            subscription.loop = Loop(driver.engine, "follower", followed)
         self._driver, self._subscription = driver, subscription
-        self.path, self.recursive = subscription.path, subscription.options["recursive"]
+        self._prefix = driver.engine.prefix if followed is None else NO_PREFIX
+        self.path = self._prefix.strip(subscription.path)
+        self.recursive = subscription.options["recursive"]
         driver.post(driver.engine.watch, subscription)
 
     def _accept(self, item: Item) -> Optional[Event]:
         if isinstance(item, Event):
             self._subscription.read_bytes += event_size(item)
-            return item
+            return item._replace(path=self._prefix.strip(item.path)) if self._prefix.root else item
         if item is None:
             self._driver.post(self._driver.engine.watches.resume, self._subscription)
             return None
@@ -189,15 +286,3 @@ class BaseClaim(BaseGrant):
         if error:
             text = "".join(traceback.format_exception_only(type(error), error)).strip()
             self._hold.failure = text[:_FAILURE_LENGTH_MAX].encode(errors="replace")
-
-    def _retried(self) -> Tuple[Control, Callable[[], None]]:
-        """A command that ends the claim locally, after `queue.retry` has deleted its node."""
-        request = Control("retried")
-        request.uncancellable = True
-
-        def command() -> None:
-            self._hold.ended_with = "queue.give_back"
-            self._driver.engine.grants.end(self._hold, None)
-            request.finish(None)
-
-        return request, command

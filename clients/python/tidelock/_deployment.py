@@ -1,4 +1,4 @@
-"""Stores a directory of recipes, by the algorithm in docs/clients/writing-a-client.md."""
+"""Stores a directory of recipes, by the algorithm in clients/WRITING.md."""
 from __future__ import annotations
 
 import os

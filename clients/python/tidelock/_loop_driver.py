@@ -3,16 +3,19 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
+import inspect
 import math
-from typing import Any, Callable, List, Optional, TypeVar
+from typing import Any, AsyncGenerator, Callable, Dict, List, Optional, Set, TypeVar
 
 from ._access import Access
 from ._core.connection import Connection
 from ._core.engine import Engine
 from ._core.nearest import Sample
-from ._core.request import Request
+from ._core.request import Control, Request
 from ._core.timers import clock
 from ._fork import Inheritable
+from ._log import log_later
 from ._operations import Operation
 from ._sockets import survey
 from ._tls import as_rejection, verify_server
@@ -29,12 +32,17 @@ class LoopDriver(Inheritable):
         self.engine, self.access = engine, access
         self.loop = asyncio.get_running_loop()
         engine.link.nearest.survey = self._survey
-        self.connection: Optional[Connection] = None
-        self.transport: Optional[asyncio.Transport] = None
-        self.dialling: Optional[asyncio.Task[None]] = None
+        engine.emit = functools.partial(log_later, self._call_soon)
+        if engine.reporter:
+            engine.reporter.schedule = self._call_soon
+        self.channels: Dict[Connection, _Channel] = {}
+        self.dialling: Set[asyncio.Task[None]] = set()
         self.timer: Optional[asyncio.TimerHandle] = None
         self.timer_due = math.inf
         self.scheduled = False
+        self.callbacks: Set[asyncio.Future[object]] = set()
+        self.exit_hook: Optional[AsyncGenerator[None, None]] = self._close_with_loop()
+        _step(self.exit_hook.__anext__())
 
     def post(self, command: Callable[..., object], *args: Any) -> None:
         """Runs a command. The output of one iteration of the event loop is sent together."""
@@ -69,10 +77,12 @@ class LoopDriver(Inheritable):
         if asyncio.get_running_loop() is not self.loop:
             self.require_loop()
         finished = request.future = self.loop.create_future()
+        if self.engine.reporter:
+            self.engine.reporter.observe(request)
         self.engine.submit(request)
         if not self.scheduled:
             self._schedule_turn()
-        elif self.connection and len(self.connection.output) >= BATCH_MAX:
+        elif self.engine.link.ready and len(self.engine.link.ready.output) >= BATCH_MAX:
             self._write()
         try:
             await finished
@@ -88,14 +98,50 @@ class LoopDriver(Inheritable):
         """Runs a command, and returns a future that is done when the request has finished."""
         self.require_loop()
         finished = request.future = self.loop.create_future()
+        if self.engine.reporter:
+            self.engine.reporter.observe(request)
         self.post(command, *args)
         return finished
 
-    async def wait_closed(self) -> None:
+    def call_back(self, callback: Callable[[], object]) -> None:
+        """Schedules application code. If it returns a coroutine, that runs as a task."""
+        def run() -> None:
+            result = callback()
+            if inspect.iscoroutine(result):
+                task = self.loop.create_task(result)
+                self.callbacks.add(task)
+                task.add_done_callback(self.callbacks.discard)
+
+        self._call_soon(run)
+
+    async def close(self) -> None:
+        callers, caller, request = self.engine.shutdown.callers, asyncio.current_task(), \
+            Control("close")
+        callers.append(caller)
+        try:
+            await self.start(request, self.engine.close, request)
+            await self._wait_closed()
+        finally:
+            callers.remove(caller)
+
+    async def _close_with_loop(self) -> AsyncGenerator[None, None]:
+        """`asyncio.run` closes all async generators at its end, which finishes pending releases."""
+        try:
+            yield
+        finally:
+            self.exit_hook = None
+            if not self.engine.stopped and not self.forked and not self.loop.is_closed():
+                await self.close()
+
+    async def _wait_closed(self) -> None:
         self._turn()
         if self.dialling:
-            await asyncio.wait([self.dialling])
+            await asyncio.wait(self.dialling)
         await asyncio.sleep(0)  # the transport closes its socket in the next iteration
+
+    def _call_soon(self, callback: Callable[[], object]) -> None:
+        if not self.loop.is_closed():
+            self.loop.call_soon(callback)
 
     def _survey(self, samples: List[Sample], then: Callable[[], None]) -> None:
         """Uses threads, because other tasks on the event loop would distort the measurements."""
@@ -111,19 +157,23 @@ class LoopDriver(Inheritable):
             self.loop.call_soon(self._turn)
 
     def _write(self) -> None:
-        connection = self.connection
-        if self.transport and connection and connection is self.engine.link.connection \
-                and connection.output and not self.transport.is_closing() and not self.forked:
-            self.transport.write(connection.take_output())
+        for connection in self.engine.link.connections():
+            channel = self.channels.get(connection)
+            if connection.output and channel and channel.transport \
+                    and not channel.transport.is_closing() and not self.forked:
+                channel.transport.write(connection.take_output())
 
     def _turn(self) -> None:
         self.scheduled = False
         if self.forked:
             return
         self.engine.poll()
-        if self.connection is not self.engine.link.connection:
-            self._replace_connection()
+        wanted = self.engine.link.connections()
+        if wanted != list(self.channels):
+            self._replace_channels(wanted)
         self._write()
+        if self.engine.stopped and self.exit_hook:
+            _step(self.exit_hook.aclose())
         due = self.engine.timers.due
         if due < self.timer_due or self.engine.stopped:
             if self.timer:
@@ -136,42 +186,57 @@ class LoopDriver(Inheritable):
         self.timer_due = math.inf
         self._turn()
 
-    def _replace_connection(self) -> None:
-        if self.transport:
-            self.transport.abort()
-        if self.dialling:
-            self.dialling.cancel()
-        self.transport = self.socket = None
-        self.connection = self.engine.link.connection
-        if self.connection:
-            self.dialling = self.loop.create_task(self._dial(self.connection))
-
-    async def _dial(self, connection: Connection) -> None:
-        try:
-            target = self.access.target(connection.address)
-            receiver = _Receiver(self, connection)
-            if target.unix_path:
-                transport, _ = await self.loop.create_unix_connection(lambda: receiver,
-                                                                      target.unix_path)
-            else:
-                transport, _ = await self.loop.create_connection(
-                    lambda: receiver, target.host, target.port, ssl=target.context)
-            self.transport = transport
-            self.socket = transport.get_extra_info("socket")
-            if target.context:
-                verify_server(transport.get_extra_info("peercert"), target.host, target.cluster)
-        except (OSError, ValueError, Error) as cause:
-            self.post(self.engine.link.failed, connection, as_rejection(cause))
-        else:
-            self.post(self.engine.link.established, connection, target.key, target.servers)
+    def _replace_channels(self, wanted: List[Connection]) -> None:
+        old = self.channels
+        self.channels = {c: old.pop(c) if c in old else _Channel(self, c) for c in wanted}
+        for channel in old.values():
+            channel.close()
 
 
-class _Receiver(asyncio.BufferedProtocol):
-    """For a plain Protocol, asyncio would allocate 256 KiB for each read."""
+def _step(awaitable: Any) -> None:
+    """Runs an awaitable that does not wait."""
+    with contextlib.suppress(StopIteration):
+        awaitable.send(None)
+
+
+class _Channel(asyncio.BufferedProtocol, Inheritable):
+    """The socket of one connection. A plain Protocol would allocate 256 KiB for each read."""
 
     def __init__(self, driver: LoopDriver, connection: Connection) -> None:
+        Inheritable.__init__(self)
         self.driver, self.connection = driver, connection
         self.buffer = memoryview(bytearray(READ_BYTES))
+        self.transport: Optional[asyncio.Transport] = None
+        self.dialling = driver.loop.create_task(self._dial())
+        driver.dialling.add(self.dialling)
+        self.dialling.add_done_callback(driver.dialling.discard)
+
+    def close(self) -> None:
+        if self.transport:
+            self.transport.abort()
+        self.dialling.cancel()
+        self.transport = self.socket = None
+
+    async def _dial(self) -> None:
+        driver, link = self.driver, self.driver.engine.link
+        try:
+            target = driver.access.target(self.connection.address)
+            if target.unix_path:
+                transport, _ = await driver.loop.create_unix_connection(lambda: self,
+                                                                        target.unix_path)
+            else:
+                transport, _ = await driver.loop.create_connection(
+                    lambda: self, target.host, target.port, ssl=target.context,
+                    server_hostname=target.server_name if target.context else None)
+            self.transport, self.socket = transport, transport.get_extra_info("socket")
+            if target.context:
+                verify_server(transport.get_extra_info("peercert"), target.server_name,
+                              target.cluster)
+        except (OSError, ValueError, Error) as cause:
+            driver.post(link.failed, self.connection, as_rejection(cause))
+        else:
+            driver.post(link.established, self.connection, target.key, target.servers,
+                        target.identity)
 
     def get_buffer(self, sizehint: int) -> memoryview:
         return self.buffer

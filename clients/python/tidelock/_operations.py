@@ -11,9 +11,10 @@ from typing import (Any, Dict, Generator, Iterable, List, Optional, Protocol, Se
 
 from ._core.engine import Options
 from ._core.grants import Hold
-from ._core.request import Batch, Control, Get, Request, Write
+from ._core.prefix import PATH
+from ._core.request import Batch, Control, Request, Write
 from ._core.timers import clock
-from .errors import Error, copy_error, make_error
+from .errors import Error, copy_error, make_error, name_subject
 from .values import Data, DeadLetter, Leader, Member, Node, Version
 
 T = TypeVar("T")
@@ -55,8 +56,16 @@ class HasToken(Protocol):
 
 
 OneGuard = Union[HasToken, Tuple[str, int]]
-Guard = Union[OneGuard, Sequence[OneGuard], None]
+HeldGuard = Union[OneGuard, Sequence[OneGuard]]
 """A grant, a ``(path, token)`` pair, or a list of these."""
+Guard = Optional[HeldGuard]
+
+
+class _NoGuard(Tuple[OneGuard, ...]):
+    """The default of `guard`, which differs from the None of a failed `try_lock`."""
+
+
+NO_GUARD: HeldGuard = _NoGuard()
 
 
 # --- arguments ---
@@ -99,7 +108,8 @@ def _guard_token(grant: Any) -> Any:
 def _guards(guard: Any) -> List[List[Any]]:
     if hasattr(guard, "token"):
         token = _guard_token(guard)
-        return [[path, token] for path in getattr(guard, "paths", None) or [guard.path]]
+        nodes = getattr(guard, "_hold", guard)  # a hold's paths include the prefix
+        return [[path, token] for path in getattr(nodes, "paths", None) or [nodes.path]]
     if not isinstance(guard, (list, tuple)):
         raise make_error("bad_params", "a guard must be a Grant (such as a held lock) or a (path, "
                                        f"token) pair, not {type(guard).__name__}")
@@ -141,16 +151,22 @@ def write_request(method: str, args: Sequence[Any], options: Dict[str, Any], gua
     if guard:  # in 0.2.0, every false value means that there is no guard
         options["guard"] = _guards(guard)
     request = Write(method, args, options)
+    request.is_unguarded = not guard and guard is not NO_GUARD
     request.deadline = deadline(timeout)
     if method == "call" and len(args) == 2 and isinstance(args[0], str):
         request.function, request.may_wait = args[0], True
         request.release = RELEASES.get(args[0], "")
-        if args[0] == "queue.take" and isinstance(args[1], dict):
-            request.queue = args[1].get("path", "")
+        named = args[1] if isinstance(args[1], dict) else {}
+        if args[0] == "queue.take":
+            request.queue = named.get("path", "")
+        elif args[0] == "registry.join":
+            request.member = f"{named.get('path')}/members/{named.get('id')}"
+        elif args[0] == "queue.claim" and type(named.get("lease")) is int:
+            request.lease = clock(), named["lease"] / 1000
     return request
 
 
-def _waiting_call(function: str, args: Any, wait: Optional[float], guard: Guard = None,
+def _waiting_call(function: str, args: Any, wait: Optional[float], guard: Guard = NO_GUARD,
                   timeout: Optional[float] = None) -> Write:
     limit = math.inf if wait is None else seconds("wait", wait)
     options = {} if limit > SERVER_WAIT_S_MAX else {"timeout_ms": max(1, int(limit * 1000))}
@@ -170,10 +186,7 @@ def connect(timeout: float) -> Operation[None]:
 
 def get_request(path: str, options: Dict[str, Any], timeout: Optional[float]) -> Request:
     """`get` is not an operation, because a generator would cost a tenth of its throughput."""
-    request = read_request("get", (path,), options, None) if options else Get(path)
-    if timeout is not None:
-        request.deadline = deadline(timeout)
-    return request
+    return read_request("get", (path,), options, deadline(timeout))
 
 
 def as_node(got: Dict[str, Any]) -> Node:
@@ -233,7 +246,8 @@ def delete(path: str, version: int, guard: Guard, timeout: Optional[float]) -> O
 
 def call(function: str, args: Any, wait: Optional[float], back: str, guard: Guard,
          timeout: Optional[float]) -> Operation[Any]:
-    request = _waiting_call(function, args, wait, guard, timeout)
+    # Generated clients pass None if their caller has given no guard.
+    request = _waiting_call(function, args, wait, NO_GUARD if guard is None else guard, timeout)
     request.release = back or request.release
     return (yield request)["value"]
 
@@ -270,7 +284,7 @@ def acquire(function: str, args: Any, wait: Optional[float], release: str = "",
 
 def try_acquire(function: str, args: Dict[str, Any],
                 timeout: Optional[float]) -> Operation[Optional[Hold]]:
-    request = write_request("call", (function, {**args, "try": True}), {}, None, timeout)
+    request = write_request("call", (function, {**args, "try": True}), {}, NO_GUARD, timeout)
     request.may_wait = False
     return _hold(request)
 
@@ -287,24 +301,19 @@ def _hold(request: Write) -> Operation[Optional[Hold]]:
     request.wants_hold = True
     hold: Optional[Hold] = yield request
     if hold and not is_held(hold):  # the process was paused after the response had arrived
-        if hold.ended and not hold.error:
-            raise make_error("closed", "the lock was acquired but is no longer held: it was "
-                                       "released, or the client was closed, before "
-                                       "the call returned")
         cause = loss(hold)
-        if len(hold.paths) > 1 and cause.name == "no_node":  # the other locks are still held
+        if cause.name != "no_node":
+            raise name_subject(cause, *request.subject())
+        if len(hold.paths) > 1:  # the other locks are still held
             yield hold.release_call()
-        raise cause if cause.name == "session_expired" else lock_lost(hold, cause)
+        raise lock_lost(hold, cause)
     return hold
 
 
 def _milliseconds(name: str, value: Optional[float]) -> Optional[int]:
     if value is None:
         return None
-    limited = min(seconds(name, value), FOREVER_S)
-    if value < 0:
-        raise make_error("bad_params", f"{name} must be 0 or more seconds, not {value!r}")
-    return round(limited * 1000)
+    return math.ceil(round(min(seconds(name, value), FOREVER_S) * 1000, 6))
 
 
 def lock_args(path: Optional[str], reentrant: bool, delay: Optional[float] = None,
@@ -328,7 +337,7 @@ def set_deadline(hold: Hold, sent: float) -> Operation[None]:
     remaining, now = hold.value["remaining"] / 1000, clock()
     if now - sent > remaining * HOLD_REFRESH_SHARE:
         args = {"path": hold.path, "token": hold.token}
-        current = yield from _update("lock.remaining", args, None, remaining)
+        current = yield from _update("lock.remaining", args, NO_GUARD, remaining)
         sent, remaining = now, current["remaining"] / 1000
     hold.deadline = sent + remaining
 
@@ -342,17 +351,24 @@ def is_held(hold: Hold) -> bool:
 
 
 def loss(hold: Hold) -> Error:
-    """The reason why a hold that this client did not end is no longer held."""
+    """The reason why a hold is no longer held."""
+    if hold.ended and not hold.error:
+        return make_error("released", "this client has already released it")
     if not hold.error and hold.is_overdue():
         return hold.expired()
     return copy_error(hold.error) if hold.error else make_error(
         "session_expired", "the session has ended: the client could not renew it in time")
 
 
+def require_held(hold: Hold) -> None:
+    if not is_held(hold):
+        raise lock_lost(hold, loss(hold))
+
+
 def lock_lost(hold: Hold, cause: Error) -> Error:
-    error = make_error("lock_lost",
-                       f"the lock or other grant {hold.path} was lost while in use ({cause})")
-    error.__cause__ = cause
+    what = "is not held" if cause.name == "released" else "was lost while in use"
+    error = make_error("lock_lost", f"the lock or other grant {hold.shown_path} {what} ({cause})")
+    error.__cause__, error.path = cause, hold.shown_path
     return error
 
 
@@ -361,19 +377,12 @@ def loss_before_release(hold: Hold, release: Write) -> Optional[Error]:
     error = release.error
     if error and error.name not in ("session_expired", "guard_failed", "closed"):
         raise error
-    value = release.result and release.result.get("value")
-    if error and error.name != "closed":
-        hold.error = error
-    elif isinstance(value, dict) and (
-            value.get("released") is False or value.get("resigned") is False
-            or value.get("returned") is False or value.get("done") is False):
-        hold.error = hold.deleted()
     return lock_lost(hold, loss(hold)) if hold.error else None
 
 
 def proclaim(hold: Hold, value: str, timeout: Optional[float]) -> Operation[None]:
     args = {"path": hold.path, "token": hold.token, "value": value}
-    yield from _update("election.proclaim", args, None, timeout)
+    yield from _update("election.proclaim", args, NO_GUARD, timeout)
 
 
 def leader(path: str, until: Optional[float]) -> Operation[Optional[Leader]]:
@@ -447,18 +456,26 @@ def claim_args(path: str, lease: Optional[float]) -> Dict[str, Any]:
 
 
 def claim_extend(hold: Hold, timeout: Optional[float]) -> Operation[None]:
-    args = {"path": hold.path, "token": hold.token}
-    if not (yield from _update("queue.extend", args, None, timeout))["extended"]:
+    args, sent = {"path": hold.path, "token": hold.token}, clock()
+    require_held(hold)
+    if not (yield from _update("queue.extend", args, NO_GUARD, timeout))["extended"]:
         raise lock_lost(hold, hold.deleted())
+    require_held(hold)
+    if hold.lease:
+        hold.deadline = max(hold.deadline, sent + hold.lease)
 
 
 def claim_retry(hold: Hold, delay: float, error: Optional[str],
                 timeout: Optional[float]) -> Operation[bool]:
     args = _given(path=hold.path, token=hold.token, delay=_milliseconds("delay", delay),
                   error=error)
-    result = yield from _update("queue.retry", args, None, timeout)
+    request = write_request("call", ("queue.retry", args), {}, NO_GUARD, timeout)
+    request.may_wait, request.replaces = False, hold
+    require_held(hold)
+    result = (yield request)["value"]
     if not result["returned"]:
         raise lock_lost(hold, hold.deleted())
+    hold.ended_with = "queue.give_back"
     return bool(result["dead"])
 
 
@@ -496,12 +513,16 @@ def counter_wait(path: str, at_least: int, wait: Optional[float]) -> Operation[i
     return value
 
 
-def join(path: str, member: str, data: str, state: str, take_over: bool,
-         health_timeout: Optional[float], timeout: Optional[float]) -> Operation[Hold]:
-    args = {"path": path, "id": member, "data": data, "state": state, "take_over": take_over,
+def join_args(path: str, member: str, data: str, state: str, take_over: bool,
+              health_timeout: Optional[float]) -> Dict[str, Any]:
+    return {"path": path, "id": member, "data": data, "state": state, "take_over": take_over,
             **_given(health_timeout=_milliseconds("health_timeout", health_timeout))}
-    request = write_request("call", ("registry.join", args), {}, None, timeout)
-    request.may_wait = False
+
+
+def join(args: Dict[str, Any], timeout: Optional[float],
+         opens_session: bool = False) -> Operation[Hold]:
+    request = write_request("call", ("registry.join", args), {}, NO_GUARD, timeout)
+    request.may_wait, request.opens_session = False, opens_session
     hold = yield from _hold(request)
     assert hold
     return hold
@@ -518,13 +539,29 @@ def heartbeat(hold: Hold, timeout: Optional[float]) -> Operation[None]:
     yield from _update("registry.heartbeat", args, (hold.path, hold.token), timeout)
 
 
+def as_member(found: Dict[str, Any]) -> Member:
+    return Member(found["id"], as_text(found.get("data", "")), found["state"], found["token"],
+                  found["session"])
+
+
+def check_path(path: object) -> None:
+    if not isinstance(path, str) or not PATH.fullmatch(path):
+        raise make_error("bad_path", "the path must be a string that starts with a slash. It "
+                         "must not contain control characters, empty components, or the "
+                         'components "." and ".."')
+
+
+def check_member_state(state: Optional[str]) -> None:
+    if state not in (None, "up", "draining", "down"):
+        raise make_error("bad_params", f"the state must be up, draining or down, not {state!r}")
+
+
 def members(path: str, state: Optional[str], until: Optional[float]) -> Operation[List[Member]]:
     found: List[Member] = []
     after = None
     while True:
         page = yield from query("registry.list", _given(path=path, state=state, after=after), until)
-        found += [Member(m["id"], as_text(m.get("data", "")), m["state"], m["token"], m["session"])
-                  for m in page["members"]]
+        found += map(as_member, page["members"])
         if not page["more"]:
             return found
         after = page["after"]

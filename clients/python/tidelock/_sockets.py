@@ -29,8 +29,9 @@ def open_socket(target: Target, timeout: float) -> socket.socket:
         else:
             opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if target.context:
-            opened = secured = target.context.wrap_socket(opened, server_hostname=target.host)
-            verify_server(secured.getpeercert(), target.host, target.cluster)
+            opened = secured = target.context.wrap_socket(opened,
+                                                          server_hostname=target.server_name)
+            verify_server(secured.getpeercert(), target.server_name, target.cluster)
         opened.setblocking(False)
         return opened
     except BaseException:

@@ -1,27 +1,32 @@
 """Runs an engine on its own thread, for the blocking client.
 
-Application threads only append commands to a queue, so neither a KeyboardInterrupt nor a signal
-handler can catch the engine in an inconsistent state. Sockets, locks and threads are looked up when
-they are needed, because gevent may replace them after this module was imported.
+Application threads only append commands to a queue and take no lock, so neither a KeyboardInterrupt
+nor a signal handler can block the engine or catch it in an inconsistent state. Sockets, locks and
+threads are looked up when they are needed, because gevent may replace them after the import.
 """
 from __future__ import annotations
 
+import atexit
 import collections
 import functools
-import logging
 import selectors
 import socket
 import ssl
 import threading
-from typing import Any, Callable, Deque, Optional, Tuple, TypeVar
+import weakref
+from typing import Any, Callable, Deque, Dict, List, Optional, Tuple, TypeVar
 
 from ._access import Access, Target
+from ._callbacks import Callbacks
 from ._core.connection import Connection
 from ._core.engine import Engine
-from ._core.request import Request
+from ._core.request import Control, Request
+from ._core.shutdown import BLOCKS_S, CLOSE_S
 from ._core.timers import clock
 from ._fork import Inheritable
+from ._log import log_later
 from ._operations import Operation
+from ._signals import in_signal_handler
 from ._sockets import open_socket, survey
 from ._tls import as_rejection
 from .cancel import active_scopes
@@ -30,7 +35,34 @@ from .errors import Error, make_error
 T = TypeVar("T")
 READ_BYTES = 1 << 16
 SLEEP_S_MAX = 3600
+LINGER_S = 1  # for the library's threads to end
+EVENTS_PAUSE_S = 0.02  # starting a thread for each event would cost as much as a request
 _WOULD_BLOCK = (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError)
+_drivers: weakref.WeakSet[ThreadDriver] = weakref.WeakSet()
+
+
+class _Waker:
+    """Closes its socket with the last reference, so no thread sends to a reused descriptor."""
+
+    def __init__(self, opened: socket.socket) -> None:
+        self.socket = opened
+
+    def wake(self) -> None:
+        try:
+            self.socket.send(b"\0")
+        except (BlockingIOError, ConnectionError):  # an ending thread still runs the command
+            pass
+
+    def __del__(self) -> None:
+        self.socket.close()
+
+
+class _Channel(Inheritable):
+    """The socket of one connection."""
+
+    def __init__(self, connection: Connection) -> None:
+        super().__init__()
+        self.connection, self.unsent, self.interest = connection, memoryview(b""), 0
 
 
 class ThreadDriver(Inheritable):
@@ -43,15 +75,16 @@ class ThreadDriver(Inheritable):
         self.ended = False
         self.sleep: Optional[object] = None  # identifies the thread's current wait for sockets
         self.interrupted_sleep: Optional[object] = None
-        self.wake_lock = threading.RLock()  # keeps the descriptor from being closed and reused
-        self.waker: Optional[socket.socket] = None
+        self.waker: Optional[_Waker] = None
         self.is_alarmed = False  # the waker's bytes have not been read yet
-        self.connection: Optional[Connection] = None
-        self.unsent = memoryview(b"")
-        self.interest = 0
-        self.callbacks: Deque[Callable[[], object]] = collections.deque()
-        self.callback_lock = threading.Lock()
-        self.is_calling_back = False
+        self.channels: Dict[Connection, _Channel] = {}
+        self.callbacks = Callbacks("tidelock-callback")
+        self.call_back = self.callbacks.add
+        self.records = Callbacks("tidelock-log")  # a slow log handler must not delay a renewal
+        engine.emit = functools.partial(log_later, self.records.add)
+        self.events = Callbacks("tidelock-telemetry", EVENTS_PAUSE_S)
+        if engine.reporter:
+            engine.reporter.schedule = self.events.add
         self.thread = threading.Thread(target=self._run, name="tidelock", daemon=True)
 
     # --- any thread ---
@@ -61,9 +94,30 @@ class ThreadDriver(Inheritable):
         self.alarm, waker = socket.socketpair()
         self.alarm.setblocking(False)
         waker.setblocking(False)
-        self.waker = waker
+        self.waker = _Waker(waker)
         self.selector.register(self.alarm, selectors.EVENT_READ)
         self.thread.start()
+        _drivers.add(self)
+
+    def close(self) -> None:
+        """The waits are bounded, because the caller may have interrupted any other code."""
+        callers, caller = self.engine.shutdown.callers, threading.get_ident()
+        if any(block.owner == caller and not block.hold.ended_with
+               for block in list(self.engine.grants.blocks)) and in_signal_handler():
+            self.post(self.engine.close, Control("close"))  # the block continues after the handler
+            return
+        callers.append(caller)
+        try:
+            request = Control("close")
+            finished = self.latch(request)
+            self.post(self.engine.close, request)
+            if caller != self.thread.ident or self.ended:  # a finalizer can run on any thread
+                if finished.acquire(timeout=BLOCKS_S + CLOSE_S + LINGER_S) and not self.ended:
+                    self.thread.join(LINGER_S)
+                self.records.join(LINGER_S)
+                self.events.join(LINGER_S)
+        finally:
+            callers.remove(caller)
 
     def post(self, command: Callable[..., object], *args: Any) -> None:
         self.commands.append((command, args))
@@ -71,13 +125,9 @@ class ThreadDriver(Inheritable):
         if self.ended:  # a stopped engine only fails what it is given
             self._run_commands()
         elif sleep is not None and sleep is not self.interrupted_sleep:
-            # If the thread is ending, its side is closed, but it still runs the command.
-            with self.wake_lock:
-                try:
-                    if self.waker:
-                        self.waker.send(b"\0")
-                except (BlockingIOError, ConnectionError):
-                    pass
+            waker = self.waker
+            if waker:
+                waker.wake()
             self.interrupted_sleep = sleep
 
     def run(self, operation: Operation[T]) -> T:
@@ -96,7 +146,7 @@ class ThreadDriver(Inheritable):
 
     def perform(self, request: Request, command: Callable[..., object], *args: Any) -> Any:
         """Posts a command that finishes the request, and returns the request's result."""
-        finished = latch(request)
+        finished = self.latch(request)
         scopes = () if request.uncancellable else active_scopes.get()
         if scopes:
             withdraw = functools.partial(self.post, self.engine.withdraw_unfinished, request)
@@ -118,26 +168,14 @@ class ThreadDriver(Inheritable):
             raise request.error
         return request.result
 
-    def call_back(self, callback: Callable[[], object]) -> None:
-        """Runs application code on another thread, in order, so that it may use the client."""
-        with self.callback_lock:
-            self.callbacks.append(callback)
-            if self.is_calling_back:
-                return
-            self.is_calling_back = True
-        threading.Thread(target=self._run_callbacks, name="tidelock-callback", daemon=True).start()
-
-    def _run_callbacks(self) -> None:
-        while True:
-            with self.callback_lock:
-                if not self.callbacks:
-                    self.is_calling_back = False
-                    return
-                callback = self.callbacks.popleft()
-            try:
-                callback()
-            except BaseException:  # even SystemExit must not keep later callbacks from running
-                logging.getLogger("tidelock").exception("an application callback raised an error")
+    def latch(self, request: Request) -> threading.Lock:
+        """Returns a lock that can be acquired once the request has finished."""
+        finished = threading.Lock()
+        finished.acquire()
+        request.callback = lambda _: finished.release()
+        if self.engine.reporter:
+            self.engine.reporter.observe(request)
+        return finished
 
     def _run_commands(self) -> None:
         while self.commands:
@@ -156,26 +194,26 @@ class ThreadDriver(Inheritable):
         finally:
             self.selector.close()
             self.alarm.close()
-            if self.socket:
-                self.socket.close()
+            for channel in self.channels.values():
+                if channel.socket:
+                    channel.socket.close()
             if self.forked:  # `threading` has forgotten this thread, and would fail at its end
                 threading.Event().wait()
             self.engine.stop(make_error("closed", "the client's background thread failed"))
-            with self.wake_lock:
-                waker, self.waker = self.waker, None
-                if waker:
-                    waker.close()
-            self.ended = True
+            self.waker, self.ended = None, True
             self._run_commands()
 
     def _turn(self) -> None:
         self._run_commands()
         self.engine.poll()
-        self._send()
+        wanted = self.engine.link.connections()
+        for channel in self.channels.values():
+            if channel.socket and channel.connection in wanted:
+                self._send(channel, channel.socket)
         if self.is_alarmed:  # only now, because a caller is waiting for the request to be sent
             self._clear_alarm()
-        if self.connection is not self.engine.link.connection:
-            self._replace_connection()
+        if wanted != list(self.channels):
+            self._replace_channels(wanted)
         if self.engine.stopped:
             return
         self.sleep = object()
@@ -186,7 +224,7 @@ class ThreadDriver(Inheritable):
             if key.fileobj is self.alarm:
                 self.is_alarmed = True
             elif events & selectors.EVENT_READ:
-                self._receive()
+                self._receive(key.data.connection, key.data.socket)
 
     def _clear_alarm(self) -> None:
         self.is_alarmed = False
@@ -195,15 +233,22 @@ class ThreadDriver(Inheritable):
         except BlockingIOError:
             pass
 
-    def _replace_connection(self) -> None:
-        if self.socket:
-            self.selector.unregister(self.socket)
-            self.socket.close()
-        self.socket, self.unsent = None, memoryview(b"")
-        self.connection = self.engine.link.connection
-        if self.connection:  # resolving a name can block for longer than a session lasts
-            threading.Thread(target=self._dial, args=(self.connection, self.engine.link.patience),
+    def _replace_channels(self, wanted: List[Connection]) -> None:
+        old = self.channels
+        self.channels = {c: old.pop(c) if c in old else self._open(c) for c in wanted}
+        for channel in old.values():
+            if channel.socket:
+                self.selector.unregister(channel.socket)
+                channel.socket.close()
+
+    def _open(self, connection: Connection) -> _Channel:
+        """Uses a thread, because resolving a name can block for longer than a session lasts."""
+        try:
+            threading.Thread(target=self._dial, args=(connection, self.engine.link.patience),
                              name="tidelock-connect", daemon=True).start()
+        except RuntimeError as cause:  # too many threads, or the interpreter is exiting
+            self.post(self.engine.link.failed, connection, cause)
+        return _Channel(connection)
 
     def _dial(self, connection: Connection, timeout: float) -> None:
         try:
@@ -215,48 +260,56 @@ class ThreadDriver(Inheritable):
             self.post(self._dialled, connection, opened, target)
 
     def _dialled(self, connection: Connection, opened: socket.socket, target: Target) -> None:
-        if connection is not self.engine.link.connection:
+        if connection not in self.engine.link.connections():
             opened.close()
             return
-        self.socket, self.interest = opened, selectors.EVENT_READ
-        self.selector.register(opened, self.interest)
-        self.engine.link.established(connection, target.key, target.servers)
+        channel = self.channels[connection]
+        channel.socket, channel.interest = opened, selectors.EVENT_READ
+        self.selector.register(opened, channel.interest, channel)
+        self.engine.link.established(connection, target.key, target.servers, target.identity)
 
-    def _receive(self) -> None:
-        assert self.socket and self.connection
+    def _receive(self, connection: Connection, opened: socket.socket) -> None:
         try:
-            data = self.socket.recv(READ_BYTES)
+            data = opened.recv(READ_BYTES)
         except _WOULD_BLOCK:
             return
         except OSError as cause:
-            self.engine.link.failed(self.connection, as_rejection(cause))
+            self.engine.link.failed(connection, as_rejection(cause))
             return
         if data:
-            self.engine.receive(self.connection, data)
+            self.engine.receive(connection, data)
         else:
-            self.engine.link.failed(self.connection, EOFError("the server closed the connection"))
+            self.engine.link.failed(connection, EOFError("the server closed the connection"))
 
-    def _send(self) -> None:
-        connection = self.connection
-        if not self.socket or not connection or connection is not self.engine.link.connection:
-            return
+    def _send(self, channel: _Channel, opened: socket.socket) -> None:
+        connection = channel.connection
         try:
-            while self.unsent or connection.output:
-                self.unsent = self.unsent or memoryview(connection.take_output())
-                self.unsent = self.unsent[self.socket.send(self.unsent):]
+            while channel.unsent or connection.output:
+                channel.unsent = channel.unsent or memoryview(connection.take_output())
+                channel.unsent = channel.unsent[opened.send(channel.unsent):]
         except _WOULD_BLOCK:
             pass
         except OSError:  # the next read reports the failure, after the server's last messages
-            self.unsent = memoryview(b"")
-        interest = selectors.EVENT_READ | (selectors.EVENT_WRITE if self.unsent else 0)
-        if interest != self.interest:
-            self.interest = interest
-            self.selector.modify(self.socket, interest)
+            channel.unsent = memoryview(b"")
+        interest = selectors.EVENT_READ | (selectors.EVENT_WRITE if channel.unsent else 0)
+        if interest != channel.interest:
+            channel.interest = interest
+            self.selector.modify(opened, interest, channel)
 
 
-def latch(request: Request) -> threading.Lock:
-    """Returns a lock that can be acquired once the request has finished."""
-    finished = threading.Lock()
-    finished.acquire()
-    request.callback = lambda _: finished.release()
-    return finished
+@atexit.register
+def _close_at_exit() -> None:
+    """Finishes pending releases. The daemon threads that this interrupts end silently."""
+    def report(args: Any) -> None:
+        if not isinstance(args.exc_value, Error):
+            report_thread_error(args)
+
+    drivers = [driver for driver in list(_drivers) if not driver.forked and not driver.ended]
+    if drivers:
+        report_thread_error, threading.excepthook = threading.excepthook, report
+    for driver in drivers:  # all at once, so that their waits overlap
+        driver.engine.shutdown.callers.append(threading.get_ident())
+        driver.post(driver.engine.close, Control("close"))
+    for driver in drivers:
+        driver.close()
+        driver.callbacks.join(LINGER_S)

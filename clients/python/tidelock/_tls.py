@@ -148,15 +148,26 @@ def verify_server(certificate: Optional[Dict[str, Any]], host: str, cluster: str
 def _is_valid_for(certificate: Dict[str, Any], host: str) -> bool:
     names = certificate.get("subjectAltName", ())
     address = _ip_address(host)
-    if address:
-        return any(kind == "IP Address" and _ip_address(name) == address for kind, name in names)
+    if address and any(kind == "IP Address" and _ip_address(name) == address
+                       for kind, name in names):
+        return True
     patterns = [name for kind, name in names if kind == "DNS"] or [
         name for part in certificate.get("subject", ()) for kind, name in part
         if kind == "commonName"]
-    host = host.lower().rstrip(".")
-    parent = host.partition(".")[2]
-    accepted = (host, "*." + parent) if "." in parent else (host,)
-    return any(pattern.lower() in accepted for pattern in patterns)
+    host = host.lower()
+    return any(pattern == host or not address and _matches_wildcard(pattern, host)
+               for pattern in map(str.lower, patterns))
+
+
+def _matches_wildcard(pattern: str, host: str) -> bool:
+    """One star may be at the start or end of the first label, if another label follows."""
+    label, _, parent = pattern.partition(".")
+    start, star, end = label.partition("*")
+    if not star or start and end or "*" in end + parent or not parent \
+            or label != "*" and "xn--" in (label[:4], host[:4]):
+        return False
+    middle = "[a-z0-9-]+" if label == "*" else "[a-z0-9-]*"
+    return bool(re.fullmatch(re.escape(start) + middle + re.escape(f"{end}.{parent}"), host))
 
 
 def _ip_address(text: str) -> object:

@@ -2,12 +2,13 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import inspect
-from typing import (Any, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, List, Optional,
-                    TypeVar)
+from typing import (Any, AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Dict,
+                    Iterable, List, Optional, TypeVar)
 
 from . import _operations as ops
-from ._access import File, Servers
+from ._access import Credentials, File, Servers
 from ._base import BaseClient
 from ._core.engine import Engine
 from ._core.grants import Hold
@@ -15,14 +16,17 @@ from ._core.request import Control
 from ._core.timers import clock
 from ._deployment import POLL_S, Deployment, Directory
 from ._followers import LeaderSource
+from ._leadership import Candidate
 from ._loop_driver import LoopDriver
-from ._operations import Guard, Operation
+from ._operations import NO_GUARD, Guard, HeldGuard, Operation
 from .async_grants import (Acquisition, AsyncGrant, AsyncLoopTerm, AsyncReadLock, AsyncTerm,
-                           AsyncWriteLock, acquisition)
+                           AsyncWriteLock, acquisition, must_be_awaited)
 from .async_recipes import AsyncConfig, AsyncCounter, AsyncQueue, AsyncRegistry
 from .async_watches import AsyncFollower, AsyncWatch
-from .errors import Closed, LockLost, SessionExpired, make_error
+from .errors import LockLost, make_error
 from .mirrors import AsyncMirror
+from .mutexes import AsyncMutex
+from .telemetry import TelemetryHook
 from .values import Data, Leader, Node, State
 
 T = TypeVar("T")
@@ -32,18 +36,22 @@ C = TypeVar("C", bound="AsyncClient")
 class AsyncClient(BaseClient):
     """A client for asyncio, with the arguments and methods of `Client`.
 
-    It connects in ``async with`` or `connect`, and then belongs to that event loop and process.
-    Cancelling a task cancels its call. The event loop renews the session, so blocking the loop for
-    two thirds of the session timeout can expire it.
+    It connects in ``async with`` or `connect`, or with `lazy` on first use, and then belongs to
+    that event loop and process. Cancelling a task cancels its call. The event loop renews the
+    session, so blocking the loop for two thirds of the session timeout can expire it.
     """
 
     def __init__(self, servers: Servers = "", *, access: File = "", cluster: str = "",
                  session: Optional[float] = 10, timeout: float = 10,
                  request_timeout: Optional[float] = None, reopen_session: bool = False,
-                 name: str = "", ignore_distance: bool = False) -> None:
+                 name: str = "", ignore_distance: bool = False, lazy: bool = False,
+                 prefix: str = "", credentials: Credentials = None,
+                 telemetry: Optional[TelemetryHook] = None) -> None:
         super().__init__(servers, access, cluster, session, timeout, request_timeout,
-                         reopen_session, name, ignore_distance)
+                         reopen_session, name, ignore_distance, lazy, prefix, credentials,
+                         telemetry)
         self._driver: Optional[LoopDriver] = None
+        self._listeners: Dict[Callable[[State], None], None] = {}  # for the next engine
 
     # --- session ---
 
@@ -57,7 +65,7 @@ class AsyncClient(BaseClient):
         if driver and not (driver.forked or driver.engine.closing or driver.loop.is_closed()):
             await driver.run(operation)
             return
-        driver = self._driver = LoopDriver(self._new_engine(), self._access)
+        driver = self._open()
         try:
             await driver.run(operation)
         except BaseException:
@@ -65,26 +73,30 @@ class AsyncClient(BaseClient):
             raise
 
     def add_listener(self, listener: Callable[[State], object]) -> Callable[[], None]:
-        """Schedules `listener` on each change of `state`. Returns a function that removes it."""
-        driver = self._current()
+        """Schedules `listener`, which may be async, on each change of `state`.
 
+        Returns a function that removes it.
+        """
         def changed(state: State) -> None:
-            driver.loop.call_soon(listener, state)
+            self._current().call_back(lambda: listener(state))
 
-        driver.engine.listeners[changed] = None
-        return lambda: driver.engine.listeners.pop(changed, None)
+        def remove() -> None:
+            listeners.pop(changed, None)
+
+        listeners = self._driver.engine.listeners if self._driver else self._listeners
+        listeners[changed] = None
+        return remove
 
     async def close(self) -> None:
-        """Closes the session, which releases its grants immediately.
+        """Stops the work under the client's grants, and then closes the session.
 
-        If no server responds within three seconds, the session is left to expire. In a child
-        process, this leaves the parent's session alone.
+        The blocks of other tasks are cancelled, and the client waits up to three seconds for them
+        to end. If no server responds within three more, the session is left to expire.
+        In a child process, this leaves the parent's session alone.
         """
         driver = self._driver
         if driver and not driver.forked and not driver.loop.is_closed():
-            request = Control("close")
-            await driver.start(request, driver.engine.close, request)
-            await driver.wait_closed()
+            await driver.close()
 
     async def __aenter__(self: C) -> C:
         await self.connect()
@@ -97,7 +109,8 @@ class AsyncClient(BaseClient):
 
     async def get(self, path: str, *, timeout: Optional[float] = None, **options: Any) -> Node:
         """Returns a node, or raises `NoNode`. The read is linearizable by default."""
-        return ops.as_node(await self._current().perform(ops.get_request(path, options, timeout)))
+        return ops.as_node(await self._current().perform(
+            ops.get_request(self._full(path), options, timeout)))
 
     async def get_many(self, paths: Iterable[str], *, timeout: Optional[float] = None,
                        **options: Any) -> List[Optional[Node]]:
@@ -105,37 +118,39 @@ class AsyncClient(BaseClient):
 
         Each read is like `get`, but together they are not an atomic snapshot.
         """
-        return await self._run(ops.get_many(paths, options, timeout))
+        return await self._run(ops.get_many(self._prefix.add_all(paths), options, timeout))
 
     async def exists(self, path: str, *, timeout: Optional[float] = None) -> bool:
         """Returns whether the node exists."""
-        return await self._run(ops.exists(path, timeout))
+        return await self._run(ops.exists(self._full(path), timeout))
 
     async def children(self, path: str, *, timeout: Optional[float] = None) -> List[str]:
         """Returns the names of a node's children, in byte order."""
-        return await self._run(ops.children(path, timeout))
+        return await self._run(ops.children(self._full(path), timeout))
 
-    async def create(self, path: str, data: Data = None, *, guard: Guard = None,
+    async def create(self, path: str, data: Data = None, *, guard: HeldGuard = NO_GUARD,
                      timeout: Optional[float] = None, **options: Any) -> str:
         """Creates a node and returns its path.
 
         The options are `parents`, `ephemeral`, `sequential`, `container`, `ttl_ms` and `linger_ms`.
         """
-        return await self._run(ops.create(path, data, options, guard, timeout))
+        path, guard = self._full(path, options.get("sequential")), self._guard(guard)
+        return self._prefix.strip(await self._run(ops.create(path, data, options, guard, timeout)))
 
-    async def set(self, path: str, data: Data, version: int = -1, guard: Guard = None, *,
+    async def set(self, path: str, data: Data, version: int = -1, guard: HeldGuard = NO_GUARD, *,
                   timeout: Optional[float] = None) -> int:
         """Replaces a node's data and returns its new version. `version` -1 matches any version."""
-        return await self._run(ops.set_data(path, data, version, guard, timeout))
+        return await self._run(
+            ops.set_data(self._full(path), data, version, self._guard(guard), timeout))
 
-    async def delete(self, path: str, version: int = -1, guard: Guard = None, *,
+    async def delete(self, path: str, version: int = -1, guard: HeldGuard = NO_GUARD, *,
                      timeout: Optional[float] = None) -> None:
         """Deletes a node that has no children."""
-        await self._run(ops.delete(path, version, guard, timeout))
+        await self._run(ops.delete(self._full(path), version, self._guard(guard), timeout))
 
     def watch(self, path: str, recursive: bool = False) -> AsyncWatch:
         """Watches a node, or with `recursive` a subtree. The node need not exist."""
-        return AsyncWatch(self._current(), path, recursive, True)
+        return AsyncWatch(self._current(), self._full(path), recursive)
 
     def mirror(self, path: str, *, max_staleness: Optional[float] = None,
                linearizable: bool = False, max_bytes: Optional[int] = None) -> AsyncMirror:
@@ -145,9 +160,18 @@ class AsyncClient(BaseClient):
         With `linearizable` instead, it includes every acknowledged write. Such reads come from
         memory only after an administrator has run `tidelock mirror enable` for the subtree.
         """
-        return AsyncMirror(self._current(), path, max_staleness, linearizable, max_bytes)
+        return AsyncMirror(
+            self._current(), self._full(path), max_staleness, linearizable, max_bytes)
 
     # --- locks ---
+
+    def mutex(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
+              delay: Optional[float] = None, max_hold: Optional[float] = None) -> AsyncMutex:
+        """Returns a reusable lock, without acquiring it. The options are those of `lock`.
+
+        With `reentrant`, the task that holds the lock, and no other, may acquire it again.
+        """
+        return AsyncMutex(self, path, wait, reentrant, delay, max_hold)
 
     def lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
              delay: Optional[float] = None,
@@ -159,14 +183,15 @@ class AsyncClient(BaseClient):
         stays unavailable after a loss (default 5). After `max_hold` seconds the lock is lost, and
         the grant reports that before another client can acquire it.
         """
-        args = ops.lock_args(path, reentrant, delay, max_hold)
+        args = ops.lock_args(self._full(path), reentrant, delay, max_hold)
         return Acquisition(self._wait_for_lock("lock.acquire", args, wait))
 
+    @must_be_awaited
     async def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
                        max_hold: Optional[float] = None,
                        timeout: Optional[float] = None) -> Optional[AsyncGrant]:
         """Like `lock`, but returns None if the lock is not free."""
-        args, sent = ops.lock_args(path, reentrant, delay, max_hold), clock()
+        args, sent = ops.lock_args(self._full(path), reentrant, delay, max_hold), clock()
         hold = await self._run(ops.try_acquire("lock.acquire", args, timeout))
         return await self._lock(hold, sent) if hold else None
 
@@ -177,14 +202,15 @@ class AsyncClient(BaseClient):
 
         The grant is lost when any of them is. As a guard, it covers them all.
         """
-        args = ops.lock_all_args(paths, delay, max_hold)
+        args = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold)
         return Acquisition(self._wait_for_lock("lock.acquire_all", args, wait))
 
+    @must_be_awaited
     async def try_lock_all(self, paths: Iterable[str], *, delay: Optional[float] = None,
                            max_hold: Optional[float] = None,
                            timeout: Optional[float] = None) -> Optional[AsyncGrant]:
         """Like `lock_all`, but returns None unless all locks are free."""
-        args, sent = ops.lock_all_args(paths, delay, max_hold), clock()
+        args, sent = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold), clock()
         hold = await self._run(ops.try_acquire("lock.acquire_all", args, timeout))
         return await self._lock(hold, sent) if hold else None
 
@@ -202,39 +228,42 @@ class AsyncClient(BaseClient):
     def read_lock(self, path: str, wait: Optional[float] = None, *,
                   reentrant: bool = False) -> Acquisition[AsyncReadLock]:
         """Waits for shared access to a read-write lock."""
-        args = ops.lock_args(path, reentrant)
+        args = ops.lock_args(self._full(path), reentrant)
         return acquisition(self, AsyncReadLock, ops.acquire("rwlock.read", args, wait))
 
+    @must_be_awaited
     async def try_read_lock(self, path: str, *, reentrant: bool = False,
                             timeout: Optional[float] = None) -> Optional[AsyncReadLock]:
         """Like `read_lock`, but returns None instead of waiting."""
         hold = await self._run(
-            ops.try_acquire("rwlock.read", ops.lock_args(path, reentrant), timeout))
+            ops.try_acquire("rwlock.read", ops.lock_args(self._full(path), reentrant), timeout))
         return AsyncReadLock(self, hold) if hold else None
 
     def write_lock(self, path: str, wait: Optional[float] = None, *,
                    reentrant: bool = False) -> Acquisition[AsyncWriteLock]:
         """Waits for exclusive access to a read-write lock."""
-        args = ops.lock_args(path, reentrant)
+        args = ops.lock_args(self._full(path), reentrant)
         return acquisition(self, AsyncWriteLock, ops.acquire("rwlock.write", args, wait))
 
+    @must_be_awaited
     async def try_write_lock(self, path: str, *, reentrant: bool = False,
                              timeout: Optional[float] = None) -> Optional[AsyncWriteLock]:
         """Like `write_lock`, but returns None instead of waiting."""
         hold = await self._run(
-            ops.try_acquire("rwlock.write", ops.lock_args(path, reentrant), timeout))
+            ops.try_acquire("rwlock.write", ops.lock_args(self._full(path), reentrant), timeout))
         return AsyncWriteLock(self, hold) if hold else None
 
     def semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
                   wait: Optional[float] = None) -> Acquisition[AsyncGrant]:
         """Waits for `weight` of a semaphore's `limit` permits. The first caller sets the limit."""
-        args = ops.semaphore_args(path, limit, weight)
+        args = ops.semaphore_args(self._full(path), limit, weight)
         return acquisition(self, AsyncGrant, ops.acquire("semaphore.acquire", args, wait))
 
+    @must_be_awaited
     async def try_semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
                             timeout: Optional[float] = None) -> Optional[AsyncGrant]:
         """Like `semaphore`, but returns None instead of waiting."""
-        args = ops.semaphore_args(path, limit, weight)
+        args = ops.semaphore_args(self._full(path), limit, weight)
         hold = await self._run(ops.try_acquire("semaphore.acquire", args, timeout))
         return AsyncGrant(self, hold) if hold else None
 
@@ -243,36 +272,32 @@ class AsyncClient(BaseClient):
     def lead(self, path: str, value: Optional[str] = None,
              wait: Optional[float] = None) -> Acquisition[AsyncTerm]:
         """Campaigns once and waits to be elected. Observers see `value`, such as an address."""
-        args = {"path": path, "value": value}
+        args = {"path": self._full(path), "value": value}
         return acquisition(self, AsyncTerm, ops.acquire("election.campaign", args, wait))
 
+    @must_be_awaited
     async def try_lead(self, path: str, value: Optional[str] = None, *,
                        timeout: Optional[float] = None) -> Optional[AsyncTerm]:
         """Like `lead`, but returns None if there is a leader or another candidate."""
-        args = {"path": path, "value": value}
+        args = {"path": self._full(path), "value": value}
         hold = await self._run(ops.try_acquire("election.campaign", args, timeout))
         return AsyncTerm(self, hold) if hold else None
 
-    async def terms(self, path: str, value: Optional[str] = None) -> AsyncIterator[AsyncLoopTerm]:
+    async def terms(self, path: str,
+                    value: Optional[str] = None) -> AsyncGenerator[AsyncLoopTerm, None]:
         """Yields each term that this client wins, until the client is closed.
 
         Each iteration resigns the previous term and campaigns again. If the session has expired,
         it opens a new one, which then serves the whole client.
         """
-        args = {"path": path, "value": value}
-        while True:
-            try:
-                hold = await self._run(
-                    ops.acquire("election.campaign", args, None, opens_session=True))
-            except (SessionExpired, LockLost):
-                continue
-            except Closed:
-                return
-            term = AsyncLoopTerm(self, hold)
-            try:
-                yield term
-            finally:
-                term._release_soon()
+        driver = self._current()
+        candidate = Candidate(driver, self._full(path), value)
+        try:
+            while hold := await driver.run(candidate.campaign()):
+                with candidate.serving(hold, asyncio.current_task()):
+                    yield AsyncLoopTerm(self, hold)
+        finally:
+            candidate.loop.end()
 
     async def while_leading(self, path: str, value: Optional[str],
                             task: Callable[[AsyncTerm], Awaitable[object]]) -> None:
@@ -280,20 +305,34 @@ class AsyncClient(BaseClient):
         wrong_task = "the task must be an async function: use Client for a blocking function"
         if not callable(task):
             raise make_error("bad_params", wrong_task)
-        async for term in self.terms(path, value):
-            async with term:
-                work = task(term)
-                if not inspect.isawaitable(work):
-                    raise make_error("bad_params", wrong_task)
-                await work
+        async with contextlib.AsyncExitStack() as loop:
+            terms = self.terms(path, value)
+            loop.push_async_callback(terms.aclose)
+            async for term in terms:
+                async with contextlib.AsyncExitStack() as block:
+                    try:
+                        await block.enter_async_context(term)
+                    except LockLost:
+                        continue
+                    work = task(term)
+                    if not inspect.isawaitable(work):
+                        raise make_error("bad_params", wrong_task)
+                    await work
 
     async def leader(self, path: str, *, timeout: Optional[float] = None) -> Optional[Leader]:
         """Returns the current leader, or None if there is none."""
-        return await self._run(ops.leader(path, ops.deadline(timeout)))
+        return await self._run(ops.leader(self._full(path), ops.deadline(timeout)))
 
     def observe(self, path: str) -> AsyncFollower[Optional[Leader]]:
         """Delivers the result of `leader` now, and whenever it has changed."""
-        return AsyncFollower(self._current(), LeaderSource(path))
+        return AsyncFollower(self._current(), LeaderSource(self._full(path)))
+
+    async def leaders(self, path: str) -> AsyncIterator[Optional[str]]:
+        """Like `observe`, but yields only each leader's value, and raises `Closed` at the end."""
+        async with self.observe(path) as follower:
+            while True:
+                leader = await follower.next()
+                yield leader.value if leader else None
 
     # --- other recipes ---
 
@@ -320,7 +359,7 @@ class AsyncClient(BaseClient):
         If the result arrives after a cancellation or timeout, it is passed to the function `back`.
         Built-in recipes do not need this argument.
         """
-        return await self._run(ops.call(function, args, wait, back, guard, timeout))
+        return await self._run(ops.call(function, args, wait, back, self._guard(guard), timeout))
 
     async def query(self, function: str, args: Any = None, *,
                     timeout: Optional[float] = None) -> Any:
@@ -348,22 +387,34 @@ class AsyncClient(BaseClient):
     async def read(self, method: str, *args: Any,
                    timeout: Optional[float] = None, **options: Any) -> Any:
         """Sends a method that changes nothing, such as ``stat`` or ``tree``."""
-        return await self._current().perform(
-            ops.read_request(method, args, options, ops.deadline(timeout)))
+        request = self._read_request(method, args, options, timeout)
+        return self._prefix.result(method, await self._current().perform(request))
 
-    async def write(self, method: str, *args: Any, guard: Guard = None,
+    async def write(self, method: str, *args: Any, guard: HeldGuard = NO_GUARD,
                     timeout: Optional[float] = None, **options: Any) -> Any:
         """Sends a method that takes a session, such as ``multi`` or ``delete_tree``."""
-        return await self._current().perform(
-            ops.write_request(method, args, options, guard, timeout))
+        request = self._write_request(method, args, options, guard, timeout)
+        return self._prefix.result(method, await self._current().perform(request))
 
     def _run(self, operation: Operation[T]) -> Coroutine[Any, Any, T]:
         return self._current().run(operation)
 
     def _own_engine(self) -> Optional[Engine]:
+        if self._lazy:
+            with contextlib.suppress(RuntimeError):  # no event loop is running
+                self._current()
         return self._driver.engine if self._driver and not self._driver.forked else None
 
+    def _open(self) -> LoopDriver:
+        driver = self._driver = LoopDriver(self._new_engine(), self._access)
+        driver.engine.listeners, self._listeners = self._listeners, {}
+        return driver
+
     def _current(self) -> LoopDriver:
-        if not self._driver:
+        driver = self._driver
+        if self._lazy and (not driver or driver.loop.is_closed() or driver.forked):
+            driver = self._open()
+            driver.post(driver.engine.link.dial)
+        if not driver:
             raise make_error("closed", "the client is not connected: use `async with` or connect()")
-        return self._driver
+        return driver

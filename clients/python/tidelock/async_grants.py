@@ -2,26 +2,39 @@
 from __future__ import annotations
 
 import asyncio
+import collections
 import contextlib
-from typing import TYPE_CHECKING, Any, Callable, Coroutine, Generator, List, Optional, TypeVar
+import functools
+import inspect
+import math
+from typing import (TYPE_CHECKING, Any, Callable, Coroutine, Counter, Generator, List, Optional,
+                    TypeVar)
 
 from . import _operations as ops
 from ._base import BaseClaim, BaseGrant
-from ._core.grants import Hold
+from ._core.grants import Block, Hold
 from ._loop_driver import LoopDriver
 from .errors import Error
+from .values import MemberState
 
 if TYPE_CHECKING:
     from .async_client import AsyncClient
 
 G = TypeVar("G", bound="AsyncGrant")
+T = TypeVar("T")
+F = TypeVar("F", bound=Callable[..., Coroutine[Any, Any, Any]])
+# A cancellation can be absorbed, so it is repeated. While a client closes, its grants are still
+# safe, so a block gets more time for its cleanup.
+CANCEL_AGAIN_S, CLOSING_CANCEL_AGAIN_S = 0.25, 1
+
+_interruptions: Counter[object] = collections.Counter()  # the interrupted blocks of each task
 
 
 class AsyncGrant(BaseGrant):
     """Something that a session holds, such as a lock. Pass it as the `guard` of a write.
 
     Leaving an ``async with`` block releases the grant. A loss cancels the block, which then raises
-    `LockLost`.
+    `LockLost`. A grant serves one block: `AsyncClient.mutex` returns a reusable lock.
     """
 
     _driver: LoopDriver
@@ -41,14 +54,20 @@ class AsyncGrant(BaseGrant):
             self._lost.set()
         return self._lost
 
-    def on_lost(self, callback: Callable[[Error], object]) -> None:
-        """Schedules `callback` with the reason if the grant is lost, or already was."""
-        def ended() -> None:
-            if self._hold.error:
-                self._driver.loop.call_soon(callback, self._hold.error)
+    async def wait(self, timeout: Optional[float] = None) -> bool:
+        """Waits until the grant ends, or for `timeout` seconds. Returns whether it has ended."""
+        limit = math.inf if timeout is None else ops.seconds("timeout", timeout)
+        ended = asyncio.ensure_future(self.lost.wait())
+        try:
+            await asyncio.wait([ended], timeout=None if limit == math.inf else limit)
+        finally:
+            ended.cancel()
+        return self.lost.is_set()
 
+    def on_lost(self, callback: Callable[[Error], object]) -> None:
+        """Schedules `callback`, which may be async, with the reason if the grant is or was lost."""
         self._driver.require_owner()
-        self._hold.subscribe(ended)
+        self._hold.on_loss(lambda error: self._driver.call_back(functools.partial(callback, error)))
 
     async def release(self, *, timeout: Optional[float] = None) -> None:
         """Releases the grant. It is not an error if the grant was already released or lost.
@@ -61,34 +80,44 @@ class AsyncGrant(BaseGrant):
         """The same as `release`."""
         await self._end(None)
 
-    async def _end(self, timeout: Optional[float], function: str = "") -> Optional[Error]:
+    async def _end(self, timeout: Optional[float], function: str = "",
+                   unused: bool = False) -> Optional[Error]:
         """Returns `LockLost` if the grant was lost before this release."""
         if self._driver.forked:
             return None
-        write = self._release_call(timeout, function)
+        write = self._release_call(timeout, function, unused)
         await self._driver.start(write, self._driver.engine.grants.release, self._hold, write)
         return ops.loss_before_release(self._hold, write)
 
-    async def _leave(self, error: Optional[BaseException],
-                     function: str = "") -> Optional[Error]:
-        """Ends a block. Returns the `LockLost` that takes the place of the block's outcome."""
-        interrupted = self._blocks.pop().end()
-        if isinstance(error, asyncio.CancelledError) and interrupted:
-            self._release_soon()  # after the loss of one of several locks, the others are held
-            return ops.lock_lost(self._hold, ops.loss(self._hold))
+    async def _finish(self, error: Optional[BaseException]) -> Optional[Error]:
+        """Ends the outermost block, and returns the error that replaces a success."""
         if not error:
-            return await self._end(None, function)
-        if not isinstance(error, Exception):  # a cancelled task must not wait for a server
+            return await self._end(None)
+        if isinstance(error, Exception):
+            with contextlib.suppress(Error):
+                await self._end(None)
+        else:  # a cancelled task must not wait for a server
             self._release_soon()
-            return None
-        with contextlib.suppress(Error):
-            await self._end(None)
         return None
 
+    async def _leave(self, error: Optional[BaseException]) -> Optional[Error]:
+        """Ends a block. Returns the `LockLost` that takes the place of the block's outcome."""
+        block = self._blocks.pop()
+        is_interrupted = block.end() and isinstance(error, asyncio.CancelledError)
+        try:
+            if self._is_nested(block):
+                lost = None if error else self._loss()
+            else:
+                lost = await self._finish(error)
+            return self._loss() if is_interrupted else lost
+        finally:
+            self._exited(block)
+
     async def __aenter__(self: G) -> G:
-        block = _Block()
-        self.on_lost(block.interrupt)
+        block = _Block(self._hold, self._driver)
+        self._enter(block)
         self._blocks.append(block)
+        self._hold.on_loss(block.interrupt)
         return self
 
     async def __aexit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
@@ -97,31 +126,58 @@ class AsyncGrant(BaseGrant):
             raise lost
 
 
-class _Block:
+class _Block(Block):
     """The task inside an ``async with`` block."""
 
-    def __init__(self) -> None:
-        self.task: Any = asyncio.current_task()
-        self.cancellations = getattr(self.task, "cancelling", lambda: 0)()
-        self.interrupted = False
+    def __init__(self, hold: Hold, driver: LoopDriver) -> None:
+        super().__init__(hold, asyncio.current_task())
+        self.driver = driver
+        self.task: Any = self.owner
+        self.earlier = getattr(self.task, "cancelling", lambda: 0)()
+        self.cancellations = 0
+        self.timer: Optional[asyncio.Handle] = None
 
-    def interrupt(self, _: Error) -> None:
-        if self.task:
-            self.interrupted = self.task.cancel()
+    def interrupt(self, error: Error) -> None:
+        """Cancels before the task's calls fail, because `wait_for` would prefer their errors."""
+        task, loop = self.task, self.driver.loop
+        if not task or task.done() or loop.is_closed():
+            return
+        if task is asyncio.current_task(loop):  # it might leave the block without an `await`
+            self.timer = loop.call_soon(self.interrupt, error)
+            return
+        if task not in self.driver.engine.shutdown.callers:
+            _interruptions[task] += not self.cancellations
+            self.cancellations += 1
+            task.cancel()
+        is_safe = self.cancellations and error.name == "closed"
+        self.timer = loop.call_later(CLOSING_CANCEL_AGAIN_S if is_safe else CANCEL_AGAIN_S,
+                                     self.interrupt, error)
 
     def end(self) -> bool:
-        """Returns whether the loss, and nothing else, has cancelled the task."""
+        """Returns whether this block's loss, and nothing else, has cancelled the task."""
         task, self.task = self.task, None
-        if self.interrupted and hasattr(task, "uncancel"):  # Python 3.11 counts cancellations
-            return bool(task.uncancel() <= self.cancellations)
-        return self.interrupted
+        if self.timer:
+            self.timer.cancel()
+        if not self.cancellations:
+            return False
+        _interruptions[task] -= 1
+        is_last = not _interruptions[task]
+        if is_last:
+            del _interruptions[task]
+        if hasattr(task, "uncancel"):  # Python 3.11 counts cancellations
+            others = min(task.uncancel() for _ in range(self.cancellations))
+            return is_last and bool(others <= self.earlier)
+        return is_last
 
 
-class Acquisition(Coroutine[Any, Any, G]):
-    """A pending grant. Use it with ``await`` or with ``async with``."""
+class Pending(Coroutine[Any, Any, T]):
+    """A coroutine without a truth value, so that a missing ``await`` cannot pass for a lock."""
 
-    def __init__(self, coroutine: Coroutine[Any, Any, G]) -> None:
+    def __init__(self, coroutine: Coroutine[Any, Any, T]) -> None:
         self._coroutine = coroutine
+
+    def __bool__(self) -> bool:
+        raise TypeError("this call has not run yet: put `await` before it")
 
     def send(self, value: Any) -> Any:
         return self._coroutine.send(value)
@@ -132,8 +188,25 @@ class Acquisition(Coroutine[Any, Any, G]):
     def close(self) -> None:
         self._coroutine.close()
 
-    def __await__(self) -> Generator[Any, None, G]:
+    def __await__(self) -> Generator[Any, None, T]:
         return self._coroutine.__await__()
+
+
+def must_be_awaited(method: F) -> F:
+    """Makes an async method return `Pending`. Mocks still recognize the method as async."""
+    @functools.wraps(method)
+    def start(*args: Any, **named: Any) -> Pending[Any]:
+        return Pending(method(*args, **named))
+
+    if hasattr(inspect, "markcoroutinefunction"):  # Python 3.12
+        inspect.markcoroutinefunction(start)
+    else:
+        vars(start)["_is_coroutine"] = vars(asyncio.coroutines)["_is_coroutine"]
+    return start  # type: ignore[return-value]
+
+
+class Acquisition(Pending[G]):
+    """A pending grant. Use it with ``await`` or with ``async with``."""
 
     async def __aenter__(self) -> G:
         self._grant = await self._coroutine
@@ -198,9 +271,9 @@ class AsyncClaim(AsyncGrant, BaseClaim):
             raise lost
         self._require_done()
 
-    async def give_back(self, *, timeout: Optional[float] = None) -> None:
-        """Returns the item to the queue. For a tracked item, this is a failed attempt."""
-        await self._end(timeout)
+    async def give_back(self, *, unused: bool = False, timeout: Optional[float] = None) -> None:
+        """Returns the item to the queue. Unless it is `unused`, this is a failed attempt."""
+        await self._end(timeout, unused=unused)
 
     async def extend(self, *, timeout: Optional[float] = None) -> None:
         """Restarts the lease. Raises `LockLost` if the claim has ended."""
@@ -213,17 +286,14 @@ class AsyncClaim(AsyncGrant, BaseClaim):
         Returns True if it has become a dead letter instead, which keeps `error`. Raises `LockLost`
         if the claim has ended.
         """
-        dead = await self._driver.run(ops.claim_retry(self._hold, delay, error, timeout))
-        await self._driver.start(*self._retried())
-        return dead
+        return await self._driver.run(ops.claim_retry(self._hold, delay, error, timeout))
 
-    async def __aexit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
+    async def _finish(self, error: Optional[BaseException]) -> Optional[Error]:
         self._note_failure(error)
-        lost = await self._leave(error, "queue.done")
-        if lost:
-            raise lost
-        if not error and self._needs_done():
-            self._require_done()
+        if error or not self._needs_done():
+            return await super()._finish(error)
+        await self.done()
+        return None
 
 
 class AsyncMembership(AsyncGrant):
@@ -233,7 +303,7 @@ class AsyncMembership(AsyncGrant):
         super().__init__(client, hold)
         self._registry, self.id = registry, id
 
-    async def update(self, *, data: Optional[str] = None, state: Optional[str] = None,
+    async def update(self, *, data: Optional[str] = None, state: Optional[MemberState] = None,
                      timeout: Optional[float] = None) -> None:
         """Changes the member's data, or its state: ``up``, ``draining`` or ``down``."""
         await self._driver.run(

@@ -4,19 +4,22 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, List, Optional, Union
 
 from . import _operations as ops
+from ._base import BaseRecipe
 from ._followers import ConfigSource, MemberSource
-from ._operations import Guard
-from .async_grants import Acquisition, AsyncClaim, AsyncMembership, acquisition
+from ._operations import NO_GUARD, HeldGuard
+from .async_grants import Acquisition, AsyncClaim, AsyncMembership, acquisition, must_be_awaited
 from .async_watches import AsyncFollower
-from .values import DeadLetter, Member, Version
+from .registrations import AsyncRegistration
+from .values import DeadLetter, Member, MemberState, Version
 
 if TYPE_CHECKING:
     from .async_client import AsyncClient
 
 
-class _Recipe:
+class _Recipe(BaseRecipe):
     def __init__(self, client: AsyncClient, path: str) -> None:
-        self.client, self.path = client, path
+        super().__init__(client, path)
+        self.client = client
 
 
 class AsyncConfig(_Recipe):
@@ -25,26 +28,27 @@ class AsyncConfig(_Recipe):
     async def get(self, version: Optional[int] = None, *,
                   timeout: Optional[float] = None) -> Optional[Version]:
         """Returns the latest or the given version, or None if nothing was ever stored."""
-        return await self.client._run(ops.config_get(self.path, version, timeout))
+        return await self.client._run(ops.config_get(self._full_path, version, timeout))
 
     async def put(self, data: Union[str, bytes], *, version: Optional[int] = None,
-                  keep: Optional[int] = None, guard: Guard = None,
+                  keep: Optional[int] = None, guard: HeldGuard = NO_GUARD,
                   timeout: Optional[float] = None) -> int:
         """Stores a new version and returns its number. `keep` versions are retained.
 
         If `version` is not the latest one, it raises `Refused` with the code ``conflict``.
         """
         return await self.client._run(
-            ops.config_put(self.path, data, version, keep, guard, timeout))
+            ops.config_put(self._full_path, data, version, keep, self._guard(guard), timeout))
 
-    async def rollback(self, version: int, *, guard: Guard = None,
+    async def rollback(self, version: int, *, guard: HeldGuard = NO_GUARD,
                        timeout: Optional[float] = None) -> int:
         """Stores the data of an old version as a new version, and returns its number."""
-        return await self.client._run(ops.config_rollback(self.path, version, guard, timeout))
+        return await self.client._run(
+            ops.config_rollback(self._full_path, version, self._guard(guard), timeout))
 
     def follow(self, after: Optional[Version] = None) -> AsyncFollower[Version]:
         """Delivers the latest version, or the one that follows `after`, then each later one."""
-        return AsyncFollower(self.client._current(), ConfigSource(self.path, after))
+        return AsyncFollower(self.client._current(), ConfigSource(self._full_path, after))
 
 
 class AsyncQueue(_Recipe):
@@ -52,7 +56,7 @@ class AsyncQueue(_Recipe):
 
     async def add(self, data: Union[str, bytes], *, priority: Optional[int] = None,
                   max_size: Optional[int] = None, delay: Optional[float] = None,
-                  max_attempts: Optional[int] = None, guard: Guard = None,
+                  max_attempts: Optional[int] = None, guard: HeldGuard = NO_GUARD,
                   timeout: Optional[float] = None) -> str:
         """Adds an item. Lower priorities (0 to 999, default 500) come first.
 
@@ -61,33 +65,35 @@ class AsyncQueue(_Recipe):
         the code ``full``. With `delay` or `max_attempts`, it returns the item's ID, for `remove`
         and `requeue`. Otherwise it returns the item's name.
         """
-        args = ops.item_args(self.path, data, priority, max_size, delay, max_attempts)
-        return await self.client._run(ops.queue_add(args, guard, timeout))
+        args = ops.item_args(self._full_path, data, priority, max_size, delay, max_attempts)
+        return await self.client._run(ops.queue_add(args, self._guard(guard), timeout))
 
     async def add_once(self, id: str, data: Union[str, bytes], *,
                        priority: Optional[int] = None, max_size: Optional[int] = None,
                        delay: Optional[float] = None, max_attempts: Optional[int] = None,
-                       guard: Guard = None, timeout: Optional[float] = None) -> bool:
+                       guard: HeldGuard = NO_GUARD, timeout: Optional[float] = None) -> bool:
         """Like `add`, but adds nothing and returns False if this ID is already in the queue."""
-        args = ops.item_args(self.path, data, priority, max_size, delay, max_attempts)
+        args = ops.item_args(self._full_path, data, priority, max_size, delay, max_attempts)
         return await self.client._run(
-            ops.queue_by_id("queue.add", "added", args, id, guard, timeout))
+            ops.queue_by_id("queue.add", "added", args, id, self._guard(guard), timeout))
 
     async def dead_letters(self, *, timeout: Optional[float] = None) -> List[DeadLetter]:
         """Returns the items that have used up their attempts, sorted by ID."""
-        return await self.client._run(ops.dead_letters(self.path, ops.deadline(timeout)))
+        return await self.client._run(ops.dead_letters(self._full_path, ops.deadline(timeout)))
 
-    async def requeue(self, id: str, *, guard: Guard = None,
+    async def requeue(self, id: str, *, guard: HeldGuard = NO_GUARD,
                       timeout: Optional[float] = None) -> bool:
         """Queues a dead letter again. Returns False if there is none with this ID."""
         return await self.client._run(
-            ops.queue_by_id("queue.requeue", "requeued", {"path": self.path}, id, guard, timeout))
+            ops.queue_by_id("queue.requeue", "requeued", {"path": self._full_path}, id,
+                            self._guard(guard), timeout))
 
-    async def remove(self, id: str, *, guard: Guard = None,
+    async def remove(self, id: str, *, guard: HeldGuard = NO_GUARD,
                      timeout: Optional[float] = None) -> bool:
         """Deletes a queued, delayed or dead item. Returns False if there is none with this ID."""
         return await self.client._run(
-            ops.queue_by_id("queue.remove", "removed", {"path": self.path}, id, guard, timeout))
+            ops.queue_by_id("queue.remove", "removed", {"path": self._full_path}, id,
+                            self._guard(guard), timeout))
 
     def claim(self, wait: Optional[float] = None, *,
               lease: Optional[float] = None) -> Acquisition[AsyncClaim]:
@@ -96,12 +102,13 @@ class AsyncQueue(_Recipe):
         With a `lease`, the claim is lost after that many seconds unless it is extended.
         """
         return acquisition(self.client, AsyncClaim,
-                           ops.acquire("queue.claim", ops.claim_args(self.path, lease), wait))
+                           ops.acquire("queue.claim", ops.claim_args(self._full_path, lease), wait))
 
+    @must_be_awaited
     async def try_claim(self, *, lease: Optional[float] = None,
                         timeout: Optional[float] = None) -> Optional[AsyncClaim]:
         """Like `claim`, but returns None if the queue is empty."""
-        args = ops.claim_args(self.path, lease)
+        args = ops.claim_args(self._full_path, lease)
         hold = await self.client._run(ops.try_acquire("queue.claim", args, timeout))
         return AsyncClaim(self.client, hold) if hold else None
 
@@ -117,7 +124,7 @@ class AsyncQueue(_Recipe):
 
     async def size(self, *, timeout: Optional[float] = None) -> int:
         """Returns the number of items that await delivery."""
-        return await self.client._run(ops.queue_size(self.path, timeout))
+        return await self.client._run(ops.queue_size(self._full_path, timeout))
 
 
 class AsyncCounter(_Recipe):
@@ -125,30 +132,31 @@ class AsyncCounter(_Recipe):
 
     async def get(self, *, timeout: Optional[float] = None) -> int:
         """Returns the value."""
-        return await self.client._run(ops.counter_get(self.path, timeout))
+        return await self.client._run(ops.counter_get(self._full_path, timeout))
 
     async def add(self, by: int = 1, *, min: Optional[int] = None, max: Optional[int] = None,
-                  guard: Guard = None, timeout: Optional[float] = None) -> int:
+                  guard: HeldGuard = NO_GUARD, timeout: Optional[float] = None) -> int:
         """Returns the new value, or raises `Refused` with the code ``out_of_bounds``."""
-        return await self.client._run(ops.counter_update("counter.add", guard, timeout,
-                                                         path=self.path, by=by, min=min, max=max))
+        return await self.client._run(ops.counter_update("counter.add", self._guard(guard), timeout,
+                                                         path=self._full_path, by=by,
+                                                         min=min, max=max))
 
-    async def set(self, value: int, *, if_is: Optional[int] = None, guard: Guard = None,
+    async def set(self, value: int, *, if_is: Optional[int] = None, guard: HeldGuard = NO_GUARD,
                   timeout: Optional[float] = None) -> None:
         """Sets the value. Unless it is `if_is`, it raises `Refused` with the code ``conflict``."""
-        await self.client._run(ops.counter_update("counter.set", guard, timeout,
-                                                  path=self.path, value=value, if_is=if_is))
+        await self.client._run(ops.counter_update("counter.set", self._guard(guard), timeout,
+                                                  path=self._full_path, value=value, if_is=if_is))
 
     async def wait_for(self, at_least: int, wait: Optional[float] = None) -> int:
         """Waits until the value reaches `at_least`, and returns it."""
-        return await self.client._run(ops.counter_wait(self.path, at_least, wait))
+        return await self.client._run(ops.counter_wait(self._full_path, at_least, wait))
 
 
 class AsyncRegistry(_Recipe):
     """A group of service instances, each of which is registered for as long as its session."""
 
-    def join(self, id: str, data: str = "", *, state: str = "up", take_over: bool = False,
-             health_timeout: Optional[float] = None,
+    def join(self, id: str, data: str = "", *, state: MemberState = "up",
+             take_over: bool = False, health_timeout: Optional[float] = None,
              timeout: Optional[float] = None) -> Acquisition[AsyncMembership]:
         """Registers a member.
 
@@ -156,15 +164,26 @@ class AsyncRegistry(_Recipe):
         `take_over` is true. With a `health_timeout`, the member is marked down whenever that many
         seconds pass without a heartbeat.
         """
+        args = ops.join_args(self._full_path, id, data, state, take_over, health_timeout)
         return acquisition(self.client,
-                           lambda client, hold: AsyncMembership(client, hold, self.path, id),
-                           ops.join(self.path, id, data, state, take_over, health_timeout, timeout))
+                           lambda client, hold: AsyncMembership(client, hold, self._full_path, id),
+                           ops.join(args, timeout))
 
-    async def members(self, state: Optional[str] = None, *,
+    def register(self, id: str, data: str = "", *, state: MemberState = "up",
+                 take_over: bool = False,
+                 health_timeout: Optional[float] = None) -> AsyncRegistration:
+        """Joins in the background, and again after every loss, in a new session if necessary.
+
+        The options are those of `join`. `take_over` applies only to the first join.
+        """
+        args = ops.join_args(self._full_path, id, data, state, take_over, health_timeout)
+        return AsyncRegistration(self.client._current(), args)
+
+    async def members(self, state: Optional[MemberState] = None, *,
                       timeout: Optional[float] = None) -> List[Member]:
         """Returns all members, or those in one state, sorted by ID."""
-        return await self.client._run(ops.members(self.path, state, ops.deadline(timeout)))
+        return await self.client._run(ops.members(self._full_path, state, ops.deadline(timeout)))
 
-    def follow(self, state: Optional[str] = None) -> AsyncFollower[List[Member]]:
+    def follow(self, state: Optional[MemberState] = None) -> AsyncFollower[List[Member]]:
         """Delivers the result of `members` now, and whenever it has changed."""
-        return AsyncFollower(self.client._current(), MemberSource(self.path, state))
+        return AsyncFollower(self.client._current(), MemberSource(self._full_path, state))

@@ -37,10 +37,12 @@ class AsyncWatch(BaseWatch):
 
     _driver: LoopDriver
 
-    def __init__(self, driver: LoopDriver, path: str, recursive: bool, values: bool) -> None:
+    def __init__(self, driver: LoopDriver, path: str, recursive: bool,
+                 followed: Optional[str] = None) -> None:
         driver.require_loop()
         self._inbox = _Inbox()
-        super().__init__(driver, Subscription(path, recursive, values, self._inbox.put))
+        super().__init__(driver, Subscription(path, recursive, not followed, self._inbox.put),
+                         followed)
 
     async def next(self, timeout: Optional[float] = None) -> Optional[Event]:
         """Returns the next event, or None if there is none within `timeout` seconds."""
@@ -94,7 +96,9 @@ class AsyncFollower(Generic[T]):
 
     def __init__(self, driver: LoopDriver, source: Source[T]) -> None:
         self._driver, self._source = driver, source
-        self._watch = AsyncWatch(driver, source.watched, source.recursive, False)
+        self._watch = AsyncWatch(driver, source.watched, source.recursive, source.path)
+        assert self._watch._subscription.loop
+        self._loop = self._watch._subscription.loop
         self._reading = asyncio.Lock()
         self._query: Optional[Request] = None
         self._closed = False
@@ -109,7 +113,7 @@ class AsyncFollower(Generic[T]):
                     source.notice(event)
                     continue
                 if source.stale:
-                    await self._driver.run(source.refresh(until), self._started)
+                    await self._driver.run(source.refresh(until, self._loop), self._started)
                 if not source.items and clock() >= until:
                     raise make_error("timeout", f"{source.path} did not change before the timeout")
             if self._closed:

@@ -1,14 +1,16 @@
 """The blocking client."""
 from __future__ import annotations
 
+import contextlib
 import inspect
 import math
 import os
+import threading
 import time
-from typing import Any, Callable, Dict, Iterable, Iterator, List, Optional, TypeVar
+from typing import Any, Callable, Dict, Generator, Iterable, Iterator, List, Optional, TypeVar
 
 from . import _operations as ops
-from ._access import File, Servers
+from ._access import Credentials, File, Servers
 from ._base import BaseClient
 from ._core.engine import Engine
 from ._core.grants import Hold
@@ -16,13 +18,16 @@ from ._core.request import Control, Request
 from ._core.timers import clock
 from ._deployment import POLL_S, Deployment, Directory
 from ._followers import LeaderSource
-from ._operations import Guard, Operation
-from ._thread_driver import ThreadDriver, latch
+from ._leadership import Candidate
+from ._operations import NO_GUARD, Guard, HeldGuard, Operation
+from ._thread_driver import ThreadDriver
 from .cancel import wait_slices
-from .errors import Closed, LockLost, SessionExpired, make_error
-from .grants import Grant, LoopTerm, ReadLock, Term, WriteLock
+from .errors import LockLost, make_error
+from .grants import Grant, LoopTerm, ReadLock, Term, WriteLock, require_plain
 from .mirrors import Mirror
+from .mutexes import Mutex
 from .recipes import Config, Counter, Queue, Registry
+from .telemetry import TelemetryHook
 from .values import Data, Leader, Node, State
 from .watches import Follower, Watch
 
@@ -41,6 +46,10 @@ class Client(BaseClient):
             ``$TIDELOCK_SERVERS``.
         access: An access file, or a file with only the CA. Default: ``$TIDELOCK_ACCESS``, or
             ``$TIDELOCK_TLS``.
+        credentials: Instead of `access`: the text of an access file, PEM certificates and a key,
+            or a function that returns that text for each connection.
+        prefix: A path such as ``/apps/a``, which the client treats as the root.
+        telemetry: A function that receives the events of `tidelock.telemetry`.
         cluster: The cluster's name. Servers of another cluster are rejected.
         session: The session timeout, or None for a client that only reads and watches.
         timeout: How long to wait for the first server.
@@ -49,6 +58,7 @@ class Client(BaseClient):
         ignore_distance: Stay on the current server although another listed one is much nearer.
         reopen_after_fork: In a child process, open a new connection and session on first use,
             instead of raising `Forked`.
+        lazy: Read the environment and connect on first use, instead of now.
         name: The name that operators see. Default: ``program@host:pid``.
     """
 
@@ -56,11 +66,18 @@ class Client(BaseClient):
                  session: Optional[float] = 10, timeout: float = 10,
                  request_timeout: Optional[float] = None, reopen_session: bool = False,
                  reopen_after_fork: bool = False, name: str = "",
-                 ignore_distance: bool = False) -> None:
+                 ignore_distance: bool = False, lazy: bool = False,
+                 prefix: str = "", credentials: Credentials = None,
+                 telemetry: Optional[TelemetryHook] = None) -> None:
         super().__init__(servers, access, cluster, session, timeout, request_timeout,
-                         reopen_session, name, ignore_distance)
+                         reopen_session, name, ignore_distance, lazy, prefix, credentials,
+                         telemetry)
         self._reopen_after_fork = reopen_after_fork
         self._successors: Dict[int, ThreadDriver] = {}  # by process ID
+        self._driver: Optional[ThreadDriver] = None
+        self._is_closed = False
+        if lazy:
+            return
         self._driver = ThreadDriver(self._new_engine(), self._access)
         self._driver.start()
         try:
@@ -80,6 +97,7 @@ class Client(BaseClient):
 
         Listeners run in order on the client's callback thread, and may use the client.
         """
+        require_plain(listener, "the listener")
         driver = self._current()
 
         def changed(state: State) -> None:
@@ -89,17 +107,16 @@ class Client(BaseClient):
         return lambda: driver.post(driver.engine.listeners.pop, changed, None)
 
     def close(self) -> None:
-        """Closes the session, which releases its grants immediately.
+        """Stops the work under the client's grants, and then closes the session.
 
-        If no server responds within three seconds, the session is left to expire. In a child
-        process, this leaves the parent's session alone.
+        Every grant reports a loss. The client waits up to three seconds for the blocks of other
+        threads to end. If no server responds within three more, the session is left to expire.
+        In a signal handler that has interrupted a block, this method returns at once, and the
+        client waits for that block too. In a child process, this leaves the parent's session alone.
         """
-        driver = self._driver
-        self._reopen_after_fork = False
-        if not driver.forked:
-            request = Control("close")
-            driver.perform(request, driver.engine.close, request)
-            driver.thread.join()
+        self._is_closed = True
+        if self._driver and not self._driver.forked:
+            self._driver.close()
 
     def __enter__(self: C) -> C:
         return self
@@ -111,7 +128,7 @@ class Client(BaseClient):
 
     def get(self, path: str, *, timeout: Optional[float] = None, **options: Any) -> Node:
         """Returns a node, or raises `NoNode`. The read is linearizable by default."""
-        return ops.as_node(self._perform(ops.get_request(path, options, timeout)))
+        return ops.as_node(self._perform(ops.get_request(self._full(path), options, timeout)))
 
     def get_many(self, paths: Iterable[str], *, timeout: Optional[float] = None,
                  **options: Any) -> List[Optional[Node]]:
@@ -119,37 +136,38 @@ class Client(BaseClient):
 
         Each read is like `get`, but together they are not an atomic snapshot.
         """
-        return self._run(ops.get_many(paths, options, timeout))
+        return self._run(ops.get_many(self._prefix.add_all(paths), options, timeout))
 
     def exists(self, path: str, *, timeout: Optional[float] = None) -> bool:
         """Returns whether the node exists."""
-        return self._run(ops.exists(path, timeout))
+        return self._run(ops.exists(self._full(path), timeout))
 
     def children(self, path: str, *, timeout: Optional[float] = None) -> List[str]:
         """Returns the names of a node's children, in byte order."""
-        return self._run(ops.children(path, timeout))
+        return self._run(ops.children(self._full(path), timeout))
 
-    def create(self, path: str, data: Data = None, *, guard: Guard = None,
+    def create(self, path: str, data: Data = None, *, guard: HeldGuard = NO_GUARD,
                timeout: Optional[float] = None, **options: Any) -> str:
         """Creates a node and returns its path.
 
         The options are `parents`, `ephemeral`, `sequential`, `container`, `ttl_ms` and `linger_ms`.
         """
-        return self._run(ops.create(path, data, options, guard, timeout))
+        path, guard = self._full(path, options.get("sequential")), self._guard(guard)
+        return self._prefix.strip(self._run(ops.create(path, data, options, guard, timeout)))
 
-    def set(self, path: str, data: Data, version: int = -1, guard: Guard = None, *,
+    def set(self, path: str, data: Data, version: int = -1, guard: HeldGuard = NO_GUARD, *,
             timeout: Optional[float] = None) -> int:
         """Replaces a node's data and returns its new version. `version` -1 matches any version."""
-        return self._run(ops.set_data(path, data, version, guard, timeout))
+        return self._run(ops.set_data(self._full(path), data, version, self._guard(guard), timeout))
 
-    def delete(self, path: str, version: int = -1, guard: Guard = None, *,
+    def delete(self, path: str, version: int = -1, guard: HeldGuard = NO_GUARD, *,
                timeout: Optional[float] = None) -> None:
         """Deletes a node that has no children."""
-        self._run(ops.delete(path, version, guard, timeout))
+        self._run(ops.delete(self._full(path), version, self._guard(guard), timeout))
 
     def watch(self, path: str, recursive: bool = False) -> Watch:
         """Watches a node, or with `recursive` a subtree. The node need not exist."""
-        return Watch(self._current(), path, recursive, True)
+        return Watch(self._current(), self._full(path), recursive)
 
     def mirror(self, path: str, *, max_staleness: Optional[float] = None,
                linearizable: bool = False, max_bytes: Optional[int] = None) -> Mirror:
@@ -159,9 +177,17 @@ class Client(BaseClient):
         With `linearizable` instead, it includes every acknowledged write. Such reads come from
         memory only after an administrator has run `tidelock mirror enable` for the subtree.
         """
-        return Mirror(self._current(), path, max_staleness, linearizable, max_bytes)
+        return Mirror(self._current(), self._full(path), max_staleness, linearizable, max_bytes)
 
     # --- locks ---
+
+    def mutex(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
+              delay: Optional[float] = None, max_hold: Optional[float] = None) -> Mutex:
+        """Returns a reusable lock, without acquiring it. The options are those of `lock`.
+
+        With `reentrant`, the thread that holds the lock, and no other, may acquire it again.
+        """
+        return Mutex(self, path, wait, reentrant, delay, max_hold)
 
     def lock(self, path: str, wait: Optional[float] = None, *, reentrant: bool = False,
              delay: Optional[float] = None, max_hold: Optional[float] = None) -> Grant:
@@ -172,14 +198,14 @@ class Client(BaseClient):
         stays unavailable after a loss (default 5). After `max_hold` seconds the lock is lost, and
         the grant reports that before another client can acquire it.
         """
-        args, sent = ops.lock_args(path, reentrant, delay, max_hold), clock()
+        args, sent = ops.lock_args(self._full(path), reentrant, delay, max_hold), clock()
         return self._lock(self._run(ops.acquire("lock.acquire", args, wait)), sent)
 
     def try_lock(self, path: str, *, reentrant: bool = False, delay: Optional[float] = None,
                  max_hold: Optional[float] = None,
                  timeout: Optional[float] = None) -> Optional[Grant]:
         """Like `lock`, but returns None if the lock is not free."""
-        args, sent = ops.lock_args(path, reentrant, delay, max_hold), clock()
+        args, sent = ops.lock_args(self._full(path), reentrant, delay, max_hold), clock()
         hold = self._run(ops.try_acquire("lock.acquire", args, timeout))
         return self._lock(hold, sent) if hold else None
 
@@ -189,58 +215,65 @@ class Client(BaseClient):
 
         The grant is lost when any of them is. As a guard, it covers them all.
         """
-        args, sent = ops.lock_all_args(paths, delay, max_hold), clock()
+        args, sent = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold), clock()
         return self._lock(self._run(ops.acquire("lock.acquire_all", args, wait)), sent)
 
     def try_lock_all(self, paths: Iterable[str], *, delay: Optional[float] = None,
                      max_hold: Optional[float] = None,
                      timeout: Optional[float] = None) -> Optional[Grant]:
         """Like `lock_all`, but returns None unless all locks are free."""
-        args, sent = ops.lock_all_args(paths, delay, max_hold), clock()
+        args, sent = ops.lock_all_args(self._prefix.add_all(paths), delay, max_hold), clock()
         hold = self._run(ops.try_acquire("lock.acquire_all", args, timeout))
         return self._lock(hold, sent) if hold else None
 
     def _lock(self, hold: Hold, sent: float) -> Grant:
-        grant = Grant(self, hold)
-        if "remaining" in hold.value:
-            with grant._limiting():
-                self._run(ops.set_deadline(hold, sent))
-        return grant
+        try:
+            grant = Grant(self, hold)
+            if "remaining" in hold.value:
+                with grant._limiting():
+                    self._run(ops.set_deadline(hold, sent))
+            return grant
+        except BaseException:  # such as from a signal handler
+            driver = self._current()
+            driver.post(driver.engine.grants.release, hold, hold.release_call())
+            raise
 
     def read_lock(self, path: str, wait: Optional[float] = None, *,
                   reentrant: bool = False) -> ReadLock:
         """Waits for shared access to a read-write lock."""
-        args = ops.lock_args(path, reentrant)
+        args = ops.lock_args(self._full(path), reentrant)
         return ReadLock(self, self._run(ops.acquire("rwlock.read", args, wait)))
 
     def try_read_lock(self, path: str, *, reentrant: bool = False,
                       timeout: Optional[float] = None) -> Optional[ReadLock]:
         """Like `read_lock`, but returns None instead of waiting."""
-        hold = self._run(ops.try_acquire("rwlock.read", ops.lock_args(path, reentrant), timeout))
+        hold = self._run(
+            ops.try_acquire("rwlock.read", ops.lock_args(self._full(path), reentrant), timeout))
         return ReadLock(self, hold) if hold else None
 
     def write_lock(self, path: str, wait: Optional[float] = None, *,
                    reentrant: bool = False) -> WriteLock:
         """Waits for exclusive access to a read-write lock."""
-        args = ops.lock_args(path, reentrant)
+        args = ops.lock_args(self._full(path), reentrant)
         return WriteLock(self, self._run(ops.acquire("rwlock.write", args, wait)))
 
     def try_write_lock(self, path: str, *, reentrant: bool = False,
                        timeout: Optional[float] = None) -> Optional[WriteLock]:
         """Like `write_lock`, but returns None instead of waiting."""
-        hold = self._run(ops.try_acquire("rwlock.write", ops.lock_args(path, reentrant), timeout))
+        hold = self._run(
+            ops.try_acquire("rwlock.write", ops.lock_args(self._full(path), reentrant), timeout))
         return WriteLock(self, hold) if hold else None
 
     def semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
                   wait: Optional[float] = None) -> Grant:
         """Waits for `weight` of a semaphore's `limit` permits. The first caller sets the limit."""
-        args = ops.semaphore_args(path, limit, weight)
+        args = ops.semaphore_args(self._full(path), limit, weight)
         return Grant(self, self._run(ops.acquire("semaphore.acquire", args, wait)))
 
     def try_semaphore(self, path: str, limit: Optional[int] = None, *, weight: int = 1,
                       timeout: Optional[float] = None) -> Optional[Grant]:
         """Like `semaphore`, but returns None instead of waiting."""
-        args = ops.semaphore_args(path, limit, weight)
+        args = ops.semaphore_args(self._full(path), limit, weight)
         hold = self._run(ops.try_acquire("semaphore.acquire", args, timeout))
         return Grant(self, hold) if hold else None
 
@@ -248,56 +281,54 @@ class Client(BaseClient):
 
     def lead(self, path: str, value: Optional[str] = None, wait: Optional[float] = None) -> Term:
         """Campaigns once and waits to be elected. Observers see `value`, such as an address."""
-        args = {"path": path, "value": value}
+        args = {"path": self._full(path), "value": value}
         return Term(self, self._run(ops.acquire("election.campaign", args, wait)))
 
     def try_lead(self, path: str, value: Optional[str] = None, *,
                  timeout: Optional[float] = None) -> Optional[Term]:
         """Like `lead`, but returns None if there is a leader or another candidate."""
-        args = {"path": path, "value": value}
+        args = {"path": self._full(path), "value": value}
         hold = self._run(ops.try_acquire("election.campaign", args, timeout))
         return Term(self, hold) if hold else None
 
-    def terms(self, path: str, value: Optional[str] = None) -> Iterator[LoopTerm]:
+    def terms(self, path: str, value: Optional[str] = None) -> Generator[LoopTerm, None, None]:
         """Yields each term that this client wins, until the client is closed.
 
         Each iteration resigns the previous term and campaigns again. If the session has expired,
         it opens a new one, which then serves the whole client.
         """
-        args = {"path": path, "value": value}
-        while True:
-            try:
-                hold = self._run(ops.acquire("election.campaign", args, None, opens_session=True))
-            except (SessionExpired, LockLost):
-                continue
-            except Closed:
-                return
-            term = LoopTerm(self, hold)
-            try:
-                yield term
-            finally:
-                term._release_soon()
+        driver = self._current()
+        candidate = Candidate(driver, self._full(path), value)
+        try:
+            while hold := driver.run(candidate.campaign()):
+                with candidate.serving(hold, threading.get_ident()):
+                    yield LoopTerm(self, hold)
+        finally:
+            candidate.loop.end()
 
     def while_leading(self, path: str, value: Optional[str],
                       task: Callable[[Term], object]) -> None:
         """Calls `task` for each of `terms`. The task must return once ``term.lost`` is set."""
-        wrong_task = "the task must be a plain function: use AsyncClient for an async function"
-        if not callable(task) or inspect.iscoroutinefunction(task):
-            raise make_error("bad_params", wrong_task)
-        for term in self.terms(path, value):
-            with term:
-                result = task(term)
-                if inspect.iscoroutine(result):  # such as from a lambda
-                    result.close()
-                    raise make_error("bad_params", wrong_task)
+        require_plain(task, "the task")
+        with contextlib.closing(self.terms(path, value)) as terms:
+            for term in terms:
+                with contextlib.ExitStack() as block:
+                    try:
+                        block.enter_context(term)
+                    except LockLost:
+                        continue
+                    result = task(term)
+                    if inspect.iscoroutine(result):  # such as from a lambda
+                        result.close()
+                        require_plain(result, "the task")
 
     def leader(self, path: str, *, timeout: Optional[float] = None) -> Optional[Leader]:
         """Returns the current leader, or None if there is none."""
-        return self._run(ops.leader(path, ops.deadline(timeout)))
+        return self._run(ops.leader(self._full(path), ops.deadline(timeout)))
 
     def observe(self, path: str) -> Follower[Optional[Leader]]:
         """Delivers the result of `leader` now, and whenever it has changed."""
-        return Follower(self._current(), LeaderSource(path))
+        return Follower(self._current(), LeaderSource(self._full(path)))
 
     def leaders(self, path: str) -> Iterator[Optional[str]]:
         """Like `observe`, but yields only each leader's value, and raises `Closed` at the end."""
@@ -331,7 +362,7 @@ class Client(BaseClient):
         If the result arrives after a cancellation or timeout, it is passed to the function `back`.
         Built-in recipes do not need this argument.
         """
-        return self._run(ops.call(function, args, wait, back, guard, timeout))
+        return self._run(ops.call(function, args, wait, back, self._guard(guard), timeout))
 
     def query(self, function: str, args: Any = None, *, timeout: Optional[float] = None) -> Any:
         """Runs a read-only recipe function, which needs no session."""
@@ -356,23 +387,24 @@ class Client(BaseClient):
 
     def read(self, method: str, *args: Any, timeout: Optional[float] = None, **options: Any) -> Any:
         """Sends a method that changes nothing, such as ``stat`` or ``tree``."""
-        return self._perform(ops.read_request(method, args, options, ops.deadline(timeout)))
+        request = self._read_request(method, args, options, timeout)
+        return self._prefix.result(method, self._perform(request))
 
-    def write(self, method: str, *args: Any, guard: Guard = None, timeout: Optional[float] = None,
-              **options: Any) -> Any:
+    def write(self, method: str, *args: Any, guard: HeldGuard = NO_GUARD,
+              timeout: Optional[float] = None, **options: Any) -> Any:
         """Sends a method that takes a session, such as ``multi`` or ``delete_tree``."""
-        return self._perform(ops.write_request(method, args, options, guard, timeout))
+        request = self._write_request(method, args, options, guard, timeout)
+        return self._prefix.result(method, self._perform(request))
 
     def start_read(self, method: str, *args: Any, timeout: Optional[float] = None,
                    **options: Any) -> Pending:
         """Like `read`, but returns without waiting for the response."""
-        return Pending(self._current(),
-                       ops.read_request(method, args, options, ops.deadline(timeout)))
+        return Pending(self._current(), self._read_request(method, args, options, timeout))
 
-    def start_write(self, method: str, *args: Any, guard: Guard = None,
+    def start_write(self, method: str, *args: Any, guard: HeldGuard = NO_GUARD,
                     timeout: Optional[float] = None, **options: Any) -> Pending:
         """Like `write`, but returns without waiting. Writes apply in the order of their start."""
-        return Pending(self._current(), ops.write_request(method, args, options, guard, timeout))
+        return Pending(self._current(), self._write_request(method, args, options, guard, timeout))
 
     def _run(self, operation: Operation[T]) -> T:
         return self._current().run(operation)
@@ -382,25 +414,37 @@ class Client(BaseClient):
         return driver.perform(request, driver.engine.submit, request)
 
     def _own_engine(self) -> Optional[Engine]:
-        return None if self._driver.forked else self._driver.engine
+        driver = self._driver
+        if driver and not driver.forked:
+            return driver.engine
+        return self._current().engine if self._may_open() else None
+
+    def _may_open(self) -> bool:
+        return not self._is_closed and (self._reopen_after_fork or not self._driver)
 
     def _current(self) -> ThreadDriver:
-        if self._driver.forked:
-            if not self._reopen_after_fork:
-                self._driver.require_owner()
-            # A lock could have been held at the fork, so setdefault() picks one thread's driver.
-            driver = ThreadDriver(self._new_engine(), self._access)
-            self._driver = self._successors.setdefault(os.getpid(), driver)
-            if self._driver is driver:
-                driver.start()
-        return self._driver
+        driver = self._driver
+        if driver and not driver.forked:
+            return driver
+        if not self._may_open():
+            if driver:
+                driver.require_owner()
+            raise make_error("closed", "this client was closed")
+        # A lock could have been held at the fork, so setdefault() picks one thread's driver.
+        fresh = ThreadDriver(self._new_engine(), self._access)
+        driver = self._driver = self._successors.setdefault(os.getpid(), fresh)
+        if driver is fresh:
+            driver.start()
+            driver.post(driver.engine.link.dial)
+        return driver
 
 
 class Pending:
     """A request that was started by `Client.start_read` or `Client.start_write`."""
 
     def __init__(self, driver: ThreadDriver, request: Request) -> None:
-        self._driver, self._request, self._finished = driver, request, latch(request)
+        self._driver, self._request, self._method = driver, request, request.method
+        self._finished = driver.latch(request)
         driver.post(driver.engine.submit, request)
 
     def done(self) -> bool:
@@ -423,4 +467,4 @@ class Pending:
             self._finished.release()
         if request.error:
             raise request.error
-        return request.result
+        return self._driver.engine.prefix.result(self._method, request.result)

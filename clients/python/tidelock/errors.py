@@ -12,15 +12,23 @@ class Error(Exception):
         message: A description for people. It may change between releases.
         details: Additional fields from the server, such as ``index`` or ``value``.
         maybe_done: True if the write was sent and may have been applied, or may still be.
+        operation: The protocol method or recipe function that failed, or None.
+        path: The path of that operation, or None.
     """
 
-    def __init__(self, name: str, message: str, details: Optional[Dict[str, Any]] = None) -> None:
+    def __init__(self, name: str, message: Optional[str] = None,
+                 details: Optional[Dict[str, Any]] = None) -> None:
+        if message is None:  # Celery and others rebuild an exception as type(e)(*e.args)
+            name, message = name.partition(":")[0], name
         super().__init__(message if message.startswith(name) else f"{name}: {message}")
         self.name, self.message, self.details = name, message, details or {}
         self.maybe_done = False
+        self.operation: Optional[str] = None
+        self.path: Optional[str] = None
 
     def __reduce__(self) -> Tuple[Any, ...]:
-        return type(self), (self.name, self.message, self.details), self.__dict__
+        state = {**self.__dict__, "args": self.args}
+        return type(self), (self.name, self.message, self.details), state
 
 
 class NoNode(Error):
@@ -51,7 +59,7 @@ class SessionExpired(Error):
     """The session has expired, so its grants and ephemeral nodes are lost."""
 
 
-class Timeout(Error):
+class Timeout(Error, TimeoutError):
     """The call's time limit has passed."""
 
 
@@ -98,7 +106,7 @@ class ConfigError(Error):
 
 
 class Closed(Error):
-    """The client or watch was closed."""
+    """The client or watch was closed, or the grant was released."""
 
 
 class Forked(Error):
@@ -118,6 +126,7 @@ _CLASSES: Dict[str, Type[Error]] = {
     "refused": Refused,
     "too_large": TooLarge,
     "closed": Closed,
+    "released": Closed,
     "forked": Forked,
     **dict.fromkeys(("bad_params", "bad_option", "bad_path"), BadArgument),
     **dict.fromkeys(("not_permitted", "bad_key"), NotPermitted),
@@ -134,3 +143,13 @@ def make_error(name: str, message: str, details: Optional[Dict[str, Any]] = None
 def copy_error(error: Error) -> Error:
     """Each caller needs its own instance, because raising one modifies its traceback."""
     return make_error(error.name, error.message, error.details)
+
+
+def name_subject(error: Error, operation: str, path: Optional[str]) -> Error:
+    """Returns a copy whose text names the operation and its path. `message` stays the same."""
+    named = copy_error(error)
+    named.maybe_done, named.operation, named.path = error.maybe_done, operation, path
+    text = "timeout: the call was still waiting at its time limit" \
+        if error.message == "timeout" else str(named)
+    named.args = (f"{text} ({operation} {path})" if path else f"{text} ({operation})",)
+    return named

@@ -3,28 +3,45 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import inspect
 import math
 import threading
-from typing import TYPE_CHECKING, Any, Callable, Dict, Optional, TypeVar, Union
+from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional, TypeVar, Union
 
 from . import _operations as ops
 from ._base import BaseClaim, BaseGrant
-from ._core.grants import Hold
+from ._core.grants import Block, Hold
 from ._core.request import Control
 from ._thread_driver import ThreadDriver
 from .cancel import CancelScope, active_scopes, wait_slices
-from .errors import Cancelled, Error
+from .errors import Cancelled, Error, make_error
+from .values import MemberState
 
 if TYPE_CHECKING:
     from .client import Client
 
 G = TypeVar("G", bound="Grant")
+INTERRUPTED_RELEASE_S = 1  # after Ctrl-C, a release continues in the background
+
+
+def is_generator_function(function: object) -> bool:
+    return inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
+
+
+def require_plain(function: object, what: str) -> None:
+    """The body of an async function or a generator would never run, or would run too late."""
+    if is_generator_function(function):
+        raise make_error("bad_params", f"{what} must not be a generator, whose body runs later")
+    if not callable(function) or inspect.iscoroutinefunction(function):
+        raise make_error("bad_params", f"{what} must be a plain function: use AsyncClient for an "
+                                       "async function")
 
 
 class Grant(BaseGrant):
     """Something that a session holds, such as a lock. Pass it as the `guard` of a write.
 
     Leaving a ``with`` block releases the grant, and raises `LockLost` if it was lost before.
+    A grant serves one block: `Client.mutex` returns a reusable lock.
     `Client.acquire` returns the grants of custom recipes.
     """
 
@@ -39,6 +56,7 @@ class Grant(BaseGrant):
         assert isinstance(grant, Hold)
         self._hold, self.back = grant, grant.release
         self._events: Dict[int, threading.Event] = {}
+        self._blocks: List[Block] = []
 
     @property
     def lost(self) -> threading.Event:
@@ -68,12 +86,10 @@ class Grant(BaseGrant):
 
         The callback runs on the client's callback thread. A release does not call it.
         """
-        def ended() -> None:
-            if self._hold.error:
-                self._driver.call_back(functools.partial(callback, self._hold.error))
-
+        require_plain(callback, "the callback")
         self._driver.require_owner()
-        self._driver.post(self._hold.subscribe, ended)
+        self._driver.post(self._hold.on_loss,
+                          lambda error: self._driver.call_back(functools.partial(callback, error)))
 
     def release(self, *, timeout: Optional[float] = None) -> None:
         """Releases the grant. It is not an error if the grant was already released or lost.
@@ -87,11 +103,12 @@ class Grant(BaseGrant):
         """The same as `release`."""
         self._end(None)
 
-    def _end(self, timeout: Optional[float], function: str = "") -> Optional[Error]:
+    def _end(self, timeout: Optional[float], function: str = "",
+             unused: bool = False) -> Optional[Error]:
         """Returns `LockLost` if the grant was lost before this release."""
         if self._driver.forked:
             return None
-        write = self._release_call(timeout, function)
+        write = self._release_call(timeout, function, unused)
         try:
             self._driver.perform(write, self._driver.engine.grants.release, self._hold, write)
         except Error:
@@ -99,15 +116,35 @@ class Grant(BaseGrant):
                 raise
         return ops.loss_before_release(self._hold, write)
 
+    def _finish(self, error: Optional[BaseException]) -> Optional[Error]:
+        """Ends the outermost block, and returns the error that replaces a success."""
+        if not error:
+            return self._end(None)
+        with contextlib.suppress(Error):
+            self._end(None if isinstance(error, Exception) else INTERRUPTED_RELEASE_S)
+        return None
+
+    def _leave(self, error: Optional[BaseException]) -> Optional[Error]:
+        block = self._blocks.pop()
+        try:
+            if self._is_nested(block):
+                return None if error else self._loss()
+            return self._finish(error)
+        except BaseException:  # such as from a signal handler, before the release was posted
+            if not self._is_nested(block):
+                self._release_soon()
+            raise
+        finally:
+            self._exited(block)
+
     def __enter__(self: G) -> G:
+        block = Block(self._hold, threading.get_ident())
+        self._enter(block)
+        self._blocks.append(block)
         return self
 
     def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
-        if error:
-            with contextlib.suppress(Error):
-                self._end(None)
-            return
-        lost = self._end(None)
+        lost = self._leave(error)
         if lost:
             raise lost
 
@@ -147,9 +184,10 @@ class LoopTerm(Term):
     def __init__(self, client: Client, hold: Hold) -> None:
         super().__init__(client, hold)
         scope = self._scope = CancelScope()
-        self._driver.post(hold.subscribe, lambda: scope.cancel() if hold.error else None)
+        self._driver.post(hold.on_loss, lambda _: scope.cancel())
 
     def __enter__(self) -> LoopTerm:
+        super().__enter__()
         self._scope.__enter__()
         return self
 
@@ -157,9 +195,9 @@ class LoopTerm(Term):
                  trace: object) -> bool:
         self._scope.__exit__()
         with contextlib.suppress(Error):
-            self._end(None)
-        if isinstance(error, Cancelled):
-            return self._scope.cancelled and not any(s.cancelled for s in active_scopes.get())
+            self._leave(error)
+        if isinstance(error, Cancelled) and any(s.cancelled for s in active_scopes.get()):
+            return False
         return self._ends_term(error)
 
 
@@ -176,9 +214,9 @@ class Claim(Grant, BaseClaim):
             raise lost
         self._require_done()
 
-    def give_back(self, *, timeout: Optional[float] = None) -> None:
-        """Returns the item to the queue. For a tracked item, this is a failed attempt."""
-        self._end(timeout)
+    def give_back(self, *, unused: bool = False, timeout: Optional[float] = None) -> None:
+        """Returns the item to the queue. Unless it is `unused`, this is a failed attempt."""
+        self._end(timeout, unused=unused)
 
     def extend(self, *, timeout: Optional[float] = None) -> None:
         """Restarts the lease. Raises `LockLost` if the claim has ended."""
@@ -191,16 +229,14 @@ class Claim(Grant, BaseClaim):
         Returns True if it has become a dead letter instead, which keeps `error`. Raises `LockLost`
         if the claim has ended.
         """
-        dead = self._driver.run(ops.claim_retry(self._hold, delay, error, timeout))
-        self._driver.perform(*self._retried())
-        return dead
+        return self._driver.run(ops.claim_retry(self._hold, delay, error, timeout))
 
-    def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
-        if error:
-            self._note_failure(error)
-            super().__exit__(kind, error, trace)
-        elif self._needs_done():
-            self.done()
+    def _finish(self, error: Optional[BaseException]) -> Optional[Error]:
+        self._note_failure(error)
+        if error or not self._needs_done():
+            return super()._finish(error)
+        self.done()
+        return None
 
 
 class Membership(Grant):
@@ -210,7 +246,7 @@ class Membership(Grant):
         super().__init__(client, hold)
         self._registry, self.id = registry, id
 
-    def update(self, *, data: Optional[str] = None, state: Optional[str] = None,
+    def update(self, *, data: Optional[str] = None, state: Optional[MemberState] = None,
                timeout: Optional[float] = None) -> None:
         """Changes the member's data, or its state: ``up``, ``draining`` or ``down``."""
         self._driver.run(

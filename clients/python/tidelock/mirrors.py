@@ -2,22 +2,21 @@
 from __future__ import annotations
 
 import math
-import re
 from typing import Any, Generic, List, Optional, TypeVar
 
 from . import _operations as ops
 from ._core.codec import encode
-from ._core.mirror import PATH_BYTES_MAX, Replica, is_within
+from ._core.mirror import Replica, is_within
+from ._core.prefix import PATH_BYTES_MAX
 from ._core.timers import clock
 from ._loop_driver import LoopDriver
 from ._operations import Operation
 from ._thread_driver import ThreadDriver
-from .errors import make_error
+from .errors import make_error, name_subject
 from .values import MirrorNode, MirrorStats
 
 D = TypeVar("D", ThreadDriver, LoopDriver)
 _ASK_SERVER = object()
-_PATH = re.compile(r"/|(/(?!\.\.?(/|\Z))[^/\x00-\x1f\x7f]+)+")
 
 
 def _is_positive(number: object) -> bool:
@@ -36,21 +35,18 @@ class _BaseMirror(Generic[D]):
         if not (linearizable or _is_positive(max_staleness)) or max_staleness == math.inf \
                 or not _is_positive(max_bytes):
             raise make_error("bad_option", "max_staleness and max_bytes must be positive numbers")
-        if not isinstance(path, str) or not _PATH.fullmatch(path):
-            raise make_error("bad_path", "the path must be a string that starts with a slash. It "
-                             "must not contain control characters, empty components, or the "
-                             'components "." and ".."')
+        ops.check_path(path)
         encode("watch.many", [[[1 << 32, path]], {"since": 1 << 32}])
         self._driver: D = driver
         self._replica = Replica(driver.engine, path, max_staleness, max_bytes)
         self._local_reads = self._server_reads = 0
-        self._closed = False
+        self._closed, self._full_path = False, driver.engine.prefix.add
         driver.post(self._replica.maintain)
 
     @property
     def stats(self) -> MirrorStats:
         """How the reads were served, and why the mirror has no copy."""
-        copy = self._replica.copy
+        copy = self._replica.copy or self._replica.suspended
         return MirrorStats(self._local_reads, self._server_reads,
                            copy.bytes + copy.readable_bytes if copy else 0, self._replica.problem)
 
@@ -95,16 +91,16 @@ class _BaseMirror(Generic[D]):
             self._driver.post(replica.check, copy, path)
         return _ASK_SERVER
 
+    def _existing(self, found: Any, path: str, operation: str = "get") -> Any:
+        if found is None:
+            raise name_subject(make_error("no_node", f"no_node: {path}"), operation,
+                               self._driver.engine.prefix.strip(path))
+        return found
+
 
 def _get(path: str, timeout: Optional[float]) -> Operation[MirrorNode]:
     node = ops.as_node((yield ops.get_request(path, {}, timeout)))
     return MirrorNode(node.data, node.stat["mzxid"])
-
-
-def _existing(found: Any, path: str) -> Any:
-    if found is None:
-        raise make_error("no_node", f"no_node: {path}")
-    return found
 
 
 class Mirror(_BaseMirror[ThreadDriver]):
@@ -115,22 +111,25 @@ class Mirror(_BaseMirror[ThreadDriver]):
 
     def get(self, path: str, *, timeout: Optional[float] = None) -> MirrorNode:
         """Returns a node, or raises `NoNode`."""
+        path = self._full_path(path)
         found = self._read(path, False)
         node: MirrorNode = self._driver.run(_get(path, timeout)) if found is _ASK_SERVER \
-            else _existing(found, path)
+            else self._existing(found, path)
         return node
 
     def exists(self, path: str, *, timeout: Optional[float] = None) -> bool:
         """Returns whether the node exists."""
+        path = self._full_path(path)
         found = self._read(path, False)
         return self._driver.run(ops.exists(path, timeout)) if found is _ASK_SERVER \
             else found is not None
 
     def children(self, path: str, *, timeout: Optional[float] = None) -> List[str]:
         """Returns the names of a node's children, in byte order."""
+        path = self._full_path(path)
         found = self._read(path, True)
         names: List[str] = self._driver.run(ops.children(path, timeout)) if found is _ASK_SERVER \
-            else _existing(found, path)
+            else self._existing(found, path, "children")
         return names
 
     def __enter__(self) -> Mirror:
@@ -148,22 +147,25 @@ class AsyncMirror(_BaseMirror[LoopDriver]):
 
     async def get(self, path: str, *, timeout: Optional[float] = None) -> MirrorNode:
         """Returns a node, or raises `NoNode`."""
+        path = self._full_path(path)
         found = self._read(path, False)
         node: MirrorNode = await self._driver.run(_get(path, timeout)) if found is _ASK_SERVER \
-            else _existing(found, path)
+            else self._existing(found, path)
         return node
 
     async def exists(self, path: str, *, timeout: Optional[float] = None) -> bool:
         """Returns whether the node exists."""
+        path = self._full_path(path)
         found = self._read(path, False)
         return await self._driver.run(ops.exists(path, timeout)) if found is _ASK_SERVER \
             else found is not None
 
     async def children(self, path: str, *, timeout: Optional[float] = None) -> List[str]:
         """Returns the names of a node's children, in byte order."""
+        path = self._full_path(path)
         found = self._read(path, True)
         names: List[str] = await self._driver.run(ops.children(path, timeout)) \
-            if found is _ASK_SERVER else _existing(found, path)
+            if found is _ASK_SERVER else self._existing(found, path, "children")
         return names
 
     async def __aenter__(self) -> AsyncMirror:

@@ -11,11 +11,16 @@ from .testing import Server
 
 @pytest.fixture
 def tidelock_server(monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
-    """An empty server for one test. During the test, ``tidelock.Client()`` connects to it."""
+    """An empty server for one test, or the running server that ``$TIDELOCK_TEST_SERVER`` names.
+
+    During the test, ``tidelock.Client()`` connects to it.
+    """
     monkeypatch.delenv("TIDELOCK_ACCESS", raising=False)
     monkeypatch.delenv("TIDELOCK_TLS", raising=False)
     with Server() as server:
         monkeypatch.setenv("TIDELOCK_SERVERS", server.address)
+        if server.access:
+            monkeypatch.setenv("TIDELOCK_ACCESS", server.access)
         yield server
 
 

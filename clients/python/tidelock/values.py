@@ -2,10 +2,12 @@
 from __future__ import annotations
 
 import enum
-from typing import Any, Dict, NamedTuple, Optional, Union
+from typing import Any, Dict, List, Literal, NamedTuple, Optional, Union
 
 Data = Union[str, bytes, bytearray, memoryview, None]
 """The data of a node. Text is stored as UTF-8, and is read back as bytes."""
+
+MemberState = Literal["up", "draining", "down"]
 
 
 class Node(NamedTuple):
@@ -41,7 +43,7 @@ class Event(NamedTuple):
     what you derived from the watch, which starts again with ``node`` events.
     """
 
-    kind: str
+    kind: Literal["node", "ready", "created", "changed", "deleted", "lagged"]
     path: str
     data: Optional[bytes]
     zxid: int
@@ -74,7 +76,7 @@ class Member(NamedTuple):
 
     id: str
     data: str
-    state: str
+    state: MemberState
     token: int
     session: int
 
@@ -86,6 +88,31 @@ class DeadLetter(NamedTuple):
     data: bytes
     attempts: int
     error: str
+
+
+class LoopStatus(NamedTuple):
+    """A running loop. `error` is the text of its last failure, or empty."""
+
+    kind: Literal["leader", "registration", "follower", "mirror"]
+    path: str
+    state: Literal["waiting", "active", "retrying"]
+    error: str
+
+
+class Status(NamedTuple):
+    """A client's view of itself, for health checks.
+
+    `server` is empty unless the client is connected, and `last_error` is empty while it is.
+    `session` is 0 without a session. `session_remaining` is in seconds, by the local clock.
+    """
+
+    state: Literal["connecting", "connected", "expired", "closed"]
+    server: str
+    session: int
+    session_remaining: float
+    grants: int
+    last_error: str
+    loops: List[LoopStatus]
 
 
 class State(enum.Enum):

@@ -22,9 +22,11 @@ T = TypeVar("T")
 class Watch(BaseWatch):
     """An iterator of `Event`: the existing nodes, then every change. It needs no session."""
 
-    def __init__(self, driver: ThreadDriver, path: str, recursive: bool, values: bool) -> None:
+    def __init__(self, driver: ThreadDriver, path: str, recursive: bool,
+                 followed: Optional[str] = None) -> None:
         self._items: queue.SimpleQueue[Item] = queue.SimpleQueue()
-        super().__init__(driver, Subscription(path, recursive, values, self._items.put))
+        super().__init__(driver, Subscription(path, recursive, not followed, self._items.put),
+                         followed)
 
     def next(self, timeout: Optional[float] = None) -> Optional[Event]:
         """Returns the next event, or None if there is none within `timeout` seconds."""
@@ -60,7 +62,9 @@ class Follower(Generic[T]):
 
     def __init__(self, driver: ThreadDriver, source: Source[T]) -> None:
         self._driver, self._source = driver, source
-        self._watch = Watch(driver, source.watched, source.recursive, False)
+        self._watch = Watch(driver, source.watched, source.recursive, source.path)
+        assert self._watch._subscription.loop
+        self._loop = self._watch._subscription.loop
         self._closing = CancelScope()
 
     def next(self, timeout: Optional[float] = None) -> T:
@@ -88,7 +92,7 @@ class Follower(Generic[T]):
     def _refresh(self, until: float) -> None:
         try:
             with self._closing:
-                self._driver.run(self._source.refresh(until))
+                self._driver.run(self._source.refresh(until, self._loop))
         except Cancelled:
             if not self._closing.cancelled:
                 raise

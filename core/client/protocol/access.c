@@ -12,8 +12,10 @@ struct access_parser {
     struct access *a;
     char *why;
     unsigned line;
-    bool in_bundle; /* the PEM blocks, or the headings before them, have begun */
-    bool has_own;   /* a private key: its certificate says who this is */
+    bool in_bundle;         /* the parser has reached the PEM blocks or their headings */
+    struct bytes values[3]; /* the last value of each setting */
+    unsigned lines[3];
+    bool has_own; /* the file has a private key, for a client certificate */
 };
 
 static bool refuse(const struct access_parser *p, const char *text)
@@ -60,7 +62,7 @@ static bool take_servers(struct access_parser *p, struct bytes value)
     return refuse(p, why);
 }
 
-/* What it says must never be in a message. */
+/* The key must never appear in an error message. */
 static bool take_key(struct access_parser *p, struct bytes value)
 {
     const uint8_t *dot = value.len == 0 ? NULL : memchr(value.ptr, '.', value.len);
@@ -86,6 +88,16 @@ static const struct name {
               { "key", take_key } };
 
 enum { NAMES = sizeof names / sizeof names[0] };
+static_assert(NAMES == 3, "struct access_parser has room for each");
+
+static bool take_values(struct access_parser *p)
+{
+    for (size_t i = 0; i < NAMES; i++) {
+        p->line = p->lines[i];
+        if (p->line != 0 && !names[i].take(p, p->values[i])) return false;
+    }
+    return true;
+}
 
 /* --- the lines --- */
 
@@ -102,14 +114,15 @@ static bool pass_over(const struct access_parser *p, const char *name)
     return refuse(p, text);
 }
 
-/* `openssl pkcs12` and `openssl x509 -text` print these before the first block. */
+/* Recognizes the headings that `openssl pkcs12` and `openssl x509 -text` print before the first
+ * PEM block. */
 static bool is_bundle_heading(struct bytes line)
 {
     return bytes_begin_with(line, BYTES_LIT("Bag Attributes")) ||
            bytes_equal(line, BYTES_LIT("Certificate:"));
 }
 
-/* No message quotes the line, because it may be part of a key. */
+/* Error messages never quote the line, because it may contain part of a key. */
 static bool take_line(struct access_parser *p, struct bytes line)
 {
     struct setting s;
@@ -124,7 +137,9 @@ static bool take_line(struct access_parser *p, struct bytes line)
     }
     for (size_t i = 0; i < NAMES; i++) {
         if (strcmp(s.key, names[i].text) != 0) continue;
-        if (mistake == NULL) return names[i].take(p, s.value);
+        p->values[i] = s.value;
+        p->lines[i] = p->line;
+        if (mistake == NULL) return true;
         snprintf(text, sizeof text, "%s %s", names[i].text, mistake);
         return refuse(p, text);
     }
@@ -163,9 +178,11 @@ bool access_parse(struct bytes text, struct access *a, char why[ACCESS_WHY_MAX])
         return refuse(&p,
                       "the file is empty: create an access file with `tidelock user add`");
     }
-    if (!take_lines(&p, text)) return false;
+    if (!take_lines(&p, text) || !take_values(&p)) return false;
     p.line = 0;
     if (a->key[0] != '\0' || p.has_own) return true;
+    /* A cluster without users needs no key. */
+    if (a->servers.count > 0 && a->pem.len > 0) return true;
     return refuse(&p, "the file contains no key, so it is incomplete or not an access "
                       "file: create one with `tidelock user add`");
 }

@@ -1,37 +1,38 @@
-/* access.h -- the access file: all that a program needs to come into a cluster, in one
- * file.
+/* access.h -- parses an access file, which contains everything that a client needs to connect
+ * to a cluster.
  *
- *     # for whom it is
+ *     # a comment that names the user
  *     cluster = prod
  *     servers = 10.0.0.1:7400, 10.0.0.2:7400
  *     key = web.42.SECRET
- *     -----BEGIN CERTIFICATE-----        of the CA; text around it is passed over
+ *     -----BEGIN CERTIFICATE-----        the CA; surrounding text is ignored
  *
- * Settings have the syntax of core/base/setting.h, and the last one of a name applies.
- * `tidelock user add` writes it. A user who has a certificate instead of a key has that and
- * its private key there. Names that a newer release writes are passed over, unless they
- * look like a slip of one of ours. Pure: who reads the file is core/client/access_file.h.
- */
+ * `tidelock user add` writes the file. Settings have the syntax of core/base/setting.h, and if
+ * a name is repeated, its last value applies. Instead of `key`, the file may contain a client
+ * certificate and its private key. Unknown names are ignored, because a newer release may write
+ * them. A name that looks like a typo of a known one is an error. Pure:
+ * core/client/access_file.h reads the file. */
 #ifndef CORE_CLIENT_PROTOCOL_ACCESS_H
 #define CORE_CLIENT_PROTOCOL_ACCESS_H
 
 #include "core/client/protocol/servers.h"
 
 enum {
-    ACCESS_BYTES_MAX = 256 << 10, /* of the file: some hundred CAs */
+    ACCESS_BYTES_MAX = 256 << 10, /* enough for several hundred CAs */
     ACCESS_CLUSTER_MAX = 64,
     ACCESS_KEY_MAX = 255,
     ACCESS_WHY_MAX = SERVERS_WHY_MAX + 40,
 };
 
 struct access {
-    char cluster[ACCESS_CLUSTER_MAX + 1]; /* "": any */
-    char key[ACCESS_KEY_MAX + 1];         /* "": there is a private key in its place */
-    struct servers servers;               /* count 0: none are named */
-    struct bytes pem; /* from the first block on; borrowed from the text; empty: none */
+    char cluster[ACCESS_CLUSTER_MAX + 1]; /* an empty name accepts any cluster */
+    char key[ACCESS_KEY_MAX + 1];         /* empty if the file has a private key instead */
+    struct servers servers;               /* empty if the file names no servers */
+    /* The text from the first PEM block on, or empty. It points into the parsed text. */
+    struct bytes pem;
 };
 
-/* False: it is none; `why` names the line, what is wrong with it, and what to do. */
+/* Returns false if the text is invalid; `why` then names the line, the problem and the remedy. */
 bool access_parse(struct bytes text, struct access *a, char why[ACCESS_WHY_MAX]);
 
 #endif

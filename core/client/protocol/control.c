@@ -64,14 +64,19 @@ void control_attach(struct client_core *c, uint64_t now_ms, enum control control
                     uint64_t session, struct bytes secret)
 {
     control_begin(c, now_ms, control, METHOD_SESSION_ATTACH);
-    pack_array(&c->out, 2);
+    pack_array(&c->out, 2u + (c->auxiliary.main != NULL));
     pack_uint(&c->out, session);
     pack_bin(&c->out, secret);
+    if (c->auxiliary.main == NULL) return;
+    pack_map(&c->out, 1);
+    pack_cstr(&c->out, "auxiliary");
+    pack_bool(&c->out, true);
 }
 
 static void control_renew(struct client_core *c, uint64_t now_ms)
 {
     control_begin(c, now_ms, CONTROL_RENEW, METHOD_SESSION_RENEW);
+    c->auxiliary.bytes_in = 0;
     pack_array(&c->out, 1);
     pack_uint(&c->out, c->session);
 }
@@ -110,9 +115,19 @@ uint64_t session_deadline_ms(const struct client_core *c)
     return session_lives(c) ? c->renewed_ms + c->timeout_ms : NEVER;
 }
 
+/* NULL unless `c` is a helper of a session that is still within its deadline. */
+static struct client_core *assisted(const struct client_core *c)
+{
+    struct client_core *main = c->auxiliary.main;
+
+    if (main == NULL || main->session != c->session || !session_lives(main)) return NULL;
+    return c->now_ms < session_deadline_ms(main) ? main : NULL;
+}
+
 void session_renewed(struct client_core *c, uint64_t sent_ms)
 {
     if (sent_ms > c->renewed_ms) c->renewed_ms = sent_ms;
+    if (assisted(c) != NULL) session_renewed(assisted(c), sent_ms);
 }
 
 void session_end(struct client_core *c)
@@ -127,6 +142,7 @@ void session_end_known(struct client_core *c)
 {
     c->session_gone = true;
     session_end(c);
+    if (assisted(c) != NULL) session_end_known(assisted(c));
 }
 
 static void stage_ready(struct client_core *c, uint64_t now_ms)
@@ -275,6 +291,7 @@ static int session_refused(struct client_core *c, uint64_t now_ms, enum control 
     } else if (control == CONTROL_OPEN && c->opened) { /* reads and watches must continue */
         c->trouble = code;
         c->control_retry_ms = now_ms + REOPEN_RETRY_MS;
+        requests_opening_refused(c, code);
     } else if (control == CONTROL_OPEN) {
         core_end(c, code);
     } else if (code == ERR_SESSION_EXPIRED || code == ERR_BAD_SECRET) {
@@ -282,6 +299,10 @@ static int session_refused(struct client_core *c, uint64_t now_ms, enum control 
         if (c->stage != CLIENT_READY) stage_ready(c, now_ms);
     } else {
         c->wants_other = true; /* ERR_NOT_ATTACHED: attach anew */
+        if (control == CONTROL_ATTACH && assisted(c) != NULL && code != ERR_NOT_ATTACHED) {
+            assisted(c)->auxiliary.refused = true;
+            assisted(c)->auxiliary.refused_ms = now_ms;
+        }
     }
     return 0;
 }
@@ -393,7 +414,7 @@ static uint64_t quiet_at_ms(const struct client_core *c)
 {
     if (c->stage == CLIENT_DOWN || c->wants_other || !is_asked(c)) return NEVER;
     return c->quiet_since_ms + (c->control_asked[CONTROL_PING] || c->stage != CLIENT_READY
-                                    ? quiet_ms(c)
+                                    ? quiet_ms(c) + auxiliary_upload_ms(c)
                                     : quiet_ms(c) / 2);
 }
 

@@ -40,6 +40,7 @@ struct client_core *client_core_new(const struct client_core_config *config)
     c->seq_next = 1;
     c->due_ms = c->writes_retry_ms = c->acks.due_ms = NEVER;
     c->control_retry_ms = c->cancel_retry_ms = NEVER;
+    if (config->assists != NULL) auxiliary_join(c, config->assists);
     return c;
 }
 
@@ -50,10 +51,16 @@ static void key_forget(struct client_core *c)
     c->key = NULL;
 }
 
+void client_core_stop(struct client_core *c)
+{
+    auxiliary_leave(c);
+    core_end(c, ERR_CLOSED);
+}
+
 void client_core_free(struct client_core *c)
 {
     if (c == NULL) return;
-    core_end(c, ERR_CLOSED);
+    client_core_stop(c);
     CHECK(c->count == 0);
     CHECK(c->watches_count == 0);
     table_fini(&c->grants_by_token);
@@ -151,6 +158,8 @@ void client_core_connected(struct client_core *c, uint64_t now_ms)
 void client_core_disconnected(struct client_core *c, uint64_t now_ms)
 {
     c->stage = CLIENT_DOWN;
+    c->auxiliary.needed_until_ms = c->auxiliary.bytes_asked = 0;
+    c->auxiliary.refused = false;
     if (c->control_asked[CONTROL_ACK]) acks_failed(c, now_ms);
     memset(c->control_asked, 0, sizeof c->control_asked);
     buf_clear(&c->in);
@@ -172,16 +181,32 @@ uint64_t client_core_tick(struct client_core *c, uint64_t now_ms)
     acks_tick(c, now_ms);
     watches_flush(c, now_ms);
 
+    const uint64_t late_ms = auxiliary_tick(c, now_ms);
     uint64_t next = control_next_ms(c);
 
+    if (late_ms < next) next = late_ms;
     if (acks_next_ms(c) < next) next = acks_next_ms(c);
     if (watches_next_ms(c) < next) next = watches_next_ms(c);
     return next < c->due_ms ? next : c->due_ms;
 }
 
+uint64_t client_core_pause_ms_max(const struct client_core *c, uint64_t now_ms)
+{
+    const uint64_t deadline_ms = session_deadline_ms(c);
+    const uint64_t of_session = deadline_ms > now_ms ? (deadline_ms - now_ms) / 4 : 0;
+    const bool is_awaited = c->due_ms != NEVER || !c->opened;
+
+    return is_awaited && of_session > AWAITED_PAUSE_MS_MAX ? AWAITED_PAUSE_MS_MAX : of_session;
+}
+
 bool client_core_let_in(const struct client_core *c)
 {
     return c->stage > CLIENT_HELLO;
+}
+
+bool client_core_is_serving(const struct client_core *c)
+{
+    return c->stage == CLIENT_READY;
 }
 
 bool client_core_served(const struct client_core *c)

@@ -71,6 +71,7 @@ struct client_session {
  * within client_core_input(); it must not call the core. */
 typedef void (*client_members_fn)(void *ctx, const struct learnt *members);
 
+enum { AWAITED_PAUSE_MS_MAX = 1000 }; /* between connection attempts, while a call has a deadline */
 enum { CLIENT_NAME_BYTES = 64 }; /* with its zero: what servers take */
 
 struct client_core_config {
@@ -80,6 +81,7 @@ struct client_core_config {
     struct client_session replaces; /* closed first; it may be over already */
     struct client_session resumes;  /* gone on with, to renew and to close it; no writes */
     uint64_t resumes_until_ms;      /* its deadline as far as is known */
+    struct client_core *assists;    /* not NULL: an auxiliary core, without any other session */
     client_members_fn members;      /* may be NULL */
     void *members_ctx;
     uint64_t seed;                  /* jitter of retries */
@@ -100,6 +102,12 @@ struct client_end {
 
 struct client_core *client_core_new(const struct client_core_config *config);
 void client_core_free(struct client_core *c); /* completes what is left with ERR_CLOSED */
+void client_core_stop(struct client_core *c); /* the same, but it stays allocated */
+
+/* A request got ERR_BUSY or ERR_DISK_FULL, and will be sent again. It must not call the core. */
+typedef void (*client_retry_fn)(void *ctx, enum method method, struct bytes params, int code,
+                                uint64_t delay_ms);
+void client_core_on_retry(struct client_core *c, client_retry_fn fn, void *ctx);
 
 /* What the next hello shows, so that the server knows who this is; NULL: nothing. Copied. The
  * caller sees to it that nobody else can read the connection. */
@@ -119,12 +127,19 @@ struct buf *client_core_output(struct client_core *c);
 uint64_t client_core_tick(struct client_core *c, uint64_t now_ms);
 /* The server of this connection has taken our hello. */
 bool client_core_let_in(const struct client_core *c);
+/* Requests are being sent on this connection. */
+bool client_core_is_serving(const struct client_core *c);
 /* True: on this connection the server has done something that was asked for. */
 bool client_core_served(const struct client_core *c);
 /* For how long servers have said nothing but ERR_NO_QUORUM; 0: they did not, or not yet. */
 uint64_t client_core_no_quorum_ms(const struct client_core *c, uint64_t now_ms);
 /* True: this server cannot serve us now, connect to another. */
 bool client_core_wants_other(const struct client_core *c);
+/* The longest pause between connection attempts that the session and the requests allow. */
+uint64_t client_core_pause_ms_max(const struct client_core *c, uint64_t now_ms);
+/* True: large messages delay the renewals, so the session needs an auxiliary core on a second
+ * connection to the same server. That core must be freed before this one. */
+bool client_core_needs_auxiliary(const struct client_core *c, uint64_t now_ms);
 /* How long a server may stay silent in a TLS handshake: never longer than after a hello. */
 uint64_t client_core_handshake_ms(const struct client_core *c);
 
@@ -160,6 +175,7 @@ struct client_request {
     struct bytes params, options;
     uint32_t args_count, options_count;
     bool write; /* takes a seq of the session */
+    bool reports_opening; /* it fails, instead of waiting, if a server refuses the next session */
     enum client_rejected on_rejected;
     uint64_t limit_ms;
     uint64_t send_limit_ms; /* until it is first sent; 0 = as limit_ms */
@@ -216,9 +232,10 @@ struct client_watch {
     bool value;          /* events carry the data */
     bool snapshot;       /* what stands there is told first; without children and once */
     bool for_mirror;     /* it ends with ERR_UNREACHABLE or ERR_LAGGED instead of being armed again,
-                          * and gets a transaction's events before the other watches do */
+                          * with the zxid to resume from (0: none), and gets a transaction's
+                          * events before the other watches do */
     uint64_t since;      /* begins behind this zxid, seen by an earlier life; 0 = now. Goes
-                          * without snapshot. What was missed comes before ARMED */
+                          * without snapshot, except for a mirror. What was missed comes before ARMED */
     client_done_fn leased; /* with `for_mirror`: gets each response to mirror.lease; may be NULL */
     client_watch_fn fn;
     void *ctx;

@@ -14,7 +14,8 @@ struct client_grant {
     struct list member;         /* of core->grants, until its end is reported */
     struct client_core *core;
     uint64_t token;
-    uint64_t watch, check; /* handles of the ordinary watch and of a request; 0: none */
+    uint64_t watch, check;     /* handles of the ordinary watch and of a request; 0: none */
+    struct client_grant *twin; /* the same watch in the core's helper, or NULL */
     bool releasing;
     client_grant_fn fn;
     void *ctx;
@@ -39,6 +40,8 @@ static void stop(struct client_grant *g)
     if (list_empty(&g->member)) return;
     list_remove(&g->member);
     table_remove(&g->core->grants_by_token, &g->by_token);
+    client_grant_free(g->twin);
+    g->twin = NULL;
     cancel_all(g);
 }
 
@@ -140,6 +143,40 @@ void grants_connection_ready(struct client_core *c)
     }
 }
 
+/* --- on the auxiliary connection --- */
+
+/* This news can overtake the response to a release. Other errors say nothing about the grant. */
+static void on_twin_end(void *ctx, int code)
+{
+    struct client_grant *g = ctx;
+
+    if (code == 0 || (code == ERR_NO_NODE && !g->releasing)) report(g, code);
+}
+
+static void share(struct client_grant *g)
+{
+    g->twin = client_core_grant_watch(g->core->auxiliary.helper, g->core->now_ms,
+                                      path_of(g), g->token, on_twin_end, g);
+}
+
+void grants_share(struct client_core *c)
+{
+    LIST_EACH(at, &c->grants) share(CONTAINER_OF(at, struct client_grant, member));
+}
+
+void grants_unshare(struct client_core *c)
+{
+    LIST_EACH(at, &c->grants)
+    {
+        struct client_grant *g = CONTAINER_OF(at, struct client_grant, member);
+
+        client_grant_free(g->twin);
+        g->twin = NULL;
+    }
+}
+
+/* --- by token --- */
+
 static struct client_grant *find(const struct client_core *c, struct bytes path,
                                  uint64_t token)
 {
@@ -205,6 +242,7 @@ struct client_grant *client_core_grant_watch(struct client_core *c, uint64_t now
     table_add(&c->grants_by_token, &g->by_token, hash_u64(token, 0));
     c->now_ms = now_ms;
     if (c->stage == CLIENT_READY && session_lives(c)) arm(g);
+    if (c->auxiliary.helper != NULL) share(g);
     return g;
 }
 

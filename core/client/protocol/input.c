@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "core/client/protocol/inside.h"
+#include "core/rpc/small.h"
 
 /* Of a server's message: the longest path, and what is wrong with it behind that. */
 enum { MESSAGE_ROOM = PATH_BYTES_MAX + 512 };
@@ -121,16 +122,25 @@ static int notification_take(struct client_core *c, uint64_t now_ms,
     return 0;
 }
 
-static int message_take(struct client_core *c, uint64_t now_ms, struct bytes bytes)
+/* Takes the first message of `in`. *len is its length, or 0 if it is incomplete. */
+static int message_take(struct client_core *c, uint64_t now_ms, struct bytes in, size_t *len)
 {
-    struct rpc_message m;
+    struct rpc_small small;
+    struct rpc_message *m = &small.message;
 
-    c->message_bytes = bytes.len;
+    *len = rpc_small_decode(&c->scan, in, CLIENT_ANSWER_BYTES_MAX, &small);
     msgpack_zone_clear(c->zone);
-    int rc = rpc_decode(bytes, c->zone, &m);
-    if (rc != 0) return rc;
-    if (m.type == 2) return notification_take(c, now_ms, &m);
-    return m.type == 1 ? response_take(c, now_ms, &m) : ERR_BAD_MESSAGE;
+    if (*len == 0) {
+        const enum rpc_scan_verdict verdict =
+            rpc_scan(&c->scan, in, CLIENT_ANSWER_BYTES_MAX, len);
+
+        if (verdict == RPC_SCAN_MORE) return 0;
+        if (verdict == RPC_SCAN_BAD) return ERR_BAD_MESSAGE;
+        if (rpc_decode(bytes_of(in.ptr, *len), c->zone, m) != 0) return ERR_BAD_MESSAGE;
+    }
+    c->message_bytes = *len;
+    if (m->type == 2) return notification_take(c, now_ms, m);
+    return m->type == 1 ? response_take(c, now_ms, m) : ERR_BAD_MESSAGE;
 }
 
 int client_core_input(struct client_core *c, uint64_t now_ms, struct bytes bytes)
@@ -140,17 +150,12 @@ int client_core_input(struct client_core *c, uint64_t now_ms, struct bytes bytes
 
     session_check_deadline(c, now_ms); /* a late answer saves nothing */
     c->quiet_since_ms = c->now_ms = now_ms;
+    c->auxiliary.bytes_in += bytes.len;
     buf_put_bytes_raw(&c->in, bytes);
-    while (rc == 0) {
-        const struct bytes left = bytes_of(c->in.ptr + done, c->in.len - done);
-        const enum rpc_scan_verdict verdict =
-            rpc_scan(&c->scan, left, CLIENT_ANSWER_BYTES_MAX, &len);
-
-        if (verdict == RPC_SCAN_MORE) break;
-        if (verdict == RPC_SCAN_BAD) return ERR_BAD_MESSAGE;
-        rc = message_take(c, now_ms, bytes_of(left.ptr, len));
+    do {
+        rc = message_take(c, now_ms, bytes_of(c->in.ptr + done, c->in.len - done), &len);
         done += len;
-    }
+    } while (rc == 0 && len > 0 && done < c->in.len);
     buf_drop(&c->in, done);
     if (rc == 0) watches_flush(c, now_ms);
     return rc;

@@ -10,6 +10,7 @@
  *     watches.c   watches: their life, arming, arming again
  *     events.c    what a server tells of them
  *     leases.c    the leases of linearizable mirrors
+ *     auxiliary.c a second connection for renewals, while large messages fill the first
  *     moving.c    measuring the server, and the conditions for leaving it
  *     input.c     bytes from the server: which request they answer
  *
@@ -123,7 +124,7 @@ struct kept_request {
     enum method method;
     uint32_t sends;     /* on all connections */
     uint32_t args_count, options_count;
-    bool write;
+    bool write, reports_opening;
     bool sent;          /* on this connection, and not answered there */
     bool withdrawn;     /* a waiting call whose caller has gone */
     enum client_rejected on_rejected;
@@ -147,6 +148,17 @@ struct acks {
     uint64_t due_ms; /* of the next session.ack; NEVER: none is needed */
 };
 
+/* A core and its auxiliary core point to each other. */
+struct auxiliary {
+    struct client_core *helper, *main; /* at most one of them is set */
+    uint64_t began_ms;                 /* of the helper */
+    uint64_t needed_until_ms;
+    bool refused;          /* by this connection's server, which is too old */
+    uint64_t refused_ms;
+    uint64_t bytes_in;     /* since the last renewal was sent */
+    uint64_t bytes_asked;  /* of the requests that were sent and are not answered */
+};
+
 struct client_core {
     char *cluster; /* NULL: any, until a server has told */
     char *name;    /* or NULL */
@@ -167,6 +179,7 @@ struct client_core {
     uint64_t now_ms;           /* of the newest input or tick */
     size_t message_bytes;      /* of the message that is being handled */
     struct acks acks;
+    struct auxiliary auxiliary;
     int trouble;
     char parting[256];        /* why the server ends the connection, or refuses hello; "" = it did not say */
 
@@ -192,6 +205,8 @@ struct client_core {
     struct buf former_secret;
     client_members_fn members;
     void *members_ctx;
+    client_retry_fn on_retry;
+    void *retry_ctx;
 
     /* Callers' requests: the session's writes by seq, those without one last; the rest. */
     struct list writes, others;
@@ -241,6 +256,12 @@ void session_end(struct client_core *c);
 void session_end_known(struct client_core *c); /* a server said so */
 uint64_t session_deadline_ms(const struct client_core *c); /* NEVER = no session */
 
+/* --- auxiliary.c --- */
+void auxiliary_join(struct client_core *helper, struct client_core *main);
+void auxiliary_leave(struct client_core *c);
+uint64_t auxiliary_tick(struct client_core *c, uint64_t now_ms); /* its next time */
+uint64_t auxiliary_upload_ms(const struct client_core *c);       /* added to the silence limit */
+
 /* --- acks.c --- */
 void acks_result_came(struct client_core *c, uint64_t now_ms, uint64_t seq);
 void acks_sent(struct client_core *c, uint64_t ack);
@@ -251,6 +272,8 @@ uint64_t acks_next_ms(const struct client_core *c);
 /* --- grant.c --- */
 void grants_connection_ready(struct client_core *c);
 void grants_deleted_came(struct client_core *c, const msgpack_object *params);
+void grants_share(struct client_core *c);   /* with its new helper */
+void grants_unshare(struct client_core *c); /* before its helper goes */
 void grants_end_all(struct client_core *c, int code);
 
 /* --- takeover.c --- */
@@ -270,6 +293,7 @@ void request_answered(struct client_core *c, uint64_t now_ms, struct kept_reques
                       const char *message, const msgpack_object *result);
 void requests_end_all(struct client_core *c, struct list *list, int code);
 void requests_flush(struct client_core *c, uint64_t now_ms);
+void requests_opening_refused(struct client_core *c, int code);
 void requests_lost(struct client_core *c, uint64_t now_ms);
 void requests_tick(struct client_core *c, uint64_t now_ms);
 void requests_cancel_again(struct client_core *c, uint64_t now_ms);

@@ -77,10 +77,17 @@ static size_t request_size(const struct kept_request *r)
     return sizeof *r + r->args_len + r->options_len;
 }
 
+static void request_unsend(struct client_core *c, struct kept_request *r)
+{
+    r->sent = false;
+    c->asked--;
+    c->auxiliary.bytes_asked -= r->args_len;
+}
+
 static void request_free(struct client_core *c, struct kept_request *r)
 {
     list_remove(&r->link);
-    if (r->sent) c->asked--;
+    if (r->sent) request_unsend(c, r);
     c->slots[slot_of(r->handle)] = NULL;
     c->slots_free[c->slots_free_count++] = slot_of(r->handle);
     c->count--;
@@ -164,6 +171,7 @@ static void request_send(struct client_core *c, uint64_t now_ms, struct kept_req
     r->sent_ms = now_ms;
     r->sends++;
     c->asked++;
+    c->auxiliary.bytes_asked += r->args_len;
     if (r->withdrawn) control_cancel(c, now_ms, r);
 }
 
@@ -215,11 +223,18 @@ static bool is_sound(const struct kept_request *r)
     return sound;
 }
 
+/* Recipes and other libraries can store a value of REQUEST_BYTES_MAX, which a restore must be able
+ * to write back. A multi may therefore use half of the room for the envelope in RPC_BYTES_MAX. */
+static uint64_t params_bytes_max(enum method method)
+{
+    return method == METHOD_MULTI ? (REQUEST_BYTES_MAX + RPC_BYTES_MAX) / 2 : REQUEST_BYTES_MAX;
+}
+
 static int refusal_at_once(const struct client_core *c, const struct kept_request *r)
 {
     if (c->ended != 0) return c->ended;
     if (is_of_session(c, r) && c->session_over) return ERR_SESSION_EXPIRED;
-    if (r->args_len + (uint64_t) r->options_len > REQUEST_BYTES_MAX) return ERR_TOO_LARGE;
+    if (r->args_len + (uint64_t) r->options_len > params_bytes_max(r->method)) return ERR_TOO_LARGE;
     if (!is_sound(r)) return ERR_BAD_PARAMS;
     if (c->count > CLIENT_REQUESTS_MAX || c->kept_bytes > CLIENT_KEPT_BYTES_MAX) {
         return ERR_BUSY;
@@ -241,6 +256,7 @@ static struct kept_request *request_new(uint64_t now_ms, const struct client_req
     CHECK(wanted->options.len <= UINT32_MAX);
     *r = (struct kept_request){ .method = wanted->method,
                            .write = wanted->write,
+                           .reports_opening = wanted->reports_opening,
                            .on_rejected = wanted->on_rejected,
                            .due_ms = limit_at(now_ms, wanted->limit_ms),
                            .due_unsent_ms = limit_at(now_ms, wanted->send_limit_ms),
@@ -414,6 +430,18 @@ void requests_end_all(struct client_core *c, struct list *list, int code)
     due_run(c, &due);
 }
 
+void requests_opening_refused(struct client_core *c, int code)
+{
+    LIST_EACH(at, &c->writes) {
+        struct kept_request *r = CONTAINER_OF(at, struct kept_request, link);
+
+        if (!r->reports_opening || r->verdict != 0) continue;
+        r->verdict = r->answer_last = code;
+        if (c->parting[0] != '\0') r->answer_why = strcpy(mem_alloc(sizeof c->parting), c->parting);
+        due_set(c, 0);
+    }
+}
+
 void requests_lost(struct client_core *c, uint64_t now_ms)
 {
     struct buf due = { 0 };
@@ -509,7 +537,18 @@ static void request_retry(struct client_core *c, uint64_t now_ms, struct kept_re
     } else if (c->writes_retry_ms == NEVER) {
         c->writes_retry_ms = core_retry_ms(c, now_ms);
     }
-    due_set(c, is_of_session(c, r) ? c->writes_retry_ms : r->retry_ms);
+    const uint64_t retry_ms = is_of_session(c, r) ? c->writes_retry_ms : r->retry_ms;
+
+    due_set(c, retry_ms);
+    if (c->on_retry == NULL || (code != ERR_BUSY && code != ERR_DISK_FULL)) return;
+    c->on_retry(c->retry_ctx, r->method, bytes_of(r->packed, r->args_len), code,
+                retry_ms > now_ms ? retry_ms - now_ms : 0);
+}
+
+void client_core_on_retry(struct client_core *c, client_retry_fn fn, void *ctx)
+{
+    c->on_retry = fn;
+    c->retry_ctx = ctx;
 }
 
 /* Whether the write, which was just rejected and is due for a retry, should end instead. */
@@ -576,8 +615,7 @@ void request_answered(struct client_core *c, uint64_t now_ms, struct kept_reques
     const bool of_session = is_of_session(c, r);
 
     CHECK(r->sent);
-    r->sent = false;
-    c->asked--;
+    request_unsend(c, r);
     if (of_session && code == ERR_SESSION_EXPIRED) {
         session_end_known(c); /* ends this one too */
         return;

@@ -107,6 +107,7 @@ static void mirror_watch_end(struct client_core *c, struct kept_watch *w)
     const struct client_event end = {
         .kind = CLIENT_EVENT_ENDED,
         .handle = w->handle,
+        .zxid = w->whole ? w->complete : 0,
         .code = c->stage == CLIENT_READY ? ERR_LAGGED : ERR_UNREACHABLE,
     };
     const client_watch_fn fn = w->wish.fn;
@@ -153,6 +154,9 @@ static void watch_answered(struct client_core *c, struct kept_watch *w, int code
     } else if (code == ERR_BUSY && !c->end.persistent) {
         /* By itself, among others that were armed; input came just now. */
         c->watches_retry_ms = core_retry_ms(c, c->quiet_since_ms);
+        watch_want(c, w);
+    } else if (code == ERR_BUSY && w->announced) { /* the user reached a limit while it was away */
+        c->watches_retry_ms = core_retry_ms(c, c->quiet_since_ms) + REOPEN_RETRY_MS;
         watch_want(c, w);
     } else {
         w->state = WATCH_WANTED; /* its request is over */
@@ -347,6 +351,7 @@ uint64_t client_core_watch(struct client_core *c, uint64_t now_ms,
     *w = (struct kept_watch){ .state = WATCH_WANTED, .core = c, .wish = *wish };
     w->complete = wish->since;
     w->resumes = wish->since != 0;
+    w->whole = w->resumes && wish->snapshot;
     memcpy(w->text, wish->path.ptr, wish->path.len);
     w->wish.path.ptr = w->text;
     list_init(&w->link);

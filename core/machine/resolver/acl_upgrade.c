@@ -4,6 +4,7 @@
 #include "core/machine/resolver/inside.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_acl.h"
+#include "core/tree/tx_meter.h"
 
 #define RECORDS BYTES_LIT(STORED_ACL_ROOT)
 
@@ -48,6 +49,7 @@ static void visit_next(struct tx *t, struct acl_upgrade *u, struct buf *path)
     }
     node_key_path(path, buf_bytes(&u->cursor));
     CHECK(node_find(&t->over.view, buf_bytes(path), &n));
+    tx_charge(t, cost_of_load(&n));
     const struct node_acl acl = tx_acl_of(t, buf_bytes(path), &n);
 
     if (acl.version == n.aversion && bytes_equal(acl.list, n.acl)) return;
@@ -83,21 +85,30 @@ static bool start_pass(struct resolver *r, struct acl_upgrade *u)
     return true;
 }
 
-void acl_upgrade_run(struct resolver *r)
+static void step(struct resolver *r, struct acl_upgrade *u)
 {
-    struct acl_upgrade *u = &r->acl_upgrade;
-    struct buf path = { 0 };
-
-    if (r->level.number < LEVEL_0_3 || r->full || !resolver_room(r)) return;
-    if (u->phase == ACL_UPGRADE_IDLE && !start_pass(r, u)) return;
     const enum acl_upgrade_phase phase = u->phase;
+    struct buf path = { 0 };
 
     txn_begin(r, 0, UINT32_MAX);
     for (unsigned i = 0; i < STEP_NODES_MAX && u->phase == phase; i++) {
         (phase == ACL_UPGRADE_VISITING ? visit_next : delete_next)(&r->tx, u, &path);
         r->work++;
-        if (r->tx.ops.len >= STEP_BYTES_AIM) break;
+        if (r->tx.ops.len >= STEP_BYTES_AIM || tx_step_is_full(&r->tx)) break;
     }
     buf_fini(&path);
-    if (r->tx.ops.len > 0) txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
+    if (r->tx.ops.len > 0 && txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 }) != 0)
+        acl_upgrade_clear(u); /* U1 */
+}
+
+void acl_upgrade_run(struct resolver *r)
+{
+    struct guarded_work work = background_work("acl_upgrade", RECORDS);
+    struct acl_upgrade *u = r->acl_upgrade;
+
+    if (r->level.number < LEVEL_0_3 || r->full || !resolver_room(r)) return;
+    if (u->phase == ACL_UPGRADE_IDLE && !start_pass(r, u)) return;
+    if (background_enter(r, &work) != 0) return;
+    step(r, u);
+    (void) background_leave(r, &work);
 }

@@ -1,12 +1,12 @@
-/* auth_rules.c -- handles writes to a user's permission rules. The rules are validated
- * first, so that a typing error cannot lock users out, and the previous rules are kept. */
+/* auth_rules.c -- handles writes to a user's permission rules. New rules are validated first,
+ * so that a typo cannot lock users out. The previous rules are kept. */
 #include "core/access/permissions.h"
 #include "core/access/recipe_words.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
 #include "core/tree/path.h"
 
-/* The user whose rules stand at this path; null bytes: nobody's do. */
+/* Returns the user whose rules are stored at this path, or null bytes. */
 static struct bytes user_of(struct bytes path)
 {
     const struct bytes directory = BYTES_LIT(ACCESS_USERS "/");
@@ -36,7 +36,9 @@ struct rules_write {
     struct bytes path;
 };
 
-/* Owners remove recipes and functions, which must not prevent changes to other rules. */
+/* Returns true if the user's current rules already mention this recipe or function. Such a name
+ * is accepted even if it no longer exists, so that a stale rule does not block edits to other
+ * rules. */
 static bool was_named(const struct rules_write *write, struct bytes name)
 {
     enum cluster_permission cluster;
@@ -67,7 +69,7 @@ static bool is_recipe(void *ctx, struct bytes name)
            was_named(write, name);
 }
 
-/* As the transaction at hand leaves them so far. */
+/* Reads a user's rules, including the writes of the current transaction. */
 static bool text_of(struct resolver *r, struct bytes user, struct bytes *text)
 {
     struct node n;
@@ -118,7 +120,8 @@ static int delete_check(struct resolver *r, struct bytes user)
     return rules_have_heir(r, user, &r->out.message) ? ERR_IN_USE : 0;
 }
 
-/* Such a node would disappear without delete_check(). */
+/* Returns true for ephemeral, container and TTL nodes. They must not hold rules, because their
+ * automatic deletion would bypass delete_check(). */
 static bool is_temporary(const struct want *w)
 {
     return (w->flags & (TX_EPHEMERAL | TX_CONTAINER)) != 0 || w->ttl_ms != 0;
@@ -162,7 +165,7 @@ int rules_stored_check(struct resolver *r, const struct want *w)
     return rules_check(w->data, user, &source, &r->out.message) ? 0 : ERR_BAD_PARAMS;
 }
 
-/* --- what is replaced --- */
+/* --- keeping the previous rules --- */
 
 int rules_keep(struct resolver *r, const struct want *w)
 {

@@ -3,8 +3,8 @@
  *
  * The server that receives the request generates the key's secret, and sends only its
  * hash to the leader. If the response is lost, the client may retry through another
- * server, which generates another secret. The key then gets that hash too. The secret in
- * whichever response arrives is therefore valid, and no client has the other secrets. */
+ * server, which generates another secret. The key stores both hashes, so the secret that the
+ * client finally receives is valid. The secrets in lost responses are known to no client. */
 #include <stdio.h>
 
 #include "core/access/principal.h"
@@ -14,7 +14,8 @@
 #include "core/session/session.h"
 
 enum {
-    KEYS_MAX = 10000, /* in a cluster: to remove a user all are looked at */
+    /* The most keys per cluster. Removing a user scans all keys. */
+    KEYS_MAX = 10000,
     USER_OPS_MAX = KEYS_MAX + 16,
 };
 
@@ -52,7 +53,7 @@ static bool has_line(struct bytes text, struct bytes line)
     return false;
 }
 
-/* The user is there behind it, and an administrator if that was asked for. */
+/* Creates the user if necessary, and adds the admin rule if it was requested. */
 static int put_user(struct resolver *r, const struct user_ask *u)
 {
     const struct bytes rule = BYTES_LIT(admin_rule);
@@ -74,7 +75,7 @@ static int put_user(struct resolver *r, const struct user_ask *u)
     return code;
 }
 
-/* From the certificate's name to the key. */
+/* Creates the node that maps the certificate's name to its key. */
 static int put_cert(struct resolver *r, struct bytes cert, uint64_t number)
 {
     struct buf path = { 0 };
@@ -86,7 +87,7 @@ static int put_cert(struct resolver *r, struct bytes cert, uint64_t number)
         const uint64_t before = principal_cert_find(&r->tx.over.view, cert);
         struct key_record key;
 
-        /* Its key has ended by itself. */
+        /* An existing mapping may be overwritten if the key that it points to has expired. */
         const bool stale =
             before != 0 && !principal_key_read(&r->tx.over.view, before, &key);
 
@@ -209,7 +210,7 @@ static const char *delete_user(struct resolver *r, const struct user_ask *u, int
     return *code == ERR_NO_NODE ? "there is no such user" : "";
 }
 
-/* --- both --- */
+/* --- shared by add and remove --- */
 
 static bool is_reserved_name(struct bytes name)
 {
@@ -249,7 +250,8 @@ void user_resolve(struct resolver *r, const struct asker *a, const struct reques
     }
     txn_begin(r, a->session, USER_OPS_MAX);
     r->tx.reserved_allowed = true;
-    /* No transaction that came before has this number, nor has one of the reserved ones. */
+    /* The ID is derived from the zxid, which makes it unique. The offset places it above the
+     * reserved IDs. */
     part.id = r->tx.zxid + PRINCIPAL_KEYS_FIRST - 1;
     why = change(r, &q->user, part.id, &code);
     if (code != 0) {
@@ -263,7 +265,8 @@ void user_resolve(struct resolver *r, const struct asker *a, const struct reques
     txn_answer(r, a, &result);
 }
 
-/* The oldest makes room: so many answers were lost before. */
+/* Adds a hash to the key. If the key already has KEY_HASHES_MAX hashes, the oldest is
+ * dropped, because the response with its secret was lost. */
 static void hash_add(struct key_record *key, struct bytes hash)
 {
     if (key_record_fits(key, hash)) return;

@@ -2,6 +2,8 @@
  * look, so that a leader keeps nothing of them in memory and looks for none in vain. */
 #include "core/base/check.h"
 #include "core/machine/resolver/inside.h"
+#include "core/tree/containers.h"
+#include "core/tree/path.h"
 #include "core/tree/transient.h"
 
 static const struct asker nobody = { 0 };
@@ -20,26 +22,101 @@ static bool first_expiring(struct resolver *r, struct buf *key, uint64_t *expire
     return true;
 }
 
-/* One transaction of its own, so that each is found in the log by its zxid. False: it was put
- * off. A node that waits for a recall is skipped, so that it delays no other node. */
-static bool node_expire(struct resolver *r, struct bytes key)
+/* One transaction of its own, so that each is found in the log by its zxid. False: it waits for a
+ * recall. */
+static bool node_expire(struct resolver *r, struct bytes path)
 {
-    const struct bytes path = node_expiry_key_path(key);
     struct node n;
 
-    try_begin(r, r->due_tries);
     txn_begin_try(r, 0, UINT32_MAX);
     CHECK(node_find(&r->pending.view, path, &n)); /* T5 */
+    const bool emptied =
+        node_is_container(&n) || bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED));
+
     tx_expire(&r->tx, path);
-    MAYBE(events_follow(r, node_is_container(&n) ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT("")));
+    MAYBE(events_follow(r, emptied ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT(""), false));
     txn_spend_ending(r);
-    if (!is_put_off(r) && txn_awaits_recall(r)) {
-        buf_clear(&r->expiry_skipped);
-        buf_put_bytes_raw(&r->expiry_skipped, key);
-        return !try_end_due(r);
-    }
+    if (!is_put_off(r) && txn_awaits_recall(r)) return false;
     if (!is_put_off(r)) txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
+    return true;
+}
+
+/* False: it was put off. A node that fails or waits for a recall is skipped, so that it delays no
+ * other node: its key goes to `skipped`. */
+static bool node_try(struct resolver *r, struct bytes key, struct buf *skipped)
+{
+    struct guarded_work work = background_work("expiry", node_expiry_key_path(key));
+    int code = background_enter(r, &work);
+    bool awaits_recall = false;
+
+    try_begin(r, r->due_tries);
+    if (code == 0) {
+        awaits_recall = !node_expire(r, work.path);
+        code = background_leave(r, &work);
+    }
+    if (code != 0 || awaits_recall) {
+        buf_clear(skipped);
+        buf_put_bytes_raw(skipped, key);
+    }
+    if (code != 0 && r->expiry_retry_ms == 0) r->expiry_retry_ms = r->now_ms + BACKGROUND_RETRY_MS;
     return !try_end_due(r);
+}
+
+enum { OVERTAKING_NODES_MAX = 256 }; /* that one tick looks at */
+
+static bool fires_triggers(struct resolver *r, struct bytes path)
+{
+    r->match_steps = 0;
+    return binding_next(r, NULL, path) != NULL;
+}
+
+/* Triggers have used up the turn at the node `behind`. Later nodes that fire none go ahead, with a
+ * budget of their own, so that one team's triggers do not hold up everyone's lock delays and leases.
+ * What this passes over stays due, and expires in its order. */
+static void overtake(struct resolver *r, struct bytes behind)
+{
+    const uint64_t fuel_max = resolver_fuel(r) + TURN_FUEL_MAX / 2;
+    struct buf *at = &r->expiry_overtaken, key = { 0 };
+
+    for (int i = 0; i < OVERTAKING_NODES_MAX; i++) {
+        const struct bytes from = bytes_cmp(buf_bytes(at), behind) > 0 ? buf_bytes(at) : behind;
+
+        if (resolver_fuel(r) >= fuel_max || r->txns.len >= BATCH_BYTES_AIM) break;
+        if (!kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, &key)) break;
+        if (get_u64_be(key.ptr + 1) > r->clock_ms) break;
+        if (!fires_triggers(r, node_expiry_key_path(buf_bytes(&key))) &&
+            !node_try(r, buf_bytes(&key), at)) break;
+        buf_clear(at);
+        buf_put_bytes_raw(at, buf_bytes(&key));
+    }
+    buf_fini(&key);
+}
+
+enum { HASTENING_NODES_MAX = 64 }; /* that one tick looks at */
+
+/* Every server records the full grace period of a container when it applies the log, so only the
+ * leader can shorten it. A container that this passes over expires after the full period. */
+static void hasten_containers(struct resolver *r)
+{
+    if (r->container_delay_ms == 0 || r->container_delay_ms >= CONTAINER_GRACE_MS) return;
+    const uint64_t horizon_ms = r->clock_ms + CONTAINER_GRACE_MS - r->container_delay_ms;
+    struct buf *at = &r->expiry_hastened, key = { 0 };
+    uint8_t room[KV_ID_KEY_BYTES];
+    struct node n;
+
+    if (r->tally.expires_first > horizon_ms) return;
+    for (int i = 0; i < HASTENING_NODES_MAX && resolver_room(r); i++) {
+        const struct bytes first = kv_id_key(room, 't', r->tally.expires_first);
+        const struct bytes from = bytes_cmp(buf_bytes(at), first) > 0 ? buf_bytes(at) : first;
+
+        if (!kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, &key)) break;
+        if (get_u64_be(key.ptr + 1) > horizon_ms) break;
+        CHECK(node_find(&r->pending.view, node_expiry_key_path(buf_bytes(&key)), &n)); /* T5 */
+        if (n.life == NODE_GRACE_CONTAINER && !node_try(r, buf_bytes(&key), at)) break;
+        buf_clear(at);
+        buf_put_bytes_raw(at, buf_bytes(&key));
+    }
+    buf_fini(&key);
 }
 
 /* How much of a node's time a restart of all servers may give it anew: an eighth of what it
@@ -62,14 +139,21 @@ static void tell_time(struct resolver *r)
 void nodes_expire_due(struct resolver *r)
 {
     struct buf key = { 0 };
+    const uint64_t runs = r->runs;
     uint64_t expires = 0;
 
     if (r->txns_count == 0) batch_times_set(r);
+    if (r->expiry_retry_ms != 0 && r->now_ms >= r->expiry_retry_ms) {
+        buf_clear(&r->expiry_skipped);
+        r->expiry_retry_ms = 0;
+    }
     while (resolver_room(r) && r->tally.expires_first <= r->clock_ms) {
         if (!first_expiring(r, &key, &expires)) expires = UINT64_MAX;
         if (r->expiry_skipped.len == 0) r->tally.expires_first = expires;
-        if (expires > r->clock_ms || !node_expire(r, buf_bytes(&key))) break;
+        if (expires > r->clock_ms || !node_try(r, buf_bytes(&key), &r->expiry_skipped)) break;
     }
+    if (r->runs > runs && resolver_is_tired(r)) overtake(r, buf_bytes(&key));
     buf_fini(&key);
+    hasten_containers(r);
     tell_time(r);
 }

@@ -5,34 +5,64 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/hash.h"
 #include "core/machine/call_auth.h"
-#include "core/machine/recipe_viewer.h"
 #include "core/machine/recipe_stamp.h"
+#include "core/machine/recipe_viewer.h"
 #include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/shares.h"
+#include "core/machine/resolver/txn/shares.h"
 #include "core/session/session.h"
 #include "core/tree/path.h"
 
-/* --- calls that wait --- */
+/* --- waiting calls --- */
 
-/* The version in force when the call began, as lua/host/host_sources.c finds it. */
-static void find_version(struct resolver *r, struct waiting_call *w, uint64_t began)
+enum { RECIPES_CACHED = 64, SMALL_ARGS_BYTES = 256 };
+
+/* The information that all calls of one recipe share. */
+struct listed_recipe {
+    struct bytes name;
+    uint64_t migrated_zxid, version;
+    bool is_visible; /* the viewer may see this version of the recipe */
+};
+
+struct call_listing {
+    struct resolver *r;
+    const struct recipe_viewer *viewer;
+    size_t args_bytes;
+    struct listed_recipe recipes[RECIPES_CACHED];
+};
+
+static const struct listed_recipe *recipe_of(struct call_listing *l, struct bytes name)
+{
+    struct listed_recipe *p = &l->recipes[hash_bytes(name, l->r->seed) % RECIPES_CACHED];
+    struct kv_view *v = &l->r->pending.view;
+    struct node newest;
+
+    if (p->name.ptr != NULL && bytes_equal(p->name, name)) return p;
+    *p = (struct listed_recipe){ .name = name,
+                                 .migrated_zxid = recipe_migrated_zxid(v, name) };
+    if (script_node_read(v, SCRIPT_DIRECTORY, name, &newest))
+        p->version = recipe_source_zxid(v, name, newest.mzxid);
+    p->is_visible = l->viewer == NULL || viewer_sees_version(l->viewer, name, 0);
+    return p;
+}
+
+/* Finds the recipe version that was current when the call began, in the same way as
+ * lua/host/host_sources.c. */
+static void find_version(struct resolver *r, const struct listed_recipe *recipe,
+                         struct waiting_call *w, uint64_t began)
 {
     struct buf path = { 0 }, name = { 0 };
-    struct node newest;
-    const uint64_t migrated = recipe_migrated_zxid(&r->pending.view, w->recipe);
     char after[24];
 
-    if (migrated > began) began = migrated;
-    path_join(&path, BYTES_LIT(SCRIPT_DIRECTORY), w->recipe);
-    if (node_read(&r->pending.view, buf_bytes(&path), &newest)) {
-        w->version = recipe_source_zxid(&r->pending.view, w->recipe, newest.mzxid);
-        w->replaced = w->version > began;
-    }
+    if (recipe->migrated_zxid > began) began = recipe->migrated_zxid;
+    w->version = recipe->version;
+    w->replaced = w->version > began;
+    if (!w->replaced) return;
     path_join(&path, BYTES_LIT(SCRIPT_HISTORY), w->recipe);
     snprintf(after, sizeof after, "%020llu", (unsigned long long) began + 1);
-    if (w->replaced && node_child_next(&r->pending.view, buf_bytes(&path), bytes_str(after),
-                                       KV_BACKWARD, &name)) {
+    if (node_child_next(&r->pending.view, buf_bytes(&path), bytes_str(after), KV_BACKWARD,
+                        &name)) {
         buf_put_u8(&name, '\0');
         w->version = strtoull((const char *) name.ptr, NULL, 10);
     }
@@ -40,45 +70,65 @@ static void find_version(struct resolver *r, struct waiting_call *w, uint64_t be
     buf_fini(&name);
 }
 
-static void tell_call(struct resolver *r, const struct parked_call *c, waiting_fn each,
-                      void *ctx)
+/* Returns false if the viewer may not see the call. */
+static bool describe_call(struct call_listing *l, const struct parked_call *c,
+                          struct waiting_call *w)
 {
-    struct waiting_call w = { .session = c->asker.session, .seq = c->asker.seq };
+    const struct listed_recipe *recipe = recipe_of(l, c->recipe);
     struct request q;
 
+    if (!recipe->is_visible) return false;
+    *w = (struct waiting_call){ .recipe = c->recipe,
+                                .session = c->asker.session,
+                                .seq = c->asker.seq,
+                                .since_ms = c->since_ms };
+    find_version(l->r, recipe, w, c->asker.began);
+    if (w->replaced && l->viewer != NULL &&
+        !viewer_sees_version(l->viewer, w->recipe, w->version))
+        return false;
     CHECK(request_decode(c->request, &q) == 0);
-    w.recipe = q.recipe;
-    w.function = q.function;
-    w.args = q.args;
-    w.since_ms = c->since_ms;
-    find_version(r, &w, c->asker.began);
-    watches_list(c, &w.paths);
-    each(ctx, &w);
-    buf_fini(&w.paths);
+    l->args_bytes += q.args.len;
+    const bool fits =
+        q.args.len <= SMALL_ARGS_BYTES || l->args_bytes <= WAITING_ARGS_BYTES_MAX;
+
+    w->function = q.function;
+    w->args = fits ? q.args : BYTES_LIT("\xc0");
+    watches_list_first(c, WAITING_PATHS_MAX, &w->paths);
+    return true;
 }
 
-void resolver_each_waiting(struct resolver *r, waiting_fn each, void *ctx)
+uint64_t resolver_list_waiting(struct resolver *r, const struct recipe_viewer *viewer,
+                               size_t max, waiting_fn each, void *ctx)
 {
-    LIST_EACH(at, &r->lanes_all)
-    {
-        const struct lane *lane = CONTAINER_OF(at, struct lane, by_all);
+    struct call_listing l = { .r = r, .viewer = viewer };
+    struct waiting_call w;
 
-        LIST_EACH(call, &lane->calls)
+    LIST_EACH(at, &r->calls->lanes_all)
+    {
+        LIST_EACH(call, &CONTAINER_OF(at, struct lane, by_all)->calls)
         {
-            tell_call(r, CONTAINER_OF(call, struct parked_call, by_lane), each, ctx);
+            if (max == 0) return r->calls->count;
+            if (!describe_call(&l, CONTAINER_OF(call, struct parked_call, by_lane), &w))
+                continue;
+            each(ctx, &w);
+            buf_fini(&w.paths);
+            max--;
         }
     }
+    return r->calls->count;
 }
 
 /* --- what a call would do --- */
 
-/* A session of its own, whose op is the first one. Returns where its own ops begin. */
+/* Opens a temporary session as the first op. Returns the offset at which the call's own ops
+ * begin. */
 static size_t begin(struct resolver *r)
 {
     const struct machine *m = r->machine;
     struct tx *t = &r->tx;
 
     tx_reset(t);
+    r->match_steps = 0;
     t->zxid = (r->started ? r->zxid : m->zxid) + 1;
     t->time_ms = m->time_ms > m->clock.wall_ms ? m->time_ms : m->clock.wall_ms;
     t->clock_ms = service_clock_ms(&m->clock, m->clock_ms);
@@ -92,8 +142,9 @@ static size_t begin(struct resolver *r)
     return t->ops.len;
 }
 
-/* The event with which the leader would run a private function. A function that is neither
- * scheduled nor a migration gets the arguments as they are, like a one-shot timer. */
+/* Builds the event to pass to a private function, as the leader would in a real run. Scheduled
+ * functions and migrations get their own kinds of event. Any other function gets a one-shot
+ * timer event that carries the query's arguments. */
 static struct script_event event_of(struct resolver *r, const struct query *query)
 {
     const struct bytes version = BYTES_LIT("/../version/");
@@ -118,7 +169,8 @@ static struct script_event event_of(struct resolver *r, const struct query *quer
                                   .data = query->args };
 }
 
-/* Such a run has no caller whose permissions would limit it. */
+/* True if the viewer may explain this private function. Such a function is not limited by a
+ * caller's permissions, so the viewer must have full access to the recipe's runs. */
 static bool may_run_private(struct resolver *r, const struct query *query)
 {
     return bytes_begin_with(query->function, BYTES_LIT("_")) &&
@@ -170,7 +222,9 @@ static void run(struct resolver *r, const struct query *query)
     tx_finish(&r->tx);
 }
 
-/* The arguments cannot be used to guess what a trigger has written. */
+/* Copies the ops whose paths the viewer may see. A path in the call's arguments normally counts
+ * as visible, but not for ops written by triggers. Otherwise a caller could pass guessed paths
+ * to learn what a trigger wrote. */
 static void take_visible_ops(struct resolver *r, struct explained *out, size_t at)
 {
     struct recipe_viewer viewer = *out->steps.viewer;

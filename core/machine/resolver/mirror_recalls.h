@@ -1,5 +1,5 @@
 /* mirror_recalls.h -- the leader's record of mirror leases, and the recalls that precede a write.
- * ARCHITECTURE.md, "Linearizable mirrors", has the design and its proof.
+ * README.md, "Linearizable mirrors", has the design and its proof.
  *
  * The leader keeps one deadline for each subtree and server. core/replica/mirror_leases.h carries
  * the messages, and core/machine/mirror_holders.h tracks the clients of one server.
@@ -9,8 +9,8 @@
  *    change of users, permissions or enabled subtrees counts as a change of every subtree.
  * L2 No lease is granted while a change of its subtree is committed but not applied.
  * L3 A new leader assumes that every member holds every lease.
- * L4 No lease is granted from the start of a recall until MIRROR_QUIET_MS after its end, so the
- *    transactions that waited get their turn. */
+ * L4 No lease is granted from the start of a recall until MIRROR_QUIET_MS after its end, and until
+ *    the requests and calls that waited for it have had their turn. */
 #ifndef CORE_MACHINE_RESOLVER_MIRROR_RECALLS_H
 #define CORE_MACHINE_RESOLVER_MIRROR_RECALLS_H
 
@@ -18,19 +18,6 @@
 #include "core/machine/roster.h"
 
 struct resolver;
-
-enum {
-    MIRROR_QUIET_MS = 100
-}; /* also after each write, so that a burst needs one recall */
-
-struct subtree_leases {
-    uint64_t until_ms[NODES_MAX]; /* by id - 1 */
-    uint64_t quiet_until_ms;
-    uint64_t written_zxid;
-    uint64_t recall; /* the number of the recall in progress, unique within the term */
-    uint64_t recalled_ms, resend_ms; /* of that recall */
-    nodes_set timed_out; /* likewise: the servers that have waited for a lease to expire */
-};
 
 struct mirror_recall_counts {
     uint64_t recalls, timeouts; /* timeouts: recalls that waited for a lease to expire */
@@ -41,17 +28,6 @@ struct recall_timeout {
     nodes_set servers; /* they, or their clients, did not acknowledge the recall */
     uint64_t waited_ms;
 };
-
-struct mirror_recalls {
-    struct mirror_subtrees subtrees; /* of the pending state */
-    struct subtree_leases of[MIRROR_SUBTREES_MAX];
-    uint64_t recalling; /* a mask of subtrees */
-    uint64_t wanted;    /* likewise: a transaction that waits will change them */
-    struct mirror_recall_counts counts; /* since the resolver was created */
-    struct recall_timeout last_timeout;
-};
-
-/* --- for the replica --- */
 
 /* L3. Call it after resolver_start(). */
 void recalls_inherit(struct resolver *r, nodes_set members, uint64_t now_ms);
@@ -75,17 +51,5 @@ void recalls_finish(struct resolver *r, uint64_t now_ms);
 struct mirror_recall_counts recalls_counts(const struct resolver *r);
 /* The latest recall of this term that timed out, or NULL. */
 const struct recall_timeout *recalls_last_timeout(const struct resolver *r);
-
-/* --- for the resolver --- */
-
-void recalls_start(struct resolver *r);
-void recalls_stop(struct resolver *r);
-/* True: the current transaction changes a leased subtree, whose recall has now begun. The caller
- * drops the transaction, and builds it again after recalls_finish(). */
-bool txn_awaits_recall(struct resolver *r);
-/* The same for a request or a woken call, which is then put off: is_put_off(). */
-bool txn_put_off_for_recall(struct resolver *r);
-/* For txn_commit(), after the transaction has reached the pending state. */
-void recalls_committed(struct resolver *r, struct bytes ops);
 
 #endif

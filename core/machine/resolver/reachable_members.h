@@ -1,5 +1,5 @@
-/* reachable_members.h -- the members that recently responded to the leader, which proves
- * that messages pass in both directions. */
+/* reachable_members.h -- reports which members recently responded to the leader. A response
+ * proves that messages pass in both directions. */
 #ifndef CORE_MACHINE_RESOLVER_REACHABLE_MEMBERS_H
 #define CORE_MACHINE_RESOLVER_REACHABLE_MEMBERS_H
 

@@ -17,18 +17,21 @@
 struct resolver;
 struct asker;
 
-/* Appends the request that passes the seq of a session. */
+/* Encodes a placeholder request that only uses up `seq`, so that the session's next request can
+ * run. */
 void rejected_request_encode(struct buf *out, uint64_t session, uint64_t seq, uint64_t ack);
 bool request_is_rejected(const struct request *q);
 
-/* A client abandons a rejected request by resending it with a single guard: that this session,
- * which never exists, is alive. The request then fails with ERR_CANCELLED and that result is
- * stored, so no other copy of it can still take effect. If a copy took effect before, the
- * client gets that result instead. Leaders of earlier releases return ERR_GUARD_FAILED. */
+/* The ID of a session that never exists, used to abandon a rejected request. The client resends
+ * the request with a single guard that requires this session to be alive. The request fails
+ * with ERR_CANCELLED (ERR_GUARD_FAILED on older leaders). That result is stored, so no other
+ * copy of the request can take effect later. If a copy already took effect, the client gets
+ * that copy's result. */
 #define ABANDON_SESSION UINT64_MAX
 bool request_is_abandoned(const struct request *q);
 
-/* Responds with an error that is not stored, and passes the seq if there is one. */
+/* Responds with an error without storing it. Marks the request's seq, if any, as seen, so that
+ * the session's next request can run. */
 void txn_skip_rejected(struct resolver *r, const struct asker *a, int code,
                        struct bytes detail);
 

@@ -4,12 +4,63 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/resolver/dependents.h"
+#include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/pacing.h"
-#include "core/machine/resolver/recipe_migrations.h"
 #include "core/machine/resolver/rejected_request.h"
+#include "core/machine/resolver/txn/pacing.h"
 #include "core/session/session.h"
+
+static int request_resolve(struct resolver *r, const struct asker *a, const struct request *q,
+                           struct bytes request);
+
+static void on_committed(struct resolver *r, const struct txn *t)
+{
+    recalls_committed(r, t->ops);
+    bindings_follow(r, t->ops);
+    migrations_follow(r, t->ops);
+    watches_wake(r, t->ops);
+    if (t->session != 0 && t->seq != 0) held_ripen(r, t->session, t->seq);
+}
+
+static void on_recalled(struct resolver *r)
+{
+    list_splice(&r->calls->ripe, &r->calls->ripe_recalling);
+    buf_clear(&r->expiry_skipped);
+    buf_clear(&r->expiry_hastened);
+    r->calls->cleanups_wait = false;
+    endings_resume(r);
+    timers_resume(r);
+    buf_clear(&r->deployments->recalling);
+}
+
+static const struct resolver_hooks hooks = { .committed = on_committed,
+                                             .recalled = on_recalled,
+                                             .resolve = request_resolve,
+                                             .guards_pass = guards_pass };
+
+static void subjects_new(struct resolver *r)
+{
+    r->hooks = &hooks;
+    r->mirrors = mem_zalloc(sizeof *r->mirrors);
+    r->triggers = triggers_new();
+    r->calls = calls_new();
+    r->sessions = sessions_new();
+    r->deployments = mem_zalloc(sizeof *r->deployments);
+    r->acl_upgrade = mem_zalloc(sizeof *r->acl_upgrade);
+    r->zookeeper = mem_zalloc(sizeof *r->zookeeper);
+}
+
+static void subjects_free(struct resolver *r)
+{
+    free(r->mirrors);
+    triggers_free(r->triggers);
+    calls_free(r->calls);
+    sessions_free(r->sessions);
+    free(r->deployments);
+    free(r->acl_upgrade);
+    buf_fini(&r->zookeeper->starts);
+    free(r->zookeeper);
+}
 
 struct resolver *resolver_new(const struct resolver_config *config, struct machine *m)
 {
@@ -18,9 +69,9 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     r->scripts = config->scripts;
     r->seed = config->seed;
     r->limits = config->limits;
+    r->container_delay_ms = config->container_delay_ms;
     r->machine = m;
     r->quarantine = config->quarantine;
-    r->expiry = expiry_new();
     kv_overlay_init(&r->pending, &m->applied->view, m->applied->view.seed);
     kv_overlay_remember(&r->pending); /* what is forgotten of it was applied */
     tx_init(&r->tx, &r->pending.view, m->applied->view.seed);
@@ -33,17 +84,7 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     r->tx.permissions = &r->permissions;
     user_ledger_init(&r->usage, sizeof(struct user_usage));
     subtree_prefetches_init(&r->prefetches, &r->pending.view);
-    list_init(&r->lanes_all);
-    list_init(&r->endings);
-    idle_sessions_init(&r->renewals.before);
-    list_init(&r->ready);
-    list_init(&r->resting);
-    list_init(&r->paused);
-    list_init(&r->ripe);
-    list_init(&r->ripe_recalling);
-    list_init(&r->cleanups);
-    list_init(&r->helds);
-    timers_init(&r->timers);
+    subjects_new(r);
     return r;
 }
 
@@ -64,10 +105,7 @@ void resolver_free(struct resolver *r)
     tx_fini(&r->tx);
     permissions_fini(&r->permissions);
     kv_overlay_fini(&r->pending);
-    expiry_free(r->expiry);
-    table_fini(&r->lanes);
-    table_fini(&r->calls);
-    table_fini(&r->watch_paths);
+    subjects_free(r);
     buf_fini(&r->txns);
     buf_fini(&r->out.value);
     buf_fini(&r->out.message);
@@ -81,13 +119,9 @@ void resolver_free(struct resolver *r)
     buf_fini(&r->message);
     buf_fini(&r->kept);
     buf_fini(&r->kept_source);
-    buf_fini(&r->event);
-    buf_fini(&r->zookeeper.starts);
-    buf_fini(&r->migration_turn);
     buf_fini(&r->expiry_skipped);
-    buf_fini(&r->migrations_recalling);
-    free(r->woken);
-    deadlines_fini(&r->deadlines);
+    buf_fini(&r->expiry_overtaken);
+    buf_fini(&r->expiry_hastened);
     free(r);
 }
 
@@ -115,26 +149,28 @@ void resolver_stop(struct resolver *r)
 {
     lanes_clear(r);
     leases_clear(r);
-    while (!list_empty(&r->cleanups)) (void) call_orphan_end(r, &r->cleanups, false);
+    while (!list_empty(&r->calls->cleanups)) (void) call_orphan_end(r, &r->calls->cleanups, false);
     recalls_stop(r);
+    buf_clear(&r->expiry_overtaken);
+    buf_clear(&r->expiry_hastened);
     buf_clear(&r->expiry_skipped);
-    buf_clear(&r->migrations_recalling);
-    CHECK(r->calls_count == 0 && r->helds_count == 0 && r->kept_bytes == 0); /* V4 */
-    CHECK(r->watch_paths.count == 0 && r->deadlines.count == 0);
+    r->expiry_retry_ms = r->background.count = 0;
+    CHECK(r->calls->count == 0 && r->calls->helds_count == 0 && r->calls->kept_bytes == 0); /* V4 */
+    CHECK(r->calls->watch_paths.count == 0 && r->calls->deadlines.count == 0);
     user_ledger_clear(&r->usage);
     subtree_prefetches_clear(&r->prefetches);
     permissions_forget(&r->permissions);
     legacy_acls_clear(&r->legacy_acls);
-    acl_upgrade_clear(&r->acl_upgrade);
+    acl_upgrade_clear(r->acl_upgrade);
     tx_reset(&r->tx);
     bindings_clear(r);
-    dependents_forget(r);
+    deployments_clear(r);
     kv_overlay_clear(&r->pending);
     buf_clear(&r->txns);
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
     r->fuel = r->work = 0;
-    r->started = r->gave_way = r->due_put_off = r->cleanups_wait = false;
+    r->started = r->gave_way = r->due_put_off = r->calls->cleanups_wait = false;
 }
 
 bool resolver_started(const struct resolver *r)
@@ -142,40 +178,12 @@ bool resolver_started(const struct resolver *r)
     return r->started;
 }
 
-bool resolver_room(const struct resolver *r)
-{
-    return r->txns.len < BATCH_BYTES_AIM && !resolver_is_tired(r);
-}
-
 void resolver_turn(struct resolver *r)
 {
     r->fuel = r->work = 0;
-    list_splice(&r->paused, &r->ready); /* the paused calls were woken first */
-    list_splice(&r->ready, &r->paused);
-}
-
-bool resolver_is_tired(const struct resolver *r)
-{
-    return resolver_fuel(r) >= TURN_FUEL_MAX;
-}
-
-uint64_t resolver_fuel(const struct resolver *r)
-{
-    return r->fuel + r->work * ENDING_FUEL;
-}
-
-struct guarded_work request_work(const struct asker *a, const struct request *q, const char *stage)
-{
-    const bool is_call = q->kind == REQUEST_CALL;
-
-    return (struct guarded_work){ .stage = stage,
-                          .recipe = q->recipe,
-                          .operation = q->function,
-                          .content = is_call ? q->args : q->wants,
-                          .path = q->first_path,
-                          .session = a->session,
-                          .seq = a->seq,
-                          .by = a->by };
+    recalls_note_turn(r);
+    list_splice(&r->calls->paused, &r->calls->ready); /* the paused calls were woken first */
+    list_splice(&r->calls->ready, &r->calls->paused);
 }
 
 static void resolve_write(struct resolver *r, const struct asker *a, const struct request *q)
@@ -259,7 +267,7 @@ static int resolve_waiting(struct resolver *r, const struct asker *a, const stru
     return 0;
 }
 
-int request_resolve(struct resolver *r, const struct asker *a, const struct request *q,
+static int request_resolve(struct resolver *r, const struct asker *a, const struct request *q,
                     struct bytes request)
 {
     if (a->session != 0) renewal_by_request(r, a->session);
@@ -294,10 +302,12 @@ int request_resolve(struct resolver *r, const struct asker *a, const struct requ
 static void run_put_off(struct resolver *r)
 {
     for (int i = 0; i < ROUND_RUNS_MAX && resolver_room(r); i++) {
-        if (!list_empty(&r->ripe))
+        if (!list_empty(&r->calls->ripe))
             held_run_first(r);
-        else if (!list_empty(&r->ready))
+        else if (!list_empty(&r->calls->ready))
             call_run_first(r);
+        else if (!list_empty(&r->calls->unanswered))
+            lanes_answer_first(r);
         else
             return;
     }
@@ -335,10 +345,15 @@ static int submit(struct resolver *r, const struct resolver_request *request,
     a.by = who_asks(r, &q);
     const struct paced_work work = pacing_of_request(r, &a, &q);
 
+    recalls_note_busy(r);
     if (patient && pacing_pauses(r, &work)) return ERR_RESTING;
     if (patient) try_begin(r, request->tries);
     code = request_resolve(r, &a, &q, request->request);
+    const bool awaits_recall = r->awaits_recall;
+
     if (patient && try_end(r)) code = ERR_PENDING;
+    recalls_after_turn(r, (struct writer_id){ .origin = a.origin, .number = a.tag },
+                       code == ERR_PENDING, awaits_recall);
     pacing_charge(r, &work, request->request.len);
     run_put_off(r);
     return code;
@@ -362,7 +377,7 @@ bool resolver_prefetch_subtree(struct resolver *r)
 
     r->gave_way = false;
     cleanups_run(r); /* before the later requests of their clients */
-    if (again) list_splice(&r->ready, &r->resting);
+    if (again) list_splice(&r->calls->ready, &r->calls->resting);
     return again;
 }
 
@@ -385,19 +400,28 @@ void resolver_refuse(struct resolver *r, const struct resolver_request *request,
  * end, say, while a lock waits for a node that expires. So each has its turn to be the first. */
 void resolver_tick(struct resolver *r, struct resolver_time time)
 {
-    static void (*const kinds[])(struct resolver *) = { leases_expire_due, nodes_expire_due,
-                                                        migrations_run,    timers_run_due,
-                                                        calls_time_out,    helds_time_out,
-                                                        run_put_off };
+    static const struct {
+        void (*run)(struct resolver *);
+        bool can_be_suspended; /* as a whole */
+    } kinds[] = { { leases_expire_due, false }, { nodes_expire_due, true },
+                  { migrations_run, true },     { timers_run_due, true },
+                  { calls_time_out, false },    { helds_time_out, false },
+                  { run_put_off, false } };
     enum { KINDS = sizeof kinds / sizeof *kinds };
+    const bool suspended = resolver_is_suspended(r);
 
     if (!r->started) return;
     set_time(r, time);
     r->due_tries = r->due_put_off ? r->due_tries + 1 : 0;
     r->due_put_off = false;
     cleanups_run(r);
-    for (unsigned i = 0; i < KINDS; i++) kinds[(r->ticks + i) % KINDS](r);
-    acl_upgrade_run(r);
+    background_tick(r);
+    for (unsigned i = 0; i < KINDS; i++) {
+        const unsigned kind = (r->ticks + i) % KINDS;
+
+        if (!suspended || !kinds[kind].can_be_suspended) kinds[kind].run(r);
+    }
+    if (!suspended) acl_upgrade_run(r);
     run_put_off(r); /* what they have woken */
     r->ticks++;
 }
@@ -414,7 +438,7 @@ uint32_t resolver_answers(const struct resolver *r)
 
 void resolver_stalled(struct resolver *r, uint64_t lost_ms)
 {
-    expiry_stalled(r->expiry, lost_ms);
+    expiry_stalled(r->sessions->expiry, lost_ms);
     r->clock_from_ms += lost_ms;
 }
 
@@ -462,21 +486,21 @@ void resolver_applied(struct resolver *r, uint64_t zxid)
 
 static bool is_behind(const struct resolver *r)
 {
-    return r->started && (r->due_put_off || !list_empty(&r->endings) || !r->renewals.loaded ||
-                          r->renewals.to_mark.len > 0 || r->migrations_behind ||
-                          timers_are_due_soon(r) || r->mirrors.recalling != 0 ||
-                          !list_empty(&r->cleanups) ||
-                          (r->acl_upgrade.phase != ACL_UPGRADE_IDLE && !r->full));
+    return r->started && (r->due_put_off || !list_empty(&r->sessions->endings) || !r->sessions->renewals.loaded ||
+                          r->sessions->renewals.to_mark.len > 0 || r->deployments->behind ||
+                          timers_are_due_soon(r) || r->mirrors->recalling != 0 ||
+                          !list_empty(&r->calls->cleanups) || !list_empty(&r->calls->unanswered) ||
+                          (r->acl_upgrade->phase != ACL_UPGRADE_IDLE && !r->full));
 }
 
 struct resolver_stats resolver_stats(const struct resolver *r)
 {
-    return (struct resolver_stats){ .waiting = r->calls_count,
-                                    .held = r->helds_count,
+    return (struct resolver_stats){ .waiting = r->calls->count,
+                                    .held = r->calls->helds_count,
                                     .pending_cells = r->pending.count,
                                     .script_runs = r->runs,
-                                    .expiries = r->expiries,
+                                    .expiries = r->sessions->expiries,
                                     .behind = is_behind(r),
-                                    .timers_backlog = r->timers.backlog,
-                                    .leased = expiry_count(r->expiry) };
+                                    .timers_backlog = r->triggers->timers.backlog,
+                                    .leased = expiry_count(r->sessions->expiry) };
 }

@@ -16,8 +16,8 @@
 #ifndef CORE_MACHINE_RESOLVER_RESOLVER_H
 #define CORE_MACHINE_RESOLVER_RESOLVER_H
 
-#include "core/access/user_shares.h"
 #include "core/access/principal.h"
+#include "core/access/user_shares.h"
 #include "core/machine/machine.h"
 #include "core/machine/quarantine.h"
 #include "core/machine/roster.h"
@@ -33,6 +33,7 @@ struct resolver_config {
     struct denials *denials; /* where it notes who was refused what; may be NULL */
     struct user_shares *shares; /* borrowed: limits per user, and their hits; NULL: no limits */
     struct quarantine *quarantine; /* borrowed; may be NULL */
+    uint32_t container_delay_ms;   /* shortens CONTAINER_GRACE_MS; 0: it does not */
 };
 
 struct resolver *resolver_new(const struct resolver_config *config, struct machine *m);

@@ -4,13 +4,13 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/resolver/reachable_members.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/reachable_members.h"
 
 enum { REASON_BYTES_MAX = 1024 };
 
-/* "server 2 cannot be reached, server 3 runs an older program"; empty when nobody is.
- * Whoever has no incarnation yet runs nothing. */
+/* Lists the members that block the upgrade, such as "server 2 cannot be reached, server 3 runs
+ * an older version". A member without an incarnation has never run, and is skipped. */
 static void name_missing(const struct resolver *r, const struct roster *roster, char *out)
 {
     size_t len = 0;
@@ -28,8 +28,9 @@ static void name_missing(const struct resolver *r, const struct roster *roster, 
     }
 }
 
-/* Returns 0, or an error with its reason in `why`. A rollback needs no check of the other
- * members, because every release supports all levels below its newest. */
+/* Checks that the cluster may change to level `to`. Returns 0, or an error with its reason in
+ * `why`. A rollback does not check the other members, because every release supports older
+ * levels. */
 static int judge(struct resolver *r, uint32_t to, char *why)
 {
     const uint32_t from = r->level.number;
@@ -63,7 +64,8 @@ static int judge(struct resolver *r, uint32_t to, char *why)
     return why[0] == '\0' ? 0 : ERR_NOT_ALL_READY;
 }
 
-/* A lineage begins with the level that knows one. */
+/* Switches to the requested level. Leaving level 1 also stores the lineage (cluster ID and
+ * recovery count, see format_version.h). Returning to level 1 removes it. */
 static void change(struct resolver *r, const struct request *q)
 {
     const uint32_t from = r->level.number;

@@ -2,6 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/machine/call_auth.h"
+#include "core/machine/later.h"
 #include "core/machine/resolver/inside.h"
 #include "core/tree/path.h"
 
@@ -59,14 +60,15 @@ static void run(struct resolver *r, const struct parked_call *c, const struct re
     call_auth_run(r->scripts, &r->permissions, &call, &r->tx, &r->out);
 }
 
-/* Whether the op at `at`, of the second run, adds nothing to the first run. Timers, which are
- * stored in /tidelock, do not count. */
+/* Whether the op at `at`, of the second run, adds nothing to the first run. Of the server's
+ * records in /tidelock, only a timer counts. */
 static bool repeats_a_write(const struct resolver *r, size_t first_len, size_t at)
 {
     const struct op again = event_op_at(&r->tx.ops, &at);
 
     if (again.kind != OP_CREATE && again.kind != OP_SET) return true;
-    if (path_is_within(again.path, BYTES_LIT("/tidelock"))) return true;
+    if (path_is_within(again.path, BYTES_LIT("/tidelock")))
+        return !bytes_begin_with(path_parent(again.path), BYTES_LIT(LATER_DIRECTORY "/"));
     for (at = 0; at < first_len;) {
         const struct op op = event_op_at(&r->tx.ops, &at);
 
@@ -133,8 +135,8 @@ static uint64_t sooner(uint64_t idle_ms, uint64_t then_ms, uint64_t now_ms)
 
 uint64_t wait_probe_idle_ms(const struct resolver *r)
 {
-    const struct deadline *call = deadlines_due(&r->deadlines, UINT64_MAX);
-    const struct deadline *timer = deadlines_due(&r->timers.due, UINT64_MAX);
+    const struct deadline *call = deadlines_due(&r->calls->deadlines, UINT64_MAX);
+    const struct deadline *timer = deadlines_due(&r->triggers->timers.due, UINT64_MAX);
     uint64_t idle_ms = resolver_stats(r).behind ? BEHIND_MS : UINT64_MAX;
 
     if (call != NULL) idle_ms = sooner(idle_ms, call->ms, r->now_ms);
@@ -146,17 +148,15 @@ uint64_t wait_probe_idle_ms(const struct resolver *r)
 
 bool wait_probe_has_timers(const struct resolver *r)
 {
-    return r->timers.due.count > 0;
+    return r->triggers->timers.due.count > 0;
 }
 
 void wait_probe_rewind(struct resolver *r)
 {
     resolver_stop(r);
     resolver_set_access(r, ACCESS_OPEN);
-    r->runs = r->expiries = 0;
+    r->runs = r->sessions->expiries = 0;
     r->ticks = r->due_tries = 0;
-    r->migrations_behind = false;
-    buf_clear(&r->migration_turn);
 }
 
 struct saved_counters {
@@ -167,8 +167,9 @@ struct saved_counters {
 
 static bool has_only_waiting_calls(const struct resolver *r)
 {
-    return !resolver_stats(r).behind && !wait_probe_has_timers(r) && r->helds_count == 0 &&
-           list_empty(&r->ready) && list_empty(&r->resting) && list_empty(&r->paused);
+    return !resolver_stats(r).behind && !wait_probe_has_timers(r) &&
+           r->calls->helds_count == 0 && list_empty(&r->calls->ready) &&
+           list_empty(&r->calls->resting) && list_empty(&r->calls->paused);
 }
 
 bool wait_probe_save(struct resolver *r, struct buf *out)
@@ -180,17 +181,17 @@ bool wait_probe_save(struct resolver *r, struct buf *out)
     if (!has_only_waiting_calls(r)) return false;
     buf_clear(out);
     buf_put(out, &counters, sizeof counters);
-    LIST_EACH(lane, &r->lanes_all)
+    LIST_EACH(lane, &r->calls->lanes_all)
     {
         LIST_EACH(at, &CONTAINER_OF(lane, struct lane, by_all)->calls)
         {
             const struct parked_call *c = CONTAINER_OF(at, struct parked_call, by_lane);
 
-            buf_clear(&r->event);
-            watches_save(c, &r->event);
+            buf_clear(&r->triggers->event);
+            watches_save(c, &r->triggers->event);
             buf_put_bytes(out, bytes_of(c, sizeof *c));
             buf_put_bytes(out, c->request);
-            buf_put_bytes(out, buf_bytes(&r->event));
+            buf_put_bytes(out, buf_bytes(&r->triggers->event));
             buf_put_bytes(out, buf_bytes(&c->until_gone));
             buf_put_bytes(out, buf_bytes(&c->sources));
         }

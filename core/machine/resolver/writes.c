@@ -1,16 +1,17 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/level.h"
-#include "core/machine/resolver/deployment.h"
+#include "core/machine/resolver/deployment/deployment.h"
+#include "core/machine/resolver/deployment/recipe_migrations.h"
+#include "core/machine/resolver/deployment/recipe_ownership.h"
 #include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/recipe_migrations.h"
-#include "core/machine/resolver/recipe_ownership.h"
 #include "core/machine/resolver/rejected_request.h"
-#include "core/machine/resolver/session_fence.h"
+#include "core/machine/resolver/sessions/session_fence.h"
 #include "core/session/session.h"
 #include "core/tree/path.h"
 #include "core/tree/sequence.h"
 #include "core/tree/tx_acl.h"
+#include "core/tree/tx_meter.h"
 
 /* A create may bring its missing parents, each an op of its own, and event functions write
  * as recipes do. */
@@ -35,7 +36,7 @@ static enum want_kind part_kind(enum want_kind kind)
 static void put_acl(struct resolver *r, const struct want *w, struct bytes path,
                     const struct node *n, struct result_part *part)
 {
-    if (!r->zookeeper.active && w->kind != WANT_GET_ACL) return;
+    if (!r->zookeeper->active && w->kind != WANT_GET_ACL) return;
     const struct node_acl acl = tx_acl_of(&r->tx, path, n);
 
     part->stat.aversion = acl.version;
@@ -199,8 +200,11 @@ static int read_check(struct resolver *r, const struct want *w)
     const enum permission needed = w->kind == WANT_GET_ACL ? PERMISSION_ADMIN : PERMISSION_READ;
 
     if (code == 0) code = tx_ask(&r->tx, needed, w->path);
-    if (code != 0 || w->path.len <= PATH_BYTES_MAX || w->kind == WANT_GET_ACL) return code;
-    return node_find(&r->tx.over.view, w->path, &n) ? 0 : ERR_TOO_LARGE;
+    if (code != 0) return code;
+    if (!node_find(&r->tx.over.view, w->path, &n))
+        return w->path.len <= PATH_BYTES_MAX || w->kind == WANT_GET_ACL ? 0 : ERR_TOO_LARGE;
+    tx_charge(&r->tx, cost_of_load(&n));
+    return tx_check_cost(&r->tx, 0);
 }
 
 /* Before anything is done for a want that brings more with it than itself, or that tells by its
@@ -270,7 +274,7 @@ static int want_resolve(struct resolver *r, const struct want *w, struct done *d
 static int want_resolve_any_path(struct resolver *r, const struct request *q,
                                  const struct want *w, struct done *done)
 {
-    const bool may_create = r->zookeeper.active || q->restores;
+    const bool may_create = r->zookeeper->active || q->restores;
     const bool creates =
         w->kind == WANT_CREATE || w->kind == WANT_CREATE_AS || w->kind == WANT_COPY;
 
@@ -295,6 +299,20 @@ static bool want_aborts(struct resolver *r, const struct want *w)
     return true;
 }
 
+/* Recipes, permission rules and mirror settings are all stored below /tidelock. */
+static bool may_be_reserved(const struct want *w)
+{
+    return w->kind == WANT_COPY || path_is_reserved(w->path);
+}
+
+static int reserved_check(struct resolver *r, const struct want *w, uint64_t fuel_first)
+{
+    int code = ownership_assign(r, w);
+
+    if (code == 0) code = recipe_check(r, w, fuel_first);
+    return code != 0 ? code : rules_stored_check(r, w);
+}
+
 /* All wants in order; at the first that fails refuses the whole and is false. */
 static bool wants_resolve(struct resolver *r, const struct asker *a,
                           const struct request *q, uint32_t *parts_count)
@@ -306,29 +324,29 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
 
     *parts_count = 0;
     buf_clear(&r->parts);
-    zookeeper_write_begin(&r->zookeeper, q);
+    zookeeper_write_begin(r->zookeeper, q);
     for (uint32_t i = 0; i < q->wants_count; i++) {
         int code = want_next(&wants, &w);
 
         CHECK(code == 0); /* request_decode() has seen them all */
         if (tx_gives_way(&r->tx)) return false;
-        code = want_allowed(r, &w);
-        if (code == 0 && want_aborts(r, &w)) {
+        const bool reserved = may_be_reserved(&w);
+
+        if (reserved) code = want_allowed(r, &w);
+        if (reserved && code == 0 && want_aborts(r, &w)) {
             *parts_count += 1;
             continue;
         }
-        if (code == 0) code = ownership_assign(r, &w);
-        if (code == 0) code = recipe_check(r, &w, fuel_first);
-        if (code == 0) code = rules_stored_check(r, &w);
+        if (reserved && code == 0) code = reserved_check(r, &w, fuel_first);
         if (code == ERR_NOT_PERMITTED) (void) txn_allowed(r); /* what it takes */
         if (code != 0) {
             txn_refuse(r, a, code, buf_bytes(&r->out.message), i);
             return false;
         }
-        code = recipe_keep(r, &w);
-        if (code == 0) code = rules_keep(r, &w);
+        if (reserved) code = recipe_keep(r, &w);
+        if (reserved && code == 0) code = rules_keep(r, &w);
         if (code == 0) code = zookeeper_want_admit(r, &w);
-        if (code == 0) code = mirror_entry_check(r, &w);
+        if (reserved && code == 0) code = mirror_entry_check(r, &w);
         if (code == 0) code = want_resolve_any_path(r, q, &w, &done);
         if (is_put_off(r)) return false;
         if (code == ERR_NOT_PERMITTED && txn_allowed(r) != 0) {
@@ -341,7 +359,7 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
         }
         if (q->single && want_is_guard(w.kind)) continue;
         put_part(r, &w, &done);
-        if (r->parts.len > TXN_BYTES_MAX) { /* before the data of many gets fills memory */
+        if (r->parts.len > TXN_RESULT_BYTES_MAX) { /* before the data of many gets fills memory */
             txn_refuse(r, a, ERR_TOO_LARGE,
                        BYTES_LIT("the results exceed the response size limit"), i);
             return false;
@@ -354,12 +372,24 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
 /* A ZooKeeper multi has a result for each operation, so the error must name one. */
 static void refuse_by_script(struct resolver *r, const struct asker *a)
 {
-    if (!r->zookeeper.active) {
+    if (!r->zookeeper->active) {
         txn_refuse_script(r, a);
         return;
     }
     txn_refuse(r, a, r->out.code, buf_bytes(&r->out.message),
-               zookeeper_want_at(&r->zookeeper, r->triggering_op));
+               zookeeper_want_at(r->zookeeper, r->triggering_op));
+}
+
+/* A ZooKeeper client sees only the code, and would take these for the outcome of its own operation. */
+static int triggers_run(struct resolver *r, const struct asker *a)
+{
+    const int code = events_run(r, a);
+    const bool misleads = code == ERR_NO_NODE || code == ERR_NODE_EXISTS || code == ERR_BAD_VERSION ||
+                          code == ERR_NOT_EMPTY || code == ERR_EPHEMERAL_PARENT ||
+                          code == ERR_GUARD_FAILED || code == ERR_SESSION_EXPIRED;
+
+    if (r->zookeeper->active && misleads) r->out.code = ERR_REFUSED;
+    return code;
 }
 
 void write_resolve(struct resolver *r, const struct asker *a, const struct request *q)
@@ -376,7 +406,7 @@ void write_resolve(struct resolver *r, const struct asker *a, const struct reque
     r->triggering_op = 0;
     int code = txn_allowed(r);
     if (code == 0) code = bindings_admit(r);
-    if (code == 0) code = events_run(r, a);
+    if (code == 0) code = triggers_run(r, a);
     if (is_put_off(r)) return;
     if (code == ERR_BUSY) deployment_reject_own_hold(r);
     if (code != 0) {

@@ -1,8 +1,8 @@
 #include "core/machine/resolver/zookeeper_writes.h"
 
 #include "core/base/errors.h"
-#include "core/machine/resolver/bookkeeping.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/txn/bookkeeping.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_acl.h"
 
@@ -44,7 +44,7 @@ int64_t zookeeper_want_at(const struct zookeeper_write *z, size_t offset)
 
 static int check_acl(struct resolver *r, struct bytes path, enum acl_permission permission)
 {
-    struct zookeeper_write *z = &r->zookeeper;
+    struct zookeeper_write *z = r->zookeeper;
     struct node n;
 
     if (!node_read(&r->tx.over.view, path, &n)) return 0; /* the want itself will fail */
@@ -96,6 +96,7 @@ static void store_builtin(struct tx *t, struct bytes path)
     struct node n;
 
     if (!bytes_equal(path, BYTES_LIT("/zookeeper")) &&
+        !bytes_equal(path, BYTES_LIT("/zookeeper/config")) &&
         !bytes_equal(path, BYTES_LIT("/zookeeper/quota"))) {
         return;
     }
@@ -117,7 +118,7 @@ static int admit_change(struct resolver *r, const struct want *w,
 
 int zookeeper_want_admit(struct resolver *r, struct want *w)
 {
-    struct zookeeper_write *z = &r->zookeeper;
+    struct zookeeper_write *z = r->zookeeper;
 
     if (!z->active) return 0;
     buf_put(&z->starts, &r->tx.ops.len, sizeof r->tx.ops.len);

@@ -12,16 +12,17 @@
 #include "core/server/admin/page.h"
 #include "core/server/admin/http_conn.h"
 #include "core/server/loop/stats.h"
-#include "core/server/net/counters.h"
 #include "core/server/peers/notes.h"
 #include "core/server/peers/stats.h"
 
 enum {
-    LOOK_MS = 20, /* while there are visitors: a strong read takes about so long */
-    ASK_MS = 100, /* between two strong reads for them */
+    /* The timer interval while there are connections. It is about the duration of a strong
+     * read. */
+    LOOK_MS = 20,
+    ASK_MS = 100, /* the minimum time between strong reads that health probes start */
 };
 
-/* --- what is told --- */
+/* --- responses --- */
 
 struct health admin_health(const struct admin *a)
 {
@@ -54,7 +55,8 @@ static enum health_asks asks_of(const struct http_request *r)
     return http_asks(r, "writes") ? HEALTH_WRITES : HEALTH_STRONG;
 }
 
-/* Nobody's tag: what counts is that the replica knows then how new its state is. */
+/* Starts a strong read and ignores its result. When the read completes, the replica has
+ * measured how fresh its state is. */
 static void ask_for_a_read(struct admin *a)
 {
     const uint64_t now_ms = uv_now(a->loop);
@@ -64,7 +66,8 @@ static void ask_for_a_read(struct admin *a)
     (void) driver_read(a->driver, 0, 0);
 }
 
-/* What the system knows is read anew for each who asks. */
+/* Starts refreshing the system statistics for a metrics request. Returns true once the request
+ * can be answered. */
 static bool has_looked(struct admin *a)
 {
     if (a->looked) return !a->system.busy;
@@ -84,6 +87,11 @@ static bool has_read(struct admin *a)
 static bool is_api(const struct http_request *r)
 {
     return r->path.len > 5 && bytes_begin_with(r->path, BYTES_LIT("/api/"));
+}
+
+bool admin_is_busy(const struct admin *a, const struct http_request *r)
+{
+    return is_api(r) && a->api_ns >= ADMIN_API_SLICE_MS * UINT64_C(1000000);
 }
 
 static void start_lookup(struct http_conn *v, const struct http_request *r)
@@ -134,7 +142,7 @@ static bool is_host(struct bytes name, const struct address *a)
     return address_given(a) && is_name(name, a->host);
 }
 
-/* A name that leads here by somebody else's DNS is in no configuration. */
+/* Accepts only IP addresses and configured names, which defeats DNS rebinding. */
 static bool is_own_host(const struct config *c, struct bytes name)
 {
     char text[ADDRESS_HOST_MAX];
@@ -179,7 +187,8 @@ static void answer_metrics(struct admin *a, struct http_reply *reply)
     a->looked = false;
 }
 
-/* The page itself contains no data. With 401, it shows its login form. */
+/* Serves the admin page or an API route. A 401 response also includes the page, so that the
+ * browser can show the login form. This is safe because the page itself contains no data. */
 static void answer_inside(struct http_conn *v, const struct http_request *r,
                           struct http_reply *reply)
 {
@@ -193,9 +202,11 @@ static void answer_inside(struct http_conn *v, const struct http_request *r,
         reply->status = login.status;
     } else {
         const struct api_request q = { v->admin, r, &login, &v->lookup };
+        const uint64_t began_ns = uv_hrtime();
 
         reply->type = "application/json";
         reply->status = api_answer(&q, &reply->body);
+        v->admin->api_ns += uv_hrtime() - began_ns;
         v->admin->looked = false;
     }
 }
@@ -228,25 +239,17 @@ void admin_answer(struct http_conn *v, const struct http_request *r,
     }
 }
 
-/* --- turns of the loop --- */
+/* --- loop iterations --- */
 
-/* At the end of each: what has passed since the end of the last one, less what the loop
- * slept. */
 static void on_sleeps(uv_prepare_t *prepare)
 {
     struct admin *a = prepare->data;
-    const uint64_t worked_ns = uv_hrtime() - uv_metrics_idle_time(a->loop);
-    const uint64_t took_us = (worked_ns - a->worked_ns) / 1000;
-    const bool first = a->worked_ns == 0;
 
+    a->api_ns = 0;
     http_conn_flush_all(a);
-    a->worked_ns = worked_ns;
-    if (first) return;
-    counter_time(&counters.turns, took_us);
-    if (took_us > UINT64_C(1000) * a->config->heartbeat_ms) counters.stalls++;
 }
 
-/* --- visitors --- */
+/* --- connections --- */
 
 static void on_tick(uv_timer_t *timer)
 {
@@ -313,15 +316,14 @@ void admin_init(struct admin *a, uv_loop_t *loop, const struct config *config,
     CHECK(uv_timer_init(loop, &a->timer) == 0);
     CHECK(uv_timer_init(loop, &a->reports) == 0);
     CHECK(uv_prepare_init(loop, &a->sleeps) == 0);
-    (void) uv_loop_configure(loop, UV_METRICS_IDLE_TIME); /* without it turns seem long */
     a->timer.data = a->reports.data = a->sleeps.data = a;
     a->cluster.service = service;
     a->system.done = on_looked;
-    /* Of those that run before the loop sleeps, who started first runs last. */
+    /* libuv runs prepare handles in reverse order of starting, so this one runs last. */
     uv_prepare_start(&a->sleeps, on_sleeps);
 }
 
-/* The usual port may be somebody else's: then this server does without, and says so. */
+/* If the default port is in use, the server logs a warning and runs without an admin port. */
 static int listen_tcp(struct admin *a, char *why, size_t why_size)
 {
     struct address at = a->config->admin;

@@ -8,10 +8,10 @@
  *
  * A server with `tls` accepts HTTPS on the same port.
  *
- * It runs in the event loop, so a stuck loop is visible. It allows ADMIN_HTTP_CONNS_MAX
- * connections, and 8 KiB and a few seconds per request. A Host header that does not name
- * this server is rejected, because a foreign web page could otherwise read from this
- * port through its visitor's browser. */
+ * The port is served by the event loop, so a probe detects a stuck loop. The port allows
+ * ADMIN_HTTP_CONNS_MAX connections, and 8 KiB and a few seconds per request. A Host header
+ * that does not name this server is rejected, because a foreign web page could otherwise
+ * read from this port through its visitor's browser. */
 #ifndef CORE_SERVER_ADMIN_ADMIN_H
 #define CORE_SERVER_ADMIN_ADMIN_H
 
@@ -20,39 +20,41 @@
 #include "core/server/admin/system.h"
 #include "core/server/clients/service.h"
 
-enum { ADMIN_HTTP_CONNS_MAX = 16, ADMIN_READ_BYTES = 4096 };
+enum { ADMIN_HTTP_CONNS_MAX = 64, ADMIN_READ_BYTES = 4096, ADMIN_API_SLICE_MS = 10 };
 
 struct admin {
     uv_loop_t *loop;
     const struct config *config;
-    struct driver *driver;   /* NULL: the server is still opening its state */
-    struct service *service; /* borrowed, as all above */
+    struct driver *driver;   /* NULL while the server is still opening its state */
+    struct service *service; /* borrowed, like `loop`, `config` and `driver` */
     uv_tcp_t listener;
     uv_pipe_t path_listener;
     uv_timer_t timer;   /* runs while there are connections */
     uv_timer_t reports; /* sends health reports to the other servers */
     uv_prepare_t sleeps;
-    uint64_t worked_ns; /* the loop's busy time up to its last iteration */
     bool listening, path_listening, stopping;
     struct list http_conns, dirties;
-    unsigned http_conns_count;
+    uint64_t api_ns;   /* the time spent on API requests in this loop iteration */
     uint64_t asked_ms; /* when a strong read was last started as a probe */
     struct system_look system;
-    bool looked; /* `system` was refreshed for the next metrics request */
+    bool looked; /* a refresh of `system` was started for a metrics request */
     struct cluster_health cluster;
-    uint64_t bad_key_ms; /* when a failed login was last audited; 0: never */
-    uint64_t lookups;    /* the number of the latest session lookup */
+    /* When a failed login was last written to the audit log, or 0 if never. */
+    uint64_t bad_key_ms;
+    uint64_t lookups; /* a counter that gives each session lookup its ID */
     uint8_t read_buffer[ADMIN_READ_BYTES];
 };
 
 void admin_init(struct admin *a, uv_loop_t *loop, const struct config *config,
                 struct service *service);
-/* Listens where the configuration says. 0, or a code and one line in `why`. */
+/* Listens on the configured address. Returns 0, or an error code with a message in `why`. */
 int admin_listen(struct admin *a, char *why, size_t why_size);
-/* Call once there is a state to report on. `data` and `state` are directories. */
+/* Starts reporting on the replica. Call it once the driver is open. `data` and `state` are the
+ * paths of the data and state directories. */
 void admin_start(struct admin *a, struct driver *driver, const char *data,
                  const char *state);
-void admin_stop(struct admin *a); /* the server is stopping, and no longer ready */
+/* Marks the server as stopping, so that readiness probes fail. */
+void admin_stop(struct admin *a);
 /* Call when the driver is about to close. */
 void admin_close(struct admin *a); /* the loop must then run to completion */
 

@@ -15,6 +15,11 @@
 #include "lua/host/host.h"
 
 enum { CHILDREN_PAGE = 200, CHILDREN_SKIPPED_MAX = 2000, DATA_SHOWN_MAX = 4096 };
+enum {
+    /* A page of results ends once it has loaded this many bytes of node data. The last child
+     * can exceed the limit, because its size is unknown until it is loaded. */
+    PAGE_READ_BYTES_MAX = 16 << 20
+};
 
 /* --- /api/cluster --- */
 
@@ -31,6 +36,8 @@ static void put_member(struct buf *out, const struct admin *a, const struct memb
     json_text(out, "peer", bytes_str(m->peer));
     json_text(out, "client",
               bytes_str(peers_client_address(driver_peers(a->driver), m->id)));
+    json_text(out, "zone", bytes_str(r.placements[m->id - 1].zone));
+    json_number(out, "lead_priority", r.placements[m->id - 1].lead_priority);
     json_bool(out, "leads", m->id == r.leader);
     json_bool(out, "self", m->id == a->config->id);
     if (m->id != a->config->id) {
@@ -154,8 +161,9 @@ static void put_node(struct buf *out, struct kv_view *v, struct bytes path,
     json_number(out, "quota_bytes_max", (int64_t) q.bytes_max);
 }
 
-/* Children that the user may not read are skipped. The cursor is always the name of a
- * listed child, so a listing that would skip too many ends early, with "truncated". */
+/* Appends one page of the children that the user may read. After skipping CHILDREN_SKIPPED_MAX
+ * others, it stops and reports "truncated". It cannot offer a next page from there, because the
+ * cursor would reveal a hidden child's name. */
 static void put_children(struct buf *out, const struct api_request *q, struct bytes path,
                          struct bytes after)
 {
@@ -163,11 +171,13 @@ static void put_children(struct buf *out, const struct api_request *q, struct by
     struct buf name = { 0 }, next = { 0 }, child = { 0 };
     struct node n;
     int count = 0, skipped = 0;
+    size_t bytes = 0;
 
     buf_put_bytes_raw(&name, after);
     json_key(out, "list");
     buf_put_u8(out, '[');
-    while (count < CHILDREN_PAGE && skipped < CHILDREN_SKIPPED_MAX &&
+    while (count < CHILDREN_PAGE && bytes < PAGE_READ_BYTES_MAX &&
+           skipped < CHILDREN_SKIPPED_MAX &&
            node_child_next(v, path, buf_bytes(&name), KV_FORWARD, &next)) {
         const struct buf swap = name;
         name = next;
@@ -182,13 +192,15 @@ static void put_children(struct buf *out, const struct api_request *q, struct by
             continue;
         }
         count++;
+        bytes += n.data.len;
         json_item(out);
         json_text(out, "name", buf_bytes(&name));
         put_node(out, v, buf_bytes(&child), &n);
         buf_put_u8(out, '}');
     }
     buf_put_u8(out, ']');
-    if (count == CHILDREN_PAGE) api_cursor_put(out, buf_bytes(&name));
+    if (count == CHILDREN_PAGE || bytes >= PAGE_READ_BYTES_MAX)
+        api_cursor_put(out, buf_bytes(&name));
     if (skipped == CHILDREN_SKIPPED_MAX) json_bool(out, "truncated", true);
     buf_fini(&name);
     buf_fini(&next);
@@ -246,9 +258,10 @@ static const struct route {
     const char *path;
     bool needs_monitor;
     void (*put)(struct buf *out, const struct api_request *q);
-    void (*sessions)(struct buf *sessions, const struct api_request *q); /* or NULL */
+    void (*sessions)(struct buf *sessions, const struct api_request *q); /* may be NULL */
 } routes[] = {
-    { "/api/cluster", false, put_cluster, NULL }, /* as much as `tidelock status` shows */
+    /* This route shows no more than `tidelock status`, so it does not need `monitor`. */
+    { "/api/cluster", false, put_cluster, NULL },
     { "/api/holds", true, api_holds, api_holds_sessions },
     { "/api/waiting", true, api_waiting, api_waiting_sessions },
     { "/api/clients", true, api_clients, NULL },

@@ -12,11 +12,12 @@ struct api_request {
     const struct admin *admin;
     const struct http_request *http;
     const struct login *login;
-    const struct session_lookup *lookup; /* of api_sessions_listed() */
+    /* The result of looking up the sessions that api_sessions_listed() returned. */
+    const struct session_lookup *lookup;
 };
 
-/* Appends the sessions whose clients the response will name, as LEB128 numbers. The user
- * must be authenticated. */
+/* Lists the sessions whose client details must be looked up for the response. Appends their IDs
+ * as LEB128 numbers. The user must be authenticated. */
 void api_sessions_listed(const struct api_request *q, struct buf *sessions);
 /* Returns the HTTP status. Unless it is 200, the body is {"error": TEXT}. */
 int api_answer(const struct api_request *q, struct buf *body);

@@ -6,7 +6,7 @@
 #include "core/base/json.h"
 #include "core/tls/base64.h"
 
-/* A member's name, with what stands before it. */
+/* Appends a field name, preceded by a comma if necessary. */
 void json_key(struct buf *out, const char *name)
 {
     const uint8_t last = out->len == 0 ? '{' : out->ptr[out->len - 1];
@@ -25,7 +25,6 @@ void json_number(struct buf *out, const char *name, int64_t value)
     buf_put_text(out, text);
 }
 
-/* Browsers know integers up to 2^53 only. */
 void json_id(struct buf *out, const char *name, uint64_t value)
 {
     char text[24];

@@ -44,8 +44,8 @@ static void put_configuration(struct buf *out, const struct config *config)
     buf_put_u8(out, ']');
 }
 
-/* The newest scheduled one, as `tidelock backup save --dir` notes it: JSON, but anybody may
- * write there. */
+/* Reports the latest scheduled backup, as recorded by `tidelock backup save --dir`. The record
+ * is JSON, but it is escaped as a string because other clients can overwrite it. */
 static void put_backup(struct buf *out, const struct admin *a)
 {
     struct node n;

@@ -16,7 +16,6 @@ static_assert((int) LOCK_HOLDERS_SCAN_MAX <= (int) LOOKUP_SESSIONS_MAX,
 struct api_listing {
     struct buf *out;
     const struct api_request *q;
-    int count;
 };
 
 static void put_session(struct buf *out, const struct api_request *q, uint64_t session)
@@ -33,7 +32,7 @@ static void put_session(struct buf *out, const struct api_request *q, uint64_t s
 
 /* --- /api/holds --- */
 
-static void put_hold(void *ctx, const struct hold *h)
+static void put_hold(void *ctx, const struct lock_hold *h)
 {
     const struct api_listing *to = ctx;
 
@@ -59,7 +58,7 @@ static bool each_hold(const struct api_request *q, struct buf *at, lock_holder_f
 
 void api_holds(struct buf *out, const struct api_request *q)
 {
-    struct api_listing to = { out, q, 0 };
+    struct api_listing to = { out, q };
     struct buf at = { 0 };
 
     json_key(out, "holds");
@@ -71,7 +70,7 @@ void api_holds(struct buf *out, const struct api_request *q)
     buf_fini(&at);
 }
 
-static void add_holder(void *ctx, const struct hold *h)
+static void add_holder(void *ctx, const struct lock_hold *h)
 {
     buf_put_uint(ctx, h->session);
 }
@@ -88,11 +87,10 @@ void api_holds_sessions(struct buf *sessions, const struct api_request *q)
 
 static void put_waiting(void *ctx, const struct waiting_call *w)
 {
-    struct api_listing *to = ctx;
+    const struct api_listing *to = ctx;
     struct reader paths = reader_of(buf_bytes(&w->paths));
     struct buf name = { 0 };
 
-    if (to->count++ >= CALLS_MAX) return;
     const struct bytes path =
         reader_left(&paths) > 0 ? read_bytes(&paths, SIZE_MAX) : (struct bytes){ 0 };
 
@@ -111,27 +109,26 @@ static void put_waiting(void *ctx, const struct waiting_call *w)
 
 void api_waiting(struct buf *out, const struct api_request *q)
 {
-    struct api_listing to = { out, q, 0 };
+    struct api_listing to = { out, q };
 
     json_key(out, "calls");
     buf_put_u8(out, '[');
-    resolver_each_waiting(driver_resolver(q->admin->driver), put_waiting, &to);
+    const uint64_t count = resolver_list_waiting(driver_resolver(q->admin->driver), NULL,
+                                                 CALLS_MAX, put_waiting, &to);
+
     buf_put_u8(out, ']');
-    json_number(out, "count", to.count);
+    json_number(out, "count", (int64_t) count);
 }
 
 static void add_waiter(void *ctx, const struct waiting_call *w)
 {
-    struct api_listing *to = ctx;
-
-    if (to->count++ < CALLS_MAX) buf_put_uint(to->out, w->session);
+    buf_put_uint(ctx, w->session);
 }
 
 void api_waiting_sessions(struct buf *sessions, const struct api_request *q)
 {
-    struct api_listing to = { sessions, q, 0 };
-
-    resolver_each_waiting(driver_resolver(q->admin->driver), add_waiter, &to);
+    (void) resolver_list_waiting(driver_resolver(q->admin->driver), NULL, CALLS_MAX,
+                                 add_waiter, sessions);
 }
 
 /* --- /api/clients: the page computes rates from two responses --- */

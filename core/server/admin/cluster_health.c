@@ -44,13 +44,29 @@ static nodes_set connected_members(const struct service *s)
     return connected;
 }
 
-static struct member_sets as_leader(const struct service *s)
+/* They cannot store further writes, so they cannot replace a server that fails. */
+static nodes_set impaired_members(const struct cluster_health *c)
 {
+    const struct service *s = c->service;
+    nodes_set impaired = driver_full_members(s->driver);
+
+    if (driver_differs(s->driver)) impaired |= node_bit(s->config->id);
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        const struct health_report *report = report_of(c, id);
+
+        if (report != NULL && report->facts.state_corrupt) impaired |= node_bit(id);
+    }
+    return impaired;
+}
+
+static struct member_sets as_leader(const struct cluster_health *c)
+{
+    const struct service *s = c->service;
     const uint64_t chosen = driver_status(s->driver).chosen;
     const nodes_set self = node_bit(s->config->id);
     const nodes_set responding =
         (resolver_reachable(driver_resolver(s->driver)) & connected_members(s)) | self;
-    nodes_set helping = responding & voters_of(s);
+    nodes_set helping = responding & voters_of(s) & ~impaired_members(c);
 
     for (uint32_t id = 1; id <= NODES_MAX; id++) {
         if ((helping & ~self & node_bit(id)) != 0 &&
@@ -68,7 +84,8 @@ static struct member_sets without_leader(const struct cluster_health *c)
     for (uint32_t id = 1; id <= NODES_MAX && exchanges_reports(s); id++) {
         if (id != s->config->id && report_of(c, id) == NULL) responding &= ~node_bit(id);
     }
-    return (struct member_sets){ responding, responding & voters_of(s) };
+    return (struct member_sets){ responding,
+                                 responding & voters_of(s) & ~impaired_members(c) };
 }
 
 bool cluster_health_members(const struct cluster_health *c, struct member_sets *sets)
@@ -76,7 +93,7 @@ bool cluster_health_members(const struct cluster_health *c, struct member_sets *
     const struct replica_status r = driver_status(c->service->driver);
     const struct health_report *leader = r.leader == 0 ? NULL : report_of(c, r.leader);
 
-    if (r.serving) *sets = as_leader(c->service);
+    if (r.serving) *sets = as_leader(c);
     else if (leader != NULL && leader->leads) *sets = leader->sets;
     else *sets = without_leader(c);
     return r.serving || exchanges_reports(c->service);
@@ -88,7 +105,7 @@ int cluster_health_tolerates(const struct cluster_health *c)
     struct member_sets sets;
 
     (void) cluster_health_members(c, &sets);
-    return __builtin_popcount(sets.helping & voters) - (__builtin_popcount(voters) / 2 + 1);
+    return quorum_tolerates(voters, sets.responding, sets.helping);
 }
 
 /* --- reports --- */
@@ -99,7 +116,7 @@ void cluster_health_send(const struct cluster_health *c)
 
     if (!exchanges_reports(s) || driver_roster(s->driver)->count < 2) return;
     const bool leads = driver_status(s->driver).serving;
-    const struct member_sets sets = leads ? as_leader(s) : (struct member_sets){ 0 };
+    const struct member_sets sets = leads ? as_leader(c) : (struct member_sets){ 0 };
     const struct server_facts facts = own_facts(s);
     struct buf note = { 0 };
 
@@ -137,7 +154,7 @@ static void check_quorum(const struct cluster_health *c, const struct health *ow
     const bool known = cluster_health_members(c, &sets);
     const bool ready = health_ready(own, HEALTH_STRONG, why) == 200;
 
-    if (tolerates < 0 && own->joined && (!ready || !own->leader_known)) {
+    if (tolerates < 0 && own->joined && !ready) {
         findings_add(
             f, FINDING_BAD, "quorum",
             "make sure that a majority of the voting servers are running and can reach "
@@ -151,7 +168,7 @@ static void check_quorum(const struct cluster_health *c, const struct health *ow
                      "if this persists, read the warnings on the Maintenance tab, and run "
                      "`tidelock doctor` to check the other servers",
                      "this server is not ready: %s", why);
-    } else if (known) {
+    } else if (known && own->leader_known) {
         check_fault_tolerance(f, __builtin_popcount(voters), tolerates);
     }
 }

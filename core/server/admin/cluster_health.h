@@ -18,7 +18,7 @@ enum { HEALTH_REPORT_MS = 1000, HEALTH_REPORT_VALID_MS = 4000 };
 
 struct member_sets {
     nodes_set responding;
-    nodes_set helping; /* responding voters that are close enough to form a quorum */
+    nodes_set helping; /* responding voters that are up to date and can store writes */
 };
 
 struct cluster_health {

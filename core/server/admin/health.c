@@ -3,9 +3,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum { FRESH_MS = 500 }; /* newer than that need not be asked for again */
+/* A health probe starts no strong read if the applied state is younger than this. */
+enum { FRESH_MS = 500 };
 
-/* Nothing can be read here. */
+/* True if this server cannot serve any read. */
 static bool is_absent(const struct health *h, char line[HEALTH_LINE_MAX])
 {
     if (h->stopping) {

@@ -1,9 +1,9 @@
 /* health.h -- the responses to the liveness, readiness and leader probes. Pure.
  *
- * Liveness   Fails only for problems that a restart fixes, and then by not responding.
+ * Liveness   Fails, by not responding, only for problems that a restart fixes.
  *            A probe that required a quorum could get all servers killed when one is down.
  * Readiness  This server can answer a strong read. Elections are brief, so a server
- *            without a leader stays ready for that long, and its clients need not move. */
+ *            without a leader stays ready meanwhile, and its clients need not move. */
 #ifndef CORE_SERVER_ADMIN_HEALTH_H
 #define CORE_SERVER_ADMIN_HEALTH_H
 
@@ -13,16 +13,18 @@ enum { HEALTH_LINE_MAX = 256, HEALTH_LATE_MS = 2000 };
 
 struct health {
     bool stopping;
-    bool joined;        /* false: it waits for first contact with the other members */
-    char waits_for[64]; /* the members that it waits for */
-    bool copies;        /* it is installing a peer's snapshot */
-    bool leads;         /* it is the serving leader */
+    bool joined;        /* false until this server has contacted the other members */
+    char waits_for[64]; /* the members that this server is waiting for */
+    bool copies;        /* this server is installing a peer's snapshot */
+    bool leads;         /* this server is the leader and is serving */
     bool leader_known;
     uint64_t leaderless_ms;
-    uint64_t lag_ms;    /* the maximum age of the applied state; UINT64_MAX: unknown */
-    uint64_t lag_slots; /* chosen, as far as this server knows, and not applied here */
-    bool differs;       /* its on-disk state is corrupt */
-    bool disk_full;     /* here, or on so many servers that writes are rejected */
+    /* An upper bound on the age of the applied state, or UINT64_MAX if unknown. */
+    uint64_t lag_ms;
+    uint64_t lag_slots; /* the number of slots known to be chosen but not yet applied */
+    bool differs;       /* this server's on-disk state is corrupt */
+    /* The disk is full on this server, or on so many servers that writes are rejected. */
+    bool disk_full;
 };
 
 enum health_asks { HEALTH_STRONG, HEALTH_ANY, HEALTH_WRITES };
@@ -31,10 +33,11 @@ enum health_asks { HEALTH_STRONG, HEALTH_ANY, HEALTH_WRITES };
 int health_ready(const struct health *h, enum health_asks asks, char line[HEALTH_LINE_MAX]);
 int health_leads(const struct health *h, char line[HEALTH_LINE_MAX]);
 
-/* Whether completing a strong read now would give a more definite result. */
+/* True if a probe should first start a strong read, to find out whether this server is up to
+ * date. */
 bool health_is_vague(const struct health *h);
 
-/* Each check on a line of its own. */
+/* Appends one line for each check. */
 void health_list(const struct health *h, struct buf *out);
 
 #endif

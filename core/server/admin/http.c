@@ -40,7 +40,7 @@ static int refuse(const char **why, int status, const char *text)
 
 /* --- words --- */
 
-/* What a method and the name of a field are made of. */
+/* True for an HTTP token, the syntax of methods and header names. */
 static bool is_token(struct bytes s)
 {
     for (size_t i = 0; i < s.len; i++) {
@@ -74,7 +74,7 @@ static struct bytes trim(struct bytes s)
     return s;
 }
 
-/* A list of words with commas. */
+/* True if the comma-separated list contains `word`. */
 static bool lists(struct bytes list, const char *word)
 {
     while (list.len > 0) {
@@ -94,7 +94,7 @@ static struct bytes host_of(struct bytes authority)
     return bytes_cut(&authority, ':');
 }
 
-/* "/path?query", or the whole address, as one asks a proxy. */
+/* Parses "/path?query", or the absolute URL that clients send to proxies. */
 static bool take_target(struct bytes target, struct http_request *r)
 {
     static const char scheme[] = "http://";
@@ -158,7 +158,8 @@ static int read_field(struct bytes line, struct http_request *r, bool *has_host,
     return 200;
 }
 
-/* Where the empty line ends; 0: it has not come. Lines may end without a \r. */
+/* Returns the offset after the empty line, or 0 if it has not arrived. Lines may end with LF
+ * alone. */
 static size_t head_length(struct bytes in)
 {
     for (size_t at = 0; at < in.len;) {
@@ -225,7 +226,7 @@ struct bytes http_raw_value(const struct http_request *r, const char *name)
     return (struct bytes){ 0 };
 }
 
-/* A percent sign that begins no escape stands for itself. */
+/* A percent sign that does not begin an escape is literal. */
 void http_value(const struct http_request *r, const char *name, struct buf *out)
 {
     const struct bytes raw = http_raw_value(r, name);
@@ -259,11 +260,12 @@ struct bytes http_secret(const struct http_request *r,
         return BYTES_LIT("");
     struct bytes password = bytes_of(decoded, len);
 
-    (void) bytes_cut(&password, ':'); /* a key contains its user's name */
+    /* The user name is dropped, because the access key already contains it. */
+    (void) bytes_cut(&password, ':');
     return password.len > 0 ? password : BYTES_LIT("");
 }
 
-/* --- an answer --- */
+/* --- a response --- */
 
 void http_answer(struct buf *out, const struct http_reply *reply, bool last, bool head)
 {

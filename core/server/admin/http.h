@@ -13,12 +13,14 @@ enum { HTTP_HEAD_BYTES_MAX = 8192, HTTP_SECRET_BYTES_MAX = 384 };
 #define HTTP_ALLOW "Allow: GET, HEAD, OPTIONS\r\n"
 
 struct http_request {
-    struct bytes path, query;   /* without the question mark, and not decoded */
-    struct bytes host;          /* without its port; a v6 address without brackets */
-    struct bytes authorization; /* the header's value; null: there is none */
-    bool options;               /* OPTIONS: respond with the status, and an empty body */
-    bool head;                  /* HEAD: send only the headers */
-    bool last;                  /* close the connection after it */
+    /* The two parts of the target, split at "?" and not decoded. */
+    struct bytes path, query;
+    /* The host without its port. An IPv6 address has no brackets. */
+    struct bytes host;
+    struct bytes authorization; /* the Authorization header, or null */
+    bool options; /* true for OPTIONS, which gets a status and an empty body */
+    bool head;    /* true for HEAD, which gets only the headers */
+    bool last;    /* close the connection after this request */
 };
 
 /* Parses the request at the start of `in`. Returns 0 if it is incomplete, or 200 if it
@@ -29,8 +31,8 @@ int http_read(struct bytes in, struct http_request *r, size_t *len, const char *
 /* Whether the query has this word, alone or with a value. */
 bool http_asks(const struct http_request *r, const char *word);
 
-/* Return the value after `name=`, which is empty if the parameter is absent. The second
- * function decodes it into `out`. */
+/* Get the value of the query parameter `name`, or an empty value if it is absent.
+ * http_raw_value() returns it undecoded. http_value() decodes it into `out`. */
 struct bytes http_raw_value(const struct http_request *r, const char *name);
 void http_value(const struct http_request *r, const char *name, struct buf *out);
 
@@ -42,8 +44,8 @@ struct bytes http_secret(const struct http_request *r,
 struct http_reply {
     int status;
     const char *type;
-    char headers[512]; /* further lines, each ended by \r\n */
-    struct buf body;   /* the caller's to free */
+    char headers[512]; /* extra header lines, each ending in \r\n */
+    struct buf body;   /* the caller frees it */
 };
 /* `last` closes the connection after the response, and `head` omits the body. */
 void http_answer(struct buf *out, const struct http_reply *reply, bool last, bool head);

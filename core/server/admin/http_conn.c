@@ -1,28 +1,30 @@
 #include "core/server/admin/http_conn.h"
 
-#include <netinet/in.h>
 #include <stdlib.h>
 
 #include "core/base/check.h"
 
 enum {
-    STEP_MS = 5000,  /* for a request to come, and for its answer to be read */
-    IDLE_MS = 90000, /* between two requests: more than a scraper waits */
-    WAITS_MS = 700,  /* a probe gives up after a second */
+    STEP_MS = 5000, /* the time limit for receiving a request, and for sending a response */
+    /* The time limit between requests, which is longer than a scrape interval. */
+    IDLE_MS = 90000,
+    /* The maximum time to wait for the data that a response needs. Health probes time out after
+     * one second. */
+    WAITS_MS = 700,
 };
 
-/* --- the end --- */
+/* --- closing --- */
 
 static void on_closed(uv_handle_t *handle)
 {
     struct http_conn *v = handle->data;
 
     list_remove(&v->member);
-    v->admin->http_conns_count--;
     tls_accept_fini(&v->tls);
     out_fini(&v->out);
     session_lookup_fini(&v->lookup);
-    if (v->in.cap > 0) explicit_bzero(v->in.ptr, v->in.cap); /* it may contain a key */
+    /* The input may contain an access key. */
+    if (v->in.cap > 0) explicit_bzero(v->in.ptr, v->in.cap);
     buf_fini(&v->in);
     free(v);
 }
@@ -61,7 +63,7 @@ void http_conn_flush_all(struct admin *a)
     out_flush_all(&a->dirties, on_flushed);
 }
 
-/* --- answers --- */
+/* --- responses --- */
 
 static void put(struct http_conn *v, const struct http_reply *reply, bool last, bool head)
 {
@@ -94,7 +96,7 @@ static void answer(struct http_conn *v, const struct http_request *r)
     buf_fini(&reply.body);
 }
 
-/* Takes the next request, if it is whole and the answer before it has left. */
+/* Handles the next request, once it is complete and the previous response has been sent. */
 static void take(struct http_conn *v, uint64_t now_ms)
 {
     struct http_request r;
@@ -107,6 +109,7 @@ static void take(struct http_conn *v, uint64_t now_ms)
         if (status == 0) {
             v->last = true;
         } else if (status == 200) {
+            if (admin_is_busy(v->admin, &r)) return;
             if (v->waits_ms == 0) v->waits_ms = now_ms + WAITS_MS;
             if (!admin_answers(v, &r) && now_ms < v->waits_ms) return;
             answer(v, &r);
@@ -163,7 +166,9 @@ static void on_plaintext(void *ctx, struct bytes received)
     struct http_conn *v = ctx;
     const uint64_t now_ms = uv_now(v->admin->loop);
 
-    if (v->last) return; /* closing with unread input would discard the response */
+    /* Drops input that follows the last request. It must still be read, because closing a
+     * socket with unread input can discard the response. */
+    if (v->last) return;
     if (v->in.len == 0) v->since_ms = now_ms;
     buf_put_bytes_raw(&v->in, received);
     if (v->in.len > 2 * HTTP_HEAD_BYTES_MAX) http_conn_close(v);
@@ -172,7 +177,9 @@ static void on_plaintext(void *ctx, struct bytes received)
 
 static void on_tls_failed(void *ctx, const char *why)
 {
-    (void) why; /* a browser that does not trust the certificate reports that itself */
+    /* Does not log the failure. A browser that distrusts the certificate shows its own
+     * error. */
+    (void) why;
     http_conn_close(ctx);
 }
 
@@ -195,53 +202,87 @@ static void accept_tls(struct http_conn *v, struct keyring *keyring)
     tls_accept_init(&v->tls);
 }
 
-/* Those who neither ask nor read make room for who comes. */
-static bool make_room(struct admin *a)
-{
-    struct http_conn *oldest = NULL;
-
-    if (a->http_conns_count < ADMIN_HTTP_CONNS_MAX) return true;
-    LIST_EACH(at, &a->http_conns)
-    {
-        struct http_conn *v = CONTAINER_OF(at, struct http_conn, member);
-        if (v->closing || v->in.len > 0 || out_queued(&v->out) > 0) continue;
-        if (oldest == NULL || v->since_ms < oldest->since_ms) oldest = v;
-    }
-    if (oldest != NULL) http_conn_close(oldest);
-    return oldest != NULL;
-}
-
-static bool is_near(struct http_conn *v)
+/* Records the client's address. The address stays zero for a client on a Unix socket. */
+static void identify(struct http_conn *v)
 {
     struct sockaddr_storage name = { 0 };
     int len = sizeof name;
 
-    if (v->stream.type != UV_TCP) return true;
-    if (uv_tcp_getpeername(&v->tcp, (struct sockaddr *) &name, &len) != 0) return false;
+    v->near = v->stream.type != UV_TCP;
+    if (v->near || uv_tcp_getpeername(&v->tcp, (struct sockaddr *) &name, &len) != 0)
+        return;
     if (name.ss_family == AF_INET) {
-        return ntohl(((struct sockaddr_in *) &name)->sin_addr.s_addr) >> 24 == 127;
+        memset(&v->address.s6_addr[10], 0xff, 2);
+        memcpy(&v->address.s6_addr[12], &((struct sockaddr_in *) &name)->sin_addr, 4);
+    } else {
+        v->address = ((struct sockaddr_in6 *) &name)->sin6_addr;
     }
-    const struct in6_addr *a = &((struct sockaddr_in6 *) &name)->sin6_addr;
-    return IN6_IS_ADDR_LOOPBACK(a) || (IN6_IS_ADDR_V4MAPPED(a) && a->s6_addr[12] == 127);
+    v->near = IN6_IS_ADDR_LOOPBACK(&v->address) ||
+              (IN6_IS_ADDR_V4MAPPED(&v->address) && v->address.s6_addr[12] == 127);
+}
+
+/* Counts the open connections from `address`, or all of them for NULL. */
+static unsigned count_open(const struct admin *a, const struct in6_addr *address)
+{
+    unsigned count = 0;
+
+    LIST_EACH(at, &a->http_conns)
+    {
+        const struct http_conn *v = CONTAINER_OF(at, struct http_conn, member);
+
+        count +=
+            !v->closing && (address == NULL || IN6_ARE_ADDR_EQUAL(&v->address, address));
+    }
+    return count;
+}
+
+/* Returns the sort key for eviction: the connection with the earliest time goes first. A
+ * connection that awaits a deferred response uses its future deadline, so it goes last. */
+static uint64_t client_due_ms(const struct http_conn *v)
+{
+    return v->waits_ms != 0 ? v->waits_ms : v->since_ms;
+}
+
+/* No connection is exempt from eviction. Otherwise clients could fill all connection slots by
+ * staying in the exempt state. */
+struct http_conn *http_conn_to_evict(const struct admin *a)
+{
+    struct http_conn *oldest = NULL;
+    unsigned most = 0;
+
+    if (count_open(a, NULL) <= ADMIN_HTTP_CONNS_MAX) return NULL;
+    LIST_EACH(at, &a->http_conns)
+    {
+        struct http_conn *v = CONTAINER_OF(at, struct http_conn, member);
+        const unsigned count = v->closing ? 0 : count_open(a, &v->address);
+
+        if (count == 0 || count < most) continue;
+        if (count > most || client_due_ms(v) < client_due_ms(oldest)) oldest = v;
+        most = count;
+    }
+    return oldest;
 }
 
 void http_conn_accept(struct admin *a, uv_stream_t *listener)
 {
     struct http_conn *v = mem_zalloc(sizeof *v);
-    const bool room = make_room(a);
 
     v->admin = a;
     v->since_ms = uv_now(a->loop);
     list_init(&v->member);
     list_push(&a->http_conns, &v->member);
-    a->http_conns_count++;
     CHECK((listener->type == UV_TCP ? uv_tcp_init(a->loop, &v->tcp)
                                     : uv_pipe_init(a->loop, &v->pipe, 0)) == 0);
     v->stream.data = v;
     out_init(&v->out, &v->stream, &a->dirties);
     accept_tls(v, listener->type == UV_TCP ? a->service->keyring : NULL);
-    if (uv_accept(listener, &v->stream) != 0 || !room ||
-        uv_read_start(&v->stream, on_buffer, on_read) != 0)
+    if (uv_accept(listener, &v->stream) != 0 ||
+        uv_read_start(&v->stream, on_buffer, on_read) != 0) {
         http_conn_close(v);
-    else v->near = is_near(v);
+        return;
+    }
+    identify(v);
+    struct http_conn *evicted = http_conn_to_evict(a);
+
+    if (evicted != NULL) http_conn_close(evicted);
 }

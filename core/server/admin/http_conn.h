@@ -3,6 +3,8 @@
 #ifndef CORE_SERVER_ADMIN_HTTP_CONN_H
 #define CORE_SERVER_ADMIN_HTTP_CONN_H
 
+#include <netinet/in.h>
+
 #include "core/server/admin/admin.h"
 #include "core/server/admin/http.h"
 #include "core/server/admin/session_lookup.h"
@@ -17,25 +19,34 @@ struct http_conn {
     };
     struct out out;
     struct tls_accept tls;
-    struct buf in;                /* decrypted */
-    struct session_lookup lookup; /* for the current request */
-    uint64_t since_ms;    /* when the current phase began: request, response or idle */
-    uint64_t waits_ms;    /* the deadline of a deferred response; 0: none */
-    bool last;            /* close the connection after the pending output */
-    bool input_ended;     /* the client has closed its sending side */
-    uint64_t audited_key; /* of the latest login in the audit log; 0: none */
+    struct buf in;                /* the decrypted input */
+    struct session_lookup lookup; /* the session lookup for the current request */
+    /* Start time for timeouts. Reset when a request starts arriving or a response is queued. */
+    uint64_t since_ms;
+    uint64_t waits_ms; /* the deadline of the deferred response, or 0 if there is none */
+    bool last;         /* close the connection after the pending output */
+    bool input_ended;  /* the client has closed its sending side */
+    /* The access key number of this connection's last audited login, or 0. */
+    uint64_t audited_key;
     bool closing;
-    bool near; /* on this machine */
+    bool near;               /* the client is on this machine */
+    struct in6_addr address; /* the client's address; IPv4 is mapped to IPv6 */
     uv_shutdown_t parting;
 };
 
 void http_conn_accept(struct admin *a, uv_stream_t *listener);
+/* Chooses a connection to close, or returns NULL if the connection limit is not exceeded. Finds
+ * the client address with the most connections, and picks its longest-waiting one. */
+struct http_conn *http_conn_to_evict(const struct admin *a);
 void http_conn_close(struct http_conn *v);
 /* Call periodically. Sends deferred responses and enforces timeouts. */
 void http_conn_tick(struct http_conn *v, uint64_t now_ms);
 /* Call before the loop sleeps. Sends the output of TLS handshakes. */
 void http_conn_flush_all(struct admin *a);
 
+/* True if the request must wait, because API requests have used up their time budget in this
+ * loop iteration. */
+bool admin_is_busy(const struct admin *a, const struct http_request *r);
 /* True if the request can be answered now. Otherwise starts fetching the data that it
  * needs. */
 bool admin_answers(struct http_conn *v, const struct http_request *r);

@@ -3,8 +3,11 @@
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 
-/* The layouts are told at the top of each recipe (recipes/). A name with a slash is a
- * folder of holders. */
+/* The maximum number of bytes of node data that one page of results loads. */
+enum { PAGE_READ_BYTES_MAX = 16 << 20 };
+
+/* The names of the nodes that represent holders in the built-in recipes. Each recipe's source
+ * file describes its nodes. A name that ends in a slash is a directory of holders. */
 static const struct {
     const char *name, *kind;
 } layouts[] = {
@@ -22,7 +25,8 @@ static struct bytes last_name(struct bytes path)
     return bytes_of(path.ptr + cut, path.len - cut);
 }
 
-/* Whether a recipe's holder has such a path: then whose it is, and what that is. */
+/* Returns what the holder node at `path` holds, such as "lock", and sets `of` to the path of
+ * that lock. Returns NULL if `path` is not a holder node. */
 static const char *kind_of(struct bytes path, struct bytes *of)
 {
     for (size_t i = 0; i < sizeof layouts / sizeof layouts[0]; i++) {
@@ -39,26 +43,28 @@ static const char *kind_of(struct bytes path, struct bytes *of)
     return NULL;
 }
 
-static uint64_t count_children(struct kv_view *v, struct bytes of, const char *directory)
+static uint64_t count_children(struct kv_view *v, struct bytes of, const char *directory,
+                               size_t *bytes)
 {
     struct buf path = { 0 };
-    struct node n;
+    struct node n = { 0 };
 
     buf_put_bytes_raw(&path, of);
     buf_put_bytes_raw(&path, bytes_str(directory));
     const uint64_t count = path.len <= PATH_BYTES_MAX && node_read(v, buf_bytes(&path), &n)
                                ? (uint64_t) node_stat(&n).num_children
                                : 0;
+    *bytes += n.data.len;
     buf_fini(&path);
     return count;
 }
 
-/* Nested locks may add children to either directory, but each waiter has an entry in both.
- */
-static uint64_t count_waiting(struct kv_view *v, struct bytes of)
+/* Counts the waiters. Each has an entry in both /queue and /calls, but nested locks may add
+ * children to either directory, so the smaller count is used. */
+static uint64_t count_waiting(struct kv_view *v, struct bytes of, size_t *bytes)
 {
-    const uint64_t places = count_children(v, of, "/queue");
-    const uint64_t calls = count_children(v, of, "/calls");
+    const uint64_t places = count_children(v, of, "/queue", bytes);
+    const uint64_t calls = count_children(v, of, "/calls", bytes);
 
     return calls < places ? calls : places;
 }
@@ -66,9 +72,11 @@ static uint64_t count_waiting(struct kv_view *v, struct bytes of)
 bool lock_holders_each(struct kv_view *v, struct buf *after, lock_holder_fn each, void *ctx)
 {
     struct node n;
-    struct hold h;
+    struct lock_hold h;
+    size_t bytes = 0;
 
-    for (int looked = 0; looked < LOCK_HOLDERS_SCAN_MAX; looked++) {
+    for (int looked = 0; looked < LOCK_HOLDERS_SCAN_MAX && bytes < PAGE_READ_BYTES_MAX;
+         looked++) {
         if (!kv_next(v, BYTES_LIT("e"), after)) return false;
         const struct bytes path = node_owner_key_path(buf_bytes(after));
         h.kind = kind_of(path, &h.path);
@@ -77,7 +85,8 @@ bool lock_holders_each(struct kv_view *v, struct buf *after, lock_holder_fn each
         h.session = stat.ephemeral_owner;
         h.token = stat.czxid;
         h.since_ms = stat.ctime;
-        h.waiting = count_waiting(v, h.path);
+        bytes += stat.data_length;
+        h.waiting = count_waiting(v, h.path, &bytes);
         each(ctx, &h);
     }
     return true;

@@ -5,20 +5,22 @@
 
 #include "core/kv/kv.h"
 
-enum { LOCK_HOLDERS_SCAN_MAX = 2000 }; /* nodes per response: about a millisecond */
+/* The maximum number of nodes that one response scans. Such a scan takes about a
+ * millisecond. */
+enum { LOCK_HOLDERS_SCAN_MAX = 2000 };
 
-struct hold {
+struct lock_hold {
     const char *kind;  /* "lock", "election", "semaphore", ... */
-    struct bytes path; /* of the lock or election, not of the holder's node */
+    struct bytes path; /* the path of the lock or election, not of the holder's node */
     uint64_t session, token;
-    int64_t since_ms; /* UTC */
-    uint64_t waiting; /* the length of its queue */
+    int64_t since_ms; /* when the grant was acquired, in UTC */
+    uint64_t waiting; /* the number of waiters */
 };
 
-typedef void (*lock_holder_fn)(void *ctx, const struct hold *h);
+typedef void (*lock_holder_fn)(void *ctx, const struct lock_hold *h);
 
-/* Resumes after the node that `after` names, or starts if it is empty, and stores the
- * last node there. Returns false when the scan is complete. */
+/* Scans the nodes that follow `after`, or from the start if `after` is empty, and stores
+ * the last scanned node in `after`. Returns false when the scan is complete. */
 bool lock_holders_each(struct kv_view *v, struct buf *after, lock_holder_fn each,
                        void *ctx);
 

@@ -18,10 +18,11 @@ static const struct row {
 
 static bool is_of_process(const char *name)
 {
-    return strncmp(name, "process_", 8) == 0; /* every program has these, by these names */
+    /* Standard Prometheus metric names get no prefix. */
+    return strncmp(name, "process_", 8) == 0;
 }
 
-/* "tidelock_requests_total" */
+/* Appends the metric's full name, such as "tidelock_requests_total". */
 static void put_name(struct buf *out, const struct row *r)
 {
     if (!is_of_process(r->name)) buf_put_text(out, "tidelock_");
@@ -57,7 +58,7 @@ static void put_number(struct buf *out, double value)
 {
     char text[40];
 
-    /* Whole numbers as such: counters of bytes have more digits than %g gives. */
+    /* Integers are printed in full, because byte counters have more digits than %g prints. */
     snprintf(text, sizeof text, value == floor(value) ? " %.0f\n" : " %.6f\n", value);
     buf_put_text(out, text);
 }
@@ -74,7 +75,7 @@ void metrics_put(struct metrics_out *o, double value, const char *labels)
     put_number(o->out, value);
 }
 
-/* The format knows three escapes; other bytes stand for themselves. */
+/* The Prometheus format has three escapes. All other bytes are literal. */
 static void put_escaped(struct buf *out, struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++) {
@@ -96,7 +97,7 @@ void metrics_put_by(struct metrics_out *o, const char *label, struct bytes name,
     buf_put_text(&labels, label);
     buf_put_text(&labels, "=\"");
     put_escaped(&labels, name);
-    buf_put(&labels, "\"", 2); /* with its zero */
+    buf_put(&labels, "\"", 2); /* including the NUL */
     metrics_put(o, value, (const char *) labels.ptr);
     buf_fini(&labels);
 }

@@ -73,8 +73,13 @@
     M(GAUGE, disk_full, "",                                                                \
       "1 if this server's disk is full. The server then rejects writes that add data.")    \
     M(GAUGE, quarantined_requests, "",                                                     \
-      "Number of requests that are blocked (quarantined) because they crashed a server "   \
-      "in the last 10 minutes.")                                                           \
+      "Number of requests that are blocked (quarantined) because they crashed or "         \
+      "stalled a server in the last 10 minutes.")                                          \
+    M(GAUGE, background_skipped, "",                                                       \
+      "Number of session ends, expiries, timers and migrations that the leader skips "     \
+      "because it cannot process them. The value is always 0 on followers.")               \
+    M(GAUGE, background_suspended, "",                                                     \
+      "1 if this server was started with `suspend-background-work`.")                      \
     M(GAUGE, state_corrupt, "",                                                            \
       "1 if this server's state database failed its checksum verification. The value "     \
       "returns to 0 when a snapshot from another server has replaced the database.")       \
@@ -155,6 +160,11 @@
       "Time of the latest scheduled backup as a Unix timestamp. The metric is absent if "  \
       "no scheduled backup has succeeded.")                                                \
     M(GAUGE, backup_bytes, "", "Size of the latest scheduled backup.")                     \
+    M(GAUGE, backup_period_seconds, "",                                                    \
+      "Time between scheduled backups, from `backup save --every`. The metric is absent "  \
+      "if that time is unknown.")                                                          \
+    M(GAUGE, backup_failures, "",                                                          \
+      "Scheduled backups that have failed since the latest successful one.")               \
     M(GAUGE, archive_delay_seconds, "",                                                    \
       "Age of the oldest change that is not archived yet. The metric is absent if no "     \
       "archive is configured.")                                                            \
@@ -193,30 +203,33 @@ enum metric {
         METRICS_COUNT
 };
 
-/* Where the values of one row are written to. */
+/* State for writing the values of one metric. */
 struct metrics_out {
     struct buf *out;
     enum metric metric;
-    bool begun; /* its header is written */
+    bool begun; /* the metric's header is already written */
 };
 
-/* For metrics_values.c. Labels are pairs of name and value, ended by NULL. */
+/* Writes one value. `labels` is text in the Prometheus format without the braces, or
+ * NULL. */
 void metrics_put(struct metrics_out *o, double value, const char *labels);
-/* One label, which may hold anything. */
+/* Writes one value with one label. The label's value is escaped, so it may contain any
+ * bytes. */
 void metrics_put_by(struct metrics_out *o, const char *label, struct bytes name,
                     double value);
 struct counter_times;
-/* A histogram; `labels` as in the text, or "". */
+/* Writes a histogram. `labels` is text in the Prometheus format without the braces, or
+ * "". */
 void metrics_put_times(struct metrics_out *o, const struct counter_times *times,
                        const char *labels);
 
 struct admin;
-/* Writes the row's current values: none, one or many. */
+/* Writes the current values of one metric, which may have any number of values. */
 void metrics_value(struct metrics_out *o, const struct admin *a);
 
-/* All of them, in the text format that Prometheus reads. */
+/* Writes all metrics in the Prometheus text format. */
 void metrics_write(struct buf *out, const struct admin *a);
-/* The table as Markdown: docs/reference/metrics.md. */
+/* Writes the table of metrics as Markdown, for docs/reference/metrics.md. */
 void metrics_print(struct buf *out);
 
 #endif

@@ -4,6 +4,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/level.h"
+#include "core/machine/resolver/background.h"
 #include "core/machine/resolver/timer_failures.h"
 #include "core/server/admin/admin.h"
 #include "core/server/admin/metrics.h"
@@ -79,7 +80,7 @@ static uint64_t count_voters(const struct admin *a)
     return (uint64_t) __builtin_popcount(roster_sets(driver_roster(a->driver)).voters);
 }
 
-/* --- what users have made --- */
+/* --- quotas and recipes --- */
 
 static void put_quotas(struct metrics_out *o, const struct admin *a)
 {
@@ -143,9 +144,9 @@ static void put_timer_failures(struct metrics_out *o, const struct admin *a)
         metrics_put_by(o, "function", bytes_str(all[i].function), (double) all[i].failures);
 }
 
-/* --- what clients ask --- */
+/* --- client requests --- */
 
-/* A method that was never asked for, or never came to that, is not told. */
+/* Omits the combinations of method and result that have never occurred. */
 static void put_answers(struct metrics_out *o,
                         const struct protocol_listener *protocol_listener)
 {
@@ -193,8 +194,11 @@ static void put_backup(struct metrics_out *o, const struct admin *a)
     const struct backup_record backup = own_backup_record(a->service);
 
     if (o->metric == METRIC_has_backup) put(o, backup.time_ms != 0);
+    else if (o->metric == METRIC_backup_failures) put(o, backup.failures);
     else if (backup.time_ms == 0) return;
-    else put(o, o->metric == METRIC_backup_bytes ? backup.bytes : backup.time_ms / 1000);
+    else if (o->metric == METRIC_backup_bytes) put(o, backup.bytes);
+    else if (o->metric == METRIC_backup_time_seconds) put(o, backup.time_ms / 1000);
+    else if (backup.period_s != 0) put(o, backup.period_s);
 }
 
 static void put_archive(struct metrics_out *o, const struct admin *a)
@@ -214,9 +218,9 @@ static void put_unenforced(struct metrics_out *o, const struct admin *a)
     put(o, facts.has_users && facts.enforcement != ENFORCEMENT_CLOSED);
 }
 
-/* --- each --- */
+/* --- all metrics --- */
 
-/* What the system knew a moment ago. */
+/* Uses the most recently collected system statistics. */
 static void put_system(struct metrics_out *o, const struct admin *a)
 {
     const struct system_facts *f = &a->system.facts;
@@ -330,6 +334,10 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
         return put_history(o, a);
     case METRIC_disk_full:
         return put(o, driver_stats(a->driver).disk_full);
+    case METRIC_background_skipped:
+        return put(o, resolver_skipped(driver_resolver(a->driver)));
+    case METRIC_background_suspended:
+        return put(o, a->config->suspend_background_work);
     case METRIC_quarantined_requests:
         return put(o, quarantine_count(driver_quarantine(a->driver)));
     case METRIC_state_corrupt:
@@ -399,6 +407,8 @@ void metrics_value(struct metrics_out *o, const struct admin *a)
     case METRIC_has_backup:
     case METRIC_backup_time_seconds:
     case METRIC_backup_bytes:
+    case METRIC_backup_period_seconds:
+    case METRIC_backup_failures:
         return put_backup(o, a);
     case METRIC_archive_delay_seconds:
     case METRIC_archive_failing:

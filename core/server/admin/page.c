@@ -10,7 +10,7 @@ extern const struct recipe_shipped ADMIN_PAGE[];
 
 enum { NONCE_BYTES = 16 };
 
-/* Puts it where the page has @NONCE@. */
+/* Appends the page, with `nonce` in place of @NONCE@. */
 static void put_page(struct buf *out, const char *nonce)
 {
     static const char mark[] = "@NONCE@";
@@ -31,7 +31,8 @@ void page_answer(struct http_reply *reply)
     uint8_t drawn[NONCE_BYTES];
     char nonce[2 * NONCE_BYTES + 1];
 
-    CHECK(getrandom(drawn, sizeof drawn, 0) == sizeof drawn); /* never fails for so few */
+    /* getrandom() cannot fail for so few bytes. */
+    CHECK(getrandom(drawn, sizeof drawn, 0) == sizeof drawn);
     for (size_t i = 0; i < sizeof drawn; i++) sprintf(nonce + 2 * i, "%02x", drawn[i]);
     reply->type = "text/html; charset=utf-8";
     snprintf(

@@ -1,5 +1,5 @@
-/* page.h -- the admin page: page.html, compiled in. It loads no external resources, and
- * runs only its own script, whatever the displayed names contain. */
+/* page.h -- serves the admin page, which is compiled in from page.html. The page loads no
+ * external resources. It runs only its own script, so displayed names cannot inject code. */
 #ifndef CORE_SERVER_ADMIN_PAGE_H
 #define CORE_SERVER_ADMIN_PAGE_H
 

@@ -12,10 +12,11 @@
 
 #include "core/base/os_time.h"
 
-enum { STAT_START_FIELD = 22, STAT_RESIDENT_FIELD = 24 }; /* proc(5), from 1 on */
+/* The fields of /proc/self/stat, numbered from 1 as in proc(5). */
+enum { STAT_START_FIELD = 22, STAT_RESIDENT_FIELD = 24 };
 
-/* The n-th number of /proc/self/stat; the second field may hold anything, up to the last
- * ')'. */
+/* Returns a numeric field of /proc/self/stat. Counts fields from the last ')', because the
+ * process name before it may contain any character. */
 static uint64_t stat_number(const char *text, int field)
 {
     const char *at = strrchr(text, ')');
@@ -54,7 +55,7 @@ static void look_at_process(struct system_facts *f)
     f->files_max = getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
 }
 
-/* Adds up the files of a folder; returns how many there are. */
+/* Adds up the sizes of a directory's files, and returns their number. */
 static uint64_t look_at_folder(const char *path, uint64_t *bytes)
 {
     DIR *folder = opendir(path);
@@ -80,7 +81,8 @@ static void on_work(uv_work_t *work)
     struct statvfs disk;
 
     look_at_process(&f);
-    f.files = look_at_folder("/proc/self/fd", NULL) - 1; /* but the one that looks */
+    /* The count excludes the descriptor that this scan opens. */
+    f.files = look_at_folder("/proc/self/fd", NULL) - 1;
     (void) look_at_folder(look->state, &f.state_bytes);
     if (statvfs(look->data, &disk) == 0)
         f.disk_free_bytes = (uint64_t) disk.f_bavail * disk.f_frsize;

@@ -10,18 +10,19 @@
 #include <uv.h>
 
 struct system_facts {
-    uint64_t started_s; /* UTC */
+    uint64_t started_s; /* the start of the process, in Unix time */
     double cpu_s;
     uint64_t resident_bytes, files, files_max;
-    uint64_t disk_free_bytes; /* for this user */
-    uint64_t state_bytes;     /* of the state's files */
+    uint64_t disk_free_bytes; /* the free space that is available to this user */
+    uint64_t state_bytes;     /* the total size of the state's files */
 };
 
 struct system_look {
     uv_work_t work;
-    const char *data, *state; /* directories; borrowed */
+    const char *data, *state; /* the data and state directories; borrowed */
     struct system_facts facts;
-    bool busy, known; /* a read is in progress; a read has completed */
+    /* `busy` is true while a read is in progress. `known` is true once a read has completed. */
+    bool busy, known;
     void (*done)(struct system_look *look);
 };
 

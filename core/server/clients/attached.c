@@ -12,23 +12,49 @@ static uint64_t hash_of(uint64_t session)
     return hash_u64(session, 0);
 }
 
-static struct attachment *find(const struct service *s, uint64_t session)
+static struct attachment *find_as(const struct service *s, uint64_t session, bool auxiliary)
 {
     if (s->attached.sessions.count == 0) return NULL;
     struct table_link *at = table_chain(&s->attached.sessions, hash_of(session));
 
     for (; at != NULL; at = at->next) {
         struct attachment *a = CONTAINER_OF(at, struct attachment, link);
-        if (a->session == session) return a;
+        if (a->session == session && a->auxiliary == auxiliary) return a;
     }
     return NULL;
+}
+
+static struct attachment *find(const struct service *s, uint64_t session)
+{
+    return find_as(s, session, false);
+}
+
+/* The connection's attachment of either kind. It never has both. */
+static struct attachment *find_on(const struct conn *c, uint64_t session)
+{
+    struct attachment *a = find(c->service, session);
+
+    if (a == NULL || a->conn != c) a = find_as(c->service, session, true);
+    return a != NULL && a->conn == c ? a : NULL;
+}
+
+static void add(struct conn *c, uint64_t session, uint64_t zxid, bool auxiliary)
+{
+    struct attachment *a = mem_alloc(sizeof *a);
+
+    *a = (struct attachment){
+        .conn = c, .session = session, .zxid = zxid, .auxiliary = auxiliary
+    };
+    list_push(auxiliary ? &c->auxiliaries : &c->sessions, &a->by_conn);
+    table_add(&c->service->attached.sessions, &a->link, hash_of(session));
+    *(auxiliary ? &c->auxiliaries_count : &c->sessions_count) += 1;
 }
 
 static void drop(struct attachment *a)
 {
     table_remove(&a->conn->service->attached.sessions, &a->link);
     list_remove(&a->by_conn);
-    a->conn->sessions_count--;
+    *(a->auxiliary ? &a->conn->auxiliaries_count : &a->conn->sessions_count) -= 1;
     free(a);
 }
 
@@ -40,8 +66,11 @@ static void drop_moved(struct attachment *a)
     drop(a);
 }
 
+/* Nearly every connection has one session, which is found without hashing. */
 bool attached_has(const struct conn *c, uint64_t session)
 {
+    if (c->sessions_count == 1)
+        return LIST_FIRST(&c->sessions, struct attachment, by_conn)->session == session;
     const struct attachment *a = find(c->service, session);
 
     return a != NULL && a->conn == c;
@@ -64,13 +93,29 @@ bool attached_add(struct conn *c, uint64_t session, uint64_t zxid)
     }
     if (c->sessions_count == CONN_SESSIONS_MAX) return false;
     if (a != NULL) drop_moved(a);
-    a = mem_alloc(sizeof *a);
-    *a = (struct attachment){ .conn = c, .session = session, .zxid = zxid };
-    list_init(&a->by_conn);
-    list_push(&c->sessions, &a->by_conn);
-    table_add(&c->service->attached.sessions, &a->link, hash_of(session));
-    c->sessions_count++;
+    a = find_on(c, session);
+    const bool reports_deletes = a != NULL && a->reports_deletes;
+
+    if (a != NULL) drop(a);
+    add(c, session, zxid, false);
+    if (reports_deletes) (void) attached_report_deletes(c, session);
     return true;
+}
+
+void attached_add_auxiliary(struct conn *c, uint64_t session)
+{
+    struct attachment *a = find_as(c->service, session, true);
+
+    if (find_on(c, session) != NULL || c->auxiliaries_count == CONN_SESSIONS_MAX) return;
+    if (a != NULL) drop_moved(a);
+    add(c, session, 0, true);
+}
+
+bool attached_is_auxiliary(const struct conn *c, uint64_t session)
+{
+    const struct attachment *a = find_on(c, session);
+
+    return a != NULL && a->auxiliary;
 }
 
 void attached_drop(struct conn *c, uint64_t session)
@@ -84,6 +129,9 @@ void attached_forget(struct conn *c)
 {
     while (!list_empty(&c->sessions)) {
         drop(LIST_FIRST(&c->sessions, struct attachment, by_conn));
+    }
+    while (!list_empty(&c->auxiliaries)) {
+        drop(LIST_FIRST(&c->auxiliaries, struct attachment, by_conn));
     }
 }
 
@@ -106,9 +154,8 @@ bool attached_is_closing(const struct conn *c, uint64_t session)
 }
 
 /* The attachment stays, so that later requests fail with ERR_SESSION_EXPIRED. */
-static void report_end(struct service *s, const struct txn *t)
+static void report_end(struct service *s, const struct txn *t, struct attachment *a)
 {
-    struct attachment *a = t->session != 0 && t->seq == 0 ? find(s, t->session) : NULL;
     struct session live;
 
     if (a == NULL || a->ended || session_read(driver_view(s->driver), t->session, &live)) return;
@@ -119,12 +166,20 @@ static void report_end(struct service *s, const struct txn *t)
 
 bool attached_report_deletes(struct conn *c, uint64_t session)
 {
-    if (!attached_has(c, session)) return false;
-    find(c->service, session)->reports_deletes = true;
-    return true;
+    struct attachment *a = find_on(c, session);
+
+    if (a != NULL) a->reports_deletes = true;
+    return a != NULL;
 }
 
 /* The end of a session is reported once, and not for each of its nodes. */
+static void report_delete(const struct attachment *a, const struct txn *t,
+                          const struct deleted_ephemeral *node)
+{
+    if (a == NULL || !a->reports_deletes || a->ended || !conn_hears(a->conn)) return;
+    a->conn->wire->deleted(a->conn, node, t->session == node->owner);
+}
+
 static void report_deletes(struct service *s, const struct txn *t)
 {
     const struct buf *deleted = &driver_queries(s->driver)->machine->deleted;
@@ -132,16 +187,17 @@ static void report_deletes(struct service *s, const struct txn *t)
 
     for (size_t at = 0; at < deleted->len; at += sizeof node) {
         memcpy(&node, deleted->ptr + at, sizeof node);
-        const struct attachment *a = find(s, node.owner);
-
-        if (a == NULL || !a->reports_deletes || a->ended || !conn_hears(a->conn)) continue;
-        a->conn->wire->deleted(a->conn, &node, t->session == node.owner);
+        report_delete(find(s, node.owner), t, &node);
+        report_delete(find_as(s, node.owner, true), t, &node);
     }
 }
 
 void attached_txn(struct service *s, const struct txn *t)
 {
     if (s->attached.sessions.count == 0) return;
-    report_end(s, t);
+    if (t->session != 0 && t->seq == 0) {
+        report_end(s, t, find(s, t->session));
+        report_end(s, t, find_as(s, t->session, true));
+    }
     report_deletes(s, t);
 }

@@ -5,7 +5,11 @@
  * of that session is refused with ERR_NOT_ATTACHED from then on. The servers tell each
  * other of what is attached; that may be lost on the way, or meet its answer, so it is a
  * courtesy to the older connection and nothing rests on it: a session's requests are done
- * once each, whoever sends them. */
+ * once each, whoever sends them.
+ *
+ * On each server, a session may also have one auxiliary connection. That connection renews the
+ * session and is notified of its losses, but cannot write in it. The two kinds of attachment do
+ * not affect each other. */
 #ifndef CORE_SERVER_CLIENTS_ATTACHED_H
 #define CORE_SERVER_CLIENTS_ATTACHED_H
 
@@ -17,6 +21,7 @@ struct attachment {
     struct conn *conn;
     uint64_t session;
     uint64_t zxid; /* of this server when it was attached */
+    bool auxiliary;
     bool reports_deletes;
     bool ended;    /* the session has ended, and the connection was notified */
 };
@@ -25,6 +30,9 @@ bool attached_has(const struct conn *c, uint64_t session);
 struct conn *attached_conn(const struct service *s, uint64_t session); /* NULL: none */
 /* False: the connection has too many. The connection that had it loses it. */
 bool attached_add(struct conn *c, uint64_t session, uint64_t zxid);
+/* Does nothing if the session is already attached to the connection. */
+void attached_add_auxiliary(struct conn *c, uint64_t session);
+bool attached_is_auxiliary(const struct conn *c, uint64_t session);
 void attached_drop(struct conn *c, uint64_t session);
 void attached_forget(struct conn *c); /* all of them */
 /* Another server has it since that zxid; nothing, if it was attached here later. */

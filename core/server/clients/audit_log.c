@@ -18,7 +18,7 @@ enum { SLOTS_A_TURN = 16, MARK_MS = 60000, SWEEP_MS = 1000, TARGET_BYTES_MAX = 2
 
 /* --- a line --- */
 
-/* Somebody's text stays one value: with quotes where it would end sooner. */
+/* Quotes a client's text if it could otherwise be read as several values. */
 static void put_text(struct buf *out, struct bytes text)
 {
     bool plain = text.len > 0;
@@ -37,7 +37,8 @@ static void put_text(struct buf *out, struct bytes text)
     if (!plain) buf_put_u8(out, '"');
 }
 
-/* By the newest state: of a key that is gone only the number is left. */
+/* Appends the user, as found in the newest state. If the key was deleted, only the key's number
+ * is logged. */
 static void put_who(struct buf *out, struct service *s, uint64_t by)
 {
     struct access_principal who;
@@ -64,8 +65,7 @@ static int code_of(const struct txn *t)
                                                                            : 0;
 }
 
-/* One set elsewhere than in the server's own tree: what most transactions are, so it is
- * told without a look at the rest. */
+/* A fast path for the most common transaction: a single set outside /tidelock. */
 static bool is_plain_set(struct bytes ops)
 {
     struct reader r = reader_of(ops);
@@ -77,7 +77,9 @@ static bool is_plain_set(struct bytes ops)
     return reader_done(&r) && !path_is_reserved(path);
 }
 
-/* What nobody with a name did is told with `writes` only: an open server asks for none. */
+/* Returns true if the transaction must be logged. Transactions without a principal, which
+ * include all transactions of an open server, are logged only at the audit level
+ * `writes`. */
 static bool is_due(const struct audit_log *a, const struct txn *t)
 {
     struct reader ops = reader_of(t->ops);
@@ -122,7 +124,7 @@ static void put_front(struct service *s, const struct txn *t, uint64_t zxid,
     if (t->session != 0) buf_printf(out, " session=%" PRIu64, t->session);
 }
 
-/* A line for each op: so each path can be looked for. */
+/* Writes one line per op, so that the log can be searched by path. */
 static void tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int64_t time_ms)
 {
     struct buf *out = &s->audit_log.lines;
@@ -146,10 +148,21 @@ static void tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int6
     }
 }
 
+/* Starts a new audit log at the cluster's first zxid. Lower zxids were never used, so they
+ * are not reported as missing. */
+static void skip_unused_zxids(struct service *s)
+{
+    struct audit_log *a = &s->audit_log;
+
+    if (a->files == NULL || a->zxid != 0 || s->driver == NULL) return;
+    a->zxid = a->told = a->safe = driver_first_zxid(s->driver);
+}
+
 void audit_log_txn(struct service *s, const struct txn *t, uint64_t zxid)
 {
     struct audit_log *a = &s->audit_log;
 
+    skip_unused_zxids(s);
     if (a->files == NULL || a->behind || zxid <= a->zxid) return;
     if (zxid != a->zxid + 1) {
         a->behind = true;
@@ -176,7 +189,7 @@ static void tell_due(struct service *s)
     buf_clear(&a->due);
 }
 
-/* --- out of the log --- */
+/* --- reading the Paxos log --- */
 
 static void tell_missing(struct audit_log *a, uint64_t to)
 {
@@ -199,7 +212,8 @@ static void tell_slot(struct service *s, uint64_t slot)
         tell_missing(a, last);
         return;
     }
-    CHECK(batch_decode(blob_bytes(p.batch), &b) == 0); /* it was applied */
+    /* An applied batch is always valid. */
+    CHECK(batch_decode(blob_bytes(p.batch), &b) == 0);
     for (uint64_t zxid = b.zxid_first; zxid <= last; zxid++) {
         CHECK(txn_next(&b, &t) == 0);
         if (zxid > a->zxid && is_due(a, &t)) tell_txn(s, &t, zxid, b.time_ms);
@@ -217,7 +231,7 @@ static void catch_up(struct service *s)
     if (a->zxid >= driver_zxid(s->driver)) {
         a->behind = false;
     } else if (!history_find(h, a->zxid, &slot) || slot == 0) {
-        /* What is kept begins later, or nothing is. */
+        /* The Paxos log is empty, or no longer contains the next transaction. */
         const uint64_t before =
             h->slot_first == 0 ? driver_zxid(s->driver) : h->zxid_before;
 
@@ -227,7 +241,7 @@ static void catch_up(struct service *s)
     }
 }
 
-/* --- what stands in no log --- */
+/* --- events that are not in the Paxos log --- */
 
 static void tell_denials(struct service *s)
 {
@@ -289,9 +303,9 @@ void audit_log_request(const struct conn *c, const char *method, struct bytes ta
     buf_printf(out, " from=%s result=permitted\n", address);
 }
 
-/* --- turns --- */
+/* --- loop iterations --- */
 
-/* So that a later start knows how far it has come. */
+/* Records the current zxid, so that a restarted server knows where to resume. */
 static void mark(struct service *s, uint64_t now)
 {
     struct audit_log *a = &s->audit_log;
@@ -304,7 +318,7 @@ static void mark(struct service *s, uint64_t now)
     buf_printf(&a->lines, " zxid=%" PRIu64 " do=mark\n", a->zxid);
 }
 
-/* Without room all is made anew later, out of the log. */
+/* If the writer's queue is full, the lines are dropped and later rebuilt from the Paxos log. */
 static void hand_over(struct audit_log *a)
 {
     if (a->lines.len == 0) return;
@@ -356,8 +370,13 @@ void audit_log_open(struct service *s, const char *data)
     a->writes = s->config->audit_writes;
     if (!a->writes && s->config->access == ACCESS_OPEN) return;
     a->files = audit_files_open(data, &a->zxid);
-    /* The files are new or were removed. Otherwise they may be ahead of the applied state. */
-    if (a->files != NULL && a->zxid == 0 && driver_zxid(s->driver) > 0)
+    const bool is_new = a->zxid == 0;
+
+    skip_unused_zxids(s);
+    /* If the audit files are new or were removed, logs a `missing` line for all transactions
+     * applied so far. Existing files need no such line. They may even be ahead of the applied
+     * state. */
+    if (a->files != NULL && is_new && driver_zxid(s->driver) > a->zxid)
         tell_missing(a, driver_zxid(s->driver));
     a->safe = a->told = a->zxid;
     a->behind = a->zxid < driver_zxid(s->driver);

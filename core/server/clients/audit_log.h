@@ -24,12 +24,13 @@ void audit_log_close(struct service *s);
 
 void audit_log_txn(struct service *s, const struct txn *t, uint64_t zxid);
 void audit_log_turn(struct service *s);
-bool audit_log_again(const struct service *s); /* it needs another loop iteration */
+/* Returns true if the audit log needs another loop iteration. */
+bool audit_log_again(const struct service *s);
 
 /* Records an authentication attempt. `result` is "ok" or the name of the error. */
 void audit_log_login(const struct conn *c, const char *result);
-/* Records that a request was let in that needs `admin`, `backup` or `monitor`. Its outcome is
- * not known yet. `target` is its first argument, or empty. */
+/* Records an admitted request that needs `admin`, `backup` or `monitor`, before its outcome
+ * is known. `target` is the request's first argument, or empty. */
 void audit_log_request(const struct conn *c, const char *method, struct bytes target);
 /* Records a login to the admin page. `key` is PRINCIPAL_ANYBODY if it failed. */
 void audit_log_page_login(struct service *s, uint64_t key, const uv_stream_t *stream);

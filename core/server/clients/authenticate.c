@@ -15,7 +15,7 @@
 #include "core/session/session.h"
 #include "core/tree/node.h"
 
-/* --- the four ways --- */
+/* --- the four kinds of credentials --- */
 
 static uint64_t by_key(struct kv_view *v, struct bytes line)
 {
@@ -68,7 +68,7 @@ uint64_t auth_identify(struct kv_view *v, const uv_stream_t *stream,
     return stream->type != UV_TCP ? by_socket(stream) : by_certificate(tls, v);
 }
 
-/* Where nobody is asked for a name, none is missing. */
+/* The principal of a connection without credentials. An open server checks no permissions. */
 static uint64_t nameless(const struct conn *c)
 {
     return c->service->config->access == ACCESS_OPEN ? PRINCIPAL_UNCHECKED
@@ -80,7 +80,7 @@ void auth_init(struct conn *c)
     (void) principal_find(driver_view(c->service->driver), nameless(c), &c->who);
 }
 
-/* --- the greeting --- */
+/* --- the handshake --- */
 
 static int end(struct conn *c, int code)
 {
@@ -88,8 +88,9 @@ static int end(struct conn *c, int code)
     return code;
 }
 
-/* A full server only says farewell: its client should try another one. A user at its limit
- * gets an error in addition. */
+/* Rejects a connection that exceeds a connection limit. For the per-user limit, the client gets
+ * a closing notice and an error. For other limits it gets only the notice, so that it tries
+ * another server. */
 static int reject(struct conn *c, int code, const char *why)
 {
     if (c->wire->send_close_reason != NULL) c->wire->send_close_reason(c, why);
@@ -145,9 +146,10 @@ void auth_sweep(struct conn *c, uint64_t now_ms)
     conn_wake(c);
 }
 
-/* --- afterwards --- */
+/* --- after the handshake --- */
 
-/* Before level 2 nobody could read it; then nobody has a name but root. */
+/* Returns PRINCIPAL_UNCHECKED at format level 1, which cannot encode a principal. Root is the
+ * only user at that level. */
 uint64_t auth_principal(const struct conn *c)
 {
     return c->service->names_travel ? c->who.key : PRINCIPAL_UNCHECKED;
@@ -172,7 +174,7 @@ bool auth_is_unauthenticated(const struct conn *c)
     struct node n;
 
     if (c->service->config->access != ACCESS_CLOSED || c->who.admin) return false;
-    if (!c->service->names_travel) return true; /* nobody has a name yet but root */
+    if (!c->service->names_travel) return true; /* format level 1 has no users but root */
     if (c->who.key != PRINCIPAL_ANYBODY) return false;
     return !node_read(driver_view(c->service->driver),
                       BYTES_LIT(ACCESS_USERS "/" PRINCIPAL_ANYBODY_NAME), &n);
@@ -213,9 +215,9 @@ void auth_turn(struct service *s)
 
     const struct replica_status status = driver_status(s->driver);
 
-    /* A request that waits for a new cluster's first transaction runs at its initial level.
-     */
-    s->names_travel = status.level.number > LEVEL_FIRST || status.zxid == 0;
+    /* Requests carry a principal above format level 1. They also do in a new cluster, where
+     * they wait for the first transaction to set the level. */
+    s->names_travel = status.level.number > LEVEL_FIRST || driver_is_new(s->driver);
     if (!s->names_travel) return;
     const uint64_t changed =
         node_find(driver_view(s->driver), BYTES_LIT(ACCESS_KEYS), &keys) ? keys.pzxid : 0;

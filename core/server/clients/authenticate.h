@@ -1,6 +1,6 @@
 /* authenticate.h -- determines the user of a connection.
  *
- * The first credential in this list that the connection has decides:
+ * Credentials are tried in this order, and the first one present is used:
  *
  *     1  A key in its `hello`.
  *     2  A certificate. This cluster's server certificate has all permissions. Any other
@@ -48,12 +48,14 @@ void auth_init(struct conn *c);
 uint64_t auth_principal(const struct conn *c);
 /* Returns the fair-queue flow of the connection's requests (core/replica/fair.h). */
 uint64_t auth_flow(const struct conn *c);
-/* A session that an authenticated user opened can be attached only by that user. */
+/* True if the connection may attach the session. A session opened by an authenticated user is
+ * reserved for that user. */
 bool auth_owns(const struct conn *c, uint64_t session);
 /* True if authentication is required, the connection has no user, and `anybody` has no
  * permissions. Such a connection may send little more than hello and ping. */
 bool auth_is_unauthenticated(const struct conn *c);
-const char *auth_why_unauthenticated(const struct conn *c); /* a constant message */
+/* Returns a static message that explains why an unauthenticated connection is refused. */
+const char *auth_why_unauthenticated(const struct conn *c);
 
 /* Call once per loop iteration. Closes the connections whose key was deleted. */
 void auth_turn(struct service *s);

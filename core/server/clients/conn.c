@@ -14,6 +14,7 @@ static void on_closed(uv_handle_t *handle)
 {
     struct conn *c = handle->data;
 
+    pulse_check(&c->service->pulse);
     if (c->service->sweep_next == &c->member) c->service->sweep_next = c->member.next;
     list_remove(&c->member);
     list_remove(&c->wake);
@@ -124,6 +125,18 @@ void conn_spend(struct conn *c, size_t bytes)
 
     c->work += cost;
     if (c->load.user != NULL) share_of_user_spend(all, &c->load.user->turn, cost);
+}
+
+/* Shared values count once the socket is full, because the connection may then be the last one
+ * to hold them. A doomed connection is about to close. */
+void conn_count_output(struct conn *c)
+{
+    const size_t uncounted = c->out.busy ? 0 : c->out.shared_bytes;
+    const size_t bytes = c->doomed ? 0 : out_queued(&c->out) - uncounted;
+
+    c->service->out_bytes += bytes - c->out_counted;
+    c->out_counted = bytes;
+    load_update(c);
 }
 
 struct buf *conn_out(struct conn *c)

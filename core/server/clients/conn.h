@@ -42,6 +42,8 @@ bool conn_has_call_room(const struct conn *c, size_t call_bytes);
  * looked at again in the next turn then. */
 bool conn_is_tired(struct conn *c, bool last);
 void conn_spend(struct conn *c, size_t bytes);
+/* Updates what its output takes of the server's and its user's memory. */
+void conn_count_output(struct conn *c);
 /* To append a response to; dooms a connection that reads nothing. */
 struct buf *conn_out(struct conn *c);
 

@@ -125,6 +125,8 @@ static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
     struct conn *c = handle->data;
 
     (void) size;
+    counter_note_input();
+    pulse_check(&c->service->pulse);
     if (!read_budget_take(&c->service->reads, &c->read_round)) {
         *buf = uv_buf_init(NULL, 0); /* libuv then reports UV_ENOBUFS without reading */
         return;
@@ -209,6 +211,7 @@ static void read_on(struct conn *c)
 
 void conn_resume(struct conn *c)
 {
+    pulse_check(&c->service->pulse);
     if (c->doomed) {
         conn_reject(c, "the client is not reading the server's responses");
         return;
@@ -254,6 +257,7 @@ void conn_accept(struct entrance *e)
     struct service *s = e->service;
     struct conn *c = mem_zalloc(sizeof *c + e->protocol_listener->wire->conn_bytes);
 
+    pulse_check(&s->pulse);
     c->service = s;
     c->wire = e->protocol_listener->wire;
     c->protocol_listener = e->protocol_listener;
@@ -269,6 +273,7 @@ void conn_accept(struct entrance *e)
     list_init(&c->confirmed);
     list_init(&c->answered);
     list_init(&c->sessions);
+    list_init(&c->auxiliaries);
     lease_client_init(&c->leases);
     list_push(&s->conns, &c->member);
     stream_init(c, &e->stream);
@@ -292,7 +297,7 @@ void conn_accept(struct entrance *e)
 /* Nothing of what is under way was read since it was looked at last. */
 static bool is_unread(struct conn *c, uint64_t now_ms)
 {
-    const size_t left = uv_stream_get_write_queue_size(&c->stream);
+    const size_t left = out_unacknowledged(&c->out);
     const bool stands = left > 0 && left == c->unread && c->out.written == c->written;
 
     c->unread = left;
@@ -321,7 +326,9 @@ static void close_fullest(struct service *s)
         if (c->closing || c->doomed || c->out_counted == 0) continue;
         if (fullest == NULL || is_fuller(c, fullest)) fullest = c;
     }
-    if (fullest != NULL) conn_doom(fullest);
+    if (fullest == NULL) return;
+    conn_doom(fullest);
+    conn_count_output(fullest);
 }
 
 static void release_buffers(struct conn *c)
@@ -333,13 +340,10 @@ static void release_buffers(struct conn *c)
 void conn_flushed(struct conn *c)
 {
     struct service *s = c->service;
-    const size_t left = out_queued(&c->out);
 
     counters.sent_bytes += c->out.written - c->sent_counted;
     c->sent_counted = c->out.written;
-    s->out_bytes += left - c->out_counted;
-    c->out_counted = left;
-    load_update(c);
+    conn_count_output(c);
     if (s->conns_count > CONNS_KEEPING_BUFFERS) release_buffers(c);
     if (s->out_bytes > SERVICE_OUT_MAX) close_fullest(s);
 }

@@ -20,8 +20,6 @@
 #include "core/server/net/counters.h"
 #include "core/session/session.h"
 
-enum { LARGE_ANSWER_BYTES = 1024 }; /* a smaller one costs no more than its request */
-
 /* --- starting --- */
 
 static bool job_is_logged(const struct job *j)
@@ -78,7 +76,8 @@ static int start_read(struct job *j)
 
         if (look == ERR_BAD_SECRET || look == ERR_NOT_PERMITTED) return look;
     }
-    if (j->kind == JOB_ATTACHES && c->sessions_count == CONN_SESSIONS_MAX) {
+    if (j->kind == JOB_ATTACHES &&
+        (j->auxiliary ? c->auxiliaries_count : c->sessions_count) == CONN_SESSIONS_MAX) {
         return ERR_TOO_LARGE;
     }
     if (j->kind == JOB_ATTACHES) open_queue_note_attach(&c->service->opens);
@@ -155,6 +154,19 @@ static bool is_local(const struct job *j)
     return j->class == JOB_LOCAL || j->class == JOB_LOCAL_LEVEL;
 }
 
+static void continue_later(struct job *j, struct list *queue)
+{
+    CHECK(j->unfinished); /* no watch of this server's state alone catches up */
+    list_push(queue->next, &j->member); /* at the front */
+    conn_wake(j->conn);
+}
+
+static bool may_use_session(const struct job *j)
+{
+    if (j->session == 0 || attached_has(j->conn, j->session)) return true;
+    return j->kind == JOB_RENEWS && attached_is_auxiliary(j->conn, j->session);
+}
+
 /* The job leaves the queue, if it stood there. */
 static void job_start(struct job *j)
 {
@@ -180,13 +192,13 @@ static void job_start(struct job *j)
         return;
     }
     if (is_local(j)) {
-        CHECK(job_read_now(j)); /* no watch of this server's state alone catches up */
-        job_end(j);
+        if (job_read_now(j)) job_end(j);
+        else continue_later(j, &c->queued);
         return;
     }
     if (c->service->stopping) {
         code = ERR_STOPPING;
-    } else if (j->session != 0 && !attached_has(c, j->session)) {
+    } else if (!may_use_session(j)) {
         code = ERR_NOT_ATTACHED;
     } else {
         j->started_us = service_now_us(c->service);
@@ -209,6 +221,8 @@ static void confirmed_end(struct job *j)
         query_queue_due(j);
     } else if (job_read_now(j)) {
         job_finish(j);
+    } else if (j->unfinished) {
+        continue_later(j, &j->conn->confirmed);
     } else {
         list_push(&j->conn->started, &j->member);
     }
@@ -317,16 +331,13 @@ void dispatch_abandon(struct conn *c)
 /* What an answer means for the connection: sessions begin and end with it. */
 static void session_follow(struct conn *c, const struct job *j, const struct result *r)
 {
-    struct result_parts parts = result_parts_of(r);
-    struct result_part part;
-
     if (j->kind == JOB_CLOSES && (r->code == 0 || r->code == ERR_SESSION_EXPIRED)) {
         attached_drop(c, j->session);
     }
     if (j->kind != JOB_OPENS || r->code != 0) return;
-    CHECK(result_part_next(&parts, &part) == 0);
+    CHECK(r->parts_count > 0);
     /* Several opens may have been under way at once: one too many is attached elsewhere. */
-    (void) attached_add(c, part.id, r->zxid);
+    (void) attached_add(c, r->first.id, r->zxid);
 }
 
 void dispatch_answer(struct service *s, uint64_t tag, int code, struct bytes bytes)
@@ -348,7 +359,7 @@ void dispatch_answer(struct service *s, uint64_t tag, int code, struct bytes byt
         job_refuse(j, result.code, NULL);
         return;
     }
-    if (bytes.len > LARGE_ANSWER_BYTES) conn_spend(j->conn, bytes.len);
+    if (bytes.len > SHARE_SMALL_BYTES) conn_spend(j->conn, bytes.len);
     session_follow(j->conn, j, &result);
     j->code = result.code;
     j->conn->wire->result(reply_begin(j), j, &result);

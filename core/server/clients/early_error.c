@@ -18,7 +18,8 @@ void early_error_take(struct job *j, const struct request *r, int code, const ch
     rejected_request_encode(&j->body, r->session, r->seq, r->ack);
 }
 
-/* Without a seq it is answered with this all the same, after a write of nothing. */
+/* Always submits a placeholder write, even for a request without a seq. The client gets its
+ * error after that write completes. */
 void early_error_make(struct job *j, int code, const char *why)
 {
     struct request r;
@@ -27,7 +28,8 @@ void early_error_make(struct job *j, int code, const char *why)
     early_error_take(j, &r, code, why);
 }
 
-/* A session that is not on this connection is none of its sender's to pass anything of. */
+/* Returns the original error if the placeholder write succeeded. Also returns it after
+ * ERR_NOT_ATTACHED, although the seq was not skipped in that case. */
 const struct early_error *early_error_answer(const struct job *j, int code)
 {
     return code == 0 || code == ERR_NOT_ATTACHED ? j->refusal : NULL;

@@ -15,7 +15,7 @@ static struct bytes first_parts(struct bytes path)
     return path;
 }
 
-/* The place of that path, or the one that it takes. */
+/* Returns the slot of this path. A path that has no slot is assigned one. */
 static struct hot_path *place_of(struct hot_paths_window *w, struct bytes path)
 {
     struct hot_path *least = &w->at[0];
@@ -34,7 +34,8 @@ static struct hot_path *place_of(struct hot_paths_window *w, struct bytes path)
     return least;
 }
 
-/* A window that nobody closed in time counts for as long as it was open. */
+/* Starts a new window once the current window has lasted HOT_PATHS_WINDOW_MS. A window that
+ * ends late records its actual duration. */
 static void turn(struct hot_paths *b, uint64_t now_ms)
 {
     struct hot_paths_window *w = &b->windows[b->now];

@@ -18,7 +18,7 @@ enum {
 };
 
 struct hot_path {
-    uint32_t asked; /* sampled requests */
+    uint32_t asked; /* the number of sampled requests */
     uint32_t len;
     uint8_t path[HOT_PATHS_PATH_BYTES];
 };
@@ -30,12 +30,12 @@ struct hot_paths_window {
 };
 
 struct hot_paths {
-    uint32_t asked; /* all requests so far */
-    uint32_t now;   /* the window being filled */
+    uint32_t asked; /* the number of requests so far, sampled or not */
+    uint32_t now;   /* the index of the window being filled */
     struct hot_paths_window windows[2];
 };
 
-/* Call for each request. `about` may be truncated anywhere, and need not be a path. */
+/* Counts a request. `about` is its subject, usually a path, and may be truncated. */
 void hot_paths_note(struct hot_paths *b, struct bytes about, uint64_t now_ms);
 /* Returns the last complete window, or the current window if none is complete yet. */
 const struct hot_paths_window *hot_paths_report(struct hot_paths *b, uint64_t now_ms);

@@ -68,6 +68,9 @@ struct job {
     bool express; /* waits for no turn: it keeps sessions alive, or administers the service
                    */
     bool is_heartbeat;   /* its client leaves if it waits: no limit of its user delays it */
+    bool auxiliary;      /* ATTACHES: the session stays on its connection (attached.h) */
+    bool unfinished;     /* set by the wire: read again in a later iteration, with */
+    uint32_t items_done; /* this many items of its request done */
     bool is_queued;      /* QUERIES: it has its user's place in the service's queue */
     uint64_t session;    /* must be attached on the connection; 0 = none */
     uint64_t at_least;   /* SESSION: this zxid must be applied */

@@ -51,7 +51,7 @@ void job_build_close(struct job *j, uint64_t session)
     j->express = true;
 }
 
-/* --- what goes through the log --- */
+/* --- requests that go through the log --- */
 
 void job_build_write(struct job *j, const struct request *r)
 {
@@ -87,7 +87,7 @@ struct query query_of(const struct job *j)
 
 /* --- watches --- */
 
-/* As it stands in memory, and its path behind it. */
+/* The job's body is a raw copy of `args`, followed by the path. */
 void job_build_watch(struct job *j, enum job_kind kind, const struct watch_args *args)
 {
     j->kind = kind;

@@ -12,24 +12,26 @@
 
 /* --- sessions --- */
 
-/* The timeout must be within SESSION_TIMEOUT_MIN_MS to _MAX_MS (CHECK). Generates the
- * session's secret. */
+/* Builds a job that opens a session, and generates the session's secret. The timeout must
+ * be between SESSION_TIMEOUT_MIN_MS and SESSION_TIMEOUT_MAX_MS. */
 void job_build_open(struct job *j, uint64_t timeout_ms);
-/* The secret has SESSION_SECRET_BYTES (CHECK). */
+/* The secret must be SESSION_SECRET_BYTES long. */
 void job_build_attach(struct job *j, uint64_t session, struct bytes secret);
-void job_build_renew(struct job *j, uint64_t session); /* must be attached */
-void job_build_close(struct job *j, uint64_t session); /* likewise */
+/* For the next two functions, the session must be attached. */
+void job_build_renew(struct job *j, uint64_t session);
+void job_build_close(struct job *j, uint64_t session);
 
 /* --- requests that go through the log --- */
 
-/* Any other request; its session, if it names one, has to be attached. */
+/* Builds the job for a write that has no builder of its own. If the request names a session,
+ * that session must be attached. */
 void job_build_write(struct job *j, const struct request *r);
 
 /* --- read-only recipe calls --- */
 
-void job_build_query(struct job *j,
-                     const struct query *q); /* the handler sets the job's class */
-struct query query_of(const struct job *j);  /* borrowed */
+/* Builds the job for a read-only recipe call. The protocol handler must set the job's class. */
+void job_build_query(struct job *j, const struct query *q);
+struct query query_of(const struct job *j); /* the result points into the job's body */
 
 /* --- watches --- */
 
@@ -47,6 +49,7 @@ struct watch_list {
     struct reader r;
 };
 struct watch_list watch_list_of(const struct job *j);
-bool watch_list_next(struct watch_list *list, struct watch_args *args); /* false: the end */
+/* Returns false at the end of the list. */
+bool watch_list_next(struct watch_list *list, struct watch_args *args);
 
 #endif

@@ -5,6 +5,7 @@
 #include "core/server/clients/attached.h"
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/job_finish.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/replies.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/clients/watches.h"
@@ -40,13 +41,24 @@ int job_check_session(struct job *j)
     return 0;
 }
 
+static void charge(struct job *j, size_t response_bytes)
+{
+    const uint64_t steps = meter_steps(j->conn->service);
+
+    conn_spend(j->conn, response_bytes + steps);
+    load_charge_read(j, response_bytes, steps / SHARE_UNIT_BYTES * FUEL_OF_A_US);
+}
+
 static bool read_unguarded(struct job *j)
 {
     struct conn *c = j->conn;
 
+    meter_begin(c->service);
     if (j->kind == JOB_WATCHES || j->kind == JOB_WATCHES_MANY) {
-        load_charge_read(j, 0, 0);
-        return watches_arm(j);
+        const bool answered = watches_arm(j);
+
+        charge(j, 0);
+        return answered;
     }
 
     struct buf *out = reply_begin(j);
@@ -55,19 +67,22 @@ static bool read_unguarded(struct job *j)
     if (code != 0) c->wire->refuse(out, j, code, NULL);
     if (code == 0) code = c->wire->read(out, j);
     j->code = code;
-    conn_spend(c, out->len - before);
-    load_charge_read(j, out->len - before, 0);
-    if (code == 0 && j->kind == JOB_ATTACHES) attach(c, j->renew);
+    charge(j, out->len - before);
+    if (j->unfinished) return false;
+    if (code != 0 || j->kind != JOB_ATTACHES) return true;
+    if (j->auxiliary) attached_add_auxiliary(c, j->renew);
+    else attach(c, j->renew);
     return true;
 }
 
-/* Answers from the applied state, now. False: a watch that has to catch up first. All renewals
- * look alike, so quarantining one would end every session. */
+/* Answers from the applied state, now. False: a watch that has to catch up first, or
+ * job.unfinished. All renewals look alike, so quarantining one would end every session. */
 bool job_read_now(struct job *j)
 {
     struct quarantine *q = driver_quarantine(j->conn->service->driver);
     struct guarded_work work = job_guarded_work(j, "read");
 
+    j->unfinished = false;
     if (j->renew != 0) return read_unguarded(j);
     if (!quarantine_enter(q, &work)) {
         j->code = ERR_QUARANTINED;

@@ -3,49 +3,15 @@
 #include <stdio.h>
 
 #include "core/base/errors.h"
+#include "core/machine/resolver/background.h"
 #include "core/machine/resolver/timer_failures.h"
 #include "core/server/net/clock.h"
 #include "core/server/net/counters.h"
 #include "core/tree/node.h"
 
-enum { DIGITS_MAX = 18 }; /* fit into an int64_t */
-
-/* The record is JSON, but any client with write permission may have changed it. */
-static uint64_t number_after(struct bytes json, const char *key)
-{
-    const uint8_t *at = json.len == 0 ? NULL : memmem(json.ptr, json.len, key, strlen(key));
-    uint64_t value = 0;
-
-    if (at == NULL) return 0;
-    const uint8_t *end = json.ptr + json.len;
-
-    at += strlen(key);
-    while (at < end && *at == ' ') at++;
-    for (int i = 0; i < DIGITS_MAX && at < end && *at >= '0' && *at <= '9'; i++)
-        value = value * 10 + (uint64_t) (*at++ - '0');
-    return value;
-}
-
-/* A restored cluster inherits the record of the original, but has another ID. */
-static bool is_of_other_cluster(struct bytes json, uint64_t founding)
-{
-    static const char key[] = "\"cluster_id\":";
-    char own[sizeof key + 18];
-
-    if (json.len == 0 || memmem(json.ptr, json.len, key, strlen(key)) == NULL) return false;
-    snprintf(own, sizeof own, "%s\"%016llx\"", key, (unsigned long long) founding);
-    return memmem(json.ptr, json.len, own, strlen(own)) == NULL;
-}
-
 struct backup_record own_backup_record(const struct service *s)
 {
-    struct node n;
-
-    if (!node_read(driver_view(s->driver), BYTES_LIT("/tidelock/backup/last"), &n) ||
-        is_of_other_cluster(n.data, driver_founding(s->driver)))
-        return (struct backup_record){ 0 };
-    return (struct backup_record){ .time_ms = number_after(n.data, "\"time_ms\":"),
-                                   .bytes = number_after(n.data, "\"bytes\":") };
+    return last_backup_read(driver_view(s->driver), driver_founding(s->driver));
 }
 
 static bool has_users(const struct service *s)
@@ -90,6 +56,7 @@ static void add_timers(const struct service *s, struct server_facts *f)
 struct server_facts own_facts(const struct service *s)
 {
     const int32_t days = keyring_days(s->keyring);
+    const struct backup_record backup = own_backup_record(s);
     struct server_facts f = {
         .node = s->config->id,
         .disk_full = driver_disk_full(s->driver),
@@ -102,8 +69,12 @@ struct server_facts own_facts(const struct service *s)
         .has_users = has_users(s),
         .tls_expires = days != TLS_DAYS_NEVER,
         .tls_days = days < 0 ? 0 : (uint32_t) days,
+        .background_skipped = (uint32_t) resolver_skipped(driver_resolver(s->driver)),
+        .background_suspended = s->config->suspend_background_work,
         .reports_backups = true,
-        .backup_time_ms = own_backup_record(s).time_ms,
+        .backup_time_ms = backup.time_ms,
+        .backup_period_s = backup.period_s,
+        .backup_failures = backup.failures,
     };
 
     add_archive(s, &f);

@@ -3,16 +3,12 @@
 #ifndef CORE_SERVER_CLIENTS_OWN_FACTS_H
 #define CORE_SERVER_CLIENTS_OWN_FACTS_H
 
+#include "core/backup/last_backup.h"
 #include "core/health/facts.h"
 #include "core/server/clients/service_state.h"
 
 struct server_facts own_facts(const struct service *s);
 
-/* What `tidelock backup save --dir` recorded about the latest backup. */
-struct backup_record {
-    uint64_t time_ms; /* UTC; 0: there is no record */
-    uint64_t bytes;
-};
 struct backup_record own_backup_record(const struct service *s);
 
 #endif

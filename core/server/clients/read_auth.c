@@ -25,7 +25,7 @@ bool conn_is_known(const struct conn *c)
     struct queries *q = queries_of(c);
     const struct permission_request *who = queries_ask(q, c->who.key, (struct bytes){ 0 });
 
-    /* Where names are only watched for, nobody needs one yet. */
+    /* In permissive mode, a client does not need to authenticate. */
     return who == NULL || who->only_notes ||
            permissions_known(&q->permissions, q->machine->tally.access_zxid, c->who.key);
 }

@@ -2,7 +2,7 @@
  * queries, watches and status requests.
  *
  * Permissions come from the same applied state that serves the request. The leader
- * authorizes writes and calls (core/machine/resolver/auth_check.c). */
+ * authorizes writes and calls (core/machine/resolver/txn/auth_check.c). */
 #ifndef CORE_SERVER_CLIENTS_READ_AUTH_H
 #define CORE_SERVER_CLIENTS_READ_AUTH_H
 
@@ -23,21 +23,25 @@ struct hidden {
     struct permission_request *who; /* NULL: nothing is hidden */
     uint32_t count;
 };
-/* A page that would skip more nodes wastes too much work, and fails with ERR_TOO_LARGE. */
+/* The most hidden nodes that one page may skip. A page that needs to skip more fails with
+ * ERR_TOO_LARGE, because it wastes too much work. */
 enum { HIDDEN_MAX = LIMIT(5000, 50) };
-/* With `name_only`, a reader of the parent sees the node unless a rule denies it. */
+/* Returns true if the listing must omit this node. Normally the user needs read permission on
+ * the node. With `name_only`, the node is omitted only if a deny rule covers reading it. */
 bool hidden_is(struct hidden *h, struct bytes path, bool name_only);
 
 /* True if the connection is authenticated, or unauthenticated clients have permissions. */
 bool conn_is_known(const struct conn *c);
-/* As permissions_grant() and permissions_require(). */
+/* Check a cluster permission for the connection. conn_is_granted() only tests the rules.
+ * conn_require() returns whether the request may proceed, and records any denial. */
 bool conn_is_granted(const struct conn *c, enum cluster_permission permission);
 bool conn_require(const struct conn *c, enum cluster_permission permission);
 /* Whether a rule lets the connection's user deploy some recipe. */
 bool conn_deploys(const struct conn *c);
-/* What the connection may see of recipe runs. With `monitor`, it sees all of them. */
+/* Returns which recipe runs the connection may see. The `monitor` permission shows all runs. */
 struct recipe_viewer conn_recipe_viewer(const struct conn *c);
-/* As permissions_limited_user(). */
+/* Returns the user whose limits apply to this connection; see
+ * permissions_limited_user(). */
 struct bytes conn_limited_user(const struct conn *c);
 
 /* Returns the transaction that last changed the connection's permissions, or 0 if none

@@ -2,7 +2,7 @@
 
 #include "core/base/check.h"
 
-/* Nobody is told any more when the connection says its last, or has said it. */
+/* The response is discarded if the connection is closing or closed. */
 struct buf *reply_begin(struct job *j)
 {
     struct service *s = j->conn->service;
@@ -26,7 +26,7 @@ static void keep(struct job *j)
         at = at->prev;
     }
     list_remove(&j->member);
-    list_push(at, &j->member); /* before `at` */
+    list_push(at, &j->member); /* inserts the job before `at` */
 }
 
 bool reply_end(struct job *j)

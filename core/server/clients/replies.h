@@ -22,8 +22,8 @@ static inline bool reply_is_due(const struct job *j)
 /* Returns the buffer for the response. Call reply_end() before beginning another
  * response. */
 struct buf *reply_begin(struct job *j);
-/* For `in_order` protocols. True: the response was sent. False: the response and the job
- * are kept, and the job is removed from its list. */
+/* Finishes a response in an `in_order` protocol, and returns true if it was sent. If earlier
+ * responses are outstanding, removes the job from its list and buffers it with its response. */
 bool reply_end(struct job *j);
 /* Call after a response was sent. Sends the next buffered response if it is now due, and
  * returns its finished job. Otherwise returns NULL. */

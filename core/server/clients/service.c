@@ -149,6 +149,7 @@ static void on_flushed(struct out *o, int code)
 {
     struct conn *c = CONTAINER_OF(o, struct conn, out);
 
+    pulse_check(&c->service->pulse);
     conn_flushed(c);
     watches_written(c);
     if (code != 0) {
@@ -227,7 +228,8 @@ struct driver_clients service_clients(struct service *s)
                                     .turn = on_turn,
                                     .again = on_again,
                                     .flush = on_flush,
-                                    .listens = on_listens };
+                                    .listens = on_listens,
+                                    .pulse = &s->pulse };
 }
 
 /* --- the listener --- */
@@ -379,6 +381,8 @@ void service_init(struct service *s, uv_loop_t *loop, const struct config *confi
 {
     *s = (struct service){ .loop = loop, .config = config, .conns_max = conns_that_fit() };
     s->on_conn_close = on_conn_close;
+    s->pulse.now_us = budget_now_us;
+    s->shares.turn = 1; /* a zeroed share or pool belongs to no turn */
     list_init(&s->conns);
     list_init(&s->wakes);
     list_init(&s->dirties);

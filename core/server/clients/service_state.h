@@ -26,15 +26,16 @@ enum {
     CONNS_MAX = 1000000, /* even if the file descriptor limit allows more */
     CONNS_FILES_KEPT =
         1024, /* descriptors for the log, the state and peers; or half of all */
-    CONNS_ADMIN_MORE = 64,           /* beyond all others, for administrators */
-    CONNS_ADDRESS_PERCENT = 75,      /* of all connections, for one address */
-    CONNS_PENDING_PERCENT = 25,      /* ... for those that have not authenticated yet, */
-    CONNS_PENDING_MIN = 64,          /* and this many even on a full server */
-    CONNS_PENDING_MAX = 2500,        /* each may hold the buffers of a TLS handshake */
-    CONNS_KEEPING_BUFFERS = 1000,    /* with more, buffers are freed after each write */
-    SERVICE_IN_MAX = 64 << 20,       /* incomplete messages of all connections */
-    SERVICE_OUT_MAX = 256 << 20,     /* unread output of all connections */
-    CONN_JOBS_MAX = LIMIT(4096, 64), /* unanswered requests: then stop reading */
+    CONNS_ADMIN_MORE = 64,        /* beyond all others, for administrators */
+    CONNS_ADDRESS_PERCENT = 75,   /* of all connections, for one address */
+    CONNS_PENDING_PERCENT = 25,   /* ... for those that have not authenticated yet, */
+    CONNS_PENDING_MIN = 64,       /* and this many even on a full server */
+    CONNS_PENDING_MAX = 2500,     /* each may hold the buffers of a TLS handshake */
+    CONNS_KEEPING_BUFFERS = 1000, /* with more, buffers are freed after each write */
+    SERVICE_IN_MAX = 64 << 20,    /* incomplete messages of all connections */
+    SERVICE_OUT_MAX = 256 << 20,  /* unread output of all connections */
+    SERVICE_EVENTS_MAX = SERVICE_OUT_MAX / 4 * 3, /* unread output: then watches lag */
+    CONN_JOBS_MAX = LIMIT(4096, 64),     /* unanswered requests: then stop reading */
     CONN_OUT_AIM = LIMIT(1 << 20, 4096), /* unread output: then stop reading */
     CONN_OUT_MAX = 64 << 20,             /* unread output: then close */
     CONN_SESSIONS_MAX = LIMIT(1024, 8),
@@ -95,6 +96,18 @@ struct handover {
     uint64_t until_ms;
 };
 
+/* --- owned by meter.h --- */
+
+struct meter {
+    uint64_t steps;                /* of the current task */
+    const struct kv_far *database; /* its counters; NULL: all is in memory */
+    struct kv_far before;          /* the counters when the task began */
+    const struct work_clock *cpu;  /* of the loop's thread; may be NULL */
+    uint32_t began_cpu_ms;
+    size_t queued_max;        /* of the output, while events are encoded */
+    struct event_pool common; /* of the connections that have no limited user */
+};
+
 /* --- owned by slow_log.h --- */
 
 enum {
@@ -144,7 +157,8 @@ struct user_load {
     /* SHARE_WAITING_CALLS and SHARE_WAITING_BYTES count all calls in flight here, because
      * only the leader knows which of them wait. */
     struct user_usage usage;
-    struct share turn;    /* its work in the current loop iteration */
+    struct share turn; /* its work in the current loop iteration */
+    struct event_pool events;
     uint64_t input_bytes; /* received, and not yet taken as messages */
     uint64_t rate_credit; /* in thousandths of a request */
     uint64_t rate_ms;     /* when the credit was last raised */
@@ -235,7 +249,7 @@ struct conn {
     size_t in_counted, out_counted; /* in the service's sums */
     uint64_t sent_counted;          /* of out.written, in the metrics */
     uint64_t read_round;            /* read_budget.h */
-    struct share share;
+    struct share share, event_share;
     struct address_member admission;
     struct conn_load load;
     size_t job_bytes;            /* of its jobs, as counted in jobs.bytes */
@@ -259,10 +273,14 @@ struct conn {
     /* Counted separately, so that calls block no other request. */
     size_t call_bytes;
     uint32_t aheads;                     /* of its jobs: JOB_ASKED_AHEAD */
+    bool feed_waits;                     /* for room in its output: watches.c */
+    bool sends_pages;                    /* a snapshot is in progress: watches.c */
+    uint64_t page_turn;                  /* the iteration of its latest page */
     size_t event_bytes;                  /* of events in `out`, at most */
     uint64_t progress_ms, progress_zxid; /* of the last progress notification: watches.c */
     struct list sessions;                /* of struct attachment */
-    uint32_t sessions_count;
+    struct list auxiliaries;             /* of struct attachment */
+    uint32_t sessions_count, auxiliaries_count;
     struct lease_client leases; /* mirror_leases.h */
     max_align_t own[];          /* the handler's per-connection memory */
 };
@@ -304,6 +322,8 @@ struct service {
     uint64_t started_ms;
     uint64_t now_us; /* of this iteration; 0: not read yet */
     struct shares shares;
+    struct meter meter;
+    struct pulse pulse;
     size_t in_bytes, out_bytes; /* incomplete input and unread output of all connections */
     struct list queries;        /* deferred jobs: query_queue.h */
     struct attached attached;

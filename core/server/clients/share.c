@@ -41,6 +41,39 @@ bool shares_are_over(const struct shares *all, bool last)
     return all->spent >= (last ? SHARE_TURN_COST / 2 : SHARE_TURN_COST);
 }
 
+void event_pool_refill(struct event_pool *p, uint64_t turn, bool contended)
+{
+    const int64_t refill = (int64_t) (turn - p->turn) * EVENT_POOL_REFILL_STEPS;
+
+    p->size = contended ? EVENT_POOL_CONTENDED_STEPS : EVENT_POOL_STEPS;
+    if (p->used > p->size) p->used = p->size;
+    p->used = contended && p->used > refill ? p->used - refill : 0;
+    p->turn = turn;
+    p->unbilled = 0;
+}
+
+void event_pool_charge(struct event_pool *p, struct share *one, uint64_t steps)
+{
+    one->spent += (uint32_t) steps;
+    p->used += (int64_t) steps;
+    p->unbilled += steps;
+}
+
+bool event_pool_take(struct event_pool *p, struct share *one, uint64_t steps, uint64_t free_steps)
+{
+    if (one->turn != p->turn) *one = (struct share){ .turn = p->turn };
+    const uint64_t total = one->spent + steps;
+    const int64_t left = p->size - p->used;
+
+    if (total <= free_steps && left > -EVENT_POOL_DEBT_STEPS) {
+        one->spent = (uint32_t) total;
+        return true;
+    }
+    if (2 * (int64_t) total > left) return false;
+    event_pool_charge(p, one, steps);
+    return true;
+}
+
 uint64_t share_of(uint64_t max, uint64_t used, uint64_t min)
 {
     const uint64_t part = used < max ? (max - used) / SHARE_PART : 0;

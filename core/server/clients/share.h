@@ -13,6 +13,10 @@
  * PLACES AND MEMORY  A connection may hold a quarter of what is free, and a little in any
  * case. So those that ask for much get equal parts, and leave enough for one that comes.
  *
+ * WATCH EVENTS cannot wait for a turn. A connection gets a few of them free in each turn, so one
+ * change reaches any number of clients. Further events draw on a pool of the user, from which
+ * the connections that have taken most are refused first. Pools count steps (meter.h).
+ *
  * Cost is counted and not measured: one unit, near a microsecond, for a request, and one
  * for so many bytes of it or of its answer. Pure. */
 #ifndef CORE_SERVER_CLIENTS_SHARE_H
@@ -29,8 +33,14 @@ enum {
     SHARE_SLICE_COST = LIMIT(2048, 16),
     SHARE_USER_COST = SHARE_TURN_COST * 3 / 8, /* leaves room for others' `any` reads */
     SHARE_UNIT_BYTES = 32,
+    SHARE_SMALL_BYTES = 1024, /* a smaller response costs no more than its request */
     SHARE_PART = 4,     /* of what is free: one such part */
     SHARE_JOBS_MIN = 8, /* in any case */
+    EVENT_POOL_STEPS = 1 << 22,
+    /* While other users are active, the pool is smaller and takes several turns to fill. */
+    EVENT_POOL_CONTENDED_STEPS = 1 << 21,
+    EVENT_POOL_REFILL_STEPS = 1 << 19,
+    EVENT_POOL_DEBT_STEPS = 1 << 20, /* with this much debt, not even free events are sent */
 };
 
 struct shares { /* of all */
@@ -43,6 +53,13 @@ struct share {     /* of one */
     uint32_t spent;
 };
 
+struct event_pool { /* initially zero */
+    uint64_t turn;  /* of the last refill */
+    int64_t used;
+    int64_t size;
+    uint64_t unbilled; /* taken in this turn; the caller may reset it */
+};
+
 void shares_next_turn(struct shares *all);
 /* A request, or its answer, of so many bytes. Returns what it cost. */
 uint32_t share_spend(struct shares *all, struct share *one, size_t bytes);
@@ -53,6 +70,13 @@ bool share_of_user_is_over(const struct shares *all, const struct share *user);
 bool share_is_over(const struct shares *all, const struct share *one);
 /* So does everybody; `last`: whoever comes last. */
 bool shares_are_over(const struct shares *all, bool last);
+
+/* Call it before the pool's first use in a turn. */
+void event_pool_refill(struct event_pool *p, uint64_t turn, bool contended);
+/* False: the connection `one` may not take these steps. `free_steps` is its allowance per turn. */
+bool event_pool_take(struct event_pool *p, struct share *one, uint64_t steps, uint64_t free_steps);
+/* For steps that were already taken. */
+void event_pool_charge(struct event_pool *p, struct share *one, uint64_t steps);
 
 /* What one may hold of `max` when `used` of it are in use by all. */
 uint64_t share_of(uint64_t max, uint64_t used, uint64_t min);

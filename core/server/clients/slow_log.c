@@ -11,7 +11,8 @@ static bool is_old(const struct slow_request *r, uint64_t now_ms)
     return r->took_us == 0 || now_ms - r->ended_ms > SLOW_LOG_KEPT_MS;
 }
 
-/* NULL: all places are taken by slower ones. */
+/* Returns the slot to overwrite: an expired one, or else the one with the fastest request.
+ * Returns NULL if the new request is no slower than any recorded request. */
 static struct slow_request *place_for(struct slow_slots *slots, uint64_t took_us,
                                       uint64_t now_ms)
 {
@@ -31,9 +32,9 @@ void slow_log_note(struct slow_log *s, const struct job *j)
 {
     struct conn *c = j->conn;
     const uint64_t now_us = service_now_us(c->service), took_us = now_us - j->came_us;
-    const uint64_t now_ms = uv_now(c->service->loop);
 
     if (took_us < SLOW_LOG_THRESHOLD_US) return;
+    const uint64_t now_ms = uv_now(c->service->loop);
     struct slow_request *r =
         place_for(j->class == JOB_CALL ? &s->calls : &s->others, took_us, now_ms);
     if (r == NULL) return;

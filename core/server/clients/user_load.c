@@ -188,6 +188,7 @@ static bool keeps_or_ends_session(const struct job *j)
 
 bool load_may_answer(const struct job *j)
 {
+    if (j->conn->load.user == NULL) return true;
     if (j->class == JOB_WRITE || j->class == JOB_CALL || keeps_or_ends_session(j))
         return true;
     return has_room_or_pause(j->conn, PAUSE_OUTPUT) &&

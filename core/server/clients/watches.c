@@ -7,9 +7,11 @@
 #include "core/base/errors.h"
 #include "core/base/os_time.h"
 #include "core/server/clients/job_finish.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/replies.h"
+#include "core/server/clients/user_load.h"
 #include "core/state/state.h"
 
 static uint64_t owner_of(const struct conn *c)
@@ -80,16 +82,47 @@ static bool choose(const struct conn *c, const struct changes *changes, struct b
 {
     const uint64_t since = conn_permissions_since(c);
     struct permission_request *who = conn_authorize(c);
+    bool may = true;
 
     buf_clear(chosen);
     for (size_t i = 0; i < count; i++) {
-        const struct bytes path = changes_at(changes, f[i].event)->path;
-        const bool may = who->only_notes || who->may(who, PERMISSION_READ, path);
+        if (!who->only_notes && (i == 0 || f[i].event != f[i - 1].event)) {
+            const struct bytes path = changes_at(changes, f[i].event)->path;
 
+            meter_add(c, METER_PERMISSION_STEPS + path.len / (4 * WATCH_STEP_BYTES));
+            may = who->may(who, PERMISSION_READ, path);
+            if (meter_events_are_over(c)) return false;
+        }
         if (f[i].tree ? f[i].since < since : !may) return false;
         if (may) buf_put(chosen, &f[i], sizeof f[i]);
     }
     return true;
+}
+
+/* When the server's memory for output is nearly used up, those who hold it get no more. */
+static size_t event_room(struct conn *c, size_t queued)
+{
+    const bool holds_much =
+        c->load.user == NULL ? queued >= CONN_DEFERRED_BYTES_MAX : load_output_is_full(c);
+    const bool is_short = holds_much && c->service->out_bytes > SERVICE_EVENTS_MAX;
+    const size_t max = is_short ? CONN_EVENT_BYTES_MIN : CONN_EVENT_BYTES_MAX;
+
+    if (c->event_bytes > queued) c->event_bytes = queued; /* the rest was written */
+    return c->event_bytes < max ? max - c->event_bytes : 0;
+}
+
+static bool encode(struct conn *c, uint64_t zxid, const struct changes *changes,
+                   const struct watch_firing *f, size_t count)
+{
+    struct buf *chosen = &c->service->chosen;
+
+    if (conn_authorize(c) != NULL) {
+        if (!choose(c, changes, chosen, f, count)) return false;
+        f = (const struct watch_firing *) (const void *) chosen->ptr;
+        count = chosen->len / sizeof *f;
+    }
+    if (count > 0) c->wire->events(c, zxid, changes, f, count);
+    return !meter_events_are_over(c);
 }
 
 static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
@@ -101,27 +134,28 @@ static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
 
     if (!conn_hears(c)) return true;
     watches_review(c);
-    const size_t queued = out_queued(&c->out);
-
-    if (conn_authorize(c) != NULL) {
-        if (!choose(c, changes, &s->chosen, f, count)) return false;
-        f = (const struct watch_firing *) (const void *) s->chosen.ptr;
-        count = s->chosen.len / sizeof *f;
-        if (count == 0) return true;
-    }
-    if (c->event_bytes > queued) c->event_bytes = queued; /* the rest was written */
+    const size_t queued = out_queued(&c->out), before = c->out.pending.len;
     const bool defers = !out_is_dirty(&c->out) && queued < CONN_DEFERRED_BYTES_MAX;
-    struct buf *out = conn_out(c);
-    const size_t before = out->len;
-    c->wire->events(c, zxid, changes, f, count);
-    const size_t size = out_queued(&c->out) - queued;
-    if (c->event_bytes + size > CONN_EVENT_BYTES_MAX) {
+
+    meter_events_begin(c, event_room(c, queued));
+    const bool fits = encode(c, zxid, changes, f, count);
+
+    meter_events_end(c, c->out.pending.len - before);
+    watch_space_clear(&s->chosen);
+    if (!fits) {
         out_truncate(&c->out, before);
         return false;
     }
-    c->event_bytes += size;
+    c->event_bytes += out_queued(&c->out) - queued;
+    if (out_queued(&c->out) > CONN_EVENT_BYTES_MIN) conn_count_output(c);
     if (defers) out_defer(&c->out, &s->deferred);
     return true;
+}
+
+static bool on_afford(void *ctx, uint64_t owner, uint64_t steps, size_t watches)
+{
+    (void) ctx;
+    return meter_afford(conn_of(owner), steps, watches);
 }
 
 static void on_lagged(void *ctx, uint64_t owner, uint64_t zxid, const uint64_t *ids,
@@ -159,11 +193,21 @@ struct page_node page_node_next(struct reader *nodes)
     return n;
 }
 
+/* Not for other output: the kernel's buffer absorbs bursts of events that would otherwise lag. */
+static void set_sends_pages(struct conn *c, bool sends)
+{
+    if (c->sends_pages != sends) out_limit_unsent(&c->out, sends ? CONN_BULK_BYTES_AIM : 0);
+    c->sends_pages = sends;
+}
+
 static void on_page(void *ctx, uint64_t owner, uint64_t id, uint64_t zxid, bool more)
 {
     struct service *s = ctx;
     struct conn *c = conn_of(owner);
 
+    set_sends_pages(c, more);
+    c->page_turn = s->shares.turn;
+    feed_read(&s->feed, owner); /* the kernel has taken all earlier output */
     if (conn_hears(c)) c->wire->page(c, id, zxid, buf_bytes(&s->page), s->page_nodes, more);
     buf_clear(&s->page);
     s->page_nodes = 0;
@@ -212,10 +256,16 @@ static bool on_ahead(void *ctx, uint64_t snapshot, const struct walk *walk, int 
 
 /* --- catching up --- */
 
+/* Responses alone must not starve a snapshot, so its first page of an iteration needs less room. */
 static bool on_waits(void *ctx, uint64_t owner)
 {
-    (void) ctx;
-    return out_queued(&conn_of(owner)->out) >= CONN_OUT_AIM;
+    const struct service *s = ctx;
+    struct conn *c = conn_of(owner);
+    const bool had_page = c->page_turn == s->shares.turn;
+
+    c->feed_waits =
+        c->out.busy || out_queued(&c->out) >= (had_page ? CONN_BULK_BYTES_AIM : CONN_OUT_AIM);
+    return c->feed_waits;
 }
 
 static struct blob *on_batch(void *ctx, uint64_t slot)
@@ -296,6 +346,7 @@ void watches_init(struct service *s)
                                 .events = on_events,
                                 .lagged = on_lagged,
                                 .waits = on_waits,
+                                .afford = on_afford,
                                 .batch = on_batch,
                                 .ended = on_ended,
                                 .node = on_node,
@@ -333,6 +384,7 @@ static int arm(struct job *j, const struct watch_args *a)
                                     .snapshot = a->snapshot,
                                     .tag = j->tag };
 
+    meter_add(j->conn, METER_NODE_STEPS);
     if (!permission_check(conn_authorize(j->conn), PERMISSION_READ, a->path))
         return ERR_NOT_PERMITTED;
     /* The log tells nobody what stood there before they were let in. */
@@ -432,6 +484,7 @@ void watches_sweep(struct conn *c, uint64_t now_ms)
     struct service *s = c->service;
 
     if (s->driver != NULL && conn_hears(c)) review(c);
+    if (out_queued(&c->out) == 0) set_sends_pages(c, false); /* it may have been cancelled */
     if (now_ms - c->progress_ms < WATCH_PROGRESS_MS || s->driver == NULL) return;
     if (c->wire->progress == NULL || !conn_hears(c) ||
         feed_count_of(&s->feed, owner_of(c)) == 0)
@@ -446,6 +499,10 @@ void watches_sweep(struct conn *c, uint64_t now_ms)
 /* What the kernel has taken is as good as read: it bounds that by itself. */
 void watches_written(struct conn *c)
 {
+    if (c->feed_waits && !c->out.busy) {
+        c->feed_waits = false;
+        feed_wake(&c->service->feed, owner_of(c));
+    }
     if (c->event_bytes == 0 || out_queued(&c->out) > 0) return;
     c->event_bytes = 0;
     feed_read(&c->service->feed, owner_of(c));

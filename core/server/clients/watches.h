@@ -13,9 +13,12 @@
 
 enum {
     CONN_EVENT_BYTES_MAX = LIMIT(4 << 20, 64 << 10), /* events unread: then lagged */
+    CONN_EVENT_BYTES_MIN = 4096, /* the same, while the server is short of memory for output */
     /* A connection with more output is written in this iteration. This limits the memory
      * that deferral takes, and keeps deferral from causing "lagged". */
     CONN_DEFERRED_BYTES_MAX = LIMIT(64 << 10, 1024),
+    /* Snapshots pause at this much unsent output, so responses wait little. */
+    CONN_BULK_BYTES_AIM = LIMIT(64 << 10, 4096),
     WATCH_PROGRESS_MS = 5000, /* to those who hear nothing: how far that is all */
 };
 

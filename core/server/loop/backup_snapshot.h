@@ -9,19 +9,19 @@
 
 #include "core/server/loop/driver.h"
 
-/* Starts flushing everything applied so far. Returns that slot, or 0 if there is no
+/* Starts flushing everything applied so far. Returns the last applied slot, or 0 if there is no
  * state. */
 uint64_t backup_snapshot_prepare(struct driver *d);
-/* Returns 0, ERR_PENDING if that slot is not flushed yet, or ERR_BUSY if a peer or
- * another backup is using the snapshot. */
+/* Opens the snapshot. Returns 0, ERR_PENDING if `slot` is not flushed yet, or ERR_BUSY if a
+ * peer or another backup is using the snapshot. */
 int backup_snapshot_open(struct driver *d, uint64_t slot);
 bool backup_snapshot_is_open(struct driver *d);
-void backup_snapshot_close(struct driver *d); /* also when it is not open */
+void backup_snapshot_close(struct driver *d); /* does nothing if the snapshot is not open */
 /* Reads an entry into `value`, which is cleared first. */
 bool backup_snapshot_get(struct driver *d, struct bytes key, struct buf *value);
-/* Appends about `bytes_aim` bytes of the entries that follow `after`. Returns false
- * while a thread is reading them; retry in a later loop iteration. Sets *last at the
- * end. */
+/* Appends the entries that follow `after`, about `bytes_aim` bytes in total. Sets *last if no
+ * entries remain. Returns false if a background thread is still reading them; retry in a later
+ * loop iteration. */
 bool backup_snapshot_read(struct driver *d, struct bytes after, size_t bytes_aim,
                           struct buf *cells, bool *last);
 

@@ -22,7 +22,7 @@ static void settle(struct driver *d)
                  "msg=\"cannot save the cluster's format level in the data directory; "
                  "retrying\" why=\"%s\"",
                  why);
-        return; /* the next tick tries again */
+        return; /* the next tick retries */
     }
     replica_level_settle(d->replica);
     d->parted_slot = 0;
@@ -34,7 +34,8 @@ void driver_lower_level(struct driver *d, uint64_t now_ms)
 {
     const uint64_t slot = replica_level_slot(d->replica);
 
-    driver_follow_places(d); /* due at each tick, too */
+    /* This call is unrelated to the format level, but must also run on every tick. */
+    driver_follow_places(d);
     if (slot == 0) return;
     if (d->flush_due_ms > now_ms + FLUSH_SOON_MS) d->flush_due_ms = now_ms + FLUSH_SOON_MS;
     if (state_flushed(d->state) < slot) return;

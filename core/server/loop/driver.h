@@ -15,6 +15,7 @@
 #define CORE_SERVER_LOOP_DRIVER_H
 
 #include "core/replica/replica.h"
+#include "core/server/loop/pulse.h"
 #include "core/server/setup/config.h"
 #include "core/server/setup/datadir.h"
 #include "core/server/peers/peers.h"
@@ -45,6 +46,7 @@ struct driver_clients { /* who asks; answers come within driver calls and turns 
     void (*flush)(void *ctx);
     /* Some of them watch something. */
     bool (*listens)(void *ctx);
+    struct pulse *pulse; /* the driver sets its `beat` while it is open */
 };
 
 struct driver_config {
@@ -98,6 +100,10 @@ struct driver_age {
 };
 struct driver_age driver_age(const struct driver *d);
 bool driver_disk_full(struct driver *d); /* this server rejects what would take more space */
+/* The zxid before the cluster's first transaction; 0 if this server joined later. */
+uint64_t driver_first_zxid(const struct driver *d);
+bool driver_is_new(const struct driver *d); /* it has applied no transaction */
+nodes_set driver_full_members(const struct driver *d); /* whose disks are full */
 bool driver_cluster_full(const struct driver *d); /* see replica_cluster_full() */
 struct quarantine *driver_quarantine(struct driver *d); /* NULL until it has joined */
 struct mirror_holders *driver_mirror_holders(struct driver *d); /* likewise */

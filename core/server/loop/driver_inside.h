@@ -1,5 +1,4 @@
-/* driver_inside.h -- what driver.c, driver_io.c and driver_prefetch.c share; nobody else
- * includes it. */
+/* driver_inside.h -- what the driver's files share; nobody else includes it. */
 #ifndef CORE_SERVER_LOOP_DRIVER_INSIDE_H
 #define CORE_SERVER_LOOP_DRIVER_INSIDE_H
 
@@ -21,6 +20,7 @@ struct driver {
     struct store store; /* of snapshots; on `state` */
     struct lua_host *host;
     struct peers *peers;
+    struct rival_check *rival_check; /* or NULL */
     struct held_frames held; /* frames that are not given to the replica yet */
     struct replica *replica;
     uv_timer_t tick;
@@ -30,7 +30,11 @@ struct driver {
     bool gathers;                    /* what is ready to leave waits for more */
     bool is_long;      /* the last turn did all that one may, and left some to this one */
     struct waker wake; /* from the log's and the state's threads */
+    atomic_bool awaits_sync; /* the log's thread must wake the loop after a sync */
+    uint64_t wake_at_us;     /* as the waker was told last */
     uv_prepare_t prepare;
+    uv_check_t check;
+    uint64_t began_ns, ended_ns; /* by uv_hrtime(): this iteration, and the previous one */
     uint64_t boot;
     uint64_t durable, trimmed; /* what the replica or the log was told last */
     uint64_t sending;          /* the slot of the snapshot that is being sent */
@@ -56,12 +60,31 @@ struct driver {
     bool parts;            /* ... and clients are being told to go elsewhere */
 };
 
+/* Before, the replica promises nothing, votes for nothing and asks for no leadership: it is
+ * not driven at all. */
+static inline bool takes_part(const struct driver *d)
+{
+    return d->founded && (d->levels_due_ms == 0 || !replica_awaits_levels(d->replica));
+}
+
+static inline bool disk_is_full(const struct driver *d)
+{
+    return log_spent(d->log) || state_spent(d->state);
+}
+
+void driver_open_peers(struct driver *d);  /* driver_peers.c */
+void driver_start_turns(struct driver *d); /* driver_turn.c */
+/* driver_tick.c */
+void driver_on_tick(uv_timer_t *timer);
+void driver_plan_tick(struct driver *d);
+void driver_found_when_joined(struct driver *d);
+
 /* At each tick: downgrade.c, and driver_addresses.c, where what this leader has found is asked
  * for. */
 void driver_lower_level(struct driver *d, uint64_t now_ms);
 void driver_follow_places(struct driver *d);
 
-/* driver_state.c: in which time the state is read once, as state_config.audit_ms. */
+/* driver_state.c: the duration of one full scrub of the state, for state_config.audit_ms. */
 uint64_t driver_audit_ms(const struct config *c);
 /* driver_io.c: what the replica wants done. */
 struct replica_io driver_io(struct driver *d);

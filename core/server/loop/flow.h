@@ -7,10 +7,11 @@
 
 #include "core/replica/fair.h"
 
-/* `user`: a hash of the name, so that it is the same at each server. */
+/* `user` is a hash of the user's name, so that every server computes the same value. */
 static inline uint64_t flow_of_user(uint64_t user, uint64_t connection)
 {
-    const uint64_t upper = user >> FAIR_USER_SHIFT | 1; /* 0 means no user */
+    /* The low bit is set, because 0 means "no user". */
+    const uint64_t upper = user >> FAIR_USER_SHIFT | 1;
 
     return upper << FAIR_USER_SHIFT | (connection & ((UINT64_C(1) << FAIR_USER_SHIFT) - 1));
 }

@@ -9,26 +9,29 @@
 enum { LEADER_HISTORY_KEPT = 20 };
 
 struct leader_change {
-    int64_t time_ms; /* UTC */
+    int64_t time_ms; /* the time of the change, in UTC */
     uint32_t leader;
-    uint32_t before; /* the previous leader; 0: none */
-    /* The previous leader was connected, so it transferred leadership or was too slow. */
+    uint32_t before; /* the previous leader, or 0 if there was none */
+    /* True if the previous leader was still connected. In that case it did not crash: it
+     * transferred leadership or was too slow. */
     bool was_reached;
     uint64_t leaderless_ms; /* how long there was no leader */
 };
 
 struct leader_history {
     struct leader_change at[LEADER_HISTORY_KEPT];
-    uint64_t count; /* of all time; the newest is at[(count - 1) % LEADER_HISTORY_KEPT] */
-    uint64_t leaderless_ms; /* of all time, until lost_ms */
-    uint64_t lost_ms;       /* when the leader was lost; 0: there is a leader */
-    bool was_reached;       /* by then */
+    /* The number of changes so far. The newest is at[(count - 1) % LEADER_HISTORY_KEPT]. */
+    uint64_t count;
+    uint64_t leaderless_ms; /* the total length of all finished periods without a leader */
+    uint64_t lost_ms;       /* when the leader was lost, or 0 while there is a leader */
+    bool was_reached;       /* the leader was still connected at lost_ms */
 };
 
-/* `leader` is 0 if there is no leader now. `reached` is true if the previous leader is
- * connected. Returns whether the leader is a different server than before. */
+/* Records the current leader, which is 0 if there is none. `reached` is true if the previous
+ * leader is still connected. Returns true if a different server has become leader. */
 bool leader_history_note(struct leader_history *l, uint32_t leader, bool reached,
                          uint64_t now_ms, int64_t utc_ms);
-uint32_t leader_history_newest(const struct leader_history *l); /* 0: there was none yet */
+/* Returns the most recent leader, or 0 if there was none. */
+uint32_t leader_history_newest(const struct leader_history *l);
 
 #endif

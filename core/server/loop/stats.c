@@ -3,7 +3,8 @@
 #include "core/machine/batch.h"
 #include "core/server/loop/driver_inside.h"
 
-/* Read again only when the log was cut: it may lie on the disk. */
+/* Returns the time of the oldest batch in the log. The value is cached until the log's first
+ * slot changes, because reading it may access the disk. */
 static int64_t log_since_ms(struct driver *d)
 {
     const uint64_t slot = log_slot_first(d->log);

@@ -7,9 +7,10 @@
 
 struct driver_stats {
     uint64_t log_bytes;
-    uint64_t log_slot_first; /* the oldest slot that can be read; 0: there is none */
-    int64_t log_since_ms;    /* UTC, of the oldest batch that is kept; 0: there is none */
-    bool disk_full;          /* writes that grow the tree are rejected */
+    uint64_t
+        log_slot_first;   /* the oldest readable slot in the log, or 0 if there is none */
+    int64_t log_since_ms; /* the UTC time of the oldest batch in the log, or 0 */
+    bool disk_full;       /* writes that grow the tree are rejected */
 };
 
 struct driver_stats driver_stats(struct driver *d);

@@ -30,7 +30,9 @@ static int open_copy(void *ctx, uint64_t *slot)
 
     *slot = 0;
     state_copy_open(s->state);
-    if (state_copy_get(s->state, machine_place_key(), &cell)) {
+    /* A state without members is that of core/replica/first_slot.h, and of no use to others. */
+    if (state_copy_get(s->state, roster_key(), &cell) &&
+        state_copy_get(s->state, machine_place_key(), &cell)) {
         *slot = place_slot(buf_bytes(&cell));
     }
     buf_fini(&cell);

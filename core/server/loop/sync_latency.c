@@ -6,7 +6,8 @@ void sync_latency_begin(struct sync_latency *s, uint64_t seq, uint64_t now_us)
 {
     if (atomic_load(&s->seq) != 0) return;
     atomic_store(&s->since_us, now_us);
-    atomic_store(&s->seq, seq); /* last: the log's thread goes by it */
+    /* `seq` is stored last, because the log's thread checks it first. */
+    atomic_store(&s->seq, seq);
 }
 
 bool sync_latency_watch(const struct sync_latency *s)

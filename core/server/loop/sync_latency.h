@@ -12,19 +12,22 @@
 #include <stdint.h>
 
 struct sync_latency {
-    _Atomic uint64_t seq;      /* the write being measured; 0: none */
-    _Atomic uint64_t since_us; /* when it was passed to the log */
-    _Atomic uint64_t took_us;  /* the latest sample, not yet consumed; 0: none */
+    /* The sequence number of the write being measured, or 0 if there is none. */
+    _Atomic uint64_t seq;
+    _Atomic uint64_t since_us; /* when that write was passed to the log */
+    /* The latest measured latency, or 0 once sync_latency_us() has consumed it. */
+    _Atomic uint64_t took_us;
     uint64_t smooth_us;
 };
 
-/* Writes up to `seq` are about to be given to the log. */
+/* Call before passing the writes up to `seq` to the log. */
 void sync_latency_begin(struct sync_latency *s, uint64_t seq, uint64_t now_us);
-bool sync_latency_watch(
-    const struct sync_latency *s); /* a write that is not known to be on disk */
-/* All up to `seq` are on disk. */
+/* Returns true while a measured write is pending. */
+bool sync_latency_watch(const struct sync_latency *s);
+/* Call when all writes up to `seq` are on disk. */
 void sync_latency_durable(struct sync_latency *s, uint64_t seq, uint64_t now_us);
-/* Returns the smoothed latency, or how long a write has been stuck. 0 means unknown. */
+/* Returns the smoothed latency, or the age of the pending write if that is greater. Returns 0
+ * if nothing has been measured. */
 uint32_t sync_latency_us(struct sync_latency *s, uint64_t now_us);
 
 #endif

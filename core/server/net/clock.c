@@ -5,8 +5,9 @@
 #include "core/base/log.h"
 
 enum {
-    APART_MS =
-        2000, /* clocks need not agree better: they are set, and messages take a while */
+    /* The tolerated difference between clocks, which allows for adjustments and message
+     * delays. */
+    APART_MS = 2000,
     AHEAD_MS = 1000,
     SAY_AGAIN_MS = 600000,
     CLOCKS_MAX = NODES_MAX,
@@ -14,12 +15,16 @@ enum {
 
 static _Thread_local struct {
     bool compared;
-    int64_t own;  /* this machine's wall clock less CLOCK_BOOTTIME, at the last tick */
-    int64_t base; /* what is gone by, less CLOCK_BOOTTIME */
-    bool ahead;   /* the service's time is: */
-    int64_t slow_ms, since_ms; /* it was so much then, and goes on at half speed */
+    int64_t own;  /* the local wall clock minus CLOCK_BOOTTIME, at the last tick */
+    int64_t base; /* the wall time that this server uses, minus CLOCK_BOOTTIME */
+    /* True if the newest time in the applied state is ahead of the wall clocks. */
+    bool ahead;
+    /* While `ahead` is set, the time advances at half speed. It starts from slow_ms, at the
+     * CLOCK_BOOTTIME value since_ms. */
+    int64_t slow_ms, since_ms;
     struct clock_faults faults;
-    int64_t said_off_ms, said_ahead_ms; /* when a line told of it; 0 = none yet */
+    /* When the "clock is off" and "time is ahead" warnings were last logged, or 0 if never. */
+    int64_t said_off_ms, said_ahead_ms;
     struct replica_time latest;
 } clock_;
 
@@ -28,7 +33,8 @@ static int64_t slow_now(int64_t boot_ms)
     return clock_.slow_ms + (boot_ms - clock_.since_ms) / 2;
 }
 
-/* A clock that leaps is believed by the next tick at the earliest, when it was compared. */
+/* A jump of the wall clock takes effect only after the next tick has compared it with the other
+ * servers' clocks. */
 int64_t clock_wall_ms(int64_t boot_ms)
 {
     const int64_t real_ms = clock_ms(CLOCK_REALTIME);
@@ -65,7 +71,8 @@ static int by_time(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Of two, the earlier one unless the service was further already. */
+/* Returns the median of the clocks. Of two middle values, it normally picks the earlier. It
+ * picks the later if the earlier is far behind the newest time in the applied state. */
 static int64_t middle(int64_t *bases, unsigned count, int64_t service_base)
 {
     qsort(bases, count, sizeof *bases, by_time);

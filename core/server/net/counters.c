@@ -1,5 +1,7 @@
 #include "core/server/net/counters.h"
 
+#include <uv.h>
+
 _Thread_local struct counters counters;
 
 const uint32_t counter_bucket_us[COUNTER_BUCKETS_COUNT] = {
@@ -14,4 +16,9 @@ void counter_time(struct counter_times *t, uint64_t us)
     while (i < COUNTER_BUCKETS_COUNT && us > counter_bucket_us[i]) i++;
     t->counts[i]++;
     t->sum_us += us;
+}
+
+void counter_note_input(void)
+{
+    if (counters.input_ns == 0) counters.input_ns = uv_hrtime();
 }

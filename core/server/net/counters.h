@@ -15,7 +15,7 @@ enum { COUNTER_BUCKETS_COUNT = 16 };
 extern const uint32_t counter_bucket_us[COUNTER_BUCKETS_COUNT];
 
 struct counter_times {
-    uint64_t counts[COUNTER_BUCKETS_COUNT + 1]; /* the last: longer than any bucket */
+    uint64_t counts[COUNTER_BUCKETS_COUNT + 1]; /* the last bucket has no upper bound */
     uint64_t sum_us;
 };
 
@@ -28,24 +28,34 @@ enum counter_class {
 };
 
 struct counters {
-    struct counter_times requests[COUNTER_CLASSES]; /* from their arrival to their answer */
-    struct counter_times turns; /* of the event loop, from waking up to sleeping again */
-    struct counter_times
-        log_syncs;   /* from a log write until it is durable; one is measured at a time */
-    uint64_t stalls; /* iterations longer than a heartbeat may be delayed */
+    /* The time from a request's arrival to its response. */
+    struct counter_times requests[COUNTER_CLASSES];
+    /* The durations of event-loop iterations, from waking to sleeping. */
+    struct counter_times turns;
+    /* The time from a log write until it is durable. Only one write is measured at a time. */
+    struct counter_times log_syncs;
+    /* The number of loop iterations that took longer than the heartbeat interval. */
+    uint64_t stalls;
+    /* The uv_hrtime() of the first socket read since the loop last slept, or 0. */
+    uint64_t input_ns;
     uint64_t leader_changes;
     uint64_t conns_refused; /* client connections rejected because of a limit */
-    uint64_t conns_ended;   /* closed for a violation, or for not reading */
-    uint64_t received_bytes,
-        sent_bytes; /* of clients; sent_bytes covers closed connections */
-    /* When the oldest unarchived data began to wait, by the loop's clock; 0: none. */
+    /* The number of connections closed because the client violated the protocol, sent too
+     * slowly or did not read its responses. */
+    uint64_t conns_ended;
+    /* Client traffic. sent_bytes counts only connections that have closed. */
+    uint64_t received_bytes, sent_bytes;
+    /* When the oldest unarchived data began to wait, in uv_now() time. 0 if no data is
+     * waiting. */
     uint64_t archive_since_ms;
-    int archive_error; /* errno of the last attempt to write to the archive; 0: none */
-    bool archive_gap;  /* the archive lacks slots after the last scheduled backup */
+    /* The errno of the last attempt to write to the archive, or 0 if it succeeded. */
+    int archive_error;
+    bool archive_gap; /* the archive lacks slots after the last scheduled backup */
 };
 
 extern _Thread_local struct counters counters;
 
 void counter_time(struct counter_times *t, uint64_t us);
+void counter_note_input(void); /* call before reading from a socket */
 
 #endif

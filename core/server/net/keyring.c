@@ -10,13 +10,13 @@
 
 enum {
     STAT_EVERY_MS = 1000,
-    LOOK_EVERY_MS = 300, /* files that are changed one after the other are read together */
+    LOOK_EVERY_MS = 300, /* files that change in quick succession are reloaded together */
     CLIENTS_NICENESS = 5,
     WARN_DAYS = 30,
     WARN_EVERY_MS = 86400 * 1000,
 };
 
-/* One core is left to the event loop. */
+/* One CPU core is left free for the event loop. */
 static int spare_cores(void)
 {
     cpu_set_t cores;
@@ -24,7 +24,7 @@ static int spare_cores(void)
     return sched_getaffinity(0, sizeof cores, &cores) == 0 ? CPU_COUNT(&cores) - 1 : 0;
 }
 
-static atomic_uint hang_ups, open_count; /* of the process */
+static atomic_uint hang_ups, open_count; /* shared by the whole process */
 
 bool keyring_hang_up(void)
 {
@@ -101,7 +101,8 @@ static void on_change(uv_fs_poll_t *poll, int status, const uv_stat_t *before,
 
     (void) before;
     (void) after;
-    MAYBE(status != 0); /* it is gone: then the next line of the log says so */
+    /* If the file is missing, the reload logs the error. */
+    MAYBE(status != 0);
     k->is_changed = true;
     uv_timer_start(&k->look, on_look, LOOK_EVERY_MS, LOOK_EVERY_MS);
 }

@@ -17,8 +17,8 @@
     "certificate, remove its Tidelock user or replace the CA"
 
 struct keyring_config {
-    const char *files; /* `tls`: comma-separated */
-    const char *peers; /* `tls-peers`; or "" */
+    const char *files; /* the `tls` setting: a comma-separated list of files */
+    const char *peers; /* the `tls-peers` setting, or "" */
     /* Also accept plaintext from clients and servers, during a move to TLS. */
     bool takes_plain;
     bool has_peers; /* the cluster has other servers */
@@ -28,25 +28,27 @@ struct keyring {
     struct keyring_config config; /* borrowed */
     uv_loop_t *loop;
     struct tls_keys *keys; /* the newest valid keys */
-    /* On a busy machine, reconnecting servers must not wait behind all other work.
-     * Clients may. */
+    /* The handshake threads. Peers have their own, so that on a busy machine a reconnecting
+     * server does not wait as long as clients may. */
     struct handshake_thread *for_peers, *for_clients;
-    /* handshake_thread_take(), or a substitute for callers without threads. */
+    /* This points to handshake_thread_take(), or to a substitute if the caller uses no
+     * threads. */
     void (*shake)(struct handshake_thread *h, struct handshake *s);
-    struct buf room;   /* for decrypted data; valid until the loop's next callback */
-    uv_timer_t look;   /* checks for SIGHUP, expiry, and files that have stopped changing */
-    unsigned hang_ups; /* the process's SIGHUPs that were handled */
+    struct buf room; /* a buffer for decrypted data, valid until the loop's next callback */
+    uv_timer_t look; /* checks for SIGHUP, expiry, and files that have stopped changing */
+    unsigned hang_ups; /* the number of SIGHUPs that this keyring has handled */
     bool is_changed;   /* a file changed since the last check */
     uint64_t warned_ms;
-    uv_fs_poll_t **watched; /* one for each file */
+    uv_fs_poll_t **watched; /* one watcher for each TLS file */
     size_t watched_count;
 };
 
-/* NULL, with one line in `why`, when the keys cannot be used. */
+/* Returns NULL, with a message in `why`, if the keys cannot be used. */
 struct keyring *keyring_open(uv_loop_t *loop, const struct keyring_config *config,
                              char why[TLS_WHY_MAX]);
-void keyring_close(struct keyring *k); /* NULL is fine, here and below */
-void keyring_free(struct keyring *k);  /* after the loop has finished */
+/* Both functions accept NULL. Call keyring_free() after the event loop has finished. */
+void keyring_close(struct keyring *k);
+void keyring_free(struct keyring *k);
 
 /* Days until the first certificate in this server's chain expires, or
  * TLS_DAYS_NEVER. */

@@ -1,10 +1,15 @@
 #include "core/server/net/out.h"
 
+#include <linux/sockios.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 
 #include "core/base/check.h"
 
 enum { KEEP_BYTES = 64 << 10 }; /* of an idle connection's buffers */
+enum { LARGE_BYTES = 256 << 10 }; /* take as long to copy and encrypt as many small flushes */
 
 struct out_shared {
     struct out_shared *older;
@@ -85,11 +90,34 @@ void out_truncate(struct out *o, size_t len)
     CHECK(len <= o->pending.len);
     while (o->shared != NULL && o->shared->at > len) shared_pop(o);
     o->pending.len = len;
+    if (o->pending.cap > 2 * len + KEEP_BYTES) {
+        o->pending.cap = len + KEEP_BYTES;
+        o->pending.ptr = mem_grow(o->pending.ptr, o->pending.cap);
+    }
 }
 
 size_t out_queued(const struct out *o)
 {
     return o->pending.len + o->shared_bytes + o->writing.len + o->wire.len;
+}
+
+size_t out_unacknowledged(const struct out *o)
+{
+    const size_t waiting = uv_stream_get_write_queue_size(o->stream);
+    uv_os_fd_t fd;
+    int in_kernel = 0;
+
+    if (waiting == 0 || uv_fileno((const uv_handle_t *) o->stream, &fd) != 0) return waiting;
+    return ioctl(fd, SIOCOUTQ, &in_kernel) == 0 ? waiting + (size_t) in_kernel : waiting;
+}
+
+void out_limit_unsent(struct out *o, int bytes)
+{
+    uv_os_fd_t fd;
+
+    if (o->stream->type != UV_TCP || uv_fileno((uv_handle_t *) o->stream, &fd) != 0) return;
+    /* A failure only makes small messages wait longer. */
+    (void) setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
 }
 
 void out_release_buffers(struct out *o)
@@ -206,20 +234,23 @@ void out_defer(struct out *o, struct list *deferred)
     if (list_empty(&o->deferred)) list_push(deferred, &o->deferred);
 }
 
+static void flush_within(struct out *o, struct time_budget *budget,
+                         void (*each)(struct out *o, int code))
+{
+    if (o->pending.len + o->shared_bytes > LARGE_BYTES) time_budget_end_batch(budget);
+    each(o, out_flush(o));
+}
+
 void out_flush_dirty(struct list *dirties, struct time_budget *budget,
                      void (*each)(struct out *o, int code))
 {
-    while (!list_empty(dirties) && time_budget_take(budget)) {
-        struct out *o = LIST_FIRST(dirties, struct out, dirty);
-        each(o, out_flush(o));
-    }
+    while (!list_empty(dirties) && time_budget_take(budget))
+        flush_within(LIST_FIRST(dirties, struct out, dirty), budget, each);
 }
 
 void out_flush_deferred(struct list *deferred, struct time_budget *budget,
                         void (*each)(struct out *o, int code))
 {
-    while (!list_empty(deferred) && time_budget_take(budget)) {
-        struct out *o = LIST_FIRST(deferred, struct out, deferred);
-        each(o, out_flush(o));
-    }
+    while (!list_empty(deferred) && time_budget_take(budget))
+        flush_within(LIST_FIRST(deferred, struct out, deferred), budget, each);
 }

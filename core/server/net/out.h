@@ -54,9 +54,15 @@ struct buf *out_buf(struct out *o);
 /* Appends the blob's bytes by reference. They count in out_queued(), but not in the length of
  * out_buf(). */
 void out_put_shared(struct out *o, struct blob *blob);
-/* Cuts out_buf() back to `len`, and removes the blobs that were appended at a greater length. */
+/* Cuts out_buf() back to `len`, and removes the blobs that were appended at a greater length.
+ * A large cut also frees its memory. */
 void out_truncate(struct out *o, size_t len);
 size_t out_queued(const struct out *o);
+/* 0 if no write is waiting. Otherwise the bytes of that write and of the kernel's buffer, which
+ * a slow reader drains long before the kernel accepts more. */
+size_t out_unacknowledged(const struct out *o);
+/* Limits the bytes that wait in the kernel, but not the bytes in flight. 0: no limit. */
+void out_limit_unsent(struct out *o, int bytes);
 /* Frees the buffers that are empty. */
 void out_release_buffers(struct out *o);
 /* Forgets what is not yet under way: for a reader too slow to be worth it. */

@@ -38,4 +38,10 @@ static inline bool time_budget_take(struct time_budget *b)
     return !b->exhausted;
 }
 
+/* The current item is as slow as a whole batch, so the next one reads the clock. */
+static inline void time_budget_end_batch(struct time_budget *b)
+{
+    b->items += (TIME_BUDGET_BATCH - b->items % TIME_BUDGET_BATCH) % TIME_BUDGET_BATCH;
+}
+
 #endif

@@ -10,8 +10,8 @@
 
 struct step {
     struct handshake shake;
-    struct tls_accept
-        *tls_accept; /* NULL: nobody waits for it any more, and the seal goes with it */
+    /* The connection, or NULL once it has closed. This step then owns the TLS state. */
+    struct tls_accept *tls_accept;
 };
 
 static void step_free(struct step *s)
@@ -28,7 +28,7 @@ void tls_accept_drop(struct handshake *s)
     step_free(CONTAINER_OF(s, struct step, shake));
 }
 
-/* RFC 8446, section 6.1. Responses that are ready go out before the alert. */
+/* Pending responses are sent before the close_notify alert (RFC 8446, section 6.1). */
 static void answer_close_notify(struct tls_accept *g)
 {
     if (g->state != TLS_ACCEPT_OPEN || !tls_is_closed(g->tls_conn)) return;
@@ -38,8 +38,8 @@ static void answer_close_notify(struct tls_accept *g)
     g->owner->failed(g->ctx, "the other side has closed the connection");
 }
 
-/* What has come of a handshake is little, and only what moves it on counts as a sign of
- * life. */
+/* Processes a finished handshake step. Only progress of the handshake extends the connection's
+ * deadline. */
 static void go_on(struct tls_accept *g, const struct handshake *s)
 {
     const bool ready = tls_is_ready(g->tls_conn);
@@ -47,7 +47,7 @@ static void go_on(struct tls_accept *g, const struct handshake *s)
     if (s->answer.len > 0 || ready) g->turned_ms = uv_now(g->keyring->loop);
     buf_put_bytes_raw(out_wire(g->out), buf_bytes(&s->answer));
     if (!s->works) {
-        (void) out_flush(g->out); /* tells the other side why, if it can */
+        (void) out_flush(g->out); /* sends the alert, if possible */
         g->owner->failed(g->ctx, tls_error(g->tls_conn));
         return;
     }
@@ -106,7 +106,7 @@ static void shake(struct tls_accept *g, struct bytes received)
     k->shake(g->kind == TLS_SERVICE ? k->for_clients : k->for_peers, &s->shake);
 }
 
-/* --- what was received --- */
+/* --- input --- */
 
 static void begin(struct tls_accept *g, struct bytes received)
 {
@@ -144,7 +144,7 @@ void tls_accept_take(struct tls_accept *g, struct bytes received)
         g->owner->heard(g->ctx, received);
         break;
     case TLS_ACCEPT_HANDSHAKING:
-        CHECK(g->shake == NULL); /* nothing is read meanwhile */
+        CHECK(g->shake == NULL); /* the socket is not read during a step */
         shake(g, received);
         break;
     case TLS_ACCEPT_OPEN:

@@ -18,14 +18,16 @@
 #include "core/server/net/out.h"
 
 struct tls_accept_owner {
-    void (*heard)(void *ctx, struct bytes said); /* may close the connection */
-    /* No TLS comes about, or it has broken: to be closed. */
+    /* Receives plaintext. The callback may close the connection. */
+    void (*heard)(void *ctx, struct bytes said);
+    /* Called when the handshake or the TLS connection fails. The owner must then close the
+     * connection. */
     void (*failed)(void *ctx, const char *why);
-    void (*reads)(void *ctx, bool reads); /* to stop reading, or go on */
+    void (*reads)(void *ctx, bool reads); /* pauses or resumes reading */
 };
 
 struct tls_accept {
-    struct keyring *keyring; /* NULL: all is plain */
+    struct keyring *keyring; /* NULL if only plaintext is accepted */
     enum tls_kind kind;
     bool allows_tls_1_2;
     struct out *out;
@@ -39,30 +41,30 @@ struct tls_accept {
         TLS_ACCEPT_CLOSED
     } state;
     struct tls_conn *tls_conn;
-    struct handshake *shake; /* with the thread; NULL: none is */
-    uint64_t turned_ms;      /* when the handshake went on last; 0: never */
+    struct handshake *shake; /* the step that the thread is running, or NULL */
+    uint64_t turned_ms;      /* when the handshake last made progress, or 0 if never */
 };
 
-/* `g` has its configuration, down to `ctx`. */
+/* The caller must first fill in the fields of `g` up to and including `ctx`. */
 void tls_accept_init(struct tls_accept *g);
 void tls_accept_take(struct tls_accept *g, struct bytes received);
-void tls_accept_close(struct tls_accept *g); /* nothing is heard any more */
-void tls_accept_fini(struct tls_accept *g);  /* once nothing can be written any more */
+void tls_accept_close(struct tls_accept *g); /* no callback runs afterwards */
+void tls_accept_fini(struct tls_accept *g);  /* call after the last write has completed */
 
-/* Nothing has come for a while: tls_release_buffers(). */
+/* Call when the connection is idle; see tls_release_buffers(). */
 void tls_accept_release_buffers(struct tls_accept *g);
 bool tls_accept_is_plain(const struct tls_accept *g);
-/* The other side has shown that it is a server of this cluster. */
+/* True if the other side has authenticated as a server of this cluster. */
 bool tls_accept_is_server(const struct tls_accept *g);
 bool tls_accept_has_certificate(const struct tls_accept *g);
-/* The names of its certificate: tls_any_name(). */
+/* Iterates over the names in the other side's certificate; see tls_any_name(). */
 bool tls_accept_names(const struct tls_accept *g,
                       bool (*each)(void *ctx, struct bytes name), void *ctx);
-/* When the other side's time began to run: it does not while its handshake waits for a
- * turn. `opened_ms`: when it connected. */
+/* Returns the time from which the handshake timeout is measured. The timeout does not run while
+ * this server has a handshake step queued. `opened_ms` is when the connection opened. */
 uint64_t tls_accept_since_ms(const struct tls_accept *g, uint64_t opened_ms);
 
-/* For keyring_free(): a step whose connection is gone. */
+/* Frees a handshake step whose connection has closed. keyring_free() uses this function. */
 void tls_accept_drop(struct handshake *s);
 
 #endif

@@ -13,16 +13,16 @@ enum { TURNS = 64 };
 
 struct handshake_thread {
     uv_poll_t poll;
-    int fd; /* an eventfd: something is done */
+    int fd; /* an eventfd that signals finished steps */
     pthread_t threads[HANDSHAKE_THREADS_MAX];
     unsigned threads_count, threads_max;
     int niceness;
     pthread_mutex_t lock;
     pthread_cond_t more;
-    /* Under `lock`: */
+    /* `lock` protects the following fields. */
     bool stopping;
     unsigned waiting, turn;
-    struct list fresh[TURNS], continuing[TURNS]; /* by `from` */
+    struct list fresh[TURNS], continuing[TURNS]; /* indexed by `from` */
     struct list done;
 };
 
@@ -55,8 +55,8 @@ static void *run(void *arg)
 {
     struct handshake_thread *h = arg;
 
-    /* Of this thread alone, as Linux has it. Without it handshakes take more from others.
-     */
+    /* Lowers this thread's priority; on Linux, other threads are not affected. A failure only
+     * means that handshakes compete with the event loop. */
     if (h->niceness > 0) (void) setpriority(PRIO_PROCESS, 0, h->niceness);
     pthread_mutex_lock(&h->lock);
     while (!h->stopping) {
@@ -126,7 +126,7 @@ void handshake_thread_allow(struct handshake_thread *h, int count)
     h->threads_max = count < 1 ? 1 : (unsigned) count;
 }
 
-/* If the system refuses a further thread, the existing threads do the work. */
+/* Starts one more thread. If that fails, the existing threads do the work. */
 static void thread_add(struct handshake_thread *h)
 {
     if (pthread_create(&h->threads[h->threads_count], NULL, run, h) == 0) {

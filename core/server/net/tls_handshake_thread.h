@@ -26,16 +26,19 @@ struct handshake {
     struct buf wire;         /* the received bytes */
     struct buf said, answer; /* the output of tls_open() */
     bool works;
-    bool continues;                    /* this side has responded to an earlier step */
-    uint64_t from;                     /* the round-robin key: any hash of an address */
-    void (*done)(struct handshake *s); /* called in the loop; the caller owns `s` again */
+    bool continues; /* this side has responded to an earlier step */
+    /* A hash of the source address. Addresses are served round-robin by this key. */
+    uint64_t from;
+    /* The event loop calls this when the step is done. The caller then owns `s` again. */
+    void (*done)(struct handshake *s);
 };
 
 struct handshake_thread;
 
-/* `niceness` is the thread's nice value relative to the event loop's. */
+/* If `niceness` is positive, it is the nice value of the handshake threads. */
 struct handshake_thread *handshake_thread_new(uv_loop_t *loop, int niceness);
-/* Allows up to `count` threads, within 1 and HANDSHAKE_THREADS_MAX. The default is 1. */
+/* Allows up to `count` threads. The count is clamped between 1 and HANDSHAKE_THREADS_MAX,
+ * and the default is 1. */
 void handshake_thread_allow(struct handshake_thread *h, int count);
 void handshake_thread_take(struct handshake_thread *h, struct handshake *s);
 /* No done() callback runs after this. */

@@ -9,7 +9,7 @@
 
 enum { ASK_AGAIN_MS = 1000, GUESSES_MAX = WIRE_PLACES_MAX + 2 };
 
-/* --- guesses --- */
+/* --- candidate addresses --- */
 
 static void guess(struct address *list, unsigned *count, const struct address *a)
 {
@@ -44,9 +44,10 @@ bool peer_addresses_next(void *peers, uint32_t node, unsigned tries, bool last,
     return true;
 }
 
-/* --- telling and hearing --- */
+/* --- exchanging addresses --- */
 
-/* `members`, where it names this server, is what others are to use. */
+/* Fills in the addresses that this server reports to its peers. Its own entry in the `members`
+ * setting, if any, is preferred to its listening address. */
 void peer_addresses_own(struct peers *p, struct wire_place *own)
 {
     const struct config *c = p->config.config;
@@ -73,7 +74,7 @@ static bool take_address(struct bytes text, struct address *a)
     return address_parse(copy, a) == 0;
 }
 
-/* The connection on which that server sends; NULL: there is none. */
+/* Returns the incoming connection from the given server, or NULL. */
 static const struct inlet *inlet_of(const struct peers *p, struct peer_id peer)
 {
     LIST_EACH(at, &p->inlets)
@@ -119,7 +120,7 @@ bool peer_addresses_runs_twice(const struct peers *p, struct peer_id peer, uint6
     return inlet_of(p, peer) != NULL && p->places[peer.node - 1].process != process;
 }
 
-/* --- what the roster should say --- */
+/* --- updating the membership record --- */
 
 static bool was_told(const struct place *of, const struct address *a)
 {
@@ -142,9 +143,9 @@ static bool other_moved(struct peers *p, const struct member *m, struct address 
     return was_told(&p->places[m->id - 1], now);
 }
 
-/* Others say at which address they have reached this server; one that speaks an older level
- * does not, and has used the roster's. Where nobody has, as in a cluster of one, it goes by
- * its configuration. */
+/* Returns true if this server's address differs from the membership record, and sets *now. Uses
+ * the address at which peers say they reached this server. If no peer is connected, uses the
+ * configured address. Older peers say nothing, and always dial the recorded address. */
 static bool self_moved(struct peers *p, const struct member *m, struct address *now)
 {
     struct address known = { 0 }, told;

@@ -19,29 +19,36 @@
 
 #include "core/server/peers/peers.h"
 
-struct place {                            /* of one member */
-    struct address told[WIRE_PLACES_MAX]; /* as reported by the member */
-    struct address
-        dialled;      /* the address at which it reached this server, if it reported one */
-    uint64_t process; /* distinguishes processes that use this data directory or a copy */
-    uint32_t level_newest; /* that this process supports; 0: not reported */
-    int64_t clock;         /* its wall clock minus our CLOCK_BOOTTIME; 0: not reported */
-    uint64_t came_ms;      /* an initial member: when this process first saw it */
-    uint64_t greeted_ms;   /* when a connection in either direction was last made */
-    uint64_t asked_ms;     /* when a membership change was last requested */
+struct place {                            /* the addresses of one member */
+    struct address told[WIRE_PLACES_MAX]; /* the addresses that the member reported */
+    /* The address at which the member reached this server, if it reported one. */
+    struct address dialled;
+    /* The ID of the member's process, which distinguishes processes that run on copies of
+     * one data directory. */
+    uint64_t process;
+    /* The newest format level that the member supports, or 0 if it has not reported one. */
+    uint32_t level_newest;
+    /* The member's wall clock minus our CLOCK_BOOTTIME, or 0 if it has not reported its
+     * clock. */
+    int64_t clock;
+    /* When this member first connected. Set only for initial members. */
+    uint64_t came_ms;
+    uint64_t greeted_ms; /* when a connection in either direction was last made */
+    /* When an update of the member's recorded address was last requested. */
+    uint64_t asked_ms;
 };
 
-/* Selects the address for attempt number `tries` (from 0) since the member was last
- * reached. With `last`, all known addresses are candidates. Returns false if none is
- * known. */
+/* Selects the address for the next connection attempt. `tries` is the number of attempts since
+ * the member was last reached. If `last` is true, all known addresses are candidates. Returns
+ * false if no address is known. */
 bool peer_addresses_next(void *peers, uint32_t node, unsigned tries, bool last,
                          struct address *out);
-/* Records what that server reported about itself. */
+/* Records what a peer reported about itself. */
 void peer_addresses_received(struct peers *p, struct peer_id from,
                              const struct wire_place *place);
-/* Detects a data directory and its copy running at once, which would vote twice under
- * one identity. The connected process has priority. When it exits, its connection
- * closes, and the other process retries. */
+/* Returns true if this peer is already connected from a different process. That happens when a
+ * data directory and its copy run at once, and it would let one server vote twice. The
+ * connected process keeps its place, and the other retries until that one exits. */
 bool peer_addresses_runs_twice(const struct peers *p, struct peer_id peer,
                                uint64_t process);
 /* Returns this server's own addresses. */

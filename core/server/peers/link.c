@@ -326,6 +326,8 @@ static void on_connected(uv_connect_t *request, int status)
     struct link *l = request->data;
 
     if (l->state != LINK_DIALLING) return; /* closed meanwhile */
+    if (status == UV_ECONNREFUSED && l->context->absent != NULL)
+        l->context->absent(l->context->peers, l->peer.node);
     if (status == 0 && l->silent <= SILENT_MAX)
         l->silent = 0; /* else it may be the last resort */
     if (status != 0 || begins_anew(l) ||

@@ -5,6 +5,7 @@
 #include "core/base/errors.h"
 #include "core/base/log.h"
 #include "core/server/peers/peer_context.h"
+#include "core/server/setup/markers.h"
 
 struct roster membership_founders(const struct identity *i, const struct address *client)
 {
@@ -63,10 +64,15 @@ void membership_twin(const struct identity *i, uint32_t node)
 
 void membership_superseded(const struct identity *i, uint32_t node)
 {
+    char why[CONFIG_WHY_MAX];
+
+    if (marker_write(i->folder, MARKER_OBSOLETE, BYTES_LIT(""), why) != 0)
+        log_line(LOG_ERROR, "server",
+                 "msg=\"cannot record that this server's data is obsolete\" why=\"%s\"", why);
     log_line(LOG_ERROR, "server",
              "msg=\"this server has stopped serving\" id=%u data=%s says=\"server %u\" "
-             "why=\"this server's data is obsolete, because the cluster was rebuilt on "
-             "another server with `tidelockd recover`. Stop this server. " PEER_COMES_BACK "\"",
+             "why=\"this server's data is obsolete, because the cluster was restored or "
+             "recovered on another server. Stop this server. " MARKER_OBSOLETE_ADVICE "\"",
              (unsigned) i->config->id, i->folder, (unsigned) node);
 }
 

@@ -8,11 +8,14 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/base/log.h"
+#include "core/server/net/counters.h"
+#include "core/server/setup/markers.h"
 
 enum { COMPLAIN_EVERY_MS = 10000, UNANSWERED_MS = 1000, LASTING_GAP_MS = 1000 };
 
 void peer_read_buffer(struct peer_context *c, uv_buf_t *buf)
 {
+    counter_note_input();
     *buf = uv_buf_init((char *) c->read_buffer, PEER_READ_BYTES);
 }
 
@@ -140,10 +143,23 @@ void peer_complain_founded(struct peer_context *c, uint32_t node)
              (unsigned) node, (unsigned) node);
 }
 
+void peer_complain_claimed(struct peer_context *c, const struct wire_hello *theirs)
+{
+    if (!is_time(c, &c->forgetful_ms)) return;
+    log_line(LOG_ERROR, "peers",
+             "msg=\"cannot bootstrap the cluster\" node=%u text=\"this server is trying to "
+             "create a new cluster, but its address belongs to the cluster of server %u. To "
+             "join that cluster, start this server with --bootstrap auto or --join %.*s. To "
+             "create the new cluster anyway, stop that server or pass --force-new-cluster\"",
+             (unsigned) theirs->from, (unsigned) theirs->from, (int) theirs->client.len,
+             theirs->client.len > 0 ? (const char *) theirs->client.ptr : "");
+}
+
 /* A survivor of its cluster went on without it (recover.h). Who joined since knows only the
  * first founding, by the state. */
 static bool is_superseded(const struct peer_context *c, uint64_t founding)
 {
+    if (c->identity->unconfirmed) return false; /* the old cluster may be the one to keep */
     return identity_outlives(c->identity, founding) ||
            (founding == c->lineage && founding != c->identity->founding);
 }
@@ -153,8 +169,8 @@ static void complain_superseded(struct peer_context *c, uint32_t node)
     if (!is_time(c, &c->superseded_ms)) return;
     log_line(LOG_ERROR, "peers",
              "msg=\"peer refused\" node=%u why=%s text=\"server %u has obsolete data, "
-             "because the cluster was rebuilt with `tidelockd recover`. Stop that "
-             "server. " PEER_COMES_BACK "\"",
+             "because the cluster was restored or recovered without it. Stop that "
+             "server. " MARKER_OBSOLETE_ADVICE "\"",
              (unsigned) node, error_name(ERR_WRONG_CLUSTER), (unsigned) node);
 }
 

@@ -52,6 +52,8 @@ struct peer_context {
     void (*foreign)(void *peers, const struct wire_hello *theirs);
     /* Us, by that server, which knows the roster `number`. */
     void (*refused)(void *peers, uint32_t node, int code, uint32_t number);
+    /* Nothing listens at that server's address. May be NULL. */
+    void (*absent)(void *peers, uint32_t node);
     /* Who that was, as its hello says. */
     void (*refuser)(void *peers, const struct wire_hello *theirs);
     bool (*frame)(void *peers, struct peer_id from, struct bytes body); /* false: none */
@@ -84,6 +86,8 @@ void peer_complain_tls(struct peer_context *c, const char *who, const char *why)
 bool peer_takes_plain(const struct peer_context *c);
 /* `node` belongs to a cluster already, which knows nothing of this server that is to be founded. */
 void peer_complain_founded(struct peer_context *c, uint32_t node);
+/* `node` belongs to a cluster in which this server's address is a member. */
+void peer_complain_claimed(struct peer_context *c, const struct wire_hello *theirs);
 /* The right complaint for a hello that does not fit, and what to answer with: 0 = not at all. */
 int peer_refusal(struct peer_context *c, const struct wire_hello *theirs, int code,
                  uint32_t *number);

@@ -20,6 +20,8 @@ enum {
     GUESS_MS = 2000, /* many tries of the others to dial this server */
     THERE_MS = 1000, /* a founder greets several times in it */
     TWIN_MS = 3000, /* longer than it takes to notice that a machine has gone */
+    CLAIM_MS = 600, /* a cluster that has this address as a member dials it several times */
+    CLAIMED_MS = 3000, /* after such a call */
     SELDOM_SWEEPS = 10, /* between two lines about members that are waited for, and clocks */
     INLETS_MAX = 4 * NODES_MAX,
 };
@@ -264,6 +266,15 @@ static bool join(struct peers *p)
     return false;
 }
 
+/* If all initial members were emptied, servers that joined later may still have the data. */
+static bool may_found(const struct peers *p)
+{
+    const struct config *c = p->config.config;
+
+    return c->force_new_cluster || config_is_for_development(c) ||
+           uv_now(p->config.loop) >= p->founds_ms;
+}
+
 /* False also once this server has joined: see greet_again().
  * It answers, so it has noted our incarnation; and it knows all the others as we do. One
  * that has joined has heard the same of all: so it need not be heard again. */
@@ -274,6 +285,7 @@ static bool on_agreed(void *ctx, const struct wire_hello *theirs)
 
     if (p->config.identity->joined) return true;
     if (founding == 0 || theirs->founding != founding) return false;
+    if (!theirs->joined && !may_found(p)) return false;
     p->agreed |= theirs->joined ? others_of(p) : node_bit(theirs->from);
     return p->agreed != others_of(p) || join(p);
 }
@@ -354,8 +366,11 @@ static void on_foreign(void *ctx, const struct wire_hello *theirs)
     const struct identity *i = p->config.identity;
     bool lone = i->number == IDENTITY_NUMBER_FOUNDED && p->roster.count == 1;
 
-    if (!i->joined && theirs->joined && p->config.config->found_or_join) {
-        bootstrap_join(i, client_text(theirs, text));
+    if (p->config.config->force_new_cluster) return;
+    if (!i->joined && theirs->joined) {
+        if (p->config.config->found_or_join) bootstrap_join(i, client_text(theirs, text));
+        p->founds_ms = uv_now(p->config.loop) + CLAIMED_MS;
+        peer_complain_claimed(&p->context, theirs);
     }
     if (lone && p->roster.number == i->number && theirs->joined) {
         if (p->config.config->found_or_join) bootstrap_join(i, client_text(theirs, text));
@@ -613,6 +628,8 @@ int peers_start(struct peers *p, const struct witness_claim *claim, char *why,
     if (code != 0) return code;
     p->started = true;
     p->context.claim = *claim;
+    uv_update_time(p->config.loop);
+    p->founds_ms = uv_now(p->config.loop) + CLAIM_MS;
     CHECK(uv_timer_init(p->config.loop, &p->sweep) == 0);
     p->sweep.data = p->listener.data = p;
     uv_timer_start(&p->sweep, on_sweep, SWEEP_MS, SWEEP_MS);

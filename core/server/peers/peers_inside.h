@@ -16,24 +16,31 @@ struct peers {
     uv_tcp_t listener;
     uv_timer_t sweep; /* closes unidentified connections that stay silent */
     bool started;
-    struct peer_lasting twin;    /* peers report that this server also runs elsewhere */
-    struct peer_lasting refused; /* before it has joined */
+    /* Peers report that another process is using this server's identity. */
+    struct peer_lasting twin;
+    struct peer_lasting refused; /* peers rejected this server before it joined */
     bool superseded;             /* the cluster was recovered without this server */
+    /* The earliest time at which this server may create a cluster. */
+    uint64_t founds_ms;
     unsigned sweeps;
     bool listening;
-    nodes_set agreed;     /* peers with our cluster ID; used only before joining */
-    struct roster roster; /* the newest that we know */
-    /* By id - 1; NULL: no peer to connect to. */
+    /* The peers that have confirmed the same cluster ID. Used only until this server joins. */
+    nodes_set agreed;
+    struct roster roster; /* the newest known membership */
+    /* The outgoing links, indexed by server ID - 1. An entry is NULL if there is no such
+     * peer. */
     struct link *links[NODES_MAX];
-    struct place places[NODES_MAX];              /* by id - 1 */
-    char own[WIRE_PLACES_MAX][ADDRESS_TEXT_MAX]; /* of this server: peer_addresses_own() */
+    struct place places[NODES_MAX]; /* indexed by server ID - 1 */
+    /* This server's addresses, for peer_addresses_own(). */
+    char own[WIRE_PLACES_MAX][ADDRESS_TEXT_MAX];
     struct list inlets;
-    struct list held; /* by `after`, the lowest first */
+    /* Frames that wait for a log write to become durable, sorted by `after`. */
+    struct list held;
     size_t held_bytes;
     uint64_t durable;
     char clients[NODES_MAX][ADDRESS_TEXT_MAX];
     uint64_t clients_version;
-    peer_note_fn on_note; /* or NULL */
+    peer_note_fn on_note; /* may be NULL */
     void *note_ctx;
 };
 

@@ -6,11 +6,12 @@
 #include "core/server/peers/peers.h"
 
 struct peer_stats {
-    bool to, from; /* connected in this direction */
+    bool to, from; /* a connection exists in this direction */
 };
 
 struct peer_stats peers_stats(const struct peers *p, uint32_t node);
-/* Formats the members that an initial member has not contacted yet, such as "2, 3". */
+/* Formats the IDs of the initial members that this server has not contacted yet, such as "2,
+ * 3". */
 void peers_missing(const struct peers *p, char *text, size_t size);
 
 #endif

@@ -21,12 +21,14 @@ enum { FOLDER_MAX = 1024, TAIL_BYTES = 2 * AUDIT_MARK_BYTES, RETRY_S = 1, CLOSE_
 
 struct audit_files {
     char folder[FOLDER_MAX];
-    uint64_t number; /* of the file that is written; all here is the thread's, */
+    /* The number of the current file. Only the writer thread uses this field and the next
+     * three. */
+    uint64_t number;
     int fd;
     uint64_t size;
     bool has_gap; /* the next file must say that lines are missing */
     pthread_t thread;
-    pthread_mutex_t lock; /* ... and what follows is under the lock */
+    pthread_mutex_t lock; /* protects the following fields */
     pthread_cond_t filled, written;
     struct buf waiting;
     bool ends, fails, is_writing;
@@ -57,7 +59,9 @@ static bool file_open(struct audit_files *f)
     struct stat file;
 
     path_of(f, f->number, path);
-    (void) mkdir(f->folder, 0700); /* it may have been removed; open() reports a failure */
+    /* Recreates the directory in case it was removed. If that fails, open() reports the
+     * error. */
+    (void) mkdir(f->folder, 0700);
     f->fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (f->fd < 0) return false;
     f->size = fstat(f->fd, &file) == 0 ? (uint64_t) file.st_size : 0;
@@ -76,8 +80,8 @@ static void file_next(struct audit_files *f)
     (void) unlink(path);
 }
 
-/* Closes the file if another program has moved or removed it. Returns true if its lines may be
- * lost, because it was removed or truncated. */
+/* Checks whether another program has rotated the current file, and closes it if it was moved or
+ * removed. Returns true if lines may have been lost through removal or truncation. */
 static bool file_check(struct audit_files *f)
 {
     char path[FOLDER_MAX + 32];
@@ -108,7 +112,7 @@ static void mark_gap(struct audit_files *f)
     buf_fini(&line);
 }
 
-/* How much was written; less than all: it is to be tried again. */
+/* Returns the number of bytes written. The caller retries the rest. */
 static size_t write_some(struct audit_files *f, struct bytes lines)
 {
     size_t done = 0;
@@ -162,7 +166,7 @@ static void *run(void *arg)
         pthread_mutex_lock(&f->lock);
         f->is_writing = false;
         f->fails = lines.len > 0;
-        if (f->fails) { /* what is left comes before what came meanwhile */
+        if (f->fails) { /* unwritten lines go before the lines that arrived meanwhile */
             const struct timespec again = os_after_ms(CLOCK_REALTIME, RETRY_S * 1000);
 
             buf_put_bytes_raw(&lines, buf_bytes(&f->waiting));
@@ -196,7 +200,8 @@ static uint64_t newest_of(const char *folder)
     return newest;
 }
 
-/* The newest zxid of whole lines; a last one that is cut gets its end. */
+/* Returns the last zxid in audit file `number`, or 0. Ignores an incomplete last line, and ends
+ * that line with a newline. */
 static uint64_t last_zxid(const struct audit_files *f, uint64_t number)
 {
     char path[FOLDER_MAX + 32], tail[TAIL_BYTES + 1];
@@ -226,7 +231,7 @@ static void thread_start(struct audit_files *f)
     sigset_t all, before;
 
     sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are for the others */
+    pthread_sigmask(SIG_SETMASK, &all, &before); /* the new thread blocks all signals */
     CHECK(pthread_create(&f->thread, NULL, run, f) == 0);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
 }

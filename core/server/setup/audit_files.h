@@ -19,14 +19,15 @@ enum {
     AUDIT_FILES_MAX = 16,
     AUDIT_FILE_BYTES = LIMIT(64 << 20, 4096),
     AUDIT_WAITING_BYTES = LIMIT(4 << 20, 8192),
-    /* The caller writes a line with `zxid=` at least this often, for audit_files_open(). */
+    /* The maximum distance between lines that contain `zxid=`. The caller must keep to it,
+     * because audit_files_open() searches only the end of the file for the newest zxid. */
     AUDIT_MARK_BYTES = 32 << 10,
 };
 
 struct audit_files;
 
-/* Logs the reason and returns NULL if the files cannot be used. `zxid` receives the
- * newest transaction that has a line, or 0. */
+/* Opens the audit files. Logs the reason and returns NULL if they cannot be used. `zxid`
+ * receives the newest zxid in the files, or 0. */
 struct audit_files *audit_files_open(const char *data, uint64_t *zxid);
 /* Waits briefly for the last lines to be written. Accepts NULL. */
 void audit_files_close(struct audit_files *f);

@@ -8,13 +8,14 @@
 #include "core/server/setup/config_keys.h"
 #include "core/server/setup/exit_codes.h"
 
-/* "host:port,..." of the cluster that was found; behind a '!' when the directory belongs to
- * a cluster of one that was founded a moment ago, and is set aside. */
+/* The environment variable with the addresses ("host:port,...") of the cluster to join. A
+ * leading '!' means that the data directory must be moved aside first, because this server has
+ * just created a single-server cluster in it. */
 #define FOUND "TIDELOCK_FOUND_CLUSTER"
 
 enum { ARGUMENTS_MAX = 256, ARGUMENTS_BYTES_MAX = 64 << 10 };
 
-/* Those of this process, which point into `text`. */
+/* Reads this process's command line. The arguments point into `text`. */
 static bool arguments_read(char *text, char *arguments[ARGUMENTS_MAX])
 {
     const int fd = open("/proc/self/cmdline", O_RDONLY | O_CLOEXEC);
@@ -44,7 +45,8 @@ void bootstrap_join(const struct identity *i, const char *servers)
                  servers);
         log_finish();
         execv("/proc/self/exe", arguments);
-        _exit(SERVER_EXIT_TEMPORARY); /* the next start will find the same */
+        /* execv() failed, so the server exits. It finds the cluster again at its next start. */
+        _exit(SERVER_EXIT_TEMPORARY);
     }
     free(text);
 }

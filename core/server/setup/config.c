@@ -295,6 +295,7 @@ static void defaults(struct config *c)
         .audit_hours = 24,
         .zookeeper_timeout_min_ms = CONFIG_ZOOKEEPER_TIMEOUT_MIN_MS,
         .zookeeper_timeout_max_ms = CONFIG_ZOOKEEPER_TIMEOUT_MAX_MS,
+        .zookeeper_container_delay_ms = CONFIG_CONTAINER_DELAY_MS,
         .zookeeper_watches_max = CONFIG_ZOOKEEPER_WATCHES_MAX,
         .heartbeat_ms = HEARTBEAT_MS,
         .election_min_ms = ELECTION_MIN_MS,
@@ -469,6 +470,9 @@ static int complete(struct config *c, char *why)
     }
     /* Who had tls before there were names is not shut out by a new program. */
     if (c->tls[0] != '\0' && !c->access_given) c->access = ACCESS_WATCH;
+    if (c->zookeeper_require_sasl && c->zookeeper_sasl_users[0] == '\0') {
+        return fail(why, "zookeeper-require-sasl needs users: set zookeeper-sasl-users");
+    }
     if (c->zookeeper_timeout_min_ms > c->zookeeper_timeout_max_ms) {
         return fail(why, "zookeeper-session-min-ms must not exceed zookeeper-session-max-ms");
     }
@@ -508,6 +512,28 @@ bool config_is_alone(const struct config *c)
 bool config_has_peers(const struct config *c)
 {
     return c->members_count > 1 || c->join[0] != '\0';
+}
+
+bool config_is_for_development(const struct config *c)
+{
+    return c->dev || getenv("TIDELOCK_DEV") != NULL;
+}
+
+bool config_has_wrong_id(const struct config *c, char why[CONFIG_WHY_MAX])
+{
+    const struct address *own = address_given(&c->advertise_peer) ? &c->advertise_peer : &c->peer;
+    char text[ADDRESS_TEXT_MAX];
+
+    for (unsigned id = 1; id <= NODES_MAX && c->id != 0 && address_given(own); id++) {
+        if (id == c->id || !address_equal(own, &c->places[id - 1])) continue;
+        address_format(own, text);
+        snprintf(why, CONFIG_WHY_MAX,
+                 "`id` is %u, but `members` lists this server's peer address %s as server %u: "
+                 "set `id = %u`, or correct the address",
+                 (unsigned) c->id, text, id, id);
+        return true;
+    }
+    return false;
 }
 
 const struct address *config_peer_told(const struct config *c)

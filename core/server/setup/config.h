@@ -53,6 +53,9 @@ struct config {
     bool admin_data;                    /* the page shows what nodes hold */
     struct address zookeeper; /* listen here for ZooKeeper's clients; or not given */
     bool zookeeper_read_only;
+    bool zookeeper_require_sasl;
+    uint32_t zookeeper_container_delay_ms;
+    bool suspend_background_work;
     char zookeeper_sasl_users[CONFIG_PATH_MAX]; /* a JAAS file; "": no SASL */
     uint32_t zookeeper_timeout_min_ms, zookeeper_timeout_max_ms; /* of sessions */
     uint32_t zookeeper_watches_max;                              /* of one connection */
@@ -72,6 +75,7 @@ struct config {
     uint32_t id_found;          /* ... then the id that it had as a founder */
     bool learner;               /* with join: for good, never a voter */
     bool rejoin;                /* with join: what the directory holds is set aside first */
+    bool force_new_cluster;     /* serve although another cluster may exist */
     uint64_t tree_nodes_max, tree_bytes_max; /* of the whole tree; 0 = without a limit */
     uint64_t user_max[SHARE_KINDS];          /* one user's shares; 0 = without a limit */
     bool user_connections_given;
@@ -118,6 +122,13 @@ bool config_is_alone(const struct config *c);
 
 /* It is configured with other members, or to join a cluster. */
 bool config_has_peers(const struct config *c);
+
+/* With `dev`, or started by `tidelock dev`, which sets TIDELOCK_DEV. Such a cluster has
+ * small zxids, and its servers come and go without the checks that protect production. */
+bool config_is_for_development(const struct config *c);
+
+/* True, with one line in `why`, if `members` gives this server's `peer` address another ID. */
+bool config_has_wrong_id(const struct config *c, char why[CONFIG_WHY_MAX]);
 
 /* All who reach its port may do everything, and others than this machine do. */
 bool config_is_exposed(const struct config *c);

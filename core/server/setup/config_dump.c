@@ -4,8 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* config.told: for each value that was given its key's number, 'f' or 'F' (of a flag), the
- * text and a zero. What finds no room is told as given, without its value. */
+/* Each entry of config.told consists of the key's index, a source byte ('f' for a file, 'F' for
+ * a flag), the value and a NUL. If the value does not fit, the entry records only that the key
+ * was set. */
 void config_dump_add(struct config *c, const struct config_key *k, const char *file,
                      const char *value)
 {
@@ -21,7 +22,7 @@ void config_dump_add(struct config *c, const struct config_key *k, const char *f
     c->told_len += (uint32_t) len;
 }
 
-/* Flags win. */
+/* Returns the last value that `source` (a file or a flag) set for the key, or "". */
 static const char *given(const struct config *c, unsigned index, char source)
 {
     const char *found = "";

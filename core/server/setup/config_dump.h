@@ -11,8 +11,8 @@ void config_dump_add(struct config *c, const struct config_key *k, const char *f
 
 struct config_setting {
     const char *name;
-    char value[CONFIG_PATH_MAX]; /* "": its default, as --help has it */
-    const char *from;            /* "flag", "file", "default" */
+    char value[CONFIG_PATH_MAX]; /* "" if the key has the default that --help shows */
+    const char *from;            /* the source: "flag", "file" or "default" */
 };
 /* Describes the key at this index of the table. Returns false if there is none. */
 bool config_setting(const struct config *c, unsigned index, struct config_setting *s);

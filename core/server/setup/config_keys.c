@@ -5,367 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "core/base/suggest.h"
 #include "core/base/escape.h"
 #include "core/base/text.h"
-
-enum { CONFIG_WORD_MAX = ADDRESS_TEXT_MAX + 8 }; /* "16=host:port" */
-
-/* --- values --- */
-
-char *config_trim(char *text)
-{
-    const struct bytes trimmed = text_trim(bytes_str(text));
-
-    text += trimmed.ptr - (const uint8_t *) text;
-    text[trimmed.len] = '\0';
-    return text;
-}
-
-static bool number_parse(const char *value, uint64_t min, uint64_t max, uint64_t *out)
-{
-    char *end;
-
-    if (*value < '0' || *value > '9') return false;
-    errno = 0;
-    unsigned long long v = strtoull(value, &end, 10);
-    if (errno != 0 || *end != '\0' || v < min || v > max) return false;
-    *out = v;
-    return true;
-}
-
-static bool set_text(const char *value, char *out, size_t size)
-{
-    if (*value == '\0' || strlen(value) >= size) return false;
-    strcpy(out, value);
-    return true;
-}
-
-/* What a shell would have put in its place. A directory that is there is meant. */
-static bool is_unexpanded(const char *value)
-{
-    struct stat folder;
-
-    return (value[0] == '~' || strchr(value, '$') != NULL) && stat(value, &folder) != 0;
-}
-
-/* As other servers' files have it at the end of a line. */
-static bool is_ended(const char *value)
-{
-    struct stat folder;
-
-    return value[0] != '\0' && value[strlen(value) - 1] == ';' && stat(value, &folder) != 0;
-}
-
-static bool set_data(struct config *c, const char *value)
-{
-    return !is_unexpanded(value) && !is_ended(value) &&
-           set_text(value, c->data, sizeof c->data);
-}
-
-static bool set_archive(struct config *c, const char *value)
-{
-    return !is_unexpanded(value) && set_text(value, c->archive, sizeof c->archive);
-}
-
-static void explain_path(const char *value, char text[CONFIG_EXPECTED_MAX])
-{
-    if (!is_unexpanded(value)) return;
-    snprintf(text, CONFIG_EXPECTED_MAX,
-             "cannot be %.100s, because ~ and $ are not expanded: write the full path",
-             value);
-}
-
-static void explain_data(const char *value, char text[CONFIG_EXPECTED_MAX])
-{
-    if (is_ended(value)) {
-        snprintf(text, CONFIG_EXPECTED_MAX, "cannot be %.100s: remove the semicolon at "
-                                            "the end of the line",
-                 value);
-    }
-    explain_path(value, text);
-}
-
-static bool set_zone(struct config *c, const char *value)
-{
-    return zone_is_valid(bytes_str(value)) &&
-           set_text(value, c->placement.zone, sizeof c->placement.zone);
-}
-
-static bool set_cluster(struct config *c, const char *value)
-{
-    for (const char *at = value; *at != '\0'; at++) {
-        if (*at <= ' ' || *at > '~') return false;
-    }
-    c->cluster_given = true;
-    return set_text(value, c->cluster, sizeof c->cluster);
-}
-
-/* "unix:/path", without blanks, so that it can stand in a list of servers. */
-static bool path_parse(const char *text, char path[LISTENER_PATH_MAX])
-{
-    if (strncmp(text, "unix:/", 6) != 0 || strpbrk(text, " \t") != NULL) return false;
-    return set_text(text + 5, path, LISTENER_PATH_MAX);
-}
-
-/* One address, one Unix socket, or both. */
-static bool set_places(const char *value, struct address *address,
-                       char path[LISTENER_PATH_MAX])
-{
-    char text[ADDRESS_TEXT_MAX + LISTENER_PATH_MAX + 8];
-
-    memset(address, 0, sizeof *address);
-    path[0] = '\0';
-    if (!set_text(value, text, sizeof text)) return false;
-    for (char *at = text, *comma; at != NULL; at = comma) {
-        comma = strchr(at, ',');
-        if (comma != NULL) *comma++ = '\0';
-        at = config_trim(at);
-        if (*at == '\0') continue;
-        const bool is_path = strncmp(at, "unix:", 5) == 0;
-        const bool given = is_path ? path[0] != '\0' : address_given(address);
-
-        if (given) return false;
-        if (is_path ? !path_parse(at, path) : address_parse(at, address) != 0) return false;
-    }
-    return path[0] != '\0' || address_given(address);
-}
-
-static bool set_client(struct config *c, const char *value)
-{
-    return set_places(value, &c->client, c->client_path);
-}
-
-static bool set_admin(struct config *c, const char *value)
-{
-    c->admin_given = true;
-    if (strcmp(value, "off") != 0) return set_places(value, &c->admin, c->admin_path);
-    c->admin = (struct address){ 0 };
-    c->admin_path[0] = '\0';
-    return true;
-}
-
-static bool set_admin_inside(struct config *c, const char *value)
-{
-    c->admin_inside_all = strcmp(value, "all") == 0;
-    return c->admin_inside_all || strcmp(value, "loopback") == 0;
-}
-
-static bool set_zookeeper(struct config *c, const char *value)
-{
-    return address_parse(value, &c->zookeeper) == 0;
-}
-
-static bool set_sasl_users(struct config *c, const char *value)
-{
-    return !is_unexpanded(value) &&
-           set_text(value, c->zookeeper_sasl_users, sizeof c->zookeeper_sasl_users);
-}
-
-static bool set_client_mode(struct config *c, const char *value)
-{
-    char *end;
-    const unsigned long mode = strtoul(value, &end, 8);
-
-    if (*value < '0' || *value > '7' || *end != '\0' || mode > 0777) return false;
-    c->client_mode = (uint32_t) mode;
-    return true;
-}
-
-static bool set_advertise(struct config *c, const char *value)
-{
-    return address_parse_or(value, ADDRESS_CLIENT_PORT, &c->advertise) == 0 &&
-           c->advertise.port != 0;
-}
-
-static bool set_peer(struct config *c, const char *value)
-{
-    return address_parse_or(value, ADDRESS_PEER_PORT, &c->peer) == 0 && c->peer.port != 0;
-}
-
-static bool set_advertise_peer(struct config *c, const char *value)
-{
-    return address_parse_or(value, ADDRESS_PEER_PORT, &c->advertise_peer) == 0 &&
-           c->advertise_peer.port != 0 && !address_is_everywhere(&c->advertise_peer);
-}
-
-/* --- lists --- */
-
-/* The next word of a list, copied; empty at its end. False: it is too long. */
-static bool word_next(const char **at, char word[CONFIG_WORD_MAX])
-{
-    static const char between[] = ", \t\r\n";
-    size_t len;
-
-    *at += strspn(*at, between);
-    len = strcspn(*at, between);
-    if (len >= CONFIG_WORD_MAX) return false;
-    memcpy(word, *at, len);
-    word[len] = '\0';
-    *at += len;
-    return true;
-}
-
-/* The next member, as "id=host:port"; blanks around the equals sign are passed over. */
-static bool member_next(const char **at, char entry[CONFIG_WORD_MAX])
-{
-    char rest[CONFIG_WORD_MAX];
-
-    if (!word_next(at, entry)) return false;
-    while (entry[0] != '\0' && entry[strlen(entry) - 1] == '=') {
-        if (!word_next(at, rest) || rest[0] == '\0') return false;
-        if (strlen(entry) + strlen(rest) >= CONFIG_WORD_MAX) return false;
-        strcat(entry, rest);
-    }
-    const char *next = *at + strspn(*at, " \t");
-
-    if (strchr(entry, '=') != NULL || *next != '=') return true;
-    *at = next + 1;
-    if (!word_next(at, rest) || strlen(entry) + strlen(rest) + 1 >= CONFIG_WORD_MAX) {
-        return false;
-    }
-    strcat(strcat(entry, "="), rest);
-    return true;
-}
-
-/* One "id=host:port"; an id or an address named twice is a slip that would cost a quorum.
- */
-static bool member_set(struct config *c, char *entry)
-{
-    struct address address;
-    char *equals = strchr(entry, '=');
-    uint64_t id;
-
-    if (equals == NULL) return false;
-    *equals = '\0';
-    const bool sound =
-        number_parse(entry, 1, NODES_MAX, &id) && !address_given(&c->members[id - 1]) &&
-        address_parse_or(equals + 1, ADDRESS_PEER_PORT, &address) == 0 && address.port != 0;
-
-    *equals = '=';
-    for (uint32_t i = 0; sound && i < NODES_MAX; i++) {
-        if (address_equal(&c->members[i], &address)) return false;
-    }
-    if (!sound) return false;
-    c->members[id - 1] = address;
-    c->members_count++;
-    return true;
-}
-
-/* `entry` is the one that is wrong when it returns false. */
-static bool members_read(struct config *c, const char *value, char entry[CONFIG_WORD_MAX])
-{
-    memset(c->members, 0, sizeof c->members);
-    c->members_count = 0;
-    c->members_given = true;
-    for (;;) {
-        if (!member_next(&value, entry)) return false;
-        if (entry[0] == '\0') return c->members_count > 0;
-        if (!member_set(c, entry)) return false;
-    }
-}
-
-bool config_members_parse(struct config *c, const char *value)
-{
-    char entry[CONFIG_WORD_MAX];
-
-    return members_read(c, value, entry);
-}
-
-static void explain_members(const char *value, char text[CONFIG_EXPECTED_MAX])
-{
-    char entry[CONFIG_WORD_MAX];
-    struct config *c = mem_zalloc(sizeof *c);
-    uint32_t count = 0;
-
-    const bool sound = members_read(c, value, entry);
-    const struct escaped_text wrong = escape_text(bytes_str(entry));
-
-    free(c);
-    for (const char *at = value; (at = strchr(at, '=')) != NULL; at++) count++;
-    if (!sound && count > NODES_MAX) {
-        snprintf(
-            text, CONFIG_EXPECTED_MAX,
-            "has too many entries (%u; the limit is %u): list only the servers (usually "
-            "three or five), not the clients",
-            (unsigned) count, (unsigned) NODES_MAX);
-    } else if (!sound && entry[0] != '\0') {
-        snprintf(text + strlen(text), CONFIG_EXPECTED_MAX - strlen(text), ", not '%.100s'",
-                 wrong.text);
-    }
-}
-
-static bool set_join(struct config *c, const char *value)
-{
-    char word[CONFIG_WORD_MAX], text[ADDRESS_TEXT_MAX];
-    struct address address;
-    size_t len = 0;
-
-    c->join[0] = '\0';
-    while (word_next(&value, word)) {
-        if (word[0] == '\0') return len > 0;
-        if (address_parse_or(word, ADDRESS_CLIENT_PORT, &address) != 0) return false;
-        if (address.port == 0) return false;
-        address_format(&address, text);
-        if (len + strlen(text) + 1 >= sizeof c->join) return false;
-        len += (size_t) snprintf(c->join + len, sizeof c->join - len, "%s%s",
-                                 len > 0 ? "," : "", text);
-    }
-    return false;
-}
-
-static bool set_bootstrap(struct config *c, const char *value)
-{
-    c->found_or_join = strcasecmp(value, "auto") == 0;
-    return c->found_or_join || strcasecmp(value, "new") == 0;
-}
-
-static bool set_tls(struct config *c, const char *value)
-{
-    return !is_unexpanded(value) && set_text(value, c->tls, sizeof c->tls);
-}
-
-static bool set_tls_peers(struct config *c, const char *value)
-{
-    return set_text(value, c->tls_peers, sizeof c->tls_peers);
-}
-
-static bool set_access(struct config *c, const char *value)
-{
-    static const char *const names[] = { "open", "watch", "closed" };
-
-    if (strcasecmp(value, "permissive") == 0) value = names[ACCESS_WATCH];
-    for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (strcasecmp(value, names[i]) != 0) continue;
-        c->access = (enum access_mode) i;
-        c->access_given = true;
-        c->is_watching = c->access == ACCESS_WATCH;
-        return true;
-    }
-    return false;
-}
-
-static bool set_audit(struct config *c, const char *value)
-{
-    c->audit_writes = strcasecmp(value, "writes") == 0;
-    return c->audit_writes || strcasecmp(value, "admin") == 0;
-}
-
-static bool set_log_level(struct config *c, const char *value)
-{
-    static const char *const names[] = { "error", "warn", "info", "debug" };
-
-    for (unsigned i = 0; i < 4; i++) {
-        if (strcasecmp(value, names[i]) != 0) continue;
-        c->log_level = (enum log_level) i;
-        return true;
-    }
-    return false;
-}
-
-/* --- the table --- */
+#include "core/server/setup/config_values.h"
 
 enum { AUDIT_HOURS_MAX = 8760 }; /* a year */
 
@@ -383,31 +27,31 @@ static const struct config_key keys[] = {
       AT(id), .min = 1, .max = NODES_MAX },
     { "data", CONFIG_PARSED,
       "Directory in which the server stores its transaction log and its state database. "
-      "This setting is required unless `dev` is set.", .set = set_data,
-      .expected = "a directory", .explain = explain_data },
+      "This setting is required unless `dev` is set.", .set = config_set_data,
+      .expected = "a directory", .explain = config_explain_data },
     { "cluster", CONFIG_PARSED,
       "Name of the cluster. The name must be the same on all servers. Default: tidelock",
-      .set = set_cluster, .expected = "a name of at most 64 printable characters" },
+      .set = config_set_cluster, .expected = "a name of at most 64 printable characters" },
     { "members", CONFIG_PARSED,
       "The servers that form a new cluster. Each entry gives a server's ID and its "
       "address for server-to-server connections. Default: this server only",
       .set = config_members_parse,
       .expected = "\"1=host:port,2=host:port,...\", with no repeated ID or address",
-      .explain = explain_members },
+      .explain = config_explain_members },
     { "client", CONFIG_PARSED,
-      "Address on which to listen for clients. Default: 127.0.0.1:7400", .set = set_client,
+      "Address on which to listen for clients. Default: 127.0.0.1:7400", .set = config_set_client,
       .expected = "host:port, [v6]:port or unix:/path. For both a port and a socket, write "
                   "host:port,unix:/path" },
     { "client-mode", CONFIG_PARSED,
       "File permissions of the Unix socket for clients. A client needs write permission "
       "on the socket to connect. Default: 660",
-      .set = set_client_mode, .expected = "an octal file mode, such as 660" },
+      .set = config_set_client_mode, .expected = "an octal file mode, such as 660" },
     { "admin", CONFIG_PARSED,
       "HTTP address for health probes, metrics and the admin page. With `tls`, the same "
       "address also serves HTTPS. If you omit this setting, the server uses the default "
       "address. The server runs without an admin port if the default port is taken, or "
       "if `members` lists another server at a loopback address. Default: 127.0.0.1:7402",
-      .set = set_admin,
+      .set = config_set_admin,
       .expected = "host:port, [v6]:port, unix:/path or off. For both a port and a socket, "
                   "write host:port,unix:/path" },
     { "admin-ui", CONFIG_PARSED,
@@ -415,20 +59,29 @@ static const struct config_key keys[] = {
       "machine. `all` allows every client that can reach the admin port. If `access` is "
       "`closed`, users must also sign in with the key from their access file. Default: "
       "loopback",
-      .set = set_admin_inside, .expected = "loopback or all", .alias = "admin-inside" },
+      .set = config_set_admin_inside, .expected = "loopback or all", .alias = "admin-inside" },
     { "admin-data", CONFIG_SWITCH, "Let the admin page show the contents of nodes, in "
                                    "addition to their names and sizes. Default: no",
       AT(admin_data) },
     { "zookeeper", CONFIG_PARSED,
       "Address on which to listen for ZooKeeper clients, usually with port 2181. "
       "Default: disabled",
-      .set = set_zookeeper, .expected = "host:port or [v6]:port" },
+      .set = config_set_zookeeper, .expected = "host:port or [v6]:port" },
     { "zookeeper-sasl-users", CONFIG_PARSED,
       "JAAS file that lists the users who may log in to the ZooKeeper port with SASL "
       "DIGEST-MD5. The users are read from the file's `Server` section. Changes to the "
       "file apply without a restart. Default: disabled",
-      .set = set_sasl_users, .expected = "the path of a JAAS file",
-      .explain = explain_path },
+      .set = config_set_sasl_users, .expected = "the path of a JAAS file",
+      .explain = config_explain_path },
+    { "zookeeper-require-sasl", CONFIG_SWITCH,
+      "Disconnect a ZooKeeper client that sends a request before it has logged in with "
+      "SASL, like ZooKeeper's sessionRequireClientSASLAuth. Default: no",
+      AT(zookeeper_require_sasl) },
+    { "zookeeper-container-delay-ms", CONFIG_NUMBER,
+      "How long a ZooKeeper client's container node stays after it has lost its last child, "
+      "like ZooKeeper's znode.container.checkIntervalMs. The leader's setting applies. "
+      "Default: 60000",
+      AT(zookeeper_container_delay_ms), .min = 1, .max = CONFIG_CONTAINER_DELAY_MS },
     { "zookeeper-read-only", CONFIG_SWITCH,
       "Keep serving reads to ZooKeeper clients while this server cannot reach a quorum. "
       "These reads may return stale data. Only clients that have enabled ZooKeeper's "
@@ -452,20 +105,20 @@ static const struct config_key keys[] = {
     { "advertise", CONFIG_PARSED,
       "Address that clients are told to use for this server. Default: the value of "
       "`client`",
-      .set = set_advertise, .expected = "host:port or [v6]:port" },
+      .set = config_set_advertise, .expected = "host:port or [v6]:port" },
     { "peer", CONFIG_PARSED,
       "Address on which to listen for other servers. Default: this server's address in "
       "`members`",
-      .set = set_peer, .expected = "host:port or [v6]:port" },
+      .set = config_set_peer, .expected = "host:port or [v6]:port" },
     { "advertise-peer", CONFIG_PARSED,
       "Address that other servers use to reach this server. Default: the value of `peer` "
       "if set, otherwise this server's address in `members`",
-      .set = set_advertise_peer, .expected = "host:port or [v6]:port" },
+      .set = config_set_advertise_peer, .expected = "host:port or [v6]:port" },
     { "join", CONFIG_PARSED,
       "Makes this server join an existing cluster on its first start. List the addresses "
       "at which that cluster's servers accept clients. Once this server is a member, "
       "the setting is ignored.",
-      .set = set_join,
+      .set = config_set_join,
       .expected = "the client addresses of running servers, as \"host:port,...\"" },
     { "bootstrap", CONFIG_PARSED,
       "What a server does when its data directory is empty. `new`: create a cluster from "
@@ -473,7 +126,7 @@ static const struct config_key keys[] = {
       "servers and join it; create a cluster only if none is found. With `auto`, you may omit `id` if the host name ends in a hyphen and a "
       "number. The ID is then that number plus 1, so the host tidelock-0 gets ID 1. "
       "Default: new",
-      .set = set_bootstrap, .expected = "new or auto" },
+      .set = config_set_bootstrap, .expected = "new or auto" },
     { "found-or-join", CONFIG_SWITCH, "Older name for bootstrap = auto. Default: no",
       AT(found_or_join) },
     { "learner", CONFIG_SWITCH,
@@ -481,9 +134,14 @@ static const struct config_key keys[] = {
       "Requires the `join` setting. Default: no",
       AT(learner) },
     { "rejoin", CONFIG_SWITCH,
-      "Join the cluster again as a new member. The server first moves its old data into "
-      "a subdirectory of the data directory. Requires the `join` setting. Default: no",
+      "Join the cluster again as a new member. The server moves its old data into a "
+      "subdirectory of the data directory, but keeps it in place while the cluster has no "
+      "quorum. Requires the `join` setting. Default: no",
       AT(rejoin) },
+    { "force-new-cluster", CONFIG_SWITCH,
+      "Serve although another cluster with this name may exist. Use it for one start, when "
+      "the server's log asks for it, and then remove it. Default: no",
+      AT(force_new_cluster) },
     { "tree-nodes-max", CONFIG_NUMBER,
       "Maximum number of nodes in the tree; 0 means no limit. Set the same value on all "
       "servers, because the current leader's value applies. Default: 50000000",
@@ -572,7 +230,7 @@ static const struct config_key keys[] = {
       "Directory to which the server copies all committed changes every minute. "
       "Together with a backup, the archive allows point-in-time recovery. Default: "
       "disabled",
-      .set = set_archive, .expected = "a directory", .explain = explain_path },
+      .set = config_set_archive, .expected = "a directory", .explain = config_explain_path },
     { "scrub-interval", CONFIG_NUMBER,
       "Number of hours between scrubs. A scrub reads the server's entire state database "
       "and verifies its checksum. The value 0 disables scrubbing. Default: 24",
@@ -600,7 +258,7 @@ static const struct config_key keys[] = {
       "Name of the availability zone or data center in which this server runs. If all "
       "servers have the same zone, clients do not measure latencies to find the nearest "
       "server. Default: none",
-      .set = set_zone, .expected = "a name of at most 63 characters (letters, digits, "
+      .set = config_set_zone, .expected = "a name of at most 63 characters (letters, digits, "
                                    "dots, hyphens and underscores)" },
     { "lead-priority", CONFIG_NUMBER,
       "How strongly the cluster prefers this server as its leader, from 0 to 1000. A "
@@ -611,31 +269,36 @@ static const struct config_key keys[] = {
       "Enables TLS. List the PEM files that contain this server's private key, its "
       "certificate and the CA certificate. A file from `tidelock cert new` contains all "
       "three. Default: disabled",
-      .set = set_tls,
+      .set = config_set_tls,
       .expected = "one or more full paths of PEM files, separated by commas",
-      .explain = explain_path },
+      .explain = config_explain_path },
     { "tls-peers", CONFIG_PARSED,
       "Names that identify the cluster's servers when you use your own CA. A certificate "
       "from that CA counts as a server's certificate if it contains one of these names. "
       "Each name is a DNS name (such as `*.tidelock.svc`), an IP address or a URI. "
       "Requires the `tls` setting.",
-      .set = set_tls_peers, .expected = "names separated by commas" },
+      .set = config_set_tls_peers, .expected = "names separated by commas" },
     { "access", CONFIG_PARSED,
       "Whether the server enforces permissions. `open`: allow every request. `closed`: "
       "require TLS and enforce permissions. `permissive`: allow every request, but "
       "record those that `closed` would deny. In permissive mode, TLS is optional for "
       "clients. The value `watch` is an older name for `permissive`. Default: permissive "
       "if tls is set, otherwise open",
-      .set = set_access, .expected = "open, permissive or closed" },
+      .set = config_set_access, .expected = "open, permissive or closed" },
     { "audit", CONFIG_PARSED,
       "Which events go into the audit log. `admin`: logins, denied requests and "
       "administrative actions. `writes`: those events, plus every write. On a server "
       "without access control (`access = open`), only writes can be recorded. The log is "
       "in the `audit` subdirectory of the data directory. Default: admin",
-      .set = set_audit, .expected = "admin or writes" },
+      .set = config_set_audit, .expected = "admin or writes" },
+    { "suspend-background-work", CONFIG_SWITCH,
+      "For repairs: while this server leads, no session or node expires, and no timer or "
+      "data migration runs. Clients are still served. Set it on all servers, delete the "
+      "data that causes trouble, and restart the servers without it. Default: no",
+      AT(suspend_background_work) },
     { "log-level", CONFIG_PARSED,
       "Lowest severity of the messages that the server logs. Default: info",
-      .set = set_log_level, .expected = "error, warn, info or debug" },
+      .set = config_set_log_level, .expected = "error, warn, info or debug" },
 };
 
 enum { KEYS_COUNT = sizeof keys / sizeof keys[0] };
@@ -695,12 +358,12 @@ static bool number_with_unit(const struct config_key *k, const char *value,
     char text[24];
 
     if (*unit == '\0' || digits >= sizeof text)
-        return number_parse(value, k->min, k->max, number);
+        return config_number_parse(value, k->min, k->max, number);
     snprintf(text, sizeof text, "%.*s", (int) digits, value);
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         if (!is_named_with(k, units[i].counted) || strcmp(unit, units[i].name) != 0)
             continue;
-        if (!number_parse(text, 0, k->max / units[i].factor, number)) return false;
+        if (!config_number_parse(text, 0, k->max / units[i].factor, number)) return false;
         *number *= units[i].factor;
         return *number >= k->min;
     }

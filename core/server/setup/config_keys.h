@@ -9,6 +9,7 @@
 #include "core/server/setup/config.h"
 
 enum { CONFIG_EXPECTED_MAX = 400 };
+enum { CONFIG_CONTAINER_DELAY_MS = 60000 }; /* CONTAINER_GRACE_MS, which a leader can only shorten */
 
 struct config_key {
     const char *name;

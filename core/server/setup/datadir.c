@@ -13,7 +13,9 @@
 #include "core/base/log.h"
 #include "core/base/os_file.h"
 #include "core/base/os_lock.h"
+#include "core/server/setup/datadir_copy.h"
 #include "core/server/setup/join.h"
+#include "core/server/setup/markers.h"
 
 static void path_of(const struct datadir *d, const char *name, char *out, size_t size)
 {
@@ -64,6 +66,7 @@ static int lock_take(struct datadir *d, char *why)
     if (!os_lock_try(d->lock)) {
         int code = lock_refused(d, path, why);
         close(d->lock);
+        d->lock = -1;
         return code;
     }
     /* Who holds it is told to those who come later; on a full disk they do without. */
@@ -129,6 +132,46 @@ static int member_expect(const struct datadir *d, char *why)
     return ERR_NO_MEMBER;
 }
 
+static int sole_cluster_expect(const struct datadir *d, const struct config *c, char *why)
+{
+    struct buf rival = { 0 };
+    const bool found = !c->force_new_cluster && marker_read(d->path, MARKER_RIVAL, &rival);
+
+    if (found) snprintf(why, CONFIG_WHY_MAX, DATADIR_RIVAL_TEXT, (const char *) rival.ptr);
+    buf_fini(&rival);
+    return found ? ERR_WRONG_CLUSTER : 0;
+}
+
+static int current_data_expect(const struct datadir *d, const struct config *c, char *why)
+{
+    if (c->force_new_cluster || !marker_exists(d->path, MARKER_OBSOLETE)) return 0;
+    snprintf(why, CONFIG_WHY_MAX,
+             "this server's data is obsolete, because the cluster was restored or recovered "
+             "on another server. " MARKER_OBSOLETE_ADVICE ". To return to the old cluster "
+             "instead, which lowers the fencing tokens, stop the rebuilt cluster for good, "
+             "and start this server once with --force-new-cluster");
+    return ERR_WRONG_CLUSTER;
+}
+
+static int usable_expect(const struct datadir *d, const struct config *c, char *why)
+{
+    int code = member_expect(d, why);
+
+    if (code == 0) code = sole_cluster_expect(d, c, why);
+    if (code == 0) code = current_data_expect(d, c, why);
+    return code == 0 ? log_expect(d, c, why) : code;
+}
+
+int datadir_expect_filled(const char *path, char why[CONFIG_WHY_MAX])
+{
+    if (!marker_exists(path, MARKER_FILLING)) return 0;
+    snprintf(why, CONFIG_WHY_MAX,
+             "a restore into %s did not finish: repeat the `tidelockd restore` or `tidelockd "
+             "recover --from` command, or abandon the restore with `tidelockd set-aside`",
+             path);
+    return ERR_DAMAGED;
+}
+
 /* --- joining a cluster that is there --- */
 
 enum { ASIDE_TRIES_MAX = 100 };
@@ -137,6 +180,12 @@ static bool is_ours(const char *name)
 {
     return strncmp(name, "identity", 8) == 0 || strncmp(name, "log", 3) == 0 ||
            strncmp(name, "state", 5) == 0;
+}
+
+/* It belongs to a server's data, but does not show that there is any. */
+static bool is_side_file(const char *name)
+{
+    return strcmp(name, "audit") == 0 || strcmp(name, "quarantine") == 0;
 }
 
 static int move_one(const struct datadir *d, const char *aside, const char *name, char *why)
@@ -151,18 +200,24 @@ static int move_one(const struct datadir *d, const char *aside, const char *name
 }
 
 /* The identity goes last: a crash between leaves one without a log, which is refused. */
-static int move_all(const struct datadir *d, const char *aside, char *why)
+static int move_all(const struct datadir *d, const char *aside, bool side_files, char *why)
 {
     DIR *dir = opendir(d->path);
     int code = 0;
 
     if (dir == NULL) return os_fail(why, CONFIG_WHY_MAX, d->path, "read it");
     for (const struct dirent *e; code == 0 && (e = readdir(dir)) != NULL;) {
-        bool now = is_ours(e->d_name) && strcmp(e->d_name, "identity") != 0;
-        if (now) code = move_one(d, aside, e->d_name, why);
+        const char *name = e->d_name;
+        const bool is_last = strcmp(name, "identity") == 0 || strcmp(name, MARKER_FILLING) == 0;
+
+        if (!is_last && (is_ours(name) || (side_files && is_side_file(name))))
+            code = move_one(d, aside, name, why);
     }
     closedir(dir);
-    return code == 0 ? move_one(d, aside, "identity", why) : code;
+    if (code == 0) code = move_one(d, aside, "identity", why);
+    if (code == 0) code = move_one(d, aside, MARKER_FILLING, why);
+    if (code != 0 || (os_sync_folder(aside) && os_sync_folder(d->path))) return code;
+    return os_fail(why, CONFIG_WHY_MAX, d->path, "sync it");
 }
 
 /* Named by the second; more than one in it gets a number, too. */
@@ -183,13 +238,14 @@ static int make_aside(const struct datadir *d, char *aside, size_t size, char *w
     return 0;
 }
 
-static bool holds_something(const struct datadir *d)
+static bool holds_something(const struct datadir *d, bool side_files)
 {
     DIR *dir = opendir(d->path);
     bool found = false;
 
     if (dir == NULL) return false;
-    for (const struct dirent *e; (e = readdir(dir)) != NULL;) found |= is_ours(e->d_name);
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;)
+        found |= is_ours(e->d_name) || (side_files && is_side_file(e->d_name));
     closedir(dir);
     return found;
 }
@@ -199,7 +255,7 @@ static int set_aside(const struct datadir *d, char *why)
     char aside[CONFIG_PATH_MAX + 40];
     int code = make_aside(d, aside, sizeof aside, why);
 
-    if (code == 0) code = move_all(d, aside, why);
+    if (code == 0) code = move_all(d, aside, false, why);
     if (code == 0) {
         log_line(LOG_INFO, "server", "msg=\"moved the old data aside, into a "
                                      "subdirectory of the data directory\" in=%s", aside);
@@ -207,13 +263,37 @@ static int set_aside(const struct datadir *d, char *why)
     return code;
 }
 
+/* A server that has not joined has stored nothing, so its files are not worth keeping. */
+static void discard_unused(const struct datadir *d)
+{
+    os_remove_tree(d->log);
+    os_remove_tree(d->state);
+}
+
+/* The cluster may still need this directory for its quorum. If it admits a new member while
+ * this server is down, it does not. A cluster that `bootstrap = auto` has just created by
+ * mistake is needed by nobody. */
+static bool may_be_needed(const struct datadir *d, const struct config *c)
+{
+    const struct identity *i = &d->identity;
+
+    return i->joined && !i->is_new && !i->removed && !c->found_or_join;
+}
+
 static int cluster_join(struct datadir *d, struct config *c, char *why)
 {
+    const bool has_data = may_be_needed(d, c);
     struct identity_place place = { .incarnation = identity_draw() };
 
+    if (has_data)
+        log_line(LOG_WARN, "server",
+                 "msg=\"the old data stays in place until the cluster admits this server\" "
+                 "to_do=\"if the cluster has no quorum without this server, start this "
+                 "server without --rejoin\"");
     int code = join_ask(c, &place, why);
-    if (code == 0 && d->identity.incarnation != 0) code = set_aside(d, why);
+    if (code == 0 && has_data) code = set_aside(d, why);
     if (code != 0) return code;
+    discard_unused(d);
     log_line(LOG_INFO, "server", "msg=\"this server joined the cluster\" cluster=%s "
                                  "id=%u number=%u", c->cluster,
              c->id, place.number);
@@ -223,27 +303,31 @@ static int cluster_join(struct datadir *d, struct config *c, char *why)
 /* --- which of all this --- */
 
 /* Log or state without an identity: somebody took it away, or mixed two directories. */
+static int refuse_without_identity(const struct datadir *d, char *why)
+{
+    snprintf(why, CONFIG_WHY_MAX,
+             "data directory %s contains server data but no identity file. Restore the "
+             "file named `identity`. If you have no copy, run `tidelockd set-aside` and start "
+             "the server with --join",
+             d->path);
+    return ERR_DAMAGED;
+}
+
 static int identity_missing(struct datadir *d, struct config *c, char *why)
 {
     bool joins = c->join[0] != '\0';
 
-    if (!has_memory(d)) {
-        return joins ? cluster_join(d, c, why)
-                     : identity_found(&d->identity, d->path, c, why);
-    }
-    snprintf(why, CONFIG_WHY_MAX,
-             "data directory %s contains server data but no identity file. Restore the "
-             "file named `identity`. If you have no copy, empty the directory and start "
-             "the server with --join",
-             d->path);
-    return ERR_DAMAGED;
+    if (has_memory(d)) return refuse_without_identity(d, why);
+    if (joins) return cluster_join(d, c, why);
+    if (config_has_wrong_id(c, why)) return ERR_CONFIG;
+    return identity_found(&d->identity, d->path, c, why);
 }
 
 /* One that has not joined has promised nothing to anybody: it was started by mistake, or
  * waited for founders that did not come. */
 static bool is_set_aside(const struct datadir *d, const struct config *c, int found)
 {
-    if (c->rejoin) return found == ERR_DAMAGED || found > 0 || (found == 0 && has_memory(d));
+    if (c->rejoin) return found == ERR_DAMAGED || (found >= 0 && holds_something(d, false));
     return found > 0 && !d->identity.joined && d->identity.superseded;
 }
 
@@ -251,16 +335,17 @@ static int place_settle(struct datadir *d, struct config *c, char *why)
 {
     int found = identity_open(&d->identity, d->path, c, why);
 
+    if (found > 0 && c->rejoin && may_be_needed(d, c)) return cluster_join(d, c, why);
     if (is_set_aside(d, c, found)) {
         found = set_aside(d, why);
-        d->identity.incarnation = 0;
+        d->identity = (struct identity){ .config = c, .folder = d->path };
     }
+    if (found >= 0 && datadir_expect_filled(d->path, why) != 0) return ERR_DAMAGED;
     /* Its own directory stays until the cluster has answered. */
     if (found > 0 && !d->identity.joined && c->join[0] != '\0') return cluster_join(d, c, why);
     if (found < 0) return found;
     if (found == 0) return identity_missing(d, c, why);
-    int code = member_expect(d, why);
-    return code == 0 ? log_expect(d, c, why) : code;
+    return usable_expect(d, c, why);
 }
 
 /* --- the whole --- */
@@ -273,6 +358,7 @@ int datadir_open(struct datadir *d, struct config *c, char why[CONFIG_WHY_MAX])
     code = lock_take(d, why);
     if (code != 0) return code;
     code = place_settle(d, c, why);
+    if (code == 0 && c->force_new_cluster) code = marker_remove(d->path, MARKER_OBSOLETE, why);
     if (code == 0) identity_reserve_space(&d->identity);
     if (code != 0) datadir_close(d);
     return code;
@@ -290,15 +376,50 @@ int datadir_open_any(struct datadir *d, struct config *c, char why[CONFIG_WHY_MA
     return found < 0 ? found : ERR_DAMAGED;
 }
 
-int datadir_clear(struct datadir *d, const char *path, char why[CONFIG_WHY_MAX])
+static void name_paths(struct datadir *d, const char *path)
 {
     *d = (struct datadir){ .lock = -1 };
     snprintf(d->path, sizeof d->path, "%s", path);
     path_of(d, "log", d->log, sizeof d->log);
     path_of(d, "state", d->state, sizeof d->state);
-    int code = lock_take(d, why);
+}
+
+int datadir_check(struct config *c, bool *has_joined, char why[CONFIG_WHY_MAX])
+{
+    struct datadir d;
+
+    name_paths(&d, c->data);
+    const int found = identity_open(&d.identity, d.path, c, why);
+
+    *has_joined = found > 0 && d.identity.joined;
+    if (found < 0) return found;
+    if (datadir_expect_filled(d.path, why) != 0) return ERR_DAMAGED;
+    if (found > 0) return usable_expect(&d, c, why);
+    return has_memory(&d) ? refuse_without_identity(&d, why) : 0;
+}
+
+int datadir_lock(struct datadir *d, const char *path, char why[CONFIG_WHY_MAX])
+{
+    name_paths(d, path);
+    return lock_take(d, why);
+}
+
+int datadir_set_aside(const struct datadir *d, char aside[DATADIR_ASIDE_MAX],
+                      char why[CONFIG_WHY_MAX])
+{
+    aside[0] = '\0';
+    if (!holds_something(d, true)) return 0;
+    const int code = make_aside(d, aside, DATADIR_ASIDE_MAX, why);
+
+    return code == 0 ? move_all(d, aside, true, why) : code;
+}
+
+int datadir_clear(struct datadir *d, const char *path, char why[CONFIG_WHY_MAX])
+{
+    int code = datadir_lock(d, path, why);
+
     if (code != 0) return code;
-    code = holds_something(d) ? set_aside(d, why) : 0;
+    code = holds_something(d, false) ? set_aside(d, why) : 0;
     if (code != 0) datadir_close(d);
     return code;
 }
@@ -322,7 +443,11 @@ int datadir_set_state_aside(const struct datadir *d, char why[CONFIG_WHY_MAX])
 
 void datadir_close(struct datadir *d)
 {
+    char why[CONFIG_WHY_MAX];
+
     identity_release_space(&d->identity);
     if (d->temporary) os_remove_tree(d->path);
+    else if (d->lock >= 0 && datadir_copy_owner(d->path, why) != 0)
+        log_line(LOG_WARN, "server", "msg=\"some files still belong to root\" why=\"%s\"", why);
     os_lock_close(d->lock);
 }

@@ -5,7 +5,7 @@
  *     log/       core/log
  *     state/     core/state; beside it, for a time, state.tmp, state.new, state.old
  *
- *     aside-DATE-TIME/   what --rejoin found here and moved out of the way, or a
+ *     aside-DATE-TIME/   what `tidelockd set-aside` or --rejoin moved out of the way, or a
  *                        state that could not be used (state_repair.h)
  *
  * The identity guards against a directory that is given to another server: votes made under
@@ -16,6 +16,16 @@
 #define CORE_SERVER_SETUP_DATADIR_H
 
 #include "core/server/setup/identity.h"
+
+enum { DATADIR_ASIDE_MAX = CONFIG_PATH_MAX + 40 };
+
+/* %s is the other server's address. */
+#define DATADIR_RIVAL_TEXT                                                                 \
+    "this server was restored or recovered, but the server at %.263s already belongs to "  \
+    "another cluster. Restore on one machine only. To join that cluster, run `tidelockd "  \
+    "set-aside` here and start this server again. To keep this server's data instead, "    \
+    "stop the other servers, set their data aside, and start this server once with "       \
+    "--force-new-cluster"
 
 struct datadir {
     char path[CONFIG_PATH_MAX];
@@ -34,10 +44,20 @@ struct datadir {
 int datadir_open(struct datadir *d, struct config *c, char why[CONFIG_WHY_MAX]);
 /* Whatever directory it is, by its lock and identity alone: for tools, while no server runs. */
 int datadir_open_any(struct datadir *d, struct config *c, char why[CONFIG_WHY_MAX]);
+/* The checks of datadir_open(), without the lock and without changing any file. */
+int datadir_check(struct config *c, bool *has_joined, char why[CONFIG_WHY_MAX]);
+/* ERR_DAMAGED if the directory contains an unfinished restore. */
+int datadir_expect_filled(const char *path, char why[CONFIG_WHY_MAX]);
+/* Takes only the lock of an existing directory. */
+int datadir_lock(struct datadir *d, const char *path, char why[CONFIG_WHY_MAX]);
+/* Moves all server data into the new subdirectory `aside`, which is "" if there is no data. */
+int datadir_set_aside(const struct datadir *d, char aside[DATADIR_ASIDE_MAX],
+                      char why[CONFIG_WHY_MAX]);
 /* That directory, held by its lock, after what it had of a server was set aside. */
 int datadir_clear(struct datadir *d, const char *path, char why[CONFIG_WHY_MAX]);
 /* The state alone, if there is one: nothing uses it. */
 int datadir_set_state_aside(const struct datadir *d, char why[CONFIG_WHY_MAX]);
+/* If root has used another account's directory, gives all files back to that account. */
 void datadir_close(struct datadir *d);
 
 #endif

@@ -13,6 +13,7 @@
 #include "core/base/errors.h"
 #include "core/base/os_file.h"
 #include "core/server/setup/datadir.h"
+#include "core/server/setup/markers.h"
 
 enum { PIECE_BYTES = 1 << 20, PATH_ROOM = 2 * CONFIG_PATH_MAX + 300, FILES_OPEN_MAX = 16 };
 
@@ -24,7 +25,7 @@ static bool is_data(const char *folder)
     return access(path, F_OK) == 0;
 }
 
-/* --- a copy in a copy --- */
+/* --- nested copies --- */
 
 int datadir_copy_expect_whole(const char *folder, char why[CONFIG_WHY_MAX])
 {
@@ -50,7 +51,7 @@ int datadir_copy_expect_whole(const char *folder, char why[CONFIG_WHY_MAX])
 
 /* --- copying --- */
 
-struct copying { /* nftw() has no room for it */
+struct copying { /* global, because nftw() passes no context */
     const char *from, *to;
     char *why, *piece;
     int code;
@@ -108,7 +109,7 @@ static int copy_one(const char *path, const struct stat *s, int type, struct FTW
     return copying.code;
 }
 
-/* Log, state and earlier identities; the identity itself last. */
+/* Copies the log, the state and earlier identities. The current identity is copied last. */
 static int copy_all(const char *from, const char *data, char *why)
 {
     static const char *const names[] = { "log", "state", "identity" };
@@ -129,7 +130,7 @@ static int copy_all(const char *from, const char *data, char *why)
     return code;
 }
 
-/* A copy of files that a server is writing is none. */
+/* Fails if a server is running in `from`, because the copy would be inconsistent. */
 static int expect_idle(const char *from, char *why)
 {
     char path[PATH_ROOM];
@@ -160,7 +161,7 @@ static int expect_copy(const char *from, char *why)
     return code == 0 ? expect_idle(from, why) : code;
 }
 
-/* A folder that is made for it belongs to whom the copy does. */
+/* When run as root, gives a newly created `data` directory the same owner as `from`. */
 static int make_folder(const char *from, const char *data, char *why)
 {
     struct stat s;
@@ -173,15 +174,28 @@ static int make_folder(const char *from, const char *data, char *why)
                : os_fail(why, CONFIG_WHY_MAX, data, "set the owner of this directory");
 }
 
+static int expect_distinct(const char *from, const char *data, char *why)
+{
+    struct stat a, b;
+
+    if (stat(from, &a) != 0 || stat(data, &b) != 0) return 0;
+    if (a.st_dev != b.st_dev || a.st_ino != b.st_ino) return 0;
+    snprintf(why, CONFIG_WHY_MAX, "--from %.300s is the data directory itself: omit --from",
+             from);
+    return ERR_CONFIG;
+}
+
 int datadir_copy(const char *from, const char *data, char why[CONFIG_WHY_MAX])
 {
     struct datadir d;
     int code = expect_copy(from, why);
 
+    if (code == 0) code = expect_distinct(from, data, why);
     if (code == 0) code = make_folder(from, data, why);
     if (code == 0) code = datadir_clear(&d, data, why);
     if (code != 0) return code;
-    code = copy_all(from, data, why);
+    code = marker_write(data, MARKER_FILLING, BYTES_LIT(""), why);
+    if (code == 0) code = copy_all(from, data, why);
     datadir_close(&d);
     return code;
 }
@@ -200,8 +214,11 @@ static int give(const char *path, const struct stat *s, int type, struct FTW *ft
 
 int datadir_copy_owner(const char *data, char why[CONFIG_WHY_MAX])
 {
-    if (geteuid() != 0) return 0;
-    if (stat(data, &owner) != 0 || nftw(data, give, FILES_OPEN_MAX, FTW_PHYS) != 0) {
+    char inside[PATH_ROOM];
+
+    if (geteuid() != 0 || stat(data, &owner) != 0 || owner.st_uid == 0) return 0;
+    snprintf(inside, sizeof inside, "%s/.", data); /* `data` may be a symbolic link */
+    if (nftw(inside, give, FILES_OPEN_MAX, FTW_PHYS) != 0) {
         return os_fail(why, CONFIG_WHY_MAX, data,
                        "set the owner of the files in this directory");
     }

@@ -17,8 +17,8 @@ int datadir_copy_expect_whole(const char *folder, char why[CONFIG_WHY_MAX]);
  * code and one line in `why`. */
 int datadir_copy(const char *from, const char *data, char why[CONFIG_WHY_MAX]);
 
-/* When run as root, gives the files to the directory's owner, as whom the server runs.
- * Does nothing for other users. */
+/* When run as root, changes the owner of the files to the owner of the directory, which is
+ * the user that runs the server. Does nothing when run as another user. */
 int datadir_copy_owner(const char *data, char why[CONFIG_WHY_MAX]);
 
 #endif

@@ -13,6 +13,8 @@
 #include "core/base/level.h"
 #include "core/base/os_file.h"
 #include "core/base/os_time.h"
+#include "core/server/setup/first_zxid.h"
+#include "core/server/setup/markers.h"
 
 enum { IDENTITY_BYTES_MAX = 8192, PATH_MAX_HERE = CONFIG_PATH_MAX + 32 };
 
@@ -422,6 +424,7 @@ int identity_open(struct identity *i, const char *folder, struct config *c, char
     if (found <= 0) return found;
     int code = identity_parse(i, &l, path, why);
     before_read(i);
+    i->unconfirmed = marker_exists(folder, MARKER_UNCONFIRMED);
     if (code == 0) code = lines_compare(i, &l, c, why);
     bool whole = !i->joined || i->number != IDENTITY_NUMBER_FOUNDED || identity_unknown(i) == 0;
     if (code == 0 && !whole) code = damaged(path, why);
@@ -436,6 +439,12 @@ uint64_t identity_draw(void)
     return drawn;
 }
 
+static uint64_t draw_as_founder(const struct config *c)
+{
+    if (config_is_for_development(c)) return identity_draw();
+    return first_zxid_incarnation(c->id, (int64_t) os_ms(CLOCK_REALTIME), identity_draw());
+}
+
 int identity_found(struct identity *i, const char *folder, const struct config *c,
                    char *why)
 {
@@ -443,7 +452,7 @@ int identity_found(struct identity *i, const char *folder, const struct config *
                             .folder = folder,
                             .number = IDENTITY_NUMBER_FOUNDED,
                             .level = LEVEL_FIRST,
-                            .incarnation = identity_draw(),
+                            .incarnation = draw_as_founder(c),
                             .joined = c->members_count == 1,
                             .is_new = c->members_count == 1 };
     if (i->joined) i->founding = identity_founding(i);
@@ -617,4 +626,13 @@ void identity_roster(const struct identity *i, struct roster *out)
         m->incarnation = id == i->config->id ? i->incarnation : i->known[id - 1];
         if (!config_was_alone(i->config)) address_format(&i->config->members[id - 1], m->peer);
     }
+}
+
+uint64_t identity_first_zxid(const struct identity *i)
+{
+    struct roster founders;
+
+    if (!i->joined || i->number != IDENTITY_NUMBER_FOUNDED) return 0;
+    identity_roster(i, &founders);
+    return first_zxid_of(&founders);
 }

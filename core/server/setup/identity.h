@@ -41,6 +41,7 @@ enum {
     IDENTITY_FORMAT_LEVEL_1 = 3,
     IDENTITY_FORMAT = 4,
     IDENTITY_NUMBER_FOUNDED = 1,
+    IDENTITY_NUMBER_LEAP = 1000, /* a recovery raises the number by so much */
     IDENTITY_BEFORE_MAX = 16,
 };
 
@@ -56,6 +57,7 @@ struct identity {
     int spare_fd; /* see identity_reserve_space(); 0 = none */
     bool joined, removed, recovering;
     bool superseded; /* not joined, and the configuration names other members by now */
+    bool unconfirmed; /* recovered, and has not served yet: markers.h */
     bool is_new; /* joined, and has promised nothing yet: no log is missed */
 };
 
@@ -115,5 +117,7 @@ int identity_remove(struct identity *i, char *why);
 /* The members that this identity names, with incarnations and without client addresses. Of
  * who did not found the cluster the kinds are not known: all are learners. */
 void identity_roster(const struct identity *i, struct roster *out);
+/* first_zxid_of() its initial members; 0 unless this server is one of them and has joined. */
+uint64_t identity_first_zxid(const struct identity *i);
 
 #endif

@@ -7,6 +7,7 @@
 #include "core/base/level.h"
 #include "core/base/log.h"
 #include "core/base/os_time.h"
+#include "core/base/removed_members.h"
 #include "core/client/connection.h"
 #include "core/server/net/clock.h"
 
@@ -28,6 +29,7 @@ struct attempt { /* by one connection */
     uint64_t number;          /* of the roster to be changed */
     uint64_t lost; /* incarnation of the member that has this server's id; 0: none */
     enum presence lost_presence;
+    bool has_place; /* a member or a reserved place has this server's address */
     int code; /* 0: answered, once `over` */
     bool over;
     char *why;
@@ -126,17 +128,19 @@ static void look_for_place(struct attempt *a, const msgpack_object *list)
 
     peer_format(c, own);
     a->lost = 0;
-    if (c->id_found == 0 || list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
+    if (list == NULL || list->type != MSGPACK_OBJECT_ARRAY) return;
     for (uint32_t i = 0; i < list->via.array.size; i++) {
         const msgpack_object *m = &list->via.array.ptr[i];
         const bool same =
             text_of(rpc_member(m, "peer"), peer, sizeof peer) && strcmp(peer, own) == 0;
 
         if (same) {
+            a->has_place = true;
             a->lost = 0;
             return;
         }
-        if (rpc_uint(rpc_member(m, "id"), 0) == c->id_found && !is_elsewhere(c, peer)) {
+        if (c->id_found != 0 && rpc_uint(rpc_member(m, "id"), 0) == c->id_found &&
+            !is_elsewhere(c, peer)) {
             a->lost = rpc_uint(rpc_member(m, "incarnation"), 0);
         }
     }
@@ -260,6 +264,67 @@ static void give_up_place(struct attempt *a)
     ask(a, METHOD_MEMBER_REMOVE, 1, 2, on_removed);
 }
 
+/* After a recovery, IDs are assigned anew, so a running server may rightly have this one. */
+static void take_or_replace_place(struct attempt *a)
+{
+    const bool was_recovered = a->number > IDENTITY_NUMBER_LEAP;
+
+    if (a->lost == 0 || (was_recovered && a->lost_presence == THERE)) ask_to_join(a, a->number);
+    else give_up_place(a);
+}
+
+static void ask_about_removal(struct attempt *a, enum method method, client_done_fn done)
+{
+    char peer[ADDRESS_TEXT_MAX], path[sizeof REMOVED_MEMBERS + ADDRESS_TEXT_MAX];
+
+    peer_format(a->config, peer);
+    snprintf(path, sizeof path, REMOVED_MEMBERS "/%s", peer);
+    pack_cstr(&a->args, path);
+    ask(a, method, 1, 0, done);
+}
+
+static void on_removal_cleared(void *ctx, int code, const char *message,
+                               const msgpack_object *result)
+{
+    (void) result;
+    if (code == ERR_NO_NODE || !failed(ctx, code, message)) take_or_replace_place(ctx);
+}
+
+/* A restore brings back old records, and its procedure lets every server join. */
+static bool predates_recovery(const struct attempt *a, const msgpack_object *record)
+{
+    const struct bytes digits = rpc_bytes(rpc_member(record, "data"));
+    uint64_t number = 0;
+
+    for (size_t i = 0; i < digits.len; i++) number = 10 * number + (digits.ptr[i] & 15u);
+    return a->number > number && a->number - number >= IDENTITY_NUMBER_LEAP;
+}
+
+static void on_removal_read(void *ctx, int code, const char *message,
+                            const msgpack_object *result)
+{
+    struct attempt *a = ctx;
+    const struct config *c = a->config;
+    char peer[ADDRESS_TEXT_MAX], text[2 * ADDRESS_TEXT_MAX + 300];
+
+    if (code == ERR_NO_NODE || code == ERR_NOT_PERMITTED || code == ERR_BAD_PATH) {
+        take_or_replace_place(a);
+    } else if (failed(a, code, message)) {
+        return;
+    } else if (a->has_place || c->rejoin || config_is_for_development(c) ||
+               predates_recovery(a, result)) {
+        ask_about_removal(a, METHOD_DELETE, on_removal_cleared);
+    } else {
+        peer_format(c, peer);
+        snprintf(text, sizeof text,
+                 "the server at %s was removed from the cluster. If you no longer need it, run "
+                 "`systemctl disable tidelockd`. To add it again, run `tidelock member add %s` "
+                 "on a running server, and then start this server",
+                 peer, peer);
+        end(a, ERR_NO_MEMBER, text);
+    }
+}
+
 static void on_list(void *ctx, int code, const char *message, const msgpack_object *result)
 {
     struct attempt *a = ctx;
@@ -267,11 +332,7 @@ static void on_list(void *ctx, int code, const char *message, const msgpack_obje
     if (failed(a, code, message)) return;
     a->number = rpc_uint(rpc_member(result, "number"), 0);
     look_for_place(a, rpc_member(result, "members"));
-    if (a->lost == 0) {
-        ask_to_join(a, a->number);
-    } else {
-        give_up_place(a);
-    }
+    ask_about_removal(a, METHOD_GET, on_removal_read);
 }
 
 static void on_status(void *ctx, int code, const char *message,

@@ -79,6 +79,7 @@
 ---@field id string Identifies the call. It is the same in every run of a waiting call.
 ---@field session integer The caller's session, or 0.
 ---@field user? string The user whose request caused the run.
+---@field caller? string The same as `user`, unless another team's recipe is behind the run: then its owner.
 ---@field zxid integer The number of this transaction.
 local tx = {}
 
@@ -277,6 +278,7 @@ function tx:validate(path, data) end
 ---@param path string
 ---@param recipe string
 ---@param token? integer
+---@return true|string|nil # True if the path has no children. With a token, the data of that grant.
 function tx:check_kind(path, recipe, token) end
 
 --- Fails with the code `wrong_kind` unless the recipe can use `path` and the named children.

@@ -201,9 +201,11 @@ function explorer:waits() end
 
 ---@alias tidelock.Check fun(t: tidelock.Test, clients: tidelock.Explorer[])
 
+---@alias tidelock.Step fun(c: tidelock.Explorer, pick: (fun(choices: any[]): any), t: tidelock.Test): false?
+
 ---@class tidelock.Exploration
 ---@field clients? integer The number of clients.
----@field steps? table<string, fun(c: tidelock.Explorer, pick: fun(choices: any[]): any): false?> False: not enabled.
+---@field steps? table<string, tidelock.Step> A step returns false if it is not enabled.
 ---@field setup? tidelock.Check Runs before the first step.
 ---@field always? tidelock.Check Runs after every step.
 ---@field eventually? tidelock.Check Must pass once time has passed.

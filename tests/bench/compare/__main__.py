@@ -14,10 +14,11 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import document  # noqa: E402
 import figures   # noqa: E402
 import measure   # noqa: E402
-from rows import CLIENTS, GROUPS, LOADS, OUTAGE, BIG, RECIPES  # noqa: E402
+from rows import GROUPS, LOADS, OUTAGE, BIG, loads_of  # noqa: E402
 from systems import SYSTEMS, Missing, end_children  # noqa: E402
 
-KEPT = ("systems", "rows", "rounds", "seconds", "warmup", "outages", "nodes")
+KEPT = ("systems", "rows", "rounds", "seconds", "warmup", "jvm_warmup", "outages", "nodes")
+ATTEMPTS = 3
 ENDS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
@@ -42,6 +43,8 @@ def options(argv):
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=int, default=4, help="that a load is measured")
     parser.add_argument("--warmup", type=int, default=2)
+    parser.add_argument("--jvm-warmup", type=int, default=90, metavar="SECONDS",
+                        help="limits how long ZooKeeper's JIT compilers are waited for in a round")
     parser.add_argument("--outages", type=int, default=5)
     parser.add_argument("--nodes", type=int, default=1000000)
     parser.add_argument("--dir", default=None, help="where the servers' data goes: a disk")
@@ -59,6 +62,7 @@ class Run:
     def __init__(self, args, folder, versions):
         self.args, self.folder, self.versions = args, folder, versions
         self.results, self.limits, self.begun = {}, [], time.monotonic()
+        self.warmups, self.failures = [], []
         self.whole = None  # what was known after the last round that came to its end
 
     def say(self, text):
@@ -68,7 +72,8 @@ class Run:
     def round_ended(self):
         self.whole = copy.deepcopy({
             "machine": machine(), "options": {k: vars(self.args)[k] for k in KEPT},
-            "versions": self.versions, "limits": self.limits, "results": self.results})
+            "versions": self.versions, "limits": self.limits, "results": self.results,
+            "jvm_warmups": self.warmups, "failures": self.failures})
         if self.args.out:
             document.write(self.args.out, self.whole)
 
@@ -79,11 +84,14 @@ class Run:
         self.say("%s, %s: %s" % (variant, row.title, shown or "no figure"))
 
     def attempt(self, what, work):
-        try:
-            return work()
-        except Exception as error:  # one figure less, but not all that was measured before
-            self.say("%s: %s: %s" % (what, type(error).__name__, error))
-            return None
+        """The result of the first attempt that has one, or None."""
+        for _ in range(ATTEMPTS):
+            try:
+                return work()
+            except Exception as error:  # one figure less, but not all that was measured before
+                self.say("%s: %s: %s" % (what, type(error).__name__, error))
+                self.failures.append(what)
+        return None
 
     def turn(self, number):
         """The systems of a round, each time beginning with another, so that whatever else
@@ -103,29 +111,37 @@ class Run:
         rows = [row for row in LOADS if row.group in self.args.rows]
         if not rows:
             return
+        self.limits.append(measure.machine(self.folder))
+        self.say("round %d: the machine: %s" % (number + 1, self.limits[-1]))
         for kind in self.turn(number):
-            self.limits.append(measure.machine(self.folder))
-            self.say("round %d: the machine: %s" % (number + 1, self.limits[-1]))
-            self.attempt(kind.name, lambda k=kind: self.started(
-                k, lambda system: self.load_rows(system, rows)))
+            found = dict.fromkeys(loads_of(kind.name, rows, self.args.systems))
+            self.attempt(kind.name + ", new servers", lambda k=kind, f=found: self.started(
+                k, lambda system: self.load_rows(system, f)))
+            for (row, variant), result in found.items():
+                self.keep(row, variant, result)
         self.round_ended()
 
-    def load_rows(self, system, rows):
-        variants = [system.name] + ([CLIENTS] if system.name == "tidelock" else [])
-        for row in rows:
-            for variant in variants:
-                if row.load["op"] in RECIPES and variant == "etcd":
-                    continue
-                if row.load["op"] not in RECIPES and variant == CLIENTS:
-                    continue
-                self.keep(row, variant, self.attempt(row.title, lambda v=variant, r=row:
-                          measure.load(system, v, r, self.args.seconds, self.args.warmup)))
+    def load_rows(self, system, found):
+        """Measures the loads that have no result yet. Raises if one is still left."""
+        missing = [key for key, result in found.items() if result is None]
+        if system.name == "zookeeper":
+            self.warmups.append(measure.warm_up(
+                system, [row.warmup_load for row, _ in missing], self.args.jvm_warmup))
+            self.say("the JVMs' warm-up: %s" % self.warmups[-1])
+        for row, variant in missing:
+            found[row, variant] = self.attempt(
+                "%s, %s" % (variant, row.title), lambda v=variant, r=row:
+                measure.load(system, v, r.load, self.args.seconds, self.args.warmup))
+            if found[row, variant] is None:
+                system.await_leader()  # raises if the other loads would fail too
+        if None in found.values():
+            raise RuntimeError("a load failed %d times" % ATTEMPTS)
 
     def outages(self):
         for number in range(self.args.outages if OUTAGE.group in self.args.rows else 0):
             for kind in self.turn(number):
                 result = self.attempt(
-                    "outage", lambda k=kind: self.started(k, measure.outage))
+                    kind.name + ", outage", lambda k=kind: self.started(k, measure.outage))
                 self.keep(OUTAGE, kind.name, result)
             self.round_ended()
 
@@ -133,7 +149,7 @@ class Run:
         if BIG[0].group not in self.args.rows:
             return
         for kind in self.turn(0):
-            found = self.attempt("nodes", lambda k=kind: self.started(
+            found = self.attempt(kind.name + ", nodes", lambda k=kind: self.started(
                 k, lambda system: measure.nodes(system, self.args.nodes, 3)))
             for row in BIG:
                 self.keep(row, kind.name, (found or {}).get(row.key))

@@ -1,25 +1,51 @@
 """document.py -- where the tables and the chart of a comparison go."""
 import json
 import os
+from collections import Counter
 
 import chart
 import figures
+from rows import LOADS
 
 TITLE = "Three servers and the load on one machine, every write synced, 100-byte values"
 DOC_BEGIN, DOC_END = "<!-- compare.sh: begin -->", "<!-- compare.sh: end -->"
 
 
+def conditions(data):
+    """What was measured, where and how. Older results lack the warm-ups and the failures."""
+    machine, options = data["machine"], data["options"]
+    lines = ["Versions: %s." % ", ".join(sorted(data["versions"].values(), key=str.lower)),
+             "Machine: %d cores (%s)." % (machine["cores"], machine["processor"])]
+    if data["limits"]:
+        sync = figures.median([limits.get("sync_p50_us") for limits in data["limits"]])
+        rounds = max(len(found) for row in LOADS
+                     for found in data["results"].get(row.key, {"": []}).values())
+        lines += ["A disk sync takes %s." % figures.show("sync_us", sync),
+                  "Each load shows the median of %d rounds of %d s." % (rounds, options["seconds"])]
+    if data.get("jvm_warmups"):
+        seconds, share = (figures.median([warmup[name] for warmup in data["jvm_warmups"]])
+                          for name in ("seconds", "compiler_share"))
+        lines.append("In each round, ZooKeeper first ran the loads for %.0f s. By then, its JIT "
+                     "compilers used %.0f %% of its CPU time." % (seconds, 100 * share))
+    if data.get("failures"):
+        lines.append("Attempts without a result: " + "; ".join(
+            "%s (%d)" % item for item in sorted(Counter(data["failures"]).items())) + ".")
+    return "".join("- %s\n" % line for line in lines)
+
+
 def tables(data, show, targets=True):
-    """`targets`: whether to include the project's own goals, which the manual omits."""
+    """`targets`: whether to include the project's own goals and the machine's limits, which the
+    manual omits."""
     results = data["results"]
-    parts = [("Throughput, latency and resource use", figures.comparison(results))]
+    parts = [("Throughput, latency and resource use", figures.comparison(results)),
+             ("The same ZooKeeper requests to both systems", figures.port(results))]
     if targets:
         parts.append(("Targets", figures.judgement(results, data["machine"]["cores"])))
-    if data["limits"]:
+    if targets and data["limits"]:
         parts.append(("Tidelock compared with the limits of the machine", figures.limits(results, data["limits"])))
     parts.append(("CPU time per operation in microseconds (all three servers / the load generator)", figures.costs(results)))
-    return "\n".join("%s:\n\n%s" % (title, show(lines))
-                     for title, lines in parts if len(lines) > 1)
+    return "\n".join([conditions(data)] + ["%s:\n\n%s" % (title, show(lines))
+                                           for title, lines in parts if len(lines) > 1])
 
 
 def replace_between(text, begin, end, content):

@@ -1,7 +1,7 @@
 """figures.py -- from single measurements to medians, ratios and tables. No I/O."""
 import statistics
 
-from rows import ROWS, VARIANTS
+from rows import PEERS, PORT, ROWS, VARIANTS
 
 
 def median(values):
@@ -20,12 +20,17 @@ def figure(results, row, variant, name):
     return median([r.get(name) for r in rounds])
 
 
-def ratio(results, row, variant):
+def ratio(results, row, variant, our_variant="tidelock"):
     """How many times better ours is: the median over the rounds, each beside its own."""
-    ours = results.get(row.key, {}).get("tidelock", [])
+    ours = results.get(row.key, {}).get(our_variant, [])
     theirs = results.get(row.key, {}).get(variant, [])
     return median([row.ratio(a.get(row.figure), b.get(row.figure))
                    for a, b in zip(ours, theirs)])
+
+
+def advantage(results, row):
+    """The ratio to the better peer."""
+    return min(filter(None, (ratio(results, row, peer) for peer in PEERS)), default=None)
 
 
 def verdicts(results, row):
@@ -70,14 +75,7 @@ def cell(results, row, variant):
     if row.figure == "gap_ms":
         parts.append("worst: %d ms" % round(figure(results, row, variant, "gap_ms_max")))
     if row.figure == "ops_per_s":
-        parts.append("p50 %s" % show("p50_us", figure(results, row, variant, "p50_us")))
         parts.append("p99 %s" % show("p99_us", figure(results, row, variant, "p99_us")))
-    retries = figure(results, row, variant, "retries_per_op")
-    if retries and retries >= 0.05:
-        parts.append("%.0f retries per operation" % retries)
-    handover = figure(results, row, variant, "handover_p50_us")
-    if handover and row.load.get("locks") == 1:
-        parts.append("lock handoff %s" % show("handover_p50_us", handover))
     return parts[0] + ("" if len(parts) == 1 else " (%s)" % ", ".join(parts[1:]))
 
 
@@ -98,13 +96,18 @@ def rows_of(results):
 def comparison(results):
     """The table's cells, head first."""
     variants = variants_of(results)
-    others = [v for v in variants if v != "tidelock"]
-    ours = "tidelock" in variants
-    head = ["measurement"] + variants + (["advantage over " + v for v in others] if ours else [])
-    lines = [[row.title] + [cell(results, row, v) for v in variants] +
-             ([times(ratio(results, row, v)) for v in others] if ours else [])
-             for row in rows_of(results)]
-    return [head] + lines
+    lines = [["measurement"] + variants + ["advantage over the better peer"]]
+    lines += [[row.title] + [cell(results, row, v) for v in variants] +
+              [times(advantage(results, row))] for row in rows_of(results)]
+    return lines if any(line[-1] for line in lines[1:]) else [line[:-1] for line in lines]
+
+
+def port(results):
+    """ZooKeeper's requests to our servers and to ZooKeeper."""
+    return [["load", PORT, "zookeeper", "advantage"]] + [
+        [row.title, *(show(row.figure, figure(results, row, v, row.figure))
+                      for v in (PORT, "zookeeper")), times(ratio(results, row, "zookeeper", PORT))]
+        for row in rows_of(results) if PORT in results[row.key]]
 
 
 def allowed_by_cpu(results, row, cores):

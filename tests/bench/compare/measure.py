@@ -1,12 +1,14 @@
 """measure.py -- one measurement: the load and what it costs the servers, an outage, a
 restart."""
+import contextlib
+import glob
 import json
 import os
 import subprocess
 import threading
 import time
 
-from rows import CLIENTS, RECIPES
+from rows import PORT
 from systems import SERVERS, wire
 
 LOAD = os.path.join(wire.BIN, "bench-load")
@@ -14,14 +16,16 @@ LIMITS = os.path.join(wire.BIN, "bench-limits")
 TICK_US = 1000000 // os.sysconf("SC_CLK_TCK")
 SAMPLE_S = 0.05
 EDGE_S = 0.3       # at the end of a load, where connections close
-OUTAGE_S, OUTAGE_WARMUP_S, KILL_AFTER_S = 6, 2, 1
+OUTAGE_S, OUTAGE_WARMUP_S, KILL_AFTER_S = 6, 1, 1
 BIG_LIMIT_S = 900
 IDLE_S = 10
+WARM_SHARE = 0.05  # of a JVM's CPU time, that its compilers may still use
 
 
 def cpu_us(pid):
+    """`pid` can also be "PID/task/TID"."""
     try:
-        with open("/proc/%d/stat" % pid, encoding="ascii") as file:
+        with open("/proc/%s/stat" % pid, encoding="ascii") as file:
             fields = file.read().rsplit(")", 1)[1].split()
         return (int(fields[11]) + int(fields[12])) * TICK_US
     except OSError:
@@ -71,6 +75,7 @@ def run_load(command, system, seconds):
         process.wait()
         raise
     if not out:
+        usage.ended.set()
         raise RuntimeError("%s: %s" % (" ".join(command), err.strip()[-300:]))
     result = {k: v for k, v in json.loads(out).items() if isinstance(v, (int, float, str))}
     result.update(usage.cost(seconds, result["ops_per_s"]))
@@ -78,23 +83,53 @@ def run_load(command, system, seconds):
 
 
 def flags_of(load):
-    return [word for name in ("clients", "depth", "locks") if name in load
+    return [word for name in ("clients", "depth", "locks", "keys") if name in load
             for word in ("--" + name, str(load[name]))]
 
 
-def load(system, variant, row, seconds, warmup):
-    """The figures of one row; None when this variant has no such row."""
-    op = row.load["op"]
-    if variant == CLIENTS and op not in RECIPES or variant == "etcd" and op in RECIPES:
-        return None
-    times = ["--seconds", str(seconds), "--warmup", str(warmup)]
-    leader = system.address(system.await_leader())
+def load(system, variant, what, seconds, warmup):
+    """The figures of one load. Raises RuntimeError if a peer completed no operation, so that it
+    gets another attempt. For Tidelock, that counts as a result."""
+    flags = flags_of(what) + ["--seconds", str(seconds), "--warmup", str(warmup)]
+    leader = system.await_leader()
     if variant == "tidelock":
-        command = [wire.TIDELOCK, "bench", "--op", op, "--servers",
+        command = [wire.TIDELOCK, "bench", "--op", what["op"], "--servers",
                    ",".join(system.addresses), "-o", "json"]
+    elif variant == PORT:
+        command = [LOAD, "zookeeper", what["op"], "--servers", system.zookeeper_address(leader)]
     else:
-        command = [LOAD, system.name, op, "--servers", leader]
-    return run_load(command + flags_of(row.load) + times, system, seconds)
+        command = [LOAD, system.name, what["op"], "--servers", system.address(leader)]
+    result = run_load(command + flags, system, seconds)
+    if not result["ops_per_s"] and system.name != "tidelock":
+        raise RuntimeError("no operation completed")
+    return result
+
+
+# --- ZooKeeper's JVM ---
+
+def jvm_cpu_us(system):
+    """Of the JIT compilers, and of all threads."""
+    compilers = 0
+    for pid in system.pids:
+        for path in glob.glob("/proc/%d/task/*/comm" % pid):
+            with contextlib.suppress(OSError), open(path, errors="replace") as file:
+                if "CompilerThre" in file.read():
+                    compilers += cpu_us(os.path.relpath(os.path.dirname(path), "/proc"))
+    return compilers, sum(map(cpu_us, system.pids))
+
+
+def warm_up(system, loads, seconds_max):
+    """Runs the loads in turn, a second each, until the JIT compilers have almost finished.
+    Returns how long that took, and the compilers' share of the CPU time in the last pass."""
+    begun, share = time.monotonic(), 1.0
+    while share > WARM_SHARE and time.monotonic() - begun < seconds_max:
+        before = jvm_cpu_us(system)
+        for what in loads:
+            with contextlib.suppress(RuntimeError):  # the measurement reports a lasting failure
+                load(system, system.name, dict(what, keys=64), 1, 0)
+        compilers, total = (now - then for now, then in zip(jvm_cpu_us(system), before))
+        share = compilers / max(total, 1)
+    return {"seconds": time.monotonic() - begun, "compiler_share": share}
 
 
 # --- outage ---

@@ -1,11 +1,12 @@
 """rows.py -- what is measured, as one table, and what Tidelock must reach in each row.
 
-A row's figures come under a variant: the name of the system, or CLIENTS for recipes that
-the clients build on our servers, as they must on the peers' (ZooKeeper's documentation
-gives them). Ours run inside the server."""
+A row's figures come under a variant: the name of the system, CLIENTS for recipes that the
+clients build on our servers, as they must on ZooKeeper's, or PORT for ZooKeeper's requests to
+our servers."""
 
-CLIENTS = "tidelock without recipes"
-VARIANTS = ("tidelock", CLIENTS, "zookeeper", "etcd")
+CLIENTS, PORT = "tidelock without recipes", "tidelock's ZooKeeper port"
+PEERS = ("zookeeper", "etcd")
+VARIANTS = ("tidelock", CLIENTS) + PEERS  # of the main table and the chart
 
 
 class Row:
@@ -19,6 +20,11 @@ class Row:
     @property
     def more_is_better(self):
         return self.figure == "ops_per_s"
+
+    @property
+    def warmup_load(self):
+        """Queues also create nodes, but they leave none behind."""
+        return dict(self.load, op="queue", depth=1) if self.group == "create" else self.load
 
     def ratio(self, ours, theirs):
         """How many times better ours is."""
@@ -76,6 +82,16 @@ BIG = (IDLE, IDLE_CPU, FULL, ONE, ALL)
 ROWS = LOADS + (OUTAGE,) + BIG
 GROUPS = tuple(dict.fromkeys(row.group for row in ROWS))
 
-# etcd has no figures for these: it has a lock of the server's own, and for the rest its
-# documentation gives no recipe.
 RECIPES = ("counter", "lock", "queue")
+
+
+def loads_of(system, rows, systems):
+    """Each (row, variant) of a system, in the order in which they are measured. Creates come
+    last, because their nodes would slow down the snapshots that ZooKeeper takes in other rows."""
+    for row in sorted(rows, key=lambda r: r.group == "create"):
+        is_recipe = row.load["op"] in RECIPES
+        if system == "etcd" and is_recipe and row.group != "lock":
+            continue  # its server has a lock service, but no counter or queue
+        yield row, system
+        if system == "tidelock" and (is_recipe or "zookeeper" in systems):
+            yield row, CLIENTS if is_recipe else PORT

@@ -4,6 +4,7 @@ import atexit
 import glob
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -150,15 +151,34 @@ class System:
         raise NotImplementedError
 
 
+def build_details():
+    """The commit of the build's source tree, and whether the server is optimized as a release."""
+    try:
+        with open(os.path.join(wire.BIN, "../CMakeCache.txt"), encoding="utf-8") as file:
+            cache = dict(re.findall(r"^(\w+):\w+=(.*)$", file.read(), re.M))
+        commit = subprocess.run(
+            ["git", "-C", cache["CMAKE_HOME_DIRECTORY"], "rev-parse", "--short=8", "HEAD"],
+            capture_output=True, text=True, check=True).stdout.strip()
+    except (OSError, subprocess.CalledProcessError):
+        return ""
+    kind = "optimized as a release" if cache.get("TIDELOCK_PGO") == "ON" else "an ordinary build"
+    return " (commit %s, %s)" % (commit, kind)
+
+
 class Tidelock(System):
     name = "tidelock"
+    ports_each = 3
+
+    def zookeeper_address(self, server):
+        return "127.0.0.1:%d" % self.port(server, 2)
 
     def command(self, server):
         members = ",".join("%d=%s" % (i + 1, self.dialed(i)) for i in range(SERVERS))
         return [wire.TIDELOCKD, "--id", str(server + 1), "--cluster", "bench", "--data",
                 os.path.join(self.folder(server), "data"), "--client", self.address(server),
                 "--peer", "127.0.0.1:%d" % self.port(server, 1), "--members", members,
-                "--advertise-peer", self.dialed(server)]
+                "--advertise-peer", self.dialed(server),
+                "--zookeeper", self.zookeeper_address(server), "--admin", "off"]
 
     def leads(self, server):
         with wire.Connection(self.address(server), timeout=2) as c:
@@ -169,36 +189,33 @@ class Tidelock(System):
     def version():
         done = subprocess.run([wire.TIDELOCKD, "--version"], capture_output=True, text=True,
                               check=True)
-        return done.stdout.strip()
+        return done.stdout.strip() + build_details()
 
 
 class ZooKeeper(System):
     name = "zookeeper"
     ports_each = 3
-    JARS = ("zookeeper", "zookeeper-jute", "slf4j-api", "slf4j-nop", "netty-*",
-            "commons-cli", "commons-io", "snappy-java", "metrics-core", "jackson-*")
 
-    @classmethod
-    def jars(cls):
-        for base in (PEERS, "/"):
-            folder = os.path.join(base, "usr/share/java")
-            if os.path.exists(os.path.join(folder, "zookeeper.jar")):
-                return [jar for name in cls.JARS
-                        for jar in sorted(glob.glob(os.path.join(folder, name + ".jar")))]
-        raise Missing("ZooKeeper is not here: sh tests/bench/peers.sh fetches it")
+    @staticmethod
+    def jars():
+        found = sorted(glob.glob(os.path.join(PEERS, "zookeeper/*.jar")))
+        if not found or not shutil.which("java"):
+            raise Missing("ZooKeeper is not here: install Java, and run sh tests/bench/peers.sh")
+        return found
 
     @classmethod
     def version(cls):
-        folder = os.path.dirname(cls.jars()[0])
-        jars = glob.glob(os.path.join(folder, "zookeeper-[0-9]*.jar"))
-        return os.path.basename(jars[0])[:-4] if jars else "unknown"
+        number = re.search(r"/zookeeper-(\d[^/]*)\.jar$", "\n".join(cls.jars()), re.M)[1]
+        java = subprocess.run(["java", "--version"], capture_output=True, text=True, check=True)
+        return "ZooKeeper %s (Java %s)" % (number, java.stdout.split()[1])
 
     def start_one(self, server):
         config = ["tickTime=2000", "initLimit=10", "syncLimit=5",
                   "dataDir=%s/data" % self.folder(server),
                   "clientPort=%d" % self.port(server),
                   "clientPortAddress=127.0.0.1", "admin.enableServer=false",
-                  "4lw.commands.whitelist=srvr", "maxClientCnxns=0"]
+                  "4lw.commands.whitelist=srvr", "maxClientCnxns=0",
+                  "globalOutstandingLimit=10000"]  # the default would throttle pipelined loads
         config += ["server.%d=%s:%s" % (i + 1, self.dialed(i), self.dialed(i, 2).split(":")[1])
                    for i in range(SERVERS) if i != server]
         config += ["server.%d=127.0.0.1:%d:%d" % (server + 1, self.port(server, 1),
@@ -211,7 +228,9 @@ class ZooKeeper(System):
         super().start_one(server)
 
     def command(self, server):
-        return ["java", "-Xmx2g", "-cp", ":".join(self.jars()),
+        # measure.warm_up() reads the CPU time of the compiler threads, so they must not exit.
+        return ["java", "-Xmx2g", "-XX:-UseDynamicNumberOfCompilerThreads",
+                "-cp", ":".join(self.jars()),
                 "org.apache.zookeeper.server.quorum.QuorumPeerMain",
                 os.path.join(self.folder(server), "zoo.cfg")]
 
@@ -226,10 +245,10 @@ class Etcd(System):
 
     @staticmethod
     def program():
-        for path in (os.path.join(PEERS, "usr/bin/etcd"), "/usr/bin/etcd"):
-            if os.path.exists(path):
-                return path
-        raise Missing("etcd is not here: sh tests/bench/peers.sh fetches it")
+        path = shutil.which(os.environ.get("ETCD") or os.path.join(PEERS, "etcd"))
+        if not path:
+            raise Missing("etcd is not here: run sh tests/bench/peers.sh, or set ETCD to its binary")
+        return path
 
     @classmethod
     def version(cls):
@@ -247,7 +266,7 @@ class Etcd(System):
                 "--advertise-client-urls", client, "--listen-peer-urls", peer,
                 "--initial-advertise-peer-urls", "http://" + self.dialed(server),
                 # Its default of 2 GiB ends in an alarm that only a person can lift.
-                "--quota-backend-bytes", "8589934592", "--logger", "zap", "--log-outputs",
+                "--quota-backend-bytes", "8589934592", "--log-level", "error", "--log-outputs",
                 os.path.join(self.folder(server), "log")]
 
     def leads(self, server):

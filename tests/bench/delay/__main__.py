@@ -2,6 +2,7 @@
 import argparse
 import os
 import signal
+import subprocess
 import sys
 import tempfile
 from typing import Dict, Iterator, List
@@ -11,7 +12,7 @@ sys.path[1:1] = [os.path.join(HERE, "../compare"), os.path.join(HERE, "../../lib
 import distant  # noqa: E402
 import document  # noqa: E402
 import figures  # noqa: E402
-from costs import ROWS  # noqa: E402
+from costs import ROWS, Row  # noqa: E402
 from systems import SYSTEMS, Missing, end_children  # noqa: E402
 
 DOC_BEGIN, DOC_END = "<!-- delay.sh: begin -->", "<!-- delay.sh: end -->"
@@ -46,22 +47,28 @@ def read_text(path: str) -> str:
         sys.exit("delay.sh: cannot read %s: %s" % (path, error.strerror))
 
 
+def measure_row(row: Row, cluster: distant.DistantCluster, samples: int) -> float:
+    """Measures again after a failure, and after a leader change, because the roles were wrong."""
+    for _ in range(3):
+        try:
+            result = row.measure(cluster, samples)
+            if cluster.has_same_leader():
+                return float(result)
+            problem = "the leader has changed"
+        except (RuntimeError, OSError, subprocess.TimeoutExpired) as error:
+            problem = str(error)
+        print("%s, %s: %s" % (cluster.name, row.title, problem), file=sys.stderr)
+        cluster.leader = cluster.system.await_leader()
+    sys.exit("delay.sh: %s gave no result in three attempts; use a quiet machine" % cluster.name)
+
+
 def measure_system(name: str, folder: str, options: argparse.Namespace) -> Dict[str, float]:
-    """A row is measured again if the leader has changed, because the roles were wrong then."""
     results = {}
     with distant.running(name, folder, options.round_trip_ms) as cluster:
         for row in ROWS:
-            if row.is_throughput and options.no_throughput:
-                continue
-            for _ in range(3):
-                results[row.title] = row.measure(cluster, options.samples)
-                if cluster.has_same_leader():
-                    break
-                print("%s changed its leader during: %s" % (name, row.title), file=sys.stderr)
-                cluster.leader = cluster.system.await_leader()
-            else:
-                raise RuntimeError("%s keeps changing its leader; use a quiet machine" % name)
-            print("%s, %s: %.2f" % (name, row.title, results[row.title]), file=sys.stderr)
+            if not (row.is_throughput and options.no_throughput):
+                results[row.title] = measure_row(row, cluster, options.samples)
+                print("%s, %s: %.2f" % (name, row.title, results[row.title]), file=sys.stderr)
     return results
 
 
@@ -78,8 +85,7 @@ def tables(results: Results) -> Iterator[List[List[str]]]:
 def write_doc(options: argparse.Namespace, versions: Dict[str, str], results: Results) -> None:
     caption = "Round trip: %d ms. Cores: %d. Versions: %s.\n" % (
         options.round_trip_ms, os.cpu_count() or 0,
-        ", ".join(version if name in version else "%s %s" % (name, version)
-                  for name, version in versions.items()))
+        ", ".join(versions.values()))
     content = "\n".join([caption, *map(figures.markdown, tables(results))])
     document.replace(options.doc, document.replace_between(
         read_text(options.doc), DOC_BEGIN, DOC_END, content))

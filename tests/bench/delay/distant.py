@@ -3,11 +3,15 @@ import contextlib
 import time
 from typing import Any, Dict, Iterator, Tuple
 
+from measure import warm_up
 from operations import CLIENTS
 from slow_relay import Shape, SlowRelay
 from systems import SERVERS, SYSTEMS
 
 SETTLE_SECONDS = 2.5  # servers that adapt to the round trip have measured it by then
+WARMUP_SECONDS = 15  # at most, for ZooKeeper's JVM
+WARMUP_LOADS = [{"op": "set", "clients": 4, "depth": 250},
+                {"op": "lock", "clients": 20, "locks": 10}]
 
 
 class DistantCluster:
@@ -27,8 +31,8 @@ class DistantCluster:
         self.leader = self.system.await_leader()
         with self.client("leader") as client:
             client.prepare()
-            for _ in range(200):  # lets ZooKeeper's JVM load and compile its write path
-                client.write()
+        if self.name == "zookeeper":
+            warm_up(self.system, WARMUP_LOADS, WARMUP_SECONDS)
         self.shape.one_way_seconds = self.round_trip / 2
         time.sleep(SETTLE_SECONDS)
         self.leader = self.system.await_leader()

@@ -9,11 +9,11 @@
 #include "core/base/check.h"
 #include "tests/bench/load/load.h"
 
-enum { READ_BYTES = 1 << 17, PENDING_MIN = 16, NAMES_MIN = 64 };
+enum { READ_BYTES = 1 << 17, NAMES_MIN = 64 };
 
 void conn_init(struct conn *c, const struct wire *wire, const char *where, uint32_t depth)
 {
-    uint32_t size = PENDING_MIN;
+    uint32_t size = LOAD_PIPELINE_MIN;
 
     /* Answers may come in another order: twice the room, so that one late answer does not
      * hold up the request that would stand in its place. */

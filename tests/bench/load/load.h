@@ -33,6 +33,9 @@ enum load_op {
     LOAD_DELETE,
     LOAD_CHILDREN,
     LOAD_AWAIT, /* is there a node? and one event when it changes */
+    LOAD_LEASE, /* this and the next two are etcd's lock service */
+    LOAD_LOCK,
+    LOAD_UNLOCK,
 };
 
 struct load_request {
@@ -41,6 +44,8 @@ struct load_request {
     struct bytes value;         /* SET, CREATE */
     int64_t version;            /* SET: only if the node has it; -1: any */
     bool ephemeral, sequential; /* CREATE */
+    uint64_t lease;             /* LEASE, LOCK: its ID, which the client chooses */
+    uint32_t lease_seconds;     /* LEASE */
 };
 
 enum load_outcome {
@@ -54,12 +59,14 @@ struct load_answer {
     uint32_t id; /* 0: the event of an AWAIT */
     enum load_outcome outcome;
     int64_t version;     /* GET */
-    struct bytes path;   /* CREATE */
+    struct bytes path;   /* CREATE; LOCK: the key that UNLOCK takes */
     struct bytes *names; /* CHILDREN, in no order */
     uint32_t names_count;
 };
 
 /* --- a connection --- */
+
+enum { LOAD_PIPELINE_MIN = 32 }; /* requests that any connection can have outstanding */
 
 struct pending {
     uint64_t sent_us;
@@ -98,7 +105,8 @@ struct wire {
     const char *name;
     size_t state_size;
     uint32_t id_step; /* how far apart the ids of two requests are */
-    bool recipes;     /* knows all of enum load_op, not GET, SET and CREATE only */
+    bool recipes;     /* has DELETE, CHILDREN and AWAIT, beside GET, SET and CREATE */
+    bool locks;       /* has LEASE, LOCK and UNLOCK */
     /* Appends the first bytes of a new connection. */
     void (*greet)(struct conn *c);
     /* Appends a request; false, and nothing appended, while the server wants no more. */
@@ -181,6 +189,8 @@ extern const struct job JOB_GET, JOB_SET, JOB_CREATE, JOB_COUNTER, JOB_LOCK, JOB
 void load_run(struct load *l);
 /* On the first connection, waiting for the answer; that it is refused is fine. */
 void load_ask(struct load *l, const struct load_request *r);
+/* load_ask() for up to LOAD_PIPELINE_MIN requests at once. */
+void load_ask_many(struct load *l, const struct load_request *r, uint32_t count);
 /* load_ask() for a node that may be there already. */
 void load_create(struct load *l, const char *path);
 /* One operation is done. */

@@ -151,31 +151,43 @@ static void connect_all(struct load *l)
     }
 }
 
-static bool ask_once(struct load *l, const struct load_request *r)
+static bool ask_once(struct load *l, const struct load_request *r, uint32_t count)
 {
     struct conn *c = &l->conns[0];
     struct pollfd fd = { .fd = c->fd, .events = POLLIN };
     struct load_answer a;
     size_t at = 0;
+    bool failed = false;
 
     l->now_us = clock_now_us();
-    if (!conn_ask(c, r, l->now_us) || !conn_flush(c)) load_fail("%s: lost", r->path);
-    while (conn_next(c, &at, &a) != WIRE_ANSWER) {
-        if (poll(&fd, 1, START_US_MAX / 1000) <= 0) load_fail("%s: no answer", r->path);
-        if (!conn_fill(c)) load_fail("%s: lost", r->path);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!conn_ask(c, &r[i], l->now_us)) load_fail("%s: not taken", r[i].path);
     }
-    conn_pending(c, a.id)->id = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        while (conn_next(c, &at, &a) != WIRE_ANSWER) {
+            if (!conn_flush(c)) load_fail("%s: lost", r->path);
+            if (poll(&fd, 1, START_US_MAX / 1000) <= 0) load_fail("%s: no answer", r->path);
+            if (!conn_fill(c)) load_fail("%s: lost", r->path);
+        }
+        conn_pending(c, a.id)->id = 0;
+        failed |= a.outcome == LOAD_FAILED;
+    }
     buf_drop(&c->in, at);
-    return a.outcome != LOAD_FAILED;
+    return !failed;
 }
 
 /* A new cluster on a busy machine can change its leader during the preparation. */
-void load_ask(struct load *l, const struct load_request *r)
+void load_ask_many(struct load *l, const struct load_request *r, uint32_t count)
 {
-    for (int attempt = 1; !ask_once(l, r); attempt++) {
+    for (int attempt = 1; !ask_once(l, r, count); attempt++) {
         if (attempt == 20) load_fail("%s: could not be prepared", r->path);
         usleep(100000);
     }
+}
+
+void load_ask(struct load *l, const struct load_request *r)
+{
+    load_ask_many(l, r, 1);
 }
 
 void load_create(struct load *l, const char *path)

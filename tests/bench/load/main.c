@@ -50,6 +50,7 @@ static void read_names(struct load_config *config, const char *wire, const char 
         if (strcmp(jobs[i]->name, job) == 0) config->job = jobs[i];
     }
     if (config->wire == NULL || config->job == NULL) usage();
+    if (config->job == &JOB_LOCK && config->wire->locks) return;
     if (config->job->recipe && !config->wire->recipes) {
         load_fail("%s is not spoken well enough for '%s'", wire, job);
     }

@@ -5,28 +5,34 @@
 
 enum { PATH_MAX_HERE = 64 };
 
-static void prepare_keys(struct load *l, bool values)
+static void ask_for_all_keys(struct load *l, enum load_op op)
 {
-    char path[PATH_MAX_HERE];
+    char paths[LOAD_PIPELINE_MIN][PATH_MAX_HERE];
+    struct load_request requests[LOAD_PIPELINE_MIN];
 
-    load_create(l, "/bench");
-    for (uint32_t i = 0; i < l->config.keys; i++) {
-        snprintf(path, sizeof path, "/bench/k-%u", i);
-        load_create(l, path);
-        if (!values) continue;
-        load_ask(l, &(struct load_request){
-                        .op = LOAD_SET, .path = path, .value = l->value, .version = -1 });
+    for (uint32_t key = 0; key < l->config.keys;) {
+        uint32_t count = 0;
+
+        for (; count < LOAD_PIPELINE_MIN && key < l->config.keys; count++, key++) {
+            snprintf(paths[count], PATH_MAX_HERE, "/bench/k-%u", key);
+            requests[count] = (struct load_request){
+                .op = op, .path = paths[count], .value = l->value, .version = -1
+            };
+        }
+        load_ask_many(l, requests, count);
     }
 }
 
 static void prepare_set(struct load *l)
 {
-    prepare_keys(l, false);
+    load_create(l, "/bench");
+    ask_for_all_keys(l, LOAD_CREATE);
 }
 
 static void prepare_get(struct load *l)
 {
-    prepare_keys(l, true);
+    prepare_set(l);
+    ask_for_all_keys(l, LOAD_SET);
 }
 
 static void prepare_create(struct load *l)

@@ -4,21 +4,24 @@
  *
  *     counter  read it; set it one higher if nobody else did meanwhile, else again
  *     lock     create an ephemeral node in line; who stands first holds the lock; the
- * others await the end of the one before; delete it queue    add an element; take the first
- * that nobody else took */
+ *              others await the end of the one before; delete it
+ *     queue    add an element; take the first that nobody else took
+ *
+ * On etcd, the lock is the server's own lock service, with one lease for each client. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "core/base/check.h"
 #include "tests/bench/load/load.h"
 
-enum { PATH_ROOM = 128, NAME_MAX_HERE = 40 };
+enum { PATH_ROOM = 128, NAME_MAX_HERE = 40, LEASE_SPARE_SECONDS = 600 };
 
 enum step {
     STEP_NONE = 0,
     STEP_COUNTER_GET,
     STEP_COUNTER_SET,
     STEP_LOCK_LINE,  /* creating its node */
+    STEP_LOCK_CALL,  /* instead of the line: waiting in the lock service */
     STEP_LOCK_LIST,  /* who else stands there? */
     STEP_LOCK_AWAIT, /* asking to hear of the one before */
     STEP_LOCK_WAIT,  /* until that one is gone */
@@ -32,6 +35,7 @@ enum step {
 struct work {
     enum step step;
     uint64_t begun_us;
+    uint64_t lease;                 /* in the lock service */
     uint32_t lock;                  /* which one; 0 if there is one of a kind */
     char base[PATH_ROOM];           /* of the counter, the lock, the queue */
     char mine[PATH_ROOM];           /* its own node in the line */
@@ -106,6 +110,9 @@ static void begin(struct load *l, struct conn *c)
     }
     if (l->config.job == &JOB_COUNTER) {
         ask_about(l, c, STEP_COUNTER_GET, LOAD_GET, w->base);
+    } else if (c->wire->locks) {
+        send_request(l, c, STEP_LOCK_CALL,
+                     &(struct load_request){ .op = LOAD_LOCK, .path = w->base, .lease = w->lease });
     } else if (l->config.job == &JOB_LOCK) {
         create_in_line(l, c, STEP_LOCK_LINE, true);
     } else {
@@ -133,7 +140,7 @@ static void lock_held(struct load *l, struct conn *c)
         histogram_add(&l->result.handover_us, l->now_us - *released);
     }
     *released = l->now_us;
-    ask_about(l, c, STEP_LOCK_LEAVE, LOAD_DELETE, w->mine);
+    ask_about(l, c, STEP_LOCK_LEAVE, c->wire->locks ? LOAD_UNLOCK : LOAD_DELETE, w->mine);
 }
 
 static void lock_listed(struct load *l, struct conn *c, const struct load_answer *a)
@@ -158,9 +165,13 @@ static void lock_step(struct load *l, struct conn *c, const struct load_answer *
 {
     struct work *w = c->work;
 
-    if (w->step == STEP_LOCK_LINE) {
+    if (w->step == STEP_LOCK_LINE || w->step == STEP_LOCK_CALL) {
         snprintf(w->mine, sizeof w->mine, "%.*s", (int)a->path.len,
                  (const char *)a->path.ptr);
+    }
+    if (w->step == STEP_LOCK_CALL) {
+        lock_held(l, c);
+    } else if (w->step == STEP_LOCK_LINE) {
         ask_about(l, c, STEP_LOCK_LIST, LOAD_CHILDREN, w->base);
     } else if (w->step == STEP_LOCK_LIST) {
         lock_listed(l, c, a);
@@ -253,6 +264,7 @@ static void answer(struct load *l, struct conn *c, const struct pending *request
         }
         return;
     case STEP_LOCK_LINE:
+    case STEP_LOCK_CALL:
     case STEP_LOCK_LIST:
     case STEP_LOCK_AWAIT:
     case STEP_LOCK_LEAVE:
@@ -271,6 +283,20 @@ static void fill(struct load *l, struct conn *c)
     if (w->step == STEP_NONE) begin(l, c);
 }
 
+/* The lease outlasts the run, so that no client has to renew it. */
+static uint64_t grant_lease(struct load *l)
+{
+    const struct load_request r = {
+        .op = LOAD_LEASE,
+        .path = "a lease",
+        .lease = 1 + rng_below(&l->rng, UINT64_C(1) << 62),
+        .lease_seconds = l->config.warmup_seconds + l->config.seconds + LEASE_SPARE_SECONDS,
+    };
+
+    load_ask(l, &r);
+    return r.lease;
+}
+
 static void prepare(struct load *l)
 {
     const uint32_t bases = l->config.job == &JOB_LOCK ? l->config.locks : 1;
@@ -286,6 +312,7 @@ static void prepare(struct load *l)
         struct work *w = mem_zalloc(sizeof *w);
 
         base_of(l, 0, w->base);
+        if (l->config.wire->locks) w->lease = grant_lease(l);
         l->conns[i].work = w;
     }
 }

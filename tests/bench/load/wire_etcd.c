@@ -28,7 +28,7 @@ enum { FRAME_HEAD = 9, FRAME_MAX = 1 << 24, BODY_HEAD = 5 };
 enum { WINDOW_START = 65535, WINDOW_MAX = INT32_MAX, WINDOW_REFILL = 1 << 30 };
 enum { HPACK_DYNAMIC_FIRST = 62, MESSAGE_MAX = 1 << 16 };
 
-enum call { CALL_PUT, CALL_RANGE, CALL_COUNT };
+enum call { CALL_PUT, CALL_RANGE, CALL_LEASE, CALL_LOCK, CALL_UNLOCK, CALL_COUNT };
 
 struct state {
     int64_t window;  /* of body bytes that the server takes now, on this connection */
@@ -114,7 +114,11 @@ static void put_field(struct buf *b, struct state *s, uint32_t *field, uint8_t n
 static void put_headers(struct conn *c, enum call call, uint32_t stream)
 {
     static const char *const paths[] = {
-        [CALL_PUT] = "/etcdserverpb.KV/Put", [CALL_RANGE] = "/etcdserverpb.KV/Range"
+        [CALL_PUT] = "/etcdserverpb.KV/Put",
+        [CALL_RANGE] = "/etcdserverpb.KV/Range",
+        [CALL_LEASE] = "/etcdserverpb.Lease/LeaseGrant",
+        [CALL_LOCK] = "/v3lockpb.Lock/Lock",
+        [CALL_UNLOCK] = "/v3lockpb.Lock/Unlock",
     };
     struct state *s = c->state;
     struct buf *b = &c->out;
@@ -132,7 +136,13 @@ static void put_headers(struct conn *c, enum call call, uint32_t stream)
 
 /* --- bodies: protobuf --- */
 
-enum { PB_BYTES = 2 };
+enum { PB_NUMBER = 0, PB_BYTES = 2 };
+
+static void pb_number(struct buf *b, unsigned field, uint64_t number)
+{
+    buf_put_u8(b, (uint8_t)(field << 3 | PB_NUMBER));
+    buf_put_uint(b, number);
+}
 
 static void pb_bytes(struct buf *b, unsigned field, struct bytes s)
 {
@@ -141,24 +151,32 @@ static void pb_bytes(struct buf *b, unsigned field, struct bytes s)
     buf_put_bytes_raw(b, s);
 }
 
-/* A create is a put as well: the server is not asked whether the key was there. */
-static void put_put(struct buf *b, const struct load_request *r)
+/* A get is linearizable. A create is a put: the server is not asked whether the key was there. */
+static enum call put_body(struct buf *b, const struct load_request *r)
 {
+    if (r->op == LOAD_LEASE) {
+        pb_number(b, 1, r->lease_seconds);
+        pb_number(b, 2, r->lease);
+        return CALL_LEASE;
+    }
     pb_bytes(b, 1, bytes_str(r->path));
+    if (r->op == LOAD_GET) return CALL_RANGE;
+    if (r->op == LOAD_UNLOCK) return CALL_UNLOCK;
+    if (r->op == LOAD_LOCK) {
+        pb_number(b, 2, r->lease);
+        return CALL_LOCK;
+    }
     pb_bytes(b, 2, r->value);
+    return CALL_PUT;
 }
 
 static bool ask(struct conn *c, uint32_t id, const struct load_request *r)
 {
     static struct buf body; /* kept for its memory only */
-    const enum call call = r->op == LOAD_GET ? CALL_RANGE : CALL_PUT;
     struct state *s = c->state;
 
     buf_clear(&body);
-    if (call == CALL_PUT)
-        put_put(&body, r);
-    else
-        pb_bytes(&body, 1, bytes_str(r->path)); /* linearizable */
+    const enum call call = put_body(&body, r);
     CHECK(body.len > 0 && body.len + BODY_HEAD < MESSAGE_MAX);
     if (s->window < (int64_t)body.len + BODY_HEAD) return false;
     s->window -= (int64_t)body.len + BODY_HEAD;
@@ -171,6 +189,21 @@ static bool ask(struct conn *c, uint32_t id, const struct load_request *r)
 }
 
 /* --- answers --- */
+
+/* A LockResponse is a header and the key, and fits into one frame. Empty if there is no key. */
+static struct bytes lock_key(struct bytes content)
+{
+    struct reader r = reader_of(content);
+
+    (void) read_raw(&r, BODY_HEAD);
+    while (!r.bad) {
+        const unsigned field = read_u8(&r) >> 3;
+        const struct bytes value = read_raw(&r, read_uint(&r));
+
+        if (field == 2 && !r.bad) return value;
+    }
+    return BYTES_LIT("");
+}
 
 static enum wire_verdict take_data(struct conn *c, uint32_t stream, struct bytes content,
                                    struct load_answer *a)
@@ -186,6 +219,10 @@ static enum wire_verdict take_data(struct conn *c, uint32_t stream, struct bytes
     if (conn_pending(c, stream)->id != stream) return WIRE_NOTHING;
     a->id = stream;
     a->outcome = LOAD_DONE;
+    if (conn_pending(c, stream)->op == LOAD_LOCK) {
+        a->path = lock_key(content);
+        if (a->path.len == 0) a->outcome = LOAD_FAILED;
+    }
     return WIRE_ANSWER;
 }
 
@@ -260,6 +297,7 @@ static enum wire_verdict take(struct conn *c, struct bytes in, size_t *used,
 const struct wire WIRE_ETCD = { .name = "etcd",
                                 .state_size = sizeof(struct state),
                                 .id_step = 2,
+                                .locks = true,
                                 .greet = greet,
                                 .ask = ask,
                                 .take = take };

@@ -118,6 +118,10 @@ static bool ask(struct conn *c, uint32_t id, const struct load_request *r)
     case LOAD_DELETE:
         put_write(c, METHOD_DELETE, r, id);
         return true;
+    case LOAD_LEASE:
+    case LOAD_LOCK:
+    case LOAD_UNLOCK:
+        break;
     }
     return false;
 }
@@ -151,6 +155,9 @@ static void read_result(struct conn *c, const msgpack_object *result, struct loa
         return;
     case LOAD_SET:
     case LOAD_DELETE:
+    case LOAD_LEASE:
+    case LOAD_LOCK:
+    case LOAD_UNLOCK:
         return;
     }
 }

@@ -89,6 +89,10 @@ static void put_body(struct buf *b, const struct load_request *r)
         put_buffer(b, BYTES_LIT("anyone"));
         put_i32(b, (r->ephemeral ? 1 : 0) | (r->sequential ? 2 : 0));
         return;
+    case LOAD_LEASE:
+    case LOAD_LOCK:
+    case LOAD_UNLOCK:
+        load_fail("ZooKeeper has no lock service");
     }
 }
 

@@ -171,7 +171,11 @@ static void stop(struct stream *s)
 {
     tl_unwatch(client, s->watch);
     tl_config_close(s->config);
+    tl_registration_close(s->registration);
+    tl_registry_unfollow(s->follower);
     s->config = NULL;
+    s->registration = NULL;
+    s->follower = NULL;
     if (s->value == NULL) return;
     tl_scope_cancel(client, &s->scope);
     pthread_join(s->thread, NULL);
@@ -187,14 +191,12 @@ static int run_stop(struct command *m)
 
 /* --- the client --- */
 
-static int run_close(struct command *m)
+static void free_client(void)
 {
-    (void) m;
     if (client != NULL) streams_each(stop);
     tl_close(client);
     client = NULL;
     tables_clear();
-    return 0;
 }
 
 static bool has_expired; /* so the next session is not the client's first */
@@ -232,7 +234,7 @@ static int run_connect(struct command *m)
     const char *file = text_of(m, member_of(where, "access"));
     const bool is_ca = is_ca_file(file);
 
-    run_close(m);
+    free_client();
     has_expired = false;
     return tl_connect(&(tl_options){ .servers = text_of(m, member_of(where, "servers")),
                                      .cluster = text_of(m, member_of(where, "cluster")),
@@ -242,6 +244,7 @@ static int run_connect(struct command *m)
                                      .session_timeout_ms = option(where, "session_ms"),
                                      .reopen_session = option(where, "reopen"),
                                      .ignore_distance = option(where, "ignore_distance"),
+                                     .on_log = option(where, "log") != 0 ? on_log : NULL,
                                      .on_session_event = on_session,
                                      .session_ctx = stream_add("session") },
                       &client);
@@ -437,9 +440,7 @@ static int acquire(struct command *m, struct grant *g, char **item, size_t *len)
     }
     if (strcmp(kind, "claim") == 0) {
         g->release = tl_queue_give_back;
-        if (option(options, "lease_ms") != 0)
-            return claim_with_lease(m, g, flags, item, len);
-        return tl_queue_claim(client, path, wait_ms, flags, &g->lock, item, len);
+        return claim_with_lease(m, g, flags, item, len);
     }
     if (strcmp(kind, "join") == 0) {
         g->release = tl_registry_leave;
@@ -483,22 +484,19 @@ static int run_lead(struct command *m)
     return code != 0 ? code : keep(m, text(m, 0), &g, NULL, 0);
 }
 
-/* A tl_lock is a plain value, and the holds of a re-entrant lock have equal values. So the
- * application has to remember which holds it has released. */
 static int run_release(struct command *m)
 {
-    struct grant *g = grant_find(text(m, 0));
-    const int code = g->released    ? 0
-                     : g->count > 0 ? tl_lock_release_all(client, g->all, g->count)
-                                    : g->release(client, &g->lock);
+    const int code = grant_release(grant_find(text(m, 0)));
 
-    g->released = true;
-    return code == TL_SESSION_EXPIRED ? 0 : code;
+    return code == TL_SESSION_EXPIRED || code == TL_NO_NODE || code == TL_CLOSED ? 0 : code;
 }
 
 static int run_done(struct command *m)
 {
-    return tl_queue_done(client, &grant_find(text(m, 0))->lock);
+    struct grant *g = grant_find(text(m, 0));
+
+    g->released = true;
+    return tl_queue_done(client, &g->lock);
 }
 
 static int run_item(struct command *m)
@@ -689,6 +687,14 @@ static const struct {
     COMMAND(mirror_children),
     COMMAND(mirror_sizes),
     COMMAND(mirror_stats),
+    COMMAND(block),
+    COMMAND(loop),
+    COMMAND(tell),
+    COMMAND(status),
+    COMMAND(register),
+    COMMAND(register_update),
+    COMMAND(follow_members),
+    COMMAND(give_back_unused),
     COMMAND(connect),
     COMMAND(close),
     COMMAND(tasks),

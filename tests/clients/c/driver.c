@@ -8,8 +8,7 @@
 
 tl_client *client;
 
-static pthread_mutex_t lock =
-    PTHREAD_MUTEX_INITIALIZER; /* guards `running` and the output */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards `running` */
 static pthread_cond_t finished = PTHREAD_COND_INITIALIZER;
 static struct command *running;
 
@@ -79,6 +78,36 @@ static void pack_result(const struct command *m, int code, msgpack_sbuffer *line
     }
 }
 
+static void print(const msgpack_sbuffer *line)
+{
+    for (size_t i = 0; i < line->size; i++) printf("%02x", (unsigned char) line->data[i]);
+    puts("");
+    fflush(stdout);
+}
+
+static _Thread_local msgpack_sbuffer event;
+static _Thread_local msgpack_packer event_packer;
+
+msgpack_packer *event_begin(const char *name, size_t count)
+{
+    msgpack_sbuffer_init(&event);
+    msgpack_packer_init(&event_packer, &event, msgpack_sbuffer_write);
+    msgpack_pack_array(&event_packer, 3);
+    msgpack_pack_int(&event_packer, 0);
+    msgpack_pack_nil(&event_packer);
+    msgpack_pack_array(&event_packer, count);
+    put_text(&event_packer, name);
+    return &event_packer;
+}
+
+void event_end(void)
+{
+    flockfile(stdout);
+    print(&event);
+    funlockfile(stdout);
+    msgpack_sbuffer_destroy(&event);
+}
+
 static void finish(struct command *m, int code)
 {
     msgpack_sbuffer line = { 0 };
@@ -88,9 +117,9 @@ static void finish(struct command *m, int code)
     pthread_mutex_lock(&lock);
     while (*at != NULL && *at != m) at = &(*at)->next;
     if (*at != NULL) *at = m->next;
-    for (size_t i = 0; i < line.size; i++) printf("%02x", (unsigned char) line.data[i]);
-    puts("");
-    fflush(stdout);
+    flockfile(stdout);
+    print(&line);
+    funlockfile(stdout);
     pthread_cond_broadcast(&finished);
     pthread_mutex_unlock(&lock);
     msgpack_sbuffer_destroy(&line);
@@ -144,9 +173,15 @@ static struct command *parse(const char *hex)
 
 /* --- the reading loop --- */
 
-/* Number 0 cancels all commands and waits for them, because none may use a closed client. */
+static void end_stream(struct stream *s)
+{
+    stream_end(s, TL_CLOSED);
+}
+
+/* Number 0 cancels all commands and waits for them, because none may use a freed client. */
 static void cancel(uint64_t number)
 {
+    if (number == 0) streams_each(end_stream);
     pthread_mutex_lock(&lock);
     for (struct command *m = running; m != NULL && client != NULL; m = m->next) {
         if (number == 0 || m->number == number) tl_scope_cancel(client, &m->scope);
@@ -178,7 +213,9 @@ int main(void)
         if (strcmp(m->name, "cancel") == 0) {
             cancel(m->args[0].via.u64);
             finish(m, 0);
-        } else if (strcmp(m->name, "connect") == 0 || strcmp(m->name, "close") == 0) {
+        } else if (strcmp(m->name, "tell") == 0) { /* in order */
+            run(m);
+        } else if (strcmp(m->name, "connect") == 0) {
             cancel(0);
             run(m);
         } else {

@@ -3,12 +3,15 @@
  *     driver.c    reads commands, and runs each on a thread and in a scope of its own
  *     tables.c    the grants and streams, by key
  *     mirror.c    the commands for mirrors
+ *     bodies.c    blocks and leader tasks that run until they are told to end
+ *     services.c  the log, the status, registrations and registry followers
  *     commands.c  the commands, which use only tidelock.h */
 #ifndef TESTS_CLIENTS_C_DRIVER_H
 #define TESTS_CLIENTS_C_DRIVER_H
 
 #include <msgpack.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <tidelock.h>
 
 enum { ARGS_MAX = 4, LOCKS_MAX = 2 };
@@ -38,6 +41,26 @@ msgpack_object member_of(msgpack_object map, const char *name);
 void put_text(msgpack_packer *out, const char *text);              /* NULL: nil */
 void put_bytes(msgpack_packer *out, const void *data, size_t len); /* NULL: nil */
 
+/* Writes an event of `count` elements: its name, and what the caller packs before event_end(). */
+msgpack_packer *event_begin(const char *name, size_t count);
+void event_end(void);
+
+/* --- bodies.c --- */
+
+int run_block(struct command *m);
+int run_loop(struct command *m);
+int run_tell(struct command *m);
+int run_close(struct command *m);
+
+/* --- services.c --- */
+
+void on_log(void *ctx, const tl_log_event *e);
+int run_status(struct command *m);
+int run_register(struct command *m);
+int run_register_update(struct command *m);
+int run_follow_members(struct command *m);
+int run_give_back_unused(struct command *m);
+
 /* --- commands.c --- */
 
 int command_run(struct command *m); /* 0 or the library's code */
@@ -62,7 +85,7 @@ struct grant {
     uint64_t attempts;
     tl_lock_watcher *watcher;
     int (*release)(tl_client *c, const tl_lock *lock);
-    bool released;
+    atomic_bool released;
 };
 
 struct stream {
@@ -71,6 +94,8 @@ struct stream {
     int code; /* why it has ended; 0: it has not */
     uint64_t watch;
     tl_config *config;
+    tl_registration *registration;
+    tl_registry_follower *follower;
     char *value; /* of a leader loop, which has a thread and a scope */
     pthread_t thread;
     tl_scope scope;
@@ -81,6 +106,7 @@ struct grant *grant_add(const char *key, const struct grant *grant);
 struct stream *stream_add(const char *key);
 struct grant *grant_find(const char *key); /* NULL: none, or `key` is NULL */
 struct stream *stream_find(const char *key);
+int grant_release(struct grant *g); /* only the first call releases it */
 void streams_each(void (*fn)(struct stream *s));
 void tables_clear(void);
 

@@ -72,7 +72,20 @@ struct stream *stream_find(const char *key)
 
 void streams_each(void (*fn)(struct stream *s))
 {
-    for (struct entry *e = streams; e != NULL; e = e->next) fn(&e->stream);
+    pthread_mutex_lock(&lock);
+    struct entry *e = streams;
+
+    pthread_mutex_unlock(&lock);
+    for (; e != NULL; e = e->next) fn(&e->stream);
+}
+
+/* A tl_lock is a plain value, and the holds of a re-entrant lock have equal values. So the
+ * application has to remember which holds it has released. */
+int grant_release(struct grant *g)
+{
+    if (atomic_exchange(&g->released, true)) return 0;
+    return g->count > 0 ? tl_lock_release_all(client, g->all, g->count)
+                        : g->release(client, &g->lock);
 }
 
 static void drop_first(struct stream *s)

@@ -44,7 +44,7 @@ with tidelock.Client() as client:
     assert failure(lambda: awkward.wait(path=5)).name == "refused"  # type: ignore[arg-type]
     config = ConfigClient(client)
     assert config.put_all(items=[PutAllArgsItemsItem("/python-config", "v")])[0].version == 1
-    stored = config.as_query().get(path="/python-config")
+    stored = config.with_options(wait=10, timeout=60).as_query().get(path="/python-config")
     assert stored is not None and stored.data == b"v"
 asyncio.run(echo_asynchronously())
 print("passed")

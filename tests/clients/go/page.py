@@ -91,7 +91,7 @@ def the_examples_and_the_test_run() -> None:
         blocks = re.search(r"\.(Follow|Observe|WhileLeading)\(|^for \{", body, re.M)
         examples += EXAMPLE % (number, body, "true" if blocks else "false")
     script = BY_PATH.replace("/path/to/tidelock", ROOT).replace(
-        "go run .", "go test -vet=off -count=1 -timeout=60s -parallel=32 -v .")
+        "go run .", "go test -vet=off -count=1 -timeout=300s -parallel=32 -v .")
     output = shell(script, project(main=PROGRAM, main_test=TEST, examples_test=examples))
     same(output.count("--- PASS"), len(BODIES) + 1, "the number of blocks that passed")
 

@@ -15,14 +15,21 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.TreeSet;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.logging.Handler;
+import java.util.logging.Level;
+import java.util.logging.LogRecord;
+import java.util.logging.Logger;
 import tidelock.Acquirable;
 import tidelock.Mirror;
+import tidelock.Registration;
 import tidelock.ServiceRegistry;
 import tidelock.SessionEvent;
+import tidelock.Status;
 import tidelock.Subscription;
 import tidelock.Tidelock;
 import tidelock.TidelockException;
@@ -30,9 +37,12 @@ import tidelock.WorkQueue;
 
 /** Runs the commands of the conformance suite with the Java client, each on its own thread. */
 public final class Driver {
+    private static final Logger LOGGER = Logger.getLogger("tidelock");
+
     private final Map<Object, Thread> running = new ConcurrentHashMap<>();
     private final Map<Object, Tidelock.Grant> grants = new ConcurrentHashMap<>();
     private final Map<Object, Stream> streams = new ConcurrentHashMap<>();
+    private final Map<Object, BlockingQueue<String>> tells = new ConcurrentHashMap<>();
     private volatile Tidelock client;
     private volatile Mirror mirror;
 
@@ -50,6 +60,29 @@ public final class Driver {
         }
     }
 
+    /** Emits each log record of the form "event name={0} name={1}" as an event. */
+    private static final class Events extends Handler {
+        @Override
+        public void publish(LogRecord record) {
+            if (record.getParameters() == null) {
+                return;
+            }
+            String[] words = record.getMessage().split(" ");
+            var fields = new HashMap<String, Object>();
+            for (int i = 1; i < words.length; i++) {
+                String value = (String) record.getParameters()[i - 1];
+                fields.put(words[i].split("=")[0], value.matches("\\d+") ? (Object) Long.valueOf(value) : value);
+            }
+            emit("log", words[0], fields);
+        }
+
+        @Override
+        public void flush() { }
+
+        @Override
+        public void close() { }
+    }
+
     private Driver() { }
 
     /**
@@ -59,6 +92,8 @@ public final class Driver {
      * @throws IOException if the input is invalid
      */
     public static void main(String[] args) throws IOException {
+        LOGGER.setUseParentHandlers(false);
+        LOGGER.addHandler(new Events());
         var driver = new Driver();
         var in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII));
         for (String line = in.readLine(); line != null; line = in.readLine()) {
@@ -86,15 +121,97 @@ public final class Driver {
             error = List.of("exception", e.toString());
         }
         running.remove(command.get(0));
-        System.out.println(HexFormat.of().formatHex(Tidelock.pack(Arrays.asList(command.get(0), error, value))));
+        print(command.get(0), error, value);
+    }
+
+    private static void print(Object... response) {
+        System.out.println(HexFormat.of().formatHex(Tidelock.pack(response)));
+    }
+
+    private static void emit(Object... event) {
+        print(0, null, event);
+    }
+
+    private BlockingQueue<String> tellsOf(Object id) {
+        return tells.computeIfAbsent(id, key -> new LinkedBlockingQueue<>());
+    }
+
+    /** The code of a block or a leader's task. It is slow to stop: only a tell ends it. */
+    private void body(Tidelock c, Object id, Tidelock.Grant grant, boolean isTask) {
+        var told = tellsOf(id);
+        emit("entered", id, grant.token);
+        boolean interrupted = false;
+        for (String what = ""; !what.equals("return");) {
+            try {
+                what = told.take();
+            } catch (InterruptedException e) {
+                what = isTask ? "signal" : "";
+            }
+            if (what.equals("signal") && !interrupted) {
+                interrupted = true;
+                emit("interrupted", id);
+            } else if (what.equals("close")) {
+                c.close();
+                emit("closed", id);
+            } else if (what.equals("throw")) {
+                emit("left", id);
+                throw new Failure("thrown");
+            }
+        }
+        emit("left", id);
+    }
+
+    private void block(Tidelock c, Object id, Tidelock.Grant grant) {
+        try (grant) {
+            if (!grant.held()) {
+                throw new Failure("lock_lost");
+            }
+            var told = tellsOf(id);
+            grant.onLost(() -> told.add("signal"));
+            body(c, id, grant, false);
+        }
+    }
+
+    private void loop(Tidelock c, Object id, String path) {
+        var loop = c.whileLeading(path, "", term -> {
+            grants.put(path, term);
+            body(c, id, term, true);
+        }).onError(failure -> { });
+        try {
+            while (loop.isRunning()) {
+                Thread.sleep(5);
+            }
+        } catch (InterruptedException cancelled) {
+            loop.close(Duration.ofMinutes(1));
+        }
+    }
+
+    private void close(Tidelock c, Tidelock.Grant afterLossOf) {
+        if (afterLossOf == null) {
+            c.close();
+        } else {
+            var closed = new CompletableFuture<Void>();
+            // The client would wait for this thread, as for a block, if it registered the callback itself.
+            new Thread(() -> afterLossOf.onLost(() -> {
+                c.close();
+                closed.complete(null);
+            })).start();
+            closed.join();
+        }
     }
 
     private Object run(Tidelock c, String name, List<?> args) throws InterruptedException {
         switch (name) {
             case "connect" -> connect(map(args.get(0)));
-            case "close" -> c.close();
+            case "close" -> close(c, args.isEmpty() || args.get(0) == null ? null : grants.get(args.get(0)));
+            case "block" -> block(c, args.get(0), grants.get(args.get(1)));
+            case "loop" -> loop(c, args.get(0), (String) args.get(1));
+            case "tell" -> tellsOf(args.get(0)).add((String) args.get(1));
             case "cancel" -> running.getOrDefault(args.get(0), Thread.currentThread()).interrupt();
             case "unencodable" -> c.call("echo.back", Map.of("value", new Object()));
+            case "status" -> {
+                return describe(c.status());
+            }
             case "tasks" -> {
                 return Thread.activeCount();
             }
@@ -151,8 +268,7 @@ public final class Driver {
             case "counter_add" -> c.counter(path).add((Long) second);
             case "put_recipes" -> c.putRecipes(Path.of(path)).size();
             case "counter_get" -> c.counter(path).get();
-            case "members" -> c.registry(path).members().stream()
-                    .map(one -> List.of(one.id(), one.data(), one.state().name().toLowerCase(Locale.ROOT))).toList();
+            case "members" -> describe(c.registry(path).members());
             default -> {
                 runWithoutResult(c, name, path, second, third);
                 yield null;
@@ -170,6 +286,11 @@ public final class Driver {
             case "queue_add" -> c.queue(path).add(second, third == null ? 500 : ((Long) third).intValue());
             case "watch" -> watch(c, path, (Boolean) second);
             case "follow" -> follow(c, path);
+            case "give_back_unused" -> claim(path).releaseUnused();
+            case "follow_members" -> followMembers(c, path);
+            case "register" -> streams.put(path, new Stream(null,
+                    c.registry(path).register((String) map(second).get("id"), (String) map(second).get("data"))));
+            case "register_update" -> update((Registration) streams.get(path).subscription(), second, third);
             case "mirror_close" -> mirror.close();
             case "while_leading" -> whileLeading(c, path, (String) second);
             case "stop" -> streams.get(path).subscription().close();
@@ -214,7 +335,10 @@ public final class Driver {
         if (Boolean.TRUE.equals(options.get("reopen"))) {
             builder.reopenSession();
         }
+        LOGGER.setLevel(Boolean.TRUE.equals(options.get("log")) ? Level.ALL : Level.OFF);
         client = builder.connect();
+        tells.clear();
+        grants.clear();
         var items = new LinkedBlockingQueue<>();
         addStream("session", items, client.onSessionEvent(event -> {
             if (event == SessionEvent.EXPIRED || event == SessionEvent.OPENED) {
@@ -293,6 +417,37 @@ public final class Driver {
                 List.of("version", path, one.data(), one.version(), one.skipped(), one.anew()))).onError(items::add));
     }
 
+    private void followMembers(Tidelock c, String path) {
+        var items = new LinkedBlockingQueue<>();
+        addStream(path, items, c.registry(path).follow(members -> items.add(List.of("members", describe(members))))
+                .onError(items::add));
+    }
+
+    private static void update(Registration registration, Object data, Object state) {
+        if (data != null) {
+            registration.update((String) data);
+        }
+        if (state != null) {
+            registration.update(ServiceRegistry.State.valueOf(((String) state).toUpperCase(Locale.ROOT)));
+        }
+    }
+
+    private static String lower(Enum<?> value) {
+        return value.name().toLowerCase(Locale.ROOT);
+    }
+
+    private static List<?> describe(List<ServiceRegistry.Member> members) {
+        return members.stream().map(one -> List.of(one.id(), one.data(), lower(one.state()))).toList();
+    }
+
+    private static Map<String, Object> describe(Status status) {
+        var loops = status.loops().stream().map(loop -> Map.of("kind", loop.kind(), "path", loop.path(),
+                "state", lower(loop.state()), "error", loop.error())).toList();
+        return Map.of("state", lower(status.state()), "server", status.server(), "session", status.session(),
+                "session_remaining_ms", status.sessionRemaining().toMillis(), "grants", status.grants(),
+                "last_error", status.lastError(), "loops", loops);
+    }
+
     private void whileLeading(Tidelock c, String path, String value) {
         var items = new LinkedBlockingQueue<>();
         addStream(path, items, c.whileLeading(path, value, term -> {
@@ -308,7 +463,10 @@ public final class Driver {
 
     private void addStream(String key, BlockingQueue<Object> items, Subscription subscription) {
         streams.put(key, new Stream(wait -> {
-            Object item = items.poll(wait.toNanos(), TimeUnit.NANOSECONDS);
+            Object item;
+            do { // a loop reports an invalid key, and continues
+                item = items.poll(wait.toNanos(), TimeUnit.NANOSECONDS);
+            } while (item instanceof TidelockException error && error.name.equals("bad_key"));
             if (item instanceof RuntimeException failure) {
                 throw failure;
             }

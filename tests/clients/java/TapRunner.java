@@ -2,6 +2,7 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Path;
 import java.util.Set;
+import java.util.logging.Logger;
 import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
 import org.junit.platform.engine.support.descriptor.MethodSource;
@@ -12,6 +13,8 @@ import org.junit.platform.launcher.core.LauncherFactory;
 
 /** Runs JUnit tests and prints their results as TAP. */
 public final class TapRunner implements TestExecutionListener {
+    private static final Logger LOGGER = Logger.getLogger("tidelock");
+
     private int count;
     private boolean failed;
 
@@ -23,6 +26,7 @@ public final class TapRunner implements TestExecutionListener {
      * @param args the directory of the test classes
      */
     public static void main(String[] args) {
+        LOGGER.setUseParentHandlers(false); // the tests cause warnings on purpose
         var runner = new TapRunner();
         LauncherFactory.create().execute(LauncherDiscoveryRequestBuilder.request()
                 .selectors(DiscoverySelectors.selectClasspathRoots(Set.of(Path.of(args[0]))))

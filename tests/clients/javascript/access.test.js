@@ -84,3 +84,34 @@ test('a secured server is verified, and accepts a user certificate', async t => 
   process.env.NODE_TLS_REJECT_UNAUTHORIZED = '0'
   await assert.rejects(connectWith(pem('other.crt'), { servers }), { code: 'unreachable' })
 })
+
+test('credentials come from memory, and no error quotes them', async t => {
+  const files = ['server.key', 'server.crt', 'issuing.crt'].map(at).join(',')
+  const server = await startServer({ args: ['--tls', files, '--tls-peers', 'localhost', '--access', 'closed'] })
+  t.after(() => server.stop())
+  const add = ['user', 'add', 'web', '--admin', '--cert', 'spiffe://prod/web']
+  execFileSync('tidelock', [...add, '--servers', `unix:${server.directory}/admin.sock`], { cwd: directory, stdio: 'pipe' })
+  const servers = server.servers.replace('127.0.0.1', 'localhost')
+  const text = `${pem('users.crt', 'web.key', 'web.crt', 'issuing.crt')}servers = ${servers}\n`
+  await (await connect({ credentials: Buffer.from(text) })).close()
+
+  let calls = 0
+  const client = await connect({ credentials: () => ++calls && text, session: 60000 })
+  const [lock, before] = [await client.lock('/lock'), calls]
+  await server.restart()
+  await client.create('/after-restart', '', { guard: lock })
+  await client.close()
+  assert.ok(calls > before)
+
+  const key = 'key = web.1.hunter2\n'
+  for (const [options, cause] of [
+    [{ credentials: key }, /no CA/], [{ credentials: '' }, /no setting/], [{ credentials: '/run/hunter2' }, /no setting/],
+    [{ credentials: () => assert.fail('hunter2') }, /threw/], [{ credentials: async () => text }, /not a promise/],
+    [{ credentials: key, access: 'file' }, /not both/], [{ access: key + text }, /names of files/]
+  ]) {
+    const error = await connect({ servers, ...options }).catch(error => error)
+    assert.ok(error instanceof ConfigError, `${cause}: ${error}`)
+    assert.match(error.message, cause)
+    assert.doesNotMatch(error.message, /hunter2/)
+  }
+})

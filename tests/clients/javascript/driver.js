@@ -1,6 +1,7 @@
 /** Lets the conformance suite drive the JavaScript client through its public API. */
 'use strict'
 
+const { channel } = require('node:diagnostics_channel')
 const { once } = require('node:events')
 const readline = require('node:readline')
 const { NoNodeError, TidelockError, connect, pack, unpack } = require('tidelock')
@@ -41,12 +42,54 @@ class Stream {
   }
 }
 
+const send = response => process.stdout.write(pack(response).toString('hex') + '\n')
+const emit = (...event) => send([0, null, event])
+
+/** The code of a block or of a leader's task. It ends only when the suite tells it to. */
+class Body {
+  tells = new Stream()
+
+  constructor (id) {
+    this.id = id
+    this.client = client
+    bodies.set(id, this)
+  }
+
+  async run (grant) {
+    const interrupted = () => emit('interrupted', this.id)
+    emit('entered', this.id, grant.token)
+    if (grant.signal.aborted) interrupted()
+    grant.signal.addEventListener('abort', interrupted)
+    try {
+      for (let what; (what = await this.tells.next(2 ** 30)) !== 'return';) {
+        if (what === 'throw') throw new TidelockError('thrown', 'the body threw its own error')
+        await this.client.close()
+        emit('closed', this.id)
+      }
+    } finally {
+      grant.signal.removeEventListener('abort', interrupted)
+      emit('left', this.id)
+    }
+  }
+}
+
+const snakeCase = object => Object.fromEntries(Object.entries(object)
+  .map(([name, value]) => [name.replace(/[A-Z]/g, letter => `_${letter.toLowerCase()}`), value]))
+
+let isLogging = false
+const logChannel = channel('tidelock')
+logChannel.subscribe(({ event, level: _level, message: _message, ...fields }) => {
+  if (isLogging) emit('log', event, snakeCase(fields))
+})
+
 let client
+const bodies = new Map()
 const grants = new Map()
 const streams = new Map()
 const running = new Map()
 let mirror
 const given = value => value ?? undefined
+const guarded = key => grants.has(key) ? { guard: grants.get(key) } : {}
 
 function openStream (key) {
   const stream = new Stream()
@@ -68,6 +111,7 @@ const acquirers = {
   read: (path, o, limits) => client.readLock(path, { ...limits, reentrant: given(o.reentrant) }),
   write: (path, o, limits) => client.writeLock(path, { ...limits, reentrant: given(o.reentrant) }),
   semaphore: (path, o, limits) => client.semaphore(path, { ...limits, limit: given(o.limit), weight: given(o.weight) }),
+  upgrade: (key, _, limits) => grants.get(key).upgrade(limits),
   claim: (path, o, limits) => client.queue(path).claim({ ...limits, lease: given(o.lease_ms) }),
   join: (path, o, { signal, timeout }) =>
     client.registry(path).join(o.id, { signal, timeout, data: given(o.data), healthTimeout: given(o.health_timeout_ms) })
@@ -76,6 +120,9 @@ const acquirers = {
 // Each command gets its signal and its timeout as the first argument.
 const commands = {
   async connect (_, { servers, session_ms: session, timeout_ms: timeout, cluster, access, reopen, ...more }) {
+    isLogging = Boolean(more.log)
+    bodies.clear()
+    grants.clear()
     const ignoreDistance = more.ignore_distance
     client = await connect({
       servers, session: session === 0 ? false : session, timeout, cluster, access, reopenSession: reopen, ignoreDistance
@@ -83,7 +130,31 @@ const commands = {
     const events = openStream('session')
     client.on('expired', () => events.put(['expired'])).on('opened', () => events.put(['opened']))
   },
-  close: () => client.close(),
+  close (_, key) {
+    const closing = client
+    if (!key || grants.get(key).signal.aborted) return closing.close()
+    return new Promise(resolve => grants.get(key).signal.addEventListener('abort', () => resolve(closing.close())))
+  },
+  block (_, id, key) {
+    const body = new Body(id)
+    return grants.get(key).use(grant => body.run(grant))
+  },
+  loop ({ signal }, id, path) {
+    const body = new Body(id)
+    return client.whileLeading(path, '', term => {
+      grants.set(path, term)
+      return body.run(term)
+    }, { signal })
+  },
+  tell: (_, id, what) => bodies.get(id).tells.put(what),
+  status: () => snakeCase(client.status()),
+  register (_, path, { id, data }) {
+    const registration = client.registry(path).register(id, { data })
+    streams.set(path, { registration, stop: () => registration.close() })
+  },
+  register_update: (limits, path, data, state) =>
+    streams.get(path).registration.update({ data: given(data), state: given(state) }, limits),
+  give_back_unused: (_, key) => grants.get(key).giveBack({ unused: true }),
   cancel: (_, number) => running.get(number)?.abort(new TidelockError('cancelled', 'the suite cancelled the command')),
   within: (limits, timeout, name, ...args) => commands[name]({ ...limits, timeout }, ...args),
   tasks: () => process.getActiveResourcesInfo().length,
@@ -91,7 +162,7 @@ const commands = {
   create: (limits, path, data, options) => client.create(path, data, { ...options, ...limits }),
   get: (limits, path) => client.get(path, limits).then(node => [node.data, node.version]),
   set: (limits, path, data, version, guard) =>
-    client.set(path, data, { ...limits, version: given(version), guard: grants.get(guard) }),
+    client.set(path, data, { ...limits, version: given(version), ...guarded(guard) }),
   delete: (limits, path) => client.delete(path, limits),
   children: (limits, path) => client.children(path, limits),
   mirror (_, path, maxStaleness, maxBytes, linearizable) {
@@ -107,7 +178,7 @@ const commands = {
     return [Math.min(...sizes), Math.max(...sizes)]
   },
   mirror_stats: () => ['localReads', 'serverReads', 'bytes', 'problem'].map(name => mirror.stats[name]),
-  call: (limits, name, args, guard) => client.call(name, args, { ...limits, guard: grants.get(guard) }),
+  call: (limits, name, args, guard) => client.call(name, args, { ...limits, ...guarded(guard) }),
   unencodable: () => client.call('echo.back', { callback () {} }),
 
   lock: async (limits, path, wait) => keep(path, await client.lock(path, { ...limits, wait: given(wait) })),
@@ -160,6 +231,14 @@ const commands = {
       }
     })
   },
+  follow_members (_, path) {
+    const stream = openStream(path)
+    stream.run(async signal => {
+      for await (const members of client.registry(path).follow({ signal })) {
+        stream.put(['members', members.map(m => [m.id, m.data, m.state])])
+      }
+    })
+  },
   while_leading (_, path, value) {
     const stream = openStream(path)
     stream.run(signal => client.whileLeading(path, value, async term => {
@@ -189,5 +268,5 @@ async function execute (number, name, args) {
 
 readline.createInterface({ input: process.stdin }).on('line', async line => {
   const [[number, name, ...args]] = unpack(Buffer.from(line, 'hex'))
-  process.stdout.write(pack(await execute(number, name, args)).toString('hex') + '\n')
+  send(await execute(number, name, args))
 }).on('close', () => process.exit())

@@ -1,8 +1,9 @@
 'use strict'
 
 const assert = require('node:assert/strict')
+const fs = require('node:fs')
 const { test } = require('node:test')
-const { setUp, until } = require('./support')
+const { makeDirectory, setUp, until } = require('./support')
 
 const times = (count, make) => Array.from({ length: count }, (_, i) => make(i))
 
@@ -33,4 +34,17 @@ test('a watch that is not read stops buffering, and then continues without a gap
   await until(async () => await watches() === 0)
   assert.equal((await watch.next()).kind, 'created')
   for (let i = 0; i < 70; i++) assert.equal((await watch.next()).data[0], i)
+})
+
+test('a later write overtakes the calls of an own recipe only if they wait', async t => {
+  const { client } = await setUp(t, { session: 600000 })
+  const directory = makeDirectory()
+  fs.writeFileSync(`${directory}/own.lua`, `return {
+    touch = function(tx) tx:set("/own", "touched") end,
+    pass = function(tx) if not tx:exists("/open") then return tx:wait("/open") end end }`)
+  await client.putRecipes(directory)
+  await client.create('/own')
+  const crowd = name => Array.from({ length: 4200 }, () => client.call(name))
+  assert.equal((await Promise.all([...crowd('own.touch'), client.set('/own', 'last')])).at(-1), 4201)
+  await Promise.all([...crowd('own.pass'), client.create('/open')])
 })

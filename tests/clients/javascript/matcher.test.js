@@ -1,4 +1,4 @@
-/** The special encoder for `get` and the matcher for `get` and `set` must agree with the general ones. */
+/** The matcher for `get` must agree with the general decoder. */
 'use strict'
 
 const assert = require('node:assert/strict')
@@ -6,12 +6,11 @@ const { once } = require('node:events')
 const net = require('node:net')
 const { test } = require('node:test')
 const { pack, unpack } = require('tidelock')
-const { encodeBody } = require('../../../clients/javascript/lib/encode')
 const { ResponseMatcher } = require('../../../clients/javascript/lib/matcher')
 const { setUp } = require('./support')
 
-/** Returns the bytes of a server's responses to `get` and `set`. */
-async function rawResponses (server, path) {
+/** Returns the bytes of a server's response to `get`. */
+async function rawResponse (server, path) {
   const [host, port] = server.servers.split(':')
   const socket = net.connect(Number(port), host)
   const ask = async (method, ...params) => {
@@ -19,17 +18,10 @@ async function rawResponses (server, path) {
     return (await once(socket, 'data'))[0]
   }
   await ask('hello', 2)
-  const responses = [await ask('get', path), await ask('set', path, 'new')]
+  const response = await ask('get', path)
   socket.destroy()
-  return responses
+  return response
 }
-
-test('a path is encoded unchanged', () => {
-  for (const path of ['', '/a', '/\x7f', '/\x80', '/grüß', '/'.repeat(255), '/'.repeat(256), 7]) {
-    assert.deepEqual(unpack(Buffer.concat([Buffer.of(0x92), encodeBody('get', [path])]))[0], ['get', [path]])
-  }
-  assert.throws(() => encodeBody('get', ['/\ud800']), { code: 'bad_params' })
-})
 
 test('a response is decoded as by the general decoder, or not at all', async t => {
   const { server, client } = await setUp(t)
@@ -37,7 +29,7 @@ test('a response is decoded as by the general decoder, or not at all', async t =
   const responses = []
   for (const size of [0, 300]) {
     const path = await client.create(`/${size}`, Buffer.alloc(size, 7), { ephemeral: true })
-    responses.push(...await rawResponses(server, path))
+    responses.push(await rawResponse(server, path))
   }
   for (const response of responses) {
     assert.deepEqual([matcher.match(response, 0), matcher.end], unpack(response), 'update matcher.js')

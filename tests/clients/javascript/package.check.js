@@ -24,6 +24,8 @@ const TYPE_CHECKS = `
     const tried: Grant = await client.lock('/a', { try: true })
     // @ts-expect-error the option is misspelled
     await client.set('/a', 'x', { gaurd: lock })
+    // @ts-expect-error the null of a failed try guards nothing
+    await client.set('/a', 'x', { guard: await client.lock('/a', { try: true }) })
     const data: Buffer = await client.queue('/q').take()
     client.on('expired', expiry => expiry.code satisfies 'session_expired')
     return [tried, data, error instanceof RefusedError && error.reason]
@@ -58,12 +60,19 @@ async function install (...args) {
   return { cwd, write, run }
 }
 
-test('the tarball works from ESM, CommonJS and TypeScript', async () => {
+test('the tarball works from ESM, CommonJS, TypeScript and bundles', async () => {
   const [{ filename }] = JSON.parse((await execute('npm', ['pack', '--json'], { cwd: sources })).stdout)
   const { cwd, write, run } = await install(`${sources}/${filename}`)
   for (const file of ['typed.mts', 'typed.cts']) write(file, IMPORTS + TYPE_CHECKS + MAIN)
   await compile(cwd, ['typed.mts', 'typed.cts'])
   for (const file of ['typed.mjs', 'typed.cjs']) assert.equal(await run(file), 'true function')
+
+  write('app.mjs', "import { connect } from 'tidelock'\nconst startServer = connect\n" + MAIN)
+  for (const [format, bundle] of [['esm', 'bundle.mjs'], ['cjs', 'bundle.cjs']]) {
+    const flags = ['--bundle', '--platform=node', `--format=${format}`, `--outfile=${bundle}`]
+    await execute(`${process.env.TIDELOCK_JS_TYPESCRIPT}/.bin/esbuild`, ['app.mjs', ...flags], { cwd })
+    assert.equal(await run(bundle), 'true function')
+  }
 
   write('exports.mjs', EXPORTS)
   const declarations = fs.readFileSync(`${cwd}/node_modules/tidelock/clients/javascript/tidelock.d.ts`, 'utf8')

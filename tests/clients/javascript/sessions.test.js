@@ -10,11 +10,11 @@ const { aborted, execute, setUp, until } = require('./support')
 const block = ms => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
 
 test('held is false as soon as a blocked event loop has passed the deadline', async t => {
-  const { client } = await setUp(t, { session: 1500 })
+  const { client } = await setUp(t, { session: 4000 })
   const lock = await client.lock('/held')
   const late = client.lock('/late')
   await new Promise(process.nextTick) // sends the request
-  block(1600)
+  block(4100)
   assert.equal(lock.held, false)
   await assert.rejects(late, SessionExpiredError)
   assert.equal(lock.signal.reason.code, 'session_expired')

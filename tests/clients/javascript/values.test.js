@@ -16,7 +16,8 @@ const UNCHANGED = [
   2n ** 53n, 2n ** 53n + 1n, -(2n ** 53n) - 1n, 2n ** 64n - 1n, -(2n ** 63n),
   '', 'grüß 🌊', '\ufeff', '\ufeff' + 'x'.repeat(300), '\ufeff' + 'x'.repeat(70000), { ['\ufeff' + 'k'.repeat(300)]: 1 },
   Buffer.alloc(0), Buffer.of(0xff, 0), Buffer.alloc(70000, 7), [], {}, Array(70000).fill(1), { a: [{ b: Buffer.of(1) }] },
-  JSON.parse('{"__proto__": {"polluted": true}, "constructor": 1}')
+  JSON.parse('{"__proto__": {"polluted": true}, "constructor": 1}'),
+  [new Map([[Buffer.of(0x80), { a: [2n ** 60n] }], [Buffer.of(0x81), Array(20).fill('b')], ['text', null]])]
 ]
 
 test('a supported value arrives unchanged', () => {

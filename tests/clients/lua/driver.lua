@@ -7,7 +7,7 @@ local wire <const> = require "wire"
 local binary <const>, list <const> = wire.binary, wire.list
 
 local c, poll
-local grants, streams = {}, {}
+local grants, streams, tells = {}, {}, {}
 local scopes <const>, commands <const> = {}, {}
 local tasks = 0
 
@@ -34,6 +34,15 @@ local function await(ready, ms)
   timer:close()
 end
 
+local function respond(...)
+  io.write(wire.encode(list(...)), "\n")
+  io.flush()
+end
+
+local function emit_event(...)
+  respond(0, nil, list(...))
+end
+
 -- --- the client ---
 
 -- The module takes a file with only CA certificates as `tls`, and one with credentials as `access`.
@@ -43,25 +52,29 @@ local function has_credentials(path)
   return not text or text:find("key = ") or text:find("servers = ") or text:find("PRIVATE KEY")
 end
 
-function commands.close()
-  if not poll then return end
-  poll:close()
-  poll = nil
-  c:close()
+-- The descriptor is polled until the client is closed, so that leader tasks can end.
+function commands.close(_, key)
+  local client <const>, its_poll <const> = c, poll
+  if key then grants[key]:wait_lost() end
+  if not client then return end
+  client:close { yield = true }
+  if not client:session() and not its_poll:is_closing() then its_poll:close() end
 end
 
 local connection -- its options
 
 function commands.connect(_, where)
+  for _, queue in pairs(tells) do queue.forgotten = true end
   commands.close()
   local is_ca <const> = where.access and not has_credentials(where.access)
   connection = { servers = where.servers, cluster = where.cluster, session = where.session_ms,
                  timeout_ms = where.timeout_ms, reopen_session = where.reopen,
                  ignore_distance = where.ignore_distance,
+                 log = where.log and function(event) emit_event("log", event.event, event) end or nil,
                  access = not is_ca and where.access or "", tls = is_ca and where.access or "" }
   c = must(tidelock.open(connection))
   local events <const> = {}
-  grants, streams = {}, { session = events }
+  grants, streams, tells = {}, { session = events }, {}
   c:on_session(function(kind) table.insert(events, list(kind)) end)
   poll = uv.new_poll(c:fd())
   poll:start("r", function() c:process() end)
@@ -78,6 +91,12 @@ end
 
 function commands.cancel(_, number)
   if scopes[number] then scopes[number]:cancel() end
+end
+
+function commands.status()
+  local report <const> = c:health()
+  report.loops = list(table.unpack(report.loops))
+  return report
 end
 
 function commands.tasks()
@@ -171,6 +190,8 @@ local function keep(key, grant, item)
   return item and list(grant.path, grant.token, binary(item)) or list(grant.path, grant.token)
 end
 
+local LOSSES <const> = { no_node = true, session_expired = true, closed = true }
+
 local ACQUIRE <const> = {
   lock = function(path, options) return c:lock(path, options) end,
   locks = function(_, options)
@@ -207,8 +228,12 @@ end
 
 function commands.release(scope, key)
   local grant <const> = grants[key]
-  local done <const>, err <const> = (grant.release or grant.resign)(grant, { scope = scope })
-  if not done and err.code ~= "session_expired" then error(err, 0) end
+  local done <const>, err <const> = grant:release { scope = scope }
+  if not done and not LOSSES[err.code] then error(err, 0) end
+end
+
+function commands.give_back_unused(scope, key)
+  must(grants[key]:give_back { scope = scope, unused = true })
 end
 
 function commands.done(scope, key)
@@ -238,11 +263,64 @@ function commands.held(_, key)
 end
 
 local function loss_name(err)
-  return err and err.code ~= "closed" and err.code or nil
+  return err and not err.message:find("was released") and err.code ~= "cancelled" and err.code or nil
 end
 
 function commands.lost(_, key, wait_ms)
   return loss_name((grants[key]:wait_lost(wait_ms)))
+end
+
+-- --- blocks and leader tasks ---
+
+local function run_body(id, grant, scope)
+  local queue <const>, is_over, is_lost = tells[id], false, false
+  local watching <const> = c:scope()
+  emit_event("entered", id, grant.token)
+  spawn(function()
+    is_lost = loss_name((grant:wait_lost(nil, { scope = watching }))) ~= nil
+    if is_lost and not is_over then emit_event("interrupted", id) end
+  end)
+  local told, is_cancelled
+  repeat
+    await(function() return queue[1] or queue.forgotten or not is_cancelled and scope and scope:error() end, math.huge)
+    told = table.remove(queue, 1) or queue.forgotten and "throw"
+    if not told then
+      is_cancelled = true
+      if not is_lost then emit_event("interrupted", id) end
+      watching:cancel()
+    elseif told == "close" then
+      commands.close()
+      emit_event("closed", id)
+    end
+  until told == "return" or told == "throw"
+  is_over = true
+  watching:cancel()
+  emit_event("left", id)
+  if told == "throw" then error({ code = "thrown", message = "the body's own error" }, 0) end
+  return is_lost
+end
+
+-- A loss that the body has noticed is not raised again at the end of the block.
+function commands.block(_, id, key)
+  tells[id] = {}
+  local ran <const>, result <const> = pcall(function()
+    local grant <close> = grants[key]
+    return not grant:held() or run_body(id, grant)
+  end)
+  if ran and result or not ran and LOSSES[result.code] then error({ code = "lock_lost", message = key }, 0) end
+  if not ran then error(result, 0) end
+end
+
+function commands.loop(scope, id, path)
+  tells[id] = {}
+  must(c:election(path):while_leading("", function(term)
+    grants[path] = term
+    run_body(id, term, scope)
+  end, { scope = scope }))
+end
+
+function commands.tell(_, id, what)
+  table.insert(tells[id], what)
 end
 
 -- --- recipes ---
@@ -302,12 +380,22 @@ function commands.counter_get(scope, path)
   return (must(c:counter(path):get { scope = scope }))
 end
 
-function commands.members(scope, path)
+local function rows_of(members)
   local rows <const> = {}
-  for i, member in ipairs((must(c:registry(path):members { scope = scope }))) do
-    rows[i] = list(member.id, member.data, member.state)
-  end
+  for i, member in ipairs(members) do rows[i] = list(member.id, member.data, member.state) end
   return list(table.unpack(rows))
+end
+
+function commands.members(scope, path)
+  return rows_of((must(c:registry(path):members { scope = scope })))
+end
+
+function commands.register(_, path, member)
+  streams[path] = { registration = must(c:registry(path):register(member.id, member.data)) }
+end
+
+function commands.register_update(_, path, data, state)
+  must(streams[path].registration:update { data = data, state = state })
 end
 
 -- --- streams ---
@@ -342,6 +430,12 @@ function commands.follow(_, path)
   end)
 end
 
+function commands.follow_members(_, path)
+  start_stream(path, function(emit, options)
+    for members in c:registry(path):follow(options) do emit("members", rows_of(members)) end
+  end)
+end
+
 function commands.while_leading(_, path, value)
   start_stream(path, function(emit, options)
     must(c:election(path):while_leading(value, function(term)
@@ -360,6 +454,7 @@ end
 
 function commands.stop(_, key)
   local stream <const> = streams[key]
+  if stream.registration then return stream.registration:close() and nil end
   stream.scope:cancel()
   await(function() return stream.ended end, math.huge)
   streams[key] = nil
@@ -382,8 +477,7 @@ local function run(line)
   spawn(function()
     local done <const>, result <const> = pcall(command, scopes[number], table.unpack(words, at + 1, at + 4))
     scopes[number] = nil
-    io.write(wire.encode(done and list(number, nil, result) or list(number, describe(result), nil)), "\n")
-    io.flush()
+    if done then respond(number, nil, result) else respond(number, describe(result), nil) end
   end)
 end
 
@@ -393,8 +487,9 @@ input:read_start(function(_, chunk)
   if not chunk then os.exit(0) end
   pending = pending .. chunk
   while pending:find("\n", 1, true) do
-    local line
-    line, pending = pending:match("^([^\n]*)\n(.*)$")
+    local at <const> = pending:find("\n", 1, true)
+    local line <const> = pending:sub(1, at - 1)
+    pending = pending:sub(at + 1)
     run(line)
   end
 end)

@@ -54,12 +54,17 @@ local function unpack(bytes, at)
   return is_map and result or tidelock.array(result), at
 end
 
+local HEX_OF <const>, BYTE_OF <const> = {}, {}
+for byte = 0, 255 do
+  HEX_OF[string.char(byte)], BYTE_OF[("%02x"):format(byte)] = ("%02x"):format(byte), string.char(byte)
+end
+
 function wire.decode(line)
-  return (unpack(line:gsub("..", function(digits) return string.char(tonumber(digits, 16)) end), 1))
+  return (unpack(line:gsub("..", BYTE_OF), 1))
 end
 
 function wire.encode(value)
-  return (pack(value):gsub(".", function(byte) return ("%02x"):format(byte:byte()) end))
+  return (pack(value):gsub(".", HEX_OF))
 end
 
 return wire

@@ -6,6 +6,8 @@ import asyncio
 import contextlib
 import contextvars
 import inspect
+import logging
+import queue
 import sys
 import threading
 
@@ -13,10 +15,20 @@ import tidelock
 
 BLOCKING = "--blocking" in sys.argv
 timeout = contextvars.ContextVar("timeout", default=None)
+printing = threading.Lock()
 
 
 def seconds(ms):
     return None if ms is None else ms / 1000
+
+
+def emit(*event):
+    send(0, None, list(event))
+
+
+def send(*response):
+    with printing:
+        print(tidelock.pack(list(response)).hex(), flush=True)
 
 
 async def invoke(method, *args, **options):
@@ -76,10 +88,92 @@ class WatchStream:
         self.source.close()
 
 
+class Registered:
+    def __init__(self, registration):
+        self.registration = registration
+
+    async def stop(self):
+        await invoke(self.registration.close)
+
+
+class Thrown(Exception):
+    """The error of a body."""
+
+
+class Body:
+    """The code of a block or of a leader's task. It ends only when the suite tells it to."""
+
+    def __init__(self, number, client):
+        self.number, self.client = number, client
+        self.tells = queue.Queue() if BLOCKING else asyncio.Queue()
+        self.is_interrupted = self.is_cancelled = False
+
+    @contextlib.contextmanager
+    def running(self, grant):
+        self.is_interrupted = False
+        emit("entered", self.number, grant.token)
+        try:
+            yield
+        finally:
+            emit("left", self.number)
+
+    def interrupted(self):
+        if not self.is_interrupted:
+            self.is_interrupted = True
+            emit("interrupted", self.number)
+
+    def next_tell(self, grant):
+        while not self.is_interrupted and self.tells.empty():
+            with contextlib.suppress(tidelock.Cancelled):
+                if not grant.wait(0.005):
+                    continue
+            self.interrupted()
+        return self.tells.get()
+
+    def run_blocking(self, grant):
+        with self.running(grant):
+            while (what := self.next_tell(grant)) == "close":
+                self.client.close()
+                emit("closed", self.number)
+            if what == "throw":
+                raise Thrown
+
+    async def absorbing(self, function):
+        while True:
+            try:
+                return await function()
+            except asyncio.CancelledError:
+                if sys.stdin.closed:
+                    raise
+                self.interrupted()
+
+    async def run(self, grant):
+        with self.running(grant):
+            while (what := await self.absorbing(self.tells.get)) == "close":
+                await self.absorbing(self.client.close)
+                emit("closed", self.number)
+            if what == "throw":
+                raise Thrown
+            if self.is_cancelled:  # an application lets its own cancellation through
+                raise asyncio.CancelledError
+
+
+class LogEvents(logging.Handler):
+    is_enabled = False
+
+    def emit(self, record):
+        if self.is_enabled:
+            emit("log", record.tidelock_event, record.tidelock_fields)
+
+
+log_events = LogEvents()
+logging.getLogger("tidelock").addHandler(log_events)
+
+
 class Commands:
     def __init__(self):
         self.client, self.grants, self.streams, self.running = None, {}, {}, {}
-        self.mirrored = None
+        self.mirrored, self.bodies, self.body_of_task = None, {}, {}
 
     async def connect(self, where):
         options = dict(servers=where.get("servers", ""), access=where.get("access", ""),
@@ -87,6 +181,8 @@ class Commands:
                        timeout=seconds(where["timeout_ms"]),
                        reopen_session=where.get("reopen", False),
                        ignore_distance=where.get("ignore_distance", False))
+        log_events.is_enabled, self.bodies = where.get("log", False), {}
+        logging.getLogger("tidelock").setLevel("DEBUG" if log_events.is_enabled else "WARNING")
         if BLOCKING:
             self.client = await invoke(tidelock.Client, **options)
         else:
@@ -102,8 +198,64 @@ class Commands:
 
         self.client.add_listener(changed)
 
-    async def close(self):
-        await invoke(self.client.close)
+    async def close(self, key=None):
+        client, closed = self.client, Stream()
+        if key is None:
+            return await invoke(client.close)
+
+        async def close_async():
+            await client.close()
+            closed.put()
+
+        self.grants[key].on_lost(lambda _: (client.close(), closed.put()) if BLOCKING
+                                 else asyncio.ensure_future(close_async()))
+        await closed.items.get()
+
+    def new_body(self, number):
+        body = self.bodies[number] = Body(number, self.client)
+        self.body_of_task[asyncio.current_task()] = body
+        asyncio.current_task().add_done_callback(self.body_of_task.pop)
+        return body
+
+    async def block(self, number, key):
+        body, grant = self.new_body(number), self.grants[key]
+
+        def run_blocking():
+            with grant:
+                body.run_blocking(grant)
+
+        if BLOCKING:
+            return await invoke(run_blocking)
+        async with grant:
+            await body.run(grant)
+
+    async def loop(self, number, path):
+        body, grants = self.new_body(number), self.grants
+
+        def lead(term):
+            grants[path] = term
+            return body.run_blocking(term) if BLOCKING else body.run(term)
+
+        await invoke(self.client.while_leading, path, "", lead)
+
+    async def tell(self, number, what):
+        self.bodies[number].tells.put_nowait(what)
+
+    async def status(self):
+        status = self.client.status()
+        return {"state": status.state, "server": status.server, "session": status.session,
+                "session_remaining_ms": int(status.session_remaining * 1000),
+                "grants": status.grants, "last_error": status.last_error,
+                "loops": [loop._asdict() for loop in status.loops]}
+
+    async def register(self, path, options):
+        self.streams[path] = Registered(self.client.registry(path).register(**options))
+
+    async def register_update(self, path, data, state):
+        await invoke(self.streams[path].registration.update, data=data, state=state)
+
+    async def give_back_unused(self, key):
+        await invoke(self.grants[key].give_back, unused=True)
 
     async def within(self, ms, name, *args):
         timeout.set(seconds(ms))
@@ -111,6 +263,8 @@ class Commands:
 
     async def cancel(self, number):
         if number in self.running:
+            if self.running[number] in self.body_of_task:
+                self.body_of_task[self.running[number]].is_cancelled = True
             self.running[number].cancel()
 
     async def tasks(self):
@@ -124,7 +278,10 @@ class Commands:
 
     async def set(self, path, data, version, guard):
         return await invoke(self.client.set, path, data, -1 if version is None else version,
-                            self.grants.get(guard))
+                            **self.guarded(guard))
+
+    def guarded(self, key):
+        return {"guard": self.grants[key]} if key in self.grants else {}
 
     async def delete(self, path):
         await invoke(self.client.delete, path)
@@ -179,6 +336,8 @@ class Commands:
         for name in ("delay", "max_hold", "lease", "health_timeout"):
             if name + "_ms" in options:
                 options[name] = seconds(options.pop(name + "_ms"))
+        if kind == "upgrade":
+            return self.keep(key, await invoke(self.grants[path].upgrade, wait=wait))
         if kind == "join":
             return self.keep(key, await invoke(self.client.registry(path).join, **options))
         path = options.pop("paths", path)
@@ -272,14 +431,21 @@ class Commands:
         self.streams[path] = WatchStream(self.client.watch(path, recursive), lambda e: e[:3])
 
     async def follow(self, path):
-        # A follower queries only while it is read, so the driver reads ahead.
-        stream, follower = Stream(), self.client.config(path).follow()
+        self.read_ahead(path, self.client.config(path).follow(),
+                        lambda v: ("version", path, v.data, v.version, v.skipped, v.anew))
+
+    async def follow_members(self, path):
+        self.read_ahead(path, self.client.registry(path).follow(),
+                        lambda members: ("members", [member[:3] for member in members]))
+
+    def read_ahead(self, path, follower, describe):
+        """A follower queries only while it is read."""
+        stream = Stream()
 
         async def read():
             try:
                 while True:
-                    v = await invoke(follower.next)
-                    stream.put("version", path, v.data, v.version, v.skipped, v.anew)
+                    stream.put(*describe(await invoke(follower.next)))
             except tidelock.Error as error:
                 stream.items.put_nowait(error)
             finally:
@@ -337,11 +503,13 @@ class Commands:
             value = self.running.pop(number).result()
         except asyncio.CancelledError:
             error = ["cancelled", "the task was cancelled"]
+        except Thrown:
+            error = ["thrown", "the body raised its own error"]
         except tidelock.Refused as refused:
             error = [refused.name, str(refused), refused.code]
         except tidelock.Error as failure:
             error = [failure.name, str(failure)]
-        print(tidelock.pack([number, error, value]).hex(), flush=True)
+        send(number, error, value)
 
 
 async def main():
@@ -350,6 +518,7 @@ async def main():
                                                        sys.stdin)
     async for line in lines:
         commands.start(*tidelock.unpack(bytes.fromhex(line.decode()))[0])
+    sys.stdin.close()
     for task in asyncio.all_tasks() - {asyncio.current_task()}:
         task.cancel()
 

@@ -40,7 +40,7 @@ MUTANTS = [
            "*rest in events:", "*rest in [e for e in events if len(e) <= 4]:"),
     Mutant("any certificate of the CA is accepted", "gets_the_key", "_tls.py",
            "elif not _is_valid_for(certificate, host):", "elif False:"),
-    Mutant("the session is left to expire", "closing_a_client", "_core/engine.py",
+    Mutant("the session is left to expire", "closing_a_client", "_core/shutdown.py",
            '"session.close"', '"session.renew"'),
     Mutant("session.ack covers a waiting call", "after_a_waiting", "_core/session.py",
            "self.id, through, waiting)", "self.id, through, [])"),

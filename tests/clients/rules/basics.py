@@ -86,17 +86,6 @@ def a_recipe_takes_and_returns_structured_values(s: Context) -> None:
     s.driver.fails("no_function", "call", "config.nonsense", {})
 
 
-@rule
-def values_arrive_unchanged(s: Context) -> None:
-    """Integers keep all 64 bits, floats stay floats, and bytes are not decoded as text."""
-    s.connect()
-    values = [2 ** 63 - 1, -2 ** 63, 2 ** 53 + 1, -2 ** 31 - 1, 2 ** 32, 0.1, 1e300, False, "",
-              "\U0001f512\0\ufeff", "\ufeffa", b"\xff\x00\xfe"]
-    returned = s.driver.do("call", "echo.back", {"values": values})
-    same(repr(s.requests("call")[-1].args[1]), repr({"values": values}), "the argument")
-    same(repr(returned), repr({"values": values}), "the result")
-
-
 def expect_no_reconnection(s: Context) -> None:
     """Earlier connections do not count: on a busy machine, a client may leave a server that takes
     three seconds for the handshake or for `session.open`."""

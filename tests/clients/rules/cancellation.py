@@ -173,7 +173,7 @@ def a_call_that_was_never_sent_has_no_effect(s: Context) -> None:
                           for name, command in commands.items()}, "timeout")
         cancel(s, {name: s.driver.begin(*command) for name, command in commands.items()})
     s.driver.do("set", s.path, b"", None, None)
-    same([s.other.insist("children", s.path)["children"], s.read("set")["data"]],
+    same([s.children(s.path), s.read("set")["data"]],
          [["delete", "set"], b""], "the nodes after the abandoned writes")
 
 

@@ -33,7 +33,7 @@ require "tidelock" ]], "\z
 
 @rule
 def a_directory_of_recipes_is_stored_with_one_call(s: Context) -> None:
-    """Follow "Storing a directory of recipes" in docs/clients/writing-a-client.md."""
+    """Follow "Storing a directory of recipes" in clients/WRITING.md."""
     directory = Path(s.enter_context(tempfile.TemporaryDirectory()))
     name = s.path[1:].replace("-", "_")
 

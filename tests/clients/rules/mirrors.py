@@ -37,12 +37,12 @@ def ask(s: Context, kind: str, path: str) -> Any:
 
 def on_server(s: Context, kind: str, path: str) -> Any:
     try:
-        found = s.other.insist("children" if kind == "children" else "get", path)
+        found = s.other.insist("get", path)
     except Refused as e:
         return False if (kind, e.name) == ("exists", "no_node") else e.name
     if kind == "get":
         return [found["data"], found["stat"]["mzxid"]]
-    return kind == "exists" or found["children"]
+    return kind == "exists" or s.children(path)
 
 
 def expect(s: Context, kind: str, path: str) -> None:
@@ -148,7 +148,8 @@ def a_mirror_measures_staleness_from_sending_its_confirmation(s: Context) -> Non
 
 @rule
 def a_mirror_discards_its_copy_with_its_watch(s: Context) -> None:
-    """After `lagged` or a lost connection, read from a server until a new snapshot is confirmed."""
+    """After `lagged`, load a new snapshot. After `lagged` or a lost connection, read from a server
+    until the copy is confirmed again."""
     s.write("node", b"0")
     open_mirror(s, LONG_MS)
     expect_local(s, "get", s.at("node"))
@@ -158,6 +159,7 @@ def a_mirror_discards_its_copy_with_its_watch(s: Context) -> None:
     s.proxy.drop_watches(zxid, numbers)
     catch_up(s)
     expect_local(s, "get", s.at("node"))
+    s.proxy.hidden.clear()
     with s.proxy.outage():
         s.other.write("delete", s.at("node"))
     catch_up(s)

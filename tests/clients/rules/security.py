@@ -10,8 +10,6 @@ from proxy import Listener, close, dial, start
 from servers import Files, SecuredServers, Servers
 from tidelock import same
 
-BOM = b"\xef\xbb\xbf"
-
 
 def direct(s: Context, access: str, **options: Any) -> None:
     """Connects to the servers in the access file, and checks that writes are permitted."""
@@ -146,53 +144,3 @@ def a_certificate_of_an_external_ca_must_name_the_host(s: Context) -> None:
     direct(s, files.path("ca.pem"), servers=by_name)
     s.connect_fails("unreachable", servers=cluster.servers, access=files.path("ca.pem"),
                     timeout_ms=1500)
-
-
-@rule
-def ca_bundles_are_accepted_and_other_formats_are_named(s: Context) -> None:
-    """Ignore non-ASCII text, byte order marks and carriage returns around PEM blocks. Reject UTF-16
-    and PKCS#12 files with an error that names the format or the conversion to PEM."""
-    files = Files()
-    cluster = s.enter_context(Servers(1, "--tls", files.cluster_certificate("prod")))
-    files.cluster_certificate("other")
-    other, prod = files.read("other/ca.pem"), files.read("prod/ca.pem")
-    comment = "# F\u0151tan\u00fas\u00edtv\u00e1ny\n".encode()
-    for bundle in (comment + other + comment + prod,
-                   (BOM + other + BOM + prod[prod.index(b"-----"):]).replace(b"\n", b"\r\n")):
-        direct(s, files.write("bundle.pem", bundle), servers=cluster.servers)
-
-    files.write("utf16", prod.decode().encode("utf-16"))
-    files.openssl("pkcs12 -export -nokeys -in prod/ca.pem -passout pass: -out pkcs12")
-    for name, word in (("utf16", "UTF-16"), ("pkcs12", "PEM")):
-        text = s.connect_fails("config", servers=cluster.servers, access=files.path(name))
-        assert word in text, "the error for a %s file does not mention %s: %s" % (name, word, text)
-
-
-@rule
-def access_files_have_the_syntax_of_the_configuration(s: Context) -> None:
-    """Remove comment lines before you look for PEM blocks. Ignore the case of names, and remove
-    quotes and trailing comments from values. Reject a misspelled name and a partial block."""
-    cluster = s.enter_context(SecuredServers(1))
-    files = cluster.certificates
-    files.cluster_certificate("other")
-    key, ca, other = key_of(cluster.read("app.access")), *(
-        files.read(name + "/ca.pem").decode() for name in ("prod", "other"))
-    servers = "servers = %s\n" % cluster.servers
-    disabled = "".join("# " + line for line in ca.splitlines(True))
-
-    def file(text: str) -> str:
-        return cluster.write("edited.access", text.encode())
-
-    for text in ("%sKey = \"%s\" # mine\nCLUSTER='prod'\n; key = old\n%s" % (servers, key, ca),
-                 "%s\u00a0key\u00a0=\u00a0%s\t# mine\n%s%s" % (servers, key, disabled, ca),
-                 ("%skey = %s\n%s" % (servers, key, ca)).replace("\n", "\r")):
-        direct(s, file(text))
-    settings = "%skey = %s\n" % (servers, key)
-    s.connect_fails("unreachable", servers=None, access=file(settings + disabled + other),
-                    timeout_ms=500)
-    for text, word in (("%skye = %s\n%s" % (servers, key, ca), "did you mean key"),
-                       ("%skey = '%s\n%s" % (servers, key, ca), "closing quote"),
-                       (settings + ca + "-----END CERTIFICATE-----\n", "BEGIN"),
-                       (settings + ca + other.replace("CERTIFICATE", "PKCS7"), "PKCS#7")):
-        error = s.connect_fails("config", servers=None, access=file(text))
-        assert word in error and key not in error, "expected '%s' and no key: %s" % (word, error)

@@ -19,12 +19,12 @@ def a_client_without_a_session_leaves_a_silent_server(s: Context) -> None:
 @rule
 def an_idle_client_keeps_its_session(s: Context) -> None:
     """Send `session.renew` after each third of the session timeout, regardless of other traffic."""
-    s.connect(session_ms=3000)
+    s.connect(session_ms=6000)
     s.driver.do("create", s.at("mine"), b"", {"ephemeral": True})
-    time.sleep(3.7)
-    same(s.exists(s.at("mine")), True, "whether its ephemeral node exists after 3.7 idle seconds")
+    time.sleep(7.4)
+    same(s.exists(s.at("mine")), True, "whether its ephemeral node exists after 7.4 idle seconds")
     sent = len(s.requests("session.renew") + s.requests("session.attach"))
-    assert sent >= 2, "it renewed the session %d times in 3.7 idle seconds" % sent
+    assert sent >= 2, "it renewed the session %d times in 7.4 idle seconds" % sent
     s.driver.do("set", s.at("mine"), b"x", None, None)
 
 

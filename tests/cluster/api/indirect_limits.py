@@ -1,7 +1,7 @@
-"""indirect_limits.py -- a limit holds by each way that leads to it: quotas, budgets, what may wait.
+"""indirect_limits.py -- quotas, budgets and limits on waiting hold for every way to reach them.
 
-Method: each way is tried until it is refused, on a subtree of its own. Then what is there is
-counted, and must be what the limit allows and what the server says.
+Method: each way is repeated on its own subtree until it is rejected. The nodes are then counted,
+and must match both the limit and the server's report.
 """
 import os
 import sys
@@ -53,7 +53,7 @@ def by_recipe(name: str) -> Callable[[str, int], Any]:
         "path": top, "from": i * 3, "count": 3, "data": "x" * 100})
 
 
-# Each makes a node or some below `top`, another one for each number.
+# Each function creates one or more nodes below `top`, different ones for each number.
 WAYS: Dict[str, Callable[[str, int], Any]] = {
     "create": lambda top, i: client.call("create", "%s/%d" % (top, i), bytes(100)),
     "parents": lambda top, i: client.call("create", "%s/%d/a/b/c" % (top, i), bytes(100),
@@ -110,7 +110,7 @@ def a_quota_on_bytes_holds_by_each_way_that_writes_some() -> None:
 
 @rule
 def the_budget_of_a_run_is_shared_by_all_that_it_calls() -> None:
-    most = {"steps": 40000, "times": 100}  # each time is some part of what one run may do
+    most = {"steps": 40000, "times": 100}  # each repetition uses a part of one run's budget
     same(refusal(client, "call", "inner.burn", most), "ok", "one time")
     for function in ("outer.burn", "outmost.burn", "outer.catch", "outmost.catch"):
         for method in ("call", "query"):

@@ -10,9 +10,8 @@ import select
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (
-    SECURITY, Closed, Cluster, Connection, Refused, Server, begin, free_port, make_folder,
-    memory_kb, pack, refusal, rule, run, same, wait_for)
+from tidelock import (PATIENT, SECURITY, Closed, Cluster, Connection, Refused, Server, begin,
+                      free_port, make_folder, memory_kb, pack, refusal, rule, run, same, wait_for)
 
 CALLS, STEPS = 1500, 50000  # at once on one connection; of the loop in each
 NODE_BYTES = 500000
@@ -30,7 +29,7 @@ return burn
 """
 
 begin(115)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 with cluster.connect(1) as setup:
     setup.call("create", "/tidelock/recipes/burn", BURN, parents=True)
     setup.call("create", "/o", None)

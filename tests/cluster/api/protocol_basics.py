@@ -1,8 +1,8 @@
-"""protocol_basics.py -- a client in any language gets its first answers without reading further
-than `tidelockd --print-protocol`.
+"""protocol_basics.py -- `tidelockd --print-protocol` is enough to write a first client in any
+language.
 
-Method: Debian's python3-msgpack with its default settings, and pynvim's MessagePack-RPC client
-as somebody else wrote it, against one server. npm's msgpack5rpc and neovim do the same things.
+Method: Debian's python3-msgpack with its default settings, and pynvim's unmodified MessagePack-RPC
+client, against one server. npm's msgpack5rpc and neovim behave the same way.
 """
 import os
 import socket
@@ -22,7 +22,7 @@ PROTO_1_LATER = 3  # no server speaks it yet
 
 
 class Plain:
-    """A socket, and msgpack as it comes."""
+    """A socket with an unconfigured msgpack decoder."""
 
     def __init__(self) -> None:
         self.socket = socket.create_connection((host, int(port)), 10)
@@ -48,7 +48,7 @@ class Plain:
             self.unpacker.feed(got)
 
     def ask(self, method: Any, *params: Any) -> Any:
-        """The answer's error and result, as the protocol has them."""
+        """Returns the response's raw error and result."""
         self.send(0, 7, method, params)
         message = self.receive()
         same(message[:2], [1, 7], "the head of an answer")
@@ -142,7 +142,7 @@ def texts_of_type_bin_are_taken_everywhere() -> None:
 
 @rule
 def an_error_that_shows_what_was_given_can_be_read() -> None:
-    """Decoders refuse a str that is not UTF-8, and so the whole answer."""
+    """Decoders reject a str that is not UTF-8, and with it the whole response."""
     with Plain() as c:
         c.result("hello")
         session = {"session": c.result("session.open")["id"]}
@@ -165,7 +165,7 @@ def cluster_name() -> bytes:
 
 @rule
 def floats_without_a_fraction_are_integers() -> None:
-    """As JavaScript's msgpack-lite sends what needs more than 32 bits, and R every number."""
+    """msgpack-lite sends integers above 32 bits as floats, and R sends all numbers so."""
     with Plain() as c:
         c.result("hello", 2.0)
         c.result("create", "/floats", "x")
@@ -185,7 +185,7 @@ def notifications_before_hello_do_no_harm() -> None:
 
 @rule
 def a_call_before_hello_is_told_what_to_do() -> None:
-    for data in (b"", b"x" * 10000):  # the second is more than a stranger may send
+    for data in (b"", b"x" * 10000):  # the second exceeds the limit before the handshake
         with Plain() as c:
             error = c.ask("create", "/early", data)[0]
             same(error["name"], "no_hello", "the error")
@@ -216,7 +216,7 @@ def a_standard_library_connects_and_calls() -> None:
 
 
 def timer(local: int, remote: int) -> int:
-    """Which timer the kernel has for the server's end of a connection: 2 is keepalive."""
+    """Returns the kernel's timer for the server's end of a connection; 2 is keepalive."""
     with open("/proc/net/tcp", encoding="ascii") as file:
         for line in file.readlines()[1:]:
             word = line.split()

@@ -2,12 +2,12 @@
 what a read there sees, changes nothing, and costs nobody more than its budget.
 """
 import os
+import re
 import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (Cluster, Connection, Refused, Session, begin, refusal, rule, run,
-                      same)
+from tidelock import PATIENT, Cluster, Connection, Refused, Session, begin, refusal, rule, run, same
 
 SOURCE = b"""return {
   read = function(tx, path) return tx:get(path) end,
@@ -21,9 +21,10 @@ SOURCE = b"""return {
   spin = function() while true do end end,
 }
 """
+DEFAULT_ELECTION_MAX_MS = 300
 
 begin(90)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 session = Session(cluster.addresses, 60000)
 session.write("create", "/tidelock/recipes/q", SOURCE, parents=True)
 session.write("create", "/a", b"0")
@@ -162,6 +163,10 @@ def runaways_cost_their_budget_and_no_leader_its_reign():
         print("# the slowest read beside 100 runaways: %.0f ms" % (slowest * 1000))
         assert slowest < 1, "a read took %.1f s beside runaways" % slowest
     same(cluster.told(leader)["round"], before, "round")
+    for node in cluster.nodes:  # the election timeouts are long here, but CPU time shows a stall
+        with open(os.path.join(cluster.dir, "node-%d.log" % node), errors="replace") as log:
+            slow = re.findall(r'event loop was slow" cpu_ms=(\d+)', log.read())
+        assert all(int(ms) < DEFAULT_ELECTION_MAX_MS for ms in slow), slow
 
 
 @rule

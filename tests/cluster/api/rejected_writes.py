@@ -1,5 +1,4 @@
-"""rejected_writes.py -- a refused request costs its sender that request alone: not the requests
-behind it, not its session.
+"""rejected_writes.py -- a rejected request affects neither later requests nor the session.
 
 Method: the test speaks the protocol itself, so that it can send what no client library would.
 """
@@ -14,7 +13,7 @@ from tidelock import (Cluster, Connection, Refused, Session, begin, refusal, rul
 begin(60)
 cluster = Cluster(3)
 
-# What is wrong, the method, its arguments, its options; and the refusal.
+# The mistake, the method, its arguments, its options, and the expected error.
 Wrong = Tuple[str, str, List[Any], Dict[str, Any], str]
 WRONG: List[Wrong] = [
     ("an unknown option", "set", ["/a", b"x"], {"colour": 1}, "bad_option"),

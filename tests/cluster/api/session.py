@@ -70,12 +70,12 @@ def a_session_survives_the_kill_of_the_leader_it_is_attached_to():
 
 @rule
 def a_session_lives_on_while_it_is_renewed_whichever_leader_comes():
-    session = Session(cluster.addresses, 1000)
+    session = Session(cluster.addresses, 3000)
     session.write("create", "/renewed", b"", ephemeral=True)
     for _ in range(2):
         leader = cluster.leader()
         cluster.kill(leader)
-        until = time.monotonic() + 1.2
+        until = time.monotonic() + 3.2
         restart = threading.Thread(target=cluster.restart, args=(leader,))
         restart.start()  # it may take longer than the session lives without a renewal
         while restart.is_alive() or time.monotonic() < until:
@@ -90,8 +90,8 @@ def a_dead_clients_session_expires_not_before_its_time_and_all_its_nodes_go_at_o
     watcher = Connection(cluster.addresses[0])
     watcher.call("create", "/dead", None)
     session = Session(cluster.addresses, 1000)
-    for i in range(50):
-        session.write("create", "/dead/%d" % i, b"", ephemeral=True)
+    session.write("multi", [["create", "/dead/%d" % i, b"", {"ephemeral": True}]
+                            for i in range(50)])
     renewed = time.monotonic()
     session.insist("session.renew", session.id)
     session.drop()
@@ -171,7 +171,7 @@ def a_wrong_secret_is_refused_and_renews_nothing():
             answer = refusal(c, "session.attach", session.id, wrong)
             assert answer in ("bad_secret", "session_expired"), answer
             return answer == "session_expired"
-        wait_for(expired, "the session expires while somebody guesses", 5)
+        wait_for(expired, "the session expires while somebody guesses")
 
 
 @rule
@@ -249,6 +249,7 @@ def a_waiting_lock_call_moves_on_when_its_holders_session_expires():
     first = c.answer(acquire(c, holder, 1, "/locks/a", delay=0))["value"]
     waiting = acquire(waiter.connection, waiter, 1, "/locks/a")
     holder.drop()
+    waiter.connection.socket.settimeout(30)
     second = waiter.connection.answer(waiting)["value"]
     assert second["token"] > first["token"], "tokens rise"
     same(second["path"], first["path"], "path of the grant")
@@ -266,6 +267,7 @@ def a_write_guarded_by_a_stale_holder_is_refused():
     guard = [[grant["path"], grant["token"]]]
     c.call("set", "/guarded", b"by the holder", guard=guard)
     holder.drop()
+    next_one.connection.socket.settimeout(30)
     after = next_one.connection.answer(acquire(next_one.connection, next_one, 1,
                                                "/locks/b"))["value"]
     for address in cluster.addresses:
@@ -336,12 +338,12 @@ def a_waiting_call_ends_at_its_time_limit_or_when_it_is_cancelled():
 
 @rule
 def nobody_expires_while_the_leader_was_stopped_and_goes_on():
-    session = Session(cluster.addresses, 1000, first=cluster.leader() - 1)
-    session.write("create", "/stopped", b"", ephemeral=True)
     pids = [cluster.pid(i) for i in cluster.nodes]
+    session = Session(cluster.addresses, 3000, first=cluster.leader() - 1)
+    session.write("create", "/stopped", b"", ephemeral=True)
     for pid in pids:
         os.kill(pid, signal.SIGSTOP)
-    time.sleep(1.5)
+    time.sleep(3.5)
     for pid in pids:
         os.kill(pid, signal.SIGCONT)
     session.insist("session.renew", session.id)

@@ -1,8 +1,8 @@
-"""slow_reader.py -- answers that wait for room keep their order, and large ones are paid for.
+"""slow_reader.py -- responses that wait for buffer space keep their order, and large responses
+count against the connection's share.
 
-Method: one server. A client asks for much more than its connection may leave unread, and begins to
-read only when the server has stopped answering it. How many turns the loop took is what the admin
-port counts.
+Method: one server. A client requests far more than the connection can buffer, and starts reading
+only after the server has stopped responding. The admin port counts the loop iterations.
 """
 import os
 import re
@@ -14,8 +14,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from tidelock import (Connection, Server, begin, free_port, make_folder, rule,  # noqa: E402
                       run, same)
 
-LARGE, MANY = 500000, 80  # bytes; together more than sockets and the server keep
-SLICE = 64 << 10          # of answers in one turn: core/server/clients/share.h
+LARGE, MANY = 500000, 80  # in total, more bytes than the sockets and the server buffer
+SLICE = 64 << 10          # response bytes per iteration: core/server/clients/share.h
 QUERIES = 100
 RECIPE = """
 local large = {}
@@ -47,7 +47,7 @@ def reads_that_wait_for_room_are_answered_in_order_and_show_no_older_state() -> 
     for _ in range(MANY):
         asked += [client.send("get", "/large"), client.send("get", "/count"),
                   client.send("stat", "/count")]
-    for number in range(100):  # the reads that wait show some of it
+    for number in range(100):  # the waiting reads see some of these writes
         other.call("set", "/count", b"%d" % number)
     answers = []
     for number in range(len(asked)):

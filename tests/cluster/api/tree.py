@@ -57,8 +57,8 @@ def a_container_goes_when_its_last_child_goes_with_its_session():
 
 @rule
 def a_ttl_node_goes_by_itself_on_every_server():
-    follower.call("create", "/t", b"x", ttl_ms=300)
-    same(follower.call("stat", "/t")["stat"]["ttl"], 300)
+    made = follower.call("multi", [["create", "/t", b"x", {"ttl_ms": 300}], ["get", "/t"]])
+    same(made["results"][1]["stat"]["ttl"], 300)
     wait_for(lambda: not exists("/t"), "the node has expired")
     cluster.wait_equal()
 
@@ -68,8 +68,8 @@ def a_ttl_survives_the_death_of_the_leader():
     leader = cluster.leader()
     other = next(i for i in cluster.nodes if i != leader)
     with cluster.connect(other) as c:
-        c.call("create", "/t2", b"x", ttl_ms=2500)
         begun = time.monotonic()
+        c.call("create", "/t2", b"x", ttl_ms=2500)
         cluster.kill(leader)
         wait_for(lambda: refusal(c, "stat", "/t2") == "no_node", "the node has expired")
     lived = time.monotonic() - begun

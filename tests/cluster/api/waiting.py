@@ -1,4 +1,4 @@
-"""waiting.py -- a client whose calls wait by thousands still does everything else.
+"""waiting.py -- a client with thousands of waiting calls can still make other requests.
 
 Method: the test speaks the protocol itself. One session holds a lock that thousands of calls of
 another one wait for.
@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from tidelock import (Cluster, Refused, Session, begin, rule, run, same,  # noqa: E402
                       wait_for)
 
-CALLS = 4096  # of one session, that may wait at once
+CALLS = 4096  # the most waiting calls of one session
 
 begin(100)
 cluster = Cluster(3)
@@ -27,7 +27,7 @@ def outcome(session: Session, msgid: int) -> Tuple[str, str]:
 
 
 class Crowd:
-    """A session that waits for one lock again and again."""
+    """A session with many calls that wait for one lock."""
 
     def __init__(self, node: int) -> None:
         self.session = Session([cluster.nodes[node]], 60000)
@@ -39,7 +39,7 @@ class Crowd:
         return {"session": self.session.id, "seq": self.session.seq}
 
     def wait(self, count: int) -> List[int]:
-        """Waits so many times more; the seqs."""
+        """Starts `count` more waiting calls, and returns their seqs."""
         seqs = []
         for _ in range(count):
             options = self.options()

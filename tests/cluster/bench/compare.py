@@ -19,7 +19,7 @@ out, work = make_folder(), make_folder()
 
 def compare(*flags):
     return subprocess.run(["sh", COMPARE, *flags], capture_output=True, text=True,
-                          env=dict(os.environ, TIDELOCK_PEERS=os.path.join(work, "none")),
+                          env=dict(os.environ, TIDELOCK_PEERS=os.path.join(work, "none"), ETCD=""),
                           timeout=200)
 
 
@@ -96,8 +96,6 @@ def an_interrupt_ends_all_and_keeps_the_rounds_that_are_whole():
 
 @rule
 def a_peer_that_is_not_there_is_named_with_what_to_do():
-    if os.path.exists("/usr/bin/etcd"):
-        return
     done = compare("--systems", "etcd", "--dir", work)
     same(done.returncode, 1)
     assert "sh tests/bench/peers.sh" in done.stderr, done.stderr

@@ -1,10 +1,10 @@
-"""child_processes.py -- a command ends before what it runs under, and a program gives back what it
-held.
+"""child_processes.py -- a command exits before its lock or watch ends, and tidelock releases what
+it held.
 
-Method: `tidelock lock`, `watch --exec`, `config watch --exec` and `call` are used and ended as by
-shells, cron, service managers and containers, against one server. A shell command that is "at
-work" appends to a file every few milliseconds, so that its last moment is known.
-tests/unit/cli/t_guardian.c has the guardians alone; mutual_exclusion.py has many holders in a row.
+Method: `tidelock lock`, `watch --exec`, `config watch --exec` and `call` are started and stopped as
+shells, cron, service managers and containers do, against one server. A running job appends to a
+file every few milliseconds, which shows when it last ran. tests/unit/cli/t_guardian.c tests the
+guardians alone, and mutual_exclusion.py tests a series of holders.
 """
 import fcntl
 import os
@@ -29,7 +29,7 @@ os.environ["TIDELOCK_SERVERS"] = cluster.servers
 folder = make_folder()
 NOBODY = "65534"
 
-# Notes the time until $1 ms after it was told to end.
+# Logs the time until $1 ms after SIGTERM.
 JOB = """trap 'end=1' TERM; step() { date +%s.%N >>"$0"; sleep 0.02; }
 echo $$ >"$0.pid"; while [ -z "$end" ]; do step; done
 until=$(($(date +%s%3N) + $1)); while [ "$(date +%s%3N)" -lt $until ]; do step; done"""
@@ -62,12 +62,12 @@ def start(*args: str, **options: Any) -> "subprocess.Popen[str]":
 
 
 def finish(process: "subprocess.Popen[str]") -> str:
-    """What it said; its exit status is process.returncode."""
+    """Returns its standard error. The exit status is in process.returncode."""
     return process.communicate(timeout=30)[1] or ""
 
 
 def job(name: str, longer_ms: int = 0) -> str:
-    """For sh -c: at work in a process group of its own, behind a shell that ends at once."""
+    """A command for sh -c that runs in its own process group, below a shell that exits at once."""
     script = write(name + ".sh", JOB)
     return "timeout 60 sh -c \"$(cat %s)\" %s %d; echo done" % (script, path(name), longer_ms)
 
@@ -91,17 +91,17 @@ def the_next_holder_waits_for_what_a_stopped_job_does_last() -> None:
 
 @rule
 def a_command_that_cannot_renew_is_gone_in_time_and_its_program_soon_after() -> None:
-    holder = start(TIDELOCK, "lock", "/l", "--session-timeout", "1500", "--delay", "0", "--",
+    holder = start(TIDELOCK, "lock", "/l", "--session-timeout", "3000", "--delay", "0", "--",
                    "sh", "-c", job("b"))
     wait_for(lambda: read("b"), "it is at work")
-    begun = time.time()
     cluster.dev("pause", "--node", "1")
+    begun = time.time()
     err = finish(holder)
     ended = time.time()
     cluster.dev("resume", "--node", "1")
     same(holder.returncode, 1, "status")
     assert "could no longer be held" in err, err
-    assert last_moment("b") < begun + 1.5, "it ran for longer than its lease"
+    assert last_moment("b") < begun + 3, "it ran for longer than its lease"
     late = ended - last_moment("b")
     assert late < 4, "the program ends %.1f s later" % late
 
@@ -118,8 +118,8 @@ def what_a_command_leaves_in_the_background_keeps_the_lock() -> None:
 
 @rule
 def who_kills_by_the_jobs_name_kills_no_guardian() -> None:
-    """`pkill -9 -f JOB`: what the job had started ends all the same, before the next one has the
-    lock, and at once."""
+    """After `pkill -9 -f JOB`, the job's children are still stopped promptly, before the next
+    holder gets the lock."""
     script = write("nightly.sh", "sh -c 'echo $$ >%s; exec sleep 60'; true" % path("n.pid"))
     holder = start(TIDELOCK, "lock", "/n", "--", "sh", script)
     wait_for(lambda: read("n.pid").endswith("\n"), "the job is at work")
@@ -219,7 +219,7 @@ def a_command_has_the_terminal_as_if_its_shell_had_started_it() -> None:
 
 @rule
 def an_interrupt_ends_what_a_shell_left_in_the_background() -> None:
-    """That ignores it, and no longer has a terminal that could send it another one."""
+    """A background job ignores SIGINT, and has no terminal that could send another signal."""
     pid, terminal = pty.fork()
     if pid == 0:
         os.execv(TIDELOCK, [TIDELOCK, "lock", "/l", "--stop-timeout", "100", "--", "sh", "-c",
@@ -250,7 +250,7 @@ def the_first_process_of_a_container_reaps_and_passes_signals_on() -> None:
 
 @rule
 def what_may_not_be_stopped_keeps_the_lock_and_is_named() -> None:
-    """As under sudo: its holder is not root, and is killed on top of that."""
+    """As with sudo, the command is root and the holder is not. The holder is also killed."""
     python = path("python")
     if os.getuid() == 0:
         os.chmod(folder, 0o755)
@@ -262,8 +262,8 @@ def what_may_not_be_stopped_keeps_the_lock_and_is_named() -> None:
     become = "import os, time; os.setuid(0); print('up', flush=True); "
     if subprocess.run([*user, python, "-c", become], check=False, capture_output=True).returncode:
         raise Skip("needs root, and a file system with set-uid programs")
-    holder = start(*user, TIDELOCK, "lock", "/root", "--session-timeout", "1000", "--delay", "0",
-                   "--", python, "-c", become + "time.sleep(3); open('%s', 'w').write("
+    holder = start(*user, TIDELOCK, "lock", "/root", "--session-timeout", "3000", "--delay", "0",
+                   "--", python, "-c", become + "time.sleep(6); open('%s', 'w').write("
                    "str(time.time()))" % path("f"))
     holder.stdout.readline()  # type: ignore[union-attr]
     holder.terminate()
@@ -279,7 +279,7 @@ def what_may_not_be_stopped_keeps_the_lock_and_is_named() -> None:
 
 
 def is_free(name: str) -> bool:
-    """Nobody holds the flock of a handler."""
+    """True if no process holds the handler's flock."""
     with open(path(name), "a", encoding="utf-8") as file:
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -289,7 +289,7 @@ def is_free(name: str) -> bool:
 
 
 def check_handler(name: str, *watch: str) -> None:
-    """Its command is gone soon after the watch, however that ends."""
+    """Checks that the command exits soon after the watch, however the watch ends."""
     for signo in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGKILL):
         watching = start(TIDELOCK, *watch, "--exec",
                          "flock -n %s setsid sh -c 'echo up >>%s.up; sleep 60'" %
@@ -316,7 +316,7 @@ def no_command_outlives_its_watch_of_a_configuration() -> None:
 
 @rule
 def commands_of_a_watch_run_one_at_a_time() -> None:
-    """Also when they go on in the background: each adds a line, and removes it."""
+    """This includes their background processes. Each command adds a line and removes it."""
     one = "(echo $TIDELOCK_CONFIG_VERSION >>%s; sleep 0.3; wc -l <%s >>%s; : >%s) &" % (
         path("g"), path("g"), path("counts"), path("g"))
     for value in "123":
@@ -330,7 +330,7 @@ def commands_of_a_watch_run_one_at_a_time() -> None:
 
 @rule
 def what_nobody_reads_any_more_ends() -> None:
-    """As behind `| head -1` and `| grep -m1 word`, though nothing more is there to be printed."""
+    """As with `| head -1` or `| grep -m1 word`, even if there is no further output."""
     cli("create", "/w", "1")
     cli("config", "put", "/c", "1")
     leader = start(TIDELOCK, "elect", "/e", "--", "sleep", "60")
@@ -362,13 +362,13 @@ def a_call_that_is_ended_takes_nothing() -> None:
 
 @rule
 def a_signal_that_comes_twice_is_one() -> None:
-    """timeout(1) tells a process and then its group. Here the server takes its time to close the
-    session, and that is waited for."""
+    """timeout(1) signals a process and then its group. The command must still wait for the server,
+    which is slow to close the session here."""
     taking = start(TIDELOCK, "call", "queue.take", '{"path": "/twice"}')
     wait_for(lambda: cli("ls", "/twice/queue")[1], "it waits")
     cluster.dev("pause", "--node", "1")
     taking.terminate()
-    time.sleep(0.01)  # so that they are two
+    time.sleep(0.01)  # keeps the signals from being merged
     taking.terminate()
     try:
         taking.wait(0.05)

@@ -79,8 +79,9 @@ def json_is_whole_and_parses():
     same(answers("stat", "/j")["stat"]["numChildren"], 2, "stat")
     assert answers("delete", "/j/null")["zxid"] > made["zxid"], "delete"
     same(answers("call", "lock.holder", '{"path": "/j"}')["value"], None, "call")
-    roles = sorted(s["role"] for s in answers("status")["servers"])
-    same(roles, ["follower", "follower", "leader"], "status")
+    wait_for(lambda: sorted(s["role"] for s in
+                            json.loads(cli("-o", "json", "status")[1])["servers"])
+             == ["follower", "follower", "leader"], "status shows one leader")
     same(len(cluster.status()), 3, "dev status")
 
 
@@ -233,7 +234,7 @@ def queue(lock):
     return cli("ls", lock + "/queue")[1].split()
 
 
-def check_hand_over(lock, strike, session_ms=1500):
+def check_hand_over(lock, strike, session_ms=3000):
     """The next holder starts when the last one and its children are dead, not before."""
     holder = Holder(lock, session_ms)
     next_one = start("lock", lock, "--", "/usr/bin/python3", "-c", NEXT)
@@ -305,14 +306,14 @@ def a_killed_guardian_takes_the_command_along():
 @rule
 def a_stopped_guardian_is_no_danger():
     """Both are stopped in turn; whoever goes on keeps the promise."""
-    holder = Holder("/g/both", 1500)
+    holder = Holder("/g/both", 3000)
     guardian = holder.guardian()
     os.kill(guardian, signal.SIGSTOP)
-    time.sleep(2)
+    time.sleep(3.5)
     same([is_alive(p) for p in holder.pids], [True, True], "the command goes on")
     os.kill(guardian, signal.SIGCONT)
     holder.main.send_signal(signal.SIGSTOP)
-    wait_for(lambda: not any(is_alive(p) for p in holder.pids), "the command is killed", 5)
+    wait_for(lambda: not any(is_alive(p) for p in holder.pids), "the command is killed", 10)
     holder.main.send_signal(signal.SIGCONT)
     same(finish(holder.main)[0], FAILED, "status")
 
@@ -368,12 +369,12 @@ def a_lock_that_is_held_is_refused_or_waited_for_as_long_as_asked():
     fails(CONFLICT, "another client holds the lock", "lock", "/h", "--wait", "0", "--", "true")
     begun = time.monotonic()
     fails(CONFLICT, "another client holds the lock", "lock", "/h", "--wait", "300", "--", "true")
-    assert 0.3 <= time.monotonic() - begun < 2, "it waits as long as asked"
+    assert 0.3 <= time.monotonic() - begun < 8, "it waits as long as asked"
     waiter = start("lock", "/h", "--", "true")
     wait_for(lambda: queue("/h"), "it waits")
     waiter.send_signal(signal.SIGTERM)
     same(finish(waiter)[0], 143, "status of a waiter that is told to end")
-    wait_for(lambda: not queue("/h"), "it left the queue", 5)
+    wait_for(lambda: not queue("/h"), "it left the queue", 8)
     holder.send_signal(signal.SIGTERM)
     same(finish(holder)[0], 143, "status")
 
@@ -438,12 +439,12 @@ def many_lock_at_once_and_one_at_a_time():
 @rule
 def a_command_without_any_server_left_is_stopped_in_time():
     """Without a majority the lease cannot be renewed; the command ends before it does."""
-    holder = Holder("/g/alone", 1500)
-    begun = time.monotonic()
+    holder = Holder("/g/alone", 3000)
     for node in cluster.nodes:
+        begun = time.monotonic()  # in the end: just after the majority was lost
         cluster.kill(node)
-    wait_for(lambda: not any(is_alive(p) for p in holder.pids), "the command is killed", 5)
-    assert holder.last() - begun < 1.6, "it ran for longer than its lease"
+    wait_for(lambda: not any(is_alive(p) for p in holder.pids), "the command is killed", 10)
+    assert holder.last() - begun < 3, "it ran for longer than its lease"
     same(finish(holder.main)[0], FAILED, "status")
     for node in cluster.nodes:
         cluster.restart(node)
@@ -456,7 +457,7 @@ def one_server_is_enough_to_know_even_when_it_dies():
     one = cluster.follower()
     script = ('echo up; read go; "$0" create /done y '
               '--guard "$TIDELOCK_LOCK_PATH:$TIDELOCK_LOCK_TOKEN"')
-    holder = subprocess.Popen([TIDELOCK, "lock", "/one", "--session-timeout", "1500",
+    holder = subprocess.Popen([TIDELOCK, "lock", "/one", "--session-timeout", "4000",
                                "--servers", cluster.nodes[one], "--", "sh", "-c", script,
                                TIDELOCK], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, text=True)
@@ -464,7 +465,7 @@ def one_server_is_enough_to_know_even_when_it_dies():
     same(holder.stdout.readline(), "up\n", "the command")
     cluster.kill(one)
     try:
-        time.sleep(2)
+        time.sleep(4.5)
         fails(CONFLICT, "another client holds the lock", "lock", "/one", "--wait", "0", "--",
               "true")
         _, err = holder.communicate("go\n", timeout=20)

@@ -1,8 +1,7 @@
-"""diagnostics.py -- the commands for those who are called at night name the clients that are to
-blame.
+"""diagnostics.py -- the diagnostic commands identify the clients that cause a problem.
 
-Method: three servers; programs that hold a lock, wait for it and ask without end, each on a server
-of its own; then one command for each question.
+Method: three servers, with one client each: one holds a lock, one waits for it, and one sends
+requests continuously. Each diagnostic command is then run once.
 """
 import json
 import os
@@ -65,9 +64,10 @@ def top_names_who_asks_most() -> None:
     try:
         def first() -> Any:
             clients: List[Any] = json.loads(command("top", "-o", "json").stdout)["clients"]
-            return clients[0] if clients[0]["name"] == "greedy@w1:1" else None
+            is_busy = clients[0]["name"] == "greedy@w1:1" and clients[0]["requests_s"] > 100
+            return clients[0] if is_busy else None
         client = wait_for(first, "it comes first")
-        assert client["requests_s"] > 100 and client["server"] == 3, client
+        same(client["server"], 3, "its server")
     finally:
         over.set()
         thread.join()
@@ -120,7 +120,7 @@ def why_slow_names_what_took_long_and_what_happened_meanwhile() -> None:
     try:
         writer.connection.answer(sent)
     except Refused:
-        pass  # by its name: it was to be slow, not to be done
+        pass  # the request only has to be slow, not to succeed
     requests = json.loads(command("why", "slow", "-o", "json").stdout)["requests"]
     mine = [r for r in requests if r["about"].startswith("/waits-for-a-leader")]
     assert mine and mine[0]["client"] == "writer@w3:3" and mine[0]["took_us"] > 100000, requests

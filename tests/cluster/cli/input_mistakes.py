@@ -1,8 +1,8 @@
-"""input_mistakes.py -- words and files as people write them give the same result as clean ones, or
-a message that names the cause.
+"""input_mistakes.py -- untidy arguments and files give the same result as clean ones, or an error
+that names the cause.
 
-Method: `tidelock` against one server, as a shell would run it. Each case says what is typed, what
-is on standard input, and what must come of it.
+Method: `tidelock` against one server. Each case lists the arguments, the standard input and the
+expected result.
 """
 import os
 import subprocess
@@ -14,7 +14,7 @@ from tidelock import (TIDELOCK, Cluster, Server, begin, free_port, make_folder, 
                       run, same)
 
 FAILED, USAGE, NOT_FOUND, CONFLICT, NO_QUORUM = 1, 2, 4, 5, 7
-MARK = b"\xef\xbb\xbf"  # what some editors put in front of UTF-8
+MARK = b"\xef\xbb\xbf"  # the byte order mark that some editors write
 
 begin(90)
 cluster = Cluster(1)
@@ -82,7 +82,7 @@ def data_comes_from_a_word_standard_input_or_a_file_in_every_command() -> None:
         fails(FAILED, "No such file", *words, path + "x", "--file", "/none")
     fails(USAGE, "--file FILE", "set", "/data/set")
     fails(USAGE, "--file FILE", "config", "put", "/data/config-put")
-    status, out, err = cli("create", "/data/at", "@" + some)  # as in the first release: data
+    status, out, err = cli("create", "/data/at", "@" + some)  # data, as in 0.1.0
     same((status, out, "--file " + some in err), (0, "/data/at\n", True), err)
     gives("@" + some, "get", "/data/at")
 
@@ -134,7 +134,8 @@ def a_recipe_may_begin_with_a_mark_and_end_its_lines_as_windows_does() -> None:
 
 @rule
 def a_recipe_of_ones_own_stays_ones_own() -> None:
-    """A later release may ship one of its name: what stands in the tree is not asked about."""
+    """A later release may add a built-in recipe of the same name. The stored recipe can still be
+    replaced without a confirmation."""
     own = file("latch.lua", b"return { mine = function() return 'mine' end }")
     status, _, err = cli("recipe", "put", own)
     same((status, "--shipped" in err), (CONFLICT, True), "the first time")

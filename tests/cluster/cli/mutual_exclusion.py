@@ -1,14 +1,15 @@
-"""mutual_exclusion.py -- never two at work under one lock or office, however its holder ends.
+"""mutual_exclusion.py -- two commands never run at once under one lock or election, however the
+holder ends.
 
-Method: holders follow each other. While one is at work the next one waits, and then the first
-one ends: by a TERM, because no server answers for longer than its session lives, or because
-some of its three processes are killed, holder, standby and supervisor, alone or in pairs. Its
-command makes process groups, sessions and daemons, by itself or by everyday tools, and may
-ignore SIGTERM; as root here its holder runs as another user whose command becomes root, so that
-nobody may stop it. tests/lib/overlap_detector.py notices two that run at the same time.
+Method: a series of holders, each of which waits while the previous one runs. A holder ends by
+SIGTERM, by session expiry, or because one or two of its three processes (holder, standby,
+supervisor) are killed. Its command creates process groups, sessions and daemons, directly or
+through common tools, and may ignore SIGTERM. If the test runs as root, some holders run as another
+user with a command that becomes root and cannot be signalled. tests/lib/overlap_detector.py detects
+overlaps.
 
-TIDELOCK_ROUNDS says how many follow each other in all (default 20, so that each way to end comes
-twice); SEED what they are drawn from.
+TIDELOCK_ROUNDS is the number of holders (default 20, which covers each ending twice). SEED selects
+them.
 """
 import os
 import random
@@ -32,7 +33,7 @@ ENDS = ("term", "lost", "term twice", "holder", "standby", "supervisor", "holder
 GRANTS = {"lock": ["lock", "/lock", "--delay", "0"], "office": ["elect", "/office"],
           "slot": ["lock", "/slot", "--limit", "1"], "alone": ["lock", "/alone", "--exclusive"]}
 KINDS = ("plain", "groups", "daemon", "stubborn", "tools")
-# What scripts are made of: each leaves its parent's group, session or life in a way of its own.
+# Common shell tools, each of which leaves its parent's group or session, or outlives the parent.
 TOOLS = ("seq 2 | xargs -P 2 -I{} timeout 60 sh -c 'setsid -f script -qc \"$0\" /dev/null; "
          "nohup sleep 60' \"$*\"")
 
@@ -43,7 +44,7 @@ os.chmod(folder, 0o777)
 
 
 def root_python() -> str:
-    """An interpreter that may become root, for holders that are not; "" where that cannot be."""
+    """Returns a set-uid root interpreter for unprivileged holders, or "" if that is impossible."""
     if os.getuid() != 0:
         return ""
     copy = os.path.join(folder, "python-root")
@@ -61,14 +62,14 @@ class Holder:
         self.name, self.kind = "%d" % number, kind
         self.folder = os.path.join(folder, grant)
         user = ["setpriv", "--reuid", str(NOBODY), "--clear-groups"] if kind == "root" else []
-        # What is root cannot be stopped, and ends by itself.
-        seconds = "2" if kind == "root" else "60"
+        # A root process cannot be stopped, so it exits by itself.
+        seconds = "4" if kind == "root" else "60"
         work = [interpreter, WORK, self.folder, self.name, kind, seconds]
         if kind == "tools":
             work = ["sh", "-c", TOOLS, "sh", *work[:4], "groups", seconds]
         self.log = open(os.path.join(folder, "log"), "ab")  # pylint: disable=consider-using-with
         self.main = subprocess.Popen(
-            [*user, TIDELOCK, *GRANTS[grant], "--session-timeout", "1500", "--stop-timeout", "1000",
+            [*user, TIDELOCK, *GRANTS[grant], "--session-timeout", "3000", "--stop-timeout", "1000",
              "--", *work],
             stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log, cwd="/",
             env=dict(os.environ, TIDELOCK_SERVERS=cluster.servers,
@@ -130,7 +131,7 @@ def follow_each_other(grant: str) -> None:
         if current.kind == "root" and how in ("lost", "holder standby"):
             how = "term"  # no process is left that could keep its session
         if how == "lost":
-            current.end(how)  # one that waits would lose its session, too
+            current.end(how)  # a waiting holder would lose its session too
             following = holder(number + 1)
         else:
             following = holder(number + 1)
@@ -172,7 +173,7 @@ def never_two_are_at_work_who_want_to_be_alone() -> None:
 
 
 def print_log() -> None:
-    """What the last holders said."""
+    """Prints the output of the latest holders."""
     with open(os.path.join(folder, "log"), encoding="utf-8", errors="replace") as file:
         for line in file.read().splitlines()[-20:]:
             print("# " + line)

@@ -1,7 +1,7 @@
 """shell.py -- `tidelock shell` in a real terminal and from a pipe, completion, manual pages.
 
-Method: one server. The terminal is tmux's: keys are sent, and what its screen shows is waited
-for. What each command and flag is called comes from --help, so nothing can be left out.
+Method: one server. The test sends keys to a tmux terminal and waits for the screen's content. The
+commands and flags come from --help, so none can be missed.
 """
 import os
 import pty
@@ -41,7 +41,7 @@ def cli(*words: str) -> str:
 
 
 def completed(*words: str) -> list[str]:
-    """What the last word can become."""
+    """Returns the completions of the last word."""
     lines = cli("completion", "fish", "--", *words).split("\n")
     return [line.split("\t")[0] for line in lines[1:-1]]
 

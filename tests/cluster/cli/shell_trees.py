@@ -1,7 +1,7 @@
 """shell_trees.py -- several operations as one transaction, and subtrees as JSON.
 
-Method: one server. Trees with all that a node can be are exported, imported elsewhere, and compared
-node by node; a tree of several pages is changed by hand before it comes back.
+Method: one server. Trees with every kind of node are exported, imported at another path, and
+compared node by node. A tree of several pages is edited before it is imported.
 """
 import json
 import os
@@ -21,7 +21,7 @@ folder = make_folder()
 
 
 def export(path: str) -> list[dict[str, object]]:
-    """Its nodes, named from the path on."""
+    """Returns the subtree's nodes, with paths relative to `path`."""
     status, out, err = cli("export", "json", path)
     same((status, err), (0, ""), path)
     return [dict(node, path=node["path"][len(path):]) for node in json.loads(out)["nodes"]]

@@ -1,4 +1,4 @@
--- Clients in an event loop: what lua_versions.py runs in each Lua that has lua-luv.
+-- Clients in an event loop. lua_versions.py runs this in each Lua that has lua-luv.
 local uv = require "luv"
 local tidelock = require "tidelock"
 local BASE = "/loop/" .. os.getenv("NAME")
@@ -13,7 +13,7 @@ local c = assert(tidelock.open { session = true })
 local poll = uv.new_poll(c:fd())
 poll:start("r", function() c:process() end)
 
--- Whoever is started counts until it is at its end, and the loop ends with the last one.
+-- Counts the running coroutines. The loop stops when the last one finishes.
 local open, ended = 0, false
 local function start(work)
   open = open + 1
@@ -27,7 +27,7 @@ local function start(work)
   end)()
 end
 
--- Outside a coroutine nothing waits.
+-- Blocking methods fail outside a coroutine.
 same(select(2, pcall(c.get, c, "/")):match("methods from a coroutine"), "methods from a coroutine")
 same(select(2, pcall(c.tree, c, "/")):match("tree%(%) is not available"), "tree() is not available")
 
@@ -64,7 +64,7 @@ start(function()
   same(c:config(BASE .. "-settings"):get().data, "blue")
 end)
 
--- One that waits for what another one gives holds up nobody.
+-- A coroutine that waits for another coroutine does not block the loop.
 start(function()
   local lock = c:lock(BASE .. "-turn")
   start(function()

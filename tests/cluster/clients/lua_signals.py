@@ -1,7 +1,7 @@
-"""lua_signals.py -- a Lua program that waits in a call is ended by INT, TERM and HUP: it gives
-back what it held, and ends as the signal has it. A child of fork() is told that it has no client.
+"""lua_signals.py -- INT, TERM and HUP stop a Lua program that is blocked in a call. The program
+releases what it held, and exits as the signal demands. In a forked child, calls fail.
 
-Stock lua5.4 processes; for fork(), which that has not, Python with the same Lua as a library.
+Method: stock lua5.4 processes. They cannot fork, so that case embeds the same Lua in Python.
 """
 import os
 import signal
@@ -47,7 +47,8 @@ def start(code: str, ignored: int = 0) -> "subprocess.Popen[bytes]":
 
 
 def waiting(code: str, ignored: int = 0) -> "subprocess.Popen[bytes]":
-    """The program, when it waits: no thread of it runs, and it has said that it is there."""
+    """Starts the program, and returns once it has reported that it is ready and all its threads
+    sleep."""
     process = start(HOLDER + code, ignored)
     assert process.stderr is not None
     same(process.stderr.read(6), b"ready ", "what it said")
@@ -89,7 +90,7 @@ def every_wait_is_ended_and_what_was_held_is_free() -> None:
 
 @rule
 def a_signal_that_comes_twice_is_one() -> None:
-    """timeout(1) tells a process and then its group: what it held is given back all the same."""
+    """timeout(1) signals a process and then its group. The lock must still be released."""
     process = waiting(WAITS["a call"])
     cluster.dev("pause", "--node", "1")
     process.terminate()

@@ -1,4 +1,4 @@
--- What the module does in any Lua from 5.1 on: lua_versions.py runs it in each.
+-- The module's behavior in every Lua from 5.1 on. lua_versions.py runs this in each version.
 local tidelock = require "tidelock"
 local BASE = "/versions/" .. os.getenv("NAME")
 
@@ -18,7 +18,7 @@ local c = assert(tidelock.connect { session = true })
 same(tostring(c), "tidelock client (open)")
 same(c:session(), "ok")
 
--- Nodes: versions, options, null, and what is misspelt.
+-- Nodes: versions, options, null, and misspelled options.
 same(assert(c:create(BASE .. "/a", "one", { parents = true })), BASE .. "/a")
 same(assert(c:set(BASE .. "/a", "two", { version = 0 })).version, 1)
 refused("bad_version", c:set(BASE .. "/a", "three", { version = 0 }))
@@ -56,7 +56,7 @@ same(back.less, -7)
 same(#back.none, 0)
 same(back.deep[1].a, true)
 
--- Locks, with the guard that they are.
+-- Locks, and their use as guards.
 local lock = assert(c:lock(BASE .. "/lock"))
 local other = assert(tidelock.connect { session = 5000 })
 refused("refused", other:lock(BASE .. "/lock", { try = true }))
@@ -88,7 +88,7 @@ refused("timeout", watch:next(1))
 watch:close()
 refused("closed", watch:next(1))
 
--- What nobody refers to any more is closed by the collector, its session with it.
+-- The garbage collector closes an unreferenced client and its session.
 assert(other:create(BASE .. "/gone", "", { ephemeral = true }))
 other = nil -- luacheck: ignore
 collectgarbage()

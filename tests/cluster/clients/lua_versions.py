@@ -1,8 +1,7 @@
 """lua_versions.py -- the Lua module does the same in Lua 5.1, 5.3, 5.4 and LuaJIT, and in an
 event loop.
 
-Method: lua_versions.lua and lua_loop.lua, in words that all of them know, against one server, by
-each interpreter that is installed.
+Method: each installed interpreter runs lua_versions.lua and lua_loop.lua against one server.
 """
 import os
 import shutil
@@ -14,7 +13,7 @@ sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from lua_process import environment  # noqa: E402
 from tidelock import Cluster, Skip, begin, rule, run  # noqa: E402
 
-# The interpreter, and the folder of its module: LuaJIT takes that of 5.1.
+# Each interpreter and the directory of its module. LuaJIT uses the module for 5.1.
 KINDS = {"lua5.1": "lua/5.1", "luajit": "lua/5.1", "lua5.3": "lua/5.3", "lua5.4": "lua"}
 
 begin(60)

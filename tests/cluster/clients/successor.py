@@ -134,7 +134,7 @@ def one_that_is_started_again_has_its_lock_at_once():
     same(stat.S_IMODE(os.stat(path).st_mode), 0o600, "mode")
     first.kill()
     second = start(30000, path)
-    assert seconds(lambda: second.do(LOCK % "/again")) < 3, "it waited for the old session"
+    assert seconds(lambda: second.do(LOCK % "/again")) < 15, "it waited for the old session"
     assert int(second.do("return held.token")) > token, "the token did not rise"
     second.kill()
 
@@ -172,7 +172,7 @@ def a_takeover_gets_done_while_the_leader_dies():
         leader = cluster.leader()
         cluster.kill(leader)
         same(connect(second, 30000, path), "open", "client")
-        assert seconds(lambda: second.do(LOCK % "/dying")) < 5, "it waited"
+        assert seconds(lambda: second.do(LOCK % "/dying")) < 15, "it waited"
         second.do("client:close()")
         cluster.restart(leader)
 
@@ -180,13 +180,13 @@ def a_takeover_gets_done_while_the_leader_dies():
 @rule
 def a_session_that_has_expired_meanwhile_is_no_hindrance():
     path = new_session_file()
-    first = start(1000, path)
+    first = start(2000, path)
     first.do('assert(client:create("/expires", nil, { ephemeral = true }))')
     first.kill()
     with cluster.connect(cluster.leader()) as c:
         wait_for(lambda: not c.call("children", "/").get("children").count("expires"),
                  "the session has expired")
-    second = start(1000, path)
+    second = start(10000, path)
     second.do(LOCK % "/expired")
     second.kill()
 

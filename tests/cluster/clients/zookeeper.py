@@ -1,8 +1,8 @@
 """zookeeper.py -- ZooKeeper's clients on three real servers, and a leader that is killed.
 
-Method: clients of tests/lib/zk_client.py, which go to the next server when a connection ends, as
-all libraries for ZooKeeper do. Writers count a node up by its version, so what was acknowledged
-and what was done can be compared.
+Method: clients of tests/lib/zk_client.py, which move to the next server when a connection closes,
+like all ZooKeeper libraries. Writers increment a node conditionally on its version, so acknowledged
+and applied writes can be compared.
 """
 import os
 import re
@@ -25,7 +25,7 @@ cluster = Cluster(3, "--zookeeper", "127.0.0.1:0")
 
 
 def port_of(of: Cluster, node: int) -> str:
-    """Where the server listens, as its last start says."""
+    """Returns the ZooKeeper address that the server logged at its latest start."""
     with open(os.path.join(of.dir, "node-%d.log" % node), encoding="utf-8") as log:
         return re.findall(r" zookeeper=(\S+)", log.read())[-1]
 
@@ -35,7 +35,7 @@ def servers() -> List[str]:
 
 
 class Writer(threading.Thread):
-    """Sets a node of its own to 1, 2, 3, ..., each at the version before."""
+    """Sets its own node to 1, 2, 3, ..., each time conditional on the previous version."""
 
     def __init__(self, number: int) -> None:
         super().__init__(daemon=True)
@@ -69,7 +69,7 @@ class Writer(threading.Thread):
 
 
 def wait_for_steps(writers: List[Writer]) -> None:
-    """Each has got on, or failed."""
+    """Waits until each writer has made progress or failed."""
     before = [w.done for w in writers]
     wait_for(lambda: all(w.failure or w.done >= n + STEPS for w, n in zip(writers, before)),
              "all writers get on", 30)

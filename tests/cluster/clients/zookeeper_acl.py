@@ -1,7 +1,7 @@
 """zookeeper_acl.py -- the rules of a closed server hold for ZooKeeper's clients, too.
 
-Method: one server with `access = closed`, and clients without a name, who may do what rules give
-to the user `anybody`.
+Method: one server with `access = closed`, and unauthenticated clients, which have the permissions
+of the user `anybody`.
 """
 import os
 import re
@@ -36,7 +36,7 @@ with open(os.path.join(cluster.dir, "node-1.log"), encoding="utf-8") as log:
 
 
 def client(patience: float = 20) -> zk.Client:
-    """One without a name."""
+    """Returns an unauthenticated client."""
     return zk.Client([zookeeper], tls=context, patience=patience)
 
 
@@ -49,7 +49,7 @@ class Anonymous(Connection):
 
 
 def names(body: bytes) -> List[bytes]:
-    """Of a list of children."""
+    """Decodes a list of children."""
     count, at, found = struct.unpack_from(">i", body)[0], 4, []
     for _ in range(count):
         size = struct.unpack_from(">i", body, at)[0]
@@ -61,7 +61,7 @@ def names(body: bytes) -> List[bytes]:
 @rule
 def nobody_without_rights_is_served() -> None:
     try:
-        client(patience=0.5)  # it is sent away again and again
+        client(patience=0.5)  # the server keeps closing its connection
         assert False, "it has a session"
     except zk.Lost:
         pass

@@ -16,7 +16,7 @@ from tidelock import (Connection, Server, begin, free_port, make_folder, rule, r
 import zk_client as zk  # noqa: E402
 
 begin(120)
-CHILDREN2, MULTI_READ, SET_WATCHES2, ADD_WATCH = 12, 22, 105, 106
+CHILDREN2, CHECK, MULTI_READ, SET_WATCHES2, ADD_WATCH = 12, 13, 22, 105, 106
 SYSTEM_ERROR, BAD_BYTES, UNIMPLEMENTED, BAD_ARGUMENTS = -1, -5, -6, -8
 CREATED, DELETED, CHANGED, CHILDREN_CHANGED = 1, 2, 3, 4
 NAMES_AT_ONCE, LISTINGS_MAX, WATCHES_MAX = 2000, 4, 6
@@ -120,8 +120,8 @@ def a_client_that_has_seen_a_later_zxid_is_rejected_and_logged_once():
     assert "higher zxid" not in server.text()
     started = time.monotonic()
     for _ in range(3):
-        same(response_to(hello(zxid=0xabcdef)), None)
-    wait_for(lambda: "client_zxid=0xabcdef server_zxid=0x" in server.text(), "the log line")
+        same(response_to(hello(zxid=0x7fffffffabcdef)), None)
+    wait_for(lambda: "client_zxid=0x7fffffffabcdef server_zxid=0x" in server.text(), "the log line")
     assert server.text().count("higher zxid") <= 1 + (time.monotonic() - started) // 10
 
 
@@ -134,6 +134,11 @@ def a_message_without_a_whole_head_or_of_an_unknown_type_ends_the_connection():
     same(client.do(9999)[0], UNIMPLEMENTED)
     assert is_closed(client)
     assert "too large" not in server.text()
+
+
+@rule
+def a_check_works_outside_a_multi():
+    same(connect().do(CHECK, zk.at("/"))[0], zk.OK)
 
 
 @rule

@@ -292,6 +292,7 @@ def an_export_preserves_counters_versions_and_acls_and_warns_about_the_rest():
         native.call("multi", [["restore", "/out/ids", {"version": 1500, "sequence": 1200}]])
         native.call("create", "/out/ttl", b"", ttl_ms=600000)
         notes = copy("export", ensemble, "/out")["notes"]
+        assert "TTL nodes and their" in copy("export", ensemble, "/out", "--verify")["notes"]
         native.call("delete", "/out/ttl")
         native.call("delete_tree", "/out/gone")
     for warning in ("timestamps. Affected nodes: 5", "version numbers. Affected nodes: 1",
@@ -302,8 +303,59 @@ def an_export_preserves_counters_versions_and_acls_and_warns_about_the_rest():
     same(copy("export", ensemble, "/out")["same"], 3)
     same(copy("export", ensemble, "/out", "--verify")["same"], 3)
     write(ours, "/out/ids", b"newer")
-    assert "differs in data" in copy("export", ensemble, "/out", "--verify", status=5)["notes"]
+    create(ours, "/out/new")
+    notes = copy("export", ensemble, "/out", "--verify", status=5)["notes"]
+    assert "differs in data" in notes and "/out/new: is missing in ZooKeeper" in notes, notes
     same(connect(ensemble).get("/out/ids"), b"data", "the node after the comparison")
+
+
+NAMED = ("--containers", "/kept/locks/**", "--ttl-nodes", "/kept/leases/*=600000")
+
+
+@rule
+def named_nodes_are_imported_as_containers_and_with_a_ttl():
+    source = connect(ensemble)
+    paths = ["/kept" + name for name in ("", "/locks", "/locks/a", "/locks/a/b", "/leases",
+                                         "/leases/x", "/leases/x/below")]
+    for path in paths:
+        create(source, path, b"x")
+    same(copy("import", ensemble, "/kept", *NAMED)["notes"], "")
+    expect_equal("/kept")
+    with Connection(target) as native:
+        stats = [native.call("get", path)["stat"] for path in paths]
+    same([bool(stat.get("container")) for stat in stats], [0, 0, 1, 1, 0, 0, 0])
+    same([stat.get("ttl", 0) for stat in stats], [0, 0, 0, 0, 0, 600000, 0])
+    same(copy("import", ensemble, "/kept", "--verify", *NAMED)["same"], 7)
+
+
+@rule
+def a_mirror_keeps_a_container_that_it_empties_and_deletes_named_ttl_nodes():
+    source = connect(ensemble)
+    for path in "/kept/locks/a/b", "/kept/leases/x/below", "/kept/leases/x":
+        must(source, zk.DELETE, zk.at(path))
+    copy("import", ensemble, "/kept", "--mirror", *NAMED)
+    expect_equal("/kept")
+    create(source, "/kept/locks/a/1")
+    copy("import", ensemble, "/kept", *NAMED)
+    must(source, zk.DELETE, zk.at("/kept/locks/a/1"))
+    create(source, "/kept/locks/a/2")
+    copy("import", ensemble, "/kept", "--mirror", *NAMED)
+    expect_equal("/kept")
+    for xid in [source.ask(zk.CREATE, zk.create("/kept/locks/a/n%d" % n)) for n in range(250)]:
+        same(source.answer(xid)[0], zk.OK)
+    copy("import", ensemble, "/kept", *NAMED)
+    expect_equal("/kept")
+
+
+@rule
+def a_wrong_pattern_or_lifetime_is_reported():
+    for flag, wrong in (("--containers", "kept"), ("--containers", "/a,"), ("--containers", "/a/"),
+                        ("--containers", "/**/a"), ("--ttl-nodes", "/a"), ("--ttl-nodes", "/a=5"),
+                        ("--ttl-nodes", "=5000")):
+        assert flag + " needs" in copy("import", ensemble, flag, wrong, status=2)["notes"]
+    words = ("import", ensemble, "/kept", "--containers")
+    assert "/kep/* applied to no node" in copy(*words, "/kep/*")["notes"]
+    assert "/kept/leases: the node exists" in copy(*words, "/kept/leases", status=5)["notes"]
 
 
 @rule

@@ -1,8 +1,7 @@
-"""zookeeper_kazoo.py -- kazoo, a ZooKeeper client as programs use it, on three servers whose
-leader is killed.
+"""zookeeper_kazoo.py -- the ZooKeeper client kazoo, on three servers whose leader is killed.
 
-Method: kazoo's own recipes, run by several clients at once; kazoo goes to another server by
-itself. Without the package python3-kazoo there is nothing to run, and that is said.
+Method: several clients run kazoo's own recipes concurrently, and kazoo fails over by itself. The
+test is skipped without the package python3-kazoo.
 """
 import os
 import re
@@ -35,7 +34,7 @@ def hosts() -> str:
 
 
 def client() -> Any:
-    """A client that tries again whatever a lost connection leaves open."""
+    """Returns a client that retries every request after a lost connection."""
     retry = KazooRetry(max_tries=-1, max_delay=0.5)
     c = KazooClient(hosts=hosts(), connection_retry=retry, command_retry=retry)
     c.start(20)
@@ -46,7 +45,7 @@ clients = [client() for _ in range(CLIENTS)]
 
 
 def together(work: Any) -> None:
-    """All clients at once, while the leader is killed and comes back."""
+    """Runs `work` on all clients concurrently, while the leader is killed and restarted."""
     failures: List[str] = []
 
     def guarded(c: Any) -> None:

@@ -11,7 +11,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (Connection, Server, begin, free_port, make_folder, rule, run,  # noqa: E402
-                      same)
+                      same, wait_for)
 import zk_client as zk  # noqa: E402
 from zk_client import BAD_VERSION, NO_AUTH, NO_NODE, NODE_EXISTS, OK  # noqa: E402
 
@@ -20,6 +20,7 @@ GET_ACL, SET_ACL, CHILDREN2, CHECK, CREATE2 = 6, 7, 12, 13, 15
 CONTAINER, CREATE_TTL, MULTI_READ, EPHEMERALS, COUNT, ADD_WATCH = 19, 21, 22, 103, 104, 106
 CHECK_WATCHES, REMOVE_WATCHES, WHO_AM_I = 17, 18, 107
 BAD_BYTES, BAD_ARGUMENTS, INVALID_ACL, AUTH_FAILED, NO_WATCHER = -5, -8, -114, -115, -121
+OPERATION_TIMEOUT = -7
 READ, WRITE, CREATE, DELETE, ADMIN, ALL = 1, 2, 4, 8, 16, 31
 OPEN = [(ALL, "world", "anyone")]
 STAT = """czxid mzxid ctime mtime version cversion aversion ephemeralOwner dataLength numChildren
@@ -258,6 +259,64 @@ def a_multi_that_a_trigger_rejects_names_the_rejected_operation():
                     for value in ("80", "bad", "81"))
     body = reply(zk.MULTI, sets + struct.pack(">i?i", -1, True, -1))
     same([struct.unpack_from(">i", body, 13 * i + 9)[0] for i in range(3)], [OK, NO_AUTH, -2])
+
+
+@rule
+def any_failure_of_a_trigger_is_an_error_that_no_client_takes_for_success():
+    native.call("create", "/tidelock/recipes/failing", b"""return {
+      on = { { path = "/failing/json", validate = "_json" },
+             { path = "/failing/wait", validate = "_wait" },
+             { path = "/failing/write", validate = "_write" } },
+      _json = function() json.decode("{") end,
+      _wait = function(tx) return tx:wait() end,
+      _write = function(tx) tx:create("/failing/other") end }""")
+    same(create("/failing"), OK)
+    same([create("/failing/" + name) for name in ("json", "wait", "write")], [NO_AUTH] * 3)
+    native.call("delete", "/tidelock/recipes/failing")
+
+
+@rule
+def a_write_during_its_triggers_migration_can_be_retried_on_the_same_connection():
+    source = b"""return { on = { { path = "/moving/*", validate = "_check" }, %s },
+      _check = function() end,
+      _move = function(tx, event)
+        if not tx:exists("/moved") then return (event.at or 0) + 1 end
+      end }"""
+    same(create("/moving"), OK)
+    native.call("create", "/tidelock/recipes/moving", source % b"", parents=True)
+    native.call("set", "/tidelock/recipes/moving", source % b'{ version = 2, migrate = "_move" }')
+    in_multi = head(zk.CREATE) + zk.create("/moving/m") + head(-1, done=True)
+    same([create("/moving/a"), create("/moving/e", flags=zk.EPHEMERAL), error(zk.MULTI, in_multi)],
+         [OPERATION_TIMEOUT] * 3)
+    same(create("/moved", flags=zk.EPHEMERAL), OK)
+    wait_for(lambda: create("/moving/e", flags=zk.EPHEMERAL) == OK, "the end of the migration")
+    same(strings(reply(zk.CHILDREN, zk.seen("/moving"))), ["e"])
+    same([error(zk.DELETE, path, -1) for path in ("/moving/e", "/moved")], [OK, OK])
+
+
+@rule
+def only_the_superuser_replaces_the_data_of_the_configuration_node():
+    same(error(zk.SET, "/zookeeper/config", "mine", -1), NO_AUTH)
+    once, persistent = zk.Client([port], 30000), zk.Client([port], 30000)
+    reply(zk.GET, zk.seen("/zookeeper/config", True), by=once)
+    reply(106, "/zookeeper/config", 0, by=persistent)  # addWatch
+    same(error(zk.SET, "/zookeeper/config", "mine", -1, by=logged_in("root:secret")), OK)
+    for watcher in once, persistent:  # This first write stores the node.
+        same(watcher.get("/zookeeper/config"), b"mine")
+        same(watcher.events, [(3, "/zookeeper/config")], "NodeDataChanged")
+
+
+@rule
+def exists_needs_the_permission_to_read_and_sets_no_watch_without_it():
+    same(create("/unreadable", [(ALL - READ, "world", "anyone")]), OK)
+    same(error(zk.EXISTS, zk.seen("/unreadable", True)), NO_AUTH)
+    same(error(CHECK_WATCHES, "/unreadable", 3), NO_WATCHER)
+
+
+@rule
+def a_node_whose_name_only_native_clients_can_create_can_be_deleted():
+    native.call("create", "/\U0001f600", b"")
+    same([error(zk.DELETE, "/\U0001f600", -1), create("/\U0001f600")], [OK, BAD_ARGUMENTS])
 
 
 @rule

@@ -3,7 +3,9 @@
 Method: one server with TLS that also accepts plain connections, because kazoo has no TLS.
 """
 import logging
+import hashlib
 import os
+import re
 import socket
 import ssl
 import subprocess
@@ -22,7 +24,7 @@ except ImportError:
     print("1..0 # SKIP kazoo is not installed (python3-kazoo)")
     sys.exit(0)
 
-SASL, AUTH_FAILED = 102, -115
+SASL, AUTH_FAILED, LOGIN_REQUIRED = 102, -115, -124
 
 begin(90)
 logging.disable()
@@ -51,9 +53,9 @@ server = Server(*flags)
 server.wait_serving("127.0.0.1:%d" % native_port)
 
 
-def login(user):
-    client = KazooClient(address, sasl_options={"mechanism": "DIGEST-MD5", "username": user,
-                                                "password": user + "-secret"})
+def login(user, at=address):
+    client = KazooClient(at, sasl_options={"mechanism": "DIGEST-MD5", "username": user,
+                                           "password": user + "-secret"})
     client.start(20)
     return client
 
@@ -110,6 +112,31 @@ def a_failed_login_is_logged_and_closes_the_connection():
     same(client.sock.recv(1), b"")
 
 
+def java_outcome(user, password):
+    """The response of Java's DIGEST-MD5 client, which follows RFC 2831."""
+    def md5(*parts):
+        return hashlib.md5(b":".join(parts))
+    client, uri, name = zk.Client([address]), b"zookeeper/zk-sasl-md5", user.encode()
+    nonce = re.search(b'nonce="(.*?)"', client.do(SASL, zk.text(b""))[1]).group(1)
+    hashed = user.encode("latin-1" if max(user) <= "\xff" else "utf-8")
+    secret = md5(md5(hashed, b"zk-sasl-md5", password).digest(), nonce, b"c", name)
+    proof = md5(secret.hexdigest().encode(), nonce, b"00000001", b"c", b"auth",
+                md5(b"AUTHENTICATE", uri).hexdigest().encode()).hexdigest().encode()
+    name = name.replace(b"\\", b"\\\\")
+    return client.do(SASL, zk.text(
+        b'charset=utf-8,username="%s",realm="zk-sasl-md5",nonce="%s",nc=00000001,cnonce="c",'
+        b'digest-uri="%s",maxbuf=65536,response=%s,qop=auth,authzid="%s"'
+        % (name, nonce, uri, proof, name)))[0]
+
+
+@rule
+def java_clients_log_in_with_backslashes_and_accents_in_their_names():
+    write_jaas('Server { m required user_zürich="a" "user_corp\\\\svc"="b" user_łódź="c"; };')
+    wait_for(lambda: java_outcome("zürich", b"a") == zk.OK, "the new user logs in")
+    same([java_outcome("corp\\svc", b"b"), java_outcome("łódź", b"c"),
+          java_outcome("zürich", b"b")], [zk.OK] * 2 + [AUTH_FAILED])
+
+
 @rule
 def a_changed_file_applies_to_new_logins():
     write_users(eve="eve-secret")
@@ -147,6 +174,26 @@ def only_the_zookeeper_port_accepts_tls_1_2():
         except ssl.SSLError as error:
             return error.reason
     same((version_at(port), version_at(native_port)), ("TLSv1.2", "TLSV1_ALERT_PROTOCOL_VERSION"))
+
+
+@rule
+def with_require_sasl_only_a_sasl_login_admits_requests():
+    native, strict = ("127.0.0.1:%d" % free_port() for _ in range(2))
+    words = ["--dev", "--client", native, "--admin", "off", "--zookeeper", strict,
+             "--zookeeper-require-sasl"]
+    done = subprocess.run([TIDELOCKD, *words, "--check-config"], capture_output=True, text=True)
+    assert done.returncode == 2 and "set zookeeper-sasl-users" in done.stderr, done
+    started = Server(*words, "--zookeeper-sasl-users", jaas)
+    started.wait_serving(native)
+    digest = (zk.AUTH, bytes(4) + zk.text(b"digest") + zk.text(b"eve:eve-secret"))
+    for before in (), digest, (SASL, zk.text(b"")):
+        for request in (zk.GET, zk.seen("/")), (zk.CREATE, zk.create("/open", b"", 0)):
+            client = zk.Client([strict])
+            same(client.do(*before)[0] if before else zk.OK, zk.OK)
+            same((client.do(*request), client.sock.recv(1)), ((LOGIN_REQUIRED, b""), b""))
+    wait_for(lambda: "zookeeper-require-sasl is set" in started.text(), "the log has the cause")
+    eve = login("eve", strict)
+    same((eve.exists("/open"), eve.create("/open")), (None, "/open"))
 
 
 run()

@@ -1,6 +1,6 @@
-"""fleets.py -- the fleets of examples/ share partitions, and deploy a train of releases.
+"""fleets.py -- the partition workers and the release train of examples/ work.
 
-Method: as a user would run them. One worker ends, and another one takes over what it had.
+Method: they run as a user would run them. One worker exits, and another takes over its work.
 """
 import os
 import subprocess

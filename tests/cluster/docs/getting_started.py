@@ -92,7 +92,7 @@ def start(page: str, language: str) -> str:
 
 
 def shell(page: str) -> str:
-    """What the page has you type, but for the cluster, which is there."""
+    """Runs the page's shell commands against the test's cluster."""
     script = re.sub(r"^export .*$", "", "".join(blocks(page, "sh")), flags=re.M)
     return execute("sh", "-e", "-c", script)
 

@@ -13,12 +13,13 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from console import check_page  # noqa: E402
-from tidelock import BIN, TIDELOCKD, Cluster, begin, make_folder, rule, run, same  # noqa: E402
+from tidelock import (BIN, PATIENT, TIDELOCKD, Cluster, begin, make_folder, rule, run,  # noqa: E402
+                      same)
 
 ROOT = os.path.realpath(os.path.join(HERE, "../../.."))
 
 begin(60)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 variables = {"TIDELOCK_SERVERS": cluster.servers, "PATH": BIN + os.pathsep + os.environ["PATH"]}
 
 

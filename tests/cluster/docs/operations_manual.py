@@ -151,12 +151,13 @@ def the_packages_are_installed_and_the_cluster_starts():
 
 @rule
 def the_cluster_is_secured():
-    (_, on_own), (_, on_each), (_, on_any) = parts(blocks("security.md", "Secure a new cluster")[0])
+    by_hand = blocks("security.md", "Secure a cluster by hand")[0]
+    (_, on_own), (_, on_each), (_, on_any) = parts(by_hand)
     type_on_own(on_own)
     type_on_all(servers, on_each)
     wait_ready()
     wait_for(lambda: servers[0].run("tidelock status")[0] == 0, "the status is healthy", 60)
-    servers[0].do(on_any)
+    servers[0].do(on_any + "\n" + blocks("security.md", "Create users")[0])
     own.do("scp root@10.0.0.1:/root/work/web.access root@10.0.0.1:/root/work/ann.access .")
     own.do(WEB + "tidelock create /apps/web/colour blue --parents")
     assert own.run("TIDELOCK_TLS=ca.pem tidelock get / --servers 10.0.0.1:7400")[0] != 0

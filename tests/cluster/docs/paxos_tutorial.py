@@ -1,6 +1,6 @@
-"""paxos_tutorial.py -- every command of docs/concepts/paxos-tutorial.md gives what the page shows.
+"""paxos_tutorial.py -- every command of examples/learn/README.md gives what the page shows.
 
-Method: one shell types them all; see tests/lib/console.py.
+Method: all commands run in one shell; see tests/lib/console.py.
 """
 import os
 import subprocess
@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(HERE, "../../lib"))
 from console import check_page, matches  # noqa: E402
 from tidelock import BIN, TIDELOCK, begin, make_folder, rule, run  # noqa: E402
 
-PAGE = os.path.join(HERE, "../../../docs/concepts/paxos-tutorial.md")
+PAGE = os.path.join(HERE, "../../../examples/learn/README.md")
 
 begin(120)
 
@@ -27,7 +27,7 @@ def what_the_page_shows_happens() -> None:
     folder = make_folder()
     try:
         count = check_page(PAGE, folder, 100, PATH=BIN + os.pathsep + os.environ["PATH"])
-    finally:  # the page does so itself, if all goes well
+    finally:  # on success, the page has already cleaned up
         subprocess.run([TIDELOCK, "dev", "stop", "--dir", folder + "/learn"], check=False,
                        capture_output=True, timeout=60)
     assert count > 30, "%d commands" % count

@@ -118,11 +118,11 @@ def the_page_about_c():
     clear()
     execute("tidelock", "create", "/ledger")
     execute("tidelock", "config", "put", "/config/app", "blue")
-    paid, leads, times_out, follows = blocks("docs/clients/c.md", "c")
+    paid, leads, shuts_down, follows = blocks("docs/clients/c.md", "c")
     run_c(paid)
     run_c(leads)
     same(execute("tidelock", "get", "/rounds").strip(), "3", "the leader loop's work")
-    run_c(times_out)
+    run_c(shuts_down)
     same(execute("tidelock", "get", "/ledger"), "paid", "the guarded write")
     same(sorted(run_c(follows).splitlines()),
          ["elected", "term ended: session_expired", "version 1: blue"], "callbacks, to the end")

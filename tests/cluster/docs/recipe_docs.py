@@ -5,6 +5,7 @@ The `sh` blocks of a page run as one script. tests/project/guide.sh runs the rec
 import glob
 import os
 import re
+import shutil
 import subprocess
 import sys
 from typing import List
@@ -15,6 +16,7 @@ from lua_process import environment  # noqa: E402
 from tidelock import BIN, Cluster, begin, make_folder, rule, run, same  # noqa: E402
 
 DOCS = os.path.join(HERE, "../../../docs")
+EXAMPLES = os.path.join(HERE, "../../../examples/recipes")
 BUILT_IN = os.path.join(DOCS, "reference/built-in-recipes.md")
 
 begin(120)
@@ -66,11 +68,11 @@ def the_lua_call_of_a_built_in_recipe_works() -> None:
 @rule
 def the_commands_of_each_example_page_work() -> None:
     shell("tidelock delete --recursive /gpus")  # the semaphore example used this path
-    pages = sorted(glob.glob(os.path.join(DOCS, "recipes/examples/*.md")))
-    assert pages
-    for page in pages:
-        save_recipes(page)
-        shell("".join(blocks(page, "sh")))
+    page = os.path.join(DOCS, "recipes/examples/gpu-quotas.md")
+    save_recipes(page)
+    shell("".join(blocks(page, "sh")))
+    shutil.copytree(EXAMPLES, directory, dirs_exist_ok=True)
+    shell("".join(blocks(os.path.join(EXAMPLES, "README.md"), "sh")))
 
 
 @rule

@@ -1,8 +1,7 @@
 """security_page.py -- the operations pages secure a cluster, and their procedures then work on it.
 
-Method: three machines (tests/lib/machines.py), configured as in docs/operations/deploy.md.
-The commands are read out of the page and typed where its comments say; nothing is added but
-waiting.
+Method: three machines (tests/lib/machines.py), configured as in docs/operations/deploy.md. The
+page's commands run on the machines that its comments name. The test adds only waits.
 """
 import os
 import re
@@ -26,11 +25,10 @@ OWN, EACH, ANY = ("on your own machine", "on each server, as root", "on any serv
 
 
 def read_page() -> Dict[str, List[str]]:
-    """The commands of the first block, by where they are typed."""
+    """The commands that secure a cluster and create users, by where they are typed."""
     commands: Dict[str, List[str]] = {}
-    with open(os.path.join(HERE, "../../../docs/operations/security.md"), encoding="utf-8") as page:
-        block = page.read().split("```console\n", 1)[1].split("```", 1)[0]
-    for line in block.splitlines():
+    text = block("security.md", "console", "cert new") + block("security.md", "console", "user can")
+    for line in text.splitlines():
         if line.startswith("# "):
             where = commands.setdefault(line[2:], [])
         elif line:
@@ -48,7 +46,7 @@ def block(page_name: str, language: str, word: str) -> str:
 page = read_page()
 servers = machines.make(3)
 own = make_folder()
-ann = "/var/lib/ann"  # where she works on the first server
+ann = "/var/lib/ann"  # her working directory on the first server
 
 
 @rule

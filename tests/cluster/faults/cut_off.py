@@ -1,8 +1,8 @@
-"""cut_off.py -- `tidelock status` shows a server that the others cannot reach, or that does not
-reach them, and fails; a server that is only down is no news to those who stopped it.
+"""cut_off.py -- `tidelock status` reports a server that is partitioned in either direction, and
+fails. A server that is merely stopped does not make it fail.
 
-Method: the servers hear each other through relays, which hold up what one of them says and hears.
-All of them answer clients all the time.
+Method: the servers communicate through relays, which block one server's traffic. All servers keep
+responding to clients.
 """
 import json
 import os
@@ -12,7 +12,7 @@ from typing import Any, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from relay import Cut, Relay  # noqa: E402
-from tidelock import (TIDELOCK, Server, begin, free_port, make_folder,  # noqa: E402
+from tidelock import (PATIENT, TIDELOCK, Server, begin, free_port, make_folder,  # noqa: E402
                       rule, run, same, wait_for)
 
 IDS = (1, 2, 3)
@@ -24,7 +24,7 @@ clients = {i: "127.0.0.1:%d" % free_port() for i in IDS}
 relays = {i: Relay(i, "127.0.0.1:%d" % free_port(), cut) for i in IDS}
 members = ",".join("%d=%s" % (i, relays[i].address) for i in IDS)
 servers = {i: Server("--id", str(i), "--client", clients[i], "--peer", relays[i].to, "--members",
-                     members, "--data", os.path.join(folder, str(i))) for i in IDS}
+                     members, "--data", os.path.join(folder, str(i)), *PATIENT) for i in IDS}
 
 
 def status(*words: str) -> Tuple[int, str, str]:
@@ -43,10 +43,9 @@ def a_server_that_is_cut_off_is_shown_and_fails_the_command() -> None:
     wait_for(lambda: status()[0] == 0, "the cluster serves")
     follower = next(i for i, (role, _) in roles().items() if role == "follower")
     cut.set(follower)
-    wait_for(lambda: status()[0] == 1, "status fails")
-    code, shown, said = status()
+    code, shown, _ = wait_for(
+        lambda: "server %d is cut off" % follower in (got := status())[2] and got, "status says so")
     same(code, 1, "exit status")
-    assert "server %d is cut off" % follower in said, said
     assert any(line.startswith("%d " % follower) and "cut off" in line
                for line in shown.splitlines()), shown
     same(roles()[follower], ("follower", True), "for programs")

@@ -98,8 +98,8 @@ def children(c, path):
 def every_write_is_answered_in_the_end():
     workers.extend(Worker(i) for i in range(WORKERS))
     for w in workers:
-        w.join(120)
-        same((w.is_alive(), w.failure), (False, None), "a worker")
+        w.join()
+        same(w.failure, None, "the failure of a worker")
     print("# %d connections" % sum(w.connections for w in workers))
 
 

@@ -14,15 +14,15 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, Cluster, Refused, Session, adopt, begin, is_alive, refusal, rule,
-                      run, same, wait_for)
+from tidelock import (PATIENT, TIDELOCK, Cluster, Refused, Session, adopt, begin, is_alive, refusal,
+                      rule, run, same, wait_for)
 from writers import Writer, get_on, stop_all
 
 WRITERS, STEPS, ROUNDS = 4, 20, 2
 STALL_MS_MAX = 3000
 
 begin(240)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 
 
 with Session(cluster.addresses).connection as setup:
@@ -47,7 +47,7 @@ def stop(node):
     """Ends when the process has ended."""
     pid = cluster.pid(node)
     os.kill(pid, signal.SIGTERM)
-    wait_for(lambda: not is_alive(pid), "server %d stops" % node, 5)
+    wait_for(lambda: not is_alive(pid), "server %d stops" % node)
 
 
 def start(node):

@@ -1,8 +1,8 @@
-"""host_faults.py -- nothing outside a server stops it: whatever reads its log, closed descriptors,
-a disk that hangs.
+"""host_faults.py -- a stalled log reader, closed descriptors or a hanging disk cannot block a
+server.
 
-Method: single servers whose stderr is a pipe that the test reads or not, or whose disk is a library
-loaded into them (bad_disk/). Every wait is for a condition.
+Method: single servers whose stderr is a pipe that the test controls, or whose disk faults come from
+a preloaded library (bad_disk/). Every wait is for a condition.
 """
 import fcntl
 import os
@@ -19,7 +19,7 @@ from tidelock import (  # noqa: E402
 
 BAD_DISK = os.path.join(os.environ["TIDELOCK_BUILD"], "tests", "libbad_disk.so")
 PIPE_BYTES = 4096
-LINES = 3000  # more than the server keeps for a reader that has stopped
+LINES = 3000  # more than the server buffers for a stalled reader
 
 begin(90)
 
@@ -31,7 +31,7 @@ def write_works(address: str, path: str) -> bool:
 
 
 def send(server: Server, number: int, times: int) -> None:
-    """One signal that comes before the last was taken is none."""
+    """Waits for each signal to be handled, because pending signals are merged."""
     pending = 1 << (number - 1)
     for _ in range(times):
         os.kill(server.pid, number)
@@ -118,7 +118,7 @@ def closed_standard_descriptors_are_not_taken_for_files_of_the_server() -> None:
 
 @rule
 def a_signal_that_comes_twice_is_one() -> None:
-    """timeout(1) tells a process and then its group: that is no hurry."""
+    """timeout(1) signals a process and then its group, which must not force an exit."""
     address = "127.0.0.1:%d" % free_port()
     server = Server("--dev", "--client", address, "--data", make_folder() + "/data")
     server.wait_serving(address)

@@ -8,8 +8,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from command import CONFLICT, FAILED, OK, answers, cli, fails  # noqa: E402
-from tidelock import (  # noqa: E402
-    TIDELOCK, Cluster, Session, begin, make_folder, rule, run, same, wait_for)
+from tidelock import (PATIENT, TIDELOCK, Cluster, Session, begin, make_folder, rule,  # noqa: E402
+                      run, same, wait_for)
 
 ACCOUNTS = 300
 FUNCTIONS = """local unit = require "unit"
@@ -37,7 +37,7 @@ end
 """ + FUNCTIONS
 
 begin(180)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 os.environ["TIDELOCK_SERVERS"] = cluster.servers
 session = Session(cluster.addresses, timeout_ms=60000)
 

@@ -140,6 +140,61 @@ def a_trigger_that_crashes_when_a_node_expires_is_skipped() -> None:
     same(trio.crashed(), [], "crashed servers")
 
 
+def doctor_of(cluster: Supervised) -> str:
+    return subprocess.run([TIDELOCK, "doctor", "--servers", ",".join(cluster.addresses)],
+                          capture_output=True, text=True, timeout=60, check=False).stdout
+
+
+@rule
+def an_expiry_that_crashes_is_skipped_by_the_next_leader() -> None:
+    session, bad = trio.session(), "/crash_in_expiry_by_check"
+    session.write("create", bad, b"", ttl_ms=200)
+    trio.restart_one()
+    session.write("create", "/later", b"", ttl_ms=50)
+    wait_for(lambda: error_of(session.insist, "stat", "/later") == "no_node", "others expire")
+    same(error_of(session.insist, "stat", bad), "ok")
+    assert any('stage=expiry item="%s"' % bad in s.text() for s in trio.servers)
+    wait_for(lambda: "that it cannot process" in doctor_of(trio), "doctor reports it")
+    session.write("delete", bad)
+    same(trio.crashed(), [], "crashed servers")
+
+
+@rule
+def an_operator_can_suspend_background_work_and_delete_its_cause() -> None:
+    one, bad = Supervised(1), "/crash_in_expiry_by_signal"
+    session = one.session()
+    session.write("create", "/harmless", b"", ttl_ms=2000)
+    error_of(session.write, "create", bad, b"", ttl_ms=1000)
+    wait_for(one.crashed, "the server has crashed")
+    os.remove(one.folder + "/0/quarantine")
+    one.flags = ("--suspend-background-work",)
+    one.restart_one()
+    assert "has suspended its background work" in doctor_of(one)
+    one.session().write("delete", bad)
+    one.servers[0].end()
+    one.flags = ()
+    one.restart_one()
+    session = one.session()
+    wait_for(lambda: error_of(session.insist, "stat", "/harmless") == "no_node", "it expires")
+    same(len(one.reports()), 1, "reports")
+
+
+@rule
+def a_request_is_quarantined_for_its_cpu_time_and_not_for_waiting() -> None:
+    one = Supervised(1)
+    session = one.session()
+    slow, stalls = "/crash_in_read_by_sleeping", "/crash_in_read_by_spinning"
+    for _ in range(2):
+        same(error_of(session.insist, "get", slow), "no_node")
+    assert "stalled while" not in one.servers[0].text()
+    first = error_of(session.insist, "get", stalls)  # on a slow machine, the client resends it
+    assert first in ("no_node", "quarantined"), first
+    line = wait_for(lambda: [line for line in one.servers[0].text().splitlines()
+                             if "stalled while executing" in line], "the report")[0]
+    assert "user=" in line and 'stage=read operation="get" path="%s"' % stalls in line, line
+    same(error_of(session.insist, "get", stalls), "quarantined")
+
+
 @rule
 @SECURITY.off
 def servers_that_use_tls_quarantine_a_request_too() -> None:

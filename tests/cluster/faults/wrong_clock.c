@@ -1,5 +1,5 @@
-/* wrong_clock.c -- a machine whose wall clock is wrong by as many seconds as the file that
- * WRONG_CLOCK names says: to be preloaded. The file may change while the process runs. */
+/* wrong_clock.c -- a preloaded library that shifts the wall clock. The file named by
+ * WRONG_CLOCK holds the offset in seconds, and may change while the process runs. */
 #include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>

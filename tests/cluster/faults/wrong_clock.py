@@ -1,8 +1,8 @@
-"""wrong_clock.py -- a wall clock that is a year ahead is noticed and told, and does not stop the
-service's time, neither while it leads nor when it was repaired.
+"""wrong_clock.py -- a wall clock that is a year ahead is reported, and does not stop the service
+time, either while that server leads or after the clock is corrected.
 
-Method: wrong_clock.c is preloaded into servers, and a file says by how much the clock of each is
-wrong, while it runs, too.
+Method: wrong_clock.c is preloaded into the servers. A file sets each server's offset, also while it
+runs.
 """
 import os
 import re
@@ -18,7 +18,7 @@ from tidelock import (TIDELOCK, Closed, Connection, Refused, Session, begin,  # 
                       free_port, refusal, rule, run, same, wait_for)
 
 YEAR_S = 365 * 86400
-A_YEAR = r"3153(599|600)\d s"  # as long as the others' time was on its way
+A_YEAR = r"3153(599|600)\d s"  # a year, minus the delay of the other servers' messages
 NEAR_MS = 10000
 
 begin(60)
@@ -54,7 +54,7 @@ def leader() -> int:
 
 
 def leads(node: int) -> bool:
-    """A server that has just been elected refuses to hand over: it is asked again."""
+    """Retries, because a newly elected leader rejects a transfer."""
     if leader() != node:
         with Connection(clients[leader()]) as c:
             refusal(c, "transfer", node=node)
@@ -62,7 +62,7 @@ def leads(node: int) -> bool:
 
 
 def written_ms() -> int:
-    """When the service says that a write was done."""
+    """Returns the timestamp that the service gives a new write."""
     session = Session(list(clients.values()), 60000)
     at_ms = session.write("set", "/t", b"x")["stat"]["mtime"]
     session.drop()
@@ -103,7 +103,7 @@ def time_that_is_ahead_already_goes_on_and_is_told() -> None:
     clients.clear()
     clients[1] = "127.0.0.1:%d" % free_port()
     os.rename(initial_members.data_of(1), os.path.join(folder, "left"))
-    set_clock(1, YEAR_S)  # nobody else is there to ask
+    set_clock(1, YEAR_S)  # there is no other clock to compare with
     start(1)
     servers[1].wait_serving(clients[1])
     Session(list(clients.values()), 60000).write("create", "/t", b"")

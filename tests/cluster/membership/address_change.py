@@ -1,10 +1,9 @@
-"""address_change.py -- servers whose addresses changed are found by all others, by themselves, and
-the roster follows.
+"""address_change.py -- the cluster automatically finds servers whose addresses have changed, and
+updates its membership record.
 
-Method: three servers started with the flags of founders. Each move stops a server and starts it
-with new ports; what the others were started with stays as it was, unless all have moved. After
-each, every server follows one leader, has everything that was acknowledged, and names the
-present addresses.
+Method: three initial members. A move restarts a server on new ports. The other servers keep their
+flags, unless all have moved. After each move, every server must follow one leader, have all
+acknowledged writes, and report the current addresses.
 """
 import os
 import shutil
@@ -14,7 +13,8 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from initial_members import (  # noqa: E402
     IDS, check_has_all, clients, folder, members, peers, start, stop, tails, told, write)
-from tidelock import Connection, Server, begin, free_port, rule, run, same, wait_for  # noqa: E402
+from tidelock import (Connection, Server, begin, free_port, refusal, rule, run,  # noqa: E402
+                      same, wait_for)
 
 begin(240)
 
@@ -26,7 +26,7 @@ def move(*nodes: int) -> None:
 
 
 def check(*nodes: int) -> None:
-    """They follow one leader, know where all of them are, and have what was written."""
+    """Checks that they follow one leader, know all addresses, and have all writes."""
     write(*nodes)
 
     def agree() -> bool:
@@ -51,7 +51,7 @@ def a_server_that_moved_alone_is_found() -> None:
     check(*IDS)
     stop(3)
     move(3)
-    start(3, "--members", old, "--peer", peers[3])  # its own entry was forgotten
+    start(3, "--members", old, "--peer", peers[3])  # its own entry in --members is outdated
     check(*IDS)
 
 
@@ -63,10 +63,14 @@ def the_leader_is_found_when_it_moves() -> None:
     start(leader, "--peer", peers[leader])
     check(*IDS)
     other = next(i for i in IDS if i != leader)
-    with Connection(clients[told(1)["leader"]]) as c:
-        if told(1)["leader"] != leader:
-            c.call("transfer", node=leader)
-    wait_for(lambda: told(other)["leader"] == leader, "it leads again")
+
+    def leads_again() -> bool:
+        now = told(other)["leader"]
+        if now not in (0, leader):
+            with Connection(clients[now]) as c:
+                refusal(c, "transfer", node=leader)
+        return now == leader
+    wait_for(leads_again, "it leads again")
     check(*IDS)
 
 

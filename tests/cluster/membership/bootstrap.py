@@ -1,8 +1,8 @@
-"""bootstrap.py -- with `found-or-join` a server is started with one set of flags for ever: an
-empty directory founds the cluster, joins the one that is there, or waits for it.
+"""bootstrap.py -- with `found-or-join`, a server's flags never change. With an empty directory it
+bootstraps the cluster, joins the existing cluster, or waits for it.
 
-Method: three servers with the flags of founders. Directories are deleted while servers are down,
-and the same flags are used again; nothing ends by itself, and there is one cluster at any time.
+Method: three initial members. Their directories are deleted while they are down, and they restart
+with the same flags. No server may exit, and there is never a second cluster.
 """
 import os
 import shutil
@@ -23,7 +23,7 @@ def start(node: int, named: str = "") -> None:
 
 
 def text_of(path: str) -> str:
-    """Of a file; empty while there is none."""
+    """Returns a file's text, or "" if it does not exist."""
     try:
         with open(path, errors="replace") as file:
             return file.read()

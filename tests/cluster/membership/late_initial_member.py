@@ -1,8 +1,8 @@
-"""late_initial_member.py -- the founder that joins last tells all others which levels it speaks.
-The others wait only a limited time for it, and then start the cluster at level 1.
+"""late_initial_member.py -- the last initial member to join reports its format levels to all
+others. They wait for it only for a limited time, and then start the cluster at level 1.
 
-Method: what server 3 dials is held up by relays, and let go one server after the other. So it joins
-while the hello that it wrote before is still on its way to the leader.
+Method: relays hold server 3's outgoing connections, and release them one at a time. It therefore
+joins while its earlier hello is still on its way to the leader.
 """
 import os
 import sys

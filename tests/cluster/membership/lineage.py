@@ -1,8 +1,8 @@
-"""lineage.py -- a cluster went on from one survivor, and then the lost majority comes back: that
-there are two is told, and what is written counts in one only.
+"""lineage.py -- the lost majority returns after a cluster was recovered from one survivor. The
+conflict is reported, and only one of the two clusters accepts writes.
 
-Method: three servers, of which one is recovered with `tidelockd recover` while all are down. Then
-the others are started as they were, with everything that they need to serve.
+Method: three servers are stopped, and one is recovered with `tidelockd recover`. The other two then
+start with their old data, which would be enough for a quorum.
 """
 import os
 import subprocess
@@ -27,7 +27,7 @@ def status() -> Tuple[int, str, str]:
 
 @rule
 def two_clusters_of_one_name_are_told_and_fail_the_command() -> None:
-    same(status()[0], 0, "exit status before")
+    wait_for(lambda: status()[0] == 0, "status succeeds before")
     for node in (1, 2, 3):
         cluster.kill(node)
     done = subprocess.run([TIDELOCKD, "recover", "--data", os.path.join(cluster.dir, "node-1"),
@@ -37,9 +37,10 @@ def two_clusters_of_one_name_are_told_and_fail_the_command() -> None:
     wait_for(lambda: status()[0] == 0, "the survivor serves")
     cluster.restart(2)
     cluster.restart(3)
-    wait_for(lambda: status()[0] == 1, "status fails")
-    _, shown, said = status()
-    assert "two clusters were found: servers 2, 3" in said, said
+    code, shown, _ = wait_for(
+        lambda: "two clusters were found: servers 2, 3" in (got := status())[2] and got,
+        "status names both servers")
+    same(code, 1, "exit status")
     same([line.split()[1] for line in shown.splitlines()[1:]], ["leader", "foreign", "foreign"],
          "roles")
 

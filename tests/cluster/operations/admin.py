@@ -1,9 +1,10 @@
-"""admin.py -- the admin port tells the truth about its server, and no guest of it costs anybody
-anything.
+"""admin.py -- the admin port reports its server's true state, and its clients cannot slow the
+server down.
 
-Method: three servers, asked over HTTP while others of them stand still or end; then a single one
-that half requests, silent connections and scrapers that never read come to.
+Method: three servers are queried over HTTP while some are paused or stopped. A single server then
+gets incomplete requests, idle connections and scrapers that never read.
 """
+import contextlib
 import http.client
 import os
 import re
@@ -14,11 +15,11 @@ import sys
 from typing import Dict, List, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, Connection, Server, Session, begin, free_port,  # noqa: E402
-                      make_folder, rule, run, same, wait_for)
+from tidelock import (PATIENT, TIDELOCK, Connection, Server, Session, begin,  # noqa: E402
+                      free_port, make_folder, rule, run, same, wait_for)
 
 IDS = (1, 2, 3)
-VISITORS_MAX = 16
+VISITORS_MAX = 64
 
 begin(60)
 folder = make_folder()
@@ -30,11 +31,11 @@ servers: Dict[int, Server] = {}
 def start(node: int, members: str) -> None:
     servers[node] = Server("--id", str(node), "--client", clients[node], "--members", members,
                            "--data", os.path.join(folder, str(node)),
-                           "--admin", "127.0.0.1:%d" % admins[node])
+                           "--admin", "127.0.0.1:%d" % admins[node], *PATIENT)
 
 
 def ask(port: int, path: str, **headers: str) -> Tuple[int, str]:
-    """Status and text; status 0: it does not answer."""
+    """Returns the status and the body. The status is 0 if there is no response."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5)
     try:
         connection.request("GET", path, headers=headers)
@@ -101,6 +102,7 @@ def command(*words: str) -> Tuple[int, str]:
 
 @rule
 def the_leader_says_when_the_next_failure_is_an_outage() -> None:
+    wait_for(lambda: metric(leader(), "failures_tolerated") == 1, "all have caught up")
     same(command("status", "--check")[0], 0, "tidelock status --check")
     status, text = command("doctor")
     assert status == 1 and "no scheduled backup" in text, text
@@ -142,7 +144,7 @@ def no_guest_costs_another_one_anything() -> None:
     node = leader()
     port = admins[node]
     guests: List[socket.socket] = []
-    for number in range(5 * VISITORS_MAX):
+    for number in range(VISITORS_MAX + 16):
         guest = socket.create_connection(("127.0.0.1", port), 5)
         if number % 3 == 0:
             guest.sendall(b"GET /metr")  # and no more
@@ -154,6 +156,16 @@ def no_guest_costs_another_one_anything() -> None:
     for guest in guests:
         guest.close()
     wait_for(lambda: ask(port, "/livez")[0] == 200, "it answers again")
+
+
+@rule
+def incomplete_requests_cannot_keep_a_probe_out() -> None:
+    port = admins[leader()]
+    with contextlib.ExitStack() as guests:
+        for _ in range(2 * VISITORS_MAX):
+            guest = guests.enter_context(socket.create_connection(("127.0.0.1", port), 20))
+            guest.sendall(b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\nGET /liv")
+            assert guest.recv(4096).startswith(b"HTTP/1.1 200 ")
 
 
 def exchange(port: int, requests: bytes) -> bytes:

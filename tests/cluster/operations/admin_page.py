@@ -1,4 +1,4 @@
-"""admin_page.py -- the admin page shows what is there, and names of users stay text on it.
+"""admin_page.py -- the admin page shows the cluster's data, and never interprets it as markup.
 
 Method: a browser reads the page of an open server whose nodes have markup in their names and
 values. health_reports.py covers the page of a secured cluster, and its faults.

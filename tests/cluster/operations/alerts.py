@@ -1,5 +1,4 @@
-"""alerts.py -- each alert that is installed fires when servers have the fault that it is about, and
-none fires while they do their work.
+"""alerts.py -- each packaged alert fires for its fault, and none fires on healthy servers.
 
 Method: three servers have one fault after the other, and promtool evaluates the packaged alerts
 on their metrics (tests/lib/promtool.py). health_reports.py covers further faults.
@@ -11,15 +10,16 @@ import subprocess
 import sys
 import threading
 import time
-from typing import Dict, Optional
+from typing import Callable, Dict, Optional
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from promtool import SLOW_MACHINE, Samples, Scrapes, firing, scrape  # noqa: E402
+from promtool import (LEADER_CHANGES, SLOW_MACHINE, Samples, Scrapes, firing,  # noqa: E402
+                      is_settled, scrape, value)
 from tidelock import (TIDELOCK, Refused, Server, Session, begin, free_port,  # noqa: E402
                       make_folder, rule, run, wait_for)
 
 IDS = (1, 2, 3)
-MOVED = {"TidelockLeadersChange"}  # away from a bad disk: once here, and so all the hour long
+MOVED = {"TidelockLeadersChange"}  # the leader moves away from a bad disk
 
 begin(120)
 folder = make_folder()
@@ -55,13 +55,12 @@ def all_of() -> Scrapes:
     return {i: look(i) for i in IDS}
 
 
-def steady() -> Scrapes:
-    """A busy machine can delay a server for a moment, which must not count as the fault."""
+def steady(shows: Callable[[Scrapes], bool] = bool, spare: int = 1, absent: int = 0) -> Scrapes:
+    """A fault can come and go, so the alerts must see the scrapes in which `shows` found it."""
     def scrapes() -> Optional[Scrapes]:
         got = all_of()
-        tolerated = [(one or {}).get(("tidelock_failures_tolerated", "")) for one in got.values()]
-        return got if 1 in tolerated and all(got.values()) else None
-    return wait_for(scrapes, "all servers respond")
+        return got if is_settled(got, spare, absent) and shows(got) else None
+    return wait_for(scrapes, "the metrics show one leader and the fault")
 
 
 def note_backup(age_s: float) -> None:
@@ -72,7 +71,7 @@ def note_backup(age_s: float) -> None:
 
 
 class Load:
-    """Sets by a client, as long as it is in use."""
+    """A client that writes while this context is active."""
 
     def __enter__(self) -> None:
         self.over = threading.Event()
@@ -90,7 +89,7 @@ class Load:
                 session.write("set", "/load", b"x" * 500)
             except Refused as e:
                 assert e.name == "disk_full", e
-                session.seq -= 1  # refused for now: its number is not used up
+                session.seq -= 1  # a temporary rejection does not use up the seq
 
 
 for one in IDS:
@@ -103,7 +102,7 @@ note_backup(0)
 
 @rule
 def none_fires_while_servers_do_their_work() -> None:
-    before = all_of()
+    before = steady()
     with Load():
         wait_for(lambda: metric(1, "transactions_total") > 200, "some work")
     told = firing(before, steady())
@@ -112,43 +111,40 @@ def none_fires_while_servers_do_their_work() -> None:
 
 @rule
 def a_slow_disk_and_one_that_stalls() -> None:
-    before = all_of()
+    before = steady()
     with open(bad_disk, "w", encoding="utf-8") as file:
         file.write("d")
-
-    def slow_scrapes() -> Optional[Scrapes]:
-        """The average fluctuates, so the alerts must see the same scrape as this check."""
-        got = steady()
-        return got if got[1][("tidelock_log_sync_recent_seconds", "")] > 0.08 else None
     with Load():
-        told = firing(before, wait_for(slow_scrapes, "writes take long"))
+        during = steady(lambda got: value(got, "log_sync_recent_seconds")[0] > 0.08)
     os.remove(bad_disk)
+    told = firing(before, during)
     assert "TidelockDiskIsSlow" in told and told <= SLOW_MACHINE | MOVED, told
 
 
 @rule
 def a_full_disk() -> None:
-    before = all_of()
+    before = steady()
     with open(bad_disk, "w", encoding="utf-8") as file:
         file.write("f")
     with Load():
-        wait_for(lambda: any(metric(i, "disk_full") for i in IDS), "there is no room")
-        told = firing(before, steady())
+        during = steady(lambda got: 1 in value(got, "disk_full"), spare=0)
     os.remove(bad_disk)
-    assert told - SLOW_MACHINE - MOVED == {"TidelockDiskIsFull"}, told
+    told = firing(before, during)
+    assert told - SLOW_MACHINE - MOVED == {"TidelockDiskIsFull",
+                                           "TidelockNextFailureIsAnOutage"}, told
     wait_for(lambda: sum(metric(i, "disk_full") for i in IDS) == 0, "there is room again")
 
 
 @rule
 def a_server_that_stands_still_now_and_then() -> None:
-    before = all_of()
+    before = steady()
     node = leader()
     with Load():
         def stands() -> bool:
             done = metric(node, "transactions_total")
             wait_for(lambda: metric(node, "transactions_total") > done + 3, "it works")
             os.kill(servers[node].pid, signal.SIGSTOP)
-            time.sleep(0.07)  # the fault itself: longer than a heartbeat may be late
+            time.sleep(0.07)  # the fault: longer than a heartbeat may be delayed
             os.kill(servers[node].pid, signal.SIGCONT)
             now = look(node) or {}
             key = ("tidelock_loop_stalls_total", "")
@@ -159,13 +155,12 @@ def a_server_that_stands_still_now_and_then() -> None:
 
 @rule
 def an_old_backup_and_a_quota_that_is_nearly_used_up() -> None:
-    before = all_of()
+    before = steady()
     session = Session([clients[1]], 60000)
     note_backup(30 * 3600)
     session.write("quota.set", "/load", nodes=10)
     for i in range(8):
         session.write("create", "/load/%d" % i, b"")
-    wait_for(lambda: metric(1, "transactions_total") == metric(2, "transactions_total"), "all")
     told = firing(before, steady())
     assert told - SLOW_MACHINE == {"TidelockHasNoFreshBackup",
                                    "TidelockQuotaIsNearlyUsedUp"}, told
@@ -175,11 +170,14 @@ def an_old_backup_and_a_quota_that_is_nearly_used_up() -> None:
 
 @rule
 def leaders_that_change_all_the_time() -> None:
-    before = all_of()
-    for _ in range(4):
+    before = steady()
+
+    def changed_four_times() -> bool:
         subprocess.run([TIDELOCK, "transfer", "--servers", ",".join(clients.values())],
-                       check=True, capture_output=True, timeout=20)
-        leader()
+                       check=False, capture_output=True, timeout=60)
+        got = steady()
+        return any(got[i][LEADER_CHANGES] >= before[i][LEADER_CHANGES] + 4 for i in IDS)
+    wait_for(changed_four_times, "the leader has changed four times")
     told = firing(before, steady())
     assert told - SLOW_MACHINE == {"TidelockLeadersChange"}, told
 
@@ -189,15 +187,16 @@ def one_server_that_is_gone_and_then_two() -> None:
     before = steady()
     victim = next(i for i in IDS if i != leader())
     servers[victim].end(signal.SIGKILL)
-    wait_for(lambda: metric(leader(), "failures_tolerated") == 0, "the leader has noticed")
-    told = firing(before, all_of())
+    told = firing(before, steady(spare=0, absent=1))
     assert told - SLOW_MACHINE - MOVED == {"TidelockServerIsAway", "TidelockMemberDoesNotRespond",
                                            "TidelockNextFailureIsAnOutage"}, told
     second = leader()
     servers[second].end(signal.SIGKILL)
-    last = next(i for i in IDS if i not in (victim, second))
-    wait_for(lambda: metric(last, "has_leader") == 0, "nobody leads")
-    told = firing(before, all_of())
+
+    def leaderless() -> Optional[Scrapes]:
+        got = all_of()
+        return got if value(got, "has_leader") == [0] else None
+    told = firing(before, wait_for(leaderless, "nobody leads"))
     assert told - SLOW_MACHINE - MOVED == {"TidelockServerIsAway", "TidelockHasNoLeader"}, told
 
 

@@ -1,8 +1,8 @@
-"""exit_codes.py -- the exit status of `tidelockd` tells whether another start can help, and the
-unit obeys it: 75 "not now", 1 and 2 "somebody must act first".
+"""exit_codes.py -- the exit status of `tidelockd` shows whether a restart can help, and the systemd
+unit follows it: 75 means "retry later", and 1 and 2 mean "an operator must act".
 
-Method: real servers with one thing wrong each, which the test then puts right without touching
-what was started: then the same command line must serve.
+Method: real servers with one problem each. The test then fixes the problem, and the same command
+line must work.
 """
 import os
 import re
@@ -25,7 +25,7 @@ def flags(data: str, *more: str) -> List[str]:
 
 
 def ends(statuses: Tuple[int, ...], word: str, *words: str) -> None:
-    """It ends by itself with one of these, and says why."""
+    """Checks that the server exits with one of these statuses, and logs the reason."""
     server = Server(*words)
     wait_for(lambda: server.process.poll() is not None, "it ends: " + " ".join(words))
     text = server.text()

@@ -15,7 +15,7 @@ from typing import Callable, List, Optional, Set, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from browser import Browser, skip_without_browser  # noqa: E402
-from promtool import SLOW_MACHINE, Scrapes, firing, scrape  # noqa: E402
+from promtool import SLOW_MACHINE, Scrapes, firing, is_settled, scrape, value  # noqa: E402
 from secured import Secured  # noqa: E402
 from tidelock import Refused, begin, make_folder, rule, run, same, wait_for  # noqa: E402
 
@@ -49,25 +49,16 @@ def ann(*words: str) -> None:
     cluster.cli(*words, user="ann", check=True)
 
 
-def value(scrapes: Scrapes, name: str, labels: str = "") -> List[float]:
-    """Of each server that exports the metric."""
-    key = ("tidelock_" + name, labels)
-    return [samples[key] for samples in scrapes.values() if samples and key in samples]
-
-
 def metrics_when(condition: Callable[[Scrapes], bool], tolerated: Optional[int] = 1) -> Scrapes:
-    """A busy machine can delay a server for a moment, which must not count as the fault."""
     def scrapes() -> Optional[Scrapes]:
         got = {i: scrape(cluster.admin_ports[i], 0.5 if i in frozen else 5) for i in SERVERS}
-        steady = tolerated is None or (
-            value(got, "failures_tolerated") == [tolerated] and all(value(got, "has_leader"))
-            and all(got[i] for i in SERVERS if i not in frozen))
+        steady = tolerated is None or is_settled(got, tolerated, len(frozen))
         return got if steady and condition(got) else None
     return wait_for(scrapes, "the metrics show it", 40)
 
 
 def alerts(during: Scrapes) -> Set[str]:
-    """Any leader change between the two scrapes would be repeated every minute."""
+    """The leader changes add up over all the faults since the healthy scrape."""
     return firing(healthy or during, during) - SLOW_MACHINE - {"TidelockLeadersChange"}
 
 
@@ -225,12 +216,12 @@ def a_full_disk() -> None:
                 root.call("set", "/", b"x" * 20000)
             except Refused as error:
                 assert error.name in ("disk_full", "no_quorum"), error
-        return 1 in value(scrapes, "disk_full")
+        return 1 in value(scrapes, "disk_full") and is_settled(scrapes, 0)
     with open(bad_disk, "w", encoding="utf-8") as file:
         file.write("f")
     try:
-        during = metrics_when(is_full)
-        same(alerts(during), {"TidelockDiskIsFull"})
+        during = metrics_when(is_full, tolerated=None)  # only its writes fill the disk
+        same(alerts(during), {"TidelockDiskIsFull", "TidelockNextFailureIsAnOutage"})
         text = "disk of server %d is full" % (value(during, "disk_full").index(1) + 1)
         doctor_reports(2, text)
         assert "disks, clocks" not in cluster.cli("doctor", user="oncall")[1]

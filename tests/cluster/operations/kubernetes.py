@@ -4,35 +4,42 @@ and volumes, and come back by themselves.
 Method: no Kubernetes. Each pod is a network, a host name and a view of files of its own, within a
 network that is the test's. The servers in them get the manifest's flags, configuration, variables
 and volumes; names of pods are in a file that all of them see as /etc/hosts. Probes are asked as
-the manifest says, and the README's `kubectl exec` commands are run in the pods.
+the manifest says, and the README's `kubectl exec` commands are run in the pods. The containers of
+Jobs run in the same way. tests/kubernetes/jobs.yaml stands in for the README's `helm upgrade`.
 """
 import http.client
+import json
 import os
 import re
 import shutil
 import signal
 import subprocess
 import sys
-from typing import Any, Dict, List
+from typing import Any, Dict, List, Tuple
 
 import yaml  # type: ignore
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (BIN, TIDELOCK, TIDELOCKD, adopt, begin, make_folder, rule,  # noqa: E402
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../kubernetes"))
+import generate  # noqa: E402
+from tidelock import (BIN, TIDELOCK, adopt, begin, make_folder, rule,  # noqa: E402
                       run, same, wait_for)
 
 MANIFEST = os.path.join(os.path.dirname(os.path.abspath(__file__)),
                         "../../../examples/kubernetes/tidelock.yaml")
 NAMESPACE = "shop"
 NOT_PERMITTED = 6
-# In a view of its own: /etc with the pod's files before the machine's, /var/lib with its volume.
+# In a new mount namespace, overlays /etc with the pod's files and mounts its volume below
+# /var/lib.
 ENTER = """set -e
 hostname "$NAME"
 mount -t overlay overlay -o "lowerdir=$FOLDER/etc:/etc" /etc
 mount --bind "$HOSTS" /etc/hosts
 mount -t tmpfs tmpfs /var/lib
-mkdir /var/lib/tidelock
-mount --bind "$VOLUME" /var/lib/tidelock
+for claim in $CLAIMS; do
+    mkdir "${claim#*:}"
+    mount --bind "${claim%:*}" "${claim#*:}"
+done
 read address
 ip link set lo up
 ip address add "$address/24" dev eth0
@@ -40,11 +47,12 @@ ip link set eth0 up
 exec "$@"
 """
 
-begin(100)
+begin(300)
 folder = make_folder()
 hosts = os.path.join(folder, "hosts")
 with open(MANIFEST, encoding="utf-8") as file:
     objects = {o["kind"] + "/" + o["metadata"]["name"]: o for o in yaml.safe_load_all(file)}
+jobs = dict(zip(generate.PROCEDURES, yaml.safe_load_all(generate.JOBS.read_text())))
 full_set = objects["StatefulSet/tidelock"]["spec"]
 pod_spec = full_set["template"]["spec"]
 container = pod_spec["containers"][0]
@@ -64,34 +72,58 @@ def quietly(*command: str) -> None:
     subprocess.run(command, check=True, stdin=subprocess.DEVNULL)
 
 
+def claim(name: str) -> str:
+    os.makedirs(os.path.join(folder, "claims", name), exist_ok=True)
+    return os.path.join(folder, "claims", name)
+
+
 class Pod:
-    """One pod of the set: its volume stays, its address does not."""
+    """One pod: its volume stays, its address does not. Without `spec`, it belongs to the set."""
     addresses = 0
 
-    def __init__(self, number: int):
-        self.name = "tidelock-%d" % number
+    def __init__(self, number: Any, spec: Any = None):
+        self.name, self.spec = "tidelock-%s" % number, spec or pod_spec
         self.folder = os.path.join(folder, self.name)
-        self.volume = self.folder + "/volume"
-        os.makedirs(self.volume)
-        os.makedirs(self.folder + "/etc/tidelock/tls")
-        shutil.copy(folder + "/server.pem", self.folder + "/etc/tidelock/tls/server.pem")
+        self.volume = claim("data-" + self.name)
 
-    def words(self) -> List[str]:
+    def words(self, what: Any) -> List[str]:
+        """The image's entry point is tidelockd."""
         known = {"POD_NAME": self.name, "POD_NAMESPACE": NAMESPACE}
+        known = {e["name"]: known[e["name"]] for e in what.get("env", []) if "valueFrom" in e}
         return [re.sub(r"\$\((\w+)\)", lambda m: known[str(m.group(1))], word)
-                for word in container["args"]]
+                for word in what.get("command", ["tidelockd"]) + what.get("args", [])]
 
-    def start(self) -> None:
+    def mount(self, what: Any) -> str:
+        """Writes the container's files in /etc, and returns its claims as FOLDER:PATH."""
+        volumes = {v["name"]: v for v in self.spec["volumes"]}
+        shutil.rmtree(self.folder + "/etc", ignore_errors=True)
+        os.makedirs(self.folder + "/etc/tidelock/tls")
+        claims = []
+        for mount in what["volumeMounts"]:
+            volume, path = volumes.get(mount["name"]), mount["mountPath"]
+            if volume is None:
+                claims.append(self.volume + ":" + path)
+            elif "secret" in volume:
+                shutil.copy(folder + "/server.pem", self.folder + path)
+            elif "configMap" in volume:
+                with open(self.folder + path, "w", encoding="utf-8") as out:
+                    out.write(objects["ConfigMap/tidelock"]["data"][mount["subPath"]])
+            else:
+                claims.append(claim(volume["persistentVolumeClaim"]["claimName"]) + ":" + path)
+        return " ".join(claims)
+
+    def start(self, what: Any = container) -> None:
         Pod.addresses += 1
         self.address = "10.77.0.%d" % Pod.addresses
-        with open(self.folder + "/etc/tidelock/tidelockd.conf", "w", encoding="utf-8") as out:
-            out.write(objects["ConfigMap/tidelock"]["data"]["tidelockd.conf"])
-        self.process = subprocess.Popen(
-            ["unshare", "--net", "--mount", "--uts", "--propagation", "private",
-             "sh", "-c", ENTER, "sh", TIDELOCKD, *self.words()],
-            env=dict(os.environ, **pod_env, NAME=self.name, FOLDER=self.folder,
-                     VOLUME=self.volume, HOSTS=hosts),
-            stdin=subprocess.PIPE, stderr=open(self.folder + "/log", "ab"), text=True)
+        env = {e["name"]: e["value"] for e in what.get("env", []) if "value" in e}
+        env.update(PATH=pod_env["PATH"], NAME=self.name, FOLDER=self.folder, HOSTS=hosts,
+                   CLAIMS=self.mount(what))
+        with open(self.folder + "/log", "ab") as log:
+            self.process = subprocess.Popen(
+                ["unshare", "--net", "--mount", "--uts", "--propagation", "private",
+                 "sh", "-c", ENTER, "sh", *self.words(what)],
+                env=dict(os.environ, **env), stdin=subprocess.PIPE, stdout=log, stderr=log,
+                text=True)
         adopt(self.process.pid)
         ours = os.readlink("/proc/self/ns/net")
         wait_for(lambda: os.readlink("/proc/%d/ns/net" % self.process.pid) != ours, "its network")
@@ -113,7 +145,7 @@ class Pod:
         os.mkdir(self.volume)
 
     def probe(self, kind: str) -> bool:
-        """As the kubelet does it: 200 to 399 is well."""
+        """Like the kubelet, treats the statuses 200 to 399 as success."""
         get = container[kind]["httpGet"]
         port = next(p["containerPort"] for p in container["ports"] if p["name"] == get["port"])
         connection = http.client.HTTPConnection(self.address, port, timeout=2)
@@ -127,9 +159,9 @@ class Pod:
 
 
 def publish() -> None:
-    """What the headless service does: names of pods that run, ready or not."""
+    """Like the headless service, publishes the names of all running pods, ready or not."""
     service = full_set["serviceName"]
-    with open(hosts, "w", encoding="ascii") as out:  # the same file: it is seen through a mount
+    with open(hosts, "w", encoding="ascii") as out:  # in place, because the file is bind-mounted
         out.write("127.0.0.1 localhost\n")
         for pod in pods:
             if hasattr(pod, "address"):
@@ -138,19 +170,71 @@ def publish() -> None:
 
 
 def client(*words: str) -> str:
-    """The command line in a pod of an application: it is told the service, which is any of them."""
-    done = subprocess.run([TIDELOCK, *words, "--access", folder + "/ann.access",
-                           "--servers", ",".join(p.address for p in pods)],
+    """Runs the command line as in an application's pod, which is given the service's addresses."""
+    done = subprocess.run([TIDELOCK, "--access", folder + "/ann.access",
+                           "--servers", ",".join(p.address for p in pods), *words],
                           capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode == 0, "%s: %s" % (words, done.stderr)
     return done.stdout
 
 
+def run_job(spec: Any) -> Tuple[bool, str]:
+    """Whether all containers succeed, and the output of the last one that ran."""
+    pod = Pod("job", spec["template"]["spec"])
+    for what in pod.spec.get("initContainers", []) + pod.spec["containers"]:
+        shutil.rmtree(pod.folder, ignore_errors=True)
+        pod.start(what)
+        if pod.process.wait(120) != 0:
+            break
+    with open(pod.folder + "/log", encoding="utf-8") as log:
+        return pod.process.returncode == 0, log.read()
+
+
+def back_up() -> str:
+    succeeded, output = run_job(objects["CronJob/tidelock-backup"]["spec"]["jobTemplate"]["spec"])
+    assert succeeded, output
+    return output
+
+
+def upgrade(value: str = "", backup: str = "FILE") -> Tuple[bool, str]:
+    """`helm upgrade`, with or without `--set VALUE`."""
+    for pod in pods:
+        if value:
+            pod.end()
+        else:
+            pod.start()
+    if not value:
+        return True, ""
+    return run_job(json.loads(json.dumps(jobs[value]["spec"]).replace("FILE", backup)))
+
+
+def readme_section(heading: str) -> str:
+    with open(os.path.join(os.path.dirname(MANIFEST), "README.md"), encoding="utf-8") as readme:
+        return readme.read().split("# " + heading + "\n")[1].split("\n##")[0]
+
+
+def follow_procedure(heading: str, backup: str = "FILE") -> None:
+    """Does what Kubernetes does for each command that changes something."""
+    for line in readme_section(heading).split("```console\n")[1].split("```")[0].splitlines():
+        if line.startswith("helm upgrade "):
+            succeeded, output = upgrade(line.partition("--set ")[2], backup)
+            assert succeeded, output
+        elif line.startswith("kubectl delete pvc "):
+            for name in line.split()[3:]:
+                shutil.rmtree(claim(name))
+                claim(name)
+        elif line.startswith("kubectl rollout status "):
+            all_ready()
+        elif line.startswith("kubectl create job --from=cronjob/tidelock-backup "):
+            back_up()
+        else:
+            assert re.match(r"kubectl (logs|wait|exec \S+ -- tidelock status) ", line), line
+    wait_for(lambda: client("member", "list").count("voter") == 3, "all vote", 60)
+
+
 def follow_readme(heading: str) -> None:
     """Runs the section's `kubectl exec` commands."""
-    with open(os.path.join(os.path.dirname(MANIFEST), "README.md"), encoding="utf-8") as readme:
-        section = readme.read().split("# " + heading + "\n")[1].split("\n##")[0]
-    commands = re.findall(r"(?m)^kubectl exec tidelock-0 -- (.*)$", section)
+    commands = re.findall(r"(?m)^kubectl exec tidelock-0 -- (.*)$", readme_section(heading))
     assert commands, heading
     enter = "nsenter -t %d --net --mount --uts " % pods[0].process.pid
     done = subprocess.run(["sh", "-ec", "\n".join(["umask 077"] + [enter + c for c in commands])],
@@ -172,6 +256,12 @@ pods += [Pod(i) for i in range(full_set["replicas"])]
 
 
 @rule
+def the_manifest_and_the_jobs_were_generated_from_the_current_chart() -> None:
+    for path in (generate.MANIFEST, generate.JOBS):
+        assert generate.is_current(path), "%s: run tests/kubernetes/generate.py" % path.name
+
+
+@rule
 def its_parts_fit_together() -> None:
     labels = full_set["template"]["metadata"]["labels"]
     ports = {p["name"]: p["containerPort"] for p in container["ports"]}
@@ -182,6 +272,8 @@ def its_parts_fit_together() -> None:
         if thing["kind"] == "Service":
             same([ports[p["targetPort"]] for p in thing["spec"]["ports"]],
                  [p["port"] for p in thing["spec"]["ports"]], "ports of " + name)
+    for job in [objects["CronJob/tidelock-backup"]["spec"]["jobTemplate"], *jobs.values()]:
+        assert job["spec"]["template"]["metadata"]["labels"] != labels, "a Job is in the Services"
     volumes = {v["name"] for v in pod_spec["volumes"]} | {
         c["metadata"]["name"] for c in full_set["volumeClaimTemplates"]}
     same({m["name"] for m in container["volumeMounts"]}, volumes, "volumes that are mounted")
@@ -247,6 +339,51 @@ def a_pod_without_its_volume_and_address_votes_again() -> None:
     wait_for(lambda: client("member", "list").count("voter") == 3, "all vote")
 
 
+def doctor_accepts_the_backups() -> bool:
+    report = subprocess.run(["nsenter", "-t", str(pods[0].process.pid), "--net", "--mount",
+                             TIDELOCK, "doctor", "-o", "json"], env=pod_env, text=True,
+                            capture_output=True, check=False).stdout
+    return re.search(r'"level":"ok"[^{}]*"check":"backup"', report) is not None
+
+
+def lock_token() -> int:
+    return int(client("lock", "/locks/a", "--", "sh", "-c", "echo $TIDELOCK_LOCK_TOKEN"))
+
+
+@rule
+def a_restore_of_a_missing_backup_changes_nothing() -> None:
+    same(upgrade("restore.backup=FILE", "missing")[0], False, "the Job succeeds")
+    same([name for name in os.listdir(pods[0].volume) if "aside" in name], [], "moved data")
+    upgrade()
+    all_ready()
+
+
+@rule
+def a_scheduled_backup_is_restored() -> None:
+    client("set", "/kept", "good")
+    name = re.findall(r"[\w.-]+\.backup", back_up())[0]
+    wait_for(doctor_accepts_the_backups, "the backup counts as scheduled")
+    client("set", "/kept", "mistake")
+    token = lock_token()
+    follow_procedure("Restore a backup", name)
+    same(client("get", "/kept").strip(), "good", "the restored value")
+    assert lock_token() > token
+
+
+@rule
+def one_survivor_recovers_the_cluster() -> None:
+    client("set", "/kept", "latest")
+    token = lock_token()
+    wait_for(lambda: subprocess.run(
+        ["nsenter", "-t", str(pods[1].process.pid), "--mount", TIDELOCK, "get", "/kept", "--any"],
+        env=pod_env, capture_output=True, check=False).stdout.strip() == b"latest", "it caught up")
+    for pod in pods[0], pods[2]:
+        pod.end(signal.SIGKILL)
+    follow_procedure("Lost quorum")
+    same(client("get", "/kept").strip(), "latest", "the recovered value")
+    assert lock_token() > token
+
+
 @rule
 def a_set_that_grows_gets_more_servers() -> None:
     """README.md: members first, then replicas."""
@@ -271,6 +408,7 @@ def a_set_that_shrinks_can_grow_again_once_the_claims_are_deleted() -> None:
         pod.end()
         pod.lose_volume()
     same(client("member", "list").count("voter"), 3, "voters")
+    follow_readme("Grow again")
     for pod in pods[3:]:
         pod.start()
     wait_for(lambda: client("member", "list").count("voter") == 5, "all vote", 40)

@@ -1,8 +1,8 @@
-"""packages.py -- Debian packages of this build, as their users get them.
+"""packages.py -- installs and upgrades the Debian packages of this build.
 
-Method: dpkg installs them into a folder, where their scripts run, too, and nothing else is.
-Programs run from there, with this machine's libraries for what the packages depend on. Three
-servers serve while the packages are put in once more, as an upgrade does it.
+Method: dpkg installs them into an empty directory and runs their scripts there. The programs use
+this machine's libraries. Three servers keep serving while the packages are reinstalled, as in an
+upgrade.
 """
 import glob
 import os
@@ -60,7 +60,7 @@ def dpkg(*words: str) -> str:
                 "--force-depends", "--force-bad-path", *words)
 
 
-if not shutil.which("systemd-sysusers"):  # on a machine without systemd: all that is wanted of it
+if not shutil.which("systemd-sysusers"):  # the only part of systemd that the packages need
     os.mkdir(folder + "/bin")
     with open(folder + "/bin/systemd-sysusers", "w", encoding="ascii") as stand_in:
         stand_in.write("#!/bin/sh\necho tidelock:x:999:999::/: >>\"$DPKG_ROOT/etc/passwd\"\n")
@@ -104,7 +104,7 @@ def every_page_of_the_manual_is_installed_under_its_own_name() -> None:
 
 @rule
 def debian_has_what_they_depend_on() -> None:
-    """apt makes a plan, and does nothing."""
+    """apt only simulates the installation."""
     plan = tell("apt-get", "--simulate", "--no-install-recommends", "install", *packages)
     for name in NAMES:
         assert "\nInst %s (" % name in plan, plan
@@ -170,7 +170,7 @@ def a_stock_python_finds_the_module() -> None:
 
 
 class Load(threading.Thread):
-    """Writes, each once, until told to stop. The longest wait counts."""
+    """Writes until it is stopped, each value once, and records the longest wait."""
 
     def __init__(self) -> None:
         super().__init__(daemon=True)

@@ -1,8 +1,8 @@
-"""access.py -- users get files, and come in with them, whatever they use.
+"""access.py -- users get access files, which work with every kind of client.
 
-Method: three closed servers. Root begins at a server's admin.sock, as on its machine; from then on
-everything is done with access files, by the command line and by a program in Lua, which stands on
-libtidelock. At the end whatever was written or can be seen is searched for each key.
+Method: three closed servers. Root starts on a server's admin.sock. All later steps use access
+files, from the command line and from a Lua program, which uses libtidelock. At the end, all files
+and output are searched for leaked keys.
 """
 import json
 import os
@@ -19,15 +19,15 @@ folder = make_folder()
 for name in ("TIDELOCK_TLS", "TIDELOCK_ACCESS", "TIDELOCK_SERVERS"):
     os.environ.pop(name, None)
 subprocess.run([TIDELOCK, "cert", "new", "prod"], cwd=folder, check=True, stdout=subprocess.DEVNULL)
-os.environ["TIDELOCK_TLS"] = os.path.join(folder, "ca.pem")  # for this test's own look at them
+os.environ["TIDELOCK_TLS"] = os.path.join(folder, "ca.pem")  # for the test's own connections
 cluster = Cluster(3, "--tls", os.path.join(folder, "server.pem"), "--access", "closed",
                   "--election-min-ms", "1500", "--election-max-ms", "2000")
 ROOT = "unix:" + os.path.join(cluster.dir, "node-1", "admin.sock")
-keys: Dict[str, str] = {}  # by file: all that were ever told
+keys: Dict[str, str] = {}  # every key that was issued, by file
 
 
 def tell(*args: str, access: str = "", **env: str) -> subprocess.CompletedProcess[str]:
-    """A command of somebody who has this access file and nothing else."""
+    """Runs a command with this access file and no other credentials."""
     every = {k: v for k, v in os.environ.items() if not k.startswith("TIDELOCK_TLS")}
     if access:
         every["TIDELOCK_ACCESS"] = access

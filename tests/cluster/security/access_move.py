@@ -5,6 +5,7 @@ running cluster, one server at a time. An anonymous client works until it gets a
 then a client with that file works until the end; each exits at its first error.
 """
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -40,7 +41,7 @@ own = make_folder()
 
 
 class Worker:
-    """A program that works until it is told to stop, or has an error."""
+    """A program that works until it is stopped or gets an error."""
 
     def __init__(self, name: str, **env: str) -> None:
         self.stop = os.path.join(own, name + ".stop")
@@ -58,7 +59,7 @@ class Worker:
             raise AssertionError("a program does not begin: " + self.process.stderr.read())
 
     def end(self) -> int:
-        """How often it has written; fails when it had an error."""
+        """Returns the number of writes. Fails if the worker had an error."""
         with open(self.stop, "w", encoding="ascii"):
             pass
         out, errors = self.process.communicate(timeout=40)
@@ -78,12 +79,28 @@ def tell(*args: str, **env: str) -> str:
 
 
 def restart_each(command: str) -> None:
-    """One server at a time; the next one when all three are there again."""
+    """Restarts the servers one at a time, and waits for all three after each."""
     for server in servers:
         server.do(command)
         server.do("systemctl restart tidelockd")
         wait_for(lambda: servers[0].run("tidelock get / && tidelock status --check").returncode == 0
                  and server.run("tidelock get /").returncode == 0, "all three are there")
+
+
+def check_suggested_rules() -> None:
+    """Root's own commands add no line, and a lock needs no rule for its reads and writes."""
+    tell("user", "add", "job", TIDELOCK_ACCESS="ann.access")
+    for _ in range(3):
+        tell("lock", "/locks/job", "--", "true", TIDELOCK_ACCESS="job.access")
+        tell("create", "/apps/item-", "--sequential", TIDELOCK_ACCESS="job.access")
+    rules = re.findall(r"requires: (.*)", servers[0].do("tidelock user refused job"))
+    same([text for text in rules if not text.startswith("allow lock /locks/job")],
+         ["allow create /apps"], "rules beside those of the lock")
+    assert 1 < len(rules) == len(set(rules)), rules
+    print("# " + ", ".join(rules))
+    before = servers[0].do("tidelock user refused anybody")
+    servers[0].do("tidelock doctor; tidelock session list && tidelock backup save - >/dev/null")
+    same(servers[0].do("tidelock user refused anybody"), before, "the requests without a key")
 
 
 @rule
@@ -116,6 +133,7 @@ def clients_without_a_name_work_while_servers_learn_to_encrypt() -> None:
     tell("user", "allow", "web", "read,write", "/apps/new", TIDELOCK_ACCESS="ann.access")
     new = Worker("new", TIDELOCK_ACCESS="web.access")
     print("# the old program has written %d times" % old.end())
+    check_suggested_rules()
     restart_each("sed -i 's/access = watch/access = closed/' " + CONFIG)
     print("# the new one %d times" % new.end())
 

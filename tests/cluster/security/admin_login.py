@@ -15,12 +15,12 @@ from typing import Any, List, Optional, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import Server, begin, rule, run, same, wait_for  # noqa: E402
+from tidelock import PATIENT, Server, begin, rule, run, same, wait_for  # noqa: E402
 
 MONITORED = ["holds", "waiting", "clients", "care", "busy", "recipes"]
 
 begin(120)
-cluster = Secured(3, "--admin-data", "yes")
+cluster = Secured(3, "--admin-data", "yes", *PATIENT)
 cluster.add_user("ann", "admin /")
 cluster.add_user("oncall", "monitor /")
 cluster.add_user("web", "read /apps")

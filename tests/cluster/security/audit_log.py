@@ -1,8 +1,7 @@
 """audit_log.py -- every acknowledged write has its line in the audit of every server.
 
-Method: three servers that tell of all writes. A client writes while one of them is killed
-and comes back; then each file is searched for each write that was acknowledged, and for
-what must not be there.
+Method: three servers that audit all writes. A client writes while one server is killed and
+restarted. Each audit log must then contain every acknowledged write, and no secret data.
 """
 import glob
 import os
@@ -17,7 +16,7 @@ from tidelock import (Closed, Cluster, Connection, Refused, begin, rule, run,  #
                       same, wait_for)
 
 begin(60)
-# A busy machine alone shall make no new leader.
+# Long election timeouts keep a busy machine from causing a leader change.
 cluster = Cluster(3, "--audit", "writes",
                   "--election-min-ms", "1500", "--election-max-ms", "2000")
 FIELD = re.compile(r' ([a-z]+)=("(?:[^"\\]|\\.)*"|\S+)')
@@ -40,7 +39,7 @@ def paths(node: int, what: str = "create") -> Set[str]:
 
 
 def write(address: str, names: List[str]) -> List[str]:
-    """Those that were acknowledged."""
+    """Returns the names whose writes were acknowledged."""
     done = []
     with Connection(address) as c:
         for name in names:

@@ -1,8 +1,8 @@
-"""authentication.py -- users get keys, and a connection is whoever its key says.
+"""authentication.py -- users get keys, and a connection's key determines its user.
 
-Method: three servers with TLS. Root begins at a server's admin.sock, as this test's user, who
-runs the servers, may; then clients come with keys, good ones and others. At the end all that
-the servers have written is searched for each secret that was ever told.
+Method: three servers with TLS. The test's user runs the servers, so it may start on admin.sock.
+Clients then connect with valid and invalid keys. At the end, all server files are searched for
+every secret that was issued.
 """
 import base64
 import os
@@ -29,7 +29,7 @@ told: List[str] = []
 
 
 class Named(Connection):
-    """A connection in TLS that says who it is."""
+    """A TLS connection that authenticates with a key."""
 
     def __init__(self, address: str, key: str = "") -> None:
         super().__init__(address, 10, hello=False)
@@ -54,7 +54,7 @@ def add(name: str, **options: object) -> str:
 
 
 def greeting(node: int, key: str) -> str:
-    """What a client with this key is told."""
+    """Returns the result of a handshake with this key."""
     try:
         Named(cluster.nodes[node], key).close()
     except Refused as e:
@@ -87,7 +87,7 @@ def a_wrong_key_is_answered_after_a_second_and_ends_the_connection() -> None:
     for line in wrong:
         client = Named.__new__(Named)
         Connection.__init__(client, cluster.nodes[1], 10, hello=False)
-        # What comes behind the greeting waits, and is not done.
+        # A request after the hello must wait, and never run.
         clients.append((client, client.send("hello", 1, key=line),
                         client.send("create", "/never", b"")))
     for client, hello, behind in clients:
@@ -204,7 +204,7 @@ def no_secret_stands_in_anything_that_was_written() -> None:
         if not os.path.isfile(path):
             continue
         with open(path, "rb") as file:
-            data = file.read().rstrip(b"\0")  # what a log has reserved
+            data = file.read().rstrip(b"\0")  # strips a log's preallocated space
         assert not any(secret in data for secret in wanted), "a secret stands in " + path
 
 

@@ -1,8 +1,8 @@
-"""authorization.py -- what a user may do at a closed server, method by method, and what it is told.
+"""authorization.py -- the permissions and errors of each method on a closed server.
 
-Method: one server with `access = closed`. Users come by its Unix socket with the keys that root
-has made. Which right a method needs is read from the protocol that the server prints, so one that
-is added without a line here fails. Nothing waits: events come before the answer behind them.
+Method: one server with `access = closed`. Users connect to its Unix socket with keys that root has
+created. Each method's permission is read from the printed protocol, so a new method fails the test
+until it is listed here. The test needs no waits, because events arrive before any later response.
 """
 import os
 import re
@@ -42,7 +42,7 @@ def user(name: str, rules: str) -> Connection:
 
 
 def needs() -> Dict[str, str]:
-    """Of each method, as the server prints it."""
+    """Returns each method's permission, as the server prints it."""
     text = subprocess.run([TIDELOCKD, "--print-protocol"], check=True,
                           stdout=subprocess.PIPE).stdout.decode()
     found = re.findall(r"\n### ([a-z_.]+)\n.*?, this method requires ([^\n]*)\.\n",
@@ -50,7 +50,7 @@ def needs() -> Dict[str, str]:
     return dict(found)
 
 
-# What each method is asked with; a method that has a line for itself is tried in more than one way.
+# The arguments and options with which each method is tried.
 CALLS: Dict[str, List[Tuple[List[Any], Dict[str, Any]]]] = {
     "create": [(["/hidden/a", b""], {}), (["/hidden/a", b""], {"parents": True}),
                (["/hidden/a", b""], {"ttl_ms": 1000}), (["/hidden/a", b""], {"sequential": True})],
@@ -87,7 +87,7 @@ CALLS: Dict[str, List[Tuple[List[Any], Dict[str, Any]]]] = {
     "user.deny": [(["eve", "admin /"], {"remove": True})],
     "user.list": [([], {})], "user.refused": [([], {})],
 }
-# These have a rule of their own, below.
+# These methods have separate test cases below.
 OTHERS = ("watch.many", "quota.list", "mirror.list", "mirror.lease")
 
 
@@ -148,9 +148,9 @@ def a_mirror_lease_needs_read_and_is_recalled_before_that_is_revoked() -> None:
 
 
 def heard(client: Connection) -> List[Any]:
-    """What its watches told up to now."""
+    """Returns the events that the client has received so far. `progress` can come at any time."""
     client.call("get", "/apps")
-    notes, client.notes = client.notes, []
+    notes, client.notes = [note for note in client.notes if note[0] != "progress"], []
     return notes
 
 
@@ -178,7 +178,7 @@ def a_watch_ends_with_its_right() -> None:
         notes = heard(ears)
         assert "two" not in repr(notes) and [n[0] for n in notes] == ["lagged"], notes
         same(refusal(ears, "watch", "/hidden", 3, data=True), "not_permitted")
-        # What stood there before they were let in is not told out of the log.
+        # Events from before the permission was granted are not replayed from the log.
         allow("ears2", "allow read /")
         same(refusal(ears, "watch", "/hidden", 4, data=True, since=since), "lagged")
         same(refusal(ears, "watch", "/hidden", 5, data=True), "ok")

@@ -9,10 +9,10 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import Refused, begin, refusal, rule, run, same, wait_for  # noqa: E402
+from tidelock import PATIENT, Refused, begin, refusal, rule, run, same, wait_for  # noqa: E402
 
 begin(90)
-cluster = Secured(3, "--user-result-bytes-max", "1000000")
+cluster = Secured(3, "--user-result-bytes-max", "1000000", *PATIENT)
 with cluster.root() as root:
     root.call("create", "/large", bytes(300000))
 cluster.add_user("hoarder", "read /large", "lock /locks")

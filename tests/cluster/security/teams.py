@@ -12,13 +12,13 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import TIDELOCK, begin, rule, run, same, wait_for  # noqa: E402
+from tidelock import PATIENT, TIDELOCK, begin, rule, run, same, wait_for  # noqa: E402
 
 NOT_PERMITTED = 6
 PAGE = os.path.join(os.path.dirname(__file__), "../../../docs/operations/sharing-a-cluster.md")
 
 begin(180)
-cluster = Secured(3, "--user-bindings-max", "4")
+cluster = Secured(3, "--user-bindings-max", "4", *PATIENT)
 cluster.add_user("ann", "admin /")
 cluster.add_user("pay", "own pay_* /pay")
 cluster.add_user("ads", "own ads_* /ads")
@@ -226,6 +226,25 @@ def the_lock_permission_covers_every_form_of_the_lock_command() -> None:
     for number, option in enumerate((("--limit", "2"), ("--shared",), ("--exclusive",))):
         says("web", "lock", *option, "/locks/%d" % number, "--", "true")
         same(status("web", "lock", *option, "/ads/l", "--", "true"), NOT_PERMITTED, option[0])
+
+
+@rule
+def overlapping_ownership_patterns_produce_a_warning() -> None:
+    def warnings(*words: str) -> str:
+        done = cluster.cli("user", *words, user="ann")
+        same(done[0], 0, " ".join(words))
+        return "".join(line for line in done[1].splitlines() if "ownership pattern" in line)
+
+    for user in ("team", "app"):
+        cluster.add_user(user)
+    same(warnings("allow", "team", "own", "${user}_*", "/apps/${user}"), "", "a role")
+    same(warnings("like", "app", "team"), "", "its first user")
+    added = warnings("add", "app_eu", "--cert", "eu")
+    assert "`app_eu_*` of user app_eu would overlap `app_*` of user app" in added, added
+    assert "Only the user with the longer name" in warnings("like", "app_eu", "team")
+    assert "take over" in warnings("allow", "web", "own", "pay_mail", "/web")
+    assert "of user app_eu" in warnings("allow", "team", "own", "shared", "/shared")
+    same(warnings("allow", "web", "own", "pay_mail", "/web", "--remove"), "", "a removal")
 
 
 @rule

@@ -1,8 +1,7 @@
-"""tls_clients.py -- clients find the servers of their CA, and each failure says what to do.
+"""tls_clients.py -- clients connect to the servers of their CA, and each error names the remedy.
 
-Method: three servers with TLS and one without, and each kind of client against them: the
-command line, the Lua module, a server that joins, and sockets that send what no client
-would.
+Method: three servers with TLS and one without. The clients are the command line, the Lua module, a
+joining server, and raw sockets that send invalid data.
 """
 import os
 import random
@@ -35,12 +34,12 @@ prod, other = make("prod"), make("other")
 SERVER, CA = os.path.join(prod, "server.pem"), os.path.join(prod, "ca.pem")
 plain = Cluster(1)
 os.environ["TIDELOCK_TLS"] = CA
-# A busy machine alone shall make no new leader.
+# Long election timeouts keep a busy machine from causing a leader change.
 cluster = Cluster(3, "--tls", SERVER, "--election-min-ms", "1500", "--election-max-ms", "2000")
 
 
 class Sealed(Connection):
-    """A connection in TLS, by another program's library."""
+    """A TLS connection through Python's own ssl module."""
 
     def dial(self, address: str, timeout: float) -> socket.socket:
         context = ssl.create_default_context(cafile=CA)
@@ -186,7 +185,7 @@ def only_who_shows_the_servers_certificate_becomes_a_server() -> None:
 @rule
 def no_key_stands_anywhere_but_in_its_file() -> None:
     with open(SERVER, "rb") as file:
-        secret = file.read().splitlines()[1]  # of the key, which stands first
+        secret = file.read().splitlines()[1]  # a line of the key, which comes first
     for where, _, names in os.walk(cluster.dir):
         for name in filter(lambda n: not n.endswith(".sock"), names):
             with open(os.path.join(where, name), "rb") as file:

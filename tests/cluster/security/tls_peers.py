@@ -1,5 +1,5 @@
-"""tls_peers.py -- servers know each other by their certificates, and a running cluster moves
-to that and back.
+"""tls_peers.py -- servers authenticate each other by certificate, and a running cluster can enable
+and disable that.
 
 Method: three servers whose flags the test changes one server at a time, while a client writes
 and counts what fails. Certificates are made by `tidelock cert new`.
@@ -23,7 +23,7 @@ folder = make_folder()
 
 
 class Either(Connection):
-    """A client that speaks TLS wherever it is spoken, as one does while its servers move."""
+    """A client that uses TLS if the server supports it, as during a migration."""
 
     def dial(self, address: str, timeout: float) -> socket.socket:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -74,13 +74,13 @@ def wait_following(node: int) -> None:
 
 
 def is_whole(node: int) -> bool:
-    """It was connected to by both others, since it started."""
+    """True if both other servers have connected to it since it started."""
     text = servers[node].text().rsplit("msg=\"listening\"", 1)[-1]
     return all("msg=\"peer connected\" node=%d" % i in text for i in peers if i != node)
 
 
 class Writer:
-    """A session that writes all the time; what failed is an exception of end()."""
+    """A session that writes continuously. end() raises any failure."""
 
     def __init__(self) -> None:
         self.session, self.count = Session(list(clients.values())), 0
@@ -114,7 +114,7 @@ class Writer:
 
 
 def shake(port: int, pem: Optional[str]) -> str:
-    """What a program gets that dials a server as another server would: "ok" or an error."""
+    """Connects to the peer port as a server would, and returns "ok" or the error."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     if pem:
@@ -177,7 +177,7 @@ def read(path: str) -> str:
 
 
 def replace(text: str) -> None:
-    """Puts a file in the place of the one that all servers use."""
+    """Atomically replaces the file that all servers use."""
     with open(used + ".new", "w", encoding="ascii") as file:
         file.write(text)
     os.rename(used + ".new", used)

@@ -163,6 +163,14 @@ def user_refused_does_not_advise_a_recipe_permission_on_the_whole_tree() -> None
 
 
 @rule
+def user_refused_advises_the_recipe_and_not_its_reads_and_writes() -> None:
+    cluster.add_user("locker")
+    expect(0, "", "user", "allow", "locker", "lock", "/locks/own")
+    expect(6, "/locks/other", "lock", "/locks/other", "--", "true", user="locker")
+    same({row["do"] for row in parsed("user", "refused", "locker")["refused"]}, {"lock"}, "rules")
+
+
+@rule
 def a_rule_for_a_recipe_named_monitor_never_grants_that_permission() -> None:
     cluster.add_user("oncall", "monitor /")
     expect(0, "by: allow @monitor /", "user", "can", "oncall", "monitor", "/")

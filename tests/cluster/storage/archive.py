@@ -1,8 +1,8 @@
-"""archive.py -- with an archive any moment after a backup can be restored, to the transaction.
+"""archive.py -- with an archive, the state after any transaction since a backup can be restored.
 
-Method: a server with `archive` is saved, then gets some hundred sets at once, so that batches
-hold many, and is stopped, which completes the archive. Each set's answer names its zxid: what is
-restored to that zxid has that value.
+Method: a server with `archive` is backed up, gets several hundred concurrent sets so that batches
+hold many, and is stopped, which completes the archive. A restore to the zxid of any set must yield
+that set's value.
 """
 import os
 import re
@@ -34,7 +34,7 @@ def restore(data: str, *words: str) -> Tuple[int, str]:
     done = subprocess.run([TIDELOCKD, "restore", "--from", FILE, "--archive", ARCHIVE, "--client",
                            address, "--data", os.path.join(folder, data), *words],
                           capture_output=True, text=True, check=False)
-    return done.returncode, done.stderr
+    return done.returncode, re.sub(r".* MB read so far\n", "", done.stderr)
 
 
 @rule
@@ -96,7 +96,7 @@ def what_no_backup_needs_any_more_goes() -> None:
     newer = set(os.listdir(copy))
     subprocess.run(save + ["--keep", "1h,9d"], check=True, capture_output=True)
     same(len(os.listdir(place)), 2, "backups")
-    same(set(os.listdir(copy)), newer, "what is left: the older backup needs it")
+    assert {"notes", max(newer - {"notes"})} <= set(os.listdir(copy)), "the older backup needs it"
     server.end()
 
 

@@ -4,6 +4,7 @@ Method: each rule has its own server, backup and archive. Every write creates on
 children of /n in a restored directory show which writes the archive contained.
 """
 import glob
+import json
 import os
 import signal
 import subprocess
@@ -14,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from tidelock import (TIDELOCK, TIDELOCKD, Cluster, Connection, Server, begin,  # noqa: E402
                       free_port, make_folder, rule, run, same, wait_for)
 
-begin(120)
+begin(240)
 
 
 class Site:
@@ -49,6 +50,12 @@ class Site:
 
     def files(self):
         return sorted(glob.glob(self.archive + "/*.archive"))
+
+    def archived(self, name):
+        """Creates a node and stops. Returns the zxid and the new files, which may be two."""
+        before, zxid = self.files(), self.create(name)
+        self.stop()
+        return zxid, [path for path in self.files() if path not in before]
 
     def restore(self, *flags):
         """Returns the restored names, or the error message."""
@@ -101,13 +108,63 @@ def pruning_keeps_the_file_that_spans_the_backup():
     os.rename(backup, backup.replace(time.strftime("%Y", time.gmtime()), "2020"))
     site.create("b")
     site.stop()
-    spanning = site.files()
+    spanning = site.files()[-1]
     site.create("c")
     site.save("--keep", "2w", "--archive", site.archive)
     site.stop()
-    same(site.files()[:1], spanning, "the oldest file")
+    assert spanning in site.files()
     os.unlink(max(glob.glob(site.backups + "/*")))
     same(site.restore(), "abc", "the nodes restored from the older backup")
+
+
+@rule
+def pruning_spares_what_a_backup_of_any_name_may_need():
+    site = Site()
+    site.create("a")
+    site.save()
+    manual = site.backups + "/zz-manual"
+    os.rename(glob.glob(site.backups + "/*")[0], manual)
+    site.create("b")
+    site.stop()
+    files = site.files()[-1:]
+    site.create("c")
+    site.save("--keep", "1h", "--archive", site.archive)
+    assert set(files) <= set(site.files())
+    with open(manual, "r+b") as file:  # as a later release might write it
+        file.write(b"tidelock backup 9")
+    site.save("--keep", "1h", "--archive", site.archive)
+    assert set(files) <= set(site.files())
+    os.unlink(manual)
+    site.save("--keep", "1h", "--archive", site.archive)
+    assert not set(files) & set(site.files())
+    site.stop()
+
+
+@rule
+def the_listing_shows_what_is_restorable_and_each_gap():
+    def listing():
+        done = subprocess.run([TIDELOCK, "-o", "json", "backup", "list", site.backups,
+                               "--archive", site.archive], capture_output=True, check=False)
+        found = json.loads(done.stdout)
+        return done.returncode, len(found["backups"]), [row["state"] for row in found["archive"]]
+
+    site = Site()
+    site.create("a")
+    site.save()
+    first, middle, _ = (site.archived(name)[1] for name in "bcd")
+    same(listing(), (0, 1, ["restorable"]))
+    site.create("e")
+    site.save()
+    site.stop()
+    for path in middle:
+        os.truncate(path, 30)
+    same(listing(), (1, 2, ["restorable", "gap", "no backup", "restorable"]))
+    for path in first + middle:
+        os.unlink(path)
+    same(listing(), (0, 2, ["gap", "no backup", "restorable"]))
+    newest = max(glob.glob(site.backups + "/*"))
+    os.truncate(newest, os.path.getsize(newest) - 20)
+    same(listing(), (1, 1, ["gap", "no backup"]))
 
 
 @rule
@@ -115,15 +172,12 @@ def a_restore_stops_at_a_missing_file_unless_its_target_is_earlier():
     site = Site()
     site.create("a")
     site.save()
-    zxids = {}
-    for name in "bcd":
-        zxids[name] = site.create(name)
-        site.stop()
-    first, middle, _ = site.files()
+    (zxid, files), (_, (middle, *_)), _ = (site.archived(name) for name in "bcd")
+    first = files[-1]
     os.rename(middle, middle + ".123.part")  # as a crash during the write leaves it
     slots = [int(slot) for slot in middle.removesuffix(".archive").split("-")[-2:]]
     assert "log entries %d to %d are missing" % tuple(slots) in site.restore()
-    same(site.restore("--to-zxid", str(zxids["b"])), "ab", "the nodes before the gap")
+    same(site.restore("--to-zxid", str(zxid)), "ab", "the nodes before the gap")
     os.truncate(first, os.path.getsize(first) - 1)
     assert os.path.basename(first) in site.restore()
 
@@ -183,6 +237,33 @@ def a_restored_cluster_does_not_report_the_backups_of_the_original():
     same(backup_time_ms(), 0, "the time of the latest backup")
     site.save()
     assert backup_time_ms() > 0
+    site.stop()
+
+
+@rule
+def a_subtree_restore_chooses_the_newest_earlier_backup_also_after_a_full_restore():
+    site, twin = Site(), Site()
+    twin.backups = site.backups
+    site.create("a")
+    site.save()
+    site.stop()
+    same(site.restore(), "a", "the restored nodes")
+    restored = os.path.basename(glob.glob(site.folder + "/restored-*")[0])
+    site.start(restored, "--archive", site.archive)
+    site.save()
+    twin.create("x")
+    twin.save()
+    twin.stop()
+    zxid = site.create("b")
+    with Connection(site.address) as c:
+        c.call("delete_tree", "/n")
+    site.save()
+    site.stop()
+    site.start(restored)
+    subprocess.run([TIDELOCK, "backup", "restore", site.backups, "/n", *site.source, "--to-zxid",
+                    str(zxid), "--yes", "--servers", site.address], check=True, capture_output=True)
+    with Connection(site.address) as c:
+        same(c.call("children", "/n")["children"], ["a", "b"])
     site.stop()
 
 

@@ -1,5 +1,5 @@
-"""backup.py -- a backup of a running cluster has all that was acknowledged before, and a cluster
-that is restored from it goes on as a new one.
+"""backup.py -- a backup of a running cluster contains all earlier acknowledged writes, and
+restoring it creates a new cluster.
 
 Method: three servers are saved while a client writes without a pause; the backup is restored at
 other addresses, twice, and the fencing tokens of all three clusters are compared.
@@ -29,7 +29,7 @@ def command(*words: str, servers: str = cluster.servers) -> subprocess.Completed
 
 
 def granted(session: Session) -> int:
-    """The fencing token of a lock that nobody holds."""
+    """Acquires and releases a lock, and returns its fencing token."""
     grant = session.write("call", "lock.acquire", {"path": "/lock"})["value"]
     session.write("call", "lock.release", {"path": "/lock", "token": grant["token"]})
     return grant["token"]
@@ -88,7 +88,7 @@ def an_altered_or_cut_backup_is_refused_with_the_place() -> None:
 
 
 def restored(name: str) -> Dict[str, object]:
-    """A server that runs on what was restored."""
+    """Starts a server from the restored data."""
     address = "127.0.0.1:%d" % free_port()
     flags = ["--data", os.path.join(folder, name), "--client", address, "--admin", "off",
              "--peer", "127.0.0.1:%d" % free_port()]

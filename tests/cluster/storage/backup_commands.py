@@ -20,7 +20,7 @@ from secured import Secured  # noqa: E402
 from tidelock import (TIDELOCK, TIDELOCKD, Connection, Server, Session, begin,  # noqa: E402
                       free_port, make_folder, refusal, rule, run, same, wait_for)
 
-begin(120)
+begin(240)
 PROGRESS_S = 2
 os.chdir(make_folder())
 address = os.environ["TIDELOCK_SERVERS"] = "127.0.0.1:%d" % free_port()
@@ -110,7 +110,6 @@ def save_needs_exactly_one_destination_that_it_can_write():
                   ("file", "--servers", "127.0.0.1:port")):
         same(cli("backup", "save", *words)[0], USAGE, "the exit status of %s" % (words,))
     fails_with("cannot create it", "backup", "save", "missing/file")
-    fails_with("cannot create it", "backup", "save", "--dir", "missing/directory")
     fails_with("cannot open it", "backup", "save", "data")
     with open("busy.part", "wb") as other:
         fcntl.flock(other, fcntl.LOCK_EX)
@@ -139,6 +138,7 @@ def start_saving(directory):
 @rule
 def a_scheduled_backup_is_skipped_only_if_the_other_machine_completes_its_own():
     for directory, completes in (("skipped", True), ("taken-over", False)):
+        os.mkdir(directory)
         other = Session([address], 60000)
         other.write("create", "/tidelock/backup/taker", b"other", ephemeral=True)
         process = start_saving(directory)
@@ -166,6 +166,52 @@ def an_interrupted_backup_releases_its_lock():
     # The session would expire by itself only after 10 seconds.
     wait_for(lambda: refusal(native, "stat", "/tidelock/backup/taker") == "no_node",
              "the lock is released", 6)
+    assert not os.path.exists("interrupted/saving.part")
+
+
+def backup_finding():
+    return re.search(r"(?m)^\s*(\w+) .*scheduled backup.*", cli("doctor")[1])[1]
+
+
+@rule
+def a_failed_upload_is_a_failed_backup():
+    save = ("backup", "save", "--dir", "uploads", "--upload")
+    path = cli(*save, 'cat >"copy-$TIDELOCK_BACKUP_NAME"; echo noise', "--every", "1h")[1].strip()
+    same((read("copy-" + os.path.basename(path)), backup_finding()), (read(path), "ok"))
+    for failures, command in enumerate(("exit 3", "false | cat", "kill -9 $$"), 1):
+        fails_with("the upload command", *save, command)
+        same((native.call("status")["backup_failures"], backup_finding()), (failures, "warn"))
+    fails_with("did not finish", *save, "sleep 1000", "--every", "1s")
+    fails_with("cannot create it", "backup", "save", "--dir", "missing/directory")
+    same(native.call("status")["backup_failures"], 5)
+    same(cli(*save, "")[0], OK)
+    status = native.call("status")
+    same((status["backup_failures"], status["backup_period_s"], backup_finding()), (0, 3600, "ok"))
+
+
+@rule
+def an_interruption_ends_the_upload():
+    with subprocess.Popen([TIDELOCK, "backup", "save", "--dir", "uploads", "--upload",
+                           "echo started; sleep 1000 | cat"], stderr=subprocess.PIPE) as process:
+        same(process.stderr.readline(), b"started\n")
+        process.terminate()
+        same(process.stderr.read(), b"", "the output until every process has closed the pipe")
+    same(process.returncode, -signal.SIGTERM)
+
+
+@rule
+def a_leftover_partial_file_is_replaced_and_root_saves_for_the_owner_of_the_jobs_directory():
+    owner = 740 if os.geteuid() == 0 else os.geteuid()
+    for directory in ("job", "home"):
+        os.mkdir(directory)
+        os.chown(directory, owner, -1)
+    os.symlink("../victim", "job/saving.part")
+    path = cli("backup", "save", "--dir", "job")[1].strip()
+    for name in ("job/manual", "home/manual"):
+        prints("", "backup", "save", name)
+    same([os.stat(name).st_uid for name in (path, "job/manual", "home/manual")],
+         [owner, owner, os.geteuid()])
+    same((len(os.listdir("job")), os.path.exists("victim")), (2, False))
 
 
 @rule
@@ -285,7 +331,7 @@ def restore_rejects_invalid_flags_and_existing_data():
             (base[2:], 2, "usage"), (base[:2], 2, "--data DIR"), (base + ("--archive",), 2, "path"),
             *((base + ("--to-zxid", zxid), 2, "number") for zxid in ("0", "-1", "1x", "9" * 30)),
             *((base + ("--to-time", when), 2, "UTC time")
-              for when in ("noon", "2026-01-31T14:05+01", "1970-01-01 00:00")),
+              for when in ("noon", "2026-01-31T14:05+1x", "1970-01-01 00:00")),
             (base + ("--to-zxid", "1", "--to-time", "2026-01-31 14:05"), 2, "usage"),
             (("--form", *base[1:]), 2, "--form is not a known flag"),
             (base + ("--id", "1", "--join", address), 2, "join"),
@@ -324,7 +370,7 @@ def restore_takes_its_addresses_and_archive_from_the_configuration():
          (OK, True, True, False, True), said)
     status, said = restored("r2")
     same((status, said.endswith("join it\n"), "archive" in said), (OK, True, False), said)
-    for target in ("--to-zxid=99999", "--to-time=2099-01-01T00:00Z",
+    for target in ("--to-zxid=%d" % 2 ** 62, "--to-time=2099-01-01T00:00Z",
                    "--to-time=2099-01-01 00:00:00"):
         for flags, text in (((), "needs an archive"), (("--config", "conf"), "/unused: No such"),
                             (("--config", "conf", "--archive=other"), "other: No such")):
@@ -370,7 +416,7 @@ def a_scheduled_backup_needs_its_lock_and_retries_its_record_in_a_new_session():
             ({"create": ["no_node", "not_permitted"]}, NOT_PERMITTED, "scripted", 0),
             ({"create": ["node_exists"], "stat": [None, "not_permitted"]}, NOT_PERMITTED,
              "scripted", 0),
-            ({"backup.read": ["not_permitted"]}, NOT_PERMITTED, "scripted", 0),
+            ({"backup.read": ["not_permitted"]}, NOT_PERMITTED, "scripted", 1),  # the failure
             ({"create": ["no_node", "node_exists"]}, OK, "", 1), ({"set": ["damaged"]}, OK, "", 2),
             ({"set": ["damaged"] * 2}, OK, "failed with damaged", 2)):
         cluster.requests.clear()
@@ -391,7 +437,8 @@ def retention_deletes_the_archive_up_to_the_oldest_backup_that_it_keeps():
     head = answers("backup", "show", "before")
     archive = ["%s-%020d-%020d.archive" % (head["founding"], 1, head["slot"] + i) for i in (0, 1)]
     old = ["prod-2020%02d%02dT000000Z.backup" % (1 + day // 28, 1 + day % 28) for day in range(70)]
-    files = {"kept/" + name: read("before")[:1000] for name in old}
+    files = {"kept/" + name: read("before")[:1000] for name in old[:-5]}
+    files.update({"kept/" + name: read("before") for name in old[-5:]})
     files.update({"kept/" + old[-1]: b"", "kept/" + old[0]: b""})
     files.update({"pruned/" + name: b"" for name in archive})
     for name, content in files.items():
@@ -402,7 +449,7 @@ def retention_deletes_the_archive_up_to_the_oldest_backup_that_it_keeps():
     same(sorted(os.listdir("kept")), old[-3:] + [os.path.basename(new)])
     same(os.listdir("pruned"), archive[1:])
     os.mkdir("pruned/" + archive[0])
-    for directory, text in (("pruned", "cannot remove an old file"), ("missing", "cannot read it")):
+    for directory, text in (("pruned", "cannot remove it"), ("missing", "cannot read it")):
         fails_with(text, "backup", "save", "--dir", "kept", "--keep", "3d", "--archive", directory)
 
 

@@ -6,6 +6,7 @@ restored from the backup, and each follower continues with its number.
 import os
 import subprocess
 import sys
+import time
 from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
@@ -33,6 +34,7 @@ def call(function: str, **args: Any) -> Any:
 
 
 old = serve("old")
+created = time.time()
 session = Session([address], timeout_ms=60000)
 for value in "older", "good":
     for path in "/behind", "/ahead":
@@ -46,6 +48,8 @@ group = call("registry.join", path="/group", id="late")
 call("election.campaign", path="/election", value="old")
 leader = call("election.observe", path="/election")
 old.end()
+# A registry recognizes a restore by a jump of 2^20 zxids, which the clock needs 4.1 s for.
+wait_for(lambda: time.time() > created + 4.5, "the cluster is old enough")
 command(TIDELOCKD, "restore", "--from", "saved", "--data", "new", "--client", address)
 serve("new")
 session = Session([address], timeout_ms=60000)

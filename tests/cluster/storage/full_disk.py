@@ -1,10 +1,10 @@
-"""full_disk.py -- while disks are full, deletes, sessions and strong reads go on, what would grow
-is refused by its name, and room that comes back is used at once; a server is stopped, killed and
-started meanwhile, as often as you like.
+"""full_disk.py -- on full disks, deletes, sessions and strong reads keep working, growing writes
+fail with disk_full, and freed space is used promptly. Servers can be stopped, killed and started
+meanwhile.
 
-Method: servers with small log segments, each on a file system of its own (only root may mount
-one: skipped for others), on which another program has written until nothing was left. The rounds
-are ROUNDS, 3 of them; 100 take some minutes. Every wait is for a condition.
+Method: servers with small log segments, each on its own file system that the test fills. Mounting
+needs root, so other users skip the test. ROUNDS defaults to 3; 100 rounds take a few minutes. Every
+wait is for a condition.
 """
 import os
 import resource
@@ -23,8 +23,8 @@ import zk_client as zk  # noqa: E402
 ROUNDS = int(os.environ.get("ROUNDS", "3"))
 SEGMENT = 256 << 10
 TMPFS = 24 << 20
-BTRFS = 120 << 20  # the smallest that there is
-SOON = 2  # seconds: how long room that came back may lie idle
+BTRFS = 120 << 20  # the smallest possible size
+SOON = 2  # seconds within which freed space must be used
 
 begin(180 + 5 * ROUNDS)
 mounted: list[str] = []
@@ -88,7 +88,7 @@ class Disks:
             wait_for(lambda: refusal(c, "get", "/") == "ok", "a server leads")
 
     def fill(self, node: int) -> None:
-        """Another program takes all that is left."""
+        """Fills the disk, as another program might."""
         with open(os.path.join(self.disk(node), "filler"), "ab", 0) as file:
             for size in (1 << 20, 4096, 512):
                 try:
@@ -120,7 +120,7 @@ def create_many(c: Connection, first: int, end: int) -> None:
 
 
 def wait_refused(c: Connection) -> None:
-    """Growth is refused, by name."""
+    """Waits until a growing write fails with disk_full."""
     numbers = iter(range(1000000))
     wait_for(lambda: refusal(c, "create", "/g%d" % next(numbers), bytes(1000)) == "disk_full",
              "what grows is refused")
@@ -135,7 +135,7 @@ def wait_taken(c: Connection) -> None:
 
 
 def go_on_without_room(c: Connection, first: int, end: int) -> None:
-    """What everybody may do on a full disk."""
+    """Checks the operations that must work on a full disk."""
     opened = c.call("session.open", timeout_ms=20000)
     for number in range(first, end):
         same(refusal(c, "delete", name_of(number)), "ok", "deleting " + name_of(number))
@@ -268,7 +268,7 @@ def a_limit_on_the_size_of_files_is_a_full_disk() -> None:
     pid, none = disks.servers[1].pid, resource.RLIM_INFINITY
     with Connection(disks.clients[1]) as c:
         create_many(c, 0, 100)
-        # Not even the log can be written: what is under way ends, and what follows is refused.
+        # Now even the log cannot be written. Requests in flight fail, and later ones are rejected.
         resource.prlimit(pid, resource.RLIMIT_FSIZE, (4096, none))
         try:
             wait_refused(c)

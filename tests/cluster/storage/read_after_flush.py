@@ -1,9 +1,9 @@
-"""read_after_flush.py -- what was written reads the same later: when it was written behind, has
-left the memory, and after a start.
+"""read_after_flush.py -- data reads the same after it is flushed and evicted from memory, and after
+a restart.
 
-Method: nodes of every kind are made by every way that makes some, and changed. Then each server is
-asked for all of them again and again, for longer than the 10 seconds after which a server writes
-behind, and once more after it was killed. The caches are as small as they can be.
+Method: nodes of every kind are created in every possible way, and changed. Each server is then read
+repeatedly for longer than the flush interval of 10 seconds, and again after it is killed. The
+caches have their minimum size.
 """
 import os
 import sys
@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from tidelock import (Cluster, Connection, Session, begin, rule, run, same)  # noqa: E402
 
 NODES = 100
-LATER_S = 13  # the state is written behind every 10 s
+LATER_S = 13  # the state is flushed every 10 s
 
 begin(100)
 cluster = Cluster(3, "--cache-bytes", str(1 << 20))
@@ -22,7 +22,7 @@ Tree = Dict[str, Any]
 
 
 def tree_at(address: str) -> Tree:
-    """Every node with its stat and data, by pages and one by one, which must agree."""
+    """Reads every node with its stat and data, both in pages and singly. The two must agree."""
     tree: Tree = {}
     with Connection(address) as c:
         more = True
@@ -50,7 +50,7 @@ def make_all(session: Session) -> None:
         session.write("set", "/one/%04d" % i, b"second %d" % i)
     for i in range(1, NODES, 3):
         session.write("delete", "/one/%04d" % i)
-    for i in range(1, NODES, 6):  # there again, as new nodes
+    for i in range(1, NODES, 6):  # recreated as new nodes
         session.write("create", "/one/%04d" % i, b"third %d" % i)
     session.write("create", "/mine", b"e", ephemeral=True)
     session.write("create", "/slow", b"t", ttl_ms=3600000)
@@ -80,7 +80,7 @@ def what_was_written_reads_the_same_until_it_has_left_the_memory_and_after_a_sta
     cluster.restart(node)
     same(tree_at(cluster.nodes[node]), first, "the tree after a start")
     cluster.wait_equal()
-    with cluster.connect(node) as other:  # no write said that its result had come
+    with cluster.connect(node) as other:  # no write has acknowledged its result
         other.call("session.attach", once.id, once.secret)
         same(other.call("create", "/first-", b"", **numbered), created, "a repeated write")
     same(tree_at(cluster.nodes[node]), first, "the tree after that")

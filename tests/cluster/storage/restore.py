@@ -1,8 +1,8 @@
 """restore.py -- the backup and restore commands of the manual work as printed.
 
-Method: three folders stand for three machines, each with its /etc, /var/lib and the sample
-configuration, in which only the addresses and the id are changed. The commands are those of the
-page, line by line; `systemctl` starts and stops the server with the unit's command line.
+Method: three directories stand for three machines, each with its own /etc, /var/lib and the sample
+configuration with different addresses and ID. The page's commands run line by line. `systemctl`
+starts and stops the server with the unit's command line.
 """
 import os
 import re
@@ -19,7 +19,7 @@ from tidelock import (TIDELOCK, TIDELOCKD, Connection, Server, Session, begin,  
 TOP = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 IDS = (1, 2, 3)
 
-begin(80)
+begin(240)
 world = make_folder()
 clients: Dict[int, str] = {}
 servers: Dict[int, Server] = {}
@@ -93,7 +93,7 @@ def write(method: str, data: bytes) -> None:
 
 
 def give_away(folder: str) -> None:
-    """To the user as whom the unit runs the server, where this is root."""
+    """If running as root, gives the directory to the unit's user."""
     if os.getuid() == 0:
         os.chown(folder, 65534, 65534)
 
@@ -104,7 +104,7 @@ def owners(folder: str) -> Set[int]:
 
 
 def check(data: bytes) -> None:
-    """Three servers vote, and each has this."""
+    """Checks that three servers vote and that each has `data`."""
     def whole() -> bool:
         done = subprocess.run([TIDELOCK, "member", "list", "--servers", ",".join(clients.values())],
                               capture_output=True, text=True, check=False)
@@ -138,21 +138,19 @@ def a_backup_is_taken_while_the_cluster_serves() -> None:
 @rule
 def a_backup_can_be_tested_on_any_machine() -> None:
     restore_line, start_line = console("tidelock-trial")
-    address = "127.0.0.1:%d" % free_port()
-    type_at(1, [restore_line.replace("127.0.0.1:7500", address)])
-    flags = start_line.replace("127.0.0.1:7500", address).replace("/tmp/tidelock-", world + "/")
-    trial = Server(*flags.split()[1:], "--admin", "off", log=os.path.join(world, "log-trial"))
-    reader = Session([address], 60000)
+    type_at(1, [restore_line])
+    flags = start_line.replace("/tmp/tidelock-", world + "/")
+    trial = Server(*flags.split()[1:], log=os.path.join(world, "log-trial"))
+    reader = Session(["unix:%s/trial/admin.sock" % world], 60000)
     same(reader.insist("get", "/pay")["data"], b"good", "the restored value")
     reader.drop()
     same(trial.end(), 0, "exit status")
 
 
 def restore(word: str, data: bytes, foreign_owner: bool = False) -> None:
-    """On machine 1, with that block; the others join. All have other addresses than before."""
+    """Runs the block with `word` on machine 1, and lets the others join. All get new addresses."""
     for node in IDS:
-        shutil.rmtree(machine(node) + "/var/lib/tidelock-before", ignore_errors=True)
-        type_at(node, console("tidelock-before"))
+        type_at(node, console("tidelockd set-aside"))
     configure()
     if foreign_owner:
         give_away(machine(1) + "/var/lib/tidelock")
@@ -170,7 +168,7 @@ def restore(word: str, data: bytes, foreign_owner: bool = False) -> None:
 
 @rule
 def an_archive_restores_a_point_in_time() -> None:
-    restore("--to-time", b"after the backup")
+    restore("--to-time 2026-01-31T14:04:59Z --config", b"after the backup")
 
 
 @rule

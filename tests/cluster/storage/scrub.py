@@ -1,5 +1,5 @@
-"""scrub.py -- a value that somebody changed in a server's state at rest is found, told and mended
-with the state of another server, and no strong read sees it for long.
+"""scrub.py -- a changed value in a server's on-disk state is detected, reported and repaired from
+another server, and strong reads soon stop returning it.
 
 Method: three servers; the files of one that was stopped are changed by RocksDB itself, so that
 every checksum is right. Every wait is for a condition.
@@ -42,7 +42,7 @@ def a_value_that_was_changed_by_hand_is_found_and_mended() -> None:
         try:
             with Connection(clients[node]) as c:
                 return c.call("get", path)["data"]
-        except (Closed, Refused):  # it is starting, or gets its state
+        except (Closed, Refused):  # it is starting, or installing a snapshot
             return None
 
     servers = {i: start(i) for i in IDS}
@@ -51,10 +51,10 @@ def a_value_that_was_changed_by_hand_is_found_and_mended() -> None:
         for number in range(50):
             c.call("create", "/other-%d" % number, b"%d" % number)
     wait_for(lambda: value_at(3) == b"price: 100", "server 3 has it")
-    same(servers.pop(3).end(), 0, "the status of server 3")  # and so all of it is at rest
+    same(servers.pop(3).end(), 0, "the status of server 3")  # flushes its whole state
     subprocess.run([CHANGE, os.path.join(data(3), "state"), "price: 100"], check=True,
                    stdout=subprocess.DEVNULL, timeout=20)
-    with Connection(clients[2]) as c:  # what the state that comes has to go on from
+    with Connection(clients[2]) as c:  # writes that the repaired state must catch up on
         c.call("create", "/later", b"later")
     servers[3] = start(3)
     wait_for(lambda: "is not what was written there" in servers[3].text(), "it is found")
@@ -86,7 +86,7 @@ def a_server_that_is_alone_says_so_in_status_until_it_is_restored() -> None:
     same(server.end(), 0, "the status of the server")
     subprocess.run([CHANGE, os.path.join(folder, "data", "state"), "price: 100"], check=True,
                    stdout=subprocess.DEVNULL, timeout=20)
-    for _ in range(2):  # a later start knows it, too
+    for _ in range(2):  # it is remembered after a restart
         server = start()
         wait_for(lambda: connect(client), "it listens").close()
         wait_for(lambda: status()[0] == 1, "status fails")

@@ -1,6 +1,6 @@
-"""state_corruption.py -- a server whose state has damaged, cut or missing files gets the state of
-another one by itself, and keeps its log, its votes and what it had. One that is alone says what to
-do.
+"""state_corruption.py -- a server with corrupt, truncated or missing state files fetches another
+server's snapshot automatically, and keeps its log, its votes and its old files. A single server
+reports the remedy.
 
 Method: three servers whose logs do not reach back to the beginning; the files of one that was
 stopped are damaged by hand. Every wait is for a condition.
@@ -17,7 +17,7 @@ from tidelock import (TIDELOCKD, Closed, Connection, Refused, Server, begin,  # 
                       free_port, make_folder, refusal, rule, run, same, wait_for)
 
 IDS = (1, 2, 3)
-LARGE = 900_000  # some of these are written behind at once, and then the log is cut
+LARGE = 900_000  # a few of these force a flush and a log truncation
 COUNT = 7
 
 begin(100)
@@ -111,7 +111,7 @@ def whatever_is_damaged_comes_from_another_server() -> None:
             with Connection(clients[node]) as c:
                 return all(c.call("get", "/large-%d" % i)["data"] == data_of(i)
                            for i in range(COUNT))
-        except (Closed, Refused):  # it is starting, or gets its state
+        except (Closed, Refused):  # it is starting, or installing a snapshot
             return False
 
     servers = {i: start(i) for i in IDS}
@@ -126,7 +126,7 @@ def whatever_is_damaged_comes_from_another_server() -> None:
         damage(os.path.join(data(3), "state"))
         servers[3] = start(3)
         wait_for(lambda: has_all(3), "after %s it has all again" % damage.__name__, 15)
-    one_bit(os.path.join(data(3), "state"))  # while it runs: a request meets it
+    one_bit(os.path.join(data(3), "state"))  # while it runs, so that a request hits the damage
     wait_for(lambda: has_all(3) and "cannot read the state database" in servers[3].text(),
              "it is met")
     wait_for(lambda: has_all(3), "and then it has all again")

@@ -1,9 +1,9 @@
-"""released.py -- what people wrote for release 0.1.0 works with today's servers, header, library,
-module and commands, and clients of that release with servers that say more than they knew;
-and today's clients work with servers of that release.
+"""released.py -- programs for release 0.1.0 work with the current servers, header, library, module
+and commands. Clients of that release tolerate newer servers, and current clients work with servers
+of that release.
 
-Method: tests/released/README.md. One cluster serves them all; each kind of program finds its tree
-empty, says what it found wrong, and ends with 0 when all was right.
+Method: see tests/released/README.md. All programs use one cluster. Each starts with an empty tree,
+prints any problem, and exits with 0 on success.
 """
 import os
 import subprocess
@@ -28,7 +28,7 @@ cluster = Cluster(3)
 
 
 def command(*words: str, **more: str) -> str:
-    """Its output; it must end with 0."""
+    """Returns the command's output. It must exit with 0."""
     env = dict(os.environ, PATH=BIN + ":" + os.environ["PATH"], WORK=make_folder(),
                LUA_CPATH=os.path.join(BUILD, "lua/?.so;;"))
     env.update({"TIDELOCK_SERVERS": cluster.servers, **more})
@@ -40,7 +40,7 @@ def command(*words: str, **more: str) -> str:
 
 
 def build(program: str, header: str, library: str) -> str:
-    """As the documentation of that release has it."""
+    """Compiles the program as that release's documentation describes."""
     out = os.path.join(make_folder(), program)
     command("cc", "-std=gnu11", "-Wall", "-Werror", os.path.join(PROGRAMS, program + ".c"),
             "-I" + header, library, "-lmsgpackc", "-lxxhash", "-lpthread", "-o", out)
@@ -48,7 +48,7 @@ def build(program: str, header: str, library: str) -> str:
 
 
 def clean(servers: str = "") -> None:
-    """The next program finds the tree as the first did."""
+    """Empties the tree for the next program."""
     servers = servers or cluster.servers
     for name in command("tidelock", "ls", "/", TIDELOCK_SERVERS=servers).split("\n"):
         if name not in ("", "tidelock"):
@@ -134,7 +134,8 @@ def todays_clients_work_with_servers_of_that_release() -> None:
 
 @rule
 def a_configuration_of_that_release_keeps_its_cluster_and_its_data() -> None:
-    """It took quotes and comments as a part of each value; no server may begin anew for that."""
+    """That release treated quotes and comments as part of a value. The server must still find its
+    data."""
     here, at, peer = make_folder(), "127.0.0.1:%d" % free_port(), free_port()
     lines = ["id = 1", "data = %s/d # ssd" % here, 'cluster = "prod"', "client = " + at,
              "members = 1=127.0.0.1:%d" % peer]

@@ -25,6 +25,7 @@ class Restart:
 
     def __init__(self, count=3, reports=(BACK,)):
         self.cluster, self.reports = ScriptedCluster(count), list(reports)
+        self.cluster[1].status["serving"] = True
         self.polls = 0
         self.marker = make_folder() + "/restarted"
         self.server = self.cluster[min(2, count)]

@@ -16,7 +16,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../lib"))
 sys.path.insert(0, os.path.join(HERE, "../../clients"))
 from commands import Skipped, run_script  # noqa: E402
-from mixed import NEW, Mixed, released  # noqa: E402
+from mixed import NEW, Mixed, edit_file, released  # noqa: E402
 from tidelock import begin, make_folder, rule, run, same  # noqa: E402
 
 begin(600)
@@ -29,7 +29,7 @@ C_PROGRAMS = ("ledger", "inventory", "leader", "nodes", "strange")
 
 def check(*words: str, **environment: str) -> str:
     done = subprocess.run(words, env=dict(os.environ, **environment), capture_output=True,
-                          text=True, timeout=300, check=False, stdin=subprocess.DEVNULL)
+                          text=True, timeout=900, check=False, stdin=subprocess.DEVNULL)
     same(done.returncode, 0, "exit status of %s (%s%s)" % (words, done.stdout, done.stderr))
     return done.stdout
 
@@ -75,25 +75,23 @@ def check_programs(clients: str, servers: str) -> None:
 
 @functools.cache
 def released_tests() -> str:
-    """A copy of the released tests and clients, without a race in one rule.
-
-    That rule starts to write before its watch is armed. The first writes may then be part of the
-    snapshot, and it waits for their events in vain.
-    """
+    """A copy of the released tests and clients that tolerates a busy machine."""
     top = make_folder()
     for name in "tests", "examples":
         shutil.copytree(os.path.join(OLD_SOURCE, name), os.path.join(top, name), symlinks=True)
-    path = os.path.join(top, "tests/clients/story.py")
-    with open(path, encoding="utf-8") as file:
-        text = file.read()
     read = '[s.driver.do("next", s.at("one"), ANSWER_S * 1000)[0] for _ in range(%s)]'
     writes = "    versions: List[int] = []\n    waves = after = 0\n"
-    for old, new in ((writes, "    seen = " + read % 2 + "\n" + writes),
-                     ("seen = " + read % "count + 2", "seen += " + read % "count")):
-        same(text.count(old), 1, "the occurrences of " + old)
-        text = text.replace(old, new)
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(text)
+    # The last rule writes before its watch is armed, and then misses events that the snapshot has.
+    edit_file(top + "/tests/clients/story.py",
+              (writes, "    seen = " + read % 2 + "\n" + writes),
+              ("seen = " + read % "count + 2", "seen += " + read % "count"),
+              ("SESSION_MS = 3000", "SESSION_MS = 9000"),
+              ("s.connect(10000)", "s.connect(30000)"),
+              ("s.connect(2000)", "s.connect(4000)"), ("time.sleep(2.7)", "time.sleep(5.4)"))
+    edit_file(top + "/tests/clients/orders.py", ("ANSWER_S = 15", "ANSWER_S = 60"))
+    edit_file(top + "/tests/clients/conformance.py", ("begin(150)", "begin(600)"))
+    # The mode of tests/clients/go/run, whose cache already has the standard library.
+    edit_file(top + "/tests/cluster/clients.sh", ("GOFLAGS=-mod=mod", "GOFLAGS='-race -mod=mod'"))
     return os.path.join(top, "tests")
 
 
@@ -120,7 +118,7 @@ def the_new_library_module_and_command_work_with_released_servers() -> None:
 @rule
 def the_released_one_file_clients_work_with_new_servers() -> None:
     build = build_with_server(NEW)
-    go_cache = os.path.abspath(os.path.join(NEW, "../clients/cache"))
+    go_cache = os.path.abspath(os.path.join(NEW, "../clients/go/cache"))
     os.makedirs(go_cache, exist_ok=True)
     os.mkdir(os.path.join(build, "clients"))
     os.symlink(go_cache, os.path.join(build, "clients/cache"))

@@ -16,16 +16,16 @@ from mixed import NEW, Mixed, released  # noqa: E402
 from tidelock import (BIN, Connection, Server, Session, adopt, begin, make_folder,  # noqa: E402
                       rule, run, same, wait_for)
 
-begin(300)
-V1, V2 = released("0.1.0"), released("0.2.0")
-RELEASED_LEVELS = ((V1, 1), (V2, 1), (V2, 2))
+begin(400)
+V1, V2, V3 = released("0.1.0"), released("0.2.0"), released("0.3.0")
+RELEASED_LEVELS = ((V1, 1), (V2, 1), (V2, 2), (V3, 3))
 BULK, BULK_BYTES = 150, 30000
 SMALL_LOGS = ["--log-segment-bytes", "262144", "--log-keep-bytes", "524288"]
 INSTALLED, INSTALLED_IN_RELEASES = "installed a peer's snapshot", "took up a peer's state"
 
 
 def fill(addresses: List[str]) -> Session:
-    """Something of each kind that is stored; the session lives on."""
+    """Stores one item of each kind, and returns the session, which stays open."""
     s = Session(addresses, 600000)
     s.write("create", "/a", b"one")
     s.write("create", "/a/null", None)
@@ -45,6 +45,8 @@ def fill(addresses: List[str]) -> Session:
     s.write("call", "queue.add", {"path": "/q", "value": "v"})
     s.write("call", "counter.add", {"path": "/c", "by": 5})
     s.write("call", "config.put", {"path": "/conf", "data": "v1"})
+    s.write("create", "/large", bytes(range(256)) * 20)
+    s.write("multi", [["create", "/large/%d" % i, None] for i in range(3)])
     return s
 
 
@@ -102,7 +104,7 @@ def check_old_entries_work(session: Session) -> None:
 
 
 def fill_more(cluster: Mixed, text: bytes) -> None:
-    """More than the logs keep."""
+    """Writes more than the logs retain."""
     s = Session(cluster.addresses)
     s.write("create", "/bulk-" + text.decode(), None)
     for i in range(BULK):
@@ -118,23 +120,23 @@ def lags_and_takes_up(old: str, level: int, upgraded: List[int], text: bytes) ->
     cluster.stop(1, signal.SIGKILL)
     fill_more(cluster, text)
     cluster.start(1, NEW if 1 in upgraded else old)
-    message = INSTALLED if 1 in upgraded else INSTALLED_IN_RELEASES
+    message = INSTALLED if 1 in upgraded or old == V3 else INSTALLED_IN_RELEASES
     wait_for(lambda: message in cluster.text(1), "server 1 takes up a state", 60)
     place(cluster)
-    fill_more(cluster, text + b"-2")  # it goes on from there, and agrees with the others
+    fill_more(cluster, text + b"-2")  # it continues, and agrees with the other servers
     place(cluster)
     cluster.close()
 
 
 @rule
 def a_state_that_the_released_version_sends_is_taken_up() -> None:
-    for old, level in ((V1, 1), (V2, 2)):
+    for old, level in ((V1, 1), (V2, 2), (V3, 3)):
         lags_and_takes_up(old, level, [1], b"from-old")
 
 
 @rule
 def the_released_version_takes_up_a_state_that_this_one_sends() -> None:
-    for old, level in ((V1, 1), (V2, 2)):
+    for old, level in ((V1, 1), (V2, 2), (V3, 3)):
         lags_and_takes_up(old, level, [2, 3], b"from-new")
 
 
@@ -163,7 +165,7 @@ def a_session_file_of_either_version_is_taken_over_by_the_other() -> None:
     cluster = Mixed([NEW])
     path = os.path.join(make_folder(), "session")
     tokens = []
-    for programs in (V1, BIN, V2, BIN, V1):
+    for programs in (V1, BIN, V2, BIN, V3, BIN, V1):
         holder = lua(programs, cluster, HOLD % path)
         assert holder.stdout is not None
         tokens.append(int(holder.stdout.readline()))  # long before its predecessor's lease is over
@@ -232,12 +234,12 @@ def check_restore(cluster: Mixed, archive: str, programs: str, level: int) -> No
 
 
 def backed_up_cluster(level: int, saver: str) -> Tuple[Mixed, str]:
-    """A cluster of release 0.2.0 and its archive. `saver` runs it when the backup is saved."""
-    archive = os.path.join(make_folder(), "archive")
-    cluster = released_cluster(V2, level, 1, "--archive", archive)
+    """A released cluster and its archive. `saver` runs it when the backup is saved."""
+    archive, old = os.path.join(make_folder(), "archive"), V3 if level == 3 else V2
+    cluster = released_cluster(old, level, 1, "--archive", archive)
     wait_for(lambda: os.path.isdir(archive), "the archive is started")
     session = fill(cluster.addresses)
-    if saver != V2:
+    if saver != old:
         restart(cluster, saver)
     cluster.succeed(saver, "backup", "save", "backup")
     session.write("create", "/later", b"only in the archive")
@@ -246,9 +248,26 @@ def backed_up_cluster(level: int, saver: str) -> Tuple[Mixed, str]:
 
 @rule
 def a_backup_and_an_archive_of_either_version_restore_in_the_other_at_their_level() -> None:
-    for level in (1, 2):
-        for saver, restorer in ((V2, NEW), (NEW, V2)):
+    for old, level in ((V2, 1), (V2, 2), (V3, 3)):
+        for saver, restorer in ((old, NEW), (NEW, old)):
             check_restore(*backed_up_cluster(level, saver), restorer, level)
+
+
+@rule
+def a_subtree_is_restored_from_a_released_backup_into_a_released_cluster() -> None:
+    def contents() -> list:
+        return [[(node["path"], node.get("data")) for node in nodes]
+                for nodes in persistent_nodes(cluster.addresses[0])]
+
+    for old, level in ((V2, 1), (V2, 2), (V3, 3)):
+        cluster, archive = backed_up_cluster(level, old)
+        expected, paths = contents(), ("/box", "/conf", "/later")
+        restart(cluster, old)  # completes the archive
+        for path in paths:
+            cluster.succeed(old, "delete", path, "--recursive")
+            cluster.succeed(NEW, "backup", "restore", "backup", path, "--archive", archive, "--yes")
+        same(contents(), expected, "the nodes at level %d" % level)
+        cluster.close()
 
 
 @rule

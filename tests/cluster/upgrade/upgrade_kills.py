@@ -1,10 +1,9 @@
-"""upgrade_kills.py -- servers of the released version and of this one keep their promises
-together while they are killed with SIGKILL: each write once, no two holders of a lock, no change
-that a watch misses.
+"""upgrade_kills.py -- a cluster of released and current servers keeps its guarantees under SIGKILL:
+each write applies once, a lock has one holder, and watches miss no change.
 
-Method: for each mix of two versions on three servers the leader is killed, then a follower, and
-comes back by the program that it had, or by the other one: so it opens what that one left in the
-middle of its work. In the end all states are the same.
+Method: for each mix of two versions on three servers, the leader and then a follower are killed.
+Each restarts with the same or the other version, which must open the interrupted data. At the end,
+all states must be equal.
 """
 import os
 import random

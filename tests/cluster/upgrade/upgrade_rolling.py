@@ -15,7 +15,7 @@ from mixed import NEW, Load, Mixed, released  # noqa: E402
 from tidelock import begin, rule, run, same, wait_for  # noqa: E402
 
 begin(400)
-V1, V2 = released("0.1.0"), released("0.2.0")
+V1, V2, V3 = released("0.1.0"), released("0.2.0"), released("0.3.0")
 SLOW_S = float(os.environ.get("SLOW_S", "0"))
 
 
@@ -101,6 +101,16 @@ def release_0_2_0_at_level_2_upgrades_and_can_return_until_the_finish() -> None:
         cluster.succeed(NEW, "upgrade", "finish")
         cluster.expect_level(3)
         cluster.expect_no_start(V2, "is of level 3")
+
+
+@rule
+def release_0_3_0_upgrades_and_can_return_at_any_time() -> None:
+    with loaded_cluster(V3) as cluster:
+        cluster.replace(NEW, 1, 2, 3)
+        cluster.succeed(NEW, "upgrade", "finish")
+        cluster.expect_level(3)
+        cluster.replace(V3, 1, 2, 3)
+        cluster.expect_level(3)
 
 
 @rule

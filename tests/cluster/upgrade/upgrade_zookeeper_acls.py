@@ -16,7 +16,7 @@ from typing import List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from mixed import NEW, Mixed, released  # noqa: E402
-from tidelock import Connection, Refused, begin, rule, run, same, wait_for  # noqa: E402
+from tidelock import PATIENT, Connection, Refused, begin, rule, run, same, wait_for  # noqa: E402
 import zk_client as zk  # noqa: E402
 
 begin(300)
@@ -24,7 +24,7 @@ OLD = released("0.2.0")
 SET_ACL, ANY = 7, struct.pack(">i", -1)
 ANNS = (struct.pack(">ii", 1, 31) + zk.text(b"digest")
         + zk.text(b"ann:" + base64.b64encode(hashlib.sha1(b"ann:secret").digest())))
-cluster = Mixed([OLD] * 3, "--zookeeper", "127.0.0.1:0")
+cluster = Mixed([OLD] * 3, "--zookeeper", "127.0.0.1:0", *PATIENT)
 protected: List[bytes] = []
 
 
@@ -133,6 +133,11 @@ def a_backup_of_either_version_keeps_its_acls() -> None:
         del protected[count:]
         check_enforced(1, restored)
         finish(restored)
+        check_enforced(1, restored)
+        for path in map(bytes.decode, protected[:2]):
+            restored.succeed(NEW, "delete", path)
+            restored.succeed(NEW, "backup", "restore", os.path.join(cluster.dir, name), path,
+                             "--yes")
         check_enforced(1, restored)
         restored.close()
 

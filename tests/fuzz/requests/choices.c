@@ -1,7 +1,6 @@
 #include "tests/fuzz/requests/choices.h"
 
 #include "core/base/hash.h"
-#include "core/base/rng.h"
 
 static struct reader left;
 static struct rng overflow;
@@ -10,6 +9,17 @@ void choices_begin(const uint8_t step[STEP_BYTES])
 {
     left = reader_of(bytes_of(step, STEP_BYTES));
     rng_init(&overflow, hash_bytes(bytes_of(step, STEP_BYTES), 0));
+}
+
+struct choices choices_mark(void)
+{
+    return (struct choices){ left, overflow };
+}
+
+void choices_rewind(struct choices mark)
+{
+    left = mark.left;
+    overflow = mark.overflow;
 }
 
 static uint8_t next_byte(void)

@@ -10,10 +10,22 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/base/bytes.h"
+#include "core/base/rng.h"
+
 enum { STEP_BYTES = 32 };
 
 #define COUNT_OF(array)  (sizeof(array) / sizeof((array)[0]))
 #define CHOOSE_IN(array) ((array)[choose(COUNT_OF(array))])
+
+struct choices {
+    struct reader left;
+    struct rng overflow;
+};
+
+/* After choices_rewind(), the decisions since choices_mark() are made again. */
+struct choices choices_mark(void);
+void choices_rewind(struct choices mark);
 
 void choices_begin(const uint8_t step[STEP_BYTES]);
 uint32_t choose(size_t count); /* 0 to count - 1 */

@@ -3,13 +3,10 @@
 bool trace_messages;
 static uint64_t traffic;
 
-static void on_bytes(void *ctx, struct bytes bytes)
+void client_receive(struct client *c)
 {
-    struct client *c = ctx;
     size_t used = 0;
 
-    traffic += bytes.len;
-    buf_put_bytes_raw(&c->in, bytes);
     while (used < c->in.len) {
         const size_t len =
             c->protocol->receive(c, bytes_of(c->in.ptr + used, c->in.len - used));
@@ -18,6 +15,15 @@ static void on_bytes(void *ctx, struct bytes bytes)
         used += len;
     }
     if (used > 0) buf_drop(&c->in, used);
+}
+
+static void on_bytes(void *ctx, struct bytes bytes)
+{
+    struct client *c = ctx;
+
+    traffic += bytes.len;
+    buf_put_bytes_raw(&c->in, bytes);
+    if (c->batch == NULL) client_receive(c);
 }
 
 static void on_end(void *ctx)
@@ -63,7 +69,8 @@ void client_send(struct client *c, struct bytes message)
 {
     traffic += message.len;
     c->sent++;
-    if (c->wire != NULL) wire_send(c->wire, message);
+    if (c->batch != NULL) buf_put_bytes_raw(c->batch, message);
+    else if (c->wire != NULL) wire_send(c->wire, message);
 }
 
 uint64_t clients_take_traffic(void)

@@ -3,6 +3,7 @@
 #define TESTS_FUZZ_REQUESTS_CLIENT_H
 
 #include "core/base/limits.h"
+#include "core/rpc/rpc.h"
 #include "tests/fuzz/requests/cluster.h"
 #include "tests/fuzz/requests/identity.h"
 
@@ -24,7 +25,11 @@ struct client {
     uint32_t server;
     struct wire *wire; /* NULL: not connected */
     struct buf in;
-    bool paused; /* it does not read */
+    /* If set, requests are appended to it instead of being sent, and responses wait for
+     * client_receive(). */
+    struct buf *batch;
+    const char *last_request; /* its method or operation */
+    bool paused;              /* it does not read */
     bool greeted;
     bool needs_reset;      /* its handshake failed, or its session is not attached */
     uint32_t sent;         /* requests */
@@ -39,7 +44,8 @@ void client_connect(struct client *c, bool plainly); /* keeps its session */
 void client_close(struct client *c);
 void client_pause(struct client *c, bool paused);
 void client_send(struct client *c, struct bytes message);
-uint64_t clients_take_traffic(void); /* bytes in both directions since the last call */
+void client_receive(struct client *c); /* checks and uses the complete messages in `in` */
+uint64_t clients_take_traffic(void);   /* bytes in both directions since the last call */
 
 /* With `trace` set, requests and responses are printed. */
 extern bool trace_messages;
@@ -48,6 +54,13 @@ extern bool trace_messages;
 
 /* Creates the users, their rules and the probe recipes, and raises the format level. */
 void msgpack_prepare(struct client *admin, uint32_t level, bool users);
+void msgpack_send(struct client *c, enum method method,
+                  struct buf *params); /* frees them */
+void msgpack_send_generated(struct client *c, enum method method);
 void msgpack_print_gaps(void); /* methods and functions that never succeeded */
+
+/* --- zookeeper.c --- */
+
+void zookeeper_send_generated(struct client *c, int32_t type);
 
 #endif

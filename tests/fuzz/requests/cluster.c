@@ -10,18 +10,20 @@
 #include "core/server/clients/service.h"
 #include "core/server/clients/zookeeper/protocol.h"
 #include "lua/host/host.h"
-#include "tests/sim/effects.h"
-#include "tests/sim/front.h"
-#include "tests/sim/jobs.h"
-#include "tests/sim/pauses.h"
-#include "tests/sim/port.h"
-#include "tests/sim/world.h"
+#include "tests/sim/server/effects.h"
+#include "tests/sim/server/front.h"
+#include "tests/sim/runner/jobs.h"
+#include "tests/sim/faults/pauses.h"
+#include "tests/sim/server/port.h"
+#include "tests/sim/world/world.h"
 
 enum {
     DELAY_US =
         100, /* of a frame, and of a log write; equal, so no frame overtakes its write */
     ACCEPT_US = 200,
     ELECTION_US_MAX = 10000000,
+    SCRIPT_CPU_MS = 50,
+    CELL_OVERHEAD_BYTES = 160,
     SMALL_TREE_NODES = 40,
     SMALL_TREE_BYTES = 20000,
     SMALL_SHARE = 2,
@@ -31,7 +33,7 @@ enum {
 
 struct stored {         /* what survives a restart, in addition to the applied state */
     struct vote *votes; /* by slot */
-    uint64_t slots, chosen;
+    uint64_t slots, chosen, log_bytes;
     struct ballot promised;
     uint64_t nearly_full_until_us;
 };
@@ -46,6 +48,8 @@ struct task {
 static struct world world;
 static struct cluster_options options;
 static struct stored stored[SIM_NODES_MAX];
+static uint32_t working;    /* the server that the current event belongs to, or 0 */
+static bool ends_iteration; /* the current event does */
 
 static struct stored *stored_of(const struct server *n)
 {
@@ -82,7 +86,9 @@ static void on_turn(struct world *w, void *ctx)
     if (is_current(e)) {
         n->turning = false;
         front_turn(n);
-        replica_check(n->replica);
+        working = n->id;
+        ends_iteration = true;
+        if (options.observer == NULL) replica_check(n->replica);
         if (replica_again(n->replica)) node_soon(n);
     }
     free(ctx);
@@ -152,6 +158,7 @@ int node_strong_read(struct server *n, uint64_t tag, uint64_t session)
 /* A turn takes time, so that a server that is never idle cannot stop the clock. */
 void node_soon(struct server *n)
 {
+    working = n->id;
     if (!n->turning) schedule(n, 10, on_turn);
     n->turning = true;
 }
@@ -210,6 +217,8 @@ static void store_vote(struct stored *s, const struct vote *v)
         s->votes = mem_grow(s->votes, 2 * v->slot * sizeof *s->votes);
         while (s->slots < 2 * v->slot) s->votes[s->slots++] = (struct vote){ 0 };
     }
+    s->log_bytes += blob_bytes(v->proposal.batch).len;
+    s->log_bytes -= blob_bytes(s->votes[v->slot].proposal.batch).len;
     blob_ref(v->proposal.batch);
     blob_unref(s->votes[v->slot].proposal.batch);
     s->votes[v->slot] = *v;
@@ -377,8 +386,9 @@ static void start_server(struct server *n)
     n->front->config.access = options.access;
     if (options.small_shares) shrink_shares(&n->front->service.user_shares);
     CHECK(service_open(&n->front->service, &ZOOKEEPER_PROTOCOL, NULL, NULL, 0) == 0);
-    /* No limit on CPU time: it would make a run depend on the machine. */
-    n->host = host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 0 });
+    if (options.observer != NULL) n->front->service.feed.page_nodes = FEED_PAGE_NODES;
+    n->host = host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX,
+                                                options.observer ? SCRIPT_CPU_MS : 0 });
     start_replica(n);
     n->up = true;
     n->turning = false;
@@ -461,7 +471,14 @@ void cluster_run(uint64_t us)
     bool reached = false;
 
     world_at(&world, us, on_deadline, &reached);
-    while (!reached) CHECK(events_run_next(&world));
+    while (!reached) {
+        working = 0;
+        ends_iteration = false;
+        if (options.observer != NULL) options.observer->event_begins();
+        CHECK(events_run_next(&world));
+        if (options.observer != NULL)
+            options.observer->event_ended(working, ends_iteration);
+    }
 }
 
 uint64_t cluster_now_us(void)
@@ -469,9 +486,33 @@ uint64_t cluster_now_us(void)
     return world.now_us;
 }
 
+uint64_t cluster_monotonic_us(void)
+{
+    return world.now_us +
+           (options.observer != NULL ? options.observer->cpu_ns() / 1000 : 0);
+}
+
 uint64_t cluster_events(void)
 {
     return world.stats.events;
+}
+
+uint64_t cluster_cpu_ns(void)
+{
+    return options.observer != NULL ? options.observer->cpu_ns() : 1000 * world.now_us;
+}
+
+uint64_t cluster_disk_bytes(void)
+{
+    uint64_t bytes = 0;
+
+    for (uint32_t i = 0; i < options.servers; i++) {
+        const struct kv_overlay *state = &server_at(i)->applied;
+
+        bytes += stored[i].log_bytes + stored[i].slots * sizeof(struct vote);
+        bytes += state->bytes + state->count * CELL_OVERHEAD_BYTES;
+    }
+    return bytes;
 }
 
 static struct replica *most_advanced(void)

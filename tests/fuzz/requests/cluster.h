@@ -1,5 +1,5 @@
 /* cluster.h -- the servers under test: the production service, replica and recipe host on
- * the simulator's virtual time and sockets (tests/sim/front.c, sockets.c).
+ * the simulator's virtual time and sockets (tests/sim/server/front.c, sockets.c).
  *
  * The log and the state are in memory, and links between servers lose nothing. The
  * simulator's own servers are not used, because their checkers model its own workloads. */
@@ -7,10 +7,18 @@
 #define TESTS_FUZZ_REQUESTS_CLUSTER_H
 
 #include "core/access/principal.h"
-#include "tests/sim/sockets.h"
+#include "tests/sim/server/sockets.h"
 
 struct client_protocol;
 struct conn;
+
+/* Measures the servers, one event at a time: see ../cost/oracles.h. */
+struct cluster_observer {
+    void (*event_begins)(void);
+    /* `server` is the id of the server that worked, or 0. */
+    void (*event_ended)(uint32_t server, bool ends_iteration);
+    uint64_t (*cpu_ns)(void);
+};
 
 struct cluster_options {
     uint32_t servers;
@@ -19,6 +27,9 @@ struct cluster_options {
         level_newest;  /* the newest format level that servers support until a restart */
     bool small_tree;   /* the tree's size limits are within reach of a few requests */
     bool small_shares; /* and so are the per-user shares */
+    /* With an observer, recipes have their limit on CPU time, snapshots have their real page
+     * size, and invariants are checked only when a server stops. */
+    const struct cluster_observer *observer;
 };
 
 /* There is one cluster at a time. It has a leader when cluster_start() returns. */
@@ -28,7 +39,12 @@ void cluster_stop(void);
 
 void cluster_run(uint64_t us);
 uint64_t cluster_now_us(void);
+uint64_t
+cluster_monotonic_us(void);    /* with an observer, it also advances within an event */
 uint64_t cluster_events(void); /* since the start: a measure of work */
+uint64_t cluster_cpu_ns(void); /* the clock that the servers see as their CPU time */
+uint64_t
+cluster_disk_bytes(void); /* the memory that stands in for the logs and the states */
 uint32_t cluster_level(void);
 struct kv_view *cluster_view(void); /* the applied state of the most advanced server */
 

@@ -1,5 +1,5 @@
 /* determinism.c -- the linker redirects the server's calls for the real time and the
- * process id here, because both appear in responses. tests/sim/front.c replaces
+ * process id here, because both appear in responses. tests/sim/server/front.c replaces
  * getrandom(). */
 #include <sys/types.h>
 #include <time.h>
@@ -8,7 +8,9 @@
 
 int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
 {
-    const uint64_t us = cluster_now_us();
+    const uint64_t us = clock == CLOCK_THREAD_CPUTIME_ID ? cluster_cpu_ns() / 1000
+                        : clock == CLOCK_REALTIME        ? cluster_now_us()
+                                                         : cluster_monotonic_us();
 
     now->tv_sec = (time_t) (us / 1000000) + (clock == CLOCK_REALTIME ? 1700000000 : 1);
     now->tv_nsec = (long) (us % 1000000 * 1000);

@@ -44,9 +44,15 @@ static void send_request(struct client *c, enum method method, uint32_t operatio
     rpc_request_begin(&message, c->sent * OPERATIONS_MAX + operation, method);
     buf_put_bytes_raw(&message, buf_bytes(params));
     trace_message("->", buf_bytes(&message));
+    c->last_request = rpc_method_name(method);
     client_send(c, buf_bytes(&message));
     buf_fini(&message);
     buf_fini(params);
+}
+
+void msgpack_send(struct client *c, enum method method, struct buf *params)
+{
+    send_request(c, method, method, params);
 }
 
 /* --- lists --- */
@@ -99,10 +105,17 @@ static void pack_multi_op(struct buf *out, const struct client *c)
     }
 }
 
-static void pack_element(struct buf *out, const struct client *c, char type)
+struct list_kind {
+    const struct client *client;
+    char type;
+};
+
+static void pack_element(struct buf *out, const void *kind)
 {
     static const char *const options[] = { "data", "children", "recursive", "once",
                                            "value" };
+    const struct client *c = ((const struct list_kind *) kind)->client;
+    const char type = ((const struct list_kind *) kind)->type;
 
     if (type == 'n') {
         pack_uint(out, one_in(4) ? value_number() : c->seq - choose(4));
@@ -120,22 +133,15 @@ static void pack_element(struct buf *out, const struct client *c, char type)
     }
 }
 
-/* A long list repeats one element: among a thousand different ones, one would be invalid.
- */
 static void pack_list(struct buf *out, const struct client *c, char type)
 {
-    const uint32_t count = value_count(type == 'w' ? WATCH_MANY_MAX : MULTI_OPS_MAX);
-    struct buf element = { 0 };
+    uint32_t count;
+    const struct bytes list =
+        value_list(type == 'w' ? WATCH_MANY_MAX : MULTI_OPS_MAX, pack_element,
+                   &(struct list_kind){ c, type }, &count);
 
     pack_array(out, count);
-    for (uint32_t i = 0; i < count; i++) {
-        if (i == 0 || count < 8 || element.len > 2 * PATH_BYTES_MAX) {
-            buf_clear(&element);
-            pack_element(&element, c, type);
-        }
-        buf_put_bytes_raw(out, buf_bytes(&element));
-    }
-    buf_fini(&element);
+    buf_put_bytes_raw(out, list);
 }
 
 /* --- values --- */
@@ -240,6 +246,7 @@ static uint32_t pack_consistency(struct buf *out)
 static bool is_wanted(const struct spec *spec, const struct spec_value *v)
 {
     if (is(v->name, "parents")) return !one_in(3);
+    if (is(v->name, "abandon") && value_amplifier != NULL) return false;
     /* Each of these is valid with one consistency level only. */
     if (is(v->name, "at_least") || is(v->name, "max_lag_ms")) return one_in(16);
     if (is(v->name, "guard") || is(v->name, "alive")) return one_in(16);
@@ -271,7 +278,7 @@ static void pack_options(struct buf *out, struct client *c, const struct spec *s
 
 /* --- requests --- */
 
-static void send_generated(struct client *c, enum method method)
+void msgpack_send_generated(struct client *c, enum method method)
 {
     const struct spec *spec = spec_of(method);
     const bool has_options = spec->count > spec->arguments_count;
@@ -306,7 +313,7 @@ static void send_node(struct client *c, enum method method, struct bytes path,
         pack_cstr(&params, "parents");
         pack_bool(&params, true);
     }
-    send_request(c, method, method, &params);
+    msgpack_send(c, method, &params);
 }
 
 static void send_recipe(struct client *c, enum method method, struct bytes name,
@@ -338,7 +345,7 @@ static void send_lease(struct client *c)
     if (one_in(2)) {
         pack_array(&params, 1);
         pack_str(&params, path);
-        send_request(c, METHOD_MIRROR_ENABLE, METHOD_MIRROR_ENABLE, &params);
+        msgpack_send(c, METHOD_MIRROR_ENABLE, &params);
     }
     pack_array(&params, 3);
     pack_str(&params, path);
@@ -346,11 +353,11 @@ static void send_lease(struct client *c)
     pack_map(&params, 1);
     pack_cstr(&params, "recursive");
     pack_bool(&params, true);
-    send_request(c, METHOD_WATCH, METHOD_WATCH, &params);
+    msgpack_send(c, METHOD_WATCH, &params);
     cluster_run(RESPONSE_US);
     pack_array(&params, 1);
     pack_uint(&params, watch);
-    send_request(c, METHOD_MIRROR_LEASE, METHOD_MIRROR_LEASE, &params);
+    msgpack_send(c, METHOD_MIRROR_LEASE, &params);
 }
 
 static void send_any(struct client *c)
@@ -368,12 +375,12 @@ static void send_any(struct client *c)
     values_pick_result();
     if (method == METHOD_SET && one_in(4)) send_any_recipe(c);
     else if (method == METHOD_MIRROR_LEASE && !one_in(4)) send_lease(c);
-    else send_generated(c, method);
+    else msgpack_send_generated(c, method);
 }
 
 static void send_and_wait(struct client *c, enum method method, struct buf *params)
 {
-    send_request(c, method, method, params);
+    msgpack_send(c, method, params);
     cluster_run(RESPONSE_US);
 }
 
@@ -384,10 +391,10 @@ static void greet(struct client *c, bool plainly)
     if (plainly) {
         pack_array(&params, 1);
         pack_uint(&params, RPC_PROTO_MAX);
-        send_request(c, METHOD_HELLO, METHOD_HELLO, &params);
+        msgpack_send(c, METHOD_HELLO, &params);
     } else {
         values_pick_result();
-        send_generated(c, METHOD_HELLO);
+        msgpack_send_generated(c, METHOD_HELLO);
     }
     pack_array(&params, c->session == 0 ? 0 : 2);
     if (c->session != 0) {

@@ -9,7 +9,7 @@
 #include "lua/api/tx.h"
 #include "tests/fuzz/requests/choices.h"
 #include "tests/fuzz/requests/values.h"
-#include "tests/lib/declared_arguments.h"
+#include "tests/lib/recipes/declared_arguments.h"
 
 enum { FUNCTIONS_MAX = 256, WORDS_MAX = 256, NAME_BYTES = 48 };
 

@@ -34,6 +34,8 @@ static struct buf results[RESULTS_KEPT];
 static size_t results_count;
 static msgpack_unpacked picked;
 
+const struct value_amplifier *value_amplifier;
+
 /* --- memory --- */
 
 struct bytes value_keep(struct buf *taken)
@@ -99,6 +101,7 @@ uint64_t value_near_limit(uint64_t most)
 
 uint64_t value_number(void)
 {
+    if (value_amplifier != NULL && one_in(2)) return value_amplifier->number();
     switch (choose(8)) {
     case 5:
         return choose(256);
@@ -121,6 +124,58 @@ uint32_t value_count(uint32_t limit)
 {
     if (kept_bytes < SHORT_BYTES && one_in(64)) return (uint32_t) around(limit);
     return (1 + choose(5)) % 5;
+}
+
+/* --- lists --- */
+
+/* The same few decisions are made again and again, with the amplifier's next values. */
+static uint32_t put_amplified_list(struct buf *out, uint32_t limit,
+                                   void (*put)(struct buf *, const void *), const void *ctx)
+{
+    const uint32_t wanted = value_amplifier->count(limit), period = 1 + choose(3);
+    const struct choices mark = choices_mark();
+
+    for (uint32_t i = 0; i < wanted; i++) {
+        const size_t before = out->len;
+
+        if (i % period == 0) choices_rewind(mark);
+        put(out, ctx);
+        if (i == 0 || out->len < REQUEST_BYTES_MAX - SHORT_BYTES) continue;
+        out->len = before;
+        return i;
+    }
+    return wanted;
+}
+
+/* A long list repeats one element: among a thousand different ones, one would be invalid. */
+static uint32_t put_list(struct buf *out, uint32_t limit,
+                         void (*put)(struct buf *, const void *), const void *ctx)
+{
+    const uint32_t count = value_count(limit);
+    struct buf element = { 0 };
+
+    for (uint32_t i = 0; i < count; i++) {
+        if (i == 0 || count < 8 || element.len > 2 * PATH_BYTES_MAX) {
+            buf_clear(&element);
+            put(&element, ctx);
+        }
+        buf_put_bytes_raw(out, buf_bytes(&element));
+    }
+    buf_fini(&element);
+    return count;
+}
+
+struct bytes value_list(uint32_t limit, void (*put)(struct buf *out, const void *ctx),
+                        const void *ctx, uint32_t *count)
+{
+    static bool is_inside; /* a long list of long lists would not fit in a request */
+    const bool is_amplified = value_amplifier != NULL && !is_inside;
+    struct buf list = { 0 };
+
+    if (is_amplified) is_inside = true;
+    *count = (is_amplified ? put_amplified_list : put_list)(&list, limit, put, ctx);
+    if (is_amplified) is_inside = false;
+    return value_keep(&list);
 }
 
 /* --- paths --- */
@@ -207,6 +262,10 @@ struct bytes value_path(void)
 {
     struct buf path = { 0 };
 
+    if (value_amplifier != NULL && !one_in(8)) {
+        value_amplifier->put_path(&path);
+        return value_keep(&path);
+    }
     put_base_path(&path);
     switch (choose(16)) {
     case 12:
@@ -249,6 +308,10 @@ struct bytes value_data(void)
                                          "a\nb\n", "1.5", "-1" };
     struct buf data = { 0 };
 
+    if (value_amplifier != NULL && !one_in(4)) {
+        value_amplifier->put_data(&data);
+        return value_keep(&data);
+    }
     switch (choose(12)) {
     case 5:
         buf_printf(&data, "%" PRId64, value_integer());

@@ -8,6 +8,16 @@
 
 #include "core/rpc/rpc.h"
 
+/* While an amplifier is set, it supplies most paths, data and numbers, and the length of each
+ * list: see ../cost/shape.h. */
+struct value_amplifier {
+    void (*put_path)(struct buf *out);
+    void (*put_data)(struct buf *out);
+    uint64_t (*number)(void);
+    uint32_t (*count)(uint32_t limit);
+};
+extern const struct value_amplifier *value_amplifier;
+
 void values_add_limit(uint64_t limit); /* before the first input */
 void values_end_step(void);
 void values_end_input(void);
@@ -16,6 +26,9 @@ uint64_t value_near_limit(uint64_t most); /* a limit of at most `most`, -1, +0 o
 uint64_t value_number(void);
 int64_t value_integer(void);
 uint32_t value_count(uint32_t limit); /* of a list: 0 to 4, rarely near `limit` */
+/* The elements of a list, each appended by `put`; `*count` is their number. */
+struct bytes value_list(uint32_t limit, void (*put)(struct buf *out, const void *ctx),
+                        const void *ctx, uint32_t *count);
 struct bytes value_path(void);
 struct bytes value_data(void);
 struct bytes value_text(struct bytes name); /* for the parameter of that name */

@@ -35,27 +35,48 @@ static const struct operation *operation_of(int32_t type)
     return op;
 }
 
-static void put_acl(struct buf *out)
+static void put_list(struct buf *out, uint32_t limit,
+                     void (*put)(struct buf *, const void *))
 {
-    const bool is_open = !one_in(3);
-    const uint32_t count = is_open ? 1 : value_count(100);
+    uint32_t count;
+    const struct bytes list = value_list(limit, put, NULL, &count);
 
     jute_put_int(out, (int32_t) count);
-    for (uint32_t i = 0; i < count; i++) {
-        const char *const *scheme = is_open ? SCHEMES[0] : CHOOSE_IN(SCHEMES);
-
-        jute_put_int(out, is_open ? 31 : 31 - (int32_t) choose(34));
-        jute_put_bytes(out, bytes_str(scheme[0]));
-        jute_put_bytes(out, !is_open && one_in(8) ? value_data() : bytes_str(scheme[1]));
-    }
+    buf_put_bytes_raw(out, list);
 }
 
-static void put_paths(struct buf *out)
+static void put_acl_entry(struct buf *out, const void *unused)
 {
-    const uint32_t count = value_count(WATCH_MANY_MAX);
+    const char *const *scheme = CHOOSE_IN(SCHEMES);
 
-    jute_put_int(out, (int32_t) count);
-    for (uint32_t i = 0; i < count; i++) jute_put_bytes(out, value_path());
+    (void) unused;
+    jute_put_int(out, 31 - (int32_t) choose(34));
+    jute_put_bytes(out, bytes_str(scheme[0]));
+    jute_put_bytes(out, one_in(8) ? value_data() : bytes_str(scheme[1]));
+}
+
+/* Only the size of a message limits an ACL and the lists of other operations. */
+static uint32_t list_limit(uint32_t usual)
+{
+    return value_amplifier != NULL ? REQUEST_BYTES_MAX / 16 : usual;
+}
+
+static void put_acl(struct buf *out)
+{
+    if (one_in(value_amplifier != NULL ? 2 : 3)) {
+        put_list(out, list_limit(100), put_acl_entry);
+        return;
+    }
+    jute_put_int(out, 1);
+    jute_put_int(out, 31);
+    jute_put_bytes(out, bytes_str(SCHEMES[0][0]));
+    jute_put_bytes(out, bytes_str(SCHEMES[0][1]));
+}
+
+static void put_path(struct buf *out, const void *unused)
+{
+    (void) unused;
+    jute_put_bytes(out, value_path());
 }
 
 static void put_fields(struct buf *out, const struct operation *op)
@@ -69,7 +90,7 @@ static void put_fields(struct buf *out, const struct operation *op)
         else if (strchr("pqs", *field) != NULL) jute_put_bytes(out, value_path());
         else if (*field == 'd') jute_put_bytes(out, value_data());
         else if (*field == 'a') put_acl(out);
-        else if (*field == 'v') put_paths(out);
+        else if (*field == 'v') put_list(out, list_limit(WATCH_MANY_MAX), put_path);
         else if (*field == 'w') jute_put_bool(out, one_in(2));
         else if (*field == 'l') jute_put_long(out, value_integer());
         else if (one_in(6)) jute_put_int(out, (int32_t) value_integer());
@@ -77,36 +98,35 @@ static void put_fields(struct buf *out, const struct operation *op)
     }
 }
 
-static void put_multi(struct buf *out, bool reads)
+static void put_multi_op(struct buf *out, const void *reads)
 {
     static const int32_t write_types[] = { JUTE_CREATE,     JUTE_CREATE2,
                                            JUTE_DELETE,     JUTE_CREATE_CONTAINER,
                                            JUTE_CREATE_TTL, JUTE_CHECK,
                                            JUTE_SET_DATA };
     static const int32_t read_types[] = { JUTE_GET_DATA, JUTE_GET_CHILDREN };
-    const uint32_t count = value_count(MULTI_OPS_MAX);
-    struct buf one = { 0 };
+    int32_t type = *(const bool *) reads ? CHOOSE_IN(read_types) : CHOOSE_IN(write_types);
 
-    for (uint32_t i = 0; i < count; i++) {
-        if (i == 0 || count < 8 || one.len > 2 * PATH_BYTES_MAX) {
-            int32_t type = reads ? CHOOSE_IN(read_types) : CHOOSE_IN(write_types);
+    if (one_in(32)) type = CHOOSE_IN(OPERATIONS).type;
+    jute_put_head(out, type, false, -1);
+    put_fields(out, operation_of(type));
+}
 
-            if (one_in(32)) type = CHOOSE_IN(OPERATIONS).type;
-            buf_clear(&one);
-            jute_put_head(&one, type, false, -1);
-            put_fields(&one, operation_of(type));
-        }
-        buf_put_bytes_raw(out, buf_bytes(&one));
-    }
+static void put_multi(struct buf *out, bool reads)
+{
+    const uint32_t limit = value_amplifier != NULL ? 16 * MULTI_OPS_MAX - 1 : MULTI_OPS_MAX;
+    uint32_t count;
+
+    buf_put_bytes_raw(out, value_list(limit, put_multi_op, &reads, &count));
     jute_put_head(out, -1, true, -1);
-    buf_fini(&one);
 }
 
 static void put_auth(struct buf *out)
 {
     jute_put_int(out, 0);
     jute_put_bytes(out, bytes_str(one_in(4) ? CHOOSE_IN(SCHEMES)[0] : "digest"));
-    jute_put_bytes(out, one_in(4) ? value_data() : BYTES_LIT("ann:secret"));
+    jute_put_bytes(out, value_amplifier != NULL || one_in(4) ? value_data()
+                                                             : BYTES_LIT("ann:secret"));
 }
 
 static void send_message(struct client *c, const char *name, struct buf *body)
@@ -117,18 +137,16 @@ static void send_message(struct client *c, const char *name, struct buf *body)
         fprintf(stderr, "%10.3f ms -> %zu bytes: ZooKeeper %s\n",
                 (double) cluster_now_us() / 1000, body->len, name);
     }
+    c->last_request = name;
     jute_put_bytes(&message, buf_bytes(body));
     client_send(c, buf_bytes(&message));
     buf_fini(&message);
     buf_fini(body);
 }
 
-static void send_any(struct client *c)
+void zookeeper_send_generated(struct client *c, int32_t type)
 {
-    static const int32_t frequent[] = { JUTE_CREATE, JUTE_CREATE, JUTE_MULTI,
-                                        JUTE_SET_ACL };
-    const struct operation *op =
-        one_in(3) ? operation_of(CHOOSE_IN(frequent)) : &CHOOSE_IN(OPERATIONS);
+    const struct operation *op = operation_of(type);
     struct buf body = { 0 };
 
     jute_put_int(&body, (int32_t) c->sent);
@@ -138,6 +156,15 @@ static void send_any(struct client *c)
     else if (op->type == JUTE_AUTH) put_auth(&body);
     else put_fields(&body, op);
     send_message(c, op->name, &body);
+}
+
+static void send_any(struct client *c)
+{
+    static const int32_t frequent[] = { JUTE_CREATE, JUTE_CREATE, JUTE_MULTI,
+                                        JUTE_SET_ACL };
+
+    zookeeper_send_generated(c,
+                             one_in(3) ? CHOOSE_IN(frequent) : CHOOSE_IN(OPERATIONS).type);
 }
 
 static void greet(struct client *c, bool plainly)

@@ -1,12 +1,16 @@
 /* crash_hook.c -- linked into tidelockd-crashing only. The server crashes when it starts work
- * that contains the text "crash_in_STAGE_by_CAUSE". */
+ * that contains the text "crash_in_STAGE_by_CAUSE". The causes "spinning" and "sleeping" only hold
+ * up the event loop. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
+#include <unistd.h>
 
 #include "core/base/check.h"
 #include "core/machine/quarantine.h"
+#include "core/server/watchdog.h"
 
 bool __real_quarantine_enter(struct quarantine *q, struct guarded_work *w);
 bool __wrap_quarantine_enter(struct quarantine *q, struct guarded_work *w);
@@ -42,6 +46,16 @@ static void damage_heap(void)
     free(block);
 }
 
+/* Until the watchdog's clock has advanced, or the thread has used a minute of CPU time. */
+static void spin(const struct quarantine *q, const struct guarded_work *w)
+{
+    const clock_t until = clock() + 60 * CLOCKS_PER_SEC;
+
+    while (q->clock->cpu_ms - w->began_cpu_ms < 2 * WATCHDOG_SLOWDOWN * ELECTION_MAX_MS &&
+           clock() < until)
+        continue;
+}
+
 bool __wrap_quarantine_enter(struct quarantine *q, struct guarded_work *w)
 {
     if (!__real_quarantine_enter(q, w)) return false;
@@ -49,5 +63,7 @@ bool __wrap_quarantine_enter(struct quarantine *q, struct guarded_work *w)
     if (is_marked(w, "signal")) raise(SIGSEGV);
     if (is_marked(w, "stack")) CHECK(recurse(SIZE_MAX) == 0);
     if (is_marked(w, "heap")) damage_heap();
+    if (is_marked(w, "spinning")) spin(q, w);
+    if (is_marked(w, "sleeping")) usleep(3 * ELECTION_MAX_MS * 1000);
     return true;
 }

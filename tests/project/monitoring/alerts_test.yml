@@ -1,5 +1,5 @@
-# For `promtool test rules`: what each alert of cli/packaging/monitoring/alerts.yml fires for. The last
-# test is an ordinary day, on which none may.
+# For `promtool test rules`: the fault that fires each alert of
+# cli/packaging/monitoring/alerts.yml. The last test is a healthy day, on which no alert may fire.
 rule_files: [../../../cli/packaging/monitoring/alerts.yml]
 evaluation_interval: 1m
 tests:
@@ -32,6 +32,36 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, job: tidelock }
             exp_annotations: { summary: "One more server failure in tidelock will block all writes." }
+
+  - name: two voters are left after a removal
+    interval: 15s
+    input_series:
+      - { series: 'tidelock_failures_tolerated{job="tidelock", instance="a"}', values: "0x40" }
+      - { series: 'tidelock_voters{job="tidelock", instance="a"}', values: "2x40" }
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: TidelockNextFailureIsAnOutage
+        exp_alerts:
+          - exp_labels: { severity: page, job: tidelock }
+            exp_annotations: { summary: "One more server failure in tidelock will block all writes." }
+
+  - name: two servers lead under one cluster name, and a third under another
+    interval: 15s
+    input_series:
+      - { series: 'tidelock_is_leader{job="tidelock", instance="a"}', values: "1x40" }
+      - { series: 'tidelock_is_leader{job="tidelock", instance="b"}', values: "0x8 1x32" }
+      - { series: 'tidelock_is_leader{job="tidelock", instance="c"}', values: "1x40" }
+      - { series: 'tidelock_cluster_info{job="tidelock", instance="a", name="prod"}', values: "1x40" }
+      - { series: 'tidelock_cluster_info{job="tidelock", instance="b", name="prod"}', values: "1x40" }
+      - { series: 'tidelock_cluster_info{job="tidelock", instance="c", name="test"}', values: "1x40" }
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: TidelockHasSeveralLeaders
+      - eval_time: 6m
+        alertname: TidelockHasSeveralLeaders
+        exp_alerts:
+          - exp_labels: { severity: page, job: tidelock, tidelock_cluster: prod }
+            exp_annotations: { summary: "2 servers lead a cluster named prod; separate clusters may grant the same locks." }
 
   - name: a disk that was filled, and is slow
     interval: 15s
@@ -131,6 +161,23 @@ tests:
           - exp_labels: { severity: ticket, job: tidelock }
             exp_annotations: { summary: "The newest scheduled backup of tidelock is 1d 3h 0m 0s old." }
 
+  - name: two missed or failed backups, but not one
+    interval: 1m
+    input_series:
+      - { series: 'tidelock_backup_time_seconds{job="missed", instance="a"}', values: "0x140" }
+      - { series: 'tidelock_backup_period_seconds{job="missed", instance="a"}', values: "3600x140" }
+      - { series: 'tidelock_backup_failures{job="failed", instance="b"}', values: "1x119 2x20" }
+    alert_rule_test:
+      - eval_time: 125m
+        alertname: TidelockBackupsAreFailing
+      - eval_time: 135m
+        alertname: TidelockBackupsAreFailing
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: missed }
+            exp_annotations: { summary: "The last 2 scheduled backups of missed have failed or did not run." }
+          - exp_labels: { severity: ticket, job: failed }
+            exp_annotations: { summary: "The last 2 scheduled backups of failed have failed or did not run." }
+
   - name: an archive that nobody could write to, and one that a single server cannot reach
     interval: 1m
     input_series:
@@ -218,6 +265,8 @@ tests:
       - { series: 'tidelock_permissions_unenforced{instance="a"}', values: "1x40" }
       - { series: 'tidelock_archive_gap{instance="a"}', values: "1x10" }
       - { series: 'tidelock_quarantined_requests{instance="a"}', values: "1x10" }
+      - { series: 'tidelock_background_skipped{instance="a"}', values: "1x10" }
+      - { series: 'tidelock_background_suspended{instance="a"}', values: "0x10" }
     alert_rule_test:
       - eval_time: 6m
         alertname: TidelockArchiveHasGap
@@ -229,6 +278,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, instance: a }
             exp_annotations: { summary: "a has users and rules, but does not enforce them; set access = closed." }
+      - eval_time: 6m
+        alertname: TidelockBackgroundWorkIsNotDone
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: a }
+            exp_annotations: { summary: "a skips or has suspended expiries, timers or migrations; run tidelock doctor." }
       - eval_time: 1m
         alertname: TidelockRequestIsQuarantined
         exp_alerts:

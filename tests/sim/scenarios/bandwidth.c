@@ -5,13 +5,13 @@
 
 #include "core/base/errors.h"
 #include "core/server/peers/pacer.h"
-#include "tests/sim/client.h"
-#include "tests/sim/clients.h"
-#include "tests/sim/scenario_requests.h"
-#include "tests/sim/pauses.h"
+#include "tests/sim/clients/client.h"
+#include "tests/sim/clients/clients.h"
+#include "tests/sim/scenarios/scenario_requests.h"
+#include "tests/sim/faults/pauses.h"
 #include "tests/sim/scenarios/scenarios.h"
-#include "tests/sim/streams.h"
-#include "tests/sim/tenure.h"
+#include "tests/sim/network/streams.h"
+#include "tests/sim/checks/tenure.h"
 
 enum {
     SLOW_KBIT = 10000,

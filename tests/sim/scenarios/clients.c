@@ -1,8 +1,8 @@
 /* clients.c -- scenarios of what servers owe to their clients: 10, and those on sessions and
  * watches, 29 to 39 of the catalogue, with the client library as the clients. */
 #include "core/base/check.h"
-#include "tests/sim/clients.h"
-#include "tests/sim/guests.h"
+#include "tests/sim/clients/clients.h"
+#include "tests/sim/clients/guests.h"
 #include "tests/sim/scenarios/scenarios.h"
 
 /* 10: what a follower had forwarded is lost on the way, and it takes up a snapshot; what its

@@ -1,9 +1,9 @@
 /* consensus.c -- scenarios 14 to 27 of the catalogue: ballots, leaders, links. */
 #include "core/base/check.h"
-#include "tests/sim/clients.h"
-#include "tests/sim/effects.h"
-#include "tests/sim/faults.h"
-#include "tests/sim/pauses.h"
+#include "tests/sim/clients/clients.h"
+#include "tests/sim/server/effects.h"
+#include "tests/sim/faults/faults.h"
+#include "tests/sim/faults/pauses.h"
 #include "tests/sim/scenarios/scenarios.h"
 
 /* 14: what one server voted for is chosen by the next leader, and by nobody else. */

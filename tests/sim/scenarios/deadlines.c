@@ -4,9 +4,9 @@
 
 #include "core/base/errors.h"
 #include "core/rpc/rpc.h"
-#include "tests/sim/scenario_requests.h"
+#include "tests/sim/scenarios/scenario_requests.h"
 #include "tests/sim/scenarios/scenarios.h"
-#include "tests/sim/tenure.h"
+#include "tests/sim/checks/tenure.h"
 
 struct caller {
     uint64_t session, seq;

@@ -1,17 +1,18 @@
-/* large.c -- scenarios 50 to 53: much work of one client, on cold disks and while leaders
- * change. Each turn is judged by W3 of cpu_time.h meanwhile, and all other clients work on. */
+/* large.c -- scenarios 50 to 53: one client causes a lot of work, on cold disks and during
+ * leader changes. Other clients keep working, and check W3 (cpu_time.h) limits every loop
+ * iteration. */
 #include <stdio.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "tests/sim/scenario_requests.h"
+#include "tests/sim/scenarios/scenario_requests.h"
 #include "tests/sim/scenarios/scenarios.h"
-#include "tests/sim/tenure.h"
+#include "tests/sim/checks/tenure.h"
 
 enum { PER_WRITE = 250, READ_US = 400, LONG_MS = 60000 };
 
 struct owner {
-    uint32_t at; /* the server that it asks */
+    uint32_t at; /* the server that it sends to */
     uint64_t session, seq;
 };
 
@@ -117,7 +118,7 @@ static void chill(struct world *w)
         node_chill(scene_node(w, id), READ_US);
 }
 
-/* The leader crashes and comes back; `spared` does not, but hands over if it leads. */
+/* Crashes and restarts the leader. If the leader is `spared`, it transfers leadership instead. */
 static void change_leader(struct world *w, uint32_t spared, uint64_t then_ms)
 {
     const uint32_t leader = scene_leader(w);
@@ -146,7 +147,7 @@ static uint64_t number_at(struct world *w, uint32_t at, const char *path)
     return number;
 }
 
-/* 50: one giant is closed and one expires, and a third session waits for neither. */
+/* 50: one huge session is closed and another expires. Neither delays a third session. */
 static void giants_end_on_cold_disks(struct world *w)
 {
     struct owner closed = owner_of(w, 1, LONG_MS);
@@ -164,7 +165,7 @@ static void giants_end_on_cold_disks(struct world *w)
     close_session(w, &closed);
 }
 
-/* 51: each way by which a function comes to run, and each operation on a whole tree. */
+/* 51: covers every way to run a recipe function, and every operation on a whole subtree. */
 static void large_trees_on_cold_disks(struct world *w)
 {
     enum { TREE = 2 * PER_WRITE };
@@ -203,7 +204,7 @@ static void large_trees_on_cold_disks(struct world *w)
     }
 }
 
-/* 52: half of them have a time limit, which no change of the leader begins anew. */
+/* 52: half of the calls have a timeout, which a leader change must not restart. */
 static void thousands_of_calls_wait(struct world *w)
 {
     enum { CALLS = 3000, LIMIT_MS = 3000, LATE_MS = 1500 };
@@ -226,14 +227,14 @@ static void thousands_of_calls_wait(struct world *w)
     close_session(w, &o);
 }
 
-/* 53: no leader lasts as long as the session. Those of the clients live on: A4. */
+/* 53: every leader term is shorter than the session timeout. Live sessions must survive (A4). */
 static void a_dead_session_ends_while_leaders_change(struct world *w)
 {
     enum { TIMEOUT_MS = 4000, REIGN_MS = 800 };
     const struct owner dead = owner_of(w, 1, TIMEOUT_MS);
     const uint64_t began_us = w->now_us;
 
-    w->options.log_slots = 0; /* marks are in the log, and in no copy of the state */
+    w->options.log_slots = 0; /* idle markers are only in the log, not in snapshots */
     while (tenure_lives(w, dead.session)) {
         if (w->now_us > began_us + 2000 * TIMEOUT_MS) broken(w, "a dead session lives on");
         change_leader(w, 0, REIGN_MS);

@@ -5,8 +5,8 @@
  * through its successor. Disks and links take next to no time, so that the successor may
  * lead and have written within the few moments by which a lease would be wrong. */
 #include "core/base/check.h"
-#include "tests/sim/clients.h"
-#include "tests/sim/pauses.h"
+#include "tests/sim/clients/clients.h"
+#include "tests/sim/faults/pauses.h"
 #include "tests/sim/scenarios/scenarios.h"
 
 enum { ROUNDS = 4, QUICK_US = 50 };

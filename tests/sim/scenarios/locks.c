@@ -1,9 +1,9 @@
 #include "tests/sim/scenarios/locks.h"
 
 #include "core/base/errors.h"
-#include "tests/sim/scenario_requests.h"
+#include "tests/sim/scenarios/scenario_requests.h"
 #include "tests/sim/scenarios/scenarios.h"
-#include "tests/sim/tenure.h"
+#include "tests/sim/checks/tenure.h"
 
 enum { DELAY_MS = 1000 };
 

@@ -1,7 +1,7 @@
 /* members.c -- scenarios 20 to 22 of the catalogue: who belongs, and changes of that. */
 #include "core/base/check.h"
-#include "tests/sim/admin.h"
-#include "tests/sim/clients.h"
+#include "tests/sim/operator/admin.h"
+#include "tests/sim/clients/clients.h"
 #include "tests/sim/scenarios/scenarios.h"
 
 /* It has voted for a change of which it does not know whether it is chosen. */

@@ -8,7 +8,7 @@
 #ifndef TESTS_SIM_SCENARIOS_H
 #define TESTS_SIM_SCENARIOS_H
 
-#include "tests/sim/world.h"
+#include "tests/sim/world/world.h"
 
 struct scenario {
     const char *name;

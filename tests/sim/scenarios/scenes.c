@@ -4,14 +4,14 @@
 #include <string.h>
 
 #include "core/base/check.h"
-#include "tests/sim/admin.h"
-#include "tests/sim/clients.h"
-#include "tests/sim/faults.h"
-#include "tests/sim/guests.h"
-#include "tests/sim/life.h"
-#include "tests/sim/refounding.h"
+#include "tests/sim/operator/admin.h"
+#include "tests/sim/clients/clients.h"
+#include "tests/sim/faults/faults.h"
+#include "tests/sim/clients/guests.h"
+#include "tests/sim/runner/life.h"
+#include "tests/sim/operator/refounding.h"
 #include "tests/sim/scenarios/scenarios.h"
-#include "tests/sim/watchdog.h"
+#include "tests/sim/runner/watchdog.h"
 
 enum {
     GUESTS = 6,

@@ -1,8 +1,8 @@
 /* sessions.c -- scenarios 29 to 43 of the catalogue: sessions, locks, fencing. */
 #include "core/base/check.h"
-#include "tests/sim/clients.h"
-#include "tests/sim/pauses.h"
-#include "tests/sim/deploy_workload.h"
+#include "tests/sim/clients/clients.h"
+#include "tests/sim/faults/pauses.h"
+#include "tests/sim/workloads/deploy_workload.h"
 #include "tests/sim/scenarios/deadlines.h"
 #include "tests/sim/scenarios/locks.h"
 #include "tests/sim/scenarios/scenarios.h"

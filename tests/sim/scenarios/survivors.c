@@ -2,7 +2,7 @@
  * survived goes on alone, in a cluster of its own, with numbers that leap. There are no
  * guests here: what they were told is lost with the others. */
 #include "core/base/check.h"
-#include "tests/sim/admin.h"
+#include "tests/sim/operator/admin.h"
 #include "tests/sim/scenarios/scenarios.h"
 
 /* 22: a majority is lost in the midst of a change of the members, and a survivor goes on

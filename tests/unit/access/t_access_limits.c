@@ -7,7 +7,7 @@
 #include "core/access/rule_inside.h"
 #include "core/access/user_pace.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/tx_rig.h"
+#include "tests/lib/machine/tx_rig.h"
 
 static struct buf out;
 

@@ -1,4 +1,4 @@
-/* t_denials.c -- who was refused what: counted, bounded, the newest first. */
+/* t_denials.c -- denials are counted, limited in number, and listed newest first. */
 #include <stdio.h>
 
 #include "core/access/denials.h"

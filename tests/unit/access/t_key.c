@@ -1,7 +1,7 @@
-/* t_key.c -- keys as text, and whose they are.
+/* t_key.c -- the text form of keys, and the lookup of their owners.
  *
- * Method: what is written is read again; then lines that are nearly keys, and any bytes,
- * from memory of exactly their size, so that a sanitizer sees a step beyond it. */
+ * Method: round trips, then almost valid keys and random bytes. Inputs are allocated at their
+ * exact size, so that a sanitizer detects an overrun. */
 #include <stdlib.h>
 
 #include "core/access/principal.h"
@@ -49,8 +49,7 @@ static void what_is_nearly_a_key_is_none(void)
         "web.42.",
         "web.42." SECRET42,
         "web.42." SECRET42 "AA",
-        "web.42." SECRET42
-        "B", /* bits beyond the last byte: a second text for one secret */
+        "web.42." SECRET42 "B", /* nonzero spare bits: not the canonical encoding */
         "web.42." SECRET42 "=",
         "web.42." SECRET42 "A\n",
         "web.42." SECRET42 "A.",

@@ -8,7 +8,7 @@
 #include "core/tree/acl.h"
 #include "core/tree/tx_inside.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/tx_rig.h"
+#include "tests/lib/machine/tx_rig.h"
 
 enum { ANN = 10, BROKEN, DELETED };
 

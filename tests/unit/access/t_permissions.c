@@ -1,12 +1,11 @@
-/* Who may what, where requests are resolved: each want and each call, with and without its
- * right.
+/* Authorization at the leader: each operation and call, with and without its permission.
  *
- * The one who asks has no name and is `anybody`; its rules are written while the cluster is
- * open, which the rig's resolver is told by hand. */
+ * The client is unauthenticated, so its user is `anybody`. The test switches the resolver to
+ * open mode to write that user's rules. */
 #include "core/access/permissions.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
 #define ANYBODY "/tidelock/access/users/anybody"
@@ -59,8 +58,8 @@ static const char *text_of(uint64_t tag)
     return text;
 }
 
-/* Every kind of want, the one right that it takes at /a/one, and what it comes to with it.
- */
+/* Each kind of operation, the permission that it needs at /a/one, and its result with that
+ * permission. */
 static const struct {
     enum want_kind kind;
     const char *right, *path, *to;
@@ -101,7 +100,7 @@ static void each_want_takes_its_right_and_no_other(void)
         begin(rules);
         IS(code_of(ask(i, wants[i].path, wants[i].to)), wants[i].code);
         rig_fini(&rig);
-        /* All but that one. */
+        /* Allow every permission except that one. */
         begin("");
         snprintf(rules, sizeof rules, "allow read create write delete%s /a\ndeny %.*s /a\n",
                  admin ? "" : " admin", (int) strcspn(wants[i].right, " "), wants[i].right);
@@ -111,7 +110,7 @@ static void each_want_takes_its_right_and_no_other(void)
     }
 }
 
-/* So that no error tells whether a node is there. */
+/* No error may reveal whether a hidden node exists. */
 static void what_is_hidden_looks_the_same_there_or_not(void)
 {
     char first[400];
@@ -235,14 +234,14 @@ static void a_call_that_waits_is_judged_at_each_run(void)
     IS(put("/wait", "secret"), 0);
     rig.resolver->permissions.mode = ACCESS_CLOSED;
     rig_settle(&rig);
-    /* It ran when the node came, while the cluster was open; so once more, closed. */
+    /* The call ran when the node was created, in open mode. Repeat it in closed mode. */
     const uint64_t again =
         rig_call(&rig, (struct rig_id){ session, 2 }, "any.read", "/wait");
     IS(code_of(again), ERR_NOT_PERMITTED);
     rig_fini(&rig);
 }
 
-/* What the next one writes may bear the same zxid. */
+/* The next leader's writes may have the same zxid. */
 static void a_reign_forgets_rules_that_were_never_chosen(void)
 {
     begin("");
@@ -251,7 +250,7 @@ static void a_reign_forgets_rules_that_were_never_chosen(void)
     rig.by = PRINCIPAL_ANYBODY;
     (void) rig_set(&rig, none, "/a/one", "x");
     rig_new_reign(&rig, 0);
-    /* As by what nobody asks for, such as the end of a node: no rights are looked at. */
+    /* Write without a permission check, as the expiry of a node does. */
     rig.resolver->permissions.mode = ACCESS_OPEN;
     (void) rig_set(&rig, none, ANYBODY, "allow read /a");
     rig.resolver->permissions.mode = ACCESS_CLOSED;
@@ -259,7 +258,7 @@ static void a_reign_forgets_rules_that_were_never_chosen(void)
     rig_fini(&rig);
 }
 
-/* Each user has a session; names travel from level 2 on. */
+/* Each user has a session. Requests carry their user from level 2 on. */
 static void nobody_ends_anothers_hold(void)
 {
     uint64_t sessions[2];
@@ -282,13 +281,13 @@ static void nobody_ends_anothers_hold(void)
     IS(code_of(rig_call(&rig, (struct rig_id){ sessions[1], 1 }, "lock.release", "/locks")),
        ERR_NOT_PERMITTED);
     OK(rig_exists(&rig, "/locks/holder"));
-    rig.by = 102; /* another key of hers, and no session */
+    rig.by = 102; /* the same user's other key, without a session */
     IS(code_of(rig_call(&rig, none, "lock.release", "/locks")), 0);
     OK(!rig_exists(&rig, "/locks/holder"));
     rig_fini(&rig);
 }
 
-/* A3: nobody asks for it. */
+/* A3: no client requests the expiry, so it needs no permission. */
 static void a_session_ends_whatever_its_user_may(void)
 {
     begin("allow create /a");
@@ -344,7 +343,7 @@ static void an_open_cluster_asks_nobody(void)
     rig_fini(&rig);
 }
 
-/* A1, asked a second time: whatever a function of tx.h forgot to ask for. */
+/* If a function of tx.h adds an op without checking permissions, a second check catches it. */
 static void an_op_that_nobody_asked_about_is_found(void)
 {
     begin("allow create /a");

@@ -1,5 +1,5 @@
-/* Rules of users: their text, and what they say. A second reading of the text, which goes
- * line by line, has to come to the same for random rules and paths. */
+/* The syntax and meaning of permission rules. For random rules and paths, the compiled rules
+ * must agree with a line-by-line evaluation. */
 #include "core/access/rules.h"
 
 #include <stdlib.h>
@@ -426,14 +426,14 @@ static void any_bytes_are_rules_or_a_mistake(void)
 
             buf_put(&text, pieces + from, len > 9 ? 9 : len);
         }
-        /* In memory of just that size, so that a step too far is seen by a sanitizer. */
+        /* The copy has the exact size, so that a sanitizer detects an overrun. */
         char *copy = mem_alloc(text.len + 1);
         memcpy(copy, text.ptr == NULL ? (const uint8_t *) "" : text.ptr, text.len);
         const struct bytes at = bytes_of(copy, text.len);
         const bool fits = rules_check(at, BYTES_LIT("web"), &source, &why);
         struct rules *r = rules_new(at, BYTES_LIT("web"), &source);
         if (fits) OK(r != NULL);
-        OK(fits == (why.len == 0)); /* a mistake is told */
+        OK(fits == (why.len == 0)); /* every rejection has a message */
         good += fits;
         bad += !fits;
         rules_free(r);
@@ -459,8 +459,8 @@ static double ns_of(const struct rules *r, const char *path)
            1e6;
 }
 
-/* Loosely, for a machine that is busy and sanitizers that are slow: what it is shows in the
- * line. */
+/* The bound is loose, to allow for busy machines and sanitizers. The test prints the measured
+ * cost. */
 static void many_rules_cost_no_more_than_few(void)
 {
     struct buf text = { 0 };

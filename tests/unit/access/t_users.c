@@ -1,7 +1,7 @@
-/* t_users.c -- users and their keys in the leader, and whose requests and sessions are.
+/* t_users.c -- users and keys at the leader, and the ownership of requests and sessions.
  *
- * Method: the rig of tests/lib/resolver_rig.h at level 2. A twin applies every batch and
- * must come to the same state. */
+ * Method: tests/lib/machine/resolver_rig.h at level 2. A follower applies every batch and must
+ * reach the same state. */
 #include <stdio.h>
 
 #include "core/access/principal.h"
@@ -9,7 +9,7 @@
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
 #include "core/session/session.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 static uint8_t hashes[16][KEY_HASH_BYTES];
 
@@ -47,7 +47,7 @@ static uint64_t submit(uint64_t by, struct rig_id who, struct user_ask ask)
     return tag;
 }
 
-/* The number of the key. */
+/* Returns the key number in the response. */
 static uint64_t number(uint64_t tag)
 {
     struct result_parts parts = result_parts_of(rig_answer(&g, tag));
@@ -113,7 +113,7 @@ static void an_administrator_is_one_by_a_rule(void)
     ask.admin = true;
     (void) submit(0, id(0, 0), ask);
     OK(text_is("/tidelock/access/users/ann", "allow admin /\n"));
-    (void) submit(0, id(0, 0), ask); /* is one already */
+    (void) submit(0, id(0, 0), ask); /* already an administrator */
     OK(text_is("/tidelock/access/users/ann", "allow admin /\n"));
     rig_set(&g, id(0, 0), "/tidelock/access/users/ann",
             "# not: allow admin /\nallow read /");
@@ -127,12 +127,12 @@ static void whichever_answer_arrives_its_key_is_good(void)
 {
     begin_at(2);
     const uint64_t first = number(submit(0, id(a, 1), add("web", 1)));
-    /* The answer was lost: another server draws another secret. */
+    /* The response was lost, and the retry through another server has another secret. */
     IS(number(submit(0, id(a, 1), add("web", 2))), first);
     OK(opens(first, 1) && opens(first, 2));
     IS(number(submit(0, id(a, 1), add("web", 2))), first);
     for (int i = 3; i < 12; i++) (void) submit(0, id(a, 1), add("web", i));
-    OK(opens(first, 11) && !opens(first, 1)); /* bounded: the newest count */
+    OK(opens(first, 11) && !opens(first, 1)); /* only the newest hashes are kept */
     end();
 }
 
@@ -146,7 +146,7 @@ static void a_repeat_gives_a_key_to_no_other_user(void)
     (void) submit(0, id(a, 2),
                   (struct user_ask){ .action = USER_REMOVE, .name = BYTES_LIT("web") });
     (void) submit(0, id(a, 1), add("web", 3));
-    OK(!opens(first, 3)); /* it was deleted, and comes back by no repeat */
+    OK(!opens(first, 3)); /* a retry does not restore a deleted key */
     end();
 }
 

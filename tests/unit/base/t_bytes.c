@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "core/base/bytes.h"
+#include "core/base/cursor.h"
 #include "core/base/utf8.h"
 #include "tests/lib/tap.h"
 
@@ -47,6 +48,23 @@ static void a_number_of_any_size_is_read_back(void)
             r = reader_of(buf_bytes(&b));
             OK(read_uint(&r) == values[i]);
             OK(reader_done(&r));
+        }
+    }
+}
+
+/* The reader checks its bounds only near the end. */
+static void a_number_is_read_back_whatever_follows_it(void)
+{
+    for (unsigned shift = 0; shift < 64; shift++) {
+        for (unsigned more = 0; more < 24; more++) {
+            const uint64_t value = UINT64_C(0xd3a5c96e1b7f2481) >> shift;
+
+            buf_clear(&b);
+            cursor_end(&b, cursor_uint(cursor_begin(&b, 1, 0), value));
+            for (unsigned i = 0; i < more / 2; i++) buf_put_u8(&b, more % 2 ? 0xff : 0x7f);
+            struct reader r = reader_of(buf_bytes(&b));
+
+            OK(read_uint(&r) == value && reader_left(&r) == more / 2);
         }
     }
 }
@@ -216,6 +234,7 @@ int main(void)
     TEST(fixed_numbers_are_little_endian);
     TEST(numbers_in_keys_are_big_endian_so_that_they_sort);
     TEST(a_number_of_any_size_is_read_back);
+    TEST(a_number_is_read_back_whatever_follows_it);
     TEST(a_number_takes_one_byte_for_seven_bits);
     TEST(a_number_beyond_64_bits_is_refused);
     TEST(null_bytes_are_not_empty_bytes);

@@ -1,5 +1,5 @@
-/* t_suggest.c -- what somebody typed: the word that was probably meant (suggest.h), and how a
- * message shows it (escape.h). */
+/* t_suggest.c -- suggestions for misspelled words (suggest.h), and the escaping of user input
+ * in messages (escape.h). */
 #include "core/base/suggest.h"
 #include "core/base/escape.h"
 #include "tests/lib/tap.h"

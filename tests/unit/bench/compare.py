@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(HERE, "../../bench/compare"))
 import chart
 import document
 import figures
-from rows import CLIENTS, ROWS
+from rows import CLIENTS, LOADS, PORT, ROWS, loads_of
 from tidelock import begin, rule, run, same
 
 begin(60)
@@ -61,6 +61,25 @@ def a_ratio_to_what_was_not_measured_is_none():
     found = results(RATE, "ops_per_s", tidelock=[100], etcd=[None])
     same(figures.ratio(found, RATE, "etcd"), None)
     same(figures.ratio(found, RATE, "zookeeper"), None)
+
+
+@rule
+def the_advantage_is_the_ratio_to_the_better_peer():
+    found = results(RATE, "ops_per_s", tidelock=[100], zookeeper=[10], etcd=[25])
+    found.update(results(LATENCY, "p50_us", tidelock=[100], zookeeper=[200], etcd=[900]))
+    same([figures.advantage(found, row) for row in (RATE, LATENCY, OUTAGE)], [4, 2, None])
+
+
+@rule
+def the_zookeeper_port_is_compared_with_zookeeper():
+    found = results(RATE, "ops_per_s", tidelock=[900], zookeeper=[10], etcd=[25], **{PORT: [50]})
+    same(figures.port(found)[1:], [[RATE.title, "50/s", "10/s", "5.0x"]])
+
+
+@rule
+def etcd_runs_the_locks_but_no_other_recipe_and_creates_come_last():
+    same([row.group for row, _ in loads_of("etcd", LOADS, ["etcd"])],
+         ["set"] * 3 + ["get"] * 2 + ["lock"] * 2 + ["create"])
 
 
 @rule

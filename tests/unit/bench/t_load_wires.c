@@ -253,6 +253,37 @@ static void an_etcd_stream_that_ends_without_a_body_has_failed(void)
     IS(a.outcome, LOAD_FAILED);
 }
 
+static void an_etcd_lock_names_its_lease_and_returns_its_key(void)
+{
+    const struct bytes body = BYTES_LIT("\x0a\2/a"
+                                        "\x10\xac\2");
+
+    etcd_greeted();
+    OK(conn_ask(&c, &(struct load_request){ .op = LOAD_LOCK, .path = "/a", .lease = 300 }, 1));
+    OK(memmem(c.out.ptr, c.out.len, "\x13/v3lockpb.Lock/Lock", 20) != NULL);
+    OK(bytes_equal(bytes_of(c.out.ptr + c.out.len - body.len, body.len), body));
+    RECEIVE("\0\0\x11\0\0"
+            "\0\0\0\1"
+            "\0\0\0\0\x0c"
+            "\x0a\2\x18\7" /* the header */
+            "\x12\6/a/12c");
+    IS(next(), WIRE_ANSWER);
+    IS(a.outcome, LOAD_DONE);
+    OK(bytes_equal(a.path, BYTES_LIT("/a/12c")));
+}
+
+static void an_etcd_lock_without_a_key_has_failed(void)
+{
+    etcd_greeted();
+    OK(ask(LOAD_LOCK, "/a"));
+    RECEIVE("\0\0\x09\0\0"
+            "\0\0\0\1"
+            "\0\0\0\0\4"
+            "\x0a\2\x18\7");
+    IS(next(), WIRE_ANSWER);
+    IS(a.outcome, LOAD_FAILED);
+}
+
 static void etcd_is_sent_no_more_than_it_takes(void)
 {
     unsigned count = 0;
@@ -300,6 +331,8 @@ int main(void)
     TEST(etcd_headers_are_sent_as_text_only_once);
     TEST(an_etcd_answer_is_its_body);
     TEST(an_etcd_stream_that_ends_without_a_body_has_failed);
+    TEST(an_etcd_lock_names_its_lease_and_returns_its_key);
+    TEST(an_etcd_lock_without_a_key_has_failed);
     TEST(etcd_is_sent_no_more_than_it_takes);
     TEST(an_etcd_ping_is_answered_with_its_content);
     conn_fini(&c);

@@ -1,5 +1,5 @@
 #!/bin/sh
-# `tidelock cert new` makes what openssl itself takes, shows no key to others, and writes over
+# `tidelock cert new` writes files that openssl accepts, keeps keys private, and overwrites
 # nothing.
 set -u
 tidelock=${TIDELOCK_BUILD:?set it to the build directory}/bin/tidelock
@@ -18,7 +18,7 @@ status() { # WANTED COMMAND...
     [ $? -eq "$want" ]
 }
 
-is_there_alone() { # the file that stood there before
+is_there_alone() { # only the existing file is there
     [ "$(ls half)" = server.pem ] && [ ! -s half/server.pem ]
 }
 

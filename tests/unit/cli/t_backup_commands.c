@@ -10,7 +10,7 @@
 #include "core/backup/writer.h"
 #include "core/base/os_file.h"
 #include "core/tree/quota.h"
-#include "tests/lib/fake_remote.h"
+#include "tests/lib/process/fake_remote.h"
 #include "tests/lib/scratch.h"
 
 static struct kv_overlay state;
@@ -183,7 +183,7 @@ static void a_backup_ends_if_it_cannot_open_a_client_or_finds_no_server(void)
     fake.open_codes[0] = ERR_CONFIG;
     IS(run(command_backup_save, "f", NULL), CLI_USAGE);
     memset(fake.servers, 0, sizeof fake.servers);
-    IS(run(command_backup_save, "f", NULL), CLI_UNREACHABLE);
+    IS(run(command_backup_save, "f", NULL), EXIT_NO_ANSWER);
     options.servers = "a:port";
     IS(run(command_backup_save, "f", NULL), CLI_USAGE);
     STR(fake.trace, "probe 1000;open b:2;probe 1000;");
@@ -214,7 +214,8 @@ static void the_lock_is_polled_four_times_a_second_and_taken_if_no_backup_was_re
         IS(save_scheduled(NULL), CLI_OK);
         STR(fake.trace,
             formatted(LOCK "stat 1000;stat 1000;stat 1000;%sclose;",
-                      recorded ? "" : "create write 1000;" SAVING "set write 1000;"));
+                      recorded ? ""
+                               : "create write 1000;" SAVING "get 1000;set write 1000;"));
         IS(elapsed_ms(), 500);
         end();
     }
@@ -225,11 +226,21 @@ static void a_record_that_fails_is_reported_if_no_new_session_opens(void)
     begin();
     fake.open_codes[0] = fake.open_codes[3] = ERR_CONFIG;
     IS(save_scheduled(NULL), CLI_USAGE);
-    fake.ask_codes[5] = ERR_BUSY;
+    fake.ask_codes[6] = ERR_BUSY;
     IS(save_scheduled(NULL), CLI_OK);
     STR(fake.trace, "open a:1,b:2,c:3 session;" LOCK SAVING
-                    "set write 1000;close;open a:1,b:2,c:3 session;");
+                    "get 1000;set write 1000;close;open a:1,b:2,c:3 session;");
     HAS(fake.err, "busy");
+    end();
+}
+
+static void a_cluster_with_full_disks_is_saved_without_the_lock(void)
+{
+    begin();
+    fake.ask_codes[1] = ERR_DISK_FULL;
+    IS(save_scheduled(NULL), CLI_OK);
+    HAS(fake.err, "disks are full");
+    IS(run(command_backup_verify, NEW, NULL), CLI_OK);
     end();
 }
 
@@ -351,6 +362,7 @@ int main(void)
     TEST(a_backup_ends_if_it_cannot_open_a_client_or_finds_no_server);
     TEST(the_lock_is_polled_four_times_a_second_and_taken_if_no_backup_was_recorded);
     TEST(a_record_that_fails_is_reported_if_no_new_session_opens);
+    TEST(a_cluster_with_full_disks_is_saved_without_the_lock);
     TEST(a_directory_needs_room_in_its_path_for_the_name_of_a_backup);
     TEST(a_backup_of_the_same_second_is_replaced_and_other_files_are_ignored);
     TEST(verify_compares_each_total_and_each_count_of_a_quota);

@@ -7,16 +7,17 @@
 #include <spawn.h>
 #include <sys/wait.h>
 
+#include "cli/cluster/restart_config.h"
 #include "cli/cluster/status_checks.h"
 #include "cli/commands.h"
 #include "cli/common/interrupt.h"
-#include "tests/lib/fake_remote.h"
+#include "tests/lib/process/fake_remote.h"
 
 static struct machine_script {
     int tolerates, lookups_held;
     uint64_t signal_ms, command_ms; /* 0: never; at once */
     uint64_t started_ms;
-    bool has_started;
+    bool has_started, config_is_bad;
     struct probe back; /* server 2 after its restart */
 } script;
 
@@ -34,6 +35,16 @@ void status_checks_collect(struct status_checks *a, const struct probe *probes,
 int status_checks_tolerates(const struct status_checks *a)
 {
     return script.tolerates;
+}
+
+bool status_checks_can_spare(const struct status_checks *a, uint32_t id)
+{
+    return a->leader >= 0 && script.tolerates >= 1;
+}
+
+bool restart_config_is_usable(uint32_t pid, bool by_systemd)
+{
+    return !script.config_is_bad;
 }
 
 int posix_spawnp(pid_t *pid, const char *file, const posix_spawn_file_actions_t *actions,
@@ -108,10 +119,9 @@ static void the_server_is_found_by_any_of_its_addresses_or_by_its_socket(void)
     for (size_t i = 0; i < COUNT_OF(lists); i++) {
         begin(lists[i][0]);
         IS(run_command(command_restart), CLI_OK);
-        STR(fake.trace,
-            formatted(
-                "probe 2000;open %s session;hold;create write 1000;run systemctl;close;",
-                lists[i][1]));
+        STR(fake.trace, formatted("probe 2000;open %s session;hold;create write 1000;probe "
+                                  "2000;run systemctl;close;",
+                                  lists[i][1]));
         IS(script.lookups_held, 0);
     }
     begin("a:1,unix:/s,c:3");
@@ -152,15 +162,24 @@ static void the_other_servers_are_awaited_until_the_timeout(void)
 {
     for (int leaderless = 0; leaderless <= 1; leaderless++) {
         begin(THREE);
-        if (leaderless) fake.servers[1].leader = 0;
-        else script.tolerates = 0;
+        for (int id = 1; leaderless && id <= 3; id++) fake.servers[id].leader = 0;
+        script.tolerates = leaderless;
         IS(run_command(command_restart), CLI_NO_QUORUM);
-        STR(fake.trace, formatted(TURN "%sclose;", repeated("probe 2000;", 5)));
+        STR(fake.trace, formatted(TURN "%sclose;", repeated("probe 2000;", 6)));
     }
     begin("here:2,a:1");
     fake.servers[1] = (struct probe){ 0 };
+    fake.servers[2].leader = 0;
     IS(run_command(command_restart), CLI_NO_QUORUM);
     LACKS(fake.trace, "open");
+}
+
+static void a_server_with_an_unusable_configuration_is_not_restarted(void)
+{
+    begin(THREE);
+    script.config_is_bad = true;
+    IS(run_command(command_restart), CLI_USAGE);
+    OK(!script.has_started);
 }
 
 static void lose_all_servers(void)
@@ -174,7 +193,7 @@ static void the_wait_for_the_other_servers_ends_when_none_responds(void)
     script.tolerates = 0;
     fake.on_probe = lose_all_servers;
     IS(run_command(command_restart), CLI_NO_QUORUM);
-    STR(fake.trace, TURN "probe 2000;close;");
+    STR(fake.trace, TURN "probe 2000;probe 2000;close;");
 }
 
 static void a_rejection_is_blamed_only_if_it_hides_the_leader_or_all_other_servers(void)
@@ -343,6 +362,7 @@ int main(void)
     TEST(a_server_that_is_down_is_started_and_awaited_without_a_turn);
     TEST(a_turn_is_awaited_for_the_given_timeout_or_ten_minutes);
     TEST(the_other_servers_are_awaited_until_the_timeout);
+    TEST(a_server_with_an_unusable_configuration_is_not_restarted);
     TEST(the_wait_for_the_other_servers_ends_when_none_responds);
     TEST(a_rejection_is_blamed_only_if_it_hides_the_leader_or_all_other_servers);
     TEST(a_server_is_back_only_if_it_started_after_the_command);

@@ -1,7 +1,7 @@
 /* t_columns.c -- names side by side, as `tidelock ls` prints them in a terminal.
  *
- * Method: examples, then random lists (SEED) in random widths, in which each name must
- * stand once and no line be too long. */
+ * Method: examples, then random lists (SEED) at random widths. Each name must appear once, and
+ * no line may be too long. */
 #include "cli/common/columns.h"
 #include "core/base/rng.h"
 #include "tests/lib/tap.h"

@@ -1,15 +1,15 @@
-/* t_json_tree.c -- files of `tidelock import json`: what they mean, and that no text breaks
- * the reader.
+/* t_json_tree.c -- the meaning of the files of `tidelock import json`, and the parser's
+ * robustness.
  *
- * Method: examples; then a good file with random bytes changed, left out and doubled
- * (SEED). Each is refused with a reason or gives nodes in order. The sanitizers see what is
- * read outside. */
+ * Method: examples, then a valid file with random bytes changed, omitted and duplicated (SEED).
+ * Each result must be an error with a reason, or nodes in order. The sanitizers detect
+ * overruns. */
 #include "cli/import_export/json_tree.h"
 #include "cli/common/nodes_walk.h"
 #include "core/base/rng.h"
 #include "tests/lib/tap.h"
 
-/* "/a=x /a/b" of the nodes, or what is wrong. */
+/* Returns the nodes in the form "/a=x /a/b", or the error. */
 static const char *nodes_of(const char *text, const char *to)
 {
     static struct buf told;

@@ -7,7 +7,7 @@
 #include "cli/commands.h"
 #include "core/base/os_file.h"
 #include "core/tls/cert_generate.h"
-#include "tests/lib/fake_remote.h"
+#include "tests/lib/process/fake_remote.h"
 #include "tests/lib/scratch.h"
 
 #define KEY "ann.4.AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
@@ -98,7 +98,7 @@ static void the_first_user_waits_five_seconds_for_servers_that_support_level_2(v
     memset(fake.ask_codes + 1, 0, sizeof fake.ask_codes - sizeof *fake.ask_codes);
     give_flag(FLAG_QUIET, NULL);
     IS(run(command_user_add, "ann", NULL), CLI_OK);
-    HAS(fake.trace, "status 1000;upgrade 1000;user.add write 1000;close;");
+    HAS(fake.trace, "status 1000;upgrade 1000;user.add write 1000;user.list 1000;close;");
     LACKS(fake.err, "level");
     IS(elapsed_ms(), 5000);
     end();

@@ -9,7 +9,7 @@
 #include "cli/recipe/editor_files.h"
 #include "cli/recipe/stored_sources.h"
 #include "core/base/os_file.h"
-#include "tests/lib/fake_remote.h"
+#include "tests/lib/process/fake_remote.h"
 #include "tests/lib/scratch.h"
 
 #define DECLARED(args)                                                                     \

@@ -7,7 +7,7 @@
 #include "core/base/rng.h"
 #include "tests/lib/tap.h"
 
-/* "a|b" of the words that the line is read as; with what is wrong behind it. */
+/* Returns the line's words in the form "a|b", followed by any error. */
 static const char *read_line(const char *line)
 {
     static char text[256];

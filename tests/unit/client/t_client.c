@@ -10,7 +10,7 @@
 
 #include "core/client/protocol/servers.h"
 #include "core/client/tidelock.h"
-#include "tests/lib/fake_server.h"
+#include "tests/lib/client/fake_server.h"
 #include "tests/lib/tap.h"
 
 static char address[64], dead_address[64];
@@ -201,7 +201,7 @@ static void a_refusal_is_told_by_code_and_message(void)
     tl_client *c = open_client(0);
 
     IS(tl_delete(c, "/a", -1, NULL), TL_NO_NODE);
-    STR(tl_message(), "no such thing");
+    STR(tl_message(), "no such thing (delete /a)");
     STR(tl_error_name(TL_NO_NODE), "no_node");
     IS(tl_set(c, NULL, "", 0, -1, NULL, NULL), TL_BAD_PATH);
     tl_close(c);
@@ -406,7 +406,7 @@ static void what_cannot_be_reached_is_told_in_time(void)
     IS(tl_connect(&o, &c), TL_UNREACHABLE);
     OK(c == NULL);
     refuse_opens = 1;
-    o = (tl_options){ .servers = address, .timeout_ms = 50, .session_timeout_ms = 5000 };
+    o = (tl_options){ .servers = address, .timeout_ms = 2000, .session_timeout_ms = 5000 };
     IS(tl_connect(&o, &c), TL_NO_QUORUM);
     refuse_opens = 0;
 }

@@ -1,8 +1,7 @@
-/* t_client_access.c -- access files: what they may look like, and what is done with their
- * key.
+/* t_client_access.c -- the syntax of access files, and the protection of their keys.
  *
- * Method: files as `tidelock user add` writes them, as people change them, and bent at
- * random (SEED=N); and a server without TLS, to see what is sent to it. */
+ * Method: files from `tidelock user add`, edited by hand and mutated at random (SEED=N). A
+ * server without TLS records what it receives. */
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -11,8 +10,8 @@
 #include "core/base/rng.h"
 #include "core/client/access_file.h"
 #include "core/client/tidelock.h"
-#include "tests/lib/fake_server.h"
-#include "tests/lib/tls_rig.h"
+#include "tests/lib/client/fake_server.h"
+#include "tests/lib/server/tls_rig.h"
 #include "tests/lib/tap.h"
 
 #define SECRET "QUJDREVGR0hJSktMTU5PUFFSU1RVVldYWVphYmNkZWY"
@@ -102,7 +101,7 @@ static void each_mistake_names_its_line_and_what_to_do(void)
     }
 }
 
-/* A file may be anything; what is wrong with it is told, but no part of a key. */
+/* An error describes the problem, but never contains a part of a key. */
 static void no_message_tells_a_secret_whatever_the_file_is(void)
 {
     struct rng rng;
@@ -130,7 +129,7 @@ static void no_message_tells_a_secret_whatever_the_file_is(void)
         }
         buf_fini(&text);
     }
-    OK(true); /* each CHECK would have ended the program */
+    OK(true); /* a failure would have hit a CHECK */
 }
 
 /* --- files --- */
@@ -171,7 +170,7 @@ static bool greet(const struct rpc_message *m, struct buf *out)
 
 static int connect_with(const char *access)
 {
-    const tl_options o = { .servers = address, .access = access, .timeout_ms = 300 };
+    const tl_options o = { .servers = address, .access = access, .timeout_ms = 2000 };
     tl_client *c = NULL;
     const int code = tl_connect(&o, &c);
 

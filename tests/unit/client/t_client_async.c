@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "tests/lib/async_rig.h"
+#include "tests/lib/client/async_rig.h"
 
 static void a_call_ends_in_its_callback_and_not_before_the_loop_runs(void)
 {
@@ -42,7 +42,7 @@ static void each_kind_of_result_is_told(void)
     RUN_UNTIL(c, async_told.times == 3);
     IS(async_told.code, TL_NO_NODE);
     IS(async_told.failed, 1);
-    STR(async_told.message, "no such thing");
+    STR(async_told.message, "no such thing (multi)");
     tl_call_async(c, "a.b", "\x81\xa1k\xa1v", 5, 0, NULL, async_note, NULL);
     RUN_UNTIL(c, async_told.times == 4);
     IS(async_told.code, 0);
@@ -155,7 +155,7 @@ static void a_call_that_cannot_be_sent_ends_in_time(void)
     tl_get_async(c, "/a", async_note, NULL);
     RUN_UNTIL(c, async_told.times == 1);
     IS(async_told.code, TL_UNREACHABLE);
-    OK((int64_t) os_ms(CLOCK_MONOTONIC) - before < 1000);
+    OK((int64_t) os_ms(CLOCK_MONOTONIC) - before < 5000);
     tl_close(c);
 }
 

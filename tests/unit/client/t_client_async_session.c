@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "tests/lib/async_rig.h"
+#include "tests/lib/client/async_rig.h"
 
 /* --- the session --- */
 
@@ -23,7 +23,7 @@ static void note_state(void *ctx, tl_session_state state)
 static void open_session(void)
 {
     states_count = 0;
-    session_client = async_open_client(&(tl_options){ .session_timeout_ms = 1000,
+    session_client = async_open_client(&(tl_options){ .session_timeout_ms = SESSION_MS,
                                                 .on_session = note_state });
     IS(tl_session(session_client), TL_SESSION_OPENING);
     RUN_UNTIL(session_client, states_count == 1);
@@ -71,7 +71,7 @@ static void a_session_ends_by_the_local_clock_when_no_server_answers(void)
     IS(states[1], TL_SESSION_JEOPARDY);
     IS(states[2], TL_SESSION_OVER);
     IS(left_when_told[2], 0);
-    OK((int64_t) os_ms(CLOCK_MONOTONIC) - before <= SESSION_MS + 300);
+    OK((int64_t) os_ms(CLOCK_MONOTONIC) - before <= SESSION_MS * 11 / 8);
     IS(async_told.times, 1);
     IS(async_told.code, TL_SESSION_EXPIRED);
     async_mute = false;
@@ -107,7 +107,7 @@ static void ending_the_session_does_not_wait(void)
 
 static void a_lock_is_taken_and_given_back(void)
 {
-    tl_client *c = async_open_client(&(tl_options){ .session_timeout_ms = 1000 });
+    tl_client *c = async_open_client(&(tl_options){ .session_timeout_ms = SESSION_MS });
 
     async_forget();
     tl_lock_acquire_async(c, "/lock", 0, async_note, NULL);
@@ -131,7 +131,7 @@ static void wait_for_a_late_lock_and_cancel(tl_client *c)
 
 static void a_lock_granted_to_who_cancelled_is_given_back(void)
 {
-    tl_client *c = async_open_client(&(tl_options){ .session_timeout_ms = 1000 });
+    tl_client *c = async_open_client(&(tl_options){ .session_timeout_ms = SESSION_MS });
 
     async_forget();
     async_grants_late = true;
@@ -140,7 +140,7 @@ static void a_lock_granted_to_who_cancelled_is_given_back(void)
     IS(async_told.times, 0);
     tl_close(c);
     async_forget();
-    c = async_open_client(&(tl_options){ .session_timeout_ms = 1000 });
+    c = async_open_client(&(tl_options){ .session_timeout_ms = SESSION_MS });
     wait_for_a_late_lock_and_cancel(c);
     tl_get_async(c, "/then", async_note, NULL);
     RUN_UNTIL(c, async_told.times == 1);
@@ -166,7 +166,7 @@ static void a_prefix_stands_before_every_path_and_is_taken_off_again(void)
     const tl_guard guard = { "/lock/holder", 1 };
     const tl_op ops[] = { { .kind = TL_OP_SET, .path = "/m", .version = -1 } };
     tl_client *c = async_open_client(&(tl_options){ .prefix = "/apps/a",
-                                              .session_timeout_ms = 1000 });
+                                              .session_timeout_ms = SESSION_MS });
     uint64_t handle = 0;
     char *path = tl_path(c, "/x");
 

@@ -1,10 +1,10 @@
 /* t_client_core.c -- the client's promises about requests, one rule a test.
  *
- * Method: tests/lib/client_rig.h: this file plays the server. The storm at the end answers at
+ * Method: tests/lib/client/client_rig.h: this file plays the server. The storm at the end answers at
  * random, with lost connections and refusals, and checks the numbered invariants.
  * Replay:  SEED=<n> ./t_client_core */
 #include "core/base/rng.h"
-#include "tests/lib/client_rig.h"
+#include "tests/lib/client/client_rig.h"
 #include "tests/lib/tap.h"
 
 static void an_answer_completes_its_request_with_its_result(void)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "tests/lib/objects_rig.h"
+#include "tests/lib/client/objects_rig.h"
 
 /* --- election --- */
 

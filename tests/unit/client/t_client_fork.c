@@ -1,8 +1,7 @@
 /* t_client_fork.c -- clients and fork(), one rule a test.
  *
- * Method: a server in a thread answers every request. Children tell by their exit status
- * what they saw, as the number of the first statement that did not hold; nothing depends on
- * time but that a call which hangs is ended by an alarm. */
+ * Method: a server in a thread answers every request. A child's exit status identifies its
+ * first failed assertion. The only timing is an alarm that ends a hung call. */
 #include <dirent.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -15,8 +14,8 @@
 #include <unistd.h>
 
 #include "core/client/tidelock.h"
-#include "tests/lib/fake_server.h"
-#include "tests/lib/quiet_fork.h"
+#include "tests/lib/client/fake_server.h"
+#include "tests/lib/process/quiet_fork.h"
 #include "tests/lib/scratch.h"
 #include "tests/lib/tap.h"
 
@@ -109,7 +108,7 @@ static void on_event(void *ctx, const tl_event *event)
     (void) event;
 }
 
-/* Every function of a client, and of what lives on it. */
+/* Calls every function of a client and of its objects. */
 static void use_all(tl_client *c)
 {
     const tl_op op = { .kind = TL_OP_GET, .path = "/a" };
@@ -222,7 +221,7 @@ static void a_client_without_a_thread_is_inherited_as_well(void)
     tl_close(c);
 }
 
-/* clone(2) tells nobody, so this child has all that the parent had open. */
+/* clone(2) runs no fork handlers, so this child keeps all of the parent's descriptors. */
 static void a_parent_goes_on_though_a_child_keeps_its_connection(void)
 {
     const tl_options o = { .servers = address };
@@ -281,8 +280,8 @@ static void a_fork_does_not_wait_for_a_callback(void)
 
 static int status_of_child = -1;
 
-/* Before anything that looks for leaks: the other threads' stacks are gone, and what they
- * held. */
+/* Exits before the leak checker runs, because the other threads' stacks and their pointers are
+ * gone. */
 static void leave(void)
 {
     _exit(0);
@@ -302,8 +301,7 @@ static void fork_here(void *ctx, const tl_result *r)
     }
     alarm(CHILD_SECONDS);
     HOLDS(tl_get_stat(c, "/a", NULL) == TL_FORKED);
-    atexit(leave); /* it returns: the thread, the child's only one, ends, and the child
-                      exits */
+    atexit(leave); /* the child exits when this callback's thread, its only one, ends */
 }
 
 static void a_callback_may_fork(void)
@@ -318,7 +316,7 @@ static void a_callback_may_fork(void)
     tl_close(c);
 }
 
-/* In a program's own loop the child goes on behind tl_process(). */
+/* With an application's own event loop, the child continues after tl_process(). */
 static void fork_in_turn(void *ctx, const tl_result *r)
 {
     (void) r;
@@ -352,7 +350,8 @@ static void a_callback_in_an_event_loop_may_fork(void)
     tl_close(c);
 }
 
-/* A write without a session ends when its connection is lost: within the loss. */
+/* A write without a session fails when its connection is lost, so its callback runs while the
+ * loss is being handled. */
 static void a_callback_that_hears_of_a_lost_connection_may_fork(void)
 {
     const tl_options o = { .servers = address };
@@ -398,7 +397,7 @@ static void programs_that_are_started_inherit_nothing(void)
     tl_close(c);
 }
 
-/* As daemons do: all that it has inherited is closed, and the numbers are used anew. */
+/* Closes all inherited descriptors and reuses their numbers, as daemons do. */
 static void close_all_and_open_others(tl_client *c)
 {
     enum { MANY = 40 };

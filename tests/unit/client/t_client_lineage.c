@@ -1,8 +1,8 @@
-/* t_client_lineage.c -- a client that has met a recovered cluster leaves servers that come
- * back from before the recovery.
+/* t_client_lineage.c -- a client that has seen a recovered cluster disconnects from servers
+ * that predate the recovery.
  *
- * Method: tests/lib/client_rig.h: this file plays the servers. */
-#include "tests/lib/client_rig.h"
+ * Method: tests/lib/client/client_rig.h: this file plays the servers. */
+#include "tests/lib/client/client_rig.h"
 #include "tests/lib/tap.h"
 
 static void greet(uint64_t founding, uint64_t recoveries)

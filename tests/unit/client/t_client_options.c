@@ -1,9 +1,7 @@
-/* t_client_options.c -- options of one call, what is told of a failure, and calls that are
- * interrupted, one rule a test.
+/* t_client_options.c -- per-call options, error details and interrupted calls.
  *
- * Method: a server in a thread answers as the path says, and keeps the last parameter of
- * each request. Nothing depends on how long anything takes: who waits is woken by the
- * server. */
+ * Method: a server in a thread responds according to the path, and records each request's last
+ * parameter. The server wakes any waiting call, so nothing depends on timing. */
 #include <pthread.h>
 #include <semaphore.h>
 #include <signal.h>
@@ -12,13 +10,13 @@
 #include <unistd.h>
 
 #include "core/client/tidelock.h"
-#include "tests/lib/fake_server.h"
+#include "tests/lib/client/fake_server.h"
 #include "tests/lib/tap.h"
 
 static char address[64];
-static struct buf asked;     /* the last parameter of the last request but renewals */
-static uint32_t waits_msgid; /* of the call that is not answered */
-static sem_t waits_heard, released; /* ... and what became of its lock */
+static struct buf asked; /* the last parameter of the latest request, ignoring renewals */
+static uint32_t waits_msgid;        /* the unanswered call */
+static sem_t waits_heard, released; /* the call has arrived; its lock was released */
 
 static atomic_bool closes_are_silent;
 
@@ -41,7 +39,7 @@ static void put_grant(struct buf *b, uint32_t msgid)
     pack_uint(b, 5);
 }
 
-/* An error that this library has never heard of. */
+/* Encodes an error code that this library does not know. */
 static void put_new_error(struct buf *b, uint32_t msgid)
 {
     pack_array(b, 4);
@@ -106,7 +104,8 @@ static bool answer(const struct rpc_message *m, struct buf *b)
         sem_post(&waits_heard);
         return true;
     }
-    if (m->method == METHOD_CALL_CANCEL) put_grant(b, waits_msgid); /* it came first */
+    /* The grant wins the race. */
+    if (m->method == METHOD_CALL_CANCEL) put_grant(b, waits_msgid);
     if (first != NULL && is_path(first, "/new")) {
         put_new_error(b, m->msgid);
         return true;
@@ -192,7 +191,7 @@ static void a_call_has_a_time_limit_of_its_own(void)
     sem_wait(&waits_heard);
     IS(tl_multi_as(c, &op, 1, &slow, NULL, NULL, NULL), TL_OK);
     IS(tl_multi_as(c, &flagged, 1, NULL, NULL, NULL, NULL), TL_BAD_OPTION);
-    IS(tl_multi(c, &flagged, 1, NULL, NULL, NULL), TL_OK); /* as ever */
+    IS(tl_multi(c, &flagged, 1, NULL, NULL, NULL), TL_OK); /* unchanged behavior */
     tl_close(c);
 }
 
@@ -243,7 +242,7 @@ static void an_option_that_would_do_nothing_is_refused(void)
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         IS(get(c, &wrong[i]), TL_BAD_OPTION);
     }
-    IS(get(c, &o.known), TL_OK); /* of a program that is newer than this library */
+    IS(get(c, &o.known), TL_OK); /* options from a newer application */
     o.newer = 1;
     IS(get(c, &o.known), TL_BAD_OPTION);
     tl_close(c);
@@ -271,7 +270,7 @@ static void a_flag_that_means_nothing_is_named_if_asked_for(void)
     tl_close(c);
 }
 
-/* --- what is told of a failure --- */
+/* --- error details --- */
 
 static void an_error_that_only_the_server_knows_keeps_its_name(void)
 {
@@ -279,7 +278,7 @@ static void an_error_that_only_the_server_knows_keeps_its_name(void)
 
     IS(tl_delete(c, "/new", -1, NULL), -3000);
     STR(tl_last_name(), "too_hot");
-    STR(tl_message(), "too_hot: wait until it is cool");
+    STR(tl_message(), "too_hot: wait until it is cool (delete /new)");
     OK(!tl_maybe_done());
     IS(tl_delete(c, "", -1, NULL), TL_BAD_PATH);
     STR(tl_last_name(), "bad_path");
@@ -392,9 +391,9 @@ static void a_signal_handler_ends_a_call_that_waits(void)
     OK(tl_maybe_done());
     STR(tl_last_name(), "cancelled");
     pthread_join(thread, NULL);
-    sem_wait(&released); /* what was granted all the same is given back */
+    sem_wait(&released); /* the late grant is released */
     IS(tl_get_stat(client, "/a", NULL), TL_OK);
-    tl_interrupt(client); /* nobody waits */
+    tl_interrupt(client); /* no call is waiting */
     IS(tl_get_stat(client, "/a", NULL), TL_OK);
     tl_close(client);
 }
@@ -410,7 +409,7 @@ static void a_signal_handler_ends_the_wait_of_a_close(void)
     caller = pthread_self();
     closes_are_silent = true;
     pthread_create(&thread, NULL, interrupter, NULL);
-    tl_close(client); /* else it would wait for ever */
+    tl_close(client); /* it would otherwise wait forever */
     pthread_join(thread, NULL);
     closes_are_silent = false;
 }
@@ -445,8 +444,8 @@ static void the_end_of_a_session_is_told_with_its_reason(void)
     STR(over_message, "");
 }
 
-/* A program that was compiled with this header runs with every later library. Room for what
- * comes is within; what tl_call_options gets is behind its end. */
+/* A program compiled with this header must run with every later library. The structs have
+ * reserved space for new fields; only tl_call_options grows at its end. */
 static void structs_of_programs_keep_their_size(void)
 {
     if (sizeof(void *) == 8) {

@@ -1,7 +1,7 @@
 /* t_client_rejections.c -- what the client does about rejected writes, results behind a waiting
- * call, and a lost session or grant. The test plays the server: tests/lib/client_rig.h. */
+ * call, and a lost session or grant. The test plays the server: tests/lib/client/client_rig.h. */
 #include "core/base/errors.h"
-#include "tests/lib/client_rig.h"
+#include "tests/lib/client/client_rig.h"
 #include "tests/lib/tap.h"
 
 static void begin(void)

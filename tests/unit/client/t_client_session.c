@@ -1,8 +1,8 @@
 /* t_client_session.c -- how the client comes to a session, keeps and loses it, one rule a
  * test.
  *
- * Method: tests/lib/client_rig.h: this file plays the server. */
-#include "tests/lib/client_rig.h"
+ * Method: tests/lib/client/client_rig.h: this file plays the server. */
+#include "tests/lib/client/client_rig.h"
 #include "tests/lib/tap.h"
 
 static void a_session_opens_after_hello_and_then_serves(void)

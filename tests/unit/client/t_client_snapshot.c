@@ -4,7 +4,7 @@
  * what it tells are compared. */
 #include <stdlib.h>
 
-#include "tests/lib/watch_rig.h"
+#include "tests/lib/client/watch_rig.h"
 
 static uint64_t tree(const char *name)
 {

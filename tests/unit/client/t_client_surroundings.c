@@ -1,7 +1,8 @@
-/* t_client_surroundings.c -- clients in programs that lack something, one rule a test.
+/* t_client_surroundings.c -- clients in processes that lack threads, descriptors or standard
+ * streams.
  *
- * Method: a server in a thread answers every request. pthread_create() is this file's, and
- * fails when the test says so; what needs a process of its own runs in a child. */
+ * Method: a server in a thread answers every request. This file overrides pthread_create() to
+ * make it fail on demand. Tests that need their own process run in a child. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -12,8 +13,8 @@
 #include <unistd.h>
 
 #include "core/client/tidelock.h"
-#include "tests/lib/fake_server.h"
-#include "tests/lib/quiet_fork.h"
+#include "tests/lib/client/fake_server.h"
+#include "tests/lib/process/quiet_fork.h"
 #include "tests/lib/scratch.h"
 #include "tests/lib/tap.h"
 
@@ -23,7 +24,7 @@ typedef int (*create_fn)(pthread_t *thread, const pthread_attr_t *attributes,
 static char address[64], session_file[300];
 static atomic_bool no_threads;
 
-/* In place of libc's. */
+/* Overrides libc's function. */
 int pthread_create(pthread_t *thread, const pthread_attr_t *attributes,
                    void *(*start)(void *), void *arg)
 {
@@ -87,7 +88,7 @@ static void standard_descriptors_that_are_closed_stay_the_programs(void)
     scratch_wipe(folder);
 }
 
-/* --- nothing to be had --- */
+/* --- exhausted resources --- */
 
 static void without_a_thread_there_is_an_error(void)
 {
@@ -104,7 +105,7 @@ static void without_a_thread_there_is_an_error(void)
     no_threads = false;
 }
 
-/* Whatever number of descriptors there is, it is an error or a client. */
+/* With any number of free descriptors, the result is an error or a working client. */
 static int use_with_few_descriptors(void)
 {
     const tl_options o = { .servers = address, .timeout_ms = 50 };

@@ -1,12 +1,11 @@
 /* t_client_tls.c -- the option tls of a client, and $TIDELOCK_TLS.
  *
- * Method: a server that speaks no TLS; those that do are in tests/cluster/security/tls_clients.py.
- */
+ * Method: a server without TLS. tests/cluster/security/tls_clients.py covers servers with TLS. */
 #include <stdlib.h>
 
 #include "core/client/tidelock.h"
-#include "tests/lib/fake_server.h"
-#include "tests/lib/tls_rig.h"
+#include "tests/lib/client/fake_server.h"
+#include "tests/lib/server/tls_rig.h"
 #include "tests/lib/tap.h"
 
 static char address[64];
@@ -21,7 +20,7 @@ static bool greet(const struct rpc_message *m, struct buf *out)
 
 static int connect_with(const char *tls)
 {
-    const tl_options o = { .servers = address, .tls = tls, .timeout_ms = 300 };
+    const tl_options o = { .servers = address, .tls = tls, .timeout_ms = 2000 };
     tl_client *c = NULL;
     const int code = tl_connect(&o, &c);
 

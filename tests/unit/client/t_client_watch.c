@@ -4,7 +4,7 @@
  * keeps a history of zxids, loses connections, lags and forgets, and demands every zxid once
  * (B5) unless LAGGED was told.  Replay: SEED=<n> ./t_client_watch */
 #include "core/base/rng.h"
-#include "tests/lib/watch_rig.h"
+#include "tests/lib/client/watch_rig.h"
 
 static void a_watch_is_armed_and_then_tells(void)
 {

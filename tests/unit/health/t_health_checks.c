@@ -115,6 +115,18 @@ static void a_backup_is_ok_only_if_it_is_known_to_be_recent(void)
     IS(level_of("backup"), NONE);
 }
 
+static void a_failed_run_or_two_missed_runs_are_reported(void)
+{
+    make_healthy();
+    for (int i = 0; i < 3; i++) servers[i].backup_period_s = 3600;
+    IS(backup_level(NOW_MS - 2 * HOUR_MS), FINDING_OK);
+    IS(backup_level(NOW_MS - 2 * HOUR_MS - HOUR_MS / 4), FINDING_WARN);
+    OK(says("2 runs"));
+    servers[1].backup_failures = 1;
+    IS(backup_level(NOW_MS), FINDING_WARN);
+    OK(says("failed"));
+}
+
 static void an_archive_that_fails_lags_or_has_a_gap_is_reported(void)
 {
     make_healthy();
@@ -209,6 +221,19 @@ static void damaged_facts_are_rejected_or_can_be_checked(void)
     buf_fini(&out);
 }
 
+static void skipped_and_suspended_background_work_reach_other_servers(void)
+{
+    const struct server_facts sent = { .background_skipped = 3,
+                                       .background_suspended = true };
+    struct server_facts got;
+    struct buf out = { 0 };
+
+    server_facts_put(&out, &sent);
+    OK(server_facts_read(buf_bytes(&out), &got));
+    OK(got.background_skipped == 3 && got.background_suspended);
+    buf_fini(&out);
+}
+
 int main(void)
 {
     TEST(a_healthy_cluster_has_no_problem);
@@ -216,11 +241,13 @@ int main(void)
     TEST(a_server_that_did_not_respond_is_not_reported_as_open);
     TEST(a_certificate_is_reported_a_month_before_it_expires);
     TEST(a_backup_is_ok_only_if_it_is_known_to_be_recent);
+    TEST(a_failed_run_or_two_missed_runs_are_reported);
     TEST(an_archive_that_fails_lags_or_has_a_gap_is_reported);
     TEST(failing_timers_are_named_as_far_as_they_fit);
     TEST(the_most_severe_finding_comes_first);
     TEST(a_skipped_check_is_neither_ok_nor_a_problem);
     TEST(facts_survive_their_encoding_and_ignore_newer_fields);
     TEST(damaged_facts_are_rejected_or_can_be_checked);
+    TEST(skipped_and_suspended_background_work_reach_other_servers);
     return tap_done();
 }

@@ -1,5 +1,5 @@
 /* t_kv.c -- what a view answers for a key: its own changes first, then what lies below. */
-#include "tests/lib/kv_rig.h"
+#include "tests/lib/storage/kv_rig.h"
 
 static void what_was_put_is_read_back(void)
 {
@@ -152,10 +152,34 @@ static void a_new_key_that_was_deleted_below_stays_hidden(void)
     kv_overlay_check(&high);
 }
 
+static void keys_with_the_same_hash_are_told_apart_by_every_byte(void)
+{
+    uint8_t bytes[41] = { 0 };
+    struct kv_overlay one;
+    struct bytes value;
+
+    kv_overlay_init(&one, NULL, 1);
+    for (size_t len = 1; len < sizeof bytes; len++) {
+        const struct bytes key = bytes_of(bytes, len);
+        const uint64_t hash = kv_hash(key, 1);
+
+        kv_put(&one, key, BYTES_LIT(""), 0);
+        OK(one.view.get(&one.view, key, hash, &value));
+        OK(!one.view.get(&one.view, bytes_of(bytes, len + 1), hash, &value));
+        for (size_t at = 0; at < len; at++) {
+            bytes[at] = 1;
+            OK(!one.view.get(&one.view, key, hash, &value));
+            bytes[at] = 0;
+        }
+    }
+    kv_overlay_fini(&one);
+}
+
 int main(void)
 {
     seed = tap_seed(1);
     begin();
+    TEST(keys_with_the_same_hash_are_told_apart_by_every_byte);
     TEST(what_was_put_is_read_back);
     TEST(an_empty_value_is_a_value);
     TEST(a_later_put_replaces_whatever_its_size);

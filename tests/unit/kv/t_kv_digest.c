@@ -1,5 +1,5 @@
 /* t_kv_digest.c -- a digest stands for a history of changes, on every server alike. */
-#include "tests/lib/kv_rig.h"
+#include "tests/lib/storage/kv_rig.h"
 
 static void a_digest_tells_changes_their_order_and_deletions_apart(void)
 {

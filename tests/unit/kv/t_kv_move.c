@@ -1,6 +1,6 @@
 /* t_kv_move.c -- changes leave an overlay: they are dropped, moved to the one below, or handed
  * on to another one. */
-#include "tests/lib/kv_rig.h"
+#include "tests/lib/storage/kv_rig.h"
 
 static void put_stamped(const char *key, uint64_t stamp)
 {

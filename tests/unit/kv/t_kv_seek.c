@@ -1,5 +1,5 @@
 /* t_kv_seek.c -- keys are found in byte order over all layers, within a prefix. */
-#include "tests/lib/kv_rig.h"
+#include "tests/lib/storage/kv_rig.h"
 
 static struct buf found;
 

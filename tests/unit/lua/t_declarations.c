@@ -1,6 +1,6 @@
 /* t_declarations.c -- the declarations in `about`: their format, and the checks that they drive. */
 #include "core/base/limits.h"
-#include "tests/lib/recipe_bench.h"
+#include "tests/lib/recipes/recipe_bench.h"
 #include "tests/lib/tap.h"
 
 static struct recipe_bench b;
@@ -81,6 +81,14 @@ static void arguments_are_checked_by_type_and_range(void)
         { "{ ttl_ms = 'natural' }", "{ ttl = 1 }",
           "x.ttl_ms is missing; unknown argument x.ttl" },
         { "{ a = 'name', ['...'] = 'any' }", "{ a = 'a', b = 1 }", "passed" },
+        { "{ a = 'name', ['...'] = 'any' }", "{ ab = 'a', ['a\\0'] = 'a' }",
+          "x.a is missing" },
+        { "{ a = 'integer?', ['...'] = 'any' }", "{ 1, 2, 3, 4, 5, 6, 7, a = 'a' }",
+          "x.a must be an integer" },
+        { "{ a = 'integer?', ['...'] = 'any' }", "{ 1, 2, 3, 4, 5, 6, 7, 8, 9, a = 'a' }",
+          "x.a must be an integer" },
+        { "{ a = 'integer?' }", "{ 1, 2, 3, 4, 5, 6, 7, 8, 9, a = 1 }",
+          "unknown argument x.1" },
         { "{ 'integer', check = false }", "'a'", "passed" },
     };
     char declaration[200], args[100];

@@ -1,11 +1,11 @@
 /* t_host.c -- the recipe host: names, versions, results, and every function of `tx`.
  *
- * Method: small recipes on a tree in memory (tests/lib/recipe_bench.h). The bench commits
+ * Method: small recipes on a tree in memory (tests/lib/recipes/recipe_bench.h). The bench commits
  * what a run wrote; a run that fails must leave the tree as it was. */
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/tree/tree.h"
-#include "tests/lib/recipe_bench.h"
+#include "tests/lib/recipes/recipe_bench.h"
 #include "tests/lib/tap.h"
 
 static struct recipe_bench b;

@@ -1,9 +1,9 @@
 /* t_host_calls.c -- recipes that call each other, refusals with a code, functions that rest.
  *
- * Method: the bench of tests/lib/recipe_bench.h; `put` stores a module. */
+ * Method: the bench of tests/lib/recipes/recipe_bench.h; `put` stores a module. */
 #include "core/base/limits.h"
 #include "core/tree/tree.h"
-#include "tests/lib/recipe_bench.h"
+#include "tests/lib/recipes/recipe_bench.h"
 #include "tests/lib/tap.h"
 
 static struct recipe_bench b;

@@ -1,9 +1,9 @@
 /* t_hostile.c -- what broke or stalled others who run scripts of their users: Redis, Lua
  * itself, MediaWiki. Each line names the case; t_sandbox.c has our own rules.
  *
- * Method: tests/lib/sandbox_rig.h. A script may do what it says or be refused in the words
+ * Method: tests/lib/recipes/sandbox_rig.h. A script may do what it says or be refused in the words
  * given here; an honest recipe must work after each. Sanitizers see what it does to memory. */
-#include "tests/lib/sandbox_rig.h"
+#include "tests/lib/recipes/sandbox_rig.h"
 
 static const struct attack {
     const char *seen, *body, *says;

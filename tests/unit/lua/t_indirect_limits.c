@@ -1,9 +1,9 @@
-/* t_indirect_limits.c -- what recipes may not do, they may not do by way of others either.
+/* t_indirect_limits.c -- a recipe cannot bypass its limits through triggers or other recipes.
  *
  * Method: lua/trial/trial.h, a whole server in memory. */
 #include <stdio.h>
 
-#include "tests/lib/trial_one.h"
+#include "tests/lib/recipes/trial_one.h"
 
 static int put(const char *name, const char *body)
 {
@@ -30,7 +30,7 @@ static bool exists(const char *path)
     return node_read(trial_view(&t), bytes_str(path), &n);
 }
 
-/* A client may write there, and so the request that woke the function. */
+/* The restriction holds although the client that fired the trigger may write there. */
 static void functions_that_react_leave_the_services_own_nodes_alone(void)
 {
     begin();
@@ -47,7 +47,7 @@ static void functions_that_react_leave_the_services_own_nodes_alone(void)
     end();
 }
 
-/* A container goes, a function writes for it, and another one hears of that. */
+/* A container is deleted, a trigger writes in response, and that write fires a second trigger. */
 static void what_is_written_behind_the_end_of_a_container_has_no_cause(void)
 {
     begin();
@@ -84,7 +84,7 @@ static void a_run_shares_one_budget_with_all_that_it_calls(void)
     end();
 }
 
-/* It asks for a second, again and again; the call around it is what waits. */
+/* The inner function repeatedly waits for a second, which suspends the outer call. */
 static void one_that_is_called_waits_for_a_time_as_any_other(void)
 {
     begin();
@@ -118,7 +118,7 @@ static void a_clean_up_that_calls_another_recipe_runs_what_it_names(void)
     end();
 }
 
-/* By each of the ways to store a source. */
+/* Covers every way to store a source. */
 static void a_source_that_does_not_load_is_refused_however_it_comes(void)
 {
     struct want w = want(WANT_CREATE_AS, "/tidelock/recipes/bad", "return {");
@@ -132,7 +132,8 @@ static void a_source_that_does_not_load_is_refused_however_it_comes(void)
     end();
 }
 
-/* Its delay is for holders that vanish: one that closes has done what it wanted. */
+/* The delay applies only to holders that disappear. A client that closes its session has
+ * finished its work. */
 static void names_linger_when_a_session_expires_and_not_when_it_is_closed(void)
 {
     begin();

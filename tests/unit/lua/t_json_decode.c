@@ -1,7 +1,7 @@
-/* t_json_decode.c -- json.decode in a recipe: numbers at the limits of each way to read
- * them, and tables that are larger or smaller than their first members let expect. */
+/* t_json_decode.c -- json.decode in a recipe: numbers at the limits of each parsing path, and
+ * tables whose size differs from what their first members suggest. */
 #include "core/base/limits.h"
-#include "tests/lib/recipe_bench.h"
+#include "tests/lib/recipes/recipe_bench.h"
 #include "tests/lib/tap.h"
 
 static struct recipe_bench b;
@@ -66,7 +66,8 @@ static void floats_of_each_length_are_read(void)
     bench_fini(&b);
 }
 
-/* Names that begin or end alike, of each length around what is remembered of a name. */
+/* Uses names with common prefixes or suffixes, at all lengths around the cached length of a
+ * name. */
 static void names_that_are_alike_stay_apart(void)
 {
     fresh();

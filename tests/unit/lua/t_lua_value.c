@@ -8,7 +8,7 @@
 #include "core/base/limits.h"
 #include "core/base/rng.h"
 #include "lua/sandbox/value.h"
-#include "tests/lib/recipe_bench.h"
+#include "tests/lib/recipes/recipe_bench.h"
 #include "tests/lib/tap.h"
 
 static struct recipe_bench b;

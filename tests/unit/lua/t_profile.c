@@ -1,8 +1,8 @@
-/* t_profile.c -- what is told of each line of a call: how often it ran, and what it spent.
+/* t_profile.c -- a profile reports how often each line ran and what it cost.
  *
- * Method: calls are explained on a server in memory, and nothing of them happens. */
+ * Method: calls are explained on an in-memory server, so they write nothing. */
 #include "core/machine/resolver/inspect.h"
-#include "tests/lib/trial_one.h"
+#include "tests/lib/recipes/trial_one.h"
 
 static struct explained told;
 
@@ -64,7 +64,7 @@ static void a_line_has_what_it_and_its_c_functions_took(void)
     IS(line("one", 3).times, 500);
     IS(line("one", 4).times, 1);
     OK(line("one", 4).fuel > 5000);
-    IS(line("one", 7).times, 1); /* once, though sort() came back to it */
+    IS(line("one", 7).times, 1); /* once, although sort() returned to this line */
     OK(line("one", 7).fuel >= 150 && line("one", 7).fuel < 400);
     OK(line("one", 8).fuel >= 150 && line("one", 8).fuel < 400);
     end();
@@ -113,7 +113,7 @@ static void one_that_goes_over_its_budget_is_told_as_far_as_it_came(void)
        SCRIPT_LINES_MAX);
     explain("wild", "g");
     IS(told.result.code, 0);
-    IS(line("wild", 3).times, 0); /* each asks anew */
+    IS(line("wild", 3).times, 0); /* each call starts a new profile */
     IS(line("wild", 5).times, 1);
     end();
 }

@@ -1,4 +1,6 @@
 /* The exact results, limits and errors of the functions of `tx`, and of the recipe log. */
+#include <stdlib.h>
+
 #include "cli/common/json.h"
 #include "core/machine/later.h"
 #include "core/machine/recipe_viewer.h"
@@ -6,7 +8,7 @@
 #include "core/rpc/rpc.h"
 #include "lua/host/host_inside.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/trial_deploy.h"
+#include "tests/lib/recipes/trial_deploy.h"
 
 /* The member `name` of a MessagePack map, or the whole value, as JSON. */
 static const char *json(struct bytes packed, const char *name)
@@ -429,6 +431,95 @@ static void steps_show_only_what_their_viewer_may_see(void)
     end();
 }
 
+/* The fuel of the statement `repeated`, which may fail. */
+static uint64_t fuel_of(const char *prepare, const char *repeated)
+{
+    return strtoull(run(formatted("%s local before = tx:fuel() pcall(function() %s end) "
+                                  "return before - tx:fuel()",
+                                  prepare, repeated)),
+                    NULL, 10);
+}
+
+static void work_that_grows_with_an_argument_costs_fuel_even_if_it_fails(void)
+{
+    static const char deep[] = "local p, big = ('/a'):rep(500), ('x'):rep(500000)";
+
+    begin();
+    OK(fuel_of(deep, "tx:create(p)") > 3000);
+    OK(fuel_of(deep, "for _ = 1, 10 do tx:exists(p) end") > 400);
+    OK(fuel_of(deep, "tx:children('/', big)") > 1500);
+    OK(fuel_of(deep, "tx:find('/', big)") > 1500);
+    OK(fuel_of(deep, "tx:validate('/v', big)") > 1500);
+    OK(fuel_of(deep, "tx:reserve('/r', big)") > 1500);
+    OK(fuel_of(
+           "local t = {} for i = 1, 20000 do t[i] = i == 1 and ('x'):rep(4000) or t[1] end",
+           "tx:log(table.unpack(t))") < 100000);
+    end();
+}
+
+static void a_misspelled_argument_among_many_costs_fuel_for_the_search(void)
+{
+    begin();
+    IS(put_source(
+           "wide",
+           "local args = { A = 'any' } for i = 1, 3000 do args['k' .. i] = 'any?' end\n"
+           "return { f = function() end, about = { _declarations = 1, f = { args = args } "
+           "} }"),
+       0);
+    HAS(run("local args = {} for i = 1, 3000 do args['k' .. i] = 1 end tx:call('wide.f', "
+            "args)"),
+        "fuel");
+    end();
+}
+
+static void values_that_a_recipe_or_a_client_would_misread_are_rejected(void)
+{
+    static const struct bytes NUMBERS[] = { BYTES_LIT("\x91\xca\x7f\xc0\x00\x00"),
+                                            BYTES_LIT(
+                                                "\xcb\xff\xf0\x00\x00\x00\x00\x00\x00") };
+
+    begin();
+    HAS(run("return { { [1] = 'a', ['1'] = 'b' } }"), "both the keys 1 and \"1\"");
+    STR(run("return #msgpack.encode { [1] = 'a', ['1'] = 'b' }"), "8");
+    for (size_t i = 0; i < COUNT_OF(NUMBERS); i++) {
+        struct request q = { .kind = REQUEST_CALL,
+                             .recipe = BYTES_LIT("r"),
+                             .function = BYTES_LIT("f"),
+                             .args = NUMBERS[i] };
+
+        HAS(result_of(trial_send(&t, session, &q)), i == 0 ? "NaN" : "infinite");
+    }
+    end();
+}
+
+static void check_kind_returns_only_an_unused_path_or_the_data_of_the_tokens_grant(void)
+{
+    static const char *const cases[][2] = {
+        { "'/missing', 'lock'", "true" },
+        { "'/plain', 'lock'", "true" },
+        { "'/l', 'lock'", "null" },
+        { "'/l/holder', 'lock', token", "\"+2\"" },
+        { "'/l/holder', 'lock', token + 1", "null" },
+        { "'/l/holder', 'lock', tostring(token)", "null" },
+        { "'/l', 'lock', token", "null" },
+        { "'/plain', 'lock', token", "null" },
+        { "'/missing', 'lock', token", "null" },
+        { "'/long/holder', 'lock', token", "null" },
+    };
+
+    begin();
+    STR(run("local how = { parents = true, ephemeral = true } tx:create('/plain', '1') "
+            "tx:create('/l/holder', '+2', how) tx:create('/long/holder', ('1'):rep(257), "
+            "how)"),
+        "null");
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        STR(run(formatted("local token = tx:stat('/l').czxid return tx:check_kind(%s)",
+                          cases[i][0])),
+            cases[i][1]);
+    }
+    end();
+}
+
 int main(void)
 {
     TEST(a_page_ends_at_its_limit_or_its_size_and_names_where_to_continue);
@@ -437,10 +528,14 @@ int main(void)
     TEST(later_checks_its_delay_its_function_and_its_arguments);
     TEST(a_path_is_recognized_by_exactly_the_state_of_its_recipe);
     TEST(a_grant_and_a_reserved_name_belong_to_their_recipe);
+    TEST(check_kind_returns_only_an_unused_path_or_the_data_of_the_tokens_grant);
     TEST(require_explains_each_misuse);
     TEST(a_source_is_described_by_its_functions_and_libraries);
     TEST(a_note_has_every_field_and_at_most_4096_bytes_of_text);
     TEST(a_note_of_a_trigger_names_what_fired_it);
     TEST(steps_show_only_what_their_viewer_may_see);
+    TEST(work_that_grows_with_an_argument_costs_fuel_even_if_it_fails);
+    TEST(a_misspelled_argument_among_many_costs_fuel_for_the_search);
+    TEST(values_that_a_recipe_or_a_client_would_misread_are_rejected);
     return tap_done();
 }

@@ -4,7 +4,7 @@
  * does. */
 #include <stdio.h>
 
-#include "tests/lib/trial_one.h"
+#include "tests/lib/recipes/trial_one.h"
 
 static int put(const char *name, const char *body)
 {
@@ -458,6 +458,25 @@ static void a_session_ends_in_parts_when_its_functions_cost_much(void)
     end();
 }
 
+/* One budget pays for 20 runs. */
+static void a_turn_does_not_repeat_the_costly_triggers_of_a_session_end(void)
+{
+    begin_with("own_many");
+    IS(put("slow", "r.on = { { path = '/live/*', react = 'f' } } "
+                   "function r.f() for i = 1, 100000 do end end"), 0);
+    t.rounds_max = 1;
+    uint64_t runs = trial_runs(&t);
+
+    trial_vanish(&t, session);
+    for (int ms = 0; ms < 20000; ms += 10) {
+        trial_advance(&t, 10);
+        if (trial_runs(&t) != runs) OK(trial_runs(&t) - runs <= 21);
+        runs = trial_runs(&t);
+    }
+    STR(data_of("/live/49"), "(none)");
+    end();
+}
+
 /* 3500 nodes with long names are more than a batch holds, before anybody follows them. */
 static void a_giant_session_is_followed_to_its_last_node(void)
 {
@@ -522,6 +541,7 @@ int main(void)
     TEST(what_is_lost_is_counted_and_told_until_it_is_mended);
     TEST(a_call_whose_writes_are_refused_has_failed);
     TEST(a_session_ends_in_parts_when_its_functions_cost_much);
+    TEST(a_turn_does_not_repeat_the_costly_triggers_of_a_session_end);
     TEST(a_giant_session_is_followed_to_its_last_node);
     TEST(what_functions_write_at_an_end_has_its_room);
     TEST(a_function_without_end_keeps_no_session);

@@ -1,7 +1,7 @@
 /* t_recipe_log.c -- what recipe.log contains about a failed call. */
 #include "core/rpc/rpc.h"
 #include "lua/sandbox/value.h"
-#include "tests/lib/recipe_one.h"
+#include "tests/lib/recipes/recipe_one.h"
 
 static void call_with_nesting(unsigned depth)
 {

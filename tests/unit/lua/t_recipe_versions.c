@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "core/session/session.h"
-#include "tests/lib/trial_one.h"
+#include "tests/lib/recipes/trial_one.h"
 
 static int put(const char *name, int version)
 {

@@ -1,8 +1,8 @@
 /* t_sandbox.c -- hostile recipes: each costs its budget and nothing else.
  *
- * Method: tests/lib/sandbox_rig.h. Time is fuel, so the tests are exact but for the two that
+ * Method: tests/lib/recipes/sandbox_rig.h. Time is fuel, so the tests are exact but for the two that
  * are about the clock. What broke others stands in t_hostile.c. */
-#include "tests/lib/sandbox_rig.h"
+#include "tests/lib/recipes/sandbox_rig.h"
 
 static void endless_loops_run_out_of_fuel(void)
 {
@@ -98,6 +98,84 @@ static void what_fuel_does_not_see_ends_by_the_clock(void)
             "while x == y do end"), "over_budget: time: the call exceeded its CPU time limit of 50 ms, at line 1; "
         "split the work across several calls");
     STR(run("return 1"), "1");
+    bench_fini(&b);
+}
+
+/* Each of these would take seconds in too few instructions for the regular hook. */
+static void few_slow_instructions_end_by_the_clock(void)
+{
+    static const char *const bodies[] = {
+        "for i = 1, 900 do if s < s then return end end",
+        "local t = {} for i = 1, 300 do t[i] = s end table.sort(t)",
+        ("local t, n = {}, (' '):rep(1000):rep(1000) .. 1 "
+         "for i = 1, 2000 do t[i] = n end table.sort(t, math.ult)"),
+    };
+    char body[300];
+
+    bench_init(&b, (struct sandbox_budget){ .memory_max = SCRIPT_MEMORY_MAX,
+                                            .fuel_max = SCRIPT_FUEL_MAX,
+                                            .cpu_ms_max = 20 });
+    bench_session_open(&b, 1);
+    for (size_t i = 0; i < sizeof bodies / sizeof *bodies; i++) {
+        snprintf(body, sizeof body, "local s = ('\\0'):rep(1000):rep(1000) %s", bodies[i]);
+        OK(has(run(body), "over_budget: time"));
+    }
+    bench_fini(&b);
+}
+
+/* A table keeps its size when it is emptied, and a walk visits every slot. */
+static void walks_of_an_emptied_table_end_by_the_clock(void)
+{
+    bench_init(&b, (struct sandbox_budget){ .memory_max = SCRIPT_MEMORY_MAX,
+                                            .fuel_max = SCRIPT_FUEL_MAX,
+                                            .cpu_ms_max = 20 });
+    bench_session_open(&b, 1);
+    for (int i = 0; i < 2; i++) {
+        char body[300];
+
+        snprintf(body, sizeof body,
+                 "local e, t, u = {}, {}, {} for i = 1, 40000 do e[-i] = 1 end "
+                 "for i = 1, 40000 do e[-i] = nil end "
+                 "for i = 1, 250 do t[i], u[i] = e, t end return #%s.encode(u)",
+                 i == 0 ? "json" : "msgpack");
+        OK(has(run(body), "over_budget: time"));
+    }
+    bench_fini(&b);
+}
+
+static void long_arguments_and_sets_are_paid_for(void)
+{
+    static const char *const calls[] = {
+        "('a'):rep(100):find('[a' .. n .. ']b')",
+        "math.max(table.unpack(t))",
+        "math.min(table.unpack(t))",
+        "string.char(table.unpack(t))",
+        "utf8.char(table.unpack(t))",
+        "string.pack(('b'):rep(#t), table.unpack(t))",
+        "string.format(('%d'):rep(#t), table.unpack(t))",
+    };
+    char body[300];
+
+    fresh();
+    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
+        snprintf(body, sizeof body,
+                 "local t, n = {}, (' '):rep(1000):rep(100) .. 1 "
+                 "for i = 1, 1000 do t[i] = n end return %s", calls[i]);
+        STR(run(body), FUEL);
+    }
+    bench_fini(&b);
+}
+
+static void long_strings_change_no_result(void)
+{
+    fresh();
+    STR(run("local s = ('x'):rep(2000) local t = { s .. 'c', s .. 'a', s .. 'b' } "
+            "table.sort(t) return t[1]:sub(-1) .. t[2]:sub(-1) .. t[3]:sub(-1)"), "\"abc\"");
+    STR(run("local t = { 2, -1, 1 } table.sort(t, math.ult) return table.concat(t, ' ')"),
+        "\"1 2 -1\"");
+    /* One instruction for each round, so the budget lasts for nearly two million. */
+    STR(run("local s = ('x'):rep(1000):rep(100) for i = 1, 1900000 do end return 1"), "1");
+    STR(run("local s = ('x'):rep(1000):rep(100) for i = 1, 2100000 do end return 1"), FUEL);
     bench_fini(&b);
 }
 
@@ -519,6 +597,10 @@ int main(void)
     TEST(work_inside_c_functions_is_paid_for);
     TEST(a_nearly_full_memory_does_not_stall);
     TEST(what_fuel_does_not_see_ends_by_the_clock);
+    TEST(few_slow_instructions_end_by_the_clock);
+    TEST(walks_of_an_emptied_table_end_by_the_clock);
+    TEST(long_arguments_and_sets_are_paid_for);
+    TEST(long_strings_change_no_result);
     TEST(the_known_stalls_end);
     TEST(tx_survives_any_arguments);
     TEST(recursion_ends);

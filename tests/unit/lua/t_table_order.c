@@ -1,10 +1,10 @@
-/* t_table_order.c -- a table is encoded by what it holds, whatever its size and however it
- * grew.
+/* t_table_order.c -- a table's encoding depends only on its content, not on its size or
+ * insertion order.
  *
- * Method: tables of many sizes, also around each limit within lua/sandbox/keys.c, are made forwards
- * and in a scattered order, and compared with a text that is made without tables' keys. */
+ * Method: tables of many sizes, including the limits in lua/sandbox/keys.c, are filled in order
+ * and in a scattered order. Their encoding is compared with an independently built text. */
 #include "core/base/limits.h"
-#include "tests/lib/recipe_bench.h"
+#include "tests/lib/recipes/recipe_bench.h"
 #include "tests/lib/tap.h"
 
 static struct recipe_bench b;
@@ -75,8 +75,8 @@ static void a_list_with_a_hole_or_a_name_is_none(void)
     bench_fini(&b);
 }
 
-/* Each level seems to be a list until its last key: no level may be walked again for each
- * one around it. */
+/* Each level looks like an array until its last key. No level may be walked again for each
+ * enclosing level. */
 static void what_is_nearly_a_list_costs_no_more_the_deeper_it_lies(void)
 {
     fresh();

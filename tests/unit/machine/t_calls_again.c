@@ -1,12 +1,12 @@
-/* t_calls_again.c -- calls that wait, the second time and later: asked for again, woken
- * again, ended among many.
+/* t_calls_again.c -- waiting calls that are resent, woken repeatedly, or ended among many
+ * others.
  *
- * Method: the rig of tests/lib/resolver_rig.h, as in t_resolver_calls. */
+ * Method: the rig of tests/lib/machine/resolver_rig.h, as in t_resolver_calls. */
 #include "core/base/errors.h"
 #include "core/base/rng.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
-/* As a client that lost its connection again and again: the last one is its own. */
+/* Simulates a client that keeps reconnecting. Only its last request is still connected. */
 static void
 a_call_that_is_asked_for_again_and_again_is_answered_where_it_was_asked_last(void)
 {
@@ -23,8 +23,7 @@ a_call_that_is_asked_for_again_and_again_is_answered_where_it_was_asked_last(voi
     end();
 }
 
-/* What stands behind it goes on: the second copy of a call joins the first, and commits
- * nothing. */
+/* The second copy of a call joins the first and commits nothing, so later requests proceed. */
 static void a_call_that_came_twice_before_its_turn_holds_up_nothing(void)
 {
     uint64_t late;
@@ -40,7 +39,7 @@ static void a_call_that_came_twice_before_its_turn_holds_up_nothing(void)
     end();
 }
 
-/* Among many that come and go in any order. */
+/* Many calls start and end in random order. */
 static void each_call_ends_at_its_own_time(void)
 {
     enum { CALLS = 3000, CANCELS = 50, STEP_MS = 10, LONGEST_MS = 900 };

@@ -1,8 +1,8 @@
-/* t_clock.c -- the service's clock goes on while nobody writes, whoever leads then.
+/* t_clock.c -- the service time advances without writes, and across leader changes.
  *
- * Method: lua/trial/trial.h, a whole server in memory. That all servers restart at once is
- * played by forgetting what this one counted since the newest batch. */
-#include "tests/lib/trial_one.h"
+ * Method: lua/trial/trial.h, an in-memory server. A restart of all servers is simulated by
+ * discarding the time that has elapsed since the newest batch. */
+#include "tests/lib/recipes/trial_one.h"
 
 static bool is_there(const char *path)
 {
@@ -32,7 +32,7 @@ static void a_new_leader_takes_up_the_time(void)
     end();
 }
 
-/* What is written down now and then bounds what a restart gives a node anew. */
+/* The time is recorded periodically, which limits how much a restart can extend a node's TTL. */
 static void a_restart_of_all_loses_little(void)
 {
     begin();

@@ -1,6 +1,6 @@
 /* t_dependents.c -- a change of a library is checked against the recipes that require it, and
  * updates what they derive from it. */
-#include "tests/lib/trial_deploy.h"
+#include "tests/lib/recipes/trial_deploy.h"
 
 #define RECIPES "/tidelock/recipes/"
 

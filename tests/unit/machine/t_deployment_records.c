@@ -2,11 +2,11 @@
  *
  * Method: trial_one.h. Most rules call the resolver's internal functions between two turns. */
 #include <stdlib.h>
-#include "core/machine/resolver/dependents.h"
+#include "core/machine/resolver/deployment/dependents.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/timer_failures.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/trial_deploy.h"
+#include "tests/lib/recipes/trial_deploy.h"
 
 #define PLAIN "return { f = type }"
 
@@ -97,10 +97,10 @@ static void a_new_leader_pins_inherited_versions_for_a_minute_if_it_has_sessions
     }
     r->clock_ms = clock_ms;
     trial_end(&t, session);
-    OK(r->renewals.loaded && !version_is_pinned(r, name, inherited, UINT64_MAX));
-    r->renewals.loaded = false;
+    OK(r->sessions->renewals.loaded && !version_is_pinned(r, name, inherited, UINT64_MAX));
+    r->sessions->renewals.loaded = false;
     OK(version_is_pinned(r, name, inherited, UINT64_MAX));
-    r->renewals.loaded = true;
+    r->sessions->renewals.loaded = true;
     end();
 }
 
@@ -169,7 +169,7 @@ static void a_timer_sleeps_until_the_earliest_of_its_schedules_and_a_look_costs_
     IS(resolver_timers_failing(t.resolver), 0);
     IS(write_node(WANT_DELETE, SCRIPT_DIRECTORY "/r", NULL), 0);
     trial_advance(&t, 1);
-    OK(scheduled("r") == NULL && list_empty(&t.resolver->timers.all));
+    OK(scheduled("r") == NULL && list_empty(&t.resolver->triggers->timers.all));
     end();
 }
 

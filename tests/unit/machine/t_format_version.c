@@ -1,15 +1,15 @@
-/* t_format_version.c -- the level of all formats: when it rises, who is told to wait for whom, and
- * what the log and the state hold at each.
+/* t_format_version.c -- when the format level rises, which members an error names, and what the
+ * log and the state contain at each level.
  *
- * Method: the leader's machine with a follower's beside it (resolver_rig.h), and a roster
- * of three servers of which the test says what they speak. */
+ * Method: a leader's and a follower's machine (resolver_rig.h), and three members whose
+ * supported levels the test sets. */
 #include <stdio.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 enum { FOUNDING = 0x1234 };
 
@@ -40,7 +40,7 @@ static int ask(uint32_t level)
     return code(tag);
 }
 
-/* The first byte of a batch that is made now. */
+/* Returns the version byte of a new batch. */
 static unsigned batch_version(void)
 {
     rig_create(&g, (struct rig_id){ 0 }, "/n", TX_SEQUENTIAL);
@@ -90,7 +90,7 @@ static void with_all_of_them_it_rises_and_what_follows_is_written_so(void)
     OK(g.machine.level.founding == FOUNDING);
     OK(has_cell());
     IS(batch_version(), 3);
-    IS(ask(2), 0); /* asked again: it is so */
+    IS(ask(2), 0); /* a retry succeeds */
     IS(g.machine.level.number, 2);
     end();
 }

@@ -1,10 +1,10 @@
-/* t_idle_sessions.c -- a dead session ends though leaders keep changing, and a live one never
- * early.
+/* t_idle_sessions.c -- a dead session expires although leaders keep changing, and a live
+ * session never expires early.
  *
- * Method: the rig of tests/lib/replica_rig.h. A reign is a fifth of the session's time. */
+ * Method: tests/lib/replica/replica_rig.h. A leader term lasts a fifth of the session timeout. */
 #include "core/base/errors.h"
 #include "core/session/session.h"
-#include "tests/lib/replica_one.h"
+#include "tests/lib/replica/replica_one.h"
 
 enum { TIMEOUT_MS = 5000, REIGN_MS = 1000 };
 
@@ -35,7 +35,7 @@ static bool lives(void)
     return session_read(&t->nodes[leader - 1].applied.view, session, &s);
 }
 
-/* Reigns come and go; returns for how long the session lived on. */
+/* Changes leaders repeatedly, and returns how long the session survived. */
 static uint64_t outlive(void)
 {
     const uint64_t began_ms = t->now_ms;
@@ -47,7 +47,7 @@ static uint64_t outlive(void)
     return t->now_ms - began_ms;
 }
 
-/* The leader has marked it, and its predecessor had. */
+/* Both the leader and its predecessor have marked the session as idle. */
 static void begin_marked(void)
 {
     begin_with_session();
@@ -88,7 +88,7 @@ static void a_request_gives_a_marked_session_its_whole_time(void)
     end();
 }
 
-/* The second renewal finds no mark at the leader any more; the log has it still. */
+/* At the second renewal, the leader has cleared the marker, but that change is not chosen yet. */
 static void no_renewal_is_answered_before_the_lifted_mark_is_chosen(void)
 {
     uint64_t tags[2];
@@ -118,7 +118,7 @@ static void no_renewal_is_answered_while_its_mark_waits_to_be_lifted(void)
     end();
 }
 
-/* As under a program that knows nothing of marks: this leader has written none. */
+/* This leader writes no markers, like a release that does not support them. */
 static void a_mark_counts_for_the_next_reign_alone(void)
 {
     begin_marked();

@@ -2,7 +2,7 @@
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/timer_failures.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/trial_deploy.h"
+#include "tests/lib/recipes/trial_deploy.h"
 
 #define OLD "return { f = function() return 'old' end }"
 
@@ -141,6 +141,22 @@ static void a_deferred_trigger_removes_the_container_that_it_empties(void)
     STR(data("/box"), "");
     finish_migration("r", "/end");
     STR(data("/box"), "none");
+    end();
+}
+
+#define FILLS_THE_TRANSACTION                                                              \
+    "for i = 19, 0, -1 do local data = ('x'):rep(1 << i) "                                 \
+    "while pcall(tx.set, tx, '/log', data) do end end"
+
+static void a_deferred_trigger_that_fills_its_transaction_lets_the_migration_end(void)
+{
+    begin_with_ephemeral_node();
+    IS(put_source("r", OLD), 0);
+    IS(put_source("r", STAGED("", "") ON_DELETE("fill", FILLS_THE_TRANSACTION)), 0);
+    end_session();
+    finish_migration("r", "/end");
+    OK(!migrates("r"));
+    IS(resolver_skipped(t.resolver), 0);
     end();
 }
 
@@ -400,6 +416,7 @@ int main(void)
     TEST(a_migration_has_at_most_1024_members);
     TEST(a_node_is_restored_although_a_client_emptied_its_container);
     TEST(any_sequence_of_writes_is_undone);
+    TEST(a_deferred_trigger_that_fills_its_transaction_lets_the_migration_end);
     TEST(a_deferred_cancel_runs_once_and_logs_no_failure);
     TEST(a_timer_that_is_due_during_a_migration_waits_and_does_not_fail);
     TEST(each_library_of_a_dependent_is_checked_at_every_put);

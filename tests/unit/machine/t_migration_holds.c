@@ -1,7 +1,7 @@
 /* t_migration_holds.c -- migrations end, take turns, and keep all other recipe code away from their
  * data. */
 #include "core/machine/resolver/inside.h"
-#include "tests/lib/trial_deploy.h"
+#include "tests/lib/recipes/trial_deploy.h"
 
 #define RECIPE "/tidelock/recipes/r"
 
@@ -180,7 +180,7 @@ static void a_trigger_that_the_new_source_lacks_misses_nothing_if_it_is_restored
     finish_migration("r", "/end");
     create("/watched/x", "");
     STR(data("/log"), "oldold");
-    IS(t.resolver->bindings_count, 0);
+    IS(t.resolver->triggers->bindings_count, 0);
     end();
 }
 

@@ -1,7 +1,7 @@
 /* t_migration_undo.c -- what a failed or aborted migration restores, and what it leaves alone. */
 #include "core/machine/recipe_stamp.h"
 #include "core/machine/resolver/inside.h"
-#include "tests/lib/trial_deploy.h"
+#include "tests/lib/recipes/trial_deploy.h"
 
 #define RECIPE "/tidelock/recipes/r"
 

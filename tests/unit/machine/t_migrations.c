@@ -1,12 +1,12 @@
-/* t_migrations.c -- what others see of a recipe's tree while it is brought to a new
- * version.
+/* t_migrations.c -- what other clients see of a recipe's data during a migration.
  *
- * Method: each slice takes most of what a turn of the leader may, and the leader gets one
- * turn after each request. So there is time to ask, and to change leaders, in between. */
+ * Method: each step uses most of the leader's budget for one iteration, and the leader runs one
+ * iteration after each request. The test can therefore send requests and change leaders between
+ * steps. */
 #include "core/machine/resolver/inspect.h"
 #include "core/tree/node.h"
 #include "core/machine/resolver/inside.h"
-#include "tests/lib/trial_one.h"
+#include "tests/lib/recipes/trial_one.h"
 
 enum { SLICES = 12 };
 
@@ -34,7 +34,7 @@ static const char *data(const char *path)
     return text;
 }
 
-/* How many of the nodes hold that. */
+/* Counts the nodes whose data is `want`. */
 static int count(const char *want)
 {
     int some = 0;
@@ -126,7 +126,7 @@ static void each_slice_is_done_once_by_whoever_leads(void)
 static void one_that_fails_is_undone_by_whoever_leads(void)
 {
     fill();
-    IS(write_node(WANT_CREATE, "/n/99", NULL), 0); /* null: nothing can be put behind it */
+    IS(write_node(WANT_CREATE, "/n/99", NULL), 0); /* appending to null data fails */
     IS(put_source("ledger", NEW), 0);
     while (strcmp(data("/tidelock/migrations/ledger.failed"), "none") == 0)
         trial_advance(&t, 50);

@@ -1,7 +1,7 @@
 /* Every cause of a change waits for the recall of a mirror lease, and delays nothing else. */
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 enum { SERVER = 2, LEASE_MS = 1000, RIG_SESSION_MS = 5000, UNANSWERED = 1 };
 
@@ -38,7 +38,7 @@ static int store(enum want_kind kind, const char *path, const char *data, uint32
 
 static bool is_granted(const char *path)
 {
-    const struct mirror_subtrees *t = &g.resolver->mirrors.subtrees;
+    const struct mirror_subtrees *t = &g.resolver->mirrors->subtrees;
     const uint64_t mask = mirror_subtrees_containing(t, bytes_str(path));
 
     return recalls_grant(g.resolver, SERVER, t->fingerprint, mask, g.now.now_ms) != 0;
@@ -156,6 +156,31 @@ static void an_earlier_acknowledgement_does_not_end_a_recall(void)
     pass(0);
     rig_set(&g, none, "/m", "x");
     IS(g.code, ERR_PENDING);
+    end();
+}
+
+static void no_lease_is_granted_until_a_delayed_writer_has_had_its_turn(void)
+{
+    begin_enabled();
+    lease();
+    const uint64_t tag = rig_set(&g, none, "/m", "x");
+
+    acknowledge();
+    for (int i = 0; i < 20; i++) {
+        pass(MIRROR_QUIET_MS);
+        rig_create(&g, none, "/ahead-", TX_SEQUENTIAL);
+        OK(!is_granted("/m"));
+    }
+    const uint64_t last = g.tag;
+
+    g.tag = tag - 1; /* the same request comes again */
+    rig_set(&g, none, "/m", "x");
+    g.tag = last;
+    pass(0);
+    IS(code(tag), 0);
+    pass(MIRROR_QUIET_MS);
+    rig_create(&g, none, "/ahead-", TX_SEQUENTIAL);
+    OK(is_granted("/m"));
     end();
 }
 
@@ -327,7 +352,7 @@ static void changes_of_users_and_of_the_subtrees_wait(void)
     IS(g.code, ERR_PENDING);
     acknowledge();
     IS(code(enable("/m", "200")), 0);
-    IS(g.resolver->mirrors.subtrees.at[0].lease_ms, 200);
+    IS(g.resolver->mirrors->subtrees.at[0].lease_ms, 200);
     end();
 }
 
@@ -342,7 +367,7 @@ static void the_number_of_subtrees_is_limited(void)
     }
     IS(store(WANT_CREATE, MIRROR_DIRECTORY "/%2Fb", "100", 0), ERR_TOO_LARGE);
     IS(code(enable("/m", "10000")), 0);
-    IS(mirror_subtrees_innermost(&g.resolver->mirrors.subtrees, BYTES_LIT("/m/x")), 63);
+    IS(mirror_subtrees_innermost(&g.resolver->mirrors->subtrees, BYTES_LIT("/m/x")), 63);
     OK(is_granted("/a%1/x"));
     OK(!is_granted("/a"));
     end();
@@ -372,7 +397,7 @@ static void invalid_entries_are_rejected(void)
     IS(store(WANT_CREATE_AS, MIRROR_DIRECTORY "/%2Fa", "100", TX_CONTAINER),
        ERR_BAD_OPTION);
     IS(store(WANT_SET, MIRROR_DIRECTORY "/%2Fm", "200", 0), 0);
-    IS(g.resolver->mirrors.subtrees.count, 1);
+    IS(g.resolver->mirrors->subtrees.count, 1);
     end();
 }
 
@@ -396,6 +421,7 @@ int main(void)
     TEST(a_silent_holder_delays_a_write_by_one_lease);
     TEST(no_lease_is_granted_before_a_write_is_applied);
     TEST(an_earlier_acknowledgement_does_not_end_a_recall);
+    TEST(no_lease_is_granted_until_a_delayed_writer_has_had_its_turn);
     TEST(a_write_to_two_subtrees_keeps_both_until_it_runs);
     TEST(a_request_that_was_held_at_a_gap_waits);
     TEST(a_new_call_waits);

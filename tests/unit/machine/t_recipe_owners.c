@@ -2,7 +2,7 @@
  * break. tests/recipes/owners_test.lua has the others. */
 #include "core/machine/resolver/inside.h"
 #include "core/access/user_pace.h"
-#include "tests/lib/trial_one.h"
+#include "tests/lib/recipes/trial_one.h"
 
 #define WRITES_OTHER "function(tx) tx:set('/other', 'changed') end"
 

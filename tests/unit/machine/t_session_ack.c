@@ -7,7 +7,7 @@
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/rejected_request.h"
 #include "core/session/session.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 static int settled(uint64_t tag)
 {

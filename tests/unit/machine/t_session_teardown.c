@@ -1,6 +1,6 @@
-/* t_session_teardown.c -- what a replica remembers of the ends of large sessions.
+/* t_session_teardown.c -- how a replica tracks the teardown of large sessions.
  *
- * Method: steps are made by hand, as a leader would. */
+ * Method: the test builds the steps as a leader would. */
 #include "core/machine/session_teardown.h"
 #include "core/tree/op.h"
 #include "tests/lib/tap.h"
@@ -21,7 +21,7 @@ static bool stands_at(uint64_t session, const char *path)
     return bytes_equal(session_teardown_path(&ends, session), bytes_str(path));
 }
 
-/* A function that follows may have deleted the second one, far behind what is left. */
+/* A trigger may have deleted the second node, which sorts far after the remaining nodes. */
 static void an_end_stands_where_its_last_step_began(void)
 {
     step(1, "/a", "/z");

@@ -4,7 +4,7 @@
 #include "core/machine/later.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/timer_failures.h"
-#include "tests/lib/trial_one.h"
+#include "tests/lib/recipes/trial_one.h"
 
 static int put_timer(const char *name, const char *body)
 {
@@ -223,12 +223,12 @@ static void a_put_runs_and_examines_no_other_timer(void)
         snprintf(name, sizeof name, "r%d", i);
         IS(put_timer(name, ""), 0);
     }
-    const uint64_t order = t.resolver->timers.order;
+    const uint64_t order = t.resolver->triggers->timers.order;
 
     IS(put_timer("r7", "return"), 0);
     IS(write_node(WANT_CREATE, "/a/b", ""), 0);
     IS(write_node(WANT_DELETE_TREE, "/a", NULL), 0);
-    OK(t.resolver->timers.order - order < 5);
+    OK(t.resolver->triggers->timers.order - order < 5);
     end();
 }
 

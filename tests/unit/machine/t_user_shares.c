@@ -3,8 +3,8 @@
  * Method: the resolver's rig, closed by hand, with the users `anybody` and `other`. Every
  * test ends by counting everything again (shares_check()). */
 #include "core/base/errors.h"
-#include "core/machine/resolver/shares.h"
-#include "tests/lib/resolver_rig.h"
+#include "core/machine/resolver/inside.h"
+#include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
 enum { OTHER = 7, SESSIONS = 2, CALLS = 3 };
@@ -135,7 +135,7 @@ static void an_open_waits_until_a_new_leader_has_counted_all_sessions(void)
     g.patient = true;
     open_ask();
     IS(g.code, ERR_PENDING);
-    while (!g.resolver->renewals.loaded) rig_pass(&g, 1);
+    while (!g.resolver->sessions->renewals.loaded) rig_pass(&g, 1);
     IS(code_of(open_ask()), 0);
     OK(open_is_rejected());
     end();

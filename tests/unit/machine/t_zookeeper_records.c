@@ -12,7 +12,7 @@
 #include "core/tree/sequence.h"
 #include "lua/api/zookeeper_locks.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 /* --- ACLs --- */
 
@@ -546,7 +546,7 @@ static void a_stray_node_among_the_records_is_examined_only_once(void)
         IS(node_at(STORED_ACL_ROOT).children, 1);
         for (int i = 0; i < 3; i++) {
             rig_pass(&g, 1);
-            IS(g.resolver->acl_upgrade.phase, ACL_UPGRADE_IDLE);
+            IS(g.resolver->acl_upgrade->phase, ACL_UPGRADE_IDLE);
         }
     }
     end();
@@ -578,17 +578,17 @@ static void a_pass_writes_only_what_changes_and_counts_each_node_as_work(void)
     struct resolver *r = g.resolver;
 
     acl_upgrade_run(r);
-    OK(r->acl_upgrade.phase == ACL_UPGRADE_IDLE && r->txns_count == 0);
+    OK(r->acl_upgrade->phase == ACL_UPGRADE_IDLE && r->txns_count == 0);
     rig_create(&g, id(0, 0), STORED_ACL_ROOT "/stray/child", TX_PARENTS);
     const uint64_t zxid = r->zxid, work = r->work;
 
     acl_upgrade_run(r);
-    OK(r->acl_upgrade.phase == ACL_UPGRADE_DELETING && r->acl_upgrade.cursor.len == 0);
+    OK(r->acl_upgrade->phase == ACL_UPGRADE_DELETING && r->acl_upgrade->cursor.len == 0);
     IS(r->work - work, 5 + 1); /* the nodes, and the end */
-    acl_upgrade_clear(&r->acl_upgrade);
-    OK(r->acl_upgrade.phase == ACL_UPGRADE_IDLE && r->acl_upgrade.root_czxid == 0);
+    acl_upgrade_clear(r->acl_upgrade);
+    OK(r->acl_upgrade->phase == ACL_UPGRADE_IDLE && r->acl_upgrade->root_czxid == 0);
     for (int i = 0; i < 3; i++) acl_upgrade_run(r);
-    OK(r->acl_upgrade.phase == ACL_UPGRADE_IDLE && r->zxid == zxid);
+    OK(r->acl_upgrade->phase == ACL_UPGRADE_IDLE && r->zxid == zxid);
     end();
 }
 

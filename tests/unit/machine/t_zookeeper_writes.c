@@ -10,7 +10,7 @@
 #include "core/jute/jute.h"
 #include "core/machine/resolver/inside.h"
 #include "core/tree/path.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 /* Clients, and the ACLs that allow everything to only that client. NOBODY's ACL is open. */
 enum person { NOBODY, ANN, BOB, PEOPLE };
@@ -325,6 +325,31 @@ static void a_container_is_deleted_a_minute_after_its_last_child(void)
     end();
 }
 
+static void the_leader_shortens_the_delay_only_of_empty_containers(void)
+{
+    struct want lease = want_of(WANT_CREATE_AS, "/lease", NOBODY);
+
+    begin_at(LEVEL_0_3);
+    g.resolver->container_delay_ms = 500;
+    lease.ttl_ms = 5000;
+    IS(send(&lease, 1)->code, 0);
+    IS(create("/box", NOBODY, TX_CONTAINER) + create("/unused", NOBODY, TX_CONTAINER), 0);
+    empty_container();
+    pass(499);
+    IS(create("/box/next", NOBODY, 0), 0);
+    pass(1000);
+    rig_delete(&g, id(0, 0), "/box/next");
+    rig_settle(&g);
+    pass(499);
+    rig_set(&g, id(0, 0), "/box", "records the time for the next leader");
+    rig_settle(&g);
+    rig_new_reign(&g, 0);
+    OK(rig_exists(&g, "/box"));
+    pass(1);
+    OK(!rig_exists(&g, "/box") && rig_exists(&g, "/unused") && rig_exists(&g, "/lease"));
+    end();
+}
+
 /* A server of an earlier release could not apply it. */
 static void a_long_path_needs_level_3(void)
 {
@@ -456,6 +481,7 @@ int main(void)
     TEST(a_copy_keeps_acls_and_container_kinds_or_fails);
     TEST(a_restore_overwrites_history_and_acl);
     TEST(a_container_is_deleted_a_minute_after_its_last_child);
+    TEST(the_leader_shortens_the_delay_only_of_empty_containers);
     TEST(a_long_path_needs_level_3);
     TEST(native_containers_and_those_below_level_3_have_no_grace_period);
     TEST(random_multis_match_a_model_across_the_upgrade_and_leader_changes);

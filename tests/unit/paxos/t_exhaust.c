@@ -1,6 +1,6 @@
 /* t_exhaust.c -- no slot has two values, whatever happens in whatever order: every
- * interleaving of a small cluster (tests/lib/exhaust.h). */
-#include "tests/lib/exhaust.h"
+ * interleaving of a small cluster (tests/lib/paxos/exhaust.h). */
+#include "tests/lib/paxos/exhaust.h"
 #include "tests/lib/tap.h"
 
 static void search_within(struct exhaust_bounds bounds)

@@ -1,8 +1,8 @@
 /* t_paxos.c -- one server's part in elections and recovery, one rule a test.
  *
  * Method: a single instance, server 1 of three, is stepped with hand-made messages, and its
- * output looked at (tests/lib/paxos_one.h). */
-#include "tests/lib/paxos_one.h"
+ * output looked at (tests/lib/paxos/paxos_one.h). */
+#include "tests/lib/paxos/paxos_one.h"
 
 /* The worked example that Paxos is mostly taught with: acceptors A, B, C are servers 1, 2,
  * 3; the proposers 4 and 5 are played by hand. */

@@ -1,10 +1,10 @@
 /* t_paxos_change.c -- clusters whose members change, one story a test.
  *
  * Method: whole clusters in virtual time on a simulated network and disk, which judges what
- * is chosen and by whose votes (tests/lib/paxos_net.h).  Replay with:
+ * is chosen and by whose votes (tests/lib/paxos/paxos_net.h).  Replay with:
  * SEED=<n> ./t_paxos_change  */
 #include "core/paxos/nodes.h"
-#include "tests/lib/paxos_net.h"
+#include "tests/lib/paxos/paxos_net.h"
 #include "tests/lib/tap.h"
 
 static uint64_t seed;

@@ -1,9 +1,9 @@
 /* t_paxos_cluster.c -- who leads, and how soon, in whole clusters of Paxos instances.
  *
- * Method: fair weather with single faults on the simulated network (tests/lib/paxos_net.h),
+ * Method: fair weather with single faults on the simulated network (tests/lib/paxos/paxos_net.h),
  * among them the partial partitions that keep some election schemes from ever ending.
  * Replay with:  SEED=<n> ./t_paxos_cluster  */
-#include "tests/lib/paxos_net.h"
+#include "tests/lib/paxos/paxos_net.h"
 #include "tests/lib/tap.h"
 
 static uint64_t seed;

@@ -1,10 +1,10 @@
 /* t_paxos_disk.c -- a leader whose disk is the slowest steps aside, one rule a test.
  *
  * Method: a single instance, server 1 of three, whose writes take as long as the test says
- * (tests/lib/paxos_one.h); then a cluster in which the leader's disk gets slow. */
+ * (tests/lib/paxos/paxos_one.h); then a cluster in which the leader's disk gets slow. */
 #include "core/paxos/disk.h"
-#include "tests/lib/paxos_net.h"
-#include "tests/lib/paxos_one.h"
+#include "tests/lib/paxos/paxos_net.h"
+#include "tests/lib/paxos/paxos_one.h"
 
 /* One batch: own write takes `own_ms`, and the others say their figures. */
 static void batch(uint32_t own_ms, uint32_t two_us, uint32_t three_us)
@@ -108,6 +108,33 @@ static void a_leader_that_was_slow_for_a_moment_stays(void)
     }
 }
 
+/* Time passes without a write, while the driver reports a bad figure. */
+static void idle(uint64_t ms)
+{
+    for (uint64_t end_ms = now_ms + ms; now_ms < end_ms && !paxos_transferring(p);) {
+        now_ms += TICK_MS;
+        step((struct paxos_input){ .kind = PAXOS_IN_TICK, .disk_us = 200000 });
+        for (uint32_t node = 2; node <= 3; node++) {
+            receive(node, (struct paxos_message){ .kind = PAXOS_HEARTBEAT_OK,
+                                                  .ballot = own(),
+                                                  .chosen = paxos_chosen(p),
+                                                  .disk_us = 1000 });
+        }
+    }
+}
+
+static void one_slow_write_does_not_move_an_idle_leader(void)
+{
+    leading();
+    batch(100, 1000, 1000);
+    idle(3 * DISK_BAD_MS);
+    OK(!paxos_transferring(p));
+    batch(0, 1000, 1000);
+    idle(3 * DISK_BAD_MS);
+    OK(!paxos_transferring(p));
+    OK(goes(200, 100, 1000, 1000));
+}
+
 static void a_leader_hands_over_for_its_disk_once_a_minute_at_most(void)
 {
     leading();
@@ -148,6 +175,7 @@ int main(void)
     TEST(a_leader_whose_disk_is_the_slowest_hands_over_to_the_fastest);
     TEST(a_leader_stays_whose_disk_is_quick_enough_or_no_worse_than_others);
     TEST(a_leader_that_was_slow_for_a_moment_stays);
+    TEST(one_slow_write_does_not_move_an_idle_leader);
     TEST(a_leader_hands_over_for_its_disk_once_a_minute_at_most);
     TEST(a_cluster_gets_a_leader_with_a_quick_disk_and_keeps_it);
     return rig_end();

@@ -1,6 +1,6 @@
 /* t_paxos_early.c -- early learning (P13) and reads without a round (P14), on one server
- * that is stepped by hand (tests/lib/paxos_one.h). */
-#include "tests/lib/paxos_one.h"
+ * that is stepped by hand (tests/lib/paxos/paxos_one.h). */
+#include "tests/lib/paxos/paxos_one.h"
 
 static const nodes_set ALL = ~(nodes_set) 0;
 
@@ -202,6 +202,46 @@ static void only_a_voters_promise_of_this_ballot_confirms_a_read(void)
     OK(!paxos_peer_confirms(p, 2, (struct ballot){ own().round + 1, 3 }));
 }
 
+static void the_leaders_sync_can_wait_until_a_follower_has_voted(void)
+{
+    fresh(THREE);
+    become_leading();
+    OK(!paxos_awaits_first_vote(p));
+    propose(1, node_bit(1));
+    propose(2, 0);
+    OK(paxos_awaits_first_vote(p));
+    accepted(2, 2);
+    OK(!paxos_awaits_first_vote(p));
+}
+
+static void the_leaders_sync_cannot_wait_if_it_would_be_announced(void)
+{
+    fresh(THREE);
+    become_leading();
+    propose(1, node_bit(3));
+    propose(2, 0);
+    OK(!paxos_awaits_first_vote(p));
+    fresh(THREE);
+    become_leading();
+    receive(3, (struct paxos_message){
+                   .kind = PAXOS_HEARTBEAT_OK, .ballot = own(), .yes = true });
+    propose(1, 0);
+    OK(!paxos_awaits_first_vote(p));
+}
+
+static void the_sync_of_a_follower_or_an_only_voter_cannot_wait(void)
+{
+    fresh(THREE);
+    accept_from(2, 5, 1, 1);
+    OK(!paxos_awaits_first_vote(p));
+    restarted_among((struct members){ 1, node_bit(1), node_bit(2) }, (struct ballot){ 0 },
+                    0);
+    tick(ELECTION_MAX_MS);
+    durable();
+    propose(1, 0);
+    OK(!paxos_awaits_first_vote(p));
+}
+
 int main(void)
 {
     rig_begin();
@@ -218,5 +258,8 @@ int main(void)
     TEST(a_membership_change_is_not_announced);
     TEST(a_reading_follower_is_told_what_its_read_waits_for);
     TEST(only_a_voters_promise_of_this_ballot_confirms_a_read);
+    TEST(the_leaders_sync_can_wait_until_a_follower_has_voted);
+    TEST(the_leaders_sync_cannot_wait_if_it_would_be_announced);
+    TEST(the_sync_of_a_follower_or_an_only_voter_cannot_wait);
     return rig_end();
 }

@@ -3,7 +3,7 @@
  * Method: a single instance is stepped with random inputs; the CHECKs and the sanitizers
  * are the judge.  Replay with:  SEED=<n> ./t_paxos_hostile */
 #include "core/base/rng.h"
-#include "tests/lib/paxos_one.h"
+#include "tests/lib/paxos/paxos_one.h"
 
 /* A peer may send whatever decodes.  The CHECKs and the sanitizers are the judge. */
 

@@ -1,10 +1,10 @@
 /* t_paxos_lease.c -- reads without a round, one rule a test.
  *
  * Method: a single instance, server 1 of three, with leases on, is stepped with hand-made
- * messages (tests/lib/paxos_one.h).  Clusters with leases, whose clocks run apart, are in
+ * messages (tests/lib/paxos/paxos_one.h).  Clusters with leases, whose clocks run apart, are in
  * t_paxos_storm.c. */
 #include "core/paxos/lease.h"
-#include "tests/lib/paxos_one.h"
+#include "tests/lib/paxos/paxos_one.h"
 
 static const uint64_t SAFE_MS =
     LEASE_MS_MAX * (1000 - LEASE_DRIFT_PERMILLE) / 1000 - LEASE_ROUNDING_MS;

@@ -1,7 +1,7 @@
 /* t_paxos_links.c -- how timeouts and retransmissions follow slow and distant links.
  *
- * Method: one server, stepped by hand (tests/lib/paxos_one.h). */
-#include "tests/lib/paxos_one.h"
+ * Method: one server, stepped by hand (tests/lib/paxos/paxos_one.h). */
+#include "tests/lib/paxos/paxos_one.h"
 
 static void active(uint32_t node)
 {

@@ -1,10 +1,10 @@
 /* t_paxos_members.c -- changes of who belongs and who votes, one rule a test.
  *
  * Method: a single instance, server 1, is stepped with hand-made messages, and its output
- * looked at (tests/lib/paxos_one.h).  Clusters that change are next door, in
+ * looked at (tests/lib/paxos/paxos_one.h).  Clusters that change are next door, in
  * t_paxos_change.c and t_paxos_storm.c. */
 #include "core/paxos/members.h"
-#include "tests/lib/paxos_one.h"
+#include "tests/lib/paxos/paxos_one.h"
 
 static const struct members TWO_AND_A_LEARNER = { .number = 4, .voters = 3, .learners = 4 };
 

@@ -1,8 +1,8 @@
 /* t_paxos_reign.c -- leading, following and read rounds, one rule a test.
  *
  * Method: a single instance, server 1 of three, is stepped with hand-made messages, and its
- * output looked at (tests/lib/paxos_one.h). */
-#include "tests/lib/paxos_one.h"
+ * output looked at (tests/lib/paxos/paxos_one.h). */
+#include "tests/lib/paxos/paxos_one.h"
 
 /* Leading. */
 

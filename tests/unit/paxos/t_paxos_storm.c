@@ -1,12 +1,12 @@
 /* t_paxos_storm.c -- Paxos in bad weather.
  *
- * Method: whole clusters on a simulated network and disk (tests/lib/paxos_net.h) that
+ * Method: whole clusters on a simulated network and disk (tests/lib/paxos/paxos_net.h) that
  * judges every chosen slot, promise, read and run.  Each storm picks its faults at random,
  * then heals and demands progress.  Replay a failing storm with:  SEED=<n> ./t_paxos_storm
  */
 #include <stdlib.h>
 
-#include "tests/lib/paxos_net.h"
+#include "tests/lib/paxos/paxos_net.h"
 #include "tests/lib/tap.h"
 
 enum { STORMS = 40, GUSTS = 60 };

@@ -1,7 +1,7 @@
-/* t_jute.c -- ZooKeeper's bytes, one rule a test.
+/* t_jute.c -- the encoding of ZooKeeper's protocol.
  *
- * Method: what is written is read again; then any bytes are read, whole and cut at each
- * place, from memory of exactly their size, so that a sanitizer sees a step beyond it. */
+ * Method: round trips, then random bytes, whole and truncated at every offset. Inputs are
+ * allocated at their exact size, so that a sanitizer detects an overrun. */
 #include <stdlib.h>
 
 #include "core/base/hash.h"
@@ -147,7 +147,7 @@ static void a_list_is_of_one_path_or_of_numbered_ones(void)
     OK(!jute_stored_acl_is_of(&numbered, BYTES_LIT("/n-000000000x")));
 }
 
-/* Lengths that are small, or nonsense, come more often than chance has them. */
+/* Generates bytes that are biased toward small and invalid lengths. */
 static void draw(uint8_t *bytes, size_t len, uint64_t seed)
 {
     for (size_t i = 0; i < len; i++) {

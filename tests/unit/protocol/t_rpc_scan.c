@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "core/base/rng.h"
-#include "core/rpc/rpc.h"
+#include "core/rpc/small.h"
 #include "tests/lib/tap.h"
 
 static struct rpc_scan scan;
@@ -241,6 +241,127 @@ static void random_bytes_are_judged_as_msgpack_does(void)
     OK(whole > 1000);
 }
 
+/* Returns the length that rpc_small_decode() found, after comparing with the general decoder. */
+static size_t small_decode(const struct buf *b, size_t len, size_t size_max)
+{
+    uint8_t *copy = memcpy(malloc(len), b->ptr, len);
+    msgpack_zone *zone = msgpack_zone_new(512);
+    struct rpc_small small;
+    struct rpc_message m;
+
+    rpc_scan_init(&scan);
+    const size_t found = rpc_small_decode(&scan, bytes_of(copy, len), size_max, &small);
+
+    if (found > 0) {
+        IS(rpc_scan(&scan, bytes_of(copy, len), size_max, &whole_len), RPC_SCAN_WHOLE);
+        IS(found, whole_len);
+        IS(rpc_decode(bytes_of(copy, found), zone, &m), 0);
+        OK(m.type == small.message.type && m.msgid == small.message.msgid);
+        OK(m.method == small.message.method);
+        OK(m.type == 1 ? msgpack_object_equal(*m.result, *small.message.result)
+                       : msgpack_object_equal(*m.params, *small.message.params));
+    }
+    msgpack_zone_free(zone);
+    free(copy);
+    return found;
+}
+
+static void put_common_formats(struct buf *b)
+{
+    static const char values[] = "\x9f\xcc\xff\xcd\xff\xfe\xce\xff\xfe\xfd\xfc"
+                                 "\xcf\xff\xfe\xfd\xfc\xfb\xfa\xf9\xf8"
+                                 "\xd0\x80\xd1\x81\x02\xd2\x01\x02\x03\x04"
+                                 "\xd3\x81\x02\x03\x04\x05\x06\x07\x08"
+                                 "\xc4\x02zy\xc5\x00\x02zy\xa2zy\xd9\x02zy\xda\x00\x02zy"
+                                 "\x82\x01\x90\xa0\x80\x95\xc0\xc2\xc3\x7f\xe0";
+
+    request_begin(b);
+    buf_put(b, values, sizeof values - 1);
+}
+
+static void a_small_message_is_decoded_only_when_it_is_whole_and_fits(void)
+{
+    struct buf b = { 0 };
+
+    put_common_formats(&b);
+    IS(small_decode(&b, b.len, b.len), b.len);
+    for (size_t len = 1; len < b.len; len++) {
+        IS(small_decode(&b, len, RPC_BYTES_MAX), 0);
+        IS(small_decode(&b, b.len, len), 0);
+    }
+    buf_fini(&b);
+}
+
+static void a_small_message_is_limited_in_depth_and_values(void)
+{
+    struct buf b = { 0 };
+
+    for (unsigned width = 1; width < 16; width++) {
+        for (unsigned depth = 2; depth < 2 * RPC_DEPTH_MAX; depth++) {
+            const unsigned inner = (depth - 2) * (width - 1) + 1;
+            const bool fits = depth <= RPC_DEPTH_MAX && 5 + (depth - 2) * width <= RPC_SMALL_VALUES;
+
+            request_begin(&b);
+            for (unsigned i = 2; i < depth; i++) pack_array(&b, width);
+            for (unsigned i = 0; i < inner; i++) pack_nil(&b);
+            IS(small_decode(&b, b.len, RPC_BYTES_MAX), fits ? b.len : 0);
+        }
+    }
+    buf_fini(&b);
+}
+
+static void a_scan_in_progress_is_not_bypassed(void)
+{
+    struct buf b = { 0 };
+    struct rpc_small small;
+
+    put_common_formats(&b);
+    IS(scan_front(&b, 1, RPC_BYTES_MAX), RPC_SCAN_MORE);
+    IS(rpc_small_decode(&scan, buf_bytes(&b), RPC_BYTES_MAX, &small), 0);
+    buf_fini(&b);
+}
+
+static void both_decoders_agree_on_changed_messages(void)
+{
+    struct buf b = { 0 };
+    struct rng r;
+    int decoded = 0;
+
+    rng_init(&r, tap_seed(20260302));
+    for (int i = 0; i < 50000; i++) {
+        put_common_formats(&b);
+        for (uint64_t n = 1 + rng_below(&r, 3); n > 0; n--)
+            b.ptr[rng_below(&r, b.len)] = (uint8_t) rng_next(&r);
+        decoded += small_decode(&b, b.len, RPC_BYTES_MAX) > 0;
+    }
+    OK(decoded > 1000);
+    buf_fini(&b);
+}
+
+/* Around every power of two, where the shortest form changes. */
+static void integers_are_packed_as_msgpack_does(void)
+{
+    struct buf b = { 0 };
+    msgpack_sbuffer expected;
+    msgpack_packer packer;
+
+    msgpack_sbuffer_init(&expected);
+    msgpack_packer_init(&packer, &expected, msgpack_sbuffer_write);
+    for (unsigned i = 0; i < 64 * 3; i++) {
+        const uint64_t v = (UINT64_C(1) << i / 3) + i % 3 - 1;
+
+        pack_uint(&b, v);
+        pack_int(&b, (int64_t) v);
+        pack_int(&b, (int64_t) (0 - v));
+        msgpack_pack_uint64(&packer, v);
+        msgpack_pack_int64(&packer, (int64_t) v);
+        msgpack_pack_int64(&packer, (int64_t) (0 - v));
+    }
+    OK(bytes_equal(buf_bytes(&b), bytes_of(expected.data, expected.size)));
+    msgpack_sbuffer_destroy(&expected);
+    buf_fini(&b);
+}
+
 int main(void)
 {
     TEST(a_whole_message_is_found_with_its_length);
@@ -256,5 +377,10 @@ int main(void)
     TEST(the_front_array_has_three_or_four_elements);
     TEST(the_byte_that_is_no_format_is_refused);
     TEST(random_bytes_are_judged_as_msgpack_does);
+    TEST(a_small_message_is_decoded_only_when_it_is_whole_and_fits);
+    TEST(a_small_message_is_limited_in_depth_and_values);
+    TEST(a_scan_in_progress_is_not_bypassed);
+    TEST(both_decoders_agree_on_changed_messages);
+    TEST(integers_are_packed_as_msgpack_does);
     return tap_done();
 }

@@ -1,11 +1,12 @@
-/* t_tls.c -- TLS without sockets: who may talk to whom, and what each failure says.
+/* t_tls.c -- TLS without sockets: which sides accept each other, and the message of each
+ * failure.
  *
  * Method: both sides in one process, with certificates made for the test. */
 #include <time.h>
 #include <unistd.h>
 
 #include "core/tls/inside.h"
-#include "tests/lib/tls_rig.h"
+#include "tests/lib/server/tls_rig.h"
 #include "tests/lib/tap.h"
 
 static struct tls_rig_ca prod, test;
@@ -19,7 +20,7 @@ static void begin(void)
     tls_rig_server(&prod, "prod.pem", &(struct tls_cert_request){ .cluster = "prod" });
 }
 
-/* Runs a handshake, then lets go of the keys. */
+/* Runs a handshake, and then releases the keys. */
 static void meet(struct tls_rig_pair *p, const char *dials, const char *accepts,
                  enum tls_kind kind, const char *host)
 {
@@ -112,7 +113,8 @@ static void a_connection_that_rests_goes_on_where_it_was(void)
     tls_rig_send(&p.dials, BYTES_LIT("in two parts"));
     const struct bytes wire = buf_bytes(&p.dials.wire);
     tls_rig_give(&p.accepts,
-                 bytes_of(wire.ptr, 7)); /* a rest within a record loses none of it */
+                 /* Releasing buffers within a record loses nothing. */
+                 bytes_of(wire.ptr, 7));
     tls_release_buffers(p.accepts.tls_conn);
     tls_release_buffers(p.dials.tls_conn);
     OK(p.dials.tls_conn->rests && !p.accepts.tls_conn->rests);
@@ -161,7 +163,7 @@ static void who_shows_the_servers_certificate_is_a_server(void)
     tls_rig_pair_free(&p);
 }
 
-/* Neither side goes on, and `part` is what the one says that found it out. */
+/* Both sides must fail, and the error of the side `by` must contain `part`. */
 static void refuse(struct tls_rig_pair *p, const struct tls_rig_side *by, const char *part)
 {
     OK(p->dials.failed && (p->accepts.failed || !tls_is_ready(p->accepts.tls_conn)));
@@ -213,7 +215,7 @@ static void a_ca_that_is_not_known_there_is_told_to_its_owner(void)
 {
     struct tls_rig_pair p;
 
-    /* This one trusts both, so that only the other one complains. */
+    /* This side trusts both CAs, so that only the other side rejects the handshake. */
     tls_rig_server(&test, "both.pem", &(struct tls_cert_request){ .cluster = "prod" });
     tls_rig_server(&prod, "prod.pem", &(struct tls_cert_request){ .cluster = "prod" });
     char why[TLS_WHY_MAX], files[2 * TLS_RIG_PATH_MAX];
@@ -233,7 +235,7 @@ static void a_ca_that_is_not_known_there_is_told_to_its_owner(void)
     tls_keys_drop(other);
 }
 
-/* Read before its end, however busy the machine is. */
+/* Loads keys that expire soon, and retries if the machine is too slow to load them in time. */
 static struct tls_keys *ending(time_t *ends_s)
 {
     struct tls_keys *k = NULL;

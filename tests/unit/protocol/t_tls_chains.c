@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "tests/lib/tap.h"
-#include "tests/lib/tls_rig.h"
+#include "tests/lib/server/tls_rig.h"
 
 enum { DAY_S = 86400 };
 

@@ -1,12 +1,11 @@
 /* t_tls_keys.c -- key, certificate and CAs from files, as people and other programs write
  * them.
  *
- * Method: files put together from what was made for the test, in every order, and broken.
- */
+ * Method: files are assembled from generated parts in every order, and then damaged. */
 #include <stdlib.h>
 #include <time.h>
 
-#include "tests/lib/tls_rig.h"
+#include "tests/lib/server/tls_rig.h"
 #include "tests/lib/tap.h"
 
 static struct tls_rig_ca ca, other;
@@ -166,7 +165,7 @@ static void dates_count_already_when_the_files_are_read(void)
     tls_keys_drop(k);
 }
 
-/* As a reader meets it who comes while it is copied. */
+/* Simulates reading the file while it is being copied. */
 static void a_file_that_is_not_whole_is_refused_wherever_it_ends(void)
 {
     const struct bytes parts[] = { key_of(&server), buf_bytes(&ca.certificate),

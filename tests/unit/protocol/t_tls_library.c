@@ -12,7 +12,7 @@
 #include "core/tls/functions.h"
 #include "core/tls/inside.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/tls_rig.h"
+#include "tests/lib/server/tls_rig.h"
 
 static struct tls_rig_ca ca;
 static char why[TLS_WHY_MAX];

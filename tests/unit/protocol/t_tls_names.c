@@ -2,7 +2,7 @@
  *
  * Method: one CA issues all certificates, so only the names decide each handshake. */
 #include "tests/lib/tap.h"
-#include "tests/lib/tls_rig.h"
+#include "tests/lib/server/tls_rig.h"
 
 static struct tls_rig_ca ca;
 

@@ -1,11 +1,11 @@
-/* t_tls_storm.c -- whatever bytes arrive cost their own connection, and nothing else.
+/* t_tls_storm.c -- arbitrary input can break only its own connection.
  *
- * Method: a handshake and some messages, with bytes that are changed, left out or put in at
- * random places, cut at random. Nothing may be heard but what was said, in order. The judge
- * besides is the sanitizers' build. Reproduce with SEED=N. */
+ * Method: a handshake and some messages, with bytes changed, omitted or inserted at random, and
+ * delivered in random pieces. A side may receive only what was sent, in order. The sanitizers
+ * check the rest. Reproduce with SEED=N. */
 #include "core/base/check.h"
 #include "core/base/rng.h"
-#include "tests/lib/tls_rig.h"
+#include "tests/lib/server/tls_rig.h"
 #include "tests/lib/tap.h"
 
 enum { ROUNDS = 250, TURNS = 12 };
@@ -32,7 +32,7 @@ static void put_noise(struct buf *out, size_t most)
     }
 }
 
-/* What another program, or a network, may make of `wire`. */
+/* Corrupts `wire` as another program or a network might. */
 static void bend(struct buf *wire)
 {
     struct buf bent = { 0 };
@@ -75,7 +75,7 @@ static bool is_start_of_what_was_said(const struct buf *heard)
            bytes_equal(buf_bytes(heard), bytes_of(said, heard->len));
 }
 
-/* The next message, if it can say one yet. */
+/* Sends the next message, if the handshake is complete. */
 static void say(struct tls_rig_side *s, const char **at)
 {
     const size_t len = strcspn(*at, " ");

@@ -217,6 +217,8 @@ explores "--progress reports each second" 0 "e: depth " "$dir/x.lua" --only e --
 echo 'return {' > "$dir/x.lua"
 explores "a recipe that does not load" 2 "x:2: unexpected symbol" "$dir/x.lua"
 
+! (cd "$dir" && "$tidelock" recipe new end) > "$dir/out" 2>&1 && [ ! -e "$dir/end.lua" ]
+result $? "a Lua keyword cannot name a new recipe" "$dir/out"
 (cd "$dir" && "$tidelock" recipe new fresh) > "$dir/out" 2>&1
 explores "a new recipe has an exploration" 0 "ok no call is lost" "$dir/fresh.lua" --depth 3 --seeds 5
 finish

@@ -156,7 +156,7 @@ END
 check_says "a method of tx with a dot and an unknown field are told" 1 \
     "y:2: get is a method of tx: call it with a colon, not a dot
 y:3: get is a method of tx: call it with a colon, not a dot
-y:6: usr is not a field of tx: the fields are id, session, user and zxid
+y:6: usr is not a field of tx: the fields are caller, id, session, user and zxid
 "
 printf '\377\376r\0' > "$dir/y.lua"
 check_says "a file of another encoding is told as that" 1 "y:1: the file is UTF-16: save it as UTF-8

@@ -2,11 +2,11 @@
  * watcher.
  *
  * Method: the shipped recipe runs in the real host on a tree in memory
- * (tests/lib/recipe_bench.h). Plain writes come from a recipe of the test's own, which is
+ * (tests/lib/recipes/recipe_bench.h). Plain writes come from a recipe of the test's own, which is
  * put into the tree. Replay the random test with SEED=<n>. */
 #include "core/base/rng.h"
 #include "core/tree/tree.h"
-#include "tests/lib/recipe_one.h"
+#include "tests/lib/recipes/recipe_one.h"
 
 /* Writes past the recipe: {path, data}. */
 static const char PLAIN[] =

@@ -1,12 +1,12 @@
 /* t_election_storm.c -- recipes/election.lua in a seeded storm.
  *
  * Method: the shipped recipe runs in the real host on a tree in memory
- * (tests/lib/recipe_bench.h). The storm campaigns, resigns, transfers, withdraws and kills
+ * (tests/lib/recipes/recipe_bench.h). The storm campaigns, resigns, transfers, withdraws and kills
  * at random, runs woken calls in any order, and asks after every step whether the right one
  * leads and nothing is left over. Replay it with SEED=<n>. */
 #include "core/base/rng.h"
 #include "core/tree/tree.h"
-#include "tests/lib/election_one.h"
+#include "tests/lib/recipes/election_one.h"
 
 static const char *transfer(const char *place)
 {

@@ -1,14 +1,14 @@
 /* t_lock.c -- recipes/lock.lua: each of its invariants, then a seeded storm.
  *
  * Method: the shipped recipe runs in the real host on a tree in memory
- * (tests/lib/recipe_bench.h); once also under the real resolver. The storm acquires,
+ * (tests/lib/recipes/recipe_bench.h); once also under the real resolver. The storm acquires,
  * releases, withdraws and kills at random, runs woken calls in any order, and asks after
  * every step whether the first who came holds the lock and nothing is left over.
  * Replay it with SEED=<n>. */
 #include "core/base/rng.h"
 #include "core/tree/tree.h"
-#include "tests/lib/recipe_one.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/recipes/recipe_one.h"
+#include "tests/lib/machine/resolver_rig.h"
 
 static size_t acquire(uint64_t session)
 {
@@ -166,6 +166,30 @@ static void a_lock_with_a_short_queue_needs_no_seek(void)
     acquire(1);
     IS(holder(), 1);
     IS(seeks, 0);
+    bench_fini(&bench);
+}
+
+static unsigned queue_reads;
+
+static bool count_get(struct kv_view *v, struct bytes key, uint64_t hash, struct bytes *value)
+{
+    queue_reads += memmem(key.ptr, key.len, "queue", 5) || memmem(key.ptr, key.len, "calls", 5);
+    return uncounted.get(v, key, hash, value);
+}
+
+static void a_free_lock_without_waiters_does_not_read_its_queue(void)
+{
+    fresh();
+    uncounted = bench.state.view;
+    bench.state.view.get = count_get;
+    for (int i = 0; i < 2; i++) {
+        acquire(1);
+        STR(release(1, token()), "{\"released\"=>true}");
+    }
+    IS(queue_reads, 0);
+    acquire(1);
+    acquire(2);
+    OK(queue_reads > 0);
     bench_fini(&bench);
 }
 
@@ -430,6 +454,7 @@ int main(void)
     TEST(a_dead_holder_makes_way_for_the_first_waiter);
     TEST(withdrawn_calls_do_not_move_a_waiter_to_the_front);
     TEST(a_lock_with_a_short_queue_needs_no_seek);
+    TEST(a_free_lock_without_waiters_does_not_read_its_queue);
     TEST(a_dead_waiter_holds_nobody_up);
     TEST(a_withdrawn_call_leaves_the_queue);
     TEST(nothing_is_left_behind_by_those_who_were_served);

@@ -11,8 +11,8 @@
 #include "core/tree/quota.h"
 #include "lua/host/shipped.h"
 #include "lua/api/tx.h"
-#include "tests/lib/declared_arguments.h"
-#include "tests/lib/recipe_one.h"
+#include "tests/lib/recipes/declared_arguments.h"
+#include "tests/lib/recipes/recipe_one.h"
 
 #include <lauxlib.h>
 

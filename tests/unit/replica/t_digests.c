@@ -1,10 +1,10 @@
 /* t_digests.c -- a replica whose state differs from that of a majority stops, whoever
  * leads.
  *
- * Method: the rig of tests/lib/replica_rig.h. A state is made to differ by changing its
+ * Method: the rig of tests/lib/replica/replica_rig.h. A state is made to differ by changing its
  * digest in memory, which then stays wrong, as that of a state with one wrong cell does. */
 #include "core/base/errors.h"
-#include "tests/lib/replica_rig.h"
+#include "tests/lib/replica/replica_rig.h"
 #include "tests/lib/tap.h"
 
 static struct trio *t;

@@ -1,9 +1,9 @@
-/* t_disk_nearly_full.c -- disks that are nearly full: what makes the tree larger is refused, all else
- * goes on, and nobody waits for an answer that cannot come.
+/* t_disk_nearly_full.c -- on nearly full disks, writes that grow the tree are rejected, other
+ * requests succeed, and no request waits forever.
  *
- * Method: the rig of tests/lib/replica_rig.h, told how its disks stand. Server 1 leads. */
+ * Method: tests/lib/replica/replica_rig.h, with disk states that the test sets. Server 1 leads. */
 #include "core/base/errors.h"
-#include "tests/lib/replica_rig.h"
+#include "tests/lib/replica/replica_rig.h"
 #include "tests/lib/tap.h"
 
 static struct trio *t;
@@ -80,11 +80,11 @@ static void a_scarce_follower_keeps_up_with_the_others(void)
     trio_free(t);
 }
 
-/* As what a recipe writes, which is known to the leader alone. */
+/* The same happens with a recipe's writes, which only the leader knows. */
 static void a_leader_refuses_what_others_have_let_through(void)
 {
     begin();
-    t->hold[FRAME_FULL] = node_bit(1); /* the others do not hear of it in time */
+    t->hold[FRAME_FULL] = node_bit(1); /* delays the notice to the other servers */
     t->hold[TRIO_PAXOS + PAXOS_TAKE_OVER] = node_bit(1);
     replica_nearly_full(trio_replica(t, 1), true);
     const uint64_t tag = trio_create(t, 2, "/c");
@@ -95,7 +95,7 @@ static void a_leader_refuses_what_others_have_let_through(void)
     trio_free(t);
 }
 
-/* Two have used up their reserve: no majority takes anything. */
+/* Two servers have used up their reserve, so no majority can store anything. */
 static void nobody_waits_for_what_no_majority_can_store(void)
 {
     static const char path[] =

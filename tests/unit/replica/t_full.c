@@ -1,9 +1,9 @@
 /* t_full.c -- a server whose disk is full: what it refuses, what others refuse because of
  * it, and where the leadership goes.
  *
- * Method: the rig of tests/lib/replica_rig.h, told that a disk is full. Server 1 leads. */
+ * Method: the rig of tests/lib/replica/replica_rig.h, told that a disk is full. Server 1 leads. */
 #include "core/base/errors.h"
-#include "tests/lib/replica_rig.h"
+#include "tests/lib/replica/replica_rig.h"
 #include "tests/lib/tap.h"
 
 static struct trio *t;

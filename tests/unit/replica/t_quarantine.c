@@ -1,9 +1,9 @@
 /* t_quarantine.c -- how servers share quarantined requests, and when an entry expires.
  * tests/cluster/faults/quarantine.py has the real crashes.
  *
- * Method: the rig of tests/lib/replica_rig.h. Server 1 leads. */
+ * Method: the rig of tests/lib/replica/replica_rig.h. Server 1 leads. */
 #include "core/base/errors.h"
-#include "tests/lib/replica_rig.h"
+#include "tests/lib/replica/replica_rig.h"
 #include "tests/lib/tap.h"
 
 static struct trio *t;

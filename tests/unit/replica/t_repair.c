@@ -1,10 +1,10 @@
-/* t_repair.c -- a server whose state at rest is not what was written there serves nobody,
- * gets the state of another server, and goes on from there by its own log.
+/* t_repair.c -- a server with a corrupt on-disk state serves no clients, installs another
+ * server's snapshot, and continues from its own log.
  *
- * Method: the rig of tests/lib/replica_rig.h; what is applied is changed by hand, and the
- * store says so. Server 1 leads. */
+ * Method: tests/lib/replica/replica_rig.h. The test changes the applied state, and makes the
+ * store report corruption. Server 1 leads. */
 #include "core/base/errors.h"
-#include "tests/lib/replica_rig.h"
+#include "tests/lib/replica/replica_rig.h"
 #include "tests/lib/tap.h"
 
 static struct trio *t;
@@ -26,7 +26,7 @@ static bool holds(uint32_t id, const char *path, const char *data)
            bytes_equal(n.data, bytes_str(data));
 }
 
-/* The value of /a there is another one, and the server finds out. */
+/* Corrupts the value of /a on that server, and lets the server detect it. */
 static void damage(uint32_t id)
 {
     struct kv_overlay *applied = &t->nodes[id - 1].applied;
@@ -62,7 +62,7 @@ static void a_wrong_state_is_replaced_by_that_of_another_server(void)
     damage(3);
     trio_tick(t, 3, 10);
     trio_turn(t, 3);
-    OK(trio_status(t, 3).installing); /* so its clients are sent away */
+    OK(trio_status(t, 3).installing); /* so it rejects its clients */
     is_whole_again(3);
     trio_free(t);
 }
@@ -76,7 +76,7 @@ static void a_leader_with_a_wrong_state_hands_over_first(void)
     trio_free(t);
 }
 
-/* What was chosen since is in its own log: the state that comes is older. */
+/* The snapshot is older than the server's log, which supplies the later slots. */
 static void what_the_other_state_lacks_comes_from_the_log(void)
 {
     begin();

@@ -1,13 +1,13 @@
 /* t_replica.c -- the way of writes, one rule a test.
  *
- * Method: the rig of tests/lib/replica_rig.h. Server 1 leads at first; frames are held,
+ * Method: the rig of tests/lib/replica/replica_rig.h. Server 1 leads at first; frames are held,
  * dropped, doubled and turned round by hand. A "mark" is a numbered node, so a request that
  * took effect twice shows in their count. Other rules of replicas are in t_replica_*.c. Replay
  * the random part with:  SEED=<n> ./t_replica  */
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/rng.h"
-#include "tests/lib/replica_one.h"
+#include "tests/lib/replica/replica_one.h"
 
 static uint64_t seed;
 

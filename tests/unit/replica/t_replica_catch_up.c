@@ -1,12 +1,12 @@
 /* t_replica_catch_up.c -- a replica that missed something gets it, from logs or as a
  * snapshot, one rule a test.
  *
- * Method: the rig of tests/lib/replica_rig.h. Server 1 leads. */
+ * Method: the rig of tests/lib/replica/replica_rig.h. Server 1 leads. */
 #include <stdlib.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "tests/lib/replica_one.h"
+#include "tests/lib/replica/replica_one.h"
 
 /* --- catch-up --- */
 
@@ -189,6 +189,35 @@ static void a_promise_is_kept_over_a_snapshot(void)
     end();
 }
 
+static void a_late_request_for_trimmed_slots_does_not_cost_a_needed_vote(void)
+{
+    const struct frame late = {
+        .kind = FRAME_PAXOS,
+        .paxos = { .kind = PAXOS_LEARN_REQUEST, .ballot = { 1, 1 }, .slot = 1 }
+    };
+    struct buf encoded = { 0 };
+    uint64_t write;
+
+    begin(3);
+    for (uint32_t i = 0; i < WINDOW_MAX + 5; i++) {
+        trio_mark(t, 1);
+        trio_settle(t);
+    }
+    trio_pass(t, 1000);
+    t->nodes[0].trimmed = trio_status(t, 1).chosen;
+    t->cut = node_bit(2);
+    frame_encode(&encoded, &late);
+    OK(trio_give(t, 3, 1, &encoded));
+    trio_settle(t);
+    IS(t->sent[FRAME_SNAPSHOT_OFFER], 1);
+    write = trio_mark(t, 1);
+    trio_pass(t, 1000);
+    IS(count(write), 1);
+    IS(t->nodes[2].store.installs, 0);
+    buf_fini(&encoded);
+    end();
+}
+
 int main(void)
 {
     TEST(a_catch_up_answer_is_bounded_in_slots_and_says_its_end);
@@ -199,5 +228,6 @@ int main(void)
     TEST(a_replica_that_restarts_after_a_snapshot_goes_on_from_there);
     TEST(a_crash_between_the_state_and_its_record_costs_nothing);
     TEST(a_promise_is_kept_over_a_snapshot);
+    TEST(a_late_request_for_trimmed_slots_does_not_cost_a_needed_vote);
     return tap_done();
 }

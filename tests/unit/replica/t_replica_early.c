@@ -1,9 +1,9 @@
 /* t_replica_early.c -- writes and strong reads that take one round trip at a follower.
  *
- * Method: the rig of tests/lib/replica_rig.h, with server 1 as the leader. While ACCEPTED or
+ * Method: the rig of tests/lib/replica/replica_rig.h, with server 1 as the leader. While ACCEPTED or
  * HEARTBEAT_OK is held, nothing can complete that needs a second round trip. */
 #include "core/base/errors.h"
-#include "tests/lib/replica_one.h"
+#include "tests/lib/replica/replica_one.h"
 
 static void all_speak(uint32_t newest)
 {

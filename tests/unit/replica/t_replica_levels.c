@@ -1,12 +1,12 @@
-/* t_replica_levels.c -- who can read what a replica stores, and what that means for all
- * others.
+/* t_replica_levels.c -- which servers can read a replica's format level, and how that affects
+ * the cluster.
  *
- * Method: three replicas (replica_rig.h), each told what the programs of the others speak,
- * as hellos tell it. */
+ * Method: three replicas (replica_rig.h). The test reports each server's supported level to the
+ * others, as a hello would. */
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
 #include "core/replica/internal.h"
-#include "tests/lib/replica_one.h"
+#include "tests/lib/replica/replica_one.h"
 
 static void all_speak(uint32_t newest)
 {
@@ -24,7 +24,7 @@ static void begin_at_level(uint32_t level)
     trio_lead(t, 1);
 }
 
-/* What is chosen is told to all with the next heartbeat. */
+/* The next heartbeat announces the chosen slots to all servers. */
 static void spread(void)
 {
     trio_settle(t);
@@ -77,7 +77,7 @@ static void an_older_program_that_comes_back_is_sent_nothing_and_not_heard(void)
     spread();
     OK(trio_exists(t, 2, "/x"));
     OK(!trio_exists(t, 3, "/x"));
-    trio_create(t, 3, "/y"); /* which is forwarded, and not taken */
+    trio_create(t, 3, "/y"); /* forwarded, but not accepted */
     spread();
     OK(!trio_exists(t, 1, "/y"));
     OK(replica_speaks(trio_replica(t, 1), 3, 2));

@@ -1,12 +1,12 @@
 /* t_replica_life.c -- what a replica refuses, how it meets links that come up, restarts and
  * stops, one rule a test.
  *
- * Method: the rig of tests/lib/replica_rig.h. Server 1 leads. */
+ * Method: the rig of tests/lib/replica/replica_rig.h. Server 1 leads. */
 #include <stdlib.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "tests/lib/replica_one.h"
+#include "tests/lib/replica/replica_one.h"
 
 /* --- refusals --- */
 

@@ -1,11 +1,11 @@
 /* t_replica_members.c -- who belongs, and changes of that, while requests go on.
  *
- * Method: the rig of tests/lib/replica_rig.h. Server 1 leads at first. A "mark" is a
+ * Method: the rig of tests/lib/replica/replica_rig.h. Server 1 leads at first. A "mark" is a
  * numbered node, so a request that took effect twice shows in their count. */
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/paxos/nodes.h"
-#include "tests/lib/replica_one.h"
+#include "tests/lib/replica/replica_one.h"
 
 static void found(uint32_t nodes, uint32_t founders)
 {

@@ -1,9 +1,10 @@
-/* t_replica_next_tick.c -- ticks that are left out are missed by nobody.
+/* t_replica_next_tick.c -- skipping ticks delays nothing.
  *
- * Method: the rig of tests/lib/replica_rig.h, whose time goes on by milliseconds; a server
- * is ticked only when it says that one is due. */
+ * Method: tests/lib/replica/replica_rig.h, advanced one millisecond at a time. A server gets a
+ * tick only when it reports that one is due. */
 #include "core/replica/next_tick.h"
-#include "tests/lib/replica_one.h"
+#include "core/server/loop/pulse.h"
+#include "tests/lib/replica/replica_one.h"
 
 enum { SERVERS = 3 };
 
@@ -51,7 +52,7 @@ static void calm_servers_tick_as_often_as_something_is_due(void)
     end();
 }
 
-/* Nobody is told that it is gone: the others notice its silence. */
+/* The other servers get no notice of the crash, and must detect the silence. */
 static void a_silent_leader_is_missed_in_time(void)
 {
     begin_calmly();
@@ -61,6 +62,54 @@ static void a_silent_leader_is_missed_in_time(void)
     OK(trio_status(t, 2).leader != 1 || trio_status(t, 3).leader != 1);
     pass(2 * ELECTION_MAX_MS);
     OK(trio_status(t, 2).serving || trio_status(t, 3).serving);
+    end();
+}
+
+static uint64_t rig_now_us(void)
+{
+    return t->now_ms * 1000;
+}
+
+static void beat(void *ctx)
+{
+    replica_heartbeat(ctx, trio_now(t));
+}
+
+/* Server 1 gets no tick, and spends a millisecond on each of many clients. */
+static bool keeps_leading_while_busy(void (*on_pulse)(void *ctx))
+{
+    begin_calmly();
+    pass(1000);
+    struct pulse pulse = { .now_us = rig_now_us,
+                           .beat = on_pulse,
+                           .ctx = trio_replica(t, 1) };
+    const struct ballot reign = trio_status(t, 1).ballot;
+
+    for (unsigned i = 0; i < 5 * ELECTION_MAX_MS; i++) {
+        ticked_ms[1] = t->now_ms + 1;
+        pass_a_ms();
+        pulse_check(&pulse);
+    }
+    const bool leads =
+        trio_status(t, 1).serving && ballot_cmp(trio_status(t, 2).ballot, reign) == 0;
+
+    end();
+    return leads;
+}
+
+static void heartbeats_do_not_wait_for_the_end_of_client_work(void)
+{
+    OK(keeps_leading_while_busy(beat));
+    OK(!keeps_leading_while_busy(NULL));
+}
+
+static void a_busy_follower_does_not_miss_its_leader_between_ticks(void)
+{
+    begin_calmly();
+    pass(1000);
+    t->now_ms += 2 * ELECTION_MAX_MS;
+    beat(trio_replica(t, 2));
+    IS(trio_status(t, 2).leader, 1);
     end();
 }
 
@@ -130,6 +179,8 @@ int main(void)
 {
     TEST(calm_servers_tick_as_often_as_something_is_due);
     TEST(a_silent_leader_is_missed_in_time);
+    TEST(heartbeats_do_not_wait_for_the_end_of_client_work);
+    TEST(a_busy_follower_does_not_miss_its_leader_between_ticks);
     TEST(who_waits_has_every_tick);
     TEST(who_lacks_a_slot_has_every_tick);
     TEST(who_hands_over_has_every_tick);

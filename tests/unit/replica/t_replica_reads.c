@@ -1,10 +1,10 @@
 /* t_replica_reads.c -- strong reads, one rule a test.
  *
- * Method: the rig of tests/lib/replica_rig.h. Server 1 leads at first; a round is held
+ * Method: the rig of tests/lib/replica/replica_rig.h. Server 1 leads at first; a round is held
  * still by holding its HEARTBEATs or their answers. */
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "tests/lib/replica_one.h"
+#include "tests/lib/replica/replica_one.h"
 
 /* --- rounds --- */
 

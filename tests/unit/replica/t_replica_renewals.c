@@ -1,10 +1,10 @@
 /* t_replica_renewals.c -- reads that keep a session alive, and its expiry meanwhile, one
  * rule a test.
  *
- * Method: the rig of tests/lib/replica_rig.h. Server 1 leads at first. */
+ * Method: the rig of tests/lib/replica/replica_rig.h. Server 1 leads at first. */
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "tests/lib/replica_one.h"
+#include "tests/lib/replica/replica_one.h"
 
 /* --- renewals --- */
 

@@ -1,8 +1,8 @@
 /* t_replica_transfer.c -- a leader hands over while requests go on, one rule a test.
  *
- * Method: the rig of tests/lib/replica_rig.h. Server 1 leads at first. */
+ * Method: the rig of tests/lib/replica/replica_rig.h. Server 1 leads at first. */
 #include "core/base/errors.h"
-#include "tests/lib/replica_one.h"
+#include "tests/lib/replica/replica_one.h"
 
 /* --- handing over --- */
 

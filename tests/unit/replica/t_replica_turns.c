@@ -1,10 +1,10 @@
-/* t_replica_turns.c -- what costs much, or has to wait for a disk, holds up nobody else at
- * the leader.
+/* t_replica_turns.c -- an expensive request or a disk wait delays no other client at the
+ * leader.
  *
- * Method: the rig of tests/lib/replica_rig.h, whose scripts cost what the test says. */
+ * Method: tests/lib/replica/replica_rig.h, with script costs that the test sets. */
 #include "core/machine/resolver/inside.h"
 #include "core/server/loop/flow.h"
-#include "tests/lib/replica_one.h"
+#include "tests/lib/replica/replica_one.h"
 
 static void dear_calls_share_out_turns(void)
 {

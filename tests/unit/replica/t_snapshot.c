@@ -6,7 +6,7 @@
  * be cell by cell what the sender has. Replay the random runs with:  SEED=<n> ./t_snapshot */
 #include <stdlib.h>
 
-#include "tests/lib/snapshot_rig.h"
+#include "tests/lib/replica/snapshot_rig.h"
 
 /* --- rules --- */
 
@@ -369,6 +369,36 @@ static void a_new_state_is_opened_when_the_old_one_helps_nobody(void)
     end();
 }
 
+/* The data was deleted meanwhile, and only the present state fits on the receiver's disk. */
+static void a_retry_after_a_full_disk_gets_the_present_state(void)
+{
+    const struct frame seek = { .kind = FRAME_SNAPSHOT_ASK };
+
+    begin();
+    begin_pulling(2);
+    nodes[1].store.code = ERR_DISK_FULL;
+    run(100);
+    fill(&nodes[2], 90, CELLS);
+    for (uint64_t ms = 0; ms < SNAPSHOT_RETRY_MS; ms += 1000) {
+        snapshots_asked(&nodes[2].snapshots, now_ms, 1, &seek);
+        drop_all();
+        run(1000);
+    }
+    IS(snapshots_sending(&nodes[2].snapshots), 90);
+    end();
+}
+
+static void a_state_that_is_being_pulled_is_not_renewed(void)
+{
+    begin();
+    begin_pulling(2);
+    nodes[1].store.held = 1000;
+    run(2 * SNAPSHOT_IDLE_MS);
+    snapshots_renew(&nodes[2].snapshots, now_ms);
+    IS(snapshots_sending(&nodes[2].snapshots), 50);
+    end();
+}
+
 static void who_has_no_state_that_helps_offers_nothing(void)
 {
     begin();
@@ -544,6 +574,8 @@ int main(void)
     TEST(the_sender_lets_go_when_nobody_asks);
     TEST(the_sender_holds_on_until_the_state_is_installed);
     TEST(a_new_state_is_opened_when_the_old_one_helps_nobody);
+    TEST(a_retry_after_a_full_disk_gets_the_present_state);
+    TEST(a_state_that_is_being_pulled_is_not_renewed);
     TEST(who_has_no_state_that_helps_offers_nothing);
     TEST(who_receives_does_not_offer);
     TEST(two_receivers_are_served_from_one_copy);

@@ -1,7 +1,7 @@
 /* t_admin.c -- who may see what at the admin port.
  *
- * Method: answers to visitors from this machine and from elsewhere. What is refused is
- * refused before the server is looked at, so there is none. */
+ * Method: local and remote requests. They are denied before any server state is read, so the
+ * test needs no server. */
 #include "core/server/admin/admin.h"
 #include "core/server/admin/http_conn.h"
 #include "tests/lib/tap.h"
@@ -59,8 +59,41 @@ static void a_closed_server_takes_no_key_unencrypted_from_another_machine(void)
     IS(status_of("/livez", "10.0.0.1", false), 200);
 }
 
+static void the_oldest_connection_of_the_busiest_address_makes_room(void)
+{
+    static struct http_conn conns[ADMIN_HTTP_CONNS_MAX + 2];
+    struct admin a = { 0 };
+
+    list_init(&a.http_conns);
+    for (size_t i = 0; i < ADMIN_HTTP_CONNS_MAX + 2; i++) {
+        OK((http_conn_to_evict(&a) != NULL) == (i > ADMIN_HTTP_CONNS_MAX));
+        conns[i] = (struct http_conn){ .since_ms = i, .in.len = 1 };
+        conns[i].address.s6_addr[15] = i > 0;
+        list_init(&conns[i].member);
+        list_push(&a.http_conns, &conns[i].member);
+    }
+    OK(http_conn_to_evict(&a) == &conns[1]);
+    conns[1].waits_ms = 700;
+    OK(http_conn_to_evict(&a) == &conns[2]);
+    conns[2].closing = true;
+    OK(http_conn_to_evict(&a) == &conns[3]);
+    conns[3].closing = true;
+    OK(http_conn_to_evict(&a) == NULL);
+}
+
+static void only_api_requests_wait_when_the_slice_is_used(void)
+{
+    const struct admin idle = { 0 }, busy = { .api_ns = ADMIN_API_SLICE_MS * 1000000 };
+
+    OK(!admin_is_busy(&idle, &(struct http_request){ .path = BYTES_LIT("/api/locks") }));
+    OK(admin_is_busy(&busy, &(struct http_request){ .path = BYTES_LIT("/api/locks") }));
+    OK(!admin_is_busy(&busy, &(struct http_request){ .path = BYTES_LIT("/readyz") }));
+}
+
 int main(void)
 {
+    TEST(the_oldest_connection_of_the_busiest_address_makes_room);
+    TEST(only_api_requests_wait_when_the_slice_is_used);
     TEST(names_of_users_are_shown_on_this_machine_only);
     TEST(a_name_that_is_none_of_the_servers_is_turned_away_everywhere);
     TEST(host_names_ignore_case_and_a_final_dot);

@@ -1,6 +1,6 @@
-/* t_audit_files.c -- lines for auditors: whole, in order, and found again by a next start.
+/* t_audit_files.c -- audit lines are written whole and in order, and are found after a restart.
  *
- * Method: a folder of its own, which is read as text behind each step. */
+ * Method: a scratch directory, whose files are read after each step. */
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -62,7 +62,7 @@ static void a_next_start_goes_on_behind_the_last_whole_line(void)
     STR(text, "time=1 zxid=7 do=set\ntime=1 zxid=8 do=set\n");
 
     file_path(path, 1);
-    FILE *file = fopen(path, "a"); /* killed within a line */
+    FILE *file = fopen(path, "a"); /* simulates a crash within a line */
     CHECK(file != NULL);
     fputs("time=1 zxid=9 do=s", file);
     fclose(file);
@@ -101,7 +101,7 @@ static void where_no_file_can_be_nobody_waits(void)
     struct audit_files *f = audit_files_open(folder, &zxid);
 
     file_path(path, 1);
-    CHECK(mkdir(path, 0700) == 0); /* in the way */
+    CHECK(mkdir(path, 0700) == 0); /* blocks the file's name */
     audit_files_put(f, BYTES_LIT("zxid=1\n"));
     for (int i = 0; i < 1000 && audit_files_have_room(f); i++) usleep(1000);
     OK(!audit_files_have_room(f));
@@ -111,7 +111,7 @@ static void where_no_file_can_be_nobody_waits(void)
     char text[64];
 
     read_file(1, text, sizeof text);
-    STR(text, "zxid=1\n"); /* once it goes again, nothing is lost */
+    STR(text, "zxid=1\n"); /* nothing is lost once writes succeed again */
     folder_remove();
 }
 

@@ -7,7 +7,7 @@
 #include "core/server/clients/audit_log.h"
 #include "core/server/clients/authenticate.h"
 #include "core/tls/digest.h"
-#include "tests/lib/fake_service.h"
+#include "tests/lib/server/fake_service.h"
 
 static struct client_protocol protocol;
 static struct conn *c;

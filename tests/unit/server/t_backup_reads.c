@@ -6,7 +6,7 @@
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/loop/backup_snapshot.h"
 #include "core/server/loop/driver_inside.h"
-#include "tests/lib/captured.h"
+#include "tests/lib/process/captured.h"
 
 static struct kv_overlay cells;
 static struct machine machine;

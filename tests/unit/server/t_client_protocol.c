@@ -1,21 +1,21 @@
-/* t_client_protocol.c -- order, waiting, bounds, sessions and watches are the same for every
- * kind of clients, whatever they speak, one rule a test.
+/* t_client_protocol.c -- ordering, waiting, limits, sessions and watches are independent of the
+ * client protocol.
  *
- * Method: the simulator's cluster (tests/sim), whose servers run the service as it is, and
- * clients that speak a wire of a few lines: tests/lib/line_protocol.h. */
+ * Method: the simulator's cluster (tests/sim) with the production service, and clients of the
+ * minimal protocol in tests/lib/server/line_protocol.h. */
 #include <stdlib.h>
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "tests/lib/line_protocol.h"
+#include "tests/lib/server/line_protocol.h"
 #include "tests/lib/tap.h"
-#include "tests/sim/clients.h"
-#include "tests/sim/front.h"
-#include "tests/sim/guests.h"
-#include "tests/sim/port.h"
+#include "tests/sim/clients/clients.h"
+#include "tests/sim/server/front.h"
+#include "tests/sim/clients/guests.h"
+#include "tests/sim/server/port.h"
 #include "tests/sim/scenarios/scenarios.h"
-#include "tests/sim/sockets.h"
-#include "tests/sim/tenure.h"
+#include "tests/sim/server/sockets.h"
+#include "tests/sim/checks/tenure.h"
 
 enum { SERVERS = 3, WAIT_MS = 20000, SEEDS = 20 };
 
@@ -28,7 +28,7 @@ struct client {
 static struct world *world;
 static struct client one, other;
 
-/* A world ends with timers of its own on the way: no leaks of the product. */
+/* A simulation ends with pending timers. Those are not leaks in the product. */
 const char *__asan_default_options(void);
 const char *__asan_default_options(void)
 {
@@ -82,7 +82,7 @@ static uint32_t lines_of(const struct client *c)
     return count;
 }
 
-/* Until it has heard so many lines, or its end. What it heard, as text. */
+/* Waits for this many lines or until the connection closes, and returns the received text. */
 static const char *hear(struct client *c, uint32_t lines)
 {
     const uint64_t until_us = world->now_us + 1000 * WAIT_MS;
@@ -98,7 +98,7 @@ static const char *hear_end(struct client *c)
     return hear(c, UINT32_MAX);
 }
 
-/* Connects, opens a session, and forgets what it heard of that. */
+/* Connects, opens a session, and discards the response. */
 static void open_session(struct client *c, uint32_t server)
 {
     dial(c, server);
@@ -115,10 +115,10 @@ static void begin(uint64_t seed)
 
     o.nodes = o.founders = SERVERS;
     o.clients = 0;
-    o.guests = 1; /* so that servers have a service */
+    o.guests = 1; /* makes the servers start their client service */
     world = mem_zalloc(sizeof *world);
     world_init(world, &o);
-    world->options.guests = 0; /* but no guest of the simulator comes */
+    world->options.guests = 0; /* but starts no simulated library clients */
     clients_start(world);
     guests_start(world);
     (void) scene_leader(world);
@@ -192,7 +192,8 @@ static void an_event_comes_before_the_answer_that_shows_it(void)
         snprintf(told, sizeof told, "%s", hear(&other, 23));
         const char *event = strstr(told, "changed /a\n"), *shown = strpbrk(told, "12");
         OK(event != NULL && (shown == NULL || event < shown));
-        OK(event == NULL || strstr(event + 1, "changed") == NULL); /* for one change */
+        /* One event per change. */
+        OK(event == NULL || strstr(event + 1, "changed") == NULL);
         end();
     }
 }
@@ -235,7 +236,7 @@ static void what_nobody_wants_is_skipped_to_its_end(void)
     buf_put_bytes_raw(&lines, BYTES_LIT("own /a\nlong 100000\n"));
     for (uint32_t i = 0; i < LONG; i++) buf_put_u8(&lines, i % 10 == 0 ? '\n' : 'x');
     buf_put_bytes_raw(&lines, BYTES_LIT("get /a\n"));
-    for (size_t at = 0, len; at < lines.len; at += len) { /* as it may come by a network */
+    for (size_t at = 0, len; at < lines.len; at += len) { /* in pieces, as from a network */
         len = lines.len - at < 999 ? lines.len - at : 999;
         wire_send(one.wire, bytes_of(lines.ptr + at, len));
     }
@@ -264,8 +265,8 @@ static void behind_an_end_nothing_is_begun_or_told(void)
     open_session(&other, scene_leader(world));
     say(&other, "own /a\n");
     (void) hear(&other, 1);
-    say(&one, "must /none x\nset /a 2\nnonsense\nget /a\nset /a 3\n"); /* 2 is under way
-                                                                          with it */
+    /* The write of 2 is in flight with the failing request. */
+    say(&one, "must /none x\nset /a 2\nnonsense\nget /a\nset /a 3\n");
     STR(hear_end(&one), "no no_node\n");
     OK(one.ended);
     say(&other, "sure /a\n");
@@ -380,7 +381,7 @@ static void each_answer_is_counted_by_what_was_asked_and_came_of_it(void)
     end();
 }
 
-/* One that asks for very much has its slice of each turn, and others theirs. */
+/* A client with very many requests gets only its share of each loop iteration. */
 static void one_that_asks_for_much_keeps_nobody_waiting(void)
 {
     enum { MANY = 20000 };
@@ -427,10 +428,45 @@ static void one_that_reads_nothing_is_let_go(void)
     end();
 }
 
+static uint64_t slow_us;
+static unsigned beats;
+
+static uint64_t slow_now_us(void)
+{
+    return slow_us += PULSE_US;
+}
+
+static void count_beat(void *ctx)
+{
+    (void) ctx;
+    beats++;
+}
+
+/* Accepting, reading and writing each take a step for every connection. */
+static void every_loop_over_connections_keeps_the_pulse(void)
+{
+    enum { CLIENTS = 8 * PULSE_ITEMS };
+    static struct client clients[CLIENTS];
+
+    begin(1);
+    scene_node(world, 1)->front->service.pulse =
+        (struct pulse){ .now_us = slow_now_us, .beat = count_beat };
+    for (int i = 0; i < CLIENTS; i++) dial(&clients[i], 1);
+    scene_run(world, 100);
+    OK(beats >= CLIENTS / PULSE_ITEMS);
+    beats = 0;
+    for (int i = 0; i < CLIENTS; i++) say(&clients[i], "open\n");
+    for (int i = 0; i < CLIENTS; i++) (void) hear(&clients[i], 1);
+    OK(beats >= 2 * CLIENTS / PULSE_ITEMS);
+    for (int i = 0; i < CLIENTS; i++) hang_up(&clients[i]);
+    end();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
     TEST(answers_come_in_the_order_of_the_requests);
+    TEST(every_loop_over_connections_keeps_the_pulse);
     TEST(what_follows_the_first_request_has_its_session);
     TEST(an_event_comes_before_the_answer_that_shows_it);
     TEST(an_event_comes_behind_the_answer_that_armed_its_watch);

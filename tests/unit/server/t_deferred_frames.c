@@ -1,14 +1,14 @@
-/* t_deferred_frames.c -- what peers send waits until its cells are in memory, in order, and copies of
- * it cost nothing.
+/* t_deferred_frames.c -- peer messages wait in order until their entries are cached, and
+ * duplicates cost nothing.
  *
- * Method: the disk is taken for cold, and threads read as they get to it. */
+ * Method: the cache is treated as cold, and threads prefetch at their own pace. */
 #include <sched.h>
 
 #include "core/machine/batch.h"
 #include "core/replica/frame.h"
 #include "core/server/loop/held.h"
 #include "core/tree/op.h"
-#include "tests/lib/state_rig.h"
+#include "tests/lib/storage/state_rig.h"
 
 static struct held_frames held;
 static uint64_t given[16];
@@ -36,7 +36,7 @@ static void begin(void)
     given_count = 0;
 }
 
-/* A batch that sets /a, in this slot. */
+/* Delivers a batch that sets /a, for the slot `at`. */
 static bool take(uint32_t from, uint64_t round, uint64_t at)
 {
     struct buf ops = { 0 }, batch = { 0 }, frame = { 0 };
@@ -78,14 +78,14 @@ static void a_batch_that_is_sent_again_while_it_waits_is_read_for_once(void)
     for (int i = 0; i < 100; i++) OK(take(2, 5, 1));
     IS(held.count, 1);
     OK(take(2, 5, 2));
-    OK(take(2, 6, 1)); /* another ballot, and another sender, say something else */
+    OK(take(2, 6, 1)); /* another ballot or sender is no duplicate */
     OK(take(3, 5, 1));
     IS(held.count, 4);
     wait_for(4);
     IS(given_count, 4);
     IS(given[0], 1);
     IS(given[1], 2);
-    OK(take(2, 5, 1)); /* its copy was given: this one may be needed */
+    OK(take(2, 5, 1)); /* the first copy was delivered, so this one is kept */
     wait_for(5);
     state_close(s);
 }

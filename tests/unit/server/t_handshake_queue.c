@@ -9,7 +9,7 @@
 #include "core/server/net/keyring.h"
 #include "core/server/net/tls_handshake_thread.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/tls_rig.h"
+#include "tests/lib/server/tls_rig.h"
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 

@@ -4,7 +4,7 @@
 #include "core/base/check.h"
 #include "core/server/net/tls_handshake_thread.h"
 #include "tests/lib/tap.h"
-#include "tests/lib/tls_rig.h"
+#include "tests/lib/server/tls_rig.h"
 
 enum { STEPS = 3 * HANDSHAKES_PER_THREAD, ATTEMPTS = 10 };
 

@@ -1,5 +1,5 @@
-/* t_health.c -- what a server says of itself in each state: docs/operations/monitoring.md has the
- * table. */
+/* t_health.c -- a server's health responses in each state, as listed in
+ * docs/operations/monitoring.md. */
 #include "core/server/admin/health.h"
 #include "tests/lib/tap.h"
 
@@ -61,12 +61,11 @@ static void only_who_serves_as_leader_says_so(void)
     STR(line, "another server is the leader");
     h.leads = true;
     IS(health_leads(&h, line), 200);
-    h.lag_ms =
-        HEALTH_LATE_MS; /* it was cut off, and does not know that another one leads */
+    h.lag_ms = HEALTH_LATE_MS; /* partitioned, and unaware of the new leader */
     IS(health_leads(&h, line), 503);
 }
 
-/* A read that nobody needs costs a round. */
+/* An unnecessary strong read would cost a round trip. */
 static void what_is_known_is_not_asked_for(void)
 {
     struct health h = good;

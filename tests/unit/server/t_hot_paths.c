@@ -1,4 +1,4 @@
-/* t_hot_paths.c -- what is asked about often is told, whatever else is asked about. */
+/* t_hot_paths.c -- frequently requested paths are reported, whatever other paths are requested. */
 #include <stdio.h>
 #include <string.h>
 

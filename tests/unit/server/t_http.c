@@ -1,4 +1,4 @@
-/* t_http.c -- requests to the admin port: what is taken, refused, or not whole yet. */
+/* t_http.c -- requests to the admin port that are accepted, rejected or incomplete. */
 #include <stdlib.h>
 
 #include "core/base/rng.h"

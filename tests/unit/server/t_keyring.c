@@ -12,7 +12,7 @@
 #include "core/server/net/keyring.h"
 #include "core/tls/inside.h"
 #include "tests/lib/tap.h"
-#include "tests/lib/tls_rig.h"
+#include "tests/lib/server/tls_rig.h"
 
 enum { DAY_S = 86400, WAIT_MS = 20000 };
 

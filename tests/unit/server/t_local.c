@@ -1,7 +1,7 @@
-/* t_local.c -- a server within the program, servers = "local:...", one rule a test.
+/* t_local.c -- the embedded server, servers = "local:...".
  *
- * Method: the client library as a program uses it. Children tell by their exit status what
- * they saw, as the line of the first statement that did not hold. */
+ * Method: the public client library. A child's exit status is the line of its first failed
+ * assertion. */
 #include <dirent.h>
 #include <dlfcn.h>
 #include <signal.h>
@@ -13,7 +13,7 @@
 
 #include "core/base/os_file.h"
 #include "core/client/tidelock.h"
-#include "tests/lib/quiet_fork.h"
+#include "tests/lib/process/quiet_fork.h"
 #include "tests/lib/scratch.h"
 #include "tests/lib/tap.h"
 
@@ -79,7 +79,7 @@ static int child(void (*work)(void *arg), void *arg)
     return status;
 }
 
-/* What servers in memory and their sockets need. */
+/* Counts the run-time directories of embedded servers. */
 static unsigned rooms(void)
 {
     DIR *dir = opendir("/dev/shm");
@@ -183,7 +183,7 @@ static void use_after_fork(void *arg)
     HOLDS(tl_create(parents, "/b", "x", 1, 0, NULL, NULL, NULL) == TL_FORKED);
     tl_close(parents);
     HOLDS(open_at("local:", &own) == TL_OK);
-    HOLDS(!holds(own, "/a", "x")); /* it is another one */
+    HOLDS(!holds(own, "/a", "x")); /* a separate server */
     tl_close(own);
 }
 
@@ -213,7 +213,7 @@ static void signals_stay_the_programs(void)
 
     sigaction(SIGTERM, &act, &before);
     IS(open_at("local:", &c), TL_OK);
-    IS(kill(getpid(), SIGTERM), 0); /* this thread alone may take it: it comes at once */
+    IS(kill(getpid(), SIGTERM), 0); /* only this thread accepts it, so it arrives at once */
     IS(heard, SIGTERM);
     OK(holds(c, "/", ""));
     sigaction(SIGTERM, &before, &after);

@@ -220,6 +220,18 @@ static void responses_beyond_the_budget_are_written_first_in_the_next_iteration(
     clients_close();
 }
 
+static void large_output_uses_up_the_budget_sooner(void)
+{
+    static const uint8_t large[300 << 10];
+    struct time_budget budget = budget_of(1);
+
+    clients_open();
+    for (int i = 0; i < 3; i++) buf_put(out_buf(&clients[i].out), large, sizeof large);
+    out_flush_dirty(&dirties, &budget, on_flushed);
+    OK(!out_is_dirty(&clients[1].out) && out_is_dirty(&clients[2].out));
+    clients_close();
+}
+
 static void an_idle_connection_keeps_no_output_buffer(void)
 {
     struct out *o = &clients[0].out;
@@ -410,6 +422,7 @@ int main(void)
     TEST(a_response_does_not_wait_for_a_fan_out_and_follows_its_own_events);
     TEST(continuous_events_do_not_starve_the_last_watchers);
     TEST(responses_beyond_the_budget_are_written_first_in_the_next_iteration);
+    TEST(large_output_uses_up_the_budget_sooner);
     TEST(an_idle_connection_keeps_no_output_buffer);
     TEST(shared_bytes_are_sent_in_their_place_unless_truncated);
     TEST(a_large_value_is_not_copied_for_each_watcher_before_the_flush);

@@ -14,7 +14,7 @@
 #include "core/server/restore.h"
 #include "core/server/setup/datadir.h"
 #include "core/state/state.h"
-#include "tests/lib/captured.h"
+#include "tests/lib/process/captured.h"
 #include "tests/lib/scratch.h"
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"
@@ -52,7 +52,7 @@ int usleep(useconds_t us)
     return 0;
 }
 
-int datadir_clear(struct datadir *d, const char *path, char why[CONFIG_WHY_MAX])
+int datadir_lock(struct datadir *d, const char *path, char why[CONFIG_WHY_MAX])
 {
     strcpy(d->path, path);
     return step("lock", why);
@@ -100,10 +100,6 @@ int replay_run(struct state *state, const struct backup_head *head,
 {
     done->level = 2;
     return step("replay", why);
-}
-void replay_format_time(int64_t time_ms, char text[REPLAY_TIME_MAX])
-{
-    strcpy(text, "then");
 }
 uint64_t identity_draw(void)
 {

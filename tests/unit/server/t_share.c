@@ -101,6 +101,45 @@ static void one_user_cannot_spend_the_turn_of_others(void)
     OK(!share_of_user_is_over(&all, &user));
 }
 
+static void free_events_reach_any_number_of_connections(void)
+{
+    struct event_pool pool = { 0 };
+
+    event_pool_refill(&pool, 1, true);
+    for (int i = 0; i < EVENT_POOL_STEPS; i++) {
+        struct share one = { 0 };
+
+        if (!event_pool_take(&pool, &one, 9, 18)) break;
+        pool.unbilled++;
+    }
+    IS(pool.unbilled, EVENT_POOL_STEPS);
+}
+
+static void the_connection_that_took_most_events_is_refused_first(void)
+{
+    struct event_pool pool = { 0 };
+
+    fresh();
+    event_pool_refill(&pool, 1, false);
+    for (int i = 0; i < EVENT_POOL_STEPS && event_pool_take(&pool, &greedy, 100, 0); i++) continue;
+    OK(pool.used > EVENT_POOL_STEPS / 4 && pool.used < EVENT_POOL_STEPS / 2);
+    OK(event_pool_take(&pool, &modest, EVENT_POOL_STEPS / 8, 0));
+}
+
+static void a_pool_in_debt_refuses_free_events_and_refills_slowly_beside_other_users(void)
+{
+    struct event_pool pool = { 0 };
+
+    fresh();
+    event_pool_refill(&pool, 1, true);
+    event_pool_charge(&pool, &greedy, EVENT_POOL_CONTENDED_STEPS + EVENT_POOL_DEBT_STEPS);
+    OK(!event_pool_take(&pool, &modest, 1, 18));
+    event_pool_refill(&pool, 2, true);
+    IS(pool.size - pool.used, EVENT_POOL_REFILL_STEPS);
+    event_pool_refill(&pool, 3, false);
+    IS(pool.size - pool.used, EVENT_POOL_STEPS);
+}
+
 int main(void)
 {
     TEST(a_slice_ends_and_leaves_the_turn_to_others);
@@ -110,5 +149,8 @@ int main(void)
     TEST(the_next_turn_gives_everybody_a_slice_again);
     TEST(a_long_answer_costs_more_than_a_short_one);
     TEST(those_who_ask_for_much_leave_room_for_one_that_comes);
+    TEST(free_events_reach_any_number_of_connections);
+    TEST(the_connection_that_took_most_events_is_refused_first);
+    TEST(a_pool_in_debt_refuses_free_events_and_refills_slowly_beside_other_users);
     return tap_done();
 }

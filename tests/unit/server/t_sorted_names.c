@@ -73,8 +73,32 @@ static void the_set_has_exactly_the_names_that_were_added_and_not_removed(void)
     check_set();
 }
 
+/* Every change searches one block from its start, so a block must hold few names. */
+static void blocks_are_small_and_never_empty(void)
+{
+    static char text[4096];
+
+    memset(text, '-', sizeof text);
+    for (unsigned i = 0; i < NAMES; i++) {
+        const unsigned number = i * 7 % NAMES;
+
+        memcpy(text, name_of(number).ptr, 4);
+        zk_names_put(&set, bytes_of(text, number % 1000 < 3 ? sizeof text : 4));
+    }
+    IS(set.count, NAMES);
+    for (size_t i = 0; i < set.blocks_count; i++) {
+        struct reader r = reader_of(buf_bytes(&set.blocks[i]));
+        size_t count = 0;
+
+        for (; reader_left(&r) > 0; count++) (void) jute_bytes(&r);
+        OK(count >= 1 && count <= 512);
+    }
+    zk_names_fini(&set);
+}
+
 int main(void)
 {
     TEST(the_set_has_exactly_the_names_that_were_added_and_not_removed);
+    TEST(blocks_are_small_and_never_empty);
     return tap_done();
 }

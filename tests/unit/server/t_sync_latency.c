@@ -1,5 +1,5 @@
-/* t_sync_latency.c -- how long the log takes is measured from when it is given something until its
- * thread has that on disk, whenever the loop looks. */
+/* t_sync_latency.c -- sync latency runs from passing a write to the log until the log's thread
+ * has synced it, regardless of when the loop checks. */
 #include "core/server/loop/sync_latency.h"
 #include "tests/lib/tap.h"
 
@@ -9,7 +9,7 @@ static void a_late_loop_makes_no_disk_slow(void)
 
     IS(sync_latency_us(&s, 500), 0);
     sync_latency_begin(&s, 7, 1000);
-    sync_latency_begin(&s, 8, 1400); /* one at a time */
+    sync_latency_begin(&s, 8, 1400); /* ignored: one write is measured at a time */
     sync_latency_durable(&s, 8, 1800);
     IS(sync_latency_us(&s, 900000), 800);
     IS(sync_latency_us(&s, 990000), 800);

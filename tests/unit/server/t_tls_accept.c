@@ -1,9 +1,8 @@
-/* t_tls_accept.c -- connections that others dial, through gate, keyring and the threads that
- * shake hands, to who reads and back.
+/* t_tls_accept.c -- incoming connections, from TLS detection through the keyring and the
+ * handshake threads to the application and back.
  *
- * Method: a listener on the loopback whose connections say back what they hear, and a
- * thread of clients that talk, leave within their handshake, or speak plainly. Sanitizers
- * find what is left behind. */
+ * Method: an echo server on loopback, and a thread of clients that use TLS, disconnect during
+ * the handshake, or send plaintext. The sanitizers detect leaks. */
 #include <netinet/in.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -12,7 +11,7 @@
 
 #include "core/base/check.h"
 #include "core/server/net/tls_accept.h"
-#include "tests/lib/tls_rig.h"
+#include "tests/lib/server/tls_rig.h"
 #include "tests/lib/tap.h"
 
 struct guest {
@@ -133,7 +132,7 @@ static void send_all(int fd, struct buf *wire)
     buf_clear(wire);
 }
 
-/* True when the same came back. */
+/* Returns true if the text was echoed. */
 static bool talk(int fd, struct bytes text)
 {
     struct tls_conn *s = tls_new(ca, TLS_CLIENT, "127.0.0.1");
@@ -185,7 +184,7 @@ static void *one_talks_plainly(void *unused)
     return unused;
 }
 
-/* The first record, whole, cut or bent; and nobody waits for the answer. */
+/* Sends a first record that is whole, truncated or corrupt, and disconnects without waiting. */
 static void *many_leave(void *unused)
 {
     for (size_t i = 0; i < 60; i++) {
@@ -236,7 +235,7 @@ static void who_speaks_plainly_is_heard_too(void)
     run_with(one_talks_plainly);
 }
 
-/* The end comes while steps of handshakes wait. */
+/* The connections close while their handshake steps are queued. */
 static void connections_that_end_within_their_handshake_leave_nothing_behind(void)
 {
     run_with(many_leave);

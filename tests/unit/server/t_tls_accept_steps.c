@@ -8,7 +8,7 @@
 #include "core/server/net/tls_accept.h"
 #include "core/tls/inside.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/tls_rig.h"
+#include "tests/lib/server/tls_rig.h"
 
 static uv_loop_t loop;
 static uv_pipe_t stream;

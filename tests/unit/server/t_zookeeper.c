@@ -1,15 +1,15 @@
 /* t_zookeeper.c -- what ZooKeeper's clients rely on, one rule a test.
  *
  * Method: the simulator's cluster (tests/sim), whose servers run the service as it is, and
- * clients of tests/lib/zk_sim_client.h. */
+ * clients of tests/lib/server/zk_sim_client.h. */
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/server/clients/service.h"
-#include "tests/lib/zk_pair.h"
-#include "tests/sim/port.h"
-#include "tests/sim/pauses.h"
+#include "tests/lib/server/zk_pair.h"
+#include "tests/sim/server/port.h"
+#include "tests/sim/faults/pauses.h"
 #include "tests/sim/scenarios/scenarios.h"
-#include "tests/sim/tenure.h"
+#include "tests/sim/checks/tenure.h"
 
 enum { SEEDS = 10 };
 
@@ -71,7 +71,7 @@ static void who_sends_the_older_request_gets_the_older_answer(void)
 {
     begin(1);
     one.old = true;
-    join(&one, 1); /* its length is looked at there */
+    join(&one, 1); /* the secret's length is checked there */
     end();
 }
 
@@ -177,7 +177,7 @@ static void an_event_comes_before_the_reply_that_shows_it(void)
     join(&one, 1);
     join(&other, 2);
     zk_ask(&other, JUTE_EXISTS, "sw", "/a", 1);
-    zk_ask(&other, JUTE_EXISTS, "sw", "/a", 1); /* asked twice is one watch */
+    zk_ask(&other, JUTE_EXISTS, "sw", "/a", 1); /* setting it twice gives one watch */
     zk_ask(&other, JUTE_GET_CHILDREN, "sw", "/", 1);
     STR(zk_receive(&other, 3), "1:-101 2:-101 3:0");
     zk_ask(&other, JUTE_CREATE, "sdai", "/a", "", 0);
@@ -186,7 +186,7 @@ static void an_event_comes_before_the_reply_that_shows_it(void)
     zk_ask(&one, JUTE_DELETE, "si", "/a", -1);
     STR(zk_receive(&one, 2), "1:0 2:0");
     zk_ask(&other, JUTE_SYNC, "s", "/");
-    STR(zk_receive(&other, 1), "5:0"); /* they were for once */
+    STR(zk_receive(&other, 1), "5:0"); /* the watches were one-shot */
     end();
 }
 
@@ -202,7 +202,7 @@ static void what_was_missed_is_told_when_watches_are_set_again(void)
     end();
 }
 
-/* --- several at once --- */
+/* --- multis --- */
 
 static void ask_multi(struct zk_sim_client *g, const char *second, int version)
 {
@@ -236,7 +236,8 @@ static void a_multi_is_done_whole_or_not_at_all(void)
     end();
 }
 
-/* What this server refuses by itself comes behind what fails before it. */
+/* The error of an earlier operation takes precedence over an operation that this server rejects
+ * itself. */
 static void the_first_mistake_of_a_multi_is_told(void)
 {
     static const struct {
@@ -262,7 +263,7 @@ static void the_first_mistake_of_a_multi_is_told(void)
     end();
 }
 
-/* --- paths that mean something --- */
+/* --- special paths --- */
 
 static uint32_t names_at(struct zk_sim_client *g, const char *path, const char *name)
 {

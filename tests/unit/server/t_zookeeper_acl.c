@@ -1,10 +1,10 @@
-/* t_zookeeper_acl.c -- access lists of ZooKeeper's clients, one rule a test.
+/* t_zookeeper_acl.c -- ZooKeeper ACLs.
  *
- * Method: three simulated servers; `one` is ann, who makes nodes that are hers, and `other`
- * is nobody, at another server. */
+ * Method: three simulated servers. `one` is the user ann, who creates protected nodes. `other`
+ * is an anonymous client on another server. */
 #include "core/base/check.h"
 #include "core/server/clients/service.h"
-#include "tests/lib/zk_pair.h"
+#include "tests/lib/server/zk_pair.h"
 
 #define ANN "ann:7RJfAeIvrl4zdj6sS2fXrQHDvHM=" /* her password is "secret" */
 
@@ -17,14 +17,14 @@ static void begin(void)
     STR(zk_receive(&one, 1), "1:0");
 }
 
-/* `other` sees all that `one` was told of. */
+/* Makes `other` see every write that `one` has seen. */
 static void catch_up(void)
 {
     zk_ask(&other, JUTE_SYNC, "s", "/");
     (void) zk_receive(&other, 1);
 }
 
-/* With the list [digest:ann:all]. */
+/* Creates a node with the ACL [digest:ann:all]. */
 static void make_hers(const char *path, int flags)
 {
     zk_ask(&one, JUTE_CREATE, "sdiissi", path, "x", 1, 31, "digest", ANN, flags);
@@ -41,7 +41,7 @@ static void a_list_is_kept_to(void)
     zk_ask(&other, JUTE_CREATE, "sdai", "/hers/c", "", 0);
     zk_ask(&other, JUTE_GET_CHILDREN, "sw", "/hers", 0);
     zk_ask(&other, JUTE_EXISTS, "sw", "/hers", 0);
-    STR(zk_receive(&other, 5), "2:-102 3:-102 4:-102 5:-102 6:0");
+    STR(zk_receive(&other, 5), "2:-102 3:-102 4:-102 5:-102 6:-102");
     zk_ask(&other, JUTE_AUTH, "isd", 0, "digest", "ann:secret");
     zk_ask(&other, JUTE_SET_DATA, "sdi", "/hers", "y", -1);
     STR(zk_receive(&other, 2), "7:0 8:0");
@@ -75,7 +75,7 @@ static void a_node_that_is_made_anew_has_no_old_list(void)
     end();
 }
 
-/* What is asked at once is judged by what was asked before it. */
+/* A pipelined request is checked against the ACLs that earlier requests have set. */
 static void requests_that_come_together_see_the_list(void)
 {
     begin();

@@ -1,17 +1,18 @@
-/* t_zookeeper_any.c -- whatever ZooKeeper's clients ask, it is answered in its turn or ends
- * their connection, and nobody else's.
+/* t_zookeeper_any.c -- any ZooKeeper request is answered in order or closes its own connection,
+ * and affects no other connection.
  *
- * Method: requests are made by the table of operations (core/jute/ops.h), whose fields are
- * drawn from few values, so that many meet; also within multis. Now and then one is cut. */
+ * Method: requests and multis are generated from the table of operations (core/jute/ops.h).
+ * Fields have few distinct values, so that requests often conflict. Some requests are
+ * truncated. */
 #include <stdlib.h>
 
 #include "core/base/check.h"
 #include "core/base/rng.h"
 #include "core/server/clients/service.h"
 #include "tests/lib/tap.h"
-#include "tests/lib/zk_sim_client.h"
+#include "tests/lib/server/zk_sim_client.h"
 #include "tests/sim/scenarios/scenarios.h"
-#include "tests/sim/tenure.h"
+#include "tests/sim/checks/tenure.h"
 
 enum { SEEDS = 6, REQUESTS = 1500, TOGETHER = 8, MULTI_OPS = 5 };
 

@@ -1,10 +1,10 @@
-/* t_zookeeper_details.c -- small things that ZooKeeper's server does, one rule a test: each
- * showed in a transcript of the same requests to it and to ours.
+/* t_zookeeper_details.c -- details of ZooKeeper's behavior, each found by sending the same
+ * requests to ZooKeeper and to Tidelock.
  *
  * Method: as t_zookeeper.c. */
 #include "tests/lib/tap.h"
-#include "tests/lib/zk_sim_client.h"
-#include "tests/sim/port.h"
+#include "tests/lib/server/zk_sim_client.h"
+#include "tests/sim/server/port.h"
 #include "tests/sim/scenarios/scenarios.h"
 
 static struct world *world;
@@ -34,7 +34,7 @@ static void who_comes_back_may_look_after_its_session_sooner(void)
     IS(one.timeout, 6000);
     zk_hang_up(&one);
     zk_dial(&one, world, 3);
-    zk_connect(&one, 20000, 0); /* it lives no longer than it was opened for */
+    zk_connect(&one, 20000, 0); /* it cannot exceed the original timeout */
     STR(zk_receive(&one, 1), "session");
     IS(one.timeout, 10000);
     end();
@@ -90,7 +90,7 @@ static void nobody_changes_the_configuration_node(void)
     end();
 }
 
-/* Also when a node was made below it, or a list. */
+/* This also holds after a child or an ACL is created. */
 static void given_nodes_have_empty_data(void)
 {
     begin();
@@ -99,7 +99,7 @@ static void given_nodes_have_empty_data(void)
     STR(zk_receive(&one, 2), "1:0 2:0");
     struct reader r = reader_of(buf_bytes(&one.body));
     OK(jute_bytes(&r).ptr != NULL);
-    IS(jute_long(&r), 0); /* nobody made it */
+    IS(jute_long(&r), 0); /* czxid: no transaction created it */
     end();
 }
 

@@ -6,10 +6,10 @@
 
 #include "core/base/rng.h"
 #include "core/machine/request.h"
-#include "tests/lib/zk_pair.h"
-#include "tests/sim/port.h"
+#include "tests/lib/server/zk_pair.h"
+#include "tests/sim/server/port.h"
 #include "tests/sim/scenarios/scenarios.h"
-#include "tests/sim/tenure.h"
+#include "tests/sim/checks/tenure.h"
 
 static void begin(void)
 {

@@ -1,26 +1,29 @@
 /* t_zookeeper_many.c -- nodes with very many children are listed whole, as of one moment,
  * while others change them.
  *
- * Method: the simulator's cluster (tests/sim). Of each pair of names exactly one is there
- * at any moment: another client moves between them, some pairs in one transaction, and
- * sends several of those at once. A list has to be that of a moment between those that were
- * answered when it was asked for and those that were sent when it came. */
+ * Method: the simulator's cluster (tests/sim). The children's names form pairs, and exactly
+ * one name of each pair exists at any time. Another client pipelines transactions that each
+ * swap the names of several pairs.
+ *
+ * A listing must show a state between the last transaction acknowledged before
+ * the request and the last one sent before the reply. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "core/base/check.h"
 #include "core/base/rng.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/zookeeper/conn_state.h"
 #include "core/server/clients/zookeeper/large_listing.h"
-#include "tests/lib/zk_pair.h"
-#include "tests/sim/port.h"
+#include "tests/lib/server/zk_pair.h"
+#include "tests/sim/server/port.h"
 #include "tests/sim/scenarios/scenarios.h"
 
 enum {
     PAIRS = 12 * ZK_NAMES_AT_ONCE,
     TOGETHER = 500,
     MOVES_MAX = 20000,
-    MOVED = 5, /* pairs in each */
+    MOVED = 5, /* pairs per transaction */
     LISTS = 8,
     BURST = 500,
     NO_REPLY = -1000,
@@ -29,7 +32,7 @@ enum {
 static struct rng rng;
 static uint32_t moves[MOVES_MAX][MOVED], moves_sent, moves_done;
 static bool
-    is_second[PAIRS]; /* which name of a pair is there, when all that was sent is done */
+    is_second[PAIRS]; /* which name of each pair exists after all sent transactions */
 
 static void begin(uint64_t seed)
 {
@@ -39,7 +42,7 @@ static void begin(uint64_t seed)
     moves_sent = moves_done = 0;
 }
 
-/* --- what stands below /many --- */
+/* --- the children of /many --- */
 
 static void put_change(struct buf *b, uint32_t pair, bool second, bool creates)
 {
@@ -105,7 +108,7 @@ static void move_some(void)
 
 enum { NONE, FIRST, SECOND };
 
-/* Which name of each pair is in it; false: of one both or none are. */
+/* Records which name of each pair is listed. Returns false if a pair has both or neither. */
 static bool take_list(const struct zk_sim_client *g, uint8_t *there)
 {
     struct reader r = reader_of(buf_bytes(&g->body));
@@ -130,7 +133,7 @@ static uint32_t count_wrong(const uint8_t *there, const bool *second)
     return wrong;
 }
 
-/* It is the tree behind one of the moves from `first` on. */
+/* True if the listing matches the tree after some transaction from `first` on. */
 static bool is_of_one_moment(const struct zk_sim_client *g, uint32_t first)
 {
     static uint8_t there[PAIRS];
@@ -156,7 +159,7 @@ static void hear_moves(void)
     }
 }
 
-/* There are always some under way. */
+/* Keeps some transactions in flight at all times. */
 static void go_on(void)
 {
     if (rng_below(&rng, 4) == 0 && moves_sent - moves_done < 40) move_some();
@@ -174,7 +177,7 @@ static void a_long_list_is_of_one_moment(void)
     for (int i = 0; i < LISTS; i++) {
         struct zk_message heard = { 0 };
 
-        if (i % 3 == 0) scene_run(world, 5000); /* nothing is at hand any more */
+        if (i % 3 == 0) scene_run(world, 5000); /* lets the cached listing expire */
         for (int k = 0; k < 300; k++) go_on();
         const uint32_t first = moves_done;
         zk_ask(&one, i % 2 == 0 ? JUTE_GET_CHILDREN : JUTE_GET_CHILDREN2, "sw", "/many", 0);
@@ -203,7 +206,7 @@ static void requests_around_a_long_list_keep_their_order(void)
     end();
 }
 
-/* Also when the one that began it goes in the middle. */
+/* This also works if the client that started the listing disconnects midway. */
 static void several_clients_list_the_same(void)
 {
     static struct zk_sim_client many[6];
@@ -362,10 +365,150 @@ static void a_kept_list_follows_a_transaction_of_many_creates(void)
     end();
 }
 
+static struct kv_far slow_database;
+static struct kv_view fast_view;
+
+static bool slow_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
+                      enum kv_direction direction, struct buf *key)
+{
+    slow_database.reads++;
+    slow_database.took_us += 10000;
+    return fast_view.seek(v, prefix, from, direction, key);
+}
+
+static void a_short_list_that_is_slow_to_read_is_gathered_in_steps(void)
+{
+    enum { NAMES = 40 };
+    struct buf ops = { 0 };
+
+    begin(1);
+    join(&one, 1);
+    zk_ask(&one, JUTE_CREATE, "sdai", "/many", "", 0);
+    for (uint32_t i = 0; i < NAMES; i++) put_change(&ops, i, false, true);
+    send_multi(&one, &ops);
+    (void) zk_receive(&one, 2);
+    struct service *s = &scene_node(world, 1)->front->service;
+    struct kv_view *view = driver_view(s->driver);
+    const uint64_t turn = s->shares.turn;
+
+    fast_view = *view;
+    view->far = &slow_database;
+    view->seek = slow_seek;
+    zk_ask(&one, JUTE_GET_CHILDREN, "sw", "/many", 0);
+    STR(zk_receive(&one, 1), "3:0");
+    struct reader r = reader_of(buf_bytes(&one.body));
+
+    IS(jute_strings(&r).count, NAMES);
+    OK(s->shares.turn - turn >= NAMES);
+    IS(watch_count(&s->feed.watches), 1); /* of the listing */
+    *view = fast_view;
+    end();
+}
+
+static void a_count_that_is_slow_to_read_takes_a_turn_for_each_node(void)
+{
+    enum { NAMES = 40 };
+
+    begin_with_two_clients();
+    add_children("/p", NAMES, JUTE_SEQUENTIAL);
+    struct service *s = &scene_node(world, 1)->front->service;
+    struct kv_view *view = driver_view(s->driver);
+    const uint64_t turn = s->shares.turn;
+
+    fast_view = *view;
+    view->far = &slow_database;
+    view->seek = slow_seek;
+    zk_ask(&one, JUTE_COUNT_CHILDREN, "s", "/p");
+    (void) zk_receive(&one, 1);
+    struct reader r = reader_of(buf_bytes(&one.body));
+
+    IS(jute_int(&r), NAMES);
+    OK(s->shares.turn - turn >= NAMES);
+    *view = fast_view;
+    end();
+}
+
+static void ignore_slow_work(struct work_clock *clock, const struct guarded_work *w,
+                             uint32_t ms)
+{
+    (void) clock;
+    (void) w;
+    (void) ms;
+}
+
+static struct work_clock cpu = { .slow = ignore_slow_work };
+
+/* Each read is just fast enough to be an ordinary one. */
+static bool steady_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
+                        enum kv_direction direction, struct buf *key)
+{
+    slow_database.reads++;
+    slow_database.took_us += METER_ORDINARY_READ_US;
+    cpu.cpu_ms = (uint32_t) (slow_database.took_us / 1000);
+    return fast_view.seek(v, prefix, from, direction, key);
+}
+
+static long error_of_listings(const char *path, int count)
+{
+    struct buf b = { 0 };
+
+    jute_put_int(&b, ++one.xid);
+    jute_put_int(&b, JUTE_MULTI_READ);
+    for (int i = 0; i < count; i++) {
+        jute_put_head(&b, JUTE_GET_CHILDREN, false, -1);
+        jute_put_bytes(&b, bytes_str(path));
+        buf_put_u8(&b, 0);
+    }
+    jute_put_head(&b, -1, true, -1);
+    zk_send(&one, buf_bytes(&b));
+    buf_fini(&b);
+    const char *colon = strchr(zk_receive(&one, 1), ':');
+
+    return colon == NULL ? NO_REPLY : strtol(colon + 1, NULL, 10);
+}
+
+static void the_time_of_ordinary_reads_counts_if_the_cpu_clock_confirms_it(void)
+{
+    begin_with_two_clients();
+    add_children("/p", 40, JUTE_SEQUENTIAL);
+    struct driver *d = scene_node(world, 1)->front->service.driver;
+    struct kv_view *view = driver_view(d);
+
+    fast_view = *view;
+    slow_database = (struct kv_far){ 0 };
+    view->far = &slow_database;
+    view->seek = steady_seek;
+    IS(error_of_listings("/p", 100), JUTE_OK); /* 0.4 s, but the machine may just be busy */
+    driver_quarantine(d)->clock = &cpu;
+    IS(error_of_listings("/p", 20), JUTE_OK);
+    IS(error_of_listings("/p", 100), JUTE_SYSTEM_ERROR);
+    driver_quarantine(d)->clock = NULL;
+    *view = fast_view;
+    end();
+}
+
+static void a_slow_disk_does_not_fail_an_atomic_read(void)
+{
+    begin_with_two_clients();
+    add_children("/p", 40, JUTE_SEQUENTIAL);
+    struct kv_view *view = driver_view(scene_node(world, 1)->front->service.driver);
+
+    fast_view = *view;
+    view->far = &slow_database;
+    view->seek = slow_seek;
+    IS(error_of_listings("/p", 2), JUTE_OK);
+    *view = fast_view;
+    end();
+}
+
 int main(void)
 {
     TEST(a_long_list_is_of_one_moment);
     TEST(requests_around_a_long_list_keep_their_order);
+    TEST(a_short_list_that_is_slow_to_read_is_gathered_in_steps);
+    TEST(a_count_that_is_slow_to_read_takes_a_turn_for_each_node);
+    TEST(the_time_of_ordinary_reads_counts_if_the_cpu_clock_confirms_it);
+    TEST(a_slow_disk_does_not_fail_an_atomic_read);
     TEST(several_clients_list_the_same);
     TEST(reads_that_take_one_step_have_a_limit_of_names);
     TEST(more_lists_than_the_server_keeps_wait_for_their_turn);

@@ -1,21 +1,23 @@
-/* t_zookeeper_storm.c -- ZooKeeper's clients while servers crash and are cut off: what is
- * promised to them holds, whatever strikes.
+/* t_zookeeper_storm.c -- the guarantees for ZooKeeper clients hold while servers crash and are
+ * partitioned.
  *
- * Method: the simulator's cluster under a schedule of faults that the seed draws. Writers
- * set one node, each time at the version that they saw; watchers read it again only when
- * they are told that it changed. All go to the next server when a connection ends. Judged
- * are: Z1  a version of the node is acknowledged to one writer at most, and none is lost Z2
- * no client sees an older state than it saw before, on whatever server Z3  replies come in
- * the order of the requests Z4  in the end every watcher knows the last version Z5
- * "expired" is said of sessions that are over; the simulator judges their nodes */
+ * Method: the simulator's cluster under random faults. Writers set one node, conditional on the
+ * version that they last saw. Watchers reread it only after an event. All clients move to the
+ * next server when a connection closes. Checks:
+ *     Z1  Each version is acknowledged to at most one writer, and none is lost.
+ *     Z2  No client sees an older state than it has seen before, on any server.
+ *     Z3  Replies arrive in request order.
+ *     Z4  Every watcher eventually sees the last version.
+ *     Z5  Only sessions that have ended are reported as expired. The simulator checks their
+ *         nodes. */
 #include "core/base/check.h"
 #include "core/base/rng.h"
 #include "core/server/clients/service.h"
 #include "tests/lib/tap.h"
-#include "tests/lib/zk_sim_client.h"
-#include "tests/sim/port.h"
+#include "tests/lib/server/zk_sim_client.h"
+#include "tests/sim/server/port.h"
 #include "tests/sim/scenarios/scenarios.h"
-#include "tests/sim/tenure.h"
+#include "tests/sim/checks/tenure.h"
 
 enum {
     SERVERS = 3,
@@ -35,11 +37,11 @@ struct actor {
     struct zk_sim_client guest;
     uint32_t number, server;
     int32_t asked, answered; /* xids */
-    int32_t kind;            /* of the request that is open; 0: none is */
+    int32_t kind;            /* the type of the pending request; 0: none */
     int32_t version, version_asked;
     int64_t zxid;
-    uint64_t quiet_us;  /* when it sent last */
-    bool writes, stale; /* stale: it has to read */
+    uint64_t quiet_us;  /* when it last sent */
+    bool writes, stale; /* stale: it must reread the node */
     uint64_t sleeps_until_us;
 };
 
@@ -115,7 +117,7 @@ static void take(struct actor *a, const struct zk_message *heard)
 {
     switch (heard->kind) {
     case ZK_GREETED:
-        a->stale = true; /* its watch went with the connection */
+        a->stale = true; /* its watch was lost with the connection */
         break;
     case ZK_EXPIRED:
         CHECK(tenure_ended(world, a->guest.session) != 0); /* Z5 */
@@ -170,7 +172,7 @@ static void begin(uint64_t seed)
     zk_dial(&first, world, scene_leader(world));
     zk_connect(&first, TIMEOUT_MS, 0);
     zk_ask(&first, JUTE_CREATE, "sdai", "/c", "", 0);
-    /* In every other world there are access lists, and so more guards. */
+    /* Every second seed uses ACLs, which add guards to the writes. */
     zk_ask(&first, JUTE_CREATE, "sdiissi", "/l", "", 1, seed % 2 == 0 ? 31 : 1, "world",
            "anyone", 0);
     STR(zk_receive(&first, 3), "session 1:0 2:0");
@@ -191,7 +193,7 @@ static void strike(struct rng *rng)
 {
     const uint32_t server = 1 + (uint32_t) rng_below(rng, SERVERS);
 
-    if (rng_below(rng, 4) == 0) { /* for longer than a session lives without it */
+    if (rng_below(rng, 4) == 0) { /* for longer than the session timeout */
         actors[rng_below(rng, ACTORS)].sleeps_until_us = world->now_us + 2000 * TIMEOUT_MS;
     }
     if (rng_below(rng, 2) == 0) {

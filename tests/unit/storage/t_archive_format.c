@@ -8,7 +8,7 @@
 #include "core/backup/slots.h"
 #include "core/base/blob.h"
 #include "core/base/errors.h"
-#include "core/server/archived.h"
+#include "core/archive/directory.h"
 #include "tests/lib/scratch.h"
 #include "tests/lib/tap.h"
 

@@ -14,9 +14,9 @@
 #include "core/server/archive.h"
 #include "core/server/loop/stats.h"
 #include "core/server/net/counters.h"
-#include "tests/lib/captured.h"
+#include "tests/lib/process/captured.h"
 #include "tests/lib/scratch.h"
-#include "tests/lib/tx_rig.h"
+#include "tests/lib/machine/tx_rig.h"
 
 enum { FOUNDING = 9, START_MS = 1000000 };
 

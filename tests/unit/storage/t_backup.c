@@ -1,8 +1,8 @@
-/* t_backup.c -- a backup that is whole is read as it was written, and one that is not is
- * refused, with the place.
+/* t_backup.c -- an intact backup reads back as written, and a damaged backup is rejected with
+ * the offset.
  *
- * Method: the state of a small tree is written in chunks of some cells; then it is cut
- * behind each byte, and each byte is changed. */
+ * Method: a small tree is written in chunks of a few entries. The file is then truncated after
+ * each byte, and each byte is changed. */
 #include <stdlib.h>
 
 #include <errno.h>
@@ -115,7 +115,7 @@ struct source {
     struct bytes left;
 };
 
-/* In pieces of odd sizes, as a pipe gives them. */
+/* Returns pieces of odd sizes, as a pipe does. */
 static long read_source(void *ctx, uint8_t *to, size_t len)
 {
     struct source *s = ctx;
@@ -128,7 +128,7 @@ static long read_source(void *ctx, uint8_t *to, size_t len)
     return (long) n;
 }
 
-/* The code of the whole; with a census, all cells are counted. */
+/* Reads the whole backup and returns the error code. With a census, it counts all entries. */
 static int read_all(struct bytes bytes, struct census *census)
 {
     struct source source = { bytes };
@@ -204,7 +204,7 @@ static void one_of_a_later_version_is_told_from_a_damaged_one(void)
     file.ptr[digit]--;
 }
 
-/* Its hashes are right, as a program would make them that is wrong. */
+/* The hashes are valid, as if a buggy writer had produced the file. */
 static void cells_that_are_missing_or_not_in_order_are_refused(void)
 {
     struct buf bytes = { 0 }, cells = { 0 };

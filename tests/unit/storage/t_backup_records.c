@@ -5,7 +5,7 @@
 #include "core/backup/slots.h"
 #include "core/backup/writer.h"
 #include "core/base/errors.h"
-#include "core/server/archived.h"
+#include "core/archive/directory.h"
 #include "tests/lib/expect.h"
 
 enum { ARCHIVE_HEAD = 1, ARCHIVE_SLOT };

@@ -1,11 +1,10 @@
-/* t_disk_sweep.c -- whatever call of a server's log and state fails, and whichever time it
- * is called: the server goes on, or stops and says why, or refuses to start and says why;
- * and then log and state open whole again, with all that was acknowledged.
+/* t_disk_sweep.c -- injects a failure into each system call of the log and the state. The
+ * server must continue, or exit or refuse to start with a reason. Afterwards, the log and the
+ * state must open with every acknowledged write.
  *
- * Method: this program runs itself as a child that opens a log and a state, adds slots to
- * both as a server does, trims and closes them, while its n-th write (sync, open, ...)
- * fails. Then both are opened without a failure and judged. A few n are drawn for each kind
- * of call; all of them:
+ * Method: a child process opens a log and a state, adds slots as a server does, trims and
+ * closes them, while its n-th write (or sync, open, ...) fails. The parent then opens and
+ * checks both. By default, a few random n are tried for each kind of call. Other choices:
  *
  *     SWEEP=all ./t_disk_sweep        all of them; half an hour
  *     SWEEP=WRITE ./t_disk_sweep      all of one kind, by its name in failing_calls.h
@@ -18,16 +17,16 @@
 #include "core/base/log.h"
 #include "core/base/rng.h"
 #include "core/log/log.h"
-#include "tests/lib/failing_calls.h"
-#include "tests/lib/state_rig.h"
+#include "tests/lib/process/failing_calls.h"
+#include "tests/lib/storage/state_rig.h"
 
 enum {
     SLOTS = 16,
     FLUSH_EACH = 5,
-    STRETCH = 510, /* new nodes of a slot before a flush: a file of their own */
+    STRETCH = 510, /* nodes per slot before a flush: enough for a separate file */
     BATCH_BYTES = 8000,
     SEGMENT = 64 << 10,
-    DRAWN = 2, /* of each kind and error */
+    DRAWN = 2, /* random cases per kind and error */
     ENDED = 33,
     REFUSED = 34,
     STOPPED = 70,
@@ -75,7 +74,7 @@ static void apply(void)
     }
 }
 
-/* What the log has of `at`, among the votes too. */
+/* True if the log has the slot `at`, chosen or only accepted. */
 static bool log_has(struct log *l, const struct log_recovered *got, uint64_t at)
 {
     struct proposal p;
@@ -139,7 +138,7 @@ static int child_runs(void)
     alarm(20);
     atomic_store(&failing.kind, atoi(getenv("FAIL_KIND")));
     if (state_open(&config, &s, why, sizeof why) != 0) return REFUSED;
-    state_applied(s)->settled = true; /* as core/machine has it: new is new */
+    state_applied(s)->settled = true; /* as in core/machine: a new key is not on disk */
     slot = number_in("m");
     struct log *l = log_open_beside(&got);
     if (l == NULL) return REFUSED;
@@ -151,7 +150,7 @@ static int child_runs(void)
     return ENDED;
 }
 
-/* --- judging it --- */
+/* --- checking the result --- */
 
 static const char *const kinds[] = {
 #define X(name) #name,
@@ -203,7 +202,7 @@ static uint64_t nodes_count(void)
     return count;
 }
 
-/* NULL: both are whole, and nothing that was acknowledged is missing. */
+/* Returns NULL if the log and the state are intact and have every acknowledged write. */
 static const char *fault_of_what_is_left(void)
 {
     struct log_recovered got;
@@ -284,7 +283,7 @@ static long calls_of(enum call_kind kind)
     return at == NULL ? 0 : atol(strchr(at, '=') + 1);
 }
 
-/* All of them, as SWEEP says. */
+/* True if SWEEP selects every call of this kind. */
 static bool sweeps_all(enum call_kind kind)
 {
     const char *what = getenv("SWEEP");
@@ -297,7 +296,7 @@ static void sweep(enum call_kind kind, const int *errors)
     const bool all = sweeps_all(kind);
     const long calls = calls_of(kind);
 
-    if (all) alarm(0); /* the test's own limit */
+    if (all) alarm(0); /* cancels the test's timeout */
     OK(calls > 0);
     for (; *errors != 0; errors++) {
         for (long i = 1; i <= (all ? calls : DRAWN); i++) {
@@ -318,8 +317,8 @@ static void a_sync_that_fails_costs_nothing(void)
     SWEEP(CALL_SYNC, EIO, ENOSPC);
 }
 
-/* RocksDB removes the files of a write whose MANIFEST it could not sync, and the MANIFEST
- * may name them all the same. */
+/* If the MANIFEST cannot be synced, RocksDB deletes the files of the write, although the
+ * MANIFEST may still list them. */
 static void a_sync_of_the_manifest_that_fails_leaves_a_state_that_opens(void)
 {
     only = "MANIFEST";
@@ -423,8 +422,8 @@ int main(int argc, char **argv)
     if (wants(CALL_UNLINK)) TEST(a_file_that_cannot_be_removed_costs_nothing);
     if (wants(CALL_SPACE)) TEST(space_that_cannot_be_had_costs_nothing);
 #ifndef __SANITIZE_ADDRESS__
-    /* Only when it is asked for: of some hundred such failures RocksDB does not survive
-     * one. */
+    /* Runs only on request, because RocksDB crashes on about one in several hundred allocation
+     * failures. */
     if (sweeps_all(CALL_MEMORY)) TEST(memory_that_cannot_be_had_costs_nothing);
 #endif
     wipe();

@@ -1,7 +1,7 @@
 /* Backups, archive files and files with keys are replaced completely or not at all.
  *
  * Method: each operation is repeated with each of its system calls failing in turn. */
-#include "tests/lib/failing_calls.h"
+#include "tests/lib/process/failing_calls.h"
 
 #include <dirent.h>
 #include <sys/stat.h>
@@ -12,8 +12,8 @@
 #include "cli/backup/reader.h"
 #include "cli/backup/writer.h"
 #include "core/base/os_file.h"
-#include "core/server/archived.h"
-#include "tests/lib/captured.h"
+#include "core/archive/directory.h"
+#include "tests/lib/process/captured.h"
 #include "tests/lib/scratch.h"
 
 static const struct options o = { .command = "test" };

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "core/base/errors.h"
-#include "tests/lib/log_rig.h"
+#include "tests/lib/storage/log_rig.h"
 #include "tests/lib/tap.h"
 
 static void a_new_log_is_empty_and_counts_its_starts(void)

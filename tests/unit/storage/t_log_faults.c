@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "core/base/errors.h"
-#include "tests/lib/log_rig.h"
+#include "tests/lib/storage/log_rig.h"
 #include "tests/lib/scratch.h"
 #include "tests/lib/tap.h"
 

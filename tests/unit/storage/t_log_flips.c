@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "core/base/errors.h"
-#include "tests/lib/log_rig.h"
+#include "tests/lib/storage/log_rig.h"
 #include "tests/lib/tap.h"
 
 enum {

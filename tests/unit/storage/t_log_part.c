@@ -1,11 +1,10 @@
-/* t_log_part.c -- a log that lets go of all that it holds, so that an older program can
- * open it.
+/* t_log_part.c -- a log can drop all its entries, so that an older version can open it.
  *
- * Method: the rig of tests/lib/log_rig.h; the writer's thread is waited for. */
+ * Method: the rig of tests/lib/storage/log_rig.h; the writer's thread is waited for. */
 #include <unistd.h>
 
 #include "core/base/errors.h"
-#include "tests/lib/log_rig.h"
+#include "tests/lib/storage/log_rig.h"
 #include "tests/lib/tap.h"
 
 enum { VOTES = 30, VOTE_BYTES = 1000, LOOK_US = 500, LOOKS_MAX = 20000 };
@@ -17,9 +16,8 @@ static void write_votes(uint64_t first)
     log_rig_settle();
 }
 
-/* As the server does at each tick: core/server/loop/downgrade.c. The state at rest holds
- * everything.
- */
+/* Does what the server does on each tick (core/server/loop/downgrade.c). The on-disk state is
+ * up to date. */
 static bool parts(void)
 {
     for (int i = 0; i < LOOKS_MAX; i++) {

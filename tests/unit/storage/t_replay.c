@@ -8,10 +8,10 @@
 #include "core/backup/slots.h"
 #include "core/base/blob.h"
 #include "core/base/errors.h"
-#include "core/server/archived.h"
+#include "core/archive/directory.h"
 #include "core/server/replay.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/scratch.h"
 
 enum { FOUNDING = 9, SLOTS = 4, PER_SLOT = 3 };

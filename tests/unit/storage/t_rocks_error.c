@@ -1,5 +1,5 @@
-/* t_rocks_error.c -- what an error of RocksDB means is read from its code and its errno,
- * never from the paths and keys in between. */
+/* t_rocks_error.c -- a RocksDB error is classified by its code and errno, never by the paths
+ * and keys in its text. */
 #include <errno.h>
 
 #include "core/base/errors.h"

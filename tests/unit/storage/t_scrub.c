@@ -1,7 +1,8 @@
-/* t_scrub.c -- the sum of a state, and reading it in parts while it changes (scrub.h).
+/* t_scrub.c -- the state's checksum, and its verification in chunks while the state changes
+ * (scrub.h).
  *
- * Method: a state of numbered cells in memory; between any two cells that are read some
- * change. Replay: SEED=<n> ./t_audit */
+ * Method: numbered entries in memory, some of which change between any two reads. Replay:
+ * SEED=<n> ./t_scrub */
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -35,7 +36,7 @@ static void change_some(void)
     scrub_end(&audit);
 }
 
-/* The first cell behind the cursor; CELLS: there is none. */
+/* Returns the first entry after the cursor, or CELLS if there is none. */
 static uint8_t next_cell(void)
 {
     uint8_t key = audit.cursor.len == 0 ? 0 : (uint8_t) (audit.cursor.ptr[0] + 1);
@@ -44,7 +45,7 @@ static uint8_t next_cell(void)
     return key;
 }
 
-/* From the first cell to the last, while others write. */
+/* Scrubs all entries during concurrent writes, and returns whether the sums match. */
 static bool is_read_as_right(void)
 {
     uint8_t key;
@@ -87,8 +88,8 @@ static void a_sum_that_is_not_known_is_found_by_reading(void)
     for (int i = 0; i < 5; i++) OK(is_read_as_right());
 }
 
-/* Between any two cells a restart, also one in the middle of a write, which then did or did
- * not happen. */
+/* Restarts between any two entries, also in the middle of a write that may or may not take
+ * effect. */
 static void a_reading_goes_on_after_restarts(void)
 {
     char scratch[256];
@@ -126,7 +127,7 @@ static void a_reading_goes_on_after_restarts(void)
     rmdir(scratch);
 }
 
-/* What a crash of the machine leaves of the file. */
+/* A machine crash can damage the file. */
 static void a_damaged_sum_is_not_believed(void)
 {
     char scratch[256], byte;

@@ -7,7 +7,7 @@
 
 #include "core/base/rng.h"
 #include "core/state/cache.h"
-#include "tests/lib/state_rig.h"
+#include "tests/lib/storage/state_rig.h"
 
 static struct rng rng;
 

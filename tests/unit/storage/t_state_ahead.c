@@ -4,7 +4,7 @@
  * Method: the disk is taken for cold, and threads read as they get to it. */
 #include <sched.h>
 
-#include "tests/lib/state_rig.h"
+#include "tests/lib/storage/state_rig.h"
 
 enum { CELLS = 500, ASKS = 64 };
 

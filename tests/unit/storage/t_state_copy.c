@@ -14,7 +14,7 @@
 #include "core/base/errors.h"
 #include "core/base/rng.h"
 #include "core/state/dirs.h"
-#include "tests/lib/state_rig.h"
+#include "tests/lib/storage/state_rig.h"
 
 static struct rng rng;
 

@@ -1,8 +1,8 @@
-/* t_state_files.c -- the files of the state at rest can be read by the RocksDB of Debian
- * 12, whichever one wrote them.
+/* t_state_files.c -- Debian 12's RocksDB can read the state's files, whichever version wrote
+ * them.
  *
- * Method: the last bytes of each table tell the format that it is in: a version of four
- * bytes, then a magic number of eight. */
+ * Method: each table file ends with its format version (four bytes) and a magic number (eight
+ * bytes). */
 #include <dirent.h>
 #include <glob.h>
 #include <stdio.h>
@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 
 #include "core/base/bytes.h"
-#include "tests/lib/state_rig.h"
+#include "tests/lib/storage/state_rig.h"
 
 enum { TABLE_FORMAT = 5, FOOTER_END = 12 };
 

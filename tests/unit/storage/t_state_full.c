@@ -1,15 +1,13 @@
-/* t_state_full.c -- a state whose disk has no room, whatever the system calls that: reads
- * go on, the write waits, and is done as soon as there is room; a write that fails
- * otherwise ends the process.
+/* t_state_full.c -- with any error that means a full disk, reads continue and the write waits
+ * until there is space. Any other write error terminates the process.
  *
- * Method: calls of libc fail (failing_calls.h), or the process's own limit on the size of
- * files is in the way. */
+ * Method: libc calls fail (failing_calls.h), or the process's file size limit is lowered. */
 #include <sys/resource.h>
 #include <sys/wait.h>
 
 #include "core/base/errors.h"
-#include "tests/lib/failing_calls.h"
-#include "tests/lib/state_rig.h"
+#include "tests/lib/process/failing_calls.h"
+#include "tests/lib/storage/state_rig.h"
 
 enum { REQUEST_ORDER_MAX = 20000 };
 
@@ -41,7 +39,7 @@ static bool turn_until_full(bool full)
     return state_full(s) == full;
 }
 
-/* True: it was full, could be read, and has written when there was room. */
+/* True if the state reported a full disk, stayed readable, and wrote once there was space. */
 static bool waits_for_room(enum call_kind kind, int error)
 {
     fresh();
@@ -67,11 +65,11 @@ static void each_word_for_no_room_makes_a_write_wait(void)
     OK(waits_for_room(CALL_WRITE, EDQUOT));
     OK(waits_for_room(CALL_WRITE, EFBIG));
     OK(waits_for_room(CALL_SYNC, ENOSPC));
-    OK(waits_for_room(CALL_RENAME, ENOSPC)); /* the files cannot be taken in */
+    OK(waits_for_room(CALL_RENAME, ENOSPC)); /* ingesting the files fails */
     OK(waits_for_room(CALL_OPEN, EDQUOT));
 }
 
-/* To open it anew takes long: the writer must not touch it meanwhile. */
+/* Reopening is slow, and the writer must not use the database meanwhile. */
 static void a_database_that_is_opened_anew_is_used_by_nobody(void)
 {
     fresh();
@@ -82,7 +80,7 @@ static void a_database_that_is_opened_anew_is_used_by_nobody(void)
     state_flush(s, slot);
     OK(turn_until_full(true));
     atomic_store(&failing.open_us,
-                 50000); /* of some ten files: longer than the writer's pause */
+                 50000); /* with about ten files, longer than the writer's pause */
     atomic_store(&failing.kind, CALL_NONE);
     flush();
     atomic_store(&failing.open_us, 0);
@@ -98,7 +96,7 @@ static void a_state_is_closed_and_opened_without_room(void)
     for (int i = 0; i < 5; i++) {
         put_many("new");
         fail_from_now_on(CALL_WRITE, ENOSPC);
-        state_close(s); /* the log has what could not be written */
+        state_close(s); /* the log still has the unwritten changes */
         reopen();
         OK(state_full(s));
         OK(holds("n/100", "old"));
@@ -110,7 +108,7 @@ static void a_state_is_closed_and_opened_without_room(void)
     state_close(s);
 }
 
-/* As a child: the system's own limit, which comes with a signal. */
+/* Runs in a child. The kernel's file size limit also sends a signal. */
 static int child_meets_its_limit(void)
 {
     struct rlimit limit = { 4096, RLIM_INFINITY };

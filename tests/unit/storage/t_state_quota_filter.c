@@ -1,9 +1,9 @@
-/* t_state_quota_filter.c -- cells of which there are few, quotas: those that are not there cost the
- * disk no question, and those that are there are found.
+/* t_state_quota_filter.c -- looking up a missing quota needs no disk read, and existing quotas
+ * are always found.
  *
- * Method: a state whose cache holds next to nothing, beside a model. Seeded. */
+ * Method: a state with a tiny cache, compared with a model. Seeded. */
 #include "core/base/rng.h"
-#include "tests/lib/state_rig.h"
+#include "tests/lib/storage/state_rig.h"
 
 enum { KEYS = 60, STEPS = 1500 };
 
@@ -25,12 +25,12 @@ static void what_is_not_there_is_not_looked_for(void)
     OK(holds("q/a", "1"));
     const uint64_t before = view()->far->reads;
     for (unsigned i = 0; i < 1000; i++) OK(!has(key_of(i)));
-    OK(view()->far->reads - before <=
-       10); /* one mark of thousands is taken for theirs at times */
+    OK(view()->far->reads - before <= 10); /* allows for the filter's false positives */
     state_close(s);
 }
 
-/* Written, replaced, deleted, on its way to the disk, and behind a start. */
+/* Covers entries that are written, replaced, deleted, being flushed, and loaded after a
+ * restart. */
 static void what_is_there_is_found(void)
 {
     struct rng rng;

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "tests/lib/state_rig.h"
+#include "tests/lib/storage/state_rig.h"
 
 enum { VALUES = 8, VALUE_BYTES = 500000, TICKS_MAX = 10000 };
 

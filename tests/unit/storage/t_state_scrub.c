@@ -1,15 +1,14 @@
-/* t_state_scrub.c -- the state at rest is read in the background, and is found to differ
- * when it is not what was written: then only.
+/* t_state_scrub.c -- the background scrub reports corruption exactly when the on-disk state
+ * differs from what was written.
  *
- * Method: small states that are read all the time. Between two starts a cell is changed
- * behind the state's back, by RocksDB itself, so that all checksums are right. Replay:
- * SEED=<n>
- * ./t_state_audit */
+ * Method: small states that are scrubbed continuously. Between two starts, the test changes an
+ * entry directly through RocksDB, so that all block checksums stay valid. Replay: SEED=<n>
+ * ./t_state_scrub */
 #include <rocksdb/c.h>
 #include <stdlib.h>
 
 #include "core/base/rng.h"
-#include "tests/lib/state_rig.h"
+#include "tests/lib/storage/state_rig.h"
 
 enum { CELLS = 400, ROUNDS = 60, LOOKS_MAX = 4000, READS_MS = 20 };
 
@@ -37,7 +36,7 @@ static void begin(void)
     slot--;
 }
 
-/* Within the time that it takes to read it some times. */
+/* Waits long enough for several scrub passes. */
 static bool is_found(void)
 {
     for (int i = 0; i < LOOKS_MAX && !state_differs(s); i++) usleep(500);
@@ -50,7 +49,7 @@ static bool stays_right(void)
     return !state_differs(s);
 }
 
-/* NULL: the cell goes. */
+/* A NULL value deletes the entry. */
 static void change_by_hand(const char *key, const char *value)
 {
     rocksdb_options_t *options = rocksdb_options_create();
@@ -103,7 +102,7 @@ static void a_change_is_found_though_the_cell_was_written_again(void)
     begin();
     state_close(s);
     change_by_hand("n/200", "wrong");
-    config.audit_ms = 1000000; /* it is written before it is read */
+    config.audit_ms = 1000000; /* the write comes before the scrub */
     reopen();
     slot++;
     put("m", "4");
@@ -116,7 +115,7 @@ static void a_change_is_found_though_the_cell_was_written_again(void)
     state_close(s);
 }
 
-/* Each start reads one chunk only, as where servers are restarted all the time. */
+/* Each start reads only one chunk, as on a server that restarts frequently. */
 static void a_large_state_is_read_by_several_starts(void)
 {
     enum { LARGE = 100, LARGE_BYTES = 100000, STARTS_MAX = 5 };
@@ -136,8 +135,8 @@ static void a_large_state_is_read_by_several_starts(void)
     config.audit_ms = UINT64_MAX / 2;
     for (; starts < STARTS_MAX && !found; starts++) {
         reopen();
-        usleep(100000); /* a chunk takes some 10 ms; one that is not read is the next
-                           start's */
+        /* A chunk takes about 10 ms; a missed chunk is read at the next start. */
+        usleep(100000);
         found = state_differs(s);
         state_close(s);
     }
@@ -157,7 +156,7 @@ static void a_state_that_is_never_to_be_read_is_not(void)
     state_close(s);
 }
 
-/* A1, with writes, deletions and restarts at any moment of a reading. */
+/* A1, with writes, deletions and restarts at any point of a scrub. */
 static void what_was_written_is_never_found_to_differ(void)
 {
     char at[32];
@@ -185,13 +184,13 @@ static void what_was_written_is_never_found_to_differ(void)
     state_close(s);
 }
 
-/* It knows nothing of the sum, and leaves it as it was. */
+/* An older version does not update the stored sum. */
 static void what_an_older_program_wrote_is_taken_as_it_is(void)
 {
     begin();
     state_close(s);
     change_by_hand("n/017", "written by the older one");
-    change_by_hand("m", "4"); /* as with every write */
+    change_by_hand("m", "4"); /* every write changes this entry */
     reopen();
     OK(stays_right());
     state_close(s);

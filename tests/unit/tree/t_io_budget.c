@@ -1,19 +1,20 @@
-/* t_io_budget.c -- on a cold disk work gives way to others, and comes to the same end.
+/* t_io_budget.c -- on a cold disk, work yields to other requests and still produces the same
+ * result.
  *
- * Method: the rig of tests/lib/resolver_rig.h with real recipes. Each read takes as long as
- * a try may wait, so work gives way wherever it can. What it leaves is compared with what
- * the same work leaves on a state in memory. */
+ * Method: tests/lib/machine/resolver_rig.h with real recipes. Each read uses up an attempt's
+ * whole budget, so work yields wherever it can. The result is compared with that of the same
+ * work on a state in memory. */
 #include "core/base/errors.h"
 #include "core/machine/resolver/inspect.h"
 #include "core/machine/query.h"
 #include "core/rpc/rpc.h"
 #include "core/session/session.h"
 #include "lua/host/host.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
 enum { TREE = 40, TRIES_MAX = 1000, TICK_MS = 10 };
-/* A try may finish the op at hand, which reads a node, its parent and some cells beside. */
+/* An attempt may finish its current op, which reads a node, its parent and a few other entries. */
 enum { READS_MAX = 8 };
 
 #define SUM                                                                                \
@@ -25,7 +26,7 @@ static const struct rig_id nobody;
 static struct rig rig;
 static struct lua_host *host;
 static uint64_t session;
-static uint64_t longest_us; /* that one step has waited */
+static uint64_t longest_us; /* the longest wait of one step */
 
 static void begin(const char *source)
 {
@@ -64,7 +65,7 @@ static void note_wait(uint64_t before_us)
     if (waited_us > longest_us) longest_us = waited_us;
 }
 
-/* A turn and a tick, and whatever they made is applied. */
+/* Runs one iteration and one tick, and applies their batches. */
 static void step(void)
 {
     const uint64_t before_us = rig.disk.far.waited_us;
@@ -75,7 +76,7 @@ static void step(void)
     while (rig_take(&rig)) rig_apply(&rig);
 }
 
-/* Asks again as a replica does; returns the tag of the last try. */
+/* Retries as a replica does, and returns the tag of the last attempt. */
 static uint64_t insist(const struct request *q)
 {
     uint64_t tag;
@@ -294,7 +295,7 @@ static void a_query_and_an_explanation_give_way(void)
     end();
 }
 
-/* Each of them is too large to be read at once, so each is surveyed. */
+/* Each tree is too large to read at once, so each needs a prefetch. */
 static void a_call_may_delete_more_trees_than_are_surveyed_at_a_time(void)
 {
     enum { TREES = 20, WIDE = STEP_NODES_MAX + 10 };

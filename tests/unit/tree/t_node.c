@@ -4,6 +4,7 @@
 
 #include "core/base/errors.h"
 #include "core/base/limits.h"
+#include "core/kv/gaps.h"
 #include "core/tree/node.h"
 #include "core/tree/op.h"
 #include "core/tree/path.h"
@@ -216,6 +217,34 @@ static void children_are_walked_in_byte_order_both_ways(void)
     kv_overlay_fini(&o);
 }
 
+static void note_longest_end(void *ctx, const struct kv_gap *gap)
+{
+    size_t *longest = ctx;
+
+    if (gap->low.key.len > *longest) *longest = gap->low.key.len;
+    if (gap->high.key.len > *longest) *longest = gap->high.key.len;
+}
+
+static void a_seek_from_a_huge_name_keeps_little_memory(void)
+{
+    static char name[100000];
+    struct kv_overlay o;
+    size_t longest = 0;
+
+    memset(name, 'x', sizeof name);
+    kv_overlay_init(&o, NULL, 1);
+    kv_overlay_remember(&o);
+    put_node(&o, "/a/xx");
+    put_node(&o, "/a/y");
+    OK(node_child_next(&o.view, BYTES_LIT("/a"), bytes_of(name, sizeof name), KV_BACKWARD, &other));
+    OK(bytes_equal(buf_bytes(&other), BYTES_LIT("xx")));
+    OK(node_child_next(&o.view, BYTES_LIT("/a"), bytes_of(name, sizeof name), KV_FORWARD, &other));
+    OK(bytes_equal(buf_bytes(&other), BYTES_LIT("y")));
+    gaps_each(o.gaps, note_longest_end, &longest);
+    OK(longest > 0 && longest <= 2 * NODE_KEY_BYTES_MAX);
+    kv_overlay_fini(&o);
+}
+
 static void a_node_is_not_found_by_what_is_no_path(void)
 {
     struct kv_overlay o;
@@ -343,6 +372,7 @@ int main(void)
     TEST(children_have_neighbouring_keys);
     TEST(an_owner_key_sorts_by_owner_and_holds_the_path);
     TEST(children_are_walked_in_byte_order_both_ways);
+    TEST(a_seek_from_a_huge_name_keeps_little_memory);
     TEST(a_node_is_not_found_by_what_is_no_path);
     TEST(ops_are_read_back_as_they_were_written);
     TEST(an_op_cut_short_is_none);

@@ -1,12 +1,14 @@
-/* t_subtree_prefetch.c -- large subtrees that are read in steps before a transaction needs them,
- * while the tree goes on changing. Method: hand-made trees, and a storm of changes between
- * the steps, whose count is compared with a walk. */
+/* t_subtree_prefetch.c -- large subtrees are read in steps before a transaction needs them,
+ * while the tree keeps changing.
+ *
+ * Method: fixed trees, and random changes between the steps. The resulting count is compared
+ * with a full walk. */
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/rng.h"
 #include "core/tree/quota.h"
 #include "core/tree/walk.h"
-#include "tests/lib/tx_rig.h"
+#include "tests/lib/machine/tx_rig.h"
 
 static struct subtree_prefetches prefetches;
 static uint64_t work;
@@ -35,7 +37,7 @@ static void drop(void)
     next();
 }
 
-/* /big with so many nodes below it, ten a directory. */
+/* Creates /big with `count` descendants, ten per directory. */
 static void fresh_tree(uint32_t count)
 {
     char path[32];
@@ -55,7 +57,7 @@ static void fresh_tree(uint32_t count)
     keep();
 }
 
-/* Until one is done; returns how many steps it took. */
+/* Runs until a prefetch finishes, and returns the number of steps. */
 static uint32_t prefetch(void)
 {
     uint32_t steps = 1;
@@ -112,7 +114,7 @@ static void what_changes_meanwhile_goes_too(void)
     IS(tally.nodes, 1);
 }
 
-/* All that the list names is still there. */
+/* A node is added while all listed nodes still exist. */
 static void what_comes_meanwhile_is_no_less_a_part_of_it(void)
 {
     struct tx_deleted deleted;
@@ -165,7 +167,7 @@ static void a_copy_leaves_out_what_is_ephemeral(void)
     IS(tally.nodes, 4 * STEP_NODES_MAX + 4);
 }
 
-/* Before, at and behind where the survey stands. */
+/* Changes nodes before, at and after the prefetch's position. */
 static void change_something(struct rng *rng)
 {
     static const char *const tops[] = { "/big", "/big!", "/bi" };
@@ -223,7 +225,7 @@ static void the_whole_tree_can_be_counted(void)
     IS(q.nodes, tally.nodes);
 }
 
-/* Whoever finds no place asks again once one of the others is through. */
+/* A request that finds no free slot retries when another prefetch finishes. */
 static void a_few_are_under_way_at_a_time_and_forgotten_ones_go(void)
 {
     char path[16];

@@ -4,7 +4,7 @@
 #include "core/base/level.h"
 #include "core/tree/lock_delay.h"
 #include "core/tree/transient.h"
-#include "tests/lib/tx_rig.h"
+#include "tests/lib/machine/tx_rig.h"
 
 enum { DELAY_MS = 5000 };
 
@@ -86,9 +86,20 @@ static void a_delay_starts_despite_a_full_disk_and_all_limits(void)
     }
 }
 
+static void the_directory_of_a_grant_is_no_guard(void)
+{
+    begin();
+    t.level = LEVEL_0_3;
+    IS(create("/lock/holder", TX_EPHEMERAL | TX_TRANSIENT | TX_PARENTS), 0);
+    IS(tx_guard(&t, BYTES_LIT("/lock/holder"), t.zxid), 0);
+    IS(tx_guard(&t, BYTES_LIT("/lock"), t.zxid), ERR_GUARD_FAILED);
+    end();
+}
+
 int main(void)
 {
     seed = tap_seed(1);
+    TEST(the_directory_of_a_grant_is_no_guard);
     TEST(earlier_format_levels_get_persistent_directories);
     TEST(a_touch_and_a_copy_make_nodes_persistent);
     TEST(a_release_does_not_move_the_expiry_cell);

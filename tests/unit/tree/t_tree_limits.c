@@ -1,10 +1,10 @@
-/* t_tree_limits.c -- the bound of the whole tree holds for whoever writes, and by whichever
- * way.
+/* t_tree_limits.c -- the size limit of the whole tree applies to every writer and every kind of
+ * write.
  *
- * Method: the rig of tests/lib/resolver_rig.h with a small bound. */
+ * Method: the rig of tests/lib/machine/resolver_rig.h with a small bound. */
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 static int code_of(uint64_t tag)
 {
@@ -30,7 +30,7 @@ static void the_whole_tree_has_its_bound_with_and_without_a_session(void)
     end();
 }
 
-/* The client library sends such a request again, under the same seq. */
+/* The client library retries such a request with the same seq. */
 static void what_a_full_disk_refused_is_done_once_there_is_room(void)
 {
     begin();
@@ -44,7 +44,7 @@ static void what_a_full_disk_refused_is_done_once_there_is_room(void)
     end();
 }
 
-/* It was asked at two servers, as when a connection is lost. */
+/* The call was sent to two servers, as happens after a lost connection. */
 static void a_call_that_waited_until_the_disk_was_full_tells_all_who_ask(void)
 {
     begin();

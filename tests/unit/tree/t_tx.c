@@ -6,7 +6,7 @@
 #include "core/base/limits.h"
 #include "core/tree/op.h"
 #include "core/tree/path.h"
-#include "tests/lib/tx_rig.h"
+#include "tests/lib/machine/tx_rig.h"
 
 /* What was built becomes the state that the next transaction stands on. */
 static void commit(void)

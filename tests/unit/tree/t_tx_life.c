@@ -4,7 +4,7 @@
 #include "core/base/level.h"
 #include "core/session/session.h"
 #include "core/tree/quota.h"
-#include "tests/lib/tx_rig.h"
+#include "tests/lib/machine/tx_rig.h"
 
 static int create_as(const char *path, unsigned flags, uint64_t ttl_ms, uint64_t linger_ms)
 {

@@ -6,7 +6,7 @@
 #include "core/base/rng.h"
 #include "core/tree/op.h"
 #include "core/tree/quota.h"
-#include "tests/lib/tx_rig.h"
+#include "tests/lib/machine/tx_rig.h"
 
 enum { STORM_TXS = 3000, QUOTAS = 64 };
 

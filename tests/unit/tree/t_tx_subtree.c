@@ -3,7 +3,7 @@
 #include "core/tree/path.h"
 #include "core/tree/sequence.h"
 #include "core/tree/walk.h"
-#include "tests/lib/tx_rig.h"
+#include "tests/lib/machine/tx_rig.h"
 
 static void fresh_unbounded(void)
 {

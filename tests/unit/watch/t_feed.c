@@ -8,7 +8,7 @@
 #include "core/tree/op.h"
 #include "core/watch/feed.h"
 #include "tests/lib/tap.h"
-#include "tests/lib/told.h"
+#include "tests/lib/client/told.h"
 
 enum { SLOTS = 4000, OWNERS = 6, PATHS = 5 };
 
@@ -18,6 +18,8 @@ static struct blob *slots[SLOTS];
 static uint64_t slot, zxid; /* the newest */
 static uint64_t log_first;  /* slots below are no longer kept */
 static bool full, slow;     /* no owner can be told more; none reads */
+static uint64_t poor;       /* this owner can afford nothing */
+static uint64_t charged[FEED_REPLAY_VISITS_A_TURN], waits_asked;
 
 /* --- the world of the feed --- */
 
@@ -49,7 +51,15 @@ static void on_lagged(void *ctx, uint64_t owner, uint64_t z, const uint64_t *ids
 static bool on_waits(void *ctx, uint64_t owner)
 {
     (void) ctx, (void) owner;
+    waits_asked++;
     return slow;
+}
+
+static bool on_afford(void *ctx, uint64_t owner, uint64_t steps, size_t watches)
+{
+    (void) ctx, (void) watches;
+    charged[owner] += steps;
+    return owner != poor;
 }
 
 static struct blob *on_batch(void *ctx, uint64_t s)
@@ -84,6 +94,7 @@ static void begin(void)
     const struct feed_io io = { .events = on_events,
                                 .lagged = on_lagged,
                                 .waits = on_waits,
+                                .afford = on_afford,
                                 .batch = on_batch,
                                 .ended = on_ended,
                                 .node = on_node,
@@ -93,6 +104,8 @@ static void begin(void)
     kv_overlay_init(&tree, NULL, 7);
     slot = zxid = log_first = 0;
     full = slow = false;
+    poor = waits_asked = 0;
+    memset(charged, 0, sizeof charged);
     told();
 }
 
@@ -280,8 +293,83 @@ static void an_owner_that_does_not_read_is_waited_for(void)
     turn();
     STR(told(), "");
     slow = false;
+    feed_wake(&feed, 1);
     run();
     STR(told(), "1@2: 9 changed /a; tag 9 0; ");
+    end();
+}
+
+static void an_owner_that_is_waited_for_costs_a_turn_nothing(void)
+{
+    begin();
+    set("/a");
+    set("/a");
+    slow = true;
+    IS(arm_since(1, 1, "/a", 1), FEED_LATER);
+    for (uint64_t id = 2; id < 20; id++) {
+        const struct feed_wish wish = {
+            .spec = { .owner = 2, .id = id, .path = BYTES_LIT("/a"), .what = WATCH_TREE },
+            .snapshot = true
+        };
+
+        IS(feed_arm(&feed, &wish, zxid), 0);
+    }
+    turn();
+    IS(waits_asked, 2);
+    turn();
+    OK(!feed_again(&feed));
+    IS(waits_asked, 2);
+    for (uint64_t id = 2; id < 20; id++) feed_unarm(&feed, 2, id);
+    IS(feed.loaders.count, 1);
+    end();
+}
+
+static void an_owner_that_cannot_afford_a_transaction_lags_alone(void)
+{
+    begin();
+    set("/a");
+    set("/a");
+    IS(arm(1, 1, "/a"), 0);
+    IS(arm(1, 2, "/b"), 0);
+    IS(arm_since(1, 3, "/a", 1), FEED_LATER);
+    IS(arm(2, 1, "/a"), 0);
+    poor = 1;
+    set("/a");
+    STR(told(), "1 lagged 2: 1; 2@3: 1 changed /a; ");
+    IS(charged[1], 2); /* the watch that catches up was passed over */
+    IS(feed_count_of(&feed, 1), 1);
+    run();
+    STR(told(), "tag 3 -21; ");
+    end();
+}
+
+static void a_replay_pauses_within_a_slot_and_charges_no_other_owner(void)
+{
+    enum { OTHERS = CONN_WATCHES_MAX / 4, TXNS = 2 * FEED_REPLAY_STEPS_A_TURN / OTHERS + 4 };
+    const char *paths[TXNS];
+    struct buf all = { 0 }, expected = { 0 };
+
+    begin();
+    set("/b");
+    for (int i = 0; i < TXNS; i++) paths[i] = "/a";
+    apply(paths, TXNS);
+    for (uint64_t id = 1; id <= OTHERS; id++) IS(arm(2, id, "/a"), 0);
+    IS(arm_since(1, 9, "/a", 1), FEED_LATER);
+    turn();
+    OK(charged[1] > 0 && charged[1] < TXNS);
+    IS(arm_since(1, 8, "/a", 1), FEED_LATER); /* it must not join the first one now */
+    run();
+    buf_put_text(&all, told());
+    buf_put_u8(&all, '\0');
+    for (int i = 0; i < 2 * TXNS; i++) {
+        buf_clear(&expected);
+        buf_printf(&expected, "1@%d: %d changed /a;%c", 2 + i / 2, 8 + i % 2, '\0');
+        OK(strstr((const char *) all.ptr, (const char *) expected.ptr) != NULL);
+    }
+    IS(charged[1], 2 * TXNS);
+    IS(charged[2], 0);
+    buf_fini(&all);
+    buf_fini(&expected);
     end();
 }
 
@@ -465,6 +553,7 @@ static void storm_step(void)
         feed_forget(&feed, owner);
         clients[owner].there = clients[owner].armed = false;
     }
+    feed_wake(&feed, owner);
     if (rng_below(&rng, 3) == 0) turn();
 }
 
@@ -499,6 +588,9 @@ int main(void)
     TEST(what_comes_while_one_catches_up_is_told_in_its_turn);
     TEST(a_turn_reads_fewer_slots_when_many_watches_catch_up);
     TEST(an_owner_that_does_not_read_is_waited_for);
+    TEST(an_owner_that_is_waited_for_costs_a_turn_nothing);
+    TEST(an_owner_that_cannot_afford_a_transaction_lags_alone);
+    TEST(a_replay_pauses_within_a_slot_and_charges_no_other_owner);
     TEST(what_is_no_longer_kept_or_still_to_come_is_lagged);
     TEST(a_watch_that_cannot_be_told_more_is_gone_alone_and_its_owner_hears);
     TEST(a_watch_with_too_much_unread_lags_alone_until_its_owner_has_read);

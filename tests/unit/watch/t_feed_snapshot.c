@@ -301,6 +301,7 @@ static void no_page_is_told_to_an_owner_that_does_not_read(void)
     turn();
     IS(pages, 0);
     slow = false;
+    feed_wake(&feed, 1);
     run();
     OK(whole);
     end();

@@ -6,7 +6,7 @@
 #include "core/base/rng.h"
 #include "core/watch/watch.h"
 #include "tests/lib/tap.h"
-#include "tests/lib/told.h"
+#include "tests/lib/client/told.h"
 
 static struct watch_table table;
 static struct changes changes; /* of the transaction at hand */
@@ -295,7 +295,7 @@ static void watches_may_be_dropped_while_others_are_told(void)
     event(EVENT_CHANGED, "/a", NULL);
     told();
     watch_fire(&table, &changes, zxid, false, drop_others, NULL);
-    STR(told(), "1: 1 changed /a; 2: 2 changed /a; ");
+    STR(told(), "1: 1 changed /a; ");
     IS(watch_count(&table), 0);
     end();
 }

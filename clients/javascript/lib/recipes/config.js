@@ -1,7 +1,7 @@
 /** Versioned configuration values. Reading and following them needs no session. */
 'use strict'
 
-const { call, checkData, query, read, splitOptions } = require('../operations')
+const { call, checkData, checkOptions, query, read, splitOptions } = require('../operations')
 const { getCore } = require('../symbols')
 const { shareTimeout } = require('../time')
 const { follow } = require('../watch')
@@ -12,31 +12,34 @@ const toVersion = (found, flags) =>
 
 class Config {
   #core
+  #fullPath
 
   constructor (client, path) {
     this.#core = client[getCore]()
+    this.#fullPath = client.fullPath(path)
     this.path = path
   }
 
   async get (allOptions) {
-    const [args, options] = splitOptions({ path: this.path }, allOptions, ['version'])
+    const [args, options] = splitOptions({ path: this.#fullPath }, allOptions, ['version'])
     const found = await this.#ask('config.get', args, options)
     return found ? toVersion(found) : null
   }
 
   async put (data, allOptions) {
     checkData(data)
-    const [args, options] = splitOptions({ path: this.path, data }, allOptions, ['version', 'keep'])
+    const [args, options] = splitOptions({ path: this.#fullPath, data }, allOptions, ['version', 'keep'])
     return (await call(this.#core, 'config.put', args, options)).version
   }
 
   async rollback (version, options) {
-    return (await call(this.#core, 'config.rollback', { path: this.path, version }, options)).version
+    return (await call(this.#core, 'config.rollback', { path: this.#fullPath, version }, options)).version
   }
 
-  follow ({ signal = undefined } = {}) {
+  follow (options) {
+    const { signal } = checkOptions(options)
     const cursor = { after: undefined, zxid: undefined }
-    return follow(this.#core, this.path, { signal }, limits => this.#versionsAfter(cursor, limits))
+    return follow(this.#core, this.#fullPath, { signal }, limits => this.#versionsAfter(cursor, limits))
   }
 
   async * #versionsAfter (cursor, limits) {
@@ -52,8 +55,8 @@ class Config {
   }
 
   async #page (cursor, limits) {
-    if (cursor.after !== undefined) return this.#ask('config.history', { path: this.path, ...cursor }, limits)
-    const latest = await this.#ask('config.get', { path: this.path }, limits)
+    if (cursor.after !== undefined) return this.#ask('config.history', { path: this.#fullPath, ...cursor }, limits)
+    const latest = await this.#ask('config.get', { path: this.#fullPath }, limits)
     return { versions: latest ? [latest] : [], more: false }
   }
 

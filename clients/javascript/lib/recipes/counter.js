@@ -15,24 +15,26 @@ function checkIntegers ({ path: _path, ...values }) {
 
 class Counter {
   #core
+  #fullPath
 
   constructor (client, path) {
     this.#core = client[getCore]()
+    this.#fullPath = client.fullPath(path)
     this.path = path
   }
 
-  async get (options) { return (await query(this.#core, 'counter.get', { path: this.path }, options)).value }
+  async get (options) { return (await query(this.#core, 'counter.get', { path: this.#fullPath }, options)).value }
 
   async add (by = 1, allOptions = {}) {
-    const [args, options] = splitOptions({ path: this.path, by }, allOptions, ['min', 'max'])
+    const [args, options] = splitOptions({ path: this.#fullPath, by }, allOptions, ['min', 'max'])
     return this.#call('counter.add', args, options)
   }
 
   async set (value, { expected = undefined, ...options } = {}) {
-    return this.#call('counter.set', { path: this.path, value, if_is: expected }, options)
+    return this.#call('counter.set', { path: this.#fullPath, value, if_is: expected }, options)
   }
 
-  async reach (atLeast, options) { return this.#call('counter.wait', { path: this.path, at_least: atLeast }, options) }
+  async reach (atLeast, options) { return this.#call('counter.wait', { path: this.#fullPath, at_least: atLeast }, options) }
 
   async #call (name, args, options) {
     checkIntegers(args)

@@ -2,13 +2,17 @@
 'use strict'
 
 const { createError } = require('../errors')
-const { Grant, acquire, lostError } = require('../grant')
+const { Grant, acquire, checkLimits, lostError } = require('../grant')
 const { call, checkData, query, splitOptions } = require('../operations')
-const { getCore, replaced, surrender } = require('../symbols')
-const { shareTimeout, waitFor } = require('../time')
+const { exchange, getCore, reference, setDeadline, surrender } = require('../symbols')
+const { now, shareTimeout, waitFor } = require('../time')
+
+const LEASE_WAIT_SHARE = 20 // a claim that took more than one in so many of its lease has waited for its item
+const startLease = Symbol('startLease')
 
 class Claim extends Grant {
   #done = null
+  #lease = Infinity
 
   constructor (client, claimed, releaseFunction) {
     super(client, claimed, releaseFunction)
@@ -18,7 +22,13 @@ class Claim extends Grant {
     this.data = Buffer.from(claimed.value ?? '')
   }
 
-  async done (limits) {
+  [startLease] (lease, sent) {
+    this.#lease = lease
+    this[setDeadline](sent + lease)
+  }
+
+  async done (allLimits) {
+    const limits = checkLimits(allLimits)
     this.#done ??= this[surrender]('queue.done').catch(error => {
       this.#done = null
       throw error
@@ -28,19 +38,27 @@ class Claim extends Grant {
       createError('released', 'the queue item was not marked as done, because this client no longer had a claim on it'))
   }
 
-  giveBack (limits) { return this.release(limits) }
+  async giveBack (options) {
+    const { unused, ...limits } = checkLimits(options)
+    await waitFor(this[surrender]('queue.give_back', Boolean(unused)), limits)
+  }
 
   async extend (limits) {
-    if (!(await call(this.client[getCore](), 'queue.extend', this.toJSON(), limits)).extended) throw this.#endedError()
+    const sent = now()
+    const isExtended = this.held && (await call(this.client[getCore](), 'queue.extend', this[reference](), limits)).extended
+    if (!isExtended || !this.held) throw this.#endedError()
+    if (this.#lease < Infinity) this[startLease](this.#lease, sent)
   }
 
   /** Unlike a release, the call can be rejected, so the claim stays held until it succeeds. */
   async retry (allOptions) {
-    const [args, options] = splitOptions(this.toJSON(), allOptions, ['delay', 'error'])
-    const { returned, dead } = await call(this.client[getCore](), 'queue.retry', args, options)
-    if (!returned) throw this.#endedError()
-    this[replaced]()
-    return dead
+    const [args, options] = splitOptions(this[reference](), allOptions, ['delay', 'error'])
+    const result = this.held && await this[exchange](async () => {
+      const retried = await call(this.client[getCore](), 'queue.retry', args, options)
+      return retried.returned && retried
+    })
+    if (!result) throw this.#endedError()
+    return result.dead
   }
 
   #endedError () { return lostError(this.path, this.loss ?? createError('no_node', 'the claim on the queue item has ended')) }
@@ -48,9 +66,11 @@ class Claim extends Grant {
 
 class Queue {
   #client
+  #fullPath
 
   constructor (client, path) {
     this.#client = client
+    this.#fullPath = client.fullPath(path)
     this.path = path
   }
 
@@ -67,7 +87,7 @@ class Queue {
   #add (id, data, allOptions) {
     checkData(data)
     const names = ['priority', 'max', 'delay', 'maxAttempts']
-    const [{ maxAttempts, ...args }, options] = splitOptions({ path: this.path, value: data, id }, allOptions, names)
+    const [{ maxAttempts, ...args }, options] = splitOptions({ path: this.#fullPath, value: data, id }, allOptions, names)
     return call(this.#client[getCore](), 'queue.add', { ...args, max_attempts: maxAttempts }, options)
   }
 
@@ -75,7 +95,7 @@ class Queue {
     const remaining = shareTimeout(options)
     const letters = []
     for (let page = { more: true, after: undefined, items: [] }; page.more;) {
-      page = await query(this.#client[getCore](), 'queue.dead', { path: this.path, after: page.after }, remaining())
+      page = await query(this.#client[getCore](), 'queue.dead', { path: this.#fullPath, after: page.after }, remaining())
       for (const { id, value, attempts, error } of page.items) {
         letters.push({ id: String(id), data: Buffer.from(value), attempts, error: String(error ?? '') })
       }
@@ -84,17 +104,21 @@ class Queue {
   }
 
   async requeue (id, options) {
-    return (await call(this.#client[getCore](), 'queue.requeue', { path: this.path, id }, options)).requeued
+    return (await call(this.#client[getCore](), 'queue.requeue', { path: this.#fullPath, id }, options)).requeued
   }
 
   async remove (id, options) {
-    return (await call(this.#client[getCore](), 'queue.remove', { path: this.path, id }, options)).removed
+    return (await call(this.#client[getCore](), 'queue.remove', { path: this.#fullPath, id }, options)).removed
   }
 
   /** @returns {Promise<any>} */
   async claim (allOptions) {
-    const [args, options] = splitOptions({ path: this.path }, allOptions, ['try', 'lease'])
-    return acquire(this.#client, 'queue.claim', args, options, Claim)
+    const [args, options] = splitOptions({ path: this.#fullPath }, allOptions, ['try', 'lease'])
+    const sent = now()
+    const claim = /** @type {Claim} */ (await acquire(this.#client, 'queue.claim', args, options, Claim))
+    const lease = Number(args.lease)
+    if (claim && lease) claim[startLease](lease, now() - sent > lease / LEASE_WAIT_SHARE ? now() : sent)
+    return claim
   }
 
   /** Claims the item first, so that an item that arrives after a cancellation can be given back. */
@@ -103,14 +127,15 @@ class Queue {
     while (true) {
       const claim = await this.claim(remaining())
       if (!claim) return null
+      if (!claim.held) continue
       // If the outcome is unknown, returning the item risks a duplicate, but failing would risk losing it.
       await claim.done({ timeout: remaining()?.timeout, signal: options?.signal }).catch(() => {})
-      if (!claim.loss) return claim.data
+      if (claim.loss?.code !== 'no_node') return claim.data
     }
   }
 
   async state (options) {
-    const state = await query(this.#client[getCore](), 'queue.state', { path: this.path }, options)
+    const state = await query(this.#client[getCore](), 'queue.state', { path: this.#fullPath }, options)
     return state ?? { size: 0, claimed: 0, abandoned: 0, waiting: 0 }
   }
 }

@@ -1,54 +1,67 @@
 /** Service discovery. Listing and following the members needs no session. */
 'use strict'
 
-const { isDeepStrictEqual } = require('node:util')
+const { isDeepStrictEqual } = require('../node').util
 const { Grant, acquire } = require('../grant')
-const { call, query, splitOptions } = require('../operations')
-const { getCore } = require('../symbols')
+const { call, checkOptions, query, splitOptions } = require('../operations')
+const { getCore, reference } = require('../symbols')
 const { shareTimeout } = require('../time')
 const { follow } = require('../watch')
+const { MemberList, toMember } = require('./member-list')
+const { Registration, checkState } = require('./registration')
 
 class Membership extends Grant {
   /** The guard keeps a member that was replaced from changing its successor. */
   async update (changes, options) {
-    const [, path, id] = /^(.*)\/members\/([^/]+)$/s.exec(this.path)
+    const [, path, id] = /^(.*)\/members\/([^/]+)$/s.exec(this[reference]().path)
     const args = { path, id, state: changes.state, data: changes.data }
     await call(this.client[getCore](), 'registry.update', args, { ...options, guard: [this, options?.guard ?? []].flat() })
   }
 
-  async heartbeat (limits) { await call(this.client[getCore](), 'registry.heartbeat', this.toJSON(), { ...limits, guard: this }) }
+  async heartbeat (limits) {
+    await call(this.client[getCore](), 'registry.heartbeat', this[reference](), { ...limits, guard: this })
+  }
 }
 
 class Registry {
   #client
+  #fullPath
 
   constructor (client, path) {
     this.#client = client
+    this.#fullPath = client.fullPath(path)
     this.path = path
   }
 
-  async join (id, { takeOver = undefined, healthTimeout = undefined, ...allOptions } = {}) {
-    const member = { path: this.path, id, take_over: takeOver, health_timeout: healthTimeout }
-    const [args, options] = splitOptions(member, allOptions, ['data', 'state'])
-    return acquire(this.#client, 'registry.join', args, options, Membership)
+  async join (id, allOptions) {
+    const names = ['data', 'state', 'takeOver', 'healthTimeout']
+    const [{ takeOver, healthTimeout, ...args }, options] = splitOptions({ path: this.#fullPath, id }, allOptions, names)
+    const member = { ...args, take_over: takeOver, health_timeout: healthTimeout }
+    return acquire(this.#client, 'registry.join', member, options, Membership)
   }
 
+  register (id, options) { return new Registration(this.#client, this, id, options) }
+
   async members (allOptions) {
-    const [args, options] = splitOptions({ path: this.path }, allOptions, ['state'])
+    const [args, options] = splitOptions({ path: this.#fullPath }, allOptions, ['state'])
     const remaining = shareTimeout(options)
     const members = []
     for (let page = { more: true, after: undefined, members: [] }; page.more;) {
       page = await query(this.#client[getCore](), 'registry.list', { ...args, after: page.after }, remaining())
-      for (const member of page.members) members.push({ ...member, data: String(member.data ?? '') })
+      members.push(...page.members.map(toMember))
     }
     return members
   }
 
-  follow ({ state = undefined, signal = undefined } = {}) {
-    const registry = this
+  follow (options) {
+    const { state, signal } = checkOptions(options)
+    checkState(state)
+    const core = this.#client[getCore]()
+    const list = new MemberList(core, this, this.#fullPath)
+    const how = { below: '/members', recursive: true, signal, notice: list.notice }
     let seen
-    return follow(this.#client[getCore](), `${this.path}/members`, { recursive: true, signal }, async function * (limits) {
-      const members = await registry.members({ ...limits, state })
+    return follow(core, this.#fullPath, how, async function * (limits) {
+      const members = (await list.read(limits)).filter(member => !state || member.state === state)
       if (isDeepStrictEqual(members, seen)) return
       seen = members
       yield members.map(member => ({ ...member }))

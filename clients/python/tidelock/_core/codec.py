@@ -28,10 +28,6 @@ def pack(value: Any) -> bytes:
     return data
 
 
-# The encoding of a `get` up to the text of its path, for each length of the path.
-_GET_STARTS = [pack(("get", ["/" * size]))[1:-size or None] for size in range(256)]
-
-
 def new_unpacker() -> Any:
     return msgpack.Unpacker(unicode_errors="surrogateescape", strict_map_key=False,
                             max_buffer_size=RESPONSE_BYTES_MAX, read_size=1 << 14)
@@ -63,13 +59,6 @@ def encode(method: str, params: Sequence[Any]) -> bytes:
     if len(body) > MESSAGE_BYTES_MAX:
         raise make_error("too_large", f"the request has {len(body)} bytes, and the limit is 1 MiB")
     return body
-
-
-def encode_get(path: str) -> bytes:
-    """Like `encode`, for the only method whose throughput depends on its encoding."""
-    if type(path) is str and len(path) < 256 and path.isascii():
-        return _GET_STARTS[len(path)] + path.encode()
-    return encode("get", (path,))
 
 
 def _check(values: Iterable[Any], levels: int) -> None:

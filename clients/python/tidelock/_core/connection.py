@@ -8,6 +8,7 @@ from .codec import new_unpacker
 from .request import Request, Upkeep
 from .timers import Timer
 
+UPLOAD_BYTES = 32 << 10
 _HEADER = struct.Struct(">3sI")
 
 
@@ -24,9 +25,19 @@ class Connection:
         self.heartbeat: Optional[Timer] = None
         self.reads = 0  # in flight
         self.leased = False  # a mirror has requested a lease
+        self.origin: object = None  # equal only for the same user and the same history of data
+        self.heard = 0.0  # when bytes last arrived, or the wait for a response began
+        self.received = 0  # bytes
+        self.written = 0  # bytes
+        self.delivered = 0  # the bytes that a response has shown to have reached the server
         self.unpacker = new_unpacker()
         self.consumed = 0
         self.msgid = 0
+
+    @property
+    def is_uploading(self) -> bool:
+        """Whether a request may still be waiting behind others in the network's buffers."""
+        return self.written - self.delivered >= UPLOAD_BYTES
 
     def send(self, request: Request, body: bytes) -> None:
         msgid = (self.msgid + 1) & 0xffffffff
@@ -34,6 +45,7 @@ class Connection:
             msgid = (msgid + 1) & 0xffffffff
         self.msgid = msgid
         self.pending[msgid] = request
+        self.written = request.offset = self.written + len(body)
         self.output.append(_HEADER.pack(b"\x94\x00\xce", msgid) + body)
 
     def upkeep(self, method: str, *args: Any,

@@ -2,15 +2,14 @@
 
 1. Every submitted request finishes exactly once.
 2. A write belongs to one session and is never repeated in another.
-3. What a call acquires after its caller has left is given back.
+3. What a call acquires after its caller has left is given back, unless a later call has it too.
 """
 from __future__ import annotations
 
 import collections
-import functools
+import logging
 import math
-import sys
-from typing import Any, Callable, Deque, Dict, List, NamedTuple, Optional
+from typing import Any, Callable, Deque, Dict, List, NamedTuple, Optional, Tuple
 
 from ..errors import Error, copy_error, make_error
 from ..values import State
@@ -18,15 +17,20 @@ from .backlog import Backlog
 from .connection import Connection
 from .grants import Grants, Hold
 from .link import Link
-from .request import (PLAIN_READS, RETRY_HERE, Batch, Control, Request, Write, cleanup_call,
+from .loops import TRANSIENT, Loop
+from .prefix import NO_PREFIX, Prefix
+from .reporter import Reporter
+from .request import (RETRY_HERE, Batch, Control, Pause, Request, Write, cleanup_call,
                       is_temporary, retry_delay)
 from .session import Session
+from .shutdown import Shutdown, closed_error
 from .timers import Timers, clock
 from .watches import Subscription, Watches
 
 READS_MAX = 256  # in flight; more would delay the responses to renewals
-CLOSE_S = 3  # after this time, the session is left to expire
-BULK_BYTES = 16 << 10  # a server that sends this much is slow rather than silent
+SESSIONS_REMEMBERED = 64
+# A claim that took more than this share of its lease has waited for its item.
+LEASE_WAIT_SHARE = 0.05
 
 
 class Options(NamedTuple):
@@ -37,8 +41,9 @@ class Options(NamedTuple):
 
 
 class Engine:
-    def __init__(self, options: Options, servers: List[str], cluster: str, name: str) -> None:
-        self.options = options
+    def __init__(self, options: Options, servers: List[str], cluster: str, name: str,
+                 prefix: Prefix = NO_PREFIX, reporter: Optional[Reporter] = None) -> None:
+        self.options, self.prefix, self.reporter = options, prefix, reporter
         self.timers = Timers()
         self.link = Link(self, servers, cluster, name)
         self.watches = Watches(self)
@@ -53,17 +58,26 @@ class Engine:
         self.state = State.SUSPENDED
         self.listeners: Dict[Callable[[State], None], None] = {}
         self.waiters: List[Request] = []  # for a connection with a session, or for the close
+        self.pauses: Dict[Request, None] = {}
+        self.loops: Dict[Loop, None] = {}
+        self.session_ids: Deque[int] = collections.deque(maxlen=SESSIONS_REMEMBERED)
+        # The memberships of abandoned joins, by their node, while later joins are in flight.
+        self.orphans: Dict[str, Tuple[int, Dict[str, Any]]] = {}
+        self.emit: Callable[[int, str, Dict[str, Any]], None] = lambda *_: None  # set by the driver
+        self.has_warned = False  # about a false guard
+        self.shutdown = Shutdown(self)
         self.closing = False
         self.stopped = False
 
     # --- called by the driver ---
 
     def receive(self, connection: Connection, data: bytes) -> None:
-        if connection is not self.link.connection:
-            return
         self.check_session()
-        if connection.limit and connection.ready and len(data) >= BULK_BYTES:
-            self.link.expect_response(connection)
+        link, lifeline = self.link, self.link.lifeline
+        if connection is not link.connection and connection is not lifeline.connection:
+            return
+        connection.heard = clock()
+        connection.received += len(data)
         unpacker, pending = connection.unpacker, connection.pending
         try:
             unpacker.feed(data)
@@ -71,15 +85,17 @@ class Engine:
                 start, connection.consumed = connection.consumed, unpacker.tell()
                 if message[0] != 1:
                     self._notification(connection, message[1], message[2])
-                elif message[2] or type(pending[message[1]]) not in PLAIN_READS:
+                elif message[2] or type(pending[message[1]]) is not Request:
                     self._response(connection, message, connection.consumed - start)
                 else:  # the most frequent case: a successful read
                     read = pending.pop(message[1])
                     connection.reads -= 1
+                    if read.offset > connection.delivered:
+                        connection.delivered = read.offset
                     if read.timer:
                         self.timers.cancel(read.timer)
                     read.finish(message[3])
-                if connection is not self.link.connection:
+                if connection is not link.connection and connection is not lifeline.connection:
                     break
         except (ValueError, TypeError, LookupError, AttributeError) as cause:
             self.link.drop(f"the server sent an invalid message ({type(cause).__name__})")
@@ -95,13 +111,19 @@ class Engine:
     def submit(self, request: Request) -> None:
         if request.finished:
             return
+        if self.prefix.root:
+            request.prefix = self.prefix
         # A read needs no look at the clock here: the session is checked before the next I/O.
-        is_read, session = type(request) in PLAIN_READS, self.session
+        is_read, session = type(request) is Request, self.session
         if self.closing or not session or not (is_read or session.is_alive()):
             error = self._obstacle(request)
             if error:
                 request.finish(None, error)
                 return
+        if isinstance(request, Pause):
+            self.pauses[request] = None
+            request.timer = self.timers.at(request.deadline or 0, lambda: self.wake(request))
+            return
         if request.deadline is None:
             limit = self.options.request_timeout
             if limit is None and self.session:
@@ -117,9 +139,7 @@ class Engine:
             connection.send(request, request.body)
             return
         if isinstance(request, Write):
-            if request.replaces:
-                request.replaces.converting = True
-            self.backlog.add(request)
+            self._add_write(request)
         elif isinstance(request, Control):
             self.waiters.append(request)
             self._report()
@@ -131,6 +151,8 @@ class Engine:
             self.flush()
         else:
             self.link.dial()
+            if request.timer:
+                self.link.hurry()
 
     def withdraw(self, request: Request, error: Optional[Error] = None) -> None:
         """The caller has stopped waiting and will not use the result, even if it has arrived."""
@@ -143,8 +165,9 @@ class Engine:
                 error.maybe_done = True
                 if self.session and self.link.ready:
                     self.session.cancel(request, self.link.ready)
-            elif request.replaces:
-                request.replaces.converting = False
+            if request.replaces:
+                self.grants.converted(request, False)
+        self.pauses.pop(request, None)
         self.finish(request, None, error)
         self.flush()
 
@@ -153,48 +176,33 @@ class Engine:
         if not request.finished:
             self.withdraw(request)
 
-    def release(self, hold: Hold, write: Write) -> None:
-        """Ends a hold before the servers can grant it to another client, and only once."""
-        self.check_session()
-        if hold.ended:
-            write.finish(None)
-        else:
-            hold.ended_with = write.function
-            self.grants.end(hold, None)
-            self.submit(write)
-
     def adopt(self, request: Request, value: Any, release: str) -> None:
         """Starts to track a grant that an untyped call has returned."""
-        error = self._obstacle(cleanup_call(release, {}))
+        error = self._obstacle(Write("call", (release, {}), {}))
         if error or not self.session:
             request.finish(None, error or self._expiry("no new session has been opened yet"))
         else:
             hold = Hold(self.session, value, release)
-            self.grants.add(hold)
+            self._add_hold(hold, request)
             request.finish(hold)
 
     def watch(self, watch: Subscription) -> None:
         if self.closing:
-            self.watches.end(watch, _closed())
+            self.watches.end(watch, closed_error())
         else:
             self.watches.add(watch)
             self.link.dial()
 
     def close(self, request: Request) -> None:
-        if self.stopped:
-            request.finish(None)
-            return
         self.check_session()
         if not self.closing:
-            self.closing, self.wants_session = True, False
-            self.grants.end_all(None)
-            self.watches.end_all(_closed())
-            self._fail_waiters(_closed())
-            self.timers.after(CLOSE_S, self.stop)
-            self._flush_leases()
-            self._close_session()
-        self.waiters.append(request)
-        self._stop_if_done()
+            self.shutdown.begin()
+            self._fail_waiters(closed_error())
+        if self.stopped:
+            request.finish(None)
+        else:
+            self.waiters.append(request)
+            self.shutdown.advance()
 
     def stop(self, error: Optional[Error] = None) -> None:
         """Ends everything at once, without contacting a server."""
@@ -202,14 +210,33 @@ class Engine:
             return
         self.stopped = self.closing = True
         self.link.drop("the client was closed")
-        self.grants.end_all(error)
-        self._fail_writes(error or _closed())
+        self.grants.end_all(error or closed_error())
+        self._fail_writes(error or closed_error())
         self.session = None
         self.timers.heap.clear()
         self._report()
-        self.fail_all(error or _closed())
+        self.fail_all(error or closed_error())
 
     # --- called by the other parts ---
+
+    def log(self, level: int, event: str, **fields: Any) -> None:
+        self.emit(level, event, {"server": self.link.address, **fields})
+
+    def log_retry(self, request: Request, error: Error, pause: float) -> None:
+        operation, path = request.subject()
+        self.log(logging.DEBUG, "retrying", operation=operation, path=path or "", cause=str(error),
+                 delay_ms=round(pause * 1000))
+
+    def writes(self) -> List[Write]:
+        """The writes that have no final response yet."""
+        parked = (write for writes in self.backlog.parked.values() for write in writes)
+        unsent = (w for w in (*parked, *self.backlog.queue) if not w.finished or w.insistent)
+        return [*unsent, *(self.session.open.values() if self.session else ())]
+
+    def is_urgent(self) -> bool:
+        """Whether a call with a time limit is waiting for a server."""
+        return self.closing or any(request.timer and not request.finished
+                                   for request in (*self.reads, *self.waiters, *self.writes()))
 
     def finish(self, request: Request, result: Any, error: Optional[Error] = None) -> None:
         if request.timer:
@@ -218,11 +245,17 @@ class Engine:
             self.backlog.finished(request)
         request.finish(result, error)
 
+    def wake(self, pause: Request, error: Optional[Error] = None) -> None:
+        self.pauses.pop(pause, None)
+        self.finish(pause, None, error)
+
     def flush(self) -> None:
         """Sends the requests for which the connection has room."""
         connection, session = self.link.ready, self.session
         if not connection:
             return
+        if self.orphans:
+            self._remove_orphans()
         if session:
             if session.unsent:
                 session.resend(connection)
@@ -238,6 +271,8 @@ class Engine:
             if not read.finished:
                 connection.reads += 1
                 connection.send(read, read.body)
+        if self.closing:
+            self.shutdown.advance()
 
     def needs_connection(self) -> bool:
         return bool(self.session or self.wants_session or self.watches.all or self.reads
@@ -247,8 +282,6 @@ class Engine:
         self.grants.connected(connection)
         self.watches.connected()
         self.flush()
-        if self.closing:
-            self._close_session()
         self._report()
 
     def disconnected(self, connection: Connection) -> None:
@@ -260,7 +293,7 @@ class Engine:
         self.reads = collections.deque(r for r in (*unanswered, *self.reads) if not r.finished)
         self.backlog.prune()
         self._report()
-        self._stop_if_done()
+        self.shutdown.advance()
 
     def session_opened(self, request: Request, sent: float) -> None:
         if request.error:
@@ -271,11 +304,11 @@ class Engine:
         else:
             self.session, self.expired = Session(self, request.result), None
             self.expiry_reported = True
+            self.session_ids.append(self.session.id)
+            self.log(logging.INFO, "session_opened", session=self.session.id)
             self.extend_session(sent)
             self._report()
-        if self.closing:
-            self._close_session()
-            self._stop_if_done()
+        self.shutdown.advance()
 
     def extend_session(self, sent: float) -> None:
         """Moves the local deadline to one timeout after the renewal was sent."""
@@ -296,13 +329,15 @@ class Engine:
         session = self.session
         if not session:
             return
-        if self.closing:
+        session.lapsed = True
+        if self.closing and not self.shutdown.grace:
             self.stop()
             return
-        session.lapsed = True
         self.timers.cancel(session.expiry)
         self.expired = error = self._expiry(cause)
-        self.wants_session = self.options.reopen_session
+        self.log(logging.WARNING, "session_expired", session=session.id, cause=str(error))
+        self.link.lifeline.reset()
+        self.wants_session = self.options.reopen_session and not self.closing
         self.expiry_reported = bool(self.wants_session or self.listeners or session.open)
         self.grants.end_all(error)
         self._fail_writes(error)
@@ -311,49 +346,48 @@ class Engine:
         self._limit_reads(error)
 
     def write_answered(self, write: Write, result: Any, error: Optional[Error]) -> None:
+        if write.ends:
+            self.grants.released(write.ends, result, error)
+        if write.replaces:
+            value = None if error else result["value"]
+            self.grants.converted(write, bool(value and value.get("returned", True)))
         if error:
-            if write.replaces:
-                write.replaces.converting = False
             if self.closing and error.name in ("cancelled", "session_expired"):
-                error = _closed()
-            elif error.message == "timeout" and write.function and sys.version_info >= (3, 11):
-                # A note, because programs written for 0.2.0 may compare str(error).
-                error.add_note(f"{write.function} was still waiting when its time limit passed")
+                error = closed_error()
             self.finish(write, None, error)
-            return
-        if write.replaces and result["value"]:
-            self.grants.end(write.replaces, None)
-        elif write.replaces:
-            write.replaces.converting = False
-        if write.finished:
+        elif write.finished or write.wants_hold and self.closing:
             self._undo(write, result)
-        elif write.wants_hold and self.closing:
-            self.finish(write, None, _closed())
+            self.finish(write, None, closed_error())
         else:
+            self.orphans.pop(write.member, None)
             self.finish(write, self._hold(write, result) if write.wants_hold else result)
 
     def fail_all(self, error: Error) -> None:
-        """Fails everything that waits for a connection that cannot be made."""
+        """Fails everything that waits for a connection that cannot be made, except the loops."""
+        spares_loops = error.name in TRANSIENT and self.link.was_ready
         self.wants_session = False
-        self.watches.end_all(error)
+        self.watches.end_all(error, spares_loops)
         self._fail_writes(error)
-        while self.reads:
-            self.finish(self.reads.popleft(), None, copy_error(error))
+        reads, self.reads = self.reads, collections.deque()
+        for read in reads:
+            self.finish(read, None, copy_error(error))
         self._fail_waiters(error)
 
     # --- requests ---
 
     def _obstacle(self, request: Request) -> Optional[Error]:
-        if self.closing:
-            return _closed()
         self.check_session()
-        if self.session:
+        if self.closing:
+            is_cleanup = isinstance(request, Write) and request.insistent
+            return None if is_cleanup and self.session else closed_error()
+        if self.session or isinstance(request, Pause):
             return None
         if isinstance(request, Write):
             if not self.options.session_ms:
                 return make_error("config", "this client has no session: "
                                             "pass session=SECONDS when you create the client")
-            self.wants_session |= request.opens_session or self.options.reopen_session
+            self.wants_session |= request.opens_session or self.options.reopen_session \
+                or not self.session_ids
             if self.wants_session:
                 return None
         elif isinstance(request, Control):
@@ -364,6 +398,14 @@ class Engine:
         self.expiry_reported = True
         return copy_error(self.expired) if self.expired else self._expiry(
             "no new session has been opened yet")
+
+    def _add_write(self, write: Write) -> None:
+        if write.replaces:
+            write.replaces.conversion = write
+        if write.is_unguarded and not self.has_warned:
+            self.has_warned, (operation, path) = True, write.subject()
+            self.log(logging.WARNING, "unguarded_write", operation=operation, path=path or "")
+        self.backlog.add(write)
 
     def _limit_reads(self, error: Error) -> None:
         """Reads without a deadline were limited by the session, which has ended."""
@@ -393,7 +435,7 @@ class Engine:
                 self.finish(batch, [part.result for part in batch.parts])
 
         for part in batch.parts:
-            part.deadline, part.callback = batch.deadline, answered
+            part.deadline, part.callback, part.prefix = batch.deadline, answered, batch.prefix
         self.reads.extend(batch.parts)
 
     def _time_out(self, request: Request) -> None:
@@ -414,47 +456,69 @@ class Engine:
             return None
         assert self.session
         hold = Hold(self.session, value, write.release)
-        self.grants.add(hold)
+        self._add_hold(hold, write)
+        (sent, hold.lease), now = write.lease, clock()
+        if hold.lease:
+            waited = now - sent > hold.lease * LEASE_WAIT_SHARE
+            hold.deadline = (now if waited else sent) + hold.lease
+            self.grants.limit(hold)
         return hold
+
+    def _add_hold(self, hold: Hold, request: Request) -> None:
+        if self.reporter:
+            self.reporter.held(hold, request)
+        self.grants.add(hold)
 
     def _undo(self, write: Write, result: Any) -> None:
         if not result or not self.session or self.session.id != write.session:
             return
         if write.replaces:  # the caller still believes that it has the earlier grant
-            write.replaces.error = write.replaces.deleted()
-        if isinstance(result, Hold):
-            if self._is_held_elsewhere(write, result.value, 1):
-                self.grants.end(result, None)
-            else:
-                self.release(result, result.release_call(unused=True))
+            self.grants.lose(write.replaces, write.replaces.deleted())
+        if write.member:
+            self._undo_join(write, result)
+        elif isinstance(result, Hold):
+            self.grants.release(result, result.release_call(unused=True))
         elif write.function == "queue.take" and result["value"]:
             item = result["value"]  # its name starts with its priority
             self.submit(cleanup_call("queue.add", {"path": write.queue, "value": item["value"],
                                                    "priority": int(item["item"][:3])}))
         elif write.release and result["value"] is not None:
             value = result["value"]
-            if write.function == "registry.join":
-                if self._is_held_elsewhere(write, value, 0):
-                    return
-                value = {"path": value["path"], "token": value["token"]}
-            elif write.function == "queue.claim":  # an unused claim costs no attempt
+            if write.function == "queue.claim":  # an unused claim costs no attempt
                 value = {**value, "unused": True}
             self.submit(cleanup_call(write.release, value))
 
-    def _is_held_elsewhere(self, write: Write, value: Any, own: int) -> bool:
-        """Joining twice returns the same membership, which one `leave` would end for both."""
-        return write.function == "registry.join" \
-            and len(self.grants.holds.get((value["path"], value["token"]), ())) > own
+    def _undo_join(self, write: Write, result: Any) -> None:
+        """The joins of a session share one membership, which one `leave` would end for all."""
+        value = result.value if isinstance(result, Hold) else result["value"]
+        if isinstance(result, Hold):
+            self.grants.end(result, None)
+        if write.wants_hold or value["token"] == value["version"]:
+            self.orphans[write.member] = write.session, {n: value[n] for n in ("path", "token")}
+
+    def _remove_orphans(self) -> None:
+        joining = {write.member for write in self.writes()}
+        for member in self.orphans.keys() - joining:
+            session, grant = self.orphans.pop(member)
+            if self.session and self.session.id == session \
+                    and (grant["path"], grant["token"]) not in self.grants.holds:
+                self.backlog.add(cleanup_call("registry.leave", grant))
 
     def _fail_writes(self, error: Error) -> None:
         unsent = self.backlog.take_all()
         for write in [*(self.session.open.values() if self.session else ()), *unsent]:
             failure = copy_error(error)
             failure.maybe_done = write.seq > 0
+            if write.ends:
+                self.grants.released(write.ends, None, error)
+            if write.replaces:
+                self.grants.converted(write, False)
             self.finish(write, None, failure)
 
     def _fail_waiters(self, error: Error) -> None:
         waiters, self.waiters = self.waiters, []
+        if self.closing:
+            waiters, self.pauses = [*waiters, *self.pauses], {}
         for waiter in waiters:
             self.finish(waiter, None, None if waiter.method == "close" else copy_error(error))
 
@@ -464,6 +528,7 @@ class Engine:
         failure, result = message[2], message[3]
         error = failure and make_error(failure["name"], failure["message"], failure.get("details"))
         request = connection.pending.pop(message[1])
+        connection.delivered = max(connection.delivered, request.offset)
         if isinstance(request, Write):
             session = self.session
             if not session or session.id != request.session:
@@ -479,7 +544,9 @@ class Engine:
             if not error or not is_temporary(error):
                 self.finish(request, result, error)
             elif error.name in RETRY_HERE:
-                self.timers.after(retry_delay(error), lambda: self._retry_read(request))
+                pause = retry_delay(error)
+                self.log_retry(request, error, pause)
+                self.timers.after(pause, lambda: self._retry_read(request))
             else:
                 self.reads.append(request)
                 self.link.drop(str(error))
@@ -507,31 +574,13 @@ class Engine:
             return
         elif what == "ephemeral_deleted":
             self.grants.node_deleted(*params[1:4])
-        elif what == "session_ended" and not self.closing:
+        elif what == "session_ended" and not self.shutdown.sent_on:
             self.end_session("the server reported the session as expired")
 
     # --- state ---
 
     def _expiry(self, cause: str) -> Error:
         return make_error("session_expired", f"the session has ended: {cause}")
-
-    def _close_session(self) -> None:
-        if self.session and self.link.ready:
-            self.link.ready.upkeep("session.close", self.session.id, then=lambda _: self.stop())
-
-    def _flush_leases(self) -> None:
-        """`unwatch` releases a mirror's lease, but closing the connection could discard it."""
-        def delivered(connection: Connection, _: Request) -> None:
-            connection.leased = False
-            self._stop_if_done()
-
-        if self.link.ready and self.link.ready.leased:
-            self.link.ready.upkeep("ping", then=functools.partial(delivered, self.link.ready))
-
-    def _stop_if_done(self) -> None:
-        if self.closing and not self.session and not self.link.opening \
-                and not (self.link.ready and self.link.ready.leased):
-            self.stop()
 
     def _report(self) -> None:
         if self.stopped:
@@ -551,10 +600,6 @@ class Engine:
             waiters, self.waiters = self.waiters, []
             for waiter in waiters:
                 self.finish(waiter, None)
-
-
-def _closed() -> Error:
-    return make_error("closed", "this client was closed")
 
 
 def _is_grant(value: Any) -> bool:

@@ -2,14 +2,16 @@
 from __future__ import annotations
 
 import functools
+import logging
 import math
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional, Tuple
 
 from ..errors import Error, make_error
 from .connection import Connection
+from .reporter import Origin
 from .request import Request, Write, cleanup_call
 from .session import Session
-from .timers import clock
+from .timers import Timer, clock
 
 if TYPE_CHECKING:
     from .engine import Engine
@@ -17,10 +19,13 @@ if TYPE_CHECKING:
 # One `grant.watch` subscribes a connection to all deletions in a session. Later ones only detect a
 # deletion that overtook the grant's response, so they wait, and a brief hold needs none.
 CHECK_DELAY_S = 0.01
+OUTCOMES = ("released", "resigned", "returned", "done", "left")  # false: the grant was gone
 
 
 class Hold:
     """One acquisition. Re-entrant acquisitions of a lock have the same path and token."""
+
+    origin: Optional[Origin] = None  # only with a telemetry hook
 
     def __init__(self, session: Session, value: Dict[str, Any], release: str) -> None:
         self.session, self.value, self.release = session, value, release
@@ -28,14 +33,24 @@ class Hold:
         self.token: int = value["token"]
         # All its nodes. Only `lock.acquire_all` returns more than one.
         self.paths: List[str] = release == "lock.release" and value.get("paths") or [self.path]
-        self.deadline = math.inf  # of the maximum hold time
+        self.deadline = math.inf  # of the maximum hold time, or of a claim's lease
+        self.timer: Optional[Timer] = None
+        self.lease = 0.0  # seconds
+        self.lapsed = False  # some thread has seen the deadline pass
         self.ended = False
         self.error: Optional[Error] = None  # stays None if this client ended the hold
         self.ended_with = ""  # the function that this client called to end it
         self.failure = b""  # the exception that ended a claim's block
-        self.converting = False  # an upgrade or downgrade is about to delete the node
+        self.conversion: Optional[Write] = None  # a call that is about to delete the node
+        self.blocks: List[Block] = []  # the running `with` blocks, outermost first
         self.listeners: List[Callable[[], None]] = []
+        self.loss_listeners: List[Callable[[Error], object]] = []
         self.watch = 0  # the number of its watch on a server without `grant.watch`
+
+    @property
+    def shown_path(self) -> str:
+        """The path as the application sees it."""
+        return self.session.engine.prefix.strip(self.path)
 
     def subscribe(self, listener: Callable[[], None]) -> None:
         if self.ended:
@@ -43,13 +58,19 @@ class Hold:
         else:
             self.listeners.append(listener)
 
+    def on_loss(self, listener: Callable[[Error], object]) -> None:
+        if self.error:
+            listener(self.error)
+        else:
+            self.loss_listeners.append(listener)
+
     def release_call(self, function: str = "", unused: bool = False) -> Write:
         args: Dict[str, Any] = {"path": self.path, "token": self.token}
         if len(self.paths) > 1:
             args["paths"] = self.paths
         if self.release == "queue.give_back":
             args["item"] = self.value["item"]  # saves the recipe a search
-            if unused:  # the application never saw the claim, so it costs no attempt
+            if unused:  # the delivery costs no attempt
                 args["unused"] = True
             if self.failure:
                 args["error"] = self.failure
@@ -60,10 +81,22 @@ class Hold:
                                      "holds the lock or other grant")
 
     def expired(self) -> Error:
+        if self.lease:
+            return make_error("no_node", f"the lease of the claim {self.path} has expired")
         return make_error("no_node", f"the lock {self.path} has reached its maximum hold time")
 
     def is_overdue(self) -> bool:
-        return self.deadline != math.inf and clock() >= self.deadline
+        """Any thread may call this. Once it is true, a late extension cannot make it false."""
+        if self.deadline != math.inf and clock() >= self.deadline:
+            self.lapsed = True
+        return self.lapsed
+
+
+class Block:
+    """Application code that runs under a hold. Its owner is a thread or a task."""
+
+    def __init__(self, hold: Hold, owner: object) -> None:
+        self.hold, self.owner = hold, owner
 
 
 class Grants:
@@ -73,10 +106,16 @@ class Grants:
         self.watched: Dict[int, Hold] = {}
         self.subscribed: Optional[Session] = None  # on the current connection
         self.unchecked: List[Hold] = []
+        self.count = 0
+        # Application threads add a block before they check that its hold has not ended.
+        self.blocks: Dict[Block, None] = {}
 
     def add(self, hold: Hold) -> None:
         for path in hold.paths:
             self.holds.setdefault((path, hold.token), []).append(hold)
+        self.count += 1
+        if self.engine.link.lifeline.ready:
+            self._check(hold, self.engine.link.lifeline.ready)
         if self.subscribed is hold.session:
             if not self.unchecked:
                 self.engine.timers.after(CHECK_DELAY_S, self._check_later)
@@ -94,25 +133,79 @@ class Grants:
                 del self.holds[key]
         if self.watched.pop(hold.watch, None) and self.engine.link.ready:
             self.engine.link.ready.upkeep("unwatch", hold.watch)
+        self.count -= 1
+        self.engine.timers.cancel(hold.timer)
         hold.error, hold.ended = error, True
+        if self.engine.reporter and hold.origin:
+            self.engine.reporter.ended(hold.origin)
+        if error:
+            self._report_loss(hold, error)
         listeners, hold.listeners = hold.listeners, []
         for listener in listeners:
             listener()
 
+    def lose(self, hold: Hold, error: Error) -> None:
+        """Also corrects an end that seemed to be the holder's own."""
+        if not hold.ended:
+            self.end(hold, error)
+        elif not hold.error:
+            hold.error = error
+            self._report_loss(hold, error)
+
     def limit(self, hold: Hold) -> None:
-        """Starts the timer for the hold's deadline."""
-        timer = self.engine.timers.at(hold.deadline, lambda: self.end(hold, hold.expired()))
-        hold.subscribe(lambda: self.engine.timers.cancel(timer))
+        """Starts the timer for the hold's deadline, which an extension may move."""
+        def check() -> None:
+            if hold.is_overdue():
+                self.end(hold, hold.expired())
+            else:
+                self.limit(hold)
+
+        if not hold.ended:
+            hold.timer = self.engine.timers.at(hold.deadline, check)
 
     def release(self, hold: Hold, write: Write) -> None:
-        """Like `Engine.release`. After the loss of one of several locks, the others are held."""
+        """Ends a hold before the servers can grant it to another client, and only once."""
+        self.engine.check_session()
         if hold.is_overdue():
             self.end(hold, hold.expired())
-        if hold.ended and len(hold.paths) > 1 and not hold.ended_with and hold.session.is_alive():
-            hold.ended_with = write.function
+        if not hold.ended:
+            hold.ended_with, write.ends = write.function, hold
+            self.end(hold, None)
             self.engine.submit(write)
-        else:
-            self.engine.release(hold, write)
+            return
+        if not hold.ended_with and hold.session.is_alive():
+            if len(hold.paths) > 1:  # after the loss of one of several locks, the others are held
+                hold.ended_with = write.function
+                self.engine.submit(write)
+                return
+            if hold.lease and hold.lapsed:  # the servers may still have the claim
+                hold.lease = 0
+                self.engine.submit(hold.release_call())
+        write.finish(None)
+
+    def released(self, hold: Hold, result: Any, error: Optional[Error]) -> None:
+        """The outcome of a release may be the first sign of a loss."""
+        value = result and result.get("value")
+        if error and error.name in ("session_expired", "closed"):
+            self.lose(hold, error)
+        elif error and error.name == "guard_failed" \
+                or isinstance(value, dict) and any(value.get(n) is False for n in OUTCOMES):
+            self.lose(hold, hold.deleted())
+
+    def converted(self, write: Write, is_replaced: bool) -> None:
+        """An upgrade, a downgrade or the retry of a claim is over, or its caller has left."""
+        hold = write.replaces
+        assert hold
+        if is_replaced and not write.withdrawn:
+            self.end(hold, None)
+        elif is_replaced or hold.conversion is write and hold.ended and not hold.ended_with:
+            self.lose(hold, hold.deleted())
+        if hold.conversion is write and (write.finished or not write.withdrawn or not write.seq):
+            hold.conversion = None
+
+    def block_ended(self, block: Block) -> None:
+        self.blocks.pop(block, None)
+        self.engine.shutdown.advance()
 
     def end_all(self, error: Optional[Error]) -> None:
         for hold in self._all():
@@ -125,9 +218,17 @@ class Grants:
         for hold in self._all():
             self._watch(hold, connection)
 
+    def watch_all(self, lifeline: Connection) -> None:
+        for hold in self._all():
+            self._check(hold, lifeline)
+
     def node_deleted(self, path: str, token: int, by_owner: bool) -> None:
         for hold in list(self.holds.get((path, token), ())):
-            self.end(hold, None if by_owner else hold.deleted())
+            if hold.conversion:
+                is_own = by_owner and not hold.conversion.withdrawn
+            else:  # other code of this client must not end a block or a membership unnoticed
+                is_own = by_owner and not hold.blocks and hold.release != "registry.leave"
+            self.end(hold, None if is_own else hold.deleted())
 
     def event(self, number: int, kind: str) -> None:
         if kind == "deleted" and number in self.watched:
@@ -146,16 +247,29 @@ class Grants:
             if not hold.ended and self.engine.link.ready:
                 self._watch(hold, self.engine.link.ready)
 
+    def _report_loss(self, hold: Hold, error: Error) -> None:
+        self.engine.log(logging.INFO if error.name == "closed" else logging.WARNING, "grant_lost",
+                        path=hold.shown_path, token=hold.token, cause=str(error))
+        if self.engine.reporter and hold.origin:
+            self.engine.reporter.lost(hold.origin, error)
+        listeners, hold.loss_listeners = hold.loss_listeners, []
+        for listener in listeners:
+            listener(error)
+
     def _watch(self, hold: Hold, connection: Connection) -> None:
-        checked = functools.partial(self._checked, hold)
         if "grant_watch" in connection.features:
             self.subscribed = hold.session
-            for path in hold.paths:
-                connection.upkeep("grant.watch", hold.session.id, path, hold.token, then=checked)
+            self._check(hold, connection)
         else:
             hold.watch = self.engine.watches.next_number()
             self.watched[hold.watch] = hold
-            connection.upkeep("watch", hold.path, hold.watch, then=checked)
+            connection.upkeep("watch", hold.path, hold.watch,
+                              then=functools.partial(self._checked, hold))
+
+    def _check(self, hold: Hold, connection: Connection) -> None:
+        for path in hold.paths:
+            connection.upkeep("grant.watch", hold.session.id, path, hold.token,
+                              then=functools.partial(self._checked, hold))
 
     def _checked(self, hold: Hold, request: Request) -> None:
         if request.error:  # such as a missing permission to watch; the session's deadline applies
@@ -168,4 +282,5 @@ class Grants:
             self._vanished(hold)
 
     def _vanished(self, hold: Hold) -> None:
-        self.end(hold, None if hold.converting else hold.deleted())
+        is_own = hold.conversion and not hold.conversion.withdrawn
+        self.end(hold, None if is_own else hold.deleted())

@@ -1,6 +1,7 @@
-"""The copy of a subtree behind a mirror. docs/clients/writing-a-client.md explains the protocol.
+"""The copy of a subtree behind a mirror. clients/WRITING.md explains the protocol.
 
-1. A copy belongs to one registration of one watch on one connection, and is discarded with it.
+1. A copy belongs to one registration of one watch on one connection. The next connection of the
+   same user may continue with its nodes.
 2. It is used only within `max_staleness` of sending a confirmation that succeeded. The confirmation
    of a linearizable mirror is a lease, which also ends with a recall.
 3. A path is reported as missing only if the user is known to be allowed to read it.
@@ -15,6 +16,8 @@ from typing import TYPE_CHECKING, Any, Dict, List, Optional, Set
 
 from ..values import MirrorNode
 from .connection import Connection
+from .loops import Loop
+from .prefix import PATH_BYTES_MAX
 from .request import Request
 from .timers import clock
 
@@ -23,8 +26,7 @@ if TYPE_CHECKING:
 
 NODE_BYTES = 256  # what a node counts for in addition to its path and data
 READABLE_MAX = 4096
-PATH_BYTES_MAX = 1024
-PAUSE_S_MIN, PAUSE_S_MAX = 0.1, 60.0  # before a reload; it doubles until a copy is confirmed
+PAUSE_S_MAX = 60.0  # before a reload
 IN_USE, LAGGED, NOT_PERMITTED = -41, -21, -67  # the codes with which `watch.many` rejects a watch
 # Only valid paths match: printable ASCII, and no name that is empty or starts with a dot.
 PLAIN_PATH = re.compile(r"(/(?!\.)[ -.0-~]+)+")
@@ -46,7 +48,10 @@ class Copy:
         self.readable: Set[str] = set()  # paths for which a server has returned `no_node`
         self.bytes = self.readable_bytes = 0
         self.sees_all = False  # no permissions apply to this connection
-        self.armed_zxid = 0
+        self.armed_zxid = 0  # the copy reflects the permissions at this zxid
+        self.is_armed = False  # it has all events up to the newest zxid of its connection
+        self.position = 0  # it has all events up to this zxid; 0 until the snapshot is complete
+        self.saw_all: Optional[bool] = None  # `sees_all` when its nodes were last confirmed
         self.since = 0  # for the next confirmation; 0 for the first
         self.refresh_at, self.expires_at = math.inf, -math.inf
         self.confirming = True  # or waiting for the snapshot, which the first confirmation follows
@@ -83,7 +88,9 @@ class Replica:
         self.engine, self.root, self.max_bytes = engine, root, max_bytes
         self.max_staleness = max_staleness  # None: the mirror is linearizable
         self.copy: Optional[Copy] = None
-        self.retry_at, self.pause = -math.inf, 0.0
+        self.suspended: Optional[Copy] = None  # from a lost connection; it serves no reads
+        self.loop = Loop(engine, "mirror", root)
+        self.retry_at = -math.inf
         self.problem: Optional[str] = None
 
     def maintain(self) -> None:
@@ -95,24 +102,30 @@ class Replica:
             if not self.copy.confirming and clock() >= self.copy.refresh_at:
                 self._confirm(self.copy)
         elif connection and not self.engine.closing and clock() >= self.retry_at:
-            copy = self.copy = Copy(connection, self.engine.watches.next_number())
-            self.engine.watches.mirrors[copy.number] = self
-            connection.upkeep("watch", self.root, copy.number,
-                              {"recursive": True, "value": True, "snapshot": True},
-                              then=functools.partial(self._registered, copy))
+            self._load(connection)
 
-    def discard(self, problem: str) -> None:
-        copy, self.copy, self.problem = self.copy, None, problem
+    def suspend(self, zxid: int) -> None:
+        """The connection was lost after it had delivered all events up to `zxid`."""
+        copy = self.copy
+        self.discard("unreachable")
+        if copy and copy.saw_all is not None:
+            copy.position = max(copy.position, zxid if copy.is_armed else 0)
+            self.suspended = copy
+
+    def discard(self, problem: str, pauses: bool = True) -> None:
+        copy, self.copy, self.suspended, self.problem = self.copy, None, None, problem
         if copy:
             copy.expires_at = -math.inf
             del self.engine.watches.mirrors[copy.number]
             self._unwatch(copy)
-        if problem != "unreachable":  # reconnection has its own pauses
-            self.pause = min(max(2 * self.pause, PAUSE_S_MIN), PAUSE_S_MAX)
-            self.retry_at = clock() + self.pause
+        if pauses and problem not in ("unreachable", "closed"):  # reconnection has its own pauses
+            self.retry_at = clock() + self.loop.failed("watch", problem, PAUSE_S_MAX)
+        else:
+            self.loop.wait()
 
     def close(self) -> None:
         self.discard("closed")
+        self.loop.end()
         self.retry_at = math.inf
 
     def recall(self) -> None:
@@ -120,13 +133,14 @@ class Replica:
         assert self.copy
         self.copy.expires_at = self.copy.refresh_at = -math.inf
 
-    def page(self, nodes: List[Any], more: bool) -> None:
+    def page(self, zxid: int, nodes: List[Any], more: bool) -> None:
         copy = self.copy
         assert copy
         for path, mzxid, data, *_ in nodes:
             copy.put(path, data, mzxid)
         self._enforce_limit(copy)
         if not more and copy is self.copy:
+            copy.position = zxid
             self._confirm(copy)
 
     def transaction(self, zxid: int, events: List[Any]) -> None:
@@ -139,6 +153,7 @@ class Replica:
                 copy.put(path, rest[0], zxid)
             elif kind == "deleted":
                 copy.remove(path)
+        copy.position = copy.position and zxid
         self._enforce_limit(copy)
 
     def check(self, copy: Copy, path: str) -> None:
@@ -153,6 +168,19 @@ class Replica:
         if copy is self.copy and copy.connection is self.engine.link.ready and not copy.checking:
             copy.checking = True
             copy.connection.upkeep("stat", path, then=answered)
+
+    def _load(self, connection: Connection) -> None:
+        old, self.suspended = self.suspended, None
+        copy = Copy(connection, self.engine.watches.next_number())
+        start: Dict[str, Any] = {"snapshot": True}
+        if old and old.connection.origin == connection.origin:
+            copy.nodes, copy.children, copy.bytes = old.nodes, old.children, old.bytes
+            copy.saw_all, start = old.saw_all, {"since": old.position}
+            copy.position = copy.armed_zxid = old.position
+        self.copy, self.engine.watches.mirrors[copy.number] = copy, self
+        connection.upkeep("watch", self.root, copy.number,
+                          {"recursive": True, "value": True, **start},
+                          then=functools.partial(self._registered, copy, "since" in start))
 
     def _enforce_limit(self, copy: Copy) -> None:
         if copy.bytes + copy.readable_bytes > self.max_bytes or len(copy.readable) > READABLE_MAX:
@@ -171,9 +199,19 @@ class Replica:
             self.discard(request.error.name)
         return copy is self.copy
 
-    def _registered(self, copy: Copy, request: Request) -> None:
-        if self._accepts(copy, request):
-            copy.armed_zxid = request.result["zxid"]
+    def _registered(self, copy: Copy, resumes: bool, request: Request) -> None:
+        if resumes and copy is self.copy and request.error and request.error.name == "lagged":
+            self._reload()
+        elif self._accepts(copy, request):
+            copy.is_armed = True
+            if resumes:
+                self._confirm(copy)
+            else:
+                copy.armed_zxid = request.result["zxid"]
+
+    def _reload(self) -> None:
+        self.discard("lagged", pauses=False)
+        self.maintain()
 
     def _confirm(self, copy: Copy) -> None:
         copy.confirming, copy.refresh_at, sent = True, math.inf, clock()
@@ -187,8 +225,12 @@ class Replica:
                 then=functools.partial(self._confirmed, copy, sent, self.max_staleness))
 
     def _renew(self, copy: Copy, refresh_at: float, expires_at: float) -> None:
+        if copy.saw_all not in (None, copy.sees_all):  # other nodes are visible now
+            self._reload()
+            return
         copy.refresh_at, copy.expires_at, copy.confirming = refresh_at, expires_at, False
-        self.pause, self.problem = 0.0, None
+        copy.saw_all, self.problem, self.loop.failures = copy.sees_all, None, 0
+        self.loop.activate()
 
     def _leased(self, copy: Copy, sent: float, request: Request) -> None:
         if not self._accepts(copy, request):

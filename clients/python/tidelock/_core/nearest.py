@@ -1,4 +1,4 @@
-"""Moves the client to a much nearer server. docs/clients/writing-a-client.md has the rules."""
+"""Moves the client to a much nearer server. clients/WRITING.md has the rules."""
 from __future__ import annotations
 
 import math

@@ -6,13 +6,15 @@ import random
 import struct
 from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional, Sequence, Tuple
 
-from ..errors import Error, make_error
-from .codec import encode, encode_get, pack, unpack
+from ..errors import Error, make_error, name_subject
+from .codec import encode, pack, unpack
+from .prefix import NO_PREFIX
 
 if TYPE_CHECKING:
     import asyncio
 
     from .grants import Hold
+    from .reporter import Origin
     from .timers import Timer
 
 RETRY_HERE = ("busy", "pending")
@@ -39,6 +41,7 @@ def retry_delay(error: Optional[Error] = None) -> float:
 class Request:
     """A request without a sequence number, which is safe to repeat."""
 
+    args: Sequence[Any] = ()
     deadline: Optional[float] = None  # None selects the client's default
     timer: Optional[Timer] = None
     callback: Optional[Callable[[Request], None]] = None
@@ -46,45 +49,48 @@ class Request:
     finished = False
     result: Any = None
     error: Optional[Error] = None
+    offset = 0  # of its end, in the bytes of its connection
     upkeep = False
     insistent = False  # a write is sent even if its caller has left; a read outlasts the session
     uncancellable = False  # the caller waits for it even in a cancelled scope
     reports_expiry = False  # see Engine.expiry_reported
+    prefix = NO_PREFIX
+    origin: Optional[Origin] = None  # only with a telemetry hook
 
     def __init__(self, method: str, args: Sequence[Any],
                  options: Optional[Dict[str, Any]] = None) -> None:
-        self.method = method
-        if options:
-            self.body = encode(method, [*args, options])
-        elif method == "get" and len(args) == 1:
-            self.body = encode_get(args[0])
-        else:
-            self.body = encode(method, args)
+        self.method, self.args = method, args
+        self.body = encode(method, [*args, options] if options else args)
+
+    def subject(self) -> Tuple[str, Optional[str]]:
+        """The method or recipe function, and its path, for error messages."""
+        operation = str(self.args[0]) if self._is_recipe() else self.method
+        return operation, ", ".join(self.paths()) or None
+
+    def paths(self) -> List[str]:
+        """The paths that the request names, as the application sees them."""
+        target = self.args[1] if self._is_recipe() else self.args[0] if self.args else None
+        if isinstance(target, dict):
+            target = target.get("path") or target.get("paths")
+        paths = target if isinstance(target, list) else [target]
+        if not all(isinstance(path, str) and path[:1] == "/" for path in paths):
+            return []
+        return [self.prefix.strip(path) for path in paths]
+
+    def _is_recipe(self) -> bool:
+        return self.method in ("call", "query") and len(self.args) == 2
 
     def finish(self, result: Any, error: Optional[Error] = None) -> None:
         if self.finished:
             return
+        if error and self.args and not self.upkeep:
+            error = name_subject(error, *self.subject())
         self.result, self.error, self.finished = result, error, True
         future = self.future
         if future is not None and not future.done():
             future.set_result(None)
         if self.callback:
             self.callback(self)
-
-
-class Get(Request):
-    """A `get` without options. CPython reads slots much faster than defaults in the class."""
-
-    __slots__ = ("body", "deadline", "timer", "callback", "future", "finished", "result", "error")
-    method, reports_expiry = "get", True
-
-    def __init__(self, path: str) -> None:
-        self.body = encode_get(path)
-        self.deadline = self.timer = self.callback = self.future = self.result = self.error = None
-        self.finished = False
-
-
-PLAIN_READS = frozenset((Request, Get))
 
 
 class Batch(Request):
@@ -115,14 +121,25 @@ class Control(Request):
         self.method, self.uncancellable = method, method == "close"
 
 
+class Pause(Request):
+    """A sleep that ends with the client. It is never sent."""
+
+    def __init__(self, until: float) -> None:
+        self.method, self.deadline = "", until
+
+
 class Write(Request):
     """A request with a sequence number, which must get a response even if its caller is gone."""
 
     function = ""  # of a recipe call
     queue = ""  # the path of a `queue.take`, whose item may have to be put back
+    member = ""  # the node of a `registry.join`
+    lease = (0.0, 0.0)  # of a `queue.claim`: when the call was made, and the seconds
+    is_unguarded = False  # the caller has passed a false value as the guard
     release = ""  # the function that releases what this call acquires
     wants_hold = False  # the result is a Hold
     replaces: Optional[Hold] = None  # the grant that this call converts
+    ends: Optional[Hold] = None  # the grant that this call releases
     may_wait = False
     opens_session = False
     session = 0
@@ -140,7 +157,7 @@ class Write(Request):
         if not _RESERVED.isdisjoint(options):
             raise make_error("bad_option", "do not pass the options `session`, `seq`, `ack` or "
                                            "`abandon`: the client library sets them")
-        self.method = method
+        self.method, self.args = method, args
         self.body = _encode_write(method, args, options)
 
     def numbered(self, ack: int) -> bytes:

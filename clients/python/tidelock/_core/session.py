@@ -124,6 +124,7 @@ class Session:
         if error.name in RETRY_HERE or not is_temporary(error):
             write.retry_at = clock() + retry_delay(error)
             self.engine.timers.at(write.retry_at, self.engine.flush)
+            self.engine.log_retry(write, error, write.retry_at - clock())
         else:
             self.engine.link.drop(str(error))
 

@@ -17,6 +17,7 @@ from .request import Request
 
 if TYPE_CHECKING:
     from .engine import Engine
+    from .loops import Loop
     from .mirror import Replica
 
 # A watch whose application does not read is paused at this size, and later resumed from the log.
@@ -45,6 +46,7 @@ class Subscription:
         self.delivered_bytes = 0
         self.read_bytes = 0  # updated by the reader
         self.error: Optional[Error] = None
+        self.loop: Optional[Loop] = None  # of a follower, which survives transient errors
 
     def emit(self, event: Event) -> None:
         self.delivered_bytes += event_size(event)
@@ -78,15 +80,20 @@ class Watches:
     def end(self, watch: Subscription, error: Optional[Error] = None) -> None:
         self.all.pop(watch, None)
         self._unwatch(watch)
+        if watch.loop:
+            watch.loop.end()
         if not watch.error:
             watch.error = error or make_error("closed", "this watch was closed")
             watch.deliver(watch.error)
 
-    def end_all(self, error: Error) -> None:
+    def end_all(self, error: Error, spares_loops: bool = False) -> None:
         for mirror in list(self.mirrors.values()):
             mirror.discard(error.name)
         for watch in list(self.all):
-            self.end(watch, error)
+            if watch.loop and spares_loops:
+                watch.loop.failed("watch", str(error))
+            else:
+                self.end(watch, error)
 
     def connected(self) -> None:
         for watch in self.all:
@@ -94,15 +101,18 @@ class Watches:
 
     def disconnected(self) -> None:
         for mirror in list(self.mirrors.values()):
-            mirror.discard("unreachable")
-        self.changes += self.changes % 2  # an invalid message can interrupt an update
+            if self.changes % 2:  # an invalid message has interrupted an update
+                mirror.discard("unreachable")
+            else:
+                mirror.suspend(self.zxid)
+        self.changes += self.changes % 2
         for watch in list(self.registered.values()):
             self._forget(watch)
         self.zxid = 0
 
     def nodes(self, zxid: int, number: int, nodes: List[Any], more: bool) -> None:
         if number in self.mirrors:
-            self.mirrors[number].page(nodes, more)
+            self.mirrors[number].page(zxid, nodes, more)
         watch = self.registered.get(number)
         if not watch:
             return
@@ -184,10 +194,16 @@ class Watches:
                 self.engine.link.ready.upkeep("unwatch", number)
         elif not request.error:
             watch.confirmed = True
+            if watch.loop:
+                watch.loop.activate()
         elif request.error.name == "lagged":
             self._forget(watch)
             watch.since = 0
             self._register(watch)
+        elif watch.loop and watch.loop.survives(request.error):
+            self._forget(watch)
+            self.engine.timers.after(watch.loop.failed("watch", str(request.error)),
+                                     functools.partial(self._register, watch))
         else:
             self._forget(watch)
             self.end(watch, _explained(request.error, watch.path))
@@ -200,6 +216,8 @@ class Watches:
     def _forget(self, watch: Subscription) -> None:
         if watch.confirmed and watch.since:
             watch.since = max(watch.since, self.zxid)
+        if watch.confirmed and watch.loop:
+            watch.loop.wait()
         self.registered.pop(watch.number, None)
         watch.number, watch.confirmed = 0, False
 

@@ -3,18 +3,25 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/request.h"
+#include "core/rpc/packer.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/msgpack/users.h"
 
 void answer_put_stat(struct buf *out, const struct stat_view *s)
 {
-    pack_cstr(out, "stat");
-    pack_map(out, STAT_FIELDS_COUNT);
+    enum { FIXMAP = 0x80, FIELDS = 1 + STAT_FIELDS_COUNT };
+    uint8_t *at = cursor_begin(out, FIELDS, FIELDS * PACKED_NAME_BYTES_MAX);
+
+    static_assert(STAT_FIELDS_COUNT < 16, "a fixmap holds the fields");
+    at = packer_name(at, "stat");
+    *at++ = FIXMAP | STAT_FIELDS_COUNT;
 #define F(member, name)                                                                    \
-    _Generic(s->member, uint64_t : put_uint, default : put_int)(out, name, s->member);
+    at = packer_name(at, name);                                                            \
+    at = _Generic(s->member, uint64_t : packer_uint, default : packer_int)(at, s->member);
     STAT_FIELDS(F)
 #undef F
+    cursor_end(out, at);
 }
 
 void answer_put_age(struct buf *out, const struct job *j)
@@ -68,17 +75,6 @@ static void answer_refusal(struct buf *out, const struct job *j, const struct re
 }
 
 /* --- writes --- */
-
-/* The part of a single write: guards have none there. An empty one when it is missing, as
- * for a DELETE. */
-static struct result_part part_of(const struct result *r)
-{
-    struct result_parts parts = result_parts_of(r);
-    struct result_part part = { 0 };
-
-    if (r->parts_count > 0) CHECK(result_part_next(&parts, &part) == 0);
-    return part;
-}
 
 static const char *kind_name(unsigned kind)
 {
@@ -173,36 +169,37 @@ static void answer_multi(struct buf *out, const struct job *j, const struct resu
     }
 }
 
+/* A single write has one part, because its guards have none. */
 static void answer_node(struct buf *out, const struct job *j, const struct result *r)
 {
-    const struct result_part part = part_of(r);
+    const struct result_part *part = &r->first;
     bool path = j->method == METHOD_CREATE, stat = j->method != METHOD_DELETE;
 
     pack_map(out, 1u + path + stat);
     if (path) {
         pack_cstr(out, "path");
-        pack_str(out, part.path);
+        pack_str(out, part->path);
     }
     put_uint(out, "zxid", r->zxid);
-    if (stat) answer_put_stat(out, &part.stat);
+    if (stat) answer_put_stat(out, &part->stat);
 }
 
 static void answer_subtree(struct buf *out, const struct job *j, const struct result *r)
 {
-    const struct result_part part = part_of(r);
+    const struct result_part *part = &r->first;
     const bool deletes = j->method == METHOD_DELETE_TREE;
 
     pack_map(out, 2u + deletes);
     put_uint(out, "zxid", r->zxid);
-    put_uint(out, deletes ? "deleted" : "copied", part.id);
+    put_uint(out, deletes ? "deleted" : "copied", part->id);
     if (!deletes) return;
-    put_bool(out, "more", part.more);
+    put_bool(out, "more", part->more);
 }
 
 static void answer_open(struct buf *out, const struct job *j, const struct result *r)
 {
     pack_map(out, 4);
-    put_uint(out, "id", part_of(r).id);
+    put_uint(out, "id", r->first.id);
     pack_cstr(out, "secret");
     pack_bin(out, bytes_of(j->secret, sizeof j->secret));
     put_uint(out, "timeout_ms", j->timeout_ms);

@@ -19,13 +19,13 @@ void answer_result(struct buf *out, struct job *j, const struct result *r);
 /* Serves a read from the applied state: client_protocol.read. */
 int answer_read(struct buf *out, struct job *j);
 
-/* For the answers*.c files: append a named stat, and the maximum staleness of a local
- * read. */
+/* Helpers for the answers*.c files. answer_put_stat() appends a stat field. answer_put_age()
+ * appends the maximum staleness of a local read. */
 void answer_put_stat(struct buf *out, const struct stat_view *s);
 void answer_put_age(struct buf *out, const struct job *j);
 
-/* A listing omits the nodes that its reader may not see, and is then marked `partial`.
- * This function rejects a listing that would skip too many nodes. */
+/* Sends ERR_TOO_LARGE for a listing that would have to skip too many nodes that the client may
+ * not read. Below that limit, a listing omits such nodes and is marked `partial`. */
 int answer_too_hidden(struct buf *out, const struct job *j);
 
 /* Encodes one page of a subtree whose root exists. Returns 0, or the error code sent. */
@@ -38,8 +38,8 @@ void answer_tree_touch(const struct job *j, struct kv_view *disk);
 /* Encodes all quotas and the totals of the whole tree. */
 void answer_quotas(struct buf *out, const struct job *j);
 
-/* In answers_members.c: encode the current membership, and a completed membership
- * change. */
+/* These functions encode the current membership and the result of a membership change. They
+ * are in answers_members.c. */
 void answer_member_list(struct buf *out, const struct job *j);
 void answer_member(struct buf *out, const struct job *j, const struct result *r);
 

@@ -33,7 +33,7 @@ static void put_roster(struct buf *out, struct driver *d, const struct roster *r
     }
 }
 
-/* Puts the client addresses that this server heard of in place of those of the roster. */
+/* Replaces the client addresses in the roster with those that the members have reported. */
 static void put_addresses(struct driver *d, struct roster *roster)
 {
     for (uint32_t i = 0; i < roster->count; i++) {
@@ -56,7 +56,8 @@ void answer_member_list(struct buf *out, const struct job *j)
     put_uint(out, "zxid", driver_zxid(d));
 }
 
-/* Who joins gets the roster as it was chosen; others as a list of the members tells it. */
+/* Encodes the roster that results from a membership change. A joining server gets it
+ * unmodified. Other clients get it with the client addresses that the members have reported. */
 void answer_member(struct buf *out, const struct job *j, const struct result *r)
 {
     const struct service *s = j->conn->service;

@@ -1,10 +1,12 @@
 /* answers_reads.c -- serves reads from the applied state. See answers.h. */
 #include "core/base/check.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/msgpack/answers.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/mirror_leases.h"
+#include "core/server/clients/msgpack/grants.h"
 #include "core/server/clients/msgpack/mirrors.h"
 #include "core/server/clients/msgpack/rules.h"
 #include "core/server/clients/msgpack/users.h"
@@ -13,7 +15,7 @@
 
 enum {
     CHILDREN_DEFAULT = 1000,
-    CHILDREN_BYTES_AIM = 1 << 20, /* a page of long names ends early */
+    CHILDREN_BYTES_AIM = 1 << 20, /* a page ends once its names reach this size */
 };
 
 static int fail(struct buf *out, const struct job *j, int code)
@@ -22,11 +24,12 @@ static int fail(struct buf *out, const struct job *j, int code)
     return code;
 }
 
-/* Says which path, as a write's refusal does, and what is wrong with it if anything is. */
+/* Sends an error that names the path, in the same format as a write's error. If the path is
+ * invalid, the message explains why. */
 static int fail_at(struct buf *out, const struct job *j, int code, struct bytes path,
                    struct buf *scratch)
 {
-    const bool fits = path.len <= PATH_BYTES_MAX; /* what is cut says nothing */
+    const bool fits = path.len <= PATH_BYTES_MAX; /* a truncated path would not help */
 
     buf_clear(scratch);
     result_put_message(scratch, code, fits ? path : BYTES_LIT("the path"));
@@ -65,7 +68,7 @@ int answer_too_hidden(struct buf *out, const struct job *j)
 }
 
 struct names_page {
-    struct buf *names; /* packed */
+    struct buf *names; /* the names, encoded as MessagePack */
     uint32_t count;
     bool more;
     struct hidden hidden;
@@ -83,9 +86,9 @@ static bool name_is_hidden(struct hidden *h, struct bytes parent, struct bytes n
 }
 
 static struct names_page children_page(struct kv_view *view, const struct read_args *args,
-                                       struct permission_request *who, struct buf *names)
+                                       const struct conn *c, struct buf *names)
 {
-    struct names_page page = { .names = names, .hidden = { .who = who } };
+    struct names_page page = { .names = names, .hidden = { .who = conn_authorize(c) } };
     uint64_t limit = args->limit == 0 ? CHILDREN_DEFAULT : args->limit;
     struct buf name = { 0 }, next = { 0 };
 
@@ -93,7 +96,10 @@ static struct names_page children_page(struct kv_view *view, const struct read_a
     buf_clear(names);
     buf_put_bytes_raw(&name, args->after);
     while (node_child_next(view, args->path, buf_bytes(&name), KV_FORWARD, &next)) {
-        page.more = page.count == limit || names->len >= CHILDREN_BYTES_AIM;
+        meter_add(c, METER_NAME_STEPS + args->path.len / WATCH_STEP_BYTES);
+        page.more = page.count == limit || names->len >= CHILDREN_BYTES_AIM ||
+                    (page.count >= METER_PAGE_NAMES_MIN &&
+                     meter_cpu_steps(c->service) > METER_PAGE_STEPS);
         if (page.more || page.hidden.count > HIDDEN_MAX) break;
         if (!name_is_hidden(&page.hidden, args->path, buf_bytes(&next))) {
             pack_str(names, buf_bytes(&next));
@@ -113,12 +119,9 @@ static int answer_children(struct buf *out, const struct job *j, struct kv_view 
                            uint64_t zxid, struct buf *scratch)
 {
     const struct stat_view stat = node_stat(n);
-    const struct names_page page =
-        children_page(view, args, conn_authorize(j->conn), scratch);
+    const struct names_page page = children_page(view, args, j->conn, scratch);
     const bool partial = page.hidden.count > 0;
 
-    /* To find a name takes half a microsecond, more than its few bytes stand for. */
-    conn_spend(j->conn, (page.count + page.hidden.count) * (size_t) SHARE_UNIT_BYTES / 2);
     if (page.hidden.count > HIDDEN_MAX) return answer_too_hidden(out, j);
     rpc_response_begin(out, j->id);
     pack_map(out, 4u + (j->class == JOB_LOCAL) + partial);
@@ -162,7 +165,7 @@ static int answer_node_read(struct buf *out, const struct job *j, struct kv_view
         rpc_error(out, j->id, ERR_NOT_PERMITTED, (const char *) scratch->ptr);
         return ERR_NOT_PERMITTED;
     }
-    if (!node_read(view, args.path, &n)) {
+    if (!node_find(view, args.path, &n)) {
         code = args.path.len > PATH_BYTES_MAX ? ERR_TOO_LARGE : ERR_NO_NODE;
         return fail_at(out, j, code, args.path, scratch);
     }
@@ -233,6 +236,8 @@ int answer_read(struct buf *out, struct job *j)
     case METHOD_SESSION_RENEW:
         answer_session(out, j, zxid);
         return 0;
+    case METHOD_GRANT_WATCH:
+        return grants_answer(out, j);
     case METHOD_WATCH:
         answer_watch(out, j, driver_view(d), zxid);
         return 0;

@@ -1,5 +1,6 @@
 /* answers_tree.c -- what spans many nodes: a page of a subtree, and the quotas. */
 #include "core/base/check.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/answers.h"
@@ -44,6 +45,7 @@ struct nodes_page {
     uint32_t count;
     bool more;
     struct hidden hidden;
+    uint64_t steps;  /* counted here, because other threads make pages too */
     bool hides_data; /* a hidden node is outside /tidelock */
 };
 
@@ -60,7 +62,10 @@ static struct nodes_page tree_page(struct kv_view *view, const struct read_args 
     buf_clear(nodes);
     tree_walk_init(&w, view, args->path, args->after);
     while (tree_walk_down(&w, level_of(buf_bytes(&w.path)) - top < args->depth, &n)) {
-        page.more = page.count == limit || nodes->len >= PAGE_BYTES_AIM;
+        page.steps += METER_NODE_STEPS + METER_NAME_STEPS + w.path.len / 4 + n.data.len / METER_DATA_BYTES;
+        page.more = page.count == limit || nodes->len >= PAGE_BYTES_AIM ||
+                    (page.count > 0 && page.steps > METER_PAGE_STEPS);
+        if (page.steps > METER_ATOMIC_STEPS) page.hidden.count = HIDDEN_MAX + 1;
         if (page.more || page.hidden.count > HIDDEN_MAX) break;
         if (hidden_is(&page.hidden, buf_bytes(&w.path), false)) {
             page.hides_data |= !path_is_reserved(buf_bytes(&w.path));
@@ -89,6 +94,7 @@ int answer_tree(struct buf *out, const struct job *j, struct kv_view *view, uint
     const struct nodes_page page = tree_page(view, &args, conn_authorize(j->conn), scratch);
     const bool partial = page.hidden.count > 0;
 
+    meter_add(j->conn, page.steps);
     if (page.hidden.count > HIDDEN_MAX) return answer_too_hidden(out, j);
     rpc_response_begin(out, j->id);
     pack_map(out, 3u + (j->class == JOB_LOCAL) + partial + page.hides_data);
@@ -116,6 +122,7 @@ void answer_quotas(struct buf *out, const struct job *j)
     struct quota q;
 
     while (quota_next(view, &path)) {
+        meter_add(j->conn, METER_NAME_STEPS);
         if (hidden_is(&hidden, buf_bytes(&path), false)) continue;
         CHECK(quota_read(view, buf_bytes(&path), &q));
         count++;

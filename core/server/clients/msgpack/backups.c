@@ -19,7 +19,7 @@ static void refuse(struct service *s, struct backups *b, int code, const char *w
     end(s, b);
 }
 
-/* --- the first answer --- */
+/* --- the first response --- */
 
 static bool get_cell(void *ctx, struct bytes key, struct buf *value)
 {
@@ -59,7 +59,8 @@ static void put_head(struct backups *b, const struct backup_head *h)
     buf_fini(&head);
 }
 
-/* What was applied when it was asked for is on the disk, or on its way there. */
+/* Opens the snapshot and sends the backup's head. Does nothing until all changes that were
+ * applied before the request are on disk. */
 static void begin(struct service *s, struct backups *b)
 {
     struct backup_head head;
@@ -82,7 +83,7 @@ static void begin(struct service *s, struct backups *b)
     put_head(b, &head);
 }
 
-/* --- the others --- */
+/* --- later responses --- */
 
 static void put_cells(struct service *s, struct backups *b)
 {
@@ -129,7 +130,7 @@ void backups_turn(struct service *s, struct backups *b)
 
 /* --- requests --- */
 
-/* NULL: it may begin, or go on. */
+/* Returns NULL if the backup may start or continue, and otherwise the reason. */
 static const char *judge(const struct service *s, const struct backups *b,
                          const struct conn *c, uint64_t slot, int *code)
 {

@@ -15,19 +15,22 @@
 
 enum { BACKUP_CHUNK_BYTES = 256 << 10, BACKUP_HOLD_MS = 10000 };
 
-struct backups { /* one per server; zeroed: no backup is in progress */
+/* The server's only backup. A zeroed struct means that no backup is in progress. */
+struct backups {
     struct conn *reader;
-    bool open;     /* the snapshot is borrowed */
-    uint64_t slot; /* the snapshot's slot; until it is open, the slot to flush up to */
-    bool asked;    /* a request is waiting for its response */
+    bool open; /* the backup holds the snapshot */
+    /* The slot of the snapshot. Before the snapshot is open, this is the slot up to which the
+     * state must be flushed. */
+    uint64_t slot;
+    bool asked; /* a request is waiting for its response */
     uint32_t msgid;
-    struct buf after; /* it requests the entries after this key */
+    struct buf after; /* the pending request's chunk starts after this key */
     uint64_t heard_ms;
 };
 
 void backups_ask(struct conn *c, uint32_t msgid, const struct rpc_values *values);
 void backups_turn(struct service *s, struct backups *b);
-void backups_leave(struct conn *c); /* the connection has closed */
+void backups_leave(struct conn *c); /* call when the connection has closed */
 void backups_fini(struct backups *b);
 
 #endif

@@ -44,7 +44,8 @@ static void put_who(struct conn *c, struct buf *out)
     put_str(out, "address", address);
 }
 
-/* 0: the connection did not authenticate with a key or a user's certificate. */
+/* Returns the connection's key number, or 0 if it did not authenticate with a key or a
+ * user's certificate. */
 static uint64_t key_of(const struct conn *c)
 {
     return c->who.key >= PRINCIPAL_KEYS_FIRST ? c->who.key : 0;
@@ -76,7 +77,7 @@ static struct conn *following(struct conn *c)
     return next == &c->service->conns ? NULL : CONTAINER_OF(next, struct conn, member);
 }
 
-/* Connections stand in the order in which they came. */
+/* Connections are listed in the order in which they were accepted. */
 static struct conn *next_of(struct service *s, uint64_t after)
 {
     LIST_EACH(at, &s->conns)
@@ -121,7 +122,8 @@ static void put_session(struct service *s, uint64_t id, struct buf *out)
     pack_str(out, session_user(driver_view(s->driver), id));
 }
 
-/* From the applied state, so it includes sessions that no connection has. */
+/* Lists the sessions in the applied state, including sessions that are attached to no
+ * connection. */
 static void put_all_sessions(struct service *s, uint32_t msgid, uint64_t after,
                              struct buf *out)
 {
@@ -141,7 +143,8 @@ static void put_all_sessions(struct service *s, uint32_t msgid, uint64_t after,
              seen < PAGE_SESSIONS ? 0 : after);
 }
 
-/* A page ends behind a connection: it has CONN_SESSIONS_MAX at most. */
+/* All sessions of a connection go on the same page. A connection has at most CONN_SESSIONS_MAX
+ * sessions. */
 static void put_attached_sessions(struct service *s, uint32_t msgid, uint64_t after,
                                   struct buf *out)
 {
@@ -156,7 +159,7 @@ static void put_attached_sessions(struct service *s, uint32_t msgid, uint64_t af
             const uint64_t id = CONTAINER_OF(link, struct attachment, by_conn)->session;
             struct session session;
 
-            /* An ended session stays attached until its client notices. */
+            /* Skip sessions that have ended. They stay attached until the client notices. */
             if (id <= driver_zxid(s->driver) &&
                 !session_read(driver_view(s->driver), id, &session))
                 continue;

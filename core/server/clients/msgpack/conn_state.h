@@ -3,6 +3,7 @@
 #ifndef CORE_SERVER_CLIENTS_MSGPACK_CONN_STATE_H
 #define CORE_SERVER_CLIENTS_MSGPACK_CONN_STATE_H
 
+#include "core/rpc/small.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/backups.h"
 #include "core/server/clients/msgpack/event_values.h"
@@ -10,16 +11,18 @@
 
 struct msgpack_conn {
     struct rpc_scan scan;
-    bool oversized; /* the message at the front is too large: oversized.h */
+    bool oversized; /* the first message in the input is too large (oversized.h) */
     bool wants_members;
     uint8_t proto; /* the protocol version, after the handshake */
 };
 
 struct msgpack_all {
     struct requests requests;
-    uint64_t members_told; /* the version of the member list that it was sent */
-    msgpack_zone zone;
-    struct rpc_values values; /* of the current message */
+    uint64_t members_told; /* the version of the member list that clients were last sent */
+    struct rpc_small small;
+    bool is_small;            /* The current message is already decoded in `small`. */
+    msgpack_zone zone;        /* Holds a decoded message that is not in `small`. */
+    struct rpc_values values; /* the values of the current message */
     struct buf scratch;
     struct backups backups;
     struct event_values event_values;

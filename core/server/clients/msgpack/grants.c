@@ -4,30 +4,72 @@
 #include "core/server/clients/msgpack/fields.h"
 #include "core/tree/path.h"
 
-/* The local state is new enough: this server has applied the grant, because it either returned
- * the grant or attached the session later, and it reports every deletion that it applies. */
-void grants_watch(struct conn *c, uint32_t msgid, const struct rpc_values *values,
-                  struct buf *out)
+struct grant {
+    uint64_t session, token;
+    struct bytes path;
+};
+
+static struct grant grant_of(const struct rpc_values *v)
 {
-    const uint64_t session = values->GRANT_WATCH.session.number;
-    const struct bytes path = values->GRANT_WATCH.path.bytes;
+    return (struct grant){ .session = v->GRANT_WATCH.session.number,
+                           .token = v->GRANT_WATCH.token.number,
+                           .path = v->GRANT_WATCH.path.bytes };
+}
+
+static int fail(struct buf *out, uint32_t msgid, int code, const char *why)
+{
+    rpc_error(out, msgid, code, why);
+    return code;
+}
+
+static int answer(struct conn *c, uint32_t msgid, struct grant g, struct buf *out)
+{
     struct node n;
 
-    if (path_check(path) != 0) {
-        rpc_error(out, msgid, ERR_BAD_PATH, path_mistake(path));
-    } else if (c->service->installing) {
-        rpc_error(out, msgid, ERR_STOPPING, NULL);
-    } else if (!attached_report_deletes(c, session)) {
-        rpc_error(out, msgid, ERR_NOT_ATTACHED, NULL);
-    } else {
-        const bool found = node_find(driver_view(c->service->driver), path, &n);
+    if (path_check(g.path) != 0)
+        return fail(out, msgid, ERR_BAD_PATH, path_mistake(g.path));
+    if (c->service->installing) return fail(out, msgid, ERR_STOPPING, NULL);
+    if (!attached_report_deletes(c, g.session))
+        return fail(out, msgid, ERR_NOT_ATTACHED, NULL);
+    const bool found = node_find(driver_view(c->service->driver), g.path, &n);
 
-        rpc_response_begin(out, msgid);
-        pack_map(out, 1);
-        put_bool(out, "held",
-                 found && n.owner == session &&
-                     n.czxid == values->GRANT_WATCH.token.number);
-    }
+    rpc_response_begin(out, msgid);
+    pack_map(out, 1);
+    put_bool(out, "held", found && n.owner == g.session && n.czxid == g.token);
+    return 0;
+}
+
+/* On the main connection, the local state is new enough: this server either returned the grant
+ * or attached the session later. An auxiliary connection may use a server that lags. */
+bool grants_watch(struct conn *c, uint32_t msgid, const struct rpc_values *values,
+                  struct buf *out)
+{
+    const struct grant g = grant_of(values);
+
+    if (g.token > driver_zxid(c->service->driver) && attached_is_auxiliary(c, g.session))
+        return false;
+    (void) answer(c, msgid, g, out);
+    return true;
+}
+
+void grants_build_read(const struct rpc_values *values, struct job *j)
+{
+    const struct grant g = grant_of(values);
+
+    j->class = JOB_READ;
+    buf_put_u64(&j->body, g.session);
+    buf_put_u64(&j->body, g.token);
+    buf_put_bytes(&j->body, g.path);
+}
+
+int grants_answer(struct buf *out, const struct job *j)
+{
+    struct reader r = reader_of(buf_bytes(&j->body));
+    struct grant g = { .session = read_u64(&r) };
+
+    g.token = read_u64(&r);
+    g.path = read_bytes(&r, SIZE_MAX);
+    return answer(j->conn, j->id, g, out);
 }
 
 void grants_notify(struct conn *c, const struct deleted_ephemeral *node, bool by_owner)

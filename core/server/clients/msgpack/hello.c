@@ -18,6 +18,7 @@
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/msgpack/protocol.h"
 #include "core/server/clients/own_facts.h"
+#include "core/server/setup/markers.h"
 #include "core/server/setup/version.h"
 #include "core/server/net/clock.h"
 #include "core/tree/node.h"
@@ -196,12 +197,13 @@ static void put_member(struct conn *c, const struct member *m, nodes_set heard,
     struct service *s = c->service;
 
     if (!lists_members(c)) pack_uint(out, m->id);
-    pack_map(out, 4u + lists_members(c) + (heard != 0));
+    pack_map(out, 5u + lists_members(c) + (heard != 0));
     if (lists_members(c)) put_uint(out, "id", m->id);
     put_str(out, "kind", member_kind_name(m->kind));
     put_str(out, "peer", m->peer);
     put_str(out, "client", peers_client_address(driver_peers(s->driver), m->id));
     put_uint(out, "chosen", driver_member_chosen(s->driver, m->id));
+    put_bool(out, "disk_full", (driver_full_members(s->driver) & node_bit(m->id)) != 0);
     if (heard != 0) put_bool(out, "answers", (heard & node_bit(m->id)) != 0);
 }
 
@@ -339,7 +341,7 @@ static void put_failing_timers(const struct conn *c, struct buf *out)
     put_list(out, "failing_timers", &list);
 }
 
-enum { HEALTH_FIELDS = 8 };
+enum { HEALTH_FIELDS = 13 };
 
 static bool has_migrations(const struct service *s)
 {
@@ -355,13 +357,18 @@ static void put_health(const struct conn *c, struct buf *out)
     const struct server_facts facts = own_facts(s);
 
     put_bool(out, "has_migrations", has_migrations(s));
+    put_bool(out, "has_quotas", driver_tally(s->driver)->quotas > 0);
     put_bool(out, "has_users", facts.has_users);
     put_uint(out, "backup_time_ms", facts.backup_time_ms);
+    put_uint(out, "backup_period_s", facts.backup_period_s);
+    put_uint(out, "backup_failures", facts.backup_failures);
     put_str(out, "archive_error", facts.archive_error);
     put_bool(out, "archive_gap", facts.archive_gap);
     put_uint(out, "archive_delay_ms", facts.archive_delay_ms);
     put_uint(out, "timers_failing", facts.timers_failing);
     put_failing_timers(c, out);
+    put_uint(out, "background_skipped", facts.background_skipped);
+    put_bool(out, "background_suspended", facts.background_suspended);
 }
 
 void greet_status(struct conn *c, uint32_t msgid, struct buf *out)
@@ -376,8 +383,12 @@ void greet_status(struct conn *c, uint32_t msgid, struct buf *out)
     const bool ends = days != TLS_DAYS_NEVER;
 
     const int lineage = r.level.number > LEVEL_FIRST ? LINEAGE_FIELDS : 0;
+    const bool obsolete = !r.serving && s->config->data[0] != '\0' &&
+                          marker_exists(s->config->data, MARKER_OBSOLETE);
 
-    pack_map(out, (uint32_t) (35 + HEALTH_FIELDS + PLACEMENT_FIELDS + lineage + ends));
+    pack_map(out,
+             (uint32_t) (35 + HEALTH_FIELDS + PLACEMENT_FIELDS + lineage + ends + obsolete));
+    if (obsolete) put_bool(out, "obsolete", true);
     put_health(c, out);
     put_uint(out, "quarantined", quarantine_count(driver_quarantine(s->driver)));
     put_bool(out, "disk_full", driver_disk_full(s->driver));

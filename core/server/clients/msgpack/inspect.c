@@ -17,7 +17,7 @@
 
 enum { WAITING_TOLD_MAX = 1000, PATHS_TOLD_MAX = 8, WRITES_TOLD_MAX = 1000 };
 
-/* Of strings, each as buf_put_bytes(). */
+/* Encodes an array from strings that were stored with buf_put_bytes(). */
 static void put_strings(struct buf *out, const char *name, const struct buf *from,
                         uint32_t max)
 {
@@ -33,7 +33,7 @@ static void put_strings(struct buf *out, const char *name, const struct buf *fro
 
 /* --- what a call would do --- */
 
-/* [kind, path, bytes of data] */
+/* Encodes each write as [kind, path, data length]. */
 static void put_writes(struct buf *out, const struct buf *ops)
 {
     struct reader r = reader_of(buf_bytes(ops));
@@ -65,7 +65,7 @@ static void put_result(struct buf *out, const struct result *r)
     pack_str(out, r->message);
 }
 
-/* [place, how often it ran, fuel, ns] */
+/* Encodes each profiled line as ["source:line", execution count, fuel, ns]. */
 static void put_lines(struct buf *out, const struct buf *lines)
 {
     const struct script_line *at = lines == NULL ? NULL : (const void *) lines->ptr;
@@ -115,22 +115,13 @@ bool inspect_explain(struct buf *out, const struct job *j)
     return true;
 }
 
-/* --- calls that wait --- */
-
-struct waiting_list {
-    struct recipe_viewer viewer;
-    struct list_out calls;
-};
+/* --- waiting calls --- */
 
 static void put_waiting(void *ctx, const struct waiting_call *w)
 {
-    struct waiting_list *waiting = ctx;
-    struct list_out *list = &waiting->calls;
+    struct list_out *list = ctx;
     struct buf *out = &list->items, name = { 0 };
 
-    if (list->count == WAITING_TOLD_MAX) return;
-    if (!viewer_sees_version(&waiting->viewer, w->recipe, w->replaced ? w->version : 0))
-        return;
     list->count++;
     buf_put_bytes_raw(&name, w->recipe);
     buf_put_u8(&name, '.');
@@ -139,7 +130,8 @@ static void put_waiting(void *ctx, const struct waiting_call *w)
     pack_cstr(out, "function");
     pack_str(out, buf_bytes(&name));
     pack_cstr(out, "args");
-    /* A call that waits for a migration has not decoded its arguments yet. */
+    /* Send nil if the arguments are malformed or nested too deeply. A call that is waiting for
+     * a migration has not decoded its arguments yet. */
     if (value_fits_depth(w->args)) buf_put_bytes_raw(out, w->args);
     else pack_nil(out);
     put_uint(out, "session", w->session);
@@ -153,15 +145,17 @@ static void put_waiting(void *ctx, const struct waiting_call *w)
 
 void inspect_waiting(const struct conn *c, uint32_t msgid, struct buf *out)
 {
-    struct waiting_list list = { .viewer = conn_recipe_viewer(c) };
+    const struct recipe_viewer viewer = conn_recipe_viewer(c);
+    struct list_out calls = { 0 };
 
-    resolver_each_waiting(driver_resolver(c->service->driver), put_waiting, &list);
+    (void) resolver_list_waiting(driver_resolver(c->service->driver), &viewer,
+                                 WAITING_TOLD_MAX, put_waiting, &calls);
     rpc_response_begin(out, msgid);
     pack_map(out, 1);
-    put_list(out, "calls", &list.calls);
+    put_list(out, "calls", &calls);
 }
 
-/* --- what runs said --- */
+/* --- the recipe log --- */
 
 void inspect_log(const struct conn *c, uint32_t msgid, struct buf *out)
 {

@@ -5,7 +5,8 @@
 
 #include "core/server/clients/service.h"
 
-/* For a query that is ready to run. */
+/* Runs a query that is ready, and encodes what the call would do. Returns false if it
+ * yielded. */
 bool inspect_explain(struct buf *out, const struct job *j);
 
 void inspect_waiting(const struct conn *c, uint32_t msgid, struct buf *out);

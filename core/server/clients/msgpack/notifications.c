@@ -1,5 +1,6 @@
 #include "core/server/clients/msgpack/notifications.h"
 
+#include "core/server/clients/meter.h"
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/watches.h"
 
@@ -12,13 +13,25 @@ static struct buf *begin(struct conn *c, const char *name, uint32_t params)
     return out;
 }
 
-/* How many firings from `f` on tell of the same in the same way. */
-static size_t alike(const struct watch_firing *f, size_t count)
-{
-    size_t n = 1;
+/* A run of consecutive watch firings for the same event. The event is sent at most twice: with
+ * data for the watches that asked for it, and without data for the rest. */
+struct same_event {
+    const struct watch_firing *firings;
+    uint32_t count, values; /* the number of firings, and how many of them want the data */
+};
 
-    while (n < count && f[n].event == f->event && f[n].value == f->value) n++;
-    return n;
+static struct same_event same_event_at(const struct watch_firing *f, size_t count)
+{
+    struct same_event same = { .firings = f };
+
+    for (; same.count < count && f[same.count].event == f->event; same.count++)
+        same.values += f[same.count].value;
+    return same;
+}
+
+static bool has_both_forms(const struct same_event *same)
+{
+    return same->values > 0 && same->values < same->count;
 }
 
 static struct event_values *event_values_of(const struct conn *c)
@@ -26,17 +39,21 @@ static struct event_values *event_values_of(const struct conn *c)
     return &((struct msgpack_all *) c->all)->event_values;
 }
 
-/* [watch, kind, path, data], with an array of watches where several hear of the same. */
+/* Encodes [watch, kind, path, data]. `watch` is an array if the event fires several watches. */
 static void put_event(struct conn *c, const struct changes *changes,
-                      const struct watch_firing *f, size_t watches)
+                      const struct same_event *same, bool value)
 {
     struct buf *out = out_buf(&c->out);
+    const struct watch_firing *f = same->firings;
     const struct event *e = changes_at(changes, f->event);
-    const bool data = f->value && (e->kind == EVENT_CREATED || e->kind == EVENT_CHANGED);
+    const bool data = value && (e->kind == EVENT_CREATED || e->kind == EVENT_CHANGED);
+    const uint32_t watches = value ? same->values : same->count - same->values;
 
     pack_array(out, 3u + data);
-    if (watches > 1) pack_array(out, (uint32_t) watches);
-    for (size_t i = 0; i < watches; i++) pack_uint(out, f[i].id);
+    if (watches > 1) pack_array(out, watches);
+    for (uint32_t i = 0; i < same->count; i++) {
+        if (f[i].value == value) pack_uint(out, f[i].id);
+    }
     pack_cstr(out, event_name(e->kind));
     pack_str(out, e->path);
     if (data) event_values_put(event_values_of(c), &c->out, f->event, e->data);
@@ -46,15 +63,21 @@ void notify_events(struct conn *c, uint64_t zxid, const struct changes *changes,
                    const struct watch_firing *firings, size_t count)
 {
     struct buf *out = begin(c, "events", 2);
+    struct same_event same;
     uint32_t events = 0;
 
     event_values_begin(event_values_of(c), zxid);
-    for (size_t i = 0; i < count; i += alike(firings + i, count - i)) events++;
+    for (size_t i = 0; i < count; i += same.count) {
+        same = same_event_at(firings + i, count - i);
+        events += 1u + has_both_forms(&same);
+    }
     pack_uint(out, zxid);
     pack_array(out, events);
-    for (size_t i = 0, n; i < count; i += n) {
-        n = alike(firings + i, count - i);
-        put_event(c, changes, firings + i, n);
+    for (size_t i = 0; i < count && (i == 0 || !meter_events_are_over(c));
+         i += same.count) {
+        same = same_event_at(firings + i, count - i);
+        put_event(c, changes, &same, firings[i].value);
+        if (has_both_forms(&same)) put_event(c, changes, &same, !firings[i].value);
     }
 }
 

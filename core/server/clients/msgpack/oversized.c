@@ -1,7 +1,7 @@
 #include "core/server/clients/msgpack/oversized.h"
 
-/* The width of the length of a str or bin; 0: it is another value, or too short to matter.
- */
+/* Returns the width of the length field of a str or bin, or 0 for other types and for short
+ * strings. */
 static size_t length_width(uint8_t format)
 {
     if (format == 0xc5 || format == 0xda) return 2;
@@ -15,7 +15,7 @@ uint64_t oversized_shorten(struct rpc_scan *scan, struct buf *in)
     const size_t width = length_width(value[0]);
 
     if (width == 0) return 0;
-    memset(value + 1, 0, width); /* it is empty now */
+    memset(value + 1, 0, width); /* sets the value's length to 0 */
     const uint64_t left = scan->at - in->len;
     in->len = scan->at = scan->last + 1 + width;
     return left;

@@ -60,12 +60,13 @@ static void open_conn(struct conn *c)
     rpc_scan_init(&msgpack_conn_of(c)->scan);
 }
 
-/* --- cutting messages --- */
+/* --- framing --- */
 
-/* The msgid of a request, of which only the front has come. */
+/* Reads the msgid from the start of an incomplete request. */
 static bool msgid_peek(struct bytes in, uint32_t *msgid)
 {
-    static const uint8_t request[] = { 0x94, 0x00 }; /* an array of 4, type 0 */
+    /* A request starts as an array of four elements whose first element is 0. */
+    static const uint8_t request[] = { 0x94, 0x00 };
     msgpack_unpacked id;
     size_t at = 0;
 
@@ -89,8 +90,8 @@ static bool only_too_large(struct bytes in)
     return rpc_scan(&scan, in, SIZE_MAX, &len) != RPC_SCAN_BAD;
 }
 
-/* The connection will end: says why as the answer to the request that `in` begins with, if
- * it can be told which that is, or as a notification. */
+/* Reports why the connection is closing. The report is the response to the first request in
+ * `in` if its msgid can be read, and otherwise a notification. */
 static void say_last(struct conn *c, struct bytes in, int code, const char *why)
 {
     uint32_t msgid = 0;
@@ -103,7 +104,7 @@ static void say_last(struct conn *c, struct bytes in, int code, const char *why)
     }
 }
 
-/* Bytes that are no message end the connection, and so does a request that is too large. */
+/* A malformed message or an oversized request closes the connection. */
 static enum frame_result refuse_bytes(struct conn *c, struct bytes in)
 {
     if (!only_too_large(in)) {
@@ -116,13 +117,17 @@ static enum frame_result refuse_bytes(struct conn *c, struct bytes in)
     return FRAME_INVALID;
 }
 
-/* Where a session lives, one that is only too large is looked at to its end. */
+/* On a connection with a session, an oversized message is scanned to its end (oversized.h). */
 static enum rpc_scan_verdict scan(struct conn *c, struct bytes in, size_t *len)
 {
     const bool trusted = c->greeted && !auth_is_unauthenticated(c);
     const size_t max = trusted ? RPC_BYTES_MAX : RPC_HELLO_BYTES_MAX;
     struct msgpack_conn *own = msgpack_conn_of(c);
+    struct msgpack_all *all = c->all;
 
+    *len = own->oversized ? 0 : rpc_small_decode(&own->scan, in, max, &all->small);
+    all->is_small = *len > 0;
+    if (all->is_small) return RPC_SCAN_WHOLE;
     if (!own->oversized) {
         const enum rpc_scan_verdict verdict = rpc_scan(&own->scan, in, max, len);
         if (verdict != RPC_SCAN_BAD || c->sessions_count == 0 || !only_too_large(in)) {
@@ -154,12 +159,14 @@ static void keep(struct conn *c, struct buf *in)
     if (own->oversized) c->skips = oversized_shorten(&own->scan, in);
 }
 
-/* --- a message comes --- */
+/* --- handling a message --- */
 
-/* Answered where they come in, without any order: they touch no state. */
+/* Answers the methods that touch no state. They are not ordered with other requests. */
 static bool answered_at_once(struct conn *c, const struct rpc_message *m)
 {
     const struct msgpack_all *all = c->all;
+
+    if (c->greeted && rpc_method_needs(m->method) == NEEDS_NODES) return false;
     struct buf *out = conn_out(c);
 
     if (m->method == METHOD_HELLO) {
@@ -175,7 +182,7 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
     } else if (m->method == METHOD_CLIENT_NAME) {
         clients_name(c, m->msgid, &all->values, out);
     } else if (m->method == METHOD_GRANT_WATCH) {
-        grants_watch(c, m->msgid, &all->values, out);
+        return grants_watch(c, m->msgid, &all->values, out);
     } else if (m->method == METHOD_MIRROR_RELEASE) {
         mirrors_release(c, m->msgid, &all->values, out);
     } else if (m->method == METHOD_CLIENT_LIST) {
@@ -204,8 +211,8 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
     return true;
 }
 
-/* Whose seq a refused request has used up: true, if it names one. It may have too many
- * arguments, or too few: its options come last. */
+/* Finds the session and seq of a rejected request, and returns false if it has none. The
+ * options are taken from the last argument, because the number of arguments may be wrong. */
 static bool seq_of(const struct rpc_message *m, struct request *r)
 {
     const msgpack_object_array *params = &m->params->via.array;
@@ -218,7 +225,8 @@ static bool seq_of(const struct rpc_message *m, struct request *r)
     return r->session != 0 && r->seq != 0;
 }
 
-/* A path or a function stands first; of a multi, in its first op. */
+/* Records the request's target for diagnostics: the path or function name in its first
+ * argument. For a multi, the target is the path of the first operation. */
 static void tell_about(struct job *j, const msgpack_object *params)
 {
     const msgpack_object *at = params;
@@ -230,7 +238,8 @@ static void tell_about(struct job *j, const msgpack_object *params)
     if (about.len > 0) dispatch_about(j, about);
 }
 
-/* `code`: it was refused already. */
+/* Creates and dispatches the job for a request. `code` is nonzero if the request has already
+ * been rejected. */
 static void job_come(struct conn *c, const struct rpc_message *m, int code)
 {
     struct msgpack_all *all = c->all;
@@ -252,15 +261,16 @@ static void job_come(struct conn *c, const struct rpc_message *m, int code)
     dispatch_request(j, code, all->values.why);
 }
 
-/* Its data was skipped: what is left only tells whose request it was. */
+/* Rejects an oversized request. Its data was skipped, and the remainder only identifies the
+ * request. */
 static int too_large(struct rpc_values *v)
 {
     snprintf(v->why, sizeof v->why, "%s", REQUEST_BYTES_TOLD);
     return ERR_TOO_LARGE;
 }
 
-/* An optional request is one that a command can do without. Its denial is no reason for an
- * administrator to grant anything, so it is not recorded. */
+/* True if the client marked the request `optional`, meaning that it can work without the
+ * result. Denials of such requests are not recorded, because they need no action. */
 static bool is_optional(const struct rpc_message *m)
 {
     const msgpack_object_array *params = &m->params->via.array;
@@ -269,7 +279,6 @@ static bool is_optional(const struct rpc_message *m)
            rpc_is_true(rpc_member(&params->ptr[params->size - 1], "optional"));
 }
 
-/* Checks the permission that a method needs regardless of any node. */
 static bool may_monitor(const struct conn *c, const struct rpc_message *m)
 {
     if (!is_optional(m)) return conn_require(c, CLUSTER_MONITOR);
@@ -277,6 +286,7 @@ static bool may_monitor(const struct conn *c, const struct rpc_message *m)
            conn_is_granted(c, CLUSTER_MONITOR);
 }
 
+/* Checks the permission that a method needs regardless of any node. */
 static bool has_needs(const struct conn *c, const struct rpc_message *m)
 {
     switch (rpc_method_needs(m->method)) {
@@ -317,7 +327,7 @@ static bool is_audited(const struct rpc_message *m, const struct rpc_values *v)
 {
     const enum method_needs needs = rpc_method_needs(m->method);
 
-    /* A backup has one line, for its first request. */
+    /* Only the first request of a backup is logged. */
     if (m->method == METHOD_BACKUP_READ) return v->BACKUP_READ.slot.number == 0;
     return needs == NEEDS_ADMIN || needs == NEEDS_MONITOR || needs == NEEDS_SERVER;
 }
@@ -349,15 +359,20 @@ static void request_come(struct conn *c, struct rpc_message *m)
     if (own->oversized) code = too_large(values);
     if (code == 0 && c->greeted && is_audited(m, values)) audit(c, m);
 
+    const size_t before = c->out.pending.len;
+
     if (code != 0 && !c->greeted) {
         rpc_error(conn_out(c), m->msgid, code, values->why);
     } else if (code != 0 || !answered_at_once(c, m)) {
         job_come(c, m, code);
+    } else if (c->out.pending.len - before > SHARE_SMALL_BYTES) {
+        conn_spend(c, c->out.pending.len - before);
     }
 }
 
-/* Everything after the msgid is the same when the client sends the request again. Every client
- * sends the same hello, so quarantining it would lock all of them out. */
+/* Handles a request unless it is quarantined. The quarantine identifies a request by its
+ * bytes after the msgid, which stay the same on a retry. The hello is exempt: every client
+ * sends the same hello, so quarantining it would lock out all clients. */
 static void request_guarded(struct conn *c, struct rpc_message *m, struct bytes message)
 {
     struct quarantine *q = driver_quarantine(c->service->driver);
@@ -382,14 +397,16 @@ static void request_guarded(struct conn *c, struct rpc_message *m, struct bytes 
 
 static bool take(struct conn *c, struct bytes message)
 {
-    msgpack_zone *zone = &((struct msgpack_all *) c->all)->zone;
-    struct rpc_message m;
+    struct msgpack_all *all = c->all;
+    struct rpc_message *m = &all->small.message;
+    /* Type 1 is a response, and the server sends no requests. */
     const bool sound =
-        rpc_decode(message, zone, &m) == 0 && m.type != 1; /* we ask clients nothing */
+        (all->is_small || rpc_decode(message, &all->zone, m) == 0) && m->type != 1;
 
-    if (sound && m.type == 0) request_guarded(c, &m, message);
+    if (sound && m->type == 0)
+        request_guarded(c, m, message); /* notifications are ignored */
     msgpack_conn_of(c)->oversized = false;
-    msgpack_zone_clear(zone); /* a notification is none of ours, and ignored */
+    if (!all->is_small) msgpack_zone_clear(&all->zone);
     if (!sound) {
         say_last(
             c, message, ERR_BAD_MESSAGE,

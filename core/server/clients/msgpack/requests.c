@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "core/server/clients/mirror_leases.h"
+#include "core/server/clients/msgpack/grants.h"
 #include "core/server/clients/msgpack/mirrors.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/server/clients/msgpack/rules.h"
@@ -46,13 +47,15 @@ static int session_attach(struct rpc_values *v, struct job *j)
                                "`secret` must be the 16 bytes that session.open returned");
     }
     job_build_attach(j, v->SESSION_ATTACH.id.number, secret);
+    j->auxiliary = v->SESSION_ATTACH.auxiliary.number != 0;
     return 0;
 }
 
-/* The methods of a session that is there. */
+/* Builds the job for a method on an existing session. */
 static int session_ask(struct rpc_values *v, struct job *j)
 {
-    const uint64_t id = v->SESSION_RENEW.id.number; /* all have it first */
+    /* The session ID is the first argument of every such method. */
+    const uint64_t id = v->SESSION_RENEW.id.number;
 
     if (id == 0)
         return requests_refuse(v, ERR_BAD_PARAMS, "a session ID must be 1 or higher");
@@ -88,8 +91,8 @@ static int session_ack_ask(struct requests *q, struct rpc_values *v, struct job 
     return 0;
 }
 
-/* From any connection. Unlike a close by the session's own client, it starts the lock
- * delays. */
+/* Ends a session from any connection. Unlike a close by the session's own client, this
+ * starts the lock delays. */
 static int session_end(struct rpc_values *v, struct job *j)
 {
     job_build_write(j, &(struct request){ .kind = REQUEST_SESSION_CLOSE,
@@ -114,6 +117,9 @@ int request_to_job(struct requests *q, struct rpc_values *v, struct job *j)
         return session_ack_ask(q, v, j);
     case METHOD_SESSION_END:
         return session_end(v, j);
+    case METHOD_GRANT_WATCH:
+        grants_build_read(v, j);
+        return 0;
     case METHOD_CREATE:
         return requests_create(q, v, j);
     case METHOD_SET:
@@ -187,7 +193,6 @@ int request_to_job(struct requests *q, struct rpc_values *v, struct job *j)
     case METHOD_PING:
     case METHOD_STATUS:
     case METHOD_CLIENT_NAME:
-    case METHOD_GRANT_WATCH:
     case METHOD_MIRROR_RELEASE:
     case METHOD_CLIENT_LIST:
     case METHOD_SESSION_LIST:
@@ -203,5 +208,5 @@ int request_to_job(struct requests *q, struct rpc_values *v, struct job *j)
     case METHOD_COUNT:
         break;
     }
-    return ERR_UNKNOWN_METHOD; /* the others are answered where they come in */
+    return ERR_UNKNOWN_METHOD; /* protocol.c answers the others directly */
 }

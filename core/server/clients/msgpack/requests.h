@@ -18,16 +18,16 @@ struct requests { /* scratch space, initially zeroed */
 };
 void requests_fini(struct requests *q);
 
-/* Fills `j`, whose method is set and is not one that protocol.c answers immediately.
- * Fails with ERR_BAD_PARAMS, ERR_BAD_OPTION, ERR_TOO_LARGE or ERR_OTHER_LEVEL, and sets
- * values->why. */
+/* Builds the job `j` from `values`. j->method must already be set, and must not be a method
+ * that protocol.c answers directly. On failure, sets values->why and returns ERR_BAD_PARAMS,
+ * ERR_BAD_OPTION, ERR_TOO_LARGE or ERR_OTHER_LEVEL. */
 int request_to_job(struct requests *q, struct rpc_values *values, struct job *j);
 
 /* The arguments of a read, borrowed from its job's body. */
 struct read_args {
     struct bytes path, after;
     uint64_t limit;
-    uint64_t depth; /* TREE */
+    uint64_t depth; /* only for a subtree read */
     bool data;
 };
 struct read_args read_args_of(const struct job *j);

@@ -3,7 +3,7 @@
 
 enum { CALL_TIMEOUT_MAX_MS = 24 * 3600 * 1000 };
 
-/* "recipe.function"; false when it is not of that form. */
+/* Splits "recipe.function". Returns false if the name has another form. */
 static bool split(struct bytes name, struct bytes *recipe, struct bytes *function)
 {
     const uint8_t *dot = name.len > 0 ? memchr(name.ptr, '.', name.len) : NULL;

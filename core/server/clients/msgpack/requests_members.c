@@ -59,7 +59,8 @@ static int read_add(struct rpc_values *v, struct member_ask *m)
     return code != 0 ? code : check_addresses(v, m);
 }
 
-/* A program that could not read what this cluster stores would wait for ever. */
+/* True if the joining server does not support the cluster's format level. Such a server is
+ * rejected, because it would wait forever. */
 static bool joins_too_old(const struct rpc_values *v, const struct job *j)
 {
     const struct rpc_value *speaks = &v->MEMBER_JOIN.level;
@@ -148,7 +149,8 @@ int requests_member_change(struct rpc_values *v, struct job *j)
     return code;
 }
 
-/* The lineage that begins with level 2 goes back to this founding. */
+/* Builds the job that upgrades the format level. The request includes the cluster ID, because
+ * the upgrade to level 2 stores it in the state (core/machine/format_version.h). */
 int requests_upgrade(struct rpc_values *v, struct job *j)
 {
     const uint64_t number = v->UPGRADE.level.number;

@@ -4,7 +4,7 @@
 #include "core/server/clients/mirror_leases.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 
-/* Why these do not go together; NULL: they do. */
+/* Returns why the options conflict, or NULL. */
 static const char *misfit(const struct watch_args *a)
 {
     if (!a->data && !a->children)
@@ -52,7 +52,8 @@ int requests_watch(struct rpc_values *v, struct job *j)
 
 int requests_unwatch(struct rpc_values *v, struct job *j)
 {
-    /* At once, because the job may wait behind a write that waits for this lease. */
+    /* Release the watch's lease now instead of when the job runs. The job could be queued
+     * behind a write that is waiting for this lease. */
     leases_release(j->conn, v->UNWATCH.watch.number);
     j->class = JOB_LOCAL;
     j->kind = JOB_UNWATCHES;
@@ -67,9 +68,9 @@ uint64_t unwatch_id_of(const struct job *j)
     return read_uint(&r);
 }
 
-/* --- many --- */
+/* --- several watches --- */
 
-/* Sets what a watch's map says. Why that makes no sense; NULL: it does. */
+/* Reads the options of one watch from its map. Returns why they are invalid, or NULL. */
 static const char *options_read(const msgpack_object *map, struct watch_args *a)
 {
     const struct {

@@ -4,7 +4,7 @@
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/tree/tx.h"
 
-/* --- what is common to all --- */
+/* --- options of all writes --- */
 
 static int read_session(struct rpc_values *v, const struct rpc_write_options *o,
                         struct request *r)
@@ -51,7 +51,7 @@ static bool put_guard(struct requests *q, struct request *r, const msgpack_objec
     return true;
 }
 
-/* One pair, or a list of pairs. */
+/* A guard is one pair, or a list of pairs. */
 static int read_guards(struct requests *q, struct rpc_values *v,
                        const struct rpc_write_options *o, struct request *r, struct job *j)
 {
@@ -89,7 +89,8 @@ int write_begin(struct requests *q, struct rpc_values *v, const struct rpc_write
     return code != 0 ? code : read_guards(q, v, o, r, j);
 }
 
-/* A call keeps its function and arguments, which its recipe needs to clean up. */
+/* Turns the request into one that abandons its seq. A call keeps its function and
+ * arguments, because its recipe needs them to clean up. */
 static void abandon(struct requests *q, struct request *r, struct job *j)
 {
     buf_clear(&q->wants);

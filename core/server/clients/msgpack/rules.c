@@ -20,14 +20,14 @@ static bool is_recipe(void *ctx, struct bytes name)
 
 /* --- allow and deny --- */
 
-/* Both methods have the same values at the same places. */
+/* user.allow and user.deny have the same arguments, so USER_ALLOW serves both. */
 static int check_user(struct rpc_values *v, const struct job *j, struct bytes path)
 {
     if (!access_name_fits(v->USER_ALLOW.name.bytes)) {
         return requests_refuse(v, ERR_BAD_PARAMS,
                                "a user name must be 1 to 64 letters, digits, _ and -");
     }
-    /* The error does not reveal whether the user exists. */
+    /* Check the permission first, so that the error does not reveal whether the user exists. */
     if (permission_check(conn_authorize(j->conn), PERMISSION_ADMIN, path)) return 0;
     snprintf(v->why, sizeof v->why, "this request requires the `admin` permission on %.*s",
              (int) path.len, (const char *) path.ptr);
@@ -58,7 +58,7 @@ static int edit_text(struct rpc_values *v, const struct job *j, struct bytes old
     return requests_refuse(v, ERR_BAD_PARAMS, (const char *) text->ptr);
 }
 
-/* `anybody` has no key, so its first rule creates it. */
+/* The user `anybody` has no key, so its node is created when it gets its first rule. */
 static int want_edit(struct rpc_values *v, const struct job *j, struct want *w,
                      struct buf *text)
 {
@@ -120,7 +120,7 @@ static bool is_known(struct queries *q, struct bytes word)
     return right_of(word) != 0 || is_recipe(q, recipe);
 }
 
-/* As rules_spell_cluster_words(), for one word. */
+/* Turns `backup` or `monitor` into @backup or @monitor, unless a recipe has that name. */
 static struct bytes spell_word(struct queries *q, struct bytes word)
 {
     enum cluster_permission cluster;
@@ -146,7 +146,9 @@ int rules_answer(struct buf *out, const struct job *j)
 {
     struct queries *q = driver_queries(j->conn->service->driver);
     struct reader r = reader_of(buf_bytes(&j->body));
-    const struct bytes name = read_bytes(&r, SIZE_MAX);
+    const struct bytes given = read_bytes(&r, SIZE_MAX);
+    /* An empty name means the caller, who may not know its own user name. */
+    const struct bytes name = given.len > 0 ? given : bytes_str(j->conn->who.name);
     const struct bytes word = spell_word(q, read_bytes(&r, SIZE_MAX));
     const struct bytes path = read_bytes(&r, SIZE_MAX);
     struct permissions_verdict verdict = { 0 };

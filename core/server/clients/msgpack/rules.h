@@ -8,9 +8,9 @@
 
 #include "core/server/clients/msgpack/requests.h"
 
-int rules_request(struct requests *q, struct rpc_values *v,
-                  struct job *j);                   /* allow, deny */
-int rules_ask(struct rpc_values *v, struct job *j); /* can */
+/* Builds the job for user.allow or user.deny. */
+int rules_request(struct requests *q, struct rpc_values *v, struct job *j);
+int rules_ask(struct rpc_values *v, struct job *j); /* builds the job for user.can */
 int rules_answer(struct buf *out, const struct job *j);
 
 #endif

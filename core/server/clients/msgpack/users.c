@@ -45,7 +45,8 @@ static int add(struct rpc_values *v, struct job *j, struct user_ask *u,
     return 0;
 }
 
-/* What the leader would refuse as no request at all is told here, in words. */
+/* Validates the request locally to give a specific error message. The leader would only report
+ * it as malformed. */
 static int check(struct rpc_values *v, const struct request *r)
 {
     struct buf bytes = { 0 };
@@ -96,7 +97,8 @@ static void put_key(struct buf *out, const struct job *j, struct bytes name,
     struct buf line = { 0 };
 
     memcpy(key.secret, j->drawn, sizeof key.secret);
-    buf_reserve(&line, KEY_LINE_MAX); /* so that it leaves no copy behind */
+    /* Reserve the space first, because a reallocation leaves a copy of the key in memory. */
+    buf_reserve(&line, KEY_LINE_MAX);
     key_put(&line, &key);
     pack_cstr(out, "key");
     pack_str(out, buf_bytes(&line));
@@ -105,7 +107,7 @@ static void put_key(struct buf *out, const struct job *j, struct bytes name,
     buf_fini(&line);
 }
 
-/* As the certificates of its servers have it, which clients look at. */
+/* Returns the cluster name in the servers' certificates, which clients verify. */
 static const char *cluster_of(const struct service *s)
 {
     const char *name = s->keyring == NULL ? "" : tls_keys_cluster(s->keyring->keys);
@@ -204,18 +206,18 @@ enum { INHERITED_BYTES_MAX = 2 << 20 };
 
 struct listed_key {
     struct bytes user;
-    size_t at, len; /* its row, in `keys` */
+    size_t at, len; /* the offset and length of this key's row in `keys` */
 };
 
 struct listing {
-    struct bytes only; /* the one user that was asked for; null: all */
+    struct bytes only; /* The only user to list, or null to list all users. */
     struct listed_key *at;
     size_t count, size;
     struct kv_view *view;
-    size_t inherited_bytes; /* of rules that were checked so far */
+    size_t inherited_bytes; /* the size of the inherited rules that were checked so far */
     struct buf rows, keys, lines, path, problem;
     uint32_t rows_count;
-    size_t next; /* of `at`, which are sorted then: users come in that order, too */
+    size_t next; /* The index of the next key in `at`, which is sorted by user name. */
 };
 
 static void list_key(void *ctx, struct bytes name, const struct node *n)
@@ -259,12 +261,14 @@ static bool text_of(void *ctx, struct bytes user, struct bytes *text)
     return true;
 }
 
-/* Rules can be invalid if an earlier release stored them, or if an inherited user changed. */
+/* Checks that a user's stored rules are still valid. They may not be if an earlier release
+ * stored them, or if they inherit from a user that has since changed. */
 static bool check_rules(struct listing *l, struct bytes user, struct bytes text)
 {
     const struct rules_source source = { .ctx = l, .text_of = text_of };
 
-    /* Thousands of users with a large role would block the event loop. */
+    /* Skip the check once the size limit is reached. Checking thousands of users with many
+     * inherited rules would block the event loop. */
     if (l->inherited_bytes > INHERITED_BYTES_MAX) return true;
     return rules_check(text, user, &source, &l->problem);
 }
@@ -325,9 +329,10 @@ void users_list(struct buf *out, const struct job *j)
     buf_fini(&l.problem);
 }
 
-/* --- refusals --- */
+/* --- denied requests --- */
 
-/* A call that was denied before it ran has no path, and "/" would be far too much to advise. */
+/* True if the denial is for a recipe call that never ran. Such a denial has the placeholder
+ * path "/". Do not suggest a rule for that path: it would grant far too much. */
 static bool is_denied_call(const struct denial_row *row)
 {
     const struct bytes word = bytes_str(row->right);
@@ -337,7 +342,8 @@ static bool is_denied_call(const struct denial_row *row)
            !cluster_permission_of_word(word, &cluster);
 }
 
-/* "allow write /apps/web": the rule that it would take. No rule helps a removed key. */
+/* Encodes the rule that would allow the request, such as "allow write /apps/web". Encodes an
+ * empty rule if `helps` is false, meaning that the client's key was deleted. */
 static void put_needed(struct buf *out, const struct denial_row *row, bool helps)
 {
     struct buf rule = { 0 };

@@ -2,10 +2,12 @@
 
 #include <arpa/inet.h>
 
+#include "core/base/hash.h"
+#include "core/server/clients/meter.h"
 #include "core/tls/digest.h"
 #include "core/tree/node.h"
 
-/* Every write carries the identities to the leader. */
+/* Limits on a connection's identities. Every write sends them to the leader. */
 enum { IDS_MAX = 100, IDS_BYTES_MAX = 16 << 10 };
 
 #define WORLD  BYTES_LIT("world")
@@ -14,7 +16,7 @@ enum { IDS_MAX = 100, IDS_BYTES_MAX = 16 << 10 };
 #define IP     BYTES_LIT("ip")
 #define X509   BYTES_LIT("x509")
 
-/* --- who asks --- */
+/* --- identities --- */
 
 static const struct zk_conn *own_of(const struct conn *c)
 {
@@ -28,13 +30,13 @@ static bool is_v4(const struct conn *c)
     return memcmp(c->address + 4, zeros, sizeof zeros) == 0;
 }
 
-/* As the cluster knows them (core/access): by a certificate, mostly. "": by none. */
+/* Returns the connection's Tidelock user (core/access), usually from its certificate, or "". */
 static struct bytes user_of(const struct conn *c)
 {
     return c->who.key >= PRINCIPAL_KEYS_FIRST ? bytes_str(c->who.name) : BYTES_LIT("");
 }
 
-static bool may_all(const struct conn *c)
+bool zk_is_superuser(const struct conn *c)
 {
     return own_of(c)->is_super || (c->who.admin && c->who.key != PRINCIPAL_UNCHECKED);
 }
@@ -73,7 +75,7 @@ struct bytes zk_identities(const struct conn *c)
     struct buf *out = &((struct zk_all *) c->all)->identities;
 
     buf_clear(out);
-    if (may_all(c)) {
+    if (zk_is_superuser(c)) {
         acl_identity_put(out, "super", BYTES_LIT(""));
         return buf_bytes(out);
     }
@@ -94,8 +96,8 @@ static bool is_super_digest(struct conn *c, struct bytes digest)
            n.data.len > 0 && bytes_equal_secret(n.data, digest);
 }
 
-/* There are no accounts: any name and password is right, and is worth what lists say of it.
- */
+/* As in ZooKeeper, any name and password is accepted. The identity matters only to ACLs that
+ * name it. */
 bool zk_identify(struct conn *c, struct bytes scheme, struct bytes id)
 {
     struct zk_conn *own = zk_conn_of(c);
@@ -119,7 +121,8 @@ static struct bytes name_of(struct bytes digest)
     return bytes_of(digest.ptr, len);
 }
 
-/* NAME:HASH with a hash that is not empty. ZooKeeper ignores colons at the end. */
+/* A valid digest has the form NAME:HASH, where HASH is not empty. ZooKeeper ignores trailing
+ * colons. */
 static bool is_valid_digest(struct bytes id)
 {
     while (id.len > 0 && id.ptr[id.len - 1] == ':') id.len--;
@@ -152,33 +155,54 @@ void zk_put_ids(struct buf *out, const struct conn *c)
     jute_put_bytes(out, BYTES_LIT(""));
 }
 
-/* --- lists --- */
+/* --- ACLs --- */
 
-static void put_entry(struct buf *out, int32_t permissions, struct bytes scheme,
-                      struct bytes id)
+/* The maximum size of the hash table that detects duplicate ACL entries. An ACL has at most
+ * ACL_BYTES_MAX / 16 stored entries. The table also needs room for one `auth` entry per stored
+ * entry. */
+enum { SEEN_MAX = 4096 };
+static_assert(2 * (ACL_BYTES_MAX / 16 + IDS_MAX + 2) < SEEN_MAX, "the table never fills");
+
+struct acl_builder {
+    struct buf list;
+    int32_t count;
+    uint64_t seed;
+    size_t mask;
+    uint64_t *seen; /* a hash table of the entries' hashes; 0 marks a free slot */
+};
+
+static bool is_new(struct acl_builder *b, int32_t permissions, struct bytes scheme,
+                   struct bytes id)
 {
-    struct reader r = reader_of(buf_bytes(out));
-    struct jute_list before = jute_acls(&r);
-    struct jute_acl a;
+    const uint64_t hash =
+        hash_bytes(id, hash_bytes(scheme, hash_u64((uint32_t) permissions, b->seed))) | 1;
+    size_t at = (hash >> 1) & b->mask;
 
-    while (jute_acl_next(&before, &a)) {
-        if (a.permissions == permissions && bytes_equal(a.scheme, scheme) &&
-            bytes_equal(a.id, id))
-            return;
-    }
-    r = reader_of(buf_bytes(out));
-    jute_set_int(out, 0, jute_int(&r) + 1);
-    jute_put_int(out, permissions);
-    jute_put_bytes(out, scheme);
-    jute_put_bytes(out, id);
+    while (b->seen[at] != 0 && b->seen[at] != hash) at = (at + 1) & b->mask;
+    if (b->seen[at] == hash) return false;
+    b->seen[at] = hash;
+    return true;
 }
 
-static bool take_entry(const struct conn *c, const struct jute_acl *a, struct buf *out)
+static void put_entry(struct acl_builder *b, int32_t permissions, struct bytes scheme,
+                      struct bytes id)
+{
+    if (!is_new(b, permissions, scheme, id)) return;
+    jute_set_int(&b->list, 0, ++b->count);
+    jute_put_int(&b->list, permissions);
+    jute_put_bytes(&b->list, scheme);
+    jute_put_bytes(&b->list, id);
+}
+
+static bool take_entry(const struct conn *c, const struct jute_acl *a,
+                       struct acl_builder *out)
 {
     const struct zk_conn *own = own_of(c);
 
     if (bytes_equal(a->scheme, BYTES_LIT("auth"))) {
         struct reader r = reader_of(buf_bytes(&own->logins));
+
+        if (!is_new(out, a->permissions, a->scheme, BYTES_LIT(""))) return true;
         for (struct jute_acl login; login_next(&r, &login);) {
             put_entry(out, a->permissions, login.scheme, login.id);
         }
@@ -201,22 +225,33 @@ static bool take_entry(const struct conn *c, const struct jute_acl *a, struct bu
 bool zk_acl_take(const struct conn *c, const struct jute_list *given, struct buf *out)
 {
     struct jute_list left = *given;
-    struct buf list = { 0 };
+    uint64_t seen[SEEN_MAX];
+    struct acl_builder b = { .seed = ((const struct zk_all *) c->all)->seed, .seen = seen };
     struct jute_acl a;
     bool sound = given->count > 0;
+    size_t size = 4;
 
-    jute_put_int(&list, 0);
+    while (size < SEEN_MAX && size < 2 * (size_t) given->count * (own_of(c)->ids_count + 2))
+        size *= 2;
+    memset(seen, 0, size * sizeof seen[0]);
+    b.mask = size - 1;
+    jute_put_int(&b.list, 0);
     while (sound && jute_acl_next(&left, &a)) {
-        sound = take_entry(c, &a, &list) && list.len <= ACL_BYTES_MAX;
+        sound = take_entry(c, &a, &b) && b.list.len <= ACL_BYTES_MAX;
     }
-    if (sound) buf_put_bytes_raw(out, acl_stored_form(buf_bytes(&list)));
-    buf_fini(&list);
+    if (sound) buf_put_bytes_raw(out, acl_stored_form(buf_bytes(&b.list)));
+    buf_fini(&b.list);
     return sound;
 }
 
 bool zk_acl_allows(const struct conn *c, struct bytes acl, unsigned permissions)
 {
-    return acl.len == 0 || acl_allows(acl, zk_identities(c), permissions);
+    const struct zk_conn *own = own_of(c);
+
+    if (acl.len == 0) return true;
+    /* Charge the meter for comparing every ACL entry with every identity. */
+    meter_add(c, (1 + acl.len / 32) * (own->ids_count + 2) / 2 + own->logins.len / 256);
+    return acl_allows(acl, zk_identities(c), permissions);
 }
 
 struct node_acl zk_acl_of(struct conn *c, uint64_t zxid, struct bytes path,
@@ -224,7 +259,8 @@ struct node_acl zk_acl_of(struct conn *c, uint64_t zxid, struct bytes path,
 {
     struct legacy_acls *legacy = &((struct zk_all *) c->all)->legacy_acls;
 
-    /* While a batch is being applied, the state is ahead of the driver's zxid. */
+    /* Refresh to the newer of `zxid` and the node's creation zxid. While a batch is being
+     * applied, the driver's zxid lags behind the state. */
     legacy_acls_refresh(legacy, driver_view(c->service->driver),
                         zxid > n->czxid ? zxid : n->czxid);
     return legacy_acls_resolve(legacy, path, n);

@@ -16,7 +16,8 @@ bool zk_acl_take(const struct conn *c, const struct jute_list *given, struct buf
 bool zk_acl_allows(const struct conn *c, struct bytes acl, unsigned permissions);
 /* Appends the ACL as getACL returns it. `hides` omits the password hashes. */
 void zk_acl_put(struct buf *out, struct bytes acl, bool hides);
-void zk_acl_put_open(struct buf *out, int32_t permissions); /* grants them to everyone */
+/* Appends an ACL that grants `permissions` to everyone. */
+void zk_acl_put_open(struct buf *out, int32_t permissions);
 
 /* The ACL of the node `n` at `path` in the applied state, whose newest transaction is `zxid`. */
 struct node_acl zk_acl_of(struct conn *c, uint64_t zxid, struct bytes path,
@@ -24,6 +25,7 @@ struct node_acl zk_acl_of(struct conn *c, uint64_t zxid, struct bytes path,
 /* Returns the refreshed index of the ACLs that are stored outside their nodes. */
 const struct legacy_acls *zk_legacy_acls(struct conn *c);
 
+bool zk_is_superuser(const struct conn *c); /* the superuser is exempt from all ACLs */
 /* The connection's identities, valid until the next call for any connection. */
 struct bytes zk_identities(const struct conn *c);
 /* Adds an identity that the client has proved. Returns false if it has too many. */

@@ -9,19 +9,23 @@
 #include "core/tree/legacy_acls.h"
 
 enum {
-    /* After the length prefix: ZooKeeper's jute.maxbuffer. */
+    /* The maximum message size without the length prefix. ZooKeeper calls it
+     * jute.maxbuffer. */
     ZK_MESSAGE_BYTES_MAX = 0xfffff,
-    ZK_HEAD_BYTES = 8,                 /* of a request: xid and type */
-    ZK_NAMES_MAX = LIMIT(20000, 1000), /* read in one loop iteration: about 50 ms */
-    ZK_NAMES_BYTES_MAX = 32 << 20,     /* only long paths reach this first */
+    ZK_HEAD_BYTES = 8, /* the xid and type of a request */
+    /* The most names to read in one loop iteration, which takes about 50 ms. */
+    ZK_NAMES_MAX = LIMIT(20000, 1000),
+    /* The maximum total size of these names. Only long paths reach it before
+     * ZK_NAMES_MAX. */
+    ZK_NAMES_BYTES_MAX = 32 << 20,
 };
 
 /* Internal request types, in addition to enum jute_op. */
 enum zk_method {
     ZK_CONNECT = 1000,
-    ZK_REFUSED,    /* job.node is the negated error code */
+    ZK_REFUSED,    /* a rejected request; job.node is the negated error code */
     ZK_UNTOLD,     /* closes the connection instead of sending an error */
-    ZK_WRONG_PATH, /* a create with an invalid path; the error depends on its parent */
+    ZK_WRONG_PATH, /* a create with an invalid path; the parent node decides the error */
 };
 
 struct zk_times { /* request-to-reply times of sampled requests */
@@ -30,55 +34,66 @@ struct zk_times { /* request-to-reply times of sampled requests */
 
 struct zk_conn {
     uint64_t session;
-    uint64_t seq;         /* the session's highest sequence number: connect.h */
-    uint64_t zxid;        /* the newest sent to the client; it must never decrease */
-    bool tells_read_only; /* in the answer to its connect request */
-    bool read_only;       /* read_only.h */
-    bool spoke;           /* it sent a message since the last renewal */
-    struct buf logins;    /* the identities that it has authenticated as: core/tree/acl.h */
+    uint64_t seq;  /* the session's highest sequence number (connect.h) */
+    uint64_t zxid; /* the newest zxid sent to the client, which must never decrease */
+    bool tells_read_only; /* the connect response includes the read-only flag */
+    bool read_only;       /* the connection is in read-only mode (read_only.h) */
+    bool spoke;           /* the client has sent a message since the last renewal */
+    struct buf logins;    /* the client's authenticated identities (core/tree/acl.h) */
     uint32_t ids_count;
-    bool sends_identities; /* with every write from now on: writes.h */
-    bool is_super;         /* may do everything */
-    bool asked_sasl;       /* and was informed that SASL is not configured */
+    bool sends_identities; /* all further writes carry the identities (writes.h) */
+    bool is_super;         /* the client is the superuser */
+    bool has_sasl_user;    /* the client has completed a SASL login */
+    bool asked_sasl;       /* the client tried SASL, which is not configured */
     struct sasl *login;    /* the SASL login in progress, or NULL */
-    struct buf notes;      /* for replies to requests in flight: reply_context.h */
+    struct buf notes;      /* the reply contexts of requests in flight (reply_context.h) */
+    /* The number of bytes at the start of `notes` that were already consumed. */
+    size_t notes_taken;
     /* Statistics for four_letter.h. One request at a time is timed. */
     uint64_t received, sent, since_ms, told_ms, timeout_ms;
-    uint64_t timed, timed_ms; /* the number of that request, and when it came */
+    uint64_t timed, timed_ms; /* the timed request's number and arrival time */
     int32_t last_type, last_xid;
     struct zk_times times;
-    struct zk_count *count; /* descendant_count.h; or NULL */
-    struct zk_ahead *ahead; /* large_listing.c: the read that it waits for */
-    bool has_read;          /* that read has completed */
+    /* The descendant count in progress (descendant_count.h), or NULL. */
+    struct zk_count *count;
+    /* The prefetch that the connection waits for (large_listing.c). */
+    struct zk_ahead *ahead;
+    bool has_read; /* A prefetch has just completed, so do not start another. */
 };
 
-struct zk_sasl { /* sasl_login.h */
+struct zk_sasl { /* the server's SASL state (sasl_login.h) */
     struct sasl_users users;
-    uint64_t reload_ms, file_log_ms, login_log_ms; /* the earliest time for the next one */
+    /* The earliest time for the next reload or log line. */
+    uint64_t reload_ms, file_log_ms, login_log_ms;
 };
 
-struct zk_config_node { /* ensemble.h */
+struct zk_config_node { /* the content of /zookeeper/config (ensemble.h) */
     struct buf data;
-    uint32_t number; /* of the membership that `data` describes */
-    uint64_t zxid;   /* when this server saw it change; 0: it has not */
+    uint32_t number; /* the number of the membership that `data` describes */
+    /* The zxid at which this server saw the membership change, or 0 if it has seen no
+     * change. */
+    uint64_t zxid;
 };
 
 struct zk_all {
-    uint64_t seed;         /* of the ids of watches */
-    uint64_t refused_ms;   /* when a client without TLS was last logged */
-    uint64_t ahead_ms;     /* when a client with a higher zxid was last logged */
-    uint64_t anonymous_ms; /* the same for a client without a user */
+    uint64_t seed;       /* the seed of the hash that derives watch IDs */
+    uint64_t refused_ms; /* when a client without TLS was last logged */
+    /* Time of the last warning about a client whose zxid was ahead of this server's. */
+    uint64_t ahead_ms;
+    uint64_t anonymous_ms; /* when a client without a user was last logged */
     uint64_t received, sent;
     struct zk_times times;
-    struct legacy_acls legacy_acls; /* of the applied state */
-    uint64_t old_leader_ms; /* when a write that an old leader rejected was last logged */
-    struct buf identities;  /* the result of zk_identities() */
+    /* The index of separately stored ACLs in the applied state. */
+    struct legacy_acls legacy_acls;
+    /* Time of the last warning that a leader on an older release rejected a write. */
+    uint64_t old_leader_ms;
+    struct buf identities; /* the result of zk_identities() */
     struct zk_sasl sasl;
     struct zk_config_node config_node;
     struct buf scratch;
-    uint64_t limit_logged_ms; /* zk_log_limit() */
-    struct list counts;       /* descendant_count.h */
-    struct list listings;     /* large_listing.h */
+    uint64_t limit_logged_ms; /* when zk_log_limit() last logged a line */
+    struct list counts;       /* the counts in progress (descendant_count.h) */
+    struct list listings;     /* the current listings (large_listing.h) */
     uint32_t listings_count;
 };
 
@@ -87,25 +102,26 @@ static inline struct zk_conn *zk_conn_of(struct conn *c)
     return (struct zk_conn *) (void *) c->own;
 }
 
-/* Whether `other` is a client of this port, like c. */
+/* True if `other` is an established connection on the same port as `c`. */
 static inline bool zk_is_of_port(const struct conn *c, const struct conn *other)
 {
     return other->all == c->all && other->greeted && !other->closing;
 }
 
 /* Logs that the connection is closed because it exceeds a limit, which the protocol cannot
- * report to the client. At most one line a second. */
+ * report to the client. It logs at most one line per second. */
 void zk_log_limit(struct conn *c, const char *why, uint64_t limit);
 
-/* A request was read, and is numbered j->number. */
+/* Counts the received request j->number. */
 void zk_received(struct job *j, int32_t type);
 
-/* Call begin, append the reply's body, and then call end. */
+/* Call zk_reply_begin(), append the reply's body, and then call zk_reply_end(). */
 size_t zk_reply_begin(struct buf *out, const struct job *j, uint64_t zxid, int error);
 void zk_reply_end(struct buf *out, size_t begun);
 /* Appends a reply without a body. */
 void zk_reply(struct buf *out, const struct job *j, uint64_t zxid, int error);
-/* Maps a Tidelock error code to ZooKeeper's. 0 means: close the connection instead. */
+/* Maps a Tidelock error code to a ZooKeeper error code. Returns 0 if the connection must be
+ * closed instead. */
 int zk_error_of(int code);
 
 #endif

@@ -14,8 +14,8 @@
 #include "core/session/session.h"
 
 enum {
-    CONNECT_BYTES_MIN = 28,  /* with a null password */
-    REFUSED_LINE_MS = 10000, /* between two lines about refused clients */
+    CONNECT_BYTES_MIN = 28,  /* the size of a connect request with a null password */
+    REFUSED_LINE_MS = 10000, /* the minimum time between log lines about rejected clients */
 };
 
 /* --- the request --- */
@@ -27,7 +27,8 @@ static uint64_t timeout_of(const struct config *config, int64_t asked)
     return (uint64_t) asked;
 }
 
-/* These clients can be told nothing, so whoever runs the server is. */
+/* Returns true if the client must use TLS but does not. The protocol has no error for this,
+ * so the server logs a warning. */
 static bool is_too_plain(const struct conn *c)
 {
     struct zk_all *all = c->all;
@@ -43,7 +44,9 @@ static bool is_too_plain(const struct conn *c)
     return true;
 }
 
-/* The client would go back in time here. The protocol has no error for this, so it is logged. */
+/* Returns true if the client has seen a higher zxid than this server, and would therefore
+ * read older data here. The protocol has no error for this, so the server logs a
+ * warning. */
 static bool is_ahead(const struct conn *c, uint64_t seen)
 {
     struct zk_all *all = c->all;
@@ -63,7 +66,8 @@ static bool is_ahead(const struct conn *c, uint64_t seen)
     return true;
 }
 
-/* Such a client gets no session, and the protocol has no error that says why. */
+/* An unauthenticated client gets no session. The protocol has no error that explains why,
+ * so the server logs a warning. */
 static void log_if_unauthenticated(const struct conn *c)
 {
     struct zk_all *all = c->all;
@@ -85,14 +89,15 @@ bool zk_connect_request(struct conn *c, struct bytes message)
     struct reader r = reader_of(message);
 
     if (message.len < CONNECT_BYTES_MIN || is_too_plain(c)) return false;
-    (void) jute_int(&r); /* the protocol's version: whatever it is */
+    (void) jute_int(&r); /* the protocol version, which is ignored */
     const uint64_t seen = (uint64_t) jute_long(&r);
     const int32_t timeout = jute_int(&r);
     const uint64_t session = (uint64_t) jute_long(&r);
     const struct bytes password = jute_bytes(&r);
     if (r.bad) return false;
     own->timeout_ms = timeout_of(c->service->config, timeout);
-    own->tells_read_only = reader_left(&r) > 0; /* who did not ask cannot read it */
+    /* Older clients do not send the read-only flag, and must not get it in the response. */
+    own->tells_read_only = reader_left(&r) > 0;
     const bool read_only = read_u8(&r) != 0 && zk_serves_read_only(c->service);
     if (is_ahead(c, seen)) return false;
     const char *why;
@@ -101,7 +106,7 @@ bool zk_connect_request(struct conn *c, struct bytes message)
     struct job *j = dispatch_job(c);
     if (j == NULL) return false;
     j->method = ZK_CONNECT;
-    c->one_by_one = true; /* what comes behind waits for the session */
+    c->one_by_one = true; /* later requests wait for the session */
     if (read_only) {
         dispatch_request(j, zk_read_only_connect(j, session, password) ? 0 : ERR_NO_QUORUM,
                          NULL);
@@ -123,8 +128,8 @@ bool zk_is_fenced(const struct conn *c)
     return driver_queries(c->service->driver)->machine->level.number >= LEVEL_0_3;
 }
 
-/* A connection from before the upgrade has counted the session's sequence numbers itself, so it
- * has the right epoch too. */
+/* The epoch is the session's sequence number plus one. A connection that was opened before the
+ * upgrade to format level 3 has tracked that number too, so its epoch is also correct. */
 void zk_fence_request(struct conn *c, struct request *r, bool ephemeral)
 {
     struct zk_conn *own = zk_conn_of(c);
@@ -145,7 +150,8 @@ void zk_fence_repeated(struct service *s, const struct zk_all *all, const struct
     if (c != NULL && c->all == all && conn_hears(c)) conn_end(c);
 }
 
-/* The new job starts when `attach` has finished, and responds in its place. */
+/* Creates the job that starts a new epoch for a resumed session. The new job runs after
+ * `attach`, and takes over the sending of the connect response. */
 static void start_epoch(struct job *attach)
 {
     const struct request_fence resume = { .session = attach->renew, .epoch = FENCE_RESUME };
@@ -163,7 +169,7 @@ static void start_epoch(struct job *attach)
     dispatch_request(j, 0, NULL);
 }
 
-/* --- the answer --- */
+/* --- the response --- */
 
 static void answer(struct buf *out, const struct job *j, uint64_t timeout_ms,
                    uint64_t session)
@@ -234,7 +240,7 @@ int zk_connect_attached(struct buf *out, struct job *j)
         return code;
     }
     own->seq = s.last;
-    /* It lives as long as it was opened for, and the client may look after it sooner. */
+    /* Report at most the session's original timeout, because resuming does not extend it. */
     if (s.timeout_ms < own->timeout_ms) own->timeout_ms = s.timeout_ms;
     if (zk_is_fenced(j->conn)) {
         start_epoch(j);
@@ -244,9 +250,10 @@ int zk_connect_attached(struct buf *out, struct job *j)
     return 0;
 }
 
-/* --- afterwards --- */
+/* --- renewals --- */
 
-/* No answer is waited for: a session that could not be renewed is seen to be over. */
+/* Renewals are sent without waiting for the result. If one fails, a later call sees that the
+ * session is gone from the applied state. */
 void zk_look_after(struct conn *c)
 {
     struct zk_conn *own = zk_conn_of(c);
@@ -259,7 +266,8 @@ void zk_look_after(struct conn *c)
     } else if (zk_is_leaderless(c->service)) {
         conn_end(c);
     } else if (!session_read(driver_view(d), own->session, &s)) {
-        /* The response to closeSession follows the deletion of the last ephemeral node. */
+        /* If the client is closing the session, keep the connection for the response, which
+         * is sent only after the last ephemeral node is deleted. */
         if (!attached_is_closing(c, own->session)) conn_end(c);
     } else if (own->spoke) {
         own->spoke = driver_read(d, 0, own->session) != 0;

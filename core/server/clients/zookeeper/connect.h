@@ -8,7 +8,7 @@
  *
  * From format level 3 on, a session is resumed in two steps. A confirmed read checks the
  * password, and a write then fences the session's earlier connections
- * (core/machine/resolver/session_fence.h). The client gets its response after both. */
+ * (core/machine/resolver/sessions/session_fence.h). The client gets its response after both. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_CONNECT_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_CONNECT_H
 
@@ -24,12 +24,14 @@ void zk_connect_rejected(struct buf *out, struct job *j, int code);
 
 /* Whether the cluster's format level allows fenced writes. */
 bool zk_is_fenced(const struct conn *c);
-/* Ties a write to the connection's session and epoch. Below level 3 there is no epoch, and only
- * a write that creates ephemeral nodes names the session, with its next sequence number. */
+/* Tags a write with the connection's session and epoch. Below format level 3 there are no
+ * epochs. There, only writes that create ephemeral nodes are tagged, with the session and its
+ * next sequence number. */
 void zk_fence_request(struct conn *c, struct request *r, bool ephemeral);
 
-/* Below level 3, an old connection can use a sequence number first. The new connection's write
- * would then get the other write's result, so this closes the connection before the response. */
+/* Closes the session's connection if `t` repeats a sequence number. Below format level 3, a
+ * session's old and new connections can use the same number. The new connection would then
+ * receive the result of the old connection's write. */
 void zk_fence_repeated(struct service *s, const struct zk_all *all, const struct txn *t);
 
 /* For client_protocol.sweep: renews the session, or disconnects a client that this server

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/zookeeper/reserved.h"
 #include "core/tree/op.h"
@@ -12,7 +13,8 @@
 enum { NODE_COST_BYTES = 128 }; /* for conn_spend(): a seek and a read */
 
 struct zk_count {
-    struct list member;   /* of all at this server */
+    struct list member; /* of all at this server */
+    struct conn *conn;
     uint64_t request;     /* its number on the connection */
     struct buf top, last; /* the walk has passed `last`; empty: it has not begun */
     bool done;
@@ -43,18 +45,29 @@ static void walk_some(struct zk_count *n, struct conn *c)
     struct tree_walk w;
     struct node node;
 
+    if (list_empty(&n->member)) list_push(&((struct zk_all *) c->all)->counts, &n->member);
     tree_walk_init(&w, driver_view(c->service->driver), buf_bytes(&n->top),
                    buf_bytes(&n->last));
     while (!n->done && tree_walk_work(&w) < STEP_NODES_MAX && !conn_is_tired(c, false)) {
         const bool into = w.path.len == 0 || !zk_path_is_hidden(buf_bytes(&w.path));
 
+        meter_begin(c->service);
         n->done = !tree_walk_down(&w, into, &node);
         n->nodes += !n->done && is_counted(n, buf_bytes(&w.path));
-        conn_spend(c, NODE_COST_BYTES);
+        conn_spend(c, NODE_COST_BYTES + meter_steps(c->service));
     }
     buf_clear(&n->last);
     buf_put_bytes_raw(&n->last, buf_bytes(&w.path));
     tree_walk_fini(&w);
+}
+
+/* Until its next step, it does not need to follow transactions. */
+static void restart(struct zk_count *n)
+{
+    list_remove(&n->member);
+    buf_clear(&n->last);
+    n->done = false;
+    n->nodes = zk_special_count_below(buf_bytes(&n->top));
 }
 
 static struct zk_count *count_for(struct conn *c, struct bytes path)
@@ -65,10 +78,10 @@ static struct zk_count *count_for(struct conn *c, struct bytes path)
     zk_count_forget(c);
     own->count = mem_zalloc(sizeof *own->count);
     own->count->request = c->asked_count + 1;
-    own->count->nodes = zk_special_count_below(path);
+    own->count->conn = c;
     buf_put_bytes_raw(&own->count->top, path);
     list_init(&own->count->member);
-    list_push(&((struct zk_all *) c->all)->counts, &own->count->member);
+    restart(own->count);
     return own->count;
 }
 
@@ -139,6 +152,12 @@ void zk_counts_follow(struct zk_all *all, struct bytes ops)
     struct reader r = reader_of(ops);
     struct op op;
 
+    LIST_EACH_SAFE(at, after, &all->counts)
+    {
+        struct zk_count *n = CONTAINER_OF(at, struct zk_count, member);
+
+        if (!meter_afford(n->conn, ops.len / WATCH_STEP_BYTES, 0)) restart(n);
+    }
     while (!list_empty(&all->counts) && reader_left(&r) > 0) {
         CHECK(op_decode(&r, &op) == 0);
         if (op.kind == OP_CREATE) follow(all, op.path, 1);

@@ -17,20 +17,20 @@
 #include "core/server/clients/zookeeper/watch_report.h"
 #include "core/tree/node.h"
 
-/* Programs read version and date out of it. A build has no date, so that it can be
- * repeated. */
+/* Tools parse the version and date from this text. The date is fixed, so that builds are
+ * reproducible. */
 #define VERSION "3.8.0-tidelock, built on 01/01/2026 00:00 GMT"
 
 enum {
-    EPHEMERALS_MAX = 10000, /* that are listed or counted: each is a seek */
+    EPHEMERALS_MAX = 10000, /* the most ephemeral nodes to list; each costs a seek */
 };
 
 static const char not_serving[] =
     "This ZooKeeper instance is not currently serving requests\n";
 
-/* --- what several of them tell --- */
+/* --- shared output --- */
 
-/* NULL: it does not serve. */
+/* Returns NULL if the server is not serving. */
 static const char *mode_of(const struct conn *c)
 {
     struct driver *d = c->service->driver;
@@ -125,7 +125,7 @@ static void say_stat(struct buf *out, struct conn *c)
     put_server(out, c);
 }
 
-/* As ZooKeeper shortens them. */
+/* Returns ZooKeeper's abbreviation of a request type. */
 static const char *short_name(int32_t type)
 {
     static const struct {
@@ -179,7 +179,8 @@ static uint32_t count_files(void)
 {
     struct stat folder;
 
-    /* Linux 6.2 and later report the count as the size, which spares listing every socket. */
+    /* Linux 6.2 and later report the number of open files as the size of this directory, so the
+     * directory need not be read. */
     if (stat("/proc/self/fd", &folder) == 0 && folder.st_size > 0)
         return (uint32_t) folder.st_size;
     DIR *files = opendir("/proc/self/fd");
@@ -188,7 +189,7 @@ static uint32_t count_files(void)
     if (files == NULL) return 0;
     while (readdir(files) != NULL) count++;
     closedir(files);
-    return count - 3; /* itself and two dots */
+    return count - 3; /* Do not count ".", ".." and the descriptor that opendir() used. */
 }
 
 static uint32_t count_ephemerals(const struct conn *c)
@@ -325,7 +326,8 @@ static void say_isro(struct buf *out, struct conn *c)
 
 /* --- the table --- */
 
-/* Who may send a command to a closed server. The administrator's commands show paths. */
+/* Who may send a command when `access = closed`. Commands that show paths are for
+ * administrators only. */
 enum word_audience { FOR_ANYBODY, FOR_MONITORS, FOR_ADMINS };
 
 static const struct word {

@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/server/clients/conn.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/watches.h"
 #include "core/server/clients/zookeeper/watches.h"
 #include "core/server/clients/zookeeper/sorted_names.h"
@@ -12,20 +13,23 @@
 #include "core/tree/path.h"
 
 enum {
-    NAME_COST_BYTES = 64, /* as conn_spend() has it: some microseconds */
-    KEPT_MS = 3000,       /* unused; */
-    AWAITED_MS = 60000,   /* ... by a request that waits for its turn */
-    NAMES_AHEAD = 1000,   /* are read from a slow disk together */
+    /* The cost of reading one name (a few microseconds), in the unit of conn_spend(). */
+    NAME_COST_BYTES = 64,
+    KEPT_MS = 3000,     /* how long an unused listing is kept */
+    AWAITED_MS = 60000, /* how long a listing is kept while a request waits to read it */
+    NAMES_AHEAD = 1000, /* the number of names that are prefetched together */
 };
 
 struct zk_listing {
-    struct list member; /* of all at this server */
+    struct list member; /* in the server's list of listings */
     struct conn *owner;
-    struct buf path, last, next; /* last: up to here it was read */
+    struct buf path, last, next; /* `last` is the last name that was read. */
     struct zk_names names;
     bool whole, too_large;
-    bool awaited;     /* by a request that is about to read it */
-    bool heard, lost; /* its watch: has fired; is gone */
+    bool awaited; /* a request is about to read this listing */
+    /* `heard` is set when the listing's watch has fired. `lost` is set when the listing is no
+     * longer kept up to date. */
+    bool heard, lost;
     uint64_t zxid, used_ms;
 };
 
@@ -39,7 +43,7 @@ static uint64_t now_ms(const struct conn *c)
     return uv_now(c->service->loop);
 }
 
-/* --- one of them --- */
+/* --- one listing --- */
 
 static void listing_free(struct zk_listing *l)
 {
@@ -57,7 +61,8 @@ static void listing_free(struct zk_listing *l)
     free(l);
 }
 
-/* One whose owner hears nothing any more is worth nothing. */
+/* Finds the listing for `path`. It also frees the listings whose watch or connection is
+ * gone, because they are no longer updated. */
 static struct zk_listing *find(const struct conn *c, struct bytes path)
 {
     LIST_EACH_SAFE(at, after, &all_of(c)->listings)
@@ -77,7 +82,7 @@ static bool is_idle(const struct zk_listing *l, uint64_t now)
     return l->whole && now - l->used_ms > (l->awaited ? AWAITED_MS : 0u);
 }
 
-/* Room is made by the one that nobody has used for longest. */
+/* Makes room by evicting the least recently used listing. */
 static bool has_room(struct zk_all *all, uint64_t now)
 {
     struct zk_listing *oldest = NULL;
@@ -112,12 +117,13 @@ static void read_some(struct zk_listing *l, struct conn *c)
     const struct bytes path = buf_bytes(&l->path);
 
     while (!l->whole && !conn_is_tired(c, false)) {
+        meter_begin(c->service);
         l->whole = !node_child_next(v, path, buf_bytes(&l->last), KV_FORWARD, &l->next);
         const struct buf swap = l->last;
         if (l->whole) break;
         l->last = l->next;
         l->next = swap;
-        conn_spend(c, NAME_COST_BYTES);
+        conn_spend(c, NAME_COST_BYTES + meter_steps(c->service));
         if (!zk_child_is_hidden(path, buf_bytes(&l->last)))
             zk_names_append(&l->names, buf_bytes(&l->last));
         if (l->names.bytes > ZK_LISTING_BYTES_MAX) l->whole = l->too_large = true;
@@ -127,10 +133,9 @@ static void read_some(struct zk_listing *l, struct conn *c)
 
 /* --- the disk --- */
 
-struct zk_ahead { /* cells that a thread reads, so that the loop need not wait for a slow
-                     disk */
+struct zk_ahead { /* a prefetch, which keeps the loop from waiting for the disk */
     struct state_ahead ahead;
-    struct conn *conn; /* NULL: it has gone, or nobody waits */
+    struct conn *conn; /* NULL: no connection is waiting */
 };
 
 static void on_ahead(struct state_ahead *ahead)
@@ -146,7 +151,7 @@ static void on_ahead(struct state_ahead *ahead)
     free(a);
 }
 
-/* True: the connection is woken when they are read. */
+/* Returns true if a prefetch is in progress. The connection is woken when it completes. */
 static bool waits_for_disk(struct conn *c, const struct will_read *reads)
 {
     struct zk_conn *own = zk_conn_of(c);
@@ -164,7 +169,7 @@ static bool waits_for_disk(struct conn *c, const struct will_read *reads)
         own->ahead = a;
         return true;
     }
-    driver_ahead(d, &a->ahead); /* the state is told that nobody needed the disk */
+    driver_ahead(d, &a->ahead); /* Tell the driver that no disk read was needed. */
     return false;
 }
 
@@ -178,7 +183,8 @@ static bool has_many(struct conn *c, struct bytes path)
            zk_acl_allows(c, n.acl, ACL_READ);
 }
 
-/* One that its connection may have. NULL: there is no room yet; or, `*fails`, none ever. */
+/* Finds or starts a listing for this connection. Returns NULL if there is no room yet, and also
+ * sets `*fails` if waiting would not help. */
 static struct zk_listing *listing_for(struct conn *c, struct bytes path, bool *fails)
 {
     struct zk_listing *l = find(c, path);
@@ -189,7 +195,7 @@ static struct zk_listing *listing_for(struct conn *c, struct bytes path, bool *f
     return l;
 }
 
-/* True: they are all there. */
+/* Returns true once all names are collected. */
 static bool gather(struct conn *c, struct zk_listing *l)
 {
     const struct will_read names = { .path = buf_bytes(&l->path),
@@ -205,10 +211,19 @@ static bool gather(struct conn *c, struct zk_listing *l)
     return l->whole;
 }
 
+bool zk_listing_gathers(struct conn *c, struct bytes path)
+{
+    bool fails = false;
+    struct zk_listing *l = listing_for(c, path, &fails);
+
+    if (l != NULL) return !gather(c, l);
+    if (!fails) conn_wake(c);
+    return !fails;
+}
+
 bool zk_listing_waits(struct conn *c, struct bytes message)
 {
     struct reader r = reader_of(message);
-    bool fails = false;
 
     (void) jute_int(&r);
     const int32_t type = jute_int(&r);
@@ -218,14 +233,13 @@ bool zk_listing_waits(struct conn *c, struct bytes message)
     struct zk_listing *l = find(c, path);
     if (l == NULL && waits_for_disk(c, &(struct will_read){ .path = path })) return true;
     if (l == NULL && !has_many(c, path)) return false;
-    if (c->jobs > 0) { /* which may change who asks, and what is there */
+    /* Wait for earlier requests, because they may change the client's identity or the node's
+     * children. */
+    if (c->jobs > 0) {
         c->one_by_one = true;
         return true;
     }
-    l = listing_for(c, path, &fails);
-    if (l != NULL) return !gather(c, l);
-    if (!fails) conn_wake(c);
-    return !fails;
+    return zk_listing_gathers(c, path);
 }
 
 bool zk_listing_is_whole(const struct conn *c, struct bytes path)
@@ -247,7 +261,7 @@ int32_t zk_listing_put(struct buf *out, struct conn *c, struct bytes path)
     return l->names.count;
 }
 
-/* --- what changes --- */
+/* --- concurrent changes --- */
 
 static struct zk_listing *find_id(const struct conn *c, uint64_t id)
 {
@@ -272,7 +286,8 @@ static void take_in(struct zk_listing *l, const struct event *e)
         zk_names_take_out(&l->names, name);
     } else if ((l->whole || bytes_cmp(name, buf_bytes(&l->last)) <= 0) &&
                !zk_child_is_hidden(path, name)) {
-        zk_names_put(&l->names, name); /* the others are still to be read */
+        /* A name after `last` is not added here, because the scan will still reach it. */
+        zk_names_put(&l->names, name);
     }
 }
 
@@ -283,10 +298,12 @@ bool zk_listing_on_event(struct conn *c, uint64_t id, uint64_t zxid,
 
     if (l == NULL) return false;
     l->heard = true;
-    if (l->zxid == zxid || l->too_large) return true; /* several of its watch's events */
+    /* Apply each transaction only once. Its first event applies all of its changes. */
+    if (l->zxid == zxid || l->too_large) return true;
     l->zxid = zxid;
     for (size_t i = 0; i < changes_count(changes); i++) take_in(l, changes_at(changes, i));
-    /* The next request then reads the names again, and fails if they still exceed the limit. */
+    /* A listing that exceeds the size limit is dropped. The next request reads the names
+     * again, and fails if they still exceed the limit. */
     l->lost |= l->names.bytes > ZK_LISTING_BYTES_MAX;
     return true;
 }
@@ -303,7 +320,7 @@ bool zk_listing_lagged(struct conn *c, const uint64_t *ids, size_t count)
     return ours == count;
 }
 
-/* --- time --- */
+/* --- expiry --- */
 
 void zk_listings_turn(struct service *s, struct zk_all *all)
 {

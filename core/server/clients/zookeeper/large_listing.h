@@ -14,24 +14,31 @@
 #include "core/server/clients/zookeeper/conn_state.h"
 
 enum {
-    /* Longer lists are collected in steps; about 5 ms. */
+    /* The most names that are read at once, which takes about 5 ms. Longer lists are
+     * collected in steps. */
     ZK_NAMES_AT_ONCE = LIMIT(2000, 50),
     ZK_LISTINGS_MAX = 4,
     ZK_LISTING_BYTES_MAX = LIMIT(32 << 20, 64 << 10),
 };
 
-/* True if this request, the next on its connection, needs names that are not collected
- * yet. It is checked again in the next loop iteration. */
+/* Returns true if `message`, the connection's next request, must wait for child names to be
+ * collected. The request is then checked again in the next loop iteration. */
 bool zk_listing_waits(struct conn *c, struct bytes message);
+/* Collects more names for a request that is already running. Unlike zk_listing_waits(), this
+ * also handles short lists. Returns true if the request must keep waiting. */
+bool zk_listing_gathers(struct conn *c, struct bytes path);
 bool zk_listing_is_whole(const struct conn *c, struct bytes path);
-/* Appends the names at `path` in Jute encoding. Returns their number, or one of these. */
+/* zk_listing_put() appends the names at `path` in Jute encoding. It returns their number,
+ * or one of these codes. */
 enum { ZK_NOT_GATHERED = -1, ZK_TOO_LARGE = -2 };
 int32_t zk_listing_put(struct buf *out, struct conn *c, struct bytes path);
 
-/* True if the watch belongs to a listing, which has then applied the event. */
+/* Applies a watch event to the listing that owns watch `id`. Returns false if no listing owns
+ * that watch. */
 bool zk_listing_on_event(struct conn *c, uint64_t id, uint64_t zxid,
                          const struct changes *changes);
-/* True if none of the dropped watches belonged to a client. */
+/* Handles dropped watches by marking their listings as stale. Returns true if all of `ids`
+ * belonged to listings, so that the client lost none of its own watches. */
 bool zk_listing_lagged(struct conn *c, const uint64_t *ids, size_t count);
 
 void zk_listings_turn(struct service *s, struct zk_all *all);

@@ -18,15 +18,16 @@ static bool may_stand_in_one(int32_t type)
            type == JUTE_CHECK;
 }
 
-/* What this server refuses by itself fails in its turn, so that one before it that fails
- * comes first: a check of a path that no node has stands in its place. For a wrong path, the
- * error depends on the parent, so the leader gets a create of an invalid name in that parent. */
+/* Replaces a locally rejected operation with a check that always fails. The multi still goes to
+ * the leader, so that an error in an earlier operation takes precedence. If the path is
+ * invalid, the error depends on the parent node. The replacement is then a create with an
+ * invalid name under the same parent. */
 static void refuse_one(struct multi *m, int error, struct bytes path)
 {
     struct want never = { .kind = WANT_CHECK, .path = BYTES_LIT("/."), .version = -1 };
     struct buf invalid = { 0 };
 
-    if (error == ZK_WRONG_PATH) { /* it has a slash */
+    if (error == ZK_WRONG_PATH) { /* such a path always contains a slash */
         const struct bytes parent = zk_path_parent(path);
 
         if (!path_is_root(parent)) buf_put_bytes_raw(&invalid, parent);
@@ -83,7 +84,7 @@ void zk_multi_ask(struct job *j, struct bytes body)
     buf_fini(&m.items);
 }
 
-/* --- the answer --- */
+/* --- the response --- */
 
 static void put_failed(struct buf *out, const struct job *j, const struct result *r,
                        const struct zk_reply_context *note)
@@ -93,7 +94,8 @@ static void put_failed(struct buf *out, const struct job *j, const struct result
     const bool refused =
         note->error != 0 && note->error != ZK_WRONG_PATH && failing == note->failing;
 
-    /* The result can be that of another request, see writes.h. */
+    /* Clamp `failing`. After a reconnection, this result may belong to an earlier request with
+     * more operations (see writes.h). */
     if (failing >= note->count) failing = note->count - 1;
     for (uint32_t i = 0; i < note->count; i++) {
         int error = i < failing ? JUTE_OK : JUTE_NOT_LOOKED_AT;
@@ -119,7 +121,8 @@ static const unsigned kinds[] = {
     [JUTE_DELETE] = WANT_DELETE, [JUTE_SET_DATA] = WANT_SET, [JUTE_CHECK] = WANT_CHECK
 };
 
-/* False: it is the result of another request, see writes.h. */
+/* Returns false if the result does not match this request. It then belongs to a write of the
+ * session's previous connection (writes.h). */
 static bool put_results(struct buf *out, const struct job *j, const struct result *r,
                         const struct zk_reply_context *note, struct reader *items)
 {

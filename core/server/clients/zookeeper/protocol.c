@@ -1,5 +1,7 @@
 #include "core/server/clients/zookeeper/protocol.h"
 
+#include <string.h>
+
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/os_time.h"
@@ -48,7 +50,7 @@ static void close_conn(struct conn *c)
     buf_fini(&zk_conn_of(c)->notes);
 }
 
-/* --- in --- */
+/* --- input --- */
 
 static enum frame_result cut(struct conn *c, struct bytes in, size_t *len)
 {
@@ -74,6 +76,10 @@ static bool must_wait(struct conn *c, struct bytes frame)
 
 static void ask(struct job *j, int32_t type, struct bytes body)
 {
+    if (!zk_sasl_admits(j->conn, type)) {
+        zk_refuse_ask(j, JUTE_LOGIN_REQUIRED);
+        return;
+    }
     if (zk_conn_of(j->conn)->read_only && zk_read_only_intercepts(j, type)) return;
     switch (type) {
     case JUTE_CREATE:
@@ -131,7 +137,8 @@ static bool take(struct conn *c, struct bytes message)
     if (j == NULL) return false;
     j->id = (uint32_t) jute_int(&r);
     const int32_t type = jute_int(&r);
-    /* A write carries the client's identities, so it must wait for an earlier login. */
+    /* Hold back later requests until a login finishes, because writes carry the client's
+     * identities. */
     c->one_by_one = type == JUTE_AUTH || type == JUTE_SASL;
     zk_received(j, type);
     j->is_heartbeat = type == JUTE_PING;
@@ -140,7 +147,7 @@ static bool take(struct conn *c, struct bytes message)
     return true;
 }
 
-/* --- out --- */
+/* --- output --- */
 
 static void refuse(struct buf *out, struct job *j, int code, const char *why)
 {
@@ -157,13 +164,36 @@ static void refuse(struct buf *out, struct job *j, int code, const char *why)
     if (!j->ends) zk_reply(out, j, 0, zk_error_of(code));
 }
 
+static bool waits_for_migration(const struct result *r)
+{
+    static const char text[] = "is being migrated";
+
+    return r->code == ERR_BUSY && r->message.len > 0 &&
+           memmem(r->message.ptr, r->message.len, text, strlen(text)) != NULL;
+}
+
+/* Replies with a timeout error, after which clients retry. Closing the connection would not
+ * help. */
+static void ask_to_retry(struct buf *out, struct job *j)
+{
+    struct zk_reply_context note;
+    struct reader items;
+
+    (void) zk_reply_context_take(j->conn, j->number, &note, &items);
+    zk_reply(out, j, 0, JUTE_OPERATION_TIMEOUT);
+}
+
 static void result(struct buf *out, struct job *j, const struct result *r)
 {
     if (j->method == ZK_CONNECT) {
         zk_connect_opened(out, j, r);
     } else if (r->code == ERR_BUSY &&
                bytes_begin_with(r->message, BYTES_LIT("busy: limit "))) {
-        refuse(out, j, ERR_OVER_QUOTA, NULL); /* reconnecting would not help */
+        /* Send an error and keep the connection, because reconnecting does not lift the
+         * limit. */
+        refuse(out, j, ERR_OVER_QUOTA, NULL);
+    } else if (waits_for_migration(r)) {
+        ask_to_retry(out, j);
     } else if (zk_write_has_no_reply(j, r)) {
         j->ends = true;
     } else if (j->method == JUTE_MULTI) {
@@ -186,7 +216,7 @@ static void lagged(struct conn *c, uint64_t zxid, const uint64_t *ids, size_t co
 {
     (void) zxid;
     if (!zk_listing_lagged(c, ids, count))
-        conn_end(c); /* it comes back, and sets its watches again */
+        conn_end(c); /* the client reconnects and sets its watches again */
 }
 
 static void moved(struct conn *c, uint64_t session)
@@ -204,7 +234,7 @@ static void turn(struct service *s, void *all)
 const struct client_protocol ZOOKEEPER_PROTOCOL = {
     .name = "zookeeper",
     .in_order = true,
-    .allows_tls_1_2 = true, /* the default of Java clients up to 3.8 */
+    .allows_tls_1_2 = true, /* Java clients up to 3.8 use TLS 1.2 by default. */
     .greet_first = "no connect request was received",
     .conn_bytes = sizeof(struct zk_conn),
     .service_bytes = sizeof(struct zk_all),

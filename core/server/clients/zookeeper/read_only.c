@@ -20,7 +20,7 @@ bool zk_is_leaderless(const struct service *s)
 bool zk_serves_read_only(const struct service *s)
 {
     return s->config->zookeeper_read_only && zk_is_leaderless(s) &&
-           driver_zxid(s->driver) > 0;
+           !driver_is_new(s->driver);
 }
 
 static bool is_local(uint64_t session)

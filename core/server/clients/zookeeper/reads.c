@@ -1,5 +1,6 @@
 #include "core/server/clients/zookeeper/reads.h"
 
+#include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/zookeeper/connect.h"
 #include "core/server/clients/zookeeper/descendant_count.h"
@@ -10,7 +11,7 @@
 #include "core/server/clients/zookeeper/acl_check.h"
 #include "core/tree/path.h"
 
-/* --- asking --- */
+/* --- requests --- */
 
 void zk_read_ask(struct job *j, int32_t type, struct bytes body)
 {
@@ -46,9 +47,9 @@ struct will_read zk_will_read(const struct job *j)
     return (struct will_read){ 0 };
 }
 
-/* --- who may see what, beside access lists: core/access --- */
+/* --- Tidelock's permissions (core/access), which apply in addition to ACLs --- */
 
-/* What clients expect to be there is no secret. */
+/* The special nodes below /zookeeper, which clients expect, need no permission. */
 static bool may_see(const struct job *j, struct bytes path)
 {
     if (zk_path_is_special(path)) return true;
@@ -56,7 +57,7 @@ static bool may_see(const struct job *j, struct bytes path)
                             path.len == 0 ? BYTES_LIT("/") : path);
 }
 
-/* Takes the names out of a list that a rule hides; returns how many are left. */
+/* Removes the names that a rule hides from an encoded list. Returns how many remain. */
 static int32_t hide_names(struct buf *out, size_t begun, const struct job *j,
                           struct bytes parent, int32_t count)
 {
@@ -71,6 +72,7 @@ static int32_t hide_names(struct buf *out, size_t begun, const struct job *j,
         const struct bytes name = jute_bytes(&r);
         const size_t size = name.len + 4;
 
+        meter_add(j->conn, METER_PERMISSION_STEPS + (parent.len + size) / WATCH_STEP_BYTES);
         buf_clear(&path);
         if (parent.len > 1) buf_put_bytes_raw(&path, parent);
         buf_put_u8(&path, '/');
@@ -88,7 +90,7 @@ static int32_t hide_names(struct buf *out, size_t begun, const struct job *j,
     return left;
 }
 
-/* --- bodies of replies: each appends, and returns what goes into the head --- */
+/* --- reply bodies: each function appends one, and returns the header's error code --- */
 
 static int put_data(struct buf *out, const struct zk_node *n)
 {
@@ -97,22 +99,38 @@ static int put_data(struct buf *out, const struct zk_node *n)
     return JUTE_OK;
 }
 
-/* Names that are many were gathered before the request came here. If they have become so
- * many since, the client has to come back. */
+/* Even a short list can be slow to read if its nodes are large. Such a list is then
+ * collected in steps, like a long list. */
+static int32_t read_names(struct buf *out, struct job *j, struct bytes path)
+{
+    const bool may_gather =
+        j->method != JUTE_MULTI_READ && j->items_done == 0 && path.len > 0;
+    const int32_t count = zk_children_put(
+        out, j->conn, path, may_gather ? METER_PAGE_STEPS : METER_ATOMIC_STEPS);
+
+    if (count >= 0) return count;
+    j->unfinished = may_gather;
+    j->items_done = may_gather;
+    return ZK_TOO_LARGE;
+}
+
+/* Appends the names of a node's children. Long lists are collected before the request runs
+ * (large_listing.h). If a list grows long after that check, the client must retry. */
 static int32_t put_names(struct buf *out, struct job *j, struct bytes path, uint64_t count)
 {
     struct kv_view *v = driver_view(j->conn->service->driver);
     const size_t before = out->len;
 
-    if (count > ZK_NAMES_AT_ONCE) {
+    j->unfinished = j->items_done > 0 && zk_listing_gathers(j->conn, path);
+    if (j->unfinished) return ZK_NOT_GATHERED;
+    if (count > ZK_NAMES_AT_ONCE || j->items_done > 0) {
         const int32_t missing = zk_missing_put(out, v, path);
         const int32_t gathered = zk_listing_put(out, j->conn, path);
         if (gathered >= 0) return missing + gathered;
         out->len = before;
         if (gathered == ZK_TOO_LARGE) return gathered;
     }
-    if (count <= ZK_NAMES_MAX) return zk_children_put(out, v, path);
-    return ZK_NOT_GATHERED;
+    return count <= ZK_NAMES_MAX ? read_names(out, j, path) : ZK_NOT_GATHERED;
 }
 
 static int put_children(struct buf *out, struct job *j, const struct jute_ask *ask,
@@ -130,7 +148,8 @@ static int put_children(struct buf *out, struct job *j, const struct jute_ask *a
     return JUTE_OK;
 }
 
-/* There is no count only if the client's permissions have just changed. */
+/* Appends the descendant count. Closes the connection if the count is unavailable, which
+ * happens only when the client's permissions have just changed. */
 static int count_below(struct buf *out, struct conn *c)
 {
     const int32_t count = zk_count_take(c);
@@ -176,7 +195,7 @@ static int read_node(struct buf *out, struct job *j, const struct jute_ask *ask)
     return error;
 }
 
-/* Also a node that is not there is watched. */
+/* The watch is set even if the node does not exist. */
 static int exists(struct buf *out, struct job *j, const struct jute_ask *ask)
 {
     struct zk_node n;
@@ -185,42 +204,49 @@ static int exists(struct buf *out, struct job *j, const struct jute_ask *ask)
         return JUTE_BAD_ARGUMENTS;
     }
     if (!may_see(j, ask->path)) return JUTE_NO_AUTH;
+    const bool found = zk_node_read(j->conn, ask->path, &n);
+
+    if (found && !zk_acl_allows(j->conn, n.acl, ACL_READ)) return JUTE_NO_AUTH;
     const int error = ask->watch ? zk_watch(j, ask->path, ZK_WATCH_DATA) : JUTE_OK;
 
     if (error != JUTE_OK) return error;
-    if (!zk_node_read(j->conn, ask->path, &n)) {
-        return JUTE_NO_NODE;
-    }
+    if (!found) return JUTE_NO_NODE;
     zk_node_put_stat(out, &n);
     return JUTE_OK;
 }
 
+/* Lists the session's ephemeral nodes. The limits use counts and sizes instead of time, so that
+ * the result does not depend on the machine's speed. */
 static int ephemerals(struct buf *out, const struct job *j, const struct jute_ask *ask)
 {
     struct kv_view *v = driver_view(j->conn->service->driver);
-    const size_t at = out->len, len = ask->path.len, end = at + ZK_NAMES_BYTES_MAX;
+    const size_t at = out->len, end = at + ZK_NAMES_BYTES_MAX;
     struct buf key = { 0 }, prefix = { 0 };
     int32_t count = 0;
+    bool fits = true;
 
     jute_put_int(out, 0);
-    node_owner_prefix(&prefix, zk_conn_of(j->conn)->session);
-    while (count <= ZK_NAMES_MAX && out->len <= end &&
-           kv_next(v, buf_bytes(&prefix), &key)) {
+    node_owner_key(&prefix, zk_conn_of(j->conn)->session, ask->path);
+    for (bool found = kv_first(v, buf_bytes(&prefix), &key); found && fits;
+         found = kv_next(v, buf_bytes(&prefix), &key)) {
         const struct bytes path = node_owner_key_path(buf_bytes(&key));
 
-        if (path.len < len || (len > 0 && memcmp(path.ptr, ask->path.ptr, len) != 0))
-            continue;
-        if (zk_path_is_hidden(path)) continue; /* an ACL record, below format level 3 */
-        jute_put_bytes(out, path);
-        count++;
+        meter_add(j->conn, METER_NAME_STEPS + path.len / WATCH_STEP_BYTES);
+        /* Below format level 3, a session may own hidden nodes, such as ACL records. */
+        if (!zk_path_is_hidden(path)) {
+            jute_put_bytes(out, path);
+            count++;
+        }
+        fits = count <= ZK_NAMES_MAX && out->len <= end &&
+               j->conn->service->meter.steps <= METER_ATOMIC_STEPS;
     }
     buf_fini(&key);
     buf_fini(&prefix);
     jute_set_int(out, at, count);
-    return count > ZK_NAMES_MAX || out->len > end ? JUTE_SYSTEM_ERROR : JUTE_OK;
+    return fits ? JUTE_OK : JUTE_SYSTEM_ERROR;
 }
 
-/* What the parent of a path that no node can have makes of a create. */
+/* The error for a create with an invalid path, which depends on the parent. */
 static int wrong_path(const struct job *j)
 {
     struct zk_node n;
@@ -233,7 +259,7 @@ static int wrong_path(const struct job *j)
     return zk_acl_allows(j->conn, n.acl, ACL_CREATE) ? JUTE_BAD_ARGUMENTS : JUTE_NO_AUTH;
 }
 
-/* --- several reads in one --- */
+/* --- multiRead --- */
 
 static bool read_one(struct buf *out, struct job *j, struct reader *r, int32_t type)
 {
@@ -258,6 +284,8 @@ static int read_many(struct buf *out, struct job *j)
     struct jute_head h = jute_head_read(&r);
 
     for (; !h.done && !r.bad; h = jute_head_read(&r)) {
+        if (meter_cpu_steps(j->conn->service) > METER_ATOMIC_STEPS)
+            return JUTE_SYSTEM_ERROR;
         if (!read_one(out, j, &r, h.type) || out->len > CONN_OUT_MAX / 2)
             return JUTE_BAD_BYTES;
     }
@@ -302,7 +330,7 @@ static int answer(struct buf *out, struct job *j, const struct jute_ask *ask)
         return JUTE_RECONFIG_DISABLED;
     case JUTE_DELETE_CONTAINER:
         return JUTE_BAD_ARGUMENTS;
-    case JUTE_MULTI: /* without operations */
+    case JUTE_MULTI: /* an empty multi */
         jute_put_head(out, -1, true, -1);
         break;
     case JUTE_MULTI_READ:
@@ -323,7 +351,7 @@ static int answer_body(struct buf *out, struct job *j, struct reader *r)
     return answer(out, j, &ask);
 }
 
-/* The events of setWatches stand before its reply. */
+/* The events of setWatches are sent before its reply. */
 static int read_watches(struct buf *out, struct job *j, struct reader *r, uint64_t zxid)
 {
     struct jute_ask ask;
@@ -348,15 +376,18 @@ int zk_read(struct buf *out, struct job *j)
     const size_t begun = zk_reply_begin(out, j, zxid, JUTE_OK), body = out->len;
     const int error = answer_body(out, j, &r);
 
-    if (error == JUTE_UNIMPLEMENTED || error == ZK_UNTOLD) j->ends = true;
-    if (error == ZK_UNTOLD) {
+    if (!j->unfinished &&
+        (error == JUTE_UNIMPLEMENTED || error == JUTE_LOGIN_REQUIRED || error == ZK_UNTOLD))
+        j->ends = true;
+    if (j->unfinished || error == ZK_UNTOLD) {
         out->len = begun;
         return 0;
     }
     if (error != JUTE_OK) {
         out->len = body;
         jute_set_int(out, body - 4, error);
-        /* Without a token, the Java client retries forever instead of reporting AuthFailed. */
+        /* Add a null SASL token. Without one, the Java client retries forever instead of
+         * reporting AuthFailed. */
         if (j->method == JUTE_SASL) jute_put_bytes(out, (struct bytes){ 0 });
     }
     zk_reply_end(out, begun);

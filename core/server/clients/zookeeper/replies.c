@@ -63,7 +63,8 @@ size_t zk_reply_begin(struct buf *out, const struct job *j, uint64_t zxid, int e
 {
     struct zk_conn *own = zk_conn_of(j->conn);
     const size_t begun = out->len;
-    /* A rejection can wait behind replies that will have higher zxids. Clients ignore 0. */
+    /* Send zxid 0, which clients ignore, for a rejection that is queued behind other replies.
+     * Those replies may have higher zxids, and the zxid must never decrease. */
     const bool has_zxid = j->method != JUTE_AUTH && (zxid != 0 || reply_is_due(j));
 
     if (zxid > own->zxid) own->zxid = zxid;
@@ -85,9 +86,9 @@ void zk_reply(struct buf *out, const struct job *j, uint64_t zxid, int error)
     zk_reply_end(out, zk_reply_begin(out, j, zxid, error));
 }
 
-/* Clients know ZooKeeper's numbers only. Of what passes (no leader, too much to do, a
- * server that stops) they learn by the end of the connection: they go to another server
- * then, and know that the outcome is open. */
+/* Clients know only ZooKeeper's error codes. A temporary error (no leader, overload, shutdown)
+ * closes the connection instead. The client then tries another server, and treats the outcome
+ * as unknown. */
 int zk_error_of(int code)
 {
     switch (code) {
@@ -108,7 +109,7 @@ int zk_error_of(int code)
         return JUTE_BAD_ARGUMENTS;
     case ERR_RESERVED:
     case ERR_NOT_PERMITTED:
-    case ERR_REFUSED: /* by an ACL or a trigger */
+    case ERR_REFUSED: /* an ACL or a trigger rejected the request */
         return JUTE_NO_AUTH;
     case ERR_OVER_QUOTA:
     case ERR_DISK_FULL:
@@ -118,6 +119,23 @@ int zk_error_of(int code)
     case ERR_RESTING:
     case ERR_QUARANTINED:
         return JUTE_SYSTEM_ERROR;
+    case ERR_OK:
+    case ERR_NO_QUORUM:
+    case ERR_BUSY:
+    case ERR_PENDING:
+    case ERR_STOPPING:
+    case ERR_NOT_LEADER:
+    case ERR_STALE:
+    case ERR_CLOSED:
+    /* The following errors mean that the connection has lost its session. */
+    case ERR_SESSION_EXPIRED:
+    case ERR_GUARD_FAILED:
+    case ERR_SEQ_ACKNOWLEDGED:
+    case ERR_NOT_ATTACHED:
+    case ERR_BAD_SECRET:
+        return 0;
     }
-    return 0;
+    /* Any other code comes from a trigger. It is reported as a permanent error, because a
+     * retry would fail too. */
+    return JUTE_NO_AUTH;
 }

@@ -1,5 +1,8 @@
 #include "core/server/clients/zookeeper/reply_context.h"
 
+/* This value replaces an entry's job number to mark the entry as consumed. */
+static const uint64_t TAKEN = UINT64_MAX;
+
 void zk_reply_context_put(struct conn *c, const struct zk_reply_context *note,
                           struct bytes items)
 {
@@ -25,24 +28,40 @@ struct zk_reply_context_item zk_reply_context_item_next(struct reader *items)
     return i;
 }
 
-static void cut_out(struct buf *notes, size_t at, size_t len)
+/* Skips the used entries at the front. They are removed only when they fill more than half
+ * of the buffer, which limits the cost of moving the rest. */
+static void drop_taken(struct zk_conn *own)
 {
-    memmove(notes->ptr + at, notes->ptr + at + len, notes->len - at - len);
-    notes->len -= len;
+    struct zk_reply_context note;
+
+    for (; own->notes_taken < own->notes.len;
+         own->notes_taken += sizeof note + note.bytes) {
+        memcpy(&note, own->notes.ptr + own->notes_taken, sizeof note);
+        if (note.number != TAKEN) break;
+    }
+    if (own->notes_taken <= own->notes.len / 2) return;
+    buf_drop(&own->notes, own->notes_taken);
+    own->notes_taken = 0;
 }
 
+/* The entries are sorted by job number. */
 bool zk_reply_context_take(struct conn *c, uint64_t number, struct zk_reply_context *note,
                            struct reader *items)
 {
-    struct buf *notes = &zk_conn_of(c)->notes,
-               *scratch = &((struct zk_all *) c->all)->scratch;
+    struct zk_conn *own = zk_conn_of(c);
+    struct buf *scratch = &((struct zk_all *) c->all)->scratch;
 
-    for (size_t at = 0; at < notes->len; at += sizeof *note + note->bytes) {
-        memcpy(note, notes->ptr + at, sizeof *note);
-        if (note->number != number) continue;
+    for (size_t at = own->notes_taken; at < own->notes.len;
+         at += sizeof *note + note->bytes) {
+        uint8_t *stored = own->notes.ptr + at;
+
+        memcpy(note, stored, sizeof *note);
+        if (note->number == TAKEN || note->number < number) continue;
+        if (note->number > number) break;
         buf_clear(scratch);
-        buf_put(scratch, notes->ptr + at + sizeof *note, note->bytes);
-        cut_out(notes, at, sizeof *note + note->bytes);
+        buf_put(scratch, stored + sizeof *note, note->bytes);
+        memcpy(stored + offsetof(struct zk_reply_context, number), &TAKEN, sizeof TAKEN);
+        drop_taken(own);
         *items = reader_of(buf_bytes(scratch));
         return true;
     }

@@ -8,11 +8,11 @@
 #include "core/server/clients/zookeeper/conn_state.h"
 
 struct zk_reply_context {
-    uint64_t number;  /* of the job */
-    uint32_t count;   /* of its operations */
-    uint32_t failing; /* the operation that this server itself rejects */
+    uint64_t number;  /* the job's number */
+    uint32_t count;   /* the number of operations */
+    uint32_t failing; /* the index of the operation that this server rejects */
     int32_t error;    /* the error for that operation; 0: none is rejected */
-    uint32_t bytes;   /* of the items that follow */
+    uint32_t bytes;   /* the size of the items that follow this struct */
 };
 
 struct zk_reply_context_item {

@@ -1,5 +1,6 @@
 #include "core/server/clients/zookeeper/reserved.h"
 
+#include "core/server/clients/meter.h"
 #include "core/server/clients/zookeeper/acl_check.h"
 #include "core/tree/path.h"
 
@@ -34,7 +35,7 @@ bool zk_path_is_hidden(struct bytes path)
 
 /* --- nodes --- */
 
-/* A special node that is none yet. */
+/* True if this special node is not stored yet. */
 static bool is_missing(struct kv_view *v, const char *path)
 {
     struct node n;
@@ -42,7 +43,8 @@ static bool is_missing(struct kv_view *v, const char *path)
     return !node_read(v, bytes_str(path), &n);
 }
 
-/* How many children a client sees more than there are. */
+/* Returns the correction to a node's stored child count: adds special nodes that are not stored
+ * yet, and subtracts hidden nodes. */
 static uint64_t children_more(struct kv_view *v, struct bytes path)
 {
     if (bytes_equal(path, BYTES_LIT("/"))) {
@@ -54,20 +56,22 @@ static uint64_t children_more(struct kv_view *v, struct bytes path)
            !is_missing(v, ACL_SUPERUSER_NODE);
 }
 
-/* ZooKeeper's servers begin with it, and its data are empty there. */
+/* True for the root and the special nodes. In ZooKeeper, these exist from the start and have
+ * empty data. */
 static bool is_given(struct bytes path)
 {
     return path.len == 1 || zk_path_is_special(path);
 }
 
-/* Data that an operator has stored through the native port takes precedence. */
+/* Fills in the generated content of /zookeeper/config, unless an operator has stored data there
+ * through the native port. */
 static void fill_config(const struct zk_all *all, struct zk_node *n)
 {
     n->stat.aversion = -1;
     if (n->data.len > 0 || all->config_node.data.len == 0) return;
     n->data = buf_bytes(&all->config_node.data);
     n->stat.data_length = (uint32_t) n->data.len;
-    n->stat.mzxid = all->config_node.zxid; /* for setWatches */
+    n->stat.mzxid = all->config_node.zxid; /* setWatches detects a change by this zxid */
 }
 
 bool zk_node_read(struct conn *c, struct bytes path, struct zk_node *n)
@@ -75,6 +79,7 @@ bool zk_node_read(struct conn *c, struct bytes path, struct zk_node *n)
     struct kv_view *v = driver_view(c->service->driver);
     struct node node;
 
+    meter_add(c, METER_NODE_STEPS + path.len / WATCH_STEP_BYTES);
     path = or_root(path);
     *n = (struct zk_node){ .data = BYTES_LIT(""), .given = is_given(path) };
     if (zk_path_is_hidden(path)) return false;
@@ -82,6 +87,7 @@ bool zk_node_read(struct conn *c, struct bytes path, struct zk_node *n)
         const struct node_acl acl =
             zk_acl_of(c, driver_zxid(c->service->driver), path, &node);
 
+        meter_add(c, node.data.len / METER_DATA_BYTES);
         n->stat = node_stat(&node);
         if (!n->given || node.data.ptr != NULL) n->data = node.data;
         n->acl = acl.list;
@@ -116,25 +122,36 @@ bool zk_child_is_hidden(struct bytes path, struct bytes name)
             bytes_equal(name, BYTES_LIT(".super")));
 }
 
-int32_t zk_children_put(struct buf *out, struct kv_view *v, struct bytes path)
+int32_t zk_children_put(struct buf *out, struct conn *c, struct bytes path,
+                        uint64_t steps_max)
 {
+    struct kv_view *v = driver_view(c->service->driver);
+    /* For an atomic listing, count only CPU work. It fails at its step limit, and a slow disk
+     * must not cause that failure. */
+    uint64_t (*const steps)(const struct service *) =
+        steps_max == METER_ATOMIC_STEPS ? meter_cpu_steps : meter_steps;
+    bool stops = false;
     struct buf name = { 0 }, next = { 0 };
 
     path = or_root(path);
     const size_t end = out->len + ZK_NAMES_BYTES_MAX;
     int32_t count = zk_missing_put(out, v, path);
-    while (node_child_next(v, path, buf_bytes(&name), KV_FORWARD, &next)) {
+    while (!stops && node_child_next(v, path, buf_bytes(&name), KV_FORWARD, &next)) {
         const struct buf swap = name;
 
         name = next;
         next = swap;
         if (zk_child_is_hidden(path, buf_bytes(&name))) continue;
         jute_put_bytes(out, buf_bytes(&name));
-        if (++count > ZK_NAMES_MAX || out->len > end) break;
+        meter_add(c, METER_NAME_STEPS + path.len / WATCH_STEP_BYTES);
+        /* Raise the step limit in proportion to the name's length. Long names alone must not
+         * fail a list that is within the size limit. */
+        if (steps == meter_cpu_steps) steps_max += name.len / 2;
+        stops = ++count > ZK_NAMES_MAX || out->len > end || steps(c->service) > steps_max;
     }
     buf_fini(&name);
     buf_fini(&next);
-    return count > ZK_NAMES_MAX || out->len > end ? -1 : count;
+    return stops ? -1 : count;
 }
 
 int32_t zk_special_count_below(struct bytes path)
@@ -157,8 +174,7 @@ bool zk_path_is_malformed(struct bytes path)
            memchr(path.ptr, '\0', path.len) != NULL;
 }
 
-/* Java looks at UTF-16, where what lies above U+FFFF is made of characters that no path
- * has. */
+/* ZooKeeper validates paths as UTF-16, and rejects the surrogates of characters above U+FFFF. */
 static bool is_above_java(struct bytes path)
 {
     for (size_t i = 0; i < path.len; i++) {

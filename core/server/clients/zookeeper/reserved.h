@@ -10,25 +10,28 @@
 
 struct zk_node {
     struct stat_view stat;
-    struct bytes data, acl; /* acl_check.h */
-    bool given; /* clients see it as a node that always existed: zk_node_put_stat() */
+    struct bytes data, acl; /* `acl` is in the stored form (acl_check.h) */
+    bool given;             /* the root or a special node; see zk_node_put_stat() */
 };
 
-/* What a client sees at this path. "" is the root. */
+/* Reads the node as a ZooKeeper client sees it. "" is the root. */
 bool zk_node_read(struct conn *c, struct bytes path, struct zk_node *n);
-/* Appends the children's names in Jute encoding. Returns their number, or -1 if there
- * are too many. */
-int32_t zk_children_put(struct buf *out, struct kv_view *v, struct bytes path);
-/* The same for only those children that are not stored as nodes yet. */
+/* Appends the children's names in Jute encoding. Returns their number, or -1 if there are
+ * too many or if the current task exceeds `steps_max` (meter.h). */
+int32_t zk_children_put(struct buf *out, struct conn *c, struct bytes path,
+                        uint64_t steps_max);
+/* Like zk_children_put(), but appends only the special children that are not stored yet. */
 int32_t zk_missing_put(struct buf *out, struct kv_view *v, struct bytes path);
 bool zk_child_is_hidden(struct bytes path, struct bytes name);
 
 /* Returns how many of the special nodes are descendants of `path`. */
 int32_t zk_special_count_below(struct bytes path);
 
-/* /zookeeper, /zookeeper/quota and /zookeeper/config: always there. */
+/* Returns true for /zookeeper, /zookeeper/quota and /zookeeper/config, which always exist
+ * for clients. */
 bool zk_path_is_special(struct bytes path);
-bool zk_path_is_config(struct bytes path); /* it is read-only for everyone */
+/* Returns true for /zookeeper/config, which only the superuser may change. */
+bool zk_path_is_config(struct bytes path);
 
 /* --- paths of writes --- */
 

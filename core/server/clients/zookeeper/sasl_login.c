@@ -75,12 +75,23 @@ static int finish(struct job *j, enum sasl_status status)
     } else if (!zk_identity_add(j->conn, "sasl", bytes_str(user))) {
         error =
             fail(j, "the connection has already authenticated with too many identities");
-    } else if (strcmp(user, SUPERUSER) == 0) {
-        own->is_super = true;
+    } else {
+        own->has_sasl_user = true;
+        own->is_super |= strcmp(user, SUPERUSER) == 0;
     }
     sasl_free(own->login);
     own->login = NULL;
     return error;
+}
+
+bool zk_sasl_admits(struct conn *c, int32_t type)
+{
+    if (!c->service->config->zookeeper_require_sasl || zk_conn_of(c)->has_sasl_user)
+        return true;
+    if (type == JUTE_SASL || type == JUTE_AUTH) return true;
+    log_failure(
+        c, "the client sent a request without a login, and zookeeper-require-sasl is set");
+    return false;
 }
 
 int zk_sasl_step(struct buf *out, struct job *j, struct bytes token)

@@ -12,5 +12,7 @@ void zk_sasl_reload(struct service *s, struct zk_sasl *sasl);
 
 /* Handles one SASL request: appends the reply's body, and returns its error code. */
 int zk_sasl_step(struct buf *out, struct job *j, struct bytes token);
+/* False if the connection must log in before it sends a request of this type. Logs the cause. */
+bool zk_sasl_admits(struct conn *c, int32_t type);
 
 #endif

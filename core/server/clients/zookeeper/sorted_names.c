@@ -3,8 +3,9 @@
 #include <stdlib.h>
 
 enum {
-    BLOCK_BYTES = 32 << 10, /* a change moves half of them */
-    BEHIND_BYTES = 128,     /* room for what stands behind them in a reply */
+    /* Blocks are small, because each change in a multi searches one block. */
+    BLOCK_BYTES = 4 << 10,
+    BEHIND_BYTES = 128, /* spare space for the rest of a reply */
 };
 
 void zk_names_fini(struct zk_names *n)
@@ -26,7 +27,8 @@ static struct buf *block_add(struct zk_names *n, size_t at)
     return &n->blocks[at];
 }
 
-/* The last block that begins with this name or one before it; else the first. */
+/* Returns the block in which `name` belongs: the last block whose first name is <= `name`, or
+ * the first block if there is none. */
 static size_t block_of(const struct zk_names *n, struct bytes name)
 {
     size_t low = 0, high = n->blocks_count;
@@ -43,7 +45,7 @@ static size_t block_of(const struct zk_names *n, struct bytes name)
     return low;
 }
 
-/* Where the name stands in its block, or would. */
+/* Returns the name's offset in the block, or the offset at which to insert it. */
 static size_t place_of(const struct buf *block, struct bytes name, bool *there)
 {
     struct reader r = reader_of(buf_bytes(block));
@@ -58,13 +60,27 @@ static size_t place_of(const struct buf *block, struct bytes name, bool *there)
     return block->len;
 }
 
+/* Returns the offset of the first name in the block's second half. If no name starts there, it
+ * returns the offset of the last name. */
+static size_t middle_of(const struct buf *block)
+{
+    struct reader r = reader_of(buf_bytes(block));
+    size_t at = 0;
+
+    while (reader_left(&r) > 0 && at < block->len / 2) {
+        at = block->len - reader_left(&r);
+        (void) jute_bytes(&r);
+    }
+    return at;
+}
+
 static void split(struct zk_names *n, size_t at)
 {
-    struct buf *after = block_add(n, at + 1), *block = &n->blocks[at];
-    struct reader r = reader_of(buf_bytes(block));
+    const size_t kept = middle_of(&n->blocks[at]);
 
-    while (reader_left(&r) > block->len / 2) (void) jute_bytes(&r);
-    const size_t kept = block->len - reader_left(&r);
+    /* Do not split a block that holds a single long name. One half would be empty. */
+    if (kept == 0) return;
+    struct buf *after = block_add(n, at + 1), *block = &n->blocks[at];
     buf_put(after, block->ptr + kept, block->len - kept);
     block->len = kept;
 }
@@ -79,7 +95,8 @@ void zk_names_put(struct zk_names *n, struct bytes name)
 
     if (there) return;
     const size_t behind = block->len - place;
-    jute_put_bytes(block, name); /* has room made */
+    /* This only grows the block. The name is written to its position below. */
+    jute_put_bytes(block, name);
     memmove(block->ptr + place + size, block->ptr + place, behind);
     struct buf one = { .ptr = block->ptr + place, .cap = size };
     jute_put_bytes(&one, name);

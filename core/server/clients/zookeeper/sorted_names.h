@@ -6,16 +6,20 @@
 
 #include "core/jute/jute.h"
 
-struct zk_names { /* zeroed: empty */
+struct zk_names { /* a zeroed struct is an empty set */
     struct buf *blocks;
     size_t blocks_count, blocks_size, bytes;
     int32_t count;
 };
 
-void zk_names_fini(struct zk_names *n); /* leaves it empty and usable */
-void zk_names_append(struct zk_names *n, struct bytes name);   /* it must sort last */
-void zk_names_put(struct zk_names *n, struct bytes name);      /* it may exist already */
-void zk_names_take_out(struct zk_names *n, struct bytes name); /* it may be absent */
-void zk_names_copy(const struct zk_names *n, struct buf *out); /* appends them */
+void zk_names_fini(struct zk_names *n); /* leaves the set empty and usable */
+/* Adds a name that sorts after all names in the set. */
+void zk_names_append(struct zk_names *n, struct bytes name);
+/* Adds a name unless the set already has it. */
+void zk_names_put(struct zk_names *n, struct bytes name);
+/* Removes a name if the set has it. */
+void zk_names_take_out(struct zk_names *n, struct bytes name);
+/* Appends all names to `out`. */
+void zk_names_copy(const struct zk_names *n, struct buf *out);
 
 #endif

@@ -3,11 +3,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-enum { WATCHED_MAX = 100000 }; /* that are listed */
+enum { WATCHED_MAX = 100000 }; /* the most watches in one report */
 
 struct watched {
     uint64_t session;
-    struct bytes path; /* in `paths`, by its place until all are there */
+    /* While paths are being collected, the pointer holds an offset into `paths`. */
+    struct bytes path;
 };
 
 struct watched_list {

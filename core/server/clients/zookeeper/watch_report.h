@@ -4,7 +4,8 @@
 
 #include "core/server/clients/zookeeper/conn_state.h"
 
-/* Appends sorted, distinct pairs: sessions with their watched paths, or the reverse. */
+/* Appends the watched paths of each session, or the sessions that watch each path. The list is
+ * sorted and has no duplicates. */
 void zk_put_watch_report(struct buf *out, struct conn *c, bool sessions_first);
 
 #endif

@@ -1,6 +1,7 @@
 #include "core/server/clients/zookeeper/watches.h"
 
 #include "core/base/errors.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/watches.h"
 #include "core/server/clients/zookeeper/large_listing.h"
@@ -16,7 +17,7 @@ uint64_t zk_watch_id(const struct conn *c, struct bytes path, enum zk_watch kind
     return hash_bytes(path, ((const struct zk_all *) c->all)->seed + kind);
 }
 
-/* As watches.h has them: the owner of a watch is its connection. */
+/* In the server's watch table, the owner of a watch is its connection. */
 static uint64_t owner_of(const struct conn *c)
 {
     return (uint64_t) (uintptr_t) c;
@@ -38,7 +39,7 @@ static unsigned what_of(enum zk_watch kind)
     return WATCH_TREE;
 }
 
-/* From the state as it is: nothing is to be caught up. */
+/* Sets the watch from the current state, without replaying past events. */
 static bool arm(struct conn *c, struct bytes path, enum zk_watch kind)
 {
     struct service *s = c->service;
@@ -53,7 +54,7 @@ static bool arm(struct conn *c, struct bytes path, enum zk_watch kind)
                                     .owner_max = s->config->zookeeper_watches_max };
     const int code = feed_arm(&s->feed, &wish, driver_zxid(s->driver));
 
-    /* It is armed already; or no node can ever be there. */
+    /* It is not an error if the watch already exists, or if no node can have this path. */
     if (code == 0 || code == ERR_BAD_PARAMS || path_check_long(wish.spec.path) != 0)
         return true;
     if (code == ERR_BUSY) {
@@ -76,8 +77,9 @@ static bool fits_share(struct conn *c, struct bytes path, enum zk_watch kind)
 int zk_watch(struct job *j, struct bytes path, enum zk_watch kind)
 {
     if (!fits_share(j->conn, path, kind)) return JUTE_QUOTA_EXCEEDED;
-    (void) zk_legacy_acls(
-        j->conn); /* a record is deleted before the event for its node is sent */
+    /* Refreshes the index of ACL records now. Doing so when an event is sent could be too late,
+     * because a deleted node's ACL record is gone by then. */
+    (void) zk_legacy_acls(j->conn);
     if (!arm(j->conn, path, kind)) j->ends = true;
     return JUTE_OK;
 }
@@ -94,7 +96,7 @@ int zk_add_watch(struct job *j, const struct jute_ask *ask)
                     ask->number == 0 ? ZK_WATCH_PERSISTENT : ZK_WATCH_RECURSIVE);
 }
 
-/* --- looking for them, and taking them away --- */
+/* --- checking and removing watches --- */
 
 enum { TYPE_ANY = 3, TYPE_LASTING, TYPE_RECURSIVE };
 
@@ -157,8 +159,9 @@ static enum event_type type_of(const struct event *e)
     return CHILDREN_CHANGED;
 }
 
-/* Finds the node that the event is about. The transaction may have deleted it, and may have created
- * another node at its path. Returns false if the node has certainly no ACL. */
+/* Finds the node whose ACL decides who may see event `e`. This may be a node that the
+ * transaction deleted, even if a new node now has its path. Returns false if there is no ACL to
+ * check. */
 static bool find_subject(struct conn *c, const struct event *e, uint64_t zxid,
                          struct node *n)
 {
@@ -178,27 +181,40 @@ static bool may_hear(struct conn *c, const struct event *e, uint64_t zxid)
 {
     struct node n;
 
+    /* Counts half the usual cost of a read, because the node is already cached. */
+    meter_add(c, METER_NODE_STEPS / 2);
     if (zk_path_is_hidden(e->path)) return false;
-    if (e->kind == EVENT_CREATED && zk_path_is_special(e->path))
-        return false; /* it was there */
     return !find_subject(c, e, zxid, &n) ||
            zk_acl_allows(c, zk_acl_of(c, zxid, e->path, &n).list, ACL_READ);
 }
 
-/* One event for one change, however many watches it fires. */
+/* Returns true if the first write to a special node should be reported as a data change. That
+ * write creates the node, but to clients it has always existed. It is reported if it set the
+ * data, or if it would otherwise use up a one-shot watch silently. */
+static bool storing_is_a_change(struct conn *c, const struct event *e, uint64_t watch)
+{
+    struct node n;
+
+    if (watch == zk_watch_id(c, e->path, ZK_WATCH_DATA)) return true;
+    return node_read(driver_view(c->service->driver), e->path, &n) && n.version != 0;
+}
+
+/* Sends one event per change, however many watches the change fires. */
 void zk_events(struct conn *c, uint64_t zxid, const struct changes *changes,
                const struct watch_firing *firings, size_t count)
 {
     uint32_t last = UINT32_MAX;
 
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && (i == 0 || !meter_events_are_over(c)); i++) {
         const struct event *e = changes_at(changes, firings[i].event);
+        const bool stores = e->kind == EVENT_CREATED && zk_path_is_special(e->path);
 
         if (zk_listing_on_event(c, firings[i].id, zxid, changes)) continue;
         if (firings[i].event == last) continue;
+        if (stores && !storing_is_a_change(c, e, firings[i].id)) continue;
         last = firings[i].event;
         if (!may_hear(c, e, zxid)) continue;
-        put_event(conn_out(c), type_of(e), e->path, (int64_t) zxid);
+        put_event(conn_out(c), stores ? DATA_CHANGED : type_of(e), e->path, (int64_t) zxid);
     }
 }
 
@@ -218,7 +234,7 @@ void zk_report_change(struct conn *c, struct bytes path, uint64_t zxid)
     }
 }
 
-/* --- watches of a connection before this one --- */
+/* --- restoring watches after a reconnect --- */
 
 enum { LIST_DATA, LIST_EXIST, LIST_CHILDREN, LIST_LASTING, LIST_RECURSIVE };
 
@@ -226,7 +242,7 @@ static const enum zk_watch marks[JUTE_LISTS_MAX] = { ZK_WATCH_DATA, ZK_WATCH_DAT
                                                      ZK_WATCH_CHILDREN, ZK_WATCH_PERSISTENT,
                                                      ZK_WATCH_RECURSIVE };
 
-/* What the client missed of this path since `zxid`; 0: nothing. */
+/* Returns the event that the client has missed on this path since `zxid`, or 0. */
 static int missed(const struct zk_node *n, int list, int64_t zxid)
 {
     if (list >= LIST_LASTING) return 0;
@@ -240,11 +256,17 @@ bool zk_set_watches(struct buf *out, struct job *j, const struct jute_ask *ask)
 {
     struct bytes path;
     struct zk_node n;
+    uint32_t item = 0;
 
     for (int list = 0; list < JUTE_LISTS_MAX; list++) {
         struct jute_list paths = ask->lists[list];
 
         while (jute_string_next(&paths, &path)) {
+            if (item++ < j->items_done) continue;
+            j->unfinished = meter_steps(j->conn->service) > METER_PIECE_STEPS;
+            if (j->unfinished) return false;
+            j->items_done = item;
+            meter_add(j->conn, METER_NODE_STEPS);
             const bool hidden =
                 !permission_check(conn_authorize(j->conn), PERMISSION_READ, path);
             const bool there = !hidden && zk_node_read(j->conn, path, &n);
@@ -253,7 +275,9 @@ bool zk_set_watches(struct buf *out, struct job *j, const struct jute_ask *ask)
             if (type != 0) {
                 put_event(out, (enum event_type) type, path, NO_ZXID);
             } else if (zk_watch(j, path, marks[list]) != JUTE_OK || j->ends) {
-                j->ends = true; /* the client ignores this reply, and would miss events */
+                /* Closes the connection. The client would ignore an error reply and then miss
+                 * events. */
+                j->ends = true;
                 return false;
             }
         }

@@ -10,25 +10,27 @@
 #include "core/server/clients/zookeeper/conn_state.h"
 
 enum zk_watch {
-    ZK_WATCH_LISTING, /* the server's own: large_listing.h */
+    ZK_WATCH_LISTING, /* The server sets this watch for its own use (large_listing.h). */
     ZK_WATCH_CHILDREN,
     ZK_WATCH_DATA,
     ZK_WATCH_PERSISTENT, /* the node and its children; fires repeatedly */
     ZK_WATCH_RECURSIVE,  /* the node and all below it */
 };
 
-/* JUTE_OK, or JUTE_QUOTA_EXCEEDED if its user has too many watches. If the connection or
- * the server has too many, the connection ends. */
+/* Sets a watch. Returns JUTE_OK, or JUTE_QUOTA_EXCEEDED if the user has too many watches.
+ * If the connection or the server has too many watches, the connection closes. */
 int zk_watch(struct job *j, struct bytes path, enum zk_watch kind);
 
-/* The same for a listing, which watches every change to the children. */
+/* Sets the watch of a large listing, which reports every change to the children. */
 bool zk_watch_listing(struct conn *c, struct bytes path);
 uint64_t zk_watch_id(const struct conn *c, struct bytes path, enum zk_watch kind);
 
-/* Decode the protocol's numeric watch modes and types. */
+/* These functions handle addWatch, checkWatches and removeWatches, and decode their numeric
+ * watch modes and types. */
 int zk_add_watch(struct job *j, const struct jute_ask *ask);
 int zk_check_watches(struct job *j, const struct jute_ask *ask, bool removes);
-/* Sends the events that the client missed, and sets the remaining watches. */
+/* Sends the events that the client missed, and sets the remaining watches. Returns false if
+ * no reply must be sent, because job.ends or job.unfinished is set. */
 bool zk_set_watches(struct buf *out, struct job *j, const struct jute_ask *ask);
 
 void zk_events(struct conn *c, uint64_t zxid, const struct changes *changes,

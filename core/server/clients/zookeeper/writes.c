@@ -14,8 +14,8 @@
 static const int64_t TTL_MAX = (INT64_C(1) << 40) - 1;
 
 enum {
-    ENVELOPE_BYTES_MAX = 128,   /* of a request, in addition to its wants */
-    OLD_LEADER_LINE_MS = 10000, /* between two log lines about an old leader */
+    ENVELOPE_BYTES_MAX = 128,   /* the maximum size of a request without its operations */
+    OLD_LEADER_LINE_MS = 10000, /* the minimum time between log lines about an old leader */
 };
 
 /* --- one operation --- */
@@ -53,18 +53,20 @@ static unsigned tx_flags_of(const struct jute_ask *ask)
     if (ask->number == JUTE_CONTAINER || ask->type == JUTE_CREATE_CONTAINER) {
         flags |= TX_CONTAINER;
     }
-    /* /zookeeper is made when somebody needs it. */
+    /* /zookeeper is created on demand. */
     if (zk_path_is_special(zk_path_parent(ask->path))) flags |= TX_PARENTS;
     return flags;
 }
 
-/* Nobody may change it by this port. */
-static bool is_closed(struct bytes path)
+/* Returns true if the client may not write this path. As in ZooKeeper, the superuser may
+ * replace the data of /zookeeper/config. */
+static bool is_closed(const struct conn *c, const struct jute_ask *ask)
 {
-    return zk_path_is_hidden(path) || zk_path_is_config(path);
+    if (!zk_path_is_config(ask->path)) return zk_path_is_hidden(ask->path);
+    return ask->type != JUTE_SET_DATA || !zk_is_superuser(c);
 }
 
-/* `acl`: the list that the node is to have. */
+/* `acl` receives the new node's ACL. */
 static int create_of(const struct conn *c, const struct jute_ask *ask, struct want *w,
                      struct buf *acl)
 {
@@ -88,14 +90,16 @@ static int create_of(const struct conn *c, const struct jute_ask *ask, struct wa
     return 0;
 }
 
-static int delete_of(const struct jute_ask *ask, struct want *w, struct buf *scratch)
+static int delete_of(const struct jute_ask *ask, struct want *w)
 {
     const struct bytes path = ask->path;
 
     if (zk_path_is_malformed(path) || path.len == 1 || zk_path_is_special(path)) {
         return JUTE_BAD_ARGUMENTS;
     }
-    if (!zk_path_is_valid(path, false, scratch)) return JUTE_NO_NODE;
+    /* Only Tidelock's path rules are checked, because a native client can create names that
+     * are invalid in ZooKeeper. */
+    if (path_check_long(path) != 0) return JUTE_NO_NODE;
     *w = (struct want){ .kind = WANT_DELETE, .path = path, .version = ask->number };
     return 0;
 }
@@ -137,20 +141,21 @@ static int want_of(const struct conn *c, const struct jute_ask *ask, struct want
     if (ask->type == JUTE_SET_ACL) {
         error = set_acl_of(c, ask, w, acl);
     } else if (ask->type == JUTE_DELETE) {
-        error = delete_of(ask, w, scratch);
+        error = delete_of(ask, w);
     } else if (ask->type == JUTE_SET_DATA || ask->type == JUTE_CHECK) {
         error = change_of(ask, w, scratch);
     } else {
         return create_of(c, ask, w, acl);
     }
-    return error == 0 && is_closed(ask->path) ? JUTE_NO_AUTH : error;
+    return error == 0 && is_closed(c, ask) ? JUTE_NO_AUTH : error;
 }
 
 int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_write_ops *ops)
 {
     struct buf acl = { 0 };
     struct want w = { 0 };
-    /* The scheme "auth" can expand a small request enormously. */
+    /* Checks the size before each operation, because the ACL scheme "auth" can expand a small
+     * request enormously. */
     const int error =
         ops->wants.len > RPC_BYTES_MAX ? JUTE_BAD_ARGUMENTS : want_of(c, ask, &w, &acl);
 
@@ -161,7 +166,9 @@ int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_write_ops
 
 /* --- requests --- */
 
-/* It stays true, so that no write overtakes an earlier one that an old leader rejects. */
+/* Returns true if this write must carry the client's identities. Once one write does, all later
+ * writes of the connection do too. An old leader rejects writes with identities, and must not
+ * accept a later write after rejecting an earlier one. */
 static bool sends_identities(struct conn *c, const struct zk_write_ops *ops)
 {
     struct zk_conn *own = zk_conn_of(c);
@@ -171,7 +178,7 @@ static bool sends_identities(struct conn *c, const struct zk_write_ops *ops)
     return own->sends_identities;
 }
 
-/* Appends the wants that precede the operations, and returns their number. */
+/* Appends the guards that precede the operations, and returns their number. */
 static uint32_t put_guards(struct buf *out, struct conn *c, const struct zk_write_ops *ops)
 {
     const uint64_t session = zk_conn_of(c)->session;
@@ -193,7 +200,8 @@ bool zk_wants_send(struct job *j, const struct zk_write_ops *ops)
     const uint32_t wants_max = zk_is_fenced(j->conn) ? REQUEST_WANTS_MAX : MULTI_OPS_MAX;
     struct buf all = { 0 };
 
-    buf_reserve(&all, ENVELOPE_BYTES_MAX + ops->wants.len); /* mostly the only allocation */
+    /* Reserve enough space that the buffer usually does not have to grow. */
+    buf_reserve(&all, ENVELOPE_BYTES_MAX + ops->wants.len);
     j->guards = put_guards(&all, j->conn, ops);
     buf_put_bytes_raw(&all, buf_bytes(&ops->wants));
     struct request r = { .kind = REQUEST_WRITE,
@@ -206,7 +214,8 @@ bool zk_wants_send(struct job *j, const struct zk_write_ops *ops)
     if (fits) {
         zk_fence_request(j->conn, &r, ops->ephemeral);
         job_build_write(j, &r);
-        j->session = zk_conn_of(j->conn)->session; /* on this connection still */
+        /* The session must still be on this connection. */
+        j->session = zk_conn_of(j->conn)->session;
     }
     buf_fini(&all);
     return fits;
@@ -233,7 +242,8 @@ void zk_write_ask(struct job *j, int32_t type, struct bytes body)
         zk_refuse_ask(j, JUTE_BAD_BYTES);
         return;
     }
-    buf_reserve(&ops.wants, body.len + UINT_BYTES_MAX); /* mostly the only allocation */
+    /* Reserve enough space that the buffer usually does not have to grow. */
+    buf_reserve(&ops.wants, body.len + UINT_BYTES_MAX);
     int error = zk_want_take(j->conn, &ask, &ops);
 
     j->method = (uint32_t) type;
@@ -248,7 +258,7 @@ void zk_write_ask(struct job *j, int32_t type, struct bytes body)
     }
 }
 
-/* --- answers --- */
+/* --- responses --- */
 
 bool zk_is_created(const struct result_part *part, struct bytes path)
 {
@@ -274,7 +284,8 @@ static bool is_from_old_leader(struct conn *c, const struct result *r)
 
 bool zk_write_has_no_reply(const struct job *j, const struct result *r)
 {
-    /* An old leader has found an ACL that this server has not applied yet. */
+    /* A failed guard closes the connection. It means that a leader of release 0.2.0 found an
+     * ACL that this server has not applied yet. */
     if (r->code == ERR_NODE_EXISTS && r->index >= 0 && r->index < (int64_t) j->guards)
         return true;
     return r->code != 0 && (zk_error_of(r->code) == 0 || is_from_old_leader(j->conn, r));
@@ -295,12 +306,13 @@ void zk_written(struct buf *out, struct job *j, const struct result *r)
         return;
     }
     for (uint32_t i = 0; i < r->parts_count;
-         i++) { /* the last one is that of the operation */
+         i++) { /* the last part is the operation's result */
         CHECK(result_part_next(&parts, &part) == 0);
     }
     const bool creates = part.kind == WANT_CREATE;
     if (item.path.len > 0 && !zk_is_created(&part, item.path)) {
-        j->ends = true; /* it is the result of another request, see the header */
+        /* The result belongs to a write of the session's previous connection (writes.h). */
+        j->ends = true;
         return;
     }
     const size_t begun = zk_reply_begin(out, j, r->zxid, JUTE_OK);

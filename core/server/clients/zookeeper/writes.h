@@ -1,8 +1,9 @@
 /* writes.h -- the ZooKeeper requests that go through the log.
  *
- * A write changes nothing once its session has expired or, from format level 3 on, has moved
- * to another connection (connect.h). Below level 3, a write can get the result of an old
- * connection's write. Its connection is closed by then, but the result is still decoded.
+ * A write changes nothing once its session has expired or, from format level 3 on, has moved to
+ * another connection (connect.h). Below level 3, a write can be given the result of a write
+ * from the session's previous connection. The client never sees that result, but the server
+ * still decodes it.
  *
  * This server only validates the arguments. The leader checks the ACLs, with the identities that
  * the write carries (core/machine/resolver/zookeeper_writes.h). A leader of release 0.2.0 cannot
@@ -19,7 +20,7 @@ void zk_write_ask(struct job *j, int32_t type, struct bytes body);
 void zk_multi_ask(struct job *j, struct bytes body);
 void zk_written(struct buf *out, struct job *j, const struct result *r);
 void zk_multi_written(struct buf *out, struct job *j, const struct result *r);
-/* True if ZooKeeper has no error code for this result, so that the connection must close. */
+/* True if ZooKeeper has no error code for this result. The connection must then close. */
 bool zk_write_has_no_reply(const struct job *j, const struct result *r);
 
 /* --- shared by single writes and multis --- */
@@ -27,14 +28,14 @@ bool zk_write_has_no_reply(const struct job *j, const struct result *r);
 struct zk_write_ops {
     struct buf wants;
     uint32_t count;
-    bool ephemeral; /* it creates an ephemeral node */
-    bool has_acl;   /* it stores an ACL */
+    bool ephemeral; /* some operation creates an ephemeral node */
+    bool has_acl;   /* some operation stores an ACL */
 };
 
 void zk_want_add(struct zk_write_ops *ops, const struct want *w);
 
-/* Validates one operation and adds it to `ops`. Returns 0 or the error. ZK_WRONG_PATH
- * means that the path is invalid, but an error about its parent takes precedence. */
+/* Validates one operation and adds it to `ops`. Returns 0 or an error. For ZK_WRONG_PATH (an
+ * invalid path), the caller must check the parent node and report its error first. */
 int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_write_ops *ops);
 /* Makes the job a write of these operations. Returns false if they are too many or too large. */
 bool zk_wants_send(struct job *j, const struct zk_write_ops *ops);

@@ -65,24 +65,31 @@ func execute(ctx context.Context, name string, args []any) (any, error) {
 	switch name {
 	case "connect":
 		return nil, connect(ctx, args[0].(tidelock.Map))
+	case "block", "loop", "tell":
+		return nil, blockCommand(ctx, c, name, args[0], text(args[1]))
 	case "close":
+		if path != "" {
+			<-grantAt(path).Context().Done()
+		}
 		c.Close()
 		return nil, nil
 	case "within":
 		ctx, cancel := context.WithTimeout(ctx, duration(args[0]))
 		defer cancel()
 		return execute(ctx, text(args[1]), args[2:])
+	case "status":
+		return describeStatus(c.Status()), nil
 	case "tasks":
 		return runtime.NumGoroutine(), nil
 	case "unencodable":
 		return c.Call(ctx, "echo.back", tidelock.Map{"channel": make(chan int)})
 	case "create", "get", "set", "delete", "children":
 		return nodeCommand(ctx, c, name, path, args[1:])
-	case "lock", "lead", "acquire", "release", "done", "held", "lost", "item", "extend", "retry", "heartbeat":
+	case "lock", "lead", "acquire", "release", "done", "held", "lost", "item", "extend", "retry", "heartbeat", "give_back_unused":
 		return grantCommand(ctx, c, name, path, args[1:])
 	case "mirror", "mirror_get", "mirror_exists", "mirror_children", "mirror_sizes", "mirror_stats", "mirror_close":
 		return mirrorCommand(ctx, c, name, path, args[1:])
-	case "watch", "follow", "while_leading", "next", "stop":
+	case "watch", "follow", "follow_members", "register", "register_update", "while_leading", "next", "stop":
 		return streamCommand(ctx, c, name, path, args[1:])
 	}
 	return recipeCommand(ctx, c, name, path, args[1:])
@@ -91,14 +98,20 @@ func execute(ctx context.Context, name string, args []any) (any, error) {
 func connect(ctx context.Context, options tidelock.Map) error {
 	ctx, cancel := context.WithTimeout(ctx, duration(options["timeout_ms"]))
 	defer cancel()
+	var logger tidelock.Logger
+	if options["log"] == true {
+		logger = eventLogger{}
+	}
 	c, err := tidelock.Connect(ctx, tidelock.Options{
 		Servers: text(options["servers"]), Access: text(options["access"]), Cluster: text(options["cluster"]),
 		Session: duration(options["session_ms"]), NoSession: duration(options["session_ms"]) == 0,
 		ReopenSession: options["reopen"] == true,
 
-		IgnoreDistance: options["ignore_distance"] == true,
+		IgnoreDistance: options["ignore_distance"] == true, Logger: logger,
 	})
 	if err == nil {
+		forget(&tells)
+		forget(&grants)
 		current.Store(c)
 		streamSessions(c)
 	}
@@ -138,6 +151,8 @@ func grantCommand(ctx context.Context, c *tidelock.Client, name, path string, ar
 		return acquire(ctx, c, path, text(args[0]), args[1].(tidelock.Map))
 	case "release":
 		return nil, grantAt(path).Release()
+	case "give_back_unused":
+		return nil, grantAt(path).claim.GiveBackUnused(ctx)
 	case "done":
 		return nil, grantAt(path).claim.Done(ctx)
 	case "item":
@@ -230,6 +245,9 @@ func waitFor(ctx context.Context, c *tidelock.Client, kind, path string, options
 		h.Grant, err = c.RWMutex(path).RLock(ctx, with...)
 	case "write":
 		h.Grant, err = c.RWMutex(path).Lock(ctx, with...)
+	case "upgrade":
+		read := grantAt(path).Grant
+		h.Grant, err = c.RWMutex(read.Path).Upgrade(ctx, read, with...)
 	case "semaphore":
 		s, weight := semaphore(c, path, options)
 		h.Grant, err = s.Acquire(ctx, weight, with...)
@@ -307,11 +325,14 @@ func recipeCommand(ctx context.Context, c *tidelock.Client, name, path string, a
 		return c.Counter(path).Get(ctx)
 	case "members":
 		members, err := c.Registry(path).Members(ctx)
-		var rows []any
-		for _, member := range members {
-			rows = append(rows, []any{member.ID, member.Data, member.State})
-		}
-		return rows, err
+		return memberRows(members), err
 	}
 	return nil, &tidelock.Error{Name: "unknown_order", Message: "this driver has no command " + name}
+}
+
+func memberRows(members []tidelock.Member) (rows []any) {
+	for _, member := range members {
+		rows = append(rows, []any{member.ID, member.Data, member.State})
+	}
+	return rows
 }

@@ -64,6 +64,8 @@ func errorName(err error) any {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, errThrown):
+		return "thrown"
 	case errors.Is(err, context.DeadlineExceeded):
 		return "timeout"
 	case errors.Is(err, context.Canceled):

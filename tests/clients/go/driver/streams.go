@@ -16,7 +16,7 @@ type stream struct {
 	stop func()
 }
 
-var streams sync.Map
+var streams, registrations sync.Map
 
 // startStream runs produce in a goroutine. The stream ends with its error.
 func startStream(key string, produce func(ctx context.Context, emit func(...any)) error) {
@@ -73,6 +73,24 @@ func streamCommand(ctx context.Context, c *tidelock.Client, name, path string, a
 				return nil
 			})
 		})
+	case "follow_members":
+		startStream(path, func(ctx context.Context, emit func(...any)) error {
+			return c.Registry(path).Follow(ctx, func(members []tidelock.Member) error {
+				emit("members", memberRows(members))
+				return nil
+			})
+		})
+	case "register":
+		options := args[0].(tidelock.Map)
+		registration, err := c.Registry(path).Register(text(options["id"]), text(options["data"]))
+		if err != nil {
+			return nil, err
+		}
+		registrations.Store(path, registration)
+		streams.Store(path, stream{stop: registration.Close})
+	case "register_update":
+		found, _ := registrations.Load(path)
+		return nil, update(ctx, found.(*tidelock.Registration), args[0], args[1])
 	case "while_leading":
 		startStream(path, func(ctx context.Context, emit func(...any)) error {
 			return c.WhileLeading(ctx, path, text(args[0]), func(ctx context.Context, term *tidelock.Grant) error {
@@ -97,4 +115,14 @@ func streamCommand(ctx context.Context, c *tidelock.Client, name, path string, a
 		return item, err
 	}
 	return nil, nil
+}
+
+func update(ctx context.Context, registration *tidelock.Registration, data, state any) (err error) {
+	if data != nil {
+		err = registration.SetData(ctx, text(data))
+	}
+	if err == nil && state != nil {
+		err = registration.SetState(ctx, tidelock.MemberState(text(state)))
+	}
+	return err
 }

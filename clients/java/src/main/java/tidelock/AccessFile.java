@@ -40,8 +40,21 @@ final class AccessFile {
 
     /** Adds the content of one file. */
     void read(String file) {
+        if (file.contains("\n") || file.contains("-----BEGIN")) { // other errors would quote it
+            throw TidelockException.of("config",
+                    "access() and TIDELOCK_ACCESS take a path: pass the text of an access file to credentials()");
+        }
         name = file;
-        String text = decode(load(file));
+        parse(decode(load(file)));
+    }
+
+    /** Adds the content of a file that the application has in memory. */
+    void readCredentials(String text) {
+        name = "credentials()";
+        parse(decode(text.getBytes(StandardCharsets.UTF_8)));
+    }
+
+    private void parse(String text) {
         var blocks = BLOCK.matcher(text);
         while (blocks.find()) {
             readBlock(blocks.group(1), blocks.group(2));

@@ -1,6 +1,7 @@
 package tidelock;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -19,10 +20,18 @@ public class Acquirable<G extends Tidelock.Grant> {
 
     final Calls calls;
     final Map<String, Object> args;
+    /** The path for telemetry. A downgrade has the node of a grant in its arguments. */
+    private final String lockPath;
     private final String function;
     private final Function<Request.Reply, G> wrap;
 
     Acquirable(Calls calls, String function, Map<String, Object> args, Function<Request.Reply, G> wrap) {
+        this(calls, function, args, wrap, args.get("paths") instanceof List<?> paths && !paths.isEmpty()
+                ? paths.get(0) : args.get("path"));
+    }
+
+    Acquirable(Calls calls, String function, Map<String, Object> args, Function<Request.Reply, G> wrap, Object path) {
+        this.lockPath = (String) path;
         this.calls = calls;
         this.function = function;
         this.args = args;
@@ -46,15 +55,12 @@ public class Acquirable<G extends Tidelock.Grant> {
      * @throws TidelockException.Timeout if the wait ends first, or half a second later if no server responds
      */
     public final G acquire(Duration wait) {
-        long sent = System.nanoTime();
-        return grant(calls.run(request(args, wait)), sent);
+        return worked(run(calls, request(args, wait)));
     }
 
     /** {@return the grant, or nothing if the caller would have to wait for it} */
     public final Optional<G> tryAcquire() {
-        long sent = System.nanoTime();
-        var reply = calls.run(request(Values.with(args, "try", true), null));
-        return reply.hold() == null ? Optional.empty() : Optional.of(grant(reply, sent));
+        return Optional.ofNullable(run(calls, request(Values.with(args, "try", true), null))).map(this::worked);
     }
 
     /**
@@ -62,16 +68,52 @@ public class Acquirable<G extends Tidelock.Grant> {
      * a future that was derived from it, for example with {@code thenApply}, does not.
      */
     public final CompletableFuture<G> acquireAsync() {
-        long sent = System.nanoTime();
-        return calls.start(() -> request(args, null), reply -> grant(reply, sent));
+        return start(args, grant -> grant);
+    }
+
+    final CompletableFuture<Optional<G>> tryAcquireAsync() {
+        return start(Values.with(args, "try", true), Optional::ofNullable);
     }
 
     /** Waits without a limit, in a new session if the previous one has expired. */
     final G acquireInAnySession() {
-        var request = request(args, null);
-        request.opensSession = true;
+        return run(new Calls(calls.engine(), Calls.FOREVER, false, true, calls.prefix()), request(args, null));
+    }
+
+    /** Returns null after an unsuccessful try. */
+    private G run(Calls through, Request request) {
+        var wait = startWait();
         long sent = System.nanoTime();
-        return grant(new Calls(calls.engine(), Calls.FOREVER, false).run(request), sent);
+        try {
+            G grant = grant(through.run(request), sent, wait);
+            wait.stopWait(grant != null, null);
+            return grant;
+        } catch (TidelockException e) {
+            wait.stopWait(false, e);
+            throw e;
+        }
+    }
+
+    private <T> CompletableFuture<T> start(Map<String, Object> arguments, Function<G, T> convert) {
+        var wait = startWait();
+        long sent = System.nanoTime();
+        var future = calls.start(() -> request(arguments, null), reply -> convert.apply(grant(reply, sent, wait)));
+        if (wait.isRunning()) {
+            future.whenComplete((result, error) -> wait.stopWait(!Optional.empty().equals(result), error));
+        }
+        return future;
+    }
+
+    private Meter.Stopwatch startWait() {
+        return calls.engine().meter.start(function, lockPath);
+    }
+
+    /** Closing the client waits for a thread that has acquired a grant. A membership protects no work. */
+    private G worked(G grant) {
+        if (!(grant instanceof ServiceRegistry.Membership)) {
+            grant.hold.addWorker();
+        }
+        return grant;
     }
 
     private Request request(Map<String, Object> arguments, Duration wait) {
@@ -84,34 +126,43 @@ public class Acquirable<G extends Tidelock.Grant> {
         return TimeUnit.MILLISECONDS.toNanos(Values.number(result, "remaining"));
     }
 
-    /** Starts the local deadline. The remaining time counts from {@code sent}, so after a wait it is read again. */
-    private void limit(Hold hold, long remaining, long sent) {
+    /**
+     * Starts the local deadline. The remaining time counts from {@code sent}, so after a wait the hold time is read
+     * again, and a lease is restarted.
+     */
+    private void limit(Tidelock.Grant grant, long remaining, long sent) {
         long now = System.nanoTime();
-        long deadline = sent + remaining;
-        if (now - sent > remaining / HOLD_REFRESH_SHARE) {
-            var limited = new Calls(calls.engine(), Math.min(remaining, calls.timeoutNanos()), true);
-            try {
-                deadline = now + remainingNanos(limited.call("lock.remaining", hold.releaseArgs, Map.of()));
-            } catch (TidelockException e) {
-                calls.engine().holds.release(hold, hold.releaseFunction);
-                throw e;
-            }
+        var limited = new Calls(calls.engine(), Math.min(remaining, calls.timeoutNanos()), true);
+        if (now - sent <= remaining / HOLD_REFRESH_SHARE) {
+            calls.engine().holds.limit(grant.hold, sent + remaining);
+        } else if (grant instanceof WorkQueue.Claim claim) {
+            claim.extend();
+        } else {
+            Object current = limited.call("lock.remaining", grant.hold.releaseArgs, Map.of());
+            calls.engine().holds.limit(grant.hold, now + remainingNanos(current));
         }
-        calls.engine().holds.limit(hold, deadline);
     }
 
-    private G grant(Request.Reply reply, long sent) {
+    private G grant(Request.Reply reply, long sent, Meter.Stopwatch wait) {
+        if (reply.hold() == null) {
+            return null;
+        }
         G grant = wrap.apply(reply);
-        if (Values.map(reply.value()).get("remaining") != null) {
-            limit(grant.hold, remainingNanos(reply.value()), sent);
+        try {
+            if (args.get("lease") instanceof Long lease) {
+                limit(grant, TimeUnit.MILLISECONDS.toNanos(lease), sent);
+            } else if (Values.map(reply.value()).get("remaining") != null) {
+                limit(grant, remainingNanos(reply.value()), sent);
+            }
+            if (grant.held()) { // false if the process was paused after the response arrived
+                grant.hold.measure(wait.next(function));
+                return grant;
+            }
+            throw calls.engine().stopping ? Engine.closed()
+                    : grant.error() instanceof TidelockException.SessionExpired e ? e.copy() : grant.lossError();
+        } catch (TidelockException e) {
+            calls.engine().holds.release(grant.hold, grant.hold.releaseFunction, true);
+            throw e;
         }
-        if (grant.held()) { // false if the process was paused after the response arrived
-            return grant;
-        }
-        calls.engine().holds.release(grant.hold, grant.hold.releaseFunction);
-        if (calls.engine().closing) {
-            throw Engine.closed();
-        }
-        throw grant.error() instanceof TidelockException.SessionExpired expired ? expired.copy() : grant.lossError();
     }
 }

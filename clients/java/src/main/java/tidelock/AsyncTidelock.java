@@ -26,7 +26,7 @@ public final class AsyncTidelock {
      * @param path the node's path
      */
     public CompletableFuture<Tidelock.Node> get(String path) {
-        return calls.start(() -> Request.read("get", path), Tidelock.Node::of);
+        return calls.start(() -> Request.read("get", calls.prefix().add(path)), Tidelock.Node::of);
     }
 
     /**
@@ -39,7 +39,8 @@ public final class AsyncTidelock {
     @SafeVarargs
     @SuppressWarnings("varargs")
     public final CompletableFuture<String> create(String path, Object data, Map<String, Object>... options) {
-        return start("create", Arrays.asList(path, data), options, reply -> (String) reply.result().get("path"));
+        return start("create", Arrays.asList(path, data), options,
+                reply -> calls.prefix().strip((String) reply.result().get("path")));
     }
 
     /**
@@ -88,7 +89,7 @@ public final class AsyncTidelock {
      * @param params its arguments and options
      */
     public CompletableFuture<Map<String, Object>> read(String method, Object... params) {
-        return calls.start(() -> Request.read(method, params), Request.Reply::result);
+        return calls.start(() -> calls.prefix().read(method, params), reply -> calls.prefix().result(method, reply));
     }
 
     /**
@@ -102,11 +103,11 @@ public final class AsyncTidelock {
     @SuppressWarnings("varargs")
     public final CompletableFuture<Map<String, Object>> write(
             String method, List<?> args, Map<String, Object>... options) {
-        return start(method, args, options, Request.Reply::result);
+        return start(method, args, options, reply -> calls.prefix().result(method, reply));
     }
 
     private <T> CompletableFuture<T> start(
             String method, List<?> args, Map<String, Object>[] options, Function<Request.Reply, T> convert) {
-        return calls.start(() -> Request.write(method, args, WriteOptions.merge(options)), convert);
+        return calls.start(() -> calls.prefix().write(method, args, WriteOptions.merge(options)), convert);
     }
 }

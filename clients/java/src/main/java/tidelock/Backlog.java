@@ -20,6 +20,8 @@ final class Backlog {
     private static final int WAITING_CALLS_MAX = 4000;
 
     private final Set<Request> queue = new LinkedHashSet<>();
+    /** Requests that precede the queue: deferred calls whose turn has come, and probes. */
+    private final Set<Request> ahead = new LinkedHashSet<>();
     private final Map<List<String>, Line> lines = new HashMap<>();
     private int inFlight;
     private long inFlightBytes;
@@ -29,6 +31,8 @@ final class Backlog {
     private static final class Line {
         final Set<Request> deferred = new LinkedHashSet<>();
         int active;
+        /** The active calls that were sent, oldest first. */
+        final Set<Request> sent = new LinkedHashSet<>();
     }
 
     private static List<String> lineOf(Request call) {
@@ -36,64 +40,109 @@ final class Backlog {
     }
 
     void add(Request request) {
-        if (request.mayWait) {
-            Line line = lines.computeIfAbsent(lineOf(request), key -> new Line());
-            line.deferred.add(request);
-            activate(line);
-        } else {
-            queue.add(request);
-        }
+        queue.add(request);
     }
 
-    private void activate(Line line) {
-        for (var calls = line.deferred.iterator();
-                calls.hasNext() && (line.active == 0 || waitingCalls < WAITING_CALLS_MAX);) {
-            queue.add(calls.next());
-            calls.remove();
-            line.active++;
-            waitingCalls++;
-        }
+    void addAhead(Request request) {
+        ahead.add(request);
     }
 
     /** Returns the next request that may be sent, or null. */
     Request poll() {
-        if (queue.isEmpty() || inFlight >= IN_FLIGHT_MAX || inFlightBytes >= IN_FLIGHT_BYTES_MAX) {
+        if (ahead.isEmpty() && (inFlight >= IN_FLIGHT_MAX || inFlightBytes >= IN_FLIGHT_BYTES_MAX)) {
             return null;
         }
-        Request request = queue.iterator().next();
-        queue.remove(request);
-        if (!request.mayWait) {
+        Request request = ahead.isEmpty() ? pollQueue() : removeFirst(ahead);
+        if (request != null && request.mayWait) {
+            lines.get(lineOf(request)).sent.add(request);
+        } else if (request != null) {
             inFlight++;
             inFlightBytes += request.message.size();
         }
         return request;
     }
 
+    private static Request removeFirst(Set<Request> requests) {
+        Request first = requests.iterator().next();
+        requests.remove(first);
+        return first;
+    }
+
+    private Request pollQueue() {
+        while (!queue.isEmpty() && blocker() == null) {
+            Request request = removeFirst(queue);
+            if (!request.mayWait) {
+                return request;
+            }
+            Line line = lines.computeIfAbsent(lineOf(request), key -> new Line());
+            if (!isFull(line)) {
+                line.active++;
+                waitingCalls++;
+                return request;
+            }
+            line.deferred.add(request);
+        }
+        return null;
+    }
+
+    private boolean isFull(Line line) {
+        return line != null && line.active > 0 && (waitingCalls >= WAITING_CALLS_MAX || !line.deferred.isEmpty());
+    }
+
+    /**
+     * Later writes may overtake a call only if its function waits for other clients. Returns the call in flight that
+     * has yet to show this for the first request in the queue, or null.
+     */
+    Request blocker() {
+        Request first = queue.isEmpty() ? null : queue.iterator().next();
+        Line line = first == null || !first.mayWait || Recipes.waits(first.function) ? null : lines.get(lineOf(first));
+        Request oldest = isFull(line) && line.deferred.isEmpty() && !line.sent.isEmpty()
+                ? line.sent.iterator().next() : null;
+        return oldest == null || oldest.wasOvertaken() ? null : oldest;
+    }
+
+    boolean isDeferred(Request call) {
+        Line line = lines.get(lineOf(call));
+        return line != null && line.deferred.contains(call);
+    }
+
     /** Forgets a request that was added, whether or not it was sent. */
     void remove(Request request) {
-        boolean wasQueued = request.copies == 0 && queue.remove(request);
+        if (request.copies == 0 && queue.remove(request)) {
+            return;
+        }
+        boolean wasAhead = request.copies == 0 && ahead.remove(request);
         if (request.mayWait) {
-            Line line = lines.get(lineOf(request));
-            if (!line.deferred.remove(request)) {
-                line.active--;
-                waitingCalls--;
-                activate(line);
-            }
-            if (line.active == 0) {
-                lines.remove(lineOf(request));
-            }
-        } else if (!wasQueued) {
+            removeCall(request, lines.get(lineOf(request)));
+        } else if (!wasAhead) {
             inFlight--;
             inFlightBytes -= request.message.size();
         }
     }
 
+    private void removeCall(Request call, Line line) {
+        line.sent.remove(call);
+        if (!line.deferred.remove(call)) {
+            line.active--;
+            waitingCalls--;
+        }
+        while (!line.deferred.isEmpty() && (line.active == 0 || waitingCalls < WAITING_CALLS_MAX)) {
+            ahead.add(removeFirst(line.deferred));
+            line.active++;
+            waitingCalls++;
+        }
+        if (line.active == 0) {
+            lines.remove(lineOf(call));
+        }
+    }
+
     boolean isEmpty() {
-        return queue.isEmpty();
+        return queue.isEmpty() && ahead.isEmpty();
     }
 
     List<Request> unsent() {
         var all = new ArrayList<>(queue);
+        all.addAll(ahead);
         lines.values().forEach(line -> all.addAll(line.deferred));
         return all;
     }

@@ -15,16 +15,26 @@ import java.util.function.Supplier;
  *
  * @param timeoutNanos the limit for requests that do not wait on the server
  * @param limitsWaiting whether that limit also applies to calls that wait
+ * @param opensSession whether a write opens a new session after an expiry
  */
-record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
+record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting, boolean opensSession, Prefix prefix) {
     /** About 70 years, which is safe to add to System.nanoTime(). */
     static final long FOREVER = Long.MAX_VALUE / 4;
     /** How long the local timer lets the server report the end of a wait itself. */
     static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
+    Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
+        this(engine, timeoutNanos, limitsWaiting, false, engine.settings.prefix());
+    }
+
     /** Converts a duration of any size. A negative duration means zero. */
     static long nanos(Duration duration) {
         return Math.max(0, Math.min(FOREVER, TimeUnit.NANOSECONDS.convert(duration)));
+    }
+
+    /** Rounds up, because 0 can have a special meaning. A negative duration means zero. */
+    static long millis(Duration duration) {
+        return TimeUnit.NANOSECONDS.toMillis(nanos(duration) + TimeUnit.MILLISECONDS.toNanos(1) - 1);
     }
 
     /** Returns the options for a wait, which is null for an unlimited wait. To a server, 0 would mean unlimited. */
@@ -36,7 +46,7 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
             throw TidelockException.of("bad_option",
                     "the wait limit must be at most one day: to wait without a limit, omit the argument");
         }
-        return Map.of("timeout_ms", Math.max(1, TimeUnit.NANOSECONDS.toMillis(nanos(wait))));
+        return Map.of("timeout_ms", Math.max(1, millis(wait)));
     }
 
     static TidelockException interrupted() {
@@ -44,7 +54,10 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
     }
 
     private long limitOf(Request request) {
-        long limit = request.mayWait && !limitsWaiting ? FOREVER : timeoutNanos;
+        boolean isExempt = request.mayWait && !limitsWaiting;
+        request.isLimitProvisional = isExempt && request.waitMs == 0 && !Recipes.waits(request.function);
+        long limit = isExempt && !request.isLimitProvisional ? FOREVER : timeoutNanos;
+        request.hasTimeLimit = limit < FOREVER || request.waitMs > 0;
         return request.waitMs == 0 ? limit : Math.min(limit, nanos(Duration.ofMillis(request.waitMs)) + GRACE_NANOS);
     }
 
@@ -53,29 +66,46 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
         if (Thread.currentThread().isInterrupted()) {
             throw interrupted();
         }
-        long limit = limitOf(request);
-        long deadline = System.nanoTime() + limit;
-        var outcome = engine.exchange(limit, () -> {
-            engine.requests.submit(request);
-            return request.outcome;
-        });
+        var watch = begin(request);
         try {
-            return outcome.get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
+            await(request, limitOf(request));
+            Request.Reply reply = resultOf(request.outcome);
+            watch.stop(Telemetry.Type.REQUEST, null);
+            return reply;
+        } catch (TidelockException e) {
+            watch.stop(Telemetry.Type.REQUEST, e);
+            throw request.explain(e);
+        }
+    }
+
+    private Meter.Stopwatch begin(Request request) {
+        request.opensSession = opensSession;
+        return engine.meter.start(request.operation(), request.path);
+    }
+
+    private void await(Request request, long limit) {
+        try {
+            if (request.isLimitProvisional) {
+                engine.requests.submit(request, limit);
+                request.outcome.get();
+            } else {
+                engine.requests.submit(request);
+                request.outcome.get(limit, TimeUnit.NANOSECONDS);
+            }
         } catch (TimeoutException e) {
             engine.requests.timeOut(request);
         } catch (InterruptedException e) {
             engine.requests.withdraw(request, interrupted());
             Thread.currentThread().interrupt();
         } catch (ExecutionException e) {
-            throw ((TidelockException) e.getCause()).copy();
+            throw (TidelockException) e.getCause();
         }
-        return resultOf(request.outcome);
     }
 
-    /** Returns the result of a completed future, or throws its error with the caller's stack trace. */
-    static <T> T resultOf(CompletableFuture<T> completed) {
+    /** Waits for a future, ignoring interrupts. Throws its error with the caller's stack trace. */
+    static <T> T resultOf(CompletableFuture<T> future) {
         try {
-            return completed.join();
+            return future.join();
         } catch (CompletionException e) {
             throw ((TidelockException) e.getCause()).copy();
         }
@@ -83,22 +113,29 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
 
     /** Starts a request. Completing the future from outside, as by cancel or orTimeout, withdraws the request. */
     <T> CompletableFuture<T> start(Supplier<Request> encode, Function<Request.Reply, T> convert) {
+        Meter.Stopwatch watch = null;
         try {
             Request request = encode.get();
-            var future = futureOf(request, convert);
+            watch = begin(request);
+            var future = futureOf(request, watch, convert);
             engine.requests.submit(request, limitOf(request));
             return future;
         } catch (TidelockException e) {
+            if (watch != null) {
+                watch.stop(Telemetry.Type.REQUEST, e);
+            }
             return CompletableFuture.failedFuture(e);
         }
     }
 
-    private <T> CompletableFuture<T> futureOf(Request request, Function<Request.Reply, T> convert) {
+    private <T> CompletableFuture<T> futureOf(Request request, Meter.Stopwatch watch,
+            Function<Request.Reply, T> convert) {
         var future = new CompletableFuture<T>();
         request.outcome.whenComplete((reply, error) -> engine.threads.complete(() -> {
+            watch.stop(Telemetry.Type.REQUEST, error);
             try {
                 if (error != null) {
-                    future.completeExceptionally(error);
+                    future.completeExceptionally(request.explain(error));
                 } else if (!future.complete(convert.apply(reply))) {
                     engine.holds.undo(request, reply);
                 }
@@ -115,7 +152,7 @@ record Calls(Engine engine, long timeoutNanos, boolean limitsWaiting) {
     }
 
     Object call(String function, Map<String, Object> args, Map<String, Object> options) {
-        return run(Request.call(function, args, options)).value();
+        return run(Request.call(function, args, prefix.guards(options))).value();
     }
 
     /** Runs a read-only function. It needs no session. */

@@ -102,7 +102,7 @@ public final class ConfigValue {
      * @return the follower, which runs until it is closed
      */
     public Follower follow(Consumer<Version> listener) {
-        return Follower.ofChanges(calls.engine(), (String) at.get("path"), false, new Position(listener));
+        return Follower.ofChanges(calls.engine(), (String) at.get("path"), "", false, new Position(listener));
     }
 
     /** Remembers the version that a follower has delivered last. */

@@ -8,7 +8,6 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.Socket;
-import java.net.SocketTimeoutException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
@@ -19,19 +18,15 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import org.msgpack.core.MessagePack;
 import org.msgpack.core.MessagePacker;
 
 /**
- * One connection to a server. Callers of {@link #send}, {@link #dispatch} and the methods that pass the turn hold the
- * engine's lock.
+ * One connection to a server. Callers of {@link #send}, {@link #dispatch} hold the engine's lock.
  *
  * <p>Sending never blocks: one thread writes the queued requests in order, and one thread reads. Waking the writing
  * thread costs more than a request, so a sender writes the queue itself if the socket certainly has room for it and
- * no further request is about to follow. For the same reason, a blocking caller may read its own response: see
- * {@link ReadTurn}.
+ * no further request is about to follow.
  */
 final class Connection {
     private static final int BUFFER_BYTES = 64 << 10;
@@ -55,22 +50,23 @@ final class Connection {
     /** The size of the message that is being handled. */
     int receivedBytes;
     volatile long receivedAt = System.nanoTime();
+    /** All bytes that have arrived. Only the reading thread changes it. */
+    volatile long inputBytes;
+    /** The cluster's history and the user. A mirror resumes only if they are unchanged. */
+    List<?> origin;
 
     private final Closeable transport;
     private final Map<Integer, Frame> unanswered = new HashMap<>();
     private final ArrayDeque<Frame> outgoing = new ArrayDeque<>(); // guarded by its own monitor
-    private final ReadTurn turn = new ReadTurn(ReadTurn.GAP_NANOS);
     private int lastId;
     private volatile String closeReason;
     private volatile boolean pipelined;
-    /** Null for a Unix socket, whose reads have no timeout. */
-    private Socket socket;
     private InputStream input;
-    private Inbox inbox;
-    /** Why a caller stopped reading. The reading thread reports it. */
-    private volatile Throwable callerFailure;
     /** An upper limit for the bytes in the queue and in the socket's send buffer. */
     private long unansweredBytes;
+    /** The size of all requests, and of those that are known to have reached the server. */
+    private long outputBytes;
+    private long confirmedBytes;
 
     // The monitor of outgoing guards these fields. While isWriting is set, the packer belongs to the writing thread.
     private MessagePacker packer;
@@ -86,7 +82,7 @@ final class Connection {
         void handle(Map<String, Object> result, TidelockException error);
     }
 
-    private record Frame(int id, Message message, Message.Stamp stamp, Handler handler) {
+    private record Frame(int id, Message message, Message.Stamp stamp, Handler handler, long endsAt) {
         int bytesMax() {
             return HEADER_BYTES_MAX + message.size() + (stamp == null ? 0 : STAMP_BYTES_MAX);
         }
@@ -105,7 +101,7 @@ final class Connection {
             var resolved = InetAddress.getAllByName(address.host());
             plain.connect(new InetSocketAddress(resolved[Math.floorMod(round, resolved.length)], address.port()));
             plain.setTcpNoDelay(true);
-            socket = tls == null ? plain : tls.secure(plain, address);
+            Socket socket = tls == null ? plain : tls.secure(plain, address);
             input = socket.getInputStream();
             out = socket.getOutputStream();
         } else {
@@ -124,10 +120,10 @@ final class Connection {
 
     /** Queues a request. An urgent request overtakes those that have not been written yet. */
     void send(Message message, Message.Stamp stamp, Handler handler, boolean urgent) {
-        var frame = new Frame(++lastId, message, stamp, handler);
+        outputBytes += message.size();
+        var frame = new Frame(++lastId, message, stamp, handler, urgent && hasQueue() ? 0 : outputBytes);
         unanswered.put(frame.id, frame);
         unansweredBytes += frame.bytesMax();
-        turn.recall();
         synchronized (outgoing) {
             // An interrupt of the sender would close a channel.
             socketHasRoom = unansweredBytes <= DIRECT_BYTES_MAX && transport instanceof Socket;
@@ -145,6 +141,12 @@ final class Connection {
             } else {
                 wakeWriter();
             }
+        }
+    }
+
+    private boolean hasQueue() {
+        synchronized (outgoing) {
+            return !outgoing.isEmpty();
         }
     }
 
@@ -246,70 +248,23 @@ final class Connection {
 
     /** The body of the reading thread. */
     void readUntilClosed(Inbox.Receiver receiver) throws IOException {
-        inbox = new Inbox(input, () -> receivedAt = System.nanoTime(), (batch, isDrained) -> {
+        var inbox = new Inbox(input, this::noteInput, batch -> {
             pipelined = batch.size() >= PIPELINED_MIN;
-            receiver.receive(batch, isDrained);
+            receiver.receive(batch);
         });
         while (!isClosed()) {
-            inbox.drain();
-            turn.await();
-            if (callerFailure instanceof IOException failure) {
-                throw failure;
-            } else if (callerFailure != null) {
-                throw new IOException(callerFailure);
-            }
+            inbox.decode();
         }
     }
 
-    /** Lets the next blocking call read, unless a response is due. The inbox must be drained. */
-    void offerTurn() {
-        if (unanswered.isEmpty()) {
-            turn.offer();
-        }
+    private void noteInput(int bytes) {
+        inputBytes += bytes;
+        receivedAt = System.nanoTime();
     }
 
-    /** Returns true if the caller may use {@link #readUntilDone}. It must then call {@link #returnTurn}. */
-    boolean borrowTurn() {
-        return socket != null && turn.borrow();
-    }
-
-    void returnTurn(boolean expectsEvents) {
-        turn.giveBack(!expectsEvents && unanswered.isEmpty() && inbox.isDrained() && callerFailure == null
-                && !isClosed());
-    }
-
-    /**
-     * Reads on the caller's thread, without the engine's lock. A read ignores interrupts, so the reading thread gets
-     * whatever takes longer than {@link ReadTurn#GAP_NANOS}, and any message that arrives in parts.
-     */
-    void readUntilDone(Future<?> outcome) {
-        long deadline = System.nanoTime() + ReadTurn.GAP_NANOS;
-        try {
-            while (!outcome.isDone() && fillBefore(deadline) && inbox.hasWholeMessages()) {
-                inbox.drain();
-            }
-        } catch (IOException | RuntimeException e) {
-            callerFailure = e;
-        } catch (Error e) {
-            callerFailure = e; // a message may be half handled
-            throw e;
-        }
-    }
-
-    private boolean fillBefore(long deadline) throws IOException {
-        int leftMs = (int) TimeUnit.NANOSECONDS.toMillis(deadline - System.nanoTime());
-        if (leftMs <= 0) {
-            return false;
-        }
-        socket.setSoTimeout(leftMs);
-        try {
-            inbox.fill();
-            return true;
-        } catch (SocketTimeoutException e) {
-            return false;
-        } finally {
-            socket.setSoTimeout(0);
-        }
+    /** Returns the size of the requests that may not have reached the server yet. */
+    long unconfirmedBytes() {
+        return outputBytes - confirmedBytes;
     }
 
     /** Passes a response to its handler. */
@@ -319,6 +274,7 @@ final class Connection {
             return;
         }
         unansweredBytes -= frame.bytesMax();
+        confirmedBytes = Math.max(confirmedBytes, frame.endsAt);
         Object error = response.get(2);
         if (error != null) {
             frame.handler.handle(null, TidelockException.of(Values.text(error, "name"), Values.text(error, "message"),
@@ -344,7 +300,6 @@ final class Connection {
             }
             outgoing.notifyAll();
         }
-        turn.recall();
         try {
             transport.close();
         } catch (IOException e) {

@@ -18,7 +18,7 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Stores a directory of recipes, by the algorithm in docs/clients/writing-a-client.md. */
+/** Stores a directory of recipes, by the algorithm in clients/WRITING.md. */
 final class Deployment {
     private static final String RECIPES = "/tidelock/recipes/";
     private static final String MIGRATIONS = "/tidelock/migrations/";

@@ -3,7 +3,6 @@ package tidelock;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 
 /** A fair, exclusive lock. By default it also excludes other threads that use the same client. */
 public final class DistributedLock extends Acquirable<Tidelock.Grant> {
@@ -25,6 +24,7 @@ public final class DistributedLock extends Acquirable<Tidelock.Grant> {
     /**
      * {@return a lock that the holder's session can acquire again} The lock is free when all these grants are released.
      * The owner is the session and not the thread, so a re-entrant lock does not exclude threads of the same client.
+     * {@link #perThread} does.
      */
     public DistributedLock reentrant() {
         return new DistributedLock(calls, Values.with(args, "reentrant", true), closeReportsLoss);
@@ -36,7 +36,7 @@ public final class DistributedLock extends Acquirable<Tidelock.Grant> {
      * @param delay zero to one minute. Default: 5 seconds
      */
     public DistributedLock delay(Duration delay) {
-        return new DistributedLock(calls, Values.with(args, "delay", TimeUnit.MILLISECONDS.convert(delay)),
+        return new DistributedLock(calls, Values.with(args, "delay", Calls.millis(delay)),
                 closeReportsLoss);
     }
 
@@ -47,8 +47,13 @@ public final class DistributedLock extends Acquirable<Tidelock.Grant> {
      * @param time 100 milliseconds to 30 days, counted from the grant
      */
     public DistributedLock maxHold(Duration time) {
-        return new DistributedLock(calls, Values.with(args, "max_hold", TimeUnit.MILLISECONDS.convert(time)),
+        return new DistributedLock(calls, Values.with(args, "max_hold", Calls.millis(time)),
                 closeReportsLoss);
+    }
+
+    /** {@return this lock as a java.util.concurrent.locks.Lock, which is re-entrant for each thread} */
+    public ThreadLock perThread() {
+        return new ThreadLock(new DistributedLock(calls, Values.with(args, "reentrant", false), true), false);
     }
 
     /** {@return the current holder, or nothing} */

@@ -17,6 +17,12 @@ public final class DistributedReadWriteLock {
         return new DistributedReadWriteLock(calls, Values.with(args, "reentrant", true));
     }
 
+    /** {@return this lock as a java.util.concurrent.locks.ReadWriteLock, which is re-entrant for each thread} */
+    public ThreadLock.Pair perThread() {
+        var plain = new DistributedReadWriteLock(calls, Values.with(args, "reentrant", false));
+        return new ThreadLock.Pair(new ThreadLock(plain.readLock(), true), new ThreadLock(plain.writeLock(), false));
+    }
+
     /** {@return the shared side of the lock} */
     public Acquirable<Tidelock.Grant> readLock() {
         return side("rwlock.read");

@@ -79,7 +79,7 @@ public final class Election {
      */
     public Follower follow(Consumer<Optional<Leader>> listener) {
         var last = new AtomicReference<Optional<Leader>>();
-        return Follower.ofChanges(calls.engine(), at.get("path") + "/leader", false, follower -> {
+        return Follower.ofChanges(calls.engine(), (String) at.get("path"), "/leader", false, follower -> {
             var leader = leaderOf(follower.query("election.observe", at));
             if (!leader.equals(last.getAndSet(leader))) {
                 follower.emit(listener, leader);

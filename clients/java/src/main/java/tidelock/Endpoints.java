@@ -1,18 +1,22 @@
 package tidelock;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** Chooses the server and the credentials for each connection. Only the connecting thread uses it. */
+/** Chooses the server and the credentials for each connection. Only the connecting thread changes it. */
 final class Endpoints {
     private final Settings settings;
-    private List<Address> discovered = List.of();
+    private volatile List<Address> discovered = List.of();
     private final int firstServer = ThreadLocalRandom.current().nextInt(1 << 20);
     private int attempts;
+    private int serverCount = 1;
     private String cluster;
+    private String credentials;
     private long founding;
     private long recoveries;
 
@@ -41,7 +45,9 @@ final class Endpoints {
     /** Rereads the files, so that keys, certificates and servers can change, and picks the next server. */
     Target next() {
         var file = new AccessFile();
-        if (settings.access() != null) {
+        if (settings.credentials() != null) {
+            file.readCredentials(loadCredentials());
+        } else if (settings.access() != null) {
             file.read(settings.access());
         }
         if (file.certificates.isEmpty() && settings.tls() != null) {
@@ -53,7 +59,7 @@ final class Endpoints {
         }
         String listed = Settings.first(settings.servers(), file.setting("servers"), settings.defaultServers());
         var servers = new LinkedHashSet<>(Address.parseList(listed == null ? "" : listed));
-        boolean hasFile = settings.access() != null || settings.tls() != null;
+        boolean hasFile = settings.credentials() != null || settings.access() != null || settings.tls() != null;
         boolean onlyUnix = !servers.isEmpty() && servers.stream().allMatch(Address::isUnix);
         Tls tls = hasFile && !onlyUnix ? new Tls(file) : null;
         if (servers.isEmpty()) {
@@ -63,8 +69,32 @@ final class Endpoints {
         if (!onlyUnix) {
             servers.addAll(discovered);
         }
+        serverCount = servers.size();
         var address = new ArrayList<>(servers).get(Math.floorMod(firstServer + attempts, servers.size()));
         return new Target(address, attempts++ / servers.size(), file.setting("key"), tls, configured);
+    }
+
+    /** A failure of the application's secret store must not keep the client from reconnecting. */
+    private String loadCredentials() {
+        try {
+            credentials = Objects.requireNonNull(settings.credentials().get(), "the supplier returned null");
+        } catch (Throwable e) {
+            if (credentials == null) {
+                throw TidelockException.of("config", "credentials() failed: " + e);
+            }
+        }
+        return credentials;
+    }
+
+    /** Whether the last attempt has completed a round through the servers. */
+    boolean hasTriedAll() {
+        return attempts % serverCount == 0;
+    }
+
+    /** Returns a value that changes with the cluster's history, and when the credentials name another user. */
+    List<?> origin(Target target) {
+        return Arrays.asList(founding, recoveries, target.key() == null ? null : target.key().split("\\.")[0],
+                target.tls() == null ? null : target.tls().certificate());
     }
 
     Map<String, Object> helloOptions(Target target) {

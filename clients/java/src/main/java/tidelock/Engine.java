@@ -2,8 +2,12 @@ package tidelock;
 
 import java.io.EOFException;
 import java.io.IOException;
+import java.lang.System.Logger.Level;
 import java.net.SocketException;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -13,7 +17,6 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
 
 /**
@@ -28,6 +31,10 @@ final class Engine {
     static final long HANDSHAKE_NANOS = TimeUnit.SECONDS.toNanos(3);
     static final long CLOSE_NANOS = TimeUnit.SECONDS.toNanos(3);
     private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(30);
+    /** After an outage that is longer than a failover, the client pauses between its rounds through the servers. */
+    private static final long FAILOVER_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long ROUND_PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(5);
+    private static final long LIMITED_PAUSE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
     private static final long TICK_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(250);
 
     final Settings settings;
@@ -35,12 +42,21 @@ final class Engine {
     final Requests requests = new Requests(this);
     final Holds holds = new Holds(this);
     final Watches watches = new Watches(this);
+    final Joins joins = new Joins(this);
+    final Log log;
+    final Meter meter;
+    final Shutdown shutdown = new Shutdown(this);
     final Sessions sessions;
-    final Set<LeaderLoop> loops = ConcurrentHashMap.newKeySet();
+    final Set<Loop> loops = ConcurrentHashMap.newKeySet();
+    final Map<ThreadLock.Owner, ThreadLock.Entries> threadLocks = new ConcurrentHashMap<>();
     /** Completes when the client is first usable. */
     final CompletableFuture<Void> started = new CompletableFuture<>();
     /** The connection on which the current session, if there is one, is attached. Null while disconnected. */
     Connection link;
+    /** Belongs to the link, and is null while disconnected. */
+    Keepalive keepalive;
+    /** Set when close is called. The session stays usable until closing is set too, but acquires nothing. */
+    volatile boolean stopping;
     volatile boolean closing;
     /** Why the last connection or request failed. */
     volatile String trouble = "no server has responded";
@@ -52,6 +68,8 @@ final class Engine {
     private Endpoints.Target firstTarget;
     private Thread connector;
     private Connection attempt;
+    /** Whether the attempt has become the link. */
+    private boolean wasReady;
     private Endpoints.Target attemptTarget;
     /** The server to which the client moves, until the attempt begins. */
     private volatile Address destination;
@@ -60,9 +78,14 @@ final class Engine {
     private Future<?> handshakeTimer;
     private Future<?> tickTimer;
     private long neededAt = System.nanoTime();
+    private long outageAt = System.nanoTime();
+    /** The names of the errors that the current outage has logged as warnings. */
+    private final Set<String> outageErrors = new HashSet<>();
 
     Engine(Settings settings) {
         this.settings = settings;
+        log = new Log(settings.prefix());
+        meter = new Meter(settings.telemetry(), settings.prefix());
         sessions = new Sessions(this, settings);
         endpoints = new Endpoints(settings);
         firstTarget = endpoints.next(); // reports invalid settings to the caller
@@ -76,6 +99,7 @@ final class Engine {
         }
         neededAt = System.nanoTime();
         if (connector == null) {
+            outageAt = neededAt;
             connector = Threads.start("tidelock-reader", this::connectRepeatedly);
             tick();
         }
@@ -89,6 +113,11 @@ final class Engine {
         return TimeUnit.MILLISECONDS.toNanos(ThreadLocalRandom.current().nextLong(20, 200));
     }
 
+    /** Returns a random time between half of the limit and the limit. */
+    static long withJitter(long limit) {
+        return limit - ThreadLocalRandom.current().nextLong(limit / 2 + 1);
+    }
+
     /** Runs the task under the lock after a delay. */
     Future<?> later(long delayNanos, Runnable task) {
         return threads.schedule(delayNanos, () -> {
@@ -99,14 +128,16 @@ final class Engine {
     }
 
     /** After a retryable error, moves to another server or repeats the action later on the same connection. */
-    void retry(Connection connection, TidelockException error, Runnable action) {
+    void retry(Connection connection, String operation, String path, TidelockException error, Runnable action) {
         trouble = connection.address + ": " + error.getMessage();
         if (error.needsAnotherServer()) {
-            drop(connection, error.getMessage());
+            drop(link == null ? connection : link, error.getMessage()); // an auxiliary connection has the same server
             return;
         }
         long delayMs = Math.min(Values.number(error.details, "retry_ms"), 1000);
-        later(delayMs > 0 ? TimeUnit.MILLISECONDS.toNanos(delayMs) : jitterNanos(), () -> {
+        long delay = delayMs > 0 ? TimeUnit.MILLISECONDS.toNanos(delayMs) : jitterNanos();
+        log.retrying(Level.DEBUG, operation, path, error, delay);
+        later(delay, () -> {
             if (!connection.isClosed()) {
                 action.run();
             }
@@ -117,7 +148,7 @@ final class Engine {
     void control(Connection connection, String method, Connection.Handler handler, Object... params) {
         connection.send(method, (result, error) -> {
             if (error != null && error.isRetryable()) {
-                retry(connection, error, () -> control(connection, method, handler, params));
+                retry(connection, method, null, error, () -> control(connection, method, handler, params));
             } else {
                 handler.handle(result, error);
             }
@@ -131,7 +162,13 @@ final class Engine {
             trouble = connection.address + ": " + reason;
         }
         if (link == connection) {
+            if (!stopping) {
+                log.event(isMoving || isIdle() ? Level.DEBUG : Level.WARNING, "disconnected", "cause", reason);
+            }
+            outageAt = System.nanoTime();
             link = null;
+            keepalive.closeAuxiliary();
+            keepalive = null;
             nearest.stop();
             requests.disconnected();
             watches.disconnected();
@@ -159,6 +196,10 @@ final class Engine {
         isMoving = false;
         handshakeTimer.cancel(false);
         link = connection;
+        wasReady = true;
+        keepalive = new Keepalive(this, connection, attemptTarget);
+        outageErrors.clear();
+        log.event(Level.DEBUG, "connected");
         nearest.connected(connection, attemptTarget);
         requests.connected();
         holds.connected();
@@ -174,11 +215,41 @@ final class Engine {
                 serve(destination == null ? target : target.at(destination));
             } catch (IOException | TidelockException e) {
                 trouble = e.getMessage(); // for example, the access file is being replaced
+                connectFailed(e, trouble);
                 LockSupport.parkNanos(destination == null ? 0 : jitterNanos());
             }
             if (!terminated.isDone() && destination == null) {
-                LockSupport.parkNanos(jitterNanos());
+                pause();
             }
+        }
+    }
+
+    /** Sleeps in short steps, because a new call can shorten the pause. */
+    private void pause() {
+        long began = System.nanoTime();
+        double share = ThreadLocalRandom.current().nextDouble(0.5, 1);
+        do {
+            LockSupport.parkNanos(jitterNanos());
+        } while (!terminated.isDone() && System.nanoTime() - began + jitterNanos() < share * roundPause(began));
+    }
+
+    private synchronized long roundPause(long now) {
+        if (now - outageAt < FAILOVER_NANOS || !endpoints.hasTriedAll()) {
+            return 0;
+        }
+        boolean isAwaited = !started.isDone() || stopping || requests.hasTimeLimits();
+        long pause = Math.min((now - outageAt) / 4, isAwaited ? LIMITED_PAUSE_NANOS_MAX : ROUND_PAUSE_NANOS_MAX);
+        return sessions.current == null ? pause : Math.min(pause, sessions.current.nanosLeft() / 4);
+    }
+
+    /** Warns once per outage about each kind of failure. */
+    private synchronized void connectFailed(Exception failure, String cause) {
+        boolean isNew = outageErrors.add(failure instanceof TidelockException error ? error.name : "");
+        if (!stopping) {
+            log.event(isNew ? Level.WARNING : Level.DEBUG, "connect_failed", "cause", cause);
+        }
+        if (isNew && failure instanceof TidelockException error && !error.isTemporary()) {
+            loops.forEach(loop -> loop.reportLogged(error));
         }
     }
 
@@ -200,21 +271,32 @@ final class Engine {
     private void serve(Endpoints.Target target) throws IOException {
         var connection = new Connection(target.address());
         begin(connection, target);
+        Exception failure = null;
         try {
-            connection.open(target.tls(), target.round());
-            Threads.start("tidelock-writer", connection::writeUntilClosed);
-            synchronized (this) {
-                connection.send("hello", (hello, error) -> greeted(connection, hello, error), 2,
-                        endpoints.helloOptions(target));
-            }
-            connection.readUntilClosed((batch, isDrained) -> receive(connection, batch, isDrained));
+            exchange(connection, target, (hello, error) -> greeted(connection, hello, error));
         } catch (IOException | RuntimeException e) {
+            failure = e;
             failed(connection, e);
         }
+        if (!wasReady) {
+            connectFailed(failure, connection.closeReason());
+        }
+    }
+
+    /** Opens the connection, sends hello, and handles the input until the connection is closed. */
+    void exchange(Connection connection, Endpoints.Target target, Connection.Handler greeted) throws IOException {
+        connection.open(target.tls(), target.round());
+        Threads.start("tidelock-writer", connection::writeUntilClosed);
+        synchronized (this) {
+            connection.send("hello", greeted, 2, endpoints.helloOptions(target));
+        }
+        connection.readUntilClosed(batch -> receive(connection, batch));
     }
 
     private synchronized void begin(Connection connection, Endpoints.Target target) {
         attempt = connection;
+        wasReady = false;
+        log.server = connection.address.toString();
         attemptTarget = target;
         destination = null;
         if (handshakeTimer != null) {
@@ -246,50 +328,18 @@ final class Engine {
         if (endpoints.accept(hello)) {
             watches.restart();
         }
+        connection.origin = endpoints.origin(attemptTarget);
         connection.features = Values.list(hello.getOrDefault("features", List.of()));
         connection.mayHaveNearer = !hello.getOrDefault("zone_count", 1L).equals(1L);
         connection.send("client.name", (result, ignored) -> { }, clientName);
         sessions.connected(connection);
     }
 
-    /**
-     * Starts a request for which the caller is about to wait, and tries to read the response on the caller's thread.
-     * Returns within {@link ReadTurn#GAP_NANOS} and within the caller's limit, whether or not the future is done.
-     */
-    <T> CompletableFuture<T> exchange(long limitNanos, Supplier<CompletableFuture<T>> start) {
-        Connection borrowed = limitNanos > ReadTurn.GAP_NANOS && Threads.mayReadSocket() ? borrowTurn() : null;
-        if (borrowed == null) {
-            return start.get();
-        }
-        try {
-            var outcome = start.get();
-            borrowed.readUntilDone(outcome);
-            return outcome;
-        } finally {
-            synchronized (this) {
-                borrowed.returnTurn(expectsEvents());
-            }
-        }
-    }
-
-    private synchronized Connection borrowTurn() {
-        return link != null && link.borrowTurn() ? link : null;
-    }
-
-    /** Events must not wait for a vacant turn. */
-    private boolean expectsEvents() {
-        return !watches.isEmpty();
-    }
-
-    /** Offers the turn before it releases the lock, so that a caller that it has woken finds the turn vacant. */
-    private void receive(Connection connection, List<Inbox.Received> batch, boolean isDrained) {
+    private void receive(Connection connection, List<Inbox.Received> batch) {
         var completions = new ArrayList<Runnable>();
         try {
             synchronized (this) {
                 threads.collect(completions, () -> handleAll(connection, batch));
-                if (isDrained && completions.isEmpty() && !expectsEvents()) {
-                    connection.offerTurn();
-                }
             }
         } finally {
             threads.completeAll(completions, connection);
@@ -334,6 +384,9 @@ final class Engine {
             return;
         }
         long next = sessions.tick();
+        if (link != null) {
+            keepalive.tick();
+        }
         requests.tick();
         if (link != null && isIdle()) {
             drop(link, "the client was idle");
@@ -341,14 +394,27 @@ final class Engine {
         tickTimer = later(Math.min(next, TICK_NANOS_MAX), this::tick);
     }
 
-    /** Starts closing. The returned future completes when the session is closed, or after {@link #CLOSE_NANOS}. */
-    synchronized CompletableFuture<Void> close() {
+    synchronized Status status() {
+        sessions.checkDeadline();
+        Session session = sessions.current;
+        Status.State state = stopping ? Status.State.CLOSED : sessions.hasEnded() ? Status.State.EXPIRED
+                : link == null ? Status.State.CONNECTING : Status.State.CONNECTED;
+        var running = loops.stream().filter(loop -> !stopping).map(loop -> loop.status(link == null ? trouble : null))
+                .sorted(Comparator.comparing(Status.Loop::path)).toList();
+        return new Status(state, link == null ? "" : log.server, session == null ? 0 : session.id,
+                Duration.ofNanos(session == null ? 0 : session.nanosLeft()), holds.all().size(),
+                link == null ? trouble : "", running);
+    }
+
+    /** Starts closing. The returned future completes when the session is closed, or after the time limit. */
+    synchronized CompletableFuture<Void> close(long limitNanos) {
         if (!closing) {
+            stopping = true;
             closing = true;
             requests.failUnsent(closed());
             watches.closeAll(closed());
             sessions.close();
-            later(CLOSE_NANOS, this::terminate);
+            later(limitNanos, this::terminate);
             terminateIfDone();
         }
         return terminated;

@@ -17,7 +17,7 @@ public final class Follower implements Subscription {
 
     private final Engine engine;
     private final Consumer<Follower> step;
-    private final Failures failures;
+    private final Loop loop;
     /** Signals that have not been handled. Whoever raises this from 0 starts the one thread that handles them. */
     private final AtomicInteger signals = new AtomicInteger();
     private volatile Watcher watcher;
@@ -26,26 +26,28 @@ public final class Follower implements Subscription {
     private volatile boolean denied;
     private volatile Request pending;
 
-    private Follower(Engine engine, String path, boolean recursive, boolean events, Consumer<Follower> step) {
+    private Follower(Engine engine, String root, String child, boolean recursive, boolean events,
+            Consumer<Follower> step) {
+        String path = root == null ? null : root + child;
         this.engine = engine;
         this.step = step;
         watcher = events ? Watcher.storing(engine, path, recursive, this::signal)
                 : Watcher.signalling(engine, path, recursive, this::signal);
         NodePaths.check(path);
-        failures = new Failures("the subscription to " + path);
+        loop = new Loop(engine, "follower", root);
     }
 
     static Follower ofEvents(Engine engine, String path, boolean recursive, Consumer<Tidelock.Event> listener) {
-        return new Follower(engine, path, recursive, true, self -> {
+        return new Follower(engine, path, "", recursive, true, self -> {
             for (var event = self.watcher.poll(); event != null; event = self.watcher.poll()) {
                 self.emit(listener, event);
             }
         }).start();
     }
 
-    /** Runs the step at first, and again whenever something may have changed at the path. */
-    static Follower ofChanges(Engine engine, String path, boolean recursive, Consumer<Follower> step) {
-        return new Follower(engine, path, recursive, false, self -> {
+    /** Runs the step at first, and again whenever something may have changed at the path followed by the child. */
+    static Follower ofChanges(Engine engine, String path, String child, boolean recursive, Consumer<Follower> step) {
+        return new Follower(engine, path, child, recursive, false, self -> {
             if (self.watcher.failure() != null) {
                 throw self.watcher.failure();
             }
@@ -54,64 +56,69 @@ public final class Follower implements Subscription {
     }
 
     private Follower start() {
+        loop.start();
         engine.watches.add(watcher);
         return this;
     }
 
     /**
-     * Sets the handler for failures, which are otherwise logged. The follower continues after an exception of the
-     * listener. A follower of a recipe reports {@code not_permitted} once, and tries again every second until it has
-     * the permission. Any other error ends the follower.
+     * Sets the handler for failures, which are otherwise logged. The follower continues after any failure of the
+     * listener, and retries temporary errors. A follower of a recipe reports {@code not_permitted} once, and tries
+     * again at least every second until it has the permission. Any other error ends the follower.
      *
      * @param handler receives each failure
      * @return this follower
      */
     public Follower onError(Consumer<Throwable> handler) {
-        failures.setHandler(handler);
+        loop.setHandler(handler);
         return this;
     }
 
     private void signal() {
         if (!closed && signals.getAndIncrement() == 0) {
-            engine.threads.callback(this::run);
+            engine.threads.callback(this::handleSignals);
         }
     }
 
-    private void run() {
+    private void handleSignals() {
         try {
             for (int seen = signals.get(); seen != 0 && !closed; seen = signals.addAndGet(-seen)) {
                 step.accept(this);
                 denied = false;
+                loop.enter(Status.LoopState.ACTIVE);
             }
         } catch (RuntimeException | Error e) {
-            if (e instanceof TidelockException error && error.name.equals("not_permitted") && !watcher.storesEvents) {
+            if (e instanceof TidelockException error && !watcher.storesEvents
+                    && (error.name.equals("not_permitted") || Loop.isTransient(error))) {
                 retryLater(error);
                 return;
             }
-            boolean expected = e instanceof TidelockException && (closed || engine.closing);
+            boolean expected = e instanceof TidelockException && (closed || engine.stopping);
             close();
             if (!expected) {
-                failures.report(e);
+                loop.report(e);
             }
         }
     }
 
     /** No step runs until the restart, because the count of signals stays above 0. */
-    private void retryLater(TidelockException denial) {
-        if (!denied) {
+    private void retryLater(TidelockException error) {
+        boolean isDenial = error.name.equals("not_permitted");
+        long pause = loop.failed("follow", error, isDenial ? RETRY_NANOS : Loop.PAUSE_NANOS_MAX);
+        if (isDenial && !denied) {
             denied = true;
-            failures.report(denial);
+            loop.report(error);
         }
         synchronized (engine) {
             watcher.close();
-            if (!closed && !engine.closing) {
-                engine.later(RETRY_NANOS, this::restart);
+            if (!closed && !engine.stopping) {
+                engine.later(pause, this::restart);
             }
         }
     }
 
     private void restart() {
-        if (!closed && !engine.closing) {
+        if (!closed && !engine.stopping) {
             watcher = Watcher.signalling(engine, watcher.path, watcher.recursive, this::signal);
             signals.set(0);
             start();
@@ -120,31 +127,33 @@ public final class Follower implements Subscription {
 
     /** Runs a query that waits for a server for as long as the follower is open. */
     Object query(String function, Map<String, Object> args) {
-        return Calls.query(function, args, request -> {
-            synchronized (engine) {
-                if (closed) {
-                    throw Engine.closed();
-                }
-                engine.requests.submit(request);
-                pending = request;
+        return Calls.query(function, args, this::run);
+    }
+
+    Request.Reply run(Request request) {
+        synchronized (engine) {
+            if (closed) {
+                throw Engine.closed();
             }
-            try {
-                return request.outcome.join();
-            } catch (CompletionException e) {
-                throw (TidelockException) e.getCause();
-            } finally {
-                pending = null;
-            }
-        });
+            engine.requests.submit(request);
+            pending = request;
+        }
+        try {
+            return request.outcome.join();
+        } catch (CompletionException e) {
+            throw request.explain(e.getCause());
+        } finally {
+            pending = null;
+        }
     }
 
     <T> void emit(Consumer<T> listener, T change) {
         try {
-            if (!closed && !engine.closing) {
+            if (!closed && !engine.stopping) {
                 listener.accept(change);
             }
-        } catch (RuntimeException e) {
-            failures.report(e);
+        } catch (Throwable e) { // other JVM languages throw checked exceptions without declaring them
+            loop.report(e);
         }
     }
 
@@ -153,6 +162,7 @@ public final class Follower implements Subscription {
     public void close() {
         synchronized (engine) {
             closed = true;
+            loop.end();
             watcher.close();
             Request request = pending;
             if (request != null) {

@@ -35,7 +35,9 @@ final class Guard extends AbstractList<Object> {
         if (index != head.size()) {
             return head.get(index);
         }
-        return grant.error() == null ? grant.token : Long.MAX_VALUE;
+        // While the client closes, the servers keep the grant until its work has ended.
+        TidelockException loss = grant.error();
+        return loss == null || loss instanceof TidelockException.Closed ? grant.token : Long.MAX_VALUE;
     }
 
     @Override

@@ -1,8 +1,15 @@
 package tidelock;
 
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicReference;
 
 /** The client's state of one acquisition. A {@link Tidelock.Grant} is the application's view of it. */
 final class Hold {
@@ -20,19 +27,57 @@ final class Hold {
     final CompletableFuture<Void> verified = new CompletableFuture<>();
     /** Detects the deletion on servers without the feature grant_watch. */
     Watcher watcher;
-    /** When the maximum hold time ends, by System.nanoTime(), or null. */
+    /** When the maximum hold time or the lease ends, by System.nanoTime(), or null. */
     volatile Long deadline;
+    Future<?> timer;
     /** Whether a release was sent. */
     boolean releasing;
+    /** A loss that only the response to the release has shown. */
+    volatile TidelockException lateLoss;
+    /** Null without telemetry, and until the application has the grant. */
+    volatile Meter.Stopwatch stopwatch;
+    /** The unfinished calls that delete the node if they succeed. Only their results can tell a loss. */
+    int conversions;
+    /** The thread that runs {@link Tidelock.Grant#call}, or null. */
+    final AtomicReference<Thread> runner = new AtomicReference<>();
+    /** The nodes that no server has checked yet. */
+    final Set<String> unverified;
+    /** The threads that have acquired the grant or wait for its loss, and so are presumed to work under it. */
+    private final Set<Thread> workers = Collections.newSetFromMap(new WeakHashMap<>(2));
 
     Hold(Request request, Map<String, Object> grant) {
         session = request.session;
         path = Values.text(grant, "path");
         paths = grant.get("paths") instanceof List<?> all ? all.stream().map(String::valueOf).toList() : List.of(path);
+        unverified = new HashSet<>(paths);
         token = Values.number(grant, "token");
         releaseFunction = Recipes.releaseOf(request.function);
         // With the item's name, the queue does not have to search its claims.
         releaseArgs = Values.with(Values.with(Map.of("path", path, "token", token), "item", grant.get("item")),
                 "paths", grant.get("paths"));
+    }
+
+    void measure(Meter.Stopwatch held) {
+        if (held.isRunning()) {
+            stopwatch = held;
+            ended.thenAccept(cause -> {
+                held.stopLater(Telemetry.Type.HOLD, null);
+                measureLoss(cause);
+            });
+        }
+    }
+
+    void measureLoss(TidelockException cause) {
+        if (stopwatch != null && cause != null) {
+            stopwatch.stopLater(Telemetry.Type.LOSS, cause);
+        }
+    }
+
+    synchronized void addWorker() {
+        workers.add(Thread.currentThread());
+    }
+
+    synchronized List<Thread> workers() {
+        return new ArrayList<>(workers);
     }
 }

@@ -1,11 +1,16 @@
 package tidelock;
 
+import java.lang.System.Logger.Level;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 
 /** Tracks the grants of the current session, detects their loss, and releases them. */
 final class Holds {
@@ -16,6 +21,8 @@ final class Holds {
     private final List<Hold> unwatched = new ArrayList<>();
     /** Re-entrant acquisitions share a token. */
     private final Map<Long, List<Hold>> byToken = new HashMap<>();
+    /** Includes lost grants whose work may still be running, for as long as the application refers to them. */
+    private final Set<Hold> unreleased = Collections.newSetFromMap(new WeakHashMap<>());
 
     Holds(Engine engine) {
         this.engine = engine;
@@ -25,7 +32,8 @@ final class Holds {
     Hold add(Request request, Map<String, Object> result, boolean fresh) {
         var hold = new Hold(request, Values.map(result.get("value")));
         byToken.computeIfAbsent(hold.token, token -> new ArrayList<>(1)).add(hold);
-        if (engine.closing) {
+        unreleased.add(hold);
+        if (engine.stopping) {
             end(hold, Engine.closed());
         } else if (!fresh) {
             watch(hold);
@@ -41,7 +49,17 @@ final class Holds {
         holds.stream().filter(hold -> engine.link != null && !hold.ended.isDone()).forEach(this::watch);
     }
 
-    private List<Hold> all() {
+    List<Hold> unreleased() {
+        synchronized (engine) {
+            return new ArrayList<>(unreleased);
+        }
+    }
+
+    boolean hasToken(long token) {
+        return byToken.containsKey(token);
+    }
+
+    List<Hold> all() {
         return byToken.values().stream().flatMap(List::stream).toList();
     }
 
@@ -50,9 +68,13 @@ final class Holds {
         all().forEach(this::watch);
     }
 
+    void watchOn(Connection auxiliary) {
+        all().forEach(hold -> hold.paths.forEach(path -> watchNode(auxiliary, hold, path)));
+    }
+
     private void watch(Hold hold) {
         if (engine.link.features.contains("grant_watch")) {
-            hold.paths.forEach(path -> watchNode(hold, path));
+            engine.keepalive.connections().forEach(link -> hold.paths.forEach(path -> watchNode(link, hold, path)));
         } else if (hold.watcher == null) {
             hold.watcher = Watcher.signalling(engine, hold.path, false, () -> compareToken(hold));
             engine.watches.add(hold.watcher);
@@ -60,35 +82,69 @@ final class Holds {
         }
     }
 
-    private void watchNode(Hold hold, String path) {
-        engine.control(engine.link, "grant.watch", (result, error) -> {
+    private void watchNode(Connection link, Hold hold, String path) {
+        engine.control(link, "grant.watch", (result, error) -> {
             if (error instanceof TidelockException.SessionExpired) {
                 engine.sessions.endedByServer(hold.session.id);
-            } else if (error != null || !Values.flag(result, "held")) {
+            } else if (error != null || !Values.flag(result, "held") && hold.conversions == 0) {
                 end(hold, error != null ? error : deletion(hold));
             }
-            hold.verified.complete(null);
+            if (hold.unverified.remove(path) && hold.unverified.isEmpty()) {
+                hold.verified.complete(null);
+            }
         }, hold.session.id, path, hold.token);
     }
 
-    /** Ends the hold at the end of its maximum hold time, which is a value of System.nanoTime(). */
+    /** Ends the hold at a deadline, which is a value of System.nanoTime(). A deadline only moves forward. */
     void limit(Hold hold, long deadline) {
-        hold.deadline = deadline;
-        var timer = engine.later(Math.max(0, deadline - System.nanoTime()), () -> expire(hold));
-        hold.ended.thenRun(() -> timer.cancel(false));
+        synchronized (engine) {
+            if (!isHeld(hold) || hold.deadline != null && deadline - hold.deadline <= 0) {
+                return;
+            }
+            if (hold.timer != null) {
+                hold.timer.cancel(false);
+            }
+            hold.deadline = deadline;
+            hold.timer = engine.later(Math.max(0, deadline - System.nanoTime()), () -> isHeld(hold));
+        }
     }
 
     private void expire(Hold hold) {
         synchronized (engine) {
-            end(hold, TidelockException.of("no_node",
-                    String.format("the lock %s has reached its maximum hold time", hold.path)));
+            end(hold, TidelockException.of("no_node", String.format(hold.releaseFunction.startsWith("queue.")
+                    ? "the lease of the claim %s has expired" : "the lock %s has reached its maximum hold time",
+                    hold.path)));
         }
     }
 
-    /** Ends a hold whose node a call of the application has deleted. */
+    /** Ends a hold whose node a call of the application has deleted or replaced. */
     void forget(Hold hold) {
         synchronized (engine) {
+            hold.releasing = true;
+            unreleased.remove(hold);
             end(hold, null);
+        }
+    }
+
+    void lose(Hold hold, TidelockException cause) {
+        synchronized (engine) {
+            end(hold, cause);
+        }
+    }
+
+    /** Runs a call that deletes the hold's node if it succeeds. */
+    <T> T convert(Hold hold, Supplier<T> call) {
+        synchronized (engine) {
+            hold.conversions++;
+        }
+        try {
+            return call.get();
+        } finally {
+            synchronized (engine) {
+                if (--hold.conversions == 0 && !hold.ended.isDone() && engine.link != null) {
+                    watch(hold);
+                }
+            }
         }
     }
 
@@ -104,7 +160,7 @@ final class Holds {
         }, hold.path);
     }
 
-    private static TidelockException deletion(Hold hold) {
+    static TidelockException deletion(Hold hold) {
         return TidelockException.of("no_node", "the grant " + hold.path + " was deleted");
     }
 
@@ -112,7 +168,8 @@ final class Holds {
     void deleted(List<?> params) {
         for (Hold hold : List.copyOf(byToken.getOrDefault(params.get(2), List.of()))) {
             if (hold.paths.contains(params.get(1))) {
-                end(hold, Boolean.TRUE.equals(params.get(3)) ? null : deletion(hold));
+                boolean endsWork = hold.runner.get() != null && hold.conversions == 0;
+                end(hold, Boolean.TRUE.equals(params.get(3)) && !endsWork ? null : deletion(hold));
             }
         }
     }
@@ -138,6 +195,12 @@ final class Holds {
         if (!hold.ended.complete(cause)) {
             return;
         }
+        if (cause != null) {
+            logLoss(hold, cause);
+        }
+        if (hold.timer != null) {
+            hold.timer.cancel(false);
+        }
         byToken.computeIfPresent(hold.token, (token, holds) -> holds.remove(hold) && holds.isEmpty() ? null : holds);
         if (hold.watcher != null) {
             hold.watcher.close();
@@ -145,24 +208,61 @@ final class Holds {
         hold.verified.complete(null);
     }
 
-    /** Ends the hold by calling the function. The future has the function's result, or null if the hold had ended. */
-    CompletableFuture<Object> release(Hold hold, String function) {
-        return release(hold, function, hold.releaseArgs);
+    private void logLoss(Hold hold, TidelockException cause) {
+        engine.log.event(cause instanceof TidelockException.Closed ? Level.DEBUG : Level.WARNING, "grant_lost",
+                "path", hold.path, "token", hold.token, "cause", cause.getMessage());
     }
 
-    private CompletableFuture<Object> release(Hold hold, String function, Map<String, Object> args) {
+    /** Ends the hold by calling the function. The future has the function's result, or null if the hold had ended. */
+    CompletableFuture<Object> release(Hold hold, String function) {
+        return release(hold, function, false);
+    }
+
+    /** An unused claim costs its item no attempt. */
+    CompletableFuture<Object> release(Hold hold, String function, boolean isUnused) {
         synchronized (engine) {
-            var released = new CompletableFuture<Object>();
-            // After the loss of one of several locks, the others are still held.
-            if (isHeld(hold) || hold.paths.size() > 1 && !hold.releasing) {
-                hold.releasing = true;
-                end(hold, null); // before another client can acquire it
-                insist(hold.session, function, args, released);
-            } else {
-                released.complete(null);
+            boolean wasHeld = isHeld(hold);
+            TidelockException loss = hold.ended.getNow(null);
+            unreleased.remove(hold);
+            if (hold.releasing || !wasHeld && loss == null && hold.paths.size() == 1) {
+                return CompletableFuture.completedFuture(null);
             }
-            return released;
+            hold.releasing = true;
+            end(hold, null); // before another client can acquire it
+            if (function.equals("registry.leave")) { // a repeated join has returned the same member
+                deleted(List.of(hold.session.id, hold.path, hold.token, true));
+            }
+            // The servers may still have a lost grant, or the other locks of a multi-lock.
+            String sent = wasHeld ? function : hold.releaseFunction;
+            var released = insist(hold.session, sent, isUnused || loss instanceof TidelockException.Closed
+                    ? unused(sent, hold.releaseArgs) : hold.releaseArgs);
+            if (wasHeld && hold.stopwatch != null) {
+                var watch = hold.stopwatch.next(sent);
+                released.whenComplete((value, error) -> watch.stopLater(Telemetry.Type.REQUEST, error));
+            }
+            if (wasHeld) {
+                return released.whenComplete((value, error) -> checkRelease(hold, value, error));
+            }
+            return hold.paths.size() > 1 ? released : CompletableFuture.completedFuture(null);
         }
+    }
+
+    /** The response to a release, such as {released: false}, may be the first sign of a loss. */
+    private void checkRelease(Hold hold, Object value, Throwable error) {
+        boolean hasSessionEnded = error instanceof TidelockException.SessionExpired
+                || error instanceof TidelockException.Closed;
+        hold.lateLoss = hasSessionEnded ? (TidelockException) error
+                : value instanceof Map<?, ?> outcome && outcome.containsValue(false) ? deletion(hold) : null;
+        if (hold.lateLoss != null) {
+            logLoss(hold, hold.lateLoss);
+            hold.measureLoss(hold.lateLoss);
+        }
+    }
+
+    CompletableFuture<Object> insist(Session session, String function, Map<String, Object> args) {
+        var done = new CompletableFuture<Object>();
+        insist(session, function, args, done);
+        return done;
     }
 
     /** Calls the function until the servers have the capacity for it, without blocking later writes meanwhile. */
@@ -187,7 +287,7 @@ final class Holds {
         Map<String, Object> guard = Map.of("guard", List.of(List.of(grant.get("path"), grant.get("token"))));
         submit(session, Request.write("delete", List.of(grant.get("path")), guard)).whenComplete((reply, error) -> {
             if (error == null || error instanceof TidelockException.GuardFailed) {
-                done.complete(null);
+                done.complete(Map.of("released", error == null));
             } else {
                 otherwise.run();
             }
@@ -221,20 +321,21 @@ final class Holds {
                 return;
             }
             String release = Recipes.releaseOf(request.function);
-            if (request.function.equals("registry.join") && !value.get("token").equals(value.get("version"))) {
-                if (reply.hold() != null) { // the call only updated a membership that the session already had
-                    end(reply.hold(), null);
+            if (request.memberKey != null) {
+                if (reply.hold() != null) {
+                    forget(reply.hold());
                 }
+                engine.joins.abandoned(request, value);
             } else if (reply.hold() != null) {
-                release(reply.hold(), release, unused(release, reply.hold().releaseArgs));
+                Threads.finishBeforeExit(release(reply.hold(), release, true));
             } else if (release != null) {
                 var grant = Values.with(Map.of("path", value.get("path"), "token", value.get("token")),
                         "paths", value.get("paths"));
-                insist(request.session, release, unused(release, grant), new CompletableFuture<>());
+                Threads.finishBeforeExit(insist(request.session, release, unused(release, grant)));
             } else if (request.function.equals("queue.take") && request.path != null) {
                 int priority = Integer.parseInt(Values.text(value, "item").substring(0, 3));
-                insist(request.session, "queue.add", Map.of("path", request.path, "value", Values.bytes(value, "value"),
-                        "priority", priority), new CompletableFuture<>());
+                Threads.finishBeforeExit(insist(request.session, "queue.add",
+                        Map.of("path", request.path, "value", Values.bytes(value, "value"), "priority", priority)));
             }
         }
     }

@@ -1,8 +1,9 @@
 package tidelock;
 
 import java.io.InterruptedIOException;
+import java.lang.System.Logger.Level;
 import java.nio.channels.ClosedByInterruptException;
-import java.util.Set;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -12,20 +13,19 @@ import java.util.function.Consumer;
  * session has expired, it opens a new one, which then serves the whole client.
  *
  * <p>When the term ends, the loop interrupts the task and waits for it to return. If the task returns or throws
- * first, the loop resigns and rejoins the queue of candidates. It pauses for half a second after a failure, and after
- * a term that was shorter than that. The loop's thread is a daemon thread.
+ * first, the loop resigns and rejoins the queue of candidates. It pauses for half a second after a term that was
+ * shorter than that, and for up to five seconds after repeated failures. The loop's thread is a daemon thread.
  */
 public final class LeaderLoop implements Subscription {
-    private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
-    private static final Set<String> TRANSIENT_ERRORS = Set.of("session_expired", "bad_secret", "lock_lost",
-            "cancelled", "timeout", "busy", "disk_full", "over_quota", "over_budget", "resting");
+    private static final long SHORT_TERM_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final Duration CLOSE_LIMIT = Duration.ofSeconds(10);
 
     private final Engine engine;
     private final Acquirable<Election.Term> candidacy;
     private final Task task;
-    private final Failures failures;
+    private final Loop loop;
     private final CompletableFuture<Void> finished = new CompletableFuture<>();
-    private Thread thread;
+    private final Thread thread = Threads.daemon("tidelock-leader", this::run);
     private volatile boolean stopping;
     private volatile Election.Term term;
 
@@ -45,19 +45,24 @@ public final class LeaderLoop implements Subscription {
         this.engine = engine;
         this.candidacy = candidacy;
         this.task = task;
-        failures = new Failures("the LeaderLoop of the election " + candidacy.args.get("path"));
+        loop = new Loop(engine, "leader", (String) candidacy.args.get("path"));
+        loop.onClose = this::stopCampaign;
     }
 
     static LeaderLoop start(Engine engine, Acquirable<Election.Term> candidacy, Task task) {
         NodePaths.check((String) candidacy.args.get("path"));
         engine.sessions.checkEnabled();
-        engine.activate();
-        var loop = new LeaderLoop(engine, candidacy, task);
-        synchronized (loop) {
-            engine.loops.add(loop);
-            loop.thread = Threads.start("tidelock-leader", loop::run);
+        var leader = new LeaderLoop(engine, candidacy, task);
+        synchronized (engine) {
+            leader.loop.start();
+            leader.thread.start();
         }
-        return loop;
+        return leader;
+    }
+
+    /** {@return false once the loop has ended, because it was closed or the cluster has rejected its campaign} */
+    public boolean isRunning() {
+        return !finished.isDone();
     }
 
     /** {@return whether the task is running in a term that is still held} */
@@ -67,110 +72,126 @@ public final class LeaderLoop implements Subscription {
     }
 
     /**
-     * Sets the handler for failures, which are otherwise logged. The loop continues after an exception of the task,
+     * Sets the handler for failures, which are otherwise logged. The loop continues after any failure of the task,
      * and ends after a permanent error of the campaign, such as {@code not_permitted}.
      *
      * @param handler receives each failure
      * @return this loop
      */
     public LeaderLoop onError(Consumer<Throwable> handler) {
-        failures.setHandler(handler);
+        loop.setHandler(handler);
         return this;
     }
 
     private void run() {
         try {
-            while (!stopping && !engine.closing) {
-                if (!campaignAndLead() && !stopping) {
-                    pause();
-                }
+            while (!stopping) {
+                pause(campaignAndLead());
             }
         } catch (RuntimeException | Error e) {
-            if (!(e instanceof TidelockException && (stopping || engine.closing))) {
-                failures.report(e);
+            if (!(e instanceof TidelockException && stopping)) {
+                loop.report(e);
             }
         } finally {
-            engine.loops.remove(this);
+            loop.end();
             finished.complete(null);
         }
     }
 
-    private static void pause() {
+    private void pause(long nanos) {
         try {
-            TimeUnit.NANOSECONDS.sleep(RETRY_NANOS);
+            TimeUnit.NANOSECONDS.sleep(stopping ? 0 : nanos);
         } catch (InterruptedException e) {
             return; // the caller checks whether the loop is stopping
         }
     }
 
-    /** Returns whether the next campaign may start at once. */
-    private boolean campaignAndLead() {
-        Election.Term won;
+    /** Returns the time before the next campaign. */
+    private long campaignAndLead() {
         try {
-            won = candidacy.acquireInAnySession();
+            loop.enter(Status.LoopState.WAITING);
+            return lead(candidacy.acquireInAnySession());
         } catch (TidelockException e) {
-            if (TRANSIENT_ERRORS.contains(e.name)) {
-                return false;
+            if (stopping || !Loop.isTransient(e) && !e.name.equals("interrupted")) {
+                throw e;
             }
-            throw e;
+            Thread.interrupted(); // a late interrupt from the task's own code must not end the loop
+            return loop.failed("election.campaign", e, Loop.PAUSE_NANOS_MAX);
         }
-        long began = System.nanoTime();
-        Exception failure;
-        try {
-            failure = lead(won);
-        } finally {
-            won.release();
-        }
-        if (failure != null) {
-            failures.report(failure);
-        }
-        return failure == null && System.nanoTime() - began >= RETRY_NANOS;
     }
 
-    /** Runs the task. Returns its exception, unless the end of the term explains that exception. */
-    private Exception lead(Election.Term won) {
+    private long lead(Election.Term won) {
+        long began = System.nanoTime();
+        Throwable failure = runTask(won);
+        won.release();
+        if (failure != null) {
+            long pause = loop.failed("task", failure, Loop.PAUSE_NANOS_MAX);
+            loop.report(failure);
+            return Math.max(pause, SHORT_TERM_NANOS);
+        }
+        boolean wasShort = won.error() == null && System.nanoTime() - began < SHORT_TERM_NANOS;
+        return wasShort ? SHORT_TERM_NANOS : 0;
+    }
+
+    /** Returns the task's failure, unless the end of the term explains it. */
+    private Throwable runTask(Election.Term won) {
         term = won;
-        won.hold.ended.thenRun(() -> interruptTask(won));
+        loop.enter(Status.LoopState.ACTIVE);
         try {
-            if (!stopping && won.held()) {
+            return stopping ? null : won.runInterruptibly(() -> {
                 task.run(won);
-            }
-            return null;
+                return null;
+            });
         } catch (InterruptedException | ClosedByInterruptException | InterruptedIOException | TidelockException e) {
             return stopping || !won.held() ? null : e;
-        } catch (Exception e) {
+        } catch (Throwable e) {
             return e;
         } finally {
-            synchronized (this) {
-                term = null;
-                Thread.interrupted(); // the interrupt was meant for this term only
-            }
+            term = null;
+            Thread.interrupted(); // the interrupt was meant for this term only
         }
     }
 
-    private synchronized void interruptTask(Election.Term ended) {
-        // A task that resigns needs no interrupt, but a task whose own call has detected the expiry does.
-        if (term == ended && (Thread.currentThread() != thread || ended.hold.ended.join() != null)) {
+    /** The loss of the term interrupts a running task. A second interrupt would disturb its cleanup. */
+    private void stopCampaign() {
+        stopping = true;
+        if (term == null) {
+            stop();
+        }
+    }
+
+    private void stop() {
+        stopping = true;
+        if (Thread.currentThread() != thread) {
             thread.interrupt();
         }
     }
 
-    /** Starts stopping. The future completes when the loop has ended, or at once for the loop's own thread. */
-    synchronized CompletableFuture<Void> stop() {
-        stopping = true;
-        if (Thread.currentThread() == thread) {
-            return CompletableFuture.completedFuture(null);
-        }
-        thread.interrupt();
-        return finished;
+    /** Leaves the election as {@link #close(Duration)} does, with a limit of ten seconds. */
+    @Override
+    public void close() {
+        close(CLOSE_LIMIT);
     }
 
     /**
      * Leaves the election. If the task is running, this method interrupts it and waits until it has returned and the
-     * loop has resigned, so that the next leader cannot overlap with it.
+     * loop has resigned. A task that outlasts the limit sees its term as lost. The loop resigns only when the task has
+     * returned or the client is closed, so that the next leader does not overlap with it.
+     *
+     * @param limit the longest wait
+     * @return whether the loop has ended
      */
-    @Override
-    public void close() {
-        Threads.awaitUninterruptibly(stop(), Calls.FOREVER);
+    public boolean close(Duration limit) {
+        stop();
+        if (Thread.currentThread() == thread) {
+            return false;
+        }
+        Threads.awaitWhile(() -> isRunning() && Threads.canReturn(thread), Calls.nanos(limit));
+        Election.Term overdue = term;
+        if (overdue != null) {
+            engine.log.event(Level.WARNING, "close_timeout", "path", loop.path);
+            engine.holds.lose(overdue.hold, TidelockException.of("closed", "the leader loop was closed"));
+        }
+        return !isRunning();
     }
 }

@@ -87,7 +87,7 @@ public final class Mirror implements AutoCloseable {
         this.engine = engine;
         loader = new MirrorLoader(engine, path, Objects.requireNonNull(options));
         synchronized (engine) {
-            engine.activate();
+            loader.loop.start();
             loader.maintain();
         }
     }
@@ -145,6 +145,7 @@ public final class Mirror implements AutoCloseable {
     public void close() {
         synchronized (engine) {
             closed = true;
+            loader.loop.end();
             loader.discard("closed");
         }
     }
@@ -161,10 +162,11 @@ public final class Mirror implements AutoCloseable {
             if (closed || engine.closing) {
                 throw TidelockException.of("closed", "the mirror or its client was closed");
             }
-            MirrorCopy copy = loader.copyFor(path, lists);
+            String full = client.fullPath(path);
+            MirrorCopy copy = loader.copyFor(full, lists);
             if (copy != null) {
                 localReads++;
-                return local.apply(copy.nodes.get(path));
+                return local.apply(copy.nodes.get(full));
             }
             serverReads++;
         }

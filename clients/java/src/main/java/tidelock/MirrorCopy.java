@@ -11,14 +11,14 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 
-/** A subtree as one registration of one watch on one connection reports it. The engine's lock guards it. */
+/** A subtree as a watch reports it, and the state of that watch's registration. The engine's lock guards it. */
 final class MirrorCopy {
     /** What a node counts for in addition to its path and data. */
     private static final int NODE_BYTES = 256;
 
     final Connection link;
     final long number;
-    final Map<String, Entry> nodes = new HashMap<>();
+    final Map<String, Entry> nodes;
     /** The paths for which a server has returned no_node. */
     final Set<String> readable = new HashSet<>();
     long bytes;
@@ -26,6 +26,13 @@ final class MirrorCopy {
     /** Whether no permissions apply to this connection. */
     boolean seesAll;
 
+    /** The copy has all events up to this zxid; 0 until it is complete. */
+    long position;
+    /** Whether the server has confirmed the registration. */
+    boolean armed;
+    /** Whether the user's permissions have yet to be checked on this connection. */
+    boolean resumed;
+    /** When the permissions were last known to match the copy, before the first confirmation. */
     long armedZxid;
     /** For the next confirmation; 0 for the first. */
     long since;
@@ -63,6 +70,19 @@ final class MirrorCopy {
     MirrorCopy(Connection link, long number) {
         this.link = link;
         this.number = number;
+        nodes = new HashMap<>();
+    }
+
+    /** Continues a copy on another connection. */
+    MirrorCopy(Connection link, long number, MirrorCopy earlier) {
+        this.link = link;
+        this.number = number;
+        nodes = earlier.nodes;
+        bytes = earlier.bytes;
+        seesAll = earlier.seesAll;
+        position = earlier.position;
+        armedZxid = earlier.since != 0 ? earlier.since : earlier.armedZxid;
+        resumed = true;
     }
 
     static long size(String path, byte[] data) {

@@ -7,30 +7,29 @@ import java.util.function.Consumer;
 
 /**
  * Loads and confirms the copies of one mirror, and decides whether a copy may serve a read. Callers hold the engine's
- * lock. docs/clients/writing-a-client.md explains the protocol.
+ * lock. clients/WRITING.md explains the protocol.
  */
 final class MirrorLoader {
     private static final int READABLE_MAX = 4096;
-    private static final long PAUSE_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(100);
     private static final long PAUSE_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
     // The codes with which watch.many rejects a watch.
     private static final long IN_USE = -41;
     private static final long LAGGED = -21;
     private static final long NOT_PERMITTED = -67;
 
+    final Loop loop;
     String problem;
     private final Engine engine;
     private final String root;
     private final Mirror.Options options;
     private MirrorCopy copy;
     private long retryAt = System.nanoTime();
-    /** Precedes a reload, and doubles until a copy is confirmed. */
-    private long pauseNanos;
 
     MirrorLoader(Engine engine, String root, Mirror.Options options) {
         this.engine = engine;
         this.root = root;
         this.options = options;
+        loop = new Loop(engine, "mirror", root);
     }
 
     long bytes() {
@@ -60,9 +59,6 @@ final class MirrorLoader {
 
     /** Starts to load a copy, or to confirm it, if that is due. */
     void maintain() {
-        if (copy != null && copy.link != engine.link) {
-            discard("unreachable");
-        }
         if (copy == null) {
             if (engine.link != null && System.nanoTime() - retryAt >= 0) {
                 load();
@@ -79,10 +75,37 @@ final class MirrorLoader {
         }
         copy = null;
         problem = cause;
-        if (!cause.equals("unreachable")) { // reconnection has its own pauses
-            pauseNanos = Math.min(Math.max(2 * pauseNanos, PAUSE_NANOS_MIN), PAUSE_NANOS_MAX);
-            retryAt = System.nanoTime() + pauseNanos;
+        if (!cause.equals("unreachable") && !cause.equals("closed")) { // reconnection has its own pauses
+            var failure = TidelockException.of(cause, "the mirror has discarded its copy");
+            retryAt = System.nanoTime() + loop.failed("watch", failure, PAUSE_NANOS_MAX);
         }
+    }
+
+    /** Keeps a complete copy, but stops its reads. The connection had all events up to progress. */
+    void suspend(long progress) {
+        if (copy == null || copy.position == 0) {
+            discard("unreachable");
+            return;
+        }
+        copy.position = Math.max(copy.position, copy.armed ? progress : 0);
+        copy.armed = false;
+        copy.validNanos = 0;
+        copy.confirming = true;
+        problem = "unreachable";
+    }
+
+    void resume() {
+        if (copy != null && !copy.link.origin.equals(engine.link.origin)) {
+            reload();
+        } else if (copy != null) {
+            copy = new MirrorCopy(engine.link, engine.watches.nextNumber(), copy);
+            register("since", copy.position, result -> confirm());
+        }
+    }
+
+    private void reload() {
+        discard("unreachable");
+        load();
     }
 
     /** Stops the reads from memory until a new lease is granted. */
@@ -92,18 +115,20 @@ final class MirrorLoader {
     }
 
     /** Handles [[path, mzxid, data], ...]. */
-    void page(List<?> nodes, boolean more) {
+    void page(long zxid, List<?> nodes, boolean more) {
         for (Object element : nodes) {
             List<?> node = Values.list(element);
             copy.put((String) node.get(0), (byte[]) node.get(2), (Long) node.get(1));
         }
         enforceLimit();
         if (!more && copy != null) {
+            copy.position = zxid;
             confirm();
         }
     }
 
     void event(Object kind, String path, byte[] data, long zxid) {
+        copy.position = copy.position == 0 ? 0 : Math.max(copy.position, zxid);
         if (kind.equals("deleted")) {
             copy.remove(path);
         } else {
@@ -129,9 +154,15 @@ final class MirrorLoader {
 
     private void load() {
         copy = new MirrorCopy(engine.link, engine.watches.nextNumber());
+        register("snapshot", true, result -> copy.armedZxid = Values.number(result, "zxid"));
+    }
+
+    private void register(String option, Object value, Consumer<Map<String, Object>> armed) {
         engine.watches.mirrors.put(copy.number, this);
-        send("watch", result -> copy.armedZxid = Values.number(result, "zxid"), root, copy.number,
-                Map.of("recursive", true, "value", true, "snapshot", true));
+        send("watch", result -> {
+            copy.armed = true;
+            armed.accept(result);
+        }, root, copy.number, Map.of("recursive", true, "value", true, option, value));
     }
 
     private void unwatch(MirrorCopy discarded) {
@@ -145,6 +176,8 @@ final class MirrorLoader {
         copy.link.send(method, (result, error) -> {
             if (asking == copy && error == null) {
                 succeeded.accept(result);
+            } else if (asking == copy && copy.resumed && error.name.equals("lagged")) {
+                reload();
             } else if (asking == copy) {
                 discard(error.name);
             } else if (error == null) {
@@ -156,7 +189,7 @@ final class MirrorLoader {
     private void confirm() {
         var sent = MirrorCopy.Moment.now();
         copy.confirming = true;
-        if (options.isLinearizable) {
+        if (options.isLinearizable && !copy.resumed) {
             engine.watches.isLeased = true;
             send("mirror.lease", result -> leased(result, sent), copy.number);
         } else {
@@ -178,20 +211,30 @@ final class MirrorLoader {
         copy.validNanos = validNanos;
         copy.refreshNanos = validNanos / 3;
         copy.confirming = false;
-        pauseNanos = 0;
+        loop.resetPause();
+        loop.enter(Status.LoopState.ACTIVE);
         problem = null;
     }
 
     private void confirmed(Map<String, Object> result, MirrorCopy.Moment sent) {
         List<?> refused = Values.list(result.get("refused"));
         long code = refused.isEmpty() ? LAGGED : (Long) Values.list(refused.get(0)).get(1);
-        if (code == IN_USE) {
+        if (code == IN_USE && copy.resumed && copy.seesAll != (copy.since == 0)) {
+            reload();
+        } else if (code == IN_USE) {
+            copy.resumed = false;
             copy.seesAll |= copy.since == 0;
             copy.since = Values.number(result, "zxid");
-            renew(sent, options.maxStalenessNanos);
+            if (options.isLinearizable) {
+                confirm();
+            } else {
+                renew(sent, options.maxStalenessNanos);
+            }
         } else if (code == LAGGED && !refused.isEmpty() && copy.since == 0 && copy.armedZxid != 0) {
             copy.since = copy.armedZxid; // the user has permissions, which were set at some time
             confirm();
+        } else if (copy.resumed && code != NOT_PERMITTED) {
+            reload();
         } else {
             discard(code == NOT_PERMITTED ? "not_permitted" : "lagged");
         }

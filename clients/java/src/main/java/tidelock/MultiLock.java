@@ -2,7 +2,6 @@ package tidelock;
 
 import java.time.Duration;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Several exclusive locks that are acquired in one transaction, without deadlock. The grant is lost when any of them
@@ -19,7 +18,7 @@ public final class MultiLock extends Acquirable<Tidelock.Grant> {
      * @param delay zero to one minute. Default: 5 seconds
      */
     public MultiLock delay(Duration delay) {
-        return new MultiLock(calls, Values.with(args, "delay", TimeUnit.MILLISECONDS.convert(delay)));
+        return new MultiLock(calls, Values.with(args, "delay", Calls.millis(delay)));
     }
 
     /**
@@ -28,6 +27,6 @@ public final class MultiLock extends Acquirable<Tidelock.Grant> {
      * @param time 100 milliseconds to 30 days, counted from the grant
      */
     public MultiLock maxHold(Duration time) {
-        return new MultiLock(calls, Values.with(args, "max_hold", TimeUnit.MILLISECONDS.convert(time)));
+        return new MultiLock(calls, Values.with(args, "max_hold", Calls.millis(time)));
     }
 }

@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
- * Moves the client to a much nearer server. docs/clients/writing-a-client.md has the rules. The engine's lock guards
+ * Moves the client to a much nearer server. clients/WRITING.md has the rules. The engine's lock guards
  * all state.
  */
 final class Nearest {
@@ -158,7 +158,7 @@ final class Nearest {
             }
         }
 
-        private void receive(List<Inbox.Received> batch, boolean isDrained) {
+        private void receive(List<Inbox.Received> batch) {
             synchronized (engine) {
                 batch.stream().map(Inbox.Received::message).filter(message -> message.get(0).equals(1L))
                         .forEach(connection::dispatch);

@@ -80,7 +80,7 @@ final class PrivateKeys {
         }
     }
 
-    private static int length(ByteBuffer in) {
+    static int length(ByteBuffer in) {
         int first = in.get() & 0xff;
         return first == 0x81 ? in.get() & 0xff : first == 0x82 ? in.getShort() & 0xffff : first;
     }

@@ -43,6 +43,11 @@ final class Recipes {
         return function.equals("queue.give_back") || function.equals("registry.leave");
     }
 
+    /** Whether the function is known to wait for other clients. Any other function must first show that it waits. */
+    static boolean waits(String function) {
+        return mayWait(function) && (releaseOf(function) != null || function.equals("queue.take"));
+    }
+
     /** Any function that is not known to return immediately may wait. */
     static boolean mayWait(String function) {
         return !IMMEDIATE.contains(function);

@@ -11,11 +11,13 @@ final class Request {
     final String method;
     final Message message;
     final boolean isWrite;
-    /** The recipe function of a call, or the empty string. */
+    /** The recipe function of a call or a query, or the empty string. */
     final String function;
-    /** The recipe's path argument, or null. */
+    /** The first path in the arguments, or null. */
     final String path;
     final boolean mayWait;
+    /** The registry and the ID of a registry.join, or null. */
+    final List<String> memberKey;
     /** The option timeout_ms, or 0. */
     final long waitMs;
     /** Completes under the engine's lock, so application code must not depend on it directly. */
@@ -30,6 +32,10 @@ final class Request {
     /** When the request times out, on the clock of System.nanoTime(). Valid while needsTimer is set. */
     long deadline;
     boolean needsTimer;
+    boolean hasTimeLimit;
+    /** Whether the time limit ends when the call turns out to wait for other clients. */
+    boolean isLimitProvisional;
+    Joins.Member member;
 
     Session session;
     long seq;
@@ -63,16 +69,49 @@ final class Request {
         return hash;
     }
 
-    private Request(String method, Message message, List<?> writeArgs, Map<String, Object> options) {
+    private Request(String method, Message message, boolean isWrite, List<?> params, Map<String, Object> options) {
         this.method = method;
         this.message = message;
-        isWrite = writeArgs != null;
-        boolean isCall = isWrite && method.equals("call") && writeArgs.size() == 2;
-        function = isCall ? String.valueOf(writeArgs.get(0)) : "";
-        Map<?, ?> args = isCall && writeArgs.get(1) instanceof Map<?, ?> given ? given : Map.of();
-        path = isCall && member(args, "path") instanceof CharSequence text ? text.toString() : null;
-        mayWait = isCall && Recipes.mayWait(function) && !Boolean.TRUE.equals(member(args, "try"));
+        this.isWrite = isWrite;
+        boolean isRecipe = (method.equals("call") || method.equals("query")) && params.size() >= 2;
+        function = isRecipe ? String.valueOf(params.get(0)) : "";
+        Map<?, ?> args = isRecipe && params.get(1) instanceof Map<?, ?> given ? given : Map.of();
+        path = firstPath(isRecipe ? Arrays.asList(member(args, "path"), member(args, "paths")) : params, 3);
+        mayWait = isWrite && isRecipe && Recipes.mayWait(function) && !Boolean.TRUE.equals(member(args, "try"));
+        memberKey = isWrite && function.equals("registry.join")
+                ? Arrays.asList(path, String.valueOf(member(args, "id"))) : null;
         waitMs = options.get("timeout_ms") instanceof Number limit ? Math.max(0, limit.longValue()) : 0;
+    }
+
+    /** Searches the first two elements of up to so many levels of lists. */
+    private static String firstPath(Object value, int levels) {
+        if (value instanceof CharSequence text && text.length() > 0 && text.charAt(0) == '/') {
+            return text.toString();
+        }
+        if (levels == 0 || !(value instanceof List<?> list) || list.isEmpty()) {
+            return null;
+        }
+        String first = firstPath(list.get(0), levels - 1);
+        return first != null || list.size() == 1 ? first : firstPath(list.get(1), levels - 1);
+    }
+
+    /** A server handles a session's writes in order, so only a call that waits is answered after a later write. */
+    boolean wasOvertaken() {
+        return seq != 0 && session.newestAnswered > seq;
+    }
+
+    String operation() {
+        return function.isEmpty() ? method : function;
+    }
+
+    /** Returns the error with this request's operation and path, and with the current thread's stack trace. */
+    TidelockException explain(Throwable failure) {
+        var error = (TidelockException) failure;
+        String text = error.getMessage();
+        boolean lacksPath = path != null && !text.contains(path);
+        String subject = lacksPath ? operation() + " " + path.substring(0, Math.min(path.length(), 1024)) : operation();
+        return TidelockException.of(error.name,
+                lacksPath || !text.contains(operation()) ? text + " (" + subject + ")" : text, error.details);
     }
 
     /** Unlike Map.get, works for sorted maps whose keys are not strings. */
@@ -88,11 +127,11 @@ final class Request {
     static Request read(String method, Object... params) {
         Message message = "get".equals(method) && params.length == 1 && params[0] instanceof String path
                 ? Message.get(path) : Message.read(method, Arrays.asList(params));
-        return new Request(method, message, null, Map.of());
+        return new Request(method, message, false, Arrays.asList(params), Map.of());
     }
 
     static Request write(String method, List<?> args, Map<String, Object> options) {
-        return new Request(method, Message.write(method, args, options), args, options);
+        return new Request(method, Message.write(method, args, options), true, args, options);
     }
 
     static Request call(String function, Object args, Map<String, Object> options) {

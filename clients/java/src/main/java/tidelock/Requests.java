@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -26,6 +27,7 @@ final class Requests {
     /** A grant that took longer than this may have been deleted while its response was in transit. */
     private static final long FRESH_GRANT_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
     private static final long TIMER_DELAY_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long PROBE_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(10);
 
     private final Engine engine;
     private final Backlog writes = new Backlog();
@@ -33,6 +35,8 @@ final class Requests {
     private final Set<Request> sent = new LinkedHashSet<>();
     /** Writes that wait for their retry. New writes wait behind them. */
     private final TreeSet<Request> rejected = new TreeSet<>(Comparator.comparingLong(write -> write.seq));
+    /** The last write whose only purpose was to overtake the calls that wait. */
+    private Request probe;
     private long timersStartedAt = System.nanoTime();
 
     Requests(Engine engine) {
@@ -46,8 +50,12 @@ final class Requests {
     void submit(Request request) {
         synchronized (engine) {
             engine.activate();
+            if (engine.stopping && Recipes.releaseOf(request.function) != null) {
+                throw Engine.closed();
+            }
             if (request.isWrite) {
                 engine.sessions.admit(request);
+                engine.joins.begin(request);
             }
             backlogOf(request).add(request);
             drain();
@@ -73,21 +81,67 @@ final class Requests {
             return;
         }
         timersStartedAt = System.nanoTime();
-        Stream.of(sent, writes.unsent(), reads.unsent()).flatMap(Collection::stream)
-                .filter(request -> request.needsTimer).forEach(this::startTimer);
+        pending().filter(request -> request.needsTimer).forEach(this::startTimer);
     }
 
     private void startTimer(Request request) {
         request.needsTimer = false;
-        var timer = engine.threads.schedule(request.deadline - System.nanoTime(), () -> timeOut(request));
+        long left = request.deadline - System.nanoTime();
+        var timer = request.isLimitProvisional ? engine.later(Math.max(left / 2, PROBE_NANOS_MIN), () -> test(request))
+                : engine.later(left, () -> timeOut(request));
         request.outcome.whenComplete((reply, error) -> timer.cancel(false));
+    }
+
+    /** Finds out before a provisional time limit ends whether the call waits for other clients. */
+    private void test(Request call) {
+        if (call.outcome.isDone() || call.wasOvertaken() || writes.isDeferred(call)) {
+            call.hasTimeLimit = false;
+        } else if (System.nanoTime() - call.deadline >= 0) {
+            timeOut(call);
+        } else {
+            probeAfter(call);
+            drain();
+            startTimer(call);
+        }
+    }
+
+    /** Queues a write without an effect, unless such a write already follows the call. */
+    private void probeAfter(Request call) {
+        if (call != null && call.inFlight && (probe == null || probe.outcome.isDone() || probe.seq != 0
+                && probe.seq < call.seq)) {
+            probe = Request.write("multi", List.of(List.of(List.of("check", "/", -1))), Map.of());
+            writes.addAhead(probe);
+        }
+    }
+
+    boolean hasTimeLimits() {
+        return pending().anyMatch(request -> request.hasTimeLimit && !request.withdrawn);
+    }
+
+    private Stream<Request> pending() {
+        return Stream.of(sent, writes.unsent(), reads.unsent()).flatMap(Collection::stream);
+    }
+
+    void withdrawAcquisitions(TidelockException reason) {
+        var acquisitions = pending().filter(request -> Recipes.releaseOf(request.function) != null).toList();
+        for (int i = acquisitions.size() - 1; i >= 0; i--) { // the unsent ones first, so that none is sent
+            withdraw(acquisitions.get(i), reason);
+        }
+    }
+
+    /** Whether closing the session now could repeat a queue item, lose it or cost it an attempt. */
+    boolean movesQueueItem() {
+        synchronized (engine) {
+            return pending().anyMatch(request -> request.isWrite && request.function.startsWith("queue.")
+                    && (request.withdrawn || !request.mayWait));
+        }
     }
 
     void timeOut(Request request) {
         synchronized (engine) {
             String cause = engine.link == null || request.firstRejectedAt != null ? " (" + engine.trouble + ")" : "";
-            String name = request.function.isEmpty() ? request.method : request.function;
-            withdraw(request, TidelockException.of("timeout", name + " did not complete in time" + cause));
+            String text = request.operation() + " did not complete in time" + cause;
+            withdraw(request, TidelockException.of("timeout", text));
         }
     }
 
@@ -100,6 +154,7 @@ final class Requests {
             request.withdrawn = true;
             if (request.copies == 0 || !request.isWrite) {
                 finish(request);
+                engine.joins.end(request);
                 drain();
             } else if (request.inFlight) {
                 cancel(request, request.copies);
@@ -113,7 +168,7 @@ final class Requests {
 
     void drain() {
         if (engine.link != null && engine.sessions.current != null && rejected.isEmpty()) {
-            for (Request write = writes.poll(); write != null; write = writes.poll()) {
+            for (Request write = nextWrite(); write != null; write = nextWrite()) {
                 write.session = engine.sessions.current;
                 write.seq = write.session.nextSeq();
                 write.firstSentAt = System.nanoTime();
@@ -127,6 +182,15 @@ final class Requests {
                 transmit(read);
             }
         }
+    }
+
+    private Request nextWrite() {
+        Request write = writes.poll();
+        if (write != null || writes.isEmpty()) {
+            return write;
+        }
+        probeAfter(writes.blocker());
+        return writes.poll();
     }
 
     void connected() {
@@ -201,7 +265,9 @@ final class Requests {
         Hold hold = request.acquires && result.get("value") != null ? engine.holds.add(request, result, fresh) : null;
         var reply = new Request.Reply(result, hold);
         Runnable deliver = () -> {
-            if (!request.outcome.complete(reply)) {
+            if (request.outcome.complete(reply)) {
+                engine.joins.received(request, reply.value());
+            } else {
                 engine.holds.undo(request, reply);
             }
         };
@@ -218,6 +284,7 @@ final class Requests {
         if (sessionEnded) {
             engine.sessions.endedByServer(request.session.id);
         }
+        engine.joins.end(request);
         if (engine.closing && (sessionEnded || cancelled)) {
             request.outcome.completeExceptionally(Engine.closed());
         } else if (request.abandonedFor != null && (cancelled || error instanceof TidelockException.GuardFailed)) {
@@ -229,7 +296,7 @@ final class Requests {
 
     private void retry(Connection link, Request request, TidelockException error) {
         if (!request.isWrite) {
-            engine.retry(link, error, () -> {
+            engine.retry(link, request.operation(), request.path, error, () -> {
                 if (sent.contains(request)) {
                     transmit(request);
                 }
@@ -247,7 +314,7 @@ final class Requests {
             resendRejected();
             return;
         }
-        engine.retry(link, error, () -> {
+        engine.retry(link, request.operation(), request.path, error, () -> {
             if (rejected.contains(request)) {
                 resendRejected();
             }
@@ -304,6 +371,7 @@ final class Requests {
     private void failEach(Iterable<Request> requests, TidelockException error) {
         for (Request request : requests) {
             finish(request);
+            engine.joins.end(request);
             request.outcome.completeExceptionally(error);
         }
     }

@@ -2,18 +2,19 @@ package tidelock;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import java.util.function.Function;
 
 /** The instances of a service. An instance is listed until it leaves or its session ends. */
 public final class ServiceRegistry {
-    private final Calls calls;
-    private final Map<String, Object> at;
+    final Calls calls;
+    final Map<String, Object> at;
 
     /** Whether an instance accepts work. */
     public enum State {
@@ -23,6 +24,10 @@ public final class ServiceRegistry {
         DRAINING,
         /** It does not work, or has a state that this client does not know. */
         DOWN;
+
+        String text() {
+            return name().toLowerCase(Locale.ROOT);
+        }
 
         private static State of(String text) {
             return text.equals("up") ? UP : text.equals("draining") ? DRAINING : DOWN;
@@ -54,7 +59,7 @@ public final class ServiceRegistry {
          * @param state the new state
          */
         public void update(State state) {
-            change("state", state.name().toLowerCase(Locale.ROOT));
+            change(Map.of("state", state.text()));
         }
 
         /**
@@ -63,7 +68,7 @@ public final class ServiceRegistry {
          * @param data at most 4,096 bytes
          */
         public void update(String data) {
-            change("data", data);
+            change(Values.with(Map.of(), "data", data));
         }
 
         /** Reports that the instance is healthy. It fails with {@code guard_failed} if the membership has ended. */
@@ -72,8 +77,10 @@ public final class ServiceRegistry {
         }
 
         /** The guard protects a successor that has registered the same ID. */
-        private void change(String field, String value) {
-            calls.call("registry.update", Values.with(member, field, value), guard());
+        void change(Map<String, Object> fields) {
+            var args = new HashMap<>(member);
+            args.putAll(fields);
+            calls.call("registry.update", args, guard());
         }
     }
 
@@ -103,11 +110,64 @@ public final class ServiceRegistry {
      * @return the membership
      */
     public Membership join(String id, String data, Duration healthTimeout) {
-        var member = Values.with(at, "id", id);
-        Long timeout = healthTimeout == null ? null : TimeUnit.MILLISECONDS.convert(healthTimeout);
-        return new Acquirable<>(calls, "registry.join",
-                Values.with(Values.with(member, "data", data), "health_timeout", timeout),
-                reply -> new Membership(calls, reply.hold(), member)).acquire();
+        return join(joinArgs(id, data, healthTimeout), Acquirable::acquire);
+    }
+
+    /**
+     * Registers an instance in the background, and again whenever its membership is lost.
+     *
+     * @param id a unique name without a slash
+     * @param data at most 4,096 bytes, such as an address
+     * @return the registration, which runs until it is closed
+     */
+    public Registration register(String id, String data) {
+        return register(id, data, null);
+    }
+
+    /**
+     * Like {@link #register(String, String)}, for an instance that keeps calling {@link Registration#heartbeat}.
+     *
+     * @param id a unique name without a slash
+     * @param data at most 4,096 bytes, such as an address
+     * @param healthTimeout the longest time between two heartbeats, or null for no limit
+     * @return the registration, which runs until it is closed
+     */
+    public Registration register(String id, String data, Duration healthTimeout) {
+        if (id == null || id.contains("/")) {
+            throw Values.rejected("a member's ID must be a name without a slash");
+        }
+        return Registration.start(this, joinArgs(id, data, healthTimeout));
+    }
+
+    private Map<String, Object> joinArgs(String id, String data, Duration healthTimeout) {
+        return Values.with(Values.with(Values.with(at, "id", id), "data", data),
+                "health_timeout", healthTimeout == null ? null : Calls.millis(healthTimeout));
+    }
+
+    Membership join(Map<String, Object> args, Function<Acquirable<Membership>, Membership> acquire) {
+        var member = Values.with(at, "id", args.get("id"));
+        var source = new Acquirable<>(calls, "registry.join", args, got -> new Membership(calls, got.hold(), member));
+        try {
+            return acquire.apply(source);
+        } catch (TidelockException.Refused e) {
+            if (!"taken".equals(e.code()) || !calls.engine().sessions.hasAnyExpired() || !removeOwn(member)) {
+                throw e;
+            }
+            return acquire.apply(source);
+        }
+    }
+
+    /**
+     * Removes a member that an expired session of this client has left behind, and returns whether the ID may be free
+     * now. The token keeps it from removing any other member.
+     */
+    private boolean removeOwn(Map<String, Object> member) {
+        Object found = calls.query("registry.get", member);
+        if (found != null && calls.engine().sessions.hasExpired(Values.number(found, "session"))) {
+            calls.call("registry.leave", Values.with(member, "token", Values.number(found, "token")), Map.of());
+            return true;
+        }
+        return found == null;
     }
 
     /** {@return all instances, sorted by ID} */
@@ -123,21 +183,26 @@ public final class ServiceRegistry {
      */
     public Follower follow(Consumer<List<Member>> listener) {
         var last = new AtomicReference<List<Member>>();
-        return Follower.ofChanges(calls.engine(), at.get("path") + "/members", true, follower -> {
-            var members = list(follower::query);
+        var copy = new MemberList(this);
+        return Follower.ofChanges(calls.engine(), (String) at.get("path"), "/members", true, follower -> {
+            var members = copy.refresh(follower);
             if (!members.equals(last.getAndSet(members))) {
                 follower.emit(listener, members);
             }
         });
     }
 
-    private List<Member> list(BiFunction<String, Map<String, Object>, Object> query) {
+    static Member memberOf(Object member) {
+        return new Member(Values.text(member, "id"), Values.text(member, "data"),
+                State.of(Values.text(member, "state")), Values.number(member, "token"));
+    }
+
+    List<Member> list(BiFunction<String, Map<String, Object>, Object> query) {
         var members = new ArrayList<Member>();
         for (Object after = null;;) {
             var page = Values.map(query.apply("registry.list", Values.with(at, "after", after)));
             for (Object member : Values.list(page.get("members"))) {
-                members.add(new Member(Values.text(member, "id"), Values.text(member, "data"),
-                        State.of(Values.text(member, "state")), Values.number(member, "token")));
+                members.add(memberOf(member));
             }
             if (!Values.flag(page, "more")) {
                 return List.copyOf(members);

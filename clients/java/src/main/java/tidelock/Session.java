@@ -20,11 +20,11 @@ final class Session {
     final long timeoutNanos;
     /** When the last successful renewal was sent. The session is valid for one timeout from then. */
     volatile long renewedAt;
+    long newestAnswered;
 
     private final Engine engine;
     private final TreeSet<Long> unanswered = new TreeSet<>();
     private long lastSeq;
-    private long newestAnswered;
     private long unacknowledgedBytes;
     private boolean ackScheduled;
 

@@ -12,6 +12,6 @@ public enum SessionEvent {
     RECONNECTED,
     /** The session has ended. Its grants and ephemeral nodes are lost. Reads, watches and followers continue. */
     EXPIRED,
-    /** A new session has replaced an expired one. Create ephemeral nodes and join registries again. */
+    /** A new session has replaced an expired one. Create ephemeral nodes again. */
     OPENED
 }

@@ -1,5 +1,7 @@
 package tidelock;
 
+import java.lang.System.Logger.Level;
+import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -9,9 +11,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** Opens, attaches, renews and closes the sessions of a client, and detects a server that has stopped responding. */
+/** Opens, attaches and closes the sessions of a client, and ends them at their local deadline. */
 final class Sessions {
-    private static final long PING_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(3);
+    /** More than can expire within the longest session timeout. */
+    private static final int EXPIRED_MAX = 1024;
     private static final long NETWORK_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
     final List<Consumer<SessionEvent>> listeners = new CopyOnWriteArrayList<>();
@@ -26,8 +29,8 @@ final class Sessions {
     private TidelockException expiry;
     private boolean wanted;
     private boolean opening;
-    private boolean probing;
-    private long probedAt;
+    /** The IDs of the newest expired sessions, which the servers may still have. */
+    private final ArrayDeque<Long> expired = new ArrayDeque<>();
 
     Sessions(Engine engine, Settings settings) {
         this.engine = engine;
@@ -87,11 +90,10 @@ final class Sessions {
     }
 
     private void ready(Connection connection) {
-        probing = false;
-        probedAt = System.nanoTime();
         boolean hasMoved = engine.ready(connection);
         if (current != null) {
             current.reattached();
+            engine.keepalive.renewedBy(current.renewedAt);
         }
         if (!hasMoved) {
             publish(SessionEvent.RECONNECTED);
@@ -127,7 +129,7 @@ final class Sessions {
             if (error == null) {
                 opened(link, new Session(engine, result, sentAt));
             } else if (error.isTemporary()) {
-                engine.retry(link, error, this::openIfWanted);
+                engine.retry(link, "session.open", null, error, this::openIfWanted);
             } else {
                 engine.started.completeExceptionally(error);
                 engine.requests.failWrites(error);
@@ -145,53 +147,45 @@ final class Sessions {
             return;
         }
         current = session;
+        engine.keepalive.renewedBy(session.renewedAt);
+        engine.log.event(Level.DEBUG, "session_opened", "session", session.id);
         wanted = settings.mode() == Settings.SessionMode.AFTER_EACH_EXPIRY;
         publish(SessionEvent.OPENED);
         engine.started.complete(null);
         engine.requests.drain();
     }
 
-    private void renewed(Session session, long sentAt, TidelockException error) {
+    void renewed(Session session, long sentAt, TidelockException error) {
         checkDeadline(); // a late response must not revive grants that were already reported as lost
         if (session == current && error == null) {
-            session.renewedAt = sentAt;
+            session.renewedAt += Math.max(0, sentAt - session.renewedAt); // two connections may renew it
         } else if (session == current && error instanceof TidelockException.SessionExpired) {
             endedByServer(session.id);
         }
     }
 
-    /** Checks the deadline and the connection. Returns the time until the next check is due. */
+    /** Checks the deadline. Returns the time until the next check of the session and its connection is due. */
     long tick() {
         checkDeadline();
-        Session session = current;
-        long period = session == null ? PING_PERIOD_NANOS : session.timeoutNanos / 3;
-        long now = System.nanoTime();
-        Connection link = engine.link;
-        if (link != null && probing) {
-            // A connection that still delivers data gets more time, because the response may be behind that data.
-            if (now - probedAt > period || now - probedAt > period / 2 && now - link.receivedAt > period / 2) {
-                engine.drop(link, "the server has stopped responding");
-            }
-        } else if (link != null && now - (session == null ? probedAt : session.renewedAt) >= period) {
-            probe(link, session);
-        }
-        return session == null ? period / 12 : Math.min(period / 12, session.nanosLeft());
+        return current == null ? Calls.FOREVER : Math.min(current.timeoutNanos / 36, current.nanosLeft());
     }
 
-    private void probe(Connection link, Session session) {
-        long sentAt = System.nanoTime();
-        probing = true;
-        probedAt = sentAt;
-        var message = session == null ? Message.read("ping", List.of())
-                : Message.read("session.renew", List.of(session.id));
-        link.send(message, null, (result, error) -> {
-            probing = false; // after an error, the next tick sends another renewal
-            if (error != null && error.needsAnotherServer()) {
-                engine.drop(link, error.getMessage());
-            } else if (session != null) {
-                renewed(session, sentAt, error);
-            }
-        }, true);
+    /** Whether the session has expired and no other will be opened. */
+    boolean hasEnded() {
+        return current == null && expiry != null && !wanted;
+    }
+
+    /** Whether this client has given up a session with this ID. Callers need not hold the engine's lock. */
+    boolean hasExpired(long id) {
+        synchronized (engine) {
+            return expired.contains(id);
+        }
+    }
+
+    boolean hasAnyExpired() {
+        synchronized (engine) {
+            return !expired.isEmpty();
+        }
     }
 
     void checkDeadline() {
@@ -208,8 +202,15 @@ final class Sessions {
 
     /** Leaves the session to expire on the servers, because closing it would skip the lock delay. */
     private void expire(String reason) {
-        current = null;
         expiry = TidelockException.of("session_expired", reason);
+        engine.log.event(Level.WARNING, "session_expired", "session", current.id, "cause", expiry.getMessage());
+        if (expired.add(current.id) && expired.size() > EXPIRED_MAX) {
+            expired.remove();
+        }
+        current = null;
+        if (engine.keepalive != null) {
+            engine.keepalive.closeAuxiliary();
+        }
         engine.holds.endAll(expiry);
         engine.requests.failWrites(expiry);
         publish(SessionEvent.EXPIRED);
@@ -221,7 +222,7 @@ final class Sessions {
         checkDeadline();
         Session session = current;
         current = null;
-        engine.holds.endAll(null);
+        engine.holds.endAll(Engine.closed());
         if (session != null) {
             abandon(session);
         }

@@ -4,15 +4,18 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.function.Supplier;
 
 /**
  * The options of a client, combined with the environment.
  *
  * @param tls a comma-separated list of PEM files, used if the access file has no certificates
  * @param defaultServers the servers to use if neither the application nor the access file lists any
+ * @param credentials replaces access and tls unless it is null
  */
 record Settings(String servers, String access, String tls, String defaultServers, String cluster, String name,
-        long sessionMs, SessionMode mode, boolean ignoreDistance) {
+        long sessionMs, SessionMode mode, boolean ignoreDistance, Supplier<String> credentials, Prefix prefix,
+        Telemetry telemetry) {
     private static final int NAME_LENGTH_MAX = 63;
 
     /** When the client opens sessions. */

@@ -1,11 +1,11 @@
 package tidelock;
 
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ForkJoinPool;
-import java.util.concurrent.ForkJoinWorkerThread;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -13,9 +13,12 @@ import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 
 /** The daemon threads of one client. Application code never runs on the timer or on a connection's threads. */
 final class Threads {
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
     private final ScheduledThreadPoolExecutor timer = new ScheduledThreadPoolExecutor(1,
             task -> daemon("tidelock-timer", task), new ThreadPoolExecutor.DiscardPolicy());
     private final ExecutorService callbacks = new ThreadPoolExecutor(0, Integer.MAX_VALUE, 1, TimeUnit.SECONDS,
@@ -37,7 +40,7 @@ final class Threads {
         timer.allowCoreThreadTimeOut(true);
     }
 
-    private static Thread daemon(String name, Runnable task) {
+    static Thread daemon(String name, Runnable task) {
         var thread = new Thread(task, name);
         thread.setDaemon(true);
         return thread;
@@ -96,10 +99,24 @@ final class Threads {
         tasks.forEach(this::complete);
     }
 
-    /** A pool would not replace a worker that reads, and an interrupt of a virtual thread would close the socket. */
-    static boolean mayReadSocket() {
-        Thread thread = Thread.currentThread();
-        return !(thread instanceof ForkJoinWorkerThread) && !thread.getClass().getName().endsWith("VirtualThread");
+    /** Whether a thread can still finish its work. System.exit never returns, and waits for the shutdown hooks. */
+    static boolean canReturn(Thread thread) {
+        return thread.isAlive() && Arrays.stream(thread.getStackTrace()).noneMatch(
+                frame -> frame.getClassName().equals("java.lang.Runtime") && frame.getMethodName().equals("exit"));
+    }
+
+    /** Delays a normal exit of the process until the future completes, for at most {@link Engine#CLOSE_NANOS}. */
+    static void finishBeforeExit(CompletableFuture<?> future) {
+        if (future.isDone()) {
+            return;
+        }
+        var hook = new Thread(() -> awaitUninterruptibly(future, Engine.CLOSE_NANOS), "tidelock-exit");
+        try {
+            Runtime.getRuntime().addShutdownHook(hook);
+            future.whenComplete((result, error) -> Runtime.getRuntime().removeShutdownHook(hook));
+        } catch (IllegalStateException e) {
+            return; // the process is already exiting
+        }
     }
 
     void shutDown() {
@@ -115,6 +132,14 @@ final class Threads {
 
     static void logUnhandled(String subject, Throwable failure) {
         System.getLogger("tidelock").log(System.Logger.Level.WARNING, "Unhandled failure in " + subject, failure);
+    }
+
+    /** Polls a condition for a limited time, as {@link #awaitUninterruptibly} waits. */
+    static void awaitWhile(BooleanSupplier condition, long nanos) {
+        long deadline = System.nanoTime() + nanos;
+        while (condition.getAsBoolean() && deadline - System.nanoTime() > 0) {
+            awaitUninterruptibly(new CompletableFuture<>(), POLL_NANOS);
+        }
     }
 
     /** Waits for the future or the time limit. An interrupt does not end the wait, and its flag is preserved. */

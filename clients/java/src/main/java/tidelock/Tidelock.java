@@ -3,6 +3,7 @@ package tidelock;
 import java.io.DataInputStream;
 import java.io.EOFException;
 import java.io.IOException;
+import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -10,8 +11,9 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.msgpack.core.MessageInsufficientBufferException;
 import org.msgpack.core.MessagePack;
@@ -110,10 +112,11 @@ public final class Tidelock implements AutoCloseable {
         final Calls calls;
         final Hold hold;
         private final boolean closeReportsLoss;
-        private final AtomicBoolean closed = new AtomicBoolean();
+        /** The first thread that has called release or close. */
+        private final AtomicReference<Thread> releaser = new AtomicReference<>();
 
         Grant(Calls calls, Hold hold, boolean closeReportsLoss) {
-            this.path = hold.path;
+            this.path = calls.prefix().strip(hold.path);
             this.token = hold.token;
             this.calls = calls;
             this.hold = hold;
@@ -131,12 +134,13 @@ public final class Tidelock implements AutoCloseable {
         }
 
         /**
-         * Runs the callback on another thread when the grant is lost, or now if it is already lost. The callback does
-         * not run if the grant is released or the client is closed first.
+         * Runs the callback on another thread when the grant is lost, or now if it is already lost. Closing the client
+         * is a loss, but releasing the grant is not.
          *
          * @param callback for example, something that stops the work under the lock
          */
         public final void onLost(Runnable callback) {
+            hold.addWorker();
             hold.ended.thenAccept(cause -> {
                 if (cause != null) {
                     calls.engine().threads.callback(callback);
@@ -151,9 +155,67 @@ public final class Tidelock implements AutoCloseable {
             return lost;
         }
 
-        /** {@return why the grant was lost, {@code no_node} or {@code session_expired}, or null if it was not lost} */
+        /** {@return why the grant was lost: {@code no_node}, {@code session_expired} or {@code closed}; or null} */
         public final TidelockException error() {
-            return held() ? null : hold.ended.join();
+            return held() ? null : hold.lateLoss != null ? hold.lateLoss : hold.ended.join();
+        }
+
+        /**
+         * Runs work under the grant, and then releases it. If the grant is lost, the thread is interrupted
+         * repeatedly until the work has ended. A nested call on the same thread releases nothing.
+         *
+         * @param <T> the type of the result
+         * @param work the code that needs the grant
+         * @return its result
+         * @throws TidelockException.LockLost if the grant was not held throughout. If it was already lost or released,
+         *     or another thread is in this method, the work does not start
+         * @throws Exception if the work fails for another reason than that interrupt
+         */
+        public final <T> T call(Callable<T> work) throws Exception {
+            Thread runner = hold.runner.compareAndExchange(null, Thread.currentThread());
+            boolean isOutermost = runner == null;
+            if (!isOutermost && runner != Thread.currentThread()) {
+                throw TidelockException.of("lock_lost", path + " is in use by another thread, and a grant serves only "
+                        + "one: share client.mutex(path) instead");
+            }
+            try (Grant outermost = isOutermost ? this : null) {
+                T result = runInterruptibly(work);
+                if (outermost != null) {
+                    release();
+                }
+                if (wasTakenAway()) {
+                    throw lossError();
+                }
+                return result;
+            } catch (InterruptedException | ClosedByInterruptException | TidelockException.Cancelled e) {
+                throw wasTakenAway() ? lossError() : e;
+            } finally {
+                if (isOutermost) {
+                    hold.runner.set(null);
+                }
+            }
+        }
+
+        /** Whether the grant was lost, or released by another thread than the caller. */
+        private boolean wasTakenAway() {
+            return error() != null || isReleasedElsewhere();
+        }
+
+        private boolean isReleasedElsewhere() {
+            Thread thread = releaser.get();
+            return thread != null && thread != Thread.currentThread();
+        }
+
+        final <T> T runInterruptibly(Callable<T> work) throws Exception {
+            var interrupter = new Interrupter(hold);
+            try {
+                if (!held()) {
+                    throw lossError();
+                }
+                return work.call();
+            } finally {
+                interrupter.finish();
+            }
         }
 
         /**
@@ -161,11 +223,14 @@ public final class Tidelock implements AutoCloseable {
          * server responds within the client's timeout, the method returns and the release continues in the background.
          */
         public final void release() {
-            closed.set(true);
-            long deadline = System.nanoTime() + calls.timeoutNanos();
-            var released = calls.engine().exchange(calls.timeoutNanos(),
-                    () -> calls.engine().holds.release(hold, hold.releaseFunction));
-            Threads.awaitUninterruptibly(released, deadline - System.nanoTime());
+            release(false);
+        }
+
+        final void release(boolean isUnused) {
+            releaser.compareAndSet(null, Thread.currentThread());
+            var released = calls.engine().holds.release(hold, hold.releaseFunction, isUnused);
+            Threads.awaitUninterruptibly(released, calls.timeoutNanos());
+            Threads.finishBeforeExit(released);
             try {
                 if (released.isDone()) {
                     Calls.resultOf(released);
@@ -179,22 +244,23 @@ public final class Tidelock implements AutoCloseable {
          * Like {@link #release}, but reports that the grant was lost while the block ran. The methods {@code lock},
          * {@code tryLock} and {@code lead} of a client from a static {@code connect} method omit that report.
          *
-         * @throws TidelockException.LockLost if the grant was lost before this call
+         * @throws TidelockException.LockLost if the grant was lost, or released by another thread, before this call
          */
         @Override
         public final void close() {
-            if (closed.getAndSet(true)) {
+            if (releaser.get() == Thread.currentThread()) {
                 return;
             }
             release();
-            if (closeReportsLoss && error() != null) {
+            if (closeReportsLoss && wasTakenAway()) {
                 throw lossError();
             }
         }
 
         final TidelockException lossError() {
-            var lost = TidelockException.of("lock_lost", path + " is no longer held"
-                    + (error() == null ? "" : ": " + error().getMessage()));
+            var lost = TidelockException.of("lock_lost", path + " is no longer held: "
+                    + (error() != null ? error().getMessage()
+                    : isReleasedElsewhere() ? "another thread has released it" : "it was already released"));
             lost.initCause(error());
             return lost;
         }
@@ -255,7 +321,29 @@ public final class Tidelock implements AutoCloseable {
      * @param timeout the time after which a call fails with {@link TidelockException.Timeout}
      */
     public Tidelock withTimeout(Duration timeout) {
-        return new Tidelock(new Calls(calls.engine(), Calls.nanos(timeout), true), closeReportsLoss, true);
+        return view(Calls.nanos(timeout), true, calls.opensSession(), calls.prefix());
+    }
+
+    /**
+     * {@return a view of this client whose writes and acquisitions open a new session after an expiry} That session
+     * then serves the whole client, as that of a leader loop does. Closing the view has no effect.
+     */
+    public Tidelock reopening() {
+        return view(calls.timeoutNanos(), calls.limitsWaiting(), true, calls.prefix());
+    }
+
+    private Tidelock view(long timeoutNanos, boolean limitsWaiting, boolean opensSession, Prefix prefix) {
+        return new Tidelock(new Calls(calls.engine(), timeoutNanos, limitsWaiting, opensSession, prefix),
+                closeReportsLoss, true);
+    }
+
+    /**
+     * {@return the path with the client's {@linkplain TidelockBuilder#prefix prefix}, for the arguments of a recipe}
+     *
+     * @param path a path as the other methods take it
+     */
+    public String fullPath(String path) {
+        return calls.prefix().add(path);
     }
 
     /** {@return a view of this client whose methods return futures, for pipelining} */
@@ -269,6 +357,11 @@ public final class Tidelock implements AutoCloseable {
             Session session = calls.engine().sessions.current;
             return session == null || session.nanosLeft() <= 0 ? 0 : session.id;
         }
+    }
+
+    /** {@return the client's state} This method sends no request, and also works after {@link #close}. */
+    public Status status() {
+        return calls.engine().status();
     }
 
     /**
@@ -289,7 +382,7 @@ public final class Tidelock implements AutoCloseable {
      * @throws TidelockException.NoNode if it does not exist
      */
     public Node get(String path) {
-        return Node.of(calls.run(Request.read("get", path)));
+        return Node.of(calls.run(Request.read("get", fullPath(path))));
     }
 
     /**
@@ -399,7 +492,8 @@ public final class Tidelock implements AutoCloseable {
      * @return the names of the recipes that have changed
      */
     public List<String> putRecipes(Path directory) {
-        return new Deployment(this, directory, calls.limitsWaiting() ? calls.timeoutNanos() : Calls.FOREVER).run();
+        var root = view(calls.timeoutNanos(), calls.limitsWaiting(), calls.opensSession(), Prefix.NONE);
+        return new Deployment(root, directory, calls.limitsWaiting() ? calls.timeoutNanos() : Calls.FOREVER).run();
     }
 
     /**
@@ -410,7 +504,7 @@ public final class Tidelock implements AutoCloseable {
      * @return the result
      */
     public Map<String, Object> read(String method, Object... params) {
-        return calls.run(Request.read(method, params)).result();
+        return calls.prefix().result(method, calls.run(calls.prefix().read(method, params)));
     }
 
     /**
@@ -424,7 +518,8 @@ public final class Tidelock implements AutoCloseable {
     @SafeVarargs
     @SuppressWarnings("varargs")
     public final Map<String, Object> write(String method, List<?> args, Map<String, Object>... options) {
-        return calls.run(Request.write(method, args, WriteOptions.merge(options))).result();
+        return calls.prefix().result(method,
+                calls.run(calls.prefix().write(method, args, WriteOptions.merge(options))));
     }
 
     /**
@@ -435,7 +530,7 @@ public final class Tidelock implements AutoCloseable {
      * @return the queue of events, which starts with the existing nodes
      */
     public Watch watch(String path, boolean recursive) {
-        var watcher = Watcher.storing(calls.engine(), path, recursive, () -> { });
+        var watcher = Watcher.storing(calls.engine(), fullPath(path), recursive, () -> { });
         calls.engine().watches.add(watcher);
         return watcher;
     }
@@ -449,7 +544,7 @@ public final class Tidelock implements AutoCloseable {
      * @return the follower, which runs until it is closed
      */
     public Follower watch(String path, boolean recursive, Consumer<Event> listener) {
-        return Follower.ofEvents(calls.engine(), path, recursive, listener);
+        return Follower.ofEvents(calls.engine(), fullPath(path), recursive, listener);
     }
 
     /**
@@ -460,7 +555,7 @@ public final class Tidelock implements AutoCloseable {
      * @return the mirror, which receives changes until it is closed
      */
     public Mirror mirror(String path, Mirror.Options options) {
-        return new Mirror(this, calls.engine(), path, options);
+        return new Mirror(this, calls.engine(), fullPath(path), options);
     }
 
     /**
@@ -537,7 +632,7 @@ public final class Tidelock implements AutoCloseable {
      * @param paths 1 to 64 paths, in any order
      */
     public MultiLock multiLock(List<String> paths) {
-        return new MultiLock(calls, Map.of("paths", List.copyOf(paths)));
+        return new MultiLock(calls, Map.of("paths", List.copyOf(paths).stream().map(this::fullPath).toList()));
     }
 
     /**
@@ -613,26 +708,24 @@ public final class Tidelock implements AutoCloseable {
         return new ServiceRegistry(calls, at(path));
     }
 
-    private static Map<String, Object> at(String path) {
+    private Map<String, Object> at(String path) {
         if (path == null) {
             throw Values.rejected("the path must not be null");
         }
-        return Map.of("path", path);
+        return Map.of("path", fullPath(path));
     }
 
     /**
-     * Stops the leader loops, ends the watches and closes the session, which frees its grants at once. It works on an
-     * interrupted thread. It waits at most three seconds for the leaders' tasks, and three more for a server.
+     * Stops the work under the client's grants, and then hands them over. It reports every grant as lost, waits up to
+     * three seconds until the threads that work under grants have released them, and closes the session, for which it
+     * waits up to three more seconds. Any thread may call it, also an interrupted one or a shutdown hook.
      * Closing a view from {@link #withTimeout} has no effect.
      */
     @Override
     public void close() {
-        if (isView) {
-            return;
+        if (!isView) {
+            calls.engine().shutdown.run();
         }
-        var stopped = calls.engine().loops.stream().map(LeaderLoop::stop).toArray(CompletableFuture<?>[]::new);
-        Threads.awaitUninterruptibly(CompletableFuture.allOf(stopped), Engine.CLOSE_NANOS);
-        Threads.awaitUninterruptibly(calls.engine().close(), Calls.FOREVER);
     }
 
     /**

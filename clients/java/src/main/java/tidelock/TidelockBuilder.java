@@ -1,9 +1,12 @@
 package tidelock;
 
 import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
 
 /**
  * The options of a new client. Without any, the client uses the environment variables {@code TIDELOCK_ACCESS},
@@ -17,6 +20,9 @@ public final class TidelockBuilder {
     private String servers;
     private String access = System.getenv("TIDELOCK_ACCESS");
     private String tls = System.getenv("TIDELOCK_TLS");
+    private Supplier<String> credentials;
+    private String prefix;
+    private Telemetry telemetry;
     private String cluster;
     private String name;
     private Duration session = Duration.ofSeconds(10);
@@ -47,6 +53,54 @@ public final class TidelockBuilder {
      */
     public TidelockBuilder access(String file) {
         access = Settings.first(file, access);
+        credentials = Settings.first(file) == null ? credentials : null;
+        return this;
+    }
+
+    /**
+     * Replaces the access file and {@code TIDELOCK_TLS} by text in memory, which enables TLS.
+     *
+     * @param parts the text of an access file, or parts such as a CA, a certificate and its private key in PEM
+     * @return this builder
+     */
+    public TidelockBuilder credentials(String... parts) {
+        String text = String.join("\n", List.of(parts));
+        return credentials(() -> text);
+    }
+
+    /**
+     * Like {@link #credentials(String...)}, for credentials that change.
+     *
+     * @param text is called before each connection, which waits for it. It should return a cached value, and must not
+     *     use the client. If a later call throws, the client keeps the previous text
+     * @return this builder
+     */
+    public TidelockBuilder credentials(Supplier<String> text) {
+        plaintext();
+        credentials = Objects.requireNonNull(text);
+        return this;
+    }
+
+    /**
+     * Puts a prefix before every path that the client is given, and removes it from every path that it returns. The
+     * arguments and results of {@code call} and {@code query} are exempt: see {@link Tidelock#fullPath}.
+     *
+     * @param path for example {@code /apps/a}
+     * @return this builder
+     */
+    public TidelockBuilder prefix(String path) {
+        prefix = path;
+        return this;
+    }
+
+    /**
+     * Measures requests, waits, holds and losses.
+     *
+     * @param hook receives the measurements
+     * @return this builder
+     */
+    public TidelockBuilder telemetry(Telemetry hook) {
+        telemetry = hook;
         return this;
     }
 
@@ -58,6 +112,7 @@ public final class TidelockBuilder {
     public TidelockBuilder plaintext() {
         access = null;
         tls = null;
+        credentials = null;
         return this;
     }
 
@@ -172,7 +227,8 @@ public final class TidelockBuilder {
         long timeoutNanos = timeout != null ? Calls.nanos(timeout)
                 : Calls.nanos(session) + TIMEOUT_BEYOND_SESSION.toNanos();
         var engine = new Engine(new Settings(servers, Settings.first(access), Settings.first(tls),
-                System.getenv("TIDELOCK_SERVERS"), cluster, name, sessionMs, mode, ignoreDistance));
+                System.getenv("TIDELOCK_SERVERS"), cluster, name, sessionMs, mode, ignoreDistance, credentials,
+                Prefix.of(prefix), telemetry));
         engine.activate();
         TidelockException failure;
         try {
@@ -186,7 +242,7 @@ public final class TidelockBuilder {
             Thread.currentThread().interrupt();
             failure = Calls.interrupted();
         }
-        engine.close();
+        engine.close(Engine.CLOSE_NANOS);
         throw failure;
     }
 }

@@ -1,21 +1,21 @@
 package tidelock;
 
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.Socket;
+import java.nio.BufferUnderflowException;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.Principal;
 import java.security.PrivateKey;
-import java.security.cert.CertificateParsingException;
+import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import javax.naming.InvalidNameException;
-import javax.naming.ldap.LdapName;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLHandshakeException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
@@ -24,17 +24,14 @@ import javax.net.ssl.X509ExtendedKeyManager;
 /** TLS 1.3 with the certificates of an access file. It neither uses nor changes the JVM's default trust store. */
 final class Tls {
     private static final String SERVER_URI = "tidelock:server:";
-    private static final String ALTERNATIVE_NAMES_OID = "2.5.29.17";
-    private static final int DNS_NAME = 2;
-    private static final int URI_NAME = 6;
-    private static final int IP_NAME = 7;
 
     private final SSLContext context;
     private final String cluster;
+    private final X509Certificate own;
 
     Tls(AccessFile file) {
         cluster = file.setting("cluster");
-        X509Certificate own = file.privateKey == null ? null : ownCertificate(file);
+        own = file.privateKey == null ? null : ownCertificate(file);
         try {
             var trusted = KeyStore.getInstance("PKCS12");
             trusted.load(null, null);
@@ -55,6 +52,11 @@ final class Tls {
         } catch (GeneralSecurityException | IOException e) {
             throw file.invalid("the certificates cannot be used: " + e.getMessage());
         }
+    }
+
+    /** Returns the user's certificate, or null. */
+    X509Certificate certificate() {
+        return own;
     }
 
     /** After a renewal, several certificates can match the key. The one that expires last is used. */
@@ -83,21 +85,31 @@ final class Tls {
 
     /** Performs the handshake and verifies that the peer is a server of the cluster. */
     Socket secure(Socket plain, Address address) throws IOException {
-        var socket = (SSLSocket) context.getSocketFactory().createSocket(plain, address.host(), address.port(), true);
+        String serverName = address.host().replaceFirst("\\.$", "");
+        var socket = (SSLSocket) context.getSocketFactory().createSocket(plain, serverName, address.port(), true);
         socket.setEnabledProtocols(new String[] {"TLSv1.3"});
-        socket.startHandshake();
         try {
+            socket.startHandshake();
             checkServer((X509Certificate) socket.getSession().getPeerCertificates()[0], address.host());
-        } catch (CertificateParsingException | InvalidNameException e) {
+        } catch (SSLHandshakeException e) {
+            if (!(e.getCause() instanceof CertificateException)) {
+                throw e;
+            }
+            Throwable reason = e;
+            while (reason.getCause() != null) {
+                reason = reason.getCause();
+            }
+            throw new SSLPeerUnverifiedException(
+                    "the server's certificate is not trusted: " + e.getMessage() + " (" + reason + ")");
+        } catch (InvalidNameException | BufferUnderflowException e) {
             throw new SSLPeerUnverifiedException("the names in the server's certificate cannot be parsed");
         }
         return socket;
     }
 
-    private void checkServer(X509Certificate certificate, String host)
-            throws IOException, CertificateParsingException, InvalidNameException {
-        var roles = names(certificate, URI_NAME).stream().filter(uri -> uri.startsWith(SERVER_URI)).toList();
-        if (roles.isEmpty() && !isValidFor(certificate, host)) {
+    private void checkServer(X509Certificate certificate, String host) throws IOException, InvalidNameException {
+        var roles = CertificateNames.uris(certificate).stream().filter(uri -> uri.startsWith(SERVER_URI)).toList();
+        if (roles.isEmpty() && !CertificateNames.isValidFor(certificate, host)) {
             throw new SSLPeerUnverifiedException(String.format("the server's certificate is not valid for %s: "
                     + "connect with a host name that the certificate lists", host));
         }
@@ -105,42 +117,6 @@ final class Tls {
             throw TidelockException.of("wrong_cluster", String.format(
                     "the server's certificate is for %s, but the access file is for cluster %s", roles, cluster));
         }
-    }
-
-    static boolean isValidFor(X509Certificate certificate, String host)
-            throws IOException, CertificateParsingException, InvalidNameException {
-        if (host.contains(":") || host.matches("\\d+(\\.\\d+){3}")) {
-            for (String listed : names(certificate, IP_NAME)) {
-                if (InetAddress.getByName(listed).equals(InetAddress.getByName(host))) { // literals need no lookup
-                    return true;
-                }
-            }
-        }
-        var patterns = names(certificate, DNS_NAME);
-        boolean unreadable = certificate.getSubjectAlternativeNames() == null
-                && certificate.getExtensionValue(ALTERNATIVE_NAMES_OID) != null;
-        if (patterns.isEmpty() && !unreadable) { // like OpenSSL, and therefore like the command line
-            for (var part : new LdapName(certificate.getSubjectX500Principal().getName()).getRdns()) {
-                if (part.getType().equals("CN")) {
-                    patterns.add(part.getValue().toString());
-                }
-            }
-        }
-        int dot = host.indexOf('.');
-        boolean allowsWildcard = dot > 0 && host.indexOf('.', dot + 1) > 0 && !host.matches("[\\d.]+");
-        return patterns.stream().anyMatch(pattern -> pattern.equalsIgnoreCase(host)
-                || allowsWildcard && pattern.equalsIgnoreCase("*" + host.substring(dot)));
-    }
-
-    private static List<String> names(X509Certificate certificate, int type) throws CertificateParsingException {
-        var names = new ArrayList<String>();
-        var all = certificate.getSubjectAlternativeNames();
-        for (List<?> name : all == null ? List.<List<?>>of() : all) {
-            if (name.get(0).equals(type)) {
-                names.add((String) name.get(1));
-            }
-        }
-        return names;
     }
 
     /** Presents the user's certificate, whichever issuers the server lists. */

@@ -9,6 +9,8 @@ import java.util.Map;
 public final class Transaction {
     private final Calls calls;
     private final List<List<?>> operations = new ArrayList<>();
+    /** For the further locks of a multi-lock. As an option, they leave the positions of the operations unchanged. */
+    private final List<Guard> guards = new ArrayList<>();
 
     Transaction(Calls calls) {
         this.calls = calls;
@@ -66,7 +68,7 @@ public final class Transaction {
     }
 
     /**
-     * Requires a grant to be held.
+     * Requires a grant to be held, with all its locks.
      *
      * @param grant the grant
      * @return this transaction
@@ -75,8 +77,21 @@ public final class Transaction {
         if (grant == null) {
             throw Values.rejected("the guard is null: check that the lock was acquired");
         }
-        operations.add(new Guard(grant, "guard", grant.path));
+        operations.add(new Guard(grant, "guard", grant.hold.path));
+        grant.hold.paths.stream().filter(path -> !path.equals(grant.hold.path))
+                .forEach(path -> guards.add(new Guard(grant, path)));
         return this;
+    }
+
+    /**
+     * Requires a node to have a token, as for a grant that another process holds.
+     *
+     * @param path the node's path
+     * @param token the number of the transaction that created the node
+     * @return this transaction
+     */
+    public Transaction guard(String path, long token) {
+        return add("guard", path, token);
     }
 
     /**
@@ -85,7 +100,8 @@ public final class Transaction {
      * @return the protocol's result for each operation
      */
     public List<Map<String, Object>> commit() {
-        var reply = calls.run(Request.write("multi", List.of(operations), Map.of()));
-        return Values.list(reply.result().get("results")).stream().map(Values::map).toList();
+        Map<String, Object> options = guards.isEmpty() ? Map.of() : Map.of("guard", guards);
+        var reply = calls.run(calls.prefix().write("multi", List.of(operations), options));
+        return Values.list(calls.prefix().result("multi", reply).get("results")).stream().map(Values::map).toList();
     }
 }

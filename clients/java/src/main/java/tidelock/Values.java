@@ -94,13 +94,15 @@ final class Values {
         private void members(List<? extends Map.Entry<?, ?>> members, int levels) throws IOException {
             checkDepth(members.size(), levels);
             packer.packMapHeader(members.size());
-            var keys = new HashSet<String>();
+            var keys = new HashSet<ByteBuffer>();
             for (var member : members) {
                 Object key = member.getKey();
-                if (!isText(key) && !isInteger(key)) {
-                    throw rejected("a map key must be text or an integer");
+                ByteBuffer binary = key instanceof byte[] bytes ? ByteBuffer.wrap(bytes)
+                        : key instanceof ByteBuffer buffer ? buffer : null;
+                if (!isText(key) && !isInteger(key) && binary == null) {
+                    throw rejected("a map key must be text, bytes or an integer");
                 }
-                if (!keys.add(key.toString())) {
+                if (!keys.add(binary != null ? binary : ByteBuffer.wrap(utf8(key.toString())))) {
                     throw rejected("a map has a duplicate key after its keys are converted to strings: " + key);
                 }
                 value(key, 0);
@@ -128,7 +130,7 @@ final class Values {
     }
 
     /** Whether toString() is the value's complete, standard representation. */
-    private static boolean isText(Object value) {
+    static boolean isText(Object value) {
         return value instanceof CharSequence || value instanceof Character || value instanceof Enum
                 || value instanceof UUID || value instanceof URI || value instanceof Path || value instanceof Temporal;
     }

@@ -58,7 +58,7 @@ final class Watcher implements Tidelock.Watch {
     void deliver(String kind, String eventPath, byte[] data, long zxid) {
         if (storesEvents) {
             hasDelivered = true;
-            var event = new Tidelock.Event(kind, eventPath, data, zxid);
+            var event = new Tidelock.Event(kind, engine.settings.prefix().strip(eventPath), data, zxid);
             synchronized (this) {
                 events.add(event);
                 unreadBytes += sizeOf(event);

@@ -22,6 +22,7 @@ final class Watches {
     private final Engine engine;
     private final Set<Watcher> all = new LinkedHashSet<>();
     private final Map<Long, Watcher> byNumber = new HashMap<>();
+    private final Set<MirrorLoader> suspended = new LinkedHashSet<>();
     private long lastNumber;
     /** The zxid up to which every armed watch of this connection has all its events. */
     private long progress;
@@ -36,7 +37,7 @@ final class Watches {
     }
 
     boolean isEmpty() {
-        return all.isEmpty() && mirrors.isEmpty();
+        return all.isEmpty() && mirrors.isEmpty() && suspended.isEmpty();
     }
 
     long nextNumber() {
@@ -70,6 +71,7 @@ final class Watches {
     void closeAll(TidelockException cause) {
         new ArrayList<>(all).forEach(watcher -> remove(watcher, cause));
         new ArrayList<>(mirrors.values()).forEach(mirror -> mirror.discard(cause.name));
+        suspended.forEach(mirror -> mirror.discard(cause.name));
         if (isLeased) { // unwatch releases a lease, but closing the connection could discard that request
             engine.link.send("ping", (result, error) -> leasesEnded());
         }
@@ -84,10 +86,14 @@ final class Watches {
 
     void connected() {
         all.forEach(this::register);
+        suspended.forEach(MirrorLoader::resume);
+        suspended.clear();
     }
 
     void disconnected() {
-        new ArrayList<>(mirrors.values()).forEach(mirror -> mirror.discard("unreachable"));
+        suspended.addAll(mirrors.values());
+        mirrors.clear();
+        suspended.forEach(mirror -> mirror.suspend(progress));
         all.forEach(this::detach);
         progress = 0;
         leasesEnded();
@@ -137,7 +143,7 @@ final class Watches {
             watcher.since = 0;
             register(watcher);
         } else if (error.isTemporary()) {
-            engine.retry(link, error, () -> register(watcher));
+            engine.retry(link, "watch", watcher.path, error, () -> register(watcher));
         } else {
             remove(watcher, error.explainDenial("watching", "read", watcher.path));
         }
@@ -199,7 +205,7 @@ final class Watches {
     void nodes(List<?> params) {
         MirrorLoader mirror = mirrors.get(params.get(1));
         if (mirror != null) {
-            mirror.page(Values.list(params.get(2)), Boolean.TRUE.equals(params.get(3)));
+            mirror.page((Long) params.get(0), Values.list(params.get(2)), Boolean.TRUE.equals(params.get(3)));
         }
         Watcher watcher = byNumber.get(params.get(1));
         if (watcher == null) {

@@ -29,9 +29,11 @@ public final class WorkQueue {
         private final byte[] data;
         private final String id;
         private final long attempts;
+        private final long leaseNanos;
 
-        private Claim(Calls calls, Request.Reply reply) {
+        private Claim(Calls calls, Request.Reply reply, long leaseMs) {
             super(calls, reply.hold(), true);
+            leaseNanos = TimeUnit.MILLISECONDS.toNanos(leaseMs);
             data = Values.bytes(reply.value(), "value");
             boolean tracked = Values.map(reply.value()).get("id") != null;
             id = tracked ? Values.text(reply.value(), "id") : null;
@@ -54,9 +56,21 @@ public final class WorkQueue {
          * @throws TidelockException.LockLost if the claim has ended
          */
         public void extend() {
-            if (!Values.flag(calls.call("queue.extend", hold.releaseArgs, Map.of()), "extended")) {
+            Holds holds = calls.engine().holds;
+            long sent = System.nanoTime();
+            if (held() && !Values.flag(calls.call("queue.extend", hold.releaseArgs, Map.of()), "extended")) {
+                holds.lose(hold, Holds.deletion(hold));
+            } else if (leaseNanos > 0) {
+                holds.limit(hold, sent + leaseNanos);
+            }
+            if (!held()) {
                 throw lossError();
             }
+        }
+
+        /** Like {@link #release}, but the item is delivered next and keeps its attempt. Use it at a shutdown. */
+        public void releaseUnused() {
+            release(true);
         }
 
         /**
@@ -68,13 +82,17 @@ public final class WorkQueue {
          * @throws TidelockException.LockLost if the claim has ended
          */
         public boolean retry(Duration delay, String error) {
-            var args = Values.with(hold.releaseArgs, "delay", TimeUnit.MILLISECONDS.convert(delay));
-            Object result = calls.call("queue.retry", Values.with(args, "error", error), Map.of());
-            if (!Values.flag(result, "returned")) {
-                throw lossError();
-            }
-            calls.engine().holds.forget(hold);
-            return Values.flag(result, "dead");
+            var args = Values.with(hold.releaseArgs, "delay", Calls.millis(delay));
+            Holds holds = calls.engine().holds;
+            return holds.convert(hold, () -> {
+                Object result = calls.call("queue.retry", Values.with(args, "error", error), Map.of());
+                if (!Values.flag(result, "returned")) {
+                    holds.lose(hold, Holds.deletion(hold));
+                    throw lossError();
+                }
+                holds.forget(hold);
+                return Values.flag(result, "dead");
+            });
         }
 
         /** {@return the item} */
@@ -98,7 +116,8 @@ public final class WorkQueue {
             var result = calls.engine().holds.release(hold, "queue.done");
             Threads.awaitUninterruptibly(result, limitNanos);
             if (!result.isDone()) {
-                throw TidelockException.of("timeout", "the call to queue.done did not complete in time");
+                Threads.finishBeforeExit(result);
+                throw TidelockException.of("timeout", "queue.done did not complete in time for " + path);
             }
             Object value = Calls.resultOf(result);
             return value != null && Values.flag(value, "done");
@@ -121,7 +140,7 @@ public final class WorkQueue {
      * @param delay the time before an item's first delivery
      */
     public WorkQueue delay(Duration delay) {
-        return new WorkQueue(calls, at, Values.with(itemArgs, "delay", TimeUnit.MILLISECONDS.convert(delay)));
+        return new WorkQueue(calls, at, Values.with(itemArgs, "delay", Calls.millis(delay)));
     }
 
     /**
@@ -225,7 +244,7 @@ public final class WorkQueue {
 
     /** {@return the source of claims, for items that must survive the failure of their consumer} */
     public Acquirable<Claim> claims() {
-        return new Acquirable<>(calls, "queue.claim", at, reply -> new Claim(calls, reply));
+        return new Acquirable<>(calls, "queue.claim", at, reply -> new Claim(calls, reply, 0));
     }
 
     /**
@@ -234,8 +253,8 @@ public final class WorkQueue {
      * @param lease at least 100 milliseconds
      */
     public Acquirable<Claim> claims(Duration lease) {
-        return new Acquirable<>(calls, "queue.claim", Values.with(at, "lease", TimeUnit.MILLISECONDS.convert(lease)),
-                reply -> new Claim(calls, reply));
+        return new Acquirable<>(calls, "queue.claim", Values.with(at, "lease", Calls.millis(lease)),
+                reply -> new Claim(calls, reply, Calls.millis(lease)));
     }
 
     /**

@@ -6,7 +6,6 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 
 /** The options of writes. Each is a map with the protocol's option names, and a write accepts several. */
 public final class WriteOptions {
@@ -38,7 +37,7 @@ public final class WriteOptions {
      * @param ttl how long the node may stay unchanged
      */
     public static Map<String, Object> ttl(Duration ttl) {
-        return Map.of("ttl_ms", Math.max(1, TimeUnit.MILLISECONDS.convert(ttl)));
+        return Map.of("ttl_ms", Math.max(1, Calls.millis(ttl)));
     }
 
     /**

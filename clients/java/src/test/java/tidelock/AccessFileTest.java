@@ -3,6 +3,7 @@ package tidelock;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static tidelock.Support.PATIENCE;
 import static tidelock.Support.assertFails;
 import static tidelock.Support.next;
 
@@ -12,7 +13,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -62,6 +66,11 @@ class AccessFileTest {
                 + directory + "/ca.crt", "--tls-peers", "localhost", "--access", "closed");
     }
 
+    /** The first TLS handshake of a process can take seconds. */
+    private static TidelockBuilder patient(TestServer server) {
+        return server.builder().session(PATIENCE).connectTimeout(PATIENCE);
+    }
+
     @BeforeAll
     static void issueCertificates() throws IOException, InterruptedException {
         issue("ca", "ec -pkeyopt ec_paramgen_curve:P-256", null);
@@ -79,7 +88,7 @@ class AccessFileTest {
             admin.write("user.add", List.of("web"), Map.of("cert", "spiffe://prod/web", "admin", true));
             for (String key : List.of("ec.key", "ec.old", "rsa.key", "rsa.old", "ed.key")) {
                 String file = concatenate("ca.crt", "rsa.crt", key, "ed.crt", "ec.crt");
-                try (var client = server.builder().access(file).connect()) {
+                try (var client = patient(server).access(file).connect()) {
                     client.create("/" + key, "");
                 }
             }
@@ -92,7 +101,7 @@ class AccessFileTest {
         try (var server = closedServer(); var admin = server.admin().connect()) {
             admin.write("user.add", List.of("reader"), Map.of("cert", "spiffe://prod/reader"));
             admin.config("/config").put("blue");
-            try (var client = server.builder().access(concatenate("ca.crt", "reader.crt", "reader.key")).connect()) {
+            try (var client = patient(server).access(concatenate("ca.crt", "reader.crt", "reader.key")).connect()) {
                 String message = assertFails("not_permitted", client.config("/config")::get).getMessage();
                 assertTrue(message.endsWith("\"config\" permission on /config"), message);
                 admin.write("user.allow", List.of("reader", "config /config"));
@@ -109,14 +118,35 @@ class AccessFileTest {
     }
 
     @Test
+    void credentialsFromMemoryOutlastAFailureOfTheirSupplier() throws IOException, InterruptedException {
+        issue("memory", "ed25519", "URI:spiffe://prod/memory");
+        String text = Files.readString(Path.of(concatenate("ca.crt", "memory.crt", "memory.key")));
+        var loads = new AtomicInteger();
+        Supplier<String> once = () -> Optional.of(text).filter(any -> loads.getAndIncrement() == 0).orElseThrow();
+        try (var server = closedServer(); var admin = server.admin().connect()) {
+            admin.write("user.add", List.of("memory"), Map.of("cert", "spiffe://prod/memory", "admin", true));
+            try (var client = patient(server).access("/missing").credentials(once).connect()) {
+                server.restart();
+                client.create("/after", "");
+                assertTrue(loads.get() > 1);
+            }
+            assertFails("config", server.builder().credentials(once)::connect);
+            String message = assertFails("config", server.builder().credentials(text, "key = SECRET-TEXT")::connect)
+                    .getMessage();
+            assertTrue(message.contains("credentials()") && !message.contains("SECRET-TEXT"), message);
+        }
+        assertRejected("key = a.1.SECRET-TEXT\n", "credentials()");
+    }
+
+    @Test
     void hostsAreMatchedByNamesOfTheirOwnKind() throws Exception {
         var file = new AccessFile();
         file.read(concatenate("server.crt"));
         for (String host : List.of("localhost", "a.DB.example", "127.0.0.1", "::1")) {
-            assertTrue(Tls.isValidFor(file.certificates.get(0), host), host);
+            assertTrue(CertificateNames.isValidFor(file.certificates.get(0), host), host);
         }
         for (String host : List.of("server", "db.example", "a.b.db.example", "127.0.0.2", "other.example")) {
-            assertFalse(Tls.isValidFor(file.certificates.get(0), host), host);
+            assertFalse(CertificateNames.isValidFor(file.certificates.get(0), host), host);
         }
     }
 

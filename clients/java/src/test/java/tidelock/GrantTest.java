@@ -41,6 +41,35 @@ class GrantTest {
     }
 
     @Test
+    void aGrantServesOneThread(Tidelock client, Tidelock other) throws Exception {
+        var lock = client.lock("/one-thread");
+        lock.call(() -> {
+            CompletableFuture.runAsync(() -> assertFails("lock_lost", () -> lock.call(() -> 1))).join();
+            assertEquals(1, lock.call(() -> 1));
+            assertTrue(lock.held());
+            lock.release();
+            return null;
+        });
+        lock.close();
+        assertTrue(other.tryLock("/one-thread").isPresent());
+    }
+
+    @Test
+    void aBlockFailsIfOtherCodeEndsItsGrant(Tidelock client) {
+        var tried = client.lock("/overtaken-try");
+        CompletableFuture.runAsync(tried::close).join();
+        assertFails("lock_lost", tried::close);
+        var called = client.lock("/overtaken-call");
+        assertFails("lock_lost", () -> called.call(() -> CompletableFuture.runAsync(called::release).join()));
+        var deleted = client.lock("/overtaken-node");
+        assertFails("lock_lost", () -> deleted.call(() -> {
+            client.delete(deleted.path);
+            Thread.sleep(Support.PATIENCE.toMillis());
+            return null;
+        }));
+    }
+
+    @Test
     void aClientFromTheStaticConnectMethodClosesALostLockSilently() {
         try (var client = Tidelock.connect(server.address());
                 var lock = client.lock("/classic")) {
@@ -127,8 +156,14 @@ class GrantTest {
     }
 
     @Test
-    void aZeroWaitAcquiresOnlyAFreeLock(Tidelock client) {
-        client.lock("/zero", Duration.ZERO);
+    void aZeroWaitAcquiresOnlyAFreeLock(Tidelock client) throws InterruptedException {
+        eventually(() -> {
+            try {
+                return client.lock("/zero", Duration.ZERO).held();
+            } catch (TidelockException.Timeout e) {
+                return false; // the server took more than half a second
+            }
+        });
         assertFails("timeout", () -> client.lock("/zero", Duration.ZERO));
     }
 }

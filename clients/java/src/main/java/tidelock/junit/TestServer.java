@@ -1,5 +1,6 @@
 package tidelock.junit;
 
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -18,17 +19,19 @@ import tidelock.TidelockBuilder;
 
 /**
  * A {@code tidelockd --dev} process with a free loopback port and a temporary data directory. The system property
- * {@code tidelockd} or the environment variable {@code TIDELOCKD} names the binary; by default it is on the PATH.
+ * {@code tidelockd} or the environment variable {@code TIDELOCKD} names the binary. By default it comes from the PATH,
+ * from a {@code .venv} or {@code node_modules} directory of the project, or from {@code /usr/local/bin}.
  */
 public final class TestServer implements AutoCloseable {
     private static final Duration WAIT_MAX = Duration.ofSeconds(30);
     private static final Pattern LISTENING = Pattern.compile("listening.* client=(\\S+)\\s");
 
-    private final Path directory;
+    private final Path directory; // null if the server is attached
     private final List<String> flags;
     private final Thread exitHook = new Thread(this::remove);
     private volatile Process process;
     private String address = "127.0.0.1:0";
+    private String access;
 
     private TestServer(Path directory, List<String> flags) {
         this.directory = directory;
@@ -36,12 +39,17 @@ public final class TestServer implements AutoCloseable {
     }
 
     /**
-     * Starts a server and waits until it listens.
+     * Starts a server and waits until it listens. If there are no flags and {@code TIDELOCK_TEST_SERVER} is set, it
+     * {@linkplain #attach attaches} to that address instead, with the access file {@code TIDELOCK_TEST_ACCESS}.
      *
      * @param flags additional flags for tidelockd
      * @return the server
      */
     public static TestServer start(String... flags) {
+        String running = System.getenv().getOrDefault("TIDELOCK_TEST_SERVER", "");
+        if (flags.length == 0 && !running.isEmpty()) {
+            return attach(running, System.getenv("TIDELOCK_TEST_ACCESS"));
+        }
         TestServer server;
         try {
             server = new TestServer(Files.createTempDirectory("tidelock-"), List.of(flags));
@@ -58,6 +66,20 @@ public final class TestServer implements AutoCloseable {
         return server;
     }
 
+    /**
+     * Uses a running server, for example in a container. The server keeps its data, and cannot be stopped.
+     *
+     * @param address the server's address, as HOST:PORT
+     * @param access an administrator's access file, or null if the server is not secured
+     * @return the server
+     */
+    public static TestServer attach(String address, String access) {
+        var server = new TestServer(null, List.of());
+        server.address = address;
+        server.access = access;
+        return server;
+    }
+
     /** {@return the server's address, as HOST:PORT} */
     public String address() {
         return address;
@@ -65,11 +87,14 @@ public final class TestServer implements AutoCloseable {
 
     /** {@return a builder for a client of this server, which ignores the TIDELOCK environment variables} */
     public TidelockBuilder builder() {
-        return Tidelock.builder().plaintext().servers(address);
+        return Tidelock.builder().plaintext().access(access).servers(address);
     }
 
     /** {@return a builder for a client with every permission, even if the server requires authentication} */
     public TidelockBuilder admin() {
+        if (directory == null) {
+            return builder();
+        }
         return Tidelock.builder().plaintext().servers("unix:" + directory.resolve("data/admin.sock"));
     }
 
@@ -92,6 +117,10 @@ public final class TestServer implements AutoCloseable {
 
     /** Kills the server, as a crash would. Its data is kept for {@link #restart}. */
     public void stop() {
+        if (directory == null) {
+            throw new IllegalStateException(
+                    "an attached server cannot be stopped: run this test without TIDELOCK_TEST_SERVER");
+        }
         if (process != null) {
             process.destroyForcibly().onExit().join();
         }
@@ -100,7 +129,7 @@ public final class TestServer implements AutoCloseable {
     /** Stops the server if it is running, and starts it with the same address and data. */
     public void restart() {
         stop();
-        String binary = System.getProperty("tidelockd", System.getenv().getOrDefault("TIDELOCKD", "tidelockd"));
+        String binary = findBinary();
         var command = new ArrayList<>(List.of(binary, "--dev", "--client", address, "--admin", "off",
                 "--data", directory.resolve("data").toString()));
         command.addAll(flags);
@@ -108,8 +137,8 @@ public final class TestServer implements AutoCloseable {
             process = new ProcessBuilder(command).redirectErrorStream(true)
                     .redirectOutput(directory.resolve("log").toFile()).start();
         } catch (IOException e) {
-            throw new UncheckedIOException(
-                    String.format("cannot run %s: add its directory to PATH, or set TIDELOCKD to its path", binary), e);
+            throw new UncheckedIOException("cannot run " + binary + ": install it, set TIDELOCKD to its path, "
+                    + "or set TIDELOCK_TEST_SERVER to the address of a running server", e);
         }
         await(() -> !process.isAlive() || LISTENING.matcher(log()).find(), "tidelockd did not start");
         var listening = LISTENING.matcher(log());
@@ -119,8 +148,27 @@ public final class TestServer implements AutoCloseable {
         address = listening.group(1);
     }
 
-    /** {@return what the server has logged since its last start} */
+    private static String findBinary() {
+        String named = System.getProperty("tidelockd", System.getenv().getOrDefault("TIDELOCKD", ""));
+        if (!named.isEmpty()) {
+            return named;
+        }
+        var places = new ArrayList<>(List.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator)));
+        for (Path above = Path.of("").toAbsolutePath(); above != null; above = above.getParent()) {
+            places.add(above.resolve(".venv/bin").toString());
+            places.add(above.resolve("node_modules/.bin").toString());
+        }
+        places.add("/usr/local/bin");
+        return places.stream().map(place -> new File(place, "tidelockd"))
+                .filter(file -> file.isFile() && file.canExecute())
+                .map(File::getAbsolutePath).findFirst().orElse("tidelockd");
+    }
+
+    /** {@return what the server has logged since its last start, or nothing if the server is attached} */
     public String log() {
+        if (directory == null) {
+            return "";
+        }
         try {
             return new String(Files.readAllBytes(directory.resolve("log")), StandardCharsets.UTF_8);
         } catch (IOException e) {
@@ -138,7 +186,7 @@ public final class TestServer implements AutoCloseable {
         }
     }
 
-    /** Kills the server and deletes its data. */
+    /** Kills the server and deletes its data, unless the server is attached. */
     @Override
     public void close() {
         if (Runtime.getRuntime().removeShutdownHook(exitHook)) {

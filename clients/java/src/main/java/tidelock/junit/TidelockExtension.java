@@ -21,6 +21,7 @@ import tidelock.Tidelock;
  * </pre>
  *
  * <p>Each test gets its own empty server, unless a {@code BeforeAll} method has requested one for the whole class.
+ * If {@code TIDELOCK_TEST_SERVER} is set, all tests share the running server at that address.
  * Each {@code Tidelock} parameter is a separate client. The extension closes the clients and the server.
  */
 @SuppressWarnings("exports") // JUnit is not a transitive requirement, or every application would need it to compile

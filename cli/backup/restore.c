@@ -1,0 +1,392 @@
+/* restore.c -- `tidelock backup restore`: restores a subtree into the running cluster.
+ *
+ * It loads the past state, plans an import from it, prints the plan, and applies the plan once it
+ * is confirmed. The cluster is the only record of its progress, so it can be repeated at any time. */
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/backup/catalog.h"
+#include "cli/backup/past_nodes.h"
+#include "cli/backup/writer.h"
+#include "cli/commands.h"
+#include "cli/common/ask.h"
+#include "cli/common/clock.h"
+#include "cli/common/fields.h"
+#include "cli/common/report.h"
+#include "cli/import_export/import_apply.h"
+#include "core/base/errors.h"
+#include "core/base/os_file.h"
+#include "core/tree/path.h"
+
+enum { SESSION_MS = 30000, CHANGES_SHOWN_MAX = 50 };
+
+struct subtree_restore {
+    const struct options *o;
+    char backup[PATH_MAX], live_cluster[BACKUP_NAME_MAX + 1];
+    struct past_state past;
+    struct import_plan plan;
+    struct import_apply apply;
+};
+
+/* --- the arguments --- */
+
+static int read_target(const struct options *o, struct replay_ask *target)
+{
+    const char *time = o->text[FLAG_TO_TIME];
+
+    target->archive = o->text[FLAG_REPLAY_ARCHIVE];
+    target->to_zxid = options_number(o, FLAG_TO_ZXID, 0);
+    if (time == NULL) return 0;
+    if (target->to_zxid != 0)
+        return report_usage(o->command, "pass either --to-time or --to-zxid, not both");
+    if (!replay_parse_time(time, &target->to_time_ms)) {
+        return report_usage(
+            o->command, "--to-time must be a time such as 2026-01-31T14:04:59Z, not '%s'",
+            time);
+    }
+    if (target->to_time_ms <= (int64_t) clock_utc_ms()) return 0;
+    return report_usage(o->command,
+                        "--to-time is in the future: it is now %s. A time without an "
+                        "offset is UTC",
+                        report_time(clock_utc_ms()).text);
+}
+
+static int check_path(const struct options *o, struct bytes top)
+{
+    if (path_check_long(top) != 0)
+        return report_error(o->command, ERR_BAD_PATH, path_mistake(top));
+    if (!path_is_reserved(top)) return 0;
+    return report_error(
+        o->command, ERR_RESERVED,
+        "recipes and users cannot be restored as a subtree: use `tidelock recipe "
+        "rollback`, or read their nodes with `tidelock backup get`");
+}
+
+/* --- the running cluster --- */
+
+static void on_stat(void *ctx, const msgpack_object *result)
+{
+    *(uint64_t *) ctx = field_uint(result, "zxid");
+}
+
+/* Fails before the backup is read if the cluster is down or the user may not read the subtree.
+ * If the subtree does not exist, the cluster's zxid stays unknown, because the user may be
+ * unable to read any other node. */
+static int examine_cluster(struct subtree_restore *r)
+{
+    struct remote remote;
+    int code = remote_open(&remote, r->o, 0);
+
+    if (code != 0) return ask_fail(r->o, code, remote.message);
+    r->past.live.zxid = UINT64_MAX;
+    code = ask_about(r->o, &remote, METHOD_STAT, r->past.top, on_stat, &r->past.live.zxid);
+    if (code == ERR_NO_NODE || code == ERR_TOO_LARGE) code = 0;
+    const int status = code == 0 ? 0 : ask_fail(r->o, code, remote.message);
+
+    if (code == 0) {
+        const struct client_server server = client_core_server(remote.connection.core);
+
+        r->past.live.lineage = server.founding;
+        r->past.live.recoveries = server.recoveries;
+        snprintf(r->live_cluster, sizeof r->live_cluster, "%s",
+                 server.cluster != NULL ? server.cluster : "");
+    }
+    remote_close(&remote);
+    return status;
+}
+
+/* --- the backup --- */
+
+static bool precedes_target(const struct catalog_entry *e, const struct replay_ask *target)
+{
+    return target->to_zxid != 0 ? e->zxid <= target->to_zxid
+                                : e->time_ms <= target->to_time_ms;
+}
+
+static bool is_of_live_cluster(const struct subtree_restore *r,
+                               const struct catalog_entry *e)
+{
+    if (e->lineage != 0 && r->past.live.lineage != 0)
+        return e->lineage == r->past.live.lineage;
+    return strcmp(e->cluster, r->live_cluster) == 0;
+}
+
+static int choose_in_directory(struct subtree_restore *r, const char *folder)
+{
+    const struct replay_ask *target = &r->past.target;
+    struct catalog c;
+
+    if (target->to_zxid == 0 && target->to_time_ms == 0) {
+        return report_usage(
+            r->o->command,
+            "%s is a directory: pass --to-time or --to-zxid, or one of the files "
+            "that `tidelock backup list %s` prints",
+            folder, folder);
+    }
+    if (!catalog_read(&c, folder)) return backup_report_error(r->o, folder, "read it");
+    for (size_t i = 0; i < c.count; i++) {
+        const struct catalog_entry *e = &c.at[i];
+
+        if (e->state == CATALOG_BACKUP && is_of_live_cluster(r, e) &&
+            precedes_target(e, target))
+            snprintf(r->backup, sizeof r->backup, "%s/%s", folder, e->name);
+    }
+    free(c.at);
+    if (r->backup[0] == '\0') {
+        report_note(
+            r->o->command,
+            "%s has no readable backup of the running cluster from before the target: see "
+            "`tidelock backup list %s`",
+            folder, folder);
+        return CLI_NOT_FOUND;
+    }
+    report_note(r->o->command, "using the backup %s", r->backup);
+    return 0;
+}
+
+static int choose_backup(struct subtree_restore *r)
+{
+    const char *name = r->o->words[0];
+    struct stat s;
+
+    if (strcmp(name, "-") == 0 && isatty(STDIN_FILENO) == 1)
+        return report_usage(r->o->command,
+                            "cannot read a backup from a terminal; specify a file");
+    if (stat(name, &s) == 0 && S_ISDIR(s.st_mode)) return choose_in_directory(r, name);
+    snprintf(r->backup, sizeof r->backup, "%s", name);
+    return 0;
+}
+
+/* The path must exist in the backup. Otherwise --mirror with a mistyped path would delete a
+ * subtree. */
+static int expect_top(struct subtree_restore *r)
+{
+    const struct machine *m = &r->past.machine;
+    char why[300];
+    struct node n;
+
+    if (node_find(&r->past.file.changes.view, r->past.top, &n)) return 0;
+    snprintf(why, sizeof why,
+             "%.100s did not exist at %s (zxid %" PRIu64 "): check the path, or choose an "
+             "earlier backup or time",
+             r->o->words[1], report_time((uint64_t) m->time_ms).text, m->zxid);
+    return report_error(r->o->command, ERR_NO_NODE, why);
+}
+
+/* --- the plan --- */
+
+static int make_plan(struct subtree_restore *r)
+{
+    struct past_nodes nodes;
+    struct remote remote;
+    int code = remote_open(&remote, r->o, 0);
+
+    if (code != 0) return ask_fail(r->o, code, remote.message);
+    past_nodes_init(&nodes, &r->past);
+    r->plan = (struct import_plan){ .o = r->o,
+                                    .top = r->o->words[1],
+                                    .restores = true,
+                                    .next = past_nodes_next,
+                                    .ctx = &nodes };
+    code = import_plan_make(&r->plan, &remote);
+    past_nodes_fini(&nodes);
+    remote_close(&remote);
+    if (code != 0) return ask_fail(r->o, code, remote.message);
+    if (!r->plan.partial) return 0;
+    return report_error(
+        r->o->command, ERR_NOT_PERMITTED,
+        "the differences are unknown, because this user may not read all nodes of "
+        "the subtree: restore a smaller subtree, or use another user");
+}
+
+static uint64_t deletes_of(const struct subtree_restore *r)
+{
+    return options_given(r->o, FLAG_MIRROR) ? r->plan.counts.deleted : 0;
+}
+
+static void note_count(const struct subtree_restore *r, uint64_t count, const char *text)
+{
+    if (count > 0) report_note(r->o->command, "%s: %" PRIu64, text, count);
+}
+
+static void note_exceptions(const struct subtree_restore *r)
+{
+    const struct import_counts *n = &r->plan.counts;
+    const char *cluster = r->past.head.cluster;
+
+    if (r->live_cluster[0] != '\0' && strcmp(cluster, r->live_cluster) != 0) {
+        report_note(r->o->command,
+                    "warning: the backup is from the cluster '%s', and not from '%s'",
+                    cluster, r->live_cluster);
+    }
+    if (options_given(r->o, FLAG_MIRROR))
+        note_count(r, n->kept,
+                   "newer nodes that are kept, because their subtree is in use");
+    else note_count(r, n->deleted, "newer nodes that are kept, unless you pass --mirror");
+    note_count(r, n->ids, "ID sequences that keep their higher value");
+    note_count(r, n->expired, "nodes that are not restored, because their TTL has run out");
+    note_count(r, n->occupied,
+               "nodes that cannot be restored while an ephemeral node is in their place");
+}
+
+static int show_plan(struct subtree_restore *r)
+{
+    const bool is_dry = options_given(r->o, FLAG_DRY_RUN);
+    const struct import_counts *n = &r->plan.counts;
+    const struct machine *m = &r->past.machine;
+    struct buf text = { 0 };
+    int status = 0;
+
+    if (r->o->json && is_dry)
+        status = report_write(r->o->command, BYTES_LIT("{\"changes\":["));
+    if (status == 0 && (is_dry || !r->o->json))
+        status = import_plan_print(&r->plan, is_dry ? UINT64_MAX : CHANGES_SHOWN_MAX);
+    if (status == 0 && !r->o->json) {
+        buf_printf(&text,
+                   "%s as of %s (zxid %" PRIu64 "): %" PRIu64 " to create, %" PRIu64
+                   " to change, %" PRIu64 " to delete, %" PRIu64 " unchanged\n",
+                   r->plan.top, report_time((uint64_t) m->time_ms).text, m->zxid,
+                   n->created, n->changed, deletes_of(r), n->same);
+        status = report_print(r->o->command, &text);
+    }
+    if (status == 0) note_exceptions(r);
+    return status;
+}
+
+/* If standard input is the backup, the answer comes from the terminal itself. */
+static int confirm(const struct options *o)
+{
+    const bool is_piped = strcmp(o->words[0], "-") == 0;
+    const int fd = is_piped ? open("/dev/tty", O_RDONLY | O_CLOEXEC) : dup(STDIN_FILENO);
+    const bool asks = fd >= 0 && isatty(fd) == 1;
+    char answer[16] = "";
+
+    if (asks) fputs("Apply these changes? [y/N] ", stderr);
+    if (asks) (void) os_read(fd, answer, sizeof answer - 1);
+    if (fd >= 0) close(fd);
+    if (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0) return 0;
+    if (!asks)
+        return report_usage(o->command,
+                            "nothing was changed: pass --yes to apply the changes");
+    report_note(o->command, "nothing was changed");
+    return CLI_FAILED;
+}
+
+/* --- applying it --- */
+
+static int apply_plan(struct subtree_restore *r)
+{
+    struct import_apply *a = &r->apply;
+    struct remote remote;
+    const int code = remote_open(&remote, r->o, SESSION_MS);
+
+    if (code != 0) return ask_fail(r->o, code, remote.message);
+    a->plan = &r->plan;
+    a->remote = &remote;
+    int status = import_apply_spool(a, &r->plan.writes);
+    if (status == 0) status = import_apply_flush(a);
+    if (status == 0 && deletes_of(r) > 0) status = import_apply_spool(a, &r->plan.deletes);
+    if (status == 0) status = import_apply_flush(a);
+    remote_close(&remote);
+    if (status != 0)
+        report_note(r->o->command,
+                    "the restore is incomplete: run the command again to finish it");
+    return status;
+}
+
+static int print_result(const struct subtree_restore *r)
+{
+    const bool is_dry = options_given(r->o, FLAG_DRY_RUN);
+    const struct import_counts *n = &r->plan.counts, *done = &r->apply.done;
+    const uint64_t skipped = r->apply.skipped + n->occupied;
+    struct buf text = { 0 };
+
+    if (r->o->json) {
+        buf_printf(&text,
+                   "%s\"zxid\":%" PRIu64 ",\"time_ms\":%" PRId64 ",\"created\":%" PRIu64
+                   ",\"changed\":%" PRIu64 ",\"same\":%" PRIu64 ",\"deleted\":%" PRIu64
+                   ",\"skipped\":%" PRIu64 ",\"dry_run\":%s}\n",
+                   is_dry ? "]," : "{", r->past.machine.zxid, r->past.machine.time_ms,
+                   is_dry ? n->created : done->created, is_dry ? n->changed : done->changed,
+                   n->same, is_dry ? deletes_of(r) : done->deleted, skipped,
+                   is_dry ? "true" : "false");
+    } else if (!is_dry) {
+        buf_printf(&text,
+                   "%" PRIu64 " created, %" PRIu64 " changed, %" PRIu64 " deleted, %" PRIu64
+                   " skipped\n",
+                   done->created, done->changed, done->deleted, skipped);
+    }
+    return report_print(r->o->command, &text);
+}
+
+/* Returns the exit status. A sequence counter that is too low counts as a failure only if nodes
+ * with sequence numbers were restored. */
+static int judge_result(const struct subtree_restore *r)
+{
+    const struct import_apply *a = &r->apply;
+
+    if (a->detail != IMPORT_HISTORY && a->done.created > 0) {
+        report_note(
+            r->o->command,
+            "the created nodes have version 0 and new timestamps, because restoring those "
+            "needs the `admin` permission on the subtree and format level 3");
+    }
+    note_count(
+        r, a->counters_lost,
+        "sequence counters that are too low until you run `tidelock upgrade finish` and "
+        "repeat this command");
+    if (a->skipped > 0) {
+        report_note(
+            r->o->command,
+            "some changes were skipped: run the command again to see what still differs");
+        return a->first_rejection == ERR_NO_NODE ? CLI_CONFLICT
+                                                 : (int) report_exit_of(a->first_rejection);
+    }
+    if (r->plan.counts.occupied > 0) return CLI_CONFLICT;
+    return a->counters_lost > 0 && a->has_numbered_names ? CLI_FAILED : CLI_OK;
+}
+
+static int run_plan(struct subtree_restore *r)
+{
+    const bool has_changes = spool_size(&r->plan.writes) > 0 || deletes_of(r) > 0;
+    int status = show_plan(r);
+
+    if (status != 0) return status;
+    if (options_given(r->o, FLAG_DRY_RUN)) return print_result(r);
+    if (has_changes && !options_given(r->o, FLAG_YES)) status = confirm(r->o);
+    if (has_changes && status == 0) status = apply_plan(r);
+    if (status == 0) status = print_result(r);
+    return status != 0 ? status : judge_result(r);
+}
+
+static int restore(struct subtree_restore *r)
+{
+    int status = past_state_load(&r->past, r->backup);
+
+    if (status == 0) status = expect_top(r);
+    if (status == 0) status = make_plan(r);
+    past_state_fini(&r->past); /* its zxid and time stay valid */
+    if (status == 0) status = run_plan(r);
+    import_plan_fini(&r->plan);
+    return status;
+}
+
+int command_backup_restore(const struct options *o)
+{
+    struct subtree_restore *r = mem_zalloc(sizeof *r);
+
+    r->o = r->past.o = o;
+    r->past.top = bytes_str(o->words[1]);
+    int status = check_path(o, r->past.top);
+    if (status == 0) status = read_target(o, &r->past.target);
+    if (status == 0) status = examine_cluster(r);
+    if (status == 0) status = choose_backup(r);
+    if (status == 0) status = restore(r);
+    free(r);
+    return status;
+}

@@ -1,0 +1,94 @@
+#include "cli/backup/upload.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cli/backup/writer.h"
+#include "cli/common/clock.h"
+#include "cli/common/interrupt.h"
+#include "cli/common/report.h"
+
+enum { POLL_MS = 50, EXIT_CANNOT_RUN = 127 };
+
+/* Without pipefail, `encrypt | upload` would succeed with an empty upload. Some versions of
+ * dash lack that option, so bash is preferred. */
+static _Noreturn void run_shell(const char *command, const char *path, int fd)
+{
+    struct buf script = { 0 };
+
+    setpgid(0, 0);
+    signal(SIGPIPE, SIG_DFL);
+    setenv("TIDELOCK_BACKUP", path, 1);
+    setenv("TIDELOCK_BACKUP_NAME", strrchr(path, '/') + 1, 1);
+    if (dup2(fd, STDIN_FILENO) < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
+        _exit(EXIT_CANNOT_RUN);
+    execlp("bash", "bash", "-o", "pipefail", "-c", command, (char *) NULL);
+    buf_printf(&script, "(set -o pipefail) 2>/dev/null && set -o pipefail\n%s%c", command,
+               0);
+    execl("/bin/sh", "sh", "-c", (const char *) script.ptr, (char *) NULL);
+    perror("/bin/sh");
+    _exit(EXIT_CANNOT_RUN);
+}
+
+/* Returns false if the command was killed. */
+static bool await(pid_t pid, uint64_t until_ms, struct remote *lock, int *result)
+{
+    struct pollfd fd = { .fd = -1 };
+
+    while (waitpid(pid, result, WNOHANG) == 0) {
+        (void) interrupt_poll(&fd, 0, POLL_MS);
+        if (interrupt_came() != 0 || clock_now_ms() >= until_ms) {
+            kill(-pid, SIGKILL);
+            while (waitpid(pid, result, 0) < 0 && errno == EINTR) continue;
+            return false;
+        }
+        if (lock != NULL) remote_poll(lock, &fd, 1, 0);
+    }
+    return true;
+}
+
+static int report_failure(const struct options *o, const char *path, bool finished,
+                          int result)
+{
+    char how[64] = "did not finish within the time of --every";
+
+    if (interrupt_came() != 0) return CLI_FAILED;
+    if (finished && WIFEXITED(result))
+        snprintf(how, sizeof how, "exited with status %d", WEXITSTATUS(result));
+    else if (finished)
+        snprintf(how, sizeof how, "was killed by signal %d", WTERMSIG(result));
+    report_note(o->command,
+                "the backup failed: the upload command %s. The local copy is %s", how,
+                path);
+    return CLI_FAILED;
+}
+
+int backup_upload(const struct options *o, const char *path, struct remote *lock)
+{
+    const char *command = options_text(o, FLAG_BACKUP_UPLOAD, "");
+    const uint64_t limit_ms = options_number(o, FLAG_BACKUP_EVERY, INT64_MAX);
+    int result = -1;
+
+    if (command[0] == '\0') return 0;
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return backup_report_error(o, path, "open it");
+    interrupt_catch();
+    signal(SIGCHLD, SIG_DFL); /* if it is ignored, the exit status is lost */
+    const pid_t pid = fork();
+
+    if (pid == 0) run_shell(command, path, fd);
+    const int status =
+        pid < 0 ? backup_report_error(o, path, "start the upload command") : 0;
+
+    close(fd);
+    if (status != 0) return status;
+    setpgid(pid, pid);
+    const bool finished = await(pid, clock_now_ms() + limit_ms, lock, &result);
+
+    return finished && result == 0 ? 0 : report_failure(o, path, finished, result);
+}

@@ -1,0 +1,13 @@
+/* program.h -- runs another program and waits for it. */
+#ifndef CLI_DEPLOY_PROGRAM_H
+#define CLI_DEPLOY_PROGRAM_H
+
+enum { PROGRAM_MISSING = -1 };
+
+/* Returns the program's exit status, or PROGRAM_MISSING if it cannot be run. Its output goes
+ * to standard error. `words` ends with NULL. */
+int program_run(const char *const *words);
+
+#define PROGRAM_RUN(...) program_run((const char *const[]){ __VA_ARGS__, NULL })
+
+#endif

@@ -1,0 +1,336 @@
+#include "cli/import_export/import_plan.h"
+
+#include "cli/common/json.h"
+#include "cli/common/nodes_walk.h"
+#include "cli/common/progress.h"
+#include "cli/common/report.h"
+#include "cli/import_export/import_requests.h"
+#include "core/base/errors.h"
+
+enum { PRINT_BYTES = 64 << 10, LOCK_DELAY_MS_MAX = 60000 };
+
+/* A node that only the cluster has, and whose descendants are still being read. */
+struct extra {
+    size_t path_len;
+    uint64_t version, czxid;
+    bool is_implied, in_use;
+};
+
+struct planning {
+    struct import_plan *plan;
+    struct import_node wanted; /* the first node of the source that is not dealt with */
+    bool has_wanted;
+    struct buf left;       /* the path of a subtree that is passed over */
+    struct buf extras;     /* a stack of struct extra, each the parent of the next */
+    struct buf extra_path; /* of the last of them */
+    uint64_t deletes_size, deleted; /* before the first of them */
+    uint64_t bytes;
+};
+
+bool import_last_id(struct bytes data, uint64_t *last)
+{
+    const struct bytes prefix = BYTES_LIT("last ");
+
+    if (data.len <= prefix.len || data.len > prefix.len + 19 ||
+        !bytes_begin_with(data, prefix))
+        return false;
+    *last = 0;
+    for (size_t i = prefix.len; i < data.len; i++) {
+        if (data.ptr[i] < '0' || data.ptr[i] > '9') return false;
+        *last = *last * 10 + (uint64_t) (data.ptr[i] - '0');
+    }
+    return true;
+}
+
+bool import_is_lock_delay(struct bytes data, uint64_t ttl_ms, uint64_t children)
+{
+    return data.ptr == NULL && children == 0 && ttl_ms != 0 && ttl_ms <= LOCK_DELAY_MS_MAX;
+}
+
+/* --- storing changes --- */
+
+static void add(struct spool *s, struct import_change c)
+{
+    if (c.kind != IMPORT_CREATE && c.kind != IMPORT_SET) c.node.data = (struct bytes){ 0 };
+    spool_put(s, bytes_of(&c, sizeof c));
+    spool_put(s, c.node.path);
+    spool_put(s, c.node.data);
+    spool_put(s, c.node.acl);
+}
+
+/* The stored pointer only shows whether the bytes are null. */
+static void take_bytes(struct bytes *rest, struct bytes *field)
+{
+    if (field->ptr != NULL) field->ptr = rest->ptr;
+    *rest = bytes_of(rest->ptr + field->len, rest->len - field->len);
+}
+
+bool import_change_next(struct spool *s, struct bytes *rest, struct import_change *c)
+{
+    const size_t before = rest->len;
+
+    if (before == 0) return false;
+    memcpy(c, rest->ptr, sizeof *c);
+    *rest = bytes_of(rest->ptr + sizeof *c, rest->len - sizeof *c);
+    take_bytes(rest, &c->node.path);
+    take_bytes(rest, &c->node.data);
+    take_bytes(rest, &c->node.acl);
+    spool_note_read(s, before - rest->len);
+    return true;
+}
+
+/* --- nodes of the source --- */
+
+static bool is_left(const struct planning *p, struct bytes path)
+{
+    return p->left.len > 0 && nodes_walk_is_below(path, buf_bytes(&p->left));
+}
+
+static void leave(struct planning *p, struct bytes path)
+{
+    buf_clear(&p->left);
+    buf_put_bytes_raw(&p->left, path);
+}
+
+static void advance(struct planning *p)
+{
+    p->bytes += p->wanted.data.len;
+    while ((p->has_wanted = p->plan->next(p->plan->ctx, &p->wanted)) &&
+           is_left(p, p->wanted.path)) {
+        p->plan->counts.occupied += p->wanted.use == IMPORT_WANTED;
+    }
+}
+
+static void plan_missing(struct planning *p)
+{
+    struct import_plan *plan = p->plan;
+
+    plan->counts.expired += p->wanted.use == IMPORT_IF_EXISTS;
+    if (p->wanted.use != IMPORT_WANTED) return;
+    add(&plan->writes, (struct import_change){ .kind = IMPORT_CREATE, .node = p->wanted });
+    plan->counts.created++;
+}
+
+/* Reading an ACL needs the permission `admin`. But every change of an ACL counts in `aversion`,
+ * and a node that was created again has another `ctime`. */
+static bool acl_may_differ(const struct import_node *n, const struct walked_node *live)
+{
+    if (live->ctime == n->ctime) return live->aversion != n->aversion;
+    return n->acl.len > 0 || live->aversion != 0;
+}
+
+static bool data_differs(struct import_plan *plan, struct bytes wanted, struct bytes live)
+{
+    uint64_t wanted_id = 0, live_id;
+
+    if (bytes_equal(wanted, live) && (wanted.ptr == NULL) == (live.ptr == NULL))
+        return false;
+    if (!plan->restores || !import_last_id(live, &live_id)) return true;
+    if (wanted.ptr != NULL && !import_last_id(wanted, &wanted_id)) return true;
+    plan->counts.ids += live_id > wanted_id;
+    return wanted_id > live_id;
+}
+
+static void plan_existing(struct planning *p, const struct walked_node *live)
+{
+    struct import_plan *plan = p->plan;
+    struct import_change c = { .node = p->wanted,
+                               .version = live->version,
+                               .czxid = live->czxid };
+    const uint64_t before = spool_size(&plan->writes);
+
+    c.kind = IMPORT_ACL;
+    if (plan->restores && acl_may_differ(&c.node, live)) add(&plan->writes, c);
+    c.kind = IMPORT_COUNTER;
+    if (c.node.sequence > live->sequence) add(&plan->writes, c);
+    c.kind = IMPORT_SET;
+    if (data_differs(plan, c.node.data, live->data)) add(&plan->writes, c);
+    *(spool_size(&plan->writes) > before ? &plan->counts.changed : &plan->counts.same) += 1;
+}
+
+static bool is_held(const struct planning *p, const struct walked_node *live)
+{
+    return live->owner != 0 ||
+           (p->plan->restores &&
+            import_is_lock_delay(live->data, live->ttl_ms, live->children));
+}
+
+static void plan_both(struct planning *p, const struct walked_node *live)
+{
+    const bool is_occupied = p->plan->restores && is_held(p, live);
+
+    if (p->wanted.use == IMPORT_LEFT || is_occupied) {
+        p->plan->counts.occupied += p->wanted.use == IMPORT_WANTED;
+        leave(p, live->path);
+    } else {
+        plan_existing(p, live);
+    }
+}
+
+/* --- nodes that only the cluster has --- */
+
+static struct extra *last_extra(const struct planning *p)
+{
+    return p->extras.len == 0
+               ? NULL
+               : (void *) (p->extras.ptr + p->extras.len - sizeof(struct extra));
+}
+
+static void begin_extra(struct planning *p, const struct walked_node *live)
+{
+    uint64_t id;
+    const struct extra e = {
+        .path_len = live->path.len,
+        .version = live->version,
+        .czxid = live->czxid,
+        .is_implied = live->container && live->children > 0,
+        .in_use =
+            is_held(p, live) || (p->plan->restores && import_last_id(live->data, &id)),
+    };
+
+    if (p->extras.len == 0) {
+        p->deletes_size = spool_size(&p->plan->deletes);
+        p->deleted = p->plan->counts.deleted;
+    }
+    buf_put(&p->extras, &e, sizeof e);
+    buf_clear(&p->extra_path);
+    buf_put_bytes_raw(&p->extra_path, live->path);
+}
+
+static void keep_extra(struct planning *p)
+{
+    struct import_counts *n = &p->plan->counts;
+
+    n->kept++;
+    if (last_extra(p) != NULL) {
+        last_extra(p)->in_use = true;
+    } else if (p->plan->restores) { /* I2 */
+        spool_truncate(&p->plan->deletes, p->deletes_size);
+        n->kept += n->deleted - p->deleted;
+        n->deleted = p->deleted;
+    }
+}
+
+/* Plans the deletes of the extra nodes that are not above `path`, or of all if it is null. */
+static void end_extras(struct planning *p, struct bytes path)
+{
+    while (last_extra(p) != NULL) {
+        const struct extra e = *last_extra(p);
+        const struct import_change c = { .kind = IMPORT_DELETE,
+                                         .node.path =
+                                             bytes_of(p->extra_path.ptr, e.path_len),
+                                         .version = e.version,
+                                         .czxid = e.czxid,
+                                         .is_implied = e.is_implied };
+
+        if (path.ptr != NULL && nodes_walk_is_below(path, c.node.path)) return;
+        p->extras.len -= sizeof e;
+        if (e.in_use) {
+            keep_extra(p);
+        } else {
+            add(&p->plan->deletes, c);
+            p->plan->counts.deleted++;
+        }
+    }
+}
+
+/* --- the merge --- */
+
+/* A file may omit the parents of its nodes. */
+static bool is_needed(const struct planning *p, struct bytes path)
+{
+    return p->has_wanted && nodes_walk_is_below(p->wanted.path, path);
+}
+
+static void on_node(void *ctx, const struct walked_node *live)
+{
+    struct planning *p = ctx;
+
+    end_extras(p, live->path);
+    if (is_left(p, live->path)) return;
+    for (; p->has_wanted && nodes_walk_cmp(p->wanted.path, live->path) < 0; advance(p))
+        plan_missing(p);
+    if (p->has_wanted && bytes_equal(p->wanted.path, live->path)) {
+        plan_both(p, live);
+        advance(p);
+    } else if (!is_needed(p, live->path)) {
+        begin_extra(p, live);
+    }
+}
+
+int import_plan_make(struct import_plan *plan, struct remote *remote)
+{
+    struct planning p = { .plan = plan };
+    struct nodes_walk walk = { .o = plan->o, .path = plan->top, .fn = on_node, .ctx = &p };
+    struct progress progress;
+    int code;
+
+    progress_begin(&progress, plan->o->command, "compared");
+    advance(&p);
+    do {
+        code = nodes_walk_page(&walk, remote);
+        if (import_is_absent(code, walk.path)) code = 0; /* all of it is new */
+        if (plan->restores) progress_tell(&progress, 0, 0, p.bytes);
+    } while (code == 0 && walk.more);
+    for (; code == 0 && p.has_wanted; advance(&p)) plan_missing(&p);
+    end_extras(&p, (struct bytes){ 0 });
+    progress_end(&progress);
+    plan->partial = walk.partial;
+    nodes_walk_fini(&walk);
+    buf_fini(&p.left);
+    buf_fini(&p.extras);
+    buf_fini(&p.extra_path);
+    return code;
+}
+
+void import_plan_fini(struct import_plan *p)
+{
+    spool_fini(&p->writes);
+    spool_fini(&p->deletes);
+}
+
+/* --- printing --- */
+
+static void put_change(struct buf *text, const struct import_change *c, bool json,
+                       bool first)
+{
+    static const char *const words[] = { "create", "set", "delete", "acl", "counter" };
+
+    if (json) {
+        buf_printf(text, "%s{\"change\":\"%s\",\"path\":", first ? "" : ",",
+                   words[c->kind]);
+        json_put_string(text, c->node.path);
+        buf_put_u8(text, '}');
+    } else {
+        buf_printf(text, "%s %.*s\n", words[c->kind], PRINTED(c->node.path));
+    }
+}
+
+static int print_spool(const struct options *o, struct spool *s, uint64_t limit, bool first)
+{
+    struct buf text = { 0 };
+    struct import_change c;
+    struct bytes rest;
+    int status = spool_read(s, o->command, &rest);
+
+    for (; status == 0 && limit > 0 && import_change_next(s, &rest, &c);
+         limit--, first = false) {
+        put_change(&text, &c, o->json, first);
+        if (text.len < PRINT_BYTES) continue;
+        status = report_write(o->command, buf_bytes(&text));
+        buf_clear(&text);
+    }
+    if (status == 0 && rest.len > 0)
+        buf_put_text(&text, "... (--dry-run prints all changes)\n");
+    if (status == 0) status = report_write(o->command, buf_bytes(&text));
+    buf_fini(&text);
+    return status;
+}
+
+int import_plan_print(struct import_plan *p, uint64_t limit)
+{
+    const int status = print_spool(p->o, &p->writes, limit, true);
+
+    if (status != 0 || !options_given(p->o, FLAG_MIRROR)) return status;
+    return print_spool(p->o, &p->deletes, limit, spool_size(&p->writes) == 0);
+}

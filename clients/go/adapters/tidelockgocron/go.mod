@@ -1,0 +1,17 @@
+module tidelock.invalid/tidelock.git/clients/go/adapters/tidelockgocron
+
+go 1.21.4
+
+require tidelock.invalid/tidelock.git/clients/go v0.0.0
+
+require github.com/go-co-op/gocron/v2 v2.21.2
+
+require (
+	github.com/google/uuid v1.6.0 // indirect
+	github.com/jonboulle/clockwork v0.5.0 // indirect
+	github.com/robfig/cron/v3 v3.0.1 // indirect
+	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
+	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
+)
+
+replace tidelock.invalid/tidelock.git/clients/go => ../..

@@ -1,0 +1,77 @@
+package tidelockgocron
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	tidelock "tidelock.invalid/tidelock.git/clients/go"
+	"tidelock.invalid/tidelock.git/clients/go/tidelocktest"
+)
+
+var ctx = context.Background()
+
+func eventually(t *testing.T, want error, call func() error) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); !errors.Is(call(), want); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("got %v, want %v", call(), want)
+		}
+	}
+}
+
+func expect(t *testing.T, err, want error) {
+	t.Helper()
+	if !errors.Is(err, want) {
+		t.Fatalf("got %v, want %v", err, want)
+	}
+}
+
+func run(l *Locker, job string) error {
+	lock, err := l.Lock(ctx, job)
+	if err != nil {
+		return err
+	}
+	return lock.Unlock(ctx)
+}
+
+func TestALockOutlastsAShortJob(t *testing.T) {
+	client := tidelocktest.Start(t).Connect(t, tidelock.Options{Session: time.Minute})
+	const job = "example.com/app.(*jobs).report-fm"
+	expect(t, run(NewLocker(client, "/long", time.Hour), job), nil)
+	expect(t, run(NewLocker(client, "/long/", 0), job), ErrLocked)
+	short := NewLocker(client, "/", 100*time.Millisecond)
+	expect(t, run(short, job), nil)
+	eventually(t, nil, func() error { return run(short, job) })
+}
+
+func TestARunThatHasLostItsLockExcludesItsProcessUntilItEnds(t *testing.T) {
+	server := tidelocktest.Start(t)
+	client := server.Connect(t, tidelock.Options{Session: time.Minute})
+	locker := NewLocker(client, "/jobs", 0)
+	lock, err := locker.Lock(ctx, "job")
+	expect(t, err, nil)
+	server.ExpireSession(t, client)
+	<-locker.Grant("job").Context().Done()
+	eventually(t, nil, func() error { return run(NewLocker(client, "/jobs", 0), "job") })
+	expect(t, run(locker, "job"), ErrLocked)
+	expect(t, lock.Unlock(ctx), tidelock.ErrSessionExpired)
+	expect(t, run(locker, "job"), nil)
+}
+
+func TestOneElectorLeadsAndAnotherFollowsIt(t *testing.T) {
+	server := tidelocktest.Start(t)
+	client := server.Connect(t, tidelock.Options{Session: time.Minute})
+	first := NewElector(client, "/leader")
+	eventually(t, nil, func() error { return first.IsLeader(ctx) })
+	second := NewElector(server.Connect(t, tidelock.Options{Session: time.Minute}), "/leader")
+	expect(t, second.IsLeader(ctx), ErrNotLeader)
+	server.ExpireSession(t, client)
+	eventually(t, nil, func() error { return second.IsLeader(ctx) })
+	expect(t, first.IsLeader(ctx), ErrNotLeader)
+	second.Close()
+	eventually(t, nil, func() error { return first.IsLeader(ctx) })
+	invalid := NewElector(client, "leader")
+	eventually(t, tidelock.ErrBadPath, func() error { return invalid.IsLeader(ctx) })
+}

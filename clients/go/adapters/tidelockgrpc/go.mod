@@ -1,0 +1,19 @@
+module tidelock.invalid/tidelock.git/clients/go/adapters/tidelockgrpc
+
+go 1.25.0
+
+require tidelock.invalid/tidelock.git/clients/go v0.0.0
+
+require google.golang.org/grpc v1.82.1
+
+require (
+	github.com/vmihailenco/msgpack/v5 v5.4.1 // indirect
+	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
+	golang.org/x/net v0.53.0 // indirect
+	golang.org/x/sys v0.43.0 // indirect
+	golang.org/x/text v0.36.0 // indirect
+	google.golang.org/genproto/googleapis/rpc v0.0.0-20260414002931-afd174a4e478 // indirect
+	google.golang.org/protobuf v1.36.11 // indirect
+)
+
+replace tidelock.invalid/tidelock.git/clients/go => ../..

@@ -1,0 +1,191 @@
+package tidelock
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"runtime"
+)
+
+// scopedTask is a task that runs under a grant. Close waits for it.
+type scopedTask struct {
+	grant     *Grant
+	cancel    context.CancelFunc
+	goroutine string
+	outer     *scopedTask // the task that this one is nested in
+	closing   bool        // the task itself has called Close, and cannot return before Close does
+	inLoop    bool        // the task of a leader loop, which any goroutine may stop by resigning
+	overtaken bool        // other code has released the grant
+}
+
+// taskOf returns the task under g whose context ctx derives from, or nil.
+func (g *Grant) taskOf(ctx context.Context) *scopedTask {
+	b, _ := ctx.Value(ownContext{g}).(*scopedTask)
+	return b
+}
+
+// contains reports whether a call belongs to the task: by its goroutine, or by its context's task.
+func (b *scopedTask) contains(goroutine string, inner *scopedTask) bool {
+	for inner != nil && inner != b {
+		inner = inner.outer
+	}
+	return inner == b || goroutine == b.goroutine
+}
+
+// overtakeBlocks fails the running tasks that the caller, who releases the grant, is not part of.
+func (g *Grant) overtakeBlocks(caller *scopedTask) {
+	if len(g.blocks) == 0 {
+		return
+	}
+	goroutine := goroutineName()
+	for _, b := range g.blocks {
+		b.overtaken = !b.inLoop && !b.contains(goroutine, caller)
+	}
+}
+
+// goroutineName identifies the calling goroutine, as in "goroutine 7".
+func goroutineName() string {
+	var buffer [32]byte
+	name, _, _ := bytes.Cut(buffer[:runtime.Stack(buffer[:], false)], []byte(" ["))
+	return string(name)
+}
+
+// Do runs task and then releases the grant, even if task panics. The task's context is cancelled
+// when ctx is done, the grant ends or the client is closed.
+//
+// Do returns the task's error if the grant was held throughout. Otherwise its error matches
+// [ErrLockLost], the cause of the loss and the task's error. If the grant was already lost or
+// released, as by an earlier Do, task does not run. During an outage, a task that has succeeded waits
+// for the response to the release until the session expires or ctx is done.
+//
+// A grant serves one task. Code belongs to the task if it runs on its goroutine or passes its
+// context: its Do is nested and releases nothing, and it may release the grant early. A Do of other
+// code fails with [ErrLockLost], and a release by other code makes the running Do fail.
+func (g *Grant) Do(ctx context.Context, task func(context.Context, *Grant) error) error {
+	return g.do(ctx, task, false)
+}
+
+func (g *Grant) do(ctx context.Context, task func(context.Context, *Grant) error, inLoop bool) (err error) {
+	b := &scopedTask{grant: g, goroutine: goroutineName(), inLoop: inLoop}
+	taskCtx, cancel := context.WithCancel(context.WithValue(ctx, ownContext{g}, b))
+	defer cancel()
+	b.cancel = cancel
+	switch entered, inUse := b.enter(g.taskOf(ctx)); {
+	case inUse:
+		return newError("lock_lost", "%s is in use by the Do of another goroutine, and a grant serves only one: "+
+			"share the Mutex instead", g.Path)
+	case !entered:
+		cause := g.endCause()
+		g.startRelease(g.releaseFunction)
+		return g.lost(cause)
+	}
+	defer func() { err = b.leave(ctx, err) }()
+	return task(taskCtx, g)
+}
+
+func (b *scopedTask) enter(caller *scopedTask) (entered, inUse bool) {
+	g, c := b.grant, b.grant.session.client
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !g.held() {
+		return false, false
+	}
+	for _, running := range g.blocks {
+		if running.contains(b.goroutine, caller) {
+			b.outer = running
+		}
+	}
+	if b.outer == nil && len(g.blocks) > 0 {
+		return false, true
+	}
+	g.blocks = append(g.blocks, b)
+	c.blocks[b] = struct{}{}
+	return true, false
+}
+
+// forget requires the client's mutex.
+func (b *scopedTask) forget() {
+	g := b.grant
+	var others []*scopedTask
+	for _, other := range g.blocks {
+		if other != b {
+			others = append(others, other)
+		}
+	}
+	g.blocks = others
+	delete(g.session.client.blocks, b)
+}
+
+// leave returns the outcome of Do. The outermost task releases the grant.
+func (b *scopedTask) leave(ctx context.Context, taskErr error) error {
+	g, c := b.grant, b.grant.session.client
+	c.mu.Lock()
+	if b.outer == nil {
+		g.releaseFor(b, g.releaseFunction)
+	}
+	b.forget()
+	held, overtaken := g.held(), b.overtaken
+	if c.closed != nil {
+		c.changed.notify()
+	}
+	c.mu.Unlock()
+	if held {
+		return taskErr
+	}
+	brief, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
+	defer cancel()
+	releaseErr := g.ReleaseContext(brief)
+	if releaseErr == context.DeadlineExceeded && taskErr == nil && g.Err() == nil {
+		releaseErr = g.ReleaseContext(ctx) // a success needs the server's response
+	}
+	cause := g.Err()
+	if cause == nil && overtaken {
+		cause = newError("released", "another goroutine released it while the task was running")
+	}
+	switch {
+	case cause != nil && (taskErr == nil || errors.Is(taskErr, context.Canceled)):
+		return g.lost(cause) // the cancellation must not look like the application's own
+	case cause != nil:
+		return &lostTaskError{g.lost(cause), taskErr}
+	case taskErr == nil:
+		return releaseErr
+	}
+	return taskErr
+}
+
+// lostTaskError is the loss of a grant whose task has also failed.
+type lostTaskError struct{ loss, task error }
+
+func (e *lostTaskError) Error() string {
+	return e.loss.Error() + "; the task failed: " + e.task.Error()
+}
+func (e *lostTaskError) Unwrap() error        { return e.loss }
+func (e *lostTaskError) Is(target error) bool { return errors.Is(e.task, target) }
+
+// excuseBlocks keeps Close from waiting for the tasks that have called it.
+func (c *Client) excuseBlocks(goroutine string) {
+	for b := range c.blocks {
+		b.closing = b.closing || b.goroutine == goroutine
+	}
+	c.changed.notify()
+}
+
+func (c *Client) runningBlocks() (running []*scopedTask) {
+	for b := range c.blocks {
+		if !b.closing {
+			running = append(running, b)
+		}
+	}
+	return running
+}
+
+// awaitBlocks releases the mutex while it waits for the tasks to return.
+func (c *Client) awaitBlocks() {
+	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
+	defer cancel()
+	for len(c.runningBlocks()) > 0 && c.changed.wait(ctx, &c.mu) == nil {
+	}
+	for _, b := range c.runningBlocks() {
+		c.log(Logger.Warn, "close_timeout", "path", b.grant.Path)
+	}
+}

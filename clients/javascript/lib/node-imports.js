@@ -1,0 +1,4 @@
+/** Carries the imports of node.mjs to node.js. */
+'use strict'
+
+module.exports = { modules: null }

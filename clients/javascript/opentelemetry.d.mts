@@ -1,0 +1,4 @@
+import * as all from './opentelemetry.js'
+
+export * from './opentelemetry.js'
+export default all

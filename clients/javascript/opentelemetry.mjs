@@ -1,0 +1,2 @@
+export * from './opentelemetry.js'
+export { default } from './opentelemetry.js'

@@ -1,0 +1,56 @@
+"""The leader loop without I/O, shared by the blocking client and the asyncio client."""
+from __future__ import annotations
+
+import contextlib
+from typing import Iterator, Optional
+
+from . import _operations as ops
+from ._base import Driver
+from ._core.grants import Block, Hold
+from ._core.loops import Loop, backoff
+from ._core.request import Pause
+from ._core.timers import clock
+from ._operations import Operation
+from .errors import Error
+
+BRIEF_TERM_S = 0.5  # a task that returns sooner is followed by a pause of up to this length
+
+
+class Candidate:
+    def __init__(self, driver: Driver, path: str, value: Optional[str]) -> None:
+        self.driver, self.args = driver, {"path": path, "value": value}
+        self.loop = Loop(driver.engine, "leader", path)
+        self.brief_terms, self.next_at = 0, 0.0
+
+    def campaign(self) -> Operation[Optional[Hold]]:
+        """Returns the next term, or None once the client is closed."""
+        engine = self.driver.engine
+        while True:
+            try:
+                if clock() < self.next_at:
+                    yield Pause(self.next_at)
+                self.loop.wait()
+                return (yield from ops.acquire("election.campaign", self.args, None,
+                                               opens_session=True))
+            except Error as error:
+                if engine.closing:
+                    return None
+                if not self.loop.survives(error) or not engine.options.session_ms:
+                    raise
+                self.next_at = clock() + self.loop.failed("election.campaign", str(error))
+
+    @contextlib.contextmanager
+    def serving(self, hold: Hold, owner: object) -> Iterator[None]:
+        """Makes `close` wait for the body of the loop, and resigns after it."""
+        grants, block, began = self.driver.engine.grants, Block(hold, owner), clock()
+        try:
+            grants.blocks[block] = None
+            self.loop.activate()
+            yield
+        finally:
+            if not self.driver.forked:
+                self.driver.post(grants.release, hold, hold.release_call())
+                self.driver.post(grants.block_ended, block)
+        is_brief = not hold.error and clock() - began < BRIEF_TERM_S
+        self.brief_terms = self.brief_terms + 1 if is_brief else 0
+        self.next_at = clock() + backoff(self.brief_terms, BRIEF_TERM_S) if is_brief else 0

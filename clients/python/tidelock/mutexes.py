@@ -1,0 +1,326 @@
+"""Reusable locks, with the methods of `threading.Lock` and of kazoo's and redis-py's locks."""
+from __future__ import annotations
+
+import asyncio
+import concurrent.futures
+import contextlib
+import dis
+import functools
+import inspect
+import sys
+import threading
+from types import CodeType
+from typing import TYPE_CHECKING, Any, Awaitable, Callable, Dict, Generic, List, Optional, TypeVar
+
+from . import _operations as ops
+from ._core.grants import Block
+from .async_grants import AsyncGrant, Pending, must_be_awaited
+from .errors import Error, Timeout, make_error
+from .grants import Grant, is_generator_function, require_plain
+
+if TYPE_CHECKING:
+    from .async_client import AsyncClient
+    from .client import Client
+
+G = TypeVar("G", Grant, AsyncGrant)
+F = TypeVar("F", bound=Callable[..., Any])
+A = TypeVar("A", bound=Callable[..., Awaitable[Any]])
+_CONTEXTS = (contextlib.AbstractContextManager, contextlib.AbstractAsyncContextManager)
+_AWAITING = ("YIELD_FROM", "SEND", "YIELD_VALUE", "RESUME", "JUMP_BACKWARD_NO_INTERRUPT",
+             "END_SEND")
+
+
+def _runs_later(name: str) -> Error:
+    return make_error("bad_params", f"{name} returns before its work is done, so the lock would "
+                                    "not cover that work: use the mutex in a block inside it")
+
+
+def _finished(function: Callable[..., object], result: object) -> object:
+    """Only the result shows whether another decorator has run the body or deferred it."""
+    if inspect.iscoroutine(result):
+        result.close()
+    if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result) \
+            or isinstance(result, concurrent.futures.Future) \
+            or isinstance(result, _CONTEXTS) and is_generator_function(inspect.unwrap(function)):
+        raise _runs_later(getattr(function, "__name__", "the function"))
+    return result
+
+
+def _discards_result(code: CodeType, call_at: int) -> bool:
+    """Whether the call at this offset, awaited or not, is a statement of its own."""
+    later = [i.opname for i in dis.get_instructions(code) if i.offset > call_at]
+    if later[:1] == ["GET_AWAITABLE"]:
+        later = [name for name in later[2:] if name not in _AWAITING]
+    return later[:1] == ["POP_TOP"]
+
+
+class _BaseMutex(Generic[G]):
+    """Each thread or task has its own grants, so a former holder cannot release its successor's."""
+
+    def __init__(self, client: Any, path: str, wait: Optional[float], reentrant: bool,
+                 delay: Optional[float], max_hold: Optional[float]) -> None:
+        ops.check_path(path)
+        ops.lock_args(path, reentrant, delay, max_hold)
+        if wait is not None:
+            ops.seconds("wait", wait)
+        self._client, self.path, self._wait, self._reentrant = client, path, wait, reentrant
+        self._full_path = client.full_path(path)
+        self._options: Dict[str, Any] = {"delay": delay, "max_hold": max_hold}
+        self._grants: Dict[object, List[G]] = {}  # once for each acquisition of the owner
+        self._entered: Dict[object, List[G]] = {}  # those of the owner's running blocks
+        self._plain: Dict[G, Block] = {}  # makes `close` wait for the release after an `acquire`
+
+    def _owner(self) -> object:
+        raise NotImplementedError
+
+    @property
+    def grant(self) -> G:
+        """The caller's grant, for its token, its loss signal, or the `guard` of a write."""
+        return self._grants[self._acquirer()][-1]
+
+    def owned(self) -> bool:
+        """Whether the calling thread or task holds the lock."""
+        return self._owner() in self._grants and self.grant.held
+
+    @property
+    def is_acquired(self) -> bool:
+        """kazoo's name for `owned()`."""
+        return self.owned()
+
+    def _has(self, owner: object) -> bool:
+        """A child process competes with its parent, whose grants it has only inherited."""
+        return owner in self._grants and not self._grants[owner][-1]._driver.forked
+
+    def _acquirer(self) -> object:
+        if self._owner() not in self._grants:
+            raise make_error("lock_lost", f"this thread or task has not acquired {self.path}: "
+                                          "if it works for the holder, pass the grant to it")
+        return self._owner()
+
+    def _is_held_by(self, owner: object) -> bool:
+        """Forgets a lost lock that its owner has not released, as after `if mutex.owned()`."""
+        if self._has(owner) and not self._reentrant and not self._entered.get(owner) \
+                and not self._grants[owner][-1].held:
+            self._pop(owner)._release_soon()
+        return self._has(owner)
+
+    def _reenter(self, owner: object) -> bool:
+        grants = self._grants[owner] if self._is_held_by(owner) else None
+        if grants and not self._reentrant:
+            raise make_error("bad_params", f"this thread or task already has {self.path}, and "
+                                           "would wait for itself: pass reentrant=True")
+        if grants:
+            grants[-1].check()
+            grants.append(grants[-1])
+        return bool(grants)
+
+    def _limit(self, blocking: Optional[bool], timeout: Optional[float],
+               blocking_timeout: Optional[float]) -> Optional[float]:
+        if not blocking and blocking is not None:
+            return 0
+        timeout = blocking_timeout if timeout is None else timeout
+        return self._wait if timeout is None else None if timeout == -1 else timeout
+
+    def _must_connect(self, wait: Optional[float]) -> bool:
+        """A lazy client's first connection has its own limit, so that a free lock is not reported
+        as taken, and a wrong address does not block forever."""
+        return self._client._lazy and not wait and not self._client._current().engine.session_ids
+
+    def _track(self, owner: object, caller: object) -> None:
+        """Registers the code after an `acquire` like a block. `close` may already have begun."""
+        grant = self._grants[owner][-1]
+        if grant not in self._plain:
+            self._plain[grant] = block = Block(grant._hold, caller)
+            grant._driver.engine.grants.blocks[block] = None
+        if not grant.held:
+            self._pop(owner)
+            grant.check()
+
+    def _block_began(self, grant: G) -> G:
+        self._entered.setdefault(self._owner(), []).append(grant)
+        return grant
+
+    def _block_ended(self) -> G:
+        """The block may have released its grant and acquired another, as `Condition.wait` does."""
+        owner = self._owner()
+        if owner not in self._entered:
+            return self._pop(self._acquirer())
+        grant = self._entered[owner].pop()
+        if not self._entered[owner]:
+            del self._entered[owner]
+        if grant in self._grants.get(owner, ()):
+            self._pop(owner)
+        return grant
+
+    def _has_replaced(self, grant: G) -> bool:
+        return grant not in self._grants.get(self._owner(), (grant,))
+
+    def _pop(self, owner: object) -> G:
+        """Unless the grant `_keeps` its lock for another acquisition, the caller releases it."""
+        grants = self._grants[owner]
+        grant = grants.pop()
+        grant._keeps = grant in grants
+        if not grants:
+            del self._grants[owner]
+        block = None if grant._keeps else self._plain.pop(grant, None)
+        if block and not grant._driver.forked:
+            grant._driver.post(grant._driver.engine.grants.block_ended, block)
+        return grant
+
+
+class Mutex(_BaseMutex[Grant]):
+    """A reusable lock that threads can share. It is a context manager and a decorator."""
+
+    _client: Client
+
+    def _owner(self) -> object:
+        return threading.current_thread()
+
+    def acquire(self, blocking: Optional[bool] = True, timeout: Optional[float] = None, *,
+                blocking_timeout: Optional[float] = None) -> bool:
+        """Returns False if the lock was not free in time. `blocking_timeout` is redis-py's name.
+
+        A caller that ignores the result, as code written for kazoo does, gets `Timeout` instead."""
+        wait = self._limit(blocking, timeout, blocking_timeout)
+        if not self._reentrant and wait == 0 and self._is_held_by(self._owner()):
+            return False
+        try:
+            self._acquire(wait)
+        except Timeout:
+            caller = sys._getframe(1)
+            if _discards_result(caller.f_code, caller.f_lasti):
+                raise
+            return False
+        self._track(self._owner(), threading.get_ident())
+        return True
+
+    def release(self) -> None:
+        """Raises `LockLost` if the lock was lost, or this thread has not acquired it."""
+        grant = self._pop(self._acquirer())
+        lost = grant._loss() if grant._keeps else grant._end(None)
+        if lost:
+            raise lost
+
+    def locked(self) -> bool:
+        """Asks a server whether any client holds the lock."""
+        return bool(self._client.query("lock.holder", {"path": self._full_path}))
+
+    def _acquire(self, wait: Optional[float]) -> None:
+        if self._reenter(self._owner()):
+            return
+        if self._must_connect(wait):
+            self._client.connect()
+        grant = self._client.lock(self.path, wait, **self._options)
+        self._grants.setdefault(self._owner(), []).append(grant)
+
+    def __enter__(self) -> Grant:
+        self._acquire(self._wait)
+        try:
+            return self._block_began(self.grant.__enter__())
+        except BaseException:
+            self._pop(self._owner())
+            raise
+
+    def __exit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
+        grant = self._block_ended()
+        try:
+            grant.__exit__(kind, error, trace)
+        finally:
+            if self._has_replaced(grant):
+                self.release()
+
+    def __call__(self, function: F) -> F:
+        if is_generator_function(function):
+            raise _runs_later("a generator")
+        require_plain(function, "a function under a lock")
+
+        @functools.wraps(function)
+        def locked(*args: Any, **named: Any) -> Any:
+            with self:
+                return _finished(function, function(*args, **named))
+
+        return locked  # type: ignore[return-value]
+
+
+class AsyncMutex(_BaseMutex[AsyncGrant]):
+    """A reusable lock that tasks can share. It is an async context manager and a decorator."""
+
+    _client: AsyncClient
+
+    def _owner(self) -> object:
+        return asyncio.current_task()
+
+    def acquire(self, blocking: Optional[bool] = True, timeout: Optional[float] = None, *,
+                blocking_timeout: Optional[float] = None) -> Awaitable[bool]:
+        """Like `Mutex.acquire`. A loss cancels only a block."""
+        call = sys._getframe(1).f_code, sys._getframe(1).f_lasti
+        owner = self._owner()  # `wait_for` may run the coroutine in another task
+        wait = self._limit(blocking, timeout, blocking_timeout)
+
+        async def acquire() -> bool:
+            if not self._reentrant and wait == 0 and self._is_held_by(owner):
+                return False
+            try:
+                await self._acquire(owner, wait)
+            except Timeout:
+                if _discards_result(*call):
+                    raise
+                return False
+            self._track(owner, owner)
+            return True
+
+        return Pending(acquire())
+
+    def release(self) -> Awaitable[None]:
+        """Starts the release. Awaiting the result raises `LockLost` if the lock was lost."""
+        grant = self._pop(self._acquirer())
+
+        async def release(is_last: bool) -> None:
+            lost = await grant._end(None) if is_last else grant._loss()
+            if lost:
+                raise lost
+
+        return asyncio.ensure_future(release(not grant._keeps))
+
+    @must_be_awaited
+    async def locked(self) -> bool:
+        """Asks a server whether any client holds the lock."""
+        return bool(await self._client.query("lock.holder", {"path": self._full_path}))
+
+    async def _acquire(self, owner: object, wait: Optional[float]) -> None:
+        if self._reenter(owner):
+            return
+        if self._must_connect(wait):
+            await self._client._run(ops.connect(self._client._options.timeout))
+        grant = await self._client.lock(self.path, wait, **self._options)
+        self._grants.setdefault(owner, []).append(grant)
+
+    async def __aenter__(self) -> AsyncGrant:
+        await self._acquire(self._owner(), self._wait)
+        try:
+            return self._block_began(await self.grant.__aenter__())
+        except BaseException:
+            self._pop(self._owner())
+            raise
+
+    async def __aexit__(self, kind: object, error: Optional[BaseException], trace: object) -> None:
+        grant = self._block_ended()
+        try:
+            await grant.__aexit__(kind, error, trace)
+        finally:
+            if self._has_replaced(grant):
+                await self.release()
+
+    def __call__(self, function: A) -> A:
+        if not inspect.iscoroutinefunction(function):
+            if is_generator_function(inspect.unwrap(function)):
+                raise _runs_later("a generator")
+            raise make_error("bad_params", "a function under a lock must be an async function: "
+                                           "use Client for a blocking function")
+
+        @functools.wraps(function)
+        async def locked(*args: Any, **named: Any) -> Any:
+            async with self:
+                return _finished(function, await function(*args, **named))
+
+        return locked  # type: ignore[return-value]

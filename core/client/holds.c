@@ -1,0 +1,104 @@
+/* holds.c -- remembers what the session has been granted and has not released. A tl_lock is a
+ * plain value, so this is where a claim's lease and the other locks of a guard are found. */
+#include <stdlib.h>
+
+#include "core/base/check.h"
+#include "core/base/hash.h"
+#include "core/client/client.h"
+
+struct hold *hold_find(const tl_client *c, uint64_t token)
+{
+    if (c->holds.count == 0) return NULL;
+    for (struct table_link *at = table_chain(&c->holds, hash_u64(token, 0)); at != NULL;
+         at = at->next) {
+        struct hold *h = CONTAINER_OF(at, struct hold, by_token);
+
+        if (h->token == token) return h;
+    }
+    return NULL;
+}
+
+static void take_paths(tl_client *c, struct hold *h, const msgpack_object *paths)
+{
+    if (paths == NULL || paths->type != MSGPACK_OBJECT_ARRAY || paths->via.array.size < 2)
+        return;
+    h->count = paths->via.array.size;
+    for (uint32_t i = 0; i < h->count; i++) {
+        buf_put_bytes(&h->paths, rpc_bytes(&paths->via.array.ptr[i]));
+    }
+    c->multi_locks++;
+}
+
+struct hold *hold_add(tl_client *c, const msgpack_object *grant)
+{
+    const uint64_t token = rpc_uint(rpc_member(grant, "token"), 0);
+    struct hold *h = hold_find(c, token);
+
+    if (h != NULL) {
+        h->count +=
+            rpc_member(grant, "version") == NULL; /* a repeated join is one membership */
+        return h;
+    }
+    h = mem_alloc(sizeof *h);
+    *h = (struct hold){ .token = token, .count = 1, .deadline_ms = NEVER_MS };
+    take_paths(c, h, rpc_member(grant, "paths"));
+    table_add(&c->holds, &h->by_token, hash_u64(token, 0));
+    return h;
+}
+
+static void hold_free(tl_client *c, struct hold *h)
+{
+    if (h->paths.ptr != NULL) c->multi_locks--;
+    table_remove(&c->holds, &h->by_token);
+    buf_fini(&h->paths);
+    free(h);
+}
+
+static bool drop_path(struct buf *paths, struct bytes path)
+{
+    struct reader r = reader_of(buf_bytes(paths));
+
+    for (size_t left; (left = reader_left(&r)) > 0;) {
+        if (!bytes_equal(read_bytes(&r, SIZE_MAX), path)) continue;
+        memmove(paths->ptr + paths->len - left, paths->ptr + paths->len - reader_left(&r),
+                reader_left(&r));
+        paths->len -= left - reader_left(&r);
+        return true;
+    }
+    return false;
+}
+
+bool hold_release(tl_client *c, uint64_t token, struct bytes path)
+{
+    struct hold *h = hold_find(c, token);
+
+    if (h == NULL || (h->paths.len > 0 && !drop_path(&h->paths, path))) return false;
+    if (--h->count == 0) hold_free(c, h);
+    return true;
+}
+
+void hold_forget(tl_client *c, uint64_t token)
+{
+    if (hold_find(c, token) != NULL) hold_free(c, hold_find(c, token));
+}
+
+size_t holds_count(const tl_client *c)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < c->holds.size; i++) {
+        for (struct table_link *at = c->holds.chains[i]; at != NULL; at = at->next) {
+            count += !CONTAINER_OF(at, struct hold, by_token)->lost;
+        }
+    }
+    return count;
+}
+
+void holds_clear(tl_client *c)
+{
+    for (size_t i = 0; c->holds.count > 0; i++) {
+        while (c->holds.chains[i] != NULL) {
+            hold_free(c, CONTAINER_OF(c->holds.chains[i], struct hold, by_token));
+        }
+    }
+}

@@ -1,0 +1,93 @@
+#include "core/machine/resolver/calls/account.h"
+
+#include "core/base/check.h"
+
+/* --- waiting calls and held requests --- */
+
+bool kept_admit(struct resolver *r, const struct user_usage *u, unsigned calls,
+                size_t bytes, char why[SHARE_WHY_MAX])
+{
+    if (calls > 0 && !share_admit(r->shares, u, SHARE_WAITING_CALLS, calls, why))
+        return false;
+    if (bytes == 0) return true;
+    if (!share_admit(r->shares, u, SHARE_WAITING_BYTES, bytes, why)) return false;
+    if (r->calls->kept_bytes + bytes <= PENDING_BYTES_MAX) return true;
+    if (why == NULL) return false;
+    strcpy(why, "the total size of all waiting calls has reached the limit of 64 MiB: "
+                "retry later");
+    return false;
+}
+
+void kept_add(struct resolver *r, struct user_usage *u, unsigned calls, size_t bytes)
+{
+    r->calls->kept_bytes += bytes;
+    if (u == NULL) return;
+    u->used[SHARE_WAITING_CALLS] += calls;
+    u->used[SHARE_WAITING_BYTES] += bytes;
+}
+
+void kept_remove(struct resolver *r, struct user_usage *u, unsigned calls, size_t bytes)
+{
+    r->calls->kept_bytes -= bytes;
+    if (u == NULL) return;
+    CHECK(u->used[SHARE_WAITING_CALLS] >= calls); /* U2 */
+    u->used[SHARE_WAITING_CALLS] -= calls;
+    u->used[SHARE_WAITING_BYTES] -= bytes;
+}
+
+size_t call_kept_bytes(const struct parked_call *c, size_t more)
+{
+    const size_t bytes = more + c->watch_bytes + c->until_gone.len + c->sources.len +
+                         c->also_count * sizeof(struct also);
+
+    return c->request.len + (bytes > CALL_FREE_BYTES ? bytes - CALL_FREE_BYTES : 0);
+}
+
+void call_charge(struct resolver *r, struct parked_call *c)
+{
+    c->charged = call_kept_bytes(c, 0);
+    kept_add(r, c->usage, 1, c->charged);
+}
+
+void call_uncharge(struct resolver *r, struct parked_call *c)
+{
+    kept_remove(r, c->usage, 1, c->charged);
+    c->charged = 0;
+}
+
+void call_recharge(struct resolver *r, struct parked_call *c)
+{
+    if (c->charged == 0 || c->charged == call_kept_bytes(c, 0)) return;
+    call_uncharge(r, c);
+    call_charge(r, c);
+}
+
+/* --- woken calls --- */
+
+void ready_push(struct resolver *r, struct parked_call *c)
+{
+    struct user_usage *u = c->usage;
+
+    if (u != NULL && u->queued == USER_READY_CALLS_MAX) {
+        list_push(&u->backlog, &c->by_ready);
+        return;
+    }
+    list_push(&r->calls->ready, &c->by_ready);
+    c->is_queued = u != NULL;
+    if (c->is_queued) u->queued++;
+}
+
+void ready_remove(struct resolver *r, struct parked_call *c)
+{
+    struct user_usage *u = c->usage;
+
+    list_remove(&c->by_ready);
+    if (!c->is_queued) return;
+    c->is_queued = false;
+    u->queued--;
+    if (list_empty(&u->backlog)) return;
+    struct parked_call *next = LIST_FIRST(&u->backlog, struct parked_call, by_ready);
+
+    list_remove(&next->by_ready);
+    ready_push(r, next);
+}

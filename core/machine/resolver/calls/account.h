@@ -1,0 +1,34 @@
+/* account.h -- what waiting calls and held requests take of their users' shares.
+ *
+ * Invariant: U2 a user's SHARE_WAITING_CALLS and SHARE_WAITING_BYTES cover exactly its waiting calls
+ * and held requests, and calls.kept_bytes those of all users. A new leader counts them as their
+ * servers resend them. */
+#ifndef CORE_MACHINE_RESOLVER_CALLS_ACCOUNT_H
+#define CORE_MACHINE_RESOLVER_CALLS_ACCOUNT_H
+
+#include "core/machine/resolver/calls/calls.h"
+
+/* One account covers all that the leader keeps in memory for a waiting call or a held request. A
+ * call pays for its request. It also pays for its paths, askers and sources, except for the first
+ * CALL_FREE_BYTES, so that a call that waits for a few paths never fails when it runs again. */
+enum { CALL_FREE_BYTES = 2048 };
+
+/* Whether the user and the cluster have room for more. If not, `why`, unless NULL, has the limit. */
+bool kept_admit(struct resolver *r, const struct user_usage *u, unsigned calls,
+                size_t bytes, char why[SHARE_WHY_MAX]);
+void kept_add(struct resolver *r, struct user_usage *u, unsigned calls, size_t bytes);
+void kept_remove(struct resolver *r, struct user_usage *u, unsigned calls, size_t bytes);
+
+/* What the call would have to pay if it took `more` bytes in addition. */
+size_t call_kept_bytes(const struct parked_call *c, size_t more);
+void call_charge(struct resolver *r, struct parked_call *c);
+void call_uncharge(struct resolver *r, struct parked_call *c);
+/* After its size has changed. Does nothing unless it is charged. */
+void call_recharge(struct resolver *r, struct parked_call *c);
+
+/* Appends a woken call to r->calls->ready. If its user has many calls there, it goes to the user's
+ * backlog, so that a mass wake-up of one user's calls does not delay other users' calls. */
+void ready_push(struct resolver *r, struct parked_call *c);
+void ready_remove(struct resolver *r, struct parked_call *c); /* it may be in no list */
+
+#endif

@@ -1,0 +1,669 @@
+#include <stdlib.h>
+
+#include "core/base/check.h"
+#include "core/base/errors.h"
+#include "core/base/hash.h"
+#include "core/machine/call_auth.h"
+#include "core/machine/resolver/calls/account.h"
+#include "core/machine/resolver/calls/calls.h"
+#include "core/machine/resolver/rejected_request.h"
+#include "core/machine/resolver/triggers/deferred.h"
+#include "core/machine/resolver/txn/pacing.h"
+#include "core/machine/resolver/txn/shares.h"
+#include "core/session/session.h"
+#include "core/tree/lock_delay.h"
+#include "core/tree/path.h"
+
+static struct parked_call *call_new(const struct asker *a, struct bytes request)
+{
+    struct parked_call *c = mem_alloc(sizeof *c + request.len); /* calloc() has no thread cache */
+
+    *c = (struct parked_call){ .asker = *a, .request = bytes_of(c + 1, request.len) };
+    memcpy(c + 1, request.ptr, request.len);
+    list_init(&c->by_lane);
+    list_init(&c->by_ready);
+    list_init(&c->watches);
+    list_init(&c->also);
+    return c;
+}
+
+static struct also *also_of(struct list *link)
+{
+    return CONTAINER_OF(link, struct also, link);
+}
+
+static void also_drop(struct also *one)
+{
+    list_remove(&one->link);
+    free(one);
+}
+
+static uint64_t hash_of(const struct resolver *r, uint64_t session, uint64_t seq)
+{
+    return hash_u64(seq, hash_u64(session, r->seed));
+}
+
+/* The call leaves its lane, which may be empty then. */
+static void leave_lane(struct resolver *r, struct parked_call *c)
+{
+    table_remove(&r->calls->by_seq, &c->link);
+    list_remove(&c->by_lane);
+    lane_find(r, c->asker.session)->calls_count--;
+    r->calls->count--;
+    call_uncharge(r, c);
+}
+
+void call_due_changed(struct resolver *r, struct parked_call *c)
+{
+    const bool again =
+        c->again_ms != 0 && (c->deadline_ms == 0 || c->again_ms < c->deadline_ms);
+
+    c->due.order = c->order;
+    if (again || c->deadline_ms != 0) {
+        deadlines_set(&r->calls->deadlines, &c->due, again ? c->again_ms : c->deadline_ms);
+    } else {
+        deadlines_remove(&r->calls->deadlines, &c->due);
+    }
+}
+
+static struct writer_id writer_of(const struct parked_call *c)
+{
+    return (struct writer_id){ .session = c->asker.session, .number = c->asker.seq };
+}
+
+static void call_detach(struct resolver *r, struct parked_call *c)
+{
+    recalls_after_turn(r, writer_of(c), false, false);
+    watches_drop(r, c);
+    deadlines_remove(&r->calls->deadlines, &c->due);
+    ready_remove(r, c);
+    if (c->waits) leave_lane(r, c);
+}
+
+static void call_free(struct parked_call *c)
+{
+    LIST_EACH_SAFE(at, after, &c->also) also_drop(also_of(at));
+    buf_fini(&c->until_gone);
+    buf_fini(&c->sources);
+    free(c);
+}
+
+void call_drop(struct resolver *r, struct parked_call *c)
+{
+    call_detach(r, c);
+    call_free(c);
+}
+
+/* Others who asked for the call hear its result, or, where none is stored, the same refusal. */
+static void answer_also(struct resolver *r, const struct parked_call *c)
+{
+    LIST_EACH(at, &c->also)
+    {
+        const struct asker *a = &also_of(at)->asker;
+        const bool stored =
+            session_judge(&r->pending.view, a->session, a->seq, a->ack) != SESSION_WAITING;
+
+        if (stored) txn_repeat(r, a);
+        else txn_refuse_unstored(r, a, r->passed, (struct bytes){ 0 });
+    }
+}
+
+/* The call has its answer. */
+static void call_finish(struct resolver *r, struct parked_call *c)
+{
+    struct lane *lane = c->waits ? lane_find(r, c->asker.session) : NULL;
+
+    answer_also(r, c);
+    call_drop(r, c);
+    if (lane != NULL) lane_release(r, lane);
+}
+
+static struct parked_call *call_find(const struct resolver *r, uint64_t session, uint64_t seq)
+{
+    if (r->calls->by_seq.count == 0) return NULL;
+    struct table_link *at = table_chain(&r->calls->by_seq, hash_of(r, session, seq));
+
+    for (; at != NULL; at = at->next) {
+        struct parked_call *c = CONTAINER_OF(at, struct parked_call, link);
+
+        if (c->asker.session == session && c->asker.seq == seq) return c;
+    }
+    return NULL;
+}
+
+/* 0 for 0. */
+static uint64_t ms_from_now(const struct resolver *r, uint64_t ms)
+{
+    if (ms == 0) return 0;
+    return ms > UINT64_MAX - r->now_ms ? UINT64_MAX : r->now_ms + ms;
+}
+
+static void call_register(struct resolver *r, struct parked_call *c, const struct request *q)
+{
+    struct lane *lane = lane_make(r, c->asker.session);
+
+    c->waits = true;
+    c->order = ++r->calls->begun;
+    c->since_ms = r->time_ms;
+    list_push(&lane->calls, &c->by_lane);
+    table_add(&r->calls->by_seq, &c->link, hash_of(r, c->asker.session, c->asker.seq));
+    lane->calls_count++;
+    r->calls->count++;
+    call_charge(r, c);
+    c->recipe = q->recipe;
+    c->deadline_ms = ms_from_now(r, q->timeout_ms);
+}
+
+struct parked_call *call_repark(struct resolver *r, const struct parked_call *saved,
+                                struct bytes request)
+{
+    struct parked_call *c = call_new(&saved->asker, request);
+    struct request q;
+
+    CHECK(request_decode(c->request, &q) == 0);
+    call_register(r, c, &q);
+    c->order = saved->order;
+    c->since_ms = saved->since_ms;
+    c->deadline_ms = saved->deadline_ms;
+    c->again_ms = saved->again_ms;
+    c->recorded = saved->recorded;
+    c->only_held = saved->only_held;
+    c->has_cancel = saved->has_cancel;
+    call_due_changed(r, c);
+    return c;
+}
+
+/* Why it cannot wait; NULL: it can. One session is bounded too, however much it acknowledges. */
+static const char *call_limit(const struct resolver *r, const struct parked_call *c)
+{
+    const struct lane *lane = lane_find(r, c->asker.session);
+
+    if (c->waits) return NULL;
+    if (lane != NULL && lane->calls_count >= SESSION_CALLS_MAX) {
+        return "this session has reached the limit of 4096 waiting calls: cancel some, or "
+               "open another session";
+    }
+    if (r->calls->count >= WAITING_CALLS_MAX) {
+        return "the cluster has reached the limit of 65536 waiting calls: retry later";
+    }
+    return NULL;
+}
+
+/* What the function asked to wait for, else what it read. */
+static struct bytes paths_of_run(const struct resolver *r)
+{
+    return buf_bytes(r->out.paths.len > 0 ? &r->out.paths : &r->tx.reads);
+}
+
+static bool call_admit(struct resolver *r, const struct parked_call *c, char why[SHARE_WHY_MAX])
+{
+    const size_t bytes = call_kept_bytes(c, watches_bytes(r, paths_of_run(r), r->out.until_gone));
+
+    return kept_admit(r, c->usage, !c->waits, bytes > c->charged ? bytes - c->charged : 0, why);
+}
+
+static bool paths_are_few(struct bytes paths)
+{
+    struct reader reader = reader_of(paths);
+    size_t count = 0;
+
+    while (reader_left(&reader) > 0 && count <= CALL_PATHS_MAX) {
+        (void)read_bytes(&reader, paths.len);
+        count++;
+    }
+    CHECK(!reader.bad);
+    return count <= CALL_PATHS_MAX;
+}
+
+/* What event functions wrote behind the run, in the same transaction, it has not seen. */
+static void wake_by_others(struct resolver *r)
+{
+    const struct buf *ops = &r->tx.ops;
+
+    if (ops->len == r->own_ops) return;
+    watches_wake(r, bytes_of(ops->ptr + r->own_ops, ops->len - r->own_ops));
+}
+
+/* Ends the run of a call that goes on waiting. Its writes are committed before it watches
+ * anything, and a call that runs again watches nothing: so they cannot wake it (V3). A run
+ * that wrote nothing leaves no trace in the log, except the first of a reign, which marks
+ * the seq as seen. */
+static int call_wait(struct resolver *r, struct parked_call *c, const struct request *q)
+{
+    const struct asker *a = &c->asker;
+    const char *no_session = "this call has to wait, which requires a session: open a "
+                             "session and call again";
+    char why[SHARE_WHY_MAX];
+
+    tx_finish(&r->tx);
+    buf_fini(&c->until_gone);
+    if (a->session == 0) {
+        txn_refuse(r, a, ERR_BAD_MESSAGE, bytes_str(no_session), -1);
+    } else if (!paths_are_few(paths_of_run(r))) {
+        txn_refuse(r, a, ERR_OVER_BUDGET,
+                   BYTES_LIT("a call can wait on at most 1024 paths, and by default it "
+                             "waits on every path that it has read: choose fewer paths "
+                             "with tx:wait(path)"),
+                   -1);
+    } else if (!call_admit(r, c, why)) {
+        txn_skip_rejected(r, a, ERR_BUSY, bytes_str(why));
+    } else if (call_limit(r, c) != NULL) {
+        txn_skip_rejected(r, a, ERR_BUSY, bytes_str(call_limit(r, c)));
+    } else if (!txn_fits(r, 0)) {
+        txn_refuse(r, a, ERR_TOO_LARGE, txn_why_too_large(r), -1);
+    } else {
+        if (r->tx.ops.len > 0 || !c->recorded) txn_commit(r, a, 0, (struct bytes){ 0 });
+        c->recorded = true;
+        c->has_cancel = c->has_cancel || r->out.has_cancel;
+        if (c->asker.began == 0) c->asker.began = r->zxid;
+        if (!c->waits) call_register(r, c, q);
+        watches_set(r, c, paths_of_run(r), r->out.until_gone);
+        c->again_ms = ms_from_now(r, r->out.within_ms);
+        call_due_changed(r, c);
+        wake_by_others(r);
+        return ERR_PENDING;
+    }
+    return 0;
+}
+
+static void run_script(struct resolver *r, const struct parked_call *c, const struct request *q,
+                       struct buf *sources, bool cancel)
+{
+    struct script_call call = { .recipe = q->recipe,
+                                .function = q->function,
+                                .args = q->args,
+                                .session = c->asker.session,
+                                .seq = c->asker.seq,
+                                .user = usage_name(c->usage),
+                                .began = c->asker.began,
+                                .steps = r->steps,
+                                .level = r->level.number,
+                                .migration = r->migrating,
+                                .sources = sources,
+                                .cancel = cancel };
+
+    script_result_clear(&r->out);
+    r->tx.by = c->asker.by; /* also for `cancel`, which has no txn_ask() */
+    call_auth_run(r->scripts, &r->permissions, &call, &r->tx, &r->out);
+    r->own_ops = r->tx.ops.len;
+    r->fuel += r->out.fuel;
+    r->runs++;
+}
+
+/* An earlier run of this call was committed, here or under another leader. */
+static bool call_has_waited(struct resolver *r, const struct parked_call *c)
+{
+    struct session s;
+
+    if (c->waits) return true;
+    return c->asker.session != 0 && session_read(&r->pending.view, c->asker.session, &s) &&
+           s.last >= c->asker.seq;
+}
+
+/* What a call is to wait for tells it of changes there: that is to read. */
+static void ask_for_waits(struct resolver *r)
+{
+    struct reader paths = reader_of(buf_bytes(&r->out.paths));
+
+    while (r->tx.who != NULL && reader_left(&paths) > 0) {
+        const struct bytes path = script_wait_path(read_bytes(&paths, SIZE_MAX));
+
+        if (!path_is_within(path, BYTES_LIT(TREE_LOCK_DELAYS))) {
+            (void) tx_ask(&r->tx, PERMISSION_READ, path);
+        }
+    }
+}
+
+/* A trigger that keeps an audit trail must not make a release fail at a quota. A call that can be
+ * repeated without freeing anything gets no overdraft for its triggers, and a full disk allows none,
+ * because a trigger's writes have no fixed size. */
+static enum overdraft overdraft_of_triggers(const struct resolver *r, const struct request *q)
+{
+    const bool frees = r->tx.tally.nodes < r->tx.nodes_before;
+    const bool is_built_in = r->scripts->is_built_in != NULL && r->scripts->is_built_in(q->recipe);
+
+    return frees && is_built_in && !r->tx.full ? OVERDRAFT_ALL : OVERDRAFT_NONE;
+}
+
+/* What the run wrote is judged by event functions, beside which its own result is kept.
+ * False: one refused it, or who called it may not do that, and r->out says why. */
+static bool call_passes(struct resolver *r, const struct parked_call *c, const struct request *q)
+{
+    struct script_result own = r->out;
+    int code;
+
+    if (own.outcome == SCRIPT_WAIT) ask_for_waits(r);
+    code = txn_allowed(r);
+    if (code != 0 && own.outcome != SCRIPT_ERROR) script_undone(r, q->recipe, q->function);
+    if (code != 0 || own.outcome == SCRIPT_ERROR) return false;
+    if (r->triggers->bindings_count == 0 || r->tx.ops.len + r->tx.judged.len == 0) return true;
+    r->out = r->spare;
+    r->tx.overdraft = overdraft_of_triggers(r, q);
+    code = events_run(r, &c->asker);
+    r->tx.overdraft = OVERDRAFT_NONE;
+    if (code != 0) script_undone(r, q->recipe, q->function);
+    r->spare = code == 0 ? r->out : own;
+    if (code == 0) r->out = own;
+    return code == 0;
+}
+
+/* Runs the recipe's `cancel` function. False: what it wrote must be dropped. */
+static bool run_cancel(struct resolver *r, const struct parked_call *c, const struct request *q)
+{
+    struct guarded_work work = request_work(&c->asker, q, "cancel");
+
+    if (c->only_held) {
+        held_call_unmark(r, &c->asker);
+        return true;
+    }
+    if (!quarantine_enter(r->quarantine, &work)) return false;
+    run_script(r, c, q, NULL, true);
+    const bool passes = call_passes(r, c, q);
+
+    quarantine_leave(r->quarantine, &work);
+    if (passes || !r->out.held) return passes;
+    txn_begin(r, c->asker.session, CALL_OPS_MAX);
+    migration_defer_cancel(r, &c->asker, c->request);
+    return true;
+}
+
+void call_run_deferred_cancel(struct resolver *r, const struct asker *a, struct bytes request)
+{
+    const struct parked_call c = { .asker = *a, .request = request };
+    struct request q;
+
+    CHECK(request_decode(request, &q) == 0);
+    txn_begin(r, a->session, CALL_OPS_MAX);
+    if (!run_cancel(r, &c, &q)) txn_begin(r, 0, 0);
+}
+
+/* The run needed a recipe that is being migrated. Its writes are dropped, and the call waits for
+ * the end of the migration. */
+static int call_hold(struct resolver *r, struct parked_call *c, const struct request *q)
+{
+    if (!call_has_waited(r, c)) c->only_held = true;
+    txn_begin(r, c->asker.session, CALL_OPS_MAX);
+    if (c->only_held) held_call_mark(r, &c->asker);
+    if (!c->only_held) c->has_cancel = true; /* a new leader cannot find out while it is held */
+    r->own_ops = r->tx.ops.len;
+    return call_wait(r, c, q);
+}
+
+/* The function has now run, and the call waits or has its result. */
+static void call_end_hold(struct resolver *r, struct parked_call *c)
+{
+    const struct asker nobody = { 0 };
+
+    c->only_held = false;
+    txn_begin(r, c->asker.session, 0);
+    held_call_unmark(r, &c->asker);
+    if (r->tx.ops.len > 0) txn_commit(r, &nobody, 0, (struct bytes){ 0 });
+}
+
+static void cancel_undone(struct resolver *r, const struct request *q)
+{
+    buf_clear(&r->out.message);
+    buf_put_bytes_raw(&r->out.message, txn_why_too_large(r));
+    script_undone(r, q->recipe, BYTES_LIT("cancel"));
+}
+
+/* What the earlier runs of a call left must not stay when a later one is refused: its module
+ * cleans up, in a transaction of its own behind the refusal. */
+static bool call_clean_up(struct resolver *r, const struct parked_call *c, const struct request *q)
+{
+    const struct asker nobody = { 0 };
+
+    txn_begin(r, c->asker.session, CALL_OPS_MAX);
+    if (!run_cancel(r, c, q)) return true;
+    tx_finish(&r->tx);
+    if (!txn_fits(r, 0)) cancel_undone(r, q);
+    if (r->tx.ops.len == 0 || !txn_fits(r, 0)) return true;
+    if (txn_awaits_recall(r)) return false;
+    txn_commit(r, &nobody, 0, (struct bytes){ 0 });
+    return true;
+}
+
+void call_orphan(struct resolver *r, struct parked_call *c, struct list *orphans)
+{
+    call_detach(r, c);
+    list_push(orphans, &c->by_lane);
+    call_charge(r, c);
+}
+
+bool call_orphan_end(struct resolver *r, struct list *orphans, bool cancels)
+{
+    struct parked_call *c = LIST_FIRST(orphans, struct parked_call, by_lane);
+    struct request q;
+
+    CHECK(request_decode(c->request, &q) == 0);
+    if (cancels && !call_clean_up(r, c, &q)) return false;
+    list_remove(&c->by_lane);
+    call_uncharge(r, c);
+    call_free(c);
+    return true;
+}
+
+/* The call's error is already committed, so a copy of the call waits for a recall, or for the next
+ * batch. */
+static void cleanup_defer(struct resolver *r, const struct parked_call *c)
+{
+    struct parked_call *copy = call_new(&c->asker, c->request);
+
+    copy->usage = c->usage;
+    call_orphan(r, copy, &r->calls->cleanups);
+    r->calls->cleanups_wait = false; /* cleanups_run() finds out */
+}
+
+void cleanups_run(struct resolver *r)
+{
+    struct list waiting;
+
+    if (list_empty(&r->calls->cleanups) || r->calls->cleanups_wait) return;
+    list_init(&waiting);
+    while (!list_empty(&r->calls->cleanups) && resolver_room(r)) {
+        struct list *first = r->calls->cleanups.next;
+
+        if (call_orphan_end(r, &r->calls->cleanups, true)) continue;
+        list_remove(first);
+        list_push(&waiting, first);
+    }
+    r->calls->cleanups_wait = list_empty(&r->calls->cleanups) && !list_empty(&waiting);
+    list_splice(&r->calls->cleanups, &waiting);
+}
+
+static int run_once(struct resolver *r, struct parked_call *c, const struct request *q, bool *good)
+{
+    struct result result = { .index = -1 };
+
+    *good = false;
+    txn_begin_try(r, c->asker.session, CALL_OPS_MAX);
+    r->tx.track_reads = true;
+    txn_ask(r, &c->asker, q->recipe);
+    if (!r->hooks->guards_pass(r, &c->asker, q)) return is_put_off(r) ? ERR_PENDING : 0;
+    run_script(r, c, q, &c->sources, false);
+    (void) call_passes(r, c, q);
+    if (is_put_off(r)) return ERR_PENDING;
+    if (r->out.held && c->asker.session != 0) return call_hold(r, c, q);
+    if (r->out.outcome != SCRIPT_ERROR && txn_put_off_for_recall(r)) return ERR_PENDING;
+    switch (r->out.outcome) {
+    case SCRIPT_DONE:
+        if (r->out.value.len > 0) result.value = buf_bytes(&r->out.value);
+        *good = txn_answer(r, &c->asker, &result);
+        return 0;
+    case SCRIPT_WAIT:
+        return call_wait(r, c, q);
+    case SCRIPT_ERROR:
+        CHECK(r->out.code < 0);
+        txn_refuse_script(r, &c->asker);
+        return 0;
+    }
+    CHECK(false);
+    return 0;
+}
+
+/* One run. Returns 0 when the call has its answer, ERR_PENDING when it waits, another code
+ * when it was not taken at all. */
+static int call_run(struct resolver *r, struct parked_call *c)
+{
+    const bool has_waited = call_has_waited(r, c);
+    struct request q;
+    bool good = false;
+    int code = 0;
+
+    CHECK(request_decode(c->request, &q) == 0);
+    struct guarded_work work = request_work(&c->asker, &q, "call");
+
+    if (has_waited && !c->waits) c->only_held = held_call_is_marked(r, &c->asker);
+    r->out.held = false;
+    if (quarantine_enter(r->quarantine, &work)) {
+        code = run_once(r, c, &q, &good);
+        quarantine_leave(r->quarantine, &work);
+    } else {
+        txn_refuse(r, &c->asker, ERR_QUARANTINED, BYTES_LIT(QUARANTINE_WHY), -1);
+    }
+    if (code == 0 && !good && has_waited) {
+        if (!batch_has_room(r) || !call_clean_up(r, c, &q)) cleanup_defer(r, c);
+    } else if (c->only_held && !r->out.held && !is_put_off(r)) {
+        call_end_hold(r, c);
+    }
+    return code;
+}
+
+int call_start(struct resolver *r, const struct asker *a, struct bytes request)
+{
+    struct parked_call *c;
+    int code;
+
+    if (r->scripts == NULL) {
+        txn_refuse(r, a, ERR_NO_RECIPE, BYTES_LIT("this server cannot run recipes"), -1);
+        return 0;
+    }
+    c = call_new(a, request);
+    c->usage = principal_usage(r, a);
+    code = call_run(r, c);
+    if (code == ERR_PENDING && !is_put_off(r)) return 0;
+    call_finish(r, c);
+    return code;
+}
+
+static void call_withdraw_soon(struct resolver *r, struct parked_call *c, int code);
+
+void call_run_first(struct resolver *r)
+{
+    struct parked_call *c = LIST_FIRST(&r->calls->ready, struct parked_call, by_ready);
+
+    recalls_note_busy(r);
+    if (c->withdrawn != 0) {
+        call_withdraw_soon(r, c, c->withdrawn);
+        return;
+    }
+    const struct paced_work work = pacing_of_woken(r, c->usage);
+
+    if (pacing_pauses(r, &work)) {
+        list_remove(&c->by_ready);
+        list_push(&r->calls->paused, &c->by_ready);
+        return;
+    }
+    ready_remove(r, c);
+    try_begin(r, c->tries);
+    const int code = call_run(r, c);
+    const bool awaits_recall = r->awaits_recall;
+    const bool put_off = try_end(r);
+
+    recalls_after_turn(r, writer_of(c), put_off, awaits_recall);
+    pacing_charge(r, &work, c->request.len);
+    c->tries = put_off ? c->tries + 1 : 0;
+    if (put_off) list_push(&r->calls->resting, &c->by_ready);
+    if (code != ERR_PENDING) call_finish(r, c);
+}
+
+bool call_attach(struct resolver *r, const struct asker *a)
+{
+    struct parked_call *c = call_find(r, a->session, a->seq);
+    struct also *one;
+
+    if (c == NULL) return false;
+    const size_t more = call_kept_bytes(c, sizeof *one) - call_kept_bytes(c, 0);
+
+    if (c->also_count == CALL_ASKERS_MAX ||
+        (c->also_count > 0 && !kept_admit(r, c->usage, 0, more, NULL))) {
+        /* Its server keeps a slot for it until it has an answer. */
+        txn_refuse_unstored(r, &also_of(c->also.next)->asker, ERR_BUSY, (struct bytes){ 0 });
+        also_drop(also_of(c->also.next));
+        c->also_count--;
+    }
+    one = mem_zalloc(sizeof *one);
+    one->asker = *a;
+    list_push(&c->also, &one->link);
+    c->also_count++;
+    call_recharge(r, c);
+    return true;
+}
+
+/* The call ends without its answer: its module cleans up, and `code` is its one result.
+ * When the clean-up fails, nothing but the result is written. False: the clean-up waits for a
+ * recall, and nothing has changed. */
+static bool call_withdraw(struct resolver *r, struct parked_call *c, int code)
+{
+    struct result result = { .code = code, .index = -1 };
+    struct request q;
+
+    CHECK(request_decode(c->request, &q) == 0);
+    result.message = bytes_str(error_name(code));
+    txn_begin(r, c->asker.session, CALL_OPS_MAX);
+    if (!run_cancel(r, c, &q)) txn_begin(r, c->asker.session, 0);
+    if (txn_awaits_recall(r)) return false;
+    watches_drop(r, c);
+    txn_answer(r, &c->asker, &result);
+    call_finish(r, c);
+    return true;
+}
+
+/* Withdraws the call now, or after a recall. Its function does not run again in between. */
+static void call_withdraw_soon(struct resolver *r, struct parked_call *c, int code)
+{
+    if (call_withdraw(r, c, code)) return;
+    recalls_after_turn(r, writer_of(c), true, true);
+    c->withdrawn = code;
+    c->deadline_ms = c->again_ms = 0;
+    call_due_changed(r, c);
+    watches_drop(r, c);
+    ready_remove(r, c);
+    list_push(&r->calls->resting, &c->by_ready);
+}
+
+void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq)
+{
+    struct asker unstored = asker_unstored(a);
+    struct parked_call *c = call_find(r, a->session, target_seq);
+    struct result done = { .index = -1 };
+
+    if (c == NULL) {
+        txn_refuse(r, &unstored, ERR_NO_CALL, (struct bytes){ 0 }, -1);
+        return;
+    }
+    if (!call_withdraw(r, c, ERR_CANCELLED)) {
+        r->awaits_recall = true; /* the request stays pending, so a new leader receives it too */
+        return;
+    }
+    txn_begin(r, 0, 0);
+    txn_answer(r, &unstored, &done);
+}
+
+void call_abandon(struct resolver *r, const struct asker *a)
+{
+    call_withdraw_soon(r, call_find(r, a->session, a->seq), ERR_CANCELLED);
+}
+
+void calls_time_out(struct resolver *r)
+{
+    while (resolver_room(r)) {
+        struct deadline *due = deadlines_due(&r->calls->deadlines, r->now_ms);
+
+        if (due == NULL) return;
+        struct parked_call *c = CONTAINER_OF(due, struct parked_call, due);
+
+        if (c->again_ms != 0 && c->again_ms <= r->now_ms) call_ready(r, c);
+        else call_withdraw_soon(r, c, ERR_TIMEOUT);
+    }
+}

@@ -1,0 +1,170 @@
+/* calls.h -- what sessions have waiting at the leader: recipe calls, and requests held at a gap. */
+#ifndef CORE_MACHINE_RESOLVER_CALLS_CALLS_H
+#define CORE_MACHINE_RESOLVER_CALLS_CALLS_H
+
+#include "core/base/deadlines.h"
+#include "core/machine/resolver/triggers/triggers.h"
+
+enum {
+    WAKE_FUEL = 30, /* each call that a write wakes */
+    /* A client that moves sends all that is unanswered at once, so what is missing comes soon or
+     * never: then who sent the next one must hear so, and its connection go on. */
+    HELD_MS_MAX = 3000,
+    CALL_PATHS_MAX = 1024, /* paths that one call may wait for */
+    CALL_ASKERS_MAX = 16,  /* connections on which one call is waited for */
+};
+
+/* The same call was asked on another connection too. Connections take turns, and after a
+ * change of leaders every server sends what it has, so what comes last need not be the
+ * newest, and only the client knows where it listens: all are answered. */
+struct also {
+    struct list link;
+    struct asker asker;
+};
+
+struct parked_call {
+    struct table_link link; /* of resolver.calls, while it waits */
+    struct asker asker;
+    struct list also;     /* of struct also */
+    uint32_t also_count;  /* at most CALL_ASKERS_MAX; then the first is forgotten */
+    uint64_t order;       /* rises with the first wait: woken calls run in this order */
+    uint64_t deadline_ms; /* the caller's time limit; 0 = none */
+    int64_t since_ms;     /* UTC: when this reign had it wait first */
+    uint64_t again_ms;    /* it runs again then, whatever changes; 0 = it does not */
+    struct deadline due;  /* the earlier of the two, in resolver.deadlines */
+    bool waits;           /* it is in its session's lane */
+    bool recorded;        /* this reign has put it into a batch */
+    bool only_held; /* it has waited only for migrations, and its function never ran */
+    bool woken;
+    bool has_cancel; /* as in struct script_result */
+    int withdrawn;   /* its result, once its `cancel` no longer waits for a recall; or 0 */
+    struct buf sources; /* as in struct script_call */
+    bool is_queued;     /* it counts in usage->queued */
+    uint32_t tries;     /* that were put off since it was woken */
+    struct list by_lane, by_ready;
+    struct list watches;
+    struct user_usage *usage; /* charged while it waits; may be NULL */
+    size_t watch_bytes;  /* of its watches, and of the paths whose first waiter it is */
+    size_t charged;      /* to r->calls->kept_bytes and `usage`; 0 until it waits */
+    struct bytes recipe; /* within `request`, while it waits */
+    struct buf
+        until_gone;       /* it sleeps on while one of these paths is there; mostly empty */
+    struct bytes request; /* the bytes that follow this struct */
+};
+
+/* A request that came before one with a smaller seq. */
+struct held_request {
+    struct asker asker;
+    struct list by_lane; /* in seq order */
+    struct list by_ripe; /* linked once the one before it is resolved */
+    struct list by_age;
+    uint64_t since_ms;
+    struct user_usage *usage; /* charged for it; may be NULL */
+    struct bytes request;
+};
+
+struct lane {
+    struct table_link link;
+    struct list by_all;
+    uint64_t session;
+    struct list calls;    /* in the order of their first wait */
+    uint32_t calls_count; /* at most SESSION_CALLS_MAX */
+    struct list helds;
+};
+
+struct calls {
+    struct table lanes, watch_paths;
+    struct table by_seq; /* the calls that wait, by session and seq */
+    struct list lanes_all;
+    struct list ready; /* calls that were woken, in the order to run them */
+    struct list
+        resting; /* ... and were put off: until resolver_prefetch_subtree() is true */
+    struct list paused;         /* ... and whose user is paused: until resolver_turn() */
+    struct list ripe;           /* helds whose turn has come */
+    struct list ripe_recalling; /* ripe held requests that were put off for a recall */
+    struct list helds;          /* all, the oldest first */
+    struct list
+        cleanups; /* failed calls whose `cancel` waits for a recall or a batch, by `by_lane` */
+    bool cleanups_wait;
+    struct list
+        unanswered; /* of struct also: their session has ended, and the batch was full */
+    struct parked_call **woken;
+    size_t woken_count, woken_cap;
+    uint64_t wakes; /* numbers the calls of watches_wake() */
+    struct deadlines deadlines;
+    uint64_t begun;    /* the next call's `order` */
+    size_t kept_bytes; /* of waiting calls and held requests: account.h */
+    uint64_t count, helds_count;
+};
+
+/* lanes.c */
+struct calls *calls_new(void);
+void calls_free(struct calls *all); /* after lanes_clear() */
+struct lane *lane_find(const struct resolver *r, uint64_t session);
+struct lane *lane_make(struct resolver *r, uint64_t session);
+void lane_release(struct resolver *r, struct lane *lane); /* frees it if it is empty */
+/* All that the session still has here is answered with ERR_SESSION_EXPIRED. The calls whose
+ * `cancel` must still run go to `orphans` (call_orphan()). */
+void lane_end(struct resolver *r, uint64_t session, struct list *orphans);
+bool lane_has_cancels(const struct resolver *r, uint64_t session);
+void lanes_answer_first(struct resolver *r); /* of r->calls->unanswered */
+void lanes_clear(struct resolver *r);
+int held_add(struct resolver *r, const struct asker *a, struct bytes request);
+void held_ripen(struct resolver *r, uint64_t session, uint64_t seq);
+void held_run_first(struct resolver *r);
+/* Those that have waited too long for the one before them are to be sent again. */
+void helds_time_out(struct resolver *r);
+
+/* calls.c */
+void call_due_changed(struct resolver *r,
+                      struct parked_call *c); /* deadline_ms or again_ms */
+int call_start(struct resolver *r, const struct asker *a, struct bytes request);
+/* The call that waits will answer this one too. False: it does not wait here. */
+bool call_attach(struct resolver *r, const struct asker *a);
+void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq);
+/* Withdraws the waiting call that has the asker's seq. */
+void call_abandon(struct resolver *r, const struct asker *a);
+/* Begins a transaction with the `cancel` of a call that was withdrawn during a migration. */
+void call_run_deferred_cancel(struct resolver *r, const struct asker *a,
+                              struct bytes request);
+/* Makes a call wait like `saved`, whose pointers mean nothing, without running it: wait_probe.c. */
+struct parked_call *call_repark(struct resolver *r, const struct parked_call *saved,
+                                struct bytes request);
+void call_run_first(struct resolver *r);
+void calls_time_out(struct resolver *r);
+/* Takes it out of everything and frees it; its lane may be empty then. */
+void call_drop(struct resolver *r, struct parked_call *c);
+/* Moves a call of an ending session from its lane to `orphans`, by its `by_lane`. It counts against
+ * the limits on waiting calls until call_orphan_end(), which runs its `cancel` if `cancels`. */
+void call_orphan(struct resolver *r, struct parked_call *c, struct list *orphans);
+/* False: the `cancel` waits for a recall, and the call stays in the list. */
+bool call_orphan_end(struct resolver *r, struct list *orphans, bool cancels);
+void cleanups_run(struct resolver *r);
+
+/* watches.c */
+void watches_set(struct resolver *r, struct parked_call *c, struct bytes paths,
+                 bool until_gone);
+/* What watches_set() would add to the call's memory, at most. */
+size_t watches_bytes(const struct resolver *r, struct bytes paths, bool until_gone);
+void watches_drop(struct resolver *r, struct parked_call *c);
+bool watches_await_deletion(const struct resolver *r, struct bytes path);
+/* It waits for nothing any more, and is run in its turn. */
+void call_ready(struct resolver *r, struct parked_call *c);
+/* The calls that wait for what these ops change become ready. */
+void watches_wake(struct resolver *r, struct bytes ops);
+
+/* What the call waits for, each as buf_put_bytes(). */
+void watches_list(const struct parked_call *c, struct buf *paths);
+void watches_list_first(const struct parked_call *c, size_t max, struct buf *paths);
+/* The same, as watches_set() takes them. */
+void watches_save(const struct parked_call *c, struct buf *paths);
+/* The names of the calls that these ops would wake, the same; nobody is woken. */
+void watches_would_wake(struct resolver *r, struct bytes ops, struct buf *names);
+
+/* held_marks.c */
+/* The mark of a call that has only ever been held, so that no leader runs its `cancel`. */
+bool held_call_is_marked(struct resolver *r, const struct asker *a);
+void held_call_mark(struct resolver *r, const struct asker *a);
+void held_call_unmark(struct resolver *r, const struct asker *a);
+
+#endif

@@ -1,0 +1,414 @@
+#include "core/machine/resolver/deployment/dependents.h"
+
+#include <stdlib.h>
+
+#include "core/base/check.h"
+#include "core/base/errors.h"
+#include "core/base/hash.h"
+#include "core/machine/resolver/deployment/deployments.h"
+#include "core/machine/resolver/deployment/recipe_migrations.h"
+#include "core/machine/resolver/deployment/recipe_ownership.h"
+
+enum {
+    SCAN_FUEL = 200, /* for each source that is searched for `require` */
+    SCAN_BYTES_PER_FUEL = 16,
+    LOAD_FUEL = 10000,           /* for the Lua state in which a source is loaded */
+    STALE_BYTES_MAX = 16u << 20, /* growth after which the index is built again */
+    BROKEN_NAMES_MAX = 10,       /* in one error message */
+};
+
+struct dependents {
+    struct kv_overlay pairs;   /* keys: library, '/', dependent */
+    struct kv_overlay results; /* of requests that were put off: see result_key() */
+    struct buf scanned;        /* the last recipe that was added while the index is built */
+    bool complete;
+    size_t complete_bytes;
+};
+
+/* One attempt at dependents_update(). */
+struct update {
+    struct resolver *r;
+    struct dependents *d;
+    struct bytes changed;
+    uint64_t hash;       /* of the changed sources */
+    uint64_t fuel_first; /* r->fuel at the start */
+    struct buf rebound;  /* names that are not in `changed` */
+    struct buf broken, first_error;
+    uint32_t broken_count;
+    struct buf *why;
+};
+
+/* A recipe as it loads within the transaction. Borrowed from d->results. */
+struct loaded {
+    uint64_t fingerprint;
+    bool fails, failed_before;
+    struct bytes value; /* the bindings, or the error message */
+    struct bytes libraries;
+};
+
+void dependents_forget(struct resolver *r)
+{
+    struct dependents *d = r->deployments->dependents;
+
+    if (d == NULL) return;
+    kv_overlay_fini(&d->pairs);
+    kv_overlay_fini(&d->results);
+    buf_fini(&d->scanned);
+    free(d);
+    r->deployments->dependents = NULL;
+}
+
+static struct dependents *dependents_of(struct resolver *r)
+{
+    const struct dependents *d = r->deployments->dependents;
+
+    if (d != NULL && d->complete &&
+        d->pairs.bytes + d->results.bytes > d->complete_bytes + STALE_BYTES_MAX) {
+        dependents_forget(r);
+    }
+    if (r->deployments->dependents == NULL) {
+        r->deployments->dependents = mem_zalloc(sizeof *r->deployments->dependents);
+        kv_overlay_init(&r->deployments->dependents->pairs, NULL, r->seed);
+        kv_overlay_init(&r->deployments->dependents->results, NULL, r->seed);
+    }
+    return r->deployments->dependents;
+}
+
+/* --- loading --- */
+
+static bool mentions_require(struct bytes source)
+{
+    const struct bytes word = BYTES_LIT("require");
+
+    for (size_t i = 0; i + word.len <= source.len; i++) {
+        if (source.ptr[i] == 'r' && memcmp(source.ptr + i, word.ptr, word.len) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Loads the source that `t` has. The result is in r->out. */
+static bool load(struct resolver *r, struct tx *t, struct bytes name)
+{
+    script_result_clear(&r->out);
+    r->scripts->check(r->scripts, t, name,
+                      script_node_data(&t->over.view, SCRIPT_DIRECTORY, name), &r->out);
+    r->fuel += r->out.fuel + LOAD_FUEL;
+    return r->out.outcome != SCRIPT_ERROR;
+}
+
+/* The same without the changes of the current transaction. */
+static bool load_before(struct resolver *r, struct bytes name)
+{
+    struct tx before;
+
+    tx_init(&before, &r->pending.view, r->pending.view.seed);
+    const bool loads = load(r, &before, name);
+
+    tx_fini(&before);
+    return loads;
+}
+
+static bool requires_before(struct resolver *r, struct bytes name)
+{
+    const struct bytes source = script_node_data(&r->pending.view, SCRIPT_DIRECTORY, name);
+
+    r->fuel += SCAN_FUEL + source.len / SCAN_BYTES_PER_FUEL;
+    if (!mentions_require(source)) return false;
+    MAYBE(load_before(r, name));
+    return true;
+}
+
+void dependents_add_libraries(struct resolver *r, struct bytes name, struct buf *libraries)
+{
+    if (!requires_before(r, name)) return;
+    for (struct reader l = reader_of(buf_bytes(&r->out.paths)); reader_left(&l) > 0;) {
+        const struct bytes library = read_bytes(&l, SIZE_MAX);
+
+        if (!script_names_have(buf_bytes(libraries), library))
+            buf_put_bytes(libraries, library);
+    }
+}
+
+/* --- the index --- */
+
+static void pairs_add(struct dependents *d, struct bytes name, struct bytes libraries)
+{
+    struct buf key = { 0 };
+
+    for (struct reader l = reader_of(libraries); reader_left(&l) > 0;) {
+        buf_clear(&key);
+        buf_put_bytes_raw(&key, read_bytes(&l, SIZE_MAX));
+        buf_put_u8(&key, '/');
+        buf_put_bytes_raw(&key, name);
+        kv_put(&d->pairs, buf_bytes(&key), BYTES_LIT(""), 0);
+    }
+    buf_fini(&key);
+}
+
+static bool is_out_of_time(struct update *u)
+{
+    struct tx *t = &u->r->tx;
+
+    if (t->io_budget != NULL && u->r->fuel - u->fuel_first >= SCRIPT_FUEL_MAX) {
+        t->io_budget->gave_way = true;
+    }
+    return tx_gives_way(t);
+}
+
+static bool index_build(struct update *u)
+{
+    struct dependents *d = u->d;
+
+    while (!d->complete) {
+        if (!node_child_next(&u->r->pending.view, BYTES_LIT(SCRIPT_DIRECTORY),
+                             buf_bytes(&d->scanned), KV_FORWARD, &d->scanned)) {
+            d->complete = true;
+            d->complete_bytes = d->pairs.bytes;
+            break;
+        }
+        if (requires_before(u->r, buf_bytes(&d->scanned))) {
+            pairs_add(d, buf_bytes(&d->scanned), buf_bytes(&u->r->out.paths));
+        }
+        if (is_out_of_time(u)) return false;
+    }
+    return true;
+}
+
+/* A changed source is loaded again if it requires anything, because the transaction may have
+ * changed its library after it. */
+static void candidates_find(struct update *u, bool unchecked, struct kv_overlay *candidates)
+{
+    struct buf prefix = { 0 }, key = { 0 };
+
+    for (struct reader names = reader_of(u->changed); reader_left(&names) > 0;) {
+        const struct bytes name = read_bytes(&names, SIZE_MAX);
+        const struct bytes source =
+            script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name);
+
+        u->hash = hash_bytes(source, hash_bytes(name, u->hash + (source.ptr == NULL)));
+        if (unchecked || mentions_require(source))
+            kv_put(candidates, name, BYTES_LIT(""), 0);
+        buf_clear(&prefix);
+        buf_put_bytes_raw(&prefix, name);
+        buf_put_u8(&prefix, '/');
+        while (kv_next(&u->d->pairs.view, buf_bytes(&prefix), &key)) {
+            kv_put(candidates, bytes_of(key.ptr + prefix.len, key.len - prefix.len),
+                   BYTES_LIT(""), 0);
+        }
+    }
+    buf_fini(&prefix);
+    buf_fini(&key);
+}
+
+/* --- results --- */
+
+static void result_key(struct buf *key, const struct update *u, struct bytes name)
+{
+    buf_clear(key);
+    buf_put_u8(key, 'r');
+    buf_put_u64(key, u->hash);
+    buf_put_bytes_raw(key, name);
+}
+
+static uint64_t fingerprint_add(struct resolver *r, struct bytes name, uint64_t hash)
+{
+    struct node n;
+
+    return hash_u64(
+        script_node_read(&r->pending.view, SCRIPT_DIRECTORY, name, &n) ? n.mzxid : 0, hash);
+}
+
+/* Changes when another request replaces the recipe or one of its libraries. */
+static uint64_t fingerprint_of(struct resolver *r, struct bytes name,
+                               struct bytes libraries)
+{
+    uint64_t hash = fingerprint_add(r, name, r->seed);
+
+    for (struct reader l = reader_of(libraries); reader_left(&l) > 0;) {
+        hash = fingerprint_add(r, read_bytes(&l, SIZE_MAX), hash);
+    }
+    return hash;
+}
+
+static bool result_find(struct update *u, struct bytes key, struct bytes name,
+                        struct loaded *l)
+{
+    struct bytes value;
+
+    if (!kv_get(&u->d->results.view, key, &value)) return false;
+    struct reader reader = reader_of(value);
+
+    l->fingerprint = read_u64(&reader);
+    l->fails = read_u8(&reader) != 0;
+    l->value = read_bytes(&reader, SIZE_MAX);
+    l->libraries = read_bytes(&reader, SIZE_MAX);
+    l->failed_before = read_u8(&reader) != 0;
+    return l->fingerprint == fingerprint_of(u->r, name, l->libraries);
+}
+
+static void result_compute(struct update *u, struct bytes key, struct bytes name)
+{
+    struct resolver *r = u->r;
+    const bool fails = !load(r, &r->tx, name);
+    struct buf value = { 0 };
+
+    pairs_add(u->d, name, buf_bytes(&r->out.paths));
+    buf_put_u64(&value, fingerprint_of(r, name, buf_bytes(&r->out.paths)));
+    buf_put_u8(&value, fails);
+    buf_put_bytes(&value, buf_bytes(fails ? &r->out.message : &r->out.value));
+    buf_put_bytes(&value, buf_bytes(&r->out.paths));
+    buf_put_u8(&value,
+               fails && !script_names_have(u->changed, name) && !load_before(r, name));
+    kv_put(&u->d->results, key, buf_bytes(&value), 0);
+    buf_fini(&value);
+}
+
+static void results_drop(struct update *u)
+{
+    struct buf prefix = { 0 }, key = { 0 };
+
+    result_key(&prefix, u, BYTES_LIT(""));
+    while (kv_next(&u->d->results.view, buf_bytes(&prefix), &key)) {
+        kv_delete(&u->d->results, buf_bytes(&key), 0);
+    }
+    buf_fini(&prefix);
+    buf_fini(&key);
+}
+
+/* --- one candidate --- */
+
+static bool is_affected(const struct update *u, struct bytes name, struct bytes libraries)
+{
+    for (struct reader l = reader_of(libraries); reader_left(&l) > 0;) {
+        if (script_names_have(u->changed, read_bytes(&l, SIZE_MAX))) return true;
+    }
+    return script_names_have(u->changed, name);
+}
+
+/* A failed migration could not restore a library whose dependents have changed meanwhile. */
+static int check_not_migrating(struct update *u, struct bytes name, struct bytes libraries)
+{
+    int code = migration_check_member(u->r, name, u->why);
+
+    for (struct reader l = reader_of(libraries); code == 0 && reader_left(&l) > 0;) {
+        code = migration_check_member(u->r, read_bytes(&l, SIZE_MAX), u->why);
+    }
+    return code;
+}
+
+/* The host's message for a missing library would advise storing it, not keeping it. */
+static void first_error_put(struct update *u, struct bytes recipe,
+                            const struct loaded *loaded)
+{
+    for (struct reader l = reader_of(loaded->libraries); reader_left(&l) > 0;) {
+        const struct bytes name = read_bytes(&l, SIZE_MAX);
+
+        if (!script_names_have(u->changed, name) ||
+            script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name).ptr != NULL) {
+            continue;
+        }
+        buf_printf(&u->first_error, "the recipe %.*s requires the library %.*s",
+                   (int) recipe.len, (const char *) recipe.ptr, (int) name.len,
+                   (const char *) name.ptr);
+        return;
+    }
+    buf_put_bytes_raw(&u->first_error, loaded->value);
+}
+
+static void broken_add(struct update *u, struct bytes name, const struct loaded *loaded)
+{
+    if (u->broken_count++ == 0) first_error_put(u, name, loaded);
+    else buf_put_text(&u->broken, ", ");
+    buf_put_bytes_raw(&u->broken,
+                      u->broken_count > BROKEN_NAMES_MAX ? BYTES_LIT("...") : name);
+}
+
+static int rebind(struct update *u, struct bytes name, struct bytes bindings)
+{
+    struct tx *t = &u->r->tx;
+    const struct bytes bound = script_node_data(&t->over.view, SCRIPT_EVENTS, name);
+
+    if (bound.len == bindings.len && (bound.len == 0 || bytes_equal(bound, bindings)))
+        return 0;
+    if (!script_names_have(u->changed, name)) buf_put_bytes(&u->rebound, name);
+    buf_clear(&t->why);
+    int code = ownership_admit(u->r, name, bindings);
+
+    if (code == 0) code = recipe_bind(u->r, name, bindings);
+    if (code != 0) {
+        buf_printf(u->why,
+                   "cannot update the triggers of the recipe %.*s: ", (int) name.len,
+                   (const char *) name.ptr);
+        buf_put_bytes_raw(u->why, t->why.len > 0 ? buf_bytes(&t->why)
+                                                 : bytes_str(error_text(code)));
+    }
+    return code;
+}
+
+/* A recipe that was already broken does not block the change, which may be part of its repair. */
+static int candidate_update(struct update *u, struct bytes name, struct buf *key)
+{
+    struct loaded l = { 0 };
+
+    if (script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name).ptr == NULL) return 0;
+    result_key(key, u, name);
+    if (!result_find(u, buf_bytes(key), name, &l)) {
+        if (is_out_of_time(u)) return ERR_PENDING;
+        result_compute(u, buf_bytes(key), name);
+        CHECK(result_find(u, buf_bytes(key), name, &l));
+    }
+    if (l.failed_before || (!l.fails && !is_affected(u, name, l.libraries))) return 0;
+    const int code = check_not_migrating(u, name, l.libraries);
+
+    if (code != 0) return code;
+    if (!l.fails) return rebind(u, name, l.value);
+    broken_add(u, name, &l);
+    return 0;
+}
+
+static int candidates_update(struct update *u, struct kv_overlay *candidates)
+{
+    struct buf name = { 0 }, key = { 0 };
+    int code = 0;
+
+    while (code == 0 && u->broken_count <= BROKEN_NAMES_MAX &&
+           kv_next(&candidates->view, BYTES_LIT(""), &name)) {
+        code = candidate_update(u, buf_bytes(&name), &key);
+    }
+    buf_fini(&name);
+    buf_fini(&key);
+    if (code != 0 || u->broken_count == 0) return code;
+    buf_printf(u->why,
+               "these recipes would no longer load: %.*s (%.*s). Change or remove those "
+               "recipes first, or deploy all changes at once with `tidelock recipe put "
+               "DIR`",
+               (int) u->broken.len, (const char *) u->broken.ptr, (int) u->first_error.len,
+               (const char *) u->first_error.ptr);
+    return ERR_REFUSED;
+}
+
+int dependents_update(struct resolver *r, struct buf *names, bool unchecked,
+                      struct buf *why)
+{
+    struct update u = { .r = r,
+                        .d = dependents_of(r),
+                        .changed = buf_bytes(names),
+                        .hash = r->seed,
+                        .fuel_first = r->fuel,
+                        .why = why };
+    struct kv_overlay candidates;
+
+    if (!index_build(&u)) return ERR_PENDING;
+    kv_overlay_init(&candidates, NULL, r->seed);
+    candidates_find(&u, unchecked, &candidates);
+    const int code = candidates_update(&u, &candidates);
+
+    if (code != ERR_PENDING) results_drop(&u);
+    buf_put_bytes_raw(names, buf_bytes(&u.rebound));
+    kv_overlay_fini(&candidates);
+    buf_fini(&u.rebound);
+    buf_fini(&u.broken);
+    buf_fini(&u.first_error);
+    return code;
+}

@@ -1,0 +1,37 @@
+/* deployments.h -- stores the sources of recipes, and migrates their data (recipe_migrations.h). */
+#ifndef CORE_MACHINE_RESOLVER_DEPLOYMENT_DEPLOYMENTS_H
+#define CORE_MACHINE_RESOLVER_DEPLOYMENT_DEPLOYMENTS_H
+
+#include "core/machine/resolver/sessions/sessions.h"
+
+struct deployments {
+    struct dependents *dependents; /* NULL until a put needs the index */
+    struct buf turn;               /* the migration that ran last */
+    bool has_none;   /* a whole pass found no migration, and their directory is unchanged */
+    bool found_none; /* the same for the current pass, so far */
+    bool behind;     /* the latest tick left migrations work to do */
+    struct buf recalling; /* the leads that wait for a recall, as buf_put_bytes() */
+};
+
+/* deployment.c */
+void deployments_clear(struct resolver *r);
+
+/* recipes.c */
+/* A recipe that does not load is not stored, whoever writes it: 0, or a code with r->out's
+ * message. `fuel_first` is what was spent before this request: one may cost as much as a turn,
+ * and then some. */
+int recipe_check(struct resolver *r, const struct want *w, uint64_t fuel_first);
+/* Before the want is resolved: what it replaces goes into the history, and what the new
+ * source is bound to into the index. */
+int recipe_keep(struct resolver *r, const struct want *w);
+
+/* What this want replaces goes to DIRECTORY/NAME/ZXID, where the newest ones stay. */
+int version_keep(struct resolver *r, const char *directory, struct bytes name,
+                 const struct want *w);
+
+/* pinned_versions.c */
+/* Whether a waiting call may need the version that was current between these zxids, or an older one. */
+bool version_is_pinned(struct resolver *r, struct bytes recipe, uint64_t from_zxid,
+                       uint64_t until_zxid);
+
+#endif

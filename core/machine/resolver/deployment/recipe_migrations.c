@@ -1,0 +1,347 @@
+#include "core/machine/resolver/deployment/recipe_migrations.h"
+
+#include "core/base/check.h"
+#include "core/base/errors.h"
+#include "core/machine/resolver/deployment/migration_inside.h"
+#include "core/machine/resolver/deployment/undo.h"
+#include "core/tree/path.h"
+#include "core/tree/walk.h"
+
+enum {
+    STEP_FUEL = 1000, /* the cost of the bookkeeping in each step */
+    /* The cost of checking one entry of the migrations directory, which is usually the
+     * record of a past failure. */
+    VISIT_FUEL = 100,
+    DELETE_FUEL = 1000,
+    DELETE_BYTES_PER_FUEL = 8,
+    /* Detects a migration that loops. Limits the writes in consecutive steps that return the
+     * same position and only rewrite migrated nodes. The limit is not 0, because a function may
+     * keep its cursor in a node and always return the same value. */
+    REPEATS_MAX = 10000,
+};
+
+/* Commits the transaction. Returns false if it does not fit or must wait for a lease recall. It
+ * is then rebuilt later. */
+static bool commit(struct resolver *r)
+{
+    static const struct asker nobody = { 0 };
+
+    if (txn_awaits_recall(r)) {
+        buf_put_bytes(&r->deployments->recalling, r->migrating);
+        return false;
+    }
+    return txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 }) == 0;
+}
+
+/* --- running --- */
+
+static int reject(struct resolver *r, int code, const char *why)
+{
+    buf_clear(&r->tx.why);
+    buf_put_text(&r->tx.why, why);
+    return code;
+}
+
+/* Rejects a step that makes no progress. An unchanged position (`at`) alone is not an
+ * error, because a function that moves or deletes nodes needs no cursor. */
+static int check_progress(struct resolver *r, struct migration_state *s, bool same_at,
+                          const struct undo_summary *summary)
+{
+    s->repeats = same_at && !summary->reaches_nodes ? s->repeats + summary->writes : 0;
+    if (!same_at || (summary->changes_data && s->repeats <= REPEATS_MAX)) return 0;
+    return reject(r, ERR_REFUSED,
+                  "the migration would never finish, because a step returned the "
+                  "position at which it started (`event.at`). Each step must advance: "
+                  "iterate with tx:each(path, event.at), and return the last position "
+                  "processed");
+}
+
+/* Stores a step's undo records and progress. `at` is the position that the migration function
+ * returned. `member` and `lead` may point to the same state. */
+static int step_record(struct resolver *r, struct migration_state *lead,
+                       struct migration_state *member, struct bytes at)
+{
+    const bool reached = at.len == 0 || at.ptr[0] == 0xc0; /* 0xc0 is nil in MessagePack */
+    struct undo_summary summary;
+
+    buf_clear(&r->tx.why);
+    int code = undo_record_step(r, lead, &summary);
+
+    if (code == 0) {
+        code = check_progress(r, lead, !reached && bytes_equal(at, member->at), &summary);
+    }
+    if (code != 0) return code;
+    if (at.len > MIGRATION_AT_BYTES_MAX || !txn_fits(r, at.len + MIGRATION_RECORDS_BYTES)) {
+        return reject(r, ERR_TOO_LARGE,
+                      "one migration step writes too much: process fewer nodes per step");
+    }
+    lead->steps++;
+    lead->writes += summary.writes;
+    member->at = !reached ? at : (struct bytes){ 0 };
+    if (reached) data_version_put(&r->tx, lead->recipe, lead->version);
+    if (member != lead) migration_store(&r->tx, lead->recipe, member);
+    migration_store(&r->tx, lead->lead, lead);
+    return 0;
+}
+
+/* Runs the function and the triggers that it fires. An error has its text in r->out.message. */
+static int step_run(struct resolver *r, const struct migration_step *step, struct bytes at,
+                    struct buf *returned)
+{
+    const struct script_event event = { .cause = SCRIPT_MIGRATES,
+                                        .due_ms = (int64_t) step->version,
+                                        .data = at };
+    const struct binding binding = { .b = { .function = buf_bytes(&step->function) },
+                                     .recipe = step->recipe };
+    struct events e = { .r = r, .fuel = SCRIPT_FUEL_MAX };
+
+    try_begin(r, r->due_tries);
+    txn_begin_try(r, 0, CALL_OPS_MAX);
+    int code = event_run(&e, &r->tx, &binding, &event);
+
+    buf_put_bytes_raw(returned, buf_bytes(&r->out.value));
+    if (code == 0) code = events_hear(&e, &r->tx);
+    return try_end_due(r) ? ERR_PENDING : code;
+}
+
+/* Returns true if `m` is blocked by a migration that began later. When two migrations need each
+ * other's recipes, the older one waits and the newer one fails (invariant M4). */
+static bool waits_for_newer(struct resolver *r, const struct migration *m)
+{
+    struct reader paths = reader_of(buf_bytes(&r->out.paths));
+    struct migration_state other;
+
+    return r->out.held &&
+           migration_state_read(&r->pending.view, path_name(read_bytes(&paths, SIZE_MAX)),
+                                &other) &&
+           other.began > m->s.began;
+}
+
+static void step_fail(struct resolver *r, struct migration *m)
+{
+    struct buf why = { 0 };
+
+    buf_printf(&why, "version %" PRIu64 ": ", m->s.version);
+    buf_put_bytes_raw(&why, buf_bytes(&r->out.message));
+    txn_begin(r, 0, 0);
+    migration_fail(r, m, buf_bytes(&why));
+    buf_fini(&why);
+}
+
+/* Returns false if the step must be tried again later. */
+static bool step_forward(struct resolver *r, struct migration *m,
+                         const struct migration_step *step)
+{
+    const bool is_lead = bytes_equal(step->recipe, m->s.lead);
+    struct migration member;
+    struct buf at = { 0 };
+
+    m->s.recipe = step->recipe;
+    m->s.version = step->version;
+    if (!migration_load(r, step->recipe, &member)) {
+        migration_fini(&member);
+        txn_begin(r, 0, 0);
+        migration_fail(r, m, BYTES_LIT("the record of a recipe's migration was deleted"));
+        return commit(r);
+    }
+    struct migration_state next = m->s;
+    int code = step_run(r, step, member.s.at, &at);
+    const bool later = r->due_put_off || (code == ERR_BUSY && waits_for_newer(r, m));
+
+    if (code == 0) {
+        code = step_record(r, &next, is_lead ? &next : &member.s, buf_bytes(&at));
+        buf_clear(&r->out.message);
+        buf_put_bytes_raw(&r->out.message, r->tx.why.len > 0 ? buf_bytes(&r->tx.why)
+                                                             : bytes_str(error_text(code)));
+        if (code != 0) script_undone(r, step->recipe, buf_bytes(&step->function));
+    }
+    if (code != 0 && !later) step_fail(r, m);
+    const bool committed = !later && commit(r);
+
+    migration_fini(&member);
+    buf_fini(&at);
+    return committed;
+}
+
+static void finishing_begin(struct resolver *r, struct migration *m)
+{
+    m->s.phase = MIGRATION_FINISHING;
+    m->s.slices = 0;
+    migration_store(&r->tx, m->s.lead, &m->s);
+}
+
+static bool run_forward(struct resolver *r, struct migration *m)
+{
+    struct migration_step step;
+    bool done = true;
+
+    if (migration_next_step(r, m, &step)) {
+        done = step_forward(r, m, &step);
+    } else {
+        txn_begin(r, 0, 0);
+        migration_stamp_success(r, m);
+        migration_placeholders_remove(r, m);
+        finishing_begin(r, m);
+        done = commit(r);
+    }
+    buf_fini(&step.function);
+    return done;
+}
+
+/* --- undoing --- */
+
+/* Runs one transaction of the undo. It skips tx_finish(), which would delete containers
+ * that were already empty before the migration. */
+static bool run_undo(struct resolver *r, struct migration *m)
+{
+    txn_begin(r, 0, CALL_OPS_MAX);
+    r->tx.reserved_allowed = true;
+    if (m->s.slices > 0) {
+        undo_some(r, &m->s);
+        migration_store(&r->tx, m->s.lead, &m->s);
+    } else {
+        migration_restore_sources(r, m);
+        finishing_begin(r, m);
+    }
+    return commit(r);
+}
+
+/* --- finishing --- */
+
+/* Deletes one batch of the records below /tidelock/migrations/<name>, but keeps the plan.
+ * Returns false if there was nothing to delete. */
+static bool delete_records(struct resolver *r, struct bytes name)
+{
+    struct buf top = { 0 }, plan = { 0 };
+    struct tree_walk w;
+    uint64_t fuel = 0;
+    struct node n;
+
+    migration_path(&top, name, "");
+    migration_path(&plan, name, MIGRATION_PLAN);
+    tree_walk_init(&w, &r->pending.view, buf_bytes(&top), BYTES_LIT(""));
+    while (fuel < SCRIPT_FUEL_MAX / 2 && tree_walk_up(&w) && w.path.len > top.len) {
+        if (bytes_equal(buf_bytes(&w.path), buf_bytes(&plan))) continue;
+        CHECK(node_find(&r->pending.view, buf_bytes(&w.path), &n));
+        fuel += DELETE_FUEL + n.data.len / DELETE_BYTES_PER_FUEL;
+        bookkeeping_delete(&r->tx, buf_bytes(&w.path));
+    }
+    tree_walk_fini(&w);
+    buf_fini(&top);
+    buf_fini(&plan);
+    r->fuel += fuel;
+    return fuel > 0;
+}
+
+/* Deletes each member's node in /tidelock/migrations, which unblocks calls to its recipe. The
+ * records below those nodes go first, one batch per call. Returns false until everything is
+ * deleted. */
+static bool release_members(struct resolver *r, const struct migration *m)
+{
+    struct reader members = reader_of(buf_bytes(&m->members));
+    struct buf path = { 0 };
+
+    while (reader_left(&members) > 0) {
+        if (delete_records(r, read_bytes(&members, SIZE_MAX))) return false;
+    }
+    for (members = reader_of(buf_bytes(&m->members)); reader_left(&members) > 0;) {
+        migration_path(&path, read_bytes(&members, SIZE_MAX), MIGRATION_PLAN);
+        bookkeeping_delete(&r->tx, buf_bytes(&path));
+        bookkeeping_delete(&r->tx, path_parent(buf_bytes(&path)));
+    }
+    buf_fini(&path);
+    return true;
+}
+
+/* Reruns every waiting call (invariant M5), because a migrated recipe may now wait for
+ * different nodes. */
+static void wake_all_calls(struct resolver *r)
+{
+    LIST_EACH(at, &r->calls->lanes_all)
+    {
+        LIST_EACH(call, &CONTAINER_OF(at, struct lane, by_all)->calls)
+        {
+            struct parked_call *c = CONTAINER_OF(call, struct parked_call, by_lane);
+
+            if (list_empty(&c->by_ready)) call_ready(r, c);
+        }
+    }
+}
+
+static bool run_finish(struct resolver *r, const struct migration *m)
+{
+    bool released = false;
+
+    if (!migration_run_deferred(r, m)) {
+        txn_begin(r, 0, 0);
+        released = release_members(r, m);
+    }
+    if (!commit(r)) return false;
+    if (released) wake_all_calls(r);
+    return true;
+}
+
+/* --- scheduling --- */
+
+/* Runs one transaction of the migration whose lead recipe is `name`. Does nothing if there is
+ * no such migration or it cannot proceed. */
+static bool run_one(struct resolver *r, struct bytes name)
+{
+    r->fuel += VISIT_FUEL;
+    if (!migration_is_on(&r->pending.view, name)) return false;
+    r->deployments->found_none = false;
+    if (script_names_have(buf_bytes(&r->deployments->recalling), name)) return false;
+    struct guarded_work work = background_work("migration", name);
+    struct migration m;
+    bool ran = migration_load(r, name, &m) && bytes_equal(m.s.lead, name) &&
+               background_enter(r, &work) == 0;
+
+    if (ran) {
+        r->migrating = m.s.lead;
+        r->fuel += STEP_FUEL;
+        if (m.s.phase == MIGRATION_RUNNING) ran = run_forward(r, &m);
+        else if (m.s.phase == MIGRATION_UNDOING) ran = run_undo(r, &m);
+        else ran = run_finish(r, &m);
+        r->migrating = (struct bytes){ 0 };
+        (void) background_leave(r, &work);
+    }
+    migration_fini(&m);
+    return ran;
+}
+
+void migrations_follow(struct resolver *r, struct bytes ops)
+{
+    struct reader reader = reader_of(ops);
+    struct op op;
+
+    if (r->tally.internal_zxid != r->zxid) return;
+    while (reader_left(&reader) > 0 && op_decode_valid(&reader, &op) == 0) {
+        if (bytes_begin_with(op.path, BYTES_LIT(SCRIPT_MIGRATIONS "/")))
+            r->deployments->has_none = r->deployments->found_none = false;
+    }
+}
+
+/* Runs the migrations round-robin. r->deployments->turn is the name that was visited last.
+ * The loop stops after a complete pass in which no migration ran. */
+void migrations_run(struct resolver *r)
+{
+    const struct bytes directory = BYTES_LIT(SCRIPT_MIGRATIONS);
+    struct buf *name = &r->deployments->turn;
+    bool again = name->len > 0;
+
+    r->deployments->behind = false;
+    if (r->scripts == NULL || r->deployments->has_none) return;
+    while (resolver_room(r) && !r->due_put_off) {
+        if (name->len == 0) r->deployments->found_none = true;
+        if (node_child_next(&r->pending.view, directory, buf_bytes(name), KV_FORWARD,
+                            name)) {
+            again |= run_one(r, buf_bytes(name));
+            continue;
+        }
+        buf_clear(name);
+        r->deployments->has_none = r->deployments->found_none;
+        if (!again || r->deployments->has_none) return;
+        again = false;
+    }
+    r->deployments->behind = true;
+}

@@ -1,0 +1,57 @@
+/* recipe_migrations.h -- runs the functions that migrate a recipe's data from one version to the
+ * next.
+ *
+ * A recipe's `on` field declares the data version that the recipe expects, and the function that
+ * migrates to it: { version = 2, migrate = "_to_2" }. A put of such a source starts a migration.
+ * Its *members* are all recipes that the put changed. The leader runs the members' functions in
+ * steps of one transaction each. The progress is stored in the tree, so the next leader resumes:
+ *
+ *     /tidelock/versions/<name>           the data version, as text; 1 if absent
+ *     /tidelock/migrations/<name>         for each member: core/machine/migration_state.h
+ *     /tidelock/migrations/<lead>/...     the plan, the undo log (undo.h) and deferred work
+ *     /tidelock/migrations/<name>.failed  the reason for the latest failure
+ *     /tidelock/held/<session>-<seq>      a call that waits, and whose function has not run
+ *
+ * Invariants:
+ *   M1  While a member's node exists, only the migration runs that member's code. The host ends
+ *       any other run as `held` (script.h). A call then waits, a write that fires a trigger is
+ *       rejected with ERR_BUSY, and work that cannot be rejected is deferred.
+ *   M2  A failure or an abort restores the data, and the sources, bindings and histories of all
+ *       members. A node that another client has written keeps that write.
+ *   M3  Until the migration ends, no client changes a member, or a library that the
+ *       restored sources need.
+ *   M4  Migrations take turns, and none waits for an older one.
+ *   M5  At the end, every waiting call runs again. */
+#ifndef CORE_MACHINE_RESOLVER_RECIPE_MIGRATIONS_H
+#define CORE_MACHINE_RESOLVER_RECIPE_MIGRATIONS_H
+
+#include "core/machine/migration_state.h"
+#include "core/machine/script.h"
+
+struct resolver;
+struct want;
+
+/* --- Used in the transaction of a put. Error messages go to `why`. --- */
+
+/* Starts a migration if one of these recipes declares a newer data version. Each name is
+ * encoded with buf_put_bytes(). Returns 0; ERR_REFUSED if a source is older than its data
+ * or lacks a version; ERR_TOO_LARGE; or ERR_NOT_ALL_READY at format level 1. */
+int migration_begin(struct resolver *r, struct bytes names, struct buf *why);
+/* Returns 0, or ERR_REFUSED if the recipe is a member of a migration. */
+int migration_check_member(struct resolver *r, struct bytes name, struct buf *why);
+/* Returns 0, or ERR_REFUSED if undoing a running migration would need one of these recipes
+ * (invariant M3). */
+int migration_check_pinned(struct resolver *r, struct bytes names, struct buf *why);
+
+/* Returns true if `w` would put back the previous source of a recipe that is being migrated.
+ * The caller then calls migration_abort() instead of executing `w`. The resulting undo restores
+ * that same source. */
+bool migration_is_aborted_by(struct resolver *r, const struct want *w);
+void migration_abort(struct resolver *r, struct bytes member);
+
+/* Call after `ops` have been committed. */
+void migrations_follow(struct resolver *r, struct bytes ops);
+/* Runs as many steps as the batch has capacity for. */
+void migrations_run(struct resolver *r);
+
+#endif

@@ -1,0 +1,60 @@
+/* undo.h -- the undo log of a migration. It records what each step overwrites, and restores it
+ * without overwriting what other clients have written since.
+ *
+ * A node is the migration's *own* if its mzxid is that of a step. A step does not record a
+ * set of an own node, because an earlier record already has the value to restore. The undo
+ * goes through the records backward, and changes only own nodes. A restored node is no
+ * longer own, so if a client wrote it between two steps, the older record is skipped and
+ * the client's value stays.
+ *
+ * Undoing the deletion of an own node is the exception. The recreated node must stay own, so
+ * that older records still apply to it. Such *intermediate* changes are undone in separate
+ * transactions. Nodes written by those transactions are also own.
+ *
+ * Children of the lead's node (migration_state.h):
+ *
+ *     <10 digits>   a slice: the records of one step, whose zxid is the slice's czxid
+ *     own-<zxid>    marks a transaction that undid intermediate changes
+ *     gone-<hash>   a path that a step created and a client deleted, so it stays deleted
+ *     put-<n>       pieces of the records of the put itself: sources, history and bindings
+ *
+ *     record = kind u8 | path | previous data, or null | was a container u8
+ *
+ * Three kinds of records carry extra information. UNDO_NOTE describes the preceding record. At
+ * the start of a slice, it means that release 0.3.0 or later wrote the slice. Release 0.2.0
+ * skips notes and records every write, so all changes in its slices count as intermediate.
+ * UNDO_ACL follows a deletion, and holds the deleted node's ZooKeeper ACL. UNDO_CONTAINER
+ * describes a container above a deleted node. It is used only if the container's grace period
+ * ends before the undo. */
+#ifndef CORE_MACHINE_RESOLVER_UNDO_H
+#define CORE_MACHINE_RESOLVER_UNDO_H
+
+#include "core/machine/migration_state.h"
+
+struct resolver;
+
+struct undo_summary {
+    uint64_t writes;
+    /* True if a write changes something. Setting a node to its current data does not count. */
+    bool changes_data;
+    /* True if a write needed an undo record. Setting a node that the migration has already
+     * written needs none. */
+    bool reaches_nodes;
+};
+
+/* Adds the writes of the current transaction to the undo log. `s` is the state of the
+ * migration's lead recipe, and the caller must store it afterwards. Returns 0, or an error with
+ * details in r->tx.why if undoing the writes would be impossible. */
+int undo_record_step(struct resolver *r, struct migration_state *s,
+                     struct undo_summary *summary);
+
+/* Undoes the next portion of the undo log, newest first, and updates `s`. The writes go into
+ * the current transaction. The undo is complete when s->slices is 0. */
+void undo_some(struct resolver *r, struct migration_state *s);
+
+/* Adds a recipe put (the current transaction) to the undo log: its changes to sources, history
+ * and bindings. Returns 0 or ERR_TOO_LARGE. undo_put() reverts them in one transaction. */
+int undo_record_put(struct resolver *r, const struct migration_state *s);
+void undo_put(struct resolver *r, const struct migration_state *s);
+
+#endif

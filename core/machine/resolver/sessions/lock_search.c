@@ -1,0 +1,66 @@
+#include "core/machine/resolver/sessions/lock_search.h"
+
+#include "core/base/check.h"
+#include "core/machine/resolver/sessions/sessions.h"
+#include "core/tree/path.h"
+
+enum {
+    SEARCH_NODES_MAX = LIMIT(2500, 40), /* of one step */
+    SEARCH_FUEL = 100,                  /* for each node */
+    BYTES_OF_A_FUEL = 50,
+    FOUND_BYTES_AIM = 16 << 10,
+};
+
+void lock_search_start(struct lock_search *s, enum lock_kinds kinds, uint64_t session,
+                       struct bytes after)
+{
+    s->kinds = kinds;
+    s->is_running = true;
+    node_owner_key(&s->key, session, after);
+}
+
+static bool is_lock(struct resolver *r, enum lock_kinds kinds, struct bytes path)
+{
+    struct node n;
+
+    CHECK(node_find(&r->pending.view, path, &n)); /* T2 */
+    r->fuel += n.data.len / BYTES_OF_A_FUEL;
+    if (n.life == NODE_LINGERS || n.life == NODE_LEASED) return true;
+    if (kinds == LOCKS_HELD) return false;
+    CHECK(node_find(&r->pending.view, path_parent(path), &n)); /* T3 */
+    return n.life == NODE_TRANSIENT || n.life == NODE_GRACE_CONTAINER ||
+           watches_await_deletion(r, path);
+}
+
+void lock_search_step(struct resolver *r, struct lock_search *s, uint64_t session)
+{
+    const struct io_budget io_budget = io_budget_of(&r->pending.view, 0);
+    struct buf prefix = { 0 };
+
+    node_owner_prefix(&prefix, session);
+    buf_clear(&s->found);
+    s->taken = 0;
+    for (int i = 0; i < SEARCH_NODES_MAX && s->found.len < FOUND_BYTES_AIM; i++) {
+        s->is_running = kv_next(&r->pending.view, buf_bytes(&prefix), &s->key);
+        if (!s->is_running) break;
+        const struct bytes path = node_owner_key_path(buf_bytes(&s->key));
+
+        if (is_lock(r, s->kinds, path)) buf_put_bytes(&s->found, path);
+        r->fuel += SEARCH_FUEL;
+        if (io_budget_is_exhausted(&io_budget) || resolver_is_tired(r)) break;
+    }
+    r->fuel += io_budget_cost_us(&io_budget) * FUEL_OF_A_US;
+    buf_fini(&prefix);
+}
+
+struct bytes lock_search_found(const struct lock_search *s)
+{
+    if (s->taken == s->found.len) return (struct bytes){ 0 };
+    return bytes_of(s->found.ptr + s->taken, s->found.len - s->taken);
+}
+
+void lock_search_fini(struct lock_search *s)
+{
+    buf_fini(&s->key);
+    buf_fini(&s->found);
+}

@@ -1,0 +1,20 @@
+/* session_counts.h -- counts each user's sessions. A new leader recounts them while it takes them
+ * over (session_renewals.c).
+ *
+ * Invariant: U1 once a leader has taken over all sessions, a user's SHARE_SESSIONS is the number of
+ * its live sessions in the pending state. */
+#ifndef CORE_MACHINE_RESOLVER_SESSIONS_SESSION_COUNTS_H
+#define CORE_MACHINE_RESOLVER_SESSIONS_SESSION_COUNTS_H
+
+#include "core/machine/resolver/sessions/sessions.h"
+
+/* False: a new leader has not reached this session yet, and counts it when it does. */
+bool session_counted(const struct resolver *r, uint64_t id);
+/* For a live session, when it is opened or taken over. */
+void session_count(struct resolver *r, uint64_t id);
+/* Just before the transaction that ends the session is committed. */
+void session_uncount(struct resolver *r, uint64_t id);
+/* Whether the ledger has all sessions. If not, the current attempt is put off. */
+bool sessions_await_count(struct resolver *r);
+
+#endif

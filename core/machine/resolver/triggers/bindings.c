@@ -1,0 +1,301 @@
+/* What event functions are bound to: patterns of paths.
+ *
+ * What a recipe's check found in its field `on` stands in SCRIPT_EVENTS/<name>, put with
+ * the source, so that a leader runs nothing to know it. The leader keeps the bindings by
+ * the first part of their pattern; without any a write costs one comparison. After each
+ * transaction it reloads only the recipes whose nodes were written. */
+#include <stdlib.h>
+
+#include "core/base/errors.h"
+#include "core/base/hash.h"
+#include "core/machine/later.h"
+#include "core/machine/resolver/triggers/triggers.h"
+#include "core/tree/path.h"
+
+/* A step takes about 3 ns. */
+enum { PART_STEPS = 6, BYTES_OF_A_STEP = 32, STEPS_OF_A_FUEL = 4 };
+
+/* --- patterns --- */
+
+/* The part that begins at `at`, and moves on behind its slash. */
+static struct bytes part_next(struct bytes text, size_t *at)
+{
+    const uint8_t *start = text.ptr + *at;
+    const uint8_t *slash = memchr(start, '/', text.len - *at);
+    const size_t len = slash == NULL ? text.len - *at : (size_t)(slash - start);
+
+    *at += len + (slash == NULL ? 0 : 1);
+    return bytes_of(start, len);
+}
+
+/* The bookkeeping of recipes, which nobody means by a star. */
+static bool is_hidden(struct bytes part)
+{
+    return part.len > 0 && part.ptr[0] == '.';
+}
+
+static bool any_is_hidden(struct bytes path, size_t at, uint64_t *steps)
+{
+    while (at < path.len) {
+        *steps += PART_STEPS;
+        if (is_hidden(part_next(path, &at))) return true;
+    }
+    return false;
+}
+
+/* "*" is any one part, "**" at the end all that is below; neither is a name that begins with a
+ * dot, as in a shell. */
+static bool pattern_fits(const struct binding *b, struct bytes path, uint64_t *steps)
+{
+    const struct bytes pattern = b->b.pattern;
+    size_t i = b->literal_len, k = b->literal_len;
+
+    *steps += 1 + i / BYTES_OF_A_STEP;
+    if (path.len < i || memcmp(path.ptr, pattern.ptr, i) != 0) return false;
+    *steps += path.len / BYTES_OF_A_STEP;
+    while (i < pattern.len && k < path.len) {
+        const struct bytes want = part_next(pattern, &i);
+
+        *steps += PART_STEPS;
+        if (bytes_equal(want, BYTES_LIT("**"))) return !any_is_hidden(path, k, steps);
+        const struct bytes part = part_next(path, &k);
+        const bool fits =
+            bytes_equal(want, BYTES_LIT("*")) ? !is_hidden(part) : bytes_equal(want, part);
+
+        if (!fits) return false;
+    }
+    return i >= pattern.len && k >= path.len && path.len > 1;
+}
+
+/* Patterns whose first part may be anything share a bucket. */
+static struct binding **bucket_of(struct resolver *r, struct bytes first)
+{
+    const bool any = first.len > 0 && first.ptr[0] == '*';
+
+    if (any) return &r->triggers->bindings[EVENT_BUCKETS];
+    return &r->triggers->bindings[hash_bytes(first, r->seed) % EVENT_BUCKETS];
+}
+
+static struct binding **bucket_of_path(struct resolver *r, struct bytes path)
+{
+    size_t at = 1;
+
+    return bucket_of(r, path.len > 1 ? part_next(path, &at) : BYTES_LIT(""));
+}
+
+static const struct binding *first_that_fits(struct resolver *r, const struct binding *b,
+                                             struct bytes path)
+{
+    uint64_t steps = 0;
+
+    if (r->match_steps > MATCH_STEPS_MAX) return NULL;
+    while (b != NULL && !pattern_fits(b, path, &steps))
+        b = b->next;
+    r->match_steps += steps;
+    r->fuel += steps / STEPS_OF_A_FUEL;
+    return b;
+}
+
+const struct binding *binding_next(struct resolver *r, const struct binding *b,
+                                   struct bytes path)
+{
+    const bool in_last = b != NULL && b->b.pattern.ptr[1] == '*';
+
+    b = first_that_fits(r, b == NULL ? *bucket_of_path(r, path) : b->next, path);
+    if (b != NULL || in_last) return b;
+    return first_that_fits(r, r->triggers->bindings[EVENT_BUCKETS], path);
+}
+
+/* --- the table --- */
+
+/* Null bytes: the triggers of all recipes. */
+static void triggers_remove(struct resolver *r, struct bytes recipe)
+{
+    for (size_t i = 0; r->triggers->bindings_count > 0 && i <= EVENT_BUCKETS; i++) {
+        for (struct binding **at = &r->triggers->bindings[i], *b; (b = *at) != NULL;) {
+            if (recipe.ptr != NULL && !bytes_equal(b->recipe, recipe)) {
+                at = &b->next;
+                continue;
+            }
+            *at = b->next;
+            free(b);
+            r->triggers->bindings_count--;
+        }
+    }
+}
+
+struct triggers *triggers_new(void)
+{
+    struct triggers *t = mem_zalloc(sizeof *t);
+
+    timers_init(&t->timers);
+    return t;
+}
+
+void triggers_free(struct triggers *t)
+{
+    buf_fini(&t->event);
+    free(t);
+}
+
+void bindings_clear(struct resolver *r)
+{
+    triggers_remove(r, (struct bytes){ 0 });
+    timers_clear(r);
+}
+
+static struct bytes copy(uint8_t **room, struct bytes from)
+{
+    struct bytes to = bytes_of(*room, from.len);
+
+    memcpy(*room, from.ptr, from.len);
+    *room += from.len;
+    return to;
+}
+
+/* Up to the start of the first part that has a star, or of the last part. */
+static size_t literal_len(struct bytes pattern)
+{
+    size_t len = 0;
+
+    for (size_t i = 0; i < pattern.len && pattern.ptr[i] != '*'; i++) {
+        if (pattern.ptr[i] == '/') len = i + 1;
+    }
+    return len;
+}
+
+static void binding_add(struct resolver *r, struct bytes recipe,
+                        const struct script_binding *from)
+{
+    struct binding **at = bucket_of_path(r, from->pattern);
+    struct binding *b =
+        mem_alloc(sizeof *b + recipe.len + from->pattern.len + from->function.len);
+    uint8_t *room = (uint8_t *)(b + 1);
+
+    b->b.validates = from->validates;
+    b->recipe = copy(&room, recipe);
+    b->b.pattern = copy(&room, from->pattern);
+    b->literal_len = literal_len(from->pattern);
+    b->b.function = copy(&room, from->function);
+    while (*at != NULL && bytes_cmp((*at)->recipe, recipe) <= 0)
+        at = &(*at)->next;
+    b->next = *at;
+    *at = b;
+    r->triggers->bindings_count++;
+}
+
+/* Schedules and migrations are stored among the bindings too, under patterns that are no paths. */
+static bool is_trigger(const struct script_binding *b)
+{
+    return !bytes_begin_with(b->pattern, BYTES_LIT("/../"));
+}
+
+static int64_t triggers_count(struct bytes bindings)
+{
+    struct reader reader = reader_of(bindings);
+    struct script_binding b;
+    int64_t count = 0;
+
+    while (script_binding_next(&reader, &b)) count += is_trigger(&b);
+    return count;
+}
+
+/* What stands there was made by recipe_bind(); a client may have written over it. A recursive
+ * delete removes a source and leaves its bindings. */
+static void recipe_load(struct resolver *r, struct bytes recipe)
+{
+    struct buf path = { 0 };
+    struct script_binding b;
+    struct node n;
+
+    path_join(&path, BYTES_LIT(SCRIPT_EVENTS), recipe);
+    if (!node_read(&r->pending.view, buf_bytes(&path), &n)) n.data = (struct bytes){ 0 };
+    buf_fini(&path);
+    if (r->started) schedules_load(r, recipe, n.data);
+    if (triggers_count(n.data) == 0 || later_recipe_czxid(&r->pending.view, recipe) == 0) return;
+    for (struct reader reader = reader_of(n.data); script_binding_next(&reader, &b);) {
+        if (is_trigger(&b)) binding_add(r, recipe, &b);
+    }
+}
+
+/* All are loaded, also beyond EVENT_BINDINGS_MAX: version 0.2.0 accepted any number. */
+void bindings_load(struct resolver *r)
+{
+    struct buf prefix = { 0 }, key = { 0 };
+
+    bindings_clear(r);
+    node_children_prefix(&prefix, BYTES_LIT(SCRIPT_EVENTS));
+    while (kv_next(&r->pending.view, buf_bytes(&prefix), &key)) {
+        recipe_load(r, node_key_name(buf_bytes(&key)));
+    }
+    if (r->started) timer_queues_load(r);
+    buf_fini(&prefix);
+    buf_fini(&key);
+}
+
+static void follow_write(struct resolver *r, struct bytes path)
+{
+    const struct bytes parent = path_parent(path), name = path_name(path);
+
+    if (bytes_equal(parent, BYTES_LIT(SCRIPT_EVENTS)) ||
+        bytes_equal(parent, BYTES_LIT(SCRIPT_DIRECTORY))) {
+        triggers_remove(r, name);
+        recipe_load(r, name);
+        timer_queues_recipe_changed(r, name);
+    } else if (bytes_begin_with(parent, BYTES_LIT(LATER_DIRECTORY "/"))) {
+        timer_queue_changed(r, path_name(parent));
+    }
+}
+
+void bindings_follow(struct resolver *r, struct bytes ops)
+{
+    const struct bytes reserved = BYTES_LIT("/tidelock/");
+    struct reader reader = reader_of(ops);
+    struct op op;
+
+    if (r->tally.internal_zxid != r->zxid) return; /* almost every transaction ends here */
+    while (reader_left(&reader) > 0 && op_decode(&reader, &op) == 0) {
+        const bool writes = op.kind == OP_CREATE || op.kind == OP_SET || op.kind == OP_DELETE;
+
+        if (writes && bytes_begin_with(op.path, reserved)) follow_write(r, op.path);
+    }
+}
+
+/* --- the index in the tree --- */
+
+int recipe_bind(struct resolver *r, struct bytes name, struct bytes bindings)
+{
+    struct buf path = { 0 }, old = { 0 };
+    struct node n;
+
+    path_join(&path, BYTES_LIT(SCRIPT_EVENTS), name);
+    const bool exists = tx_read(&r->tx, buf_bytes(&path), &n);
+
+    if (exists) buf_put_bytes_raw(&old, n.data);
+    r->triggers_added += triggers_count(bindings) - triggers_count(buf_bytes(&old));
+    int code = schedules_forget(r, name, buf_bytes(&old), bindings);
+
+    if (code == 0 && exists) code = tx_delete(&r->tx, buf_bytes(&path), -1);
+    if (code == 0 && bindings.len > 0) {
+        code = tx_create(&r->tx, buf_bytes(&path), bindings, TX_PARENTS, &r->created);
+    }
+    buf_fini(&path);
+    buf_fini(&old);
+    return code;
+}
+
+int bindings_admit(struct resolver *r)
+{
+    const int64_t count = (int64_t) r->triggers->bindings_count + r->triggers_added;
+
+    if (r->triggers_added <= 0 || count <= EVENT_BINDINGS_MAX) return 0;
+    script_result_clear(&r->out);
+    r->out.outcome = SCRIPT_ERROR;
+    r->out.code = ERR_OVER_QUOTA;
+    buf_printf(&r->out.message,
+               "a cluster is limited to %d triggers that watch nodes, and this "
+               "deployment would raise the total to %" PRId64 ". Remove unused recipes, "
+               "or merge triggers with a path pattern such as /jobs/*",
+               EVENT_BINDINGS_MAX, count);
+    return r->out.code;
+}

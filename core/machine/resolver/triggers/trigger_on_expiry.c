@@ -1,0 +1,299 @@
+/* trigger_on_expiry.c -- runs triggers when a session ends or a TTL expires.
+ *
+ * These deletions cannot be rejected, so validating triggers do not run for them. Each
+ * reacting trigger runs in its own transaction, and a failure discards only that
+ * trigger's writes. Its writes are validated, and a rejection undoes them. They may fire
+ * further triggers, again in separate transactions. If triggers fire each other
+ * endlessly, all of their writes are discarded. */
+#include "core/base/check.h"
+#include "core/base/errors.h"
+#include "core/machine/recipe_caller.h"
+#include "core/machine/resolver/triggers/deferred.h"
+#include "core/machine/resolver/triggers/triggers.h"
+#include "core/tree/tx_meter.h"
+
+enum {
+    /* The target size of an expiry transaction. A larger one is rebuilt with fewer deleted
+     * nodes. */
+    FOLLOW_BYTES_AIM = TXN_BYTES_MAX / 2,
+    /* The fuel limit for the triggers of the first deleted node, in units of SCRIPT_FUEL_MAX.
+     * Triggers of later nodes run only while the total spent is below one unit. */
+    FOLLOW_BUDGETS_MAX = 4,
+    CHAIN_FUEL = 100, /* the fixed cost of a trigger, even if it is skipped */
+    BYTES_OF_A_FUEL = 16,
+    CHAIN_DEPTH_MAX = 64, /* the longest chain of triggers that fire each other */
+    /* If a chain of triggers runs out of fuel at this depth or deeper, it is treated as an
+     * endless loop. */
+    CHAIN_DEPTH_ODD = 8,
+};
+
+struct following {
+    struct resolver *r;
+    uint64_t fuel;     /* the fuel spent so far */
+    struct bytes user; /* the user whose session is ending */
+    bool may_shrink;   /* the caller can retry with fewer nodes */
+    size_t heard;      /* the number of deleted nodes whose triggers have run */
+    struct before before;
+};
+
+/* The range of a chain's ops that one trigger wrote. */
+struct follow_stretch {
+    /* The ops from `emptied` to `end` delete containers that became empty. */
+    size_t at, emptied, end;
+    unsigned depth;
+};
+
+/* A trigger that reacts to an expiry, and all triggers that its writes fire, directly or
+ * indirectly. */
+struct chain {
+    struct events events; /* the whole chain shares one budget */
+    /* The chain's transaction. It is nested in the expiry's transaction, and each trigger's
+     * transaction is nested in it. */
+    struct tx tx;
+    struct before before;
+    struct buf stretches, event;
+    bool endless;
+    bool held; /* a migration blocks a trigger, so the chain runs after the migration */
+};
+
+static void undone(struct resolver *r, const struct binding *b, const char *why)
+{
+    buf_clear(&r->out.message);
+    buf_put_bytes_raw(&r->out.message, bytes_str(why));
+    script_undone(r, b->recipe, b->b.function);
+}
+
+/* Returns the fuel to charge for discarded writes. They take no space in the transaction,
+ * so only fuel limits them. `work` is the value of r->work before these writes. */
+static uint64_t fuel_of_discarded(const struct resolver *r, const struct tx *t,
+                                  uint64_t work)
+{
+    return (r->work - work) * ENDING_FUEL + t->ops.len / BYTES_OF_A_FUEL;
+}
+
+/* Runs one trigger in the transaction `inside`, and validates its writes. */
+static bool run_well(struct chain *c, struct tx *inside, const struct binding *b,
+                     const struct script_event *event, struct follow_stretch *s)
+{
+    struct events *e = &c->events;
+    const int code = event_run(e, inside, b, event);
+    bool good;
+
+    if (code != 0) {
+        c->endless = code == ERR_OVER_BUDGET && s->depth >= CHAIN_DEPTH_ODD;
+        c->held = code == ERR_BUSY && e->r->out.held;
+        return false;
+    }
+    s->emptied = s->at + inside->ops.len; /* validating triggers write nothing */
+    e->hears = HEARS_JUDGES;
+    good = events_hear(e, inside) == 0 && tx_join(&c->tx, inside) == 0;
+    e->hears = HEARS_FOLLOWERS;
+    c->held = !good && e->r->out.held;
+    if (!good && !c->held) script_undone(e->r, b->recipe, b->b.function);
+    return good;
+}
+
+static void run_apart(struct chain *c, const struct binding *b,
+                      const struct script_event *event, unsigned depth)
+{
+    struct follow_stretch s = { .at = c->tx.ops.len, .depth = depth };
+    struct tx inside;
+
+    if (tx_ops_left(&c->tx) == 0) {
+        undone(c->events.r, b,
+               "the trigger was skipped, because earlier triggers already filled the "
+               "transaction with the maximum number of operations");
+        return;
+    }
+    const uint64_t work = c->events.r->work;
+
+    tx_begin_inside(&inside, &c->tx);
+    if (run_well(c, &inside, b, event, &s)) {
+        caller_join(&c->tx, &inside, s.at);
+        s.end = c->tx.ops.len;
+        buf_put(&c->stretches, &s, sizeof s);
+    } else {
+        const uint64_t fuel = fuel_of_discarded(c->events.r, &inside, work);
+
+        c->events.fuel -= fuel < c->events.fuel ? fuel : c->events.fuel;
+    }
+    tx_fini(&inside);
+    if (depth >= CHAIN_DEPTH_MAX) c->endless = true;
+}
+
+/* Runs the triggers for the op at `s->at`, and advances `s->at` past it. */
+static void follow_write(struct chain *c, struct follow_stretch *s)
+{
+    const size_t here = s->at;
+    const struct op op = event_op_at(&c->tx.ops, &s->at);
+    struct script_event event = { .kind = op.kind,
+                                  .cause =
+                                      here < s->emptied ? SCRIPT_WRITTEN : SCRIPT_EMPTIED,
+                                  .path = op.path,
+                                  .data = op.data,
+                                  .op_end = s->at,
+                                  .written_in = &c->tx };
+    const struct binding *b =
+        event_is_told(&op) ? event_next(&c->events, NULL, op.path) : NULL;
+
+    if (b == NULL) return;
+    event.before = before_write(&c->before, here, op.path);
+    event_copy(&c->event, &event);
+    for (; !c->endless && !c->held && b != NULL;
+         b = event_next(&c->events, b, event.path)) {
+        run_apart(c, b, &event, s->depth + 1);
+    }
+}
+
+static void chain_run(struct chain *c, const struct binding *b,
+                      const struct script_event *event)
+{
+    struct follow_stretch s;
+
+    run_apart(c, b, event, 0);
+    for (size_t i = 0; i < c->stretches.len; i += sizeof s) {
+        memcpy(&s, c->stretches.ptr + i, sizeof s);
+        while (!c->endless && !c->held && s.at < s.end) follow_write(c, &s);
+    }
+}
+
+/* Adds a trigger chain's writes to the expiry transaction, or discards them. Returns false if
+ * the caller should retry with fewer deleted nodes to make room. */
+static bool chain_join(struct following *f, struct chain *c, const struct binding *b)
+{
+    if (c->endless) {
+        undone(f->r, b, "the trigger started an endless loop of triggers");
+        return true;
+    }
+    const bool shrinks = f->heard > 0 && f->may_shrink;
+
+    if (shrinks && c->tx.ops.len > 0 && f->r->tx.ops.len + c->tx.ops.len > FOLLOW_BYTES_AIM)
+        return false;
+    if (f->r->match_steps <= MATCH_STEPS_MAX && tx_join(&f->r->tx, &c->tx) == 0)
+        return true;
+    if (shrinks) return false;
+    undone(f->r, b,
+           "the trigger's writes were discarded, because they exceed the transaction size "
+           "limit");
+    return true;
+}
+
+static bool follow(struct following *f, const struct binding *b,
+                   const struct script_event *event)
+{
+    struct chain c = { .events = { .user = f->user,
+                                   .r = f->r,
+                                   .fuel = SCRIPT_FUEL_MAX,
+                                   .hears = HEARS_FOLLOWERS } };
+    const uint64_t work = f->r->work;
+    const size_t ops_len = f->r->tx.ops.len;
+    bool fits;
+
+    tx_begin_inside(&c.tx, &f->r->tx);
+    c.tx.ops_max = CALL_OPS_MAX;
+    before_begin(&c.before, &c.tx);
+    chain_run(&c, b, event);
+    before_end(&c.before);
+    if (c.held) {
+        tx_fini(&c.tx);
+        tx_begin_inside(&c.tx, &f->r->tx);
+        migration_defer_trigger(f->r, &c.tx, b, event);
+    }
+    f->fuel += CHAIN_FUEL + SCRIPT_FUEL_MAX - c.events.fuel;
+    f->r->fuel += CHAIN_FUEL;
+    fits = chain_join(f, &c, b);
+    if (c.tx.ops.len > 0 && f->r->tx.ops.len == ops_len)
+        f->fuel += fuel_of_discarded(f->r, &c.tx, work);
+    tx_fini(&c.tx);
+    buf_fini(&c.stretches);
+    buf_fini(&c.event);
+    return fits;
+}
+
+/* True if there is fuel for another trigger. The first deleted node has a larger budget,
+ * because it cannot be postponed to a later transaction. */
+static bool has_fuel(const struct following *f)
+{
+    return f->fuel < (f->heard == 0 ? FOLLOW_BUDGETS_MAX : 1) * (uint64_t) SCRIPT_FUEL_MAX;
+}
+
+/* Returns a node's data from before its deletion. A node whose name stays reserved is replaced
+ * by an empty placeholder, so its op is OP_CREATE. In that case, reads the data from the state
+ * before the transaction. */
+static struct bytes data_before(struct following *f, const struct op *op, size_t at)
+{
+    struct node n;
+
+    if (op->kind != OP_CREATE) return before_write(&f->before, at, op->path);
+    return node_read(&f->r->pending.view, op->path, &n) ? n.data : (struct bytes){ 0 };
+}
+
+/* Runs the triggers for the op at offset `at`. Returns false if a trigger is bound to it but no
+ * fuel or space is left. */
+static bool follow_end(struct following *f, const struct op *op, size_t at,
+                       enum script_cause cause)
+{
+    struct script_event event = {
+        .kind = op->kind, .cause = cause, .path = op->path, .data = op->data
+    };
+    const struct binding *b = NULL;
+
+    while ((b = binding_next(f->r, b, op->path)) != NULL) {
+        if (b->b.validates) continue;
+        const bool is_spent = !has_fuel(f) || f->r->tx.cost >= TX_COST_MAX / 2;
+
+        if (is_spent && f->heard > 0 && f->may_shrink) return false;
+        if (!has_fuel(f)) {
+            undone(f->r, b,
+                   "earlier triggers in the same transaction used the whole "
+                   "instruction budget (fuel)");
+            if (f->heard > 0) return false;
+            continue;
+        }
+        event.before = data_before(f, op, at);
+        if (!follow(f, b, &event)) return false;
+    }
+    return f->r->match_steps <= MATCH_STEPS_MAX;
+}
+
+/* Runs the triggers for the transaction's ops from offset `from` on. `ended` is a copy of those
+ * ops, because trigger writes may reallocate the original buffer. */
+static bool follow_ends(struct following *f, size_t from, struct bytes ended,
+                        enum script_cause cause)
+{
+    struct reader reader = reader_of(ended);
+    struct op op;
+
+    while (reader_left(&reader) > 0) {
+        const size_t at = from + (size_t) (reader.at - ended.ptr);
+
+        CHECK(op_decode(&reader, &op) == 0);
+        if (event_is_told(&op) && !follow_end(f, &op, at, cause)) return false;
+        f->heard += op.kind == OP_DELETE;
+    }
+    return true;
+}
+
+size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes user,
+                     bool may_shrink)
+{
+    struct following f = { .r = r, .user = user, .may_shrink = may_shrink };
+    struct buf ended = { 0 };
+    size_t from = 0;
+    bool all = true;
+
+    before_begin(&f.before, &r->tx);
+    while (all && r->triggers->bindings_count > 0 && from < r->tx.ops.len) {
+        buf_clear(&ended);
+        buf_put(&ended, r->tx.ops.ptr + from, r->tx.ops.len - from);
+        all = follow_ends(&f, from, buf_bytes(&ended), cause);
+        from = r->tx.ops.len;
+        tx_finish(&r->tx);
+        cause = SCRIPT_EMPTIED;
+    }
+    before_end(&f.before);
+    buf_fini(&ended);
+    tx_finish(&r->tx);
+    r->match_steps = 0; /* an expiry must not fail on the limit for pattern matching */
+    return all ? SIZE_MAX : f.heard;
+}

@@ -1,0 +1,254 @@
+#include "core/base/check.h"
+#include "core/base/errors.h"
+#include "core/machine/resolver/rejected_request.h"
+#include "core/machine/resolver/txn/state.h"
+
+/* See machine.h. A clock that stood still, as for a stall, is not set back. */
+static uint64_t clock_now_ms(const struct resolver *r)
+{
+    if (r->now_ms <= r->clock_from_ms) return r->clock_ms;
+    const uint64_t clock_ms = r->clock_base_ms + (r->now_ms - r->clock_from_ms);
+
+    return clock_ms > r->clock_ms ? clock_ms : r->clock_ms;
+}
+
+void batch_times_set(struct resolver *r)
+{
+    if (r->wall_ms > r->time_ms) r->time_ms = r->wall_ms;
+    r->clock_ms = clock_now_ms(r);
+}
+
+bool resolver_room(const struct resolver *r)
+{
+    return r->txns.len < BATCH_BYTES_AIM && !resolver_is_tired(r);
+}
+
+bool resolver_is_tired(const struct resolver *r)
+{
+    return resolver_fuel(r) >= TURN_FUEL_MAX;
+}
+
+uint64_t resolver_fuel(const struct resolver *r)
+{
+    return r->fuel + r->work * ENDING_FUEL;
+}
+
+struct guarded_work request_work(const struct asker *a, const struct request *q, const char *stage)
+{
+    const bool is_call = q->kind == REQUEST_CALL;
+
+    return (struct guarded_work){ .stage = stage,
+                          .recipe = q->recipe,
+                          .operation = q->function,
+                          .content = is_call ? q->args : q->wants,
+                          .path = q->first_path,
+                          .session = a->session,
+                          .seq = a->seq,
+                          .by = a->by };
+}
+
+void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
+{
+    tx_reset(&r->tx);
+    if (r->txns_count == 0) batch_times_set(r);
+    r->tx.zxid = r->zxid + 1;
+    r->tx.time_ms = r->time_ms;
+    r->tx.clock_ms = r->clock_ms;
+    r->tx.clock_lag_ms = clock_now_ms(r) - r->clock_ms;
+    r->tx.level = r->level.number;
+    r->tx.tally = r->tally;
+    r->tx.limits = r->limits;
+    r->tx.full = r->full;
+    r->tx.nodes_before = r->tally.nodes;
+    r->tx.bytes_before = r->tally.bytes;
+    r->tx.work = &r->work;
+    r->tx.session = session;
+    r->tx.ops_max = ops_max;
+    r->tx.reserved_allowed = false;
+    r->tx.track_reads = false;
+    r->triggers_added = 0;
+    r->match_steps = 0;
+}
+
+void try_begin(struct resolver *r, uint32_t tries)
+{
+    CHECK(!r->trying);
+    r->trying = true;
+    r->io_budget = io_budget_of(&r->pending.view, tries);
+}
+
+void txn_begin_try(struct resolver *r, uint64_t session, uint32_t ops_max)
+{
+    txn_begin(r, session, ops_max);
+    if (!r->trying) return;
+    r->tx.prefetches = &r->prefetches;
+    r->tx.io_budget = &r->io_budget;
+}
+
+bool try_end(struct resolver *r)
+{
+    const bool put_off = r->prefetches.wanted || r->io_budget.gave_way;
+
+    r->fuel += io_budget_cost_us(&r->io_budget) * FUEL_OF_A_US;
+    r->gave_way = r->gave_way || r->io_budget.gave_way;
+    r->trying = r->io_budget.gave_way = false;
+    r->tx.prefetches = NULL; /* what the caller adds is not put off */
+    r->tx.io_budget = NULL;
+    r->prefetches.wanted = put_off; /* those that it has used are kept for its next try */
+    subtree_prefetches_end(&r->prefetches);
+    const bool awaits_recall = r->awaits_recall;
+
+    r->awaits_recall = false;
+    return put_off || awaits_recall;
+}
+
+bool try_end_due(struct resolver *r)
+{
+    const bool put_off = try_end(r);
+
+    r->due_put_off = r->due_put_off || put_off;
+    return put_off;
+}
+
+bool txn_fits(const struct resolver *r, size_t result_len)
+{
+    const size_t bytes = r->tx.ops.len + (result_len > TXN_SMALL_BYTES_MAX ? result_len : 0);
+    /* Either margin holds a small result, and the headers of the batch and the transaction. */
+    const size_t margin = bytes > TXN_SMALL_BYTES_MAX ? BATCH_RESERVE : 2 * TXN_SMALL_BYTES_MAX;
+
+    return bytes <= TXN_BYTES_MAX && result_len <= TXN_RESULT_BYTES_MAX &&
+           r->txns.len + bytes + margin <= BATCH_BYTES_MAX && r->match_steps <= MATCH_STEPS_MAX;
+}
+
+bool batch_has_room(const struct resolver *r)
+{
+    return r->txns.len < BATCH_START_MAX;
+}
+
+void txn_spend_ending(struct resolver *r)
+{
+    r->fuel += (uint64_t) r->tx.ops_count * ENDING_FUEL;
+}
+
+static void put_into_batch(struct resolver *r, const struct txn *t)
+{
+    if (r->txns_count == 0) r->zxid_first = r->tx.zxid;
+    txn_encode(&r->txns, t);
+    r->txns_count++;
+    if ((t->flags & TXN_FINAL) == 0 || t->origin == 0) return;
+    r->origins |= node_bit(t->origin);
+    r->answers_count++;
+}
+
+int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct bytes result)
+{
+    struct txn t = { .flags = flags,
+                     .origin = a->origin,
+                     .tag = a->tag,
+                     .session = a->session,
+                     .seq = a->seq,
+                     .ack = a->ack,
+                     .by = r->level_open > LEVEL_FIRST ? a->by : 0,
+                     .ops = buf_bytes(&r->tx.ops),
+                     .result = result };
+
+    if (!txn_fits(r, result.len)) return r->background.code = ERR_TOO_LARGE;
+    CHECK(!r->prefetches.wanted && !r->io_budget.gave_way); /* V6 */
+    CHECK(r->tx.zxid == r->zxid + 1); /* V1: computed on the one before */
+    put_into_batch(r, &t);
+    r->zxid++;
+    subtree_prefetches_follow(&r->prefetches, &r->tx.over);
+    kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
+    r->tally = r->tx.tally;
+    machine_record(&r->pending, &t, r->zxid);
+    r->hooks->committed(r, &t);
+    return 0;
+}
+
+struct bytes txn_why_too_large(const struct resolver *r)
+{
+    if (r->match_steps <= MATCH_STEPS_MAX)
+        return BYTES_LIT("the writes exceed the transaction size limit");
+    return BYTES_LIT("comparing the written paths with the patterns of all triggers takes too "
+                     "long: change fewer nodes per request, or remove triggers");
+}
+
+bool txn_answer(struct resolver *r, const struct asker *a, struct result *result)
+{
+    char why[SHARE_WHY_MAX];
+
+    tx_finish(&r->tx);
+    result->zxid = r->tx.zxid;
+    buf_clear(&r->result);
+    result_encode(&r->result, result);
+    if (!txn_fits(r, r->result.len)) {
+        if (result->code != ERR_TOO_LARGE || r->tx.ops.len + r->result.len > TXN_SMALL_BYTES_MAX)
+            txn_refuse(r, a, ERR_TOO_LARGE, txn_why_too_large(r), -1);
+        return false;
+    }
+    const int code = result_admit(r, a, r->result.len, why);
+
+    if (code == 0) txn_commit(r, a, TXN_FINAL, buf_bytes(&r->result));
+    if (code != 0) txn_skip_rejected(r, a, code, bytes_str(why));
+    return code == 0;
+}
+
+static void refuse(struct resolver *r, const struct asker *a, struct result *result,
+                   struct bytes detail)
+{
+    buf_clear(&r->message);
+    result_put_message(&r->message, result->code, detail);
+    result->message = buf_bytes(&r->message);
+    txn_begin(r, a->session, 0);
+    txn_answer(r, a, result);
+}
+
+/* What ends by itself is the result of no request: who asks again, under the same seq, is to have
+ * it done. */
+static bool may_be_done_later(const struct asker *a, int code)
+{
+    return (code == ERR_DISK_FULL || code == ERR_BUSY) && a->seq != 0;
+}
+
+void txn_refuse(struct resolver *r, const struct asker *a, int code, struct bytes detail,
+                int64_t index)
+{
+    struct result result = { .code = code, .index = index };
+
+    if (may_be_done_later(a, code)) {
+        txn_skip_rejected(r, a, code, detail);
+        return;
+    }
+    refuse(r, a, &result, detail);
+}
+
+void txn_refuse_script(struct resolver *r, const struct asker *a)
+{
+    struct result result = { .code = r->out.code, .index = -1 };
+
+    if (may_be_done_later(a, r->out.code)) {
+        txn_skip_rejected(r, a, r->out.code, buf_bytes(&r->out.message));
+        return;
+    }
+    if (r->out.value.len > 0) result.value = buf_bytes(&r->out.value);
+    refuse(r, a, &result, buf_bytes(&r->out.message));
+}
+
+void txn_repeat(struct resolver *r, const struct asker *a)
+{
+    txn_begin(r, a->session, 0);
+    txn_commit(r, a, TXN_FINAL | TXN_REPEATED, (struct bytes){ 0 });
+}
+
+struct asker asker_unstored(const struct asker *a)
+{
+    return (struct asker){ .origin = a->origin, .tag = a->tag, .by = a->by };
+}
+
+void txn_refuse_unstored(struct resolver *r, const struct asker *a, int code,
+                         struct bytes detail)
+{
+    struct asker unstored = asker_unstored(a);
+
+    txn_refuse(r, &unstored, code, detail, -1);
+}

@@ -1,0 +1,71 @@
+#include "core/machine/resolver/txn/pacing.h"
+#include "core/machine/resolver/txn/shares.h"
+
+#include "core/access/owner.h"
+#include "core/access/user_pace.h"
+
+enum { BYTES_OF_A_US = 128 }; /* to copy, encrypt, send, log and apply them */
+
+static struct paced_work begin(struct resolver *r, struct user_usage *u,
+                               struct user_pace *pace)
+{
+    return (struct paced_work){ u, pace, resolver_fuel(r), r->txns.len };
+}
+
+static bool is_forced_end(const struct request *q)
+{
+    return q->kind == REQUEST_SESSION_CLOSE && q->seq == 0 &&
+           q->ack == REQUEST_CLOSE_FORCED;
+}
+
+/* Administrators are not limited, but the cost of ending a session depends on its owner. They
+ * do not pay from the owner's share, because the owner could then delay its own removal. */
+struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,
+                                    const struct request *q)
+{
+    struct user_usage *u = principal_usage(r, a);
+
+    if (u != NULL) return begin(r, u, &u->pace);
+    return begin(r, NULL,
+                 r->shares != NULL && is_forced_end(q) ? &r->forced_ends_pace : NULL);
+}
+
+struct paced_work pacing_of_woken(struct resolver *r, struct user_usage *u)
+{
+    return begin(r, u, u == NULL ? NULL : &u->woken_pace);
+}
+
+struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe)
+{
+    struct recipe_owner owner;
+
+    if (r->shares == NULL || r->permissions.mode != ACCESS_CLOSED ||
+        !owner_read(&r->pending.view, recipe, &owner))
+        return begin(r, NULL, NULL);
+    struct user_usage *u = user_ledger_entry(&r->usage, bytes_str(owner.name));
+
+    return begin(r, u, &u->timer_pace);
+}
+
+bool pacing_pauses(struct resolver *r, const struct paced_work *w)
+{
+    if (w->pace == NULL) return false;
+    const bool pauses = pace_must_wait(r->shares, w->user, w->pace, r->now_ms);
+
+    if (pauses && !w->pace->paused && w->user != NULL)
+        share_hit(r->shares, w->user, SHARE_WORK, NULL);
+    if (pauses) r->shares->pausing = true;
+    w->pace->paused = pauses;
+    return pauses;
+}
+
+void pacing_charge(struct resolver *r, const struct paced_work *w, size_t request_bytes)
+{
+    if (w->pace == NULL) return;
+    const size_t logged_bytes = r->txns.len - w->batch_bytes;
+    const size_t bytes = logged_bytes > request_bytes ? logged_bytes : request_bytes;
+    const uint64_t fuel = resolver_fuel(r) - w->fuel;
+
+    pace_charge(r->shares, w->user, w->pace,
+                PACE_WRITE_US + fuel / FUEL_OF_A_US + bytes / BYTES_OF_A_US, r->now_ms);
+}

@@ -1,0 +1,25 @@
+/* pacing.h -- charges the resolver's work to the user who causes it (core/access/user_pace.h). */
+#ifndef CORE_MACHINE_RESOLVER_PACING_H
+#define CORE_MACHINE_RESOLVER_PACING_H
+
+#include "core/machine/resolver/txn/state.h"
+
+/* One request, one run of a woken call, or one step of a timer. */
+struct paced_work {
+    struct user_usage *user;
+    struct user_pace *pace; /* NULL: it is not limited */
+    uint64_t fuel;          /* of the resolver when the work began */
+    size_t batch_bytes;     /* likewise */
+};
+
+struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,
+                                    const struct request *q);
+struct paced_work pacing_of_woken(struct resolver *r, struct user_usage *u);
+/* The owner of the recipe pays. */
+struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe);
+/* True: the work must not begin yet. */
+bool pacing_pauses(struct resolver *r, const struct paced_work *w);
+/* After the work, and before the open batch is taken. */
+void pacing_charge(struct resolver *r, const struct paced_work *w, size_t request_bytes);
+
+#endif

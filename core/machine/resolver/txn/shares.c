@@ -1,0 +1,26 @@
+#include "core/machine/resolver/txn/shares.h"
+
+#include "core/session/session.h"
+
+static bool shares_apply(const struct resolver *r)
+{
+    return r->shares != NULL && r->permissions.mode == ACCESS_CLOSED;
+}
+
+struct user_usage *principal_usage(struct resolver *r, const struct asker *a)
+{
+    if (!shares_apply(r)) return NULL;
+    return user_ledger_entry(
+        &r->usage, permissions_limited_user(&r->permissions, r->tally.access_zxid, a->by));
+}
+
+struct user_usage *session_usage(struct resolver *r, uint64_t session)
+{
+    if (!shares_apply(r)) return NULL;
+    return user_ledger_entry(&r->usage, session_user(&r->pending.view, session));
+}
+
+struct bytes usage_name(const struct user_usage *u)
+{
+    return bytes_str(u == NULL ? "" : u->name);
+}

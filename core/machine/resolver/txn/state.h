@@ -1,0 +1,196 @@
+/* state.h -- what every subject of the resolver builds on: the pending state, the current
+ * transaction and the open batch. The state of each subject is opaque here. ../README.md has the
+ * order of the subjects. */
+#ifndef CORE_MACHINE_RESOLVER_TXN_STATE_H
+#define CORE_MACHINE_RESOLVER_TXN_STATE_H
+
+#include "core/access/permissions.h"
+#include "core/base/list.h"
+#include "core/base/table.h"
+#include "core/machine/request.h"
+#include "core/machine/resolver/background.h"
+#include "core/machine/resolver/resolver.h"
+#include "core/machine/result.h"
+#include "core/tree/legacy_acls.h"
+
+/* txn_fits() is the one check of these sizes. A batch that holds less than BATCH_START_MAX has room
+ * for any transaction. Its last BATCH_RESERVE bytes are for the few small answers that follow one. */
+enum {
+    TXN_BYTES_MAX = TX_BYTES_MAX, /* of the ops, and of the result unless it is small */
+    TXN_RESULT_BYTES_MAX = (11 << 18) - 1024,
+    TXN_SMALL_BYTES_MAX = 2048,
+    BATCH_START_MAX = 2 * BATCH_BYTES_AIM,
+    BATCH_RESERVE = 128 << 10,
+};
+static_assert(BATCH_START_MAX + TXN_BYTES_MAX + 2 * BATCH_RESERVE <= BATCH_BYTES_MAX,
+              "a batch that has room takes any transaction");
+
+enum {
+    /* Each op by which a session or a node ends, and each node of a subtree that is read or
+     * changed as a whole, as a part of a turn's SCRIPT_FUEL_MAX. */
+    ENDING_FUEL = 2000,
+    /* Comparisons of paths with the patterns of triggers, for one transaction: near 40 ms. */
+    MATCH_STEPS_MAX = 12000000,
+};
+
+/* Whom a transaction answers, and where its result is kept. */
+struct asker {
+    uint32_t origin;
+    uint64_t tag;
+    uint64_t session, seq, ack;
+    uint64_t by;    /* core/access/principal.h */
+    uint64_t began; /* zxid of the first commit of a call that waited before; else 0 */
+};
+
+/* The only calls from a subject to a later one. resolver.c provides them. */
+struct resolver_hooks {
+    /* After a transaction has reached the pending state. */
+    void (*committed)(struct resolver *r, const struct txn *t);
+    /* After a recall of mirror leases: all work that waited for one may try again. */
+    void (*recalled)(struct resolver *r);
+    /* Resolves a held request whose turn has come. Returns 0, or why it was not taken. */
+    int (*resolve)(struct resolver *r, const struct asker *a, const struct request *q,
+                   struct bytes request);
+    /* Every want of a call is a guard that passes. Otherwise the call is rejected. */
+    bool (*guards_pass)(struct resolver *r, const struct asker *a, const struct request *q);
+};
+
+struct resolver {
+    struct mirror_recalls *mirrors;
+    struct triggers *triggers;
+    struct calls *calls;
+    struct sessions *sessions;
+    struct deployments *deployments;
+    struct acl_upgrade *acl_upgrade;
+    const struct resolver_hooks *hooks;
+
+    struct scripts *scripts;
+    uint64_t seed;
+    struct machine *machine;
+    struct quarantine *quarantine; /* may be NULL */
+    bool started;
+    uint64_t now_ms; /* of the step at hand */
+    int64_t wall_ms;
+
+    struct kv_overlay pending; /* resolved, not yet applied */
+    uint64_t zxid;             /* the newest given out */
+    uint64_t zxid_inherited;   /* the newest of earlier reigns */
+    struct tree_tally tally;   /* of the tree as pending shows it */
+    struct tx_limits limits;
+    bool full;         /* nothing may make the tree larger */
+    uint64_t clock_ms; /* as time_ms below; it is clock_base_ms at clock_from_ms */
+    uint64_t clock_base_ms, clock_from_ms;
+    uint64_t clock_told_ms; /* of the newest batch taken */
+    struct background background;
+
+    struct buf txns; /* the open batch */
+    uint32_t txns_count, answers_count;
+    uint64_t zxid_first;
+    int64_t time_ms; /* of the open batch, or of the newest one taken */
+    uint32_t origins;
+
+    struct format_version level; /* as pending shows it */
+    uint32_t level_open; /* of the open batch: also of the change that ends a level */
+    struct resolver_peers peers;
+
+    struct permissions permissions;    /* of pending */
+    struct user_shares *shares;        /* may be NULL */
+    struct user_ledger usage;          /* of this reign */
+    struct user_pace forced_ends_pace; /* of the sessions that administrators end */
+    struct tx tx;                      /* the transaction at hand */
+    struct zookeeper_write *zookeeper; /* of that transaction */
+    size_t triggering_op; /* the offset in tx.ops of the op whose triggers ran last */
+    struct legacy_acls legacy_acls;       /* of pending */
+    struct subtree_prefetches prefetches; /* of pending */
+    bool trying;                          /* between try_begin() and try_end() */
+    struct io_budget io_budget;           /* of that try */
+    bool gave_way;      /* some try did since resolver_prefetch_subtree() */
+    uint32_t due_tries; /* ticks in a row in which something that is due was put off */
+    bool due_put_off;   /* ... as in this one */
+    struct script_result out, spare; /* while event functions run: the call's own result */
+    struct buf result, parts, created, message;
+    int passed;                   /* what txn_skip_rejected() told last */
+    struct buf kept, kept_source; /* work space for paths and sources */
+    struct script_steps *steps;   /* of all runs, while one is explained; else NULL */
+    size_t own_ops;       /* bytes of tx.ops that the call's own run wrote; events follow */
+    uint64_t match_steps; /* that binding_next() took for the transaction at hand */
+    int64_t triggers_added; /* by the transaction at hand; negative if it removes more */
+    struct bytes migrating; /* the lead of the migration whose transaction is at hand */
+
+    bool awaits_recall;        /* the current request or call is put off for a recall */
+    struct buf expiry_skipped; /* the 't' key of the last expired node that was skipped */
+    uint64_t expiry_retry_ms;  /* when to go back to those that failed; 0: none did */
+    /* The 't' key of the last expired node that was looked at ahead of its turn. */
+    struct buf expiry_overtaken;
+    uint32_t container_delay_ms;
+    struct buf expiry_hastened; /* the last 't' key that was checked for that delay */
+
+    uint64_t runs;  /* of scripts */
+    unsigned ticks; /* which kind of what is due comes first */
+    uint64_t fuel;  /* what scripts and endings cost in this turn */
+    uint64_t work;  /* nodes of whole subtrees that were read or changed in it */
+};
+
+/* The current transaction needs a prefetch, has yielded or waits for a recall: nothing of it is
+ * committed, and it is tried again. */
+static inline bool is_put_off(const struct resolver *r)
+{
+    return tx_is_put_off(&r->tx) || r->awaits_recall;
+}
+
+/* open_batch.c */
+void batch_times_set(struct resolver *r);
+void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max);
+/* Around work that can be done again later, and has been put off so many times. try_end() is
+ * true when it was put off. */
+void try_begin(struct resolver *r, uint32_t tries);
+bool try_end(struct resolver *r);
+bool try_end_due(struct resolver *r); /* of a tick, begun with r->due_tries */
+/* As txn_begin(), for a caller that looks at is_put_off() before it commits. */
+void txn_begin_try(struct resolver *r, uint64_t session, uint32_t ops_max);
+bool txn_fits(const struct resolver *r, size_t result_len);
+struct bytes txn_why_too_large(const struct resolver *r);
+bool batch_has_room(const struct resolver *r); /* for any transaction */
+/* The transaction at hand ends something, and whole crowds end at once: its ops count as work
+ * of the turn, so that others get theirs done between them. */
+void txn_spend_ending(struct resolver *r);
+/* Ends the transaction at hand: into the batch, into the pending state. ERR_TOO_LARGE: it does not
+ * fit, and nothing has changed. A caller that has asked txn_fits(), or has no ops, need not look. */
+int txn_commit(struct resolver *r, const struct asker *a, unsigned flags,
+               struct bytes result);
+/* Commits with this result, whose zxid is set here. False: the result is too large or cannot be
+ * stored, so the request was rejected instead. */
+bool txn_answer(struct resolver *r, const struct asker *a, struct result *result);
+/* Drops what the transaction wrote and commits the refusal; index -1 = of no one want. */
+void txn_refuse(struct resolver *r, const struct asker *a, int code, struct bytes detail,
+                int64_t index);
+/* The same for a script that failed, in its own words and with its details. */
+void txn_refuse_script(struct resolver *r, const struct asker *a);
+/* The same, stored nowhere: for what is no answer to (session, seq) itself. */
+void txn_refuse_unstored(struct resolver *r, const struct asker *a, int code,
+                         struct bytes detail);
+struct asker asker_unstored(const struct asker *a);
+/* Commits an answer to who asks again: the result that is stored. */
+void txn_repeat(struct resolver *r, const struct asker *a);
+/* What the request is, for core/machine/quarantine.h. */
+struct guarded_work request_work(const struct asker *a, const struct request *q,
+                                 const char *stage);
+
+/* stored_results.c */
+/* Whether the transaction at hand may store a result of `len` bytes: 0, or ERR_BUSY or
+ * ERR_DISK_FULL with the cause in `why`. */
+int result_admit(struct resolver *r, const struct asker *a, size_t len,
+                 char why[SHARE_WHY_MAX]);
+void ack_resolve(struct resolver *r, const struct asker *a, const struct request *q);
+
+/* auth_check.c */
+/* The transaction at hand is made for this one from now on; `recipe`: by a function of it. */
+void txn_ask(struct resolver *r, const struct asker *a, struct bytes recipe);
+/* All that it read and wrote was allowed: asked again, for each of its ops, when nothing but the
+ * server's own work is left to do. Else ERR_NOT_PERMITTED, and r->out says what it takes. From now
+ * on it takes no right. */
+int txn_allowed(struct resolver *r);
+/* For what has no path: 0, or ERR_NOT_PERMITTED, and r->out says so. */
+int principal_administers(struct resolver *r, const struct asker *a);
+
+#endif

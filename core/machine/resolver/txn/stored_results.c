@@ -1,0 +1,81 @@
+/* stored_results.c -- the leader's decisions about stored results: whether a session may
+ * store one more, and selective acknowledgements. */
+#include "core/base/errors.h"
+#include "core/machine/resolver/txn/shares.h"
+#include "core/machine/resolver/txn/state.h"
+#include "core/session/session.h"
+
+/* The result of a delete, a release or a cancellation fits in this many bytes. */
+enum { SMALL_RESULT_BYTES = 256 };
+
+/* For each stored result that a request looks at, and for each exception of an acknowledgement,
+ * which every replica rewrites. */
+enum { RESULT_FUEL = 20, EXCEPTION_FUEL = 5 };
+
+/* Releases, deletes and the end of a waiting call must work whatever the user holds. */
+static bool frees_something(const struct resolver *r, const struct session *s, uint64_t seq,
+                            size_t len)
+{
+    return len <= SMALL_RESULT_BYTES &&
+           (seq <= s->last || r->tx.tally.nodes < r->tally.nodes);
+}
+
+/* What the user's sessions hold beyond their free bytes. A session without a user counts
+ * alone. */
+static uint64_t excess_held(struct resolver *r, const struct session *s)
+{
+    const struct bytes user = session_user(&r->pending.view, s->id);
+
+    if (user.len == 0) return session_excess(s->result_bytes);
+    return session_user_excess(&r->pending.view, user);
+}
+
+static int admit_excess(struct resolver *r, const struct asker *a, uint64_t held,
+                        uint64_t more, char why[SHARE_WHY_MAX])
+{
+    struct user_usage *usage = principal_usage(r, a);
+
+    if (usage != NULL) usage->used[SHARE_RESULT_BYTES] = held;
+    if (!share_admit(r->shares, usage, SHARE_RESULT_BYTES, more, why)) return ERR_BUSY;
+    if (!r->full || held + more <= FULL_DISK_RESULT_BYTES_MAX) return 0;
+    strcpy(why, "there is no disk space to store the result of this request");
+    return ERR_DISK_FULL;
+}
+
+int result_admit(struct resolver *r, const struct asker *a, size_t len,
+                 char why[SHARE_WHY_MAX])
+{
+    const uint64_t cost = session_result_cost(len);
+    struct session s;
+
+    if (a->seq == 0 || (!r->full && r->permissions.mode != ACCESS_CLOSED)) return 0;
+    if (!session_read(&r->pending.view, a->session, &s) || !s.counted) return 0;
+    if (session_excess(s.result_bytes + cost) == 0) return 0;
+    if (frees_something(r, &s, a->seq, len)) return 0;
+    if (a->ack > s.ack && a->ack < s.last)
+        r->fuel += session_results_in(&r->pending.view, &s, a->ack) * RESULT_FUEL;
+    const uint64_t after =
+        session_excess(session_bytes_after(&r->pending.view, &s, a->seq, a->ack) + cost);
+    const uint64_t others = excess_held(r, &s) - session_excess(s.result_bytes);
+
+    return after == 0 ? 0 : admit_excess(r, a, others, after, why);
+}
+
+/* Below level 3 the request succeeds without effect: the results stay until `ack` passes them. */
+void ack_resolve(struct resolver *r, const struct asker *a, const struct request *q)
+{
+    const struct asker unstored = asker_unstored(a);
+    struct session s;
+
+    if (!session_read(&r->pending.view, a->session, &s)) {
+        txn_refuse_unstored(r, a, ERR_SESSION_EXPIRED, (struct bytes){ 0 });
+        return;
+    }
+    r->fuel += (session_results_in(&r->pending.view, &s, q->target_seq) +
+                q->except.len / SESSION_SEQ_BYTES) *
+               EXCEPTION_FUEL;
+    txn_begin(r, 0, 1);
+    if (r->level.number >= LEVEL_0_3)
+        session_ack(&r->tx, a->session, q->target_seq, q->except);
+    txn_answer(r, &unstored, &(struct result){ .index = -1 });
+}

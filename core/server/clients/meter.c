@@ -1,0 +1,61 @@
+#include "core/server/clients/meter.h"
+
+#include "core/access/user_pace.h"
+
+enum {
+    ORDINARY_STEPS = 24, /* of a delivery, which WATCH_DELIVERY_STEPS has paid for */
+    BILL_US = 1000, /* less work for events in an iteration does not make a user active */
+};
+
+static struct event_pool *pool_of(struct conn *c)
+{
+    struct service *s = c->service;
+    struct user_load *u = c->load.user;
+    struct event_pool *pool = u == NULL ? &s->meter.common : &u->events;
+
+    if (pool->turn != s->shares.turn) {
+        event_pool_refill(pool, s->shares.turn,
+                          u != NULL &&
+                              pace_is_limited(&s->user_shares, &u->usage, s->loads.now_ms));
+    }
+    return pool;
+}
+
+static void bill(struct conn *c, struct event_pool *pool)
+{
+    struct service *s = c->service;
+    struct user_load *u = c->load.user;
+
+    if (u == NULL || pool->unbilled < BILL_US * SHARE_UNIT_BYTES) return;
+    pace_charge(&s->user_shares, &u->usage, &u->usage.pace,
+                pool->unbilled / SHARE_UNIT_BYTES, s->loads.now_ms);
+    pool->unbilled = 0;
+}
+
+bool meter_afford(struct conn *c, uint64_t steps, size_t watches)
+{
+    struct event_pool *pool = pool_of(c);
+    const uint64_t free_steps = 2 * (watches + WATCH_DELIVERY_STEPS);
+
+    if (!event_pool_take(pool, &c->event_share, steps + WATCH_DELIVERY_STEPS, free_steps))
+        return false;
+    bill(c, pool);
+    return true;
+}
+
+void meter_events_begin(struct conn *c, size_t room)
+{
+    c->service->meter.steps = 0;
+    c->service->meter.queued_max = out_queued(&c->out) + room;
+}
+
+void meter_events_end(struct conn *c, size_t bytes)
+{
+    const uint64_t steps = c->service->meter.steps + bytes / WATCH_STEP_BYTES;
+
+    if (steps <= ORDINARY_STEPS) return;
+    struct event_pool *pool = pool_of(c);
+
+    event_pool_charge(pool, &c->event_share, steps - ORDINARY_STEPS);
+    bill(c, pool);
+}

@@ -1,0 +1,108 @@
+/* meter.h -- counts the work that this server does for a client, in both protocols.
+ *
+ * The unit is the step of core/watch/watch.h, about 30 ns. A task is work that the event loop cannot
+ * interrupt: one read, or one transaction's events for one connection. The shared primitives add to
+ * the current task: bytes of output, reads of the database, names, permission checks and ACL entries.
+ * Any loop over a quantity that users control checks the task's total. At the limit,
+ *
+ *     a page of names or nodes    ends early
+ *     ZooKeeper's setWatches      continues in a later iteration
+ *     a read that must be atomic  fails
+ *     a watch                     gets `lagged`
+ *
+ * The total is then charged to the connection's slice of the iteration (share.h) and to its user's
+ * share of time (user_load.h). Events cannot wait, so they draw on their user's pool instead. */
+#ifndef CORE_SERVER_CLIENTS_METER_H
+#define CORE_SERVER_CLIENTS_METER_H
+
+#include <stdatomic.h>
+
+#include "core/machine/quarantine.h"
+#include "core/server/clients/service_state.h"
+
+enum {
+    METER_NAME_STEPS = 16,      /* to find the next child */
+    METER_NODE_STEPS = 16,      /* to find a node */
+    METER_PERMISSION_STEPS = 2, /* to check a path against a user's rules */
+    METER_DATA_BYTES = 128,     /* of a node that is loaded count as one step */
+    METER_ORDINARY_READ_US = 100,
+    METER_PAGE_NAMES_MIN = 32, /* the meter never shortens a page below this */
+    METER_PIECE_STEPS = 1 << 18,
+    METER_PAGE_STEPS = 1 << 20,
+    METER_EVENTS_STEPS = 1 << 21,
+    METER_ATOMIC_STEPS = 3 << 20,
+};
+
+static inline void meter_add(const struct conn *c, uint64_t steps)
+{
+    c->service->meter.steps += steps;
+}
+
+/* --- reads --- */
+
+static inline uint32_t meter_cpu_ms(const struct meter *m)
+{
+    return m->cpu == NULL ? 0 : atomic_load_explicit(&m->cpu->cpu_ms, memory_order_relaxed);
+}
+
+static inline void meter_begin(struct service *s)
+{
+    const struct quarantine *q = driver_quarantine(s->driver);
+
+    s->meter.steps = 0;
+    s->meter.cpu = q == NULL ? NULL : q->clock;
+    s->meter.began_cpu_ms = meter_cpu_ms(&s->meter);
+    s->meter.database = driver_view(s->driver)->far;
+    if (s->meter.database != NULL) s->meter.before = *s->meter.database;
+}
+
+/* The task's steps so far, apart from its output, with the database time that the CPU clock confirms.
+ * A slow disk or a busy machine does not raise them, so they may decide what the client receives. */
+static inline uint64_t meter_cpu_steps(const struct service *s)
+{
+    const struct meter *m = &s->meter;
+
+    if (m->database == NULL || m->database->reads == m->before.reads) return m->steps;
+    const uint64_t took_us = m->database->took_us - m->before.took_us;
+    const uint64_t cpu_us = UINT64_C(1000) * (uint32_t) (meter_cpu_ms(m) - m->began_cpu_ms);
+    const uint64_t confirmed = (took_us < cpu_us ? took_us : cpu_us) * SHARE_UNIT_BYTES;
+
+    return m->steps > confirmed ? m->steps : confirmed;
+}
+
+/* The same with the time spent waiting, for deciding when work continues. Ordinary reads of the
+ * database are already counted as names and nodes, so only slower ones count in full. */
+static inline uint64_t meter_steps(const struct service *s)
+{
+    const struct meter *m = &s->meter;
+
+    if (m->database == NULL || m->database->reads == m->before.reads) return m->steps;
+    const uint64_t took_us = m->database->took_us - m->before.took_us;
+    const uint64_t ordinary_us =
+        (m->database->reads - m->before.reads) * METER_ORDINARY_READ_US;
+    const uint64_t excess_us = took_us > ordinary_us ? took_us - ordinary_us : 0;
+    const uint64_t counted =
+        m->steps + (excess_us + (took_us - excess_us) / 8) * SHARE_UNIT_BYTES;
+    const uint64_t confirmed = meter_cpu_steps(s);
+
+    return counted > confirmed ? counted : confirmed;
+}
+
+/* --- events --- */
+
+/* Charges work that a transaction causes for a connection with this many watches. False: the
+ * connection may not have it done. */
+bool meter_afford(struct conn *c, uint64_t steps, size_t watches);
+/* `room`: the bytes that the events may add to the output. */
+void meter_events_begin(struct conn *c, size_t room);
+/* An encoder stops when this is true. What it has written is then discarded. */
+static inline bool meter_events_are_over(const struct conn *c)
+{
+    const struct meter *m = &c->service->meter;
+
+    return m->steps > METER_EVENTS_STEPS || out_queued(&c->out) > m->queued_max;
+}
+/* `bytes`: of output that were copied. */
+void meter_events_end(struct conn *c, size_t bytes);
+
+#endif

@@ -1,0 +1,32 @@
+/* rival_check.h -- keeps a restored or recovered server from becoming a second cluster.
+ *
+ * Before it first serves, the server queries the peer port of every other server in `members`
+ * and of every former member. It poses as a new server of an unknown cluster, to which every
+ * release responds with its cluster ID.
+ *
+ *     result                                      action
+ *     a server belongs to a third cluster         record that, and exit
+ *     a majority still runs the old cluster       wait
+ *     a majority is empty, stopped or old         serve
+ *     otherwise                                   wait, unless the operator has declared
+ *                                                 the majority lost
+ *
+ * A server listens before it queries, so of two restored servers that can reach each other, at
+ * least one finds the other and never serves. `force-new-cluster` skips the check.
+ *
+ * Until it has grown again, the new cluster then keeps greeting the former members. If they
+ * start empty, they learn of it and do not create a cluster among themselves. */
+#ifndef CORE_SERVER_PEERS_RIVAL_CHECK_H
+#define CORE_SERVER_PEERS_RIVAL_CHECK_H
+
+#include "core/server/peers/peers.h"
+
+struct rival_check;
+
+/* Call it after peers_start(). Returns NULL unless the identity is `unconfirmed`, and clears
+ * that field when the server may serve. */
+struct rival_check *rival_check_start(struct peers *p);
+/* Accepts NULL. Call it before peers_stop(), and free() when the loop has run out. */
+void rival_check_stop(struct rival_check *c);
+
+#endif

@@ -1,0 +1,39 @@
+/* markers.h -- small files that record an unfinished procedure in a data directory.
+ *
+ * They survive a crash, and move aside with the identity file. */
+#ifndef CORE_SERVER_SETUP_MARKERS_H
+#define CORE_SERVER_SETUP_MARKERS_H
+
+#include "core/server/setup/config.h"
+
+/* A restore, or a recovery from a copy, is filling the directory. No server starts from it,
+ * and the next attempt replaces the files. It contains "restore" if the directory was empty
+ * before, so that all files may be deleted. */
+#define MARKER_FILLING "identity.filling"
+/* The directory was restored or recovered, and its server has not yet checked that no other
+ * cluster serves (core/server/peers/rival_check.h). Contains the former members that the
+ * server should query, in the syntax of `members`. */
+#define MARKER_UNCONFIRMED "identity.unconfirmed"
+/* The operator has declared that the former members are lost. Empty. */
+#define MARKER_MAJORITY_LOST "identity.majority-lost"
+/* The check found another cluster. Contains the address of its server. */
+#define MARKER_RIVAL "identity.rival"
+/* The cluster was restored or recovered without this server, which must not vote again even
+ * if the new cluster is down. Empty. */
+#define MARKER_OBSOLETE "identity.obsolete"
+#define MARKER_OBSOLETE_ADVICE                                                             \
+    "To join the rebuilt cluster, run `tidelockd set-aside` on the stopped server, and "   \
+    "start it again. Unless it uses `bootstrap = auto`, first replace `id` and `members` " \
+    "with `join = HOST:PORT`, the client address of a running server"
+
+bool marker_exists(const char *folder, const char *name);
+/* Appends the content and a NUL. Returns false if the file cannot be read. */
+bool marker_read(const char *folder, const char *name, struct buf *content);
+/* These are durable. They return 0, or an error code and one line in `why`. */
+int marker_write(const char *folder, const char *name, struct bytes content,
+                 char why[CONFIG_WHY_MAX]);
+int marker_remove(const char *folder, const char *name, char why[CONFIG_WHY_MAX]);
+/* Removes the markers of the check at the first start. */
+int marker_confirm(const char *folder, char why[CONFIG_WHY_MAX]);
+
+#endif

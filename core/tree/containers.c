@@ -1,0 +1,111 @@
+#include "core/tree/containers.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "core/tree/path.h"
+#include "core/tree/tx_inside.h"
+#include "core/tree/tx_meter.h"
+
+/* Returns false if an administrator has put an ephemeral node in its place. */
+static bool ensure_directory(struct tx *t, struct bytes path, enum node_life life)
+{
+    struct node n;
+
+    if (node_find(&t->over.view, path, &n)) return n.owner == 0;
+    tx_append_uncounted(t, &(struct op){ .kind = OP_CREATE, .path = path, .life = life });
+    return true;
+}
+
+/* The directory's counter makes the name unique, unless an administrator has taken it. */
+static void record_create(struct tx *t, struct bytes paths)
+{
+    const struct bytes directory = BYTES_LIT(TREE_EMPTIED);
+    struct op op = { .kind = OP_CREATE, .data = paths, .life = NODE_TTL, .life_ms = 1 };
+    char path[sizeof TREE_EMPTIED + 48];
+    struct node n;
+
+    if (!ensure_directory(t, path_parent(directory), NODE_STAYS) ||
+        !ensure_directory(t, directory, NODE_CONTAINER) ||
+        !node_find(&t->over.view, directory, &n)) {
+        return;
+    }
+    snprintf(path, sizeof path, TREE_EMPTIED "/%" PRIu64 "-%" PRIu64, t->zxid, n.created);
+    op.path = bytes_str(path);
+    if (!node_find(&t->over.view, op.path, &n)) tx_append_uncounted(t, &op);
+}
+
+static void records_create(struct tx *t, struct bytes paths)
+{
+    const struct tx_unasked unasked = tx_unasked_begin(t);
+
+    for (struct reader r = reader_of(paths); reader_left(&r) > 0;) {
+        const uint8_t *first = r.at;
+
+        while (reader_left(&r) > 0 && (size_t) (r.at - first) < REQUEST_BYTES_MAX / 2) {
+            (void) read_bytes(&r, LONG_PATH_BYTES_MAX);
+        }
+        record_create(t, bytes_of(first, (size_t) (r.at - first)));
+    }
+    tx_unasked_end(t, unasked);
+}
+
+/* An administrator can write anything to a record. */
+void containers_resume(struct tx *t, struct bytes path, const struct node *n)
+{
+    if (!bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED))) return;
+    for (struct reader r = reader_of(n->data); reader_left(&r) > 0 && !r.bad;) {
+        const struct bytes container = read_bytes(&r, LONG_PATH_BYTES_MAX);
+
+        if (!r.bad && path_check_long(container) == 0)
+            buf_put_bytes(&t->emptied, container);
+    }
+}
+
+/* One that went already, or got another child, or was made anew, is passed over. */
+static bool is_left_empty(struct tx *t, struct bytes path)
+{
+    struct node n;
+
+    return !path_is_root(path) && node_read(&t->over.view, path, &n) &&
+           n.life == NODE_CONTAINER && n.children == 0 && n.created > 0;
+}
+
+struct cleanup {
+    struct reader todo;
+    struct buf left; /* the containers that did not fit */
+    uint64_t deleted;
+};
+
+/* The deletion may empty the parent, which must still fit into a record. */
+static bool has_room(const struct tx *t, const struct cleanup *c, struct bytes path)
+{
+    const size_t reserved = reader_left(&c->todo) + c->left.len + CONTAINER_RECORDS_BYTES;
+
+    return c->deleted < CONTAINERS_MAX && t->cost < TX_COST_MAX / 4 &&
+           t->over.bytes < TX_HELD_BYTES_MAX &&
+           t->ops.len + reserved + 2 * (path.len + OP_HEAD_BYTES_MAX) <= TX_BYTES_MAX;
+}
+
+static void delete_chain(struct tx *t, struct cleanup *c, struct bytes path)
+{
+    for (; has_room(t, c, path); path = path_parent(path)) {
+        if (!is_left_empty(t, path)) return;
+        c->deleted++;
+        tx_append(t, &(struct op){ .kind = OP_DELETE, .path = path });
+    }
+    if (!path_is_root(path)) buf_put_bytes(&c->left, path);
+}
+
+void tx_finish(struct tx *t)
+{
+    if (t->emptied.len == 0) return;
+    struct cleanup c = { .todo = reader_of(buf_bytes(&t->emptied)) };
+
+    while (reader_left(&c.todo) > 0) {
+        delete_chain(t, &c, read_bytes(&c.todo, LONG_PATH_BYTES_MAX));
+    }
+    buf_clear(&t->emptied);
+    if (c.left.len > 0) records_create(t, buf_bytes(&c.left));
+    buf_fini(&c.left);
+}

@@ -1,0 +1,37 @@
+#include "core/tree/tx_meter.h"
+
+#include "core/base/errors.h"
+#include "core/tree/tx_inside.h"
+
+/* The remainder outlives the transaction, so that many small charges add up too. */
+void tx_charge(struct tx *t, uint64_t cost)
+{
+    t->cost += cost;
+    t->cost_remainder += cost;
+    if (t->work != NULL) *t->work += t->cost_remainder / COST_OF_TURN_WORK;
+    t->cost_remainder %= COST_OF_TURN_WORK;
+}
+
+int tx_check_cost(struct tx *t, uint64_t cost)
+{
+    if (t->over.bytes > TX_HELD_BYTES_MAX) {
+        tx_why(t,
+               "the nodes that one transaction changes, with their parents, are limited to "
+               "%d MiB: use several transactions",
+               TX_HELD_BYTES_MAX >> 20);
+        return ERR_TOO_LARGE;
+    }
+    if (t->cost + cost <= TX_COST_MAX) return 0;
+    tx_why(
+        t,
+        "the transaction would process more than %d MiB of stored data, where a parent "
+        "counts once for each child: use several transactions, or keep large data in nodes "
+        "without children",
+        TX_COST_MAX >> 20);
+    return ERR_TOO_LARGE;
+}
+
+bool tx_step_is_full(const struct tx *t)
+{
+    return t->cost >= TX_STEP_COST_MAX || t->over.bytes >= TX_HELD_BYTES_MAX / 4;
+}

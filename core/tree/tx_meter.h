@@ -1,0 +1,49 @@
+/* tx_meter.h -- the work that a transaction causes beyond the size of its operations.
+ *
+ * A small operation can be expensive: every server loads the node that it changes, and stores
+ * and hashes the whole parent again for each created or deleted child. tree_apply() and the
+ * walks of subtrees charge this work to the transaction, whatever started it. The meter
+ *
+ *   - rejects a transaction that would stall the servers, before the leader proposes it;
+ *   - ends a step of resumable work, such as a partial delete or the end of a session;
+ *   - adds to `tx.work`, which ends the leader's loop iteration and counts toward the user's share.
+ *
+ * The unit is one byte that is hashed, about 0.05 ns. The meter depends only on the tree, not on
+ * a clock or a cache. Pure. */
+#ifndef CORE_TREE_TX_METER_H
+#define CORE_TREE_TX_METER_H
+
+#include "core/tree/node.h"
+
+struct tx;
+
+enum {
+    /* About 60 ms on every server. A full multi may create children of the largest parent. */
+    TX_COST_MAX = 1152 << 20,
+    TX_LOADED_BYTES_MAX = 128 << 20, /* of deleted, replaced or checked nodes: as much */
+    TX_STEP_COST_MAX = 72 << 20,     /* of one step of resumable work */
+    TX_HELD_BYTES_MAX = 32 << 20, /* changed cells; every server holds them until a flush */
+    COST_OF_WALKED_NODE = 9 << 10,
+    COST_OF_HIDDEN_NODE = 72 << 10, /* a seek and a permission check */
+    COST_OF_TURN_WORK =
+        128 << 10, /* one unit of `tx.work`, 20 us with the leader's copies */
+};
+
+static inline uint64_t cost_of_rewrite(const struct node *n)
+{
+    return n->data.len + n->acl.len;
+}
+
+/* A server that does not have the node in its cache reads it from the database. */
+static inline uint64_t cost_of_load(const struct node *n)
+{
+    return (TX_COST_MAX / TX_LOADED_BYTES_MAX) * cost_of_rewrite(n);
+}
+
+void tx_charge(struct tx *t, uint64_t cost);
+/* 0, or ERR_TOO_LARGE if the transaction cannot afford `cost` more, or holds too much already. */
+int tx_check_cost(struct tx *t, uint64_t cost);
+/* Resumable work adds no more to the transaction, and continues in another one. */
+bool tx_step_is_full(const struct tx *t);
+
+#endif

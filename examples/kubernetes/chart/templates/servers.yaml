@@ -1,0 +1,107 @@
+{{- $name := .Release.Name -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+  labels: { app: {{ $name }} }
+data:
+  tidelockd.conf: |
+    {{- include "tidelock.config" . | nindent 4 }}
+---
+# Nodes are drained one at a time, so the cluster keeps its quorum.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: { app: {{ $name }} }
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: {{ $name }} }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: { app: {{ $name }} }
+spec:
+  serviceName: {{ $name }}-peers
+  replicas: {{ if include "tidelock.procedure" . }}0{{ else }}{{ .Values.replicas }}{{ end }} # must match `members`
+  podManagementPolicy: Parallel # the first start needs all pods
+  minReadySeconds: 10
+  selector:
+    matchLabels: { app: {{ $name }} }
+  template:
+    metadata:
+      labels: { app: {{ $name }} }
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "7402"
+        checksum/config: {{ include "tidelock.config" . | sha256sum | trunc 16 | quote }}
+    spec:
+      {{- include "tidelock.pod" . | nindent 6 }}
+      terminationGracePeriodSeconds: 30 # to transfer leadership and finish requests
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector: { matchLabels: { app: {{ $name }} } }
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: {{ $name }} } }
+      containers:
+        - name: tidelockd
+          {{- include "tidelock.container" . | nindent 10 }}
+          args:
+            - --config=/etc/tidelock/tidelockd.conf
+            - --advertise=$(POD_NAME).{{ $name }}-peers.$(POD_NAMESPACE).svc:7400
+            - --advertise-peer=$(POD_NAME).{{ $name }}-peers:7401
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            # For `kubectl exec POD -- tidelock ...`, which then acts as an administrator.
+            - { name: TIDELOCK_SERVERS, value: "unix:/var/lib/tidelock/admin.sock" }
+            - { name: TIDELOCK_TLS, value: /etc/tidelock/tls/server.pem }
+          ports:
+            - { name: client, containerPort: 7400 }
+            - { name: peer, containerPort: 7401 }
+            - { name: admin, containerPort: 7402 }
+          # A restart helps if /livez fails, but not if /readyz fails.
+          startupProbe:
+            httpGet: { path: /livez, port: admin }
+            periodSeconds: 10
+            failureThreshold: 30
+          livenessProbe:
+            httpGet: { path: /livez, port: admin }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: admin }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          volumeMounts:
+            {{- include "tidelock.serverMounts" . | nindent 12 }}
+            {{- if .Values.backup.archive }}
+            - { name: backup, mountPath: /var/lib/tidelock-backup/archive, subPath: archive }
+            {{- end }}
+      volumes:
+        {{- include "tidelock.configVolume" . | nindent 8 }}
+        {{- include "tidelock.tlsVolume" . | nindent 8 }}
+        {{- if .Values.backup.archive }}
+        {{- include "tidelock.backupVolume" . | nindent 8 }}
+        {{- end }}
+  persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Retain }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources: { requests: { storage: {{ .Values.storage.size }} } }

@@ -1,0 +1,187 @@
+-- grant.lua -- the life cycle that locks, permits, terms, claims and memberships share.
+
+local tidelock <const>, shared <const> = ...
+local native <const>, failure <const> = shared.native, shared.failure
+local check_options <const>, PLAIN <const> = shared.check_options, shared.PLAIN
+local unpack <const> = table.unpack or rawget(_G, "unpack")
+
+-- By grant:
+--   watch      has no events, and its next() fails once the grant has ended
+--   loss       why the grant was lost; `seen`: the application has been given that error
+--   releasing, released
+--   scope      of the leader loop that runs this term; `in_loop`: there is such a loop
+local states <const> = setmetatable({}, { __mode = "k" })
+
+-- Recipes know nothing of prefixes: they are given full paths, and return such.
+local function args_of(grant)
+  local args <const> = { path = grant.client:path(grant.path), token = grant.token }
+  for i, path in ipairs(grant.paths or {}) do
+    args.paths = args.paths or {}
+    args.paths[i] = grant.client:path(path)
+  end
+  return args
+end
+
+local function lose(grant, code, why)
+  local state <const> = states[grant]
+  state.loss = state.loss or failure(code, ("%s was lost: %s"):format(grant.path, why))
+  return state.loss
+end
+
+-- Why the grant is not held, or nil.
+local function end_of(grant)
+  local state <const> = states[grant]
+  if state.loss then return state.loss end
+  if state.releasing or state.released then return failure("closed", grant.path .. " was released") end
+  -- The watch comes last, because a new session may open meanwhile.
+  local is_held <const>, session <const> = native.is_held(state.watch.raw or state.watch), grant.client:session()
+  local _, err = state.watch:next(0)
+  if err.code == "no_node" then return lose(grant, err.code, "its node was deleted, or its time limit has passed") end
+  if err.code ~= "timeout" and err.code ~= "closed" then return lose(grant, err.code, err.message) end
+  if not session or grant.client.raw and grant.client.closing then
+    return lose(grant, "closed", "the client was closed")
+  end
+  if err.code == "closed" then return failure("closed", grant.path .. " was released") end -- by client:call
+  if session == "over" then return lose(grant, "session_expired", "the session has expired") end
+  if not is_held then return lose(grant, "no_node", "its time limit has passed") end
+end
+
+local function report(grant, err)
+  states[grant].seen = err ~= nil
+  return err
+end
+
+local base <const> = {}
+
+--- Whether a grant is still held, as far as this client knows. It does not contact a server. A loss
+-- takes time to be reported, so writes should still carry the guard.
+-- @function lock:held
+-- @return true; or false, err: code "no_node" when it was deleted or its time is up, "session_expired",
+--         or "closed" after this client released it or was closed
+function base:held()
+  local err <const> = report(self, end_of(self))
+  if err then return false, err end
+  return true
+end
+
+--- Wait until a grant ends.
+-- @function lock:wait_lost
+-- @param timeout_ms  default: no limit
+-- @return the err that held() returns; or nil, err with code "timeout" if it is still held. In a
+--         leader task, a scope that has already ended is returned like a loss, or the task would spin
+function base:wait_lost(timeout_ms, options)
+  local state <const> = states[self]
+  local scope <const> = check_options(options, PLAIN).scope or state.scope
+  local ended <const> = end_of(self) or state.in_loop and scope and scope:error()
+  if ended then return report(self, ended) end
+  local _, err = state.watch:next(timeout_ms, { scope = scope })
+  if err.code == "timeout" or err.code == "cancelled" then return nil, err end
+  return report(self, end_of(self) or err)
+end
+
+-- The C half calls this for a guard.
+function base:__lost()
+  return states[self] ~= nil and end_of(self) ~= nil and states[self].loss ~= nil
+end
+
+-- It never suspends a coroutine that cannot yield, such as one that is being closed.
+local function send_release(grant, name, args, options)
+  local c <const> = grant.client
+  if not c.raw or shared.can_yield() then return c:call(name, args, options) end
+  native.starts.call(c.raw, name, args)
+  return nil, failure("pending", "the release continues in the background", true)
+end
+
+local function finish(grant)
+  states[grant].released, grant.released = true, true
+  states[grant].watch:close()
+end
+
+-- Ends a grant with the recipe function `name`, and returns its result, or nil, err. A grant whose
+-- release was certainly rejected is still held. A release that may still take effect is not repeated,
+-- because it would end another re-entrant hold.
+local function give_back(grant, name, extra, options)
+  local state <const>, ended <const> = states[grant], end_of(grant)
+  -- A release in a later session would skip the lock delay that follows the expiry.
+  if ended and ended.code == "session_expired" then return nil, ended end
+  local args <const> = args_of(grant)
+  for key, value in pairs(extra or {}) do args[key] = value end
+  state.releasing = true
+  local result <const>, err <const> = send_release(grant, name, args, options)
+  state.releasing = false
+  if result or err.maybe_done then finish(grant) end
+  if err and err.code == "session_expired" then lose(grant, err.code, "the session has expired") end
+  if err and err.code == "closed" then lose(grant, err.code, "the client was closed") end
+  return result, err
+end
+
+local function is_ending(grant)
+  return states[grant].released or states[grant].releasing
+end
+
+-- Returns true if the grant was held until now, or had been released before.
+local function release(grant, extra, options)
+  if is_ending(grant) then return true end
+  local how <const> = getmetatable(grant).release_by
+  local result <const>, err <const> = give_back(grant, how.name, extra, options)
+  if result and result[how.outcome] == false then lose(grant, "no_node", "it had ended before its release") end
+  if states[grant].loss then return nil, states[grant].loss end
+  if not result then return nil, err end
+  return true
+end
+
+-- An explicit release reports a deletion only if no other method has returned it.
+local function release_explicitly(grant, extra, options)
+  local state <const> = states[grant]
+  local was_seen <const> = state.seen
+  local done <const>, err <const> = release(grant, extra, options)
+  if done or was_seen and err == state.loss and err.code == "no_node" then return true end
+  report(grant, state.loss)
+  return nil, err
+end
+
+--- Give the grant back. Doing it twice is no error.
+-- @function lock:release
+-- @return true; or nil, err: the cause if the grant had been lost, and no method has returned that loss
+function base:release(options)
+  return release_explicitly(self, nil, check_options(options, PLAIN))
+end
+
+-- The end of a block raises a loss that the application has not noticed. A coroutine that has closed
+-- the client itself knows of that. Only the response can show a late loss, so it is awaited for as long
+-- as the session lives, unless no server is reachable to begin with.
+local function close(grant, extra, err)
+  local state <const>, c <const> = states[grant], grant.client
+  release(grant, extra, { timeout_ms = c:reachable() and tidelock.forever or nil })
+  if err ~= nil or not state.loss or state.seen or state.loss.code == "forked" then return end
+  if state.loss.code == "closed" and (not c.raw or c.closed_by == coroutine.running()) then return end
+  error(report(grant, state.loss), 0)
+end
+
+function base:__close(err)
+  close(self, nil, err)
+end
+
+-- `outcome` is the field of the function's result that is false if there was nothing to release.
+local function class_of(name, outcome)
+  local class <const> = { release_by = { name = name, outcome = outcome } }
+  for key, method in pairs(base) do class[key] = method end
+  class.__index = class
+  return class
+end
+
+-- `deadline` is that of the maximum hold time, by native.clock_ms(). The process may have been paused past the
+-- session's deadline since the grant arrived.
+local function adopt(class, grant, deadline)
+  local c <const> = grant.client
+  local watch <const> = native.watch_lock(c.raw or c, grant.token, deadline or 0, unpack(grant.paths or { grant.path }))
+  states[grant] = { watch = c.raw and shared.wrap_watch(c, watch) or watch }
+  local ended <const> = end_of(grant)
+  if ended and (ended.code == "session_expired" or ended.code == "closed") then return nil, ended end
+  return setmetatable(grant, class)
+end
+
+shared.grant = { states = states, args_of = args_of, end_of = end_of, report = report, finish = finish,
+                 give_back = give_back, send_release = send_release,
+                 is_ending = is_ending, release = release, release_explicitly = release_explicitly, close = close,
+                 class_of = class_of, adopt = adopt }

@@ -1,0 +1,79 @@
+#include "lua/sandbox/compile.h"
+
+#include <ctype.h>
+
+#include "core/base/limits.h"
+#include "core/base/os_time.h"
+
+enum { PIECE_BYTES = 512 };
+
+struct pieces {
+    struct bytes rest;
+    struct compile_meter *meter;
+    uint64_t cpu_us_max, checked_us;
+    bool too_slow;
+};
+
+static void measure(struct pieces *p)
+{
+    const uint64_t now_us = os_us(CLOCK_THREAD_CPUTIME_ID);
+
+    p->meter->cpu_us += now_us - p->checked_us;
+    p->checked_us = now_us;
+}
+
+static uint64_t allowed_us(const struct pieces *p)
+{
+    const uint64_t bytes =
+        p->meter->bytes < REQUEST_BYTES_MAX ? p->meter->bytes : REQUEST_BYTES_MAX;
+
+    return p->cpu_us_max + p->cpu_us_max * bytes / REQUEST_BYTES_MAX;
+}
+
+static const char *next_piece(lua_State *L, void *ctx, size_t *len)
+{
+    struct pieces *p = ctx;
+    const uint8_t *piece = p->rest.ptr;
+
+    (void) L;
+    *len = 0;
+    if (p->rest.len == 0) return NULL;
+    if (p->cpu_us_max != 0) measure(p);
+    p->too_slow = p->too_slow || p->meter->cpu_us > allowed_us(p);
+    if (p->too_slow) return NULL;
+    *len = p->rest.len < PIECE_BYTES ? p->rest.len : PIECE_BYTES;
+    p->rest = bytes_of(piece + *len, p->rest.len - *len);
+    p->meter->bytes += *len;
+    return (const char *) piece;
+}
+
+int compile_text(lua_State *L, const char *title, struct bytes source, uint64_t cpu_ms_max,
+                 struct compile_meter *meter)
+{
+    struct pieces p = { .rest = source, .meter = meter, .cpu_us_max = 1000 * cpu_ms_max };
+
+    if (cpu_ms_max != 0) p.checked_us = os_us(CLOCK_THREAD_CPUTIME_ID);
+    const int status = lua_load(L, next_piece, &p, title, "t");
+
+    if (cpu_ms_max != 0) measure(&p);
+    return p.too_slow ? COMPILE_TOO_SLOW : status;
+}
+
+static bool is_in_word(uint8_t c)
+{
+    return c == '_' || isalnum(c);
+}
+
+size_t compile_count_jumps(struct bytes source)
+{
+    size_t count = 0;
+
+    for (size_t start = 0, end = 0; start < source.len; start = ++end) {
+        while (end < source.len && is_in_word(source.ptr[end])) end++;
+        const struct bytes word = bytes_of(source.ptr + start, end - start);
+
+        count +=
+            bytes_equal(word, BYTES_LIT("goto")) || bytes_equal(word, BYTES_LIT("break"));
+    }
+    return count;
+}

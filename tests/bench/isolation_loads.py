@@ -1,0 +1,354 @@
+"""isolation_loads.py -- the loads of isolation.py. Every request is within the documented limits.
+
+A server may reject any of them. A load then goes on, and its summary counts the errors by name.
+"""
+import collections
+import functools
+import itertools
+import struct
+import time
+from typing import Any, Callable, Counter, Dict, Iterable, List
+
+import zk_client
+from secured import Client, Secured
+from tidelock import Closed, Refused, pack, refusal, wait_for
+from two_users import LAST, SERVERS, Request, exchange, packed
+
+LARGE = bytes(1000000)
+REPEAT_SECONDS = 8  # a repetition that the servers throttle ends after this time
+RECIPE = b"""
+local m = {}
+m.on = { { path = "/greedy/fuse/*", react = "_write" } }
+local function filler(kilobytes) return ("x"):rep(1000):rep(kilobytes) end
+function m._write(tx, event)
+  local kilobytes = tonumber(event.path:match("%d*$"))
+  if event.kind ~= "delete" or not kilobytes then return end
+  tx:set("/greedy/one", filler(kilobytes // 2))
+  tx:set("/greedy/two", filler(kilobytes // 2))
+end
+function m.create(tx, args)
+  for _, path in ipairs(args.paths) do
+    tx:create(path, nil, { [args.kind] = true, parents = true })
+  end
+end
+function m.wait(tx, args)
+  local prefix = "/greedy/" .. args.n .. ("x"):rep(980)
+  for i = 1, args.paths do tx:exists(prefix .. i) end
+  return tx:wait()
+end
+function m.sum(tx, n) local s = 0 for i = 1, n do s = s + i end return s end
+return m
+"""
+
+
+def prepare(cluster: Secured) -> None:
+    cluster.add_user("greedy", "own greedy_* /greedy", "admin /greedy")
+    cluster.cli("user", "allow", "anybody", "read", "/public", check=True)
+    with cluster.root() as root:
+        for path in "/greedy/one", "/greedy/two":
+            root.call("create", path, b"", parents=True)
+    with cluster.connect("greedy") as greedy:
+        greedy.call("create", "/tidelock/recipes/greedy_load", RECIPE, parents=True)
+
+
+class Greedy:
+    """The greedy user, with a connection to the leader and a session on it."""
+
+    def __init__(self, cluster: Secured, scale: float) -> None:
+        self.cluster, self.scale, self.leader = cluster, scale, cluster.leader()
+        self.outcomes: Counter[str] = collections.Counter()
+        self.held: List[Client] = []
+        self.client = self.connect(self.leader)
+        self.open_session(600000)
+
+    def scaled(self, limit: int) -> int:
+        return max(1, round(limit * self.scale))
+
+    def summary(self) -> str:
+        return ", ".join("%s %d" % outcome for outcome in self.outcomes.most_common())
+
+    def connect(self, server: int) -> Client:
+        """The connection stays open until the load ends."""
+        self.held.append(self.cluster.connect("greedy", server))
+        self.held[-1].socket.settimeout(90)
+        return self.held[-1]
+
+    def open_session(self, timeout_ms: int) -> None:
+        self.session = self.client.call("session.open", timeout_ms=timeout_ms)
+        self.seqs = itertools.count(1)
+
+    def numbered(self) -> Dict[str, int]:
+        return {"session": self.session["id"], "seq": next(self.seqs)}
+
+    def ask(self, method: str, *arguments: Any, on: Any = None, **options: Any) -> Any:
+        return self.outcome(method, lambda: (on or self.client).call(method, *arguments, **options))
+
+    def outcome(self, method: str, request: Callable[[], Any]) -> Any:
+        """The result, or None after an error."""
+        try:
+            result = request()
+        except Refused as error:
+            self.outcomes["%s:%s" % (method, error.name)] += 1
+            return None
+        self.outcomes[method] += 1
+        return result
+
+    def multi(self, ops: Iterable[List[Any]], in_session: bool = False) -> None:
+        """In as few requests as the limits allow."""
+        part: List[List[Any]] = []
+        size = 0
+        for op in itertools.chain(ops, [[]]):
+            size += len(pack(op))
+            if part and (not op or len(part) == 1024 or size > 1040000):
+                self.ask("multi", part, **(self.numbered() if in_session else {}))
+                part, size = [], len(pack(op))
+            part.append(op)
+
+    def create(self, paths: Iterable[str], **options: Any) -> None:
+        self.multi((["create", path, None, dict(options, parents=True)] for path in paths),
+                   "ephemeral" in options)
+
+    def watch(self, server: int, count: int, path: str, *options: Dict[str, bool]) -> None:
+        """The watches take their options in turn. Nobody reads their events."""
+        tails = [pack(path) + pack(one) for one in options]  # packing each watch takes too long
+        for first in range(0, count, 1000):
+            if first % 100000 == 0:
+                client = self.connect(server)
+            ids = range(first + 1, min(count, first + 1000) + 1)
+            head = pack([0, LAST, "watch.many", [[]]])[:-1] + struct.pack(">BH", 0xDC, len(ids))
+            client.send_raw(head + b"".join(b"\x93\xce" + struct.pack(">I", i) +
+                                            tails[i % len(tails)] for i in ids))
+            self.outcome("watch.many", functools.partial(client.answer, LAST))
+
+    def wait_gone(self, path: str, seconds: float) -> None:
+        with self.cluster.root(self.leader) as root:
+            wait_for(lambda: time.sleep(0.1) or refusal(root, "stat", path) == "no_node",
+                     path + " is deleted", seconds)
+
+
+def for_a_while(count: int) -> Iterable[int]:
+    until = time.monotonic() + REPEAT_SECONDS
+    return itertools.takewhile(lambda _: time.monotonic() < until, range(count))
+
+
+# --- work that the servers start themselves ---
+
+def container_chains(other_nodes: int) -> Callable[[Greedy], None]:
+    """A session expires whose nodes keep chains of 100 containers alive."""
+    def load(g: Greedy) -> None:
+        tops = ["/greedy/%03d" % i + "x" * 800 for i in range(g.scaled(100))]
+        g.multi(["create", top + "/a" * depth, None, {"container": True}]
+                for top in tops for depth in range(100))
+        g.open_session(4000)
+        g.create([top + "/a" * 100 for top in tops] +
+                 ["/greedy/z%d" % i for i in range(other_nodes)], ephemeral=True)
+        g.client.close()
+        g.wait_gone(tops[-1], 30)
+    return load
+
+
+def idle_directory(g: Greedy) -> None:
+    """A trigger writes 1.4 MB while 1.5 MB of attached paths are cleaned up, a minute later."""
+    g.ask("call", "greedy_load.create", {"kind": "transient", "paths": ["/greedy/fuse/1400"]})
+    paths = ["/greedy/fuse/log"]
+    paths += ["/greedy/fuse/log/" + "x" * 975 + str(i) for i in range(g.scaled(1550))]
+    for first in range(0, len(paths), 50):
+        g.ask("call", "greedy_load.create", {"kind": "attached", "paths": paths[first:first + 50]})
+    g.wait_gone("/greedy/fuse/1400", 90)
+
+
+def ttl_chain(g: Greedy) -> None:
+    """A trigger writes 1.4 MB while a node's TTL ends a chain of containers."""
+    top = "/greedy/" + "x" * 10
+    g.multi(["create", top + "/a" * depth, None, {"container": True}]
+            for depth in range(g.scaled(500)))
+    g.create([top + "/a" * g.scaled(500), "/greedy/fuse/1400"], ttl_ms=1000)
+    g.wait_gone(top, 30)
+
+
+def resent_calls(g: Greedy) -> None:
+    """A session closes with waiting calls that were sent 17 times, and a trigger that writes."""
+    g.create(["/greedy/fuse/900"] + ["/greedy/z%d" % i + "x" * 990 for i in range(750)],
+             ephemeral=True)
+    calls = packed([("call", "greedy_load.wait", {"n": 0, "paths": 1}, g.numbered())
+                    for _ in range(g.scaled(4000))])
+    for attempt in range(18):
+        g.client.close()
+        g.client = g.connect(attempt % len(SERVERS))
+        g.ask("session.attach", g.session["id"], g.session["secret"])
+        if attempt < 17:
+            g.client.send_raw(calls)
+            g.ask("touch", "/greedy")  # it is answered after the leader has seen the calls
+    g.ask("session.close", g.session["id"])
+
+
+# --- watches ---
+
+def watch_fan_out(g: Greedy) -> None:
+    paths = ["/greedy/many/%d" % i for i in range(1000)]
+    g.create(paths)
+    for server in SERVERS:
+        g.watch(server, g.scaled(250000), "/greedy/many", {"recursive": True})
+    g.multi(["set", path, b"x"] for path in paths)
+
+
+def value_watches(g: Greedy) -> None:
+    for server in SERVERS:
+        g.watch(server, g.scaled(100000), "/greedy/one",
+                {"data": True, "value": True}, {"data": True, "value": False})
+    g.ask("set", "/greedy/one", LARGE)
+
+
+def unread_snapshots(g: Greedy) -> None:
+    g.multi(["create", "/greedy/many/%d" % i, bytes(10000), {"parents": True}] for i in range(200))
+    batch = packed([("watch", "/greedy/many", i + 1, {"recursive": True, "snapshot": True})
+                    for i in range(g.scaled(4000))])
+    for _ in range(60):
+        client = g.connect(g.leader)
+        client.socket.settimeout(0.05)
+        try:
+            client.send_raw(batch)
+        except Closed:
+            g.outcomes["not read"] += 1
+    time.sleep(2)
+
+
+# --- recipes ---
+
+def waiting_paths(g: Greedy) -> None:
+    """Each call waits for 1,000 long paths, and then the user lists the calls."""
+    for n in for_a_while(g.scaled(16384)):
+        if n % 4096 == 0:
+            g.open_session(600000)
+        g.client.send("call", "greedy_load.wait", {"n": n, "paths": 1000}, **g.numbered())
+        if n % 16 == 15:
+            g.ask("touch", "/greedy")
+    g.outcomes.update(error["name"] for error, _ in g.client.answers.values() if error)
+    g.ask("recipe.waiting")
+
+
+def recipe_compile(g: Greedy) -> None:
+    for body in ("return a" + " or a" * g.scaled(208000),
+                 "if a then" + " elseif a then" * g.scaled(74000) + " end"):
+        source = "local m = {}\nfunction m.any(tx, a) %s end\nreturn m\n" % body
+        if g.ask("create", "/tidelock/recipes/greedy_%d" % len(body), source):
+            for server in SERVERS:
+                g.ask("query", "greedy_%d.any" % len(body), 1, on=g.connect(server))
+
+
+def deploy_comparing(g: Greedy, name: str, kilobytes: int, times: int) -> None:
+    """Lua compares strings slowly if they consist of zero bytes, and fuel does not see it."""
+    g.ask("create", "/greedy/" + name, b"")
+    g.ask("create", "/tidelock/recipes/greedy_" + name, """
+        local m, s = {}, ("\\0"):rep(1000):rep(%d)
+        function m.run() for i = 1, %d do if s < s then return end end end
+        m.on = { { path = "/greedy/%s", react = "_run" } }
+        m._run = m.run
+        return m""" % (kilobytes, times, name))
+
+
+def slow_calls(g: Greedy) -> None:
+    """Bursts of calls that use almost no fuel, with and without exceeding their CPU time."""
+    for kilobytes, times in (16, 100), (16, 100000), (1000, 100000):
+        name = "slow%d_%d" % (kilobytes, times)
+        deploy_comparing(g, name, kilobytes, times)
+        for _ in range(g.scaled(8)):
+            g.client.send("call", "greedy_%s.run" % name, None)
+        g.ask("call", "greedy_%s.run" % name, None)
+
+
+def slow_triggers(g: Greedy) -> None:
+    """Each operation of a multi fires a trigger that takes about 10 ms and almost no fuel."""
+    deploy_comparing(g, "slow", 16, 100)
+    g.multi(["set", "/greedy/slow", b""] for _ in range(g.scaled(1024)))
+
+
+def mirror_under_load(g: Greedy) -> None:
+    """Twelve connections run long calls, and a thirteenth writes what the user mirrors."""
+    g.cluster.cli("mirror", "enable", "/greedy/one", "--lease", "1000", check=True)
+    mirror = g.connect(g.leader)
+    g.ask("watch", "/greedy/one", 1, recursive=True, on=mirror)
+    for _ in range(12):
+        g.connect(g.leader).send_raw(packed([("call", "greedy_load.sum", 400000)] * g.scaled(400)))
+    g.ask("mirror.lease", 1, on=mirror)
+    writer = g.connect(g.leader)
+    writer.send("set", "/greedy/one", b"1")
+    while not any(note[0] == "events" for note in mirror.notes):
+        while mirror.notes:
+            kind, params = mirror.notes.pop()
+            if kind == "recall":
+                mirror.send("mirror.release", *params)
+                g.outcomes["recall"] += 1
+        time.sleep(0.02)
+        mirror.call("mirror.lease", 1)
+
+
+# --- nodes ---
+
+def large_parent(g: Greedy) -> None:
+    g.create("/greedy/one/%d" % i for i in range(g.scaled(9999)))
+    g.ask("set", "/greedy/one", LARGE)
+    g.ask("delete_tree", "/greedy/one")
+
+
+def large_parent_multi(g: Greedy) -> None:
+    g.ask("set", "/greedy/one", LARGE)
+    g.create("/greedy/one/%d" % i for i in range(g.scaled(4096)))
+
+
+def large_parent_session(g: Greedy) -> None:
+    g.create(("/greedy/one/%d" % i for i in range(g.scaled(9999))), ephemeral=True)
+    g.ask("set", "/greedy/one", LARGE)
+    g.ask("session.close", g.session["id"])
+
+
+def touch_large_nodes(g: Greedy) -> None:
+    paths = ["/greedy/n%d" % i for i in for_a_while(g.scaled(1024))
+             if g.ask("create", "/greedy/n%d" % i, LARGE)]
+    g.multi(["touch", path] for path in paths)
+
+
+def nested_quotas(g: Greedy) -> None:
+    deep = "/greedy" + "/a" * 500
+    g.create([deep])
+    for depth in range(g.scaled(500)):
+        g.ask("quota.set", "/greedy" + "/a" * (depth + 1), nodes=1000000)
+    g.multi(["create", "%s/%d" % (deep, i), None] for i in range(1024))
+
+
+def repeated_acks(g: Greedy) -> None:
+    count = g.scaled(8192)
+    for first in range(0, count + 1, 1024):
+        exchange(g.client, packed([("touch", "/greedy", g.numbered())
+                                   for _ in range(first, min(count + 1, first + 1024))]))
+    g.ask("session.ack", g.session["id"], count + 1, list(range(1, count + 1)))
+    acks: List[Request] = [("session.ack", g.session["id"], 1, [1])] * 4000
+    exchange(g.client, packed(acks))
+
+
+def zookeeper_acl(g: Greedy) -> None:
+    """A client without an account has 100 logins, and an ACL that repeats the scheme `auth`."""
+    auth = zk_client.text(b"auth") + zk_client.text(b"")
+    entries = [struct.pack(">i", bits) + auth for bits in [1, 2] + [4] * g.scaled(65000)]
+    create = zk_client.text(b"/node") + zk_client.text(b"") + struct.pack(">i", len(entries))
+    for address in g.cluster.zookeeper:
+        client = zk_client.Client([address], 40000, g.cluster.tls)
+        client.sock.settimeout(90)
+        for i in range(100):
+            client.send(struct.pack(">iii", -4, zk_client.AUTH, 0) + zk_client.text(b"digest") +
+                        zk_client.text(b"u%d:secret" % i))
+            client.frame()
+        code = client.do(zk_client.CREATE, create + b"".join(entries) + bytes(4))[0]
+        g.outcomes["create:%d" % code] += 1
+
+
+LOADS: Dict[str, Callable[[Greedy], None]] = {
+    "idle": lambda g: time.sleep(2),
+    "session-end": container_chains(1000),
+    "session-end-at-once": container_chains(0),
+    **{load.__name__.replace("_", "-"): load for load in (
+        idle_directory, ttl_chain, resent_calls, watch_fan_out, value_watches, unread_snapshots,
+        waiting_paths, recipe_compile, slow_calls, slow_triggers, mirror_under_load, large_parent,
+        large_parent_multi, large_parent_session, touch_large_nodes, nested_quotas, repeated_acks,
+        zookeeper_acl)},
+}

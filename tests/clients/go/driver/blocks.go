@@ -1,0 +1,69 @@
+package main
+
+import (
+	"context"
+	"sync"
+
+	tidelock "tidelock.invalid/tidelock.git/clients/go"
+)
+
+var (
+	errThrown = &tidelock.Error{Name: "thrown", Message: "the body failed"}
+	tells     sync.Map // the channel of each body, by ID
+)
+
+func tellsOf(id any) chan string {
+	found, _ := tells.LoadOrStore(id, make(chan string, 64))
+	return found.(chan string)
+}
+
+func emitEvent(event ...any) { respond(0, event, nil) }
+
+func forget(table *sync.Map) {
+	table.Range(func(key, _ any) bool {
+		table.Delete(key)
+		return true
+	})
+}
+
+// body is the task of a block or a leader loop. It is slow to stop: only a tell ends it.
+func body(ctx context.Context, c *tidelock.Client, id any, grant *tidelock.Grant) error {
+	told := tellsOf(id)
+	emitEvent("entered", id, grant.Token)
+	defer emitEvent("left", id)
+	for signal := ctx.Done(); ; {
+		select {
+		case <-signal:
+			signal = nil
+			emitEvent("interrupted", id)
+		case what := <-told:
+			switch what {
+			case "return":
+				return nil
+			case "throw":
+				return errThrown
+			}
+			c.Close()
+			emitEvent("closed", id)
+		}
+	}
+}
+
+func blockCommand(ctx context.Context, c *tidelock.Client, name string, id any, argument string) error {
+	switch name {
+	case "tell":
+		tellsOf(id) <- argument
+		return nil
+	case "loop":
+		return c.WhileLeading(ctx, argument, "", func(ctx context.Context, term *tidelock.Grant) error {
+			grants.Store(argument, held{Grant: term})
+			return body(ctx, c, id, term)
+		})
+	}
+	grant := grantAt(argument)
+	do := grant.Do
+	if grant.claim != nil {
+		do = grant.claim.Do
+	}
+	return do(ctx, func(ctx context.Context, g *tidelock.Grant) error { return body(ctx, c, id, g) })
+}

@@ -1,0 +1,45 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<!-- A Spring Boot application that uses the installed adapters, as a user's project does. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>org.springframework.boot</groupId>
+    <artifactId>spring-boot-starter-parent</artifactId>
+    <version>3.5.16</version>
+    <relativePath/>
+  </parent>
+  <groupId>example</groupId>
+  <artifactId>workers</artifactId>
+  <version>1</version>
+
+  <dependencies>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-starter</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>net.javacrumbs.shedlock</groupId>
+      <artifactId>shedlock-spring</artifactId>
+      <version>6.10.0</version>
+    </dependency>
+    <dependency>
+      <groupId>tidelock</groupId>
+      <artifactId>tidelock-shedlock</artifactId>
+      <version>0.4.0</version>
+    </dependency>
+    <dependency>
+      <groupId>tidelock</groupId>
+      <artifactId>tidelock-spring-integration</artifactId>
+      <version>0.4.0</version>
+    </dependency>
+    <dependency>
+      <groupId>tidelock</groupId>
+      <artifactId>tidelock-opentelemetry</artifactId>
+      <version>0.4.0</version>
+    </dependency>
+    <dependency>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-sdk-testing</artifactId>
+    </dependency>
+  </dependencies>
+</project>

@@ -1,0 +1,125 @@
+"""What the ten rules of clients/README.md allow, given what has certainly happened.
+
+The model uses only the order of causes and effects. Where a race has two correct outcomes, it
+accepts both. Its one use of a clock is a lower bound, which a busy machine cannot break.
+"""
+from dataclasses import dataclass, field
+from typing import Dict, List, Optional, Set, Tuple
+
+Node = Tuple[str, int]  # path and token
+CLOSE_WAIT_S = 2.5  # a closing client waits longer than this for its tasks
+
+
+class Violation(AssertionError):
+    """`summary` is the same for all occurrences of one defect."""
+
+    def __init__(self, rule: int, summary: str, details: object = "") -> None:
+        self.summary = "rule %d: %s" % (rule, summary) if rule else summary
+        super().__init__(self.summary + (" (%s)" % (details,) if details else ""))
+
+
+def require(condition: object, rule: int, summary: str, details: object = "") -> None:
+    if not condition:
+        raise Violation(rule, summary, details)
+
+
+@dataclass
+class Grant:
+    kind: str
+    key: str
+    token: int
+    nodes: List[Node]
+    session: int
+    finished: bool = False  # the application has begun to give it back
+    known_over: bool = False  # the client has shown that it knows of its end
+    overdue: bool = False  # the client has signalled the end of its time limit
+
+
+@dataclass
+class Body:
+    """One run of a block, or of a leader loop's task."""
+    id: int
+    command: int
+    grant: Grant
+    told: str = ""  # "return" or "throw"
+    must_fail: bool = False
+    cancelled: bool = False
+
+
+@dataclass
+class Model:
+    impatient: bool = False  # the client's timeout is so short that any call may time out
+    refusing: bool = False  # the proxy has rejected sessions or keys
+    closing_since: Optional[float] = None
+    closed: bool = False  # the client has shown that it is closing
+    deleted: Set[Node] = field(default_factory=set)  # by the administrator
+    ended_sessions: Set[int] = field(default_factory=set)
+    grants: Dict[str, Grant] = field(default_factory=dict)  # the newest of each kind
+
+    def is_lost(self, grant: Grant) -> bool:
+        """On the servers, whether or not the client knows it."""
+        return grant.session in self.ended_sessions or bool(self.deleted & set(grant.nodes))
+
+    def may_be_lost(self, grant: Grant) -> bool:
+        return self.is_lost(grant) or grant.kind.startswith("timed") or bool(self.closing_since)
+
+    def excuses(self, error: str) -> bool:
+        """Whether a fault explains this error of any call."""
+        return bool(self.closing_since or self.refusing
+                    or self.ended_sessions and error in ("session_expired", "lock_lost")
+                    or self.impatient and error in ("timeout", "pending", "unreachable"))
+
+    def acquisition_failed(self, kind: str, error: str) -> None:
+        require(self.excuses(error) or kind.startswith("timed"), 5,
+                "an acquisition failed without a reason", error)
+
+    def entered(self, grant: Grant, was_over: bool) -> None:
+        require(not was_over, 1, "a block started after the end of its grant", grant.kind)
+
+    def entry_failed(self, grant: Grant, was_over: bool, error: str) -> None:
+        require(error, 1, "a block that did not run reported success", grant.kind)
+        require(was_over or self.may_be_lost(grant), 1, "a held grant was not entered", error)
+        require(error == "lock_lost" or self.excuses(error), 1,
+                "entering a grant that is not held gave the wrong error", error)
+
+    def leaving(self, body: Body, how: str) -> None:
+        grant = body.grant
+        body.told, grant.finished = how, True
+        body.must_fail = self.is_lost(grant) or grant.overdue or self.closed
+
+    def block_ended(self, body: Body, error: str) -> None:
+        grant = body.grant
+        grant.known_over = True
+        if body.told == "throw":
+            require(error == "thrown" or error and body.cancelled
+                    or error == "lock_lost" and self.may_be_lost(grant), 2,
+                    "a block hid its body's error", error)
+        elif not error:
+            require(not body.must_fail, 2, "a block reported success after %s" % (
+                "the loss of its grant" if self.is_lost(grant) else
+                "its time limit" if grant.overdue else "a close"), grant.kind)
+        else:
+            require(error == "lock_lost" and self.may_be_lost(grant) or self.excuses(error)
+                    or error == "cancelled" and body.cancelled, 2,
+                    "a block failed although its grant was held", error)
+
+    def loss_signalled(self, grant: Grant, cause: Optional[str]) -> None:
+        grant.known_over = True
+        causes = {"closed": self.closing_since,
+                  "session_expired": grant.session in self.ended_sessions,
+                  "no_node": self.is_lost(grant) or grant.kind.startswith("timed")}
+        require(causes.get(cause or ""), 3, "%s was not signalled as a loss" % (
+            "a close" if self.closing_since else "the end of a grant"),
+            "%s: %s" % (grant.kind, cause))
+
+    def handed_over(self, when: float, since: float, how: str) -> None:
+        require(when - since > CLOSE_WAIT_S, 4, "a grant was handed over while its task ran", how)
+
+    def write_ended(self, grant: Grant, was_lost: bool, error: str) -> None:
+        require(error or not was_lost, 7, "a write succeeded with the guard of a lost grant",
+                grant.kind)
+        require(not error or self.may_be_lost(grant) or grant.finished or self.excuses(error), 7,
+                "a write failed with the guard of a held grant", error)
+
+    def loop_ended(self, may_end: bool, error: str) -> None:
+        require(may_end or self.closing_since, 6, "a leader loop ended by itself", error)

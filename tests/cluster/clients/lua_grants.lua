@@ -1,0 +1,147 @@
+-- The ends of grants in Lua 5.4, where the conformance suite does not reach: blocks and coroutines.
+local tidelock <const> = require "tidelock"
+local other <close> = assert(tidelock.connect { session = 600000 })
+local c <close> = assert(tidelock.open { session = 600000 })
+local count = 0
+
+local function rule(name, test)
+  local ran <const>, why <const> = xpcall(test, debug.traceback)
+  count = count + 1
+  print(("%s %d - %s"):format(ran and "ok" or "not ok", count, name))
+  if not ran then print((tostring(why):gsub("[^\n]+", "# %0"))) end
+end
+
+-- Returns the last error of process().
+local function run_until(ready)
+  local deadline <const>, failure = os.time() + 30, nil
+  while not ready() do
+    assert(os.time() < deadline, "the condition did not come true")
+    local ran <const>, why <const> = pcall(c.process, c)
+    failure = not ran and why or failure
+    other:sleep(2)
+  end
+  return failure
+end
+
+local function start(work)
+  local this <const> = coroutine.create(work)
+  assert(coroutine.resume(this))
+  return this
+end
+
+local function run(work)
+  local this <const> = start(work)
+  local failure <const> = run_until(function() return coroutine.status(this) == "dead" end)
+  assert(not failure, failure)
+end
+
+local function is_free(path)
+  return function() return not other:query("lock.holder", { path = path }) end
+end
+
+rule("a block raises a loss that the application has not seen", function()
+  local function block(looks)
+    local lock <close> = assert(other:lock("/unseen", { delay_ms = 0 }))
+    run(function() assert(c:delete(lock.path)) end)
+    if looks then lock:wait_lost() end
+  end
+  local ran <const>, err <const> = pcall(block, false)
+  assert(not ran and err.code == "no_node" and ("text: " .. err):find("/unseen"), err)
+  block(true)
+end)
+
+rule("a coroutine that fails or is closed gives back its lock", function()
+  local failing <const> = start(function()
+    local _ <close> = assert(c:lock("/failed"))
+    error("the job failed")
+  end)
+  assert(run_until(function() return coroutine.status(failing) == "dead" end):find("the job failed"))
+  run_until(is_free("/failed"))
+  local is_holding
+  local holder <const> = start(function()
+    local _ <close> = assert(c:lock("/closed"))
+    is_holding = true
+    c:sleep(tidelock.forever)
+  end)
+  run_until(function() return is_holding end)
+  assert(coroutine.close(holder))
+  run_until(is_free("/closed"))
+end)
+
+rule("a coroutine that is closed while it waits leaves the queue", function()
+  local lock <close> = assert(other:lock("/awaited"))
+  local function has_waiters(n)
+    return function() return other:query("lock.state", { path = "/awaited" }).waiting == n end
+  end
+  local waiter <const> = start(function() c:lock("/awaited") end)
+  run_until(has_waiters(1))
+  assert(coroutine.close(waiter))
+  run_until(has_waiters(0))
+  assert(lock:held())
+end)
+
+rule("a guard checks every lock of every grant", function()
+  local both <const>, one <const> = assert(other:lock_all { "/a", "/b" }), assert(other:lock("/c"))
+  assert(other:create("/data", "", { guard = { both, one } }))
+  assert(not pcall(other.set, other, "/data", "", { guard = { nil, one } }))
+  assert(other:delete(both.paths[2]))
+  for _, guard in ipairs { both, { one, both } } do
+    assert(select(2, other:set("/data", "", { guard = guard })).code == "guard_failed")
+  end
+  assert(select(2, other:multi { { "guard", both }, { "set", "/data", "" } }).code == "guard_failed")
+  assert(select(2, both:release()).code == "no_node" and both:release() and is_free("/a")())
+end)
+
+rule("a claim that was given back is not done", function()
+  local jobs <const> = other:queue("/jobs")
+  assert(jobs:add("job", { max_attempts = 1, delay_ms = -0.5 }))
+  local claim <const> = assert(jobs:claim { wait_ms = 30000.5 })
+  assert(claim:give_back { unused = true })
+  assert(select(2, claim:done()).code == "no_node")
+  assert(assert(jobs:claim { wait_ms = 30000 }):done())
+end)
+
+rule("an idle watch is not resumed, and its close wakes it", function()
+  local watch <const>, events, ended = assert(c:watch("/idle")), 0, false
+  local watcher <const> = start(function()
+    while watch:next() do events = events + 1 end
+    ended = true
+  end)
+  run_until(function() return events == 1 end)
+  local lines = 0
+  debug.sethook(watcher, function() lines = lines + 1 end, "l")
+  run(function() assert(c:create("/busy")) end)
+  assert(lines == 0, "the idle coroutine ran")
+  watch:close()
+  run_until(function() return ended end)
+end)
+
+rule("a leader task that ignores the result of wait_lost stops with its scope", function()
+  local scope <const> = other:scope()
+  local done <const>, err <const> = other:election("/leader"):while_leading("me", function(term)
+    scope:cancel()
+    for _ = 1, 100 do
+      if term:wait_lost(100) then return end
+    end
+    error("the task spins")
+  end, { scope = scope })
+  assert(not done and err.code == "cancelled", err)
+end)
+
+rule("a close waits for the leader's task without the application's loop", function()
+  local is_leading, rival
+  start(function()
+    c:election("/closing"):while_leading("me", function(term)
+      is_leading = true
+      assert(term:wait_lost().code == "closed")
+      c:sleep(50)
+      rival = other:election("/closing"):campaign("rival", { try = true }) or false
+    end)
+  end)
+  run_until(function() return is_leading end)
+  c:close()
+  assert(rival == false, "the task had not ended, or its term was handed over")
+  assert(other:election("/closing"):campaign("rival", { wait_ms = 30000 }))
+end)
+
+print("1.." .. count)

@@ -1,0 +1,14 @@
+"""lua_grants.py -- runs lua_grants.lua, a TAP program, in a stock lua5.4 against one server."""
+import os
+import subprocess
+import sys
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "../../lib"))
+from lua_process import environment  # noqa: E402
+from tidelock import Cluster, begin  # noqa: E402
+
+begin(150)
+cluster = Cluster(1)
+sys.exit(subprocess.run(["lua5.4", os.path.join(HERE, "lua_grants.lua")], timeout=130, check=False,
+                        env=environment(TIDELOCK_SERVERS=cluster.servers)).returncode)

@@ -1,0 +1,176 @@
+"""metered_work.py -- no product of two quantities stalls a server or affects another user's
+watches (core/server/clients/meter.h).
+
+Method: one secured server. The rules check outcomes, peak memory and CPU time, but no elapsed time.
+"""
+import os
+import socket
+import struct
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from secured import Secured  # noqa: E402
+from tidelock import (Connection, Server, begin, free_port, make_folder, rule, run,  # noqa: E402
+                      same)
+import zk_client as zk  # noqa: E402
+
+begin(180)
+cluster = Secured(1)
+root = cluster.root(cluster.leader())
+for user in "greedy", "modest":
+    cluster.add_user(user, "read /app")
+NODES = ["/app/%d" % i for i in range(1000)]
+root.call("multi", [["create", path, b""] for path in ["/app"] + NODES])
+
+port, address = "127.0.0.1:%d" % free_port(), "127.0.0.1:%d" % free_port()
+folder = make_folder()
+open_server = Server("--id", "1", "--data", folder, "--client", address, "--admin", "off",
+                     "--zookeeper", port)
+open_server.wait_serving(address)
+MULTI_READ, SYSTEM_ERROR, DELETED = 22, -1, 2
+
+
+def peak_mib():
+    with open("/proc/%d/status" % cluster.servers[0].pid, encoding="ascii") as status:
+        return next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) // 1024
+
+
+def watcher(user, count, path, options=lambda i: {"recursive": True}):
+    c = cluster.connect(user)
+    for first in range(0, count, 1000):
+        c.call("watch.many", [[i + 1, path, options(i)]
+                              for i in range(first, min(first + 1000, count))])
+    return c
+
+
+def notes_of(c, readable="/app"):
+    c.call("stat", readable)
+    notes, c.notes = [note for note in c.notes if note[0] != "progress"], []
+    return notes
+
+
+@rule
+def watches_times_operations_lag_early_and_only_for_their_user():
+    with watcher("greedy", 20000, "/app") as greedy, watcher("modest", 1, "/app") as modest:
+        before = peak_mib()
+        zxid = root.call("multi", [["set", path, b"x"] for path in NODES])["zxid"]
+        same(notes_of(greedy), [["lagged", [zxid - 1, list(range(1, 20001))]]])
+        same([len(note[1][1]) for note in notes_of(modest)], [1000])
+        assert peak_mib() - before < 64
+
+
+@rule
+def the_connections_of_a_user_share_one_pool():
+    greedy = [watcher("greedy", 200, "/app") for _ in range(40)]
+    with watcher("modest", 200, "/app") as modest:
+        root.call("multi", [["set", path, b"y"] for path in NODES])
+        same([note[0] for note in notes_of(modest)], ["events"])
+    same([note[0] for note in notes_of(greedy[0])], ["events"])
+    same([note[0] for note in notes_of(greedy[-1])], ["lagged"])
+    for c in greedy:
+        c.close()
+
+
+@rule
+def a_value_is_sent_once_to_a_connection_however_its_watches_alternate():
+    with watcher("greedy", 600, "/app/0", lambda i: {"value": i % 2 == 0}) as c:
+        root.call("set", "/app/0", bytes(1000000))
+        (name, (_, events)), = notes_of(c)
+        same((name, events), ("events", [
+            [list(range(1, 601, 2)), "changed", "/app/0", bytes(1000000)],
+            [list(range(2, 601, 2)), "changed", "/app/0"]]))
+
+
+@rule
+def a_page_without_data_ends_early_if_its_nodes_are_large():
+    with Connection(address, timeout=60) as c:
+        for i in range(150):
+            c.call("create", "/large/%03d" % i, bytes(1000000), parents=True)
+        page = c.call("tree", "/large", data=False)
+        assert page["more"] and len(page["nodes"]) > 1
+        rest = c.call("tree", "/large", data=False, after=page["nodes"][-1]["path"])
+        same(len(page["nodes"]) + len(rest["nodes"]), 151)
+
+
+@rule
+def unread_shared_values_count_and_only_their_holders_lag():
+    def value_watcher(*paths):  # a Unix socket buffers little
+        c = Connection("unix:" + os.path.join(folder, "admin.sock"), timeout=60)
+        c.call("watch.many", [[i + 1, path, {"value": True}] for i, path in enumerate(paths)])
+        return c
+
+    paths = ["/value%d" % i for i in range(4)]
+    stuck = [value_watcher(*paths) for _ in range(60)]  # 60 times 4 MB exceed 192 MiB
+    with value_watcher("/healthy") as healthy, Connection(address, timeout=60) as writer:
+        writer.call("create", paths[0], bytes(1000000))
+        for c in stuck:
+            c.socket.recv(1, socket.MSG_PEEK)  # its socket is now full
+        for path in paths[1:] + ["/healthy"]:
+            writer.call("create", path, bytes(1000000))
+        same([note[0] for note in notes_of(healthy, "/")], ["events"])
+    same([note[0] for note in notes_of(stuck[-1], "/")], ["events"] * 3 + ["lagged"])
+    for c in stuck:
+        c.close()
+
+
+def client_with_logins():
+    client = zk.Client([port], 40000)
+    for i in range(100):
+        login = struct.pack(">i", 0) + zk.text(b"digest") + zk.text(b"user%d:secret" % i)
+        same(client.do(zk.AUTH, login)[0], zk.OK)
+    return client
+
+
+def create_with_acl(client, path, entries):
+    acl = b"".join(struct.pack(">i", 31) + zk.text(scheme) + zk.text(name)
+                   for scheme, name in entries)
+    return client.do(zk.CREATE, zk.text(path) + zk.text(b"") + struct.pack(">i", len(entries))
+                     + acl + bytes(4))[0]
+
+
+def loop_seconds():
+    with open("/proc/{0}/task/{0}/stat".format(open_server.pid), encoding="ascii") as stat:
+        ticks = stat.read().rpartition(")")[2].split()[11:13]
+    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
+
+
+@rule
+def repeated_acl_entries_times_logins_take_linear_time():
+    client, before = client_with_logins(), loop_seconds()
+    same(create_with_acl(client, b"/auth", [(b"auth", b"")] * 60000), zk.OK)
+    assert loop_seconds() - before < 5  # a quadratic search takes half a minute
+    same(struct.unpack_from(">i", client.do(6, zk.text(b"/auth"))[1])[0], 100)
+
+
+def multi_read(client, path, count, kind=zk.GET):
+    read = struct.pack(">i?i", kind, False, -1) + zk.seen(path)
+    return client.do(MULTI_READ, read * count + struct.pack(">i?i", -1, True, -1))[0]
+
+
+@rule
+def reads_times_acl_entries_times_logins_fail_at_the_limit():
+    client = client_with_logins()
+    same(create_with_acl(client, b"/acl", [(b"digest", b"u%d:h" % i) for i in range(600)]), zk.OK)
+    same([multi_read(client, "/acl", count) for count in (10, 20000)], [zk.OK, SYSTEM_ERROR])
+
+
+@rule
+def reads_times_children_fail_at_the_limit():
+    with Connection(address, timeout=60) as c:
+        c.call("multi", [["create", path, b""] for path in ["/app"] + NODES])
+    client = zk.Client([port], 40000)
+    same([multi_read(client, "/app", count, zk.CHILDREN) for count in (2, 2000)],
+         [zk.OK, SYSTEM_ERROR])
+
+
+@rule
+def a_long_set_watches_continues_in_pieces_and_reports_each_path_once():
+    client, paths = zk.Client([port], 40000), ["/m%d" % i for i in range(30000)]
+    body = struct.pack(">qi", 0, len(paths)) + b"".join(zk.text(p.encode()) for p in paths)
+    first, second = client.ask(zk.SET_WATCHES, body + bytes(8)), client.ask(zk.GET, zk.seen("/"))
+    same((client.answer(first)[0], len(client.events)), (zk.OK, len(paths)))
+    same(client.answer(second)[0], zk.OK)
+    assert client.events == [(DELETED, path) for path in paths]
+
+
+run(cluster.log_tails)

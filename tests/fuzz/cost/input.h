@@ -1,0 +1,12 @@
+/* input.h -- one input: a secured cluster, some steps of one user, and the expiry of it all. */
+#ifndef TESTS_FUZZ_COST_INPUT_H
+#define TESTS_FUZZ_COST_INPUT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+extern bool input_prints_steps;
+
+void input_run(uint64_t seed); /* once in a process */
+
+#endif

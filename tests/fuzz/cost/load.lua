@@ -1,0 +1,37 @@
+--- Applies one `tx` function to a range of a family's members: see shape.h.
+-- @module load
+local load <const> = {}
+
+-- string.rep() takes as long for one byte as for a kilobyte.
+local function filler(size)
+  return ("x"):rep(1024):rep(size // 1024) .. ("x"):rep(size % 1024)
+end
+
+local function apply(tx, job, path, data)
+  if job.op == "put" and tx:exists(path) then return tx:set(path, data) end
+  if job.op == "put" or job.op == "create" then return tx:create(path, data, job.options) end
+  if job.op == "set" then return tx:set(path, data) end
+  if job.op == "later" then return tx:later(job.size, "run", job.later) end
+  return tx[job.op](tx, path)
+end
+
+function load.run(tx, job)
+  local data <const> = job.op ~= "exists" and filler(job.size) or nil
+  local results <const> = {}
+  for i = job.first, job.first + job.count - 1 do
+    local path <const> = ("%s/%05d%s"):format(job.directory, i, job.padding)
+    local result <const> = apply(tx, job, path, data)
+    if job.returns then results[#results + 1] = result end
+  end
+  if job.waits then
+    tx:exists(job.directory)
+    return tx:wait()
+  end
+  return results
+end
+
+function load.cancel(tx, job)
+  if job.cancels then tx:create(job.directory .. "/c", filler(job.size), { sequential = true }) end
+end
+
+return load

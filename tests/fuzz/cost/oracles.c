@@ -1,0 +1,191 @@
+#include "tests/fuzz/cost/oracles.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "core/base/limits.h"
+#include "tests/fuzz/cost/counters.h"
+#include "tests/fuzz/cost/stacks.h"
+
+enum {
+    MIB = 1 << 20,
+    GIVE_UP_FACTOR = 4,
+    /* One user's accounts in docs/reference/limits.md. Output counts twice, because the
+     * simulated socket copies it. */
+    WATCH_BYTES = 400,
+    RECIPES_BYTES = 64 * MIB,
+    SERVER_ACCOUNTS_BYTES =
+        2 * USER_OUTPUT_BYTES_MAX + USER_WATCHES_MAX * WATCH_BYTES + RECIPES_BYTES,
+    LEADER_ACCOUNTS_BYTES = 4 * USER_WAITING_BYTES_MAX,
+    IDLE_SERVER_BYTES = RECIPES_BYTES + 64 * MIB,
+};
+
+static const struct {
+    const char *name, *unit;
+    int64_t limit, per_unit;
+} ITERATION[COUNTER_COUNT] = {
+    [COUNTER_WORK] = { "work", "million units", 100000000, 1000000 },
+    [COUNTER_HEAP] = { "allocation", "MiB", 128 * MIB, MIB },
+    [COUNTER_LIBRARY_NS] = { "library time", "ms", 200000000, 1000000 },
+};
+
+static int findings_fd;
+static uint32_t limits_percent;
+static char activity[80];
+static struct stacks stacks[COUNTER_COUNT];
+static bool is_in_event;
+static int64_t event_start[COUNTER_COUNT];
+static int64_t iterations[NODES_MAX + 1][COUNTER_COUNT]; /* so far, by server */
+
+static void on_sample(enum counter counter);
+
+/* --- findings --- */
+
+static void report(const char *oracle, const struct stacks *where, const char *details)
+{
+    struct buf names = { 0 };
+
+    counters_stop();
+    if (where != NULL) stacks_describe(where, &names);
+    buf_put_u8(&names, 0);
+    const char *text = (const char *) names.ptr;
+
+    dprintf(findings_fd, "%s in %s%s%.*s\t%s; %s\n", oracle, activity, *text ? " at " : "",
+            (int) strcspn(text, " "), text, details, text);
+    buf_fini(&names);
+    counters_start(on_sample);
+}
+
+void oracles_report(const char *oracle, const char *details)
+{
+    report(oracle, NULL, details);
+}
+
+void oracles_set_activity(const char *step, const char *request)
+{
+    snprintf(activity, sizeof activity, "%s%s%s", step, *request ? " " : "", request);
+}
+
+static _Noreturn void report_crash(const char *details)
+{
+    static struct stacks here;
+
+    is_in_event = false;
+    stacks_take(&here, NULL);
+    report("crash", &here, details);
+    _exit(0);
+}
+
+_Noreturn void __wrap_check_failed(const char *file, int line, const char *fact)
+{
+    char details[400];
+
+    snprintf(details, sizeof details, "%s:%d: CHECK(%s)", file, line, fact);
+    report_crash(details);
+}
+
+static void on_fatal_signal(int number)
+{
+    report_crash(strsignal(number));
+}
+
+/* --- iterations --- */
+
+static int64_t scaled(int64_t limit)
+{
+    return limit * limits_percent / 100;
+}
+
+static void report_iteration(enum counter counter, int64_t amount, const char *qualifier)
+{
+    char details[80];
+
+    snprintf(details, sizeof details, "%s%" PRId64 " %s in one iteration", qualifier,
+             amount / ITERATION[counter].per_unit, ITERATION[counter].unit);
+    report(ITERATION[counter].name, &stacks[counter], details);
+}
+
+static void on_sample(enum counter counter)
+{
+    const int64_t amount = counts[counter] - event_start[counter];
+
+    if (!is_in_event) return;
+    stacks_take(&stacks[counter], counter == COUNTER_HEAP ? sampled_block : NULL);
+    if (amount <= GIVE_UP_FACTOR * ITERATION[counter].limit) return;
+    is_in_event = false;
+    report_iteration(counter, amount, "more than ");
+    _exit(0);
+}
+
+static void event_begins(void)
+{
+    for (int i = 0; i < COUNTER_COUNT; i++) event_start[i] = counts[i];
+    heap_peak = counts[COUNTER_HEAP];
+    is_in_event = true;
+}
+
+static void event_ended(uint32_t server, bool ends_iteration)
+{
+    int64_t *sums = iterations[server], reached[COUNTER_COUNT];
+
+    is_in_event = false;
+    if (server == 0) return;
+    const int64_t peak = sums[COUNTER_HEAP] + heap_peak - event_start[COUNTER_HEAP];
+
+    for (int i = 0; i < COUNTER_COUNT; i++)
+        reached[i] = sums[i] += counts[i] - event_start[i];
+    reached[COUNTER_HEAP] = peak;
+    for (enum counter i = 0; i < COUNTER_COUNT; i++) {
+        const bool is_over = reached[i] > scaled(ITERATION[i].limit);
+
+        if (is_over) report_iteration(i, reached[i], "");
+        if (is_over || ends_iteration) sums[i] = 0;
+    }
+}
+
+static uint64_t cpu_ns(void)
+{
+    return (uint64_t) counters_cpu_ns();
+}
+
+/* The service's time budgets run on this clock. */
+uint64_t uv_hrtime(void)
+{
+    return cpu_ns();
+}
+
+const struct cluster_observer ORACLES = { event_begins, event_ended, cpu_ns };
+
+/* --- retained memory --- */
+
+void oracles_check_memory(uint32_t servers, int64_t retained, bool is_idle)
+{
+    const int64_t limit =
+        is_idle ? (int64_t) servers * IDLE_SERVER_BYTES
+                : (int64_t) servers * SERVER_ACCOUNTS_BYTES + LEADER_ACCOUNTS_BYTES;
+    char details[80];
+
+    if (retained <= scaled(limit)) return;
+    snprintf(details, sizeof details, "%" PRId64 " MiB on %u servers", retained / MIB,
+             servers);
+    report(is_idle ? "idle memory" : "retained memory",
+           is_idle ? NULL : &stacks[COUNTER_HEAP], details);
+    _exit(0);
+}
+
+void oracles_start(int findings, uint32_t percent)
+{
+    static const int fatal[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT };
+    const struct sigaction action = { .sa_handler = on_fatal_signal,
+                                      .sa_flags = (int) SA_RESETHAND };
+
+    findings_fd = findings;
+    limits_percent = percent;
+    stacks_take(&stacks[0],
+                NULL); /* loads the unwinder, which a signal handler cannot do */
+    for (size_t i = 0; i < sizeof fatal / sizeof *fatal; i++)
+        sigaction(fatal[i], &action, NULL);
+    counters_start(on_sample);
+}

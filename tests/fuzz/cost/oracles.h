@@ -1,0 +1,21 @@
+/* oracles.h -- decides whether an input has failed: see README.md.
+ *
+ * A finding is one line, "ORACLE in ACTIVITY at FUNCTION<tab>details". The input continues
+ * after a finding, unless the server crashed or an iteration is far above its limit; then the
+ * process exits. */
+#ifndef TESTS_FUZZ_COST_ORACLES_H
+#define TESTS_FUZZ_COST_ORACLES_H
+
+#include "tests/fuzz/requests/cluster.h"
+
+extern const struct cluster_observer ORACLES;
+
+/* Findings are written to the descriptor. All limits are scaled to `percent`. */
+void oracles_start(int findings, uint32_t percent);
+void oracles_set_activity(const char *step, const char *request);
+void oracles_report(const char *oracle, const char *details);
+/* `retained` is the heap without the clients and the simulated disks.
+ * `is_idle`: no connection or session is left. */
+void oracles_check_memory(uint32_t servers, int64_t retained, bool is_idle);
+
+#endif

@@ -1,0 +1,605 @@
+#include "tests/fuzz/cost/steps.h"
+
+#include <stdio.h>
+
+#include "core/jute/ops.h"
+#include "core/machine/script.h"
+#include "core/rpc/spec.h"
+#include "tests/fuzz/cost/operations.h"
+#include "tests/fuzz/cost/oracles.h"
+#include "tests/fuzz/cost/shape.h"
+#include "tests/fuzz/cost/sources.h"
+#include "tests/fuzz/cost/traffic.h"
+#include "tests/fuzz/requests/choices.h"
+#include "tests/fuzz/requests/recipes.h"
+
+enum {
+    DATA_BYTES_MAX = REQUEST_BYTES_MAX - 8192,
+    FILL_BYTES_MAX = 64 << 20,
+    RECIPE_NAMES = 4,
+    RECONNECTS_MAX = 20,
+    OPERATIONS_OF_STEP = 4,
+    OPERATION_CALLS_MAX = 8,
+};
+
+extern const struct recipe_shipped LOAD_RECIPE[];
+const struct step *steps_current;
+
+static void flush(struct client *c)
+{
+    oracles_set_activity(steps_current->name, c->last_request);
+    traffic_send(c);
+}
+
+/* --- packing --- */
+
+static void pack_flag(struct buf *out, const char *name, bool value)
+{
+    pack_cstr(out, name);
+    pack_bool(out, value);
+}
+
+static void pack_number(struct buf *out, const char *name, uint64_t value)
+{
+    pack_cstr(out, name);
+    pack_uint(out, value);
+}
+
+static void pack_member(struct buf *out, uint32_t index, uint32_t level)
+{
+    struct buf path = { 0 };
+
+    shape_put_member(&path, index, level);
+    pack_str(out, buf_bytes(&path));
+    buf_fini(&path);
+}
+
+static void pack_filler(struct buf *out, size_t size)
+{
+    struct buf data = { 0 };
+
+    shape_put_repeated(&data, "x", size);
+    pack_bin(out, buf_bytes(&data));
+    buf_fini(&data);
+}
+
+/* Appends the session's options to the arguments. */
+static void send_write(struct client *c, enum method method, struct buf *params)
+{
+    pack_map(params, 3);
+    pack_number(params, "session", c->session);
+    pack_number(params, "seq", ++c->seq);
+    pack_number(params, "ack", 0);
+    msgpack_send(c, method, params);
+}
+
+/* Creates the node with its parents, or sets it: one of the two requests fails. */
+static void put_node(struct client *c, struct bytes path, struct bytes data)
+{
+    for (int creates = 0; creates < 2; creates++) {
+        struct buf params = { 0 };
+
+        pack_array(&params, 3);
+        pack_str(&params, path);
+        pack_bin(&params, data);
+        pack_map(&params, (uint32_t) creates);
+        if (creates) pack_flag(&params, "parents", true);
+        msgpack_send(c, creates ? METHOD_CREATE : METHOD_SET, &params);
+    }
+}
+
+/* Operations are collected into as few `multi` requests as the limits allow. */
+static struct buf ops;
+static uint32_t ops_count;
+
+static void send_ops(struct client *c)
+{
+    struct buf params = { 0 };
+
+    if (ops_count == 0) return;
+    pack_array(&params, 2);
+    pack_array(&params, ops_count);
+    buf_put_bytes_raw(&params, buf_bytes(&ops));
+    send_write(c, METHOD_MULTI, &params);
+    buf_clear(&ops);
+    ops_count = 0;
+}
+
+/* Begins an operation on a member. The caller packs `more` values, with `size` bytes of data. */
+static void add_op(struct client *c, const char *name, uint32_t index, uint32_t level,
+                   uint32_t more, size_t size)
+{
+    if (ops_count == MULTI_OPS_MAX || ops.len + size > DATA_BYTES_MAX) send_ops(c);
+    ops_count++;
+    pack_array(&ops, 2 + more);
+    pack_cstr(&ops, name);
+    pack_member(&ops, index, level);
+}
+
+/* --- nodes --- */
+
+static void add_create(struct client *c, uint32_t index, uint32_t level, const char *kind)
+{
+    add_op(c, "create", index, level, 2, 0);
+    pack_nil(&ops);
+    pack_map(&ops, 1);
+    if (strstr(kind, "_ms") != NULL) pack_number(&ops, kind, 20000);
+    else pack_flag(&ops, kind, true);
+}
+
+static void populate_by_multi(struct client *c)
+{
+    static const char *const leaves[] = { "parents",   "parents",   "ephemeral",
+                                          "ephemeral", "ephemeral", "ttl_ms" };
+    const char *leaf = CHOOSE_IN(leaves), *inner = one_in(4) ? "parents" : "container";
+    const struct family *f = shape_family;
+
+    put_node(c, buf_bytes(&f->directory), BYTES_LIT(""));
+    for (uint32_t i = 0; i < f->members; i++) {
+        for (uint32_t level = 0; level <= f->depth; level++)
+            add_create(c, i, level, level == f->depth ? leaf : inner);
+    }
+    send_ops(c);
+    flush(c);
+}
+
+static void fill_directory(struct client *c)
+{
+    struct buf data = { 0 };
+
+    shape_put_repeated(&data, "x", shape_amount(DATA_BYTES_MAX));
+    put_node(c, buf_bytes(&shape_family->directory), value_keep(&data));
+    flush(c);
+}
+
+static void fill_members(struct client *c)
+{
+    const uint32_t size = shape_amount(DATA_BYTES_MAX);
+    const uint32_t count = 1 + shape_amount(FILL_BYTES_MAX) / size;
+
+    for (uint32_t i = 0; i < count && i < shape_family->members && traffic_has_room(c);
+         i++) {
+        add_op(c, "set", i, 0, 1, size);
+        pack_filler(&ops, size);
+    }
+    send_ops(c);
+    flush(c);
+}
+
+/* One operation on every member, or as often on the first. */
+static void sweep(struct client *c)
+{
+    static const char *const names[] = { "set",  "set",    "touch",      "get",
+                                         "stat", "delete", "delete_tree" };
+    const char *name = CHOOSE_IN(names);
+    const bool has_data = strcmp(name, "set") == 0, is_same = one_in(5);
+    const uint32_t level = one_in(2) ? shape_family->depth : 0;
+
+    for (uint32_t i = 0; i < shape_family->members; i++) {
+        add_op(c, name, is_same ? 0 : i, level, has_data, 0);
+        if (has_data) pack_filler(&ops, 1);
+    }
+    send_ops(c);
+    c->last_request = name;
+    flush(c);
+}
+
+static void whole_subtree(struct client *c)
+{
+    const bool copies = one_in(2);
+    struct buf params = { 0 }, to = { 0 };
+
+    pack_array(&params, 2 + copies);
+    pack_str(&params, buf_bytes(&shape_family->directory));
+    buf_printf(&to, SHAPE_ROOT "/c%u", choose(10));
+    if (copies) pack_str(&params, buf_bytes(&to));
+    buf_fini(&to);
+    send_write(c, copies ? METHOD_COPY : METHOD_DELETE_TREE, &params);
+    flush(c);
+}
+
+/* --- repetition --- */
+
+/* The same one or two sequences of decisions, with the amplifier's next values. The
+ * requests go out in growing bursts, so that a merely expensive repetition ends early. */
+static void repeat(struct client *c, uint32_t times,
+                   void (*send)(struct client *, uint32_t), uint32_t argument)
+{
+    const uint32_t period = 1 + one_in(3);
+    const struct choices mark = choices_mark();
+    const size_t bytes_max = c->batch->len + 16 * REQUEST_BYTES_MAX;
+    uint32_t burst_end = 2;
+
+    value_amplifier = &SHAPE_AMPLIFIER;
+    for (uint32_t i = 0; i < times && traffic_has_room(c) && c->batch->len < bytes_max;
+         i++) {
+        if (i % period == 0) choices_rewind(mark);
+        c->written_us = cluster_now_us(); /* the batch is numbered without gaps */
+        send(c, argument);
+        values_end_step();
+        if (i + 1 < burst_end) continue;
+        flush(c);
+        if (!traffic_is_promising()) break;
+        burst_end *= 2;
+    }
+    value_amplifier = NULL;
+}
+
+static uint32_t repetitions(void)
+{
+    return one_in(2) ? 1 : shape_amount(SESSION_CALLS_MAX);
+}
+
+static void send_method(struct client *c, uint32_t method)
+{
+    values_pick_result();
+    msgpack_send_generated(c, (enum method) method);
+}
+
+static void send_operation(struct client *c, uint32_t type)
+{
+    zookeeper_send_generated(c, (int32_t) type);
+}
+
+static void send_any(struct client *c, uint32_t unused)
+{
+    (void) unused;
+    c->protocol->send(c);
+}
+
+static void any_request(struct client *c)
+{
+    repeat(c, repetitions(), send_any, 0);
+    flush(c);
+}
+
+static void any_multi(struct client *c)
+{
+    repeat(c, one_in(4) ? shape_amount(16) : 1, send_method, METHOD_MULTI);
+    flush(c);
+}
+
+/* Every method that needs no node, as the user or as an operator who looks at the cluster. */
+static void every_listing(struct client *c)
+{
+    if (one_in(2)) c = &clients[CLIENT_ADMIN];
+    for (enum method m = 1; m < METHOD_COUNT && traffic_has_budget(); m++) {
+        const struct spec *spec = spec_of(m);
+
+        if (spec->arguments_count > 0 || m == METHOD_SESSION_OPEN || m == METHOD_TRANSFER)
+            continue;
+        traffic_begin(c);
+        send_method(c, m);
+        flush(c);
+    }
+}
+
+static void zookeeper_requests(struct client *c)
+{
+    c = &clients[CLIENT_ZOOKEEPER];
+    for (uint32_t i = 0; i < 16 && traffic_is_promising(); i++) {
+        traffic_begin(c);
+        if (i < 2) repeat(c, shape_amount(100), send_operation, JUTE_AUTH);
+        else repeat(c, one_in(4) ? repetitions() : 1, send_any, 0);
+        flush(c);
+    }
+}
+
+static void put_directory(struct buf *out)
+{
+    buf_put_bytes_raw(out, buf_bytes(&shape_family->directory));
+}
+
+/* The ZooKeeper port keeps a large listing, and updates it with each change. */
+static void list_and_change(struct client *c)
+{
+    struct value_amplifier directory = SHAPE_AMPLIFIER;
+    struct client *lister = &clients[CLIENT_ZOOKEEPER];
+
+    directory.put_path = put_directory;
+    traffic_begin(lister);
+    value_amplifier = &directory;
+    for (int i = 0; i < 2; i++) zookeeper_send_generated(lister, JUTE_GET_CHILDREN);
+    value_amplifier = NULL;
+    flush(lister);
+    (one_in(2) ? whole_subtree : sweep)(c);
+}
+
+/* --- watches --- */
+
+static void pack_watch_options(struct buf *out, bool may_snapshot)
+{
+    const bool is_recursive = one_in(2);
+
+    pack_map(out, 2 + may_snapshot);
+    pack_flag(out, is_recursive ? "recursive" : one_in(4) ? "children" : "data", true);
+    pack_flag(out, "value", one_in(2));
+    if (may_snapshot) pack_flag(out, "snapshot", is_recursive);
+}
+
+static void pack_watch(struct buf *out, const void *unused)
+{
+    (void) unused;
+    pack_array(out, 3);
+    pack_uint(out, SHAPE_AMPLIFIER.number());
+    pack_str(out, value_path());
+    pack_watch_options(out, false);
+}
+
+static void send_watches(struct client *c, uint32_t is_single)
+{
+    struct buf params = { 0 };
+    uint32_t count;
+
+    pack_array(&params, is_single ? 3 : 1);
+    if (is_single) {
+        pack_str(&params, value_path());
+        pack_uint(&params, SHAPE_AMPLIFIER.number());
+        pack_watch_options(&params, true);
+    } else {
+        const struct bytes list = value_list(WATCH_MANY_MAX, pack_watch, NULL, &count);
+
+        pack_array(&params, count);
+        buf_put_bytes_raw(&params, list);
+    }
+    msgpack_send(c, is_single ? METHOD_WATCH : METHOD_WATCH_MANY, &params);
+}
+
+static void watch(struct client *c)
+{
+    c = &clients[CLIENT_SECOND + choose(2)];
+    traffic_begin(c);
+    client_pause(c, one_in(4));
+    for (int kinds = 0; kinds < 3; kinds++) {
+        const bool is_single = one_in(6);
+        const uint32_t count = one_in(6) ? CONN_WATCHES_MAX : CONN_WATCHES_MAX / 16;
+
+        repeat(c, shape_amount(count / (is_single ? 8 : WATCH_MANY_MAX)), send_watches,
+               is_single);
+    }
+    flush(c);
+}
+
+static void watch_and_change(struct client *c)
+{
+    watch(c);
+    traffic_begin(c);
+    if (one_in(2)) fill_directory(c);
+    sweep(c);
+}
+
+/* --- recipes --- */
+
+struct job { /* the arguments of load.lua */
+    const char *op, *kind;
+    uint32_t first, count, size;
+    bool waits, returns, cancels;
+};
+
+static void pack_job(struct buf *out, const struct job *job)
+{
+    const bool is_timer = strcmp(job->op, "later") == 0;
+
+    pack_map(out, 10 + is_timer);
+    pack_cstr(out, "op"), pack_cstr(out, job->op);
+    pack_cstr(out, "directory"), pack_str(out, buf_bytes(&shape_family->directory));
+    pack_cstr(out, "padding"), pack_str(out, buf_bytes(&shape_family->padding));
+    pack_number(out, "first", job->first);
+    pack_number(out, "count", job->count);
+    pack_number(out, "size", job->size);
+    pack_flag(out, "waits", job->waits);
+    pack_flag(out, "returns", job->returns);
+    pack_flag(out, "cancels", job->cancels);
+    pack_cstr(out, "options");
+    pack_map(out, 1 + (job->kind != NULL));
+    pack_flag(out, "parents", true);
+    if (job->kind != NULL) pack_flag(out, job->kind, true);
+    if (!is_timer) return;
+    pack_cstr(out, "later");
+    pack_job(out, &(struct job){ .op = "put", .count = 1, .size = job->size });
+}
+
+static void send_job(struct client *c, const char *function, const struct job *job)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, 3);
+    pack_cstr(&params, function);
+    pack_job(&params, job);
+    send_write(c, METHOD_CALL, &params);
+}
+
+/* Only recipes create transient and attached nodes. The first member is the transient one. */
+static void populate_by_recipe(struct client *c)
+{
+    static const char *const kinds[] = { "attached", "attached", "transient", "ephemeral" };
+    struct job job = { .op = "create", .kind = "transient", .count = 1 };
+    const char *kind = CHOOSE_IN(kinds);
+
+    while (job.first < shape_family->members) {
+        send_job(c, "app_load.run", &job);
+        job = (struct job){ "create", kind, job.first + job.count, .count = 50 };
+    }
+    flush(c);
+}
+
+static void populate(struct client *c)
+{
+    (shape_family->depth == 0 && one_in(3) ? populate_by_recipe : populate_by_multi)(c);
+}
+
+static void send_any_job(struct client *c, uint32_t waits)
+{
+    static const char *const names[] = { "exists",   "exists",     "get", "stat",
+                                         "children", "touch",      "put", "delete",
+                                         "later",    "delete_tree" };
+    struct job job = { .op = waits && !one_in(4) ? "exists" : CHOOSE_IN(names),
+                       .waits = waits };
+
+    job.count = one_in(2) ? 1 : shape_amount(waits ? MULTI_OPS_MAX : CALL_OPS_MAX / 2);
+    job.size = one_in(2) ? 1 : shape_amount(TX_BYTES_MAX / (job.count + 2));
+    job.returns = one_in(3);
+    job.cancels = one_in(4);
+    job.first = one_in(2) ? 0 : job.count * shape_cursor++;
+    send_job(c, "app_load.run", &job);
+}
+
+static void recipe_calls(struct client *c)
+{
+    repeat(c, repetitions(), send_any_job, false);
+    flush(c);
+}
+
+static void resend(struct client *c)
+{
+    oracles_set_activity("resend", c->last_request);
+    for (uint32_t i = shape_amount(RECONNECTS_MAX); i > 0 && traffic_has_budget(); i--)
+        traffic_resend(c);
+}
+
+static void waiting_calls(struct client *c)
+{
+    repeat(c, shape_amount(SESSION_CALLS_MAX), send_any_job, true);
+    flush(c);
+    if (one_in(2)) resend(c);
+}
+
+static void deploy(struct client *c, const char *name, struct bytes source)
+{
+    struct buf path = { 0 };
+
+    buf_printf(&path, SCRIPT_DIRECTORY "/%s", name);
+    put_node(c, value_keep(&path), source);
+}
+
+static void deploy_and_call(struct client *c, void (*put_source)(struct buf *))
+{
+    const uint32_t number = choose(RECIPE_NAMES);
+    struct buf source = { 0 };
+    char name[32];
+
+    put_source(&source);
+    snprintf(name, sizeof name, "app_%u", number);
+    deploy(c, name, value_keep(&source));
+    flush(c);
+    traffic_begin(c);
+    snprintf(name, sizeof name, "app_%u.run", number);
+    send_job(c, name, &(struct job){ .op = "exists" });
+    flush(c);
+}
+
+static void large_source(struct client *c)
+{
+    deploy_and_call(c, sources_put_repetitive);
+}
+
+static void triggers(struct client *c)
+{
+    deploy_and_call(c, sources_put_triggers);
+}
+
+/* Runs a generated function in a burst of calls, as woken calls, and as a trigger. */
+static void run_operation(struct client *c)
+{
+    const struct job job = { .op = "exists", .waits = one_in(4) };
+    const struct bytes directory = buf_bytes(&shape_family->directory);
+    struct buf source = { 0 };
+
+    traffic_begin(c);
+    operations_put_source(&source);
+    if (trace_messages) fwrite(source.ptr, 1, source.len, stderr);
+    deploy(c, "app_operation", value_keep(&source));
+    put_node(c, directory, BYTES_LIT(""));
+    flush(c);
+    for (uint32_t i = one_in(3) ? OPERATION_CALLS_MAX : 1; i > 0; i--)
+        send_job(c, "app_operation.run", &job);
+    flush(c);
+    if (job.waits) put_node(c, directory, BYTES_LIT("go"));
+    for (uint32_t i = shape_amount(64); i > 0; i--) {
+        add_op(c, "set", 0, 0, 1, 1);
+        pack_filler(&ops, 1);
+    }
+    send_ops(c);
+    flush(c);
+}
+
+static void operations(struct client *c)
+{
+    for (int i = 0; i < OPERATIONS_OF_STEP && traffic_has_budget(); i++) run_operation(c);
+}
+
+/* --- events --- */
+
+static void end_session(struct client *c)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, 1);
+    pack_uint(&params, c->session);
+    msgpack_send(c, METHOD_SESSION_CLOSE, &params);
+    flush(c);
+}
+
+static void disconnect(struct client *c)
+{
+    client_close(&clients[CLIENT_MAIN + choose(CLIENTS - CLIENT_MAIN)]);
+    (void) c;
+    traffic_wait(100);
+}
+
+static void change_leader(struct client *c)
+{
+    struct buf params = { 0 };
+
+    c = &clients[CLIENT_ADMIN];
+    traffic_begin(c);
+    pack_array(&params, 0);
+    msgpack_send(c, METHOD_TRANSFER, &params);
+    flush(c);
+}
+
+const struct step STEPS[] = {
+    { "populate", populate, 95, 1 },
+    { "fill members", fill_members, 8, 1 },
+    { "triggers", triggers, 60, 1 },
+    { "waiting calls", waiting_calls, 10, 1 },
+    { "watch", watch_and_change, 15, 1 },
+    { "operations", operations, 15, 4 },
+    { "list and change", list_and_change, 8, 2 },
+    { "fill directory", fill_directory, 15, 2 },
+    { "sweep", sweep, 10, 4 },
+    { "every listing", every_listing, 15, 1 },
+    { "large source", large_source, 0, 3 },
+    { "whole subtree", whole_subtree, 0, 3 },
+    { "any multi", any_multi, 0, 3 },
+    { "any request", any_request, 0, 8 },
+    { "recipe calls", recipe_calls, 0, 3 },
+    { "ZooKeeper", zookeeper_requests, 0, 3 },
+    { "end session", end_session, 0, 2 },
+    { "disconnect", disconnect, 0, 1 },
+    { "change leader", change_leader, 0, 1 },
+};
+const size_t STEPS_COUNT = COUNT_OF(STEPS);
+
+void steps_prepare(void)
+{
+    static const char *const rules[] = { "own app_* " SHAPE_ROOT, "admin " SHAPE_ROOT };
+    struct client *c = &clients[CLIENT_ADMIN];
+
+    traffic_begin(c);
+    for (size_t i = 0; i < COUNT_OF(rules); i++) {
+        struct buf params = { 0 };
+
+        pack_array(&params, 2);
+        pack_cstr(&params, "ann");
+        pack_cstr(&params, rules[i]);
+        msgpack_send(c, METHOD_USER_ALLOW, &params);
+        traffic_send(c);
+        traffic_begin(c);
+    }
+    c = &clients[CLIENT_MAIN];
+    traffic_begin(c);
+    put_node(c, BYTES_LIT(SHAPE_ROOT), BYTES_LIT(""));
+    deploy(c, "app_load", bytes_of(LOAD_RECIPE->source, LOAD_RECIPE->len));
+    traffic_send(c);
+}

@@ -1,0 +1,20 @@
+/* steps.h -- the amplifiers. Each step makes one or two quantities large. */
+#ifndef TESTS_FUZZ_COST_STEPS_H
+#define TESTS_FUZZ_COST_STEPS_H
+
+#include "tests/fuzz/requests/client.h"
+
+struct step {
+    const char *name;
+    void (*run)(struct client *c); /* a native client of the user */
+    uint32_t at_first; /* its chance to run on each family at the start, in percent */
+    uint32_t weight;   /* among the steps that follow, at most 8 */
+};
+
+extern const struct step STEPS[];
+extern const size_t STEPS_COUNT;
+extern const struct step *steps_current;
+
+void steps_prepare(void); /* the user, its permissions and load.lua */
+
+#endif

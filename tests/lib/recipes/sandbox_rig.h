@@ -1,0 +1,49 @@
+/* sandbox_rig.h -- hostile recipes on the real host, for the tests of the sandbox: `run` deploys
+ * a function body and calls it; `honest` says that another recipe still works, as it must after
+ * anything. */
+#ifndef TESTS_LIB_SANDBOX_RIG_H
+#define TESTS_LIB_SANDBOX_RIG_H
+
+#include "core/base/limits.h"
+#include "core/tree/tree.h"
+#include "tests/lib/recipes/recipe_bench.h"
+#include "tests/lib/tap.h"
+
+static struct recipe_bench b;
+
+static void fresh(void)
+{
+    bench_init(&b, (struct sandbox_budget){ .memory_max = SCRIPT_MEMORY_MAX,
+                                            .fuel_max = SCRIPT_FUEL_MAX,
+                                            .cpu_ms_max = 2000 });
+    bench_session_open(&b, 1);
+    bench_recipe_put(&b, "honest",
+                     bytes_str("return { f = function() return ('ok'):upper() end }"));
+}
+
+static const char *run(const char *body)
+{
+    char source[1200];
+
+    snprintf(source, sizeof(source), "return { f = function(tx, args) %s end }", body);
+    bench_recipe_put(&b, "h", bytes_str(source));
+    return bench_text(&b, bench_call(&b, 1, "h.f", "{}"));
+}
+
+static bool has(const char *text, const char *part)
+{
+    if (strstr(text, part) != NULL) return true;
+    printf("# \"%s\" is not in \"%s\"\n", part, text);
+    return false;
+}
+
+static void honest(void)
+{
+    STR(bench_text(&b, bench_call(&b, 1, "honest.f", "{}")), "\"OK\"");
+}
+
+#define FUEL_SPENT "over_budget: fuel: the call exceeded its instruction budget of 1000000 units (about 10 ms of work)"
+#define FUEL       FUEL_SPENT ", at line 1; split the work across several calls"
+#define MEMORY     "over_budget: memory: the call exceeded its memory limit of 8388608 bytes; keep less data in memory at a time"
+
+#endif

@@ -1,0 +1,171 @@
+/* The leader's memory and work for waiting calls and triggers, where two quantities multiply. */
+#include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/inspect.h"
+#include "tests/lib/expect.h"
+#include "tests/lib/recipes/trial_deploy.h"
+
+enum { UNANSWERED = 1, PATHS = 1000, PATH_BYTES = 1000 };
+
+/* `own` waits for 1,000 long paths that no other call has, and `shared` for the same ones. */
+static void begin_waiting(void)
+{
+    begin();
+    IS(put_source("w",
+                  "local function wait(tx, name) local long = ('x'):rep(980)\n"
+                  "  for i = 1, 1000 do tx:exists('/' .. long .. name .. '-' .. i) end\n"
+                  "  return tx:wait() end\n"
+                  "return { own = function(tx) return wait(tx, tx.id) end,\n"
+                  "  shared = function(tx) return wait(tx, '') end }"),
+       0);
+}
+
+static void the_paths_of_waiting_calls_count_against_the_limit(void)
+{
+    int waiting = 0;
+
+    begin_waiting();
+    while (waiting < 100 && answer(start_call(session, "w", "own"))->code == UNANSWERED)
+        waiting++;
+    OK(waiting > 50 && waiting <= (int) (PENDING_BYTES_MAX / (PATHS * PATH_BYTES)));
+    IS(answer(start_call(session, "w", "own"))->code, ERR_BUSY);
+    end();
+}
+
+static void a_shared_path_is_paid_once_also_after_its_first_waiter_has_gone(void)
+{
+    begin_waiting();
+    const uint64_t first = trial_open(&t, 10000);
+
+    start_call(first, "w", "shared");
+    const size_t one = t.resolver->calls->kept_bytes;
+
+    start_call(session, "w", "shared");
+    OK(one > PATHS * PATH_BYTES && t.resolver->calls->kept_bytes < one + one / 10);
+    trial_send(&t, first, &(struct request){ .kind = REQUEST_SESSION_CLOSE });
+    IS(resolver_stats(t.resolver).waiting, 1);
+    OK(t.resolver->calls->kept_bytes > PATHS * PATH_BYTES &&
+       t.resolver->calls->kept_bytes < one + 100);
+    end();
+}
+
+static void add_paths(void *ctx, const struct waiting_call *call)
+{
+    *(size_t *) ctx += call->paths.len;
+}
+
+static void a_listing_copies_few_calls_and_few_of_their_paths(void)
+{
+    size_t bytes = 0;
+
+    begin_waiting();
+    for (int i = 0; i < 5; i++) start_call(session, "w", "shared");
+    IS(resolver_list_waiting(t.resolver, NULL, 2, add_paths, &bytes), 5);
+    OK(bytes > 0 && bytes <= 2 * WAITING_PATHS_MAX * PATH_BYTES);
+    end();
+}
+
+/* Each pattern has 400 stars, and differs from the written paths only in its last part. */
+static void many_operations_times_many_patterns_are_rejected(void)
+{
+    const char *source =
+        "local r = { on = {}, _f = function() end }\n"
+        "for i = 1, 16 do\n"
+        "  r.on[i] = { path = ('/*'):rep(400) .. '/' .. i, validate = '_f' } end\n"
+        "local function write(tx, n) local deep = ('/d'):rep(400)\n"
+        "  for i = 1, n do tx:create(deep .. '/n' .. n .. i, '', { parents = true }) end\n"
+        "end\n"
+        "function r.few(tx) write(tx, 1) end\n"
+        "function r.many(tx) write(tx, 200) end\n"
+        "return r";
+
+    begin();
+    IS(put_source("p", source), 0);
+    IS(answer(start_call(session, "p", "few"))->code, 0);
+    IS(put_source("q", source), 0);
+    const uint64_t nodes = t.machine.tally.nodes;
+    const size_t call = start_call(session, "p", "many");
+
+    IS(answer(call)->code, ERR_TOO_LARGE);
+    OK(message_has(call, "patterns of all triggers"));
+    IS(t.machine.tally.nodes, nodes);
+    end();
+}
+
+static uint64_t fuel_of_tick(void)
+{
+    resolver_turn(t.resolver);
+    resolver_tick(t.resolver, t.now);
+    return resolver_fuel(t.resolver);
+}
+
+static void the_records_of_failed_migrations_are_not_read_in_every_tick(void)
+{
+    begin();
+    for (int i = 0; i < 100; i++)
+        create(formatted(SCRIPT_MIGRATIONS "/r%d.failed", i), "why");
+    t.resolver->deployments->has_none = false;
+    OK(fuel_of_tick() > 0);
+    IS(fuel_of_tick(), 0);
+    end();
+}
+
+/* Each trigger rewrites a large parent 400 times, and then fails. */
+static void the_discarded_writes_of_an_expirys_triggers_do_not_add_up(void)
+{
+    begin();
+    IS(put_source("big", "return { f = function(tx) tx:create('/big', ('x'):rep(500000))\n"
+                         "  tx:create('/e', '', { ephemeral = true }) end }"),
+       0);
+    IS(answer(start_call(session, "big", "f"))->code, 0);
+    IS(put_source("p",
+                  "local r = { on = {} }\n"
+                  "for i = 1, 16 do r.on[i] = { path = '/e', react = '_f' .. i }\n"
+                  "  r['_f' .. i] = function(tx)\n"
+                  "    for k = 1, 400 do tx:create('/big/' .. k) end error('no') end end\n"
+                  "return r"),
+       0);
+    const uint64_t runs = t.resolver->runs;
+
+    IS(answer(trial_send(&t, session, &(struct request){ .kind = REQUEST_SESSION_CLOSE }))
+           ->code,
+       0);
+    OK(t.resolver->runs > runs && t.resolver->runs < runs + 8);
+    end();
+}
+
+static uint64_t emptied_at(const char *path)
+{
+    struct node n = { 0 };
+
+    OK(node_read(&t.resolver->pending.view, bytes_str(path), &n) && n.children == 0);
+    return n.pzxid;
+}
+
+static void a_node_without_triggers_expires_ahead_of_expensive_ones(void)
+{
+    begin();
+    IS(put_source("p",
+                  "return { on = { { path = '/slow/*', react = '_burn' } },\n"
+                  "  _burn = function(tx, e) if not tx:exists(e.path) then\n"
+                  "    for _ = 1, 1000000 do end end end,\n"
+                  "  f = function(tx) tx:create('/slow') tx:create('/timely')\n"
+                  "    for i = 1, 20 do tx:create('/slow/' .. i, '', { ttl = 1000 }) end\n"
+                  "    tx:create('/timely/x', '', { ttl = 1000 }) end }"),
+       0);
+    IS(answer(start_call(session, "p", "f"))->code, 0);
+    trial_advance(&t, 5000);
+    OK(emptied_at("/timely") + 10 < emptied_at("/slow"));
+    end();
+}
+
+int main(void)
+{
+    TEST(the_paths_of_waiting_calls_count_against_the_limit);
+    TEST(a_shared_path_is_paid_once_also_after_its_first_waiter_has_gone);
+    TEST(a_listing_copies_few_calls_and_few_of_their_paths);
+    TEST(many_operations_times_many_patterns_are_rejected);
+    TEST(the_records_of_failed_migrations_are_not_read_in_every_tick);
+    TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);
+    TEST(a_node_without_triggers_expires_ahead_of_expensive_ones);
+    return tap_done();
+}

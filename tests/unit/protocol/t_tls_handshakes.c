@@ -1,0 +1,223 @@
+/* Handshakes and connections with certificates of other issuers, and the errors on both sides. */
+#include "tests/lib/server/tls_issuer.h"
+
+static size_t der_size(const char *pem)
+{
+    BIO *bio = BIO_new_mem_buf(pem, -1);
+    X509 *x = PEM_read_bio_X509(bio, NULL, NULL, NULL);
+    const int size = i2d_X509(x, NULL);
+
+    X509_free(x);
+    BIO_free(bio);
+    return (size_t) size;
+}
+
+/* Takes both keys. Returns the error of the side that fails first, or "". */
+static const char *handshake(struct tls_keys *dials, struct tls_keys *accepts,
+                             const char *host)
+{
+    struct tls_rig_pair p;
+
+    tls_rig_pair_make(&p, dials, accepts, TLS_CLIENT, host);
+    tls_rig_run(&p, SIZE_MAX);
+    const char *errors =
+        formatted("%s%s", tls_error(p.dials.tls_conn), tls_error(p.accepts.tls_conn));
+
+    tls_rig_pair_free(&p);
+    IS(dials->holders + accepts->holders, 2);
+    tls_keys_drop(dials);
+    tls_keys_drop(accepts);
+    return errors;
+}
+
+/* Ed25519 signatures have a fixed size, so padding determines the size of a certificate. */
+static void the_largest_accepted_chain_completes_a_handshake(void)
+{
+    struct order o = {
+        .issuer = "middle", .signer = MIDDLE_KEY, .names = "DNS:a", .padding = 30000
+    };
+
+    o.padding += (32 << 10) - 3 * 5 - der_size(middle) - der_size(issue(o));
+    STR(handshake(load(root, CLIENT),
+                  load(with_key(issue(o), formatted("%s%s", middle, root)), SERVER), "a"),
+        "");
+    o.padding++;
+    HAS(mistake(with_key(issue(o), formatted("%s%s", middle, root)), SERVER),
+        "exceeds the limit of 32 KiB");
+}
+
+static void a_failed_handshake_names_the_cause_on_both_sides(void)
+{
+    const char *server = with_key(ISSUE(.names = "DNS:a,IP:::1"), root);
+    const char *errors =
+        handshake(load(with_key(ISSUE(.usage = "serverAuth"), root), CLIENT),
+                  load(server, SERVER), "::1");
+
+    HAS(errors, "the server rejected the certificate of this client: the certificate has "
+                "the wrong key usage");
+    HAS(errors, "the certificate of the client has the wrong extended key usage");
+    for (int late = 0; late <= 1; late++) {
+        const char *old = ISSUE(.name = "root", .is_ca = true, .from_days = late ? 2 : -9,
+                                .until_days = late ? 9 : -1);
+
+        HAS(handshake(load(old, CLIENT),
+                      load(with_key(ISSUE(.names = "DNS:a"), root), SERVER), "a"),
+            "a CA certificate in the chain of the server");
+    }
+    const char *unfit = ISSUE(.name = "root", .is_ca = true, .usage = "emailProtection");
+    errors = handshake(load(unfit, CLIENT),
+                       load(with_key(ISSUE(.names = "DNS:a"), root), SERVER), "a");
+    HAS(errors, "the certificate of the server has the wrong extended");
+    LACKS(errors, "a CA certificate in the chain");
+}
+
+/* Takes the client. Returns its error, or "" if a request has reached the server. */
+static const char *connect_client(struct secure *client, const char *server_text)
+{
+    struct tls_keys *k = load(server_text, SERVER);
+    struct tls_rig_side server = { .tls_conn = tls_new(k, TLS_SERVICE, NULL) };
+    struct buf request = { 0 };
+    struct bytes said;
+
+    buf_put_text(&request, "request");
+    for (int turn = 0; turn < 3; turn++) {
+        if (client_tls_is_ready(client)) client_tls_put(client, &request);
+        tls_rig_give(&server, buf_bytes(client_tls_wire(client)));
+        buf_clear(client_tls_wire(client));
+        (void) client_tls_take(client, buf_bytes(&server.wire), &said);
+        buf_clear(&server.wire);
+    }
+    const char *error = formatted("%s", client_tls_error(client));
+
+    IS(tls_rig_received(&server, "request"), error[0] == '\0');
+    client_tls_free(client);
+    tls_free(server.tls_conn);
+    tls_keys_drop(k);
+    buf_fini(&server.wire);
+    buf_fini(&server.heard);
+    buf_fini(&request);
+    return error;
+}
+
+static void a_client_uses_the_current_ca_of_its_file_or_access_file(void)
+{
+    char server[2000], path[TLS_RIG_PATH_MAX];
+    struct access a = { .cluster = "test" };
+
+    strcpy(server, with_key(ISSUE(.names = "URI:" TLS_ROLE "prod"), root));
+    strcpy(path, tls_rig_path("client.pem"));
+    setenv("TIDELOCK_TLS", path, 1);
+    strcpy(why, "stale");
+    OK(client_tls_new("", "a", why) == NULL && why[0] == '\0');
+    OK(client_tls_new(NULL, "a", why) == NULL && strstr(why, "No such file") != NULL);
+    tls_rig_write("client.pem",
+                  bytes_str(ISSUE(.name = "other", .issuer = "other", .is_ca = true)));
+    HAS(connect_client(client_tls_new(NULL, "a", why), server), "untrusted CA");
+    tls_rig_write("client.pem", bytes_str(root));
+    STR(connect_client(client_tls_new(NULL, "a", why), server), "");
+    HAS(connect_client(client_tls_new_with(&a, "unused", NULL, "a", why), server),
+        "but client.pem is for test");
+    unsetenv("TIDELOCK_TLS");
+    a.pem = bytes_str(root);
+    strcpy(why, "stale");
+    struct secure *client = client_tls_new_with(&a, "web.access", NULL, "a", why);
+
+    STR(why, "");
+    HAS(connect_client(client, server), "but web.access is for test");
+}
+
+/* Keys are checked when they are loaded, so the certificate changes its dates afterwards. */
+static void the_other_sides_own_dates_are_not_blamed_on_its_ca(void)
+{
+    for (int late = 0; late <= 1; late++) {
+        struct tls_keys *server = load(with_key(ISSUE(.names = "DNS:a"), root), SERVER);
+        X509 *own = SSL_CTX_get0_certificate(server->context);
+
+        OK(ASN1_TIME_set_string(late ? X509_getm_notBefore(own) : X509_getm_notAfter(own),
+                                late ? "20990203000000Z" : "20010203000000Z") == 1);
+        OK(X509_sign(own, keys[0], NULL) > 0);
+        const char *errors = handshake(load(root, CLIENT), server, "a");
+
+        HAS(errors,
+            late ? "the certificate of the server is not valid until 2099-02-03: check"
+                 : "the certificate of the server expired on 2001-02-03: renew it");
+        LACKS(errors, "a CA certificate in the chain");
+    }
+}
+
+static void empty_input_changes_nothing_and_a_failed_connection_stays_failed(void)
+{
+    struct tls_keys *client = load(root, CLIENT),
+                    *server = load(with_key(ISSUE(.names = "DNS:a"), root), SERVER);
+    struct tls_rig_pair p;
+    struct buf plain = { 0 }, wire = { 0 };
+
+    tls_rig_pair_make(&p, client, server, TLS_CLIENT, "a");
+    struct tls_conn *s = p.accepts.tls_conn;
+
+    OK(tls_open(s, (struct bytes){ 0 }, &plain, &wire) && !tls_has_received(s));
+    tls_rig_run(&p, SIZE_MAX);
+    OK(tls_is_ready(s) && tls_has_received(s) && !tls_is_server(s) &&
+       !tls_has_certificate(s));
+    OK(tls_put(s, (struct bytes){ 0 }, &wire) && wire.len == 0);
+    OK(!tls_open(s, BYTES_LIT("\x01\x03\x03\0\1x"), &plain, &wire));
+    OK(tls_has_received(s) && !tls_is_closed(s) && tls_error(s)[0] != '\0');
+    IS(ERR_peek_error(), 0);
+    buf_clear(&wire);
+    OK(!tls_open(s, (struct bytes){ 0 }, &plain, &wire) &&
+       !tls_put(s, (struct bytes){ 0 }, &wire));
+    tls_close(s, &wire);
+    IS(plain.len + wire.len, 0);
+    s = p.dials.tls_conn;
+    OK(!tls_open(s, BYTES_LIT("\x01\x03\x03\0\1x"), &plain, &wire) && !tls_begin(s, &wire));
+    tls_rig_pair_free(&p);
+    tls_keys_drop(client);
+    tls_keys_drop(server);
+    buf_fini(&plain);
+    buf_fini(&wire);
+}
+
+static void buffers_are_released_only_between_records_and_again_after_each_use(void)
+{
+    struct tls_keys *client = load(root, CLIENT),
+                    *server = load(with_key(ISSUE(.names = "DNS:a"), root), SERVER);
+    struct tls_rig_pair p;
+    struct buf wire = { 0 };
+
+    tls_rig_pair_make(&p, client, server, TLS_CLIENT, "a");
+    struct tls_conn *s = p.accepts.tls_conn;
+
+    tls_release_buffers(s);
+    OK(!s->rests);
+    tls_rig_run(&p, SIZE_MAX);
+    for (size_t cut = 1; cut < 2 * 322; cut += cut < 8 || cut > 315 ? 1 : 100) {
+        buf_clear(&wire);
+        for (int i = 0; i < 2; i++)
+            OK(tls_put(p.dials.tls_conn, bytes_str(repeated("x", 300)), &wire));
+        tls_rig_give(&p.accepts, bytes_of(wire.ptr, cut));
+        tls_release_buffers(s);
+        IS(s->rests, cut == wire.len / 2);
+        tls_rig_give(&p.accepts, bytes_of(wire.ptr + cut, wire.len - cut));
+        tls_release_buffers(s);
+        OK(s->rests);
+        IS(p.accepts.heard.len, 600);
+        buf_clear(&p.accepts.heard);
+    }
+    tls_rig_pair_free(&p);
+    tls_keys_drop(client);
+    tls_keys_drop(server);
+    buf_fini(&wire);
+}
+
+int main(void)
+{
+    issuer_begin();
+    TEST(the_largest_accepted_chain_completes_a_handshake);
+    TEST(a_failed_handshake_names_the_cause_on_both_sides);
+    TEST(a_client_uses_the_current_ca_of_its_file_or_access_file);
+    TEST(the_other_sides_own_dates_are_not_blamed_on_its_ca);
+    TEST(empty_input_changes_nothing_and_a_failed_connection_stays_failed);
+    TEST(buffers_are_released_only_between_records_and_again_after_each_use);
+    issuer_end();
+    return tap_done();
+}

@@ -1,0 +1,290 @@
+/* How the ZooKeeper port lists many children and counts descendants in steps, also on a cold disk
+ * and while the tree changes. */
+#include "tests/lib/server/fake_zookeeper_port.h"
+
+/* --- large listings --- */
+
+static void create_children(const char *parent, int count)
+{
+    create_node(parent, BYTES_LIT(""));
+    for (int i = 0; i < count; i++)
+        create_node(formatted("%s/%04d", parent, i), BYTES_LIT(""));
+}
+
+static bool waits(struct conn *conn, const char *path)
+{
+    return zk_listing_waits(conn, message_of(JUTE_GET_CHILDREN, path));
+}
+
+static int32_t listed(const char *path)
+{
+    return zk_listing_put(&out, c, bytes_str(path));
+}
+
+static bool is_kept(const char *path)
+{
+    return zk_listing_is_whole(c, bytes_str(path));
+}
+
+static uint64_t id_of(const char *path)
+{
+    return zk_watch_id(c, bytes_str(path), ZK_WATCH_LISTING);
+}
+
+static bool notify(struct conn *conn, uint64_t zxid, enum event_kind kind, const char *path)
+{
+    struct changes changes;
+
+    changes_init(&changes, 1);
+    changes_add(&changes, &(struct event){ .kind = kind, .path = bytes_str(path) });
+    const bool is_listing = zk_listing_on_event(conn, id_of("/p"), zxid, &changes);
+
+    changes_fini(&changes);
+    return is_listing;
+}
+
+static void only_a_node_with_many_children_is_listed_in_steps_after_earlier_requests(void)
+{
+    begin();
+    create_children("/p", MANY - 1);
+    OK(!waits(c, "/p") && !waits(c, "/missing") && all.listings_count == 0);
+    create_node("/p/last", BYTES_LIT(""));
+    c->jobs = 1;
+    OK(waits(c, "/p") && c->one_by_one && all.listings_count == 0);
+    c->jobs = 0;
+    script.budget_bytes = 64 * 10;
+    OK(waits(c, "/p") && !is_kept("/p") && listed("/p") == ZK_NOT_GATHERED);
+    script.budget_bytes = 1 << 30;
+    script.is_cold = true;
+    OK(waits(other, "/p")); /* only the owner reads */
+    STR(calls(), "wake;wake;");
+    script.is_cold = false;
+    OK(notify(c, 1, EVENT_CREATED, "/p/0008a") && notify(c, 2, EVENT_CREATED, "/p/0009a"));
+    OK(notify(c, 3, EVENT_DELETED, "/p/0009") && notify(c, 4, EVENT_CREATED, "/p/0009"));
+    OK(!waits(c, "/p") && is_kept("/p"));
+    IS(listed("/p"), MANY + 1);
+    STR(calls(), "");
+    end();
+}
+
+static void a_kept_listing_follows_each_transaction_once_and_only_its_own_children(void)
+{
+    begin();
+    create_children("/p", MANY);
+    OK(!waits(c, "/p") && !notify(other, 1, EVENT_CREATED, "/p/a"));
+    OK(notify(c, 1, EVENT_CREATED, "/p/a") && notify(c, 1, EVENT_CREATED, "/p/b"));
+    OK(notify(c, 2, EVENT_CHANGED, "/p/c") && notify(c, 3, EVENT_CREATED, "/q/d"));
+    OK(notify(c, 4, EVENT_DELETED, "/"));
+    IS(listed("/p"), MANY + 1);
+    for (int turn = 0; turn < 3; turn++) {
+        script.queued_bytes = turn == 0;
+        port->turn(&service, &all);
+        STR(calls(), turn == 1 ? "acknowledge;" : "");
+    }
+    end();
+}
+
+static void a_listing_is_kept_three_seconds_after_its_use_or_a_minute_until_then(void)
+{
+    begin();
+    create_children("/p", MANY);
+    for (int used = 0; used <= 1; used++) {
+        OK(!waits(c, "/p"));
+        fake.now_ms += (uint64_t) used * 100;
+        if (used) IS(listed("/p"), MANY);
+        fake.now_ms += used ? 3000 : 60000;
+        port->turn(&service, &all);
+        OK(is_kept("/p"));
+        fake.now_ms++;
+        port->turn(&service, &all);
+        STR(calls(), "unarm;");
+    }
+    end();
+}
+
+static void a_listing_is_dropped_if_it_misses_events_or_its_owner_leaves(void)
+{
+    begin();
+    create_children("/p", MANY);
+    const uint64_t ids[] = { id_of("/p"), id_of("/q") };
+
+    for (size_t count = 1; count <= 2; count++) {
+        OK(!waits(c, "/p"));
+        port->lagged(c, 0, ids, count);
+        STR(calls(), count == 1 ? "" : "end;");
+        if (count == 1) port->turn(&service, &all);
+        else OK(!is_kept("/p"));
+        STR(calls(), "unarm;");
+    }
+    OK(!waits(other, "/p"));
+    zk_listings_forget(c);
+    OK(is_kept("/p"));
+    other->closing = true;
+    OK(!is_kept("/p"));
+    STR(calls(), "");
+    script.has_no_watch = true;
+    OK(!waits(c, "/p") && all.listings_count == 0);
+    STR(calls(), "unarm;");
+    end();
+}
+
+static void a_fifth_listing_replaces_the_one_that_has_been_idle_longest(void)
+{
+    static const char *const paths[] = { "/a", "/b", "/c", "/d", "/e" };
+
+    begin();
+    for (size_t i = 0; i < COUNT_OF(paths); i++) create_children(paths[i], MANY);
+    for (size_t i = 0; i < COUNT_OF(paths); i++) IS(waits(c, paths[i]), i == 4);
+    IS(listed("/c"), MANY);
+    OK(waits(c, "/e") && !waits(c, "/a"));
+    STR(calls(), "wake;wake;");
+    for (size_t i = 1; i <= 3; i += 2) {
+        fake.now_ms++;
+        IS(listed(paths[i]), MANY);
+    }
+    fake.now_ms++;
+    OK(!waits(c, "/e"));
+    for (size_t i = 0; i < COUNT_OF(paths); i++) IS(is_kept(paths[i]), i != 2);
+    end();
+}
+
+static void on_a_cold_disk_each_step_of_a_listing_waits_for_one_read(void)
+{
+    begin();
+    create_children("/p", MANY);
+    script.is_cold = true;
+    OK(!waits(c, "invalid"));
+    OK(waits(c, "/p") && waits(c, "/p"));
+    script.ahead->done(script.ahead);
+    OK(waits(c, "/p"));
+    script.ahead->done(script.ahead);
+    STR(calls(), "disk /p;wake;disk /p after ;wake;");
+    script.budget_bytes = 64 * 2;
+    OK(waits(c, "/p"));
+    script.budget_bytes = 1 << 30;
+    script.is_cached = true;
+    OK(!waits(c, "/p") && !waits(c, "/p"));
+    STR(calls(), "wake;disk /p after 0001;");
+    script.is_cached = false;
+    OK(waits(other, "/q"));
+    zk_listings_forget(other);
+    script.ahead->done(script.ahead);
+    zk_conn_of(other)->ahead = NULL;
+    STR(calls(), "disk /q;");
+    end();
+}
+
+static void a_read_prefetches_children_only_if_it_lists_them_from_the_tree(void)
+{
+    static const struct {
+        uint32_t method;
+        const char *path, *read;
+        bool children;
+    } cases[] = {
+        { JUTE_EXISTS, "/q", "/q", false },       { JUTE_GET_DATA, "/q", "/q", false },
+        { JUTE_GET_CHILDREN, "/q", "/q", true },  { JUTE_GET_CHILDREN2, "/q", "/q", true },
+        { JUTE_GET_CHILDREN, "/p", "/p", false }, { JUTE_GET_CHILDREN, "q", "", false },
+        { JUTE_SYNC, "/q", "", false },
+    };
+
+    begin();
+    create_children("/p", MANY);
+    OK(!waits(c, "/p"));
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        buf_clear(&job.body);
+        jute_put_bytes(&job.body, bytes_str(cases[i].path));
+        job.method = cases[i].method;
+        BYTES(zk_will_read(&job).path, cases[i].read);
+        IS(zk_will_read(&job).children, cases[i].children);
+    }
+    end();
+}
+
+/* --- counting descendants --- */
+
+static bool count_waits(const char *path)
+{
+    return zk_count_waits(c, message_of(JUTE_COUNT_CHILDREN, path));
+}
+
+/* The walk pauses after each possible number of nodes, and one node appears meanwhile. */
+static void a_count_includes_a_node_that_appears_at_any_position_exactly_once(void)
+{
+    static const char *const nodes[] = { "/t", "/t/b", "/t/b/b", "/t/b.", "/t/bb", "/t/d" };
+    static const char *const added[] = { "/t/a",  "/t/b/a", "/t/b/b/b", "/t/b-", "/t/b./x",
+                                         "/t/ba", "/t/bbb", "/t/e",     "/tt" };
+
+    for (size_t steps = 0; steps <= COUNT_OF(nodes) + 1; steps++) {
+        for (size_t i = 0; i < COUNT_OF(added); i++) {
+            const struct op op = { .kind = OP_CREATE, .path = bytes_str(added[i]) };
+
+            begin();
+            for (size_t k = 0; k < COUNT_OF(nodes); k++)
+                create_node(nodes[k], BYTES_LIT(""));
+            script.budget_bytes = 128 * steps;
+            const bool paused = count_waits("/t");
+
+            STR(calls(), paused ? "wake;" : "");
+            OK(paused || steps >= COUNT_OF(nodes));
+            apply(op);
+            op_encode(&out, &op);
+            port->txn(&service, &all, &(struct txn){ .ops = buf_bytes(&out) });
+            script.budget_bytes = 1 << 30;
+            OK(!count_waits("/t"));
+            IS(zk_count_take(c), COUNT_OF(nodes) - (i == COUNT_OF(added) - 1));
+            end();
+        }
+    }
+}
+
+static void an_unfinished_count_has_no_result_and_serves_no_later_request(void)
+{
+    begin();
+    create_children("/t", 3);
+    IS(zk_count_take(c), -1);
+    script.budget_bytes = 128;
+    OK(count_waits("/t"));
+    IS(zk_count_take(c), -1);
+    OK(count_waits("/t") && !count_waits("invalid") && own->count == NULL);
+    OK(count_waits("/t"));
+    c->asked_count++;
+    script.budget_bytes = 1 << 30;
+    OK(!count_waits("/t/0000"));
+    IS(zk_count_take(c), 0);
+    OK(!count_waits("/t"));
+    end();
+}
+
+static void exactly_the_internal_children_are_hidden(void)
+{
+    static const char *const names[] = { ".acl", ".mark", ".super", ".other", "acl", "" };
+
+    for (size_t i = 0; i < COUNT_OF(names); i++) {
+        IS(zk_child_is_hidden(BYTES_LIT("/zookeeper"), bytes_str(names[i])), i < 3);
+        OK(!zk_child_is_hidden(BYTES_LIT("/other"), bytes_str(names[i])));
+    }
+}
+
+static void removing_a_name_from_an_empty_listing_changes_nothing(void)
+{
+    struct zk_names names = { 0 };
+
+    zk_names_take_out(&names, BYTES_LIT("a"));
+    OK(names.count == 0 && names.blocks_count == 0);
+}
+
+int main(void)
+{
+    TEST(only_a_node_with_many_children_is_listed_in_steps_after_earlier_requests);
+    TEST(a_kept_listing_follows_each_transaction_once_and_only_its_own_children);
+    TEST(a_listing_is_kept_three_seconds_after_its_use_or_a_minute_until_then);
+    TEST(a_listing_is_dropped_if_it_misses_events_or_its_owner_leaves);
+    TEST(a_fifth_listing_replaces_the_one_that_has_been_idle_longest);
+    TEST(on_a_cold_disk_each_step_of_a_listing_waits_for_one_read);
+    TEST(a_read_prefetches_children_only_if_it_lists_them_from_the_tree);
+    TEST(a_count_includes_a_node_that_appears_at_any_position_exactly_once);
+    TEST(an_unfinished_count_has_no_result_and_serves_no_later_request);
+    TEST(exactly_the_internal_children_are_hidden);
+    TEST(removing_a_name_from_an_empty_listing_changes_nothing);
+    return tap_done();
+}

@@ -1,0 +1,260 @@
+/* t_tx_meter.c -- small operations on large nodes are charged, limited and split into steps. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "core/base/errors.h"
+#include "core/kv/place.h"
+#include "core/tree/sequence.h"
+#include "core/tree/tx_meter.h"
+#include "tests/lib/machine/tx_rig.h"
+
+enum { MIB = 1 << 20 };
+
+static uint8_t large[MIB];
+
+static struct bytes child(const char *parent, int i)
+{
+    static char path[64];
+
+    snprintf(path, sizeof path, "%s/%d", parent, i);
+    return bytes_str(path);
+}
+
+static void plant(const char *parent, int children, size_t child_bytes)
+{
+    IS(create(parent, 0), 0);
+    for (int i = 0; i < children; i++) {
+        if (t.ops.len > MIB || t.ops_count == MULTI_OPS_MAX) keep_tx();
+        OK(tx_create(&t, child(parent, i), bytes_of(large, child_bytes), 0, &created) == 0);
+    }
+    keep_tx();
+}
+
+static void enlarge(const char *path, size_t bytes)
+{
+    IS(tx_set(&t, bytes_str(path), bytes_of(large, bytes), -1), 0);
+    keep_tx();
+}
+
+static void children_of_a_large_parent_are_limited_by_its_size(void)
+{
+    int count = 0;
+
+    fresh();
+    plant("/p", 0, 0);
+    enlarge("/p", MIB);
+    t.ops_max = CALL_OPS_MAX;
+    while (tx_create(&t, child("/p", count), BYTES_LIT(""), 0, &created) == 0) count++;
+    IS(count, TX_COST_MAX / MIB + 1);
+    OK(t.why.len > 0);
+}
+
+static void a_full_multi_below_the_largest_parent_is_served(void)
+{
+    fresh();
+    plant("/p", 0, 0);
+    enlarge("/p", MIB);
+    for (int i = 0; i < (int) MULTI_OPS_MAX; i++) {
+        OK(tx_create(&t, child("/p", i), BYTES_LIT(""), 0, &created) == 0);
+    }
+}
+
+static void a_child_changes_the_counters_of_a_large_parent_and_not_its_data(void)
+{
+    const uint8_t *first;
+    struct node n;
+
+    fresh();
+    plant("/p", 0, 0);
+    enlarge("/p", MIB);
+    IS(create("/p/a", 0), 0);
+    OK(tx_read(&t, BYTES_LIT("/p"), &n));
+    first = n.data.ptr;
+    IS(create("/p/b", 0), 0);
+    OK(tx_read(&t, BYTES_LIT("/p"), &n));
+    OK(n.data.ptr == first);
+    IS(n.children, 2);
+    OK(bytes_equal(n.data, bytes_of(large, MIB)));
+    kv_overlay_check(&t.over);
+}
+
+static void put_joined(struct kv_overlay *o, struct bytes key, struct bytes head,
+                       struct bytes tail, uint64_t stamp)
+{
+    struct kv_place at;
+
+    kv_locate(o, key, &at);
+    kv_put_at(o, &at, head, tail, stamp);
+}
+
+/* Servers of earlier releases store the whole cell, and must compute the same digest. */
+static void a_joined_put_has_the_digest_of_a_whole_one(void)
+{
+    struct kv_overlay whole, joined;
+    struct bytes value;
+
+    kv_overlay_init(&whole, NULL, 1);
+    kv_overlay_init(&joined, NULL, 2);
+    whole.digesting = joined.digesting = true;
+    kv_put(&whole, BYTES_LIT("k"), BYTES_LIT("old tail"), 1);
+    kv_put(&whole, BYTES_LIT("k"), BYTES_LIT("new tail"), 2);
+    kv_put(&whole, BYTES_LIT("k"), BYTES_LIT("longer tail"), 3);
+    put_joined(&joined, BYTES_LIT("k"), BYTES_LIT("old"), BYTES_LIT(" tail"), 1);
+    OK(kv_get(&joined.view, BYTES_LIT("k"), &value));
+    put_joined(&joined, BYTES_LIT("k"), BYTES_LIT("new"), bytes_of(value.ptr + 3, 5), 2);
+    put_joined(&joined, BYTES_LIT("k"), BYTES_LIT("longer"), bytes_of(value.ptr + 3, 5), 3);
+    OK(joined.digest == whole.digest);
+    kv_overlay_check(&joined);
+    kv_overlay_fini(&whole);
+    kv_overlay_fini(&joined);
+}
+
+static void touching_large_nodes_is_limited_by_the_memory_that_they_take(void)
+{
+    int count = 0;
+
+    fresh();
+    plant("/p", 40, MIB);
+    while (tx_touch(&t, child("/p", count)) == 0) count++;
+    IS(count, TX_HELD_BYTES_MAX / MIB);
+}
+
+static void nested_transactions_are_limited_together(void)
+{
+    int count = 0, err = 0;
+    struct tx inner;
+
+    fresh();
+    plant("/p", 70, MIB);
+    for (; err == 0 && count < 70; count++) {
+        tx_begin_inside(&inner, &t);
+        IS(tx_touch(&inner, child("/p", count)), 0);
+        err = tx_join(&t, &inner);
+        tx_fini(&inner);
+    }
+    IS(err, ERR_TOO_LARGE);
+    IS(count, 2 * TX_HELD_BYTES_MAX / MIB);
+}
+
+static void conditions_pay_for_the_nodes_that_they_load(void)
+{
+    int checks = 0, guards = 0;
+
+    fresh();
+    plant("/p", 1, MIB);
+    while (checks < 1000 && tx_check(&t, BYTES_LIT("/p/0"), -1) == 0) checks++;
+    IS(checks, TX_LOADED_BYTES_MAX / MIB);
+    begin_tx(t.zxid);
+    while (guards < 1000 && tx_guard(&t, BYTES_LIT("/p/0"), ZXID) == 0) guards++;
+    IS(guards, checks);
+}
+
+static void an_expensive_subtree_is_rejected_before_anything_changes(void)
+{
+    struct tx_deleted deleted;
+    uint64_t copied;
+
+    fresh();
+    plant("/p", 1200, 0);
+    enlarge("/p", MIB);
+    IS(tx_delete_tree(&t, BYTES_LIT("/p"), false, &deleted), ERR_TOO_LARGE);
+    IS(t.ops_count + t.over.count, 0);
+    begin_tx(t.zxid);
+    IS(tx_copy(&t, BYTES_LIT("/p"), BYTES_LIT("/q"), &copied), ERR_TOO_LARGE);
+    IS(t.ops_count + t.over.count, 0);
+}
+
+static void an_expensive_subtree_is_deleted_in_steps(void)
+{
+    struct tx_deleted deleted = { .more = true };
+    int steps = 0;
+
+    fresh();
+    plant("/p", 1200, 0);
+    enlarge("/p", MIB);
+    for (; deleted.more && steps < 100; steps++) {
+        IS(tx_delete_tree(&t, BYTES_LIT("/p"), true, &deleted), 0);
+        OK(t.cost <= TX_STEP_COST_MAX + 11 * MIB);
+        keep_tx();
+    }
+    OK(!exists("/p"));
+}
+
+static void many_cheap_transactions_add_up_to_work_of_the_iteration(void)
+{
+    uint64_t work = 0;
+
+    fresh();
+    plant("/p", 0, 0);
+    enlarge("/p", COST_OF_TURN_WORK / 4);
+    t.cost_remainder = 0;
+    for (int i = 0; i < 40; i++) {
+        t.work = &work;
+        IS(tx_create(&t, child("/p", i), BYTES_LIT(""), 0, &created), 0);
+        keep_tx();
+    }
+    IS(work, 10);
+}
+
+static bool is_child(const struct permission_request *who, struct bytes path)
+{
+    (void) who;
+    return path.len > 2;
+}
+
+static bool may_read_parent(const struct permission_request *who, unsigned right,
+                            struct bytes path)
+{
+    return right == PERMISSION_READ && !is_child(who, path);
+}
+
+static void passing_over_hidden_children_ends_in_a_denial(void)
+{
+    struct permission_request who = { .may = may_read_parent, .hides = is_child };
+    int listings = 0;
+
+    fresh();
+    plant("/p", 1024, 0);
+    t.who = &who;
+    for (; who.denied == 0 && listings < 100; listings++) {
+        OK(!tx_child_next(&t, BYTES_LIT("/p"), BYTES_LIT(""), KV_FORWARD, &created));
+    }
+    IS(listings, TX_COST_MAX / COST_OF_HIDDEN_NODE / 1024 + 1);
+    buf_fini(&who.denied_at);
+}
+
+static void a_longer_sequence_number_waits_until_it_sorts_last(void)
+{
+    fresh();
+    plant("/q", 0, 0);
+    t.level = LEVEL_0_3;
+    IS(tx_raise_sequence(&t, BYTES_LIT("/q"), SEQUENCE_RAISE_MAX), 0);
+    IS(create("/q/job-", TX_SEQUENTIAL), 0);
+    IS(create("/q/job-", TX_SEQUENTIAL), ERR_TOO_LARGE);
+    IS(tx_delete(&t, BYTES_LIT("/q/job-9999999999"), -1), 0);
+    IS(create("/q/other", 0), 0);
+    IS(create("/q/job-", TX_SEQUENTIAL), 0);
+    IS(create("/q/job-", TX_SEQUENTIAL), 0);
+    OK(exists("/q/job-10000000002"));
+}
+
+int main(void)
+{
+    for (size_t i = 0; i < sizeof large; i++) large[i] = (uint8_t) (i % 251);
+    begin();
+    TEST(children_of_a_large_parent_are_limited_by_its_size);
+    TEST(a_full_multi_below_the_largest_parent_is_served);
+    TEST(a_child_changes_the_counters_of_a_large_parent_and_not_its_data);
+    TEST(a_joined_put_has_the_digest_of_a_whole_one);
+    TEST(touching_large_nodes_is_limited_by_the_memory_that_they_take);
+    TEST(nested_transactions_are_limited_together);
+    TEST(conditions_pay_for_the_nodes_that_they_load);
+    TEST(an_expensive_subtree_is_rejected_before_anything_changes);
+    TEST(an_expensive_subtree_is_deleted_in_steps);
+    TEST(many_cheap_transactions_add_up_to_work_of_the_iteration);
+    TEST(passing_over_hidden_children_ends_in_a_denial);
+    TEST(a_longer_sequence_number_waits_until_it_sorts_last);
+    end();
+    buf_fini(&created);
+    return tap_done();
+}
