@@ -7,6 +7,7 @@
 
 #include "core/base/errors.h"
 #include "core/base/log.h"
+#include "core/base/os_space.h"
 #include "core/base/os_time.h"
 #include "core/log/inside.h"
 
@@ -135,6 +136,8 @@ void *log_spare_run(void *arg)
 
     log_block_file_size_signal();
     while (wait_for_work(l)) {
+        if (atomic_load(&l->nearly_full))
+            os_release_deleted_space(l->files.dir_fd, &l->release_due_ms);
         log_spare_lock(l);
         do_one_step(l);
         log_spare_unlock(l);

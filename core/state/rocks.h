@@ -64,7 +64,7 @@ struct rocks {
     struct buf prefix, prefix_end;
     struct sorted gathered; /* the writer's */
     bool failed; /* the writer's: the last write found no space, whatever the disk says */
-    unsigned looks; /* the writer's: for room, while there is little */
+    uint64_t release_due_ms; /* for os_release_deleted_space() in the writer thread */
     size_t largest;         /* the writer's: of what it has gathered so far */
     struct reserve reserve; /* the writer's */
     struct scrub audit;     /* the writer's */

@@ -3,18 +3,16 @@
 #include "core/state/rocks_inside.h"
 
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <sys/statvfs.h>
-#include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "core/base/log.h"
+#include "core/base/os_space.h"
 
 enum {
     /* The reserve's target size is rounded up to a multiple of this size. */
     RESERVE_STEP = 1 << 20,
-    LOOKS_A_COMMIT = 5,
 };
 
 void rocks_set_full(struct rocks *r, bool full)
@@ -88,6 +86,7 @@ bool rocks_asks(const struct rocks *r)
  * while a request to reopen the database is pending. */
 static bool may_write(struct rocks *r)
 {
+    if (rocks_is_short(r)) os_release_deleted_space(r->dir_fd, &r->release_due_ms);
     if (rocks_asks(r)) return false;
     const bool room = has_room(r), sound = atomic_load(&r->phase) == ROCKS_SOUND;
     if (!room || (sound && !r->failed)) rocks_set_full(r, !room);
@@ -147,19 +146,8 @@ static bool keep_reserve(struct rocks *r)
     return false;
 }
 
-/* On btrfs, forces a commit so that the space of deleted files becomes free. Otherwise that can
- * take half a minute. */
-static void ask_for_freed_room(const struct rocks *r)
-{
-    struct statfs fs;
-
-    if (fstatfs(r->dir_fd, &fs) == 0 && fs.f_type == BTRFS_SUPER_MAGIC)
-        (void) syncfs(r->dir_fd);
-}
-
 void rocks_look(struct rocks *r)
 {
-    if (rocks_is_short(r) && r->looks++ % LOOKS_A_COMMIT == 0) ask_for_freed_room(r);
     bool room = may_write(r);
 
     if (rocks_asks(r)) return; /* the database must be reopened first */

@@ -12,7 +12,6 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from lua_process import Lua  # noqa: E402
@@ -24,7 +23,7 @@ ROUNDS = int(os.environ.get("ROUNDS", "3"))
 SEGMENT = 256 << 10
 TMPFS = 24 << 20
 BTRFS = 120 << 20  # the smallest possible size
-SOON = 2  # seconds within which freed space must be used
+SOON = 15  # seconds; less than any periodic job that would find the freed space by chance
 
 begin(180 + 5 * ROUNDS)
 mounted: list[str] = []
@@ -46,7 +45,8 @@ def mount_btrfs(folder: str) -> None:
     with open(image, "wb") as file:
         file.truncate(BTRFS)
     subprocess.run(["mkfs.btrfs", "-q", image], check=True)
-    subprocess.run(["mount", "-o", "loop", image, folder], check=True)
+    # Without periodic commits, deleted files keep their space until the server asks for it.
+    subprocess.run(["mount", "-o", "loop,commit=300", image, folder], check=True)
     mounted.append(folder)
 
 
@@ -127,11 +127,8 @@ def wait_refused(c: Connection) -> None:
 
 
 def wait_taken(c: Connection) -> None:
-    begun = time.monotonic()
     wait_for(lambda: refusal(c, "create", "/again", b"") in ("ok", "node_exists"),
-             "writes are taken again")
-    took = time.monotonic() - begun
-    assert took < SOON, "room lay idle for %.1f s" % took
+             "writes are taken again", SOON)
 
 
 def go_on_without_room(c: Connection, first: int, end: int) -> None:
@@ -258,7 +255,7 @@ def so_it_is_where_written_blocks_are_not_overwritten_in_place() -> None:
     need_root()
     if shutil.which("mkfs.btrfs") is None:
         raise Skip("no mkfs.btrfs, see .ci/packages")
-    stop_kill_and_start(Disks(1, mount_btrfs), (ROUNDS + 1) // 2)
+    stop_kill_and_start(Disks(1, mount_btrfs), max(12, ROUNDS // 2))
 
 
 @rule
