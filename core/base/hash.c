@@ -3,8 +3,11 @@
 
 #include <xxhash.h>
 
+#include "core/base/hash_avx2.h"
+
 uint64_t hash_bytes(struct bytes s, uint64_t seed)
 {
+    if (s.len >= HASH_AVX2_BYTES_MIN && hash_avx2_is_supported()) return hash_avx2(s, seed);
     return XXH3_64bits_withSeed(s.ptr, s.len, seed);
 }
 

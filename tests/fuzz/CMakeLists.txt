@@ -47,8 +47,8 @@ if(TIDELOCK_FUZZ_COST)
     target_compile_options(${layer} PRIVATE -fsanitize-coverage=trace-pc)
   endforeach()
   # Hashing is counted by its bytes, like copying.
-  set_source_files_properties(${PROJECT_SOURCE_DIR}/core/base/hash.c TARGET_DIRECTORY tl_base
-                              PROPERTIES COMPILE_OPTIONS "-O2;-fno-sanitize-coverage=trace-pc")
+  set_source_files_properties(${PROJECT_SOURCE_DIR}/core/base/hash.c ${PROJECT_SOURCE_DIR}/core/base/hash_avx2.c
+                              TARGET_DIRECTORY tl_base PROPERTIES COMPILE_OPTIONS "-O2;-fno-sanitize-coverage=trace-pc")
   target_link_options(${fuzzer} PRIVATE -no-pie LINKER:--wrap=check_failed # cost/oracles.c
     LINKER:--wrap=memcpy,--wrap=memmove,--wrap=memset,--wrap=memcmp,--wrap=memchr,--wrap=hash_bytes) # cost/counters.c
 else()
