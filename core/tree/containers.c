@@ -54,6 +54,7 @@ static void records_create(struct tx *t, struct bytes paths)
 void containers_resume(struct tx *t, struct bytes path, const struct node *n)
 {
     if (!bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED))) return;
+    t->resumes_cleanup = true;
     for (struct reader r = reader_of(n->data); reader_left(&r) > 0 && !r.bad;) {
         const struct bytes container = read_bytes(&r, LONG_PATH_BYTES_MAX);
 
@@ -77,11 +78,18 @@ struct cleanup {
     uint64_t deleted;
 };
 
+/* A resumed cleanup is no longer atomic, so it takes small steps that delay no other request. */
+static bool step_is_full(const struct tx *t, const struct cleanup *c)
+{
+    return c->deleted >= CONTAINERS_STEP_MAX || tx_step_is_full(t);
+}
+
 /* The deletion may empty the parent, which must still fit into a record. */
 static bool has_room(const struct tx *t, const struct cleanup *c, struct bytes path)
 {
     const size_t reserved = reader_left(&c->todo) + c->left.len + CONTAINER_RECORDS_BYTES;
 
+    if (t->resumes_cleanup && c->deleted > 0 && step_is_full(t, c)) return false;
     return c->deleted < CONTAINERS_MAX && t->cost < TX_COST_MAX / 4 &&
            t->over.bytes < TX_HELD_BYTES_MAX &&
            t->ops.len + reserved + 2 * (path.len + OP_HEAD_BYTES_MAX) <= TX_BYTES_MAX;

@@ -14,6 +14,7 @@
 
 enum {
     CONTAINERS_MAX = SUBTREE_NODES_MAX, /* that one tx_finish() deletes */
+    CONTAINERS_STEP_MAX = 256,          /* the same, when it continues from a record */
     CONTAINER_RECORDS_BYTES = 1024,     /* what the records take besides the paths */
 };
 

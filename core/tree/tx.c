@@ -55,7 +55,7 @@ void tx_reset(struct tx *t)
     t->time_ms = 0;
     t->tally = (struct tree_tally){ 0 };
     t->limits = (struct tx_limits){ 0 };
-    t->full = false;
+    t->full = t->resumes_cleanup = false;
     t->work = NULL;
     t->prefetches = NULL;
     t->io_budget = NULL;

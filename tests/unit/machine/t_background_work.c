@@ -86,6 +86,21 @@ static void containers_that_do_not_fit_are_deleted_by_the_next_leader(void)
     end();
 }
 
+static void a_cleanup_that_was_too_large_continues_in_small_steps(void)
+{
+    static char leaves[CHAINS][PATH_BYTES_MAX];
+
+    begin_guarded();
+    create_chains(leaves);
+    pass(SESSION_MS);
+    const uint64_t before = g.resolver->tally.nodes;
+
+    pass(10);
+    OK(g.resolver->tally.nodes < before);
+    OK(before - g.resolver->tally.nodes <= CONTAINERS_STEP_MAX);
+    end();
+}
+
 static void a_delete_succeeds_however_many_containers_it_empties(void)
 {
     static char leaves[CHAINS][PATH_BYTES_MAX];
@@ -369,6 +384,7 @@ static void a_suspended_leader_ends_a_session_on_request(void)
 int main(void)
 {
     TEST(containers_that_do_not_fit_are_deleted_by_the_next_leader);
+    TEST(a_cleanup_that_was_too_large_continues_in_small_steps);
     TEST(a_delete_succeeds_however_many_containers_it_empties);
     TEST(a_damaged_record_of_containers_is_dropped);
     TEST(nodes_below_a_large_parent_go_in_affordable_steps);
