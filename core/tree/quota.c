@@ -112,20 +112,37 @@ bool quota_exceeded(struct kv_view *v, struct bytes path, uint64_t nodes, uint64
     return false;
 }
 
-void quotas_account(struct kv_overlay *o, uint64_t zxid, struct bytes path, int64_t nodes,
-                    int64_t bytes)
+uint64_t quotas_above(struct kv_view *v, struct bytes path)
+{
+    uint8_t room[KEY_BYTES_MAX];
+    const struct bytes key = quota_key(room, path);
+    uint64_t count = 0;
+    struct quota q;
+
+    for (; next_above(v, key, &path, &q); path = path_parent(path)) {
+        count++;
+        if (path_is_root(path)) break;
+    }
+    return count;
+}
+
+uint64_t quotas_account(struct kv_overlay *o, uint64_t zxid, struct bytes path, int64_t nodes,
+                        int64_t bytes)
 {
     uint8_t room[KEY_BYTES_MAX];
     const struct bytes key = quota_key(room, path);
     struct bytes at = path;
+    uint64_t count = 0;
     struct quota q;
 
     for (; next_above(&o->view, key, &at, &q); at = path_parent(at)) {
         q.nodes += (uint64_t) nodes;
         q.bytes += (uint64_t) bytes;
         quota_put(o, zxid, at, &q);
+        count++;
         if (path_is_root(at)) break;
     }
+    return count;
 }
 
 void quota_apply(struct kv_overlay *o, const struct tree_context *c, const struct op *op)

@@ -132,7 +132,8 @@ static void account(struct change *c, struct bytes path, int64_t nodes, int64_t 
     if (tally == NULL) return;
     tally->nodes += (uint64_t) nodes; /* wraps as it should for what goes */
     tally->bytes += (uint64_t) bytes;
-    if (tally->quotas > 0) quotas_account(c->o, c->context->zxid, path, nodes, bytes);
+    if (tally->quotas == 0) return;
+    charge(c, cost_of_quotas(quotas_account(c->o, c->context->zxid, path, nodes, bytes), path));
 }
 
 /* -- Ops ------------------------------------------------------------------------------ */

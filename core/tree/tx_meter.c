@@ -22,12 +22,11 @@ int tx_check_cost(struct tx *t, uint64_t cost)
         return ERR_TOO_LARGE;
     }
     if (t->cost + cost <= TX_COST_MAX) return 0;
-    tx_why(
-        t,
-        "the transaction would process more than %d MiB of stored data, where a parent "
-        "counts once for each child: use several transactions, or keep large data in nodes "
-        "without children",
-        TX_COST_MAX >> 20);
+    tx_why(t,
+           "the transaction would process more than %d MiB of stored data, where a parent "
+           "and nested quotas count once for each child: use several transactions, or keep "
+           "large data in nodes without children",
+           TX_COST_MAX >> 20);
     return ERR_TOO_LARGE;
 }
 

@@ -25,6 +25,9 @@ enum {
     TX_HELD_BYTES_MAX = 32 << 20, /* changed cells; every server holds them until a flush */
     COST_OF_WALKED_NODE = 9 << 10,
     COST_OF_HIDDEN_NODE = 72 << 10, /* a seek and a permission check */
+    COST_OF_QUOTA = 8 << 10,
+    COST_OF_QUOTA_PATH_BYTE = 16,
+    QUOTAS_UNMETERED = 4, /* the limits on operations allow for this many above each node */
     COST_OF_TURN_WORK =
         128 << 10, /* one unit of `tx.work`, 20 us with the leader's copies */
 };
@@ -38,6 +41,14 @@ static inline uint64_t cost_of_rewrite(const struct node *n)
 static inline uint64_t cost_of_load(const struct node *n)
 {
     return (TX_COST_MAX / TX_LOADED_BYTES_MAX) * cost_of_rewrite(n);
+}
+
+/* A change of a node checks and updates each of the `count` quotas at or above it. */
+static inline uint64_t cost_of_quotas(uint64_t count, struct bytes path)
+{
+    if (count <= QUOTAS_UNMETERED) return 0;
+    return (count - QUOTAS_UNMETERED) *
+           (COST_OF_QUOTA + COST_OF_QUOTA_PATH_BYTE * path.len);
 }
 
 void tx_charge(struct tx *t, uint64_t cost);

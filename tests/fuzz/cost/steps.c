@@ -5,6 +5,7 @@
 #include "core/jute/ops.h"
 #include "core/machine/script.h"
 #include "core/rpc/spec.h"
+#include "core/tree/path.h"
 #include "tests/fuzz/cost/operations.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/shape.h"
@@ -149,6 +150,22 @@ static void fill_directory(struct client *c)
 
     shape_put_repeated(&data, "x", shape_amount(DATA_BYTES_MAX));
     put_node(c, buf_bytes(&shape_family->directory), value_keep(&data));
+    flush(c);
+}
+
+/* A quota on the directory and on each of its ancestors. */
+static void nest_quotas(struct client *c)
+{
+    for (struct bytes at = buf_bytes(&shape_family->directory); !path_is_root(at);
+         at = path_parent(at)) {
+        struct buf params = { 0 };
+
+        pack_array(&params, 2);
+        pack_str(&params, at);
+        pack_map(&params, 1);
+        pack_number(&params, "nodes", UINT32_MAX);
+        msgpack_send(c, METHOD_QUOTA_SET, &params);
+    }
     flush(c);
 }
 
@@ -559,6 +576,7 @@ static void change_leader(struct client *c)
 }
 
 const struct step STEPS[] = {
+    { "nest quotas", nest_quotas, 10, 1 },
     { "populate", populate, 95, 1 },
     { "fill members", fill_members, 8, 1 },
     { "triggers", triggers, 60, 1 },

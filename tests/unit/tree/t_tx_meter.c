@@ -6,6 +6,7 @@
 #include "core/kv/place.h"
 #include "core/tree/sequence.h"
 #include "core/tree/tx_meter.h"
+#include "core/tree/walk.h"
 #include "tests/lib/machine/tx_rig.h"
 
 enum { MIB = 1 << 20 };
@@ -14,7 +15,7 @@ static uint8_t large[MIB];
 
 static struct bytes child(const char *parent, int i)
 {
-    static char path[64];
+    static char path[2 * PATH_BYTES_MAX];
 
     snprintf(path, sizeof path, "%s/%d", parent, i);
     return bytes_str(path);
@@ -196,6 +197,66 @@ static void many_cheap_transactions_add_up_to_work_of_the_iteration(void)
     IS(work, 10);
 }
 
+/* Returns a directory with `children` nodes, below `depth` nested quotas. */
+static const char *plant_below_quotas(int depth, int children)
+{
+    static char path[PATH_BYTES_MAX];
+
+    fresh();
+    for (int i = 0; i < depth; i++) {
+        strcpy(path + 2 * i, "/a");
+        plant(path, i + 1 == depth ? children : 0, 0);
+    }
+    for (size_t len = 2; len <= strlen(path); len += 2) {
+        struct op op = { .kind = OP_QUOTA,
+                         .path = bytes_of(path, len),
+                         .nodes_max = 1000000 };
+
+        OK(tree_count(&t.over.view, op.path, UINT64_MAX, &op.nodes, &op.bytes));
+        tx_append(&t, &op);
+    }
+    keep_tx();
+    return path;
+}
+
+static int create_until_rejected(const char *parent)
+{
+    int count = 0;
+
+    while (tx_create(&t, child(parent, count), BYTES_LIT(""), 0, &created) == 0) count++;
+    return count;
+}
+
+static void each_change_pays_for_deeply_nested_quotas(void)
+{
+    IS(create_until_rejected(plant_below_quotas(QUOTAS_UNMETERED, 0)), MULTI_OPS_MAX);
+    OK(t.cost < COST_OF_QUOTA);
+    IS(create_until_rejected(plant_below_quotas(50, 0)), MULTI_OPS_MAX);
+    const int count = create_until_rejected(plant_below_quotas(400, 0));
+
+    OK(count > 100 && count < 200);
+}
+
+static void a_subtree_below_deeply_nested_quotas_changes_only_in_steps(void)
+{
+    const char *top = plant_below_quotas(400, 130);
+    struct tx_deleted deleted;
+    uint64_t copied;
+
+    plant("/source", 130, 0);
+    IS(tx_copy(&t, BYTES_LIT("/source"), child(top, -1), &copied), ERR_TOO_LARGE);
+    begin_tx(t.zxid);
+    IS(tx_delete_tree(&t, bytes_str(top), false, &deleted), ERR_TOO_LARGE);
+    IS(t.ops_count, 0);
+    begin_tx(t.zxid);
+    for (int steps = 0; exists(top) && steps < 100; steps++) {
+        IS(tx_delete_tree(&t, bytes_str(top), true, &deleted), 0);
+        OK(deleted.nodes < 20);
+        keep_tx();
+    }
+    OK(!exists(top));
+}
+
 static bool is_child(const struct permission_request *who, struct bytes path)
 {
     (void) who;
@@ -252,6 +313,8 @@ int main(void)
     TEST(an_expensive_subtree_is_rejected_before_anything_changes);
     TEST(an_expensive_subtree_is_deleted_in_steps);
     TEST(many_cheap_transactions_add_up_to_work_of_the_iteration);
+    TEST(each_change_pays_for_deeply_nested_quotas);
+    TEST(a_subtree_below_deeply_nested_quotas_changes_only_in_steps);
     TEST(passing_over_hidden_children_ends_in_a_denial);
     TEST(a_longer_sequence_number_waits_until_it_sorts_last);
     end();
