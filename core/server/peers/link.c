@@ -445,6 +445,12 @@ struct link *link_new(struct peer_context *context, uint32_t node)
     return l;
 }
 
+void link_dial_now(struct link *l)
+{
+    l->delay_ms = DELAY_MIN_MS;
+    if (l->state == LINK_IDLE) uv_timer_start(&l->timer, dial, 0, 0);
+}
+
 void link_speaks_tls(struct link *l, bool does)
 {
     l->speaks_tls = does;

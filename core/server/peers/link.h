@@ -78,6 +78,8 @@ void link_tell_place(struct link *l);
 /* That server has connected, by TLS or not: so it can be dialled. Not to be called within an
  * event of the link. */
 void link_speaks_tls(struct link *l, bool does);
+/* Ends the backoff, because the peer has just started. */
+void link_dial_now(struct link *l);
 /* This connection only: it dials again. */
 void link_close(struct link *l);
 /* For good; `l` is not the caller's any more. */

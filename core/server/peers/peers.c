@@ -219,6 +219,8 @@ static int on_greeted(void *ctx, const struct wire_hello *theirs)
     }
     if (code != 0) return code;
     know_client(p, theirs->from, theirs->client);
+    if (p->places[peer.node - 1].process != theirs->claim.process && p->links[peer.node - 1] != NULL)
+        link_dial_now(p->links[peer.node - 1]);
     p->places[theirs->from - 1].process = theirs->claim.process;
     p->places[theirs->from - 1].greeted_ms = uv_now(p->config.loop);
     if (tells) p->places[theirs->from - 1].level_newest = theirs->level_newest;
