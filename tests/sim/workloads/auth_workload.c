@@ -412,6 +412,13 @@ static void look_at_shares(struct world *w)
 
 /* --- lifecycle --- */
 
+/* A retry abandons the earlier attempt, so after the faults it must allow for two round trips. */
+static uint64_t retry_us(const struct world *w)
+{
+    return 1000 * ASK_AGAIN_MS +
+           (w->healed == 0 ? 0 : 4 * (uint64_t) w->options.distance_us);
+}
+
 bool auth_workload_idle(struct world *w)
 {
     bool idle = true;
@@ -424,7 +431,7 @@ bool auth_workload_idle(struct world *w)
             p->deed = REST;
             p->zxid = 0;
         }
-        if (p->deed != REST && w->now_us - p->asked_us > 1000 * ASK_AGAIN_MS) send(w, p);
+        if (p->deed != REST && w->now_us - p->asked_us > retry_us(w)) send(w, p);
         idle = idle && p->deed == REST;
     }
     return idle;
