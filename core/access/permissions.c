@@ -23,7 +23,7 @@ struct permissions_of {
 };
 
 struct named_rules {
-    /* This field must be first. Only its name is used. */
+    /* This field must be first. Only the user's name in it is used. */
     struct user_usage user;
     bool is_read;
     struct rules *rules;
@@ -161,7 +161,7 @@ static const struct permissions_of *find(struct permissions *r, uint64_t changed
 
     /* Principal 0 marks a request from a server that does not authenticate clients. */
     if (by == 0) by = PRINCIPAL_ANYBODY;
-    if (r->changed != changed) forget_principals(r); /* R1 */
+    if (r->changed != changed) forget_principals(r); /* invariant R1 */
     r->changed = changed;
     if (r->size > 0 && place_of(r, by)->there) return place_of(r, by);
     make_room(r);
@@ -214,8 +214,8 @@ static bool may(const struct permission_request *ask, unsigned right, struct byt
     return a->of->rules != NULL && rules_may(a->of->rules, recipe, one, path);
 }
 
-/* Returns true if a rule for the running recipe would be enough to allow the denied access.
- * Such a rule is preferable, because it grants less than direct access to the path. */
+/* True if the denial can be fixed by allowing the running recipe on the path. That is a
+ * narrower grant than giving the user direct access. */
 static bool needs_only_recipe(const struct permission_request *ask)
 {
     const struct bytes path = buf_bytes(&ask->denied_at);
@@ -397,8 +397,8 @@ static void explain_on_path(struct permissions *r, const struct rules *rules,
     }
 }
 
-/* Returns true if `word` names a recipe that `user` owns. A rule that names a recipe grants
- * nothing to the recipe's owner (core/machine/recipe_owner.h). */
+/* True if `word` names a recipe that `user` owns. Rules of the form `allow RECIPE PATH`
+ * have no effect for the recipe's owner (core/machine/recipe_owner.h). */
 static bool names_own_recipe(struct permissions *r, struct bytes user, struct bytes word)
 {
     struct bytes recipe, function;

@@ -21,7 +21,9 @@ struct permissions {
     enum access_mode mode;
     /* The caller sets this field. If it is NULL, denials are not recorded. */
     struct denials *denials;
-    uint64_t changed; /* the tree_tally value for which the cache is valid */
+    /* The `changed` argument of permissions_check() when the cache was filled. A different
+     * value invalidates the cache. */
+    uint64_t changed;
     struct permissions_of *known;
     uint32_t count, size;
     struct permissions_checker {
@@ -30,10 +32,10 @@ struct permissions {
         struct permission_request ask;
         const struct permissions_of *of;
         uint64_t recipe;
-        /* The permissions_function() values of the functions that `recipe` is calling
-         * now. */
+        /* A bit mask of the functions that `recipe` is currently calling; see
+         * permissions_function(). */
         uint64_t called;
-        /* The permissions_function() values of all functions that `recipe` has called. */
+        /* A bit mask of all functions that `recipe` has called so far. */
         uint64_t has_called;
         struct denials *denials;
     } asker;
@@ -55,14 +57,15 @@ void permissions_forget(struct permissions *r);
 struct permission_request *permissions_check(struct permissions *r, uint64_t changed,
                                              uint64_t by, struct bytes recipe);
 
-/* Checks a function call, and activates the rules that name the function. It continues the
- * latest permissions_check(), which must not have returned NULL. Returns false if the call is
- * denied (rules_may_call()). Use permissions_note_denied_call() to record the denial. */
+/* Returns true if the principal may call this function. Later checks then also apply the
+ * rules that name the function. Call it only after permissions_check() has returned
+ * non-NULL. To record a denial, call permissions_note_denied_call(). */
 bool permissions_begin_call(struct permissions *r, struct bytes recipe,
                             struct bytes function);
 void permissions_note_denied_call(struct permissions *r, struct bytes recipe);
 
-/* Returns rules_function() for the principal of the latest permissions_check(). */
+/* Returns the bit mask that represents this function in the current principal's rules. The
+ * current principal is the one last passed to permissions_check(). */
 uint64_t permissions_function(const struct permissions *r, struct bytes recipe,
                               struct bytes function);
 
@@ -72,7 +75,7 @@ uint64_t permissions_function(const struct permissions *r, struct bytes recipe,
 const struct rules *permissions_of_user(struct permissions *r, uint64_t changed,
                                         struct bytes user);
 
-/* Whether the rules grant a cluster permission. Always true on an open server. */
+/* True if the rules grant a cluster permission. Always true with `access = open`. */
 bool permissions_grant(struct permissions *r, uint64_t changed, uint64_t by,
                        enum cluster_permission permission);
 /* Returns true if a request that needs this cluster permission may proceed. Records a
@@ -100,9 +103,9 @@ struct permissions_verdict {
     struct buf rule;  /* the deciding rule; empty if none matched */
     struct buf needs; /* the rule that would allow the access */
 };
-/* Explains whether `user` may use `word` at `path`. `word` is a permission, a recipe, a
- * function or "own RECIPE". If it is not a permission, the check covers read, create, write and
- * delete together. */
+/* Explains whether `user` is allowed `word` at `path`. `word` is what follows `allow` in a
+ * rule: a permission, a recipe, a function or "own RECIPE". The last three are checked for
+ * all of read, create, write and delete. */
 void permissions_explain(struct permissions *r, struct bytes user, struct bytes word,
                          struct bytes path, struct permissions_verdict *v);
 

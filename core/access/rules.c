@@ -177,16 +177,16 @@ static struct said say(const struct rules *r, struct bytes path)
     }
 }
 
-/* Returns the rule words that apply to this action. The action is allowed if a rule allows one
- * of these words and no rule denies any. */
+/* Returns a bit mask of the permission and recipe names that can authorize this action. The
+ * action is allowed if the rules allow at least one of them and deny none. */
 static uint64_t asked(uint64_t recipe, enum permission right, struct bytes path)
 {
     return path_is_reserved(path) || right == PERMISSION_ADMIN ? PERMISSION_ADMIN
                                                                : right | recipe;
 }
 
-/* Returns the rule words to check for an action. These are normally just `words`. If none of
- * them is allowed but `admin` is, `admin` is added as a fallback. */
+/* Returns the bit mask `words`. Adds `admin` to the mask if the rules allow `admin` but
+ * nothing in `words`. */
 static uint64_t deciding(struct said s, uint64_t words)
 {
     return (s.allowed & words) != 0 ? words : words | (s.allowed & PERMISSION_ADMIN);
@@ -353,7 +353,7 @@ uint64_t rules_function(const struct rules *r, struct bytes recipe, struct bytes
     return words;
 }
 
-/* Returns the rule words that name individual functions of the recipe. */
+/* Returns a bit mask of the recipe's functions that the rules name individually. */
 static uint64_t functions_of(const struct rules *r, struct bytes recipe)
 {
     struct bytes its_recipe, function;
@@ -367,7 +367,8 @@ static uint64_t functions_of(const struct rules *r, struct bytes recipe)
     return words;
 }
 
-/* Returns true if one of `words` is denied on every node that the rule `l` applies to. */
+/* True if deny rules cancel the allow rule `l` on all of its nodes. Only denials of the
+ * permissions and recipes in the bit mask `words` count. */
 static bool is_overruled(const struct rules *r, const struct line *l, uint64_t words)
 {
     struct buf below = { 0 };
@@ -381,8 +382,8 @@ static bool is_overruled(const struct rules *r, const struct line *l, uint64_t w
     return denied;
 }
 
-/* Returns true if there is a node on which a word in `wanted` is allowed and no word in
- * `undenied` is denied. */
+/* True if, on at least one node, the rules allow something in `wanted` and deny nothing in
+ * `undenied`. Both are bit masks of permissions and recipes. */
 static bool allow_somewhere(const struct rules *r, uint64_t wanted, uint64_t undenied)
 {
     for (uint32_t i = 0; wanted != 0 && i < r->lines_count; i++) {

@@ -84,13 +84,15 @@ bool rules_are_empty(const struct rules *r); /* true if no rule allows anything 
 /* Returns the bit that represents a recipe in these rules, or 0 if no rule names it. */
 uint64_t rules_recipe(const struct rules *r, struct bytes name);
 
-/* Returns a bit mask of the rule words that name the function or its recipe. */
+/* Returns the bits that represent the function and its recipe in these rules. A name that
+ * no rule mentions has no bit. */
 uint64_t rules_function(const struct rules *r, struct bytes recipe, struct bytes function);
 
-/* Returns true if the user may call the function; `r` may be NULL. The call is allowed if the
- * user may deploy the recipe, or if a rule names the function or the recipe. Ordinary node
- * permissions also allow it, unless the recipe has an owner or the user's rules allow specific
- * functions of it. */
+/* True if the user may call the function. `r` may be NULL.
+ *
+ * A call is allowed if the user may deploy the recipe, or if a rule allows the function or
+ * recipe by name. Plain node permissions are also enough, but only if the recipe has no
+ * owner and the rules do not list individual functions of it. */
 bool rules_may_call(const struct rules *r, struct bytes recipe, struct bytes function,
                     bool has_owner);
 
