@@ -20,10 +20,9 @@ struct format_version {
     uint32_t number;   /* LEVEL_FIRST if there is no entry */
     uint64_t founding; /* 0 at level 1 */
     uint32_t recoveries;
-    bool created_at_0_3; /* the cluster has never had a level below LEVEL_0_3 */
+    bool created_at_0_3; /* the cluster was created at LEVEL_0_3 or above */
 };
 
-/* Appends the encoded version to `out`. */
 void format_version_encode(struct buf *out, const struct format_version *l);
 /* Fails with ERR_BAD_MESSAGE, or with ERR_OTHER_VERSION if the level is above LEVEL_NEWEST.
  * After ERR_OTHER_VERSION, l->number is the unsupported level. */

@@ -65,7 +65,7 @@ void idle_sessions_move(struct idle_sessions *from, struct idle_sessions *to)
 
 void idle_sessions_new_term(struct idle_sessions *s, uint64_t clock_ms)
 {
-    lift_all(s); /* N2 */
+    lift_all(s); /* invariant N2 in idle_sessions.h */
     s->saw_reign = true;
     s->reign_ms = clock_ms;
 }

@@ -1,14 +1,13 @@
-/* service_clock.h -- one replica's estimate of the service time between two batches.
+/* service_clock.h -- a replica's estimate of the service time, the cluster's replicated
+ * clock (machine.h).
  *
- * Each batch carries the time (machine.h), but batches are not written just to advance
- * it. Each replica therefore measures the time since its newest applied batch, while
- * there is a leader. Queries thus see time advance, and a new leader resumes the clock
- * from the end of the previous term instead of from its last write. A restarted server
- * loses the time that it did not observe, so the leader periodically records the time
- * while a node is waiting to expire (expiring.c).
+ * The replicated clock advances only when a batch is written. Between batches, each replica
+ * adds the time that has passed locally while there was a leader. Queries thus see time
+ * advance, and a new leader does not lose the time since the last write.
  *
- * The estimate is never ahead of the leader's clock, except between a leader's failure
- * and its detection. */
+ * A restart loses the locally added time, so the leader writes the time periodically while
+ * a node is waiting to expire (expiring.c). The estimate is never ahead of the leader's
+ * clock, except between a leader's failure and its detection. */
 #ifndef CORE_MACHINE_SERVICE_CLOCK_H
 #define CORE_MACHINE_SERVICE_CLOCK_H
 

@@ -20,8 +20,8 @@ static struct teardown_entry *take_place(struct session_teardown *e, uint64_t se
     return end;
 }
 
-/* Saves the step's first deleted path as the point to resume from. Later deletions may come
- * from triggers and be unrelated to the session. */
+/* Saves the first path that the step deleted as the position to resume from. The step's
+ * other deletions are not used, because triggers may have made them. */
 void session_teardown_step(struct session_teardown *e, uint64_t session, struct bytes ops)
 {
     struct reader r = reader_of(ops);

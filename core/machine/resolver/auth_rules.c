@@ -29,7 +29,7 @@ static int refuse(struct resolver *r, int code, const char *why)
     return code;
 }
 
-/* --- the check --- */
+/* --- validating new rules --- */
 
 struct rules_write {
     struct resolver *r;

@@ -250,8 +250,7 @@ void user_resolve(struct resolver *r, const struct asker *a, const struct reques
     }
     txn_begin(r, a->session, USER_OPS_MAX);
     r->tx.reserved_allowed = true;
-    /* The ID is derived from the zxid, which makes it unique. The offset places it above the
-     * reserved IDs. */
+    /* The zxid makes the key's ID unique. The offset skips the reserved principal IDs. */
     part.id = r->tx.zxid + PRINCIPAL_KEYS_FIRST - 1;
     why = change(r, &q->user, part.id, &code);
     if (code != 0) {

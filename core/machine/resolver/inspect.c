@@ -222,9 +222,9 @@ static void run(struct resolver *r, const struct query *query)
     tx_finish(&r->tx);
 }
 
-/* Copies the ops whose paths the viewer may see. A path in the call's arguments normally counts
- * as visible, but not for ops written by triggers. Otherwise a caller could pass guessed paths
- * to learn what a trigger wrote. */
+/* Copies the ops whose paths the viewer may see. The viewer may normally see any path that
+ * it passed as an argument. That does not apply to a trigger's ops, or the viewer could
+ * discover a trigger's writes by guessing paths. */
 static void take_visible_ops(struct resolver *r, struct explained *out, size_t at)
 {
     struct recipe_viewer viewer = *out->steps.viewer;

@@ -1,14 +1,13 @@
-/* rejected_request.h -- keeps a rejected request from blocking the later requests of its
- * session, which wait for its seq.
+/* rejected_request.h -- keeps a rejected request from blocking its session.
  *
- * The seq is *passed*: it is recorded as seen but without a result, like the seq of a
- * waiting call. The next request can then run. If the client resends that seq, with the
- * same or a corrected request, it is resolved once as a new request, and only then has a
- * result.
+ * A session's requests run in the order of their sequence numbers (seq), so a missing
+ * number would block all later requests. A rejected request's seq is therefore *passed*:
+ * recorded as seen, but without a result. If the client resends that seq, it runs once as a
+ * new request.
  *
- * A server that rejects a write before the leader has seen it sends a placeholder that
- * only passes the seq. The placeholder is a multi that checks that no node exists at the
- * empty path. An older leader rejects it permanently, which also passes the seq. Pure. */
+ * A server that rejects a write itself sends the leader a placeholder with the same seq.
+ * The placeholder is a multi that checks that no node exists at the empty path. An older
+ * leader rejects the placeholder, which also unblocks the session. Pure. */
 #ifndef CORE_MACHINE_RESOLVER_REJECTED_REQUEST_H
 #define CORE_MACHINE_RESOLVER_REJECTED_REQUEST_H
 
@@ -17,21 +16,22 @@
 struct resolver;
 struct asker;
 
-/* Encodes a placeholder request that only uses up `seq`, so that the session's next request can
- * run. */
+/* Encodes a placeholder request. It only consumes the sequence number `seq`, so that the
+ * session's next request can run. */
 void rejected_request_encode(struct buf *out, uint64_t session, uint64_t seq, uint64_t ack);
 bool request_is_rejected(const struct request *q);
 
-/* The ID of a session that never exists, used to abandon a rejected request. The client resends
- * the request with a single guard that requires this session to be alive. The request fails
- * with ERR_CANCELLED (ERR_GUARD_FAILED on older leaders). That result is stored, so no other
- * copy of the request can take effect later. If a copy already took effect, the client gets
- * that copy's result. */
+/* A session ID that never exists. To abandon a request, a client resends it with a guard
+ * that requires this session to be alive.
+ *
+ * The guard fails with ERR_CANCELLED (ERR_GUARD_FAILED on older leaders). The failure is
+ * stored as the request's result, so a delayed duplicate cannot take effect. If the request
+ * has already taken effect, the client gets its original result. */
 #define ABANDON_SESSION UINT64_MAX
 bool request_is_abandoned(const struct request *q);
 
-/* Responds with an error without storing it. Marks the request's seq, if any, as seen, so that
- * the session's next request can run. */
+/* Responds with an error, but does not store it as the request's result. Consumes the
+ * request's sequence number, if any, so that the session's next request can run. */
 void txn_skip_rejected(struct resolver *r, const struct asker *a, int code,
                        struct bytes detail);
 

@@ -79,8 +79,9 @@ static void change(struct resolver *r, const struct request *q)
     if (r->level.number > r->level_open) r->level_open = r->level.number;
 }
 
-/* Applications written for release 0.2 request level 2 as a set-up step. A cluster above
- * that level has all its features, so the request succeeds without a change. */
+/* True if a request for format level `to` succeeds without a change. This includes a
+ * request for level 2 on a cluster at a higher level, because applications for release 0.2
+ * send that request during setup. */
 static bool is_satisfied(const struct resolver *r, uint32_t to)
 {
     return to == r->level.number || (to >= LEVEL_REVERSIBLE_MAX && to < r->level.number);

@@ -9,14 +9,14 @@
 
 enum {
     STEP_FUEL = 1000, /* the cost of the bookkeeping in each step */
-    /* The cost of checking one entry of the migrations directory, which is usually the
-     * record of a past failure. */
+    /* The fuel cost of checking one child of /tidelock/migrations. */
     VISIT_FUEL = 100,
     DELETE_FUEL = 1000,
     DELETE_BYTES_PER_FUEL = 8,
-    /* Detects a migration that loops. Limits the writes in consecutive steps that return the
-     * same position and only rewrite migrated nodes. The limit is not 0, because a function may
-     * keep its cursor in a node and always return the same value. */
+    /* The maximum number of consecutive writes without visible progress, after which a
+     * migration is assumed to loop forever. A step shows no progress if it returns the same
+     * position and writes only already migrated nodes. Some such steps are valid, because a
+     * function may keep its cursor in a node. */
     REPEATS_MAX = 10000,
 };
 
@@ -233,9 +233,8 @@ static bool delete_records(struct resolver *r, struct bytes name)
     return fuel > 0;
 }
 
-/* Deletes each member's node in /tidelock/migrations, which unblocks calls to its recipe. The
- * records below those nodes go first, one batch per call. Returns false until everything is
- * deleted. */
+/* Deletes the migration's nodes in /tidelock/migrations, which unblocks calls to the
+ * migrated recipes. Deletes one batch per call, and returns true when nothing is left. */
 static bool release_members(struct resolver *r, const struct migration *m)
 {
     struct reader members = reader_of(buf_bytes(&m->members));

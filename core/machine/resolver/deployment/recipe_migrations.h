@@ -31,21 +31,21 @@
 struct resolver;
 struct want;
 
-/* --- Used in the transaction of a put. Error messages go to `why`. --- */
+/* --- called while recipes are being stored; error messages go to `why` --- */
 
 /* Starts a migration if one of these recipes declares a newer data version. Each name is
  * encoded with buf_put_bytes(). Returns 0; ERR_REFUSED if a source is older than its data
  * or lacks a version; ERR_TOO_LARGE; or ERR_NOT_ALL_READY at format level 1. */
 int migration_begin(struct resolver *r, struct bytes names, struct buf *why);
-/* Returns 0, or ERR_REFUSED if the recipe is a member of a migration. */
+/* Returns 0, or ERR_REFUSED if the recipe is part of a running migration. */
 int migration_check_member(struct resolver *r, struct bytes name, struct buf *why);
 /* Returns 0, or ERR_REFUSED if undoing a running migration would need one of these recipes
  * (invariant M3). */
 int migration_check_pinned(struct resolver *r, struct bytes names, struct buf *why);
 
-/* Returns true if `w` would put back the previous source of a recipe that is being migrated.
- * The caller then calls migration_abort() instead of executing `w`. The resulting undo restores
- * that same source. */
+/* True if the write `w` restores the previous source of a recipe that is being migrated.
+ * The caller must then call migration_abort() instead of executing `w`, because the abort
+ * restores that source itself. */
 bool migration_is_aborted_by(struct resolver *r, const struct want *w);
 void migration_abort(struct resolver *r, struct bytes member);
 

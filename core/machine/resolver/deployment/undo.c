@@ -19,13 +19,13 @@ enum {
     UNDO_ACL,
     UNDO_CONTAINER,
     SLICE_BYTES_MAX = REQUEST_BYTES_MAX - 1024,
-    /* The size limit for the undo records of a recipe put, which must be undone in one
-     * transaction. */
+    /* The size limit of the undo records for storing the recipes. They must all be undone
+     * in one transaction. */
     PUT_BYTES_MAX = 3 << 19,
     UNDO_CHANGES_MAX = 1000,  /* the most changes that one transaction undoes */
     UNDO_BYTES_AIM = 1 << 20, /* the target size of one undo transaction */
-    /* The missing parents of a long path are created in groups, each covering this many bytes
-     * of the path. One group takes at most 512 KiB. */
+    /* The missing parents of a long path are created in steps. Each step advances this many
+     * bytes along the path, and writes at most 512 KiB. */
     PARENTS_STEP_BYTES = 256,
     CHANGE_FUEL = 300,
     BYTES_PER_FUEL = 8,
@@ -42,7 +42,8 @@ struct undo_change {
     /* A deleted node's counter for the names of sequential children. */
     uint64_t sequence;
     bool intermediate;
-    bool expires;        /* a container that the step kept, but that may expire later */
+    /* The node is a container that still exists, but may expire before the undo runs. */
+    bool expires;
     bool parent_expires; /* the parent may be deleted automatically once it is empty */
 };
 
@@ -50,7 +51,9 @@ struct undo_log {
     struct tx *tx;
     struct kv_view *view; /* the state before the transaction */
     const struct migration_state *s;
-    bool is_put;     /* true for the put's log, false for the steps' log */
+    /* True if this log undoes the storing of the recipes, and false if it undoes migration
+     * steps. */
+    bool is_put;
     struct buf path; /* scratch space for the path of a log node */
     uint64_t cached_zxid;
     bool cached_own;
@@ -106,8 +109,9 @@ static bool is_step(struct undo_log *log, uint64_t zxid)
     return false;
 }
 
-/* Returns true if `zxid` may be an undo transaction of release 0.2.0. That release deletes
- * the slices that it undoes, and does not mark its undo transactions. */
+/* True if transaction `zxid` may be an undo that a 0.2.0 leader ran. That release does not
+ * mark its undo transactions, so they are recognized by being newer than the last remaining
+ * undo record. */
 static bool is_undo_of_0_2(struct undo_log *log, uint64_t zxid)
 {
     uint64_t number;
@@ -164,7 +168,7 @@ static void change_encode(struct buf *out, const struct undo_change *c)
     if (c->acl.len > 0) record_put(out, UNDO_ACL, BYTES_LIT(""), c->acl, 0);
 }
 
-/* Returns true for paths in the directories that a put changes when it stores a source. */
+/* True if `path` is in one of the directories that change when a recipe is stored. */
 static bool describes_recipes(struct bytes path)
 {
     static const char *const directories[] = { "recipes", "history", "events", "versions",
@@ -215,9 +219,11 @@ static bool record_op(struct undo_log *log, const struct op *op, struct bytes be
     return true;
 }
 
-/* Writes undo records for `directory` and its ancestors, as long as they are containers with a
- * grace period. Then clears `directory`. Call it after recording the children's deletions: the
- * undo runs backward, and must restore the containers first. */
+/* Writes undo records for the containers that may expire now that their children are
+ * deleted: `directory` and its ancestors. Then clears `directory`.
+ *
+ * Call it after recording the children's deletions. Records are undone in reverse, so the
+ * containers are then restored before their children. */
 static void record_containers(struct undo_log *log, struct buf *directory, struct buf *out)
 {
     struct undo_change c = { .kind = OP_DELETE,
@@ -235,9 +241,8 @@ static void record_containers(struct undo_log *log, struct buf *directory, struc
     buf_clear(directory);
 }
 
-/* Tracks consecutive deletions under one parent, whose path is kept in `directory`. When `op`
- * ends such a run, calls record_containers() for that parent. `directory` is empty between
- * runs. */
+/* Calls record_containers() once for each series of consecutive deletions under the same
+ * parent. `directory` holds that parent's path during a series, and is otherwise empty. */
 static void follow_directory(struct undo_log *log, const struct op *op,
                              struct buf *directory, struct buf *out)
 {
@@ -459,9 +464,9 @@ static bool change_undo(struct undo_log *log, const struct undo_change *c,
     return true;
 }
 
-/* Undoes the first `left` changes in reverse order, and returns how many remain. Stops early so
- * that one transaction never mixes intermediate changes (see undo.h) with final ones. A create
- * can be undone along with either kind. */
+/* Undoes the first `left` changes in reverse order, and returns how many remain.
+ * Intermediate changes (defined in undo.h) need their own transaction, so the loop stops
+ * when the `intermediate` flag changes. Creates can go in either transaction. */
 static size_t changes_undo(struct undo_log *log, const struct undo_change *changes,
                            size_t left)
 {

@@ -40,8 +40,9 @@ static bool pop(struct buf *all, void *one, size_t size)
     return true;
 }
 
-/* Writes the idle markers that are queued. Drops them while disks are nearly full: the write
- * that later clears a marker could be rejected, and a live session would then expire. */
+/* Writes the queued idle markers (idle_sessions.h). Markers are discarded while the disks
+ * are nearly full. Clearing a marker needs another write, and if that write failed, a live
+ * session would expire. */
 static void mark_due(struct resolver *r)
 {
     struct mark_due due;
@@ -74,10 +75,9 @@ bool resolver_lifts_marks(const struct resolver *r)
 
 /* --- a new leader --- */
 
-/* Sets the deadline of a session inherited from the previous leader. Also queues an idle marker
- * if the session already had one, or if the previous term was shorter than its timeout. A
- * single leader change thus costs no writes. Idle time is measured with the newest batch's
- * time, so it is never overestimated. */
+/* Sets the deadline of a session inherited from the previous leader. Also queues an idle
+ * marker (idle_sessions.h) if leaders are changing quickly: the previous term was shorter
+ * than the session timeout, or the session is already marked. */
 static void inherit(struct resolver *r, const struct session *s)
 {
     struct renewals *n = &r->sessions->renewals;
@@ -162,7 +162,7 @@ void renewal_by_request(struct resolver *r, uint64_t session)
 {
     enum lease_mark *mark = renew(r, session, r->now_ms);
 
-    if (mark != NULL && *mark != LEASE_HEARD) lift(r, session, mark); /* N1 */
+    if (mark != NULL && *mark != LEASE_HEARD) lift(r, session, mark); /* invariant N1 */
 }
 
 bool resolver_renew(struct resolver *r, uint64_t session, uint64_t now_ms)
@@ -175,5 +175,5 @@ bool resolver_renew(struct resolver *r, uint64_t session, uint64_t now_ms)
         buf_put(&r->sessions->renewals.to_lift, &session, sizeof session);
     }
     return *mark == LEASE_HEARD &&
-           r->sessions->renewals.lifted_zxid <= r->machine->zxid; /* N1 */
+           r->sessions->renewals.lifted_zxid <= r->machine->zxid; /* invariant N1 */
 }

@@ -1,10 +1,10 @@
-/* trigger_on_expiry.c -- runs triggers when a session ends or a TTL expires.
+/* trigger_on_expiry.c -- runs triggers for nodes that are deleted because a session ends or
+ * a TTL expires.
  *
- * These deletions cannot be rejected, so validating triggers do not run for them. Each
- * reacting trigger runs in its own transaction, and a failure discards only that
- * trigger's writes. Its writes are validated, and a rejection undoes them. They may fire
- * further triggers, again in separate transactions. If triggers fire each other
- * endlessly, all of their writes are discarded. */
+ * These deletions cannot be rejected, so only reacting triggers run for them. Each trigger
+ * runs in its own nested transaction. If the trigger fails, or a validating trigger rejects
+ * its writes, only that transaction is discarded. A trigger's writes may fire further
+ * triggers. If such a chain never ends, all of its writes are discarded. */
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/recipe_caller.h"
@@ -16,8 +16,9 @@ enum {
     /* The target size of an expiry transaction. A larger one is rebuilt with fewer deleted
      * nodes. */
     FOLLOW_BYTES_AIM = TXN_BYTES_MAX / 2,
-    /* The fuel limit for the triggers of the first deleted node, in units of SCRIPT_FUEL_MAX.
-     * Triggers of later nodes run only while the total spent is below one unit. */
+    /* The triggers of the first deleted node may use this multiple of SCRIPT_FUEL_MAX.
+     * Triggers of later nodes run only while the total fuel used is below
+     * SCRIPT_FUEL_MAX. */
     FOLLOW_BUDGETS_MAX = 4,
     CHAIN_FUEL = 100, /* the fixed cost of a trigger, even if it is skipped */
     BYTES_OF_A_FUEL = 16,
@@ -36,7 +37,7 @@ struct following {
     struct before before;
 };
 
-/* The range of a chain's ops that one trigger wrote. */
+/* The ops that one trigger wrote, as offsets into the ops of its struct chain. */
 struct follow_stretch {
     /* The ops from `emptied` to `end` delete containers that became empty. */
     size_t at, emptied, end;
@@ -63,8 +64,8 @@ static void undone(struct resolver *r, const struct binding *b, const char *why)
     script_undone(r, b->recipe, b->b.function);
 }
 
-/* Returns the fuel to charge for discarded writes. They take no space in the transaction,
- * so only fuel limits them. `work` is the value of r->work before these writes. */
+/* Returns the fuel to charge for writes that were rolled back. Without this charge, nothing
+ * would limit such writes. `work` is the value of r->work before the writes. */
 static uint64_t fuel_of_discarded(const struct resolver *r, const struct tx *t,
                                   uint64_t work)
 {
@@ -217,9 +218,8 @@ static bool has_fuel(const struct following *f)
     return f->fuel < (f->heard == 0 ? FOLLOW_BUDGETS_MAX : 1) * (uint64_t) SCRIPT_FUEL_MAX;
 }
 
-/* Returns a node's data from before its deletion. A node whose name stays reserved is replaced
- * by an empty placeholder, so its op is OP_CREATE. In that case, reads the data from the state
- * before the transaction. */
+/* Returns the data that a node had before `op` deleted it. `op` can be an OP_CREATE,
+ * because a node whose name stays reserved is overwritten with an empty placeholder. */
 static struct bytes data_before(struct following *f, const struct op *op, size_t at)
 {
     struct node n;
@@ -228,8 +228,8 @@ static struct bytes data_before(struct following *f, const struct op *op, size_t
     return node_read(&f->r->pending.view, op->path, &n) ? n.data : (struct bytes){ 0 };
 }
 
-/* Runs the triggers for the op at offset `at`. Returns false if a trigger is bound to it but no
- * fuel or space is left. */
+/* Runs the triggers for the op at offset `at`. Returns false if a trigger could not run for
+ * lack of fuel or space. */
 static bool follow_end(struct following *f, const struct op *op, size_t at,
                        enum script_cause cause)
 {

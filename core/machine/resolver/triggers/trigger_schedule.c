@@ -147,9 +147,9 @@ static bool schedules_stay(struct bytes function, struct bytes old_bindings,
     return new.count > 0 && old.count == new.count;
 }
 
-/* Saves the start time of a function's schedule, if it has no progress record yet. Without a
- * record, schedule_step() starts from the time of the recipe's latest put, which the current
- * put overwrites. Errors are ignored here, because the scheduled step will report them. */
+/* Creates a progress record for a scheduled function that has none. Without a record, the
+ * schedule starts when the recipe was last stored, so storing it again could skip a due
+ * run. Errors are ignored, because the scheduled run will report them. */
 static void record_keep_start(struct resolver *r, struct bytes recipe,
                               struct bytes function, struct bytes bindings)
 {
@@ -184,8 +184,8 @@ static void records_keep_starts(struct resolver *r, struct bytes recipe,
     }
 }
 
-/* Deletes a function's progress record when a put changes its schedules. Otherwise the new
- * schedules would also fire for times before the put. */
+/* Deletes a function's progress record when a new recipe version changes its schedules.
+ * Otherwise the new schedules would fire for times in the past. */
 int schedules_forget(struct resolver *r, struct bytes recipe, struct bytes old_bindings,
                      struct bytes new_bindings)
 {
@@ -227,8 +227,8 @@ static struct bytes record_path(struct resolver *r, const struct timer *t,
     return buf_bytes(&r->kept);
 }
 
-/* Returns the node that holds the recipe's bindings. Every put rewrites it, so its mtime and
- * mzxid identify the latest put. */
+/* Returns the node that holds the recipe's trigger bindings. Its mtime and mzxid show when
+ * the recipe was last stored. */
 static struct node latest_put(struct resolver *r, const struct timer *t)
 {
     struct node n;

@@ -42,11 +42,11 @@ int txn_allowed(struct resolver *r)
 {
     struct permission_request *who = r->tx.who;
 
-    /* Checks the ops against the combined permissions of all called functions, because ops do
-     * not record which function wrote them. Each op was already checked while its function
+    /* An op does not record which function wrote it, so this final check combines the
+     * permissions of all called functions. The exact check was made while each function
      * ran. */
     r->permissions.asker.called |= r->permissions.asker.has_called;
-    const bool covered = who == NULL || tx_is_covered(&r->tx); /* A1 */
+    const bool covered = who == NULL || tx_is_covered(&r->tx);
 
     r->tx.who = NULL;
     if (covered && (who == NULL || who->denied == 0 || who->only_notes)) return 0;

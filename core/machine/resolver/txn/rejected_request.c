@@ -37,9 +37,8 @@ bool request_is_abandoned(const struct request *q)
     return w.kind == WANT_ALIVE && w.token == ABANDON_SESSION;
 }
 
-/* Records the seq as skipped, unless the session has already used it. This takes storage. If
- * the session is at its storage limit, the seq stays unused and the client gets that error
- * instead. */
+/* Recording a skipped sequence number needs storage. If the session has reached its storage
+ * limit, nothing is recorded, and the client gets the limit error instead of `code`. */
 void txn_skip_rejected(struct resolver *r, const struct asker *a, int code,
                        struct bytes detail)
 {
