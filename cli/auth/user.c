@@ -168,8 +168,9 @@ static int ask_level_up(const struct options *o, struct remote *remote)
     return code;
 }
 
-/* Sends the request to add a user. If the cluster is at format level 1, which cannot store
- * users, raises it to level 2. Never go higher here: those levels cannot be rolled back. */
+/* Sends the request to add a user. Format level 1 cannot store users, so a cluster at level
+ * 1 is upgraded to level 2. It is not upgraded further, because levels above 2 cannot be
+ * rolled back. */
 static int send_add(const struct options *o, struct remote *remote, struct added *added)
 {
     const uint64_t until_ms = clock_now_ms() + MEET_MS;

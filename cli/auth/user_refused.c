@@ -83,8 +83,8 @@ static void read_parts(const struct refused_row *r, struct bytes part[PARTS])
 
 /* --- one line for each suggested rule --- */
 
-/* Chooses the path for a suggested rule. A sequential node is replaced by its parent, so that
- * the rule also covers later nodes. Other nodes and children of the root keep their path. */
+/* Returns the path to use in a suggested rule. For a sequential node, returns the parent's
+ * path, so that the rule also covers future siblings. Never widens a path to "/". */
 static struct bytes without_sequential_node(struct bytes path)
 {
     size_t slash = 0, digits = 0;

@@ -78,9 +78,9 @@ static int change_retrying(const struct options *o, struct remote *remote,
     return code;
 }
 
-/* Replaces `backup` and `monitor` in the rule with @backup and @monitor. Returns false if
- * nothing changed. This is only a fallback, because the server may have a recipe of that
- * name. */
+/* Rewrites the words `backup` and `monitor` as the cluster permissions @backup and
+ * @monitor. Returns false if the rule has neither word. Try the original rule first,
+ * because these words can also be recipe names. */
 static bool respell(struct rule_change *c)
 {
     const bool differs = rules_spell_cluster_words(buf_bytes(&c->rule), NULL, &c->text);

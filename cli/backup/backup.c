@@ -165,7 +165,7 @@ static int judge_tally(struct backup_file *f, const struct census *c)
     return backup_file_fail(f, records_refuse(&f->in.records, why));
 }
 
-/* Checking the usage of quotas needs a second pass over the file. */
+/* Verifies the recorded usage of each quota. This reads the file a second time. */
 static int judge_quotas(const struct options *o, struct census *c)
 {
     struct backup_file f;

@@ -79,7 +79,8 @@ static double loss_after(const struct retention_backup *all, size_t i)
     return nodes > bytes ? nodes : bytes;
 }
 
-/* If two losses are equal, the newer one counts as larger. */
+/* True if the drop in size after backup `i` is one of the largest. Ties go to the newer
+ * backup. */
 static bool is_among_largest_losses(const struct retention_backup *all, size_t count,
                                     size_t i)
 {

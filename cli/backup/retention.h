@@ -16,8 +16,8 @@ enum {
     /* Limits the extra backups kept from the last day, so a frequent job cannot fill the
      * disk. */
     RETENTION_RECENT_MAX = 100,
-    /* When the tree shrinks sharply, the backups just before and after are kept. Only this many
-     * of the largest drops count, because some trees shrink regularly. */
+    /* A sharp drop in backup size may be an accidental delete, so the backups before and
+     * after the drop are kept. This is the maximum number of such pairs. */
     RETENTION_LOSSES_MAX = 3,
     RETENTION_LOSS_PERCENT = 10,
 };

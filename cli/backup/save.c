@@ -20,7 +20,8 @@
 
 enum {
     SPEED = 32000, /* bytes per millisecond */
-    /* The timeout for one chunk is long enough for a lagging server to catch up. */
+    /* The timeout for reading one chunk. It allows time for a lagging server to catch
+     * up. */
     ASK_MS = 10000,
     PROBE_MS = 2000,
     TRIES_MAX = 5,

@@ -147,8 +147,8 @@ static int await_turn(struct restart *r)
     return code;
 }
 
-/* Replaces the restart lock when full disks prevent creating it. Waits for a time that depends
- * on the server ID, so that simultaneous commands notice each other's restarts. */
+/* Staggers restarts by sleeping for a time that grows with the server ID. This is the
+ * fallback when the restart lock cannot be created because the disks are full. */
 static void wait_without_turn(const struct restart *r)
 {
     const uint64_t until_ms = clock_now_ms() + (uint64_t) (r->node - 1) * STAGGER_MS;
@@ -271,9 +271,9 @@ static int restart_in_turn(struct restart *r)
     return restart_now(r);
 }
 
-/* Returns the index of a server that blocks the restart by rejecting this client, or -1. That
- * is the server to restart, or any other server if no peer accepts this client. A rejecting
- * server is still running, so it must not be treated as down. */
+/* Returns the index of a server that rejected this client, or -1. Such a server is running
+ * and must not be mistaken for one that is down. The server to restart (`here`) is always
+ * checked. Its peers are checked only if none of them accepted the client. */
 static int find_rejecting(const struct restart *r, int here)
 {
     if (probes[here].rejection != 0) return here;

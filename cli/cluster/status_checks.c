@@ -15,7 +15,7 @@
 
 enum {
     LATE_SLOTS = 10000,
-    SETTLE_MS = 2000, /* as long as /readyz tolerates a missing leader */
+    SETTLE_MS = 2000, /* matches how long /readyz tolerates having no leader */
     SETTLE_LOOK_US = 100000,
 };
 
@@ -223,9 +223,8 @@ static bool is_majority(uint32_t ids, uint32_t voters)
     return __builtin_popcount(ids & voters) > __builtin_popcount(voters) / 2;
 }
 
-/* Servers with full disks normally do not count towards the quorum. They do count if most disks
- * are full: the cluster then already rejects new data, and only serves reads, sessions and
- * deletes. */
+/* A server with a full disk normally does not count towards the quorum. The exception is a
+ * cluster in which most disks are full, because that cluster rejects new data anyway. */
 bool status_checks_can_spare(const struct status_checks *a, uint32_t id)
 {
     if (a->leader < 0 || !a->at[a->leader].serving || id < 1 || id > NODES_MAX)
@@ -295,7 +294,8 @@ static void tell_clocks(const struct status_checks *a, const char *command)
     }
 }
 
-/* The advice differs for a single server, which has no peer to repair its state from. */
+/* Reports servers whose state is corrupt. A single-server cluster gets different advice,
+ * because it has no peer to repair from. */
 static void tell_differing(const struct status_checks *a, const char *command)
 {
     for (size_t i = 0; i < a->count; i++) {

@@ -41,7 +41,7 @@ struct server_status {
     uint64_t time_ahead_s;
     /* Sets of server IDs. Each server is the bit 1 << (id - 1). */
     uint32_t members, silent; /* The `silent` members do not respond to this leader. */
-    /* The `late` servers lag too far behind to help if other servers fail. */
+    /* `late` holds the servers that lag too far behind to count towards fault tolerance. */
     uint32_t voters, late;
     uint32_t full; /* members whose disks are full */
     struct server_status_limit limits[SERVER_STATUS_LIMITS_MAX];

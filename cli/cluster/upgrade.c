@@ -26,8 +26,8 @@ static struct probe probes[SERVERS_MAX];
 
 struct upgrade_standing {
     uint32_t level; /* The cluster's format level, or 0 if no server responded. */
-    /* The newest level that any server supports, or 0 if the cluster is already at that
-     * level. */
+    /* The format level to upgrade to: the newest that any server supports. 0 if the cluster
+     * is already there. */
     uint32_t next;
     size_t missing;   /* servers that do not support `next`, or did not respond */
     uint64_t open_ms; /* the longest uptime of a server that supports `next` */

@@ -75,9 +75,9 @@ static bool find_value(const char *key, char *value, size_t size)
 
 static char optional_tls[512];
 
-/* Uses the local server's certificate to authenticate root to the other servers. Unless access
- * is closed, only saves it for credentials_offer_certificate(), because some servers may not
- * support TLS yet. */
+/* Lets root authenticate to other servers with the local server's certificate. With `access
+ * = closed`, the certificate is used immediately. In other modes some servers may lack TLS,
+ * so it is used only after credentials_offer_certificate(). */
 static void take_certificate(void)
 {
     char access[32] = "closed", tls[sizeof optional_tls];

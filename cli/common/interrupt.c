@@ -16,7 +16,7 @@ enum { COUNT = sizeof ends_us / sizeof ends_us[0] };
 
 static volatile sig_atomic_t came;
 static bool needs_reader;
-/* The main code has seen the signal, and may take time to release its resources. */
+/* True once the command has noticed the signal. It may then take its time to clean up. */
 static bool noticed;
 static volatile uint64_t came_ms; /* handlers run one at a time */
 

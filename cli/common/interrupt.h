@@ -16,8 +16,8 @@ void interrupt_release(void);
  * called with NULL. `path` is borrowed. */
 void interrupt_unlinks(const char *path);
 
-/* From now on, a pipe on standard output that has lost its reader counts as SIGPIPE,
- * even before the next write. This makes `tidelock watch /a | head -1` exit. */
+/* Makes the command treat a closed pipe on standard output as SIGPIPE, without waiting for
+ * the next write. This lets `tidelock watch /a | head -1` exit. */
 void interrupt_without_reader(void);
 
 /* Like poll(2), for up to 4 descriptors. Also returns if a signal arrived earlier. */

@@ -20,7 +20,7 @@ int nodes_walk_cmp(struct bytes a, struct bytes b)
 
 bool nodes_walk_is_below(struct bytes path, struct bytes top)
 {
-    if (top.len == 1) return true; /* the root */
+    if (top.len == 1) return true;
     if (!bytes_begin_with(path, top)) return false;
     return path.len == top.len || path.ptr[top.len] == '/';
 }
@@ -67,7 +67,8 @@ static void on_page(void *ctx, const msgpack_object *result)
     struct nodes_walk *w = ctx;
 
     if (w->zxid == 0) w->zxid = field_uint(result, "zxid");
-    /* A walk of the whole tree skips /tidelock, so hidden nodes there do not make it partial. */
+    /* Record whether the server omitted unreadable nodes. A walk of "/" skips /tidelock, so
+     * it uses `partial_data`, which ignores that subtree. */
     w->partial |=
         field_is_true(result, strcmp(w->path, "/") == 0 ? "partial_data" : "partial");
     /* An empty page ends the listing, even if `more` is set. */

@@ -77,8 +77,9 @@ bool shell_is_comment(struct bytes line)
     return bytes_begin_with(text_trim(line), BYTES_LIT("#"));
 }
 
-/* Returns the length of the first command. A quote can span lines only if it starts a word or
- * follows another quote. This keeps a stray apostrophe from swallowing later commands. */
+/* Returns the length of the first command in `text`. A quoted string may span lines only if
+ * its opening quote follows whitespace or another quote. The apostrophe in "don't"
+ * therefore does not swallow the following lines. */
 static size_t command_len(struct bytes text)
 {
     const char *all = (const char *) text.ptr;
@@ -117,7 +118,7 @@ void shell_command_take(struct bytes *rest, struct buf *command)
             if (!is_crlf) buf_put_u8(command, text.ptr[i]);
         }
         *rest = bytes_of(text.ptr + len, text.len - len);
-        (void) text_line(rest); /* the line ending */
+        (void) text_line(rest);
     }
     buf_put_u8(command, '\0');
 }

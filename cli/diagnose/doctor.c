@@ -36,8 +36,9 @@ static bool has_quorum(void)
     return statuses.leader >= 0 && status_checks_tolerates(&statuses) >= 0;
 }
 
-/* True if no responding server has completed its first start. Release 0.1.0 does not report
- * this state, so a server that supports only format level 1 counts as started. */
+/* True if the cluster is still bootstrapping: no responding server has joined it yet.
+ * Servers of release 0.1.0 do not report whether they have joined, so they are assumed to
+ * have. */
 static bool is_bootstrapping(void)
 {
     for (size_t i = 0; i < servers.count; i++) {
@@ -156,8 +157,8 @@ static uint32_t voters_in_zone(const char *zone)
     return ids;
 }
 
-/* Checks whether losing one zone would cause an outage. With only two zones that risk is
- * unavoidable, so it is a warning only if the voters could be spread more evenly. */
+/* Warns if losing one zone would lose the quorum. There is no warning if the voters are
+ * spread evenly over exactly two zones, because no placement would be safer. */
 static void check_zones(struct findings *f)
 {
     if (!has_quorum()) return;
@@ -217,9 +218,8 @@ static bool has_responded(uint32_t node)
     return false;
 }
 
-/* True if `address` no longer belongs to a cluster member. An unresponsive address could be a
- * member's alias. It is therefore obsolete only if all members responded and none advertises
- * it. */
+/* True if `address` no longer belongs to a cluster member. If the address does not respond,
+ * this is known only when every member has responded and advertises a different address. */
 static bool is_obsolete(size_t i, const char *address)
 {
     if (statuses.leader < 0 || statuses.foreign[i]) return false;
@@ -259,8 +259,9 @@ static void report_obsolete(struct findings *f, const struct options *o,
     buf_fini(&to_do);
 }
 
-/* Reports a non-member address found in the local server's configuration. Used only while that
- * server is down. Index 0 is the local server's own address. */
+/* Warns that an address in the local server's configuration file is not a cluster member.
+ * `i` is 0 for the local server's own address. Called only while the local server is
+ * down. */
 static void report_configured_stranger(struct findings *f, size_t i, const char *address)
 {
     if (i > 0) {

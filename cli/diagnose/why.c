@@ -138,9 +138,9 @@ static void put_holder(struct why *w, const struct layout *l, const struct node_
     buf_printf(out, ", token %llu\n", (unsigned long long) n->token);
 }
 
-/* Prints how many calls are waiting, and who is next (the first child of `queue`). Each waiting
- * call has a child in both `queue` and `calls`. Nested locks can add other children to either
- * node, so the smaller count is used. */
+/* Prints the number of waiting calls, and the first waiter. Each waiter has one child in
+ * PATH/queue and one in PATH/calls. Either node may also have unrelated children from
+ * nested locks, so the smaller child count is used. */
 static void put_queue(struct why *w, const char *path)
 {
     const struct node_stat queue = stat_of(w, path, "/queue");

@@ -101,8 +101,8 @@ static int compare_pids(const void *a, const void *b)
     return (p->pid > q->pid) - (p->pid < q->pid);
 }
 
-/* Follows the parents up to this process or to the root. The steps are limited, because a
- * reused PID could form a cycle. */
+/* True if `p` is a descendant of this process. The walk up the parent chain is limited,
+ * because a reused PID could form a cycle. */
 static bool is_below(const struct processes *all, const struct process *p, uint64_t since)
 {
     const pid_t us = getpid();

@@ -12,7 +12,7 @@
 
 enum {
     GUARDIAN_VARIABLES_BYTES = 32768, /* a server list takes up to 64 * 272 bytes */
-    GUARDIAN_POLL_MS = 20,            /* between two rounds of SIGKILL */
+    GUARDIAN_POLL_MS = 20,            /* the pause between rounds of SIGKILL */
 };
 
 struct guardian_shared {
@@ -40,13 +40,14 @@ struct guardian_shared {
      * died. */
     _Atomic bool stopped;
     _Atomic bool terminal; /* the command was given the terminal */
-    _Atomic int status;    /* the first process's status; -1: still running */
-    _Atomic int ended_by;  /* The signal that killed the first process, or 0. */
+    /* The status of the command's first process, or -1 while it runs. */
+    _Atomic int status;
+    _Atomic int ended_by; /* The signal that killed the first process, or 0. */
     _Atomic bool ended;
 };
 
-/* Sends SIGKILL to all descendants that started at `since` or later. Returns false if
- * none was left. */
+/* Sends SIGKILL to all descendants that started at or after `since`. Returns false if there
+ * were none. */
 bool guardian_kill_all(uint64_t since);
 /* Redirects `fd` to /dev/null, so that the process at its other end does not wait for
  * us. */

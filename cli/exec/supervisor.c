@@ -44,7 +44,7 @@ struct supervisor {
     bool adopted;
     /* When to report processes that still run after the command's first process has exited. */
     uint64_t remind_ms;
-    unsigned unseen; /* rounds in which /proc showed no remaining process */
+    unsigned unseen; /* the number of scans in which /proc showed no descendant */
     /* The last PID for which a "may not signal" message was printed. */
     pid_t refused;
 };
@@ -163,7 +163,8 @@ static uint64_t stop_at_ms(const struct supervisor *s)
  * pipeline notice when the command closes them. */
 static void start_command(struct supervisor *s)
 {
-    /* It may be too late to start the command if this process was paused after the grant. */
+    /* If the supervisor was paused after the lock was acquired, the lease may be about to
+     * expire. */
     const bool late = clock_now_ms() >= stop_at_ms(s);
     const pid_t first = late ? -1 : fork();
 
@@ -217,9 +218,9 @@ static void reap(struct supervisor *s)
 
 /* --- stopping the command --- */
 
-/* Signals all descendants. If none is visible, signals the command's process group instead.
- * That is safe only until the first process is reaped, after which the group ID may be
- * reused. */
+/* Signals all descendants. If /proc shows none, signals the command's process group
+ * instead. This fallback stops once the command's first process is reaped, because its
+ * group ID may then be reused. */
 static struct descendants signal_all(struct supervisor *s, int signo)
 {
     const struct descendants all = descendants_signal(signo, 0);
@@ -239,8 +240,9 @@ static void tell_all(struct supervisor *s, int signo)
     say_refused(s, &all.refused);
 }
 
-/* Resends the last signal to new orphans, which may have missed it while being forked. Skips
- * processes that have a live parent, such as a shell's cleanup commands. */
+/* Resends the last signal to newly adopted orphans, because a process can miss a signal
+ * while it is being forked. Processes whose parent is alive are skipped: they may be a
+ * shell's cleanup commands. */
 static void tell_orphans(struct supervisor *s)
 {
     const uint64_t since = s->told_at - FORK_TICKS_MAX;

@@ -355,7 +355,7 @@ static bool drop(struct copy_side *side, const char *const *paths, size_t count,
            drop(side, paths, count / 2, deleted);
 }
 
-/* --- the side --- */
+/* --- opening and closing --- */
 
 bool copy_cluster_open(struct copy_cluster *s, const struct options *o)
 {

@@ -13,8 +13,9 @@ enum {
     REQUEST_BYTES = 0xfffff, /* the default of jute.maxbuffer */
     /* The maximum number of operations per multi when raising a version or a counter. */
     MULTI_OPS = 1000,
-    OP_BYTES = 64,         /* The size of an operation without its path and data. */
-    SLOW_COUNTER = 100000, /* Tells the user if a counter must advance this far. */
+    OP_BYTES = 64, /* The size of an operation without its path and data. */
+    /* The user is notified if a sequence counter must advance this far. */
+    SLOW_COUNTER = 100000,
     WATCH_RECURSIVE = 1,
 };
 
@@ -207,7 +208,8 @@ static void put_acl(struct buf *body, const struct copy_node *n)
     jute_put_bytes(body, BYTES_LIT("anyone"));
 }
 
-/* The last field of a request: the flags of a create, or else the version. */
+/* Returns the last field of a request: the flags for a create, and the version for other
+ * operations. */
 static int32_t flags_or_version(int32_t op)
 {
     if (op == JUTE_CREATE) return JUTE_PERSISTENT;
@@ -290,8 +292,8 @@ static uint32_t ops_that_fit(const char *path, size_t used, uint32_t wanted)
     return wanted < most ? wanted : most;
 }
 
-/* Raises the version by writing null data repeatedly. Each multi ends with a write of the real
- * data, so readers never see the null data. */
+/* Raises a node's version by writing null data repeatedly. Each multi ends by writing the
+ * real data, so readers never see null. */
 static bool advance_version(struct copy_ensemble *s, const struct copy_change *change)
 {
     const struct copy_node *n = change->from, empty = { .path = n->path, .null = true };
@@ -408,7 +410,7 @@ static bool drop(struct copy_side *side, const char *const *paths, size_t count,
     return true;
 }
 
-/* --- following --- */
+/* --- watching for changes --- */
 
 bool copy_ensemble_watch(struct copy_ensemble *s, const char *top)
 {
@@ -435,7 +437,7 @@ bool copy_ensemble_changes_take(struct copy_ensemble *s, struct buf *paths)
     return true;
 }
 
-/* --- the side --- */
+/* --- opening and closing --- */
 
 bool copy_ensemble_open(struct copy_ensemble *s, const struct options *o,
                         const struct zookeeper_address *address)

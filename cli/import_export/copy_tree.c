@@ -236,8 +236,8 @@ static void visit(struct copy *c, struct copy_walk *w, struct copy_batch *b, siz
     }
 }
 
-/* Skips a node that was created or deleted during the walk. Its watch event or the next copy
- * handles such a node. */
+/* Plans the update of one node's sequence counter. Skips a node that exists on only one
+ * side, because it was created or deleted during the walk and is handled later. */
 static void visit_counter(struct copy *c, struct copy_walk *w, struct copy_batch *b,
                           size_t i)
 {
@@ -433,7 +433,7 @@ void copy_walk_fini(struct copy_walk *w)
     *w = (struct copy_walk){ 0 };
 }
 
-/* --- the top of the copy --- */
+/* --- the root of the copied subtree --- */
 
 static bool ensure_placeholder(struct copy *c, size_t len)
 {

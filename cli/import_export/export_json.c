@@ -25,7 +25,7 @@ struct exporting {
     uint64_t count, ephemeral, newest;
     struct buf sequences; /* The elements of the "sequences" array, as JSON text. */
     /* The sequence counters of the current node and its ancestors, indexed by depth. An
-     * entry becomes 0 when its counter is added to `sequences`. */
+     * entry is reset to 0 once it has been written to `sequences`. */
     uint64_t unlisted[PATH_BYTES_MAX / 2 + 1];
 };
 
@@ -38,8 +38,8 @@ static void list_sequence(struct exporting *e, struct bytes path, uint64_t *next
     *next = 0;
 }
 
-/* Adds a counter to the "sequences" array if an import could not derive it from the exported
- * children. This happens when a child was deleted or is ephemeral. */
+/* Exports a node's sequence counter if the import cannot rebuild it by counting children.
+ * That is the case if the node has a deleted or ephemeral child. */
 static void note_sequence(struct exporting *e, const struct walked_node *node)
 {
     size_t depth = 0;

@@ -97,9 +97,8 @@ static int import_all(struct importing *im, struct remote *remote)
 
 /* --- the command --- */
 
-/* Returns the input size limit: a third of the available memory. Sorting the nodes takes up to
- * three times the size of their text. For a larger regular file, the limit is the file's
- * size. */
+/* Returns the maximum input size. This is a third of the memory, because sorting the nodes
+ * needs up to three times their size. A regular file is accepted at any size. */
 static uint64_t input_bytes_max(FILE *file)
 {
     uint64_t memory = (uint64_t) sysconf(_SC_PHYS_PAGES) * (uint64_t) sysconf(_SC_PAGESIZE);

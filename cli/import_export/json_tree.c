@@ -167,8 +167,9 @@ static const char *read_nodes(struct json_tree *t, const msgpack_object *nodes,
 
 /* --- sequence counters --- */
 
-/* The largest name suffix that counts as a sequence number. A larger one is probably a date.
- * Counters are inferred from these suffixes for files of release 0.2.0, which list none. */
+/* Files from release 0.2.0 have no sequence counters, so counters are inferred from the
+ * numbers that end the node names. A number above this limit is ignored, because it is
+ * probably a date. */
 #define INFERRED_MAX UINT64_C(999999999)
 
 /* Returns the index of the first node that is not before `path`. */

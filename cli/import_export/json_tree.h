@@ -30,7 +30,7 @@ struct json_sequence {
     struct bytes path;
     uint64_t next;
     uint64_t children; /* The number of children that `path` has in the file. */
-    /* The lowest counter that exceeds the sequence numbers of those children. */
+    /* The highest sequence number in the names of the children, plus 1. */
     uint64_t needed;
 };
 

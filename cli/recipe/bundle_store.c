@@ -105,8 +105,9 @@ static int read_all(struct folder_store *s)
     return code;
 }
 
-/* Resets `since` to the original zxid for each source that was restored after a failed
- * migration. Otherwise a rollback would treat the restore as the latest change and undo it. */
+/* A failed migration rewrites a recipe's previous source, which gives the source a new
+ * zxid. This function sets `since` back to the source's original zxid, so that a rollback
+ * does not mistake that rewrite for the latest deployment. */
 static int apply_stamps(struct folder_store *s)
 {
     struct recipe_stamp stamp;
@@ -298,7 +299,8 @@ int bundle_put(const struct options *o, const struct bundle *f)
         }
         if (at->node.has_data && bytes_equal(buf_bytes(&at->node.data), f->at[i].source))
             continue;
-        /* Any file will do for finding libraries, because all are in one directory. */
+        /* All recipes share one directory, so the first file's path is enough to locate
+         * their libraries. */
         const int review = declarations_review(o, &s->remote, f->read[0].file,
                                                f->at[i].name, f->at[i].source);
 

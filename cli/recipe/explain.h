@@ -4,8 +4,8 @@
 
 #include "cli/common/ask.h"
 
-/* Encodes the JSON arguments of a call. They come from the command's second word or from the
- * input that it names, such as @FILE. The default is null. */
+/* Encodes the call's JSON arguments. They are given after the function name, either inline
+ * or as a reference such as @FILE. The default is null. */
 void explain_pack_arguments(struct ask *a);
 
 /* Sends the call in `a` to `leader` for explanation, and passes the response to `fn`.

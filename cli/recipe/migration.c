@@ -121,8 +121,9 @@ static int report_unknown(const struct options *o, struct remote *remote, struct
     return code == ERR_NOT_PERMITTED ? 0 : ask_fail(o, code, remote->message);
 }
 
-/* If several recipes were stored together, only the recipe whose migration failed has the full
- * reason. The others have a short reason that begins with that recipe's name. */
+/* Prints why a migration failed. If another recipe in the same deployment caused the
+ * failure, `reason` begins with that recipe's name, and the full reason is fetched from its
+ * record. */
 static void report_failure(const struct options *o, struct remote *remote,
                            struct bytes name, const struct fetched_node *reason)
 {

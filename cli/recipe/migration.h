@@ -12,11 +12,12 @@
 int migration_await(const struct options *o, struct remote *remote, struct bytes name,
                     uint64_t zxid, bool *aborted);
 
-/* Rejects a rollback if a migration of the recipe failed after the transaction `since_zxid`.
- * The user probably meant to abort that migration, but it has already been undone. Call this
- * after reading the version to restore. Returns 0 if the rollback may proceed. Otherwise prints
- * an error and returns the exit status. The error suggests rolling back to `zxid`, unless it is
- * 0. */
+/* Rejects a rollback that comes too late to abort a migration, because the migration has
+ * already failed and been undone. Only failures after `since_zxid` count. Call it after
+ * reading the version to restore.
+ *
+ * Returns 0 if the rollback may proceed. Otherwise prints an error and returns the exit
+ * status. If `zxid` is not 0, the error suggests it as the rollback target. */
 int migration_reject_late_abort(const struct options *o, struct remote *remote,
                                 struct bytes name, uint64_t since_zxid, uint64_t zxid);
 

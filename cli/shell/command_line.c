@@ -53,8 +53,7 @@ static enum command_line_kind kind_in(const struct command *c, struct bytes name
     struct bytes rest = name;
 
     if (strcmp(c->arguments, "FROM TO") == 0)
-        /* FROM and TO are paths in `copy`. `config diff` uses them for versions, but its usage
-         * line differs. */
+        /* This matches only `copy`, whose two arguments are paths. */
         return COMMAND_LINE_PATH;
     if (strcmp(c->name, "backup diff") == 0 && name.len == 1)
         return COMMAND_LINE_FILE; /* The arguments A and B are backup files. */
@@ -111,9 +110,8 @@ struct command_line_word command_line_next(const struct command_line_state *l,
                                            const char *word)
 {
     if (l->behind >= 0) {
-        /* If the command runs a program, the words after "--" are that program and its
-         * arguments. For other commands, they are flags for another program and are not
-         * completed. */
+        /* Words after "--" are completed only for commands that run a program. The first
+         * word is the program, and the rest are completed as files. */
         const bool runs = strstr(l->command->arguments, "COMMAND") != NULL;
         const enum command_line_kind kind =
             l->behind == 0 ? COMMAND_LINE_PROGRAM : COMMAND_LINE_FILE;
@@ -176,7 +174,8 @@ void command_line_take(struct command_line_state *l, const char *word)
     } else if (l->command == NULL) {
         take_name(l, word);
     } else {
-        /* In `user allow` and `user can`, only the permission `own` takes recipe names. */
+        /* In `user allow` and `user can`, the recipe-name argument follows only `own`. Skip
+         * that argument after any other permission. */
         const bool skips = l->position == 1 && strcmp(word, "own") != 0 &&
                            strstr(l->command->arguments, "] PATH") != NULL;
 

@@ -32,12 +32,14 @@ struct command_line_word {
 struct command_line_state {
     const struct command_table *table;
     const struct command *command; /* NULL: not named yet */
-    const char *group;             /* the first half of a command's name */
-    const char *first;             /* the command's first word; NULL: not given yet */
-    size_t position;               /* words of the command so far */
+    const char *group;             /* the first word of a two-word command name */
+    const char *first;             /* the command's first argument, or NULL */
+    size_t position;               /* the number of arguments so far */
     bool flags_end;                /* "--" was seen */
-    int behind; /* words after the "--" of a command that accepts them; -1: none */
-    int flag;   /* the flag that needs a value next; -1: none */
+    /* The number of words after "--". It is -1 before "--", or if the command takes no such
+     * words. */
+    int behind;
+    int flag; /* the flag that needs a value next; -1: none */
     flag_bits given;
 };
 

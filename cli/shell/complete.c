@@ -21,7 +21,7 @@ void complete_add(struct complete *c, struct bytes given, struct bytes word,
     c->count++;
 }
 
-/* --- from the table --- */
+/* --- completions from the command table --- */
 
 static void add_flags(struct complete *c, const struct command_line_state *l,
                       struct bytes given)

@@ -37,8 +37,8 @@ void complete_fini(struct complete *c);
 void complete_add(struct complete *c, struct bytes given, struct bytes word,
                   const char *what);
 
-/* In complete_live.c: these query the cluster that `o` names. `front` is a prefix for
- * each word, such as "--guard=". */
+/* These functions (complete_live.c) get completions from the cluster. `front` is prepended
+ * to each completion, for example "--guard=". */
 void complete_path(struct complete *c, const struct options *o, struct bytes front,
                    struct bytes given);
 void complete_recipe(struct complete *c, const struct options *o, struct bytes given);

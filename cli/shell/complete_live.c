@@ -55,9 +55,9 @@ static void on_names(void *ctx, const msgpack_object *result)
     }
 }
 
-/* Lists the names in `folder` that begin with n->given. The server has no prefix filter, so the
- * listing starts after a string that sorts just before the prefix. That string is the prefix
- * with its last byte decremented, plus 0xff, which no node name contains. */
+/* Lists the children of `folder` whose names begin with n->given. The server has no prefix
+ * filter, so the listing starts just before the prefix: for "abc", it starts after
+ * "abb\xff". */
 static bool ask_names(struct remote *r, const struct options *o, struct bytes folder,
                       struct live_names *n)
 {
@@ -95,8 +95,9 @@ static void add_paths(struct complete *c, const struct live_names *n, struct byt
     }
 }
 
-/* Handles a single matching node. If it has children, no space is added after the word. If the
- * user has already typed its full name, its children are offered. */
+/* Refines a completion that matched exactly one node. If the node has children, the user
+ * may continue the path, so no space is appended. If the node's name is already fully
+ * typed, the children become the completions. */
 static void go_on(struct complete *c, struct remote *r, const struct options *o,
                   struct bytes front, struct bytes given)
 {

@@ -51,7 +51,7 @@ static void tell(lua_State *L)
     lua_settop(L, 0);
 }
 
-/* --- the state --- */
+/* --- the Lua state --- */
 
 static int print_values(lua_State *L)
 {

@@ -4,9 +4,9 @@
 
 #include "cli/common/options.h"
 
-/* Paths in `words` are relative to `folder`, which is also the default for commands that
- * inspect a node. The command inherits the global options in `o`, such as --servers.
- * Returns the exit status as a shell does: 128 + N if signal N terminated the command. */
+/* Runs the command in `words`, with the global options in `o`, such as --servers. `folder`
+ * is the base of relative paths, and the default path of commands that inspect a node.
+ * Returns the exit status, or 128 + N if signal N killed the command. */
 int shell_run(const struct options *o, const char *folder, char **words, size_t count);
 
 #endif

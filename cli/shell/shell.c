@@ -35,7 +35,7 @@ struct shell {
     struct buf text; /* an incomplete Lua statement, or empty */
     bool in_lua;     /* lines are Lua until the end of input */
     bool ends;
-    int status;      /* of the last command */
+    int status;      /* the exit status of the last command */
     int exit_status; /* the argument of `exit` */
 };
 
