@@ -17,7 +17,8 @@ enum {
     AT_PATH = 2, /* These are indexes into the Lua stack. */
     AT_TOKEN,
     AT_NAME,
-    /* The most nodes that one search examines. That many cost a third of a run's fuel. */
+    /* The maximum number of nodes per search. A full search uses a third of a call's
+     * fuel. */
     LOOKED_MAX = 1200,
 };
 

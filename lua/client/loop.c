@@ -14,7 +14,7 @@ enum lua_answer_kind { DATA, STAT, PATH, DONE, NAMES, VALUE, GRANT };
 
 struct lua_answer {
     struct lua_answer *next;
-    struct list pending; /* the link in in->pending, until the request ends */
+    struct list pending; /* links this request into the list of pending requests */
     uint64_t handle;
     struct answers *in;
     lua_Integer ticket;

@@ -206,8 +206,8 @@ bool wait_was_interrupted(void)
     return interrupted;
 }
 
-/* Runs when the Lua state is closed. All clients were created after this object, so Lua has
- * already finalized them. */
+/* Runs when the Lua state is closed. Lua finalizes objects in reverse order of creation, so
+ * all clients are already closed. */
 static int ending_collect(lua_State *L)
 {
     (void) L;

@@ -166,9 +166,9 @@ static void keep(struct lua_host *h, const struct script_call *call, const struc
     pack_member(&pk, "stack", buf_bytes(&h->stack));
 }
 
-/* Returns true if the run produced log output or failed unexpectedly. A deliberate rejection is
- * normally not logged. It is logged for a reacting trigger, because there may be no client to
- * receive the error. */
+/* True if the run belongs in the recipe log: it logged something or failed unexpectedly. A
+ * deliberate rejection is logged only for a reacting trigger, whose error may reach no
+ * client. */
 static bool is_worth_a_note(const struct lua_host *h, const struct script_call *call,
                             const struct tx *tx, const struct script_result *out)
 {

@@ -99,8 +99,8 @@ static _Noreturn void raise_cycle(lua_State *L, const struct recipe_state *s)
                 lua_tostring(L, -2), name);
 }
 
-/* Records a required library, even a missing one. Storing that library later changes how the
- * recipe loads. */
+/* Records that the recipe requires this library. Missing libraries are recorded too,
+ * because storing one later affects the recipe. */
 static void note_required(struct lua_host *h, struct bytes name)
 {
     if (!host_name_is_legal(name) || h->required.len > REQUIRED_BYTES_MAX) return;

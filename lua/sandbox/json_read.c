@@ -67,8 +67,9 @@ static void push_integer(struct json_reader *r)
     lua_pushinteger(r->L, (lua_Integer) (negative ? 0 - v : v));
 }
 
-/* Appends the values above stack index `table` to the table at that index. Creates the table on
- * the first call. A small table thus gets its final size at once, which costs less fuel. */
+/* Pops the values above stack index `table` into the array at that index. The array is
+ * created only on the first call, so that a small array is allocated once, at its final
+ * size. */
 static void store_elements(lua_State *L, int table, size_t count)
 {
     if (lua_isnil(L, table)) {

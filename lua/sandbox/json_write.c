@@ -20,8 +20,8 @@ struct json_writer {
     struct buf *out;
     unsigned depth;
     unsigned items; /* the number of values not yet charged as fuel */
-    /* Set when encoding a table as an array fails partway. To avoid more wasted work, later
-     * tables are checked first. */
+    /* Set after a table was partly encoded as an array but proved to be a map. The keys of
+     * later tables are then checked before encoding. */
     bool doubts;
 };
 

@@ -41,7 +41,7 @@ void profile_begin(struct profile *p, struct buf *lines)
     }
 }
 
-/* Charges the cost since the previous call to the current line. */
+/* Charges the current line for the fuel and time used since this function last ran. */
 static void settle(struct profile *p)
 {
     const uint64_t now = os_ns(CLOCK_MONOTONIC), took = now - p->ns;
@@ -78,7 +78,8 @@ static void stand_at(struct profile *p, const lua_Debug *activation)
     p->here = *place;
 }
 
-/* On a return, switches to the caller's line without counting another run of that line. */
+/* When a function returns, further cost is charged to the calling line. That line's
+ * execution count does not increase. */
 bool profile_hook(struct profile *p, lua_State *L, lua_Debug *activation)
 {
     const bool returns = activation->event == LUA_HOOKRET;

@@ -137,8 +137,7 @@ static void decode_map(lua_State *L, struct value_decoder *d, uint64_t count)
         decode_value(L, d);
         lua_rawset(L, -3);
     }
-    /* Marks the table as a map, because keys from 1 to n would make it look like an
-     * array. */
+    /* Mark a map that has integer keys, so that it is not mistaken for an array. */
     if (d->integer_keys != integer_keys) luaL_setmetatable(L, VALUE_MAP);
     d->depth--;
 }

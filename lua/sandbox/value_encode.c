@@ -36,7 +36,8 @@ struct encoder {
     msgpack_packer pk;
     unsigned depth;
     unsigned items; /* the number of values not yet charged as fuel */
-    /* True in value_encode_result(), which rejects keys such as 1 and "1" in one map. */
+    /* If true, a map must not have both an integer key and its string form, such as 1 and
+     * "1". Set by value_encode_result(). */
     bool is_result;
     /* Set once a table that was partly encoded as an array proves not to be one. From then on,
      * each table's keys are inspected before it is encoded. */
@@ -139,8 +140,8 @@ static void check_distinct(lua_State *L, int table, lua_Integer key)
 
 static void encode_map(lua_State *L, int index, struct encoder *e, const struct keys *k)
 {
-    /* Integer keys sort before string keys, so the last key shows whether the map has any
-     * string key. */
+    /* Keys such as 1 and "1" can collide only if the map has a string key. String keys sort
+     * last, so checking the last key is enough. */
     const bool may_collide =
         e->is_result && !k->sequence && k->count > 0 && k->at[k->count - 1].str != NULL;
 
