@@ -42,7 +42,6 @@ struct backup_head {
  * ERR_DAMAGED or ERR_OTHER_VERSION. */
 typedef bool (*backup_get_fn)(void *ctx, struct bytes key, struct buf *value);
 int backup_describe(struct backup_head *h, backup_get_fn get, void *ctx);
-/* Appends the encoded head to `out`. */
 void backup_head_encode(struct buf *out, const struct backup_head *h);
 /* Returns 0 or ERR_BAD_MESSAGE. */
 int backup_head_decode(struct bytes bytes, struct backup_head *h);
