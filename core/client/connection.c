@@ -17,11 +17,12 @@
 enum {
     READ_BYTES = 64 << 10,
     ROUNDS_MAX = 2,
-    /* How long the client waits for a quorum before it reports ERR_NO_QUORUM itself. Servers
-     * report that error only after a long election. */
+    /* The client reports ERR_NO_QUORUM after waiting this long. A server would report it
+     * only after a long election. */
     NO_QUORUM_MS_MAX = 1000,
     HANDSHAKE_MS_MAX = 10000,
-    /* Enough doublings to raise the shortest handshake timeout to HANDSHAKE_MS_MAX. */
+    /* The handshake timeout doubles at most this often, which is enough to reach
+     * HANDSHAKE_MS_MAX. */
     HANDSHAKE_DOUBLINGS_MAX = 5,
 };
 
@@ -169,10 +170,9 @@ static void secure_with_access(struct connection *c, const struct server *server
     access_file_wipe(&f);
 }
 
-/* Sets the deadline of the TLS handshake. The timeout starts as short as that of a `hello`, so
- * that the client leaves a frozen server quickly. It doubles each time it expires in a row: a
- * busy server queues handshakes, and reconnecting would send the client to the back of the
- * queue. A client with only one address always waits for HANDSHAKE_MS_MAX. */
+/* Sets the TLS handshake deadline. The first timeout is short, so that the client leaves a
+ * frozen server quickly. It doubles after each consecutive timeout, because the server may
+ * just be busy. A client with no other address to try waits the full HANDSHAKE_MS_MAX. */
 static void handshake_extend(struct connection *c, uint64_t now_ms)
 {
     const uint64_t latest_ms = c->dial.at_ms + HANDSHAKE_MS_MAX;

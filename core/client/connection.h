@@ -39,8 +39,8 @@ struct connection {
     bool anonymous; /* sends no key, and so does not count against a user's limits */
     /* A hash of the user name and the certificates in the access file. */
     uint64_t user_hash;
-    /* Shortens the pause between connection attempts. Set while a call is waiting whose
-     * deadline is tracked outside the client core. */
+    /* True while the application waits for a call whose deadline the client core does not
+     * track. The connection then retries with shorter pauses. */
     bool is_awaited;
     /* The time at which the next tick is due, or 0 if it is due now. */
     uint64_t next_ms;
@@ -63,10 +63,12 @@ void connection_prefer_nearest(struct connection *c);
  * thread was changing the connection during the fork. */
 void connection_inherited(struct connection *c, bool is_whole);
 
-/* Returns the connection's status, with the same codes as tl_reachable(). Details are in
- * dial.why, except for ERR_NO_QUORUM. Returns `shut_out_code` if two servers in a row, or the
- * only server, rejected the user. Retries continue even then, because the access file may get a
- * new key. */
+/* Returns the connection's status, with the same codes as tl_reachable(). dial.why has the
+ * details, except for ERR_NO_QUORUM.
+ *
+ * A rejected login is reported once two consecutive servers have rejected it, or one if
+ * there is no other. The connection keeps retrying, because the access file may get a new
+ * key. */
 int connection_trouble(const struct connection *c, uint64_t now_ms);
 
 /* Returns the poll() events to wait for. */

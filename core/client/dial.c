@@ -279,8 +279,9 @@ static void addresses_shuffle(struct addresses *a, struct rng *r)
     }
 }
 
-/* Moves the address that the client just disconnected from to the end of d->found. If the
- * server has no other address, skips it in favor of the other servers. */
+/* Avoids reconnecting to the address that the client just left, by moving it to the end of
+ * d->found. If it is the server's only address and there are other servers, the server is
+ * skipped. */
 static void left_put_off(struct dial *d)
 {
     struct addresses *a = &d->found;
@@ -330,7 +331,7 @@ static void dial_up(struct dial *d, uint64_t now_ms)
 
 static void connect_failed(struct dial *d, uint64_t now_ms, const char *why)
 {
-    /* Stops avoiding the previous connection's address, now that another one has been tried. */
+    /* This attempt failed, so the previous connection's address may be tried again. */
     d->left.ss_family = AF_UNSPEC;
     dial_fail(d, now_ms, why);
 }

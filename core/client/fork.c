@@ -92,8 +92,8 @@ void forks_forget(tl_client *c)
 void inherited_free(tl_client *c)
 {
     turn_close(c);
-    /* Frees nothing more if the client may still be in use. For example, a child forked by a
-     * leader task returns to that task's loop. */
+    /* Leak the rest of the client if it may still be in use, for example by a task that
+     * called fork() and is still running in the child. */
     if (c->torn || loop_in_task(c, true) != NULL) return;
     calls_end_unsent(c);
     second_connection_close(c);

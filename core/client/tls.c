@@ -10,8 +10,8 @@
 #include "core/base/hash.h"
 #include "core/tls/functions.h"
 
-/* Encryption pauses while more than this many encrypted bytes are unsent. A request can no
- * longer be withdrawn once it is encrypted. */
+/* Encryption pauses while more than this many encrypted bytes are unsent. This keeps
+ * waiting requests cancellable, since an encrypted request must be sent. */
 enum { WIRE_AIM = 1 << 20 };
 
 static_assert((int) CLIENT_TLS_WHY_MAX == (int) TLS_WHY_MAX, "one is given for the other");
