@@ -10,8 +10,8 @@
 #include "core/base/bytes.h"
 
 #define STORED_ACL_ROOT "/zookeeper/.acl"
-/* A marker node that lets a write detect an ACL change since its permission check. It is
- * created with the first ACL, and recreated whenever an ACL is replaced. */
+/* The path of a node that is created with the first ACL and recreated whenever an ACL is
+ * replaced. A write checks this node to detect ACL changes made after it was authorized. */
 #define STORED_ACL_MARKER "/zookeeper/.mark"
 
 struct jute_stored_acl {
