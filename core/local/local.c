@@ -17,8 +17,8 @@
 #include "core/local/directory.h"
 #include "core/server/serve.h"
 
-/* Log sizes for an in-memory server. They are small because a container may have only 64 MB of
- * shared memory. Resumed watches can therefore catch up on less history. */
+/* Log sizes for an in-memory server. They are small because a container may have only 64 MB
+ * of shared memory. The cost is a shorter history for resuming watches. */
 enum { MEMORY_SEGMENT_BYTES = 1 << 20, MEMORY_KEEP_BYTES = 4 << 20 };
 
 enum { EXIT_LOCK_MS = 2000 };
@@ -209,7 +209,7 @@ static int open_new(const char *place, struct tl_local **local, char *why)
     return 0;
 }
 
-/* --- the process --- */
+/* --- fork and exit --- */
 
 /* A forked child has none of the parent's threads, so it forgets the parent's servers. */
 static void in_child(void)
@@ -246,9 +246,9 @@ static void stop_all(void)
     pthread_mutex_unlock(&all_lock);
 }
 
-/* This exit handler is registered after RocksDB's static destructors, so it runs before them.
- * The destructors would crash a running server, and in a forked child they would join threads
- * that do not exist. */
+/* Runs at exit, before RocksDB's static destructors. Stops the servers, because those
+ * destructors would crash a running server. A forked child exits immediately instead,
+ * because the destructors would wait for threads that the child does not have. */
 static void on_process_exit(int status, void *unused)
 {
     (void) unused;
