@@ -1,15 +1,14 @@
-/* levels.c -- ensures that no server receives a format level that it does not support.
+/* levels.c -- ensures that no server receives data in a format level that it does not
+ * support.
  *
- * A replica *uses* a level once its log or state contains, or is about to contain, data
- * of that level, whether chosen or not. From then on it exchanges no messages with a
- * server whose version lacks that level, as if their link were cut. That server thus
- * never sees an unknown format, whenever it starts, and Paxos tolerates the lost
- * messages. The driver is notified first (io.level), so that an older version cannot
- * open the data directory.
+ * A replica *uses* a level from just before it first stores data of that level, even
+ * unchosen data. It then stops communicating with servers that do not support the level.
+ * Paxos tolerates this like a network partition. The driver is notified first (io.level),
+ * so that an older release cannot open the data directory.
  *
- * The cluster's current level is stored in the state (core/machine/format_version.h). It rises
- * only when all members support the new level. This file protects servers during that change,
- * and servers that rejoin with an older version. */
+ * The cluster's level (core/machine/format_version.h) rises only when all members support
+ * the new level. These checks are needed during that change, and when a server rejoins with
+ * an older release. */
 #include "core/base/check.h"
 #include "core/paxos/nodes.h"
 #include "core/replica/internal.h"

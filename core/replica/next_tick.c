@@ -2,8 +2,8 @@
 
 #include "core/replica/internal.h"
 
-/* The delay between ticks while timers are overdue. It is shorter than the work of one
- * tick, so the ticks run back to back. */
+/* The delay between ticks while timers are overdue. A tick takes longer than this, so ticks
+ * run back to back. */
 enum { BACKLOG_MS = 1 };
 
 static_assert(CALM_MS < STALL_MS, "a calm server is not taken for one that stood still");

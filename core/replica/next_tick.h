@@ -10,8 +10,8 @@
 #include "core/replica/replica.h"
 
 enum {
-    /* The maximum time between ticks. It is below STALL_MS, because a gap that long
-     * indicates a fault. */
+    /* The maximum time between ticks. It must be below STALL_MS, or an idle server would
+     * appear to have stalled. */
     CALM_MS = 100
 };
 
