@@ -49,8 +49,8 @@ static void file_end(struct archive_file *f)
     f->ended = true;
 }
 
-/* Skips the slots that the log no longer has. Another server may have archived them, so only a
- * scan of the directory shows whether the archive has a gap. */
+/* Skips slots that were truncated from the log before this server archived them. No gap is
+ * reported here, because another server may have archived them. */
 static void skip_lost_slots(struct archive *a, struct archive_file *f, uint64_t applied)
 {
     const uint64_t first = driver_stats(a->driver).log_slot_first;
@@ -133,10 +133,12 @@ static void report_gap(const struct archive *a)
 
 /* --- the thread --- */
 
-/* Writes the job's file, on the worker thread. First checks that the directory is writable,
- * even if there is no file to write. Skips the file if another server has already archived its
- * first slots and the log still has the rest. The event loop then rereads the rest into a new
- * file. */
+/* Runs on the worker thread. Checks that the archive directory is writable, and writes the
+ * pending file, if any.
+ *
+ * If another server has archived part of the file, the file is dropped and the event loop
+ * rereads the missing slots from the log. If the log no longer has them, the whole file is
+ * written. */
 static void on_work(uv_work_t *work)
 {
     struct archive *a = work->data;
@@ -165,10 +167,9 @@ static uint64_t log_first(const struct archive *a)
     return first != 0 ? first : driver_status(a->driver).applied + 1;
 }
 
-/* Uses the directory scan to choose the next slot to archive. After startup, that is the first
- * log slot missing from the directory, which also fills gaps left by other servers. If the
- * directory is empty, archiving starts at the beginning of the log, because a backup may need
- * any of those slots. */
+/* Chooses the next slot to archive, based on the directory scan. At startup, this is the
+ * oldest slot that is in the log but not in the archive. The server thus also fills gaps
+ * that other servers left. */
 static void take_survey(struct archive *a)
 {
     a->found = a->job.survey;
@@ -252,8 +253,8 @@ void archive_start(struct archive *a, uv_loop_t *loop, const struct config *conf
 
 /* --- shutdown --- */
 
-/* Writes the file unless the directory already has all of its slots. A partial overlap is
- * accepted, because at shutdown there is no later chance to reread the remaining slots. */
+/* Writes the file unless all of its slots are already archived. It may duplicate some
+ * archived slots, because there is no time to rebuild the file during shutdown. */
 static int write_unless_archived(struct archive *a, struct archive_file *f)
 {
     const uint64_t founding = driver_founding(a->driver);

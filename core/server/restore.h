@@ -15,7 +15,7 @@
 struct restore_ask {
     const struct config *config; /* the server's new identity and addresses */
     const char *from;            /* the backup file, or "-" for standard input */
-    /* The point in time to restore to. Needed only to go beyond the end of the backup. */
+    /* The point in time to restore to, if it is later than the backup. */
     struct replay_ask moment;
     /* Called periodically. May be NULL. */
     void (*progress)(void *ctx, uint64_t bytes);

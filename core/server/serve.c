@@ -28,8 +28,8 @@ enum {
     PART_MS = 200,      /* the time for clients to close their connections */
     /* The time that a removed server waits until the other servers no longer need it. */
     LEFT_MS = LEAVE_MS_MAX + 100,
-    /* The time limit for closing the log and the state. Each other step also gets this much
-     * time past its deadline before a stuck event loop forces an exit. */
+    /* The time limit for closing the log and the state. It is also the grace period after
+     * each other step's deadline, after which the process is forced to exit. */
     CLOSE_S = 5,
     STOP_LOOK_MS = 10,
 };
@@ -208,7 +208,8 @@ static void suspend_background_work(struct serving *s)
         "suspend-background-work\"");
 }
 
-/* A Unix socket is not advertised, because remote clients cannot use it. */
+/* Opens the listeners and the driver, and starts serving. The Unix socket is not
+ * advertised, because remote clients cannot use it. */
 static int parts_open(struct serving *s, char *why)
 {
     int code = listen_for_clients(s, why);
@@ -298,8 +299,8 @@ static int run(struct serving *s, char *why)
     return code;
 }
 
-/* Replaces an unusable state (state_repair.h). A state that a newer version wrote is intact,
- * and is left alone. */
+/* Repairs an unusable state (state_repair.h), and runs the server again. Does not repair a
+ * state that is unreadable only because a newer release wrote it. */
 static int run_rescued(struct serving *s, char *why)
 {
     struct datadir *d = &s->datadir;

@@ -68,8 +68,8 @@ static bool is_echo(void)
 static void stop(struct stopper *s, int number)
 {
     if (is_echo()) return;
-    /* Sets the time limit before requesting the shutdown. In the other order, it could
-     * overwrite the limit that the event loop sets for the shutdown. */
+    /* Set the time limit before requesting the shutdown. Otherwise this call could
+     * overwrite the limit that the event loop sets once it begins to shut down. */
     signals_limit(HEARD_S);
     if (!stopper_ask(s, number)) _exit(EXIT_FAILURE); /* a second signal forces the exit */
 }

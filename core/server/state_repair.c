@@ -58,7 +58,7 @@ static void send_frame(void *ctx, nodes_set to, const struct frame *f, struct by
     peers_send(r->peers, to, 0, buf_bytes(&r->frame));
 }
 
-/* Returns the highest slot at which a snapshot is too old to use. */
+/* Snapshots at or below the returned slot are too old to use. */
 static uint64_t slot_too_old(const struct rescue *r)
 {
     return r->slot_min == 0 ? 0 : r->slot_min - 1;
@@ -87,7 +87,7 @@ static bool on_meets(void *ctx, struct peer_id peer, const struct witness_claim 
     (void) ctx;
     (void) peer;
     (void) claim;
-    /* Accepts every peer. Checking peers is left to the servers that take part in consensus. */
+    /* Accept every peer, because a server under repair does not take part in consensus. */
     return true;
 }
 

@@ -16,10 +16,11 @@
 #include "core/server/peers/stats.h"
 
 enum {
-    /* The timer interval while there are connections. It is about the duration of a strong
-     * read. */
+    /* The timer interval while connections are open. A linearizable read takes about this
+     * long. */
     LOOK_MS = 20,
-    ASK_MS = 100, /* the minimum time between strong reads that health probes start */
+    /* The minimum time between the linearizable reads that health probes start. */
+    ASK_MS = 100,
 };
 
 /* --- responses --- */
@@ -55,8 +56,8 @@ static enum health_asks asks_of(const struct http_request *r)
     return http_asks(r, "writes") ? HEALTH_WRITES : HEALTH_STRONG;
 }
 
-/* Starts a strong read and ignores its result. When the read completes, the replica has
- * measured how fresh its state is. */
+/* Starts a linearizable read, only so that the replica measures how stale its state is. The
+ * result is ignored. */
 static void ask_for_a_read(struct admin *a)
 {
     const uint64_t now_ms = uv_now(a->loop);

@@ -35,7 +35,7 @@ struct admin {
     bool listening, path_listening, stopping;
     struct list http_conns, dirties;
     uint64_t api_ns;   /* the time spent on API requests in this loop iteration */
-    uint64_t asked_ms; /* when a strong read was last started as a probe */
+    uint64_t asked_ms; /* when a probe last started a linearizable read */
     struct system_look system;
     bool looked; /* a refresh of `system` was started for a metrics request */
     struct cluster_health cluster;

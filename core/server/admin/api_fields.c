@@ -6,7 +6,6 @@
 #include "core/base/json.h"
 #include "core/tls/base64.h"
 
-/* Appends a field name, preceded by a comma if necessary. */
 void json_key(struct buf *out, const char *name)
 {
     const uint8_t last = out->len == 0 ? '{' : out->ptr[out->len - 1];

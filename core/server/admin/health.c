@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* A health probe starts no strong read if the applied state is younger than this. */
+/* A health probe skips its linearizable read if the applied state is at most this stale. */
 enum { FRESH_MS = 500 };
 
 /* True if this server cannot serve any read. */

@@ -33,7 +33,7 @@ enum health_asks { HEALTH_STRONG, HEALTH_ANY, HEALTH_WRITES };
 int health_ready(const struct health *h, enum health_asks asks, char line[HEALTH_LINE_MAX]);
 int health_leads(const struct health *h, char line[HEALTH_LINE_MAX]);
 
-/* True if a probe should first start a strong read, to find out whether this server is up to
+/* True if a probe needs a linearizable read to find out whether this server is up to
  * date. */
 bool health_is_vague(const struct health *h);
 

@@ -236,15 +236,15 @@ static unsigned count_open(const struct admin *a, const struct in6_addr *address
     return count;
 }
 
-/* Returns the sort key for eviction: the connection with the earliest time goes first. A
- * connection that awaits a deferred response uses its future deadline, so it goes last. */
+/* Returns the time by which connections are ordered for eviction, earliest first. A
+ * connection that is waiting for the server gets a future time, so it is evicted last. */
 static uint64_t client_due_ms(const struct http_conn *v)
 {
     return v->waits_ms != 0 ? v->waits_ms : v->since_ms;
 }
 
-/* No connection is exempt from eviction. Otherwise clients could fill all connection slots by
- * staying in the exempt state. */
+/* Any connection can be evicted. If some were exempt, a client could use them to occupy
+ * every connection slot. */
 struct http_conn *http_conn_to_evict(const struct admin *a)
 {
     struct http_conn *oldest = NULL;

@@ -25,8 +25,9 @@ static struct bytes last_name(struct bytes path)
     return bytes_of(path.ptr + cut, path.len - cut);
 }
 
-/* Returns what the holder node at `path` holds, such as "lock", and sets `of` to the path of
- * that lock. Returns NULL if `path` is not a holder node. */
+/* If `path` is the node of a holder, returns the kind of grant, such as "lock" or
+ * "election", and sets `of` to the path of that lock or election. Otherwise returns
+ * NULL. */
 static const char *kind_of(struct bytes path, struct bytes *of)
 {
     for (size_t i = 0; i < sizeof layouts / sizeof layouts[0]; i++) {
@@ -59,8 +60,9 @@ static uint64_t count_children(struct kv_view *v, struct bytes of, const char *d
     return count;
 }
 
-/* Counts the waiters. Each has an entry in both /queue and /calls, but nested locks may add
- * children to either directory, so the smaller count is used. */
+/* Counts the waiters. Each has one child in `of`/queue and one in `of`/calls. Either node
+ * may also have unrelated children from nested locks, so the smaller child count is
+ * used. */
 static uint64_t count_waiting(struct kv_view *v, struct bytes of, size_t *bytes)
 {
     const uint64_t places = count_children(v, of, "/queue", bytes);

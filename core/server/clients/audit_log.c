@@ -16,7 +16,7 @@
 
 enum { SLOTS_A_TURN = 16, MARK_MS = 60000, SWEEP_MS = 1000, TARGET_BYTES_MAX = 256 };
 
-/* --- a line --- */
+/* --- formatting a line --- */
 
 /* Quotes a client's text if it could otherwise be read as several values. */
 static void put_text(struct buf *out, struct bytes text)
@@ -77,9 +77,9 @@ static bool is_plain_set(struct bytes ops)
     return reader_done(&r) && !path_is_reserved(path);
 }
 
-/* Returns true if the transaction must be logged. Transactions without a principal, which
- * include all transactions of an open server, are logged only at the audit level
- * `writes`. */
+/* True if the transaction belongs in the audit log. A transaction without a principal is
+ * logged only with `audit = writes`. With `access = open`, no transaction has a
+ * principal. */
 static bool is_due(const struct audit_log *a, const struct txn *t)
 {
     struct reader ops = reader_of(t->ops);
@@ -373,9 +373,8 @@ void audit_log_open(struct service *s, const char *data)
     const bool is_new = a->zxid == 0;
 
     skip_unused_zxids(s);
-    /* If the audit files are new or were removed, logs a `missing` line for all transactions
-     * applied so far. Existing files need no such line. They may even be ahead of the applied
-     * state. */
+    /* A new audit log lacks the transactions that were applied before it was created.
+     * Record that gap with a `missing` line. */
     if (a->files != NULL && is_new && driver_zxid(s->driver) > a->zxid)
         tell_missing(a, driver_zxid(s->driver));
     a->safe = a->told = a->zxid;

@@ -68,7 +68,8 @@ uint64_t auth_identify(struct kv_view *v, const uv_stream_t *stream,
     return stream->type != UV_TCP ? by_socket(stream) : by_certificate(tls, v);
 }
 
-/* The principal of a connection without credentials. An open server checks no permissions. */
+/* Returns the principal for a connection without credentials. With `access = open`, its
+ * permissions are not checked. */
 static uint64_t nameless(const struct conn *c)
 {
     return c->service->config->access == ACCESS_OPEN ? PRINCIPAL_UNCHECKED
@@ -88,9 +89,9 @@ static int end(struct conn *c, int code)
     return code;
 }
 
-/* Rejects a connection that exceeds a connection limit. For the per-user limit, the client gets
- * a closing notice and an error. For other limits it gets only the notice, so that it tries
- * another server. */
+/* Closes a connection that exceeds a connection limit, and sends the reason. Only the
+ * per-user limit also fails the handshake with an error. For the other limits, the client
+ * should simply try another server. */
 static int reject(struct conn *c, int code, const char *why)
 {
     if (c->wire->send_close_reason != NULL) c->wire->send_close_reason(c, why);
@@ -215,8 +216,8 @@ void auth_turn(struct service *s)
 
     const struct replica_status status = driver_status(s->driver);
 
-    /* Requests carry a principal above format level 1. They also do in a new cluster, where
-     * they wait for the first transaction to set the level. */
+    /* Requests include their principal from format level 2 on. A new cluster has no level
+     * yet, but includes it too: its requests run only after the level is set. */
     s->names_travel = status.level.number > LEVEL_FIRST || driver_is_new(s->driver);
     if (!s->names_travel) return;
     const uint64_t changed =

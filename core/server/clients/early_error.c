@@ -18,8 +18,8 @@ void early_error_take(struct job *j, const struct request *r, int code, const ch
     rejected_request_encode(&j->body, r->session, r->seq, r->ack);
 }
 
-/* Always submits a placeholder write, even for a request without a seq. The client gets its
- * error after that write completes. */
+/* The client gets the error only after the placeholder write (early_error.h) completes.
+ * This applies even to a request without a sequence number. */
 void early_error_make(struct job *j, int code, const char *why)
 {
     struct request r;
@@ -28,8 +28,8 @@ void early_error_make(struct job *j, int code, const char *why)
     early_error_take(j, &r, code, why);
 }
 
-/* Returns the original error if the placeholder write succeeded. Also returns it after
- * ERR_NOT_ATTACHED, although the seq was not skipped in that case. */
+/* ERR_NOT_ATTACHED is treated like success: the client gets its original error, although
+ * the placeholder write did not consume the sequence number. */
 const struct early_error *early_error_answer(const struct job *j, int code)
 {
     return code == 0 || code == ERR_NOT_ATTACHED ? j->refusal : NULL;

@@ -1,11 +1,11 @@
-/* early_error.h -- handles a session's write that this server rejects itself, for example for
- * an unknown option or a wrong type.
+/* early_error.h -- handles a write that this server rejects before it reaches the leader,
+ * for example for an unknown option.
  *
- * The leader expects every seq of a session, so a missing write blocks the next one forever.
- * The rejected write therefore becomes a placeholder that only skips its seq
- * (core/machine/resolver/rejected_request.h), and the client gets its error afterwards. If the
- * placeholder fails, for example without a quorum, the client gets the placeholder's error
- * instead and retries as it would for a valid write. */
+ * The leader runs a session's writes in sequence-number order, so a missing write would
+ * block the session forever. This server therefore sends a placeholder write that only
+ * consumes the number (core/machine/resolver/rejected_request.h), and then returns the
+ * original error. If the placeholder fails, for example without a quorum, the client gets
+ * that failure instead and retries. */
 #ifndef CORE_SERVER_CLIENTS_EARLY_ERROR_H
 #define CORE_SERVER_CLIENTS_EARLY_ERROR_H
 
@@ -17,13 +17,13 @@ struct early_error {
     char why[200];
 };
 
-/* Turns the job into a placeholder write that skips the seq of `r`. Only the session, seq
- * and ack of `r` are used. */
+/* Turns the job into a placeholder write, which only consumes the sequence number of `r`.
+ * Uses only r->session, r->seq and r->ack. */
 void early_error_take(struct job *j, const struct request *r, int code, const char *why);
 /* Like early_error_take(), but decodes the request from the job's body, which must be valid. */
 void early_error_make(struct job *j, int code, const char *why);
-/* Returns the job's saved rejection, given that its placeholder write ended with `code`.
- * Returns NULL if the client should get `code` instead. */
+/* Returns the original error to send to the client. `code` is the result of the placeholder
+ * write. Returns NULL if the client should get `code` instead. */
 const struct early_error *early_error_answer(const struct job *j, int code);
 
 #endif

@@ -33,8 +33,8 @@ static int64_t slow_now(int64_t boot_ms)
     return clock_.slow_ms + (boot_ms - clock_.since_ms) / 2;
 }
 
-/* A jump of the wall clock takes effect only after the next tick has compared it with the other
- * servers' clocks. */
+/* If the system clock jumps, the jump is ignored until the next tick has checked it against
+ * the other servers' clocks. */
 int64_t clock_wall_ms(int64_t boot_ms)
 {
     const int64_t real_ms = clock_ms(CLOCK_REALTIME);
@@ -71,8 +71,9 @@ static int by_time(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Returns the median of the clocks. Of two middle values, it normally picks the earlier. It
- * picks the later if the earlier is far behind the newest time in the applied state. */
+/* Returns the median of the clocks. With an even count, returns the earlier of the two
+ * middle clocks, unless that clock is more than APART_MS behind the cluster's latest
+ * timestamp. */
 static int64_t middle(int64_t *bases, unsigned count, int64_t service_base)
 {
     qsort(bases, count, sizeof *bases, by_time);

@@ -28,8 +28,8 @@ struct keyring {
     struct keyring_config config; /* borrowed */
     uv_loop_t *loop;
     struct tls_keys *keys; /* the newest valid keys */
-    /* The handshake threads. Peers have their own, so that on a busy machine a reconnecting
-     * server does not wait as long as clients may. */
+    /* Peers and clients have separate handshake threads, so that a reconnecting peer does
+     * not wait behind clients. */
     struct handshake_thread *for_peers, *for_clients;
     /* This points to handshake_thread_take(), or to a substitute if the caller uses no
      * threads. */

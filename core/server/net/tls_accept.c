@@ -6,11 +6,12 @@
 #include "core/base/check.h"
 #include "core/base/hash.h"
 
-/* --- the thread's part --- */
+/* --- handshake steps on the worker thread --- */
 
 struct step {
     struct handshake shake;
-    /* The connection, or NULL once it has closed. This step then owns the TLS state. */
+    /* NULL if the connection closed during this step. The step must then free the TLS
+     * state. */
     struct tls_accept *tls_accept;
 };
 

@@ -143,9 +143,10 @@ static bool other_moved(struct peers *p, const struct member *m, struct address 
     return was_told(&p->places[m->id - 1], now);
 }
 
-/* Returns true if this server's address differs from the membership record, and sets *now. Uses
- * the address at which peers say they reached this server. If no peer is connected, uses the
- * configured address. Older peers say nothing, and always dial the recorded address. */
+/* True if this server's actual address differs from its address in the membership record.
+ * Sets *now to the actual address: the one that peers report having dialed, or the
+ * configured address if no peer is connected. A peer on an older release reports nothing,
+ * and is assumed to have dialed the recorded address. */
 static bool self_moved(struct peers *p, const struct member *m, struct address *now)
 {
     struct address known = { 0 }, told;

@@ -46,9 +46,9 @@ bool peer_addresses_next(void *peers, uint32_t node, unsigned tries, bool last,
 /* Records what a peer reported about itself. */
 void peer_addresses_received(struct peers *p, struct peer_id from,
                              const struct wire_place *place);
-/* Returns true if this peer is already connected from a different process. That happens when a
- * data directory and its copy run at once, and it would let one server vote twice. The
- * connected process keeps its place, and the other retries until that one exits. */
+/* True if another process is already connected with this peer's identity. This happens when
+ * a data directory is copied and both copies run. The second process is rejected until the
+ * first exits, so that the peer cannot vote twice. */
 bool peer_addresses_runs_twice(const struct peers *p, struct peer_id peer,
                                uint64_t process);
 /* Returns this server's own addresses. */

@@ -184,7 +184,7 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* --- the start --- */
+/* --- opening --- */
 
 static uint64_t newest_of(const char *folder)
 {

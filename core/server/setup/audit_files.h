@@ -19,8 +19,8 @@ enum {
     AUDIT_FILES_MAX = 16,
     AUDIT_FILE_BYTES = LIMIT(64 << 20, 4096),
     AUDIT_WAITING_BYTES = LIMIT(4 << 20, 8192),
-    /* The maximum distance between lines that contain `zxid=`. The caller must keep to it,
-     * because audit_files_open() searches only the end of the file for the newest zxid. */
+    /* The caller must write a line with `zxid=` at least once in this many bytes, because
+     * audit_files_open() searches only the end of the file for the newest zxid. */
     AUDIT_MARK_BYTES = 32 << 10,
 };
 

@@ -200,7 +200,7 @@ int datadir_copy(const char *from, const char *data, char why[CONFIG_WHY_MAX])
     return code;
 }
 
-/* --- the owner --- */
+/* --- file ownership --- */
 
 static struct stat owner;
 

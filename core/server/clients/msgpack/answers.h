@@ -24,15 +24,15 @@ int answer_read(struct buf *out, struct job *j);
 void answer_put_stat(struct buf *out, const struct stat_view *s);
 void answer_put_age(struct buf *out, const struct job *j);
 
-/* Sends ERR_TOO_LARGE for a listing that would have to skip too many nodes that the client may
- * not read. Below that limit, a listing omits such nodes and is marked `partial`. */
+/* Sends ERR_TOO_LARGE, because the listing would have to skip too many unreadable nodes. A
+ * listing with fewer unreadable nodes succeeds, and is marked `partial`. */
 int answer_too_hidden(struct buf *out, const struct job *j);
 
 /* Encodes one page of a subtree whose root exists. Returns 0, or the error code sent. */
 int answer_tree(struct buf *out, const struct job *j, struct kv_view *view, uint64_t zxid,
                 struct buf *scratch);
 
-/* Prefetches the nodes of such a page from `disk`, on a worker thread. */
+/* Prefetches the nodes that answer_tree() will read. Runs on a worker thread. */
 void answer_tree_touch(const struct job *j, struct kv_view *disk);
 
 /* Encodes all quotas and the totals of the whole tree. */

@@ -25,7 +25,7 @@
 
 enum { ZONE_BYTES = 16 << 10 };
 
-/* --- memory --- */
+/* --- setup and cleanup --- */
 
 static void open_all(struct service *s, void *own)
 {
@@ -90,8 +90,8 @@ static bool only_too_large(struct bytes in)
     return rpc_scan(&scan, in, SIZE_MAX, &len) != RPC_SCAN_BAD;
 }
 
-/* Reports why the connection is closing. The report is the response to the first request in
- * `in` if its msgid can be read, and otherwise a notification. */
+/* Sends the reason for closing the connection. If `in` starts with a readable msgid, the
+ * reason is the response to that request. Otherwise it is a notification. */
 static void say_last(struct conn *c, struct bytes in, int code, const char *why)
 {
     uint32_t msgid = 0;
@@ -261,8 +261,7 @@ static void job_come(struct conn *c, const struct rpc_message *m, int code)
     dispatch_request(j, code, all->values.why);
 }
 
-/* Rejects an oversized request. Its data was skipped, and the remainder only identifies the
- * request. */
+/* Rejects an oversized request. Its data has already been discarded (oversized.h). */
 static int too_large(struct rpc_values *v)
 {
     snprintf(v->why, sizeof v->why, "%s", REQUEST_BYTES_TOLD);
@@ -286,7 +285,8 @@ static bool may_monitor(const struct conn *c, const struct rpc_message *m)
            conn_is_granted(c, CLUSTER_MONITOR);
 }
 
-/* Checks the permission that a method needs regardless of any node. */
+/* Checks the permission that the method itself requires. Node permissions are checked
+ * later. */
 static bool has_needs(const struct conn *c, const struct rpc_message *m)
 {
     switch (rpc_method_needs(m->method)) {

@@ -91,8 +91,8 @@ static int session_ack_ask(struct requests *q, struct rpc_values *v, struct job 
     return 0;
 }
 
-/* Ends a session from any connection. Unlike a close by the session's own client, this
- * starts the lock delays. */
+/* Forces a session to end; any connection may request this. The session's locks enter their
+ * lock delay, which does not happen when a client closes its own session. */
 static int session_end(struct rpc_values *v, struct job *j)
 {
     job_build_write(j, &(struct request){ .kind = REQUEST_SESSION_CLOSE,

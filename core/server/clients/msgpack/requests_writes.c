@@ -89,8 +89,9 @@ int write_begin(struct requests *q, struct rpc_values *v, const struct rpc_write
     return code != 0 ? code : read_guards(q, v, o, r, j);
 }
 
-/* Turns the request into one that abandons its seq. A call keeps its function and
- * arguments, because its recipe needs them to clean up. */
+/* Replaces the request's operations with a guard that always fails, so that the request can
+ * never take effect (see ABANDON_SESSION). A recipe call keeps its function and arguments,
+ * which the recipe needs for cleanup. */
 static void abandon(struct requests *q, struct request *r, struct job *j)
 {
     buf_clear(&q->wants);

@@ -99,7 +99,7 @@ int rules_request(struct requests *q, struct rpc_values *v, struct job *j)
     return code;
 }
 
-/* --- can --- */
+/* --- user.can --- */
 
 int rules_ask(struct rpc_values *v, struct job *j)
 {

@@ -331,8 +331,8 @@ void users_list(struct buf *out, const struct job *j)
 
 /* --- denied requests --- */
 
-/* True if the denial is for a recipe call that never ran. Such a denial has the placeholder
- * path "/". Do not suggest a rule for that path: it would grant far too much. */
+/* True if a recipe call was denied before it accessed any node. The recorded path "/" is
+ * then only a placeholder, and must not appear in a suggested rule. */
 static bool is_denied_call(const struct denial_row *row)
 {
     const struct bytes word = bytes_str(row->right);

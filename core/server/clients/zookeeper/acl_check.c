@@ -157,9 +157,9 @@ void zk_put_ids(struct buf *out, const struct conn *c)
 
 /* --- ACLs --- */
 
-/* The maximum size of the hash table that detects duplicate ACL entries. An ACL has at most
- * ACL_BYTES_MAX / 16 stored entries. The table also needs room for one `auth` entry per stored
- * entry. */
+/* The maximum size of the hash table that detects duplicate ACL entries. It must hold twice
+ * the entries of the largest ACL, because `auth` entries are inserted both before and after
+ * expansion. */
 enum { SEEN_MAX = 4096 };
 static_assert(2 * (ACL_BYTES_MAX / 16 + IDS_MAX + 2) < SEEN_MAX, "the table never fills");
 
@@ -259,8 +259,8 @@ struct node_acl zk_acl_of(struct conn *c, uint64_t zxid, struct bytes path,
 {
     struct legacy_acls *legacy = &((struct zk_all *) c->all)->legacy_acls;
 
-    /* Refresh to the newer of `zxid` and the node's creation zxid. While a batch is being
-     * applied, the driver's zxid lags behind the state. */
+    /* While a batch is being applied, the node can be newer than `zxid`. Refresh the ACL
+     * index to whichever is newer. */
     legacy_acls_refresh(legacy, driver_view(c->service->driver),
                         zxid > n->czxid ? zxid : n->czxid);
     return legacy_acls_resolve(legacy, path, n);

@@ -15,17 +15,17 @@ enum {
     ZK_HEAD_BYTES = 8, /* the xid and type of a request */
     /* The most names to read in one loop iteration, which takes about 50 ms. */
     ZK_NAMES_MAX = LIMIT(20000, 1000),
-    /* The maximum total size of these names. Only long paths reach it before
-     * ZK_NAMES_MAX. */
+    /* The most bytes of names to read in one loop iteration. */
     ZK_NAMES_BYTES_MAX = 32 << 20,
 };
 
 /* Internal request types, in addition to enum jute_op. */
 enum zk_method {
     ZK_CONNECT = 1000,
-    ZK_REFUSED,    /* a rejected request; job.node is the negated error code */
-    ZK_UNTOLD,     /* closes the connection instead of sending an error */
-    ZK_WRONG_PATH, /* a create with an invalid path; the parent node decides the error */
+    ZK_REFUSED, /* a rejected request; job.node is the negated error code */
+    ZK_UNTOLD,  /* closes the connection instead of sending an error */
+    /* A create with an invalid path. Its error code depends on the parent node. */
+    ZK_WRONG_PATH,
 };
 
 struct zk_times { /* request-to-reply times of sampled requests */

@@ -121,15 +121,15 @@ bool zk_connect_request(struct conn *c, struct bytes message)
     return true;
 }
 
-/* --- the fence --- */
+/* --- fencing a session's earlier connections --- */
 
 bool zk_is_fenced(const struct conn *c)
 {
     return driver_queries(c->service->driver)->machine->level.number >= LEVEL_0_3;
 }
 
-/* The epoch is the session's sequence number plus one. A connection that was opened before the
- * upgrade to format level 3 has tracked that number too, so its epoch is also correct. */
+/* The epoch is the session's sequence number plus 1. That number is tracked at every format
+ * level, so connections opened before an upgrade to level 3 also get the right epoch. */
 void zk_fence_request(struct conn *c, struct request *r, bool ephemeral)
 {
     struct zk_conn *own = zk_conn_of(c);
@@ -252,8 +252,8 @@ int zk_connect_attached(struct buf *out, struct job *j)
 
 /* --- renewals --- */
 
-/* Renewals are sent without waiting for the result. If one fails, a later call sees that the
- * session is gone from the applied state. */
+/* Does not wait for the result of a renewal. If the session has expired, a later call finds
+ * it missing from the applied state and closes the connection. */
 void zk_look_after(struct conn *c)
 {
     struct zk_conn *own = zk_conn_of(c);

@@ -324,7 +324,7 @@ static void say_isro(struct buf *out, struct conn *c)
     else buf_put_text(out, mode_of(c) == NULL ? "null" : "rw");
 }
 
-/* --- the table --- */
+/* --- the command table --- */
 
 /* Who may send a command when `access = closed`. Commands that show paths are for
  * administrators only. */

@@ -27,8 +27,8 @@ struct zk_listing {
     struct zk_names names;
     bool whole, too_large;
     bool awaited; /* a request is about to read this listing */
-    /* `heard` is set when the listing's watch has fired. `lost` is set when the listing is no
-     * longer kept up to date. */
+    /* `heard` is true once the listing's watch has fired. `lost` is true if the listing is
+     * stale. */
     bool heard, lost;
     uint64_t zxid, used_ms;
 };
@@ -131,7 +131,7 @@ static void read_some(struct zk_listing *l, struct conn *c)
     if (l->too_large) zk_names_fini(&l->names);
 }
 
-/* --- the disk --- */
+/* --- prefetching --- */
 
 struct zk_ahead { /* a prefetch, which keeps the loop from waiting for the disk */
     struct state_ahead ahead;
@@ -169,11 +169,11 @@ static bool waits_for_disk(struct conn *c, const struct will_read *reads)
         own->ahead = a;
         return true;
     }
-    driver_ahead(d, &a->ahead); /* Tell the driver that no disk read was needed. */
+    driver_ahead(d, &a->ahead); /* reports that no disk read was needed */
     return false;
 }
 
-/* --- for a request --- */
+/* --- collecting names for a request --- */
 
 static bool has_many(struct conn *c, struct bytes path)
 {
@@ -298,7 +298,8 @@ bool zk_listing_on_event(struct conn *c, uint64_t id, uint64_t zxid,
 
     if (l == NULL) return false;
     l->heard = true;
-    /* Apply each transaction only once. Its first event applies all of its changes. */
+    /* A transaction can fire several events. The first event applies all of the
+     * transaction's changes, so skip the others. */
     if (l->zxid == zxid || l->too_large) return true;
     l->zxid = zxid;
     for (size_t i = 0; i < changes_count(changes); i++) take_in(l, changes_at(changes, i));

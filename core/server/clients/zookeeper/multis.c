@@ -18,10 +18,12 @@ static bool may_stand_in_one(int32_t type)
            type == JUTE_CHECK;
 }
 
-/* Replaces a locally rejected operation with a check that always fails. The multi still goes to
- * the leader, so that an error in an earlier operation takes precedence. If the path is
- * invalid, the error depends on the parent node. The replacement is then a create with an
- * invalid name under the same parent. */
+/* Handles an operation that this server rejects, by substituting an operation that always
+ * fails at the leader. The multi is still sent, because an earlier operation may fail
+ * first.
+ *
+ * The substitute is normally a check of an invalid path. For ZK_WRONG_PATH it is an invalid
+ * create under the same parent, because the error code depends on that parent. */
 static void refuse_one(struct multi *m, int error, struct bytes path)
 {
     struct want never = { .kind = WANT_CHECK, .path = BYTES_LIT("/."), .version = -1 };

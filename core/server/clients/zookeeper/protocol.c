@@ -19,7 +19,7 @@
 #include "core/server/clients/zookeeper/four_letter.h"
 #include "core/server/clients/zookeeper/writes.h"
 
-/* --- memory --- */
+/* --- setup and cleanup --- */
 
 static void open_all(struct service *s, void *own)
 {

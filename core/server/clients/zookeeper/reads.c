@@ -99,8 +99,8 @@ static int put_data(struct buf *out, const struct zk_node *n)
     return JUTE_OK;
 }
 
-/* Even a short list can be slow to read if its nodes are large. Such a list is then
- * collected in steps, like a long list. */
+/* Reads the names of the children in one pass. If that takes too long, as it can with large
+ * nodes, marks the job to collect the names incrementally (large_listing.h). */
 static int32_t read_names(struct buf *out, struct job *j, struct bytes path)
 {
     const bool may_gather =
@@ -114,8 +114,9 @@ static int32_t read_names(struct buf *out, struct job *j, struct bytes path)
     return ZK_TOO_LARGE;
 }
 
-/* Appends the names of a node's children. Long lists are collected before the request runs
- * (large_listing.h). If a list grows long after that check, the client must retry. */
+/* Appends the names of a node's children. A long list must have been collected in advance
+ * (large_listing.h). If it was not, because it has only just grown, returns ZK_NOT_GATHERED
+ * and the client must retry. */
 static int32_t put_names(struct buf *out, struct job *j, struct bytes path, uint64_t count)
 {
     struct kv_view *v = driver_view(j->conn->service->driver);
@@ -246,7 +247,8 @@ static int ephemerals(struct buf *out, const struct job *j, const struct jute_as
     return fits ? JUTE_OK : JUTE_SYSTEM_ERROR;
 }
 
-/* The error for a create with an invalid path, which depends on the parent. */
+/* Returns the error for a create with an invalid path. A missing or inaccessible parent
+ * takes precedence over the invalid path. */
 static int wrong_path(const struct job *j)
 {
     struct zk_node n;
@@ -294,7 +296,7 @@ static int read_many(struct buf *out, struct job *j)
     return JUTE_OK;
 }
 
-/* --- the table --- */
+/* --- dispatch by request type --- */
 
 static int answer(struct buf *out, struct job *j, const struct jute_ask *ask)
 {

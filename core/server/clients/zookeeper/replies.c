@@ -63,8 +63,8 @@ size_t zk_reply_begin(struct buf *out, const struct job *j, uint64_t zxid, int e
 {
     struct zk_conn *own = zk_conn_of(j->conn);
     const size_t begun = out->len;
-    /* Send zxid 0, which clients ignore, for a rejection that is queued behind other replies.
-     * Those replies may have higher zxids, and the zxid must never decrease. */
+    /* A client must never see the zxid decrease. An error that is queued behind other
+     * replies therefore carries zxid 0, which clients ignore. */
     const bool has_zxid = j->method != JUTE_AUTH && (zxid != 0 || reply_is_due(j));
 
     if (zxid > own->zxid) own->zxid = zxid;

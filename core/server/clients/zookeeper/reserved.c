@@ -43,8 +43,8 @@ static bool is_missing(struct kv_view *v, const char *path)
     return !node_read(v, bytes_str(path), &n);
 }
 
-/* Returns the correction to a node's stored child count: adds special nodes that are not stored
- * yet, and subtracts hidden nodes. */
+/* Returns the number to add to a node's stored child count for ZooKeeper clients. They see
+ * special nodes that are not stored yet, and do not see hidden nodes. */
 static uint64_t children_more(struct kv_view *v, struct bytes path)
 {
     if (bytes_equal(path, BYTES_LIT("/"))) {
@@ -126,8 +126,8 @@ int32_t zk_children_put(struct buf *out, struct conn *c, struct bytes path,
                         uint64_t steps_max)
 {
     struct kv_view *v = driver_view(c->service->driver);
-    /* For an atomic listing, count only CPU work. It fails at its step limit, and a slow disk
-     * must not cause that failure. */
+    /* A listing that must finish in one pass fails at `steps_max`. Count only its CPU work,
+     * so that a slow disk cannot make it fail. */
     uint64_t (*const steps)(const struct service *) =
         steps_max == METER_ATOMIC_STEPS ? meter_cpu_steps : meter_steps;
     bool stops = false;
@@ -144,8 +144,8 @@ int32_t zk_children_put(struct buf *out, struct conn *c, struct bytes path,
         if (zk_child_is_hidden(path, buf_bytes(&name))) continue;
         jute_put_bytes(out, buf_bytes(&name));
         meter_add(c, METER_NAME_STEPS + path.len / WATCH_STEP_BYTES);
-        /* Raise the step limit in proportion to the name's length. Long names alone must not
-         * fail a list that is within the size limit. */
+        /* Allow extra work for long names, so that they do not fail a listing that is
+         * within the size limit. */
         if (steps == meter_cpu_steps) steps_max += name.len / 2;
         stops = ++count > ZK_NAMES_MAX || out->len > end || steps(c->service) > steps_max;
     }

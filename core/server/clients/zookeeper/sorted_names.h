@@ -19,7 +19,6 @@ void zk_names_append(struct zk_names *n, struct bytes name);
 void zk_names_put(struct zk_names *n, struct bytes name);
 /* Removes a name if the set has it. */
 void zk_names_take_out(struct zk_names *n, struct bytes name);
-/* Appends all names to `out`. */
 void zk_names_copy(const struct zk_names *n, struct buf *out);
 
 #endif

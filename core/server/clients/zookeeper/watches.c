@@ -77,8 +77,8 @@ static bool fits_share(struct conn *c, struct bytes path, enum zk_watch kind)
 int zk_watch(struct job *j, struct bytes path, enum zk_watch kind)
 {
     if (!fits_share(j->conn, path, kind)) return JUTE_QUOTA_EXCEEDED;
-    /* Refreshes the index of ACL records now. Doing so when an event is sent could be too late,
-     * because a deleted node's ACL record is gone by then. */
+    /* Refresh the ACL index now, because the watch's events are checked against it. By the
+     * time a delete event is sent, the node's ACL record is gone. */
     (void) zk_legacy_acls(j->conn);
     if (!arm(j->conn, path, kind)) j->ends = true;
     return JUTE_OK;
@@ -188,9 +188,10 @@ static bool may_hear(struct conn *c, const struct event *e, uint64_t zxid)
            zk_acl_allows(c, zk_acl_of(c, zxid, e->path, &n).list, ACL_READ);
 }
 
-/* Returns true if the first write to a special node should be reported as a data change. That
- * write creates the node, but to clients it has always existed. It is reported if it set the
- * data, or if it would otherwise use up a one-shot watch silently. */
+/* True if the creation of a special node such as /zookeeper must be reported as a data
+ * change. Clients believe that these nodes always exist, so a create event would be wrong.
+ * The change is reported if data was set, or if the event consumes a one-shot data
+ * watch. */
 static bool storing_is_a_change(struct conn *c, const struct event *e, uint64_t watch)
 {
     struct node n;

@@ -166,9 +166,9 @@ int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_write_ops
 
 /* --- requests --- */
 
-/* Returns true if this write must carry the client's identities. Once one write does, all later
- * writes of the connection do too. An old leader rejects writes with identities, and must not
- * accept a later write after rejecting an earlier one. */
+/* True if this write must include the client's identities. Once true, it stays true for the
+ * connection. This preserves write order under a 0.2.0 leader, which rejects writes with
+ * identities but would accept a later write without them. */
 static bool sends_identities(struct conn *c, const struct zk_write_ops *ops)
 {
     struct zk_conn *own = zk_conn_of(c);
@@ -284,8 +284,8 @@ static bool is_from_old_leader(struct conn *c, const struct result *r)
 
 bool zk_write_has_no_reply(const struct job *j, const struct result *r)
 {
-    /* A failed guard closes the connection. It means that a leader of release 0.2.0 found an
-     * ACL that this server has not applied yet. */
+    /* A guard fails if a 0.2.0 leader has an ACL that this server has not applied yet.
+     * ZooKeeper has no error for this case. */
     if (r->code == ERR_NODE_EXISTS && r->index >= 0 && r->index < (int64_t) j->guards)
         return true;
     return r->code != 0 && (zk_error_of(r->code) == 0 || is_from_old_leader(j->conn, r));
