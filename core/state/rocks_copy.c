@@ -3,8 +3,9 @@
 
 enum { COPY_READAHEAD_BYTES = 512 << 10 };
 
-/* Opens the copy as an iterator, which already has a fixed view. No RocksDB snapshot is added:
- * a file ingested between creating the two would be visible to only one of them. */
+/* A RocksDB iterator already has a consistent view, so no RocksDB snapshot is needed. Using
+ * both would be unsafe: they would disagree about a file that was ingested between their
+ * creation. */
 void rocks_copy_open(struct rocks *r, struct rocks_copy *c)
 {
     c->dir_fd = r->dir_fd;

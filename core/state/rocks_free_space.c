@@ -116,8 +116,8 @@ static uint64_t reserve_due(const struct rocks *r)
     return due + RESERVE_STEP - due % RESERVE_STEP;
 }
 
-/* Grows the reserve back towards its size before the last reclaim (reclaim.h), as far as the
- * free space allows. */
+/* Reclaiming disk space (reclaim.h) shrinks the reserve. This grows the reserve back
+ * towards its earlier size, as far as the free space allows. */
 static void refill_partly(struct rocks *r)
 {
     const uint64_t space = rocks_space(r);

@@ -41,7 +41,8 @@ enum {
 static void set_info_log(rocksdb_options_t *o)
 {
     rocksdb_options_set_info_log_level(o, INFO_LOG_HEADER);
-    /* Sets no size limit. With a limit, RocksDB always writes a header to the log. */
+    /* Do not limit the log's size, because a limit makes RocksDB write a header to the
+     * log. */
     rocksdb_options_set_max_log_file_size(o, 0);
     rocksdb_options_set_keep_log_file_num(o, INFO_LOGS_MAX);
     rocksdb_options_set_stats_dump_period_sec(o, 0);
@@ -226,9 +227,12 @@ static rocksdb_t *open_earlier(const struct rocks *r, bool writes, char **error)
     return db;
 }
 
-/* Opens the database, read-only if the disk is full. If it is damaged, falls back to an earlier
- * version. Opening that version for writing deletes all later files, so it requires `sure`: the
- * log is known to continue from that version. Returns false and sets *error on failure. */
+/* Opens the database, read-only if the disk is full. Returns false and sets *error on
+ * failure.
+ *
+ * If the database is damaged, opens its last intact version. Opening that version for
+ * writing deletes the newer files, so it is read-only unless `sure` is set. `sure` means
+ * that the Paxos log has all later changes. */
 static bool open_somehow(struct rocks *r, bool sure, bool *is_writable, char **error)
 {
     if (is_headless(r)) {
@@ -323,8 +327,8 @@ void rocks_mend(struct rocks *r)
                              "Corruption: the state database changed while it was closed");
     }
     atomic_store(&r->compactor_stops, false);
-    /* Stores the phase last. From here on the writer thread may change the state, which would
-     * break the check above. */
+    /* Set the phase last, because it lets the writer thread change the state. The check
+     * above needs an unchanged state. */
     atomic_store(&r->phase, writes ? ROCKS_SOUND : ROCKS_BROKEN);
 }
 

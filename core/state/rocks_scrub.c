@@ -32,8 +32,8 @@ static bool is_readable(struct rocks *r, char *error)
     return false;
 }
 
-/* Returns true for a metadata key that sorts before `first`, if `first` is set. This finds the
- * first metadata entry, which stores the slot number (core/kv/kv.h). */
+/* True if `key` is a metadata key that sorts before `first`, the lowest one found so far
+ * (or null). The lowest metadata key stores the slot number (core/kv/kv.h). */
 static bool names_slot(struct bytes key, struct bytes first)
 {
     return key.len > 0 && key.ptr[0] == 'm' &&
@@ -100,9 +100,10 @@ static size_t deleted_from(const struct sorted *s, size_t at)
     return end - at;
 }
 
-/* Updates the checksum for a run of deletions. Deleted keys are usually adjacent, so an
- * iterator reads their old values, about 20 times faster than lookups. If the iterator is not
- * at the next key, a lookup is used. The iterator seeks at most once per STRETCH_MIN keys. */
+/* Updates the checksum for consecutive deletions, which needs their old values. Deleted
+ * keys are usually adjacent, so an iterator reads them about 20 times faster than lookups.
+ * Other keys fall back to a lookup, and the iterator is repositioned at most every
+ * STRETCH_MIN keys. */
 static void change_deleted(struct rocks *r, const struct kv_change *cells, size_t count)
 {
     rocksdb_readoptions_t *reading = rocksdb_readoptions_create();

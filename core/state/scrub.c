@@ -64,7 +64,7 @@ bool scrub_matches(struct scrub *a)
     return right;
 }
 
-/* --- between starts --- */
+/* --- persistence across restarts --- */
 
 static void put_sums(struct buf *out, const struct scrub_sums *s)
 {

@@ -63,7 +63,7 @@ void scrub_read(struct scrub *a, struct bytes key, struct bytes value);
  * corrupt. A corrupt result is remembered across restarts. */
 bool scrub_matches(struct scrub *a);
 
-/* --- between starts --- */
+/* --- persistence across restarts --- */
 
 /* Loads the saved progress from DIR/sum. `mark` is the hash of the entry that stores the slot
  * number. `is_new` is true if the state has no entries. */
