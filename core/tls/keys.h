@@ -63,9 +63,9 @@ int64_t tls_keys_expiry_s(const struct tls_keys *k);
 void tls_keys_put_ca(const struct tls_keys *k, struct buf *pem);
 /* Appends this side's certificate as PEM. */
 void tls_keys_put_certificate(const struct tls_keys *k, struct buf *pem);
-/* Return true if others would accept this server's certificate. tls_keys_serve_host() answers
- * for a client that connects to `host`. tls_keys_match_peers() answers for a server that has
- * the same `peers` list. */
+/* These functions check this server's own certificate. tls_keys_serve_host() is true if a
+ * client that connects to `host` would accept it. tls_keys_match_peers() is true if a
+ * server with the same `peers` list would accept it. */
 bool tls_keys_serve_host(const struct tls_keys *k, const char *host);
 bool tls_keys_match_peers(const struct tls_keys *k);
 /* Whether the files contain a certificate revocation list. Tidelock ignores such lists. */

@@ -138,8 +138,7 @@ void tls_allow_version_1_2(struct tls_conn *s)
  * a new one. */
 static void enter(struct tls_conn *s, struct bytes in, struct buf *out)
 {
-    /* Clearing is slow, because it visits every slot of the queue, so an empty queue is
-     * skipped. */
+    /* Check first, because clearing is slow even if the queue is empty. */
     if (ERR_peek_error() != 0) ERR_clear_error();
     s->rests = false;
     s->in = in;
