@@ -16,8 +16,8 @@
 enum {
     IO_BUDGET_US = 3000,
     IO_BUDGET_MORE_US = 30, /* the extra budget for each earlier attempt */
-    /* Cached reads cost nothing up to this total time. The cost of a small write already covers
-     * them. */
+    /* An attempt whose reads take at most this long is charged only for its disk waits. The
+     * fixed cost of a write covers the rest. */
     IO_BUDGET_FREE_US = 100,
 };
 
@@ -43,9 +43,9 @@ static inline uint64_t io_budget_spent_us(const struct io_budget *p)
     return kv_waited_us(p->view) - p->began_us;
 }
 
-/* Returns the time to charge to this loop iteration: all read time if it exceeds
- * IO_BUDGET_FREE_US, otherwise only disk waits. Only disk waits can abort an attempt, because
- * retrying cached reads is no faster. */
+/* Returns the read time to charge to this loop iteration. If the reads took at most
+ * IO_BUDGET_FREE_US, only disk waits are charged. Otherwise cached reads are charged too,
+ * although they never abort an attempt. */
 static inline uint64_t io_budget_cost_us(const struct io_budget *p)
 {
     const uint64_t took_us = kv_took_us(p->view) - p->took_before_us;

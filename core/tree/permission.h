@@ -43,9 +43,9 @@ struct permission_request {
     /* A second principal that must also have the permission, or NULL. While a recipe acts as
      * its owner, this is the recipe's caller. */
     struct permission_request *around;
-    /* Set only if this principal is a recipe's owner. `owner` is the owner's name, or NULL.
-     * `owner_since` is the zxid at which the ownership began. If `owner` is set, `name` names
-     * the recipe's caller, if any. */
+    /* If this principal is a recipe's owner, `owner` is the owner's name, `owner_since` is
+     * the zxid at which the ownership began, and `name` is the name of the recipe's caller.
+     * Otherwise `owner` is NULL. */
     const char *owner;
     uint64_t owner_since;
 };

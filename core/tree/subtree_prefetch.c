@@ -97,8 +97,8 @@ int subtree_prefetches_request(struct subtree_prefetches *all, struct bytes top,
 {
     all->wanted = true;
     if (find(all, top, kind) != NULL) return ERR_PENDING;
-    /* At the limit, waits only if a prefetch is still running. Otherwise one transaction could
-     * hold all the finished prefetches and wait forever for another. */
+    /* The limit is enforced only while some prefetch is running. Otherwise a transaction
+     * that needs more prefetches than the limit would wait forever. */
     if (all->count >= SUBTREE_PREFETCHES_MAX && all->open > 0) return ERR_PENDING;
     struct subtree_prefetch *s = mem_zalloc(sizeof *s);
     s->kind = kind;

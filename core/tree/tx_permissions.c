@@ -39,11 +39,11 @@ static bool is_entitled(struct tx *t, const struct permission_request *who,
            (is_callers && creators_include(t, n, who));
 }
 
-/* Checks that the caller may change this ephemeral node. The owner of each running recipe must
- * also be allowed to. Path permissions alone cannot protect a grant: tokens are not secret, and
- * a recipe may write anything at its paths.
+/* Checks that the caller, and the owner of each running recipe, may change this ephemeral
+ * node. Path permissions are not enough, because they would let one user of a lock release
+ * another user's grant.
  *
- * The session's 'w' entry names the user that opened the session, if any. */
+ * The session's 'w' entry names the user who opened the session, if any. */
 int tx_ask_owner(struct tx *t, struct bytes path, const struct node *n)
 {
     uint8_t room[KV_ID_KEY_BYTES];
