@@ -42,9 +42,10 @@ A `path` is a str, and the argument `data` is str, bin or nil. Any other paramet
 an unsigned integer.
 
 %s
-The permissions apply only if access control is enabled. *None* needs no authentication, *any user*
-needs authentication but no permission, and *per node* needs permissions on the nodes that the
-request accesses. A named permission must be granted on `/`, and `admin` includes the others.
+The last column applies only if access control is enabled. *None* means that the method needs no
+authentication. *Any user* means that it needs authentication, but no permission. *Per node* means
+that it needs permissions on the nodes that it accesses. A named permission must be granted on `/`,
+and `admin` includes the others.
 
 """
 

@@ -18,6 +18,8 @@ OPEN_ARGUMENTS = "Additional arguments are allowed."
 # These repeat the arguments of another function, which the function's description names.
 ITEM_FIELDS = re.compile(r"`items\[\]\.\w+`: .*")
 UNUSED_PATH = re.compile(r" Nil if there is no [\w ]+ at the path\.")
+# A list item already has a colon, so such a condition moves into a sentence of its own.
+CONDITION = re.compile(r"^With (`\w+`): (.)(.*)")
 
 
 class Tables(NamedTuple):
@@ -51,12 +53,17 @@ def argument(function: str, row: List[str], fields: Shared) -> str:
     return name
 
 
+def condition_last(found: "re.Match[str]") -> str:
+    return "%s%s This field applies only if you pass %s." % (found[2].upper(), found[3], found[1])
+
+
 def result(function: str, paragraph: str, fields: Shared) -> str:
     """Returns the result's type and notes, and adds the description of its fields to `fields`."""
     text, *described = re.split(r"(?<=\.) (`[\w.]+`): ", paragraph[len("Result: "):])
     for name, description in zip(described[::2], described[1::2]):
+        description = CONDITION.sub(condition_last, description)
         fields.setdefault(("`result." + name[1:], "", description), []).append(function)
-    if function == "state":
+    if function.endswith(".state"):
         text = UNUSED_PATH.sub("", text)
     text = short_type(TRY_RESULT.sub("", text)).strip().replace("|", "\\|")
     return re.sub(r"^(`[^`]*`)\.$", r"\1", text)
@@ -64,7 +71,7 @@ def result(function: str, paragraph: str, fields: Shared) -> str:
 
 def add_function(section: str, tables: Tables) -> None:
     heading, *paragraphs = section.strip().split("\n\n")
-    name = heading.strip("`").split(".", 1)[1]
+    name = heading.strip("`")
     arguments, returns, description = [], "", []
     for paragraph in paragraphs:
         if paragraph.startswith("| Argument |"):
