@@ -670,6 +670,7 @@ bool writes_resolve(struct replica *r)
 
     if (may_resolve(r)) resolver_lift_marks(r->resolver);
     for (; fair_first(&w->queue) != NULL && may_resolve(r); some = true) {
+        if (resolver_awaits_apply(r->resolver)) break;
         struct resolver_request q = request_first(r);
         uint64_t fuel = resolver_fuel(r->resolver);
         const int code = resolve(r, &q);

@@ -169,6 +169,7 @@ void resolver_stop(struct resolver *r)
     buf_clear(&r->txns);
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
+    r->unapplied = (struct unapplied){ 0 };
     r->fuel = r->work = 0;
     r->started = r->gave_way = r->due_put_off = r->calls->cleanups_wait = false;
 }
@@ -368,7 +369,16 @@ int resolver_submit(struct resolver *r, const struct resolver_request *request,
 int resolver_try(struct resolver *r, const struct resolver_request *request,
                  struct resolver_time time)
 {
-    return submit(r, request, time, true);
+    const uint64_t before = r->cost_committed;
+    const int code = submit(r, request, time, true);
+
+    unapplied_add(&r->unapplied, r->zxid, r->cost_committed - before);
+    return code;
+}
+
+bool resolver_awaits_apply(const struct resolver *r)
+{
+    return unapplied_is_full(&r->unapplied);
 }
 
 bool resolver_prefetch_subtree(struct resolver *r)
@@ -482,6 +492,7 @@ void resolver_take_opening(struct resolver *r, struct resolver_time time, struct
 void resolver_applied(struct resolver *r, uint64_t zxid)
 {
     kv_overlay_forget(&r->pending, zxid);
+    unapplied_advance(&r->unapplied, zxid);
 }
 
 static bool is_behind(const struct resolver *r)

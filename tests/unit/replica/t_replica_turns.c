@@ -139,8 +139,47 @@ static void a_leader_that_stops_drops_its_paused_requests(void)
     end();
 }
 
+enum { PARENT_BYTES = 1 << 19, CHILDREN_AT_ONCE = UNAPPLIED_COST_MAX / PARENT_BYTES };
+
+/* Server 1 gets more expensive requests than it may resolve, and can apply none of them. */
+static void pile_up_expensive_requests(void)
+{
+    static const char data[PARENT_BYTES];
+
+    begin(3);
+    trio_write(t, 1, "/marks", bytes_of(data, sizeof data));
+    t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = node_bit(1);
+    for (int i = 0; i < CHILDREN_AT_ONCE + 10; i++) trio_mark(t, 1);
+    for (int i = 0; i < 20; i++) trio_turn(t, 1);
+}
+
+static void expensive_requests_wait_until_earlier_ones_are_applied(void)
+{
+    pile_up_expensive_requests();
+    const struct replica *leader = trio_replica(t, 1);
+
+    IS(leader->resolver->zxid - leader->machine.zxid, CHILDREN_AT_ONCE);
+    OK(!replica_again(leader));
+    t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = 0;
+    trio_settle(t);
+    IS(trio_marks(t, 1), CHILDREN_AT_ONCE + 10);
+    end();
+}
+
+static void a_former_leader_no_longer_waits_for_its_expensive_requests(void)
+{
+    pile_up_expensive_requests();
+    OK(resolver_awaits_apply(trio_replica(t, 1)->resolver));
+    t->cut = node_bit(1);
+    trio_pass(t, 2000);
+    OK(!resolver_awaits_apply(trio_replica(t, 1)->resolver));
+    end();
+}
+
 int main(void)
 {
+    TEST(expensive_requests_wait_until_earlier_ones_are_applied);
+    TEST(a_former_leader_no_longer_waits_for_its_expensive_requests);
     TEST(dear_calls_share_out_turns);
     TEST(sessions_end_in_time_while_calls_use_up_every_turn);
     TEST(a_call_that_waits_for_the_leaders_disk_holds_up_its_own_client_alone);

@@ -161,6 +161,7 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
     r->tally = r->tx.tally;
     machine_record(&r->pending, &t, r->zxid);
+    r->cost_committed += r->tx.cost;
     r->hooks->committed(r, &t);
     return 0;
 }

@@ -10,6 +10,7 @@
 #include "core/machine/request.h"
 #include "core/machine/resolver/background.h"
 #include "core/machine/resolver/resolver.h"
+#include "core/machine/resolver/txn/unapplied.h"
 #include "core/machine/result.h"
 #include "core/tree/legacy_acls.h"
 
@@ -129,6 +130,8 @@ struct resolver {
     unsigned ticks; /* which kind of what is due comes first */
     uint64_t fuel;  /* what scripts and endings cost in this turn */
     uint64_t work;  /* nodes of whole subtrees that were read or changed in it */
+    uint64_t cost_committed; /* a running total of all transactions */
+    struct unapplied unapplied;
 };
 
 /* The current transaction needs a prefetch, has yielded or waits for a recall: nothing of it is
