@@ -45,6 +45,40 @@ def test_an_awaited_acquisition_whose_result_is_ignored_raises(server, other, pa
     asyncio.run(main())
 
 
+def test_a_result_that_a_wrapper_returns_may_not_be_ignored_either(client, other, path):
+    def wrapper():
+        return client.mutex(path).acquire(timeout=0.01)
+
+    def generator():
+        yield wrapper()
+
+    other.lock(path)
+    with pytest.raises(tidelock.Timeout):
+        wrapper()
+    assert wrapper() is False
+    assert list(generator()) == [False]
+
+
+def test_a_result_that_a_coroutine_returns_may_not_be_ignored_either(server, other, path):
+    def plain(mutex):
+        return mutex.acquire(timeout=0.01)
+
+    async def coroutine(mutex):
+        return await mutex.acquire(timeout=0.01)
+
+    async def main():
+        async with server.async_client() as client:
+            mutex = client.mutex(path)
+            for wrapper in plain, coroutine:
+                with pytest.raises(tidelock.Timeout):
+                    await wrapper(mutex)
+                assert await wrapper(mutex) is False
+            assert await asyncio.create_task(coroutine(mutex)) is False
+
+    other.lock(path)
+    asyncio.run(main())
+
+
 def test_a_block_may_release_and_acquire_again(server, client, path):
     async def main():
         async with server.async_client() as async_client:

@@ -4,15 +4,13 @@ from __future__ import annotations
 import asyncio
 import concurrent.futures
 import contextlib
-import dis
 import functools
 import inspect
-import sys
 import threading
-from types import CodeType
 from typing import TYPE_CHECKING, Any, Awaitable, Callable, Dict, Generic, List, Optional, TypeVar
 
 from . import _operations as ops
+from ._call_sites import call_sites, discard_result
 from ._core.grants import Block
 from .async_grants import AsyncGrant, Pending, must_be_awaited
 from .errors import Error, Timeout, make_error
@@ -26,8 +24,6 @@ G = TypeVar("G", Grant, AsyncGrant)
 F = TypeVar("F", bound=Callable[..., Any])
 A = TypeVar("A", bound=Callable[..., Awaitable[Any]])
 _CONTEXTS = (contextlib.AbstractContextManager, contextlib.AbstractAsyncContextManager)
-_AWAITING = ("YIELD_FROM", "SEND", "YIELD_VALUE", "RESUME", "JUMP_BACKWARD_NO_INTERRUPT",
-             "END_SEND")
 
 
 def _runs_later(name: str) -> Error:
@@ -44,14 +40,6 @@ def _finished(function: Callable[..., object], result: object) -> object:
             or isinstance(result, _CONTEXTS) and is_generator_function(inspect.unwrap(function)):
         raise _runs_later(getattr(function, "__name__", "the function"))
     return result
-
-
-def _discards_result(code: CodeType, call_at: int) -> bool:
-    """Whether the call at this offset, awaited or not, is a statement of its own."""
-    later = [i.opname for i in dis.get_instructions(code) if i.offset > call_at]
-    if later[:1] == ["GET_AWAITABLE"]:
-        later = [name for name in later[2:] if name not in _AWAITING]
-    return later[:1] == ["POP_TOP"]
 
 
 class _BaseMutex(Generic[G]):
@@ -187,8 +175,7 @@ class Mutex(_BaseMutex[Grant]):
         try:
             self._acquire(wait)
         except Timeout:
-            caller = sys._getframe(1)
-            if _discards_result(caller.f_code, caller.f_lasti):
+            if discard_result(call_sites()):
                 raise
             return False
         self._track(self._owner(), threading.get_ident())
@@ -253,7 +240,7 @@ class AsyncMutex(_BaseMutex[AsyncGrant]):
     def acquire(self, blocking: Optional[bool] = True, timeout: Optional[float] = None, *,
                 blocking_timeout: Optional[float] = None) -> Awaitable[bool]:
         """Like `Mutex.acquire`. A loss cancels only a block."""
-        call = sys._getframe(1).f_code, sys._getframe(1).f_lasti
+        sites = call_sites()
         owner = self._owner()  # `wait_for` may run the coroutine in another task
         wait = self._limit(blocking, timeout, blocking_timeout)
 
@@ -263,7 +250,7 @@ class AsyncMutex(_BaseMutex[AsyncGrant]):
             try:
                 await self._acquire(owner, wait)
             except Timeout:
-                if _discards_result(*call):
+                if discard_result(sites):
                     raise
                 return False
             self._track(owner, owner)
