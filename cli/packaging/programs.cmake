@@ -6,6 +6,7 @@ install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT ti
         PATTERN __pycache__ EXCLUDE)
 install(FILES README.md ARCHITECTURE.md CHANGES.md CONTRIBUTING.md SECURITY.md
         DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT tidelock)
+install(FILES clients/README.md clients/WRITING.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/clients COMPONENT tidelock)
 while(lua_modules)
   list(POP_FRONT lua_modules version module)
   install(TARGETS ${module} LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR}/lua/${version}
