@@ -15,11 +15,12 @@ static void check_one(struct findings *f, const msgpack_object *quota, const cha
 
     if (limit == 0 || path.len == 0 || (double) used * 100 <= (double) limit * WARN_PERCENT)
         return;
-    findings_add(f, FINDING_WARN, "quota",
-                 "delete nodes, or raise the quota with `tidelock quota set`",
-                 "the quota of %.*s is %s: %llu of %llu %s", PRINTED(path),
-                 used >= limit ? "full" : "nearly full", (unsigned long long) used,
-                 (unsigned long long) limit, unit);
+    findings_add(
+        f, FINDING_WARN, "quota",
+        "delete nodes, or raise the quota with `tidelock quota PATH --nodes N --bytes B`",
+        "the quota of %.*s is %s: %llu of %llu %s", PRINTED(path),
+        used >= limit ? "full" : "nearly full", (unsigned long long) used,
+        (unsigned long long) limit, unit);
 }
 
 static void on_list(void *ctx, const msgpack_object *result)

@@ -25,7 +25,8 @@
 
 #define QUOTA_HELP                                                                          \
     "Limits the number of nodes (--nodes) and the total data size (--bytes) of the subtree\n" \
-    "at PATH. 0 means no limit. To remove the quota, set both limits to 0.\n"               \
+    "at PATH. Both limits are replaced, and 0 or an omitted flag means no limit. To remove\n" \
+    "the quota, set both limits to 0.\n" \
     "\n"                                                                                    \
     "Without PATH, the command lists all quotas and their usage."
 
