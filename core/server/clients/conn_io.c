@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/server/clients/admission.h"
 #include "core/server/clients/authenticate.h"
+#include "core/server/clients/buf_trim.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/net/counters.h"
@@ -94,6 +95,7 @@ static void input_left(struct conn *c, size_t used)
     c->in_counted = c->in.len;
     load_update(c);
     if (c->in.len == 0) buf_fini(&c->in); /* thousands of idle connections keep nothing */
+    buf_trim(&c->in);
     if (s->in_bytes > SERVICE_IN_MAX) close_slowest(s);
 }
 

@@ -1,5 +1,6 @@
 #include "core/server/clients/zookeeper/reads.h"
 
+#include "core/server/clients/buf_trim.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/zookeeper/connect.h"
@@ -383,6 +384,7 @@ int zk_read(struct buf *out, struct job *j)
         j->ends = true;
     if (j->unfinished || error == ZK_UNTOLD) {
         out->len = begun;
+        buf_trim(out);
         return 0;
     }
     if (error != JUTE_OK) {
@@ -393,5 +395,6 @@ int zk_read(struct buf *out, struct job *j)
         if (j->method == JUTE_SASL) jute_put_bytes(out, (struct bytes){ 0 });
     }
     zk_reply_end(out, begun);
+    buf_trim(out); /* an error or hidden names may have removed most of the reply */
     return 0;
 }

@@ -1,5 +1,7 @@
 #include "core/server/clients/zookeeper/reply_context.h"
 
+#include "core/server/clients/buf_trim.h"
+
 /* This value replaces an entry's job number to mark the entry as consumed. */
 static const uint64_t TAKEN = UINT64_MAX;
 
@@ -41,6 +43,7 @@ static void drop_taken(struct zk_conn *own)
     }
     if (own->notes_taken <= own->notes.len / 2) return;
     buf_drop(&own->notes, own->notes_taken);
+    buf_trim(&own->notes);
     own->notes_taken = 0;
 }
 
