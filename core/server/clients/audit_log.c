@@ -18,20 +18,29 @@ enum { SLOTS_A_TURN = 16, MARK_MS = 60000, SWEEP_MS = 1000, TARGET_BYTES_MAX = 2
 
 /* --- formatting a line --- */
 
+static bool is_plain(uint8_t c)
+{
+    return c > ' ' && c != '"' && c != '\\' && c != '=';
+}
+
 /* Quotes a client's text if it could otherwise be read as several values. */
 static void put_text(struct buf *out, struct bytes text)
 {
     bool plain = text.len > 0;
 
-    for (size_t i = 0; i < text.len; i++)
-        plain &= text.ptr[i] > ' ' && strchr("\"\\=", text.ptr[i]) == NULL;
+    for (size_t i = 0; i < text.len; i++) plain &= is_plain(text.ptr[i]);
     if (!plain) buf_put_u8(out, '"');
     for (size_t i = 0; i < text.len;) {
         const uint8_t c = text.ptr[i];
         char step[ESCAPE_STEP_MAX];
 
-        i += escape_step(bytes_of(text.ptr + i, text.len - i), step);
         if (c == '"' || c == '\\') buf_put_u8(out, '\\');
+        if (c >= ' ' && c <= '~') {
+            buf_put_u8(out, c);
+            i++;
+            continue;
+        }
+        i += escape_step(bytes_of(text.ptr + i, text.len - i), step);
         buf_put_text(out, c < ' ' ? "." : step);
     }
     if (!plain) buf_put_u8(out, '"');
@@ -112,11 +121,9 @@ static void put_end(struct buf *out, const struct txn *t)
     buf_put_u8(out, '\n');
 }
 
-static void put_front(struct service *s, const struct txn *t, uint64_t zxid,
-                      int64_t time_ms)
+static void put_front(struct buf *out, struct service *s, const struct txn *t,
+                      uint64_t zxid, int64_t time_ms)
 {
-    struct buf *out = &s->audit_log.lines;
-
     audit_put_time(out, time_ms);
     buf_printf(out, " zxid=%" PRIu64, zxid);
     put_who(out, s, t->by);
@@ -129,23 +136,29 @@ static void tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int6
 {
     struct buf *out = &s->audit_log.lines;
     struct reader ops = reader_of(t->ops);
+    struct buf front = { 0 }, end = { 0 };
     struct op op;
 
     s->audit_log.told = zxid;
+    /* All lines share these parts. put_end() decodes the result of every op. */
+    put_front(&front, s, t, zxid, time_ms);
+    put_end(&end, t);
     if (t->ops.len == 0) {
-        put_front(s, t, zxid, time_ms);
+        buf_put_bytes_raw(out, buf_bytes(&front));
         buf_printf(out, " do=nothing");
-        put_end(out, t);
+        buf_put_bytes_raw(out, buf_bytes(&end));
     }
     while (reader_left(&ops) > 0 && op_decode(&ops, &op) == 0) {
-        put_front(s, t, zxid, time_ms);
+        buf_put_bytes_raw(out, buf_bytes(&front));
         buf_printf(out, " do=%s", op_name(op.kind));
         if (op_is_of_tree(op.kind)) {
             buf_printf(out, " path=");
             put_text(out, op.path);
         }
-        put_end(out, t);
+        buf_put_bytes_raw(out, buf_bytes(&end));
     }
+    buf_fini(&front);
+    buf_fini(&end);
 }
 
 /* Starts a new audit log at the cluster's first zxid. Lower zxids were never used, so they
