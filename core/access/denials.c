@@ -4,57 +4,70 @@
 #include <stdlib.h>
 
 #include "core/base/hash.h"
+#include "core/base/utf8.h"
+#include "core/tree/path.h"
+
+static void drop_oldest(struct denials *r)
+{
+    struct denial_row *row = LIST_FIRST(&r->by_age, struct denial_row, member);
+
+    list_remove(&row->member);
+    table_remove(&r->rows, &row->link);
+    buf_fini(&row->path);
+    free(row);
+}
 
 void denials_fini(struct denials *r)
 {
-    for (int i = 0; r->row != NULL && i < DENIALS_MAX; i++) buf_fini(&r->row[i].path);
-    free(r->row);
-    r->row = NULL;
+    while (r->rows.count > 0) drop_oldest(r);
+    table_fini(&r->rows);
 }
 
-/* Returns the row with this hash, or else a free row, or else the oldest row. */
-static struct denial_row *place_of(const struct denials *r, uint64_t hash)
+static struct denial_row *row_find(const struct denials *r, uint64_t hash)
 {
-    struct denial_row *oldest = &r->row[0];
+    struct table_link *at = table_chain(&r->rows, hash);
 
-    for (int i = 0; i < DENIALS_MAX; i++) {
-        struct denial_row *row = &r->row[i];
+    while (at != NULL && at->hash != hash) at = at->next;
+    return at == NULL ? NULL : CONTAINER_OF(at, struct denial_row, link);
+}
 
-        if (row->hash == hash) return row;
-        if (row->order < oldest->order) oldest = row;
-    }
-    return oldest;
+static struct denial_row *row_new(uint64_t by, const char *right, struct bytes path)
+{
+    struct denial_row *row = mem_zalloc(sizeof *row);
+    const bool cuts =
+        path.len > DENIAL_INVALID_PATH_BYTES_MAX && path_check_long(path) != 0;
+
+    row->by = by;
+    snprintf(row->right, sizeof row->right, "%s", right);
+    if (cuts) path = utf8_head(path, DENIAL_INVALID_PATH_BYTES_MAX);
+    buf_put_bytes_raw(&row->path, path);
+    if (cuts) buf_put_text(&row->path, "...");
+    list_init(&row->member);
+    return row;
 }
 
 void denials_add(struct denials *r, uint64_t by, const char *right, struct bytes path)
 {
     if (r == NULL) return;
-    if (r->row == NULL) r->row = mem_zalloc(DENIALS_MAX * sizeof *r->row);
-    const uint64_t hash = hash_bytes(path, hash_bytes(bytes_str(right), by)) | 1;
-    struct denial_row *row = place_of(r, hash);
+    const uint64_t hash = hash_bytes(path, hash_bytes(bytes_str(right), by));
+    struct denial_row *row = row_find(r, hash);
 
-    if (row->hash != hash) {
-        struct buf room = row->path;
-
-        buf_clear(&room);
-        buf_put_bytes_raw(&room, path);
-        *row = (struct denial_row){ .by = by, .path = room, .hash = hash };
-        snprintf(row->right, sizeof row->right, "%s", right);
+    if (row == NULL) {
+        if (r->rows.count == 0) list_init(&r->by_age);
+        if (r->rows.count == DENIALS_MAX) drop_oldest(r);
+        row = row_new(by, right, path);
+        table_add(&r->rows, &row->link, hash);
     }
     row->count++;
     row->time_ms = r->now_ms;
-    row->order = ++r->orders;
+    list_remove(&row->member);
+    list_push(&r->by_age, &row->member);
 }
 
 struct denial_row *denials_next(const struct denials *r, const struct denial_row *after)
 {
-    struct denial_row *next = NULL;
+    struct list *older = after == NULL ? r->by_age.prev : after->member.prev;
 
-    for (int i = 0; r->row != NULL && i < DENIALS_MAX; i++) {
-        struct denial_row *row = &r->row[i];
-
-        if (row->hash == 0 || (after != NULL && row->order >= after->order)) continue;
-        if (next == NULL || row->order > next->order) next = row;
-    }
-    return next;
+    if (r->rows.count == 0 || older == &r->by_age) return NULL;
+    return CONTAINER_OF(older, struct denial_row, member);
 }

@@ -9,8 +9,12 @@
 
 #include "core/base/bytes.h"
 #include "core/base/limits.h"
+#include "core/base/list.h"
+#include "core/base/table.h"
 
 enum { DENIALS_MAX = LIMIT(1024, 16), DENIAL_WORD_MAX = 32 };
+/* An invalid path can be as long as a request. A row keeps this much of it, followed by "...". */
+enum { DENIAL_INVALID_PATH_BYTES_MAX = 256 };
 
 struct denial_row {
     uint64_t by; /* the denied principal (principal.h) */
@@ -19,14 +23,14 @@ struct denial_row {
     int64_t time_ms; /* the time of the latest denial, in UTC */
     uint64_t count;
     uint64_t told; /* how many of these denials the audit log has recorded */
-    uint64_t hash; /* a hash of 0 marks a free row */
-    uint64_t order;
+    struct table_link link;
+    struct list member;
 };
 
-struct denials {            /* a zeroed struct is empty */
-    int64_t now_ms;         /* the current time in UTC, which the caller sets */
-    uint64_t orders;        /* the number of `order` values assigned so far */
-    struct denial_row *row; /* DENIALS_MAX rows, allocated on first use */
+struct denials {        /* a zeroed struct is empty */
+    int64_t now_ms;     /* the current time in UTC, which the caller sets */
+    struct table rows;  /* by the hash of the principal, permission and path */
+    struct list by_age; /* oldest first; initialized with the first row */
 };
 
 void denials_fini(struct denials *r);
