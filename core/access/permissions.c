@@ -409,19 +409,22 @@ static bool names_own_recipe(struct permissions *r, struct bytes user, struct by
            bytes_equal(user, bytes_str(owner.name));
 }
 
-void permissions_explain(struct permissions *r, struct bytes user, struct bytes word,
-                         struct bytes path, struct permissions_verdict *v)
+void permissions_explain(struct permissions *r, uint64_t changed, struct bytes user,
+                         struct bytes word, struct bytes path,
+                         struct permissions_verdict *v)
 {
     enum cluster_permission cluster;
     struct node n;
     uint64_t since;
-    struct rules *rules = read_rules(r, user, &since);
+    /* Names that belong to no user must not fill the cache. */
+    const bool is_stored = read_user(r, user, &n);
+    struct rules *empty = is_stored ? NULL : read_rules(r, user, &since);
+    const struct rules *rules = is_stored ? permissions_of_user(r, changed, user) : empty;
 
     buf_clear(&v->rule);
     buf_clear(&v->needs);
     v->can = bytes_equal(user, BYTES_LIT(PRINCIPAL_ADMIN_NAME));
-    v->exists = v->can || bytes_equal(user, BYTES_LIT(PRINCIPAL_ANYBODY_NAME)) ||
-                read_user(r, user, &n);
+    v->exists = v->can || bytes_equal(user, BYTES_LIT(PRINCIPAL_ANYBODY_NAME)) || is_stored;
     if (rules != NULL && !v->can && path_is_root(path) &&
         cluster_permission_of_word(word, &cluster)) {
         v->can = rules_grant(rules, cluster);
@@ -435,5 +438,5 @@ void permissions_explain(struct permissions *r, struct bytes user, struct bytes 
         }
     }
     if (!v->can && v->rule.len == 0) put_needed(&v->needs, word, path);
-    rules_free(rules);
+    rules_free(empty);
 }

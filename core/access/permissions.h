@@ -106,7 +106,8 @@ struct permissions_verdict {
 /* Explains whether `user` is allowed `word` at `path`. `word` is what follows `allow` in a
  * rule: a permission, a recipe, a function or "own RECIPE". The last three are checked for
  * all of read, create, write and delete. */
-void permissions_explain(struct permissions *r, struct bytes user, struct bytes word,
-                         struct bytes path, struct permissions_verdict *v);
+void permissions_explain(struct permissions *r, uint64_t changed, struct bytes user,
+                         struct bytes word, struct bytes path,
+                         struct permissions_verdict *v);
 
 #endif

@@ -224,7 +224,7 @@ static void a_decision_is_explained_by_a_rule_or_by_the_missing_one(void)
     put(RECIPE_OWNERS "/mine", "ann");
     put(RECIPE_OWNERS "/write", "ann");
     for (size_t i = 0; i < COUNT_OF(cases); i++) {
-        permissions_explain(&p, bytes_str(cases[i][0]), bytes_str(cases[i][1]),
+        permissions_explain(&p, changed, bytes_str(cases[i][0]), bytes_str(cases[i][1]),
                             bytes_str(cases[i][2]), &v);
         STR(formatted("%s|%s|%s", v.can ? "yes" : "no", as_text(buf_bytes(&v.rule)),
                       as_text(buf_bytes(&v.needs))),
@@ -404,6 +404,27 @@ static void only_the_servers_own_ops_and_missing_parents_need_no_permission(void
     stop();
 }
 
+static void an_explanation_compiles_the_rules_only_after_a_change(void)
+{
+    struct permissions_verdict v = { 0 };
+
+    start("allow read /a");
+    const uint64_t first = changed;
+
+    permissions_explain(&p, first, BYTES_LIT("ann"), BYTES_LIT("read"), BYTES_LIT("/a"),
+                        &v);
+    put(ACCESS_USERS "/ann", "allow read /b");
+    permissions_explain(&p, first, BYTES_LIT("ann"), BYTES_LIT("read"), BYTES_LIT("/a"),
+                        &v);
+    OK(v.can);
+    permissions_explain(&p, changed, BYTES_LIT("ann"), BYTES_LIT("read"), BYTES_LIT("/a"),
+                        &v);
+    OK(!v.can);
+    buf_fini(&v.rule);
+    buf_fini(&v.needs);
+    stop();
+}
+
 int main(void)
 {
     TEST(each_of_many_keys_has_the_rules_of_its_user);
@@ -420,5 +441,6 @@ int main(void)
     TEST(another_users_ephemeral_node_needs_admin);
     TEST(only_the_servers_own_ops_and_missing_parents_need_no_permission);
     buf_fini(&created);
+    TEST(an_explanation_compiles_the_rules_only_after_a_change);
     return tap_done();
 }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "core/access/recipe_words.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/requests_inside.h"
@@ -165,7 +166,9 @@ int rules_answer(struct buf *out, const struct job *j)
                       "the permission to check must be read, create, write, delete, admin, "
                       "backup, monitor or the name of a recipe");
     }
-    permissions_explain(&q->permissions, name, word, path, &verdict);
+    meter_add(j->conn, RULES_MAX); /* the search for the deciding rule */
+    permissions_explain(&q->permissions, q->machine->tally.access_zxid, name, word, path,
+                        &verdict);
     rpc_response_begin(out, j->id);
     pack_map(out, 5);
     put_bool(out, "exists", verdict.exists);
