@@ -67,9 +67,11 @@ static void list_take(struct watch_table *t, struct watch_place *list, uint32_t 
 
 /* --- ids --- */
 
+/* Clients number their watches consecutively. Such IDs get adjacent chains, which avoids a cache
+ * miss for each watch when many of them end together. */
 static uint32_t *id_chain(const struct watch_table *t, uint64_t owner, uint64_t id)
 {
-    const uint64_t hash = hash_u64(id, hash_u64(owner, t->seed));
+    const uint64_t hash = hash_u64(id / IDS_FIRST, hash_u64(owner, t->seed)) + id % IDS_FIRST;
 
     return &t->ids[hash & (t->ids_size - 1)];
 }

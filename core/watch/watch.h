@@ -17,7 +17,8 @@
  *
  * WORK  is counted in steps, of about 30 ns each. An owner's steps for a transaction are known
  * before they are taken. If the owner cannot afford them, each of its watches on the affected paths
- * fires once, marked `too_much`, or fails its run. No other owner's watch is affected.
+ * fires once, marked `too_much`, or fails its run. Unless it has a walk, it has then gone.
+ * No other owner's watch is affected.
  *
  * Not here: reading the log, bytes of the wire, what becomes of it (feed.h). Pure.
  *

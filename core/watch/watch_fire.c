@@ -291,13 +291,15 @@ static void group_refuse(struct watch_table *t, const struct group *g)
 {
     for (uint32_t link = g->first; link != 0; link = found_at(t, link)->next) {
         const struct found *f = found_at(t, link);
-        const struct watch *w = watch_at(t, f->watch);
+        struct watch *w = watch_at(t, f->watch);
 
         if (w->path == NULL) continue;
         if (is_replaying(w)) {
             w->run->failed = true;
             watch_release(t, f->watch);
         } else {
+            /* Ending it here saves a search by ID. A snapshot is the caller's to end. */
+            if (walk_of(w) == NULL) w->once = true;
             firing_add(t, f->watch, hit_at(t, f->hit)->event, true);
         }
     }

@@ -396,6 +396,35 @@ static void a_busy_table_fires_as_a_plain_list_would(void)
     end();
 }
 
+static bool affords_nothing(void *ctx, uint64_t owner, uint64_t steps, size_t watches)
+{
+    (void) ctx, (void) owner, (void) steps, (void) watches;
+    return false;
+}
+
+static void an_unaffordable_watch_ends_without_a_search_by_id(void)
+{
+    begin();
+    table.afford = affords_nothing;
+    OK(add(1, 10, "/a", WATCH_TREE, false));
+    event(EVENT_DELETED, "/a/b", NULL);
+    STR(deliver(), "1: 10 deleted /a/b; ");
+    IS(watch_count(&table), 0);
+    end();
+}
+
+static void consecutive_ids_have_adjacent_chains(void)
+{
+    size_t adjacent = 0;
+
+    begin();
+    for (uint64_t id = 0; id < 32; id++) OK(add(1, id, "/a", WATCH_DATA, false));
+    for (size_t i = 1; i < table.ids_size; i++)
+        adjacent += table.ids[i - 1] != 0 && table.ids[i] != 0;
+    OK(adjacent >= 30);
+    end();
+}
+
 int main(void)
 {
     TEST(a_watch_hears_of_its_path_alone);
@@ -412,5 +441,7 @@ int main(void)
     TEST(what_the_owner_has_seen_is_not_fired);
     TEST(watches_may_be_dropped_while_others_are_told);
     TEST(a_busy_table_fires_as_a_plain_list_would);
+    TEST(an_unaffordable_watch_ends_without_a_search_by_id);
+    TEST(consecutive_ids_have_adjacent_chains);
     return tap_done();
 }
