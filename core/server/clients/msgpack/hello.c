@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "core/access/owner.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/query.h"
@@ -12,6 +13,7 @@
 #include "core/machine/resolver/timer_failures.h"
 #include "core/machine/script.h"
 #include "core/server/clients/authenticate.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/limits_reached.h"
 #include "core/server/clients/read_auth.h"
@@ -284,6 +286,10 @@ static void put_skipped_triggers(const struct conn *c, const struct recipe_viewe
     struct skipped_list skipped = { .viewer = viewer };
 
     if (viewer->sees_all || (viewer->rules != NULL && rules_deploy_some(viewer->rules))) {
+        struct node owners;
+
+        if (node_read(driver_view(c->service->driver), BYTES_LIT(RECIPE_OWNERS), &owners))
+            meter_add(c, owners.children * (METER_NAME_STEPS + 2 * METER_NODE_STEPS));
         owner_each_skipped_trigger(&q->permissions, q->machine->tally.access_zxid,
                                    put_skipped_trigger, &skipped);
     }
@@ -300,6 +306,7 @@ void greet_recipe_stats(const struct conn *c, uint32_t msgid, struct buf *out)
         struct bytes function = f.name;
         const struct bytes recipe = bytes_cut(&function, '.');
 
+        meter_add(c, METER_NODE_STEPS);
         if (!viewer_sees_counters(&viewer, recipe, function)) continue;
         if (!viewer_sees_run(&viewer, recipe, f.error_owner)) f.last_error = BYTES_LIT("");
         put_function(&f, &list.items);

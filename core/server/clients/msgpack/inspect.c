@@ -8,6 +8,7 @@
 #include "core/rpc/rpc.h"
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/conn.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/loop/driver.h"
@@ -147,9 +148,11 @@ void inspect_waiting(const struct conn *c, uint32_t msgid, struct buf *out)
 {
     const struct recipe_viewer viewer = conn_recipe_viewer(c);
     struct list_out calls = { 0 };
+    const uint64_t all_calls =
+        resolver_list_waiting(driver_resolver(c->service->driver), &viewer,
+                              WAITING_TOLD_MAX, put_waiting, &calls);
 
-    (void) resolver_list_waiting(driver_resolver(c->service->driver), &viewer,
-                                 WAITING_TOLD_MAX, put_waiting, &calls);
+    meter_add(c, all_calls * METER_PERMISSION_STEPS);
     rpc_response_begin(out, msgid);
     pack_map(out, 1);
     put_list(out, "calls", &calls);

@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/log.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/msgpack/answers.h"
@@ -165,8 +166,6 @@ static void keep(struct conn *c, struct buf *in)
 static bool answered_at_once(struct conn *c, const struct rpc_message *m)
 {
     const struct msgpack_all *all = c->all;
-
-    if (c->greeted && rpc_method_needs(m->method) == NEEDS_NODES) return false;
     struct buf *out = conn_out(c);
 
     if (m->method == METHOD_HELLO) {
@@ -208,6 +207,22 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
     } else {
         return false;
     }
+    return true;
+}
+
+/* Charges the work as well as the response, because a long search can have a short response. */
+static bool answered_and_charged(struct conn *c, const struct rpc_message *m)
+{
+    if (c->greeted && rpc_method_needs(m->method) == NEEDS_NODES) return false;
+    struct service *s = c->service;
+    const size_t before = c->out.pending.len;
+    const bool has_state = !s->installing;
+
+    if (has_state) meter_begin(s);
+    if (!answered_at_once(c, m)) return false;
+    const size_t cost = c->out.pending.len - before + (has_state ? meter_steps(s) : 0);
+
+    if (cost > SHARE_SMALL_BYTES) conn_spend(c, cost);
     return true;
 }
 
@@ -358,15 +373,10 @@ static void request_come(struct conn *c, struct rpc_message *m)
     if (code == 0 && c->greeted) code = check_needs(c, m, values);
     if (own->oversized) code = too_large(values);
     if (code == 0 && c->greeted && is_audited(m, values)) audit(c, m);
-
-    const size_t before = c->out.pending.len;
-
     if (code != 0 && !c->greeted) {
         rpc_error(conn_out(c), m->msgid, code, values->why);
-    } else if (code != 0 || !answered_at_once(c, m)) {
+    } else if (code != 0 || !answered_and_charged(c, m)) {
         job_come(c, m, code);
-    } else if (c->out.pending.len - before > SHARE_SMALL_BYTES) {
-        conn_spend(c, c->out.pending.len - before);
     }
 }
 

@@ -1,0 +1,150 @@
+"""hidden_costs.py -- work and memory stay bounded where a short response does not show them.
+
+Method: one secured server. The rules check charged work, memory and CPU time, but no elapsed time.
+"""
+import glob
+import os
+import socket
+import struct
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from secured import Secured  # noqa: E402
+from tidelock import Skip, begin, memory_kb, pack, rule, run, same, wait_for  # noqa: E402
+import zk_client as zk  # noqa: E402
+
+begin(120)
+cluster = Secured(1, "--audit", "writes", "--user-work-percent", "0")
+pid, root = cluster.servers[0].pid, cluster.root()
+cluster.add_user("ann", "own ann_* /app")
+cluster.cli("user", "allow", "anybody", "read,write", "/app", check=True)
+LARGE = bytes(1000000)
+CHECK, MULTI_READ = 13, 22
+held = []  # connections stay open, so that no rule can reuse the memory of an earlier one
+root.call("create", "/app/large", LARGE, parents=True)
+root.call("create", "/app/medium", bytes(400000))
+
+
+def zookeeper():
+    c = zk.Client(cluster.zookeeper, 40000, cluster.tls)
+    c.sock.settimeout(90)
+    return c
+
+
+def repeated(kind, body, count):
+    return (struct.pack(">i?i", kind, False, -1) + body) * count + struct.pack(">i?i", -1, True, -1)
+
+
+def assert_little_memory(connect, count):
+    with open("/proc/%d/maps" % pid, encoding="utf-8") as maps:
+        if "san.so" in maps.read():
+            raise Skip("a sanitizer keeps freed memory")
+    before = memory_kb(pid)
+    held.extend(connect() for _ in range(count))
+    grown_mib = (memory_kb(pid) - before) // 1024
+    assert grown_mib < 70, "%d connections hold %d MiB" % (count, grown_mib)
+
+
+def clients():
+    return root.call("client.list")["clients"]
+
+
+def work_of(method, *arguments, on=None):
+    c = on or cluster.connect("ann")
+    c.call("client.name", method)
+    c.call(method, *arguments)
+    return next(row["work"] for row in clients() if row["name"] == method)
+
+
+def cpu_seconds():
+    with open("/proc/%d/task/%d/stat" % (pid, pid), encoding="ascii") as stat:
+        return int(stat.read().split()[13]) / os.sysconf("SC_CLK_TCK")
+
+
+@rule
+def the_start_of_a_message_does_not_keep_the_buffer_of_the_previous_one():
+    def connect():
+        c = cluster.connect("ann")
+        c.send_raw(pack([0, 9, "ping", [LARGE]]) + b"\x94")
+        c.receive()
+        return c
+    assert_little_memory(connect, 100)
+
+
+@rule
+def a_zookeeper_connection_does_not_keep_the_paths_of_a_finished_multi():
+    def connect():
+        c = zookeeper()
+        c.do(zk.MULTI, repeated(CHECK, zk.at("/" + "x" * 4000), 250))
+        return c
+    assert_little_memory(connect, 100)
+
+
+@rule
+def an_unread_error_does_not_keep_the_buffer_of_the_discarded_reply():
+    def unread_bytes(c, kind, body):
+        count = clients()[-1]["requests"]
+        c.ask(kind, body)
+        wait_for(lambda: clients()[-1]["requests"] > count and clients()[-1]["pending"] == 0,
+                 "the request is answered")
+        return clients()[-1]["unread_bytes"]
+
+    def connect():
+        c = zookeeper()
+        c.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        wait_for(lambda: unread_bytes(c, zk.GET, zk.seen("/app/medium")), "the socket is full")
+        unread_bytes(c, MULTI_READ, repeated(zk.GET, zk.seen("/app/large"), 40))
+        return c
+    assert_little_memory(connect, 6)
+
+
+@rule
+def a_denial_keeps_a_valid_path_but_only_the_start_of_an_invalid_one():
+    c = zookeeper()
+    for length in 4095, 1000000:
+        same(c.do(zk.EXISTS, zk.seen("/" + "y" * length))[0], zk.NO_AUTH)
+    same([len(row["path"]) for row in root.call("user.refused")["refused"][:2]], [259, 4096])
+
+
+@rule
+def the_audit_log_takes_linear_time_for_a_multi():
+    def lines():
+        count = 0
+        for name in glob.glob(cluster.folder + "/0/audit/*"):
+            with open(name, "rb") as file:
+                count += file.read().count(b" do=set path=/app result=ok\n")
+        return count
+    before = cpu_seconds()
+    zookeeper().do(zk.MULTI, repeated(zk.SET, zk.text(b"/app") + zk.at(""), 16000))
+    wait_for(lambda: lines() == 16000, "each operation has a line")
+    assert cpu_seconds() - before < 2, "%.1f s of CPU time" % (cpu_seconds() - before)
+
+
+@rule
+def a_listing_is_charged_for_the_waiting_calls_that_it_hides():
+    with cluster.root() as c:
+        c.call("create", "/tidelock/recipes/idle",
+               'return { wait = function(tx) tx:exists("/x") return tx:wait() end }', parents=True)
+        session = c.call("session.open", timeout_ms=60000)["id"]
+        for seq in range(1, 2001):
+            c.send("call", "idle.wait", None, session=session, seq=seq)
+        wait_for(lambda: root.call("status")["waiting_calls"] == 2000, "the calls wait")
+        assert work_of("recipe.waiting") > 100
+
+
+@rule
+def recipe_statistics_are_charged_for_each_owned_recipe():
+    with cluster.connect("ann") as c:
+        for i in range(100):
+            c.call("create", "/tidelock/recipes/ann_%d" % i, "return { f = function() end }",
+                   parents=True)
+    assert work_of("recipe.stats") > 100
+
+
+@rule
+def the_check_of_a_grant_is_charged_for_the_node_that_it_loads():
+    with cluster.connect("ann") as c:
+        assert work_of("grant.watch", c.call("session.open")["id"], "/app/large", 1, on=c) > 100
+
+
+run(cluster.log_tails)
