@@ -21,6 +21,12 @@ static void note_sleep(struct server *n)
     n->sleeps[n->sleeps_next++ % SLEEPS] = (struct sleep){ n->frozen_us, now_us };
 }
 
+void node_leads(struct server *n)
+{
+    if (n->world->latest_leader != n->id) memset(n->sleeps, 0, sizeof n->sleeps);
+    n->world->latest_leader = n->id;
+}
+
 uint64_t node_slept_us(const struct server *n, uint64_t since_us)
 {
     uint64_t sum = 0;

@@ -13,5 +13,8 @@ void node_thaw(struct server *n);
 bool node_defers(struct server *n, happen_fn run, void *ctx);
 /* How long it slept since then, in pauses that cost nobody his session (STALL_MS). */
 uint64_t node_slept_us(const struct server *n, uint64_t since_us);
+/* If another server has led meanwhile, sessions could be renewed there, so the earlier pauses of
+ * this one no longer count. */
+void node_leads(struct server *n);
 
 #endif

@@ -15,6 +15,7 @@
 #include "tests/sim/workloads/subtree_workload.h"
 #include "tests/sim/workloads/mirror_workload.h"
 #include "tests/sim/workloads/timer_workload.h"
+#include "tests/sim/faults/pauses.h"
 #include "tests/sim/world/world.h"
 
 enum { GATHERS_ONE_IN = 8 };
@@ -159,7 +160,9 @@ static void io_role(void *ctx)
 
     trace(n->world, "node %u is %s, leader %u, round %" PRIu64, n->id,
           paxos_role_name(s.role), s.leader, s.ballot.round);
-    if (s.role == PAXOS_LEADING) n->world->stats.leaders++;
+    if (s.role != PAXOS_LEADING) return;
+    n->world->stats.leaders++;
+    node_leads(n);
 }
 
 static void io_applied(void *ctx, uint64_t slot, const struct proposal *p, bool counted)

@@ -37,6 +37,7 @@ struct world {
     struct flight *old_frames[OLD_FRAMES];
     struct streams *streams;
     uint32_t founding; /* how often the cluster was founded anew */
+    uint32_t latest_leader;
     nodes_set healed;  /* 0 while faults strike; then those that must get on */
     bool some_dying;
     uint32_t level_asked; /* the highest that the operator asked for: upgrades.h */
