@@ -5,7 +5,8 @@ import os
 import signal
 from typing import Any, Dict, List
 
-from tidelock import Cluster, Connection, Server, Session, free_port, make_folder, refusal, same
+from tidelock import (Cluster, Connection, Server, Session, free_port, make_folder, refusal, same,
+                      wait_reads)
 
 IDS = (1, 2, 3)
 folder = make_folder()
@@ -53,6 +54,7 @@ def write(*nodes: int) -> None:
 
 
 def check_has_all(node: int) -> None:
+    wait_reads(clients[node])
     with Connection(clients[node]) as c:
         for path in acknowledged:
             same(refusal(c, "get", path), "ok", path)

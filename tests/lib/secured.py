@@ -8,7 +8,7 @@ import urllib.request
 from typing import Any, Dict, List, Optional, Tuple
 
 from tidelock import (TIDELOCK, Closed, Connection, Refused, Server, free_port, make_folder,
-                      refusal, wait_for)
+                      wait_for, wait_reads)
 
 
 class Client(Connection):
@@ -50,7 +50,11 @@ class Secured:
                    "--tls", os.path.join(self.folder, "server.pem"), "--access", "closed",
                    *flags, files=files) for i in range(count)]
         self.keys: Dict[str, str] = {}
-        self.leader()
+        self.wait_current()
+
+    def wait_current(self) -> None:
+        """Waits until every server follows a leader and has applied all earlier writes."""
+        wait_reads(*map(self.socket_of, range(len(self.servers))))
 
     def socket_of(self, server: int) -> str:
         return "unix:" + os.path.join(self.folder, str(server), "admin.sock")
@@ -77,10 +81,7 @@ class Secured:
             self.cli("user", "allow", name, *rule.split(), check=True)
         with open(os.path.join(self.folder, name + ".access"), encoding="utf-8") as file:
             self.keys[name] = re.findall(r"^key = (\S+)", file.read(), re.M)[0]
-        for server in range(len(self.servers)):
-            with self.root(server) as root:
-                # A server that has just started may not know the leader yet.
-                wait_for(lambda: refusal(root, "stat", "/") == "ok", "the server serves reads")
+        self.wait_current()
 
     def connect(self, user: str, server: int = 0, source: str = "127.0.0.1") -> Client:
         return Client(self.addresses[server], self.tls, self.keys[user], source)

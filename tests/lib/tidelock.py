@@ -387,6 +387,19 @@ def wait_for(condition, what, limit=60):
         time.sleep(0.01)
 
 
+def wait_reads(*addresses):
+    """Waits until each server serves linearizable reads. A server that has just started accepts
+    connections, but can respond with `no_quorum` until it has heard from the others."""
+    def reads(address):
+        try:
+            with Connection(address) as c:
+                return refusal(c, "stat", "/") == "ok"
+        except Closed:
+            return False
+    for address in addresses:
+        wait_for(lambda a=address: reads(a), address + " serves reads")
+
+
 class Server:
     """One tidelockd that the test starts by itself, with the flags given."""
 
@@ -480,7 +493,13 @@ class Cluster:
         self.dev("kill", "--node", str(node))
 
     def restart(self, node):
+        """Returns when the server listens, which is before it can serve requests."""
         self.dev("restart", "--node", str(node))
+
+    def bring_back(self, node):
+        """Restarts a server of a cluster that has a quorum, and waits until it serves requests."""
+        self.restart(node)
+        wait_reads("unix:" + os.path.join(self.dir, "node-%d" % node, "admin.sock"))
 
     def add(self, *flags):
         """A server that joins; its id."""

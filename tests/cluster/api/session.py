@@ -53,7 +53,7 @@ def survives_the_kill_of(node, name):
     answer = session.insist("session.renew", session.id)
     same(answer["timeout_ms"], 5000, "timeout")
     session.write("set", path, b"y")
-    cluster.restart(node)
+    cluster.bring_back(node)
     session.write("delete", path)
     session.insist("session.close", session.id)
 
@@ -76,7 +76,7 @@ def a_session_lives_on_while_it_is_renewed_whichever_leader_comes():
         leader = cluster.leader()
         cluster.kill(leader)
         until = time.monotonic() + 3.2
-        restart = threading.Thread(target=cluster.restart, args=(leader,))
+        restart = threading.Thread(target=cluster.bring_back, args=(leader,))
         restart.start()  # it may take longer than the session lives without a renewal
         while restart.is_alive() or time.monotonic() < until:
             session.insist("session.renew", session.id)
@@ -210,7 +210,7 @@ def a_repeated_write_returns_its_first_result_after_the_leaders_death():
     options["seq"] = 2
     first = session.insist("set", "/counted", b"1", **options)
     same(first["stat"]["version"], 1, "version")
-    cluster.restart(leader)
+    cluster.bring_back(leader)
     with attach(cluster.nodes[leader], session) as c:
         same(c.call("set", "/counted", b"1", **options), first, "result")
 
@@ -307,9 +307,7 @@ def a_waiting_lock_call_outlives_the_leader_and_is_granted_once():
     except (Refused, Closed):
         waiter.drop()
         first = waiter.insist("call", "lock.acquire", {"path": "/locks/c"}, **waiting)
-    cluster.restart(leader)
-    with cluster.connect(leader) as restarted:
-        wait_for(lambda: refusal(restarted, "stat", "/") == "ok", "it has found the leader")
+    cluster.bring_back(leader)
     with attach(cluster.nodes[leader], waiter) as other:
         same(other.call("call", "lock.acquire", {"path": "/locks/c"}, **waiting), first,
              "the result on a third server")

@@ -74,7 +74,7 @@ def a_ttl_survives_the_death_of_the_leader():
         wait_for(lambda: refusal(c, "stat", "/t2") == "no_node", "the node has expired")
     lived = time.monotonic() - begun
     assert lived > 2.0, "it lived for %.3f s only" % lived
-    cluster.restart(leader)
+    cluster.bring_back(leader)
     cluster.wait_equal()
 
 

@@ -269,7 +269,7 @@ def a_client_whose_server_dies_hears_of_20000_changes_once_and_in_order():
     assert [(e["zxid"], e["kind"], e["path"]) for e in told] == made, "other events, or order"
     process.kill()
     process.wait()
-    cluster.restart(node)
+    cluster.bring_back(node)
 
 
 @rule

@@ -233,7 +233,7 @@ return r
     dead = cluster.leader()
     cluster.kill(dead)
     wait_for(lambda: "no_number" in cli("set", "/ports/a", "y")[2], "the next leader knows")
-    cluster.restart(dead)
+    cluster.bring_back(dead)
     same(cli("get", "/ports/a")[1].strip(), "1", "what did validate")
     prints("", "recipe", "rm", "ports")
     same(cli("set", "/ports/a", "free")[0], OK, "free again")
@@ -690,7 +690,7 @@ def who_follows_goes_on_when_the_leader_dies():
     same(watch.stdout.readline(), '2 "1"\n', "the next version")
     same(cli("elect", "/e/f", "--value", "v", "--", "true")[0], OK, "elect")
     assert observer.stdout.readline().endswith(' "v"\n'), "the leader"
-    cluster.restart(dead)
+    cluster.bring_back(dead)
     interrupt(watch)
     interrupt(observer)
 

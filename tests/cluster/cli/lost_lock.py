@@ -102,7 +102,7 @@ def a_loss_while_the_holder_is_disconnected_is_reported_when_it_reconnects() -> 
     delete("/locks/h/holder")
     same(lua.do("return h:wait_lost(30000).code"), "no_node")
     lua.kill()
-    cluster.restart(3)
+    cluster.bring_back(3)
 
 
 STANDBY = """

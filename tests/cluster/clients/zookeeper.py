@@ -86,7 +86,7 @@ def sessions_live_on_and_no_write_is_lost_when_the_leader_is_killed() -> None:
         w.go_on = False
         w.join(30)
         same(w.failure, "")
-    cluster.restart(leader)
+    cluster.bring_back(leader)
 
 
 @rule

@@ -10,8 +10,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (  # noqa: E402
-    SECURITY, TIDELOCK, Closed, Connection, Refused, Server, Session, begin, free_port,
-    make_folder, refusal, rule, run, same, wait_for)
+    SECURITY, TIDELOCK, Refused, Server, Session, begin, free_port, make_folder, rule, run, same,
+    wait_for, wait_reads)
 
 begin(180)
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
@@ -40,13 +40,7 @@ class Supervised:
                 if "crashed while executing" in line]
 
     def wait_serving(self) -> None:
-        def serves(address: str) -> bool:
-            try:
-                with Connection(address) as c:
-                    return refusal(c, "stat", "/") == "ok"
-            except Closed:
-                return False
-        wait_for(lambda: all(serves(address) for address in self.addresses), "all serve")
+        wait_reads(*self.addresses)
 
     def restart_one(self) -> None:
         crashed = wait_for(self.crashed, "a server has crashed")

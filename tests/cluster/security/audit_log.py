@@ -121,7 +121,7 @@ def a_removed_or_truncated_file_is_replaced_and_the_gap_is_marked() -> None:
 def a_server_that_finds_no_file_at_startup_marks_the_gap_or_fills_it() -> None:
     cluster.kill(3)
     os.unlink(current_file(3))
-    cluster.restart(3)
+    cluster.bring_back(3)
     text = text_after_write(3, "/after-restart")
     assert " missing from=1 " in text or " path=/a " in text, text[:500]
 

@@ -77,7 +77,7 @@ def what_was_written_reads_the_same_until_it_has_left_the_memory_and_after_a_sta
         time.sleep(1)
     node = cluster.follower()
     cluster.kill(node)
-    cluster.restart(node)
+    cluster.bring_back(node)
     same(tree_at(cluster.nodes[node]), first, "the tree after a start")
     cluster.wait_equal()
     with cluster.connect(node) as other:  # no write has acknowledged its result
