@@ -65,6 +65,8 @@ def a_ttl_node_goes_by_itself_on_every_server():
 
 @rule
 def a_ttl_survives_the_death_of_the_leader():
+    global follower
+    follower.close()  # its server may have become the leader
     leader = cluster.leader()
     other = next(i for i in cluster.nodes if i != leader)
     with cluster.connect(other) as c:
@@ -73,8 +75,9 @@ def a_ttl_survives_the_death_of_the_leader():
         cluster.kill(leader)
         wait_for(lambda: refusal(c, "stat", "/t2") == "no_node", "the node has expired")
     lived = time.monotonic() - begun
-    assert lived > 2.0, "it lived for %.3f s only" % lived
     cluster.bring_back(leader)
+    follower = cluster.connect(cluster.follower())
+    assert lived > 2.0, "it lived for %.3f s only" % lived
     cluster.wait_equal()
 
 
