@@ -126,10 +126,10 @@ struct resolver {
     uint32_t container_delay_ms;
     struct buf expiry_hastened; /* the last 't' key that was checked for that delay */
 
-    uint64_t runs;  /* of scripts */
-    unsigned ticks; /* which kind of what is due comes first */
-    uint64_t fuel;  /* what scripts and endings cost in this turn */
-    uint64_t work;  /* nodes of whole subtrees that were read or changed in it */
+    uint64_t runs;           /* of scripts */
+    unsigned ticks;          /* which kind of what is due comes first */
+    uint64_t fuel;           /* what scripts and endings cost in this turn */
+    uint64_t work;           /* nodes of whole subtrees that were read or changed in it */
     uint64_t cost_committed; /* a running total of all transactions */
     struct unapplied unapplied;
 };
