@@ -73,6 +73,7 @@ local function find_abandoned(tx, path, looks)
   local count <const> = tx:count(claimed)
   if count == 0 or count <= tx:count(claims) then return nil end
   local item = tx:get(path .. "/look")
+  if item and item:sub(1, #claimed + 1) ~= claimed .. "/" then item = nil end -- edited, or copied with the queue
   if item and not tx:exists(item) then item = tx:next(item) end
   item = item or tx:first(claimed)
   for _ = 1, looks or LOOKS_MAX do
@@ -105,6 +106,7 @@ end
 local function record_by_id(tx, path, id)
   local stored <const> = id and tx:get(path .. "/.meta/ids/" .. id)
   local record <const> = stored and msgpack.decode(stored)
+  if record and tostring(record.node):sub(1, 1) ~= "/" then return nil end -- it would name a sibling of the queue
   if record then record.id = id end
   return record
 end
