@@ -194,7 +194,7 @@ static int load(lua_State *L)
     return 0;
 }
 
-/* Compiling costs no fuel, but many loads in one turn would delay the leader's heartbeats. */
+/* Compiling rarely costs fuel, but many loads in one turn would delay the leader's heartbeats. */
 static void charge_turn(const struct lua_host *h, const struct recipe_state *s, size_t work)
 {
     const uint64_t by_size = (s->source.len + s->libraries.len) / SOURCE_BYTES_OF_WORK;
@@ -202,6 +202,16 @@ static void charge_turn(const struct lua_host *h, const struct recipe_state *s, 
 
     if (h->from.tx == NULL || h->from.tx->work == NULL) return;
     *h->from.tx->work += work + (by_size > by_time ? by_size : by_time);
+}
+
+/* Deployments and triggers are limited by their total fuel, so slow compilations must add to it.
+ * Ordinary sources compile within the free time, which keeps their fuel exact. */
+static uint64_t slow_compile_fuel(const struct compile_meter *m)
+{
+    enum { FREE_US = 1000, FREE_BYTES_OF_US = 10, SLOW_FUEL_OF_US = 10 };
+    const uint64_t free_us = FREE_US + m->bytes / FREE_BYTES_OF_US;
+
+    return m->cpu_us > free_us ? (m->cpu_us - free_us) * SLOW_FUEL_OF_US : 0;
 }
 
 /* Has `loader` run the source in the open state. False: the error value is on the stack. */
@@ -221,7 +231,7 @@ static bool recipe_state_load(struct lua_host *h, struct recipe_state *s, struct
     sandbox_refill(&s->sandbox);
     const int status = sandbox_call(&s->sandbox, loader, s);
     s->loading = false;
-    s->load_fuel = h->budget.fuel_max - s->sandbox.fuel;
+    s->load_fuel = h->budget.fuel_max - s->sandbox.fuel + slow_compile_fuel(&s->sandbox.compiled);
     return status == LUA_OK;
 }
 

@@ -90,6 +90,7 @@ static int code_in(lua_State *L, int index)
     if (lua_isinteger(L, -1)) code = lua_tointeger(L, -1);
     lua_pop(L, 1);
     if (code >= 0 || code < -1000) return ERR_SCRIPT_FAILED;
+    if (code == ERR_PENDING) return ERR_SCRIPT_FAILED; /* a timer would run again at once */
     if (strcmp(error_name((int) code), "unknown") == 0) return ERR_SCRIPT_FAILED;
     return (int) code;
 }

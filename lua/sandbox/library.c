@@ -185,6 +185,28 @@ static void guard_sort(lua_State *L)
     lua_pushcclosure(L, compare_slow, 1);
 }
 
+/* Integer keys can be chosen to collide, and one lookup then takes microseconds. Lua's loop over a
+ * range cannot be interrupted, so the same keys are first looked up here, under the clock. */
+static void probe_range(lua_State *L, int table, lua_Integer first, uint64_t count)
+{
+    enum { UNCHECKED_KEYS = 16 };
+
+    if (count < UNCHECKED_KEYS || !lua_istable(L, table)) return;
+    for (uint64_t i = 0; i < count; i++) {
+        if (i % UNCHECKED_KEYS == 0) sandbox_check_stall(L);
+        lua_rawgeti(L, table, (lua_Integer) ((uint64_t) first + i));
+        lua_pop(L, 1);
+    }
+}
+
+/* For these functions, the fuel is the length of the range or of the list. */
+static void guard_range(lua_State *L, enum price price, uint64_t fuel)
+{
+    if (price == PRICE_INSERT || price == PRICE_REMOVE) probe_range(L, 1, 1, fuel);
+    if (price == PRICE_UNPACK || price == PRICE_MOVE) probe_range(L, 1, lua_tointeger(L, 2), fuel);
+    if (price == PRICE_MOVE) probe_range(L, lua_istable(L, 5) ? 5 : 1, lua_tointeger(L, 4), fuel);
+}
+
 /* Upvalues: the library's function, its price. It runs in this very frame, so that its
  * errors name the recipe's line. */
 static int priced(lua_State *L)
@@ -193,7 +215,10 @@ static int priced(lua_State *L)
     const enum price price = (enum price) lua_tointeger(L, lua_upvalueindex(2));
     int results;
 
-    sandbox_charge(L, price_of(L, price));
+    const uint64_t fuel = price_of(L, price);
+
+    sandbox_charge(L, fuel);
+    guard_range(L, price, fuel);
     if (price == PRICE_SORT) guard_sort(L);
     results = function(L);
     if (price == PRICE_RESULT) sandbox_charge(L, text_price(L, -1) / 4);
@@ -215,6 +240,7 @@ static int base_pcall(lua_State *L)
     sandbox_after_pcall(L, status);
     if (status == LUA_OK) return lua_gettop(L);
     sandbox_charge(L, CATCH_FUEL);
+    sandbox_check_stall(L); /* Lua scans the function's code to word an error */
     if (tx_object_is_wait(L, -1)) lua_error(L); /* a wait below tx:call(): no error */
     lua_pushboolean(L, 0);
     lua_insert(L, -2);

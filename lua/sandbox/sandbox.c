@@ -6,6 +6,7 @@
 #include "core/base/check.h"
 #include "core/base/os_time.h"
 #include "lua/sandbox/fault.h"
+#include "lua/sandbox/field_chains.h"
 #include "lua/sandbox/library.h"
 #include "lua/sandbox/profile.h"
 #include "lua/sandbox/slow_time.h"
@@ -343,6 +344,7 @@ static int note_stack(lua_State *L)
     buf_clear(&s->stack);
     if (s->over != SANDBOX_WITHIN || lua_islightuserdata(L, 1)) return 1;
     for (int i = 0; i < STACK_LEVELS_MAX && lua_getstack(L, i, &at); i++) {
+        if (is_stalling(s) && i > 0) break; /* finding a name scans the caller's code */
         lua_getinfo(L, "nSl", &at);
         if (at.currentline < 0 || s->stack.len > STACK_BYTES_MAX) continue;
         const int len = snprintf(text, sizeof text, "%s%.64s:%d%s%.64s",
@@ -417,6 +419,11 @@ static void push_compiled(lua_State *L, const char *name, struct bytes source,
     if (status == COMPILE_TOO_SLOW) end_run(L, SANDBOX_COMPILE_TIME);
     sandbox_after_pcall(L, status);
     if (status != LUA_OK) lua_error(L);
+    if ((uint64_t) field_chains_longest(source) * source.len > FIELD_CHAINS_WORK_MAX) {
+        luaL_error(L, "%s: a source of this size may chain at most %d field accesses, as in "
+                      "a.b[c]: split the expression with local variables",
+                   name, (int) (FIELD_CHAINS_WORK_MAX / source.len));
+    }
     lua_remove(L, -2);
 }
 

@@ -270,6 +270,7 @@ static int string_format(lua_State *L)
             sandbox_charge(L, lua_rawlen(L, argument) / 16); /* it is parsed */
         if (format[i] != 's') continue;
         fault_push_text(L, argument);
+        sandbox_charge(L, lua_rawlen(L, -1) / 1024); /* even %.1s scans the whole string */
         lua_replace(L, argument);
     }
     return lua_tocfunction(L, lua_upvalueindex(1))(L);

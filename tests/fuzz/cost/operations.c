@@ -43,6 +43,7 @@ static const char *const STATEMENTS[] = {
     "table.sort(list, F)",
     "x = json.encode(T)",
     "x = msgpack.encode(T)",
+    "x = ('%.1s'):rep(#list):format(table.unpack(list))",
     "x = S:find(set)",
     "x = S:gsub(S, S)",
     "x = S:match(S)",

@@ -1,0 +1,78 @@
+/* t_hidden_work.c -- work inside Lua that executes no instructions is limited too. */
+#include "tests/lib/recipes/sandbox_rig.h"
+
+static const char *run_repeated(const char *first, const char *part, int count)
+{
+    struct buf source = { 0 };
+
+    buf_printf(&source, "return { f = function() local a = {} a.a, a[a] = a, a %s", first);
+    for (int i = 0; i < count; i++) buf_put_text(&source, part);
+    buf_put_text(&source, " return 1 end }");
+    bench_recipe_put(&b, "h", buf_bytes(&source));
+    buf_fini(&source);
+    return bench_text(&b, bench_call(&b, 1, "h.f", "{}"));
+}
+
+static void a_long_chain_of_field_accesses_is_rejected(void)
+{
+    fresh();
+    OK(has(run_repeated("a = a", ".a", 5000), "field accesses"));
+    OK(has(run_repeated("a = a", "[(a.a.a or a).a]", 1000), "field accesses"));
+    OK(has(run_repeated("a = a", " --\r. --[=[ ]] ]=] a", 5000), "field accesses"));
+    OK(has(run_repeated("_ = '\\'--' a = a", ".a", 5000), "field accesses"));
+    STR(run_repeated("a = a", ".a", 1000), "1");
+    STR(run_repeated("", "a.a = a[a].a ", 5000), "1");
+    honest();
+    bench_fini(&b);
+}
+
+static void compiling_costs_fuel(void)
+{
+    fresh();
+    STR(run_repeated("a = a", " or a", 12000), "1");
+    OK(b.calls[0].last.fuel > 100000); /* the compiler follows 72 million links */
+    bench_fini(&b);
+}
+
+static void a_recipe_cannot_fail_with_pending(void)
+{
+    fresh();
+    OK(has(run("local _, e = pcall(json.decode, '{') e.code = -32 error(e)"),
+           "script_failed"));
+    bench_fini(&b);
+}
+
+static void formatting_part_of_a_long_string_is_paid_for(void)
+{
+    fresh();
+    STR(run("local s = ('x'):rep(1000):rep(1000) "
+            "for i = 1, 2000 do string.format('%.1s', s) end"),
+        FUEL);
+    bench_fini(&b);
+}
+
+/* The keys share one hash chain, which each lookup of a missing key follows. */
+#define COLLIDING                                                                          \
+    "local t = {} for i = 1, 2000 do t[i * 2047] = 1 end for i = 0, 18 do t[1 << i] = 1 "  \
+    "end "
+
+static void long_ranges_of_a_table_with_colliding_keys_end_by_the_clock(void)
+{
+    bench_init(&b, (struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 15 });
+    bench_session_open(&b, 1);
+    OK(has(run(COLLIDING "table.move(t, 1, 400000, 1, {})"), "over_budget: time"));
+    OK(has(run(COLLIDING "table.unpack(t, 1, 300000)"), "over_budget: time"));
+    OK(has(run(COLLIDING "table.insert(t, 1, 1)"), "over_budget: time"));
+    OK(has(run(COLLIDING "table.remove(t, 1)"), "over_budget: time"));
+    bench_fini(&b);
+}
+
+int main(void)
+{
+    TEST(a_long_chain_of_field_accesses_is_rejected);
+    TEST(compiling_costs_fuel);
+    TEST(a_recipe_cannot_fail_with_pending);
+    TEST(formatting_part_of_a_long_string_is_paid_for);
+    TEST(long_ranges_of_a_table_with_colliding_keys_end_by_the_clock);
+    return tap_done();
+}
