@@ -206,10 +206,11 @@ static void charge_turn(const struct lua_host *h, const struct recipe_state *s, 
 
 /* Deployments and triggers are limited by their total fuel, so slow compilations must add to it.
  * Ordinary sources compile within the free time, which keeps their fuel exact. */
-static uint64_t slow_compile_fuel(const struct compile_meter *m)
+static uint64_t slow_compile_fuel(const struct sandbox *s)
 {
-    enum { FREE_US = 1000, FREE_BYTES_OF_US = 10, SLOW_FUEL_OF_US = 10 };
-    const uint64_t free_us = FREE_US + m->bytes / FREE_BYTES_OF_US;
+    enum { FREE_PERMILLE = 20, FREE_BYTES_OF_US = 10, SLOW_FUEL_OF_US = 10 };
+    const struct compile_meter *m = &s->compiled;
+    const uint64_t free_us = s->budget.cpu_ms_max * FREE_PERMILLE + m->bytes / FREE_BYTES_OF_US;
 
     return m->cpu_us > free_us ? (m->cpu_us - free_us) * SLOW_FUEL_OF_US : 0;
 }
@@ -231,7 +232,7 @@ static bool recipe_state_load(struct lua_host *h, struct recipe_state *s, struct
     sandbox_refill(&s->sandbox);
     const int status = sandbox_call(&s->sandbox, loader, s);
     s->loading = false;
-    s->load_fuel = h->budget.fuel_max - s->sandbox.fuel + slow_compile_fuel(&s->sandbox.compiled);
+    s->load_fuel = h->budget.fuel_max - s->sandbox.fuel + slow_compile_fuel(&s->sandbox);
     return status == LUA_OK;
 }
 

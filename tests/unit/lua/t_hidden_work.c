@@ -1,4 +1,6 @@
 /* t_hidden_work.c -- work inside Lua that executes no instructions is limited too. */
+#include "core/base/rng.h"
+#include "lua/sandbox/field_chains.h"
 #include "tests/lib/recipes/sandbox_rig.h"
 
 static const char *run_repeated(const char *first, const char *part, int count)
@@ -26,11 +28,36 @@ static void a_long_chain_of_field_accesses_is_rejected(void)
     bench_fini(&b);
 }
 
+static void random_text_between_field_accesses_hides_none_of_them(void)
+{
+    static const char *const parts[] = {
+        ".a",   " . a",       "--x\n.a",       "--[==[ ]] ' ]==].a",
+        "[1]",  "['\\']--']", "[ [=[ ) ]=] ]", "[\"(\"]",
+        "[(1)]"
+    };
+    struct rng rng;
+
+    rng_init(&rng, tap_seed(1));
+    for (int i = 0; i < 2000; i++) {
+        const size_t count = rng_below(&rng, 40);
+        struct buf source = { 0 };
+
+        buf_put_text(&source, "x = a");
+        for (size_t k = 0; k < count; k++)
+            buf_put_text(&source, parts[rng_below(&rng, sizeof parts / sizeof *parts)]);
+        IS(field_chains_longest(buf_bytes(&source)), count);
+        source.ptr[rng_below(&rng, source.len)] = (uint8_t) rng_next(&rng);
+        source.len = rng_below(&rng, source.len);
+        OK(field_chains_longest(buf_bytes(&source)) <= source.len);
+        buf_fini(&source);
+    }
+}
+
 static void compiling_costs_fuel(void)
 {
     fresh();
-    STR(run_repeated("a = a", " or a", 12000), "1");
-    OK(b.calls[0].last.fuel > 100000); /* the compiler follows 72 million links */
+    STR(run_repeated("a = a", " or a", 16000), "1");
+    OK(b.calls[0].last.fuel > 100000); /* the compiler follows 128 million links */
     bench_fini(&b);
 }
 
@@ -70,6 +97,7 @@ static void long_ranges_of_a_table_with_colliding_keys_end_by_the_clock(void)
 int main(void)
 {
     TEST(a_long_chain_of_field_accesses_is_rejected);
+    TEST(random_text_between_field_accesses_hides_none_of_them);
     TEST(compiling_costs_fuel);
     TEST(a_recipe_cannot_fail_with_pending);
     TEST(formatting_part_of_a_long_string_is_paid_for);
