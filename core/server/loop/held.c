@@ -14,6 +14,8 @@ struct kept {
     struct ballot ballot; /* of a batch, and its slot */
     uint64_t slot;        /* 0: it is none */
     bool ready;
+    bool catches_up; /* a LEARN frame */
+    bool given;      /* it has left the queue, and only its read is unfinished */
     struct buf frame;
 };
 
@@ -24,12 +26,23 @@ void held_init(struct held_frames *h)
 
 static void drop(struct kept *k)
 {
-    k->held->count--;
-    k->held->bytes -= k->frame.len;
-    list_remove(&k->link);
+    k->held->given--;
     buf_fini(&k->ahead.cells);
-    buf_fini(&k->frame);
     free(k);
+}
+
+static void give_first(struct held_frames *h)
+{
+    struct kept *k = LIST_FIRST(&h->frames, struct kept, link);
+
+    if (h->give != NULL) h->give(h->ctx, k->from, buf_bytes(&k->frame));
+    h->count--;
+    h->bytes -= k->frame.len;
+    h->given++;
+    list_remove(&k->link);
+    buf_fini(&k->frame);
+    k->given = true;
+    if (k->ready) drop(k);
 }
 
 static void give_ready(struct held_frames *h)
@@ -38,8 +51,7 @@ static void give_ready(struct held_frames *h)
         struct kept *k = LIST_FIRST(&h->frames, struct kept, link);
 
         if (!k->ready) return;
-        if (h->give != NULL) h->give(h->ctx, k->from, buf_bytes(&k->frame));
-        drop(k);
+        give_first(h);
     }
 }
 
@@ -48,7 +60,8 @@ static void on_done(struct state_ahead *ahead)
     struct kept *k = CONTAINER_OF(ahead, struct kept, ahead);
 
     k->ready = true;
-    give_ready(k->held);
+    if (k->given) drop(k);
+    else give_ready(k->held);
 }
 
 /* A batch is sent again and again while it is not answered. To read ahead for each copy
@@ -84,6 +97,7 @@ static enum held_verdict judge(struct held_frames *h, struct bytes bytes, struct
     if (batch) {
         new->slot = f.paxos.slot;
         new->ballot = f.paxos.ballot;
+        new->catches_up = f.paxos.kind == PAXOS_LEARN;
     }
     if (asks || batch) verdict = is_kept(h, new) ? IS_KEPT : WAITS;
     if (verdict == WAITS) cells_of_frame(h->state, &f, &new->ahead.cells);
@@ -106,12 +120,23 @@ static void keep(struct held_frames *h, const struct kept *new, struct bytes fra
     if (!k->ready) state_ahead(h->state, &k->ahead);
 }
 
+/* The replica discards a slot that overtakes more than a window of others, and then the whole
+ * rest of the catch-up. So the oldest frame stops waiting instead. */
+static void make_room(struct held_frames *h)
+{
+    if (h->count < HELD_MAX || h->given >= HELD_GIVEN_MAX) return;
+    give_first(h);
+    give_ready(h);
+}
+
 bool held_take(struct held_frames *h, struct peer_id from, struct bytes frame)
 {
     struct kept new = { .held = h, .from = from };
 
     if (h->count == 0 && !state_is_cold(h->state)) return false;
     const enum held_verdict verdict = judge(h, frame, &new);
+
+    if (verdict == WAITS && new.catches_up) make_room(h);
     const bool fits = h->count < HELD_MAX && h->bytes + frame.len <= HELD_BYTES_MAX;
 
     if (verdict == IS_KEPT) return true;

@@ -13,6 +13,7 @@
 #include "core/state/state.h"
 
 enum { HELD_MAX = 256, HELD_BYTES_MAX = 32 << 20 }; /* what finds no room goes on at once */
+enum { HELD_GIVEN_MAX = 16 * HELD_MAX };
 
 struct held_frames {
     struct state *state;
@@ -20,11 +21,13 @@ struct held_frames {
     void (*give)(void *ctx, struct peer_id from, struct bytes frame); /* NULL: nobody is left */
     struct list frames;
     uint32_t count;
+    uint32_t given; /* frames that stopped waiting, and whose reads are unfinished */
     size_t bytes;
 };
 
 void held_init(struct held_frames *h);
-/* True: it, or what it is a copy of, is kept, and `give` will have it in state_ahead_turn(). */
+/* True: it, or what it is a copy of, is kept, and `give` will have it in state_ahead_turn().
+ * During a catch-up, this call may itself pass older frames to `give`. */
 bool held_take(struct held_frames *h, struct peer_id from, struct bytes frame);
 
 #endif

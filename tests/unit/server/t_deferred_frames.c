@@ -11,7 +11,8 @@
 #include "tests/lib/storage/state_rig.h"
 
 static struct held_frames held;
-static uint64_t given[16];
+static uint64_t given[2 * HELD_MAX];
+static enum paxos_message_kind kind;
 static int given_count;
 
 static void on_given(void *ctx, struct peer_id from, struct bytes bytes)
@@ -34,6 +35,7 @@ static void begin(void)
     held.state = s;
     held.give = on_given;
     given_count = 0;
+    kind = PAXOS_ACCEPT;
 }
 
 /* Delivers a batch that sets /a, for the slot `at`. */
@@ -48,7 +50,8 @@ static bool take(uint32_t from, uint64_t round, uint64_t at)
     struct blob *blob = blob_new(buf_bytes(&batch));
     frame_encode(&frame,
                  &(struct frame){ .kind = FRAME_PAXOS,
-                                  .paxos = { .kind = PAXOS_ACCEPT,
+                                  .paxos = { .kind = kind,
+                                             .chosen = kind == PAXOS_LEARN ? at : 0,
                                              .ballot = { round, from },
                                              .slot = at,
                                              .vote.proposal = { .reign = { round, from },
@@ -90,10 +93,25 @@ static void a_batch_that_is_sent_again_while_it_waits_is_read_for_once(void)
     state_close(s);
 }
 
+static void a_catch_up_that_overflows_the_queue_stays_in_order(void)
+{
+    int taken = 0;
+
+    begin();
+    kind = PAXOS_LEARN;
+    for (uint64_t at = 1; at <= 2 * HELD_MAX; at++) taken += take(2, 5, at);
+    IS(taken, 2 * HELD_MAX);
+    IS(held.count, HELD_MAX);
+    wait_for(taken);
+    for (int i = 0; i < taken; i++) IS(given[i], i + 1);
+    state_close(s);
+}
+
 int main(void)
 {
     if (!rig_begin("t_held")) return 1;
     TEST(a_batch_that_is_sent_again_while_it_waits_is_read_for_once);
+    TEST(a_catch_up_that_overflows_the_queue_stays_in_order);
     rig_end();
     return tap_done();
 }
