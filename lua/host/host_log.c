@@ -62,7 +62,7 @@ void host_say(lua_State *L, struct tx_run *run)
     struct buf *line = &sandbox_of(L)->scratch;
 
     put_line(L, line);
-    sandbox_charge(L, HOST_SAY_FUEL + line->len / 8);
+    sandbox_charge(L, HOST_SAY_FUEL + line->len / 8 + (uint64_t) lua_gettop(L) / 2);
     if (run->call->steps != NULL && host_visibility(run) == HOST_SHOWS_ALL)
         host_step(L, run, buf_bytes(line));
     if (!host_may_log(run) || said->len + line->len > HOST_SAID_BYTES_MAX) return;

@@ -121,6 +121,7 @@ static int string_gmatch(lua_State *L)
 
 enum { SUBJECT = 1, PATTERN, REPLACEMENT, LIMIT };
 enum { MATCH_FUEL = 10, CONVERSION_FUEL = 20, FLOAT_FUEL = 80 };
+enum { SHORT_TEXT_BYTES = 32 }; /* MATCH_FUEL covers the captures of such a replacement */
 
 /* The replacement's text, with %0 to %9 in place. */
 static void add_text(struct pattern *p, luaL_Buffer *out, size_t from, size_t to)
@@ -138,6 +139,7 @@ static void add_text(struct pattern *p, luaL_Buffer *out, size_t from, size_t to
         if (c == '%') {
             luaL_addchar(out, '%');
         } else if (isdigit((unsigned char)c)) {
+            if (text.len > SHORT_TEXT_BYTES) sandbox_charge(p->L, 2);
             pattern_push_capture(p, c - '0', from, to);
             luaL_tolstring(p->L, -1, NULL); /* a place is a number */
             lua_remove(p->L, -2);

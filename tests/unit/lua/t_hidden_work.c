@@ -94,8 +94,20 @@ static void long_ranges_of_a_table_with_colliding_keys_end_by_the_clock(void)
     bench_fini(&b);
 }
 
+static void many_empty_log_arguments_and_captures_are_paid_for(void)
+{
+    fresh();
+    STR(run("local t = {} for i = 1, 10000 do t[i] = '' end "
+            "local function log(...) for i = 1, 500 do tx:log(...) end end "
+            "log(table.unpack(t))"),
+        FUEL);
+    STR(run("local _ = ('x'):rep(20):gsub('(y?)', ('%1'):rep(100000))"), FUEL);
+    bench_fini(&b);
+}
+
 int main(void)
 {
+    TEST(many_empty_log_arguments_and_captures_are_paid_for);
     TEST(a_long_chain_of_field_accesses_is_rejected);
     TEST(random_text_between_field_accesses_hides_none_of_them);
     TEST(compiling_costs_fuel);
