@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs the measurements of docs/internals/benchmarks.md with one build, and writes their tables.
 #   sh tests/bench/peers.sh                once: fetches ZooKeeper and etcd
-#   sh tests/bench/all.sh DIR [STEP...]    use an idle machine; default: all steps, in about 20 minutes
+#   sh tests/bench/all.sh DIR [STEP...]    use an idle machine; default: all steps, in about 25 minutes
 # The output of each step goes to DIR/STEP.txt. The exit status is 1 if a script failed or missed
 # its own threshold; later steps still run. The build is ./build, or TIDELOCK_BUILD.
 set -eu
@@ -31,7 +31,7 @@ count_instructions() {
 run_step() {
     case $1 in
     compare)
-        sh tests/bench/compare.sh --rounds 3 --seconds 2 --warmup 1 --jvm-warmup 55 --outages 3 \
+        sh tests/bench/compare.sh --rounds 3 --seconds 2 --warmup 1 --jvm-warmup 110 --outages 3 \
             --out "$out/compare" --doc $page
         ;;
     round-trips) sh tests/bench/delay.sh --samples 3 --doc $page ;;
