@@ -20,6 +20,9 @@ struct tx;
 enum {
     /* About 60 ms on every server. A full multi may create children of the largest parent. */
     TX_COST_MAX = 1152 << 20,
+    /* The leader waits at this cost of resolved requests. They can be much cheaper to resolve
+     * than to apply, and a server applies all chosen batches in one loop iteration. */
+    UNAPPLIED_COST_MAX = TX_COST_MAX / 4,
     TX_LOADED_BYTES_MAX = 128 << 20, /* of deleted, replaced or checked nodes: as much */
     TX_STEP_COST_MAX = 72 << 20,     /* of one step of resumable work */
     TX_HELD_BYTES_MAX = 32 << 20, /* changed cells; every server holds them until a flush */

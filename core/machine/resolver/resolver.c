@@ -9,6 +9,7 @@
 #include "core/machine/resolver/rejected_request.h"
 #include "core/machine/resolver/txn/pacing.h"
 #include "core/session/session.h"
+#include "core/tree/tx_meter.h"
 
 static int request_resolve(struct resolver *r, const struct asker *a, const struct request *q,
                            struct bytes request);
@@ -169,7 +170,7 @@ void resolver_stop(struct resolver *r)
     buf_clear(&r->txns);
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
-    r->unapplied = (struct unapplied){ 0 };
+    r->unapplied = (struct backlog){ 0 };
     r->fuel = r->work = 0;
     r->started = r->gave_way = r->due_put_off = r->calls->cleanups_wait = false;
 }
@@ -372,13 +373,13 @@ int resolver_try(struct resolver *r, const struct resolver_request *request,
     const uint64_t before = r->cost_committed;
     const int code = submit(r, request, time, true);
 
-    unapplied_add(&r->unapplied, r->zxid, r->cost_committed - before);
+    backlog_add(&r->unapplied, r->zxid, r->cost_committed - before);
     return code;
 }
 
 bool resolver_awaits_apply(const struct resolver *r)
 {
-    return unapplied_is_full(&r->unapplied);
+    return backlog_size(&r->unapplied) >= UNAPPLIED_COST_MAX;
 }
 
 bool resolver_prefetch_subtree(struct resolver *r)
@@ -492,7 +493,7 @@ void resolver_take_opening(struct resolver *r, struct resolver_time time, struct
 void resolver_applied(struct resolver *r, uint64_t zxid)
 {
     kv_overlay_forget(&r->pending, zxid);
-    unapplied_advance(&r->unapplied, zxid);
+    backlog_finish(&r->unapplied, zxid);
 }
 
 static bool is_behind(const struct resolver *r)

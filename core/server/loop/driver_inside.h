@@ -45,7 +45,7 @@ struct driver {
     bool level_changed;   /* of what is stored here */
     uint64_t parted_slot; /* up to there the log was told to let go: downgrade.c */
     struct sync_latency syncs; /* of the log */
-    struct log_backlog backlog;
+    struct backlog backlog;
     uint64_t appended; /* the last record since the last log_submit(); 0: there is none */
     struct leader_history leaders;
     bool role_changed;      /* since the last line about it */

@@ -72,7 +72,7 @@ static void tell_durable(struct driver *d)
 
     if (durable == d->durable) return;
     d->durable = durable;
-    log_backlog_durable(&d->backlog, durable);
+    backlog_finish(&d->backlog, durable);
     peers_durable(d->peers, durable);
     replica_durable(d->replica, clock_now(), durable);
 }

@@ -10,37 +10,22 @@
 
 #include <stdbool.h>
 #include <stddef.h>
-#include <stdint.h>
+
+#include "core/base/backlog.h"
 
 enum {
     LOG_BACKLOG_BYTES_MAX = 32 << 20,
     LOG_BACKLOG_RECORD_BYTES = 256, /* the memory of a queued record without its batch */
 };
 
-struct log_backlog {
-    struct log_backlog_part {
-        uint64_t seq; /* of its last record */
-        uint64_t bytes;
-    } older, newer;
-};
-
-static inline void log_backlog_add(struct log_backlog *b, uint64_t seq, size_t batch_bytes)
+static inline void log_backlog_add(struct backlog *b, uint64_t seq, size_t batch_bytes)
 {
-    b->newer.seq = seq;
-    b->newer.bytes += LOG_BACKLOG_RECORD_BYTES + batch_bytes;
+    backlog_add(b, seq, LOG_BACKLOG_RECORD_BYTES + batch_bytes);
 }
 
-/* All records up to `seq` are on disk. */
-static inline void log_backlog_durable(struct log_backlog *b, uint64_t seq)
+static inline bool log_backlog_is_large(const struct backlog *b)
 {
-    if (seq < b->older.seq) return;
-    b->older = seq < b->newer.seq ? b->newer : (struct log_backlog_part){ 0 };
-    b->newer.bytes = 0;
-}
-
-static inline bool log_backlog_is_large(const struct log_backlog *b)
-{
-    return b->older.bytes + b->newer.bytes > LOG_BACKLOG_BYTES_MAX;
+    return backlog_size(b) > LOG_BACKLOG_BYTES_MAX;
 }
 
 #endif

@@ -4,6 +4,7 @@
  * Method: tests/lib/replica/replica_rig.h, with script costs that the test sets. */
 #include "core/machine/resolver/inside.h"
 #include "core/server/loop/flow.h"
+#include "core/tree/tx_meter.h"
 #include "tests/lib/replica/replica_one.h"
 
 static void dear_calls_share_out_turns(void)

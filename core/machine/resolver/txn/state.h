@@ -5,12 +5,12 @@
 #define CORE_MACHINE_RESOLVER_TXN_STATE_H
 
 #include "core/access/permissions.h"
+#include "core/base/backlog.h"
 #include "core/base/list.h"
 #include "core/base/table.h"
 #include "core/machine/request.h"
 #include "core/machine/resolver/background.h"
 #include "core/machine/resolver/resolver.h"
-#include "core/machine/resolver/txn/unapplied.h"
 #include "core/machine/result.h"
 #include "core/tree/legacy_acls.h"
 
@@ -126,12 +126,12 @@ struct resolver {
     uint32_t container_delay_ms;
     struct buf expiry_hastened; /* the last 't' key that was checked for that delay */
 
-    uint64_t runs;           /* of scripts */
-    unsigned ticks;          /* which kind of what is due comes first */
-    uint64_t fuel;           /* what scripts and endings cost in this turn */
-    uint64_t work;           /* nodes of whole subtrees that were read or changed in it */
-    uint64_t cost_committed; /* a running total of all transactions */
-    struct unapplied unapplied;
+    uint64_t runs;            /* of scripts */
+    unsigned ticks;           /* which kind of what is due comes first */
+    uint64_t fuel;            /* what scripts and endings cost in this turn */
+    uint64_t work;            /* nodes of whole subtrees that were read or changed in it */
+    uint64_t cost_committed;  /* a running total of all transactions */
+    struct backlog unapplied; /* the cost of resolved requests, by zxid */
 };
 
 /* The current transaction needs a prefetch, has yielded or waits for a recall: nothing of it is
