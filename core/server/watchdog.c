@@ -12,6 +12,7 @@
 #include "core/base/log.h"
 #include "core/machine/resolver/background.h"
 #include "core/server/net/clock.h"
+#include "lua/sandbox/preempt.h"
 
 enum {
     TICK_MS_CPU = 10,
@@ -45,6 +46,7 @@ static void *clock_run(void *unused)
                                   (uint32_t) (ms < TICK_MS_MAX ? ms : TICK_MS_MAX),
                                   memory_order_relaxed);
         last_ms = now_ms;
+        preempt_poll();
     }
     return unused;
 }
@@ -82,6 +84,7 @@ static void clock_start(struct watchdog *w)
     if (cpu.is_running) return;
     cpu.is_running = true;
     cpu.clock.slow = on_slow;
+    preempt_enable();
     CHECK(pthread_getcpuclockid(pthread_self(), &cpu.id) == 0);
     CHECK(pthread_create(&thread, NULL, clock_run, NULL) == 0);
     CHECK(pthread_detach(thread) == 0);

@@ -256,7 +256,7 @@ static void make_integer(lua_State *L, const struct check_kind *kind)
     lua_pop(L, 1);
     lua_pushvalue(L, -2);
     lua_pushinteger(L, number);
-    lua_rawset(L, 2);
+    sandbox_set_entry(L, 2);
     lua_pushinteger(L, number);
 }
 

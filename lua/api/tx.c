@@ -23,6 +23,7 @@ struct tx_run *tx_run_of(lua_State *L)
 {
     struct tx_run **object = lua_touserdata(L, lua_upvalueindex(1));
 
+    CHECK(!sandbox_of(L)->is_preemptible); /* sandbox.h, B4 */
     if (lua_touserdata(L, 1) != object) luaL_checkudata(L, 1, TX_OBJECT); /* raises */
     return *object;
 }
@@ -566,11 +567,26 @@ static const luaL_Reg METHODS[] = {
     { "delay", tx_object_delay },         { NULL, NULL },
 };
 
+/* Upvalues: the object, the function. */
+static int call_method(lua_State *L)
+{
+    return sandbox_call_host(L, lua_tocfunction(L, lua_upvalueindex(2)));
+}
+
+static void push_method(lua_State *L, int object, lua_CFunction function)
+{
+    lua_pushvalue(L, object);
+    lua_pushcfunction(L, function);
+    lua_pushcclosure(L, call_method, 2);
+}
+
 static void push_functions(lua_State *L, int object)
 {
     luaL_newlibtable(L, METHODS);
-    lua_pushvalue(L, object);
-    luaL_setfuncs(L, METHODS, 1);
+    for (const luaL_Reg *method = METHODS; method->name != NULL; method++) {
+        push_method(L, object, method->func);
+        lua_setfield(L, -2, method->name);
+    }
     tx_push_stat_method(L, object);
     lua_setfield(L, -2, "stat");
 }
@@ -593,8 +609,7 @@ void tx_object_setup(lua_State *L)
     lua_setfield(L, -2, "__metatable");
     push_functions(L, object);
     lua_createtable(L, 0, 1);
-    lua_pushvalue(L, object);
-    lua_pushcclosure(L, tx_object_value, 1);
+    push_method(L, object, tx_object_value);
     lua_setfield(L, -2, "__index");
     lua_setmetatable(L, -2);
     lua_setfield(L, -2, "__index");

@@ -116,12 +116,17 @@ int tx_object_stat(lua_State *L)
     return 1;
 }
 
+static int call_stat(lua_State *L)
+{
+    return sandbox_call_host(L, tx_object_stat);
+}
+
 void tx_push_stat_method(lua_State *L, int object)
 {
     luaL_checkstack(L, 1 + STAT_FIELDS, NULL); /* tx:stat() needs more upvalues */
     lua_pushvalue(L, object);
     for (int i = 0; i < STAT_FIELDS; i++) lua_pushstring(L, STAT_NAMES[i]);
-    lua_pushcclosure(L, tx_object_stat, 1 + STAT_FIELDS);
+    lua_pushcclosure(L, call_stat, 1 + STAT_FIELDS);
 }
 
 /* Steps run->name to the child of `parent` after (before) it. */
@@ -188,6 +193,11 @@ static int each_next(lua_State *L)
     return 2;
 }
 
+static int call_each_next(lua_State *L)
+{
+    return sandbox_call_host(L, each_next);
+}
+
 int tx_object_each(lua_State *L)
 {
     (void) tx_run_of(L);
@@ -196,7 +206,7 @@ int tx_object_each(lua_State *L)
     lua_settop(L, 3);
     lua_pushvalue(L, lua_upvalueindex(1));
     lua_pushvalue(L, 2);
-    lua_pushcclosure(L, each_next, 2);
+    lua_pushcclosure(L, call_each_next, 2);
     lua_pushnil(L);
     lua_pushvalue(L, 3);
     return 3;

@@ -33,7 +33,7 @@ void about_load(lua_State *L)
 }
 
 /* The upvalues are a library's function and the index of its declaration. */
-static int call_checked(lua_State *L)
+static int check_and_call(lua_State *L)
 {
     const struct schema *schema = &state_of(L)->schema;
     const uint32_t index = (uint32_t) lua_tointeger(L, lua_upvalueindex(2));
@@ -42,8 +42,13 @@ static int call_checked(lua_State *L)
     schema_check_args(L, schema, schema_function_at(schema, index), state_of(L)->name, 2);
     lua_pushvalue(L, lua_upvalueindex(1));
     lua_insert(L, 1);
-    lua_call(L, lua_gettop(L) - 1, LUA_MULTRET);
+    sandbox_call_recipe(L, lua_gettop(L) - 1, LUA_MULTRET);
     return lua_gettop(L);
+}
+
+static int call_checked(lua_State *L)
+{
+    return sandbox_call_host(L, check_and_call);
 }
 
 static void push_copy(lua_State *L, int table)
@@ -52,7 +57,7 @@ static void push_copy(lua_State *L, int table)
     for (lua_pushnil(L); lua_next(L, table) != 0;) {
         lua_pushvalue(L, -2);
         lua_insert(L, -2);
-        lua_rawset(L, -4);
+        sandbox_set_entry(L, -4);
     }
 }
 

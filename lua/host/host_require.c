@@ -69,7 +69,7 @@ static void load(lua_State *L, struct recipe_state *s, struct bytes source)
     host_push_compiled(L, lua_tostring(L, 1), source);
     host_push_environment(L);
     lua_setupvalue(L, -2, 1);
-    lua_call(L, 0, 1);
+    sandbox_call_recipe(L, 0, 1);
     if (!lua_istable(L, -1)) {
         fault_raise(L, ERR_SCRIPT_FAILED, "require: the library %s does not return a table",
                     lua_tostring(L, 1));
@@ -156,9 +156,14 @@ static int require(lua_State *L)
     return 1;
 }
 
+static int call_require(lua_State *L)
+{
+    return sandbox_call_host(L, require);
+}
+
 void host_push_environment(lua_State *L)
 {
     sandbox_push_environment(L);
-    lua_pushcfunction(L, require);
+    lua_pushcfunction(L, call_require);
     lua_setfield(L, -2, "require");
 }

@@ -291,7 +291,7 @@ static int run_protected(lua_State *L)
     push_arguments(L, c, AT_NAME);
     about_check_args(L, call, AT_ARGS);
     c->run->tx->overdraft = host_overdraft(L, c->run, AT_ARGS);
-    lua_call(L, 3, 1);
+    sandbox_call_recipe(L, 3, 1);
     take_result(L, c);
     return 0;
 }

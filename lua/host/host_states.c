@@ -167,7 +167,7 @@ static int run_chunk(lua_State *L)
                                            : buf_bytes(&s->source));
     host_push_environment(L);
     lua_setupvalue(L, -2, 1);
-    lua_call(L, 0, 1);
+    sandbox_call_recipe(L, 0, 1);
     if (lua_type(L, -1) != LUA_TTABLE) {
         fault_raise(L, ERR_SCRIPT_FAILED,
                     "%s: a recipe must return a table of functions, not %s", s->name,

@@ -147,66 +147,6 @@ static uint64_t price_of(lua_State *L, enum price price)
     return 0;
 }
 
-/* Lua compares strings piece by piece between their zero bytes. */
-static bool has_slow_strings(lua_State *L)
-{
-    enum { FAST_BYTES_MAX = 1024, FAST_BINARY_BYTES_MAX = 16 };
-    bool is_slow = false;
-
-    for (lua_Integer i = (lua_Integer) list_price(L); i > 0 && !is_slow; i--) {
-        size_t len = 0;
-        const char *text = lua_rawgeti(L, 1, i) == LUA_TSTRING ? lua_tolstring(L, -1, &len) : "";
-
-        is_slow = len > FAST_BYTES_MAX || (len > FAST_BINARY_BYTES_MAX && strlen(text) < len);
-        lua_pop(L, 1);
-    }
-    return is_slow;
-}
-
-/* Upvalue: a C function that compares, or nil. */
-static int compare_slow(lua_State *L)
-{
-    sandbox_check_stall(L);
-    if (lua_isnil(L, lua_upvalueindex(1))) {
-        lua_pushboolean(L, lua_compare(L, 1, 2, LUA_OPLT));
-        return 1;
-    }
-    lua_pushvalue(L, lua_upvalueindex(1));
-    lua_insert(L, 1);
-    lua_call(L, 2, 1);
-    return 1;
-}
-
-/* Unless a Lua function compares, a sort executes no instruction, and the hook cannot end it. */
-static void guard_sort(lua_State *L)
-{
-    if (!lua_iscfunction(L, 2) && !(lua_isnoneornil(L, 2) && has_slow_strings(L))) return;
-    lua_settop(L, 2);
-    lua_pushcclosure(L, compare_slow, 1);
-}
-
-/* Integer keys can be chosen to collide, and one lookup then takes microseconds. Lua's loop over a
- * range cannot be interrupted, so the same keys are first looked up here, under the clock. */
-static void probe_range(lua_State *L, int table, lua_Integer first, uint64_t count)
-{
-    enum { UNCHECKED_KEYS = 16 };
-
-    if (count < UNCHECKED_KEYS || !lua_istable(L, table)) return;
-    for (uint64_t i = 0; i < count; i++) {
-        if (i % UNCHECKED_KEYS == 0) sandbox_check_stall(L);
-        lua_rawgeti(L, table, (lua_Integer) ((uint64_t) first + i));
-        lua_pop(L, 1);
-    }
-}
-
-/* For these functions, the fuel is the length of the range or of the list. */
-static void guard_range(lua_State *L, enum price price, uint64_t fuel)
-{
-    if (price == PRICE_INSERT || price == PRICE_REMOVE) probe_range(L, 1, 1, fuel);
-    if (price == PRICE_UNPACK || price == PRICE_MOVE) probe_range(L, 1, lua_tointeger(L, 2), fuel);
-    if (price == PRICE_MOVE) probe_range(L, lua_istable(L, 5) ? 5 : 1, lua_tointeger(L, 4), fuel);
-}
-
 /* Upvalues: the library's function, its price. It runs in this very frame, so that its
  * errors name the recipe's line. */
 static int priced(lua_State *L)
@@ -215,11 +155,7 @@ static int priced(lua_State *L)
     const enum price price = (enum price) lua_tointeger(L, lua_upvalueindex(2));
     int results;
 
-    const uint64_t fuel = price_of(L, price);
-
-    sandbox_charge(L, fuel);
-    guard_range(L, price, fuel);
-    if (price == PRICE_SORT) guard_sort(L);
+    sandbox_charge(L, price_of(L, price));
     results = function(L);
     if (price == PRICE_RESULT) sandbox_charge(L, text_price(L, -1) / 4);
     return results;
@@ -231,16 +167,18 @@ enum { CATCH_FUEL = 40, TEXT_FUEL = 10 };
 
 static int base_pcall(lua_State *L)
 {
+    const bool is_preemptible = sandbox_of(L)->is_preemptible;
     int status;
 
     luaL_checkany(L, 1);
     lua_pushboolean(L, 1);
     lua_insert(L, 1);
     status = lua_pcall(L, lua_gettop(L) - 2, LUA_MULTRET, 0);
+    sandbox_set_preemptible(sandbox_of(L), is_preemptible);
     sandbox_after_pcall(L, status);
     if (status == LUA_OK) return lua_gettop(L);
     sandbox_charge(L, CATCH_FUEL);
-    sandbox_check_stall(L); /* Lua scans the function's code to word an error */
+    sandbox_check_stall(L); /* a failed sandbox_call_host() has not checked */
     if (tx_object_is_wait(L, -1)) lua_error(L); /* a wait below tx:call(): no error */
     lua_pushboolean(L, 0);
     lua_insert(L, -2);
@@ -286,7 +224,7 @@ static void push_key_list(lua_State *L, const struct keys *k)
     }
 }
 
-static int base_pairs(lua_State *L)
+static int push_iterator(lua_State *L)
 {
     struct keys k;
 
@@ -299,6 +237,12 @@ static int base_pairs(lua_State *L)
     lua_pushinteger(L, (lua_Integer) k.count);
     lua_pushcclosure(L, pairs_next, 4);
     return 1;
+}
+
+/* Sorting the keys can allocate in the C library. */
+static int base_pairs(lua_State *L)
+{
+    return sandbox_call_host(L, push_iterator);
 }
 
 /* Marks the table at 1, a new one without an argument. */
@@ -349,6 +293,7 @@ static struct buf *scratch_of(lua_State *L)
 {
     struct buf *scratch = &sandbox_of(L)->scratch;
 
+    CHECK(!sandbox_of(L)->is_preemptible); /* B4 */
     if (scratch->cap > SCRATCH_KEPT_MAX) buf_fini(scratch);
     buf_clear(scratch);
     return scratch;
@@ -478,10 +423,20 @@ static void put_string(lua_State *L)
     lua_setfield(L, -2, "string");
 }
 
+/* Upvalue: the function. */
+static int call_own(lua_State *L)
+{
+    return sandbox_call_host(L, lua_tocfunction(L, lua_upvalueindex(1)));
+}
+
 static void put_own(lua_State *L, const char *name, const luaL_Reg *functions)
 {
     lua_newtable(L);
-    luaL_setfuncs(L, functions, 0);
+    for (const luaL_Reg *f = functions; f->name != NULL; f++) {
+        lua_pushcfunction(L, f->func);
+        lua_pushcclosure(L, call_own, 1);
+        lua_setfield(L, -2, f->name);
+    }
     make_read_only(L);
     lua_setfield(L, -2, name);
 }

@@ -7,17 +7,13 @@
 #include "core/base/os_time.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/field_chains.h"
+#include "lua/sandbox/preempt.h"
 #include "lua/sandbox/library.h"
 #include "lua/sandbox/profile.h"
 #include "lua/sandbox/slow_time.h"
 #include "lua/sandbox/value.h"
 
 #define ENVIRONMENT "tidelock.environment" /* the metatable of every run's environment */
-
-/* The bytes of strings that the instructions between two hooks can compare. */
-enum { HOOK_BYTES_MAX = 2 << 20, HOOK_COUNT_MIN = 2 };
-/* Hooks that are more frequent take much time themselves, so only a stall ends the run. */
-enum { HOOK_COUNT_CHEAP = 32 };
 
 /* A run stalls at this percentage of its CPU time limit. Sanitizers make all work slower. */
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
@@ -44,6 +40,7 @@ static void pay_for_collection(struct sandbox *s)
     s->fuel -= price < s->fuel ? price : s->fuel;
 }
 
+/* While Lua moves a block, which may be its stack, the running line cannot be looked up. */
 static bool may_grow(struct sandbox *s, size_t old, size_t size)
 {
     uint64_t price = SANDBOX_FUEL_BLOCK + size / SANDBOX_FUEL_BYTES;
@@ -56,7 +53,7 @@ static bool may_grow(struct sandbox *s, size_t old, size_t size)
     if (price > s->fuel) {
         s->refused = SANDBOX_FUEL;
         s->fuel = 0;
-        if (s->lua != NULL && s->over_line == 0) s->over_line = line_of(s->lua);
+        if (s->lua != NULL && s->over_line == 0 && old == 0) s->over_line = line_of(s->lua);
         return false;
     }
     s->fuel -= price;
@@ -69,7 +66,7 @@ static uint64_t stall_ns_of(const struct sandbox_budget *b)
 }
 
 /* Reads the CPU clock, which takes a system call, only once for each tick of the coarse clock. */
-static bool is_stalling(struct sandbox *s)
+static bool has_run_for(struct sandbox *s, uint64_t limit_ns)
 {
     if (s->budget.cpu_ms_max == 0) return false;
     const uint64_t tick_ns = os_ns(CLOCK_MONOTONIC_COARSE);
@@ -78,27 +75,16 @@ static bool is_stalling(struct sandbox *s)
 
     s->stall_tick_ns = tick_ns;
     if (s->stall_first_ns == 0) s->stall_first_ns = now;
-    return now - s->stall_first_ns > s->stall_ns_max;
+    return now - s->stall_first_ns > limit_ns;
 }
 
-/* One instruction can compare or convert a whole string. lua_sethook() is safe at any moment. It
- * restarts the count, so it is called only for a much longer string. */
-static void note_string(struct sandbox *s, size_t size)
+static bool is_stalling(struct sandbox *s)
 {
-    if (size * (size_t) s->hook_count <= HOOK_BYTES_MAX * 5 / 4) return;
-    if (s->budget.cpu_ms_max == 0 || s->over != SANDBOX_WITHIN) return;
-    const int count = (int) (HOOK_BYTES_MAX / size);
-
-    if (s->hook_count == HOOK_COUNT_MIN) return;
-    s->hook_count = count > HOOK_COUNT_MIN ? count : HOOK_COUNT_MIN;
-    lua_sethook(s->lua, lua_gethook(s->lua), lua_gethookmask(s->lua), s->hook_count);
-    (void) is_stalling(s); /* starts the clock */
+    return has_run_for(s, s->stall_ns_max);
 }
 
-static void *allocate(void *ctx, void *ptr, size_t size_old, size_t size)
+static void *reallocate(struct sandbox *s, void *ptr, size_t old, size_t size)
 {
-    struct sandbox *s = ctx;
-    size_t old = ptr == NULL ? 0 : size_old; /* without ptr it tells a type, not a size */
     void *moved;
 
     CHECK(old <= s->memory);
@@ -108,10 +94,20 @@ static void *allocate(void *ctx, void *ptr, size_t size_old, size_t size)
         return NULL;
     }
     if (size > old && !may_grow(s, old, size)) return NULL;
-    if (ptr == NULL && size_old == LUA_TSTRING) note_string(s, size);
     moved = ptr == NULL ? heap_alloc(&s->heap, size) : heap_move(&s->heap, ptr, old, size);
     s->memory = s->memory - old + size;
     CHECK(s->memory <= s->memory_limit); /* B1 */
+    return moved;
+}
+
+static void *allocate(void *ctx, void *ptr, size_t size_old, size_t size)
+{
+    struct sandbox *s = ctx;
+    const bool was = sandbox_set_preemptible(s, false);
+    /* Without ptr, size_old is a type. */
+    void *moved = reallocate(s, ptr, ptr == NULL ? 0 : size_old, size);
+
+    sandbox_set_preemptible(s, was);
     return moved;
 }
 
@@ -120,14 +116,6 @@ static int panic(lua_State *L)
     (void) L;
     check_failed(__FILE__, __LINE__,
                  "Lua errors must be raised only inside sandbox_call()");
-}
-
-struct sandbox *sandbox_of(lua_State *L)
-{
-    struct sandbox *s;
-
-    memcpy(&s, lua_getextraspace(L), sizeof(s));
-    return s;
 }
 
 /* --- the budget --- */
@@ -160,7 +148,7 @@ static bool cpu_spent(struct sandbox *s)
 {
     uint64_t now;
 
-    if (s->budget.cpu_ms_max == 0 || s->hook_count < HOOK_COUNT_CHEAP) return false;
+    if (s->budget.cpu_ms_max == 0) return false;
     now = slow_time_read_cpu_ns() + 1;
     if (s->cpu_first_ns == 0) s->cpu_first_ns = now;
     return now - s->cpu_first_ns > s->budget.cpu_ms_max * 1000000u;
@@ -170,22 +158,18 @@ static void hook(lua_State *L, lua_Debug *activation)
 {
     struct sandbox *s = sandbox_of(L);
     const bool counts = activation->event == LUA_HOOKCOUNT;
+    const bool was = sandbox_set_preemptible(s, false);
 
     if (s->profile != NULL && s->over == SANDBOX_WITHIN &&
         !profile_hook(s->profile, L, activation)) {
         sandbox_profile_end(s);
-        lua_sethook(L, hook, LUA_MASKCOUNT, s->hook_count);
+        lua_sethook(L, hook, LUA_MASKCOUNT, SANDBOX_HOOK_COUNT);
     }
     if (activation->event == LUA_HOOKLINE && observer != NULL)
         observer->line(observer, L, activation);
+    sandbox_set_preemptible(s, was);
     if (!counts) return;
-    if (s->over == SANDBOX_WITHIN && s->hook_count < SANDBOX_HOOK_COUNT) {
-        sandbox_check_stall(L);
-        s->unpaid += s->hook_count;
-        if (s->unpaid < SANDBOX_HOOK_COUNT) return;
-        s->unpaid -= SANDBOX_HOOK_COUNT;
-    }
-    if (s->over == SANDBOX_WITHIN && cpu_spent(s)) end_run(L, SANDBOX_TIME);
+    if (s->over == SANDBOX_WITHIN && (s->is_overdue || cpu_spent(s))) end_run(L, SANDBOX_TIME);
     sandbox_charge(L, SANDBOX_HOOK_FUEL);
 }
 
@@ -226,12 +210,12 @@ void sandbox_refill(struct sandbox *s)
     s->memory_limit = s->budget.memory_max;
     s->cpu_first_ns = s->stall_first_ns = 0;
     s->stall_ns_max = stall_ns_of(&s->budget);
-    s->unpaid = 0;
+    s->is_overdue = s->is_check_due = false;
     s->compiled = (struct compile_meter){ 0 };
     s->over_line = 0;
     s->profile = NULL;
     lua_sethook(s->lua, hook, LUA_MASKCOUNT | (observer != NULL ? LUA_MASKLINE : 0),
-                s->hook_count);
+                SANDBOX_HOOK_COUNT);
 }
 
 void sandbox_observe_lines(struct line_observer *o)
@@ -244,7 +228,7 @@ void sandbox_profile(struct sandbox *s, struct profile *profile)
     if (profile == NULL) return;
     s->profile = profile;
     profile_move(profile, s);
-    lua_sethook(s->lua, hook, LUA_MASKCOUNT | LUA_MASKLINE | LUA_MASKRET, s->hook_count);
+    lua_sethook(s->lua, hook, LUA_MASKCOUNT | LUA_MASKLINE | LUA_MASKRET, SANDBOX_HOOK_COUNT);
 }
 
 /* Runs that share their fuel also share their time, except that each gets a third at least. */
@@ -341,6 +325,7 @@ static int note_stack(lua_State *L)
     lua_Debug at;
     char text[160];
 
+    sandbox_set_preemptible(s, false);
     buf_clear(&s->stack);
     if (s->over != SANDBOX_WITHIN || lua_islightuserdata(L, 1)) return 1;
     for (int i = 0; i < STACK_LEVELS_MAX && lua_getstack(L, i, &at); i++) {
@@ -355,6 +340,91 @@ static int note_stack(lua_State *L)
     return 1;
 }
 
+struct protected_call {
+    struct preemptible_call call;
+    struct sandbox *sandbox;
+    int arguments;
+};
+
+static int run_protected(struct preemptible_call *call)
+{
+    const struct protected_call *c = CONTAINER_OF(call, struct protected_call, call);
+    const int status = lua_pcall(c->sandbox->lua, c->arguments, 0, 1);
+
+    sandbox_set_preemptible(c->sandbox, false);
+    return status;
+}
+
+/* A stalling run first gets the chance to end at its next instruction, which names the line. The
+ * limit is lower than elsewhere, because the signals start late and are some milliseconds apart. */
+static bool must_leave(struct preemptible_call *call)
+{
+    struct sandbox *s = CONTAINER_OF(call, struct protected_call, call)->sandbox;
+
+    s->is_check_due = true;
+    if (!s->is_preemptible) return false;
+    if (s->is_overdue) return true;
+    s->is_overdue = has_run_for(s, s->stall_ns_max / 3 * 2);
+    if (s->is_overdue) lua_sethook(s->lua, hook, LUA_MASKCOUNT, 1);
+    return false;
+}
+
+static bool open_state(struct sandbox *s)
+{
+    s->lua = NULL;
+    s->memory = 0;
+    s->fuel = FUEL_UNBOUNDED;
+    s->lua = lua_newstate(allocate, s);
+    if (s->lua == NULL) return false;
+    memcpy(lua_getextraspace(s->lua), &s, sizeof(s));
+    lua_atpanic(s->lua, panic);
+    return true;
+}
+
+/* A state that was left in mid-operation is inconsistent, and is never used again (B4). An empty
+ * one takes its place, with the stack of a failed call: the message handler and an error value. */
+static int call_preemptibly(struct sandbox *s, int arguments)
+{
+    struct protected_call c = { { run_protected, must_leave }, s, arguments };
+    const int status = preempt_call(&c.call);
+
+    if (status != PREEMPT_LEFT) return status;
+    sandbox_set_preemptible(s, false);
+    CHECK(open_state(s));
+    lua_settop(s->lua, 2);
+    s->fuel = 0;
+    s->over = SANDBOX_TIME;
+    return LUA_ERRRUN;
+}
+
+int sandbox_call_host(lua_State *L, lua_CFunction function)
+{
+    struct sandbox *s = sandbox_of(L);
+    const bool was = sandbox_set_preemptible(s, false);
+    const int results = function(L);
+
+    if (s->is_check_due) sandbox_check_stall(L);
+    s->is_check_due = false;
+    sandbox_set_preemptible(s, was);
+    return results;
+}
+
+void sandbox_call_recipe(lua_State *L, int arguments, int results)
+{
+    const bool was = sandbox_set_preemptible(sandbox_of(L), true);
+
+    lua_call(L, arguments, results);
+    sandbox_set_preemptible(sandbox_of(L), was);
+}
+
+void sandbox_set_entry(lua_State *L, int table)
+{
+    const bool was = sandbox_set_preemptible(sandbox_of(L), true);
+
+    lua_rawset(L, table);
+    sandbox_set_preemptible(sandbox_of(L), was);
+}
+
 /* A call that has taken a part of the time at which it would stall costs at least that part of the
  * fuel. The call itself does not fail for it. */
 static int call_timed(struct sandbox *s, int arguments)
@@ -365,7 +435,7 @@ static int call_timed(struct sandbox *s, int arguments)
     const uint64_t fuel_ns = stall_ns / s->budget.fuel_max;
 
     slow_time_begin();
-    const int status = lua_pcall(s->lua, arguments, 0, 1);
+    const int status = call_preemptibly(s, arguments);
     const uint64_t spent = fuel > s->fuel ? fuel - s->fuel : 0;
     const uint64_t slow_ns = slow_time_end_ns((spent + CALL_FUEL) * fuel_ns);
 
@@ -460,17 +530,12 @@ int sandbox_open(struct sandbox *s, struct sandbox_budget budget)
 {
     *s = (struct sandbox){ .budget = budget,
                            .memory_limit = budget.memory_max,
-                           .stall_ns_max = stall_ns_of(&budget),
-                           .hook_count = SANDBOX_HOOK_COUNT,
-                           .fuel = FUEL_UNBOUNDED };
+                           .stall_ns_max = stall_ns_of(&budget) };
     heap_init(&s->heap);
-    s->lua = lua_newstate(allocate, s);
-    if (s->lua == NULL) {
+    if (!open_state(s)) {
         heap_fini(&s->heap);
         return ERR_OVER_BUDGET;
     }
-    memcpy(lua_getextraspace(s->lua), &s, sizeof(s));
-    lua_atpanic(s->lua, panic);
     if (sandbox_call(s, set_up, NULL) == LUA_OK) return 0;
     sandbox_close(s);
     return ERR_OVER_BUDGET;
@@ -494,7 +559,7 @@ void sandbox_keep(struct sandbox *s)
     heap_keep(&s->heap);
     s->is_kept = true;
     s->memory_kept = s->memory;
-    s->hook_count_kept = s->hook_count;
+    s->lua_kept = s->lua;
 }
 
 void sandbox_restore(struct sandbox *s)
@@ -502,6 +567,6 @@ void sandbox_restore(struct sandbox *s)
     CHECK(s->is_kept);
     heap_restore(&s->heap);
     s->memory = s->memory_kept;
-    s->hook_count = s->hook_count_kept;
+    s->lua = s->lua_kept;
     s->over = s->refused = SANDBOX_WITHIN;
 }

@@ -6,8 +6,8 @@
  * Fuel is counted, not timed, so that a run costs the same everywhere, and one unit is near
  * 10 ns whatever it is spent on: half a unit an instruction (asked every 1,000), some for each
  * block of memory and its bytes, and what the library's C functions charge for their work. Processor time is the last resort, for the
- * few instructions that cost more than they seem (comparing two long strings). The longer a state's
- * strings are, the more often its hook looks at the clock. A run that is far slower than its fuel
+ * few instructions that cost more than they seem (comparing two long strings). A signal ends a run
+ * that the hook does not reach in time (preempt.h). A run that is far slower than its fuel
  * says pays for its time afterwards (slow_time.h).
  *
  * Invariants
@@ -16,14 +16,20 @@
  *       every instruction. The state is good only for sandbox_restore() and sandbox_close().
  *   B3  Nothing that was done between sandbox_keep() and sandbox_restore() is left: the
  *       state's memory is the same, byte for byte (heap.h).
+ *   B4  A signal leaves a run only while the sandbox is *preemptible*: while the running code
+ *       changes nothing but the state's own memory, and holds no lock of the C library. Recipe
+ *       code and Lua's libraries are preemptible. The allocator, the hook and whatever runs
+ *       through sandbox_call_host() are not.
  *
  * The caller's duty: every Lua call stands inside sandbox_call(), conversions included. */
 #ifndef LUA_SANDBOX_SANDBOX_H
 #define LUA_SANDBOX_SANDBOX_H
 
 #include <lua.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "core/base/bytes.h"
 #include "lua/sandbox/compile.h"
@@ -58,15 +64,16 @@ struct sandbox {
     size_t memory;       /* in use */
     bool is_kept;        /* sandbox_keep() was called, and then */
     size_t memory_kept;  /* ... so much was in use */
+    lua_State *lua_kept;
     size_t memory_limit; /* of this run: the budget's, or what a run around it has left */
     uint64_t fuel;             /* left */
     uint64_t cpu_first_ns;     /* when the hook first asked in this run; 0 = not yet */
     uint64_t stall_first_ns;   /* the same for sandbox_check_stall() */
     uint64_t stall_ns_max;     /* of this run */
     uint64_t stall_tick_ns;    /* the coarse clock at its latest check */
-    int hook_count;            /* instructions between two hooks; lower with long strings */
-    int hook_count_kept;
-    int unpaid;                /* instructions that the hook has not charged yet */
+    volatile bool is_preemptible; /* B4 */
+    volatile bool is_check_due;     /* a signal has arrived since the latest sandbox_call_host() */
+    volatile bool is_overdue;       /* the next instruction or signal ends the run */
     struct compile_meter compiled; /* in this run; it costs no fuel */
     enum sandbox_over refused; /* why memory was last not given */
     enum sandbox_over over;
@@ -116,7 +123,33 @@ int sandbox_call(struct sandbox *s, lua_CFunction function, void *ctx);
 
 /* --- inside sandbox_call() only --- */
 
-struct sandbox *sandbox_of(lua_State *L);
+static inline struct sandbox *sandbox_of(lua_State *L)
+{
+    struct sandbox *s;
+
+    memcpy(&s, lua_getextraspace(L), sizeof(s));
+    return s;
+}
+
+/* Returns the previous value, for the caller to restore. A Lua error does not restore it. */
+static inline bool sandbox_set_preemptible(struct sandbox *s, bool is_preemptible)
+{
+    const bool was = s->is_preemptible;
+
+    atomic_signal_fence(memory_order_seq_cst);
+    s->is_preemptible = is_preemptible;
+    atomic_signal_fence(memory_order_seq_cst);
+    return was;
+}
+
+/* As lua_call(), for a recipe's code. The call is preemptible. */
+void sandbox_call_recipe(lua_State *L, int arguments, int results);
+/* Runs a C function in the current frame, without preemption. Every function that recipes can call, and
+ * that touches anything outside the Lua state, runs through here. */
+int sandbox_call_host(lua_State *L, lua_CFunction function);
+/* As lua_rawset(), but preemptible. Use it for keys or tables that a recipe has chosen, because
+ * one new key can make Lua rehash a table of colliding keys. */
+void sandbox_set_entry(lua_State *L, int table);
 
 /* Pays for work done in C; raises when the fuel does not last. */
 void sandbox_charge(lua_State *L, uint64_t fuel);

@@ -118,6 +118,21 @@ def the_budget_of_a_run_is_shared_by_all_that_it_calls() -> None:
 
 
 @rule
+def the_cpu_limit_ends_a_run_in_the_middle_of_an_instruction() -> None:
+    """The last key doubles the table, in which all keys then collide. That would take seconds."""
+    client.call("create", "/tidelock/recipes/rehash", """return { run = function()
+        local t = {} for i = 1, 65536 do t[i * 131071] = 1 end t.last = 1 end }""")
+    for method in ("call", "query"):
+        try:
+            client.call(method, "rehash.run", {})
+        except Refused as error:  # a run that reaches its next instruction also names the line
+            assert "CPU time limit of 50 ms; split" in str(error), error
+        else:
+            raise AssertionError("the %s succeeded" % method)
+    same(refusal(client, "call", "inner.burn", {"steps": 1}), "ok", "another recipe")
+
+
+@rule
 def one_connections_large_answers_leave_their_turns_to_others() -> None:
     client.call("create", "/large", bytes(900000))
     with Connection(cluster.addresses[0]) as greedy:

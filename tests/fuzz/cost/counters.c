@@ -7,6 +7,7 @@
 #include <ucontext.h>
 
 #include "core/base/hash.h"
+#include "lua/sandbox/preempt.h"
 
 enum { SHORT_HASH_BYTES = 128 }; /* the fixed cost of a hash */
 enum { BYTES_PER_UNIT = 16, WORK_SAMPLE = 3000017, HEAP_SAMPLE = 4 << 20, TIMER_MS = 1 };
@@ -191,8 +192,8 @@ static void on_timer(int signal, siginfo_t *info, void *interrupted)
 
 void counters_start(void (*on_sample)(enum counter counter))
 {
-    const struct sigaction action = { .sa_sigaction = on_timer,
-                                      .sa_flags = SA_SIGINFO | SA_RESTART };
+    struct sigaction action = { .sa_sigaction = on_timer,
+                                .sa_flags = SA_SIGINFO | SA_RESTART };
     const struct timeval period = { .tv_usec = 1000 * TIMER_MS };
 
     /* Page faults would take most of the time if freed memory went back to the kernel. */
@@ -200,8 +201,11 @@ void counters_start(void (*on_sample)(enum counter counter))
     mallopt(M_TRIM_THRESHOLD, 1 << 30);
     sampler = on_sample;
     (void) tick_ns();
+    sigaddset(&action.sa_mask, PREEMPT_SIGNAL); /* whose handler may not return */
     sigaction(SIGVTALRM, &action, NULL);
     setitimer(ITIMER_VIRTUAL, &(struct itimerval){ period, period }, NULL);
+    preempt_enable(); /* this timer takes the place of the server's watchdog */
+    setitimer(ITIMER_PROF, &(struct itimerval){ period, period }, NULL);
 }
 
 void counters_stop(void)

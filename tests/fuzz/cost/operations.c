@@ -38,6 +38,9 @@ static const char *const STATEMENTS[] = {
     "x = next(T)",
     "for _ in pairs(T) do end",
     "x = #T",
+    "x = colliding(); x[-1] = 1",
+    "pcall(F, colliding(), V)",
+    "pcall(M, tx, colliding(), V)",
     "return T",
     "table.sort(list)",
     "table.sort(list, F)",
@@ -122,6 +125,13 @@ static void put_operands(struct buf *out, struct buf *statement)
                    "for _, v in ipairs { 1, false } do\n"
                    "  for i = 1, %u do emptied[-i] = v or nil end\nend\n",
                    shape_amount(EMPTIED_KEYS_MAX));
+    }
+    if (mentions(statement,
+                 "colliding")) { /* the next key doubles the table, and all collide */
+        buf_printf(out,
+                   "local function colliding() local t, n = {}, 1 << %u\n"
+                   "  for i = 1, n do t[i * (2 * n - 1)] = 1 end return t end\n",
+                   10 + choose(7));
     }
     if (has_list) {
         buf_printf(out, "for i = 1, %u do list[i], tree[i] = %s, list end\n",

@@ -4,14 +4,17 @@
 #ifndef TESTS_LIB_SANDBOX_RIG_H
 #define TESTS_LIB_SANDBOX_RIG_H
 
+#include <sys/time.h>
+
 #include "core/base/limits.h"
 #include "core/tree/tree.h"
+#include "lua/sandbox/preempt.h"
 #include "tests/lib/recipes/recipe_bench.h"
 #include "tests/lib/tap.h"
 
 static struct recipe_bench b;
 
-static void fresh(void)
+static inline void fresh(void)
 {
     bench_init(&b, (struct sandbox_budget){ .memory_max = SCRIPT_MEMORY_MAX,
                                             .fuel_max = SCRIPT_FUEL_MAX,
@@ -19,6 +22,15 @@ static void fresh(void)
     bench_session_open(&b, 1);
     bench_recipe_put(&b, "honest",
                      bytes_str("return { f = function() return ('ok'):upper() end }"));
+}
+
+/* A timer takes the place of the server's watchdog. */
+static inline void preemption_begin(void)
+{
+    const struct timeval period = { .tv_usec = 4000 };
+
+    preempt_enable();
+    IS(setitimer(ITIMER_PROF, &(struct itimerval){ period, period }, NULL), 0);
 }
 
 static const char *run(const char *body)

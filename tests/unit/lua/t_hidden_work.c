@@ -107,6 +107,7 @@ static void many_empty_log_arguments_and_captures_are_paid_for(void)
 
 int main(void)
 {
+    preemption_begin();
     TEST(many_empty_log_arguments_and_captures_are_paid_for);
     TEST(a_long_chain_of_field_accesses_is_rejected);
     TEST(random_text_between_field_accesses_hides_none_of_them);

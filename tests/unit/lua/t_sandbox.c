@@ -591,6 +591,7 @@ static void what_the_compiler_refuses_is_told(void)
 
 int main(void)
 {
+    preemption_begin();
     TEST(endless_loops_run_out_of_fuel);
     TEST(pcall_cannot_keep_the_end_of_the_budget);
     TEST(memory_is_bounded);

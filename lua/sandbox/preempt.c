@@ -1,0 +1,88 @@
+#include "lua/sandbox/preempt.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <setjmp.h>
+#include <stdatomic.h>
+
+#include "core/base/check.h"
+
+struct frame {
+    struct preemptible_call *call;
+    sigjmp_buf landing;
+};
+
+static _Thread_local struct thread_calls {
+    struct frame *volatile innermost;
+    atomic_uint
+        edges; /* counts the starts and ends of outermost calls, so it is odd during one */
+} calls;
+
+static struct {
+    pthread_t thread;
+    const struct thread_calls *calls;
+    unsigned polled_edges;
+} target;
+
+static void count_edge(void)
+{
+    const unsigned edges = atomic_load_explicit(&calls.edges, memory_order_relaxed);
+
+    atomic_store_explicit(&calls.edges, edges + 1, memory_order_relaxed);
+}
+
+static int run_in(struct frame *frame)
+{
+    if (sigsetjmp(frame->landing, 0) != 0) return PREEMPT_LEFT;
+    calls.innermost = frame;
+    return frame->call->run(frame->call);
+}
+
+int preempt_call(struct preemptible_call *call)
+{
+    struct frame *outer = calls.innermost, frame;
+
+    frame.call = call;
+    if (outer == NULL) count_edge();
+    const int result = run_in(&frame);
+
+    calls.innermost = outer;
+    if (outer == NULL) count_edge();
+    return result;
+}
+
+static void on_signal(int number)
+{
+    struct frame *frame = calls.innermost;
+    const int saved_errno = errno;
+
+    (void) number;
+    calls.innermost = NULL; /* a second signal does nothing meanwhile */
+    if (frame != NULL && frame->call->must_leave(frame->call))
+        siglongjmp(frame->landing, 1);
+    calls.innermost = frame;
+    errno = saved_errno;
+}
+
+/* With SA_NODEFER, the signal is not left blocked by the jump out of its handler. */
+void preempt_enable(void)
+{
+    const struct sigaction action = { .sa_handler = on_signal,
+                                      .sa_flags = SA_RESTART | SA_NODEFER };
+    sigset_t set;
+
+    target.thread = pthread_self();
+    target.calls = &calls;
+    CHECK(sigaction(PREEMPT_SIGNAL, &action, NULL) == 0);
+    CHECK(sigemptyset(&set) == 0 && sigaddset(&set, PREEMPT_SIGNAL) == 0);
+    CHECK(pthread_sigmask(SIG_UNBLOCK, &set, NULL) == 0);
+}
+
+void preempt_poll(void)
+{
+    const unsigned edges = atomic_load_explicit(&target.calls->edges, memory_order_relaxed);
+
+    if (edges % 2 == 1 && edges == target.polled_edges)
+        (void) pthread_kill(target.thread, PREEMPT_SIGNAL);
+    target.polled_edges = edges;
+}

@@ -1,0 +1,143 @@
+/* t_preempt.c -- a signal ends a recipe in the middle of an instruction, and harms nothing else. */
+#include <time.h>
+
+#include "core/base/rng.h"
+#include "tests/lib/recipes/sandbox_rig.h"
+
+/* The message has no line, because the run did not reach its next instruction. */
+#define LEFT                                                                               \
+    "over_budget: time: the call exceeded its CPU time limit of 10 ms; split the work "    \
+    "across several calls"
+
+/* No keys collide until one more doubles the table. All collide then, and that takes seconds. */
+#define FULL_TABLE "local t = {} for i = 1, 32768 do t[i * 65535] = 1 end "
+
+static void begin(uint64_t cpu_ms_max)
+{
+    bench_init(&b,
+               (struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, cpu_ms_max });
+    bench_session_open(&b, 1);
+    bench_recipe_put(&b, "honest",
+                     bytes_str("return { f = function() return ('ok'):upper() end }"));
+}
+
+/* On a slow machine, the time can be over before the slow operation begins. */
+static bool is_left(const char *recipe, const char *source)
+{
+    const char *text = "";
+
+    bench_recipe_put(&b, recipe, bytes_str(source));
+    for (int i = 0; i < 20 && strstr(text, LEFT) == NULL; i++) {
+        b.time_ms += 3600000; /* the function is no longer throttled */
+        text = bench_text(&b, bench_call(&b, 1, "h.f", "{}"));
+    }
+    return has(text, LEFT);
+}
+
+static void a_slow_instruction_is_left_wherever_recipe_code_runs(void)
+{
+    begin(10);
+    OK(is_left("h", "return { f = function() " FULL_TABLE "t[-1] = 1 end }"));
+    OK(is_left("h", "return { f = function() " FULL_TABLE
+                    "pcall(table.move, { 1 }, 1, 1, -1, t) end }"));
+    OK(is_left("h",
+               "return { f = function(tx) pcall(tx.get, tx) " FULL_TABLE "t.a = 1 end }"));
+    OK(is_left("h", FULL_TABLE "t[-1] = 1"));
+    bench_recipe_put(&b, "h", bytes_str("local g = require 'g' return { f = g.f }"));
+    OK(is_left("g", FULL_TABLE "t[-1] = 1"));
+    bench_recipe_put(
+        &b, "h", bytes_str("return { f = function(tx) pcall(tx.call, tx, 'g.f') end }"));
+    bench_recipe_put(&b, "g",
+                     bytes_str("return { f = function() " FULL_TABLE "t.a = 1 end }"));
+    OK(has(bench_text(&b, bench_call(&b, 1, "h.f", "{}")), "over_budget: time"));
+    honest();
+    bench_fini(&b);
+}
+
+static void a_recipe_that_was_left_works_again_and_has_written_nothing(void)
+{
+    begin(10);
+    OK(is_left("h",
+               "local kept = { 'kept' } return { "
+               "f = function(tx) kept[1] = 0 tx:create('/n') " FULL_TABLE "t.a = 1 end, "
+               "g = function(tx) return tx:exists('/n') or kept[1] end }"));
+    STR(bench_text(&b, bench_call(&b, 1, "h.g", "{}")), "\"kept\"");
+    bench_fini(&b);
+}
+
+struct counted_call {
+    struct preemptible_call call;
+    int polls, signals;
+};
+
+static int poll_in_call(struct preemptible_call *call)
+{
+    for (int i = 0; i < CONTAINER_OF(call, struct counted_call, call)->polls; i++)
+        preempt_poll();
+    return 0;
+}
+
+static bool count_signal(struct preemptible_call *call)
+{
+    return ++CONTAINER_OF(call, struct counted_call, call)->signals == 2;
+}
+
+static void only_a_call_that_spans_two_polls_gets_a_signal(void)
+{
+    struct counted_call c = { { poll_in_call, count_signal }, .polls = 1 };
+
+    preempt_enable();
+    for (int i = 0; i < 3; i++) IS(preempt_call(&c.call), 0);
+    IS(c.signals, 0);
+    c.polls = 5;
+    IS(preempt_call(&c.call), PREEMPT_LEFT);
+    IS(c.signals, 2);
+}
+
+/* With the signals this close, runs are left at arbitrary points. The sanitizers check the rest. */
+static void signals_at_random_moments_corrupt_nothing(void)
+{
+    static const char *const statements[] = {
+        "table.sort(list)",
+        "x = s:gsub('.', { x = 'yy' })",
+        "x = table.concat(list, s:sub(1, 9)):upper()",
+        "x = json.decode(json.encode(list))",
+        "for k in pairs { a = 1, b = 2 } do x = pcall(tx.create, tx, '/' .. k, s) end",
+        "for name in tx:each('/') do x = tx:stat('/' .. name) end",
+        "x = pcall(tx.call, tx, 'honest.f')",
+        "x = ('%.99f'):rep(50):format(table.unpack(list))",
+    };
+    struct sigevent event = { .sigev_notify = SIGEV_SIGNAL, .sigev_signo = PREEMPT_SIGNAL };
+    const struct timespec period = { .tv_nsec = 100000 };
+    const size_t kinds = sizeof statements / sizeof *statements;
+    struct rng rng;
+    timer_t timer;
+    char body[600];
+
+    rng_init(&rng, tap_seed(1));
+    IS(timer_create(CLOCK_MONOTONIC, &event, &timer), 0);
+    IS(timer_settime(timer, 0, &(struct itimerspec){ period, period }, NULL), 0);
+    for (int i = 0; i < 100; i++) {
+        const char *first = statements[rng_below(&rng, kinds)];
+
+        begin(1);
+        snprintf(
+            body, sizeof body,
+            "local s, list, x = ('x'):rep(5000), {} "
+            "for i = 1, 2000 do list[i] = i * 7919 %% 2003 end while true do %s %s end",
+            first, statements[rng_below(&rng, kinds)]);
+        OK(has(run(body), "over_budget"));
+        bench_fini(&b);
+    }
+    IS(timer_delete(timer), 0);
+}
+
+int main(void)
+{
+    TEST(only_a_call_that_spans_two_polls_gets_a_signal);
+    preemption_begin();
+    TEST(a_slow_instruction_is_left_wherever_recipe_code_runs);
+    TEST(a_recipe_that_was_left_works_again_and_has_written_nothing);
+    TEST(signals_at_random_moments_corrupt_nothing);
+    return tap_done();
+}
