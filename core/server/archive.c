@@ -17,8 +17,8 @@ enum {
     FILE_BYTES = 16 << 20,
     /* The leader writes a file after this time, so that at most a minute of changes is lost. */
     LEADER_MS = 55000,
-    /* Followers wait longer, so that they find the leader's file and need not write their
-     * own. */
+    /* A follower writes a file after this time. By then the leader has usually archived the
+     * same slots, and the follower can skip them. */
     OTHERS_MS = 70000,
     /* How often an idle archiver checks that the directory is writable. */
     CHECK_MS = 60000,
@@ -136,9 +136,9 @@ static void report_gap(const struct archive *a)
 /* Runs on the worker thread. Checks that the archive directory is writable, and writes the
  * pending file, if any.
  *
- * If another server has archived part of the file, the file is dropped and the event loop
- * rereads the missing slots from the log. If the log no longer has them, the whole file is
- * written. */
+ * If another server has archived some of the file's slots, the file is not written, and the
+ * event loop builds a new file from the remaining slots. If the Paxos log no longer has
+ * those slots, the file is written despite the overlap. */
 static void on_work(uv_work_t *work)
 {
     struct archive *a = work->data;

@@ -4,10 +4,10 @@
  *
  * Files are named by their slots, and all servers may share one directory. The leader
  * writes slightly earlier, and a server skips the slots that are already there. Overlaps
- * are harmless. An unwritable directory does not stop the server: the missing slots
- * remain available for as long as the log retains them. After that the archive has a
- * gap. The server tests the directory at startup and then every minute, logs both
- * conditions, and publishes them in counters.h.
+ * are harmless. An unwritable directory does not stop the server: the missing slots remain
+ * available for as long as the log retains them. After that the archive has a gap. The
+ * server tests the directory at startup and then every minute. It reports an unwritable
+ * directory or a gap in a log message and in counters.h.
  *
  * The event loop reads the log a few slots at a time, and a thread writes the files. */
 #ifndef CORE_SERVER_ARCHIVE_H

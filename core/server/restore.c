@@ -76,8 +76,8 @@ static int expect_cluster(struct restoring *r)
 
 /* --- the directory --- */
 
-/* Returns true if the check for an empty directory ignores this name. That covers lost+found
- * and whatever `tidelockd set-aside` leaves behind. */
+/* True for a directory entry that may exist in an "empty" data directory, such as
+ * lost+found or what `tidelockd set-aside` leaves behind. */
 static bool is_in_empty_directory(const char *name)
 {
     return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
@@ -142,8 +142,8 @@ static bool has_partial_restore(const char *data)
     return found;
 }
 
-/* Creates and locks the data directory. Checks that it is empty before locking it, to avoid
- * leaving a lock file in an unrelated directory. */
+/* Creates and locks the data directory. The directory must be empty, which is checked first
+ * so that no lock file is left in an unrelated directory. */
 static int take_directory(struct restoring *r)
 {
     const char *data = r->ask->config->data;

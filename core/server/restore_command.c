@@ -80,8 +80,8 @@ static void split_flags(int argc, char **argv, char **words, int *count)
     }
 }
 
-/* Reports that --from is missing. Also lists unknown flags, since one may be a misspelled
- * --from and the server's flag parser does not run in this case. */
+/* Reports that --from is missing. Also lists the unknown flags, because one of them may be
+ * a misspelled --from. */
 static void report_missing_from(char **rest, int count)
 {
     for (int i = 1; i < count; i++) {

@@ -28,8 +28,8 @@ enum {
     PART_MS = 200,      /* the time for clients to close their connections */
     /* The time that a removed server waits until the other servers no longer need it. */
     LEFT_MS = LEAVE_MS_MAX + 100,
-    /* The time limit for closing the log and the state. It is also the grace period after
-     * each other step's deadline, after which the process is forced to exit. */
+    /* The time limit for closing the log and the state. The process is also forced to exit
+     * if any other shutdown step overruns its deadline by this much. */
     CLOSE_S = 5,
     STOP_LOOK_MS = 10,
 };

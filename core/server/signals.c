@@ -55,8 +55,9 @@ static _Noreturn void limit_is_over(void)
     log_exit(told_us != 0 ? EXIT_FAILURE : SERVER_EXIT_BROKEN);
 }
 
-/* Returns true if this signal closely follows the first one, and so must not force an exit.
- * timeout(1) and service managers signal the process and then its process group. */
+/* Returns true if this signal closely follows the first signal. Such a duplicate must not
+ * force an exit: timeout(1) and service managers send one request as two signals, to the
+ * process and to its process group. */
 static bool is_echo(void)
 {
     const uint64_t now_us = clock_us();

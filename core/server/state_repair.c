@@ -32,7 +32,8 @@ struct rescue {
     struct snapshots snapshots;
     struct buf frame;
     nodes_set others;
-    /* A snapshot must reach at least this slot, or the log cannot continue from it. */
+    /* The oldest slot at which a snapshot is usable. An older snapshot would leave a gap
+     * before the first slot in this server's log. */
     uint64_t slot_min;
     uint64_t began_ms;
     bool told;

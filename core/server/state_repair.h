@@ -8,8 +8,7 @@
  *     DIR/state-coming   the incoming snapshot; a repeated start discards it
  *     DIR/aside-.../     the previous DIR/state, which is never deleted
  *
- * If the log still has every slot from the first, the state is rebuilt from the log
- * alone. */
+ * If the log has never been truncated, the state is rebuilt from the log alone. */
 #ifndef CORE_SERVER_STATE_REPAIR_H
 #define CORE_SERVER_STATE_REPAIR_H
 

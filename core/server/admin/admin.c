@@ -16,8 +16,8 @@
 #include "core/server/peers/stats.h"
 
 enum {
-    /* The timer interval while connections are open. A linearizable read takes about this
-     * long. */
+    /* The timer interval while connections are open. Each tick retries the requests that
+     * wait for a linearizable read, which takes about this long. */
     LOOK_MS = 20,
     /* The minimum time between the linearizable reads that health probes start. */
     ASK_MS = 100,
@@ -320,7 +320,8 @@ void admin_init(struct admin *a, uv_loop_t *loop, const struct config *config,
     a->timer.data = a->reports.data = a->sleeps.data = a;
     a->cluster.service = service;
     a->system.done = on_looked;
-    /* libuv runs prepare handles in reverse order of starting, so this one runs last. */
+    /* libuv runs prepare handles in the reverse of the order in which they were started.
+     * This handle is started first, so that it runs last before the loop sleeps. */
     uv_prepare_start(&a->sleeps, on_sleeps);
 }
 

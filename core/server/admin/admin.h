@@ -10,8 +10,8 @@
  *
  * The port is served by the event loop, so a probe detects a stuck loop. The port allows
  * ADMIN_HTTP_CONNS_MAX connections, and 8 KiB and a few seconds per request. A Host header
- * that does not name this server is rejected, because a foreign web page could otherwise
- * read from this port through its visitor's browser. */
+ * that does not name this server is rejected, because a malicious web page could otherwise
+ * read from this port through DNS rebinding. */
 #ifndef CORE_SERVER_ADMIN_ADMIN_H
 #define CORE_SERVER_ADMIN_ADMIN_H
 

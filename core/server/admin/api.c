@@ -161,9 +161,9 @@ static void put_node(struct buf *out, struct kv_view *v, struct bytes path,
     json_number(out, "quota_bytes_max", (int64_t) q.bytes_max);
 }
 
-/* Appends one page of the children that the user may read. If it has to skip
- * CHILDREN_SKIPPED_MAX unreadable children, it reports "truncated" and returns no cursor. A
- * cursor would reveal the name of an unreadable child. */
+/* Appends one page of the children that the user may read. After skipping
+ * CHILDREN_SKIPPED_MAX unreadable children, the function stops and reports "truncated". The
+ * page then has no cursor, because the cursor would be an unreadable child's name. */
 static void put_children(struct buf *out, const struct api_request *q, struct bytes path,
                          struct bytes after)
 {

@@ -44,8 +44,9 @@ static void put_configuration(struct buf *out, const struct config *config)
     buf_put_u8(out, ']');
 }
 
-/* Reports the latest scheduled backup, as recorded by `tidelock backup save --dir`. The record
- * is JSON, but it is escaped as a string because other clients can overwrite it. */
+/* Reports the latest scheduled backup, as recorded by `tidelock backup save --dir`. The
+ * record is sent as an escaped string, because a client may have overwritten it with
+ * invalid JSON. */
 static void put_backup(struct buf *out, const struct admin *a)
 {
     struct node n;

@@ -1,7 +1,7 @@
 /* health.h -- the responses to the liveness, readiness and leader probes. Pure.
  *
  * Liveness   Fails, by not responding, only for problems that a restart fixes.
- *            A probe that required a quorum could get all servers killed when one is down.
+ *            It needs no quorum, so that an outage does not restart the healthy servers.
  * Readiness  This server can answer a strong read. Elections are brief, so a server
  *            without a leader stays ready meanwhile, and its clients need not move. */
 #ifndef CORE_SERVER_ADMIN_HEALTH_H
@@ -23,7 +23,7 @@ struct health {
     uint64_t lag_ms;
     uint64_t lag_slots; /* the number of slots known to be chosen but not yet applied */
     bool differs;       /* this server's on-disk state is corrupt */
-    /* The disk is full on this server, or on so many servers that writes are rejected. */
+    /* Writes are rejected for lack of disk space, on this server or on too many others. */
     bool disk_full;
 };
 

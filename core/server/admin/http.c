@@ -38,7 +38,7 @@ static int refuse(const char **why, int status, const char *text)
     return status;
 }
 
-/* --- words --- */
+/* --- tokens and lists --- */
 
 /* True for an HTTP token, the syntax of methods and header names. */
 static bool is_token(struct bytes s)

@@ -28,7 +28,7 @@ struct http_request {
  * before closing the connection. */
 int http_read(struct bytes in, struct http_request *r, size_t *len, const char **why);
 
-/* Whether the query has this word, alone or with a value. */
+/* True if the query string has the parameter `word`, with or without a value. */
 bool http_asks(const struct http_request *r, const char *word);
 
 /* Get the value of the query parameter `name`, or an empty value if it is absent.

@@ -236,15 +236,15 @@ static unsigned count_open(const struct admin *a, const struct in6_addr *address
     return count;
 }
 
-/* Returns the time by which connections are ordered for eviction, earliest first. A
- * connection that is waiting for the server gets a future time, so it is evicted last. */
+/* Returns the sort key for eviction: the connection with the earliest time is evicted
+ * first. A connection that waits for this server's response has a time in the future. */
 static uint64_t client_due_ms(const struct http_conn *v)
 {
     return v->waits_ms != 0 ? v->waits_ms : v->since_ms;
 }
 
-/* Any connection can be evicted. If some were exempt, a client could use them to occupy
- * every connection slot. */
+/* No connection is exempt from eviction. Otherwise one client could fill the admin port
+ * with exempt connections. */
 struct http_conn *http_conn_to_evict(const struct admin *a)
 {
     struct http_conn *oldest = NULL;

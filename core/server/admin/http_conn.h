@@ -26,7 +26,8 @@ struct http_conn {
     uint64_t waits_ms; /* the deadline of the deferred response, or 0 if there is none */
     bool last;         /* close the connection after the pending output */
     bool input_ended;  /* the client has closed its sending side */
-    /* The access key number of this connection's last audited login, or 0. */
+    /* The number of the access key whose login was last written to the audit log for this
+     * connection, or 0. */
     uint64_t audited_key;
     bool closing;
     bool near;               /* the client is on this machine */

@@ -60,9 +60,9 @@ static uint64_t count_children(struct kv_view *v, struct bytes of, const char *d
     return count;
 }
 
-/* Counts the waiters. Each has one child in `of`/queue and one in `of`/calls. Either node
- * may also have unrelated children from nested locks, so the smaller child count is
- * used. */
+/* Counts the waiters of the lock at path `of`. Each waiter has one node in `of`/queue and
+ * one in `of`/calls. A nested lock can add unrelated nodes to either directory, so the
+ * smaller count is used. */
 static uint64_t count_waiting(struct kv_view *v, struct bytes of, size_t *bytes)
 {
     const uint64_t places = count_children(v, of, "/queue", bytes);

@@ -75,7 +75,7 @@ void metrics_put(struct metrics_out *o, double value, const char *labels)
     put_number(o->out, value);
 }
 
-/* The Prometheus format has three escapes. All other bytes are literal. */
+/* Escapes backslashes, quotes and newlines, as the Prometheus text format requires. */
 static void put_escaped(struct buf *out, struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++) {

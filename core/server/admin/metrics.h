@@ -2,15 +2,15 @@
  * docs/reference/metrics.md are generated from it.
  *
  * A metric is a count, is 0 or 1, or has a name that ends in its unit (seconds, bytes,
- * slots). Labels must have few enough values for a scraper: methods, members, functions
- * or quotas, but never sessions, clients or arbitrary paths. A row without a value in
- * metrics_values.c does not compile. */
+ * slots). Labels must have few enough values for a scraper: methods, members, functions or
+ * quotas, but never sessions, clients or arbitrary paths. The build fails if
+ * metrics_values.c computes no value for a row. */
 #ifndef CORE_SERVER_ADMIN_METRICS_H
 #define CORE_SERVER_ADMIN_METRICS_H
 
 #include "core/base/bytes.h"
 
-/*  type       name                       labels          what it tells */
+/*  type       name                       labels          description */
 #define METRICS(M)                                                                         \
     M(INFO, build, "version, level",                                                       \
       "Always 1. The `version` label is the server's Tidelock version. The `level` label " \

@@ -1,7 +1,7 @@
 /* system.h -- operating system statistics for this process and its disk.
  *
- * They are read on a libuv worker thread, because counting thousands of descriptors is
- * slow, and a hanging disk must be reported instead of waited for. */
+ * They are read on a libuv worker thread, so that neither a hanging disk nor counting
+ * thousands of descriptors blocks the event loop. */
 #ifndef CORE_SERVER_ADMIN_SYSTEM_H
 #define CORE_SERVER_ADMIN_SYSTEM_H
 

@@ -131,7 +131,7 @@ static void put_front(struct buf *out, struct service *s, const struct txn *t,
     if (t->session != 0) buf_printf(out, " session=%" PRIu64, t->session);
 }
 
-/* Writes one line per op, so that the log can be searched by path. */
+/* Writes one line per op, so that the audit log can be searched by path. */
 static void tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int64_t time_ms)
 {
     struct buf *out = &s->audit_log.lines;
@@ -140,7 +140,7 @@ static void tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int6
     struct op op;
 
     s->audit_log.told = zxid;
-    /* All lines share these parts. put_end() decodes the result of every op. */
+    /* The start and the end are the same on every line, so they are built only once. */
     put_front(&front, s, t, zxid, time_ms);
     put_end(&end, t);
     if (t->ops.len == 0) {

@@ -4,15 +4,15 @@
  *
  * Lines are derived from the Paxos log, which records the principal of each transaction
  * (`tidelockd log dump`), so every server has all of them. Logins, denied reads and
- * administrative requests appear only on the server that handled them. By default the log contains logins,
- * denials and actions that need the `admin` permission. With `audit = writes` it
- * contains every transaction. It never contains node data.
+ * administrative requests appear only on the server that handled them. By default the audit
+ * log contains logins, denials and actions that need the `admin` permission. With
+ * `audit = writes` it contains every transaction. It never contains node data.
  *
  * No request waits for the audit log. Lines that did not fit in the buffer, or were lost
  * in a crash, are regenerated from the Paxos log.
  *
- * Invariant A5: every transaction has its lines, or is covered by a line `missing
- * from=ZXID to=ZXID` because the Paxos log was truncated. */
+ * Invariant A5: no transaction's lines are lost silently. If they can no longer be
+ * regenerated, a line `missing from=ZXID to=ZXID` covers the transaction. */
 #ifndef CORE_SERVER_CLIENTS_AUDIT_LOG_H
 #define CORE_SERVER_CLIENTS_AUDIT_LOG_H
 

@@ -89,9 +89,9 @@ static int end(struct conn *c, int code)
     return code;
 }
 
-/* Closes a connection that exceeds a connection limit, and sends the reason. Only the
- * per-user limit also fails the handshake with an error. For the other limits, the client
- * should simply try another server. */
+/* Closes a connection that exceeds a connection limit, and sends the reason. For the
+ * per-user limit, returns ERR_BUSY, which fails the handshake. For other limits, returns
+ * ERR_PENDING, so that the client gets no handshake error and tries another server. */
 static int reject(struct conn *c, int code, const char *why)
 {
     if (c->wire->send_close_reason != NULL) c->wire->send_close_reason(c, why);
@@ -149,8 +149,8 @@ void auth_sweep(struct conn *c, uint64_t now_ms)
 
 /* --- after the handshake --- */
 
-/* Returns PRINCIPAL_UNCHECKED at format level 1, which cannot encode a principal. Root is the
- * only user at that level. */
+/* Returns PRINCIPAL_UNCHECKED at format level 1, whose requests cannot carry a principal.
+ * That level stores no users. */
 uint64_t auth_principal(const struct conn *c)
 {
     return c->service->names_travel ? c->who.key : PRINCIPAL_UNCHECKED;
@@ -216,8 +216,8 @@ void auth_turn(struct service *s)
 
     const struct replica_status status = driver_status(s->driver);
 
-    /* Requests include their principal from format level 2 on. A new cluster has no level
-     * yet, but includes it too: its requests run only after the level is set. */
+    /* Requests carry their principal from format level 2 on. They also do in a new cluster
+     * that has no format level yet, because the level is set before any request runs. */
     s->names_travel = status.level.number > LEVEL_FIRST || driver_is_new(s->driver);
     if (!s->names_travel) return;
     const uint64_t changed =

@@ -4,7 +4,7 @@
  *
  *     1  A key in its `hello`.
  *     2  A certificate. This cluster's server certificate has all permissions. Any other
- *        certificate identifies the user who has its URI, DNS name or IP address.
+ *        certificate identifies the user registered for its URI, DNS name or IP.
  *     3  The peer of a Unix socket. Root and the server's own user can read the data
  *        directory anyway, so they are `admin`.
  *     4  No credential. If the server authenticates clients, the user is `anybody`.

@@ -28,8 +28,8 @@ void early_error_make(struct job *j, int code, const char *why)
     early_error_take(j, &r, code, why);
 }
 
-/* ERR_NOT_ATTACHED is treated like success: the client gets its original error, although
- * the placeholder write did not consume the sequence number. */
+/* With ERR_NOT_ATTACHED, the placeholder write did not consume the sequence number. The
+ * client still gets the original error. */
 const struct early_error *early_error_answer(const struct job *j, int code)
 {
     return code == 0 || code == ERR_NOT_ATTACHED ? j->refusal : NULL;

@@ -22,8 +22,9 @@ struct early_error {
 void early_error_take(struct job *j, const struct request *r, int code, const char *why);
 /* Like early_error_take(), but decodes the request from the job's body, which must be valid. */
 void early_error_make(struct job *j, int code, const char *why);
-/* Returns the original error to send to the client. `code` is the result of the placeholder
- * write. Returns NULL if the client should get `code` instead. */
+/* Call with the result `code` of the placeholder write. Returns the error for which this
+ * server rejected the request. Returns NULL if the placeholder write failed, in which case
+ * the client gets `code`. */
 const struct early_error *early_error_answer(const struct job *j, int code);
 
 #endif

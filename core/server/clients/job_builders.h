@@ -21,7 +21,7 @@ void job_build_attach(struct job *j, uint64_t session, struct bytes secret);
 void job_build_renew(struct job *j, uint64_t session);
 void job_build_close(struct job *j, uint64_t session);
 
-/* --- requests that go through the log --- */
+/* --- requests that go through the Paxos log --- */
 
 /* Builds the job for a write that has no builder of its own. If the request names a session,
  * that session must be attached. */

@@ -32,8 +32,9 @@ bool hidden_is(struct hidden *h, struct bytes path, bool name_only);
 
 /* True if the connection is authenticated, or unauthenticated clients have permissions. */
 bool conn_is_known(const struct conn *c);
-/* Check a cluster permission for the connection. conn_is_granted() only tests the rules.
- * conn_require() returns whether the request may proceed, and records any denial. */
+/* Both functions check a cluster permission of the connection. conn_is_granted() only
+ * evaluates the rules. conn_require() also records a denial, and returns whether the
+ * request may proceed. */
 bool conn_is_granted(const struct conn *c, enum cluster_permission permission);
 bool conn_require(const struct conn *c, enum cluster_permission permission);
 /* Whether a rule lets the connection's user deploy some recipe. */

@@ -1,10 +1,10 @@
 /* replies.h -- routes a job's response to its connection.
  *
  * Usually the response goes directly into the connection's output. Some protocols match
- * responses to requests only by position (client_protocol.in_order). There, a response
- * is buffered until all earlier responses are sent. Writes still run concurrently. A
- * read runs only when its response is next (dispatch.c), so any change that it shows has
- * already been sent as an event.
+ * responses to requests only by position (client_protocol.in_order). There, a response is
+ * buffered until all earlier responses are sent. Writes still run concurrently. A read runs
+ * only when all earlier responses are sent (dispatch.c). The client therefore receives a
+ * change's watch event before any read result that shows the change.
  *
  * Invariant R1: with such a protocol, responses are sent for requests 1, 2, 3, ... in
  * order. */
@@ -22,8 +22,9 @@ static inline bool reply_is_due(const struct job *j)
 /* Returns the buffer for the response. Call reply_end() before beginning another
  * response. */
 struct buf *reply_begin(struct job *j);
-/* Finishes a response in an `in_order` protocol, and returns true if it was sent. If earlier
- * responses are outstanding, removes the job from its list and buffers it with its response. */
+/* Finishes a response in an `in_order` protocol, and returns true if it was sent. If an
+ * earlier request is still unanswered, returns false and keeps the job and its response
+ * until reply_next() sends the response. */
 bool reply_end(struct job *j);
 /* Call after a response was sent. Sends the next buffered response if it is now due, and
  * returns its finished job. Otherwise returns NULL. */

@@ -1,8 +1,8 @@
 /* slow_log.h -- records the slowest recent requests and what happened while they ran,
  * for `tidelock why slow`.
  *
- * Recipe calls may wait by design. They have their own slots, so that they never
- * displace other requests. */
+ * Recipe calls may wait by design. They are recorded in a separate table, so that they
+ * never displace other requests. */
 #ifndef CORE_SERVER_CLIENTS_SLOW_LOG_H
 #define CORE_SERVER_CLIENTS_SLOW_LOG_H
 

@@ -1,9 +1,9 @@
 /* backup_snapshot.h -- lends the state's snapshot (core/state/state.h) to a backup while
  * no peer needs it.
  *
- * A lagging peer has priority and takes the snapshot away, which
- * backup_snapshot_is_open() reports. These functions may also be called after the driver
- * has closed. No snapshot is available then. */
+ * A lagging peer has priority. If it takes the snapshot away, backup_snapshot_is_open()
+ * returns false. These functions may also be called after the driver has closed. No
+ * snapshot is available then. */
 #ifndef CORE_SERVER_LOOP_BACKUP_SNAPSHOT_H
 #define CORE_SERVER_LOOP_BACKUP_SNAPSHOT_H
 

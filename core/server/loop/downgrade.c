@@ -1,11 +1,11 @@
 /* downgrade.c -- makes the stored data readable by the previous version after a
  * rollback.
  *
- * Once the cluster's format level is lowered, nothing is written in the higher format.
- * The log still contains such entries, because it is kept for peers and watches. The
- * server therefore flushes the state past them, deletes those log files (log_part()),
- * and then records the lower level in its identity file. A peer that needs those slots
- * gets a snapshot, and a watch gets `lagged`. */
+ * Once the cluster's format level is lowered, nothing is written in the higher format. The
+ * Paxos log still contains entries in that format, because old entries are kept for peers
+ * and watches. The server therefore flushes the state past them, deletes those log files
+ * (log_part()), and then records the lower level in its identity file. A peer that needs
+ * those slots gets a snapshot, and a watch gets `lagged`. */
 #include "core/base/log.h"
 #include "core/server/loop/driver_inside.h"
 

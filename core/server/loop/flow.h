@@ -1,7 +1,7 @@
 /* flow.h -- assigns requests to the flows of the fair queue (core/replica/fair.h).
  *
- * A user is identified by a 24-bit hash. Collisions are rare, and only make two users
- * share their place in the rotation. */
+ * A user is identified by a 24-bit hash. Collisions are rare, and only make the queue treat
+ * two users as one. */
 #ifndef CORE_SERVER_LOOP_FLOW_H
 #define CORE_SERVER_LOOP_FLOW_H
 

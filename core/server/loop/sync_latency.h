@@ -1,8 +1,8 @@
 /* sync_latency.h -- measures how long the log takes to make a write durable.
  *
- * The end is measured on the log's thread, because a busy event loop would notice it
- * late and blame the disk. One write is measured at a time, since one sync covers many
- * writes. The log's thread calls sync_latency_durable(), and the event loop calls the
+ * The completion time is taken on the log's thread. Otherwise the delay of a busy event
+ * loop would count as disk latency. One write is measured at a time, since one sync covers
+ * many writes. The log's thread calls sync_latency_durable(), and the event loop calls the
  * other functions. Pure: times are inputs. */
 #ifndef CORE_SERVER_LOOP_SYNC_LATENCY_H
 #define CORE_SERVER_LOOP_SYNC_LATENCY_H

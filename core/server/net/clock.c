@@ -19,8 +19,8 @@ static _Thread_local struct {
     int64_t base; /* the wall time that this server uses, minus CLOCK_BOOTTIME */
     /* True if the newest time in the applied state is ahead of the wall clocks. */
     bool ahead;
-    /* While `ahead` is set, the time advances at half speed. It starts from slow_ms, at the
-     * CLOCK_BOOTTIME value since_ms. */
+    /* While `ahead` is set, this server's time advances at half speed. The slowdown began
+     * at the wall time `slow_ms`, when CLOCK_BOOTTIME was `since_ms`. */
     int64_t slow_ms, since_ms;
     struct clock_faults faults;
     /* When the "clock is off" and "time is ahead" warnings were last logged, or 0 if never. */

@@ -50,7 +50,7 @@ struct keyring *keyring_open(uv_loop_t *loop, const struct keyring_config *confi
 void keyring_close(struct keyring *k);
 void keyring_free(struct keyring *k);
 
-/* Days until the first certificate in this server's chain expires, or
+/* Returns the days until the earliest expiry in this server's certificate chain, or
  * TLS_DAYS_NEVER. */
 static inline int32_t keyring_days(const struct keyring *k)
 {

@@ -1,8 +1,8 @@
 /* tls_accept.h -- detects TLS on an accepted connection, and decrypts its input.
  *
  * One port accepts both plaintext and TLS. Only TLS starts with the byte 0x16. The owner
- * passes all received bytes to tls_accept_take(), and gets the plaintext in a callback.
- * What it appends to `out` is encrypted if the input was.
+ * passes all received bytes to tls_accept_take(), and gets the plaintext in a callback. On
+ * a TLS connection, the bytes that the owner appends to `out` are encrypted.
  *
  *     FRESH       -> PLAIN        the first byte is not TLS, or the server has no keys
  *     FRESH       -> HANDSHAKING  the first byte is TLS

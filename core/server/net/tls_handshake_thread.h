@@ -3,11 +3,11 @@
  * A handshake costs as much CPU as about 100 requests. Low-priority threads run them, so a
  * burst of new connections does not delay established connections. Pending handshakes are
  * served round-robin by source address, so a flood from one address delays only that
- * address. Within an address, handshakes that have begun come first. Otherwise, no handshake
- * of a burst would finish before all of them had begun.
+ * address. For each address, handshakes in progress take priority over new ones, so that
+ * the first handshakes of a burst finish early.
  *
- * The first thread starts with the first handshake. Further threads start when more than
- * HANDSHAKES_PER_THREAD steps wait for each thread. */
+ * The first thread starts with the first handshake. Further threads start when the backlog
+ * exceeds HANDSHAKES_PER_THREAD steps per thread. */
 #ifndef CORE_SERVER_NET_TLS_HANDSHAKE_THREAD_H
 #define CORE_SERVER_NET_TLS_HANDSHAKE_THREAD_H
 

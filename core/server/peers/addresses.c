@@ -144,9 +144,9 @@ static bool other_moved(struct peers *p, const struct member *m, struct address 
 }
 
 /* True if this server's actual address differs from its address in the membership record.
- * Sets *now to the actual address: the one that peers report having dialed, or the
- * configured address if no peer is connected. A peer on an older release reports nothing,
- * and is assumed to have dialed the recorded address. */
+ * Sets *now to the actual address, which is the address that peers report having dialed. If
+ * no peer is connected, the configured address is used. A peer on an older release reports
+ * no address, and is assumed to have dialed the recorded one. */
 static bool self_moved(struct peers *p, const struct member *m, struct address *now)
 {
     struct address known = { 0 }, told;

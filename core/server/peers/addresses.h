@@ -7,13 +7,13 @@
  *
  * A link therefore tries the recorded address, then the reported address, then the
  * configured address. The address that a member listens on may be valid only inside a
- * container, so it is tried only after the others have failed for a while. The
- * responding server must have the member's incarnation, so a wrong guess costs only a
- * connection.
+ * container, so it is tried only after the others have failed for a while. Trying a wrong
+ * address is harmless, because a link rejects a server that does not have the member's
+ * incarnation.
  *
  * When the leader reaches a member at a new address and the recorded address does not
  * respond, it updates the membership record. Servers that were down or that join later
- * learn the address from there. */
+ * learn the address from that record. */
 #ifndef CORE_SERVER_PEERS_ADDRESSES_H
 #define CORE_SERVER_PEERS_ADDRESSES_H
 

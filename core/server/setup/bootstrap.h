@@ -1,13 +1,14 @@
 /* bootstrap.h -- `bootstrap = auto`: decides whether an initial member with an empty
  * data directory creates a cluster or joins one.
  *
- * The server starts as an initial member, and a cluster is created once all members report that
- * they are new (core/server/README.md). If this server has lost its data directory, the cluster
- * already exists and a member rejects it. The process then restarts and joins that cluster.
- * This is safe because it has made no Paxos promise yet.
+ * The server starts as an initial member, and a cluster is created once all members report
+ * that they are new (core/server/README.md). If this server has lost its data directory,
+ * the cluster already exists and a member rejects it. The process then restarts and joins
+ * that cluster. This is safe because the server has made no Paxos promise from the empty
+ * directory.
  *
  * The restart executes the same program with the same arguments and an additional
- * environment variable, so nothing that the first start opened remains. */
+ * environment variable, so no file or socket from the first start stays open. */
 #ifndef CORE_SERVER_SETUP_BOOTSTRAP_H
 #define CORE_SERVER_SETUP_BOOTSTRAP_H
 

@@ -24,8 +24,8 @@ int answer_read(struct buf *out, struct job *j);
 void answer_put_stat(struct buf *out, const struct stat_view *s);
 void answer_put_age(struct buf *out, const struct job *j);
 
-/* Sends ERR_TOO_LARGE, because the listing would have to skip too many unreadable nodes. A
- * listing with fewer unreadable nodes succeeds, and is marked `partial`. */
+/* Sends ERR_TOO_LARGE for a listing that would have to skip too many unreadable nodes (see
+ * HIDDEN_MAX). */
 int answer_too_hidden(struct buf *out, const struct job *j);
 
 /* Encodes one page of a subtree whose root exists. Returns 0, or the error code sent. */

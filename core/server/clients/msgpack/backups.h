@@ -19,8 +19,8 @@ enum { BACKUP_CHUNK_BYTES = 256 << 10, BACKUP_HOLD_MS = 10000 };
 struct backups {
     struct conn *reader;
     bool open; /* the backup holds the snapshot */
-    /* The slot of the snapshot. Before the snapshot is open, this is the slot up to which the
-     * state must be flushed. */
+    /* The slot of the snapshot. Until the snapshot is open, the slot up to which the state
+     * must first be flushed. */
     uint64_t slot;
     bool asked; /* a request is waiting for its response */
     uint32_t msgid;

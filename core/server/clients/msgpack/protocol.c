@@ -210,7 +210,9 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
     return true;
 }
 
-/* Charges the work as well as the response, because a long search can have a short response. */
+/* Handles a method that is answered immediately, and charges the connection for it. The
+ * cost is the response's size plus the work done, because a long search can have a short
+ * response. */
 static bool answered_and_charged(struct conn *c, const struct rpc_message *m)
 {
     if (c->greeted && rpc_method_needs(m->method) == NEEDS_NODES) return false;
@@ -342,7 +344,7 @@ static bool is_audited(const struct rpc_message *m, const struct rpc_values *v)
 {
     const enum method_needs needs = rpc_method_needs(m->method);
 
-    /* Only the first request of a backup is logged. */
+    /* Only the first request of a backup is written to the audit log. */
     if (m->method == METHOD_BACKUP_READ) return v->BACKUP_READ.slot.number == 0;
     return needs == NEEDS_ADMIN || needs == NEEDS_MONITOR || needs == NEEDS_SERVER;
 }

@@ -52,8 +52,8 @@ int requests_watch(struct rpc_values *v, struct job *j)
 
 int requests_unwatch(struct rpc_values *v, struct job *j)
 {
-    /* Release the watch's lease now instead of when the job runs. The job could be queued
-     * behind a write that is waiting for this lease. */
+    /* Release the watch's lease immediately. If the job released it, the job could deadlock
+     * behind an earlier write that waits for this lease. */
     leases_release(j->conn, v->UNWATCH.watch.number);
     j->class = JOB_LOCAL;
     j->kind = JOB_UNWATCHES;

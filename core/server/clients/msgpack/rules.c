@@ -166,7 +166,7 @@ int rules_answer(struct buf *out, const struct job *j)
                       "the permission to check must be read, create, write, delete, admin, "
                       "backup, monitor or the name of a recipe");
     }
-    meter_add(j->conn, RULES_MAX); /* the search for the deciding rule */
+    meter_add(j->conn, RULES_MAX); /* charges for finding the deciding rule */
     permissions_explain(&q->permissions, q->machine->tally.access_zxid, name, word, path,
                         &verdict);
     rpc_response_begin(out, j->id);

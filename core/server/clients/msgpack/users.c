@@ -261,8 +261,8 @@ static bool text_of(void *ctx, struct bytes user, struct bytes *text)
     return true;
 }
 
-/* Checks that a user's stored rules are still valid. They may not be if an earlier release
- * stored them, or if they inherit from a user that has since changed. */
+/* Checks that a user's stored rules are still valid. Rules can be invalid if an earlier
+ * release stored them, or if they inherit from a user whose rules have changed. */
 static bool check_rules(struct listing *l, struct bytes user, struct bytes text)
 {
     const struct rules_source source = { .ctx = l, .text_of = text_of };

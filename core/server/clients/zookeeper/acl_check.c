@@ -157,9 +157,9 @@ void zk_put_ids(struct buf *out, const struct conn *c)
 
 /* --- ACLs --- */
 
-/* The maximum size of the hash table that detects duplicate ACL entries. It must hold twice
- * the entries of the largest ACL, because `auth` entries are inserted both before and after
- * expansion. */
+/* The maximum size of the hash table that detects duplicate ACL entries. An `auth` entry is
+ * inserted both before and after its expansion, so the table must hold twice as many
+ * entries as the largest ACL. */
 enum { SEEN_MAX = 4096 };
 static_assert(2 * (ACL_BYTES_MAX / 16 + IDS_MAX + 2) < SEEN_MAX, "the table never fills");
 

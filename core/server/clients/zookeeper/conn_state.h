@@ -41,7 +41,7 @@ struct zk_conn {
     bool spoke;           /* the client has sent a message since the last renewal */
     struct buf logins;    /* the client's authenticated identities (core/tree/acl.h) */
     uint32_t ids_count;
-    bool sends_identities; /* all further writes carry the identities (writes.h) */
+    bool sends_identities; /* every later write includes `logins` (writes.h) */
     bool is_super;         /* the client is the superuser */
     bool has_sasl_user;    /* the client has completed a SASL login */
     bool asked_sasl;       /* the client tried SASL, which is not configured */

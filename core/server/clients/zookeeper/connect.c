@@ -128,8 +128,9 @@ bool zk_is_fenced(const struct conn *c)
     return driver_queries(c->service->driver)->machine->level.number >= LEVEL_0_3;
 }
 
-/* The epoch is the session's sequence number plus 1. That number is tracked at every format
- * level, so connections opened before an upgrade to level 3 also get the right epoch. */
+/* A connection's epoch is the session's sequence number plus 1. The sequence number exists
+ * at every format level, so a connection that was opened before the upgrade to level 3 also
+ * has a valid epoch. */
 void zk_fence_request(struct conn *c, struct request *r, bool ephemeral)
 {
     struct zk_conn *own = zk_conn_of(c);

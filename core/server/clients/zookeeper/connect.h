@@ -25,8 +25,9 @@ void zk_connect_rejected(struct buf *out, struct job *j, int code);
 /* Whether the cluster's format level allows fenced writes. */
 bool zk_is_fenced(const struct conn *c);
 /* Adds the connection's session and epoch to a write, so that the leader can reject writes
- * from the session's earlier connections. Format levels below 3 have no epochs: only writes
- * that create ephemeral nodes get the session, along with a sequence number. */
+ * from the session's earlier connections. Format levels below 3 have no epochs. There, a
+ * write that creates an ephemeral node gets the session and a sequence number, and other
+ * writes are sent unchanged. */
 void zk_fence_request(struct conn *c, struct request *r, bool ephemeral);
 
 /* Closes the session's connection if `t` repeats a sequence number. Below format level 3, a

@@ -91,7 +91,7 @@ void zk_multi_ask(struct job *j, struct bytes body)
 static void put_failed(struct buf *out, const struct job *j, const struct result *r,
                        const struct zk_reply_context *note)
 {
-    /* An error of the whole request is reported for the first operation. */
+    /* If the whole request failed, the first operation is reported as the cause. */
     int64_t failing = r->index > (int64_t) j->guards ? r->index - j->guards : 0;
     const bool refused =
         note->error != 0 && note->error != ZK_WRONG_PATH && failing == note->failing;

@@ -115,9 +115,9 @@ static int32_t read_names(struct buf *out, struct job *j, struct bytes path)
     return ZK_TOO_LARGE;
 }
 
-/* Appends the names of a node's children. A long list must have been collected in advance
- * (large_listing.h). If it was not, because it has only just grown, returns ZK_NOT_GATHERED
- * and the client must retry. */
+/* Appends the names of a node's children. A long list must be collected in advance
+ * (large_listing.h). Returns ZK_NOT_GATHERED if that has not happened yet, for example
+ * because the list has only just become long. */
 static int32_t put_names(struct buf *out, struct job *j, struct bytes path, uint64_t count)
 {
     struct kv_view *v = driver_view(j->conn->service->driver);

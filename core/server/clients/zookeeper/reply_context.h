@@ -1,4 +1,4 @@
-/* reply_context.h -- remembers the details of a write that its reply needs and the log's
+/* reply_context.h -- remembers the details of a write that its reply needs and the leader's
  * result lacks: the operations of a multi, and the path of a sequential create.
  *
  * Entries are kept in request order, so a lookup usually finds the first entry. */

@@ -43,8 +43,8 @@ static bool is_missing(struct kv_view *v, const char *path)
     return !node_read(v, bytes_str(path), &n);
 }
 
-/* Returns the number to add to a node's stored child count for ZooKeeper clients. They see
- * special nodes that are not stored yet, and do not see hidden nodes. */
+/* Returns the correction to a node's stored child count for ZooKeeper clients. It adds the
+ * special nodes that are not stored yet, and subtracts the hidden nodes. */
 static uint64_t children_more(struct kv_view *v, struct bytes path)
 {
     if (bytes_equal(path, BYTES_LIT("/"))) {
@@ -126,8 +126,8 @@ int32_t zk_children_put(struct buf *out, struct conn *c, struct bytes path,
                         uint64_t steps_max)
 {
     struct kv_view *v = driver_view(c->service->driver);
-    /* A listing that must finish in one pass fails at `steps_max`. Count only its CPU work,
-     * so that a slow disk cannot make it fail. */
+    /* With METER_ATOMIC_STEPS, the request fails if the listing exceeds `steps_max`. Only
+     * CPU work counts in that case, so that a slow disk cannot cause the failure. */
     uint64_t (*const steps)(const struct service *) =
         steps_max == METER_ATOMIC_STEPS ? meter_cpu_steps : meter_steps;
     bool stops = false;
@@ -144,8 +144,8 @@ int32_t zk_children_put(struct buf *out, struct conn *c, struct bytes path,
         if (zk_child_is_hidden(path, buf_bytes(&name))) continue;
         jute_put_bytes(out, buf_bytes(&name));
         meter_add(c, METER_NAME_STEPS + path.len / WATCH_STEP_BYTES);
-        /* Allow extra work for long names, so that they do not fail a listing that is
-         * within the size limit. */
+        /* Long names cost more steps to read, so raise the step limit with each name's
+         * length. Otherwise a listing could fail although it fits in ZK_NAMES_BYTES_MAX. */
         if (steps == meter_cpu_steps) steps_max += name.len / 2;
         stops = ++count > ZK_NAMES_MAX || out->len > end || steps(c->service) > steps_max;
     }
@@ -174,7 +174,8 @@ bool zk_path_is_malformed(struct bytes path)
            memchr(path.ptr, '\0', path.len) != NULL;
 }
 
-/* ZooKeeper validates paths as UTF-16, and rejects the surrogates of characters above U+FFFF. */
+/* True if the path has a character above U+FFFF. ZooKeeper rejects such a path, because
+ * Java stores the character as a UTF-16 surrogate pair. */
 static bool is_above_java(struct bytes path)
 {
     for (size_t i = 0; i < path.len; i++) {

@@ -77,8 +77,9 @@ static bool fits_share(struct conn *c, struct bytes path, enum zk_watch kind)
 int zk_watch(struct job *j, struct bytes path, enum zk_watch kind)
 {
     if (!fits_share(j->conn, path, kind)) return JUTE_QUOTA_EXCEEDED;
-    /* Refresh the ACL index now, because the watch's events are checked against it. By the
-     * time a delete event is sent, the node's ACL record is gone. */
+    /* Refresh the ACL index now, because this watch's events are checked against it. A
+     * refresh at the time of a delete event would be too late: the node's ACL record is
+     * deleted with the node. */
     (void) zk_legacy_acls(j->conn);
     if (!arm(j->conn, path, kind)) j->ends = true;
     return JUTE_OK;
@@ -188,10 +189,10 @@ static bool may_hear(struct conn *c, const struct event *e, uint64_t zxid)
            zk_acl_allows(c, zk_acl_of(c, zxid, e->path, &n).list, ACL_READ);
 }
 
-/* True if the creation of a special node such as /zookeeper must be reported as a data
- * change. Clients believe that these nodes always exist, so a create event would be wrong.
- * The change is reported if data was set, or if the event consumes a one-shot data
- * watch. */
+/* Decides what a watch reports when a special node such as /zookeeper is first stored.
+ * Clients assume that the node always existed, so they must not get a create event. Returns
+ * true to send a data-change event instead: if the node's data was set, or if the watch is
+ * a one-shot data watch, which this event uses up. */
 static bool storing_is_a_change(struct conn *c, const struct event *e, uint64_t watch)
 {
     struct node n;

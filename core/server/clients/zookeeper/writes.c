@@ -166,9 +166,9 @@ int zk_want_take(struct conn *c, const struct jute_ask *ask, struct zk_write_ops
 
 /* --- requests --- */
 
-/* True if this write must include the client's identities. Once true, it stays true for the
- * connection. This preserves write order under a 0.2.0 leader, which rejects writes with
- * identities but would accept a later write without them. */
+/* True if this write must include the client's identities. After one such write, all later
+ * writes of the connection include them too. A 0.2.0 leader rejects writes with identities,
+ * and must not accept a later write after rejecting an earlier one. */
 static bool sends_identities(struct conn *c, const struct zk_write_ops *ops)
 {
     struct zk_conn *own = zk_conn_of(c);
@@ -214,7 +214,8 @@ bool zk_wants_send(struct job *j, const struct zk_write_ops *ops)
     if (fits) {
         zk_fence_request(j->conn, &r, ops->ephemeral);
         job_build_write(j, &r);
-        /* The session must still be on this connection. */
+        /* Setting j->session makes dispatch.c reject the job if the session is no longer
+         * attached to this connection. */
         j->session = zk_conn_of(j->conn)->session;
     }
     buf_fini(&all);
@@ -284,8 +285,8 @@ static bool is_from_old_leader(struct conn *c, const struct result *r)
 
 bool zk_write_has_no_reply(const struct job *j, const struct result *r)
 {
-    /* A guard fails if a 0.2.0 leader has an ACL that this server has not applied yet.
-     * ZooKeeper has no error for this case. */
+    /* The guard that no ACL exists (put_guards()) fails if the leader has stored an ACL
+     * that this server has not applied yet. ZooKeeper has no error for this case. */
     if (r->code == ERR_NODE_EXISTS && r->index >= 0 && r->index < (int64_t) j->guards)
         return true;
     return r->code != 0 && (zk_error_of(r->code) == 0 || is_from_old_leader(j->conn, r));

@@ -1,9 +1,9 @@
-/* writes.h -- the ZooKeeper requests that go through the log.
+/* writes.h -- the ZooKeeper requests that go through the Paxos log.
  *
- * A write changes nothing once its session has expired or, from format level 3 on, has moved to
- * another connection (connect.h). Below level 3, a write can be given the result of a write
- * from the session's previous connection. The client never sees that result, but the server
- * still decodes it.
+ * A write changes nothing once its session has expired or, from format level 3 on, has
+ * moved to another connection (connect.h). Below level 3, the session's old and new
+ * connections can use the same sequence number, so a write can receive another write's
+ * result. The server must decode such a result safely, and never sends it to the client.
  *
  * This server only validates the arguments. The leader checks the ACLs, with the identities that
  * the write carries (core/machine/resolver/zookeeper_writes.h). A leader of release 0.2.0 cannot
