@@ -1,5 +1,5 @@
-/* user_refused.c -- `tidelock user refused`: lists denied requests. It also lists requests that
- * would be denied if access were closed.
+/* user_refused.c -- `tidelock user refused`: lists denied requests. It also lists requests
+ * that would be denied with `access = closed`.
  *
  * Each server reports its own denials. Identical entries from several servers describe the same
  * requests, so their counts are not added up. */
@@ -18,7 +18,8 @@
 enum { DENIALS_MAX = 10000, SEQUENCE_DIGITS = 10 };
 
 struct refused_row {
-    /* Identifies equal requests: user, do, path and needs, each with a length prefix. */
+    /* The fields "user", "do", "path" and "needs", each with a length prefix. Entries with
+     * equal fields and the same key are merged. */
     struct buf what;
     uint64_t key, time_ms, count;
     bool deny_rule; /* a deny rule blocks the request, so no allow rule would help */

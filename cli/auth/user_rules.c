@@ -78,9 +78,9 @@ static int change_retrying(const struct options *o, struct remote *remote,
     return code;
 }
 
-/* Rewrites the words `backup` and `monitor` as the cluster permissions @backup and
- * @monitor. Returns false if the rule has neither word. Try the original rule first,
- * because these words can also be recipe names. */
+/* Replaces the words `backup` and `monitor` in the rule with the cluster permissions
+ * @backup and @monitor. Returns false if the rule has neither word. Either word may name a
+ * recipe instead, so call this only after the rule as typed was rejected or not found. */
 static bool respell(struct rule_change *c)
 {
     const bool differs = rules_spell_cluster_words(buf_bytes(&c->rule), NULL, &c->text);

@@ -4,8 +4,8 @@
  * releases that node. The other machines wait. If BACKUP_LAST is unchanged afterwards,
  * the holder has failed and one of them takes the backup.
  *
- * A cluster with full disks cannot grant the lock. It needs a backup all the more, so the backup
- * is then taken without the lock. */
+ * A cluster with full disks cannot grant the lock. The backup is then taken without the
+ * lock. */
 #ifndef CLI_BACKUP_LOCK_H
 #define CLI_BACKUP_LOCK_H
 

@@ -94,8 +94,8 @@ static bool is_among_largest_losses(const struct retention_backup *all, size_t c
     return larger < RETENTION_LOSSES_MAX;
 }
 
-/* Keeps the backups on both sides of a large drop in size. Later runs need both to detect the
- * drop again. */
+/* Keeps the backups just before and just after a large drop in size. If the later backup
+ * were deleted, the next run might not detect the drop. */
 void retention_keep_before_accidents(const struct retention_rules *rules, int64_t now,
                                      struct retention_backup *all, size_t count)
 {

@@ -1,9 +1,9 @@
 /* retention.h -- decides which backups in a directory are kept.
  *
- * "24h,14d,8w" keeps one backup per hour for 24 hours, one per day for 14 days and one per week
- * for 8 weeks. Each period (in UTC) keeps its newest backup. Periods without a backup do not
- * count. A few extra backups are kept, so that a backup taken just after an accident does not
- * displace the last good one. Pure. */
+ * "24h,14d,8w" keeps one backup per hour for 24 hours, one per day for 14 days and one per
+ * week for 8 weeks. Each period (in UTC) keeps its newest backup. A period without a backup
+ * does not count towards these numbers. A few extra backups are kept, so that a backup
+ * taken just after an accident does not displace the last good one. Pure. */
 #ifndef CLI_BACKUP_RETENTION_H
 #define CLI_BACKUP_RETENTION_H
 

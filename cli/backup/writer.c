@@ -133,8 +133,8 @@ int backup_output_open(struct backup_output *t, const struct options *o, const c
     return t->fd < 0 ? backup_report_error(o, name, "open it") : 0;
 }
 
-/* Writes the data to disk gradually. One large sync at the end would stall the log of a server
- * on the same disk. A failure here is harmless. */
+/* Writes the data to disk gradually. One large sync at the end would delay the Paxos log
+ * writes of a server that uses the same disk. A failure here is harmless. */
 static void sync_some(struct backup_output *t)
 {
     if (t->part[0] == '\0' || t->bytes - t->synced < SYNC_BYTES) return;

@@ -271,9 +271,9 @@ static int restart_in_turn(struct restart *r)
     return restart_now(r);
 }
 
-/* Returns the index of a server that rejected this client, or -1. Such a server is running
- * and must not be mistaken for one that is down. The server to restart (`here`) is always
- * checked. Its peers are checked only if none of them accepted the client. */
+/* Returns the index of a server that rejected this client, or -1. Such a server is running,
+ * and must not be treated as down. Checks the server to restart (`here`) first. Checks the
+ * other servers only if `here` alone accepted this client. */
 static int find_rejecting(const struct restart *r, int here)
 {
     if (probes[here].rejection != 0) return here;

@@ -124,8 +124,8 @@ static void evaluate(struct status_checks *a, const struct probe *probes)
 }
 
 /* Marks the servers that reject our key although another server accepts it. Keys are
- * replicated, so all servers should agree. Unix sockets need no key, so their responses do not
- * count. */
+ * replicated, so all servers should agree. Servers that were reached over a Unix socket are
+ * ignored, because a socket needs no key. */
 static void compare_keys(struct status_checks *a, const struct probe *probes,
                          const struct servers *servers)
 {
@@ -223,8 +223,8 @@ static bool is_majority(uint32_t ids, uint32_t voters)
     return __builtin_popcount(ids & voters) > __builtin_popcount(voters) / 2;
 }
 
-/* A server with a full disk normally does not count towards the quorum. The exception is a
- * cluster in which most disks are full, because that cluster rejects new data anyway. */
+/* A server with a full disk normally does not count towards the quorum. It does count if no
+ * majority of voters has free space, because the cluster then rejects new data anyway. */
 bool status_checks_can_spare(const struct status_checks *a, uint32_t id)
 {
     if (a->leader < 0 || !a->at[a->leader].serving || id < 1 || id > NODES_MAX)

@@ -76,10 +76,12 @@ bool status_checks_are_consistent(const struct status_checks *a);
 int status_checks_tolerates(const struct status_checks *a);
 /* True if the cluster keeps its quorum while server `id` is stopped. */
 bool status_checks_can_spare(const struct status_checks *a, uint32_t id);
-/* Prints one line for each server that lacks the key. Needs no leader. */
+/* Prints one line for each server that rejects a key that another server accepts. Works
+ * without a leader. */
 void status_checks_print_split(const struct status_checks *a, const struct servers *servers,
                                const char *command);
-/* Prints one line for each other problem, with the remedy. */
+/* Prints one line for each problem that status_checks_print_split() does not report, with
+ * the remedy. */
 void status_checks_print(const struct status_checks *a, const char *command);
 
 #endif

@@ -1,7 +1,8 @@
 /* upgrade.c -- `tidelock upgrade`: shows and changes the cluster's format level.
  *
- * Each server reports its own levels, so `status` also works without a leader. A change is
- * sent to the leader. It names the target level, so it is safe to retry. */
+ * Each server reports its own levels, so `status` also works without a leader. A request to
+ * change the level goes to the leader. The request names the target level, so it is safe to
+ * retry. */
 #include <stdio.h>
 #include <unistd.h>
 

@@ -76,8 +76,8 @@ static bool find_value(const char *key, char *value, size_t size)
 static char optional_tls[512];
 
 /* Lets root authenticate to other servers with the local server's certificate. With `access
- * = closed`, the certificate is used immediately. In other modes some servers may lack TLS,
- * so it is used only after credentials_offer_certificate(). */
+ * = closed`, the certificate is always used. In other modes some servers may lack TLS, so
+ * the certificate is used only after credentials_offer_certificate(). */
 static void take_certificate(void)
 {
     char access[32] = "closed", tls[sizeof optional_tls];
@@ -157,8 +157,9 @@ static void take_configured_servers(struct options *o)
     take_certificate();
 }
 
-/* Makes root use the local server's admin socket if no server was named. Root can thus always
- * get in, and can create the first user. Naming that socket explicitly has the same effect. */
+/* Makes root use the local server's admin socket if no server was named, so that root can
+ * always connect and create the first user. With that socket, whether chosen here or named
+ * by the user, root also uses the local server's certificate. */
 static void take_socket(struct options *o, bool wants_servers)
 {
     char data[512] = DATA_USUAL;

@@ -12,12 +12,13 @@
 
 void interrupt_catch(void);
 void interrupt_release(void);
-/* Deletes this file if a signal ends the process. Signals stay caught until the function is
- * called with NULL. `path` is borrowed. */
+/* Registers a file to delete if a signal terminates the process. `path` is borrowed. Until
+ * a call with NULL unregisters the file, interrupt_release() leaves the signal handlers
+ * installed. */
 void interrupt_unlinks(const char *path);
 
-/* Makes the command treat a closed pipe on standard output as SIGPIPE, without waiting for
- * the next write. This lets `tidelock watch /a | head -1` exit. */
+/* Acts as if SIGPIPE had arrived as soon as the reader of standard output exits, without
+ * waiting for the next write. This lets `tidelock watch /a | head -1` exit. */
 void interrupt_without_reader(void);
 
 /* Like poll(2), for up to 4 descriptors. Also returns if a signal arrived earlier. */

@@ -37,8 +37,7 @@ static bool has_quorum(void)
 }
 
 /* True if the cluster is still bootstrapping: no responding server has joined it yet.
- * Servers of release 0.1.0 do not report whether they have joined, so they are assumed to
- * have. */
+ * Servers of release 0.1.0 do not report this, and count as joined. */
 static bool is_bootstrapping(void)
 {
     for (size_t i = 0; i < servers.count; i++) {
@@ -218,8 +217,8 @@ static bool has_responded(uint32_t node)
     return false;
 }
 
-/* True if `address` no longer belongs to a cluster member. If the address does not respond,
- * this is known only when every member has responded and advertises a different address. */
+/* True if `address` no longer belongs to a cluster member. An address that does not respond
+ * is obsolete only if every member has responded and advertises a different address. */
 static bool is_obsolete(size_t i, const char *address)
 {
     if (statuses.leader < 0 || statuses.foreign[i]) return false;

@@ -139,8 +139,8 @@ static void put_holder(struct why *w, const struct layout *l, const struct node_
 }
 
 /* Prints the number of waiting calls, and the first waiter. Each waiter has one child in
- * PATH/queue and one in PATH/calls. Either node may also have unrelated children from
- * nested locks, so the smaller child count is used. */
+ * PATH/queue and one in PATH/calls. A nested lock can add unrelated children to either
+ * directory, so the smaller count is used. */
 static void put_queue(struct why *w, const char *path)
 {
     const struct node_stat queue = stat_of(w, path, "/queue");

@@ -171,7 +171,7 @@ size_t children_kill(void)
         const long pid = strtol(at, &end, 10);
         if (end == at) break;
         if (*end == '\0') break;    /* truncated: a complete PID ends with a space */
-        kill((pid_t) pid, SIGKILL); /* the PID is not reused until we reap it */
+        kill((pid_t) pid, SIGKILL); /* a child's PID cannot be reused yet */
         count++;
     }
     return count;

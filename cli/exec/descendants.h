@@ -28,9 +28,9 @@ uint64_t process_started(pid_t pid);
 /* Returns the start time that a process would get now. */
 uint64_t process_starts_now(void);
 
-/* Signals parents before their children, so that a shell does not run its next command.
- * With signo 0 it only scans. Children that started before `since` are skipped, together
- * with their descendants. */
+/* Signals all descendants, parents first, so that a shell cannot start its next command
+ * when its child dies. With `signo` 0, only scans them. Children that started before
+ * `since` are skipped, together with their descendants. */
 struct descendants descendants_signal(int signo, uint64_t since);
 
 /* Sends SIGKILL to direct children only, within microseconds. This catches processes

@@ -49,8 +49,8 @@ struct guardian_shared {
 /* Sends SIGKILL to all descendants that started at or after `since`. Returns false if there
  * were none. */
 bool guardian_kill_all(uint64_t since);
-/* Redirects `fd` to /dev/null, so that the process at its other end does not wait for
- * us. */
+/* Redirects `fd` to /dev/null. If `fd` was a pipe, this process then no longer keeps the
+ * pipe open. */
 void guardian_null(int fd);
 /* Returns the earlier of `deadline_ms` and page->limit_ms. */
 uint64_t guardian_limited(const struct guardian_shared *page, uint64_t deadline_ms);

@@ -1,5 +1,6 @@
-/* standby.c -- the standby process of guardian.h. If the holder dies, it keeps the
- * session alive. If the supervisor dies, it kills the command. */
+/* standby.c -- the standby process, one of the three processes that supervise a command
+ * (see guardian.h). If the holder (the original tidelock process) dies, the standby keeps
+ * the session alive. If the supervisor dies, the standby kills the command. */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>

@@ -1,5 +1,6 @@
-/* supervisor.c -- the supervisor process of guardian.h, which is the command's parent.
- * As a subreaper, it adopts the command's orphans. */
+/* supervisor.c -- the supervisor process, which starts the user's command and stops it in
+ * time (see guardian.h). If one of the command's processes loses its parent, Linux makes
+ * the supervisor its new parent (PR_SET_CHILD_SUBREAPER). */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -159,8 +160,8 @@ static uint64_t stop_at_ms(const struct supervisor *s)
                : before(deadline, guardian_stop_margin_ms(s->config->lease_ms));
 }
 
-/* The supervisor closes its own standard input and output, so that other processes in the
- * pipeline notice when the command closes them. */
+/* Starts the command, and then closes the supervisor's copies of standard input and output.
+ * Those copies would keep a pipe open after the command has closed it. */
 static void start_command(struct supervisor *s)
 {
     /* If the supervisor was paused after the lock was acquired, the lease may be about to
@@ -219,8 +220,8 @@ static void reap(struct supervisor *s)
 /* --- stopping the command --- */
 
 /* Signals all descendants. If /proc shows none, signals the command's process group
- * instead. This fallback stops once the command's first process is reaped, because its
- * group ID may then be reused. */
+ * instead, but only until the command's first process is reaped. After that, the group ID
+ * may belong to an unrelated process. */
 static struct descendants signal_all(struct supervisor *s, int signo)
 {
     const struct descendants all = descendants_signal(signo, 0);
@@ -236,7 +237,7 @@ static void tell_all(struct supervisor *s, int signo)
     s->told_at = process_starts_now();
     const struct descendants all = signal_all(s, signo);
 
-    signal_all(s, SIGCONT); /* a stopped process handles no other signal */
+    signal_all(s, SIGCONT); /* a suspended process must resume to handle `signo` */
     say_refused(s, &all.refused);
 }
 
@@ -259,8 +260,9 @@ static void kill_by(struct supervisor *s, uint64_t time_ms)
     if (time_ms < s->kill_at_ms) s->kill_at_ms = time_ms;
 }
 
-/* Forwards the signals that the holder received. Signals with an application-defined meaning go
- * only to the first process, because they would kill the others. */
+/* Forwards the signals that the holder received. Signals with an application-defined
+ * meaning go only to the command's first process, because its descendants may have no
+ * handler and would die. */
 static void pass_signals_on(struct supervisor *s)
 {
     const uint64_t signals = atomic_exchange(&s->page->signals, 0);

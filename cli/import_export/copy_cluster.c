@@ -256,8 +256,8 @@ static int send_changes(struct copy_cluster *s, const struct copy_change *change
     return explain_old_server(s, ask_send_once(&a, &s->remote, NULL, NULL));
 }
 
-/* Writes a node whose data alone fills a request: first the ACL, then the data, then the
- * versions. */
+/* Writes a node whose data is so large that nothing else fits in the same request. Three
+ * requests write the ACL, the data and the versions, in that order. */
 static int send_in_steps(struct copy_cluster *s, const struct copy_change *change)
 {
     struct copy_node empty = *change->from, existing = { .exists = true };

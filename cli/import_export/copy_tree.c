@@ -16,7 +16,7 @@ enum {
 };
 
 struct copy_batch {
-    struct buf paths; /* The nodes below point into this buffer for their paths. */
+    struct buf paths; /* Stores the paths that `from` and `to` point to. */
     struct copy_node from[COPY_BATCH_NODES], to[COPY_BATCH_NODES];
     struct copy_change changes[COPY_BATCH_NODES];
     const char *drops[COPY_BATCH_NODES];

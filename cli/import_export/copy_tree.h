@@ -1,8 +1,9 @@
 /* copy_tree.h -- copies or compares a tree while both sides are in use.
  *
  * A walk takes a batch of paths from its queue, reads them from both sides, and writes the
- * differences. It can therefore be interrupted and repeated at any time. Ephemeral and TTL
- * nodes are not copied, and are left untouched in the destination, unless `lifetimes` names them.
+ * differences. It can therefore be interrupted and repeated at any time. Unless `lifetimes`
+ * names them, ephemeral and TTL nodes are neither copied from the source nor changed in the
+ * destination.
  *
  * Creating a child increments its parent's sequence counter, so the counters of parents are
  * written last, when the queue is empty. */

@@ -39,7 +39,7 @@ static void list_sequence(struct exporting *e, struct bytes path, uint64_t *next
 }
 
 /* Exports a node's sequence counter if the import cannot rebuild it by counting children.
- * That is the case if the node has a deleted or ephemeral child. */
+ * That is the case if a child was deleted, or is ephemeral and therefore not exported. */
 static void note_sequence(struct exporting *e, const struct walked_node *node)
 {
     size_t depth = 0;

@@ -72,7 +72,8 @@ static int apply_plan(struct importing *im, struct remote *remote)
     return status;
 }
 
-/* The file is in memory anyway, so the plan needs no temporary file. */
+/* The input is already in memory, so the plan is also kept in memory instead of in a
+ * temporary file. */
 static int import_all(struct importing *im, struct remote *remote)
 {
     struct buf top = { 0 };
@@ -97,8 +98,9 @@ static int import_all(struct importing *im, struct remote *remote)
 
 /* --- the command --- */
 
-/* Returns the maximum input size. This is a third of the memory, because sorting the nodes
- * needs up to three times their size. A regular file is accepted at any size. */
+/* Returns the maximum input size. For a stream, this is a third of the memory, because
+ * sorting the nodes needs up to three times their size. A regular file may have any
+ * size. */
 static uint64_t input_bytes_max(FILE *file)
 {
     uint64_t memory = (uint64_t) sysconf(_SC_PHYS_PAGES) * (uint64_t) sysconf(_SC_PAGESIZE);

@@ -87,8 +87,8 @@ bool zookeeper_client_receive(struct zookeeper_client *c, int *error, struct rea
     return false;
 }
 
-/* Sends a sync and then a read. The read flushes pending watch events: ZooKeeper guarantees to
- * deliver them before a read's response, but not before a sync's. */
+/* Sends a sync and then a read. ZooKeeper delivers all pending watch events before the
+ * response to a read, but not necessarily before the response to a sync. */
 bool zookeeper_client_sync(struct zookeeper_client *c)
 {
     struct reader body;

@@ -105,9 +105,9 @@ static int read_all(struct folder_store *s)
     return code;
 }
 
-/* A failed migration rewrites a recipe's previous source, which gives the source a new
- * zxid. This function sets `since` back to the source's original zxid, so that a rollback
- * does not mistake that rewrite for the latest deployment. */
+/* A failed migration stores the recipe's previous source again, under a new zxid. This
+ * function resets `since` to the source's original zxid, so that a rollback does not
+ * mistake that write for the latest deployment. */
 static int apply_stamps(struct folder_store *s)
 {
     struct recipe_stamp stamp;

@@ -12,9 +12,9 @@
 int migration_await(const struct options *o, struct remote *remote, struct bytes name,
                     uint64_t zxid, bool *aborted);
 
-/* Rejects a rollback that comes too late to abort a migration, because the migration has
- * already failed and been undone. Only failures after `since_zxid` count. Call it after
- * reading the version to restore.
+/* Rejects a rollback if the recipe's migration failed after `since_zxid`. The failure has
+ * already undone the deployment, so there is nothing left to abort. Call this function
+ * after reading the version to restore.
  *
  * Returns 0 if the rollback may proceed. Otherwise prints an error and returns the exit
  * status. If `zxid` is not 0, the error suggests it as the rollback target. */

@@ -174,8 +174,8 @@ void command_line_take(struct command_line_state *l, const char *word)
     } else if (l->command == NULL) {
         take_name(l, word);
     } else {
-        /* In `user allow` and `user can`, the recipe-name argument follows only `own`. Skip
-         * that argument after any other permission. */
+        /* `user allow` and `user can` take a recipe name only after the permission `own`.
+         * After any other permission, skip that argument's position. */
         const bool skips = l->position == 1 && strcmp(word, "own") != 0 &&
                            strstr(l->command->arguments, "] PATH") != NULL;
 

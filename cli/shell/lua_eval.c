@@ -24,7 +24,7 @@ static void stop(lua_State *L, lua_Debug *ar)
 }
 
 /* Stops the running Lua code on ^C by installing a hook, which is safe in a signal handler.
- * Calls that wait for the cluster do not need the hook to return. */
+ * A call that is waiting for the cluster is interrupted by lua/client/signals.c instead. */
 static void on_interrupt(int signo)
 {
     (void) signo;

@@ -115,9 +115,9 @@ static int run(char **argv, const posix_spawn_file_actions_t *files)
     return status;
 }
 
-/* Runs a command. In a script, reads from the command's standard input are made to fail.
- * Otherwise `set PATH -` would silently store an empty value. Commands that run other
- * programs are exempt. */
+/* Runs a command. In a script, the command gets an unreadable standard input, so that `set
+ * PATH -` fails instead of storing an empty value. Commands that start other programs keep
+ * their standard input. */
 static int run_with_input(char **argv, const struct command_line_state *l)
 {
     const bool starts_programs =

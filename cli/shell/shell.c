@@ -322,8 +322,9 @@ static int run_lines(struct shell *s, struct os_input *in)
     return report_usage("lua", "the input ends in the middle of a statement");
 }
 
-/* The script is read from another descriptor, so that no command can consume part of it. Its
- * size is not limited, because each statement is discarded after it has run. */
+/* Moves the script from standard input to a private descriptor, so that commands cannot
+ * consume part of the script. The script may have any size, because each statement is
+ * discarded after it has run. */
 static int run_script(struct shell *s)
 {
     const int fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
