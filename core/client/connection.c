@@ -17,12 +17,12 @@
 enum {
     READ_BYTES = 64 << 10,
     ROUNDS_MAX = 2,
-    /* The client reports ERR_NO_QUORUM after waiting this long. A server would report it
-     * only after a long election. */
+    /* The client reports ERR_NO_QUORUM itself after this long without a quorum. The
+     * server's own error would arrive much later. */
     NO_QUORUM_MS_MAX = 1000,
     HANDSHAKE_MS_MAX = 10000,
-    /* The handshake timeout doubles at most this often, which is enough to reach
-     * HANDSHAKE_MS_MAX. */
+    /* The maximum number of times that the handshake timeout doubles. This is enough to
+     * reach HANDSHAKE_MS_MAX. */
     HANDSHAKE_DOUBLINGS_MAX = 5,
 };
 
@@ -115,8 +115,9 @@ static bool is_shaking(const struct connection *c)
     return c->secure != NULL && !client_tls_is_ready(c->secure);
 }
 
-/* Cleans up after a connection ends. Notify the client core last: it runs the callbacks of lost
- * requests, and a callback may fork. */
+/* Cleans up after a connection ends. The client core is notified last, because it runs the
+ * callbacks of lost requests. A callback may fork, and the child must not see a half-closed
+ * connection. */
 static void connection_ended(struct connection *c, uint64_t now_ms)
 {
     c->next_ms = 0;
@@ -365,8 +366,8 @@ void connection_flush(struct connection *c)
     if (n > 0) buf_drop(out, (size_t) n);
 }
 
-/* Detects a new descriptor by dial.fd_serial, because descriptor numbers are reused. dial.c
- * removes old descriptors from the epoll set. */
+/* Compares dial.fd_serial to detect a new descriptor, because descriptor numbers are
+ * reused. Old descriptors need no handling here: dial.c removes them from the epoll set. */
 void connection_await(struct connection *c, uint64_t now_ms, epoll_data_t data)
 {
     const bool is_known = c->dial.fd_serial == c->awaited_serial;

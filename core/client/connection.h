@@ -1,9 +1,9 @@
 /* connection.h -- performs the socket I/O for one client_core, without blocking and without a
  * thread. It is used by libtidelock, the command line, the load generator and joining servers.
  *
- * No other file reads or writes a client's socket, so TLS (tls.h) is applied here. The core
- * learns of a connection after the handshake. Unix sockets are not encrypted. An access key is
- * sent only over TLS or a Unix socket.
+ * No other file reads or writes a client's socket, so TLS (tls.h) is applied here. The
+ * client core is notified of a connection only after the TLS handshake. Unix sockets are
+ * not encrypted. An access key is sent only over TLS or a Unix socket.
  *
  * The caller polls dial.fd for connection_events(), until the time next_ms. It then calls
  * connection_input(), connection_tick() and connection_flush(). The descriptor changes with
@@ -66,9 +66,9 @@ void connection_inherited(struct connection *c, bool is_whole);
 /* Returns the connection's status, with the same codes as tl_reachable(). dial.why has the
  * details, except for ERR_NO_QUORUM.
  *
- * A rejected login is reported once two consecutive servers have rejected it, or one if
- * there is no other. The connection keeps retrying, because the access file may get a new
- * key. */
+ * A login failure is reported after two consecutive servers have rejected the login. If
+ * there is only one server, one rejection is enough. The connection keeps retrying, because
+ * the access file may get a new key. */
 int connection_trouble(const struct connection *c, uint64_t now_ms);
 
 /* Returns the poll() events to wait for. */

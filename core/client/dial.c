@@ -279,9 +279,9 @@ static void addresses_shuffle(struct addresses *a, struct rng *r)
     }
 }
 
-/* Avoids reconnecting to the address that the client just left, by moving it to the end of
- * d->found. If it is the server's only address and there are other servers, the server is
- * skipped. */
+/* Moves the address of the previous connection to the end of d->found, so that it is tried
+ * last. If the server has no other address and there are other servers, empties d->found to
+ * skip this server. */
 static void left_put_off(struct dial *d)
 {
     struct addresses *a = &d->found;
@@ -331,7 +331,8 @@ static void dial_up(struct dial *d, uint64_t now_ms)
 
 static void connect_failed(struct dial *d, uint64_t now_ms, const char *why)
 {
-    /* This attempt failed, so the previous connection's address may be tried again. */
+    /* Another address has failed too, so stop avoiding the previous connection's
+     * address. */
     d->left.ss_family = AF_UNSPEC;
     dial_fail(d, now_ms, why);
 }

@@ -7,9 +7,10 @@
  * they do not outlive the parent.
  *
  * fork() takes the locks of all clients, so that the child gets consistent copies. It waits
- * only briefly, because a callback may be waiting for the forking thread. A client is `torn` if
- * its lock was unavailable or its own callback forked. Its memory may then be inconsistent or
- * in use, so the child never frees it.
+ * only briefly for them, because a callback that holds a lock may be waiting for the
+ * forking thread. A client is `torn` if its lock was unavailable, or if one of its
+ * callbacks called fork(). The child never frees a torn client, whose memory may be
+ * inconsistent or in use.
  *
  * A child that is created without fork(), for example by clone(2), is not detected. */
 #ifndef CORE_CLIENT_FORK_H

@@ -10,8 +10,8 @@
 #include "core/base/hash.h"
 #include "core/tls/functions.h"
 
-/* Encryption pauses while more than this many encrypted bytes are unsent. This keeps
- * waiting requests cancellable, since an encrypted request must be sent. */
+/* Encryption pauses while more than this many encrypted bytes are unsent. A request cannot
+ * be cancelled once it is encrypted, so waiting requests stay unencrypted. */
 enum { WIRE_AIM = 1 << 20 };
 
 static_assert((int) CLIENT_TLS_WHY_MAX == (int) TLS_WHY_MAX, "one is given for the other");

@@ -7,11 +7,11 @@
  *     key = web.42.SECRET
  *     -----BEGIN CERTIFICATE-----        the CA; surrounding text is ignored
  *
- * `tidelock user add` writes the file. Settings have the syntax of core/base/setting.h, and if
- * a name is repeated, its last value applies. Instead of `key`, the file may contain a client
- * certificate and its private key. Unknown names are ignored, because a newer release may write
- * them. A name that looks like a typo of a known one is an error. Pure:
- * core/client/access_file.h reads the file. */
+ * `tidelock user add` writes the file. Settings have the syntax of core/base/setting.h, and
+ * if a name is repeated, its last value applies. Instead of `key`, the file may contain a
+ * client certificate and its private key. Unknown names are ignored, because a newer
+ * release may write them. A name that looks like a typo of a known one is an error. This
+ * module does no I/O: core/client/access_file.h reads the file. */
 #ifndef CORE_CLIENT_PROTOCOL_ACCESS_H
 #define CORE_CLIENT_PROTOCOL_ACCESS_H
 
