@@ -39,8 +39,9 @@ struct tls_conn {
 
 /* --- tls.c --- */
 
-/* Initializes OpenSSL. Returns false if exit() has already freed OpenSSL's global state. We
- * disable that cleanup, but cannot do so if the application initialized OpenSSL first. */
+/* Initializes OpenSSL. Returns false if exit() has already freed OpenSSL's global state.
+ * That can happen only if the application initialized OpenSSL first, because this function
+ * disables the cleanup at exit. */
 bool tls_library_ready(void);
 #define TLS_LIBRARY_GONE "OpenSSL is not available because the process is exiting"
 

@@ -115,9 +115,8 @@ static bool verify_own(const struct load *l, X509_STORE *trusted)
     return valid || refuse(l, text);
 }
 
-/* Verifies a client's own certificate. The issuer may be missing from the client's files,
- * because only the servers need it. In that case, the certificate is verified without a
- * chain. */
+/* Verifies a client's own certificate. Only servers need the certificate's issuer, so the
+ * client's files may lack it. The certificate is then verified on its own. */
 static bool check_client(const struct load *l)
 {
     if (sk_X509_num(l->chain) > 1) return verify_own(l, l->trusted);
@@ -202,8 +201,9 @@ static SSL_CTX *context_new(struct load *l)
     return c;
 }
 
-/* OpenSSL keeps one chain per key type, and adds intermediates to the chain of the current
- * certificate. The certificate must therefore be set before its intermediates. */
+/* OpenSSL keeps one certificate chain per key type, and adds an intermediate to the chain
+ * of the certificate that was set last. The certificate must therefore be set before its
+ * intermediates. */
 static bool use_chain(const struct load *l, struct tls_keys *k)
 {
     bool usable = SSL_CTX_use_certificate(k->context, l->own) == 1 &&

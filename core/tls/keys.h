@@ -3,10 +3,10 @@
  * They may be in any order, in one file or in several. The certificate that matches the
  * key is this side's own. All others are trusted CAs or intermediates.
  *
- * A certificate names a role, not an address: the URI `tidelock:server:CLUSTER`. One
- * file therefore serves all servers of a cluster, and no reverse lookup is needed.
- * Certificates from other issuers have no such role. For those, `peers` lists the
- * servers' names, and clients verify the host name that they connected to. */
+ * A certificate names a role, not an address: the URI `tidelock:server:CLUSTER`. One file
+ * therefore serves all servers of a cluster, and no reverse lookup is needed. Certificates
+ * from other issuers have no such role. With such certificates, servers accept the names in
+ * `peers`, and clients verify the host name that they connected to. */
 #ifndef CORE_TLS_KEYS_H
 #define CORE_TLS_KEYS_H
 

@@ -261,8 +261,8 @@ void tls_close(struct tls_conn *s, struct buf *out)
     (void) leave(s, SSL_shutdown(s->ssl) >= 0);
 }
 
-/* Before OpenSSL 3.0.14, SSL_free_buffers() also frees a partly received record, which causes a
- * use after free (CVE-2024-4741). */
+/* Frees the buffers only between records. Before OpenSSL 3.0.14, SSL_free_buffers() also
+ * frees a partly received record, which causes a use after free (CVE-2024-4741). */
 void tls_release_buffers(struct tls_conn *s)
 {
     if (s->is_ready && !s->rests && s->header_bytes == 0) {

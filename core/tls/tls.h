@@ -5,9 +5,9 @@
  *
  * The caller must send records in the order in which they were produced. tls_open() also
  * performs the handshake, which takes a few tenths of a millisecond and touches only its
- * own tls_conn. Any thread may therefore call it, one thread at a time. Sessions are
- * never resumed and no data is sent before the handshake completes, so a revoked peer
- * cannot reconnect. Only core/tls uses OpenSSL.
+ * own tls_conn. Any thread may therefore call it, one thread at a time. TLS sessions are
+ * never resumed, so every connection verifies certificates again. No data is sent before
+ * the handshake completes. Only core/tls uses OpenSSL.
  *
  * Invariants:
  * S1  No data is decrypted until the other side has presented a valid certificate, if the

@@ -81,8 +81,9 @@ static bool is_short_wildcard_for(void *host, enum tls_name_kind kind, struct by
            (label_end[len] == '\0' || strcmp(label_end + len, ".") == 0);
 }
 
-/* Returns true if a client accepts the certificate for `host`. This includes an IP address that
- * is listed as a DNS name. Some older clients reject that form, so servers warn about it. */
+/* Returns true if a client accepts the certificate for `host`. A client also accepts an IP
+ * address that the certificate lists as a DNS name. Some older clients reject that form, so
+ * servers warn about it. */
 static bool is_valid_for(X509 *x, const char *host)
 {
     return certificate_has_host(x, host) ||
