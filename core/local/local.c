@@ -43,12 +43,13 @@ static struct list all = { &all, &all };
 static pthread_mutex_t changes_lock = PTHREAD_MUTEX_INITIALIZER;
 /* This condition is signalled when a server starts listening, exits or fails. */
 static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
-static bool broken; /* a disk has failed, and a server's thread is parked */
+static bool broken; /* a disk has failed; see stand_still() */
 
 /* --- the server's thread --- */
 
-/* Handles a fatal server error by parking the thread, so that the application keeps running.
- * The server's clients get no more responses. Its data is left as after a crash. */
+/* Handles a fatal server error by blocking this thread forever instead of exiting, so that
+ * the application keeps running. The server's clients get no more responses, and its data
+ * is left as after a crash. */
 static void stand_still(int status)
 {
     (void) status;
