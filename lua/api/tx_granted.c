@@ -14,7 +14,7 @@
 #include "lua/api/tx_inside.h"
 
 enum {
-    AT_PATH = 2, /* These are indexes into the Lua stack. */
+    AT_PATH = 2, /* AT_* are indexes into the Lua stack. */
     AT_TOKEN,
     AT_NAME,
     /* The maximum number of nodes per search. A full search uses a third of a call's

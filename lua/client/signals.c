@@ -9,8 +9,8 @@
  *     default     The error "interrupted" is raised, which releases <close> variables. The
  *                 signal then kills the program when its Lua state is closed.
  *
- * In the default case, the program might catch the error, so it is also killed after about
- * GRACE_S. Its thread is first frozen and its sessions are then closed, so that it never runs
+ * In the default case, a program that catches the error is still killed after about
+ * GRACE_S. Its thread is frozen before its sessions are closed, so that it never runs
  * without its locks. A second signal after ECHO_MS kills the program at once. */
 #include <errno.h>
 #include <lauxlib.h>
@@ -106,8 +106,8 @@ static void freeze(int number)
     for (;;) (void) pause();
 }
 
-/* Waits GRACE_S, freezes the program's thread, and ends its sessions. Ending them may block if
- * the frozen thread holds a mutex. The sessions then expire instead. */
+/* Waits GRACE_S, freezes the program's thread, and closes the program's sessions. If the
+ * frozen thread holds a mutex, closing may block, and the sessions are left to expire. */
 static void *close_late(void *unused)
 {
     (void) unused;

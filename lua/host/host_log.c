@@ -167,15 +167,15 @@ static void keep(struct lua_host *h, const struct script_call *call, const struc
 }
 
 /* True if the run belongs in the recipe log: it logged something or failed unexpectedly. A
- * deliberate rejection is logged only for a reacting trigger, whose error may reach no
- * client. */
+ * deliberate rejection (ERR_REFUSED) is logged only for a trigger that can write, because
+ * no client may be there to receive its error. */
 static bool is_worth_a_note(const struct lua_host *h, const struct script_call *call,
                             const struct tx *tx, const struct script_result *out)
 {
     if (h->said.len > 0) return true;
     if (out->outcome != SCRIPT_ERROR || out->code == ERR_RESTING) return false;
-    /* Does not log a missing recipe here. `recipe put` always asks for the previous
-     * declarations, even for a new recipe. */
+    /* A request for the declarations of a missing recipe is not logged, because `recipe
+     * put` sends one for every new recipe. */
     if (call->describes && out->code == ERR_NO_RECIPE) return false;
     return out->code != ERR_REFUSED || (call->event != NULL && !tx->read_only);
 }

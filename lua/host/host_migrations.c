@@ -95,10 +95,10 @@ static uint64_t libraries_migrated_zxid(struct lua_host *h, struct tx *t,
     return zxid;
 }
 
-/* Returns the zxid that selects the version of the call's source code. This is
- * `call->began`, unless the recipe or one of its libraries has been migrated since; then it
- * is the zxid of that migration. The search repeats, because the newer version may require
- * other migrated libraries. */
+/* Returns the zxid at which to read the call's source code. This is normally `call->began`.
+ * If the recipe or one of its libraries was migrated later, it is the zxid of that
+ * migration. The search then repeats, because the newer source may require other migrated
+ * libraries. */
 uint64_t host_sources_zxid(struct lua_host *h, struct tx *t, const struct script_call *call)
 {
     struct script_call at = *call;

@@ -67,9 +67,9 @@ static void push_integer(struct json_reader *r)
     lua_pushinteger(r->L, (lua_Integer) (negative ? 0 - v : v));
 }
 
-/* Pops the values above stack index `table` into the array at that index. The array is
- * created only on the first call, so that a small array is allocated once, at its final
- * size. */
+/* Pops the values above stack index `table` into the array at that index, and creates the
+ * array if necessary. Creating it this late lets a small array be allocated once, at its
+ * final size. */
 static void store_elements(lua_State *L, int table, size_t count)
 {
     if (lua_isnil(L, table)) {

@@ -245,7 +245,7 @@ static void put_table(struct json_writer *p, int index)
     p->depth--;
 }
 
-/* `index` is absolute. */
+/* `index` must be an absolute (positive) Lua stack index. */
 static void put_value(struct json_writer *p, int index)
 {
     const int type = lua_type(p->L, index);

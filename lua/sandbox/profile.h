@@ -23,7 +23,7 @@ struct sandbox;
 
 struct profile {
     struct buf *lines;             /* an array of struct script_line */
-    uint16_t table[PROFILE_TABLE]; /* a hash table of indexes into `lines`, plus 1 */
+    uint16_t table[PROFILE_TABLE]; /* a hash table of 1-based indexes in `lines` */
     uint32_t ran;                  /* the number of lines executed */
     uint16_t here;                 /* index + 1 of the current line; 0: none */
     const struct sandbox *at;

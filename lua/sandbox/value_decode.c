@@ -22,7 +22,7 @@ struct value_decoder {
 
 static void decode_value(lua_State *L, struct value_decoder *d);
 
-/* Reads `size` big-endian bytes. At the end of the input it returns zero and sets reader.bad. */
+/* Reads `size` big-endian bytes. If the input is truncated, sets d->in.bad. */
 static uint64_t read_be(struct value_decoder *d, unsigned size)
 {
     uint64_t v = 0;

@@ -218,7 +218,7 @@ static void encode_table(lua_State *L, int index, struct encoder *e)
     e->depth--;
 }
 
-/* `index` is absolute. */
+/* `index` must be an absolute (positive) Lua stack index. */
 static void encode_value(lua_State *L, int index, struct encoder *e)
 {
     const int type = lua_type(L, index);
