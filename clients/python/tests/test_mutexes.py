@@ -59,6 +59,20 @@ def test_a_result_that_a_wrapper_returns_may_not_be_ignored_either(client, other
     assert list(generator()) == [False]
 
 
+def test_a_result_may_not_be_ignored_in_a_conditional_expression(client, other, path):
+    mutex = client.mutex(path)
+    other.lock(path)
+    with pytest.raises(tidelock.Timeout):
+        mutex.acquire(timeout=0.01) if path else None
+    assert (mutex.acquire(timeout=0.01) if path else None) is False
+
+
+@pytest.mark.parametrize("lazy", [map, filter])
+def test_a_decorated_function_may_not_return_work_for_later(client, path, lazy):
+    with pytest.raises(tidelock.Error, match="before its work is done"):
+        client.mutex(path)(lambda: lazy(print, [1]))()
+
+
 def test_a_result_that_a_coroutine_returns_may_not_be_ignored_either(server, other, path):
     def plain(mutex):
         return mutex.acquire(timeout=0.01)

@@ -32,9 +32,20 @@ def _returns_to(code: CodeType, caller: CodeType) -> bool:
     return not code.co_flags & inspect.CO_GENERATOR
 
 
+def _instructions_after(code: CodeType, offset: int) -> List[str]:
+    """Their names. A branch of a conditional expression ends with a jump, which is followed."""
+    names: List[str] = []
+    for instruction in dis.get_instructions(code):
+        if instruction.offset > offset and instruction.opname == "JUMP_FORWARD":
+            offset = instruction.argval - 1
+        elif instruction.offset > offset:
+            names.append(instruction.opname)
+    return names
+
+
 def _consumer(code: CodeType, call_at: int) -> str:
     """The name of the instruction that gets the result of a call, whether awaited or not."""
-    later = [i.opname for i in dis.get_instructions(code) if i.offset > call_at]
+    later = _instructions_after(code, call_at)
     if later[:1] == ["GET_AWAITABLE"]:
         later = later[2:]
     elif not code.co_flags & inspect.CO_COROUTINE:

@@ -36,7 +36,7 @@ def _finished(function: Callable[..., object], result: object) -> object:
     if inspect.iscoroutine(result):
         result.close()
     if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result) \
-            or isinstance(result, concurrent.futures.Future) \
+            or isinstance(result, (concurrent.futures.Future, map, filter)) \
             or isinstance(result, _CONTEXTS) and is_generator_function(inspect.unwrap(function)):
         raise _runs_later(getattr(function, "__name__", "the function"))
     return result
