@@ -12,6 +12,7 @@ import io.opentelemetry.sdk.testing.exporter.InMemoryMetricReader;
 import io.opentelemetry.sdk.testing.exporter.InMemorySpanExporter;
 import io.opentelemetry.sdk.trace.SdkTracerProvider;
 import io.opentelemetry.sdk.trace.export.SimpleSpanProcessor;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -19,6 +20,7 @@ import java.util.function.BooleanSupplier;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.springframework.integration.util.CheckedRunnable;
 import tidelock.Tidelock;
 import tidelock.TidelockException;
 import tidelock.junit.TestServer;
@@ -83,6 +85,19 @@ class AdaptersTest {
         assertThrows(TidelockException.LockLost.class, registry.obtain("key")::unlock);
         registry.executeLocked("key", () -> assertTrue(registry.obtain("key").grant().held()));
         assertThrows(IllegalArgumentException.class, () -> registry.obtain(1));
+    }
+
+    @Test
+    void aLossDoesNotHideTheExceptionOfLockedWork(TestServer server, Tidelock client) {
+        var registry = new TidelockLockRegistry(client, "/registry");
+        CheckedRunnable<IOException> work = () -> {
+            server.expireSession(client);
+            throw new IOException("mine");
+        };
+        for (var failure : List.of(assertThrows(IOException.class, () -> registry.executeLocked(".", work)),
+                assertThrows(IOException.class, () -> registry.executeLocked("..", LONG, work)))) {
+            assertTrue(failure.getSuppressed()[0] instanceof TidelockException.LockLost);
+        }
     }
 
     private static List<String> sortedText(Attributes attributes) {
