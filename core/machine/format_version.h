@@ -3,8 +3,8 @@
  * The entry 'm' "level" contains: level | founding u64 | recoveries. The lineage
  * consists of the cluster ID (`founding`) and the number of recoveries from a lost
  * quorum (core/server/recover.h). Of two states with the same cluster ID, the state with
- * more recoveries supersedes the other. Level 1 has no such entry, and therefore no
- * lineage.
+ * more recoveries supersedes the other. A cluster at level 1 stores no entry, and therefore
+ * has no lineage.
  *
  * From level 3 on, a byte with the value 1 follows if `created_at_0_3` is set.
  *

@@ -2,22 +2,23 @@
  *
  * Renewals are not logged, so a new leader must assume that every session was just renewed.
  * A dead session would then never expire while leaders change faster than its timeout. To
- * prevent this, a leader whose predecessor's term was short marks each session that has not
- * renewed, and the next leader measures that session's timeout from the marker:
+ * prevent this, a leader writes a marker for each session that has not renewed, if the
+ * previous term was short. The next leader counts that session's timeout from the time in
+ * the marker:
  *
  *     term 1 (3 s) | term 2: marks A and B at 100 s | term 3: A has its full timeout,
  *                  | A renews, which clears its mark | B's timeout runs from 100 s
  *
- * A marker is a transaction without operations, so every format level can apply it. It names
- * the session, and its origin and seq are 0. Its tag is the service time at which the session
- * became idle, plus 1. A tag of 0 clears the marker. Markers are not part of the state, so a
- * restarted replica forgets them and gives each session its full timeout.
+ * A marker is a transaction without operations, so every format level can apply it. The
+ * marker names the session, and has origin 0 and seq 0. Its tag is 1 plus the service time
+ * at which the session became idle. A tag of 0 clears the marker. Markers are not part of
+ * the state, so a restarted replica forgets them and gives each session its full timeout.
  *
  * Invariants:
  * N1  After marking a session, a leader acknowledges none of its renewals or requests until the
  *     transaction that clears the marker is chosen.
- * N2  A marker applies to the next term only, whose leader may not support markers. A leader
- *     that does support them marks the session again. */
+ * N2  A marker is valid in the next term only, because the next leader may run an older
+ *     release that never clears markers. A newer leader marks the session again. */
 #ifndef CORE_MACHINE_IDLE_SESSIONS_H
 #define CORE_MACHINE_IDLE_SESSIONS_H
 

@@ -2,12 +2,12 @@
  * clock (machine.h).
  *
  * The replicated clock advances only when a batch is written. Between batches, each replica
- * adds the time that has passed locally while there was a leader. Queries thus see time
- * advance, and a new leader does not lose the time since the last write.
+ * adds the time that has passed locally while there was a leader. The time thus advances
+ * for queries too, and a new leader does not lose the time since the last write.
  *
- * A restart loses the locally added time, so the leader writes the time periodically while
- * a node is waiting to expire (expiring.c). The estimate is never ahead of the leader's
- * clock, except between a leader's failure and its detection. */
+ * A restart loses the locally added time. To limit that loss, the leader logs its time
+ * periodically while any node is waiting to expire (expiring.c). The estimate is never
+ * ahead of the leader's clock, except between a leader's failure and its detection. */
 #ifndef CORE_MACHINE_SERVICE_CLOCK_H
 #define CORE_MACHINE_SERVICE_CLOCK_H
 

@@ -1,13 +1,13 @@
 /* session_teardown.h -- tracks the progress of closing large sessions, on every replica.
  *
  * The nodes of a large session are deleted in steps, in path order. A new leader resumes
- * after the last applied step. Searching for the first remaining node instead would scan
- * the tombstones of all deleted nodes. That takes a second for a few hundred thousand
- * nodes, which is long enough to lose leadership.
+ * after the last applied step. Without this position, the leader would have to scan the
+ * tombstones of all deleted nodes to find the first remaining node. The scan takes a second
+ * for a few hundred thousand nodes, which is long enough to lose leadership.
  *
  * Each step is a transaction that has the session but no seq, and begins with a delete.
- * A server knows only the steps that it has applied since it started. If the leader
- * knows none, it searches. */
+ * The positions are kept only in memory. A leader that has applied no step of the session
+ * since it started falls back to the scan. */
 #ifndef CORE_MACHINE_SESSION_TEARDOWN_H
 #define CORE_MACHINE_SESSION_TEARDOWN_H
 

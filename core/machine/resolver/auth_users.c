@@ -3,8 +3,9 @@
  *
  * The server that receives the request generates the key's secret, and sends only its
  * hash to the leader. If the response is lost, the client may retry through another
- * server, which generates another secret. The key stores both hashes, so the secret that the
- * client finally receives is valid. The secrets in lost responses are known to no client. */
+ * server, which generates another secret. The key then stores the hashes of both secrets,
+ * so the secret that the client finally receives is valid. Keeping the first hash is
+ * harmless, because no client received its secret. */
 #include <stdio.h>
 
 #include "core/access/principal.h"
@@ -250,7 +251,8 @@ void user_resolve(struct resolver *r, const struct asker *a, const struct reques
     }
     txn_begin(r, a->session, USER_OPS_MAX);
     r->tx.reserved_allowed = true;
-    /* The zxid makes the key's ID unique. The offset skips the reserved principal IDs. */
+    /* The new key's ID is derived from the zxid, which makes the ID unique. The added
+     * constant keeps it above the reserved principal IDs. */
     part.id = r->tx.zxid + PRINCIPAL_KEYS_FIRST - 1;
     why = change(r, &q->user, part.id, &code);
     if (code != 0) {

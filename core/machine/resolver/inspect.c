@@ -169,8 +169,9 @@ static struct script_event event_of(struct resolver *r, const struct query *quer
                                   .data = query->args };
 }
 
-/* True if the viewer may explain this private function. Such a function is not limited by a
- * caller's permissions, so the viewer must have full access to the recipe's runs. */
+/* True if the query names a private function and the viewer may explain it. A private
+ * function runs without a caller's permission checks, so only a viewer who may see
+ * everything about the recipe's runs may explain it. */
 static bool may_run_private(struct resolver *r, const struct query *query)
 {
     return bytes_begin_with(query->function, BYTES_LIT("_")) &&
@@ -222,9 +223,9 @@ static void run(struct resolver *r, const struct query *query)
     tx_finish(&r->tx);
 }
 
-/* Copies the ops whose paths the viewer may see. The viewer may normally see any path that
- * it passed as an argument. That does not apply to a trigger's ops, or the viewer could
- * discover a trigger's writes by guessing paths. */
+/* Copies the ops whose paths the viewer may see. In the call's own ops, a path is also
+ * visible if the viewer passed it as an argument. In the ops of triggers it is not, because
+ * a viewer could then pass guessed paths to learn what a trigger writes. */
 static void take_visible_ops(struct resolver *r, struct explained *out, size_t at)
 {
     struct recipe_viewer viewer = *out->steps.viewer;

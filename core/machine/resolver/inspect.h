@@ -30,8 +30,8 @@ uint64_t resolver_list_waiting(struct resolver *r, const struct recipe_viewer *v
                                size_t max, waiting_fn each, void *ctx);
 
 /* What a call would do if it arrived now from a new session, including the effects of
- * triggers. It contains only what query.by may see (../recipe_viewer.h). The owner of a recipe
- * can also explain its private functions. */
+ * triggers. The struct contains only what the requesting principal (query.by) may see
+ * (../recipe_viewer.h). The owner of a recipe can also explain its private functions. */
 struct explained {
     /* The returned value, or the error's code, message and details. Valid until the next
      * run. */
@@ -48,8 +48,8 @@ struct explained {
     uint64_t fuel;
 };
 /* Predicts the effects of a call. Zero `out` first, and release it with explained_fini(). A
- * follower uses the applied state and reports no woken calls. Returns false if the run yielded
- * (see queries_run()). */
+ * follower uses the applied state and reports no woken calls. Returns false if the run was
+ * aborted for waiting too long on the disk, and must be retried (see queries_run()). */
 bool resolver_explain(struct resolver *r, const struct query *query, struct explained *out);
 void explained_fini(struct explained *e);
 

@@ -5,9 +5,10 @@
  * recorded as seen, but without a result. If the client resends that seq, it runs once as a
  * new request.
  *
- * A server that rejects a write itself sends the leader a placeholder with the same seq.
- * The placeholder is a multi that checks that no node exists at the empty path. An older
- * leader rejects the placeholder, which also unblocks the session. Pure. */
+ * When a server rejects a write without forwarding it, the server sends the leader a
+ * placeholder request with the same seq. The placeholder is a `multi` request with one
+ * check: that no node exists at the empty path. An older leader rejects the placeholder,
+ * which also unblocks the session. Pure. */
 #ifndef CORE_MACHINE_RESOLVER_REJECTED_REQUEST_H
 #define CORE_MACHINE_RESOLVER_REJECTED_REQUEST_H
 

@@ -1,5 +1,5 @@
-/* upgrade.c -- changes the format level: raises it by one once every member supports
- * that, or rolls it back. */
+/* upgrade.c -- raises or lowers the format level by one. Raising it requires that every
+ * member supports the new level. */
 #include <stdio.h>
 
 #include "core/base/check.h"
@@ -79,9 +79,9 @@ static void change(struct resolver *r, const struct request *q)
     if (r->level.number > r->level_open) r->level_open = r->level.number;
 }
 
-/* True if a request for format level `to` succeeds without a change. This includes a
- * request for level 2 on a cluster at a higher level, because applications for release 0.2
- * send that request during setup. */
+/* True if a request for format level `to` needs no change and simply succeeds. That is also
+ * the case if level 2 is requested and the cluster is at a higher level, because
+ * applications written for release 0.2 request level 2 during setup. */
 static bool is_satisfied(const struct resolver *r, uint32_t to)
 {
     return to == r->level.number || (to >= LEVEL_REVERSIBLE_MAX && to < r->level.number);

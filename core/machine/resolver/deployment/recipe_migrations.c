@@ -9,19 +9,19 @@
 
 enum {
     STEP_FUEL = 1000, /* the cost of the bookkeeping in each step */
-    /* The fuel cost of checking one child of /tidelock/migrations. */
+    /* The fuel charged for checking one child of /tidelock/migrations. */
     VISIT_FUEL = 100,
     DELETE_FUEL = 1000,
     DELETE_BYTES_PER_FUEL = 8,
-    /* The maximum number of consecutive writes without visible progress, after which a
-     * migration is assumed to loop forever. A step shows no progress if it returns the same
-     * position and writes only already migrated nodes. Some such steps are valid, because a
-     * function may keep its cursor in a node. */
+    /* After this many consecutive writes without visible progress, a migration is assumed
+     * to loop forever. A step shows no progress if it returns its starting position and
+     * only sets nodes that the migration has already written. One such step is not an
+     * error, because a migration function may keep its cursor in a node. */
     REPEATS_MAX = 10000,
 };
 
-/* Commits the transaction. Returns false if it does not fit or must wait for a lease recall. It
- * is then rebuilt later. */
+/* Commits the transaction. Returns false if the transaction is too large or must wait for a
+ * lease recall. In that case, the leader builds it again later. */
 static bool commit(struct resolver *r)
 {
     static const struct asker nobody = { 0 };
@@ -56,8 +56,9 @@ static int check_progress(struct resolver *r, struct migration_state *s, bool sa
                   "processed");
 }
 
-/* Stores a step's undo records and progress. `at` is the position that the migration function
- * returned. `member` and `lead` may point to the same state. */
+/* Stores a step's undo records and progress. `at` is the position that the migration
+ * function returned. `member` is the state of the recipe that ran the step, and may be the
+ * same pointer as `lead`. */
 static int step_record(struct resolver *r, struct migration_state *lead,
                        struct migration_state *member, struct bytes at)
 {
@@ -84,7 +85,8 @@ static int step_record(struct resolver *r, struct migration_state *lead,
     return 0;
 }
 
-/* Runs the function and the triggers that it fires. An error has its text in r->out.message. */
+/* Runs the migration function and the triggers that its writes fire. On failure, the error
+ * message is in r->out.message. */
 static int step_run(struct resolver *r, const struct migration_step *step, struct bytes at,
                     struct buf *returned)
 {
@@ -190,8 +192,8 @@ static bool run_forward(struct resolver *r, struct migration *m)
 
 /* --- undoing --- */
 
-/* Runs one transaction of the undo. It skips tx_finish(), which would delete containers
- * that were already empty before the migration. */
+/* Runs one transaction of the undo. It must not call tx_finish(), which deletes empty
+ * containers: the undo has to keep the containers that were empty before the migration. */
 static bool run_undo(struct resolver *r, struct migration *m)
 {
     txn_begin(r, 0, CALL_OPS_MAX);
@@ -320,8 +322,9 @@ void migrations_follow(struct resolver *r, struct bytes ops)
     }
 }
 
-/* Runs the migrations round-robin. r->deployments->turn is the name that was visited last.
- * The loop stops after a complete pass in which no migration ran. */
+/* Runs one transaction of each migration in turn, until the batch is full or a complete
+ * pass runs nothing. r->deployments->turn holds the name of the migration that was visited
+ * last, so that the next call continues after it. */
 void migrations_run(struct resolver *r)
 {
     const struct bytes directory = BYTES_LIT(SCRIPT_MIGRATIONS);

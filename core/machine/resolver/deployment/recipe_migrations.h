@@ -2,9 +2,11 @@
  * next.
  *
  * A recipe's `on` field declares the data version that the recipe expects, and the function that
- * migrates to it: { version = 2, migrate = "_to_2" }. A put of such a source starts a migration.
- * Its *members* are all recipes that the put changed. The leader runs the members' functions in
- * steps of one transaction each. The progress is stored in the tree, so the next leader resumes:
+ * migrates to it: { version = 2, migrate = "_to_2" }. Storing such a recipe (a *put*)
+ * starts a migration. The migration's *members* are all recipes that the put changed. One
+ * member, the *lead*, holds the shared state. The leader runs the members' functions in
+ * steps of one transaction each. The progress is stored in the tree, so the next leader
+ * resumes:
  *
  *     /tidelock/versions/<name>           the data version, as text; 1 if absent
  *     /tidelock/migrations/<name>         for each member: core/machine/migration_state.h
@@ -13,14 +15,15 @@
  *     /tidelock/held/<session>-<seq>      a call that waits, and whose function has not run
  *
  * Invariants:
- *   M1  While a member's node exists, only the migration runs that member's code. The host ends
- *       any other run as `held` (script.h). A call then waits, a write that fires a trigger is
- *       rejected with ERR_BUSY, and work that cannot be rejected is deferred.
+ *   M1  While a member's node exists, only the migration runs that member's code. The Lua
+ *       host stops any other run and reports it as `held` (script.h). A held call waits. A
+ *       write whose trigger is held fails with ERR_BUSY. Work that cannot be rejected is
+ *       deferred.
  *   M2  A failure or an abort restores the data, and the sources, bindings and histories of all
- *       members. A node that another client has written keeps that write.
+ *       members. A node that a client wrote during the migration keeps the client's value.
  *   M3  Until the migration ends, no client changes a member, or a library that the
  *       restored sources need.
- *   M4  Migrations take turns, and none waits for an older one.
+ *   M4  Migrations take turns, and a migration never waits for an older migration.
  *   M5  At the end, every waiting call runs again. */
 #ifndef CORE_MACHINE_RESOLVER_RECIPE_MIGRATIONS_H
 #define CORE_MACHINE_RESOLVER_RECIPE_MIGRATIONS_H

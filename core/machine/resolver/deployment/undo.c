@@ -19,13 +19,13 @@ enum {
     UNDO_ACL,
     UNDO_CONTAINER,
     SLICE_BYTES_MAX = REQUEST_BYTES_MAX - 1024,
-    /* The size limit of the undo records for storing the recipes. They must all be undone
-     * in one transaction. */
+    /* The size limit for the undo records of a put, the transaction that stores the
+     * recipes. The limit is needed because a single transaction must undo the whole put. */
     PUT_BYTES_MAX = 3 << 19,
     UNDO_CHANGES_MAX = 1000,  /* the most changes that one transaction undoes */
     UNDO_BYTES_AIM = 1 << 20, /* the target size of one undo transaction */
-    /* The missing parents of a long path are created in steps. Each step advances this many
-     * bytes along the path, and writes at most 512 KiB. */
+    /* The undo creates the missing parents of a long path in portions. Each portion covers
+     * this many bytes of the path, and writes at most 512 KiB. */
     PARENTS_STEP_BYTES = 256,
     CHANGE_FUEL = 300,
     BYTES_PER_FUEL = 8,
@@ -51,8 +51,8 @@ struct undo_log {
     struct tx *tx;
     struct kv_view *view; /* the state before the transaction */
     const struct migration_state *s;
-    /* True if this log undoes the storing of the recipes, and false if it undoes migration
-     * steps. */
+    /* True when recording or undoing the put (the transaction that stored the recipes).
+     * False for the migration's steps. */
     bool is_put;
     struct buf path; /* scratch space for the path of a log node */
     uint64_t cached_zxid;
@@ -109,9 +109,9 @@ static bool is_step(struct undo_log *log, uint64_t zxid)
     return false;
 }
 
-/* True if transaction `zxid` may be an undo that a 0.2.0 leader ran. That release does not
- * mark its undo transactions, so they are recognized by being newer than the last remaining
- * undo record. */
+/* True if transaction `zxid` may be an undo transaction of a 0.2.0 leader. That release
+ * does not mark its undo transactions. Any transaction after the newest remaining slice, up
+ * to `adopted_zxid`, is therefore assumed to be one. */
 static bool is_undo_of_0_2(struct undo_log *log, uint64_t zxid)
 {
     uint64_t number;
@@ -219,11 +219,11 @@ static bool record_op(struct undo_log *log, const struct op *op, struct bytes be
     return true;
 }
 
-/* Writes undo records for the containers that may expire now that their children are
- * deleted: `directory` and its ancestors. Then clears `directory`.
+/* Writes undo records for `directory` and its ancestors, if they are containers that may
+ * expire once they are empty. Then clears `directory`.
  *
- * Call it after recording the children's deletions. Records are undone in reverse, so the
- * containers are then restored before their children. */
+ * Call it after recording the deletions of the children. Records are undone in reverse
+ * order, so each container is restored before its children. */
 static void record_containers(struct undo_log *log, struct buf *directory, struct buf *out)
 {
     struct undo_change c = { .kind = OP_DELETE,
@@ -241,8 +241,9 @@ static void record_containers(struct undo_log *log, struct buf *directory, struc
     buf_clear(directory);
 }
 
-/* Calls record_containers() once for each series of consecutive deletions under the same
- * parent. `directory` holds that parent's path during a series, and is otherwise empty. */
+/* Calls record_containers() at the end of each series of consecutive deletions under one
+ * parent. `directory` holds the parent's path during a series, and is empty between
+ * series. */
 static void follow_directory(struct undo_log *log, const struct op *op,
                              struct buf *directory, struct buf *out)
 {
@@ -443,9 +444,10 @@ static bool create_again(struct undo_log *log, const struct undo_change *c)
     return true;
 }
 
-/* Undoes one change, unless a client has written the node since. A node that this transaction
- * already restored is changed again only if `intermediate` is true. Returns false if the
- * transaction filled up and the change must be retried. */
+/* Undoes one change, unless a client has written the node after the change. If the current
+ * transaction has already restored the node, the change is undone only if `intermediate` is
+ * true. Returns false if the transaction is full, in which case the caller must retry the
+ * change. */
 static bool change_undo(struct undo_log *log, const struct undo_change *c,
                         bool intermediate)
 {
@@ -464,9 +466,10 @@ static bool change_undo(struct undo_log *log, const struct undo_change *c,
     return true;
 }
 
-/* Undoes the first `left` changes in reverse order, and returns how many remain.
- * Intermediate changes (defined in undo.h) need their own transaction, so the loop stops
- * when the `intermediate` flag changes. Creates can go in either transaction. */
+/* Undoes the first `left` changes in reverse order, and returns how many remain. One
+ * transaction must not mix intermediate changes (undo.h) with other changes, so the loop
+ * stops where the `intermediate` flag changes. The undo of a create can join either
+ * kind. */
 static size_t changes_undo(struct undo_log *log, const struct undo_change *changes,
                            size_t left)
 {

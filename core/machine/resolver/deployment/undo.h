@@ -1,15 +1,16 @@
 /* undo.h -- the undo log of a migration. It records what each step overwrites, and restores it
  * without overwriting what other clients have written since.
  *
- * A node is the migration's *own* if its mzxid is that of a step. A step does not record a
- * set of an own node, because an earlier record already has the value to restore. The undo
- * goes through the records backward, and changes only own nodes. A restored node is no
- * longer own, so if a client wrote it between two steps, the older record is skipped and
- * the client's value stays.
+ * A node is called *own* if a step of the migration wrote it last, as its mzxid shows.
+ * Overwriting an own node needs no undo record, because an earlier record already has the
+ * value to restore. The undo goes through the records backward, and changes only own nodes.
+ * A restored node is no longer own. If a client wrote a node between two steps, the undo
+ * therefore restores the client's value and skips the older record.
  *
  * Undoing the deletion of an own node is the exception. The recreated node must stay own, so
- * that older records still apply to it. Such *intermediate* changes are undone in separate
- * transactions. Nodes written by those transactions are also own.
+ * that older records still apply to it. Such a deletion is called an *intermediate* change.
+ * Intermediate changes are undone in separate transactions, and the nodes that these
+ * transactions write count as own.
  *
  * Children of the lead's node (migration_state.h):
  *
@@ -20,12 +21,12 @@
  *
  *     record = kind u8 | path | previous data, or null | was a container u8
  *
- * Three kinds of records carry extra information. UNDO_NOTE describes the preceding record. At
- * the start of a slice, it means that release 0.3.0 or later wrote the slice. Release 0.2.0
- * skips notes and records every write, so all changes in its slices count as intermediate.
- * UNDO_ACL follows a deletion, and holds the deleted node's ZooKeeper ACL. UNDO_CONTAINER
- * describes a container above a deleted node. It is used only if the container's grace period
- * ends before the undo. */
+ * Three kinds of records carry extra information. UNDO_NOTE describes the preceding record.
+ * An UNDO_NOTE at the start of a slice means that release 0.3.0 or later wrote the slice.
+ * Release 0.2.0 skips notes and records every write, so all changes in its slices count as
+ * intermediate. UNDO_ACL follows a deletion, and holds the deleted node's ZooKeeper ACL.
+ * UNDO_CONTAINER describes a container above a deleted node. That record is used only if
+ * the container's grace period ends before the undo. */
 #ifndef CORE_MACHINE_RESOLVER_UNDO_H
 #define CORE_MACHINE_RESOLVER_UNDO_H
 
@@ -37,8 +38,8 @@ struct undo_summary {
     uint64_t writes;
     /* True if a write changes something. Setting a node to its current data does not count. */
     bool changes_data;
-    /* True if a write needed an undo record. Setting a node that the migration has already
-     * written needs none. */
+    /* True if at least one write needed an undo record. No record is needed to overwrite a
+     * node that the migration has already written. */
     bool reaches_nodes;
 };
 

@@ -40,9 +40,9 @@ static bool pop(struct buf *all, void *one, size_t size)
     return true;
 }
 
-/* Writes the queued idle markers (idle_sessions.h). Markers are discarded while the disks
- * are nearly full. Clearing a marker needs another write, and if that write failed, a live
- * session would expire. */
+/* Writes the queued idle markers (idle_sessions.h), but discards them while the disks are
+ * nearly full. On a full disk, the write that clears a marker could fail, and the remaining
+ * marker could make a live session expire. */
 static void mark_due(struct resolver *r)
 {
     struct mark_due due;

@@ -13,8 +13,8 @@
 #include "core/tree/tx_meter.h"
 
 enum {
-    /* The target size of an expiry transaction. A larger one is rebuilt with fewer deleted
-     * nodes. */
+    /* The target size of an expiry transaction. If trigger writes would exceed it, the
+     * transaction is built again and deletes fewer nodes. */
     FOLLOW_BYTES_AIM = TXN_BYTES_MAX / 2,
     /* The triggers of the first deleted node may use this multiple of SCRIPT_FUEL_MAX.
      * Triggers of later nodes run only while the total fuel used is below
@@ -44,17 +44,19 @@ struct follow_stretch {
     unsigned depth;
 };
 
-/* A trigger that reacts to an expiry, and all triggers that its writes fire, directly or
- * indirectly. */
+/* A chain consists of one trigger that reacts to an expiry, and all triggers that its
+ * writes fire, directly or indirectly. */
 struct chain {
     struct events events; /* the whole chain shares one budget */
-    /* The chain's transaction. It is nested in the expiry's transaction, and each trigger's
-     * transaction is nested in it. */
+    /* Collects the writes of the whole chain. This transaction is nested in the expiry
+     * transaction. Each trigger runs in a further transaction, nested in this one. */
     struct tx tx;
     struct before before;
     struct buf stretches, event;
     bool endless;
-    bool held; /* a migration blocks a trigger, so the chain runs after the migration */
+    /* One of these triggers belongs to a recipe that is being migrated. All their writes
+     * are discarded, and the first trigger runs again after the migration. */
+    bool held;
 };
 
 static void undone(struct resolver *r, const struct binding *b, const char *why)
@@ -64,8 +66,9 @@ static void undone(struct resolver *r, const struct binding *b, const char *why)
     script_undone(r, b->recipe, b->b.function);
 }
 
-/* Returns the fuel to charge for writes that were rolled back. Without this charge, nothing
- * would limit such writes. `work` is the value of r->work before the writes. */
+/* Returns the fuel to charge for writes that were rolled back. They count toward no size
+ * limit, so only this charge limits them. `work` is the value of r->work before the
+ * writes. */
 static uint64_t fuel_of_discarded(const struct resolver *r, const struct tx *t,
                                   uint64_t work)
 {
@@ -211,15 +214,17 @@ static bool follow(struct following *f, const struct binding *b,
     return fits;
 }
 
-/* True if there is fuel for another trigger. The first deleted node has a larger budget,
- * because it cannot be postponed to a later transaction. */
+/* True if there is fuel for another trigger. The triggers of the first deleted node get a
+ * larger budget. Later nodes can be left to the next transaction when fuel runs out, but
+ * each transaction must delete at least one node. */
 static bool has_fuel(const struct following *f)
 {
     return f->fuel < (f->heard == 0 ? FOLLOW_BUDGETS_MAX : 1) * (uint64_t) SCRIPT_FUEL_MAX;
 }
 
-/* Returns the data that a node had before `op` deleted it. `op` can be an OP_CREATE,
- * because a node whose name stays reserved is overwritten with an empty placeholder. */
+/* Returns the data that an expired node had before `op`. `op` is usually an OP_DELETE. It
+ * is an OP_CREATE if the node's name stays reserved, because an empty placeholder then
+ * replaces the node. */
 static struct bytes data_before(struct following *f, const struct op *op, size_t at)
 {
     struct node n;

@@ -2,9 +2,9 @@
  * field. Times are measured from the Unix epoch on the leaders' wall clock, which never goes
  * backwards (machine.h).
  *
- * Schedules are stored among the bindings under the pattern "/../<every>/<at>", which matches no
- * path. A function may have several schedules. When any of them is due, a *round* runs the function
- * once for each schedule that is due, in the order of their times. A run may take several steps.
+ * A schedule is stored like a trigger binding, with the pattern "/../<every>/<at>", which
+ * matches no path. A function may have several schedules. A *round* runs the function once
+ * for each schedule that is due, earliest first. A run may take several steps.
  *
  *     /tidelock/times/<recipe>/<function>      the latest time that a round covers, as text
  *     /tidelock/times/<recipe>/<function>/run  the rest of struct schedule_progress; it exists only during a
@@ -147,9 +147,10 @@ static bool schedules_stay(struct bytes function, struct bytes old_bindings,
     return new.count > 0 && old.count == new.count;
 }
 
-/* Creates a progress record for a scheduled function that has none. Without a record, the
- * schedule starts when the recipe was last stored, so storing it again could skip a due
- * run. Errors are ignored, because the scheduled run will report them. */
+/* Stores the start time of a scheduled function that has no progress record yet. Without a
+ * record, the schedule counts from the last time that the recipe was stored. Storing the
+ * recipe again would move that start, and could skip a due run. Errors are ignored here,
+ * because the scheduled run reports them. */
 static void record_keep_start(struct resolver *r, struct bytes recipe,
                               struct bytes function, struct bytes bindings)
 {
@@ -249,8 +250,9 @@ static void run_decode(struct bytes data, struct schedule_progress *p)
     stored.code = -read_u8(&reader);
     const struct bytes cursor = read_bytes(&reader, TIMER_CURSOR_BYTES_MAX);
 
-    /* Ignores stale progress. A different `last_ms` means that a 0.2.0 leader ran the function
-     * without updating this node. */
+    /* Ignores the /run node if it is invalid or stale. It is stale if its `last_ms`
+     * differs, which means that a 0.2.0 leader ran the function without updating the
+     * node. */
     if (!reader_done(&reader) || stored.last_ms != p->last_ms || stored.from_ms < 0) return;
     *p = stored;
     buf_put_bytes_raw(&p->cursor, cursor);

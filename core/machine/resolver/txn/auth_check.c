@@ -42,9 +42,9 @@ int txn_allowed(struct resolver *r)
 {
     struct permission_request *who = r->tx.who;
 
-    /* An op does not record which function wrote it, so this final check combines the
-     * permissions of all called functions. The exact check was made while each function
-     * ran. */
+    /* An op does not record which function wrote it. This final check therefore uses the
+     * combined permissions of all functions that the recipe called. Each write was already
+     * checked against its own function's permissions when it was made. */
     r->permissions.asker.called |= r->permissions.asker.has_called;
     const bool covered = who == NULL || tx_is_covered(&r->tx);
 
