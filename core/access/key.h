@@ -1,9 +1,9 @@
-/* key.h -- the two forms of an access key: the owner's and the cluster's.
+/* key.h -- an access key as its owner stores it, and as the cluster stores it.
  *
  * The owner has one line, `web.42.SECRET`: the user name, the key number, and 256 random
  * bits from a server, in URL-safe Base64 without padding. The cluster has a node,
- * /tidelock/access/keys/42, whose text names the owner. It contains the SHA-256 of the
- * secret, never the secret itself:
+ * /tidelock/access/keys/42, whose text names the owner. The node contains the SHA-256 of
+ * the secret, never the secret itself:
  *
  *     user web
  *     hash 9F86D081...      one, plus one per retry of an `add` whose response was lost

@@ -23,7 +23,8 @@ struct permissions_of {
 };
 
 struct named_rules {
-    /* This field must be first. Only the user's name in it is used. */
+    /* This field must be first, because ledger entries are cast to this struct. Only the
+     * user's name in it is used. */
     struct user_usage user;
     bool is_read;
     struct rules *rules;
@@ -214,8 +215,8 @@ static bool may(const struct permission_request *ask, unsigned right, struct byt
     return a->of->rules != NULL && rules_may(a->of->rules, recipe, one, path);
 }
 
-/* True if the denial can be fixed by allowing the running recipe on the path. That is a
- * narrower grant than giving the user direct access. */
+/* True if a rule `allow RECIPE PATH` for the running recipe would fix the denial. Such a
+ * rule is preferred, because it grants less than direct access to the path. */
 static bool needs_only_recipe(const struct permission_request *ask)
 {
     const struct bytes path = buf_bytes(&ask->denied_at);
@@ -269,8 +270,9 @@ struct permission_request *permissions_check(struct permissions *r, uint64_t cha
     return &a->ask;
 }
 
-/* Checks whether the rules allow a call of the function. The recipe's owner is read only if the
- * result depends on it. */
+/* True if the rules allow a call of the function. The first check assumes that the recipe
+ * has an owner, which is the stricter case. The owner is looked up only if that assumption
+ * decides the result. */
 static bool may_call(struct permissions *r, const struct rules *rules, struct bytes recipe,
                      struct bytes function)
 {
@@ -416,7 +418,8 @@ void permissions_explain(struct permissions *r, uint64_t changed, struct bytes u
     enum cluster_permission cluster;
     struct node n;
     uint64_t since;
-    /* Names that belong to no user must not fill the cache. */
+    /* The rules of an unknown user are built outside the cache, so that requests for
+     * arbitrary names cannot fill it. */
     const bool is_stored = read_user(r, user, &n);
     struct rules *empty = is_stored ? NULL : read_rules(r, user, &since);
     const struct rules *rules = is_stored ? permissions_of_user(r, changed, user) : empty;

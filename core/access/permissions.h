@@ -21,8 +21,8 @@ struct permissions {
     enum access_mode mode;
     /* The caller sets this field. If it is NULL, denials are not recorded. */
     struct denials *denials;
-    /* The `changed` argument of permissions_check() when the cache was filled. A different
-     * value invalidates the cache. */
+    /* The value of permissions_check()'s `changed` argument for which the cache is valid. A
+     * call with a different value clears the cache. */
     uint64_t changed;
     struct permissions_of *known;
     uint32_t count, size;
@@ -51,9 +51,9 @@ void permissions_fini(struct permissions *r);
 void permissions_forget(struct permissions *r);
 
 /* Prepares the checks for one transaction or read by the principal `by`. `recipe` is the
- * recipe being called, or null. `changed` comes from the state's struct tree_tally. Returns
- * NULL if everything is allowed. The result is valid until the next call into this
- * module. */
+ * recipe being called, or null. Pass the state's `access_zxid` (struct tree_tally) as
+ * `changed`. Returns NULL if everything is allowed. The result is valid until the next call
+ * into this module. */
 struct permission_request *permissions_check(struct permissions *r, uint64_t changed,
                                              uint64_t by, struct bytes recipe);
 
@@ -70,8 +70,8 @@ uint64_t permissions_function(const struct permissions *r, struct bytes recipe,
                               struct bytes function);
 
 /* Returns the rules of the named user, or NULL if there is no such user. The result is
- * valid until this function is called with a different `changed`. The call does not affect
- * permissions_check(). */
+ * valid until this function is called with a different `changed`. Calling this function
+ * does not invalidate the result of permissions_check(). */
 const struct rules *permissions_of_user(struct permissions *r, uint64_t changed,
                                         struct bytes user);
 
@@ -103,9 +103,9 @@ struct permissions_verdict {
     struct buf rule;  /* the deciding rule; empty if none matched */
     struct buf needs; /* the rule that would allow the access */
 };
-/* Explains whether `user` is allowed `word` at `path`. `word` is what follows `allow` in a
- * rule: a permission, a recipe, a function or "own RECIPE". The last three are checked for
- * all of read, create, write and delete. */
+/* Explains whether the rules give `user` the access `word` at `path`. `word` is what
+ * follows `allow` in a rule: a permission, a recipe, a function or "own RECIPE". Unless
+ * `word` is a permission, the user needs all of read, create, write and delete. */
 void permissions_explain(struct permissions *r, uint64_t changed, struct bytes user,
                          struct bytes word, struct bytes path,
                          struct permissions_verdict *v);

@@ -34,7 +34,8 @@ enum {
     PRINCIPAL_KEYS_FIRST = 3
 };
 
-/* The access control mode of a server. The leader checks requests in its own mode. */
+/* The access control mode of a server. For forwarded requests, the leader's mode
+ * applies. */
 enum access_mode {
     ACCESS_OPEN = 0, /* everything is allowed */
     /* Everything is allowed, but the requests that `closed` would deny are recorded. */

@@ -98,8 +98,9 @@ uint32_t rule_lookalike(struct bytes s)
     return 0;
 }
 
-/* Returns true for characters that editors show as line breaks, but that do not end a line
- * here. A rule after such a character could look active while it is part of a comment. */
+/* Returns true for characters that editors show as line breaks, but that this parser does
+ * not treat as line breaks. After such a character in a comment, a rule would look active
+ * but be ignored. */
 static bool is_other_line_break(uint32_t c)
 {
     return c == '\v' || c == '\f' || c == 0x85 || c == 0x2028 || c == 0x2029;

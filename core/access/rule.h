@@ -47,15 +47,18 @@ void rule_reader_init(struct rule_reader *r, struct bytes text, struct bytes use
 void rule_reader_fini(struct rule_reader *r);
 
 /* Reads the next rule into r->rule, which is valid until the next call. Returns false at
- * the end or on an error. r->mistake then names the line, the word and the remedy. */
+ * the end or on an error. After an error, r->mistake gives the line, the invalid word and
+ * how to fix it. */
 bool rule_next(struct rule_reader *r);
 
 enum rules_edit_result { RULES_CHANGED, RULES_UNCHANGED, RULES_NOT_FOUND, RULES_INVALID };
 
-/* Adds the rule `line` to a user's rules. If `removes` is true, it instead removes the
- * line's permissions from all rules of the same kind and path, regardless of order and
- * spelling. `out` receives the new text, or the error message if the result is
- * RULES_INVALID. The result is RULES_NOT_FOUND if a permission to remove was in no rule. */
+/* Adds the rule `line` to the rules in `text`. If `removes` is true, it instead removes the
+ * permissions in `line` from every rule with the same kind (allow or deny) and path. Word
+ * order and quoting do not matter.
+ *
+ * `out` receives the new text, or the error message if the result is RULES_INVALID. The
+ * result is RULES_NOT_FOUND if no rule had one of the permissions to remove. */
 enum rules_edit_result rules_edit(struct bytes text, struct bytes line, bool removes,
                                   struct buf *out);
 

@@ -185,8 +185,10 @@ static uint64_t asked(uint64_t recipe, enum permission right, struct bytes path)
                                                                : right | recipe;
 }
 
-/* Returns the bit mask `words`. Adds `admin` to the mask if the rules allow `admin` but
- * nothing in `words`. */
+/* Returns the bit mask of the permissions and recipes whose rules decide the action.
+ * Normally that is `words`. If nothing in `words` is allowed but `admin` is, `admin` is
+ * added, because it includes the other permissions. A `deny admin` rule thus affects only
+ * actions that depend on `admin`. */
 static uint64_t deciding(struct said s, uint64_t words)
 {
     return (s.allowed & words) != 0 ? words : words | (s.allowed & PERMISSION_ADMIN);
@@ -240,8 +242,9 @@ bool rules_grant(const struct rules *r, enum cluster_permission permission)
     return permits(say(r, BYTES_LIT("/")), cluster_word(r, permission));
 }
 
-/* Returns the cluster permission that allows this action on the backup nodes. Returns
- * CLUSTER_ADMIN if neither `backup` nor `monitor` allows it. */
+/* Returns CLUSTER_BACKUP or CLUSTER_MONITOR if `path` is within RULES_BACKUP_NODES and that
+ * cluster permission allows the action. The result CLUSTER_ADMIN means that neither of them
+ * applies. */
 static enum cluster_permission backup_nodes_permission(const struct rules *r, struct said s,
                                                        enum permission right,
                                                        struct bytes path)
@@ -367,8 +370,9 @@ static uint64_t functions_of(const struct rules *r, struct bytes recipe)
     return words;
 }
 
-/* True if deny rules cancel the allow rule `l` on all of its nodes. Only denials of the
- * permissions and recipes in the bit mask `words` count. */
+/* True if the allow rule `l` has no effect, because every node that it covers is also
+ * covered by a deny rule. Only deny rules that name a permission or recipe in the bit mask
+ * `words` are considered. */
 static bool is_overruled(const struct rules *r, const struct line *l, uint64_t words)
 {
     struct buf below = { 0 };
@@ -382,8 +386,8 @@ static bool is_overruled(const struct rules *r, const struct line *l, uint64_t w
     return denied;
 }
 
-/* True if, on at least one node, the rules allow something in `wanted` and deny nothing in
- * `undenied`. Both are bit masks of permissions and recipes. */
+/* True if some node has an allow rule for a name in `wanted`, and no deny rule for any name
+ * in `undenied`. Both arguments are bit masks of permissions and recipes. */
 static bool allow_somewhere(const struct rules *r, uint64_t wanted, uint64_t undenied)
 {
     for (uint32_t i = 0; wanted != 0 && i < r->lines_count; i++) {

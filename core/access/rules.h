@@ -1,12 +1,13 @@
 /* rules.h -- one user's rules (rule.h), compiled for fast permission checks.
  *
  * A rule applies to its node and everything below it. An action is allowed if any rule
- * allows it and no rule denies it. Neither order nor the longest match matters. If a rule
- * names a recipe, that recipe's functions may read, create, write and delete on behalf of
- * the user. `admin` also allows all of these, and is required for quotas and for everything
- * below /tidelock. A rule that denies `admin` on a path revokes everything that `admin`
- * allowed on that path. `own` allows reading, creating, writing and deleting on its path,
- * and gives access to the nodes that store the named recipes (recipe_words.h).
+ * allows it and no rule denies it. The order of the rules does not matter, and a longer
+ * path takes no precedence. If a rule names a recipe, that recipe's functions may read,
+ * create, write and delete on behalf of the user. `admin` includes read, create, write and
+ * delete, and is required for quotas and for everything below /tidelock. A rule that denies
+ * `admin` on a path revokes everything that `admin` allowed on that path. `own` allows
+ * reading, creating, writing and deleting on its path, and gives access to the nodes that
+ * store the named recipes (recipe_words.h).
  *
  * The rules form a tree of path components, so the cost of a check depends on the depth
  * of the path and not on the number of rules. Pure. */
@@ -17,9 +18,9 @@
 
 struct rules;
 
-/* Cluster-wide permissions, which rules grant on "/". `admin` includes `backup` and `monitor`.
- * Rules write these as @backup and @monitor, to distinguish them from recipes with the same
- * names. */
+/* Cluster-wide permissions, which rules grant on "/". `admin` includes `backup` and
+ * `monitor`. In a rule, the last two are spelled @backup and @monitor, to distinguish them
+ * from recipes with the same names. */
 enum cluster_permission {
     CLUSTER_ADMIN,
     CLUSTER_BACKUP,
@@ -59,8 +60,8 @@ struct rules_source {
     bool (*next_user)(void *ctx, struct buf *name);
 };
 
-/* Whether this text is valid as the rules of `user`. If not, `why` (cleared first) names
- * the line, the word and the remedy. */
+/* True if `text` is valid as the rules of `user`. Clears `why`, and on failure fills it
+ * with a message that gives the line, the invalid word and how to fix it. */
 bool rules_check(struct bytes text, struct bytes user, const struct rules_source *source,
                  struct buf *why);
 
@@ -91,8 +92,8 @@ uint64_t rules_function(const struct rules *r, struct bytes recipe, struct bytes
 /* True if the user may call the function. `r` may be NULL.
  *
  * A call is allowed if the user may deploy the recipe, or if a rule allows the function or
- * recipe by name. Plain node permissions are also enough, but only if the recipe has no
- * owner and the rules do not list individual functions of it. */
+ * recipe by name. If the recipe has no owner and no rule allows one of its functions by
+ * name, a permission such as `read` on any path is also enough. */
 bool rules_may_call(const struct rules *r, struct bytes recipe, struct bytes function,
                     bool has_owner);
 
