@@ -16,8 +16,8 @@
 enum {
     IO_BUDGET_US = 3000,
     IO_BUDGET_MORE_US = 30, /* the extra budget for each earlier attempt */
-    /* An attempt whose reads take at most this long is charged only for its disk waits. The
-     * fixed cost of a write covers the rest. */
+    /* If an attempt's reads take at most this long in total, only its disk waits are
+     * charged. The time for its cached reads is included in the fixed cost of a write. */
     IO_BUDGET_FREE_US = 100,
 };
 
@@ -44,8 +44,8 @@ static inline uint64_t io_budget_spent_us(const struct io_budget *p)
 }
 
 /* Returns the read time to charge to this loop iteration. If the reads took at most
- * IO_BUDGET_FREE_US, only disk waits are charged. Otherwise cached reads are charged too,
- * although they never abort an attempt. */
+ * IO_BUDGET_FREE_US, that is only the time spent waiting for the disk. Otherwise it is the
+ * time of all reads, including cached reads. */
 static inline uint64_t io_budget_cost_us(const struct io_budget *p)
 {
     const uint64_t took_us = kv_took_us(p->view) - p->took_before_us;

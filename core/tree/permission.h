@@ -26,8 +26,9 @@ enum {
  * through a recipe. */
 enum { PERMISSION_ALONE = 1 << PERMISSIONS_COUNT };
 
-/* The principal that a transaction acts for. A denial is recorded here, so that a recipe cannot
- * hide it by catching the error. Permissions are checked again just before the commit. */
+/* The principal on whose behalf a transaction runs, and the first permission that it was
+ * denied. The denial is recorded so that a recipe cannot hide it by catching the error.
+ * Permissions are checked again just before the commit. */
 struct permission_request {
     const char *name;
     bool (*may)(const struct permission_request *who, unsigned right, struct bytes path);
@@ -43,9 +44,9 @@ struct permission_request {
     /* A second principal that must also have the permission, or NULL. While a recipe acts as
      * its owner, this is the recipe's caller. */
     struct permission_request *around;
-    /* If this principal is a recipe's owner, `owner` is the owner's name, `owner_since` is
-     * the zxid at which the ownership began, and `name` is the name of the recipe's caller.
-     * Otherwise `owner` is NULL. */
+    /* These fields are set only if this principal is the owner of a recipe; otherwise
+     * `owner` is NULL. `owner` is the owner's name, and `owner_since` is the zxid at which
+     * the ownership began. The field `name` then holds the name of the recipe's caller. */
     const char *owner;
     uint64_t owner_since;
 };

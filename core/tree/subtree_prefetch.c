@@ -97,8 +97,9 @@ int subtree_prefetches_request(struct subtree_prefetches *all, struct bytes top,
 {
     all->wanted = true;
     if (find(all, top, kind) != NULL) return ERR_PENDING;
-    /* The limit is enforced only while some prefetch is running. Otherwise a transaction
-     * that needs more prefetches than the limit would wait forever. */
+    /* At the limit, the request waits, but only if a prefetch is still running. If all have
+     * finished, the limit may be exceeded, so that a transaction that needs more than
+     * SUBTREE_PREFETCHES_MAX prefetches does not wait forever. */
     if (all->count >= SUBTREE_PREFETCHES_MAX && all->open > 0) return ERR_PENDING;
     struct subtree_prefetch *s = mem_zalloc(sizeof *s);
     s->kind = kind;
@@ -151,7 +152,8 @@ static void note(struct subtree_prefetch *s, struct bytes path, const struct nod
         s->bytes > (s->kind == SUBTREE_PREFETCH_COPY ? TX_BYTES_MAX : TX_LOADED_BYTES_MAX);
 }
 
-/* Returns the cost of the read, in nodes. */
+/* Reads one node into the prefetch. Returns the work done: 1, plus 1 for every
+ * WALK_WORK_BYTES of data. */
 static uint64_t read_node(struct subtree_prefetch *s, struct kv_view *v, struct bytes path)
 {
     struct node n;

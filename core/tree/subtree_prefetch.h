@@ -6,10 +6,11 @@
  * When it is done, the transaction runs again, and finds the nodes cached and their
  * paths already listed.
  *
- * The subtree may change during a prefetch. A list of paths stays valid if all its nodes still
- * exist and none has gained or lost a child (T1). Otherwise the transaction walks the subtree
- * itself. A count of nodes and bytes stays exact, because it is adjusted whenever a counted
- * part of the subtree changes.
+ * The subtree may change during a prefetch. A prefetched list of paths stays valid if all
+ * its nodes still exist and none has gained or lost a child (invariant T1 in tree.h). If
+ * the list is no longer valid, the transaction walks the subtree itself. Prefetched counts
+ * of nodes and bytes stay exact, because each change to an already counted node adjusts
+ * them.
  *
  * Nodes are read in key order, in which parents precede their children. Pure. */
 #ifndef CORE_TREE_SUBTREE_PREFETCH_H
@@ -48,11 +49,13 @@ struct subtree_prefetch {
 struct subtree_prefetches {
     struct kv_view *view; /* borrowed */
     struct list all;
-    /* `count` is the number of prefetches. Of these, `counts` have the kind
-     * SUBTREE_PREFETCH_COUNT, and `open` are still running. */
+    /* `count` is the number of all prefetches. `counts` is the number with the kind
+     * SUBTREE_PREFETCH_COUNT. `open` is the number that are still running. */
     uint32_t count, counts, open;
-    bool freed;  /* a prefetch was released since the last step */
-    bool wanted; /* the current transaction requested a prefetch, and must be aborted */
+    bool freed; /* a prefetch was released since the last step */
+    /* The current transaction is waiting for a prefetch or for the disk. It will be aborted
+     * and retried. */
+    bool wanted;
 };
 
 void subtree_prefetches_init(struct subtree_prefetches *s, struct kv_view *view);

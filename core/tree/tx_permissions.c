@@ -8,9 +8,9 @@
 #include "core/tree/path.h"
 #include "core/tree/tx_inside.h"
 
-/* Returns true if a write to `path` can override the ACLs of other nodes. Paths under
- * STORED_ACL_ROOT count only from LEVEL_0_3 on, because 0.2.0 servers write there on behalf of
- * their clients. */
+/* Returns true if a write to `path` can override the ACLs of other nodes. Below LEVEL_0_3,
+ * paths under STORED_ACL_ROOT are exempt, because 0.2.0 servers write there on behalf of
+ * ordinary clients. */
 static bool controls_acls(const struct tx *t, struct bytes path)
 {
     return path_is_within(path, BYTES_LIT(ACL_SUPERUSER_NODE)) ||
@@ -26,8 +26,8 @@ int tx_ask(struct tx *t, enum permission right, struct bytes path)
     return permission_check(t->who, right, path) ? 0 : ERR_NOT_PERMITTED;
 }
 
-/* Whether `who` may change the ephemeral node `n` without the `admin` permission. `user` opened
- * the session that owns `n`. */
+/* True if `who` may change the ephemeral node `n` without the `admin` permission. `user` is
+ * the user who opened the session that owns `n`. */
 static bool is_entitled(struct tx *t, const struct permission_request *who,
                         const struct node *n, struct bytes user)
 {
@@ -39,11 +39,12 @@ static bool is_entitled(struct tx *t, const struct permission_request *who,
            (is_callers && creators_include(t, n, who));
 }
 
-/* Checks that the caller, and the owner of each running recipe, may change this ephemeral
- * node. Path permissions are not enough, because they would let one user of a lock release
- * another user's grant.
+/* Checks that the caller may change this ephemeral node, and that the owner of each running
+ * recipe may too. Permission on the path is not enough: all users of a lock have that
+ * permission, so one user could release a lock that another user holds.
  *
- * The session's 'w' entry names the user who opened the session, if any. */
+ * The entry with the key 'w' + session ID names the user who opened the session. It is
+ * absent if the session has no user. */
 int tx_ask_owner(struct tx *t, struct bytes path, const struct node *n)
 {
     uint8_t room[KV_ID_KEY_BYTES];
