@@ -24,8 +24,8 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* RocksDB's compactions run at low priority. Rewriting a million entries takes seconds of CPU
- * time, which the event loop needs for clients. */
+/* Lowers the priority of RocksDB's compaction threads. Compacting a million entries takes
+ * seconds of CPU time, and must not slow down the event loop. */
 static void lower_priority(void)
 {
     rocksdb_env_t *env = rocksdb_create_default_env();

@@ -1,18 +1,18 @@
 /* compactor.h -- a thread that compacts RocksDB's tombstones.
  *
  * Internal to core/state. A seek scans every tombstone before the next live key. After a
- * million children are deleted, that blocks the event loop for 0.4 s, and again after
+ * million children are deleted, that scan blocks the event loop for 0.4 s, and again after
  * each restart. RocksDB drops a tombstone only when its file is compacted to the lowest
  * level, which may never happen. After each write and at startup, this thread looks for
- * files that consist mostly of tombstones. It compacts their key range if both
- * conditions hold:
+ * files that consist mostly of tombstones. It compacts their key range if both conditions
+ * hold:
  *
  *     the range has at least COMPACTOR_TOMBSTONES_MIN tombstones
  *     at least one in COMPACTOR_SHARE of its entries is a tombstone
  *
- * This limits how many entries are rewritten for each tombstone. The compaction affects
- * only performance. The thread also runs the compaction of reclaim.h. Only the event loop
- * calls these functions. */
+ * The second condition limits how many entries are rewritten per tombstone. The compaction
+ * affects only performance. The thread also runs the compaction of reclaim.h. Only the
+ * event loop calls these functions. */
 #ifndef CORE_STATE_COMPACTOR_H
 #define CORE_STATE_COMPACTOR_H
 

@@ -1,8 +1,8 @@
 /* disk_view.h -- a view of the on-disk state, for threads that prefetch for the event
  * loop.
  *
- * Internal to core/state. It lacks the changes that are not flushed yet, so use it only
- * to warm the cache. A value is valid until the next call. */
+ * Internal to core/state. The view lacks the changes that are not flushed yet, so use it
+ * only to warm the cache. A value is valid until the next call. */
 #ifndef CORE_STATE_DISK_VIEW_H
 #define CORE_STATE_DISK_VIEW_H
 

@@ -2,15 +2,16 @@
  * exist.
  *
  * Internal to core/state. While any quota exists, creating or deleting a node looks for
- * a quota on the node and on each ancestor. Most have none, so copying a thousand nodes
- * would cause thousands of disk lookups in one loop iteration. The filter has a bit for
- * every quota entry that has existed since the server started. If the bit is clear, the
- * entry does not exist.
+ * a quota on the node and on each ancestor. Most nodes have no quota, yet without the
+ * filter, copying a thousand nodes would cause thousands of disk lookups in one loop
+ * iteration. The filter has a bit for every quota entry that has existed since the server
+ * started. If the bit is clear, the entry does not exist.
  *
  * Bits are never cleared, so a path that once had a quota still costs a lookup.
  *
- * Invariant F1: every quota entry in RocksDB has its bit set, or is hidden by the layer
- * that is being flushed. quota_filter_note() is called before that layer is dropped. */
+ * Invariant F1: every quota entry in RocksDB has its bit set, unless the entry is still in
+ * the in-memory layer that is being flushed. Lookups find it in that layer, and
+ * quota_filter_note() sets its bit before the layer is dropped. */
 #ifndef CORE_STATE_QUOTA_FILTER_H
 #define CORE_STATE_QUOTA_FILTER_H
 
@@ -28,7 +29,8 @@ struct quota_filter {
  * filter from the stored quota entries. */
 bool quota_filter_may_have(struct quota_filter *r, struct rocks *rocks, struct bytes key,
                            uint64_t seed, uint64_t hash);
-/* Call before a change to this key is flushed to RocksDB. */
+/* Call for each key that was flushed to RocksDB, before the in-memory layer that holds the
+ * key is dropped (invariant F1). */
 void quota_filter_note(struct quota_filter *r, struct bytes key, uint64_t hash);
 
 #endif

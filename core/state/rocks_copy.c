@@ -3,9 +3,9 @@
 
 enum { COPY_READAHEAD_BYTES = 512 << 10 };
 
-/* A RocksDB iterator already has a consistent view, so no RocksDB snapshot is needed. Using
- * both would be unsafe: they would disagree about a file that was ingested between their
- * creation. */
+/* A RocksDB iterator already has a consistent view, so no RocksDB snapshot is needed.
+ * Adding one would be unsafe: if a file were ingested after the snapshot but before the
+ * iterator was created, the two would show different states. */
 void rocks_copy_open(struct rocks *r, struct rocks_copy *c)
 {
     c->dir_fd = r->dir_fd;

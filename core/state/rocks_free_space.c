@@ -107,8 +107,8 @@ bool rocks_wait_for_room(struct rocks *r)
     return !atomic_load(&r->gave_up);
 }
 
-/* The reserve covers twice the next write, plus the space that RocksDB needs to open and to
- * compact. */
+/* Returns the target size of the reserve: twice the largest write so far, plus the space
+ * that RocksDB needs to open and to compact. */
 static uint64_t reserve_due(const struct rocks *r)
 {
     const uint64_t due = 2 * SPACE_BYTES_MIN + 2 * r->largest + reclaim_room_bytes(r);
@@ -129,8 +129,9 @@ static void refill_partly(struct rocks *r)
     (void) reserve_keep(&r->reserve, r->reserve.bytes + more);
 }
 
-/* Tries to bring the reserve to its full size, and returns true on success. During a
- * compaction, does so only if the disk has space for both the reserve and the compaction. */
+/* Tries to bring the reserve to its full size, and returns true on success. While a
+ * compaction is using the reserve's space (reclaim.h), the reserve grows only if the free
+ * space is at least twice its full size. */
 static bool keep_reserve(struct rocks *r)
 {
     const enum reclaim_phase phase = reclaim_phase(&r->reclaim);

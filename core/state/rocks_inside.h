@@ -21,8 +21,8 @@
 enum { SPACE_BYTES_MIN = 2 << 20 };
 
 /* Exits the process if `error` is set, because a server that cannot use its state must not
- * respond. The next start recovers from the log. This is not a CHECK, since a disk failure is
- * not a bug. */
+ * respond. The next start recovers from the Paxos log. This is not a CHECK, since a disk
+ * failure is not a bug. */
 void rocks_stop_if_failed(int dir_fd, const char *what, const char *error);
 /* Returns the corruption error that an earlier run saved in DIR/damaged, or NULL. The caller
  * frees it with rocksdb_free(). The file keeps a restarted server from serving clients from a
@@ -41,12 +41,14 @@ uint64_t rocks_space(const struct rocks *r);
  * cannot. */
 bool rocks_make_room(struct rocks *r, uint64_t bytes);
 void rocks_set_full(struct rocks *r, bool full);
-/* These functions update the scrub's checksum for a write, for an entry of a new state, and for
- * a newly opened database, respectively. */
+/* These functions maintain the scrub's checksum. Call rocks_scrub_write() for each flush,
+ * rocks_scrub_put() for each entry that fills a new state, and rocks_scrub_open() after
+ * opening the database. */
 void rocks_scrub_write(struct rocks *r);
 void rocks_scrub_put(struct rocks *r, struct bytes key, struct bytes value);
 void rocks_scrub_open(struct rocks *r);
-/* Call after reopening. Returns true if the state is at the same position as before. */
+/* Call after reopening the database. Returns true if it is at the expected slot: the slot
+ * either before or after the latest write. */
 bool rocks_scrub_is_same(const struct rocks *r);
 /* Waits until the pending changes can be written. Returns false if the server is
  * stopping. */

@@ -30,8 +30,8 @@ enum {
      * these files. */
     L0_FILES_COMPACT = 32,
     /* The numbers of level-0 files at which RocksDB slows and stops writes. They are high
-     * because unflushed changes pile up in memory during a stall. Reads become slow much
-     * earlier. */
+     * because unflushed changes pile up in memory while writes are stalled. The drawback is
+     * that reads become slow well below these numbers. */
     L0_FILES_SLOW = 100,
     L0_FILES_STOP = 200,
 };
@@ -41,8 +41,8 @@ enum {
 static void set_info_log(rocksdb_options_t *o)
 {
     rocksdb_options_set_info_log_level(o, INFO_LOG_HEADER);
-    /* Do not limit the log's size, because a limit makes RocksDB write a header to the
-     * log. */
+    /* 0 turns off size-based rotation of RocksDB's LOG file. With rotation, RocksDB writes
+     * header lines to that file at any log level. */
     rocksdb_options_set_max_log_file_size(o, 0);
     rocksdb_options_set_keep_log_file_num(o, INFO_LOGS_MAX);
     rocksdb_options_set_stats_dump_period_sec(o, 0);
@@ -99,12 +99,12 @@ static void set_options(struct rocks *r)
     rocksdb_options_set_level0_slowdown_writes_trigger(o, L0_FILES_SLOW);
     rocksdb_options_set_level0_stop_writes_trigger(o, L0_FILES_STOP);
     limit_compactions(o);
-    /* This option is set explicitly, because its default changed in RocksDB 8.4. Files thus
-     * stay in their levels when the RocksDB version changes. */
+    /* The default of this option changed in RocksDB 8.4. Setting it explicitly keeps a
+     * RocksDB upgrade from moving files to other levels. */
     rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 0);
     rocksdb_options_set_bytes_per_sync(o, 1 << 20);
-    /* Deletes obsolete files in the background. Otherwise the event loop deletes a file when it
-     * is the last reader, which can take 40 ms. */
+    /* Makes RocksDB delete obsolete files in the background. Otherwise the last thread that
+     * reads a file deletes it, which can block the event loop for 40 ms. */
     rocksdb_options_set_avoid_unnecessary_blocking_io(o, has_threads());
     set_info_log(o);
     rocksdb_options_set_skip_stats_update_on_db_open(o, 1);
@@ -189,7 +189,8 @@ static bool is_headless(const struct rocks *r)
     return found;
 }
 
-/* Opening for writing needs disk space, because RocksDB creates some files. */
+/* Opens the newest version of the database. Opening for writing creates files, so on a full
+ * disk it opens the database read-only instead and clears *writes. */
 static rocksdb_t *open_whole(const struct rocks *r, bool *writes, char **error)
 {
     rocksdb_t *db = open_as(r, r->options, *writes, error);
@@ -231,8 +232,8 @@ static rocksdb_t *open_earlier(const struct rocks *r, bool writes, char **error)
  * failure.
  *
  * If the database is damaged, opens its last intact version. Opening that version for
- * writing deletes the newer files, so it is read-only unless `sure` is set. `sure` means
- * that the Paxos log has all later changes. */
+ * writing deletes the newer files, so it is opened read-only unless `sure` is set. Set
+ * `sure` only if the Paxos log still has all changes after that version. */
 static bool open_somehow(struct rocks *r, bool sure, bool *is_writable, char **error)
 {
     if (is_headless(r)) {
@@ -327,8 +328,8 @@ void rocks_mend(struct rocks *r)
                              "Corruption: the state database changed while it was closed");
     }
     atomic_store(&r->compactor_stops, false);
-    /* Set the phase last, because it lets the writer thread change the state. The check
-     * above needs an unchanged state. */
+    /* Set the phase last, because ROCKS_SOUND lets the writer thread resume. The state must
+     * not change before rocks_scrub_is_same() has checked it. */
     atomic_store(&r->phase, writes ? ROCKS_SOUND : ROCKS_BROKEN);
 }
 

@@ -10,7 +10,8 @@ enum {
     /* The scrub reads this much at a time. A chunk takes about 10 ms and delays any flush. */
     AUDIT_CHUNK_BYTES = 4 << 20,
     AUDIT_READAHEAD_BYTES = 512 << 10,
-    /* A run of at least this many deletions is read with an iterator instead of lookups. */
+    /* If at least this many consecutive changes are deletions, their old values are read
+     * with an iterator instead of one lookup each. */
     STRETCH_MIN = 64,
 };
 
@@ -32,8 +33,9 @@ static bool is_readable(struct rocks *r, char *error)
     return false;
 }
 
-/* True if `key` is a metadata key that sorts before `first`, the lowest one found so far
- * (or null). The lowest metadata key stores the slot number (core/kv/kv.h). */
+/* True if `key` is a metadata key that sorts before `first`. `first` is the lowest metadata
+ * key found so far, or null. The callers look for the lowest metadata key, because its
+ * entry stores the slot number (core/kv/kv.h). */
 static bool names_slot(struct bytes key, struct bytes first)
 {
     return key.len > 0 && key.ptr[0] == 'm' &&
@@ -100,10 +102,10 @@ static size_t deleted_from(const struct sorted *s, size_t at)
     return end - at;
 }
 
-/* Updates the checksum for consecutive deletions, which needs their old values. Deleted
- * keys are usually adjacent, so an iterator reads them about 20 times faster than lookups.
- * Other keys fall back to a lookup, and the iterator is repositioned at most every
- * STRETCH_MIN keys. */
+/* Updates the checksum for consecutive deletions, which requires reading the old values.
+ * Deleted keys are usually adjacent, so an iterator reads them about 20 times faster than
+ * lookups. A key that is not at the iterator's position is read with a lookup. The iterator
+ * seeks at most once per STRETCH_MIN keys. */
 static void change_deleted(struct rocks *r, const struct kv_change *cells, size_t count)
 {
     rocksdb_readoptions_t *reading = rocksdb_readoptions_create();

@@ -90,8 +90,8 @@ static bool compact_one(struct rocks *r, uint64_t marks_min, uint64_t share)
 }
 
 /* Compacts ranges until the number of tombstones stops falling. Some tombstones may remain,
- * because an open snapshot still needs them. Does nothing on a full disk, where reclaim.h
- * removes tombstones instead. */
+ * because an open snapshot still needs them. Does nothing on a full disk, where the
+ * compaction in reclaim.c removes tombstones instead. */
 void rocks_compactor(struct rocks *r, uint64_t marks_min, uint64_t share)
 {
     uint64_t before = UINT64_MAX, now = rocks_marks(r);

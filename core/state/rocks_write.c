@@ -49,9 +49,10 @@ static void write_cell(rocksdb_sstfilewriter_t *w, const struct kv_change *c, ch
 /* Asks the kernel to load a newly written file into the page cache in the background. The
  * kernel caps each request, so the file is requested in pieces.
  *
- * This affects only performance. RocksDB evicts the files that it writes, and its C API cannot
- * prevent that. New entries are likely to be read next, and each cache miss blocks the event
- * loop. With a million nodes, this raises sets per second from 5,700 to 17,700. */
+ * RocksDB evicts the files that it writes from the page cache, and its C API cannot prevent
+ * that. New entries are likely to be read next, and each cache miss blocks the event loop.
+ * With a million nodes, reloading the file raises `set` throughput from 5,700 to 17,700
+ * requests per second. */
 static void want_in_memory(const char *name)
 {
     const int fd = open(name, O_RDONLY | O_CLOEXEC);
@@ -128,8 +129,9 @@ static bool write_gathered(struct rocks *r)
     size_t count = sorted_part(&r->gathered, first);
     char *error = NULL;
 
-    /* On a full disk, writes a single file, so that the changes and their slot number stay
-     * together. See begin() in reclaim.c. */
+    /* On a full disk, writes all changes to one file. That file then contains the
+     * slot-number entry, so it overlaps the file that begin() in reclaim.c writes to force
+     * a merge. */
     if (rocks_is_short(r)) count = 1;
     first[count] = r->gathered.count;
     for (size_t i = 0; i < count && error == NULL; i++) {

@@ -7,21 +7,22 @@
  *
  *     sum = the sum of h(key, value) over all entries, modulo 2^64
  *
- * It depends only on the entries, so it is equal on all servers at the same slot. Each
- * write adds its new values and subtracts the values that it replaces. The scrub reads
- * in key order, one chunk at a time, and computes:
+ * The sum depends only on the entries, so it is equal on all servers at the same slot. Each
+ * write adds its new values and subtracts the values that it replaces. The scrub reads in
+ * key order, one chunk at a time, and computes:
  *
  *     part = the same sum over the entries up to `cursor`
  *
- * Concurrent writes before the cursor also update `part`. At the last key the two must
- * be equal, or the state is corrupt. The scrub blocks no other thread and keeps no old
+ * Concurrent writes before the cursor also update `part`. If `part` differs from `sum` at
+ * the last key, the state is corrupt. The scrub blocks no other thread and keeps no old
  * files.
  *
  * DIR/sum saves the cursor, so that a pass can finish even if the server restarts daily. It
- * also saves two pairs of `sum` and `part`: from before and after the latest write. Each pair
- * has a MARK that identifies its state: the hash of the entry that stores the slot number.
- * After a restart, the scrub resumes from the pair whose mark matches. If neither matches, for
- * example after an older version ran, the first pass recomputes the sum.
+ * also saves two pairs of `sum` and `part`: from before and after the latest write. Each
+ * pair has a `mark`, which identifies the state that the pair describes. The mark is the
+ * hash of the entry that stores the slot number. After a restart, the scrub resumes from
+ * the pair whose mark matches the database. If neither matches, for example after an older
+ * version ran, the first pass recomputes the sum.
  *
  * Only the writer thread calls these functions.
  *

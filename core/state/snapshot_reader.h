@@ -2,11 +2,11 @@
  *
  * Internal to core/state. Most of a snapshot comes from disk, which would block the loop
  * at every chunk. A thread therefore reads the next chunk, and the loop takes it when it
- * is ready. If the loop asks for a chunk that is not ready, it blocks.
+ * is ready. The loop blocks only if it reads a chunk that is not ready.
  *
- * Only the loop calls these functions. The thread uses the snapshot only between
- * snapshot_reader_ready() and the end of that chunk. Other uses of the snapshot wait
- * until then. */
+ * Only the loop calls these functions. The thread uses the snapshot only while it reads the
+ * chunk that snapshot_reader_ready() requested. Any other function that needs the snapshot
+ * waits until that read has finished. */
 #ifndef CORE_STATE_SNAPSHOT_READER_H
 #define CORE_STATE_SNAPSHOT_READER_H
 
@@ -44,9 +44,9 @@ static inline bool snapshot_reader_is_open(const struct snapshot_reader *c)
 }
 
 bool snapshot_reader_get(struct snapshot_reader *c, struct bytes key, struct buf *value);
-/* Returns true if snapshot_reader_read() with the same arguments will not block. Otherwise,
- * call again after on_read(). If the thread is idle, it starts to read this chunk and discards
- * any other chunk that it holds. */
+/* Returns true if snapshot_reader_read() with the same arguments will not block. After
+ * false, call again once on_read() has run. If the reader thread is idle and does not have
+ * this chunk, it discards the chunk that it holds and starts to read this one. */
 bool snapshot_reader_ready(struct snapshot_reader *c, struct bytes after, size_t bytes_aim);
 /* Appends the entries that follow `after`: at least one, and up to `bytes_aim` bytes.
  * Returns true if there are no more. */
