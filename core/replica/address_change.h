@@ -5,7 +5,8 @@
 
 #include "core/replica/replica.h"
 
-/* The leader updates the membership record, and other servers do nothing. Idempotent. */
+/* On the leader, updates the member's address in the membership record. Does nothing on
+ * other servers. Idempotent. */
 void replica_address_changed(struct replica *r, struct replica_peer peer,
                              const char *address, const char *client);
 

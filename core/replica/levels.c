@@ -1,14 +1,15 @@
 /* levels.c -- ensures that no server receives data in a format level that it does not
  * support.
  *
- * A replica *uses* a level from just before it first stores data of that level, even
- * unchosen data. It then stops communicating with servers that do not support the level.
- * Paxos tolerates this like a network partition. The driver is notified first (io.level),
- * so that an older release cannot open the data directory.
+ * A replica starts to *use* a level just before it first stores data of that level, even if
+ * the data is not chosen yet. From then on, it does not communicate with servers that do
+ * not support the level. Paxos tolerates this like a network partition. Before the data is
+ * stored, the driver records the level (io.level), so that an older release cannot open the
+ * data directory.
  *
  * The cluster's level (core/machine/format_version.h) rises only when all members support
- * the new level. These checks are needed during that change, and when a server rejoins with
- * an older release. */
+ * the new level. The checks in this file are still needed while the level rises, and when a
+ * server rejoins with an older release. */
 #include "core/base/check.h"
 #include "core/paxos/nodes.h"
 #include "core/replica/internal.h"
