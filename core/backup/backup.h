@@ -37,9 +37,9 @@ struct backup_head {
     struct roster roster;
 };
 
-/* Fills in the head from the state's own metadata. The callback `get` clears `value` and
- * then reads one entry into it. Fails with ERR_NO_NODE if nothing was applied yet, or with
- * ERR_DAMAGED or ERR_OTHER_VERSION. */
+/* backup_describe() fills in the head from the state's metadata entries. It reads each
+ * entry with `get`, which must replace the content of `value`. It fails with ERR_NO_NODE if
+ * the state has no applied slot, or with ERR_DAMAGED or ERR_OTHER_VERSION. */
 typedef bool (*backup_get_fn)(void *ctx, struct bytes key, struct buf *value);
 int backup_describe(struct backup_head *h, backup_get_fn get, void *ctx);
 void backup_head_encode(struct buf *out, const struct backup_head *h);

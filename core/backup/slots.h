@@ -1,8 +1,8 @@
 /* slots.h -- one archive file: the chosen proposals of consecutive slots.
  *
- * Together with a backup taken at one of these slots, or just before the first, it can
- * restore any later point in time. It consists of records (records.h) under the line
- * "tidelock archive 1":
+ * Replaying the file on top of a backup restores the state at any of its later slots. The
+ * backup must be from one of these slots, or from the slot just before the first. The file
+ * consists of records (records.h) under the line "tidelock archive 1":
  *
  *     1  head  cluster bytes | founding u64 | first slot
  *     2  slot  reign.round | reign.node | reign_first |
