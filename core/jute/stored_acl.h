@@ -1,5 +1,5 @@
 /* stored_acl.h -- the stored form of a node's ZooKeeper ACL: the data of a separate node
- * below STORED_ACL_ROOT. Servers use it for authorization, and tree copies include it.
+ * below STORED_ACL_ROOT. Servers use it for authorization.
  *
  * An ACL is matched to its node by czxid. If both were created in one transaction, they have
  * the same czxid. Otherwise the ACL stores the node's czxid and sets `later`. If a node has
@@ -10,8 +10,9 @@
 #include "core/base/bytes.h"
 
 #define STORED_ACL_ROOT "/zookeeper/.acl"
-/* The path of a node that is created with the first ACL and recreated whenever an ACL is
- * replaced. A write checks this node to detect ACL changes made after it was authorized. */
+/* The path of a marker node that is created with the first ACL, and recreated whenever an
+ * ACL is replaced. Servers of release 0.2.0 check the marker to detect that an ACL changed
+ * after they authorized a write. */
 #define STORED_ACL_MARKER "/zookeeper/.mark"
 
 struct jute_stored_acl {
