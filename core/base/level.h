@@ -7,8 +7,9 @@
  * newest level that all its initial members support. An existing cluster changes its level
  * only on request. core/FORMATS.md lists what each level changed.
  *
- * Level 1 is what the first release writes. That release has no levels, so the state of a
- * cluster at level 1 is byte for byte what that release would write. */
+ * Level 1 is what the first release writes. That release predates levels, so a cluster at
+ * level 1 stores no level number. Its state is byte for byte what the first release would
+ * write. */
 #ifndef CORE_BASE_LEVEL_H
 #define CORE_BASE_LEVEL_H
 

@@ -7,7 +7,8 @@
 #include "core/base/bytes.h"
 
 long os_read(int fd, void *to, size_t len); /* like read(), but retries after a signal */
-/* Appends the rest of the file, or stops when `to` holds more than `len_max`. */
+/* Appends the rest of the file to `to`. Stops early, and still returns true, once `to`
+ * holds more than `len_max` bytes. */
 bool os_read_all(int fd, struct buf *to, size_t len_max);
 bool os_write_all(int fd, struct bytes content);
 

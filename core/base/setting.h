@@ -4,8 +4,9 @@
  *     key = "a # b"        double or single quotes preserve their content
  *
  * Keys may contain upper-case letters, and _ in place of -. Releases up to 0.1.0 took
- * everything after the equals sign as the value. `literal` is that value, so that a
- * directory with such a name is not silently abandoned. */
+ * everything after the equals sign as the value. `literal` holds that text, including
+ * quotes and comments. The server uses it to detect a data directory that such a release
+ * created under the literal name. */
 #ifndef CORE_BASE_SETTING_H
 #define CORE_BASE_SETTING_H
 
@@ -19,8 +20,9 @@ struct setting {
     struct bytes value, literal;
 };
 
-/* Returns NULL, or a description of the error that continues a sentence about `key`. If the
- * line has no equals sign, `key` is its start. Empty lines and comments have no value. */
+/* Returns NULL on success. On failure, returns an error text to print after `key`, such as
+ * "has an opening quote but no closing quote". If the line has no equals sign, `key` holds
+ * the beginning of the line. For an empty line or a comment, `value.ptr` is NULL. */
 const char *setting_read(struct bytes line, struct setting *s);
 
 #endif
