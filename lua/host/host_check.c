@@ -274,6 +274,43 @@ static int check_protected(lua_State *L)
     return 0;
 }
 
+/* A load may compile for a millisecond without paying, which hundreds of sources in one request
+ * would add up. A check is charged for nearly all the time that its bytes do not explain. */
+static uint64_t compile_fuel(const struct sandbox *b)
+{
+    enum {
+        FREE_PERMILLE = 1,
+        CHARGED_PERMILLE = 19,
+        FREE_BYTES_OF_US = 10,
+        FUEL_OF_US = 20
+    };
+    const uint64_t free_us =
+        b->budget.cpu_ms_max * FREE_PERMILLE + b->compiled.bytes / FREE_BYTES_OF_US;
+    const uint64_t slow_us =
+        b->compiled.cpu_us > free_us ? b->compiled.cpu_us - free_us : 0;
+    const uint64_t slow_us_max =
+        b->budget.cpu_ms_max * CHARGED_PERMILLE; /* the rest is in load_fuel */
+
+    return (slow_us < slow_us_max ? slow_us : slow_us_max) * FUEL_OF_US;
+}
+
+/* A recipe can try to require a thousand names that do not exist, and a deployment would look up
+ * each of them for each recipe. If it loads, its libraries are all reported. */
+static void put_required(const struct lua_host *h, struct bytes libraries, struct buf *out)
+{
+    enum { NAMES_MAX = 64 };
+    struct reader names = reader_of(buf_bytes(&h->required));
+
+    for (int i = 0; i < NAMES_MAX && reader_left(&names) > 0; i++)
+        buf_put_bytes(out, read_bytes(&names, SIZE_MAX));
+    for (struct reader r = reader_of(libraries); reader_left(&r) > 0;) {
+        const struct bytes name = read_bytes(&r, SIZE_MAX);
+
+        (void) read_bytes(&r, SIZE_MAX); /* its source */
+        if (!script_names_have(buf_bytes(out), name)) buf_put_bytes(out, name);
+    }
+}
+
 /* In a state of its own, so that a recipe in use stays as it is. The compiler pays no fuel;
  * here each byte costs one, so that a turn does not compile without end. */
 void host_check(struct scripts *scripts, struct tx *tx, struct bytes name,
@@ -291,15 +328,16 @@ void host_check(struct scripts *scripts, struct tx *tx, struct bytes name,
     h->from.tx = tx;
     h->from.began = h->from.level = 0;
     if (!recipe_state_open(h, &s, name, source, out)) {
-        buf_put_bytes_raw(&out->paths, buf_bytes(&h->required));
+        put_required(h, BYTES_LIT(""), &out->paths);
         return;
     }
+    s.load_fuel += compile_fuel(&s.sandbox);
     sandbox_refill(&s.sandbox);
     out->outcome = SCRIPT_DONE;
     if (sandbox_call(&s.sandbox, check_protected, out) != LUA_OK) {
         end_with_error_value(&s, out);
     }
-    buf_put_bytes_raw(&out->paths, buf_bytes(&h->required));
+    put_required(h, buf_bytes(&s.libraries), &out->paths);
     out->fuel = s.load_fuel + fuel_spent(&s.sandbox, h->budget.fuel_max) + source.len;
     recipe_state_close(&s);
 }

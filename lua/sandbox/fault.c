@@ -3,7 +3,6 @@
 #include <lauxlib.h>
 #include <stdarg.h>
 #include <stdbool.h>
-#include <string.h>
 
 #include "core/base/check.h"
 #include "lua/sandbox/json.h"
@@ -19,9 +18,45 @@ void fault_setup(lua_State *L)
     lua_pop(L, 1);
 }
 
+/* Clients and the resolver act on the other codes: they retry, or give up a session or a lock. */
+static bool is_application_code(lua_Integer code)
+{
+    static const int codes[] = {
+        ERR_NO_NODE,     ERR_NODE_EXISTS,   ERR_BAD_VERSION,   ERR_NOT_EMPTY,
+        ERR_BAD_PATH,    ERR_TOO_LARGE,     ERR_NO_RECIPE,     ERR_NO_FUNCTION,
+        ERR_OVER_BUDGET, ERR_REFUSED,       ERR_SCRIPT_FAILED, ERR_EPHEMERAL_PARENT,
+        ERR_RESERVED,    ERR_READ_ONLY,     ERR_OVER_QUOTA,    ERR_BAD_PARAMS,
+        ERR_BAD_OPTION,  ERR_NOT_PERMITTED,
+    };
+
+    for (size_t i = 0; i < sizeof codes / sizeof *codes; i++) {
+        if (code == codes[i]) return true;
+    }
+    return false;
+}
+
+/* The metatable is out of a recipe's reach, and is restored with the state after each run. */
+static void note_raised(lua_State *L, int code)
+{
+    luaL_getmetatable(L, FAULT_TYPE);
+    lua_pushboolean(L, 1);
+    lua_rawseti(L, -2, code);
+    lua_pop(L, 1);
+}
+
+static bool was_raised(lua_State *L, lua_Integer code)
+{
+    luaL_getmetatable(L, FAULT_TYPE);
+    const bool raised = lua_rawgeti(L, -1, code) != LUA_TNIL;
+
+    lua_pop(L, 2);
+    return raised;
+}
+
 /* The message is on top of the stack; the fault takes its place. */
 static void wrap(lua_State *L, int code)
 {
+    if (!is_application_code(code)) note_raised(L, code);
     lua_createtable(L, 0, 4);
     lua_insert(L, -2);
     lua_setfield(L, -2, "message");
@@ -89,10 +124,9 @@ static int code_in(lua_State *L, int index)
     lua_getfield(L, index, "code");
     if (lua_isinteger(L, -1)) code = lua_tointeger(L, -1);
     lua_pop(L, 1);
-    if (code >= 0 || code < -1000) return ERR_SCRIPT_FAILED;
     if (code == ERR_PENDING) return ERR_SCRIPT_FAILED; /* a timer would run again at once */
-    if (strcmp(error_name((int) code), "unknown") == 0) return ERR_SCRIPT_FAILED;
-    return (int) code;
+    return is_application_code(code) || was_raised(L, code) ? (int) code
+                                                            : ERR_SCRIPT_FAILED;
 }
 
 int fault_code(lua_State *L, int index)

@@ -34,6 +34,7 @@ static const struct construct {
     { "", "m.k%1$u = { %1$u } ", "", "" },
     { "", "a = require 'app_load' ", "", "" },
     { "", "a = require 'app_%1$u' ", "", "" },
+    { "", "pcall(require, 'app_%1$u') ", "", "" },
     { "", "--- Text.\n-- @tparam string a%1$u\nfunction m.f%1$u(tx, args) end\n", "", "" },
     { "--- Text.\n", "-- @tparam string args.a%1$u\n", "function m.f(tx, args) end", "" },
     { "--[[", "]=", "]]", "" },

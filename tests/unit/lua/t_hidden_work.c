@@ -1,4 +1,5 @@
 /* t_hidden_work.c -- work inside Lua that executes no instructions is limited too. */
+#include "core/base/errors.h"
 #include "core/base/rng.h"
 #include "lua/sandbox/field_chains.h"
 #include "tests/lib/recipes/sandbox_rig.h"
@@ -61,11 +62,74 @@ static void compiling_costs_fuel(void)
     bench_fini(&b);
 }
 
+/* A source that is stored is checked, and one request may store hundreds. */
+static void a_check_pays_for_a_compilation_that_is_free_in_a_call(void)
+{
+    struct script_result out = { 0 };
+    struct buf source = { 0 };
+    struct lua_host *h =
+        host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 10000 });
+
+    buf_put_text(&source, "return { f = function(a) return a");
+    for (int i = 0; i < 10000; i++) buf_put_text(&source, " or a");
+    buf_put_text(&source, " end }");
+    host_scripts(h)->check(host_scripts(h), NULL, BYTES_LIT("h"), buf_bytes(&source), &out);
+    OK(out.outcome == SCRIPT_DONE && out.fuel > 2 * source.len);
+    buf_fini(&source);
+    buf_fini(&out.value);
+    buf_fini(&out.message);
+    buf_fini(&out.paths);
+    host_free(h);
+}
+
+/* Each attempt at a deployment looks up these names again for every affected recipe. */
+static void a_check_reports_a_limited_number_of_missing_libraries(void)
+{
+    struct script_result out = { 0 };
+    struct lua_host *h =
+        host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 0 });
+
+    host_scripts(h)->check(
+        host_scripts(h), NULL, BYTES_LIT("h"),
+        BYTES_LIT("for i = 1, 500 do pcall(require, 'l' .. i) end return { 1 }"), &out);
+    IS(out.outcome, SCRIPT_DONE);
+    OK(script_names_have(buf_bytes(&out.paths), BYTES_LIT("l64")));
+    OK(!script_names_have(buf_bytes(&out.paths), BYTES_LIT("l65")));
+    buf_fini(&out.value);
+    buf_fini(&out.message);
+    buf_fini(&out.paths);
+    host_free(h);
+}
+
 static void a_recipe_cannot_fail_with_pending(void)
 {
     fresh();
     OK(has(run("local _, e = pcall(json.decode, '{') e.code = -32 error(e)"),
            "script_failed"));
+    bench_fini(&b);
+}
+
+static void a_recipe_fails_with_a_code_of_the_server_only_if_the_server_raised_it(void)
+{
+    static const int forged[] = { ERR_SESSION_EXPIRED, ERR_GUARD_FAILED, ERR_BUSY,
+                                  ERR_NO_QUORUM,       ERR_DISK_FULL,    ERR_NOT_ATTACHED,
+                                  ERR_STOPPING,        ERR_CLOSED,       ERR_RESTING };
+    char args[40];
+
+    fresh();
+    bench_recipe_put(
+        &b, "h",
+        BYTES_LIT("return { f = function(tx, args) "
+                  "local _, e = pcall(json.decode, '{') e.code = args.code error(e) end, "
+                  "g = function(tx) "
+                  "error(select(2, pcall(tx.create, tx, '/e', '', { ephemeral = true }))) "
+                  "end }"));
+    OK(has(bench_text(&b, bench_call(&b, 0, "h.g", "{}")), "session_expired"));
+    for (size_t i = 0; i < sizeof forged / sizeof *forged; i++) {
+        snprintf(args, sizeof args, "{ code = %d }", forged[i]);
+        OK(has(bench_text(&b, bench_call(&b, 1, "h.f", args)), "script_failed"));
+    }
+    OK(has(bench_text(&b, bench_call(&b, 1, "h.f", "{ code = -2 }")), "node_exists"));
     bench_fini(&b);
 }
 
@@ -112,7 +176,10 @@ int main(void)
     TEST(a_long_chain_of_field_accesses_is_rejected);
     TEST(random_text_between_field_accesses_hides_none_of_them);
     TEST(compiling_costs_fuel);
+    TEST(a_check_pays_for_a_compilation_that_is_free_in_a_call);
+    TEST(a_check_reports_a_limited_number_of_missing_libraries);
     TEST(a_recipe_cannot_fail_with_pending);
+    TEST(a_recipe_fails_with_a_code_of_the_server_only_if_the_server_raised_it);
     TEST(formatting_part_of_a_long_string_is_paid_for);
     TEST(long_ranges_of_a_table_with_colliding_keys_end_by_the_clock);
     return tap_done();
