@@ -1,5 +1,6 @@
 /* t_dependents.c -- a change of a library is checked against the recipes that require it, and
  * updates what they derive from it. */
+#include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "tests/lib/recipes/trial_deploy.h"
 
 #define RECIPES "/tidelock/recipes/"
@@ -98,14 +99,13 @@ static void a_copied_source_is_checked_and_bound(void)
 }
 
 /* Submits the put as a server does, which retries what is put off. Returns the attempts. */
-static uint32_t put_patiently(const char *source)
+static uint32_t send_patiently(const struct want *list, uint32_t count)
 {
-    const struct want w = want(WANT_SET, RECIPES "lib", source);
-    struct request q = { .kind = REQUEST_WRITE, .wants_count = 1 };
+    struct request q = { .kind = REQUEST_WRITE, .wants_count = count };
     struct buf wants = { 0 }, request = { 0 };
     struct resolver_request r = { .origin = 1 };
 
-    want_encode(&wants, &w);
+    for (uint32_t i = 0; i < count; i++) want_encode(&wants, &list[i]);
     q.wants = buf_bytes(&wants);
     request_encode(&request, &q);
     r.request = buf_bytes(&request);
@@ -119,6 +119,13 @@ static uint32_t put_patiently(const char *source)
     buf_fini(&wants);
     buf_fini(&request);
     return r.tries + 1;
+}
+
+static uint32_t put_patiently(const char *source)
+{
+    const struct want w = want(WANT_SET, RECIPES "lib", source);
+
+    return send_patiently(&w, 1);
 }
 
 static void many_dependents_are_checked_over_several_turns(void)
@@ -141,6 +148,97 @@ static void many_dependents_are_checked_over_several_turns(void)
     end();
 }
 
+#define SLOW_LIBRARY "for _ = 1, 300000 do end return { n = 1 }"
+
+enum { SLOW_COUNT = 30 };
+static char slow_paths[SLOW_COUNT][40];
+
+static void begin_with_slow_dependents(void)
+{
+    begin();
+    IS(put_source("lib", SLOW_LIBRARY), 0);
+    for (int i = 0; i < SLOW_COUNT; i++) {
+        snprintf(slow_paths[i], sizeof slow_paths[i], RECIPES "a%d", i);
+        create(slow_paths[i], "return require 'lib'");
+    }
+}
+
+static void a_migration_loads_the_replaced_sources_over_several_turns(void)
+{
+    struct want put[SLOW_COUNT];
+
+    begin_with_slow_dependents();
+    for (int i = 0; i < SLOW_COUNT; i++) {
+        put[i] = want(WANT_SET, slow_paths[i],
+                      i > 0 ? "return { n = 2 }" : STAGED("", "") "return m");
+    }
+    t.rounds_max = 1;
+    const uint32_t attempts = send_patiently(put, SLOW_COUNT);
+
+    OK(attempts > 3 && attempts < 20);
+    OK(message_has(send_one(WANT_DELETE, RECIPES "lib", NULL), "a rollback"));
+    finish_migration("a0", "/end");
+    STR(data(RECIPES "a1"), "return { n = 2 }");
+    end();
+}
+
+static void a_rollback_of_many_recipes_examines_their_migration_once(void)
+{
+    enum { COUNT = 200 };
+    static char paths[COUNT][40];
+    static struct want put[COUNT];
+
+    begin();
+    for (int i = 0; i < COUNT; i++) {
+        snprintf(paths[i], sizeof paths[i], RECIPES "a%d", i);
+        create(paths[i], "return { n = 1 }");
+        put[i] = want(WANT_SET, paths[i],
+                      i < COUNT - 1 ? "return { n = 2 }" : STAGED("", "") "return m");
+    }
+    t.rounds_max = 1;
+    IS(answer(send_wants(put, COUNT))->code, 0);
+    OK(migrates("a0"));
+    resolver_turn(t.resolver);
+    for (int i = 0; i < COUNT; i++) {
+        put[i].data = BYTES_LIT("return { n = 1 }");
+        OK(migration_is_aborted_by(t.resolver, &put[i]));
+    }
+    OK(resolver_fuel(t.resolver) < SCRIPT_FUEL_MAX / 10);
+    IS(answer(send_wants(put, COUNT))->code, 0);
+    await_migration("a0");
+    STR(data(RECIPES "a0"), "return { n = 1 }");
+    end();
+}
+
+/* Sends the write under this sequence number. */
+static size_t send_as(uint64_t seq, struct want w)
+{
+    struct request q = { .kind = REQUEST_WRITE, .wants_count = 1 };
+    struct buf wants = { 0 };
+
+    want_encode(&wants, &w);
+    q.wants = buf_bytes(&wants);
+    ((struct trial_session *) t.sessions.ptr)->seq = seq - 1;
+    const size_t call = trial_send(&t, session, &q);
+
+    buf_fini(&wants);
+    return call;
+}
+
+static void a_put_that_arrived_out_of_order_does_not_load_all_dependents_at_once(void)
+{
+    const struct want put = want(WANT_SET, RECIPES "lib", " " SLOW_LIBRARY);
+
+    begin_with_slow_dependents();
+    const size_t early = send_as(2, put);
+
+    IS(answer(send_as(1, want(WANT_CREATE, "/first", "")))->code, 0);
+    IS(answer(early)->code, ERR_BUSY);
+    IS(answer(send_as(2, put))->code, 0);
+    STR(data(RECIPES "lib"), " " SLOW_LIBRARY);
+    end();
+}
+
 int main(void)
 {
     TEST(a_library_in_use_cannot_be_removed_in_any_way);
@@ -150,5 +248,8 @@ int main(void)
     TEST(a_data_version_from_a_library_starts_the_migration_of_its_dependent);
     TEST(a_copied_source_is_checked_and_bound);
     TEST(many_dependents_are_checked_over_several_turns);
+    TEST(a_migration_loads_the_replaced_sources_over_several_turns);
+    TEST(a_rollback_of_many_recipes_examines_their_migration_once);
+    TEST(a_put_that_arrived_out_of_order_does_not_load_all_dependents_at_once);
     return tap_done();
 }

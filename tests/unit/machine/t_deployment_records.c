@@ -29,6 +29,7 @@ static uint64_t fuel_of_update(const char *name, bool unchecked)
     buf_put_bytes(&names, bytes_str(name));
     txn_begin(r, 0, CALL_OPS_MAX);
     IS(dependents_update(r, &names, unchecked, &why), 0);
+    dependents_end(r);
     IS(names.len, strlen(name) + 1); /* no triggers have changed */
     buf_fini(&names);
     return r->fuel - before;
@@ -62,19 +63,20 @@ static void each_source_is_scanned_once_and_only_dependents_are_loaded(void)
 
 static void a_library_that_two_recipes_share_is_listed_once(void)
 {
-    struct buf libraries = { 0 };
+    struct kv_overlay libraries;
 
+    kv_overlay_init(&libraries, NULL, 1);
     begin();
     IS(put_source("lib", PLAIN) + put_source("a", "return require 'lib'") +
            put_source("b", "return require 'lib'"),
        0);
-    dependents_add_libraries(t.resolver, BYTES_LIT("a"), &libraries);
-    dependents_add_libraries(t.resolver, BYTES_LIT("b"), &libraries);
-    IS(libraries.len, 4);
-    buf_clear(&libraries);
-    dependents_add_libraries(t.resolver, BYTES_LIT("lib"), &libraries);
-    IS(libraries.len, 0);
-    buf_fini(&libraries);
+    OK(dependents_add_libraries(t.resolver, BYTES_LIT("lib"), &libraries));
+    IS(libraries.count, 0);
+    OK(dependents_add_libraries(t.resolver, BYTES_LIT("a"), &libraries));
+    OK(dependents_add_libraries(t.resolver, BYTES_LIT("b"), &libraries));
+    IS(libraries.count, 1);
+    OK(kv_get(&libraries.view, BYTES_LIT("lib"), &(struct bytes){ 0 }));
+    kv_overlay_fini(&libraries);
     end();
 }
 

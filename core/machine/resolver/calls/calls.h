@@ -86,6 +86,7 @@ struct calls {
     struct list
         cleanups; /* failed calls whose `cancel` waits for a recall or a batch, by `by_lane` */
     bool cleanups_wait;
+    bool runs_held; /* the current request was held, so it cannot be put off */
     struct list
         unanswered; /* of struct also: their session has ended, and the batch was full */
     struct parked_call **woken;

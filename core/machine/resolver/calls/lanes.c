@@ -189,7 +189,9 @@ void held_run_first(struct resolver *r)
     lane_release(r, lane);
     held_charge_to(r, h, NULL); /* a call that waits is charged again */
     CHECK(request_decode(h->request, &q) == 0);
+    r->calls->runs_held = true;
     code = r->hooks->resolve(r, &h->asker, &q, h->request);
+    r->calls->runs_held = false;
     if (r->awaits_recall) {
         held_put_off(r, h, usage);
         return;

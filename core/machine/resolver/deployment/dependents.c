@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
+#include "core/machine/resolver/calls/calls.h"
 #include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/deployment/recipe_ownership.h"
@@ -13,6 +14,7 @@ enum {
     SCAN_FUEL = 200, /* for each source that is searched for `require` */
     SCAN_BYTES_PER_FUEL = 16,
     LOAD_FUEL = 10000,           /* for the Lua state in which a source is loaded */
+    ATTEMPT_WORK_MAX = 2000,     /* in the units of tx->work: 40 ms of compiling */
     STALE_BYTES_MAX = 16u << 20, /* growth after which the index is built again */
     BROKEN_NAMES_MAX = 10,       /* in one error message */
 };
@@ -23,6 +25,9 @@ struct dependents {
     struct buf scanned;        /* the last recipe that was added while the index is built */
     bool complete;
     size_t complete_bytes;
+    /* The current attempt at a request, from dependents_update() to dependents_end(). */
+    uint64_t hash;                   /* of the changed sources */
+    uint64_t fuel_first, work_first; /* r->fuel and r->work at its start */
 };
 
 /* One attempt at dependents_update(). */
@@ -30,9 +35,7 @@ struct update {
     struct resolver *r;
     struct dependents *d;
     struct bytes changed;
-    uint64_t hash;       /* of the changed sources */
-    uint64_t fuel_first; /* r->fuel at the start */
-    struct buf rebound;  /* names that are not in `changed` */
+    struct buf rebound; /* names that are not in `changed` */
     struct buf broken, first_error;
     uint32_t broken_count;
     struct buf *why;
@@ -103,6 +106,7 @@ static bool load_before(struct resolver *r, struct bytes name)
     struct tx before;
 
     tx_init(&before, &r->pending.view, r->pending.view.seed);
+    before.work = &r->work;
     const bool loads = load(r, &before, name);
 
     tx_fini(&before);
@@ -117,17 +121,6 @@ static bool requires_before(struct resolver *r, struct bytes name)
     if (!mentions_require(source)) return false;
     MAYBE(load_before(r, name));
     return true;
-}
-
-void dependents_add_libraries(struct resolver *r, struct bytes name, struct buf *libraries)
-{
-    if (!requires_before(r, name)) return;
-    for (struct reader l = reader_of(buf_bytes(&r->out.paths)); reader_left(&l) > 0;) {
-        const struct bytes library = read_bytes(&l, SIZE_MAX);
-
-        if (!script_names_have(buf_bytes(libraries), library))
-            buf_put_bytes(libraries, library);
-    }
 }
 
 /* --- the index --- */
@@ -146,14 +139,17 @@ static void pairs_add(struct dependents *d, struct bytes name, struct bytes libr
     buf_fini(&key);
 }
 
-static bool is_out_of_time(struct update *u)
+static bool is_out_of_time(struct resolver *r)
 {
-    struct tx *t = &u->r->tx;
+    const struct dependents *d = r->deployments->dependents;
+    const uint64_t fuel =
+        r->fuel - d->fuel_first; /* 0: the attempt has made no progress yet */
+    const bool spent = fuel >= SCRIPT_FUEL_MAX ||
+                       (fuel > 0 && r->work - d->work_first >= ATTEMPT_WORK_MAX);
 
-    if (t->io_budget != NULL && u->r->fuel - u->fuel_first >= SCRIPT_FUEL_MAX) {
-        t->io_budget->gave_way = true;
-    }
-    return tx_gives_way(t);
+    if (r->tx.io_budget == NULL) return spent && r->calls->runs_held;
+    if (spent) r->tx.io_budget->gave_way = true;
+    return tx_gives_way(&r->tx);
 }
 
 static bool index_build(struct update *u)
@@ -170,7 +166,7 @@ static bool index_build(struct update *u)
         if (requires_before(u->r, buf_bytes(&d->scanned))) {
             pairs_add(d, buf_bytes(&d->scanned), buf_bytes(&u->r->out.paths));
         }
-        if (is_out_of_time(u)) return false;
+        if (is_out_of_time(u->r)) return false;
     }
     return true;
 }
@@ -186,7 +182,8 @@ static void candidates_find(struct update *u, bool unchecked, struct kv_overlay 
         const struct bytes source =
             script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name);
 
-        u->hash = hash_bytes(source, hash_bytes(name, u->hash + (source.ptr == NULL)));
+        u->d->hash =
+            hash_bytes(source, hash_bytes(name, u->d->hash + (source.ptr == NULL)));
         if (unchecked || mentions_require(source))
             kv_put(candidates, name, BYTES_LIT(""), 0);
         buf_clear(&prefix);
@@ -203,11 +200,11 @@ static void candidates_find(struct update *u, bool unchecked, struct kv_overlay 
 
 /* --- results --- */
 
-static void result_key(struct buf *key, const struct update *u, struct bytes name)
+static void result_key(struct buf *key, const struct dependents *d, struct bytes name)
 {
     buf_clear(key);
     buf_put_u8(key, 'r');
-    buf_put_u64(key, u->hash);
+    buf_put_u64(key, d->hash);
     buf_put_bytes_raw(key, name);
 }
 
@@ -264,16 +261,65 @@ static void result_compute(struct update *u, struct bytes key, struct bytes name
     buf_fini(&value);
 }
 
-static void results_drop(struct update *u)
+void dependents_end(struct resolver *r)
 {
+    struct dependents *d = r->deployments->dependents;
     struct buf prefix = { 0 }, key = { 0 };
 
-    result_key(&prefix, u, BYTES_LIT(""));
-    while (kv_next(&u->d->results.view, buf_bytes(&prefix), &key)) {
-        kv_delete(&u->d->results, buf_bytes(&key), 0);
+    result_key(&prefix, d, BYTES_LIT(""));
+    while (kv_next(&d->results.view, buf_bytes(&prefix), &key)) {
+        kv_delete(&d->results, buf_bytes(&key), 0);
     }
     buf_fini(&prefix);
     buf_fini(&key);
+}
+
+/* --- the libraries of replaced sources --- */
+
+static bool libraries_find(struct resolver *r, struct bytes key, struct bytes name,
+                           struct bytes *libraries)
+{
+    struct bytes value;
+
+    if (!kv_get(&r->deployments->dependents->results.view, key, &value)) return false;
+    struct reader reader = reader_of(value);
+    const uint64_t fingerprint = read_u64(&reader);
+
+    *libraries = read_bytes(&reader, SIZE_MAX);
+    return fingerprint == fingerprint_of(r, name, *libraries);
+}
+
+static void libraries_compute(struct resolver *r, struct bytes key, struct bytes name)
+{
+    const struct bytes libraries =
+        requires_before(r, name) ? buf_bytes(&r->out.paths) : BYTES_LIT("");
+    struct buf value = { 0 };
+
+    buf_put_u64(&value, fingerprint_of(r, name, libraries));
+    buf_put_bytes(&value, libraries);
+    kv_put(&r->deployments->dependents->results, key, buf_bytes(&value), 0);
+    buf_fini(&value);
+}
+
+bool dependents_add_libraries(struct resolver *r, struct bytes name,
+                              struct kv_overlay *libraries)
+{
+    struct bytes required = { 0 };
+    struct buf key = { 0 };
+
+    result_key(&key, r->deployments->dependents, name);
+    buf_put_u8(&key, '/'); /* no name has a slash */
+    bool found = libraries_find(r, buf_bytes(&key), name, &required);
+
+    if (!found && !is_out_of_time(r)) {
+        libraries_compute(r, buf_bytes(&key), name);
+        found = libraries_find(r, buf_bytes(&key), name, &required);
+    }
+    buf_fini(&key);
+    for (struct reader l = reader_of(required); found && reader_left(&l) > 0;) {
+        kv_put(libraries, read_bytes(&l, SIZE_MAX), BYTES_LIT(""), 0);
+    }
+    return found;
 }
 
 /* --- one candidate --- */
@@ -352,9 +398,9 @@ static int candidate_update(struct update *u, struct bytes name, struct buf *key
     struct loaded l = { 0 };
 
     if (script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name).ptr == NULL) return 0;
-    result_key(key, u, name);
+    result_key(key, u->d, name);
     if (!result_find(u, buf_bytes(key), name, &l)) {
-        if (is_out_of_time(u)) return ERR_PENDING;
+        if (is_out_of_time(u->r)) return ERR_PENDING;
         result_compute(u, buf_bytes(key), name);
         CHECK(result_find(u, buf_bytes(key), name, &l));
     }
@@ -391,20 +437,19 @@ static int candidates_update(struct update *u, struct kv_overlay *candidates)
 int dependents_update(struct resolver *r, struct buf *names, bool unchecked,
                       struct buf *why)
 {
-    struct update u = { .r = r,
-                        .d = dependents_of(r),
-                        .changed = buf_bytes(names),
-                        .hash = r->seed,
-                        .fuel_first = r->fuel,
-                        .why = why };
+    struct update u = {
+        .r = r, .d = dependents_of(r), .changed = buf_bytes(names), .why = why
+    };
     struct kv_overlay candidates;
 
+    u.d->hash = r->seed;
+    u.d->fuel_first = r->fuel;
+    u.d->work_first = r->work;
     if (!index_build(&u)) return ERR_PENDING;
     kv_overlay_init(&candidates, NULL, r->seed);
     candidates_find(&u, unchecked, &candidates);
     const int code = candidates_update(&u, &candidates);
 
-    if (code != ERR_PENDING) results_drop(&u);
     buf_put_bytes_raw(names, buf_bytes(&u.rebound));
     kv_overlay_fini(&candidates);
     buf_fini(&u.rebound);

@@ -6,12 +6,14 @@
  *
  * Building the index and loading many dependents take longer than one loop iteration may. The
  * request is then put off like one that waits for the disk (core/tree/io_budget.h), and the next
- * attempt continues with the results so far. */
+ * attempt continues with the results so far. A request that was held for its session's order cannot
+ * be put off, so it fails with `busy`, and the client's retry continues. */
 #ifndef CORE_MACHINE_RESOLVER_DEPENDENTS_H
 #define CORE_MACHINE_RESOLVER_DEPENDENTS_H
 
 #include "core/base/bytes.h"
 
+struct kv_overlay;
 struct resolver;
 
 /* Call when the current transaction has changed the recipes in `names`, each as buf_put_bytes().
@@ -22,8 +24,13 @@ struct resolver;
 int dependents_update(struct resolver *r, struct buf *names, bool unchecked,
                       struct buf *why);
 
-/* Adds to `libraries` the names that the recipe required before the current transaction. */
-void dependents_add_libraries(struct resolver *r, struct bytes name, struct buf *libraries);
+/* Call after dependents_update(). Adds to `libraries`, as keys, the names that the recipe required
+ * before the current transaction. Returns false if the request is put off. */
+bool dependents_add_libraries(struct resolver *r, struct bytes name,
+                              struct kv_overlay *libraries);
+
+/* Call after dependents_update(), unless the request is put off. Discards its results. */
+void dependents_end(struct resolver *r);
 
 /* Discards the index, for example because sources have changed without dependents_update(). */
 void dependents_forget(struct resolver *r);

@@ -19,6 +19,8 @@ void deployments_clear(struct resolver *r)
     dependents_forget(r);
     buf_fini(&r->deployments->turn);
     buf_fini(&r->deployments->recalling);
+    buf_fini(&r->deployments->examined);
+    buf_fini(&r->deployments->abortable);
     *r->deployments = (struct deployments){ 0 };
 }
 
@@ -80,16 +82,25 @@ static int ops_scan(struct resolver *r, struct deployment *d)
     return code;
 }
 
+static int sources_change(struct resolver *r, struct deployment *d)
+{
+    int code = migration_check_pinned(r, buf_bytes(&d->changed), &d->why);
+
+    if (code != 0) return code;
+    code = dependents_update(r, &d->changed, d->unchecked, &d->why);
+    if (code == 0) code = migration_begin(r, buf_bytes(&d->changed), &d->why);
+    if (code != ERR_PENDING) dependents_end(r);
+    if (code != ERR_PENDING || is_put_off(r)) return code;
+    buf_put_text(&d->why, "the server is still loading the affected recipes: retry");
+    return ERR_BUSY;
+}
+
 static int deploy(struct resolver *r, const struct request *q, struct deployment *d)
 {
     int code = ops_scan(r, d);
 
     wants_scan(r, q, d);
-    if (code == 0 && d->changed.len > 0) {
-        code = migration_check_pinned(r, buf_bytes(&d->changed), &d->why);
-        if (code == 0) code = dependents_update(r, &d->changed, d->unchecked, &d->why);
-        if (code == 0) code = migration_begin(r, buf_bytes(&d->changed), &d->why);
-    }
+    if (code == 0 && d->changed.len > 0) code = sources_change(r, d);
     for (struct reader names = reader_of(buf_bytes(&d->aborted));
          code == 0 && reader_left(&names) > 0 && txn_fits(r, 0);) {
         migration_abort(r, read_bytes(&names, SIZE_MAX));

@@ -11,6 +11,10 @@ struct deployments {
     bool found_none; /* the same for the current pass, so far */
     bool behind;     /* the latest tick left migrations work to do */
     struct buf recalling; /* the leads that wait for a recall, as buf_put_bytes() */
+    /* The leads that migration_is_aborted_by() has examined in the state at `examined_zxid`, and
+     * those of them that have steps left. */
+    struct buf examined, abortable;
+    uint64_t examined_zxid;
 };
 
 /* deployment.c */

@@ -15,8 +15,6 @@
 enum {
     MEMBERS_MAX = 1024, /* so that one transaction can restore them all */
     MEMBER_FUEL = 100,
-    /* For loading the members' previous sources: enough for MEMBERS_MAX ordinary ones. */
-    PLAN_FUEL_MAX = 16 * SCRIPT_FUEL_MAX,
 };
 
 /* --- data versions --- */
@@ -99,14 +97,16 @@ static struct bytes plan_read(struct kv_view *v, struct bytes lead, bool pinned)
 }
 
 /* An administrator can create any plan, so only names that are really members are used. */
-static void members_load(struct kv_view *v, struct migration *m)
+static void members_load(struct resolver *r, struct migration *m)
 {
-    struct reader r = reader_of(plan_read(v, m->s.lead, false));
+    struct kv_view *v = &r->pending.view;
+    struct reader plan = reader_of(plan_read(v, m->s.lead, false));
     struct migration_state s;
 
-    for (size_t i = 0; !m->s.legacy && i < MEMBERS_MAX && reader_left(&r) > 0; i++) {
-        const struct bytes name = read_bytes(&r, SCRIPT_NAME_BYTES_MAX);
+    for (size_t i = 0; !m->s.legacy && i < MEMBERS_MAX && reader_left(&plan) > 0; i++) {
+        const struct bytes name = read_bytes(&plan, SCRIPT_NAME_BYTES_MAX);
 
+        r->fuel += MEMBER_FUEL;
         if (!migration_state_read(v, name, &s) || !bytes_equal(s.lead, m->s.lead)) continue;
         buf_put_bytes(&m->members, name);
     }
@@ -125,7 +125,7 @@ bool migration_load(struct resolver *r, struct bytes name, struct migration *m)
     migration_state_encode(&m->data, &s);
     CHECK(migration_state_decode(buf_bytes(&m->name), buf_bytes(&m->data), &m->s));
     m->s.began = s.began;
-    if (bytes_equal(s.lead, name)) members_load(&r->pending.view, m);
+    if (bytes_equal(s.lead, name)) members_load(r, m);
     return true;
 }
 
@@ -313,23 +313,41 @@ static void member_create(struct resolver *r, struct bytes name, struct migratio
     migration_store(&r->tx, name, &s);
 }
 
-/* Returns false if the put changes too much. */
-static bool plan_create(struct resolver *r, struct bytes lead, struct bytes names)
+/* Finds the libraries that a rollback would need. Returns false if the request is put off. */
+static bool pinned_find(struct resolver *r, struct bytes names, struct buf *pinned)
+{
+    struct reader members = reader_of(names);
+    struct kv_overlay libraries;
+    struct buf name = { 0 };
+    bool found = true;
+
+    kv_overlay_init(&libraries, NULL, r->seed);
+    for (size_t i = 0; found && reader_left(&members) > 0 && i < MEMBERS_MAX; i++) {
+        found = dependents_add_libraries(r, read_bytes(&members, SIZE_MAX), &libraries);
+    }
+    while (found && kv_next(&libraries.view, BYTES_LIT(""), &name)) {
+        buf_put_bytes(pinned, buf_bytes(&name));
+    }
+    kv_overlay_fini(&libraries);
+    buf_fini(&name);
+    return found;
+}
+
+/* Returns 0, ERR_PENDING, or ERR_TOO_LARGE if the put changes too much. */
+static int plan_create(struct resolver *r, struct bytes lead, struct bytes names)
 {
     const struct migration_state s = {
         .began = r->tx.zxid, .lead = lead, .recipe = lead, .phase = MIGRATION_RUNNING
     };
     struct reader members = reader_of(names);
     struct buf path = { 0 }, plan = { 0 }, pinned = { 0 };
-    const uint64_t fuel_max = r->fuel + PLAN_FUEL_MAX;
 
-    for (size_t i = 0; reader_left(&members) > 0 && i < MEMBERS_MAX && r->fuel < fuel_max;
-         i++) {
+    if (!pinned_find(r, names, &pinned)) return ERR_PENDING;
+    for (size_t i = 0; reader_left(&members) > 0 && i < MEMBERS_MAX; i++) {
         const struct bytes name = read_bytes(&members, SIZE_MAX);
 
         member_create(r, name, s);
         migration_placeholders_add(r, name);
-        dependents_add_libraries(r, name, &pinned);
     }
     buf_put_bytes(&plan, names);
     buf_put_bytes(&plan, buf_bytes(&pinned));
@@ -341,7 +359,7 @@ static bool plan_create(struct resolver *r, struct bytes lead, struct bytes name
     buf_fini(&path);
     buf_fini(&plan);
     buf_fini(&pinned);
-    return fits;
+    return fits ? 0 : ERR_TOO_LARGE;
 }
 
 static void failure_forget(struct tx *t, struct bytes name)
@@ -375,9 +393,11 @@ int migration_begin(struct resolver *r, struct bytes names, struct buf *why)
                      "run `tidelock upgrade finish`");
         return ERR_NOT_ALL_READY;
     }
-    if (plan_create(r, lead, names)) return 0;
+    const int code = plan_create(r, lead, names);
+
+    if (code != ERR_TOO_LARGE) return code;
     buf_put_text(why, "a deployment with a data migration is limited to 1024 recipes and "
-                      "may replace at most 1.5 MiB of source code, which must load "
-                      "quickly: deploy fewer recipes at once");
+                      "may replace at most 1.5 MiB of source code: deploy fewer "
+                      "recipes at once");
     return ERR_TOO_LARGE;
 }

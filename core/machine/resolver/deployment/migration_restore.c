@@ -76,17 +76,11 @@ static bool asks_for_previous(struct kv_view *v, struct bytes name, const struct
     return same;
 }
 
-bool migration_is_aborted_by(struct resolver *r, const struct want *w)
+static bool has_steps_left(struct resolver *r, struct bytes lead)
 {
     struct migration_step step = { 0 };
     struct migration m;
-
-    if (w->kind != WANT_SET && w->kind != WANT_DELETE) return false;
-    const struct bytes name = script_name_of(SCRIPT_DIRECTORY, w->path);
-
-    if (name.ptr == NULL || name.ptr + name.len != w->path.ptr + w->path.len) return false;
-    if (!asks_for_previous(&r->pending.view, name, w)) return false;
-    const bool runs = migration_load_lead(r, name, &m) && m.s.phase == MIGRATION_RUNNING &&
+    const bool runs = migration_load(r, lead, &m) && m.s.phase == MIGRATION_RUNNING &&
                       migration_next_step(r, &m, &step);
 
     buf_fini(&step.function);
@@ -94,13 +88,43 @@ bool migration_is_aborted_by(struct resolver *r, const struct want *w)
     return runs;
 }
 
+/* The answer takes a read of every member, and one request can ask for every member. */
+static bool is_abortable(struct resolver *r, struct bytes lead)
+{
+    struct deployments *d = r->deployments;
+
+    if (d->examined_zxid != r->zxid) {
+        buf_clear(&d->examined);
+        buf_clear(&d->abortable);
+        d->examined_zxid = r->zxid;
+    }
+    if (!script_names_have(buf_bytes(&d->examined), lead)) {
+        buf_put_bytes(&d->examined, lead);
+        if (has_steps_left(r, lead)) buf_put_bytes(&d->abortable, lead);
+    }
+    return script_names_have(buf_bytes(&d->abortable), lead);
+}
+
+bool migration_is_aborted_by(struct resolver *r, const struct want *w)
+{
+    struct migration_state s;
+
+    if (w->kind != WANT_SET && w->kind != WANT_DELETE) return false;
+    const struct bytes name = script_name_of(SCRIPT_DIRECTORY, w->path);
+
+    if (name.ptr == NULL || name.ptr + name.len != w->path.ptr + w->path.len) return false;
+    return asks_for_previous(&r->pending.view, name, w) &&
+           migration_state_read(&r->pending.view, name, &s) && is_abortable(r, s.lead);
+}
+
 void migration_abort(struct resolver *r, struct bytes member)
 {
-    struct migration_state now;
-    struct migration m;
+    struct migration_state s, now;
+    struct migration m = { 0 };
 
-    if (migration_load_lead(r, member, &m) &&
-        migration_state_read(&r->tx.over.view, m.s.lead, &now) && !now.failed) {
+    if (migration_state_read(&r->pending.view, member, &s) &&
+        migration_state_read(&r->tx.over.view, s.lead, &now) && !now.failed &&
+        migration_load_lead(r, member, &m)) {
         migration_fail(r, &m, BYTES_LIT("the migration was aborted by a rollback"));
     }
     migration_fini(&m);
