@@ -157,3 +157,69 @@ enum rpc_scan_verdict rpc_scan(struct rpc_scan *s, struct bytes bytes, size_t si
     CHECK(*len <= size_max);
     return RPC_SCAN_WHOLE;
 }
+
+/* --- text keys --- */
+
+struct key_copy {
+    struct buf *out;
+    struct bytes packed;
+    size_t copied; /* the bytes of `packed` that are in `out` */
+};
+
+static bool is_integer(uint8_t format)
+{
+    return format < 0x80 || format >= 0xe0 || (format >= 0xcc && format <= 0xd3);
+}
+
+static int64_t integer_read(const uint8_t *at)
+{
+    const size_t size = scalar_len(*at) - 1;
+
+    if (size == 0) return (int8_t) *at;
+    const uint64_t bits = number_read(at + 1, size), sign = UINT64_C(1) << (8 * size - 1);
+
+    if (*at >= 0xd0) return (int64_t) ((bits ^ sign) - sign);
+    return bits > INT64_MAX ? INT64_MAX : (int64_t) bits;
+}
+
+static void key_convert(struct key_copy *k, size_t at)
+{
+    const int64_t key = integer_read(k->packed.ptr + at);
+    uint64_t rest = key < 0 ? -(uint64_t) key : (uint64_t) key;
+    uint8_t text[24], *const end = text + sizeof text, *first = end;
+
+    do *--first = (uint8_t) ('0' + rest % 10);
+    while ((rest /= 10) > 0);
+    if (key < 0) *--first = '-';
+    buf_put(k->out, k->packed.ptr + k->copied, at - k->copied);
+    pack_str(k->out, bytes_of(first, (size_t) (end - first)));
+    k->copied = at + scalar_len(k->packed.ptr[at]);
+}
+
+/* Returns the end of the value that begins at `at`. The server has packed it, so it is valid. */
+static size_t keys_convert(struct key_copy *k, size_t at)
+{
+    const uint8_t *const packed = k->packed.ptr;
+    const bool is_map = packed[at] >> 4 == 8 || packed[at] == 0xde || packed[at] == 0xdf;
+    struct header h;
+
+    header_read(bytes_of(packed + at, k->packed.len - at), &h);
+    at += h.len + (size_t) h.content;
+    for (uint64_t i = 0; i < h.elements; i++) {
+        CHECK(at < k->packed.len);
+        const size_t len = scalar_len(packed[at]);
+
+        if (is_map && i % 2 == 0 && is_integer(packed[at])) key_convert(k, at);
+        at = len > 0 ? at + len : keys_convert(k, at);
+    }
+    return at;
+}
+
+void pack_text_keys(struct buf *b, struct bytes packed)
+{
+    struct key_copy k = { .out = b, .packed = packed };
+    const size_t end = keys_convert(&k, 0);
+
+    CHECK(end <= packed.len);
+    buf_put(b, packed.ptr + k.copied, end - k.copied);
+}

@@ -10,7 +10,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import Skip, begin, memory_kb, pack, rule, run, same, wait_for  # noqa: E402
+from tidelock import (Connection, Skip, begin, memory_kb, pack, rule, run, same,  # noqa: E402
+                      wait_for)
 import zk_client as zk  # noqa: E402
 
 begin(120)
@@ -35,10 +36,14 @@ def repeated(kind, body, count):
     return (struct.pack(">i?i", kind, False, -1) + body) * count + struct.pack(">i?i", -1, True, -1)
 
 
-def assert_little_memory(connect, count):
+def skip_with_sanitizer(why):
     with open("/proc/%d/maps" % pid, encoding="utf-8") as maps:
         if "san.so" in maps.read():
-            raise Skip("a sanitizer keeps freed memory")
+            raise Skip(why)
+
+
+def assert_little_memory(connect, count):
+    skip_with_sanitizer("a sanitizer keeps freed memory")
     before = memory_kb(pid)
     held.extend(connect() for _ in range(count))
     grown_mib = (memory_kb(pid) - before) // 1024
@@ -145,6 +150,22 @@ def recipe_statistics_are_charged_for_each_owned_recipe():
 def the_check_of_a_grant_is_charged_for_the_node_that_it_loads():
     with cluster.connect("ann") as c:
         assert work_of("grant.watch", c.call("session.open")["id"], "/app/large", 1, on=c) > 100
+
+
+@rule
+def a_large_result_that_is_requested_again_many_times_does_not_stall_the_server():
+    skip_with_sanitizer("a sanitizer makes iterations slow")
+    own = Secured(1)  # a server logs only one slow iteration in ten seconds
+    source = "return { f = function() local t = {} for i = 1, 2e5 do t[i] = 1 end return t end }"
+    with own.root() as observer, Connection(own.socket_of(0), 60, hello=False) as c:
+        c.call("hello", 2)
+        c.call("create", "/tidelock/recipes/app", source, parents=True)
+        options = {"session": c.call("session.open", timeout_ms=60000)["id"], "seq": 1}
+        zxid = c.call("call", "app.f", None, **options)["zxid"]
+        c.send_raw(pack([0, 9, "call", ["app.f", None, options]]) * 600)
+        wait_for(lambda: observer.call("status")["zxid"] > zxid + 5, "the result is repeated")
+    own.servers[0].end()
+    assert "event loop was slow" not in own.servers[0].text(), own.servers[0].text()
 
 
 run(cluster.log_tails)

@@ -474,6 +474,22 @@ static void resend(struct client *c)
         traffic_resend(c);
 }
 
+/* Asks for one large stored result again and again. */
+static void repeat_result(struct client *c)
+{
+    const struct job job = { .op = "get", .count = 1, .returns = true };
+    const uint32_t times = shape_amount(SESSION_CALLS_MAX);
+
+    add_op(c, "set", 0, 0, 1, DATA_BYTES_MAX);
+    pack_filler(&ops, shape_amount(DATA_BYTES_MAX));
+    send_ops(c);
+    for (uint32_t i = 0; i <= times && traffic_has_room(c); i++) {
+        c->seq -= i > 0;
+        send_job(c, "app_load.run", &job);
+    }
+    flush(c);
+}
+
 static void waiting_calls(struct client *c)
 {
     repeat(c, shape_amount(SESSION_CALLS_MAX), send_any_job, true);
@@ -596,6 +612,7 @@ const struct step STEPS[] = {
     { "end session", end_session, 0, 2 },
     { "disconnect", disconnect, 0, 1 },
     { "change leader", change_leader, 0, 1 },
+    { "repeat result", repeat_result, 0, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

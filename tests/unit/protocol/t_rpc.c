@@ -210,6 +210,34 @@ static void integer_keys_become_text_at_any_depth(void)
     buf_fini(&out);
 }
 
+static void integer_keys_of_every_width_become_text(void)
+{
+    static const int64_t keys[] = { 0,   127,  128,    65536,     INT64_MAX, -32,
+                                    -33, -129, -32769, INT32_MIN, INT64_MIN };
+    const uint32_t count = 2 * (sizeof keys / sizeof *keys);
+    struct buf packed = { 0 }, want = { 0 }, out = { 0 };
+    char text[24];
+
+    pack_map(&packed, count);
+    pack_map(&want, count);
+    for (uint32_t i = 0; i < count; i++) {
+        snprintf(text, sizeof text, "%lld", (long long) keys[i / 2]);
+        pack_int(&packed, keys[i / 2]);
+        pack_cstr(&want, text);
+        for (int copy = 0; copy < 2; copy++) {
+            struct buf *to = copy == 0 ? &packed : &want;
+
+            if (i % 2 == 0) pack_int(to, keys[i / 2]);
+            else pack_bin(to, BYTES_LIT("\x81\x01\x02"));
+        }
+    }
+    pack_text_keys(&out, buf_bytes(&packed));
+    OK(bytes_equal(buf_bytes(&out), buf_bytes(&want)));
+    buf_fini(&packed);
+    buf_fini(&want);
+    buf_fini(&out);
+}
+
 static void every_value_of_a_wrong_type_is_refused_and_named(void)
 {
     for (enum method id = METHOD_NONE + 1; id < METHOD_COUNT; id++) {
@@ -419,6 +447,7 @@ int main(void)
     TEST(floats_without_a_fraction_are_integers);
     TEST(params_that_are_nil_are_none);
     TEST(integer_keys_become_text_at_any_depth);
+    TEST(integer_keys_of_every_width_become_text);
     TEST(every_value_of_a_wrong_type_is_refused_and_named);
     TEST(more_parameters_than_known_are_refused);
     TEST(the_options_are_a_map_and_nothing_else);

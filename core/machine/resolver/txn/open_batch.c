@@ -2,6 +2,8 @@
 #include "core/base/errors.h"
 #include "core/machine/resolver/rejected_request.h"
 #include "core/machine/resolver/txn/state.h"
+#include "core/session/session.h"
+#include "core/tree/tx_meter.h"
 
 /* See machine.h. A clock that stood still, as for a stall, is not set back. */
 static uint64_t clock_now_ms(const struct resolver *r)
@@ -235,9 +237,14 @@ void txn_refuse_script(struct resolver *r, const struct asker *a)
     refuse(r, a, &result, buf_bytes(&r->out.message));
 }
 
+/* The result is not in the batch, so the batch's size does not limit how many are sent at once. */
 void txn_repeat(struct resolver *r, const struct asker *a)
 {
+    struct bytes stored;
+
     txn_begin(r, a->session, 0);
+    if (session_result(&r->pending.view, a->session, a->seq, &stored))
+        tx_charge(&r->tx, stored.len * COST_OF_REPEATED_BYTE);
     txn_commit(r, a, TXN_FINAL | TXN_REPEATED, (struct bytes){ 0 });
 }
 

@@ -4,6 +4,7 @@
 #include "core/base/errors.h"
 #include "core/machine/request.h"
 #include "core/rpc/packer.h"
+#include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/conn_state.h"
 #include "core/server/clients/msgpack/users.h"
@@ -222,6 +223,7 @@ static bool is_member_change(unsigned method)
 
 void answer_result(struct buf *out, struct job *j, const struct result *r)
 {
+    if (!conn_hears(j->conn)) return; /* thousands of large results may still be due */
     if (r->code == ERR_NO_NODE && j->method == METHOD_MIRROR_DISABLE) {
         rpc_error(out, j->id, r->code,
                   "linearizable mirrors are not enabled for this path: see `tidelock mirror list`");
