@@ -30,7 +30,8 @@ struct person {
     const char *path, *to;
     struct buf request;
     uint64_t tag, asked_us;
-    uint64_t zxid; /* the response's zxid; 0: no response yet */
+    uint64_t earlier_tag; /* the last tag of the previous request */
+    uint64_t zxid;        /* the response's zxid; 0: no response yet */
     int code;
 };
 
@@ -242,6 +243,7 @@ static void begin(struct world *w, struct person *p)
     request_encode(&p->request, &q);
     buf_fini(&wants);
     buf_fini(&args);
+    p->earlier_tag = p->tag;
     send(w, p);
 }
 
@@ -333,13 +335,21 @@ static void judge(struct world *w, const struct person *p)
            p->key, p->path, p->zxid);
 }
 
+/* After the faults, a retry does not abandon earlier attempts. A throttled user or a distant
+ * cluster may take longer than ASK_AGAIN_MS for every response. */
+static bool awaits(const struct world *w, const struct person *p, uint64_t tag)
+{
+    if (p->deed == REST || p->zxid != 0) return false;
+    return w->healed == 0 ? tag == p->tag : tag > p->earlier_tag;
+}
+
 /* The response is checked later, because it can arrive before the history has its slot. */
 void auth_workload_answer(struct world *w, uint64_t tag, int code, struct bytes bytes)
 {
     struct person *p = &w->auth_workload->at[tag & 0xff];
     struct result r;
 
-    if (p->deed == REST || p->zxid != 0 || tag != p->tag || code != 0) return;
+    if (!awaits(w, p, tag) || code != 0) return;
     if (result_decode(bytes, &r) != 0) broken(w, "a person's answer is no result");
     if (r.code == ERR_DISK_FULL || (r.code == ERR_BUSY && p->deed != OPEN)) return;
     trace(w, "key %" PRIu64 " is told of deed %d at %s: %s%.*s", p->key, (int) p->deed,
@@ -412,13 +422,6 @@ static void look_at_shares(struct world *w)
 
 /* --- lifecycle --- */
 
-/* A retry abandons the earlier attempt, so after the faults it must allow for two round trips. */
-static uint64_t retry_us(const struct world *w)
-{
-    return 1000 * ASK_AGAIN_MS +
-           (w->healed == 0 ? 0 : 4 * (uint64_t) w->options.distance_us);
-}
-
 bool auth_workload_idle(struct world *w)
 {
     bool idle = true;
@@ -431,7 +434,7 @@ bool auth_workload_idle(struct world *w)
             p->deed = REST;
             p->zxid = 0;
         }
-        if (p->deed != REST && w->now_us - p->asked_us > retry_us(w)) send(w, p);
+        if (p->deed != REST && w->now_us - p->asked_us > 1000 * ASK_AGAIN_MS) send(w, p);
         idle = idle && p->deed == REST;
     }
     return idle;

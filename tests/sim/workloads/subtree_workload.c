@@ -23,6 +23,7 @@
 
 enum {
     ASK_AGAIN_MS = 400,
+    STEPS_DISTANCE_US_MAX = 40000,
     SUBTREE_WORKLOAD_MARK = 0xfd, /* replaces the client number in a tag */
     TREES_MIN = STEP_NODES_MAX + 10,
     TREES_MAX = 2 * STEP_NODES_MAX,
@@ -79,8 +80,16 @@ static void put_trees(const struct subtree_workload *f, struct request *q,
     }
 }
 
-static void put_work(const struct subtree_workload *f, struct request *q, struct buf *wants)
+/* On a cold disk, a delete takes up to 60 steps. Each needs two round trips, which over a long
+ * distance exceeds the time that life.c allows for progress. */
+static bool deletes_in_steps(const struct world *w)
 {
+    return w->healed == 0 || w->options.distance_us <= STEPS_DISTANCE_US_MAX;
+}
+
+static void put_work(const struct world *w, struct request *q, struct buf *wants)
+{
+    const struct subtree_workload *f = w->subtree_workload;
     const struct bytes wood = bytes_str(f->wood), copse = bytes_str(f->copse);
 
     switch (f->work) {
@@ -102,7 +111,9 @@ static void put_work(const struct subtree_workload *f, struct request *q, struct
         break;
     case FELL:
         put_want(q, wants,
-                 (struct want){ .kind = WANT_DELETE_TREE, .path = wood, .partly = true });
+                 (struct want){ .kind = WANT_DELETE_TREE,
+                                .path = wood,
+                                .partly = deletes_in_steps(w) });
         break;
     case REST:
     case WORKS:
@@ -122,7 +133,7 @@ static void ask(struct world *w)
     f->asked_us = w->now_us;
     f->asked++;
     f->tag = ++f->generation << 16 | SUBTREE_WORKLOAD_MARK << 8;
-    put_work(f, &q, &wants);
+    put_work(w, &q, &wants);
     q.wants = buf_bytes(&wants);
     q.by = auth_workload_by(w);
     request_encode(&request, &q);
@@ -191,11 +202,18 @@ void subtree_workload_answer(struct world *w, uint64_t tag, int code, struct byt
 
 /* --- lifecycle --- */
 
+/* A retry abandons the earlier attempt, so after the faults it must allow for two round trips. */
+static uint64_t retry_us(const struct world *w)
+{
+    return 1000 * ASK_AGAIN_MS +
+           (w->healed == 0 ? 0 : 4 * (uint64_t) w->options.distance_us);
+}
+
 bool subtree_workload_idle(struct world *w)
 {
     struct subtree_workload *f = w->subtree_workload;
 
-    if (f->work != REST && w->now_us - f->asked_us > 1000 * ASK_AGAIN_MS) ask(w);
+    if (f->work != REST && w->now_us - f->asked_us > retry_us(w)) ask(w);
     return f->work == REST;
 }
 
