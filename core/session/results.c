@@ -166,6 +166,26 @@ uint64_t session_results_in(struct kv_view *v, const struct session *s, uint64_t
 
 /* --- dropping --- */
 
+bool session_prefetch_results(struct kv_view *v, uint64_t id,
+                              const struct io_budget *budget)
+{
+    struct session s;
+    struct bytes cell;
+
+    CHECK(session_read(v, id, &s));
+    const struct bytes list = exceptions_of(v, &s);
+    const size_t excepted = list_count(list);
+
+    for (uint64_t i = 0; i < excepted + (s.last - s.ack_high); i++) {
+        if (io_budget_is_exhausted(budget)) return false;
+        const uint64_t seq =
+            i < excepted ? list_at(list, i) : s.ack_high + 1 + (i - excepted);
+
+        MAYBE(result_cell(v, id, seq, &cell));
+    }
+    return true;
+}
+
 /* A request that stored no result leaves a gap, so the cell may be missing. */
 static void drop_one(struct kv_overlay *o, uint64_t zxid, struct session *s, uint64_t seq)
 {

@@ -271,6 +271,26 @@ static void a_session_whose_expiry_gave_way_lives_and_can_be_renewed(void)
     end();
 }
 
+static void the_end_of_a_session_with_many_stored_results_gives_way(void)
+{
+    struct session s;
+
+    for (int expires = 0; expires < 2; expires++) {
+        begin("return { f = function() end }");
+        for (uint64_t seq = 1; seq <= TREE; seq++) {
+            rig_set(&rig, (struct rig_id){ .session = session, .seq = seq }, "/sum", "x");
+        }
+        rig_settle(&rig);
+        rig_chill(&rig, IO_BUDGET_US);
+        if (expires) rig.now.now_ms += SESSION_TIMEOUT_DEFAULT_MS;
+        else insist(&(struct request){ .kind = REQUEST_SESSION_CLOSE, .session = session });
+        for (int i = 0; i < 2 * TREE; i++) step();
+        OK(!session_read(&rig.twin_store.view, session, &s));
+        OK(longest_us > 0 && longest_us <= READS_MAX * IO_BUDGET_US);
+        end();
+    }
+}
+
 static void a_query_and_an_explanation_give_way(void)
 {
     struct query q = { .recipe = BYTES_LIT("r"),
@@ -374,6 +394,7 @@ int main(void)
     TEST(a_function_that_follows_a_ttl_gives_way);
     TEST(a_close_gives_way_and_is_one_transaction);
     TEST(a_session_whose_expiry_gave_way_lives_and_can_be_renewed);
+    TEST(the_end_of_a_session_with_many_stored_results_gives_way);
     TEST(a_query_and_an_explanation_give_way);
     TEST(a_call_may_delete_more_trees_than_are_surveyed_at_a_time);
     TEST(a_migration_that_yields_changes_each_node_once);
