@@ -36,6 +36,7 @@ enum {
     SHARE_SMALL_BYTES = 1024, /* a smaller response costs no more than its request */
     SHARE_PART = 4,     /* of what is free: one such part */
     SHARE_JOBS_MIN = 8, /* in any case */
+    SHARE_REPEATED_BYTES_MAX = 4 << 20, /* of stored results that one turn sends again */
     EVENT_POOL_STEPS = 1 << 22,
     /* While other users are active, the pool is smaller and takes several turns to fill. */
     EVENT_POOL_CONTENDED_STEPS = 1 << 21,
@@ -46,6 +47,7 @@ enum {
 struct shares { /* of all */
     uint64_t turn;
     uint32_t spent;
+    size_t repeated_bytes;
 };
 
 struct share {     /* of one */

@@ -5,6 +5,7 @@ Method: three servers with access control and a share of 1 MB. The user reads a 
 inside `multi`, whose result is stored, and never raises `ack`.
 """
 import os
+import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
@@ -55,6 +56,36 @@ def the_share_covers_all_sessions_of_one_user_and_no_other_user() -> None:
 @rule
 def a_user_at_the_limit_can_release_its_lock() -> None:
     same(first.write("call", "lock.release", grant)["value"], {"released": True})
+
+
+@rule
+def a_follower_that_applies_many_repetitions_at_once_lets_the_client_retry() -> None:
+    reader, count = Reader("other"), 100
+    request, options = ("multi", [["get", "/large"]]), {"session": reader.id, "seq": 1}
+    result = reader.c.call(*request, **options)
+    leader = cluster.leader()
+    leader_pid, follower_pid = cluster.servers[leader].pid, cluster.servers[FOLLOWER].pid
+    os.kill(leader_pid, signal.SIGSTOP)
+    try:
+        ids = [reader.c.send(*request, **options) for _ in range(count)]
+        reader.c.call("ping")
+        reader.c.call("ping")  # a later iteration: the requests have been forwarded
+        os.kill(follower_pid, signal.SIGSTOP)
+        os.kill(leader_pid, signal.SIGCONT)
+        wait_for(lambda: cluster.status(leader)["zxid"] >= result["zxid"] + count,
+                 "the leader applies the repetitions")
+    finally:
+        os.kill(leader_pid, signal.SIGCONT)
+        os.kill(follower_pid, signal.SIGCONT)
+    rejected = 0
+    for msgid in ids:
+        try:
+            assert reader.c.answer(msgid) == result
+        except Refused as e:
+            assert e.name == "busy" and not e.details.get("persistent"), e
+            rejected += 1
+    assert rejected > 0
+    assert reader.c.call(*request, **options) == result
 
 
 @rule
