@@ -75,7 +75,7 @@ static bool has_run_for(struct sandbox *s, uint64_t limit_ns)
 
     s->stall_tick_ns = tick_ns;
     if (s->stall_first_ns == 0) s->stall_first_ns = now;
-    return now - s->stall_first_ns > limit_ns;
+    return now > s->stall_first_ns + limit_ns; /* a signal may have started the clock after `now` */
 }
 
 static bool is_stalling(struct sandbox *s)
