@@ -78,6 +78,9 @@ static void load_and_run(struct lua_host *h, const struct recipe_source *source,
     h->from.level = call->level;
     f->state = recipe_state_for(h, call->recipe, source->text, out);
     if (f->state != NULL && (source->shipped || !host_is_held(h, f->state, call, f->run.tx))) {
+        /* One write can fire the triggers of many recipes, and only their total fuel is limited. */
+        if (call->event != NULL && !source->shipped)
+            f->state->load_fuel += f->state->sandbox.compiled.bytes / HOST_TRIGGER_BYTES_OF_FUEL;
         run_frame(f, out, NULL);
     }
     h->depth = 0;

@@ -28,6 +28,8 @@ enum {
     HOST_PLACES = 4 * HOST_RECORDS_MAX,
     HOST_ERROR_FUEL = 20000, /* to turn an error into its text and details */
 
+    HOST_TRIGGER_BYTES_OF_FUEL = 2, /* of source: a whole budget compiles in about 80 ms */
+
     HOST_NOTES_MAX = 256,       /* runs that said something, or failed */
     HOST_SAID_BYTES_MAX = 4096, /* by one of them */
     HOST_ARGS_BYTES_MAX = 1024, /* of a run's arguments; longer ones are not kept */

@@ -178,6 +178,21 @@ static void all_runs_of_a_write_live_on_one_budget(void)
     end();
 }
 
+static void a_write_compiles_a_limited_amount_of_source_and_its_retry_continues(void)
+{
+    struct buf source = { 0 };
+
+    begin();
+    buf_put_text(&source, "return { on = { { path = '/a', validate = 'f' } }, f = function() end } --");
+    while (source.len < 700000) buf_put_text(&source, "0123456789");
+    buf_put_u8(&source, 0);
+    for (char name[] = "r1"; name[1] <= '5'; name[1]++) IS(put_source(name, (char *) source.ptr), 0);
+    IS(write_node(WANT_CREATE, "/a", ""), ERR_OVER_BUDGET);
+    IS(write_node(WANT_CREATE, "/a", ""), 0);
+    buf_fini(&source);
+    end();
+}
+
 static void bindings_come_and_go_with_the_recipe(void)
 {
     begin();
@@ -528,6 +543,7 @@ int main(void)
     TEST(one_that_reacts_writes_in_the_same_transaction);
     TEST(functions_that_wake_each_other_end);
     TEST(all_runs_of_a_write_live_on_one_budget);
+    TEST(a_write_compiles_a_limited_amount_of_source_and_its_retry_continues);
     TEST(bindings_come_and_go_with_the_recipe);
     TEST(a_binding_that_makes_no_sense_is_refused);
     TEST(patterns_fit_part_by_part);
