@@ -348,17 +348,6 @@ bool kv_take_sized(struct kv_overlay *o, struct bytes key, uint64_t stamp, size_
     return true;
 }
 
-void kv_overlay_forget(struct kv_overlay *o, uint64_t stamp)
-{
-    while (!list_empty(&o->by_stamp)) {
-        struct kv_entry *oldest = entry_of_stamp(o->by_stamp.next);
-
-        if (oldest->stamp > stamp) return;
-        overlay_remove(o, oldest);
-    }
-    kv_pool_clear(&o->pool); /* a burst's memory is not kept */
-}
-
 /* Of the entries no large one is left. */
 static void overlay_empty(struct kv_overlay *o)
 {
@@ -372,13 +361,34 @@ static void overlay_empty(struct kv_overlay *o)
     o->bytes = 0;
 }
 
-void kv_overlay_clear(struct kv_overlay *o)
+static void overlay_remove_all(struct kv_overlay *o)
 {
     if (o->pool.large > 0) {
         LIST_EACH_SAFE(at, after, &o->by_stamp) entry_free(o, entry_of_stamp(at));
     }
     overlay_empty(o);
+}
+
+void kv_overlay_clear(struct kv_overlay *o)
+{
+    overlay_remove_all(o);
     seek_forget(o);
+}
+
+void kv_overlay_forget(struct kv_overlay *o, uint64_t stamp)
+{
+    /* Clearing would shrink a sparse table, and the next batch would have to grow it again. */
+    if (o->count > o->table.size / 8 && entry_of_stamp(o->by_stamp.prev)->stamp <= stamp) {
+        overlay_remove_all(o);
+        return;
+    }
+    while (!list_empty(&o->by_stamp)) {
+        struct kv_entry *oldest = entry_of_stamp(o->by_stamp.next);
+
+        if (oldest->stamp > stamp) return;
+        overlay_remove(o, oldest);
+    }
+    kv_pool_clear(&o->pool); /* a burst's memory is not kept */
 }
 
 /* -- Moving --------------------------------------------------------------------------- */
