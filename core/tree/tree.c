@@ -162,6 +162,9 @@ static void parent_loses(struct change *c, struct bytes path, const struct node 
     CHECK(parent.children > 0); /* T1 */
     if (parent.life == NODE_TRANSIENT && used_ms > parent.used_ms) parent.used_ms = used_ms;
     parent.children--;
+    if (parent.life == NODE_CONTAINER && parent.children == 0 && c->context->emptied != NULL) {
+        buf_put_bytes(c->context->emptied, path);
+    }
     parent.pzxid = c->context->zxid;
     expiry_begin(c, path, &parent);
     rewrite_node(c, &parent);

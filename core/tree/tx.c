@@ -175,19 +175,25 @@ void tx_append_session(struct tx *t, const struct op *op)
     t->ops_count++;
 }
 
-void tx_append(struct tx *t, const struct op *op)
+static void append(struct tx *t, const struct op *op, struct buf *emptied)
 {
     uint64_t cost = 0;
     const struct tree_context c = { .zxid = t->zxid,
                                     .time_ms = t->time_ms,
                                     .clock_ms = t->clock_ms,
                                     .tally = &t->tally,
+                                    .emptied = emptied,
                                     .cost = &cost };
 
     /* The log first: the op may borrow from a cell that its effect replaces. */
     tx_append_session(t, op);
     tree_apply(&t->over, &c, op);
     if (cost > 0) tx_charge(t, cost);
+}
+
+void tx_append(struct tx *t, const struct op *op)
+{
+    append(t, op, NULL);
 }
 
 void tx_append_uncounted(struct tx *t, const struct op *op)
@@ -635,14 +641,7 @@ void tx_append_placeholder(struct tx *t, struct bytes path, uint64_t linger_ms)
 
 void tx_append_delete(struct tx *t, struct bytes path)
 {
-    struct bytes parent = path_parent(path);
-    struct node n;
-
-    tx_append(t, &(struct op){ .kind = OP_DELETE, .path = path });
-    if (node_find(&t->over.view, parent, &n) && n.life == NODE_CONTAINER &&
-        n.children == 0) {
-        buf_put_bytes(&t->emptied, parent);
-    }
+    append(t, &(struct op){ .kind = OP_DELETE, .path = path }, &t->emptied);
 }
 
 /* -- Conditions ----------------------------------------------------------------------- */
