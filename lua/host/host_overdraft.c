@@ -56,8 +56,8 @@ enum overdraft host_overdraft(lua_State *L, const struct tx_run *run, int args)
     for (size_t i = 0; i < sizeof FINISHERS / sizeof *FINISHERS; i++) {
         const struct finisher *f = &FINISHERS[i];
 
-        if (bytes_equal(call->function, f->function) &&
-            bytes_equal(call->recipe, f->recipe))
+        if (bytes_equal(call->recipe, f->recipe) &&
+            bytes_equal(call->function, f->function))
             return has_argument(L, args, f->unless) ? OVERDRAFT_NONE : f->overdraft;
     }
     return OVERDRAFT_NONE;
