@@ -215,7 +215,7 @@ static int resolve_new(struct resolver *r, const struct asker *a, const struct r
         }
         return 0;
     case REQUEST_CALL:
-        return call_start(r, a, request);
+        return call_start(r, a, q, request);
     case REQUEST_CANCEL:
         if (session_read(&r->pending.view, a->session, &s))
             call_cancel(r, a, q->target_seq);

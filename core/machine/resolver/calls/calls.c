@@ -138,10 +138,13 @@ static uint64_t ms_from_now(const struct resolver *r, uint64_t ms)
     return ms > UINT64_MAX - r->now_ms ? UINT64_MAX : r->now_ms + ms;
 }
 
-static void call_register(struct resolver *r, struct parked_call *c, const struct request *q)
+/* Decodes the call's own copy of the request, because c->recipe outlives the original. */
+static void call_register(struct resolver *r, struct parked_call *c)
 {
     struct lane *lane = lane_make(r, c->asker.session);
+    struct request q;
 
+    CHECK(request_decode(c->request, &q) == 0);
     c->waits = true;
     c->order = ++r->calls->begun;
     c->since_ms = r->time_ms;
@@ -150,18 +153,16 @@ static void call_register(struct resolver *r, struct parked_call *c, const struc
     lane->calls_count++;
     r->calls->count++;
     call_charge(r, c);
-    c->recipe = q->recipe;
-    c->deadline_ms = ms_from_now(r, q->timeout_ms);
+    c->recipe = q.recipe;
+    c->deadline_ms = ms_from_now(r, q.timeout_ms);
 }
 
 struct parked_call *call_repark(struct resolver *r, const struct parked_call *saved,
                                 struct bytes request)
 {
     struct parked_call *c = call_new(&saved->asker, request);
-    struct request q;
 
-    CHECK(request_decode(c->request, &q) == 0);
-    call_register(r, c, &q);
+    call_register(r, c);
     c->order = saved->order;
     c->since_ms = saved->since_ms;
     c->deadline_ms = saved->deadline_ms;
@@ -228,7 +229,7 @@ static void wake_by_others(struct resolver *r)
  * anything, and a call that runs again watches nothing: so they cannot wake it (V3). A run
  * that wrote nothing leaves no trace in the log, except the first of a reign, which marks
  * the seq as seen. */
-static int call_wait(struct resolver *r, struct parked_call *c, const struct request *q)
+static int call_wait(struct resolver *r, struct parked_call *c)
 {
     const struct asker *a = &c->asker;
     const char *no_session = "this call has to wait, which requires a session: open a "
@@ -256,7 +257,7 @@ static int call_wait(struct resolver *r, struct parked_call *c, const struct req
         c->recorded = true;
         c->has_cancel = c->has_cancel || r->out.has_cancel;
         if (c->asker.began == 0) c->asker.began = r->zxid;
-        if (!c->waits) call_register(r, c, q);
+        if (!c->waits) call_register(r, c);
         watches_set(r, c, paths_of_run(r), r->out.until_gone);
         c->again_ms = ms_from_now(r, r->out.within_ms);
         call_due_changed(r, c);
@@ -379,14 +380,14 @@ void call_run_deferred_cancel(struct resolver *r, const struct asker *a, struct 
 
 /* The run needed a recipe that is being migrated. Its writes are dropped, and the call waits for
  * the end of the migration. */
-static int call_hold(struct resolver *r, struct parked_call *c, const struct request *q)
+static int call_hold(struct resolver *r, struct parked_call *c)
 {
     if (!call_has_waited(r, c)) c->only_held = true;
     txn_begin(r, c->asker.session, CALL_OPS_MAX);
     if (c->only_held) held_call_mark(r, &c->asker);
     if (!c->only_held) c->has_cancel = true; /* a new leader cannot find out while it is held */
     r->own_ops = r->tx.ops.len;
-    return call_wait(r, c, q);
+    return call_wait(r, c);
 }
 
 /* The function has now run, and the call waits or has its result. */
@@ -483,7 +484,7 @@ static int run_once(struct resolver *r, struct parked_call *c, const struct requ
     run_script(r, c, q, &c->sources, false);
     (void) call_passes(r, c, q);
     if (is_put_off(r)) return ERR_PENDING;
-    if (r->out.held && c->asker.session != 0) return call_hold(r, c, q);
+    if (r->out.held && c->asker.session != 0) return call_hold(r, c);
     if (r->out.outcome != SCRIPT_ERROR && txn_put_off_for_recall(r)) return ERR_PENDING;
     switch (r->out.outcome) {
     case SCRIPT_DONE:
@@ -491,7 +492,7 @@ static int run_once(struct resolver *r, struct parked_call *c, const struct requ
         *good = txn_answer(r, &c->asker, &result);
         return 0;
     case SCRIPT_WAIT:
-        return call_wait(r, c, q);
+        return call_wait(r, c);
     case SCRIPT_ERROR:
         CHECK(r->out.code < 0);
         txn_refuse_script(r, &c->asker);
@@ -503,33 +504,31 @@ static int run_once(struct resolver *r, struct parked_call *c, const struct requ
 
 /* One run. Returns 0 when the call has its answer, ERR_PENDING when it waits, another code
  * when it was not taken at all. */
-static int call_run(struct resolver *r, struct parked_call *c)
+static int call_run(struct resolver *r, struct parked_call *c, const struct request *q)
 {
     const bool has_waited = call_has_waited(r, c);
-    struct request q;
+    struct guarded_work work = request_work(&c->asker, q, "call");
     bool good = false;
     int code = 0;
-
-    CHECK(request_decode(c->request, &q) == 0);
-    struct guarded_work work = request_work(&c->asker, &q, "call");
 
     if (has_waited && !c->waits) c->only_held = held_call_is_marked(r, &c->asker);
     r->out.held = false;
     if (quarantine_enter(r->quarantine, &work)) {
-        code = run_once(r, c, &q, &good);
+        code = run_once(r, c, q, &good);
         quarantine_leave(r->quarantine, &work);
     } else {
         txn_refuse(r, &c->asker, ERR_QUARANTINED, BYTES_LIT(QUARANTINE_WHY), -1);
     }
     if (code == 0 && !good && has_waited) {
-        if (!batch_has_room(r) || !call_clean_up(r, c, &q)) cleanup_defer(r, c);
+        if (!batch_has_room(r) || !call_clean_up(r, c, q)) cleanup_defer(r, c);
     } else if (c->only_held && !r->out.held && !is_put_off(r)) {
         call_end_hold(r, c);
     }
     return code;
 }
 
-int call_start(struct resolver *r, const struct asker *a, struct bytes request)
+int call_start(struct resolver *r, const struct asker *a, const struct request *q,
+               struct bytes request)
 {
     struct parked_call *c;
     int code;
@@ -540,7 +539,7 @@ int call_start(struct resolver *r, const struct asker *a, struct bytes request)
     }
     c = call_new(a, request);
     c->usage = principal_usage(r, a);
-    code = call_run(r, c);
+    code = call_run(r, c, q);
     if (code == ERR_PENDING && !is_put_off(r)) return 0;
     call_finish(r, c);
     return code;
@@ -564,9 +563,12 @@ void call_run_first(struct resolver *r)
         list_push(&r->calls->paused, &c->by_ready);
         return;
     }
+    struct request q;
+
+    CHECK(request_decode(c->request, &q) == 0);
     ready_remove(r, c);
     try_begin(r, c->tries);
-    const int code = call_run(r, c);
+    const int code = call_run(r, c, &q);
     const bool awaits_recall = r->awaits_recall;
     const bool put_off = try_end(r);
 

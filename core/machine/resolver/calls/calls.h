@@ -119,7 +119,8 @@ void helds_time_out(struct resolver *r);
 /* calls.c */
 void call_due_changed(struct resolver *r,
                       struct parked_call *c); /* deadline_ms or again_ms */
-int call_start(struct resolver *r, const struct asker *a, struct bytes request);
+int call_start(struct resolver *r, const struct asker *a, const struct request *q,
+               struct bytes request);
 /* The call that waits will answer this one too. False: it does not wait here. */
 bool call_attach(struct resolver *r, const struct asker *a);
 void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq);
