@@ -20,8 +20,21 @@ static struct teardown_entry *take_place(struct session_teardown *e, uint64_t se
     return end;
 }
 
-/* Saves the first path that the step deleted as the position to resume from. The step's
- * other deletions are not used, because triggers may have made them. */
+/* The last path that the step is known to have deleted in path order. Triggers may have made
+ * any deletion after `first`, except those before OP_SESSION_END. That op is in the first step,
+ * which is by far the largest. */
+static struct bytes resume_path(struct reader *rest, struct bytes first)
+{
+    struct bytes last = first;
+    struct op op;
+
+    while (reader_left(rest) > 0 && op_decode(rest, &op) == 0) {
+        if (op.kind == OP_SESSION_END) return last;
+        if (op.kind == OP_DELETE) last = op.path;
+    }
+    return first;
+}
+
 void session_teardown_step(struct session_teardown *e, uint64_t session, struct bytes ops)
 {
     struct reader r = reader_of(ops);
@@ -31,7 +44,7 @@ void session_teardown_step(struct session_teardown *e, uint64_t session, struct 
     if (reader_left(&r) == 0 || op_decode(&r, &op) != 0 || op.kind != OP_DELETE) return;
     end = take_place(e, session);
     buf_clear(&end->path);
-    buf_put_bytes_raw(&end->path, op.path);
+    buf_put_bytes_raw(&end->path, resume_path(&r, op.path));
 }
 
 void session_teardown_over(struct session_teardown *e, uint64_t session)

@@ -34,6 +34,18 @@ static void an_end_stands_where_its_last_step_began(void)
     session_teardown_fini(&ends);
 }
 
+static void the_first_step_counts_up_to_the_op_that_ends_the_session(void)
+{
+    buf_clear(&ops);
+    op_encode(&ops, &(struct op){ .kind = OP_DELETE, .path = BYTES_LIT("/a") });
+    op_encode(&ops, &(struct op){ .kind = OP_DELETE, .path = BYTES_LIT("/b") });
+    op_encode(&ops, &(struct op){ .kind = OP_SESSION_END, .owner = 1 });
+    op_encode(&ops, &(struct op){ .kind = OP_DELETE, .path = BYTES_LIT("/z") });
+    session_teardown_step(&ends, 1, buf_bytes(&ops));
+    OK(stands_at(1, "/b"));
+    session_teardown_fini(&ends);
+}
+
 static void what_is_over_leaves_its_place_to_others(void)
 {
     for (uint64_t session = 1; session <= 3 * SESSION_TEARDOWN_MAX; session++) {
@@ -54,6 +66,7 @@ static void what_is_over_leaves_its_place_to_others(void)
 int main(void)
 {
     TEST(an_end_stands_where_its_last_step_began);
+    TEST(the_first_step_counts_up_to_the_op_that_ends_the_session);
     TEST(what_is_over_leaves_its_place_to_others);
     return tap_done();
 }
