@@ -78,9 +78,10 @@ static bool has_run_for(struct sandbox *s, uint64_t limit_ns)
     return now > s->stall_first_ns + limit_ns; /* a signal may have started the clock after `now` */
 }
 
+/* The limit is lower after a signal, because the signals start late and are milliseconds apart. */
 static bool is_stalling(struct sandbox *s)
 {
-    return has_run_for(s, s->stall_ns_max);
+    return has_run_for(s, s->is_check_due ? s->stall_ns_max / 3 * 2 : s->stall_ns_max);
 }
 
 static void *reallocate(struct sandbox *s, void *ptr, size_t old, size_t size)
@@ -183,11 +184,13 @@ void sandbox_charge(lua_State *L, uint64_t fuel)
         end_run(L, SANDBOX_FUEL);
     }
     s->fuel -= fuel;
+    if (s->is_check_due) sandbox_check_stall(L);
 }
 
 void sandbox_check_stall(lua_State *L)
 {
     if (is_stalling(sandbox_of(L))) end_run(L, SANDBOX_TIME);
+    sandbox_of(L)->is_check_due = false;
 }
 
 void sandbox_put_off(lua_State *L)
@@ -355,8 +358,7 @@ static int run_protected(struct preemptible_call *call)
     return status;
 }
 
-/* A stalling run first gets the chance to end at its next instruction, which names the line. The
- * limit is lower than elsewhere, because the signals start late and are some milliseconds apart. */
+/* A stalling run first gets the chance to end at its next instruction, which names the line. */
 static bool must_leave(struct preemptible_call *call)
 {
     struct sandbox *s = CONTAINER_OF(call, struct protected_call, call)->sandbox;
@@ -364,7 +366,7 @@ static bool must_leave(struct preemptible_call *call)
     s->is_check_due = true;
     if (!s->is_preemptible) return false;
     if (s->is_overdue) return true;
-    s->is_overdue = has_run_for(s, s->stall_ns_max / 3 * 2);
+    s->is_overdue = is_stalling(s);
     if (s->is_overdue) lua_sethook(s->lua, hook, LUA_MASKCOUNT, 1);
     return false;
 }
@@ -404,7 +406,6 @@ int sandbox_call_host(lua_State *L, lua_CFunction function)
     const int results = function(L);
 
     if (s->is_check_due) sandbox_check_stall(L);
-    s->is_check_due = false;
     sandbox_set_preemptible(s, was);
     return results;
 }

@@ -72,7 +72,7 @@ struct sandbox {
     uint64_t stall_ns_max;     /* of this run */
     uint64_t stall_tick_ns;    /* the coarse clock at its latest check */
     volatile bool is_preemptible; /* B4 */
-    volatile bool is_check_due;     /* a signal has arrived since the latest sandbox_call_host() */
+    volatile bool is_check_due;     /* a signal has arrived since the latest sandbox_check_stall() */
     volatile bool is_overdue;       /* the next instruction or signal ends the run */
     struct compile_meter compiled; /* in this run; it costs no fuel */
     enum sandbox_over refused; /* why memory was last not given */
@@ -151,7 +151,8 @@ int sandbox_call_host(lua_State *L, lua_CFunction function);
  * one new key can make Lua rehash a table of colliding keys. */
 void sandbox_set_entry(lua_State *L, int table);
 
-/* Pays for work done in C; raises when the fuel does not last. */
+/* Pays for work done in C; raises when the fuel does not last. After a signal it also checks for a
+ * stall, so a C loop that pays at each step is limited even where its steps are slower than they seem. */
 void sandbox_charge(lua_State *L, uint64_t fuel);
 
 /* For each step of a C loop whose cost Lua does not reveal, such as the walk of a table that was

@@ -65,6 +65,36 @@ static void a_recipe_that_was_left_works_again_and_has_written_nothing(void)
     bench_fini(&b);
 }
 
+/* Each operation follows a chain of colliding keys for thousands of names that are not in it. */
+static void a_slow_loop_of_the_host_ends_by_the_clock(void)
+{
+    struct buf args = { 0 };
+
+#ifdef __SANITIZE_ADDRESS__
+    begin(1); /* the stall limit is higher, although Lua itself is no slower */
+#else
+    begin(5);
+#endif
+    OK(has(run("local t, kinds = {}, { ['...'] = 'any' } "
+               "for i = 1, 1024 do t[i * 1023] = 1 end "
+               "for i = 1, 20000 do kinds['a' .. i] = 'any?' end "
+               "for i = 1, 3 do tx:check(t, kinds) end"),
+           "over_budget: time"));
+    buf_put(&args, "\xdf\x00\x02\x04\x00", 5); /* a map of 1,024 + 131,072 entries */
+    for (uint32_t i = 1, key = 1023; i <= 1024; i++, key += 1023) {
+        buf_put(&args,
+                (uint8_t[]){ 0xce, 0, (uint8_t) (key >> 16), (uint8_t) (key >> 8),
+                             (uint8_t) key, 1 },
+                6);
+    }
+    for (int i = 0; i < 131072; i++)
+        buf_put(&args, (uint8_t[]){ 0xa1, (uint8_t) ('0' + i % 64), 0xc0 }, 3);
+    OK(has(bench_text(&b, bench_call_packed(&b, 1, "honest.f", buf_bytes(&args))),
+           "over_budget: time"));
+    buf_fini(&args);
+    bench_fini(&b);
+}
+
 struct counted_call {
     struct preemptible_call call;
     int polls, signals;
@@ -138,6 +168,7 @@ int main(void)
     preemption_begin();
     TEST(a_slow_instruction_is_left_wherever_recipe_code_runs);
     TEST(a_recipe_that_was_left_works_again_and_has_written_nothing);
+    TEST(a_slow_loop_of_the_host_ends_by_the_clock);
     TEST(signals_at_random_moments_corrupt_nothing);
     return tap_done();
 }
