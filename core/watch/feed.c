@@ -442,12 +442,15 @@ void feed_forget(struct feed *f, uint64_t owner)
 
 /* --- catching up --- */
 
-/* Its watches are live, or gone. */
-static void replay_end(struct feed *f, struct replay *r)
+/* Its watches are live, or gone. Dropping them visits all watches of the owner. */
+static void replay_end(struct feed *f, struct replay *r, uint64_t *steps)
 {
     struct reader tags = reader_of(buf_bytes(&r->tags));
 
-    if (r->run->failed) watch_run_drop(&f->watches, r->loader->owner, r->run);
+    if (r->run->failed && r->run->watches > 0) {
+        *steps += watch_count_of(&f->watches, r->loader->owner);
+        watch_run_drop(&f->watches, r->loader->owner, r->run);
+    }
     while (reader_left(&tags) > 0) {
         f->io.ended(f->io.ctx, read_u64(&tags), r->run->failed ? ERR_LAGGED : 0);
     }
@@ -515,7 +518,7 @@ static bool slot_replay(struct feed *f, uint64_t slot, uint64_t *passed, uint64_
     return true;
 }
 
-static void slot_end(struct feed *f, bool kept, uint64_t passed)
+static void slot_end(struct feed *f, bool kept, uint64_t passed, uint64_t *steps)
 {
     LIST_EACH(at, &f->replays) {
         struct replay *r = CONTAINER_OF(at, struct replay, all);
@@ -529,7 +532,7 @@ static void slot_end(struct feed *f, bool kept, uint64_t passed)
     LIST_EACH_SAFE(at, after, &f->replays) {
         struct replay *r = CONTAINER_OF(at, struct replay, all);
 
-        if (r->run->failed || r->slot > f->history.slot_last) replay_end(f, r);
+        if (r->run->failed || r->slot > f->history.slot_last) replay_end(f, r, steps);
     }
 }
 
@@ -551,7 +554,7 @@ static void replays_turn(struct feed *f)
         slot_begin(f, next);
         const bool kept = slot_replay(f, next->slot, &passed, &steps);
 
-        slot_end(f, kept, passed);
+        slot_end(f, kept, passed, &steps);
     }
     f->turns++;
 }

@@ -3,6 +3,7 @@
  * Method: slots are batches in memory, as the log would give them; what owners are told is
  * written down as text, or compared in the storm with a plain list of all that was done.
  * Replay: SEED=<n> ./t_feed */
+#include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/rng.h"
 #include "core/tree/op.h"
@@ -279,6 +280,23 @@ static void a_turn_reads_fewer_slots_when_many_watches_catch_up(void)
     for (; feed_again(&feed); turns++) turn();
     IS(turns, 3);
     for (uint64_t owner = 1; owner <= WATCHERS; owner++) feed_forget(&feed, owner);
+    end();
+}
+
+static void a_failed_replay_costs_a_turn_one_step_for_each_watch_of_its_owner(void)
+{
+    enum { REPLAYS = 4, WATCHES = FEED_REPLAY_STEPS_A_TURN / 2 };
+    int turns = 0;
+
+    begin();
+    for (int i = 0; i <= REPLAYS; i++) set("/a");
+    log_first = slot + 1;
+    for (uint64_t i = 1; i <= WATCHES; i++) CHECK(arm(1, REPLAYS + i, "/b") == 0);
+    for (uint64_t since = REPLAYS; since > 0; since--)
+        IS(arm_since(1, since, "/a", since), FEED_LATER);
+    for (; feed_again(&feed); turns++) turn();
+    IS(turns, REPLAYS / 2);
+    IS(feed_count_of(&feed, 1), WATCHES);
     end();
 }
 
@@ -587,6 +605,7 @@ int main(void)
     TEST(void_batches_are_passed_over);
     TEST(what_comes_while_one_catches_up_is_told_in_its_turn);
     TEST(a_turn_reads_fewer_slots_when_many_watches_catch_up);
+    TEST(a_failed_replay_costs_a_turn_one_step_for_each_watch_of_its_owner);
     TEST(an_owner_that_does_not_read_is_waited_for);
     TEST(an_owner_that_is_waited_for_costs_a_turn_nothing);
     TEST(an_owner_that_cannot_afford_a_transaction_lags_alone);
