@@ -5,6 +5,16 @@
 
 #include "core/jute/jute.h"
 
+/* Costs, in fractions of a step. Every entry is decoded once before any is examined. */
+enum {
+    COST_OF_STEP = 4,
+    COST_OF_DECODED_ENTRY = 1,
+    COST_OF_EXAMINED_ENTRY = 2,
+    COST_OF_IDENTITY = 1,
+    COST_OF_NETWORK = 5,
+    ID_BYTES_OF_A_COST = 256,
+};
+
 /* --- addresses --- */
 
 struct acl_network {
@@ -55,7 +65,8 @@ void acl_identity_put(struct buf *out, const char *scheme, struct bytes id)
     buf_put_bytes(out, id);
 }
 
-static bool has_identity(struct bytes identities, struct bytes scheme, struct bytes id)
+static bool has_identity(struct bytes identities, struct bytes scheme, struct bytes id,
+                         uint64_t *cost)
 {
     const bool is_network = bytes_equal(scheme, BYTES_LIT("ip"));
 
@@ -64,7 +75,9 @@ static bool has_identity(struct bytes identities, struct bytes scheme, struct by
         const struct bytes own_id = read_bytes(&r, SIZE_MAX);
 
         if (r.bad) return false;
+        *cost += COST_OF_IDENTITY;
         if (!bytes_equal(own_scheme, scheme)) continue;
+        *cost += is_network ? COST_OF_NETWORK : id.len / ID_BYTES_OF_A_COST;
         if (is_network ? network_contains(id, own_id) : bytes_equal(own_id, id))
             return true;
     }
@@ -73,20 +86,34 @@ static bool has_identity(struct bytes identities, struct bytes scheme, struct by
 
 /* --- ACLs --- */
 
-bool acl_allows(struct bytes acl, struct bytes identities, unsigned permissions)
+static bool allows(struct bytes acl, struct bytes identities, unsigned permissions,
+                   uint64_t *cost)
 {
-    if (acl.len == 0 || has_identity(identities, BYTES_LIT("super"), BYTES_LIT("")))
+    if (acl.len == 0 || has_identity(identities, BYTES_LIT("super"), BYTES_LIT(""), cost))
         return true;
     struct reader r = reader_of(acl);
     struct jute_list entries = jute_acls(&r);
     struct jute_acl a;
 
+    if (!r.bad && entries.count > 0)
+        *cost += (uint64_t) entries.count * COST_OF_DECODED_ENTRY;
     while (!r.bad && jute_acl_next(&entries, &a)) {
+        *cost += COST_OF_EXAMINED_ENTRY;
         if (((unsigned) a.permissions & permissions) == 0) continue;
         if (bytes_equal(a.scheme, BYTES_LIT("world"))) return true;
-        if (has_identity(identities, a.scheme, a.id)) return true;
+        if (has_identity(identities, a.scheme, a.id, cost)) return true;
     }
     return false;
+}
+
+bool acl_allows(struct bytes acl, struct bytes identities, unsigned permissions,
+                uint64_t *steps)
+{
+    uint64_t cost = 0;
+    const bool allowed = allows(acl, identities, permissions, &cost);
+
+    *steps += (cost + COST_OF_STEP - 1) / COST_OF_STEP;
+    return allowed;
 }
 
 bool acl_is_valid(struct bytes acl)

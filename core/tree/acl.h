@@ -34,8 +34,10 @@ struct node_acl {
 
 void acl_identity_put(struct buf *out, const char *scheme, struct bytes id); /* appends */
 
-/* True if the ACL grants any of `permissions`. A malformed ACL grants nothing. */
-bool acl_allows(struct bytes acl, struct bytes identities, unsigned permissions);
+/* True if the ACL grants any of `permissions`. A malformed ACL grants nothing. Adds the
+ * work done to *steps, in steps of about 30 ns. */
+bool acl_allows(struct bytes acl, struct bytes identities, unsigned permissions,
+                uint64_t *steps);
 
 /* True for an empty ACL, and for a well-formed list of at most ACL_BYTES_MAX with entries. */
 bool acl_is_valid(struct bytes acl);

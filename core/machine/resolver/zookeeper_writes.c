@@ -6,9 +6,8 @@
 #include "core/tree/path.h"
 #include "core/tree/tx_acl.h"
 
-/* A check compares each entry of the ACL with each identity. The limit for one request allows
- * some thousand checks of the largest ACL. */
-enum { ACL_BYTES_PER_FUEL = 16, IDENTITY_BYTES_PER_ROUND = 256, ACL_FUEL_MAX = 4000000 };
+/* The ACL checks of one request may take about 90 ms. */
+enum { FUEL_OF_ACL_STEP = 3, ACL_FUEL_MAX = 90000 * FUEL_OF_A_US };
 
 static bool is_compatible_guard(const struct want *w)
 {
@@ -49,13 +48,14 @@ static int check_acl(struct resolver *r, struct bytes path, enum acl_permission 
 
     if (!node_read(&r->tx.over.view, path, &n)) return 0; /* the want itself will fail */
     const struct bytes acl = tx_acl_of(&r->tx, path, &n).list;
-    const uint64_t rounds = 1 + z->identities.len / IDENTITY_BYTES_PER_ROUND;
-    const uint64_t fuel = acl.len / ACL_BYTES_PER_FUEL * rounds;
+    uint64_t steps = 0;
+    const bool allowed = acl_allows(acl, z->identities, permission, &steps);
+    const uint64_t fuel = steps * FUEL_OF_ACL_STEP;
 
     r->fuel += fuel;
     z->fuel += fuel;
     if (z->fuel > ACL_FUEL_MAX) return ERR_TOO_LARGE;
-    if (acl_allows(acl, z->identities, permission)) return 0; /* Z1 */
+    if (allowed) return 0; /* Z1 */
     return z->compatible ? ERR_GUARD_FAILED : ERR_REFUSED;
 }
 

@@ -37,7 +37,8 @@ static bool allows(struct bytes acl, const char *scheme, struct bytes name,
 
     acl_identity_put(&identities, "other", BYTES_LIT("first"));
     acl_identity_put(&identities, scheme, name);
-    const bool allowed = acl_allows(acl, buf_bytes(&identities), permissions);
+    const bool allowed =
+        acl_allows(acl, buf_bytes(&identities), permissions, &(uint64_t){ 0 });
 
     buf_fini(&identities);
     return allowed;
@@ -90,7 +91,7 @@ static void an_entry_needs_its_permission_its_scheme_and_its_name(void)
     OK(allows(ann, "super", BYTES_LIT(""), ACL_WRITE));
     OK(allows(acl_of(ACL_READ, "world", "anyone"), "sasl", BYTES_LIT("bob"), ACL_READ));
     OK(!allows(acl_of(ACL_READ, "world", "anyone"), "sasl", BYTES_LIT("bob"), ACL_WRITE));
-    OK(!acl_allows(ann, BYTES_LIT("\5super"), ACL_READ));
+    OK(!acl_allows(ann, BYTES_LIT("\5super"), ACL_READ, &(uint64_t){ 0 }));
 }
 
 static void a_stored_acl_is_complete_not_empty_and_of_limited_size(void)
@@ -356,26 +357,45 @@ static void an_invalid_name_is_reported_after_the_errors_of_its_parent(void)
     end();
 }
 
-static void the_acl_checks_of_one_request_have_a_budget(void)
+/* Submits one request that checks a node 1,000 times. Of the 700 entries of its ACL,
+ * only the first or the last one admits the client. The others are networks. */
+static int check_networks(int logins, bool world_is_first)
 {
-    enum { CHECKS_MAX = 976 }; /* 4,000,000 fuel, at 1,024 for each of four rounds */
-    static struct want wants[CHECKS_MAX + 2];
-    struct buf identities = { 0 };
+    enum { ENTRIES = 700, CHECKS = 1000 };
+    static struct want wants[CHECKS + 1];
+    struct buf acl = { 0 }, identities = { 0 };
 
     begin_at(LEVEL_0_3);
-    IS(write_one(WANT_CREATE_AS, "/n",
-                 acl_of(ACL_READ, "world", repeated("x", ACL_BYTES_MAX - 21))),
-       0);
-    acl_identity_put(&identities, "digest", bytes_str(repeated("x", 800)));
+    jute_put_int(&acl, ENTRIES);
+    for (int i = 0; i < ENTRIES; i++) {
+        const bool is_world = i == (world_is_first ? 0 : ENTRIES - 1);
+
+        jute_put_int(&acl, ACL_READ);
+        jute_put_bytes(&acl, bytes_str(is_world ? "world" : "ip"));
+        jute_put_bytes(&acl, bytes_str(is_world ? "anyone" : "1.1.1.1"));
+    }
+    IS(write_one(WANT_CREATE_AS, "/n", buf_bytes(&acl)), 0);
+    acl_identity_put(&identities, "ip", BYTES_LIT("\2\2\2\2"));
+    for (int i = 0; i < logins; i++)
+        acl_identity_put(&identities, "digest", BYTES_LIT("x"));
     wants[0] =
         (struct want){ .kind = WANT_ZOOKEEPER, .token = a, .data = buf_bytes(&identities) };
-    for (size_t i = 1; i < COUNT_OF(wants); i++)
+    for (size_t i = 1; i <= CHECKS; i++)
         wants[i] =
             (struct want){ .kind = WANT_CHECK, .path = BYTES_LIT("/n"), .version = -1 };
-    IS(submit(wants, CHECKS_MAX + 1)->code, 0);
-    IS(submit(wants, CHECKS_MAX + 2)->code, ERR_TOO_LARGE);
+    const int code = submit(wants, CHECKS + 1)->code;
+
+    buf_fini(&acl);
     buf_fini(&identities);
     end();
+    return code;
+}
+
+static void the_acl_checks_of_one_request_have_a_budget(void)
+{
+    IS(check_networks(5, false), 0);
+    IS(check_networks(10, false), ERR_TOO_LARGE);
+    IS(check_networks(100, true), 0);
 }
 
 static void a_node_in_the_place_of_a_record_blocks_new_acls(void)

@@ -246,12 +246,12 @@ bool zk_acl_take(const struct conn *c, const struct jute_list *given, struct buf
 
 bool zk_acl_allows(const struct conn *c, struct bytes acl, unsigned permissions)
 {
-    const struct zk_conn *own = own_of(c);
-
     if (acl.len == 0) return true;
-    /* Charge the meter for comparing every ACL entry with every identity. */
-    meter_add(c, (1 + acl.len / 32) * (own->ids_count + 2) / 2 + own->logins.len / 256);
-    return acl_allows(acl, zk_identities(c), permissions);
+    uint64_t steps = own_of(c)->logins.len / 256; /* zk_identities() copies them */
+    const bool allowed = acl_allows(acl, zk_identities(c), permissions, &steps);
+
+    meter_add(c, steps);
+    return allowed;
 }
 
 struct node_acl zk_acl_of(struct conn *c, uint64_t zxid, struct bytes path,
