@@ -125,6 +125,13 @@ def watches_are_listed_by_session_and_by_path():
 
 
 @rule
+def a_watch_report_ends_after_8_mib_of_paths():
+    for i in range(2100):
+        ann.do(zk.EXISTS, zk.seen("/%04095d" % i, True))
+    same(command("wchp").count("/0"), 2048)
+
+
+@rule
 def a_server_without_a_leader_reports_that_it_is_not_serving():
     same((command("ruok"), command("isro")), ("imok", "rw"))
     members = ",".join("%d=127.0.0.1:%d" % (node, free_port()) for node in (1, 2, 3))

@@ -3,7 +3,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-enum { WATCHED_MAX = 100000 }; /* the most watches in one report */
+/* The limits of one report, which is sorted and printed in one loop iteration. */
+enum { WATCHED_MAX = 100000, PATHS_BYTES_MAX = 8 << 20 };
 
 struct watched {
     uint64_t session;
@@ -22,7 +23,8 @@ static void add_watched(void *ctx, uint64_t owner, struct bytes path)
     struct watched_list *l = ctx;
     struct conn *c = (struct conn *) (uintptr_t) owner;
 
-    if (l->count == WATCHED_MAX || !zk_is_of_port(l->asker, c)) return;
+    if (l->count == WATCHED_MAX || l->paths.len >= PATHS_BYTES_MAX) return;
+    if (!zk_is_of_port(l->asker, c)) return;
     const struct watched w = { zk_conn_of(c)->session,
                                { (const uint8_t *) (uintptr_t) l->paths.len, path.len } };
     buf_put(&l->items, &w, sizeof w);
