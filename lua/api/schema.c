@@ -113,6 +113,7 @@ static bool is_listed(const char *list, const char *word)
 static void allow_keys(lua_State *L, const struct about_place *at, const char *list,
                        bool has_kind)
 {
+    sandbox_check_stall(L);
     for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1)) {
         if (has_kind && lua_isinteger(L, -2) && lua_tointeger(L, -2) == 1) continue;
         if (lua_type(L, -2) == LUA_TSTRING && is_listed(list, lua_tostring(L, -2)))

@@ -98,9 +98,11 @@ static uint64_t libraries_migrated_zxid(struct lua_host *h, struct tx *t,
 /* Returns the zxid at which to read the call's source code. This is normally `call->began`.
  * If the recipe or one of its libraries was migrated later, it is the zxid of that
  * migration. The search then repeats, because the newer source may require other migrated
- * libraries. */
+ * libraries. Each search loads a version of the recipe, so after SEARCHES_MAX searches the
+ * result is the zxid of the cluster's latest migration, which needs no search. */
 uint64_t host_sources_zxid(struct lua_host *h, struct tx *t, const struct script_call *call)
 {
+    enum { SEARCHES_MAX = 2 };
     struct script_call at = *call;
     struct node n;
 
@@ -109,9 +111,12 @@ uint64_t host_sources_zxid(struct lua_host *h, struct tx *t, const struct script
         n.pzxid <= call->began) {
         return call->began;
     }
-    for (uint64_t zxid = recipe_migrated_zxid(&t->over.view, call->recipe);;) {
+    uint64_t zxid = recipe_migrated_zxid(&t->over.view, call->recipe);
+
+    for (int i = 0; i < SEARCHES_MAX; i++) {
         at.began = later_of(at.began, zxid);
         zxid = libraries_migrated_zxid(h, t, &at);
         if (zxid <= at.began) return at.began;
     }
+    return later_of(zxid, n.pzxid);
 }

@@ -90,9 +90,9 @@ static bool is_api(const struct http_request *r)
     return r->path.len > 5 && bytes_begin_with(r->path, BYTES_LIT("/api/"));
 }
 
-bool admin_is_busy(const struct admin *a, const struct http_request *r)
+bool admin_is_busy(const struct admin *a, const struct http_request *r, bool was_served)
 {
-    return is_api(r) && a->api_ns >= ADMIN_API_SLICE_MS * UINT64_C(1000000);
+    return (was_served || is_api(r)) && a->spent_ns >= ADMIN_SLICE_MS * UINT64_C(1000000);
 }
 
 static void start_lookup(struct http_conn *v, const struct http_request *r)
@@ -203,11 +203,9 @@ static void answer_inside(struct http_conn *v, const struct http_request *r,
         reply->status = login.status;
     } else {
         const struct api_request q = { v->admin, r, &login, &v->lookup };
-        const uint64_t began_ns = uv_hrtime();
 
         reply->type = "application/json";
         reply->status = api_answer(&q, &reply->body);
-        v->admin->api_ns += uv_hrtime() - began_ns;
         v->admin->looked = false;
     }
 }
@@ -246,7 +244,7 @@ static void on_sleeps(uv_prepare_t *prepare)
 {
     struct admin *a = prepare->data;
 
-    a->api_ns = 0;
+    a->spent_ns = 0;
     http_conn_flush_all(a);
 }
 

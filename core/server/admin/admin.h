@@ -20,7 +20,7 @@
 #include "core/server/admin/system.h"
 #include "core/server/clients/service.h"
 
-enum { ADMIN_HTTP_CONNS_MAX = 64, ADMIN_READ_BYTES = 4096, ADMIN_API_SLICE_MS = 10 };
+enum { ADMIN_HTTP_CONNS_MAX = 64, ADMIN_READ_BYTES = 4096, ADMIN_SLICE_MS = 10 };
 
 struct admin {
     uv_loop_t *loop;
@@ -34,7 +34,7 @@ struct admin {
     uv_prepare_t sleeps;
     bool listening, path_listening, stopping;
     struct list http_conns, dirties;
-    uint64_t api_ns;   /* the time spent on API requests in this loop iteration */
+    uint64_t spent_ns; /* the time spent on requests in this loop iteration */
     uint64_t asked_ms; /* when a probe last started a linearizable read */
     struct system_look system;
     bool looked; /* a refresh of `system` was started for a metrics request */

@@ -96,30 +96,40 @@ static void answer(struct http_conn *v, const struct http_request *r)
     buf_fini(&reply.body);
 }
 
-/* Handles the next request, once it is complete and the previous response has been sent. */
-static void take(struct http_conn *v, uint64_t now_ms)
+/* Returns false if the next request is incomplete or must wait. */
+static bool take_one(struct http_conn *v, uint64_t now_ms)
 {
     struct http_request r;
     const char *why = "";
     size_t len;
+    const int status = http_read(buf_bytes(&v->in), &r, &len, &why);
 
-    while (!v->closing && !v->last && out_queued(&v->out) == 0) {
-        const int status = http_read(buf_bytes(&v->in), &r, &len, &why);
-        if (status == 0 && !v->input_ended) return;
-        if (status == 0) {
-            v->last = true;
-        } else if (status == 200) {
-            if (admin_is_busy(v->admin, &r)) return;
-            if (v->waits_ms == 0) v->waits_ms = now_ms + WAITS_MS;
-            if (!admin_answers(v, &r) && now_ms < v->waits_ms) return;
-            answer(v, &r);
-            buf_drop(&v->in, len);
-        } else {
-            refuse(v, status, why);
-        }
-        v->waits_ms = 0;
-        v->since_ms = now_ms;
-        flush(v);
+    if (status == 0 && !v->input_ended) return false;
+    if (status == 0) {
+        v->last = true;
+    } else if (status == 200) {
+        if (admin_is_busy(v->admin, &r, v->served_ms == now_ms)) return false;
+        if (v->waits_ms == 0) v->waits_ms = now_ms + WAITS_MS;
+        if (!admin_answers(v, &r) && now_ms < v->waits_ms) return false;
+        answer(v, &r);
+        buf_drop(&v->in, len);
+    } else {
+        refuse(v, status, why);
+    }
+    v->waits_ms = 0;
+    v->since_ms = v->served_ms = now_ms;
+    flush(v);
+    return true;
+}
+
+/* Handles each request once it is complete and the previous response has been sent. */
+static void take(struct http_conn *v, uint64_t now_ms)
+{
+    for (bool more = true; more && !v->closing && !v->last && out_queued(&v->out) == 0;) {
+        const uint64_t began_ns = uv_hrtime();
+
+        more = take_one(v, now_ms);
+        v->admin->spent_ns += uv_hrtime() - began_ns;
     }
 }
 

@@ -23,9 +23,10 @@ struct http_conn {
     struct session_lookup lookup; /* the session lookup for the current request */
     /* Start time for timeouts. Reset when a request starts arriving or a response is queued. */
     uint64_t since_ms;
-    uint64_t waits_ms; /* the deadline of the deferred response, or 0 if there is none */
-    bool last;         /* close the connection after the pending output */
-    bool input_ended;  /* the client has closed its sending side */
+    uint64_t served_ms; /* the loop time of the latest response */
+    uint64_t waits_ms;  /* the deadline of the deferred response, or 0 if there is none */
+    bool last;          /* close the connection after the pending output */
+    bool input_ended;   /* the client has closed its sending side */
     /* The number of the access key whose login was last written to the audit log for this
      * connection, or 0. */
     uint64_t audited_key;
@@ -45,9 +46,10 @@ void http_conn_tick(struct http_conn *v, uint64_t now_ms);
 /* Call before the loop sleeps. Sends the output of TLS handshakes. */
 void http_conn_flush_all(struct admin *a);
 
-/* True if the request must wait, because API requests have used up their time budget in this
- * loop iteration. */
-bool admin_is_busy(const struct admin *a, const struct http_request *r);
+/* True if the request must wait, because the admin port has used up its time budget in this loop
+ * iteration. `was_served` says that the connection already got a response in this iteration.
+ * Otherwise only API requests wait, so that health probes are always answered. */
+bool admin_is_busy(const struct admin *a, const struct http_request *r, bool was_served);
 /* True if the request can be answered now. Otherwise starts fetching the data that it
  * needs. */
 bool admin_answers(struct http_conn *v, const struct http_request *r);

@@ -4,14 +4,15 @@ Method: one secured server. The rules check charged work, memory and CPU time, b
 """
 import glob
 import os
+import signal
 import socket
 import struct
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import (Connection, Skip, begin, memory_kb, pack, rule, run, same,  # noqa: E402
-                      wait_for)
+from tidelock import (Connection, Skip, begin, memory_kb, pack, refusal, rule, run,  # noqa: E402
+                      same, wait_for)
 import zk_client as zk  # noqa: E402
 
 begin(120)
@@ -164,6 +165,70 @@ def a_large_result_that_is_requested_again_many_times_does_not_stall_the_server(
         zxid = c.call("call", "app.f", None, **options)["zxid"]
         c.send_raw(pack([0, 9, "call", ["app.f", None, options]]) * 600)
         wait_for(lambda: observer.call("status")["zxid"] > zxid + 5, "the result is repeated")
+    own.servers[0].end()
+    assert "event loop was slow" not in own.servers[0].text(), own.servers[0].text()
+
+
+@rule
+def a_declaration_that_uses_an_emptied_table_many_times_ends_at_the_time_limit():
+    skip_with_sanitizer("a sanitizer raises the time limit")
+    source = """
+        local emptied, args = { "string" }, {}
+        for i = 2, 100000 do emptied[i] = 1 end
+        for i = 2, 100000 do emptied[i] = nil end
+        for i = 1, 9000 do args["k" .. i] = emptied end
+        return { f = function() end, about = { _declarations = 1, f = { args = args } } }"""
+    with cluster.connect("ann") as c:
+        before = cpu_seconds()
+        same(refusal(c, "create", "/tidelock/recipes/ann_emptied", source, parents=True),
+             "over_budget")
+    assert cpu_seconds() - before < 0.25, "%.1f s of CPU time" % (cpu_seconds() - before)
+
+
+@rule
+def a_waiting_call_does_not_load_a_version_for_each_migration_that_it_missed():
+    skip_with_sanitizer("a sanitizer makes loads slow")
+    count = 100
+    library = 'return { _up = function() end, on = { { version = %d, migrate = "_up" } } }'
+    recipe = """require "ann_lib%d" for i = 1, 8e5 do local x = i // 3 end
+        return { f = function(tx) return tx:exists("/app/go") and %d or tx:wait() end }"""
+    with cluster.connect("ann") as c:
+        c.call("create", "/tidelock/recipes/ann_lib0", library % 2, parents=True)
+        c.call("create", "/tidelock/recipes/ann_chain", recipe % (0, 0))
+        session = c.call("session.open", timeout_ms=60000)["id"]
+        call = c.send("call", "ann_chain.f", None, session=session, seq=1)
+        wait_for(lambda: c.call("recipe.waiting")["calls"], "the call waits")
+        for i in range(1, count + 1):
+            c.call("create", "/tidelock/recipes/ann_lib%d" % i, library % 2)
+            c.call("set", "/tidelock/recipes/ann_chain", recipe % (i, i))
+            c.call("set", "/tidelock/recipes/ann_lib%d" % (i - 1), library % 3)
+            migration = "/tidelock/migrations/ann_lib%d" % (i - 1)
+            wait_for(lambda: refusal(root, "get", migration) == "no_node", "the migration ends")
+        before = cpu_seconds()
+        root.call("create", "/app/go", "")
+        same(c.answer(call)["value"], count)
+    assert cpu_seconds() - before < 0.25, "%.2f s of CPU time" % (cpu_seconds() - before)
+
+
+@rule
+def pipelined_requests_on_the_admin_port_do_not_stall_the_server():
+    skip_with_sanitizer("a sanitizer makes iterations slow")
+    own = Secured(1)  # a server logs only one slow iteration in ten seconds
+    host, port = own.admin_ports[0].split(":")
+    request = b"HEAD / HTTP/1.1\r\nHost: localhost\r\n\r\n"
+    sockets = [socket.create_connection((host, int(port)), 20) for _ in range(60)]
+    for s in sockets:
+        s.sendall(request)
+        assert s.recv(4096)
+    own.servers[0].process.send_signal(signal.SIGSTOP)
+    for s in sockets:
+        s.setblocking(False)
+        s.send(request * 2000)
+    own.servers[0].process.send_signal(signal.SIGCONT)
+    for _ in range(2):
+        own.status(0)
+    for s in sockets:
+        s.close()
     own.servers[0].end()
     assert "event loop was slow" not in own.servers[0].text(), own.servers[0].text()
 

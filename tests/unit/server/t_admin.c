@@ -81,19 +81,22 @@ static void the_oldest_connection_of_the_busiest_address_makes_room(void)
     OK(http_conn_to_evict(&a) == NULL);
 }
 
-static void only_api_requests_wait_when_the_slice_is_used(void)
+static void only_api_and_pipelined_requests_wait_when_the_slice_is_used(void)
 {
-    const struct admin idle = { 0 }, busy = { .api_ns = ADMIN_API_SLICE_MS * 1000000 };
+    const struct admin idle = { 0 }, busy = { .spent_ns = ADMIN_SLICE_MS * 1000000 };
+    const struct http_request api = { .path = BYTES_LIT("/api/locks") },
+                              probe = { .path = BYTES_LIT("/readyz") };
 
-    OK(!admin_is_busy(&idle, &(struct http_request){ .path = BYTES_LIT("/api/locks") }));
-    OK(admin_is_busy(&busy, &(struct http_request){ .path = BYTES_LIT("/api/locks") }));
-    OK(!admin_is_busy(&busy, &(struct http_request){ .path = BYTES_LIT("/readyz") }));
+    OK(!admin_is_busy(&idle, &api, true));
+    OK(admin_is_busy(&busy, &api, false));
+    OK(!admin_is_busy(&busy, &probe, false));
+    OK(admin_is_busy(&busy, &probe, true));
 }
 
 int main(void)
 {
     TEST(the_oldest_connection_of_the_busiest_address_makes_room);
-    TEST(only_api_requests_wait_when_the_slice_is_used);
+    TEST(only_api_and_pipelined_requests_wait_when_the_slice_is_used);
     TEST(names_of_users_are_shown_on_this_machine_only);
     TEST(a_name_that_is_none_of_the_servers_is_turned_away_everywhere);
     TEST(host_names_ignore_case_and_a_final_dot);
