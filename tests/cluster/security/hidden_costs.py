@@ -211,6 +211,25 @@ def a_waiting_call_does_not_load_a_version_for_each_migration_that_it_missed():
 
 
 @rule
+def a_migration_step_that_deletes_the_nodes_of_many_steps_does_not_stall_the_server():
+    skip_with_sanitizer("a sanitizer makes iterations slow")
+    source = """return { on = { { version = 2, migrate = "_up" } }, _up = function(tx, event)
+        local n = event.at or 0
+        if n == 60000 then tx:delete_tree("/app/first") return end
+        tx:create(n < 9000 and "/app/first/" .. n * 7919 % 9001 or "/app/rest/" .. n, "",
+                  { parents = true })
+        return n + 1 end }"""
+    server = cluster.servers[0]
+    with cluster.connect("ann") as c:
+        c.call("create", "/tidelock/recipes/ann_steps", "return { n = 1 }", parents=True)
+        c.call("set", "/tidelock/recipes/ann_steps", source)
+    wait_for(lambda: refusal(root, "get", "/tidelock/migrations/ann_steps") == "no_node" or
+             "stalled" in server.text(), "the migration ends")
+    assert "stalled" not in server.text(), server.text()
+    same([refusal(root, "get", "/app/" + name) for name in ("first", "rest")], ["no_node", "ok"])
+
+
+@rule
 def pipelined_requests_on_the_admin_port_do_not_stall_the_server():
     skip_with_sanitizer("a sanitizer makes iterations slow")
     own = Secured(1)  # a server logs only one slow iteration in ten seconds

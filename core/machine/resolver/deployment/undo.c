@@ -57,6 +57,7 @@ struct undo_log {
     struct buf path; /* scratch space for the path of a log node */
     uint64_t cached_zxid;
     bool cached_own;
+    uint64_t slices_end; /* the number after that of the newest slice, or 0 if unknown */
 };
 
 static struct undo_log log_of(struct resolver *r, const struct migration_state *s,
@@ -77,11 +78,13 @@ static struct bytes log_path(struct undo_log *log, const char *prefix, uint64_t 
 
 /* --- nodes that the migration wrote last ("own" nodes in undo.h) --- */
 
-/* Finds the newest slice (one step's undo records) numbered below `end`. It has to search,
- * because release 0.2.0 leaves gaps in the numbers. */
+/* Finds the newest slice (one step's undo records) numbered below `end`. Release 0.2.0 leaves
+ * gaps in the numbers. Only those need a seek, which costs far more than a read. */
 static bool slice_before(struct undo_log *log, uint64_t end, uint64_t *number,
                          struct node *n)
 {
+    *number = end - 1;
+    if (end > 0 && node_read(log->view, log_path(log, "", *number), n)) return true;
     const struct bytes path = log_path(log, "", end);
     struct buf name = { 0 };
     const bool found =
@@ -93,9 +96,20 @@ static bool slice_before(struct undo_log *log, uint64_t end, uint64_t *number,
     return found && *number < end && node_read(log->view, log_path(log, "", *number), n);
 }
 
+/* Steps without writes have no slice, so this can be far below the number of steps. */
+static uint64_t slices_end(struct undo_log *log)
+{
+    uint64_t number;
+    struct node n;
+
+    if (log->slices_end == 0)
+        log->slices_end = slice_before(log, log->s->steps, &number, &n) ? number + 1 : 1;
+    return log->slices_end;
+}
+
 static bool is_step(struct undo_log *log, uint64_t zxid)
 {
-    uint64_t low = 0, high = log->s->steps, number;
+    uint64_t low = 0, high = slices_end(log), number;
     struct node n;
 
     while (low < high) {
