@@ -166,22 +166,20 @@ uint64_t session_results_in(struct kv_view *v, const struct session *s, uint64_t
 
 /* --- dropping --- */
 
-bool session_prefetch_results(struct kv_view *v, uint64_t id,
+bool session_prefetch_results(struct kv_view *v, const struct session *s, uint64_t ack,
                               const struct io_budget *budget)
 {
-    struct session s;
+    const struct bytes list = exceptions_of(v, s);
+    const size_t excepted = list_count(list);
+    const uint64_t count = session_results_in(v, s, ack);
     struct bytes cell;
 
-    CHECK(session_read(v, id, &s));
-    const struct bytes list = exceptions_of(v, &s);
-    const size_t excepted = list_count(list);
-
-    for (uint64_t i = 0; i < excepted + (s.last - s.ack_high); i++) {
+    for (uint64_t i = 0; i < count; i++) {
         if (io_budget_is_exhausted(budget)) return false;
         const uint64_t seq =
-            i < excepted ? list_at(list, i) : s.ack_high + 1 + (i - excepted);
+            i < excepted ? list_at(list, i) : s->ack_high + 1 + (i - excepted);
 
-        MAYBE(result_cell(v, id, seq, &cell));
+        MAYBE(result_cell(v, s->id, seq, &cell));
     }
     return true;
 }
@@ -298,17 +296,22 @@ static enum session_verdict judge_seen(struct kv_view *v, const struct session *
     return seq <= s->ack_high ? SESSION_ACKNOWLEDGED : SESSION_WAITING;
 }
 
+enum session_verdict session_judge_live(struct kv_view *v, const struct session *s,
+                                        uint64_t seq, uint64_t ack)
+{
+    if (seq <= s->last) return judge_seen(v, s, seq);
+    if (seq != s->last + 1) return SESSION_GAP;
+    ack = ack_after(s, seq, ack);
+    if (ack < s->ack_high) ack = s->ack_high;
+    return s->last - ack >= SESSION_RESULTS_MAX ? SESSION_FULL : SESSION_NEW;
+}
+
 enum session_verdict session_judge(struct kv_view *v, uint64_t id, uint64_t seq,
                                    uint64_t ack)
 {
     struct session s;
 
-    if (!session_read(v, id, &s)) return SESSION_OVER;
-    if (seq <= s.last) return judge_seen(v, &s, seq);
-    if (seq != s.last + 1) return SESSION_GAP;
-    ack = ack_after(&s, seq, ack);
-    if (ack < s.ack_high) ack = s.ack_high;
-    return s.last - ack >= SESSION_RESULTS_MAX ? SESSION_FULL : SESSION_NEW;
+    return session_read(v, id, &s) ? session_judge_live(v, &s, seq, ack) : SESSION_OVER;
 }
 
 uint64_t session_bytes_after(struct kv_view *v, const struct session *s, uint64_t seq,

@@ -93,6 +93,9 @@ enum session_verdict {
 };
 enum session_verdict session_judge(struct kv_view *v, uint64_t id, uint64_t seq,
                                    uint64_t ack);
+/* The same for a session that the caller has read. */
+enum session_verdict session_judge_live(struct kv_view *v, const struct session *s,
+                                        uint64_t seq, uint64_t ack);
 
 /* The stored result; false when there is none. Borrowed. */
 bool session_result(struct kv_view *v, uint64_t id, uint64_t seq, struct bytes *result);
@@ -117,9 +120,10 @@ bool session_list_is_valid(struct bytes list);
 
 /* How many results an acknowledgement up to `ack` has to look at, at most. */
 uint64_t session_results_in(struct kv_view *v, const struct session *s, uint64_t ack);
-/* Reads every stored result of a live session into the cache, because the op that ends the
- * session drops them all without yielding. False: the budget ran out first. */
-bool session_prefetch_results(struct kv_view *v, uint64_t id, const struct io_budget *budget);
+/* Reads those results into the cache, because an op drops them all without yielding. False: the
+ * budget ran out first. */
+bool session_prefetch_results(struct kv_view *v, const struct session *s, uint64_t ack,
+                              const struct io_budget *budget);
 /* The bytes that a stored result of this length is counted as. */
 uint64_t session_result_cost(size_t len);
 /* What is left of s->result_bytes once request `seq` has brought its `ack`. */

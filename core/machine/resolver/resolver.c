@@ -272,12 +272,16 @@ static int resolve_waiting(struct resolver *r, const struct asker *a, const stru
 static int request_resolve(struct resolver *r, const struct asker *a, const struct request *q,
                     struct bytes request)
 {
+    struct kv_view *view = &r->pending.view;
+    struct session s;
+
     if (a->session != 0) renewal_by_request(r, a->session);
     if (a->seq == 0) return resolve_new(r, a, q, request);
 
-    switch (session_judge(&r->pending.view, a->session, a->seq, a->ack)) {
+    switch (session_read(view, a->session, &s) ? session_judge_live(view, &s, a->seq, a->ack)
+                                               : SESSION_OVER) {
     case SESSION_NEW:
-        return resolve_new(r, a, q, request);
+        return results_give_way(r, &s, a->ack) ? 0 : resolve_new(r, a, q, request);
     case SESSION_REPEATED:
         if (!user_repeat(r, a, q)) txn_repeat(r, a);
         return 0;

@@ -291,6 +291,35 @@ static void the_end_of_a_session_with_many_stored_results_gives_way(void)
     }
 }
 
+static void an_acknowledgement_of_many_stored_results_gives_way(void)
+{
+    for (int is_call = 0; is_call < 2; is_call++) {
+        struct request q = { .kind = REQUEST_ACK, .target_seq = TREE };
+        struct session s;
+
+        begin("return { f = function() end }");
+        for (uint64_t seq = 1; seq <= TREE; seq++) {
+            rig_set(&rig, (struct rig_id){ .session = session, .seq = seq }, "/sum", "x");
+        }
+        rig_settle(&rig);
+        rig_chill(&rig, IO_BUDGET_US);
+        if (is_call) {
+            q = (struct request){ .kind = REQUEST_CALL,
+                                  .seq = TREE + 1,
+                                  .ack = TREE,
+                                  .recipe = BYTES_LIT("r"),
+                                  .function = BYTES_LIT("f"),
+                                  .args = BYTES_LIT("\xc0") };
+        }
+        q.session = session;
+        insist(&q);
+        rig_settle(&rig);
+        OK(session_read(&rig.twin_store.view, session, &s) && s.ack == TREE);
+        OK(longest_us > 0 && longest_us <= READS_MAX * IO_BUDGET_US);
+        end();
+    }
+}
+
 static void a_query_and_an_explanation_give_way(void)
 {
     struct query q = { .recipe = BYTES_LIT("r"),
@@ -395,6 +424,7 @@ int main(void)
     TEST(a_close_gives_way_and_is_one_transaction);
     TEST(a_session_whose_expiry_gave_way_lives_and_can_be_renewed);
     TEST(the_end_of_a_session_with_many_stored_results_gives_way);
+    TEST(an_acknowledgement_of_many_stored_results_gives_way);
     TEST(a_query_and_an_explanation_give_way);
     TEST(a_call_may_delete_more_trees_than_are_surveyed_at_a_time);
     TEST(a_migration_that_yields_changes_each_node_once);

@@ -12,6 +12,7 @@
 #include "core/machine/resolver/background.h"
 #include "core/machine/resolver/resolver.h"
 #include "core/machine/result.h"
+#include "core/session/session.h"
 #include "core/tree/legacy_acls.h"
 
 /* txn_fits() is the one check of these sizes. A batch that holds less than BATCH_START_MAX has room
@@ -184,6 +185,9 @@ struct guarded_work request_work(const struct asker *a, const struct request *q,
  * ERR_DISK_FULL with the cause in `why`. */
 int result_admit(struct resolver *r, const struct asker *a, size_t len,
                  char why[SHARE_WHY_MAX]);
+/* Call before dropping the session's results up to `ack`. True: they are still being read from disk,
+ * so this attempt must end without a change. */
+bool results_give_way(struct resolver *r, const struct session *s, uint64_t ack);
 void ack_resolve(struct resolver *r, const struct asker *a, const struct request *q);
 
 /* auth_check.c */

@@ -61,6 +61,16 @@ int result_admit(struct resolver *r, const struct asker *a, size_t len,
     return after == 0 ? 0 : admit_excess(r, a, others, after, why);
 }
 
+bool results_give_way(struct resolver *r, const struct session *s, uint64_t ack)
+{
+    enum { UNCHECKED_RESULTS_MAX = 32 };
+
+    if (!r->trying || ack <= s->ack + UNCHECKED_RESULTS_MAX) return false;
+    if (session_prefetch_results(&r->pending.view, s, ack, &r->io_budget)) return false;
+    r->io_budget.gave_way = true;
+    return true;
+}
+
 /* Below level 3 the request succeeds without effect: the results stay until `ack` passes them. */
 void ack_resolve(struct resolver *r, const struct asker *a, const struct request *q)
 {
@@ -71,6 +81,7 @@ void ack_resolve(struct resolver *r, const struct asker *a, const struct request
         txn_refuse_unstored(r, a, ERR_SESSION_EXPIRED, (struct bytes){ 0 });
         return;
     }
+    if (results_give_way(r, &s, q->target_seq)) return;
     r->fuel += (session_results_in(&r->pending.view, &s, q->target_seq) +
                 q->except.len / SESSION_SEQ_BYTES) *
                EXCEPTION_FUEL;
