@@ -7,15 +7,15 @@
 
 #include "core/base/check.h"
 
-struct frame {
+struct preempt_frame {
     struct preemptible_call *call;
     sigjmp_buf landing;
 };
 
 static _Thread_local struct thread_calls {
-    struct frame *volatile innermost;
-    atomic_uint
-        edges; /* counts the starts and ends of outermost calls, so it is odd during one */
+    struct preempt_frame *volatile innermost;
+    /* Counts the starts and ends of outermost calls, so it is odd during one. */
+    atomic_uint edges;
 } calls;
 
 static struct {
@@ -31,7 +31,7 @@ static void count_edge(void)
     atomic_store_explicit(&calls.edges, edges + 1, memory_order_relaxed);
 }
 
-static int run_in(struct frame *frame)
+static int run_in(struct preempt_frame *frame)
 {
     if (sigsetjmp(frame->landing, 0) != 0) return PREEMPT_LEFT;
     calls.innermost = frame;
@@ -40,7 +40,7 @@ static int run_in(struct frame *frame)
 
 int preempt_call(struct preemptible_call *call)
 {
-    struct frame *outer = calls.innermost, frame;
+    struct preempt_frame *outer = calls.innermost, frame;
 
     frame.call = call;
     if (outer == NULL) count_edge();
@@ -53,7 +53,7 @@ int preempt_call(struct preemptible_call *call)
 
 static void on_signal(int number)
 {
-    struct frame *frame = calls.innermost;
+    struct preempt_frame *frame = calls.innermost;
     const int saved_errno = errno;
 
     (void) number;

@@ -92,7 +92,8 @@ def an_old_leader_serves_an_upgraded_server_until_there_is_an_acl() -> None:
         assert False, "the write has the result %d" % write(other, protected[0])
     except zk.Lost:
         same(client(2, b"ann:secret").get(protected[0].decode()), b"")
-    assert "transfer leadership to an upgraded server" in cluster.text(1)
+    wait_for(lambda: "transfer leadership to an upgraded server" in cluster.text(1),
+             "the log names the remedy")
 
 
 @rule
