@@ -195,7 +195,7 @@ def connections_without_end_leave_room_for_other_addresses():
             c.close()
         wait_for(lambda: good.call("status")["connections"] == 1, "they are gone")
     Connection(client).close()
-    assert "too many connections from this address" in server.text()
+    wait_for(lambda: "too many connections from this address" in server.text(), "it is logged")
     same(server.end(), 0, "exit status")
 
 

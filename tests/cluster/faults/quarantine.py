@@ -7,6 +7,7 @@ import os
 import resource
 import subprocess
 import sys
+from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (  # noqa: E402
@@ -78,12 +79,16 @@ def crashes_once(stage: str, logged: str, attempt) -> None:
         trio.reports()
 
 
+def wait_log(text: str, *servers: Any) -> None:
+    wait_for(lambda: any(text in server.text() for server in servers), "a log has: " + text)
+
+
 @rule
 def a_write_that_fails_a_check_is_not_executed_again() -> None:
     crashes_once("write", 'path="/crash_in_write_by_check"',
                  lambda s: error_of(s.write, "create", "/crash_in_write_by_check", b"secret"))
     assert "secret" not in "".join(trio.reports())
-    assert any("recently crashed a server (quarantined)" in s.text() for s in trio.servers)
+    wait_log("recently crashed a server (quarantined)", *trio.servers)
     doctor = subprocess.run([TIDELOCK, "doctor", "--servers", ",".join(trio.addresses)],
                             capture_output=True, text=True, timeout=60, check=False)
     assert doctor.returncode != 0 and "crashed a server" in doctor.stdout, doctor.stdout
@@ -147,7 +152,7 @@ def an_expiry_that_crashes_is_skipped_by_the_next_leader() -> None:
     session.write("create", "/later", b"", ttl_ms=50)
     wait_for(lambda: error_of(session.insist, "stat", "/later") == "no_node", "others expire")
     same(error_of(session.insist, "stat", bad), "ok")
-    assert any('stage=expiry item="%s"' % bad in s.text() for s in trio.servers)
+    wait_log('stage=expiry item="%s"' % bad, *trio.servers)
     wait_for(lambda: "that it cannot process" in doctor_of(trio), "doctor reports it")
     session.write("delete", bad)
     same(trio.crashed(), [], "crashed servers")
@@ -213,7 +218,7 @@ def a_single_server_remembers_the_request_across_its_restart() -> None:
         error = command.communicate(timeout=60)[1]
     assert command.returncode != 0 and "quarantined" in error, error
     same(one.crashed(), [], "crashed servers")
-    assert "is still quarantined" in one.servers[0].text()
+    wait_log("is still quarantined", *one.servers)
 
 
 run(lambda: [print("# " + line) for s in trio.servers for line in s.text().splitlines()[-8:]])

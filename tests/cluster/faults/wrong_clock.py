@@ -117,7 +117,7 @@ def time_that_is_ahead_already_goes_on_and_is_told() -> None:
     assert first_ms >= before_ms, "time went back"
     wait_for(lambda: written_ms() > first_ms + 200, "time goes on")
     assert time.monotonic() - begun > 0.3, "it should go on slowly"
-    assert "s ahead of the system clocks" in servers[1].text(), servers[1].text()
+    wait_for(lambda: "s ahead of the system clocks" in servers[1].text(), "the log reports it")
 
 
 run(tails)

@@ -51,7 +51,8 @@ def the_oldest_unauthenticated_connection_of_the_largest_address_is_closed() -> 
     same((closed(few), closed(many)), ([], list(range(11))))
     same(cluster.metric("connections_evicted_total"), 11)
     same(cluster.metric("connections_refused_total"), 11)
-    assert 'unauthenticated connections" address=127.0.0.3' in cluster.servers[0].text()
+    wait_for(lambda: 'unauthenticated connections" address=127.0.0.3' in cluster.servers[0].text(),
+             "the log names the address")
     close(few, many)
     assert "the limit on unauthenticated connections" in cluster.cli("doctor")[1]
 
