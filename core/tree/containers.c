@@ -75,7 +75,7 @@ static bool is_left_empty(struct tx *t, struct bytes path)
 struct cleanup {
     struct reader todo;
     struct buf left; /* the containers that did not fit */
-    uint64_t deleted;
+    uint64_t deleted, deleted_path_bytes;
 };
 
 /* A resumed cleanup is no longer atomic, so it takes small steps that delay no other request. */
@@ -90,8 +90,8 @@ static bool has_room(const struct tx *t, const struct cleanup *c, struct bytes p
     const size_t reserved = reader_left(&c->todo) + c->left.len + CONTAINER_RECORDS_BYTES;
 
     if (t->resumes_cleanup && c->deleted > 0 && step_is_full(t, c)) return false;
-    return c->deleted < CONTAINERS_MAX && t->cost < TX_COST_MAX / 4 &&
-           t->over.bytes < TX_HELD_BYTES_MAX &&
+    return c->deleted < CONTAINERS_MAX && c->deleted_path_bytes < CONTAINER_PATHS_BYTES &&
+           t->cost < TX_COST_MAX / 4 && t->over.bytes < TX_HELD_BYTES_MAX &&
            t->ops.len + reserved + 2 * (path.len + OP_HEAD_BYTES_MAX) <= TX_BYTES_MAX;
 }
 
@@ -100,6 +100,7 @@ static void delete_chain(struct tx *t, struct cleanup *c, struct bytes path)
     for (; has_room(t, c, path); path = path_parent(path)) {
         if (!is_left_empty(t, path)) return;
         c->deleted++;
+        c->deleted_path_bytes += path.len;
         tx_append(t, &(struct op){ .kind = OP_DELETE, .path = path });
     }
     if (!path_is_root(path)) buf_put_bytes(&c->left, path);

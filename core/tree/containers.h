@@ -15,7 +15,9 @@
 enum {
     CONTAINERS_MAX = SUBTREE_NODES_MAX, /* that one tx_finish() deletes */
     CONTAINERS_STEP_MAX = 256,          /* the same, when it continues from a record */
-    CONTAINER_RECORDS_BYTES = 1024,     /* what the records take besides the paths */
+    CONTAINER_PATHS_BYTES = 512
+                            << 10,  /* at which it stops: long paths are slow to delete */
+    CONTAINER_RECORDS_BYTES = 1024, /* what the records take besides the paths */
 };
 
 /* The size that the ops can have after tx_finish(), if it deletes nothing. This is the number to

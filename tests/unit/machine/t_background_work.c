@@ -86,6 +86,26 @@ static void containers_that_do_not_fit_are_deleted_by_the_next_leader(void)
     end();
 }
 
+static void the_first_step_of_a_cleanup_is_limited_by_its_paths(void)
+{
+    static char leaves[CHAINS][PATH_BYTES_MAX];
+    size_t deleted_bytes = 0;
+
+    begin_guarded();
+    create_chains(leaves);
+    pass(SESSION_MS);
+    for (int chain = 0; chain < CHAINS; chain++) {
+        char *path = leaves[chain];
+
+        for (int i = 0; i < DEPTH; i++) {
+            *strrchr(path, '/') = 0;
+            if (!rig_exists(&g, path)) deleted_bytes += strlen(path);
+        }
+    }
+    OK(deleted_bytes >= CONTAINER_PATHS_BYTES && deleted_bytes < 2 * CONTAINER_PATHS_BYTES);
+    end();
+}
+
 static void a_cleanup_that_was_too_large_continues_in_small_steps(void)
 {
     static char leaves[CHAINS][PATH_BYTES_MAX];
@@ -384,6 +404,7 @@ static void a_suspended_leader_ends_a_session_on_request(void)
 int main(void)
 {
     TEST(containers_that_do_not_fit_are_deleted_by_the_next_leader);
+    TEST(the_first_step_of_a_cleanup_is_limited_by_its_paths);
     TEST(a_cleanup_that_was_too_large_continues_in_small_steps);
     TEST(a_delete_succeeds_however_many_containers_it_empties);
     TEST(a_damaged_record_of_containers_is_dropped);
