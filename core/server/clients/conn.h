@@ -42,6 +42,12 @@ bool conn_has_call_room(const struct conn *c, size_t call_bytes);
  * looked at again in the next turn then. */
 bool conn_is_tired(struct conn *c, bool last);
 void conn_spend(struct conn *c, size_t bytes);
+/* Handling its input may take milliseconds, so the read budget checks the clock before the next
+ * read. The shares do not limit this work, because every connection may send one message. */
+static inline void conn_note_slow_input(const struct conn *c)
+{
+    time_budget_end_batch(&c->service->reads.time);
+}
 /* Updates what its output takes of the server's and its user's memory. */
 void conn_count_output(struct conn *c);
 /* To append a response to; dooms a connection that reads nothing. */

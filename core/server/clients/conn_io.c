@@ -110,6 +110,7 @@ static void input_take(struct conn *c, struct bytes got)
         used = messages_take(c, got);
         if (used < got.len && !c->closing) buf_put(&c->in, got.ptr + used, got.len - used);
     } else {
+        conn_note_slow_input(c); /* a few bytes can complete a large message */
         buf_put_bytes_raw(&c->in, got);
         used = messages_take(c, buf_bytes(&c->in));
         buf_drop(&c->in, used);
@@ -142,10 +143,13 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
 {
     struct conn *c = stream->data;
 
-    if (got == 0 || got == UV_ENOBUFS) return;
-    if (got < 0) {
-        conn_close(c);
-        return;
+    if (got <= 0 || got > SERVICE_READ_LITTLE_BYTES) {
+        if (got == 0 || got == UV_ENOBUFS) return;
+        conn_note_slow_input(c);
+        if (got < 0) {
+            conn_close(c);
+            return;
+        }
     }
     counters.received_bytes += (size_t) got;
     tls_accept_take(&c->tls_accept, bytes_of(buf->base, (size_t) got));

@@ -252,4 +252,45 @@ def pipelined_requests_on_the_admin_port_do_not_stall_the_server():
     assert "event loop was slow" not in own.servers[0].text(), own.servers[0].text()
 
 
+def assert_no_slow_iteration(own, sockets, data):
+    """The data arrives on all sockets in one iteration. Ends the server."""
+    own.status(0)
+    own.servers[0].process.send_signal(signal.SIGSTOP)
+    for s in sockets:
+        s.sendall(data)
+    own.servers[0].process.send_signal(signal.SIGCONT)
+    for s in sockets:
+        assert s.recv(1)
+    for s in sockets:
+        s.close()
+    own.servers[0].end()
+    assert "event loop was slow" not in own.servers[0].text(), own.servers[0].text()
+
+
+@rule
+def large_messages_that_end_together_do_not_stall_the_server():
+    skip_with_sanitizer("a sanitizer makes iterations slow")
+    own = Secured(1)
+    own.add_user("bob", "read /app")
+    message = pack([0, 9, "ping", [[1] * 400000]])
+    senders = [own.connect("bob") for _ in range(40)]
+    for c in senders:
+        c.call("hello", 2, key=own.keys["bob"])
+        c.send_raw(message[:-1])
+    wait_for(lambda: own.metric("client_received_bytes_total") > 40 * len(message), "it has read")
+    assert_no_slow_iteration(own, [c.socket for c in senders], message[-1:])
+
+
+@rule
+def large_reports_for_many_connections_do_not_stall_the_server():
+    skip_with_sanitizer("a sanitizer makes iterations slow")
+    own = Secured(1)
+    own.add_user("bob", "@monitor /")
+    with own.connect("bob") as c:
+        for i in range(1000):
+            same(refusal(c, "get", "/%01000d" % i), "not_permitted")
+    readers = [own.connect("bob") for _ in range(40)]
+    assert_no_slow_iteration(own, [c.socket for c in readers], pack([0, 9, "user.refused", []]))
+
+
 run(cluster.log_tails)

@@ -4,14 +4,15 @@ watches (core/server/clients/meter.h).
 Method: one secured server. The rules check outcomes, peak memory and CPU time, but no elapsed time.
 """
 import os
+import signal
 import socket
 import struct
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import (Connection, Server, begin, free_port, make_folder, rule, run,  # noqa: E402
-                      same)
+from tidelock import (Connection, Server, Skip, begin, free_port, make_folder, pack,  # noqa: E402
+                      refusal, rule, run, same, wait_for)
 import zk_client as zk  # noqa: E402
 
 begin(180)
@@ -25,9 +26,9 @@ root.call("multi", [["create", path, b""] for path in ["/app"] + NODES])
 port, address = "127.0.0.1:%d" % free_port(), "127.0.0.1:%d" % free_port()
 folder = make_folder()
 open_server = Server("--id", "1", "--data", folder, "--client", address, "--admin", "off",
-                     "--zookeeper", port)
+                     "--zookeeper", port, "--log-keep-bytes", str(256 << 20))
 open_server.wait_serving(address)
-MULTI_READ, SYSTEM_ERROR, DELETED = 22, -1, 2
+CHECK, MULTI_READ, ADD_WATCH, SYSTEM_ERROR, BAD_BYTES, DELETED = 13, 22, 106, -1, -5, 2
 
 
 def peak_mib():
@@ -171,6 +172,27 @@ def a_long_set_watches_continues_in_pieces_and_reports_each_path_once():
     same((client.answer(first)[0], len(client.events)), (zk.OK, len(paths)))
     same(client.answer(second)[0], zk.OK)
     assert client.events == [(DELETED, path) for path in paths]
+
+
+def multi_body(kind, bodies):
+    head = struct.pack(">i?i", kind, False, -1)
+    return b"".join(head + body for body in bodies) + struct.pack(">i?i", -1, True, -1)
+
+
+def create_all(client, paths, flags=0):
+    for i in range(0, len(paths), 200):
+        creates = [zk.create(path, flags=flags) for path in paths[i:i + 200]]
+        same(client.do(zk.MULTI, multi_body(zk.CREATE, creates))[0], zk.OK)
+
+
+@rule
+def a_dump_ends_after_8_mib():
+    client, (host, number) = zk.Client([port], 40000), port.split(":")
+    create_all(client, ["/%03999d" % i for i in range(2200)], zk.EPHEMERAL)
+    with socket.create_connection((host, int(number)), 20) as s, s.makefile("rb") as dump:
+        s.sendall(b"dump")
+        same(dump.read().count(b"\t/"), 2097)
+    client.do(zk.CLOSE)
 
 
 run(cluster.log_tails)

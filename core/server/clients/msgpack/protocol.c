@@ -224,7 +224,9 @@ static bool answered_and_charged(struct conn *c, const struct rpc_message *m)
     if (!answered_at_once(c, m)) return false;
     const size_t cost = c->out.pending.len - before + (has_state ? meter_steps(s) : 0);
 
-    if (cost > SHARE_SMALL_BYTES) conn_spend(c, cost);
+    if (cost <= SHARE_SMALL_BYTES) return true;
+    conn_spend(c, cost);
+    conn_note_slow_input(c);
     return true;
 }
 

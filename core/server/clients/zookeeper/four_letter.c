@@ -23,6 +23,7 @@
 
 enum {
     EPHEMERALS_MAX = 10000, /* the most ephemeral nodes to list; each costs a seek */
+    DUMP_BYTES_MAX = 8 << 20,
 };
 
 static const char not_serving[] =
@@ -270,14 +271,16 @@ static void say_dump(struct buf *out, struct conn *c)
     uint32_t count = 0, owners = 0;
     uint64_t owner = 0;
 
-    while (count++ < EPHEMERALS_MAX &&
+    while (count++ < EPHEMERALS_MAX && paths.len < DUMP_BYTES_MAX &&
            kv_next(driver_view(c->service->driver), BYTES_LIT("e"), &key)) {
         const struct bytes path = node_owner_key_path(buf_bytes(&key));
         const uint64_t of = get_u64_be(key.ptr + 1);
         if (of != owner) buf_printf(&paths, "0x%" PRIx64 ":\n", of);
         owners += of != owner;
         owner = of;
-        buf_printf(&paths, "\t%.*s\n", (int) path.len, path.ptr);
+        buf_put_u8(&paths, '\t');
+        buf_put_bytes_raw(&paths, path);
+        buf_put_u8(&paths, '\n');
     }
     buf_printf(out, "SessionTracker dump:\nephemeral nodes dump:\n");
     buf_printf(out, "Sessions with Ephemerals (%u):\n", owners);
@@ -361,6 +364,7 @@ bool zk_four_letter(struct conn *c, struct bytes four)
 
         if (memcmp(four.ptr, w->name, 4) != 0) continue;
         if (may_ask(c, w)) {
+            conn_note_slow_input(c);
             w->say(conn_out(c), c);
         } else {
             buf_printf(conn_out(c), "%s needs the permission `%s` on /\n", w->name,
