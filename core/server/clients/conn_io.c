@@ -278,6 +278,7 @@ void conn_accept(struct entrance *e)
     list_init(&c->started);
     list_init(&c->confirmed);
     list_init(&c->answered);
+    list_init(&c->queries);
     list_init(&c->sessions);
     list_init(&c->auxiliaries);
     lease_client_init(&c->leases);

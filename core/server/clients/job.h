@@ -87,7 +87,10 @@ struct job {
     uint64_t timeout_ms;  /* OPENS; of the session, when ATTACHES or RENEWS is answered: */
     uint64_t last;        /* ... and its highest seq resolved */
     uint32_t node;        /* HANDS_OVER: to that one; 0: any */
-    uint8_t secret[SESSION_SECRET_BYTES]; /* OPENS, ATTACHES */
+    union {
+        uint8_t secret[SESSION_SECRET_BYTES]; /* OPENS, ATTACHES */
+        struct list of_conn;                  /* QUERIES: in conn.queries, while it is put off */
+    };
     uint8_t drawn[KEY_SECRET_BYTES];      /* of a new user's key; 0: of none */
     struct early_error *refusal;          /* early_error.h; mostly NULL */
     size_t held; /* of the body, here or at the replica, as jobs.bytes counts it */

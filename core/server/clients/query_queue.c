@@ -51,8 +51,16 @@ static void enqueue(struct job *j)
     if (j->is_queued) user->usage.queued++;
 }
 
+static void put_off(struct job *j)
+{
+    list_init(&j->of_conn);
+    list_push(&j->conn->queries, &j->of_conn);
+    enqueue(j);
+}
+
 static void dequeue(struct job *j)
 {
+    list_remove(&j->of_conn);
     list_remove(&j->member);
     if (!j->is_queued) return;
     struct user_usage *usage = &j->conn->load.user->usage;
@@ -78,7 +86,7 @@ static bool run(struct job *j)
     load_charge_read(j, out->len - before, queries->fuel - fuel);
     if (!done) {
         j->tries++;
-        enqueue(j);
+        put_off(j);
         return false;
     }
     conn_spend(j->conn, out->len - before);
@@ -98,7 +106,7 @@ void query_queue_due(struct job *j)
     struct service *s = j->conn->service;
 
     if (is_tired(s) || query_queue_again(s)) {
-        enqueue(j);
+        put_off(j);
     } else {
         (void) run(j);
     }
@@ -127,21 +135,12 @@ bool query_queue_again(const struct service *s)
     return !list_empty(&s->queries);
 }
 
-static void forget_in(struct list *queue, struct conn *c)
+void query_queue_forget(struct conn *c)
 {
-    LIST_EACH_SAFE(at, after, queue)
-    {
-        struct job *j = CONTAINER_OF(at, struct job, member);
+    while (!list_empty(&c->queries)) {
+        struct job *j = LIST_FIRST(&c->queries, struct job, of_conn);
 
-        if (j->conn != c) continue;
         dequeue(j);
         job_free(&c->service->jobs, j);
     }
-}
-
-/* The backlog first, or its jobs would move up into the queue. */
-void query_queue_forget(struct conn *c)
-{
-    if (c->load.user != NULL) forget_in(&c->load.user->usage.backlog, c);
-    forget_in(&c->service->queries, c);
 }

@@ -266,6 +266,7 @@ struct conn {
     uint64_t parting_ms;        /* since when it is only drained; 0 = not parting */
     uv_shutdown_t *parting;     /* NULL: not parting */
     struct list queued, started, confirmed, answered; /* of jobs: J1 */
+    struct list queries;                              /* those in query_queue.h */
     uint64_t asked_count, answered_count;             /* totals */
     uint64_t last; /* the number of the job that ends it (job.ends); 0: none */
     uint32_t jobs, reads, writes; /* reads, writes: started and confirmed, not calls */

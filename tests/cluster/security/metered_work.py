@@ -195,4 +195,29 @@ def a_dump_ends_after_8_mib():
     client.do(zk.CLOSE)
 
 
+@rule
+def closing_a_connection_does_not_visit_the_queries_of_others():
+    with open("/proc/%d/maps" % open_server.pid, encoding="utf-8") as maps:
+        if "san.so" in maps.read():
+            raise Skip("a sanitizer makes iterations slow")
+    with Connection(address, timeout=60) as c:
+        c.call("create", "/tidelock/recipes/slow",
+               "return { f = function() for i = 1, 1e5 do end end }", parents=True)
+        busy, idle = ([Connection(address) for _ in range(count)] for count in (30, 900))
+        for one in busy:
+            one.send_raw(pack([0, 9, "query", ["slow.f", None, {"consistency": "any"}]]) * 4000)
+        wait_for(lambda: c.call("status")["requests"] > 50000, "the queries wait")
+        count = c.call("status")["connections"]
+        open_server.process.send_signal(signal.SIGSTOP)
+        before = loop_seconds()
+        for one in idle:
+            one.close()
+        open_server.process.send_signal(signal.SIGCONT)
+        wait_for(lambda: c.call("status")["connections"] <= count - len(idle), "they are closed")
+        seconds = loop_seconds() - before
+        for one in busy:
+            one.close()
+    assert seconds < 0.4, "%.1f s of CPU time" % seconds
+
+
 run(cluster.log_tails)
