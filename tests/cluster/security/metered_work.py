@@ -185,6 +185,25 @@ def create_all(client, paths, flags=0):
         same(client.do(zk.MULTI, multi_body(zk.CREATE, creates))[0], zk.OK)
 
 
+def large_directory(client, path):
+    """The server keeps its listing for a few seconds after each read."""
+    create_all(client, [path] + ["%s/%0500d" % (path, i) for i in range(2001)])
+
+
+@rule
+def a_discarded_response_is_charged():
+    client = zk.Client([port], 40000)
+    large_directory(client, "/discarded")
+    with Connection(address) as c:
+        def work():
+            return [row for row in c.call("client.list")["clients"]
+                    if row["wire"] == "zookeeper"][-1]["work"]
+        same(client.do(zk.CHILDREN, zk.seen("/discarded"))[0], zk.OK)
+        before = work()
+        same(multi_read(client, "/discarded", 40, zk.CHILDREN), BAD_BYTES)
+        assert work() - before > 30000, work() - before
+
+
 @rule
 def a_dump_ends_after_8_mib():
     client, (host, number) = zk.Client([port], 40000), port.split(":")

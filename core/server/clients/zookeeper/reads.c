@@ -367,6 +367,13 @@ static int read_watches(struct buf *out, struct job *j, struct reader *r, uint64
     return 0;
 }
 
+/* The response is charged for its size, which does not include the discarded part. */
+static void discard_from(struct buf *out, const struct job *j, size_t from)
+{
+    meter_add(j->conn, (out->len - from) / WATCH_STEP_BYTES);
+    out->len = from;
+}
+
 int zk_read(struct buf *out, struct job *j)
 {
     const uint64_t zxid = driver_zxid(j->conn->service->driver);
@@ -383,12 +390,12 @@ int zk_read(struct buf *out, struct job *j)
         (error == JUTE_UNIMPLEMENTED || error == JUTE_LOGIN_REQUIRED || error == ZK_UNTOLD))
         j->ends = true;
     if (j->unfinished || error == ZK_UNTOLD) {
-        out->len = begun;
+        discard_from(out, j, begun);
         buf_trim(out);
         return 0;
     }
     if (error != JUTE_OK) {
-        out->len = body;
+        discard_from(out, j, body);
         jute_set_int(out, body - 4, error);
         /* Add a null SASL token. Without one, the Java client retries forever instead of
          * reporting AuthFailed. */
