@@ -205,6 +205,30 @@ def a_discarded_response_is_charged():
 
 
 @rule
+def the_listings_of_a_connection_do_not_multiply_the_cost_of_its_events():
+    client, deep = zk.Client([port], 40000), "/d" * 500
+    directories = ["/%03500d" % i for i in range(4)]
+    for path in directories:
+        large_directory(client, path)
+    for depth in range(1, 501):
+        same(client.do(ADD_WATCH, zk.text(b"/d" * depth) + struct.pack(">i", 1))[0], zk.OK)
+    with Connection(address, timeout=60) as c:
+        def seconds_of(ops):
+            before = loop_seconds()
+            c.call("multi", ops)
+            same(client.do(zk.EXISTS, zk.seen("/"))[0], zk.OK)
+            return loop_seconds() - before
+        paths = ["%s/%d" % (deep, i) for i in range(900)]
+        seconds_of([["create", path, b"", {"parents": True}] for path in paths[:1]])
+        seconds_of([["create", path, b""] for path in paths[1:]])
+        sets = [["set", path, b""] for path in paths]
+        without = seconds_of(sets)
+        for path in directories:
+            same(client.do(zk.CHILDREN, zk.seen(path))[0], zk.OK)
+        assert min(seconds_of(sets) for _ in range(2)) < 2 * without + 0.05
+
+
+@rule
 def a_dump_ends_after_8_mib():
     client, (host, number) = zk.Client([port], 40000), port.split(":")
     create_all(client, ["/%03999d" % i for i in range(2200)], zk.EPHEMERAL)

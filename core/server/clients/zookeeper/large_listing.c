@@ -23,6 +23,7 @@ enum {
 struct zk_listing {
     struct list member; /* in the server's list of listings */
     struct conn *owner;
+    uint64_t watch; /* the ID of the owner's watch that keeps the listing current */
     struct buf path, last, next; /* `last` is the last name that was read. */
     struct zk_names names;
     bool whole, too_large;
@@ -49,9 +50,7 @@ static void listing_free(struct zk_listing *l)
 {
     const struct conn *c = l->owner;
 
-    if (!c->closing) {
-        watches_unarm(l->owner, zk_watch_id(c, buf_bytes(&l->path), ZK_WATCH_LISTING));
-    }
+    if (!c->closing) watches_unarm(l->owner, l->watch);
     list_remove(&l->member);
     all_of(c)->listings_count--;
     zk_names_fini(&l->names);
@@ -102,6 +101,7 @@ static struct zk_listing *begin(struct conn *c, struct bytes path)
     struct zk_listing *l = mem_zalloc(sizeof *l);
 
     l->owner = c;
+    l->watch = zk_watch_id(c, path, ZK_WATCH_LISTING);
     buf_put_bytes_raw(&l->path, path);
     list_init(&l->member);
     list_push(&all_of(c)->listings, &l->member);
@@ -268,9 +268,7 @@ static struct zk_listing *find_id(const struct conn *c, uint64_t id)
     LIST_EACH(at, &all_of(c)->listings)
     {
         struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
-        if (l->owner == c && zk_watch_id(c, buf_bytes(&l->path), ZK_WATCH_LISTING) == id) {
-            return l;
-        }
+        if (l->owner == c && l->watch == id) return l;
     }
     return NULL;
 }
