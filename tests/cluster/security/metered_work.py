@@ -229,6 +229,28 @@ def the_listings_of_a_connection_do_not_multiply_the_cost_of_its_events():
 
 
 @rule
+def a_zookeeper_multi_that_must_fail_does_not_keep_its_paths_while_it_waits():
+    def resident_mib():
+        with open("/proc/%d/statm" % open_server.pid, encoding="ascii") as statm:
+            return int(statm.read().split()[1]) * os.sysconf("SC_PAGE_SIZE") >> 20
+
+    client, body = zk.Client([port], 40000), multi_body(CHECK, [zk.at("bad"), zk.at("/" * 1000000)])
+    with Connection(address, timeout=60) as mirror:
+        mirror.call("create", "/mirrored", b"")
+        mirror.call("mirror.enable", "/mirrored", lease_ms=10000)
+        mirror.call("watch", "/mirrored", 1, recursive=True)
+        wait_for(lambda: mirror.call("mirror.lease", 1)["lease_ms"], "it has a lease")
+        before = resident_mib()
+        xids = [client.ask(zk.SET, zk.text(b"/mirrored") + zk.at("")),  # it waits for the lease
+                client.ask(zk.SYNC, zk.text(b"/"))]
+        xids += [client.ask(zk.MULTI, body) for _ in range(600)]
+        grown_mib = resident_mib() - before
+        mirror.call("unwatch", 1)
+    same({client.answer(xid)[0] for xid in xids}, {zk.OK})
+    assert grown_mib < 350, "%d MiB" % grown_mib  # a sanitizer keeps 256 MiB of freed memory
+
+
+@rule
 def a_dump_ends_after_8_mib():
     client, (host, number) = zk.Client([port], 40000), port.split(":")
     create_all(client, ["/%03999d" % i for i in range(2200)], zk.EPHEMERAL)

@@ -52,8 +52,10 @@ static bool take_one(struct conn *c, struct multi *m, struct reader *r, int32_t 
         if (error != 0) refuse_one(m, error, ask.path);
     }
     const bool contains = ask.number == JUTE_CONTAINER && type == JUTE_CREATE;
-    zk_reply_context_put_item(&m->items, contains ? JUTE_CREATE_CONTAINER : type, ask.path);
     m->note.count++;
+    /* Only the paths that go to the leader count toward the limits on requests in flight. */
+    if (m->note.error != 0) return true;
+    zk_reply_context_put_item(&m->items, contains ? JUTE_CREATE_CONTAINER : type, ask.path);
     return true;
 }
 
@@ -131,7 +133,7 @@ static bool put_results(struct buf *out, const struct job *j, const struct resul
     struct result_parts parts = result_parts_of(r);
     struct result_part part;
 
-    if (r->parts_count < note->count + j->guards) return false;
+    if (note->error != 0 || r->parts_count < note->count + j->guards) return false;
     for (uint32_t i = 0; i < j->guards; i++) CHECK(result_part_next(&parts, &part) == 0);
     for (uint32_t i = 0; i < note->count; i++) {
         const struct zk_reply_context_item item = zk_reply_context_item_next(items);
