@@ -293,4 +293,16 @@ def large_reports_for_many_connections_do_not_stall_the_server():
     assert_no_slow_iteration(own, [c.socket for c in readers], pack([0, 9, "user.refused", []]))
 
 
+@rule
+def editing_a_long_rule_does_not_compare_all_pairs_of_words():
+    skip_with_sanitizer("a sanitizer makes iterations slow")
+    root.call("user.add", "wordy")
+    root.call("user.allow", "wordy", "read," * 12000 + "write /a")
+    before = cpu_seconds()
+    for removes in False, True:
+        root.call("user.allow", "wordy", "write," * 10000 + "write /a", remove=removes)
+    assert cpu_seconds() - before < 0.25, "%.1f s of CPU time" % (cpu_seconds() - before)
+    same(refusal(root, "user.allow", "wordy", "read," * 14000 + "read /a"), "too_large")
+
+
 run(cluster.log_tails)

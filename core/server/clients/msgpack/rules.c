@@ -42,6 +42,8 @@ static int edit_text(struct rpc_values *v, const struct job *j, struct bytes old
                                          .is_recipe = is_recipe };
     struct buf line = { 0 }, spelled = { 0 };
 
+    if (v->USER_ALLOW.rule.bytes.len > RULES_BYTES_MAX)
+        return requests_refuse(v, ERR_TOO_LARGE, "a rule must not exceed 64 KiB");
     buf_put_text(&line, j->method == METHOD_USER_ALLOW ? "allow " : "deny ");
     buf_put_bytes_raw(&line, v->USER_ALLOW.rule.bytes);
     (void) rules_spell_cluster_words(buf_bytes(&line), &source, &spelled);
