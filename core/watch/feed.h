@@ -57,7 +57,7 @@ enum {
     FEED_PAGE_BYTES = LIMIT(64 << 10, 1024), /* a page ends as soon as it has so many */
 };
 
-/* Effects. None may call back into the feed, except with feed_read() and as feed_review() allows. */
+/* Effects. None may call back into the feed, except with feed_read() and where this file allows it. */
 struct feed_io {
     void *ctx;
     /* What one transaction means to one owner; borrowed. False: it has too much unread, and
@@ -75,7 +75,8 @@ struct feed_io {
     /* The batch that was chosen in a slot, a reference for the feed; NULL: no longer kept. */
     struct blob *(*batch)(void *ctx, uint64_t slot);
     /* What feed_arm() put off, of all watches with this tag: they have caught up and are
-     * armed, or fired and were armed once (0); or they are gone (ERR_LAGGED). */
+     * armed, or fired and were armed once (0); or they are gone (ERR_LAGGED). It may call
+     * feed_unarm(). */
     void (*ended)(void *ctx, uint64_t tag, int code);
     /* Of a snapshot: a node, the transaction that changed its data last, and its data if the
      * watch wants it; then, behind some nodes, whose they are, and the tree they show. */

@@ -56,13 +56,18 @@ static inline void meter_begin(struct service *s)
     if (s->meter.database != NULL) s->meter.before = *s->meter.database;
 }
 
+static inline bool meter_has_read_database(const struct meter *m)
+{
+    return m->database != NULL && m->database->reads != m->before.reads;
+}
+
 /* The task's steps so far, apart from its output, with the database time that the CPU clock confirms.
  * A slow disk or a busy machine does not raise them, so they may decide what the client receives. */
 static inline uint64_t meter_cpu_steps(const struct service *s)
 {
     const struct meter *m = &s->meter;
 
-    if (m->database == NULL || m->database->reads == m->before.reads) return m->steps;
+    if (!meter_has_read_database(m)) return m->steps;
     const uint64_t took_us = m->database->took_us - m->before.took_us;
     const uint64_t cpu_us = UINT64_C(1000) * (uint32_t) (meter_cpu_ms(m) - m->began_cpu_ms);
     const uint64_t confirmed = (took_us < cpu_us ? took_us : cpu_us) * SHARE_UNIT_BYTES;
@@ -76,7 +81,7 @@ static inline uint64_t meter_steps(const struct service *s)
 {
     const struct meter *m = &s->meter;
 
-    if (m->database == NULL || m->database->reads == m->before.reads) return m->steps;
+    if (!meter_has_read_database(m)) return m->steps;
     const uint64_t took_us = m->database->took_us - m->before.took_us;
     const uint64_t ordinary_us =
         (m->database->reads - m->before.reads) * METER_ORDINARY_READ_US;

@@ -330,12 +330,35 @@ static bool answer_end(struct job *j, int code)
     return j->code == 0;
 }
 
+/* The response to `watch` has the node's stat, and thousands of watches can catch up at once.
+ * Their responses must precede their next events, so loading the nodes is charged like events.
+ * False: the watch has ended. */
+static bool load_watched_node(struct job *j)
+{
+    struct service *s = j->conn->service;
+    struct watch_list list = watch_list_of(j);
+    struct watch_args args;
+    struct node n;
+
+    CHECK(watch_list_next(&list, &args));
+    if (!meter_afford(j->conn, 0, 0)) {
+        watches_unarm(j->conn, args.id);
+        return false;
+    }
+    meter_begin(s);
+    if (node_read(driver_view(s->driver), args.path, &n) && meter_has_read_database(&s->meter))
+        meter_add(j->conn, METER_NODE_STEPS + n.data.len / WATCH_STEP_BYTES);
+    meter_events_end(j->conn, 0);
+    return true;
+}
+
 static void on_ended(void *ctx, uint64_t tag, int code)
 {
     struct service *s = ctx;
     struct job *j = job_find(&s->jobs, tag);
 
     if (j == NULL) return;
+    if (code == 0 && j->kind == JOB_WATCHES && !load_watched_node(j)) code = ERR_LAGGED;
     (void) answer_end(j, code);
     job_finish(j);
 }

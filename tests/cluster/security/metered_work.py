@@ -229,6 +229,29 @@ def the_listings_of_a_connection_do_not_multiply_the_cost_of_its_events():
 
 
 @rule
+def watches_that_catch_up_together_lag_if_their_nodes_are_too_large():
+    paths = ["/resumed/%d" % i for i in range(250)]
+
+    def some_lag(since):
+        with Connection(address, timeout=60) as c:
+            c.send_raw(b"".join(pack([0, 10 + i, "watch", [path, i, {"since": since}]])
+                                for i, path in enumerate(paths)))
+            errors = {}
+            while len(errors) < len(paths):
+                message = c.receive()
+                if message[0] == 1:
+                    errors[message[1] - 10] = message[2] and message[2]["name"]
+            for i, error in errors.items():  # the ID of an ended watch is free
+                same(refusal(c, "watch", "/", i), "ok" if error else "bad_params")
+            return set(errors.values()) == {None, "lagged"}
+
+    with Connection(address, timeout=60) as writer:
+        zxids = [writer.call("create", path, bytes(1000000), parents=True)["zxid"]
+                 for path in paths]
+    wait_for(lambda: some_lag(zxids[-100]), "some watches lag")  # the replay takes many iterations
+
+
+@rule
 def a_zookeeper_multi_that_must_fail_does_not_keep_its_paths_while_it_waits():
     def resident_mib():
         with open("/proc/%d/statm" % open_server.pid, encoding="ascii") as statm:
