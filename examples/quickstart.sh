@@ -113,6 +113,10 @@ start_publisher() {
     start watcher-lua lua5.4 "$root/examples/lua/config_watch.lua" /config
     start watcher-sh tidelock config watch /config
     start publisher sh "$quickstart/publisher.sh" /config "$work/lock"
+    for one in c lua sh; do
+        await "watcher $one has the first version" test -s "$work/logs/watcher-$one.out"
+    done
+    touch "$work/lock/watched"
     say "started a publisher of configuration versions, and three clients that watch them"
 }
 

@@ -19,6 +19,9 @@ keep=$(printf '{"path": "%s", "data": "setting 1", "version": 0, "keep": 400}' "
 tidelock call config.put "$keep" >/dev/null || exit 1
 echo 1
 
+# A watcher starts at the current version, so version 2 waits for the file FOLDER/watched.
+until [ -e "$folder/watched" ] || [ -e "$folder/stop" ]; do sleep 0.05; done
+
 version=1
 until [ -e "$folder/stop" ]; do
     tidelock config put --timeout 30000 --version $version "$path" \
