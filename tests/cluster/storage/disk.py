@@ -295,7 +295,10 @@ def a_failed_write_or_sync_stops_the_server_and_nothing_is_lost():
         wait_for(lambda: server.process.poll() is not None, "the server has stopped")
         same(server.end(), 70, "its status")
         last = server.text().splitlines()[-1]
-        assert "the log on disk may be incomplete" in last and "level=error" in last, last
+        assert "level=error" in last, last
+        # The whole disk fails, so a flush of the state can fail before the log does.
+        assert ("the log on disk may be incomplete" in last or
+                "cannot write to the state database; exiting" in last), last
         os.remove(nodes.bad_disk(victim))
         nodes.start(victim)
         nodes.session(victim).drop()
