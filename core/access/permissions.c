@@ -19,7 +19,7 @@ struct permissions_of {
     char name[ACCESS_NAME_MAX + 1];
     uint64_t by;
     uint64_t since;
-    struct rules *rules; /* NULL if the principal has no permissions */
+    const struct rules *rules; /* shared by a user's keys; NULL: no permissions */
 };
 
 struct named_rules {
@@ -27,27 +27,29 @@ struct named_rules {
      * user's name in it is used. */
     struct user_usage user;
     bool is_read;
+    uint64_t since;
     struct rules *rules;
 };
 
 void permissions_init(struct permissions *r, struct kv_view *state, enum access_mode mode)
 {
     *r = (struct permissions){ .state = state, .mode = mode };
+    user_ledger_init(&r->known_users, sizeof(struct named_rules));
     user_ledger_init(&r->by_name.users, sizeof(struct named_rules));
 }
 
-static void forget_names(struct permissions *r)
+static void forget_users(struct user_ledger *users)
 {
-    LIST_EACH(at, &r->by_name.users.all)
+    LIST_EACH(at, &users->all)
     {
         rules_free(CONTAINER_OF(at, struct named_rules, user.member)->rules);
     }
-    user_ledger_clear(&r->by_name.users);
+    user_ledger_clear(users);
 }
 
 static void forget_principals(struct permissions *r)
 {
-    for (uint32_t i = 0; i < r->size; i++) rules_free(r->known[i].rules);
+    forget_users(&r->known_users);
     free(r->known);
     r->known = NULL;
     r->count = r->size = 0;
@@ -57,7 +59,7 @@ static void forget_principals(struct permissions *r)
 void permissions_forget(struct permissions *r)
 {
     forget_principals(r);
-    forget_names(r);
+    forget_users(&r->by_name.users);
 }
 
 void permissions_fini(struct permissions *r)
@@ -155,6 +157,17 @@ static void make_room(struct permissions *r)
     free(before.known);
 }
 
+/* Compiling takes milliseconds, and a user can have a thousand keys. */
+static const struct named_rules *known_user(struct permissions *r, struct bytes name)
+{
+    struct named_rules *named =
+        (struct named_rules *) user_ledger_entry(&r->known_users, name);
+
+    if (!named->is_read) named->rules = read_rules(r, name, &named->since);
+    named->is_read = true;
+    return named;
+}
+
 static const struct permissions_of *find(struct permissions *r, uint64_t changed,
                                          uint64_t by)
 {
@@ -172,7 +185,11 @@ static const struct permissions_of *find(struct permissions *r, uint64_t changed
     if (!principal_find(r->state, by, &who)) return of;
     of->admin = who.admin;
     memcpy(of->name, who.name, sizeof of->name);
-    if (!who.admin) of->rules = read_rules(r, bytes_str(who.name), &of->since);
+    if (who.admin) return of;
+    const struct named_rules *named = known_user(r, bytes_str(who.name));
+
+    of->rules = named->rules;
+    of->since = named->since;
     of->administers =
         of->rules != NULL && rules_may(of->rules, 0, PERMISSION_ADMIN, BYTES_LIT("/"));
     return of;
@@ -182,16 +199,15 @@ const struct rules *permissions_of_user(struct permissions *r, uint64_t changed,
                                         struct bytes user)
 {
     struct node n;
-    uint64_t since;
 
     if (!access_name_fits(user)) return NULL;
-    if (r->by_name.changed != changed) forget_names(r);
+    if (r->by_name.changed != changed) forget_users(&r->by_name.users);
     r->by_name.changed = changed;
     struct named_rules *named =
         (struct named_rules *) user_ledger_entry(&r->by_name.users, user);
 
     if (!named->is_read && read_user(r, user, &n))
-        named->rules = read_rules(r, user, &since);
+        named->rules = read_rules(r, user, &named->since);
     named->is_read = true;
     return named->rules;
 }

@@ -26,6 +26,7 @@ struct permissions {
     uint64_t changed;
     struct permissions_of *known;
     uint32_t count, size;
+    struct user_ledger known_users; /* owns the rules of `known` */
     struct permissions_checker {
         /* This field must be first, because its callbacks cast its address to the enclosing
          * struct. */

@@ -75,6 +75,7 @@ static void each_of_many_keys_has_the_rules_of_its_user(void)
     for (int round = 0; round < 2; round++) {
         for (uint64_t by = 100; by < 300; by++) IS(reads(by, "/a"), by % 2 == 0);
         IS(p.count, 200);
+        IS(p.known_users.by_name.count, 1);
     }
     OK(reads(PRINCIPAL_UNCHECKED, "/b") && !reads(PRINCIPAL_UNCHECKED, "/a"));
     for (uint64_t by = 1000; by < 21000; by++) (void) check(by, "");
