@@ -12,6 +12,7 @@ enum {
     MALLOC_BYTES = 16,      /* what an allocation takes beside its content */
     UNWATCH_FUEL = 5,
     READ_FUEL = 50,
+    READ_BYTES = 4096, /* of a node's data count as one more read */
     NAMES_MAX = 1000, /* of watches_would_wake() */
     SLEEP_READS_MAX = 4096, /* of one wake-up, to find the calls that need no run */
 };
@@ -94,7 +95,9 @@ static struct bytes first_there(struct resolver *r, const struct parked_call *c,
         struct bytes path = read_bytes(&reader, SIZE_MAX);
 
         *reads += 1;
-        if (node_read(&r->pending.view, path, &n)) return path;
+        if (!node_read(&r->pending.view, path, &n)) continue;
+        *reads += n.data.len / READ_BYTES;
+        return path;
     }
     return (struct bytes){ 0 };
 }
