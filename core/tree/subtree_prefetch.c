@@ -183,6 +183,29 @@ static bool next_key(struct subtree_prefetch *s, struct kv_view *v)
     return false;
 }
 
+static uint64_t read_next(struct subtree_prefetch *s, struct kv_view *v, struct buf *path)
+{
+    s->done = !next_key(s, v);
+    if (s->done) return 0;
+    node_key_path(path, buf_bytes(&s->at));
+    return read_node(s, v, buf_bytes(path));
+}
+
+/* Moves s->at one level down. */
+static uint64_t descend(struct subtree_prefetch *s, struct kv_view *v, struct buf *name)
+{
+    struct node n = { 0 };
+
+    if (s->at.len == 0) buf_put_bytes_raw(&s->at, buf_bytes(&s->top));
+    s->done = !node_find(v, buf_bytes(&s->at), &n) || n.children == 0 ||
+              !node_child_next(v, buf_bytes(&s->at), BYTES_LIT(""), KV_FORWARD, name);
+    if (!s->done) {
+        buf_put_u8(&s->at, '/');
+        buf_put_bytes_raw(&s->at, buf_bytes(name));
+    }
+    return 1 + n.data.len / WALK_WORK_BYTES;
+}
+
 static void subtree_prefetch_run(struct subtree_prefetch *s, struct kv_view *v,
                                  uint64_t work_max)
 {
@@ -193,10 +216,7 @@ static void subtree_prefetch_run(struct subtree_prefetch *s, struct kv_view *v,
     if (!s->begun) work += read_node(s, v, buf_bytes(&s->top));
     s->begun = true;
     while (work < work_max && kv_waited_us(v) < until_us && !s->too_large && !s->done) {
-        s->done = !next_key(s, v);
-        if (s->done) break;
-        node_key_path(&path, buf_bytes(&s->at));
-        work += read_node(s, v, buf_bytes(&path));
+        work += (s->kind == SUBTREE_PREFETCH_LEAF ? descend : read_next)(s, v, &path);
     }
     s->done = s->done || s->too_large;
     buf_fini(&path);

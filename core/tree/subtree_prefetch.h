@@ -23,6 +23,7 @@ enum subtree_prefetch_kind {
     SUBTREE_PREFETCH_DELETE = 1, /* lists all nodes, SUBTREE_NODES_MAX at most */
     SUBTREE_PREFETCH_COPY,       /* lists the nodes that are not ephemeral */
     SUBTREE_PREFETCH_COUNT,      /* counts nodes and bytes, without a limit */
+    SUBTREE_PREFETCH_LEAF,       /* finds the first leaf, and leaves its path in `at` */
 };
 
 struct subtree_prefetch {

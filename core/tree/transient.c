@@ -50,7 +50,7 @@ static bool list_below(struct tx *t, struct bytes top,
               t->ops.len + paths->len < TX_BYTES_MAX / 2 && !tx_gives_way(t);
     }
     tree_walk_fini(&w);
-    return all;
+    return all && !w.is_too_deep;
 }
 
 static bool delete_subtree(struct tx *t, struct bytes top,

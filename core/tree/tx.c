@@ -507,17 +507,13 @@ static int check_create(struct tx *t, const struct op *op, unsigned flags,
     return tx_check_quotas(t, op->path, missing->count + 1, op->data.len);
 }
 
-static void create_parents(struct tx *t, struct bytes path, enum node_life life)
+static void create_parents(struct tx *t, struct bytes path, struct bytes existing,
+                           enum node_life life)
 {
-    struct bytes top = path;
-    struct node n;
-
     /* From the top down: every round ends the path at its next slash. */
-    for (size_t i = 1; i < path.len; i++) {
+    for (size_t i = existing.len + 1; i < path.len; i++) {
         if (path.ptr[i] != '/') continue;
-        top.len = i;
-        if (node_find(&t->over.view, top, &n)) continue;
-        tx_append(t, &(struct op){ .kind = OP_CREATE, .path = top, .life = life });
+        tx_append(t, &(struct op){ .kind = OP_CREATE, .path = bytes_of(path.ptr, i), .life = life });
     }
 }
 
@@ -544,7 +540,7 @@ int tx_create_as(struct tx *t, struct bytes path, struct bytes data,
     const enum node_life life = parents_life(t, how->flags);
 
     if (life == NODE_STAYS) tx_keep(t, missing.above, &missing.ancestor);
-    if (missing.count > 0) create_parents(t, op.path, life);
+    if (missing.count > 0) create_parents(t, op.path, missing.above, life);
     tx_append(t, &op);
     if (op.owner != 0) creators_record(t, op.path);
     return 0;

@@ -144,6 +144,7 @@ static int gather_up(struct tx *t, struct bytes top, uint64_t work_max, bool par
         deleted->nodes++;
         buf_put_bytes(paths, buf_bytes(&w.path));
     }
+    deleted->more |= w.is_too_deep;
     walk_end(t, &w);
     buf_fini(&e.parent);
     return err;
@@ -156,11 +157,38 @@ static void delete_gathered(struct tx *t, struct bytes paths)
     while (reader_left(&r) > 0) delete_one(t, read_bytes(&r, LONG_PATH_BYTES_MAX));
 }
 
+/* The first leaf is too deep for one walk. A prefetch finds it, and the walk begins just above. */
+static int gather_deep(struct tx *t, struct bytes top, struct buf *paths,
+                       struct tx_deleted *deleted)
+{
+    enum { LEVELS = 6 }; /* of the largest nodes stay below WALK_DESCENT_BYTES_MAX */
+    const struct subtree_prefetch *s = subtree_prefetch_for(t, top, SUBTREE_PREFETCH_LEAF);
+    const uint64_t work_max = STEP_NODES_MAX + 2 * WALK_DESCENT_BYTES_MAX / WALK_WORK_BYTES;
+    struct node n;
+
+    if (s == NULL) {
+        return subtree_prefetches_request(t->prefetches, top, SUBTREE_PREFETCH_LEAF, t->zxid - 1);
+    }
+    struct bytes from = buf_bytes(&s->at);
+
+    for (int levels = 0; from.len > top.len && levels < LEVELS; from = path_parent(from)) {
+        levels += node_find(&t->over.view, from, &n);
+    }
+    deleted->more = false;
+    const int err = gather_up(t, from, work_max, true, paths, deleted);
+
+    deleted->more |= from.len > top.len;
+    return err;
+}
+
 static int delete_partly(struct tx *t, struct bytes path, struct tx_deleted *deleted)
 {
     struct buf paths = { 0 };
-    const int err = gather_up(t, path, STEP_NODES_MAX, true, &paths, deleted);
+    int err = gather_up(t, path, STEP_NODES_MAX, true, &paths, deleted);
 
+    if (err == 0 && deleted->nodes == 0 && t->prefetches != NULL) {
+        err = gather_deep(t, path, &paths, deleted);
+    }
     if (err == 0) delete_gathered(t, buf_bytes(&paths));
     buf_fini(&paths);
     if (err != 0) return err;

@@ -1,6 +1,7 @@
 #include "core/tree/walk.h"
 
 #include "core/tree/path.h"
+#include "core/tree/tx_meter.h"
 
 void tree_walk_init(struct tree_walk *w, struct kv_view *v, struct bytes top,
                     struct bytes after)
@@ -68,47 +69,63 @@ static void to_parent(struct tree_walk *w)
     w->path.len = path_parent(buf_bytes(&w->path)).len;
 }
 
-bool tree_walk_down(struct tree_walk *w, bool into, struct node *n)
+static enum walk_step arrive(struct tree_walk *w, struct node *n)
+{
+    w->has_left = false;
+    return read_here(w, n) ? WALK_NODE : WALK_END;
+}
+
+enum walk_step tree_walk_step(struct tree_walk *w, bool into, struct node *n)
 {
     if (w->path.len == 0) {
         buf_put_bytes_raw(&w->path, w->top);
-        return read_node(w, w->top, n);
+        return arrive(w, n);
     }
-    if (into && node_read(w->view, buf_bytes(&w->path), n) && n->children > 0 &&
-        to_first_child(w)) {
-        return read_here(w, n);
+    if (into && !w->has_left && node_read(w->view, buf_bytes(&w->path), n) &&
+        n->children > 0 && to_first_child(w)) {
+        return arrive(w, n);
     }
-    for (; !at_top(w); to_parent(w)) {
-        if (to_sibling(w)) return read_here(w, n);
+    for (int levels = 0; !at_top(w); levels++) {
+        if (levels == WALK_CLIMB_LEVELS_MAX) return WALK_CLIMBED;
+        if (to_sibling(w)) return arrive(w, n);
+        to_parent(w);
+        w->has_left = true;
+    }
+    return WALK_END;
+}
+
+bool tree_walk_down(struct tree_walk *w, bool into, struct node *n)
+{
+    enum walk_step step;
+
+    do step = tree_walk_step(w, into, n);
+    while (step == WALK_CLIMBED);
+    return step == WALK_NODE;
+}
+
+/* False: there is no node here, or the leaf is too deep. */
+static bool to_leaf(struct tree_walk *w)
+{
+    struct node n;
+
+    for (size_t bytes = 0; read_here(w, &n); bytes += cost_of_rewrite(&n)) {
+        if (n.children == 0) return true;
+        w->is_too_deep = bytes > WALK_DESCENT_BYTES_MAX;
+        if (w->is_too_deep) break;
+        if (!to_first_child(w)) return true;
     }
     return false;
 }
 
-static void to_leaf(struct tree_walk *w)
-{
-    struct node n;
-
-    while (read_here(w, &n) && n.children > 0) {
-        if (!to_first_child(w)) return;
-    }
-}
-
 bool tree_walk_up(struct tree_walk *w)
 {
-    struct node n;
-
     if (w->path.len == 0) {
         buf_put_bytes_raw(&w->path, w->top);
-        if (!node_read(w->view, w->top, &n)) return false;
-        to_leaf(w);
-        return true;
+        return to_leaf(w);
     }
     if (at_top(w)) return false;
-    if (to_sibling(w)) {
-        to_leaf(w);
-    } else {
-        to_parent(w);
-    }
+    if (to_sibling(w)) return to_leaf(w);
+    to_parent(w);
     return true;
 }
 

@@ -2,8 +2,9 @@
  *
  * Depth first, children in byte order of their names. A walk holds one path and nothing else,
  * so it can be left and taken up again at any path, in another request and at a later state:
- * what has gone meanwhile is passed over. Each step reads one node and seeks once, or once a
- * level on its way up. Pure. */
+ * what has gone meanwhile is passed over. Each step reads one node and seeks once, or once for
+ * each level that it climbs or descends. A path can have 2,048 levels, and a seek among large
+ * nodes takes milliseconds, so both directions are limited. Pure. */
 #ifndef CORE_TREE_WALK_H
 #define CORE_TREE_WALK_H
 
@@ -12,7 +13,11 @@
 enum {
     WALK_WORK_BYTES = 16 << 10, /* of data take as long as another node */
     WALK_WORK_US = 20,          /* and so does a wait for the disk of this length */
+    WALK_CLIMB_LEVELS_MAX = LIMIT(8, 1),
+    WALK_DESCENT_BYTES_MAX = 8 << 20, /* of the nodes on the way to one leaf */
 };
+
+enum walk_step { WALK_END, WALK_NODE, WALK_CLIMBED };
 
 struct tree_walk {
     struct kv_view *view;
@@ -21,6 +26,8 @@ struct tree_walk {
     struct buf scratch;
     uint64_t nodes;    /* read so far, large ones as several */
     uint64_t began_us; /* by kv_waited_us() */
+    bool has_left;     /* it has climbed back to `path`, so everything below is passed */
+    bool is_too_deep;  /* tree_walk_up() gave up at `path`, which has children */
 };
 
 /* What it has taken so far, in nodes. */
@@ -37,8 +44,13 @@ void tree_walk_fini(struct tree_walk *w);
 /* A node before its children: moves w->path on and reads what is there. `into` false: what is
  * below the node at hand is left out. False at the end. `n` borrows from the view. */
 bool tree_walk_down(struct tree_walk *w, bool into, struct node *n);
+/* The same, but a long climb returns WALK_CLIMBED and no node. To resume the walk later,
+ * keep `has_left` with the path. A walk that begins at `top` climbs only as far as it has
+ * descended, so it may use tree_walk_down(). */
+enum walk_step tree_walk_step(struct tree_walk *w, bool into, struct node *n);
 
-/* A node after its children, `top` last. Nothing may be deleted meanwhile. */
+/* A node after its children, `top` last. Nothing may be deleted meanwhile. Also false if the way
+ * to the next leaf exceeds WALK_DESCENT_BYTES_MAX. */
 bool tree_walk_up(struct tree_walk *w);
 
 /* How many nodes the subtree has and how many bytes of data, itself included; false when

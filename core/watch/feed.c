@@ -570,11 +570,11 @@ static bool page_tell(struct feed *f, struct snapshot *s, struct kv_view *view,
     struct node n;
 
     for (int i = 0; i < f->page_nodes && bytes < FEED_PAGE_BYTES; i++) {
-        more = walk_next(&s->walk, view);
-        if (!more) break;
+        const enum walk_step step = walk_next(&s->walk, view, &n);
         const struct bytes path = buf_bytes(&s->walk.passed);
 
-        CHECK(node_read(view, path, &n));
+        more = step != WALK_END;
+        if (step != WALK_NODE) break;
         f->io.node(f->io.ctx, s->loader->owner, path, n.mzxid, s->value, n.data);
         bytes += path.len + (s->value ? n.data.len : n.data.len / 16); /* it was loaded */
     }

@@ -1,6 +1,5 @@
 #include "core/watch/walk.h"
 
-#include "core/tree/node.h"
 #include "core/tree/path.h"
 
 void walk_init(struct walk *w, struct bytes top, bool deep)
@@ -33,55 +32,22 @@ int walk_compare(struct bytes a, struct bytes b)
 
 bool walk_has_passed(const struct walk *w, struct bytes path)
 {
+    if (w->has_left && path_is_within(path, buf_bytes(&w->passed))) return true;
     return w->passed.len > 0 && walk_compare(path, buf_bytes(&w->passed)) <= 0;
 }
 
-static void pass(struct walk *w, struct bytes parent, struct buf *name)
+enum walk_step walk_next(struct walk *w, struct kv_view *view, struct node *n)
 {
-    struct buf path = { 0 };
+    struct tree_walk tree;
 
-    path_join(&path, parent, buf_bytes(name));
-    buf_fini(&w->passed);
-    w->passed = path;
-}
+    if (w->passed.len > 0 && !w->deep) return WALK_END;
+    tree_walk_init(&tree, view, buf_bytes(&w->top), buf_bytes(&w->passed));
+    tree.has_left = w->has_left;
+    const enum walk_step step = tree_walk_step(&tree, true, n);
 
-/* A leaf, as most nodes are, is not looked into: to list what is below it costs as much as ten
- * steps to a sibling. One that is gone has none. */
-static bool has_children(struct kv_view *view, struct bytes path)
-{
-    struct node n;
-
-    return node_read(view, path, &n) && n.children > 0;
-}
-
-/* From the path passed last: its first child, else the next sibling of it or of the nearest
- * of those above it that has one. */
-static bool step(struct walk *w, struct kv_view *view, struct buf *name)
-{
-    const struct bytes top = buf_bytes(&w->top);
-    struct bytes at = buf_bytes(&w->passed), after = BYTES_LIT("");
-    bool into = has_children(view, at);
-
-    for (; !into || !node_child_next(view, at, after, KV_FORWARD, name); into = true) {
-        if (bytes_equal(at, top)) return false;
-        after = path_name(at);
-        at = path_parent(at);
-    }
-    pass(w, at, name);
-    return true;
-}
-
-bool walk_next(struct walk *w, struct kv_view *view)
-{
-    struct buf name = { 0 };
-    struct node n;
-    bool found;
-
-    if (w->passed.len == 0) {
-        buf_put_bytes_raw(&w->passed, buf_bytes(&w->top));
-        return node_read(view, buf_bytes(&w->top), &n);
-    }
-    found = w->deep && step(w, view, &name);
-    buf_fini(&name);
-    return found;
+    buf_clear(&w->passed);
+    buf_put_bytes_raw(&w->passed, buf_bytes(&tree.path));
+    w->has_left = tree.has_left;
+    tree_walk_fini(&tree);
+    return step;
 }

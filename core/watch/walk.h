@@ -7,20 +7,20 @@
 #ifndef CORE_WATCH_WALK_H
 #define CORE_WATCH_WALK_H
 
-#include "core/kv/kv.h"
+#include "core/tree/walk.h"
 
 struct walk {
     struct buf top;
     struct buf passed; /* the path passed last; empty: none yet */
+    bool has_left;     /* everything below `passed` is passed too */
     bool deep;         /* all below `top` too */
 };
 
 void walk_init(struct walk *w, struct bytes top, bool deep);
 void walk_fini(struct walk *w);
 
-/* Passes on to the next node there is, whose path is w->passed then; false: there is no
- * other. */
-bool walk_next(struct walk *w, struct kv_view *view);
+/* One tree_walk_step(). At WALK_NODE, `n` is the node at w->passed. */
+enum walk_step walk_next(struct walk *w, struct kv_view *view, struct node *n);
 
 /* True: the walk has passed where that path stands, or would stand. */
 bool walk_has_passed(const struct walk *w, struct bytes path);

@@ -225,8 +225,9 @@ struct page_ahead {
 static void page_read(struct state_ahead *ahead, struct kv_view *disk)
 {
     struct page_ahead *p = CONTAINER_OF(ahead, struct page_ahead, ahead);
+    struct node n;
 
-    while (p->nodes-- > 0 && walk_next(&p->walk, disk)) continue;
+    while (p->nodes-- > 0 && walk_next(&p->walk, disk, &n) == WALK_NODE) continue;
 }
 
 static void page_is_read(struct state_ahead *ahead)
@@ -250,6 +251,7 @@ static bool on_ahead(void *ctx, uint64_t snapshot, const struct walk *walk, int 
                               .nodes = nodes };
     walk_init(&p->walk, buf_bytes(&walk->top), walk->deep);
     buf_put_bytes_raw(&p->walk.passed, buf_bytes(&walk->passed));
+    p->walk.has_left = walk->has_left;
     driver_ahead(s->driver, &p->ahead);
     return true;
 }

@@ -204,6 +204,10 @@ static void a_walk_hears_of_what_it_has_passed(void)
     event(EVENT_CREATED, "/a/m/x", NULL);
     event(EVENT_CREATED, "/a/n", NULL);
     STR(deliver(), "1: 1 changed /a 1 created /a/c 1 deleted /a/m; ");
+    walk.has_left = true;
+    event(EVENT_CREATED, "/a/m/y", NULL);
+    event(EVENT_CREATED, "/a/m-", NULL);
+    STR(deliver(), "1: 1 created /a/m/y; ");
     watch_run_let_go(run);
     walk_fini(&walk);
     event(EVENT_CREATED, "/a/o", NULL);

@@ -147,7 +147,7 @@ static void answer_session(struct buf *out, const struct job *j, uint64_t zxid)
     put_uint(out, "zxid", zxid);
 }
 
-static int answer_node_read(struct buf *out, const struct job *j, struct kv_view *view,
+static int answer_node_read(struct buf *out, struct job *j, struct kv_view *view,
                             uint64_t zxid, struct buf *scratch)
 {
     struct node n;

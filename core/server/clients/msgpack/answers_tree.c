@@ -47,10 +47,27 @@ struct nodes_page {
     struct hidden hidden;
     uint64_t steps;  /* counted here, because other threads make pages too */
     bool hides_data; /* a hidden node is outside /tidelock */
+    /* If not 0, the page has no nodes yet, and its walk has climbed to this prefix of `after`. */
+    size_t climbed_len;
 };
 
+/* Only the time shows what a seek costs, because that depends on the neighbors of its key. */
+static bool climb_ends_page(struct nodes_page *page, const struct tree_walk *w,
+                            uint64_t began_us)
+{
+    page->steps += WALK_CLIMB_LEVELS_MAX * METER_NAME_STEPS +
+                   (kv_took_us(w->view) - began_us) * SHARE_UNIT_BYTES;
+    if (page->steps <= METER_PAGE_STEPS) return false;
+    if (page->count > 0) page->more = true;
+    else if (page->hidden.count == 0) page->climbed_len = w->path.len;
+    else if (page->steps > METER_ATOMIC_STEPS) page->hidden.count = HIDDEN_MAX + 1;
+    else return false;
+    return true;
+}
+
 static struct nodes_page tree_page(struct kv_view *view, const struct read_args *args,
-                                   struct permission_request *who, struct buf *nodes)
+                                   size_t climbed_len, struct permission_request *who,
+                                   struct buf *nodes)
 {
     const uint64_t top = level_of(args->path);
     struct nodes_page page = { .nodes = nodes, .hidden = { .who = who } };
@@ -61,7 +78,18 @@ static struct nodes_page tree_page(struct kv_view *view, const struct read_args 
     if (limit == 0 || limit > PAGE_NODES_MAX) limit = PAGE_NODES_MAX;
     buf_clear(nodes);
     tree_walk_init(&w, view, args->path, args->after);
-    while (tree_walk_down(&w, level_of(buf_bytes(&w.path)) - top < args->depth, &n)) {
+    w.has_left = climbed_len > 0;
+    if (w.has_left) w.path.len = climbed_len;
+    for (;;) {
+        const uint64_t began_us = kv_took_us(view);
+        const enum walk_step step =
+            tree_walk_step(&w, level_of(buf_bytes(&w.path)) - top < args->depth, &n);
+
+        if (step == WALK_END) break;
+        if (step == WALK_CLIMBED) {
+            if (climb_ends_page(&page, &w, began_us)) break;
+            continue;
+        }
         page.steps += METER_NODE_STEPS + METER_NAME_STEPS + w.path.len / 4 + n.data.len / METER_DATA_BYTES;
         page.more = page.count == limit || nodes->len >= PAGE_BYTES_AIM ||
                     (page.count > 0 && page.steps > METER_PAGE_STEPS);
@@ -83,18 +111,22 @@ void answer_tree_touch(const struct job *j, struct kv_view *disk)
     const struct read_args args = read_args_of(j);
     struct buf nodes = { 0 };
 
-    if (path_check_long(args.path) == 0) (void) tree_page(disk, &args, NULL, &nodes);
+    if (path_check_long(args.path) == 0) (void) tree_page(disk, &args, 0, NULL, &nodes);
     buf_fini(&nodes);
 }
 
-int answer_tree(struct buf *out, const struct job *j, struct kv_view *view, uint64_t zxid,
+int answer_tree(struct buf *out, struct job *j, struct kv_view *view, uint64_t zxid,
                 struct buf *scratch)
 {
     const struct read_args args = read_args_of(j);
-    const struct nodes_page page = tree_page(view, &args, conn_authorize(j->conn), scratch);
+    const struct nodes_page page =
+        tree_page(view, &args, j->items_done, conn_authorize(j->conn), scratch);
     const bool partial = page.hidden.count > 0;
 
     meter_add(j->conn, page.steps);
+    j->items_done = (uint32_t) page.climbed_len;
+    j->unfinished = page.climbed_len > 0;
+    if (j->unfinished) return 0;
     if (page.hidden.count > HIDDEN_MAX) return answer_too_hidden(out, j);
     rpc_response_begin(out, j->id);
     pack_map(out, 3u + (j->class == JOB_LOCAL) + partial + page.hides_data);

@@ -17,6 +17,7 @@ struct zk_count {
     struct conn *conn;
     uint64_t request;     /* its number on the connection */
     struct buf top, last; /* the walk has passed `last`; empty: it has not begun */
+    bool has_left;        /* it has passed everything below `last` too */
     bool done;
     int64_t nodes;
 };
@@ -32,6 +33,7 @@ static bool is_counted(const struct zk_count *n, struct bytes path)
 static bool has_passed(const struct zk_count *n, struct bytes path)
 {
     if (n->done) return true;
+    if (n->has_left && path_is_within(path, buf_bytes(&n->last))) return true;
     for (size_t i = 0; i < path.len && i < n->last.len; i++) {
         const uint8_t a = path.ptr[i], b = n->last.ptr[i];
 
@@ -48,16 +50,20 @@ static void walk_some(struct zk_count *n, struct conn *c)
     if (list_empty(&n->member)) list_push(&((struct zk_all *) c->all)->counts, &n->member);
     tree_walk_init(&w, driver_view(c->service->driver), buf_bytes(&n->top),
                    buf_bytes(&n->last));
+    w.has_left = n->has_left;
     while (!n->done && tree_walk_work(&w) < STEP_NODES_MAX && !conn_is_tired(c, false)) {
         const bool into = w.path.len == 0 || !zk_path_is_hidden(buf_bytes(&w.path));
 
         meter_begin(c->service);
-        n->done = !tree_walk_down(&w, into, &node);
-        n->nodes += !n->done && is_counted(n, buf_bytes(&w.path));
+        const enum walk_step step = tree_walk_step(&w, into, &node);
+
+        n->done = step == WALK_END;
+        n->nodes += step == WALK_NODE && is_counted(n, buf_bytes(&w.path));
         conn_spend(c, NODE_COST_BYTES + meter_steps(c->service));
     }
     buf_clear(&n->last);
     buf_put_bytes_raw(&n->last, buf_bytes(&w.path));
+    n->has_left = w.has_left;
     tree_walk_fini(&w);
 }
 
@@ -66,7 +72,7 @@ static void restart(struct zk_count *n)
 {
     list_remove(&n->member);
     buf_clear(&n->last);
-    n->done = false;
+    n->has_left = n->done = false;
     n->nodes = zk_special_count_below(buf_bytes(&n->top));
 }
 
