@@ -8,16 +8,15 @@
 #include "core/server/clients/zookeeper/reserved.h"
 #include "core/tree/op.h"
 #include "core/tree/path.h"
-#include "core/tree/walk.h"
+#include "core/watch/walk.h"
 
 enum { NODE_COST_BYTES = 128 }; /* for conn_spend(): a seek and a read */
 
 struct zk_count {
     struct list member; /* of all at this server */
     struct conn *conn;
-    uint64_t request;     /* its number on the connection */
-    struct buf top, last; /* the walk has passed `last`; empty: it has not begun */
-    bool has_left;        /* it has passed everything below `last` too */
+    uint64_t request; /* its number on the connection */
+    struct walk walk;
     bool done;
     int64_t nodes;
 };
@@ -25,55 +24,47 @@ struct zk_count {
 /* The special nodes count whether they are stored or not. */
 static bool is_counted(const struct zk_count *n, struct bytes path)
 {
-    return path.len > n->top.len && path_is_within(path, buf_bytes(&n->top)) &&
+    return path.len > n->walk.top.len && path_is_within(path, buf_bytes(&n->walk.top)) &&
            !zk_path_is_hidden(path) && !zk_path_is_special(path);
 }
 
-/* The walk visits a node's subtree before its next sibling, so a slash sorts first. */
 static bool has_passed(const struct zk_count *n, struct bytes path)
 {
-    if (n->done) return true;
-    if (n->has_left && path_is_within(path, buf_bytes(&n->last))) return true;
-    for (size_t i = 0; i < path.len && i < n->last.len; i++) {
-        const uint8_t a = path.ptr[i], b = n->last.ptr[i];
+    return n->done || walk_has_passed(&n->walk, path);
+}
 
-        if (a != b) return a == '/' || (b != '/' && a < b);
-    }
-    return path.len <= n->last.len;
+/* Returns the work in nodes, where a large one counts as several. */
+static uint64_t walk_one(struct zk_count *n, struct kv_view *view)
+{
+    struct node node;
+    const enum walk_step step = walk_next(&n->walk, view, &node);
+    const struct bytes path = buf_bytes(&n->walk.passed);
+
+    n->done = step == WALK_END;
+    if (step != WALK_NODE) return 1;
+    n->nodes += is_counted(n, path);
+    n->walk.has_left = zk_path_is_hidden(path); /* skips its subtree */
+    return 1 + node.data.len / WALK_WORK_BYTES;
 }
 
 static void walk_some(struct zk_count *n, struct conn *c)
 {
-    struct tree_walk w;
-    struct node node;
-
     if (list_empty(&n->member)) list_push(&((struct zk_all *) c->all)->counts, &n->member);
-    tree_walk_init(&w, driver_view(c->service->driver), buf_bytes(&n->top),
-                   buf_bytes(&n->last));
-    w.has_left = n->has_left;
-    while (!n->done && tree_walk_work(&w) < STEP_NODES_MAX && !conn_is_tired(c, false)) {
-        const bool into = w.path.len == 0 || !zk_path_is_hidden(buf_bytes(&w.path));
-
+    for (uint64_t work = 0;
+         !n->done && work < STEP_NODES_MAX && !conn_is_tired(c, false);) {
         meter_begin(c->service);
-        const enum walk_step step = tree_walk_step(&w, into, &node);
-
-        n->done = step == WALK_END;
-        n->nodes += step == WALK_NODE && is_counted(n, buf_bytes(&w.path));
+        work += walk_one(n, driver_view(c->service->driver));
         conn_spend(c, NODE_COST_BYTES + meter_steps(c->service));
     }
-    buf_clear(&n->last);
-    buf_put_bytes_raw(&n->last, buf_bytes(&w.path));
-    n->has_left = w.has_left;
-    tree_walk_fini(&w);
 }
 
 /* Until its next step, it does not need to follow transactions. */
 static void restart(struct zk_count *n)
 {
     list_remove(&n->member);
-    buf_clear(&n->last);
-    n->has_left = n->done = false;
-    n->nodes = zk_special_count_below(buf_bytes(&n->top));
+    buf_clear(&n->walk.passed);
+    n->walk.has_left = n->done = false;
+    n->nodes = zk_special_count_below(buf_bytes(&n->walk.top));
 }
 
 static struct zk_count *count_for(struct conn *c, struct bytes path)
@@ -85,7 +76,7 @@ static struct zk_count *count_for(struct conn *c, struct bytes path)
     own->count = mem_zalloc(sizeof *own->count);
     own->count->request = c->asked_count + 1;
     own->count->conn = c;
-    buf_put_bytes_raw(&own->count->top, path);
+    walk_init(&own->count->walk, path, true);
     list_init(&own->count->member);
     restart(own->count);
     return own->count;
@@ -138,8 +129,7 @@ void zk_count_forget(struct conn *c)
     if (n == NULL) return;
     zk_conn_of(c)->count = NULL;
     list_remove(&n->member);
-    buf_fini(&n->top);
-    buf_fini(&n->last);
+    walk_fini(&n->walk);
     free(n);
 }
 
