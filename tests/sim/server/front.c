@@ -149,7 +149,7 @@ static void turn_with_clients(struct server *n)
     for (int i = 0; i < ROUNDS_MAX; i++) {
         c->turn(c->ctx);
         replica_turn(n->replica, node_time(n));
-        if (n->dying || !c->again(c->ctx)) break;
+        if (n->dying || !c->again(c->ctx) || replica_again(n->replica)) break;
     }
     if (n->dying) return;
     c->flush(c->ctx);
