@@ -25,6 +25,7 @@ enum {
     METER_NODE_STEPS = 16,      /* to find a node */
     METER_PERMISSION_STEPS = 2, /* to check a path against a user's rules */
     METER_DATA_BYTES = 128,     /* of a node that is loaded count as one step */
+    METER_NAME_BYTES = 16,      /* of the path of a child that is found, likewise */
     METER_ORDINARY_READ_US = 100,
     METER_PAGE_NAMES_MIN = 32, /* the meter never shortens a page below this */
     METER_PIECE_STEPS = 1 << 18,
@@ -36,6 +37,12 @@ enum {
 static inline void meter_add(const struct conn *c, uint64_t steps)
 {
     c->service->meter.steps += steps;
+}
+
+/* Finding the next key compares it with many others that share most of its bytes. */
+static inline void meter_add_name(const struct conn *c, size_t path_len)
+{
+    meter_add(c, METER_NAME_STEPS + path_len / METER_NAME_BYTES);
 }
 
 /* --- reads --- */

@@ -165,6 +165,15 @@ def reads_times_children_fail_at_the_limit():
 
 
 @rule
+def the_children_of_a_long_path_cost_more_to_list():
+    client, short, long = zk.Client([port], 40000), "/s", "/" + "l" * 990
+    for parent in short, long:
+        create_all(client, [parent] + ["%s/%d" % (parent, i) for i in range(100)])
+    same([multi_read(client, parent, 450, zk.CHILDREN) for parent in (short, long)],
+         [zk.OK, SYSTEM_ERROR])
+
+
+@rule
 def a_long_set_watches_continues_in_pieces_and_reports_each_path_once():
     client, paths = zk.Client([port], 40000), ["/m%d" % i for i in range(30000)]
     body = struct.pack(">qi", 0, len(paths)) + b"".join(zk.text(p.encode()) for p in paths)

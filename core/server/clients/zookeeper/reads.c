@@ -233,7 +233,7 @@ static int ephemerals(struct buf *out, const struct job *j, const struct jute_as
          found = kv_next(v, buf_bytes(&prefix), &key)) {
         const struct bytes path = node_owner_key_path(buf_bytes(&key));
 
-        meter_add(j->conn, METER_NAME_STEPS + path.len / WATCH_STEP_BYTES);
+        meter_add_name(j->conn, path.len);
         /* Below format level 3, a session may own hidden nodes, such as ACL records. */
         if (!zk_path_is_hidden(path)) {
             jute_put_bytes(out, path);

@@ -143,7 +143,7 @@ int32_t zk_children_put(struct buf *out, struct conn *c, struct bytes path,
         next = swap;
         if (zk_child_is_hidden(path, buf_bytes(&name))) continue;
         jute_put_bytes(out, buf_bytes(&name));
-        meter_add(c, METER_NAME_STEPS + path.len / WATCH_STEP_BYTES);
+        meter_add_name(c, path.len + name.len);
         /* Long names cost more steps to read, so raise the step limit with each name's
          * length. Otherwise a listing could fail although it fits in ZK_NAMES_BYTES_MAX. */
         if (steps == meter_cpu_steps) steps_max += name.len / 2;
