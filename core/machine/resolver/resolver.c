@@ -150,7 +150,7 @@ void resolver_stop(struct resolver *r)
 {
     lanes_clear(r);
     leases_clear(r);
-    while (!list_empty(&r->calls->cleanups)) (void) call_orphan_end(r, &r->calls->cleanups, false);
+    while (!list_empty(&r->calls->cleanups)) call_orphan_drop(r, &r->calls->cleanups);
     recalls_stop(r);
     buf_clear(&r->expiry_overtaken);
     buf_clear(&r->expiry_hastened);

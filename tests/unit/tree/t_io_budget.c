@@ -211,6 +211,75 @@ static void a_call_that_is_woken_gives_way(void)
     end();
 }
 
+#define WAITS       "f = function(tx) return tx:wait('/none') end"
+#define CANCEL_SUMS SUM "return { " WAITS ", cancel = sum }"
+
+static void the_cancel_of_a_call_that_times_out_gives_way(void)
+{
+    begin(CANCEL_SUMS);
+    const uint64_t tag = insist(&(struct request){ .kind = REQUEST_CALL,
+                                                   .session = session,
+                                                   .seq = 1,
+                                                   .timeout_ms = 5 * TICK_MS,
+                                                   .recipe = BYTES_LIT("r"),
+                                                   .function = BYTES_LIT("f"),
+                                                   .args = BYTES_LIT("\xc0") });
+    rig_chill(&rig, IO_BUDGET_US);
+    expect_sum();
+    IS(rig_answer(&rig, tag)->code, ERR_TIMEOUT);
+    IS(rig.answers[tag].count, 1);
+    IS(errors_counted(), 0);
+    end();
+}
+
+static void the_cancel_of_a_cancelled_call_gives_way(void)
+{
+    begin(CANCEL_SUMS);
+    const uint64_t waits = call();
+    rig_chill(&rig, IO_BUDGET_US);
+    const uint64_t tag = insist(
+        &(struct request){ .kind = REQUEST_CANCEL, .session = session, .target_seq = 1 });
+    IS(rig_answer(&rig, tag)->code, 0);
+    IS(rig_answer(&rig, waits)->code, ERR_CANCELLED);
+    expect_sum();
+    end();
+}
+
+static void the_cancel_at_the_end_of_a_session_gives_way(void)
+{
+    begin(CANCEL_SUMS);
+    call();
+    rig_chill(&rig, IO_BUDGET_US);
+    rig.now.now_ms += SESSION_TIMEOUT_DEFAULT_MS;
+    expect_sum();
+    IS(errors_counted(), 0);
+    end();
+}
+
+/* No single run exceeds its budget: each one looks up nine nodes of its own. */
+static void the_disk_waits_of_many_cancels_count_against_the_iteration(void)
+{
+    struct request q = { .kind = REQUEST_CALL,
+                         .recipe = BYTES_LIT("r"),
+                         .function = BYTES_LIT("f") };
+
+    begin("return { " WAITS ", cancel = function(tx, a) "
+          "for i = 1, 9 do tx:get('/' .. a .. i) end end }");
+    q.session = session;
+    for (uint8_t i = 10; i < TREE; i++) {
+        q.seq++;
+        q.args = bytes_of(&i, 1); /* a small integer in MessagePack */
+        insist(&q);
+    }
+    rig_chill(&rig, IO_BUDGET_US / 10);
+    rig.now.now_ms += SESSION_TIMEOUT_DEFAULT_MS;
+    for (int i = 0; i < 2 * TREE; i++) step();
+    OK(rig.disk.far.reads >= 9 * q.seq && !resolver_stats(rig.resolver).behind);
+    OK(longest_us <= READS_MAX * IO_BUDGET_US);
+    IS(errors_counted(), 0);
+    end();
+}
+
 static void a_function_whose_time_has_come_gives_way(void)
 {
     begin(SUM "return { on = { { every = 5000, run = '_f' } }, _f = sum }");
@@ -419,6 +488,10 @@ int main(void)
     TEST(a_call_that_reads_other_nodes_at_each_try_ends_too);
     TEST(a_function_that_follows_a_write_gives_way);
     TEST(a_call_that_is_woken_gives_way);
+    TEST(the_cancel_of_a_call_that_times_out_gives_way);
+    TEST(the_cancel_of_a_cancelled_call_gives_way);
+    TEST(the_cancel_at_the_end_of_a_session_gives_way);
+    TEST(the_disk_waits_of_many_cancels_count_against_the_iteration);
     TEST(a_function_whose_time_has_come_gives_way);
     TEST(a_function_that_follows_a_ttl_gives_way);
     TEST(a_close_gives_way_and_is_one_transaction);

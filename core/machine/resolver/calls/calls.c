@@ -368,14 +368,32 @@ static bool run_cancel(struct resolver *r, const struct parked_call *c, const st
     return true;
 }
 
+/* Begins a transaction with the writes of `cancel`, or with none if it fails. False: it gave way
+ * after waiting for the disk, and must run again. The budget is its own, because an enclosing try
+ * may have done something that cannot be repeated. */
+static bool txn_begin_cancel(struct resolver *r, struct parked_call *c, const struct request *q,
+                             bool may_give_way)
+{
+    struct io_budget budget = io_budget_of(&r->pending.view, c->tries);
+
+    txn_begin(r, c->asker.session, CALL_OPS_MAX);
+    if (may_give_way) r->tx.io_budget = &budget;
+    if (!run_cancel(r, c, q) || budget.gave_way) txn_begin(r, c->asker.session, 0);
+    r->tx.io_budget = NULL;
+    if (!r->trying) r->fuel += io_budget_cost_us(&budget) * FUEL_OF_A_US; /* else try_end() does */
+    if (!budget.gave_way) return true;
+    c->tries++;
+    r->gave_way = true;
+    return false;
+}
+
 void call_run_deferred_cancel(struct resolver *r, const struct asker *a, struct bytes request)
 {
-    const struct parked_call c = { .asker = *a, .request = request };
+    struct parked_call c = { .asker = *a, .request = request };
     struct request q;
 
     CHECK(request_decode(request, &q) == 0);
-    txn_begin(r, a->session, CALL_OPS_MAX);
-    if (!run_cancel(r, &c, &q)) txn_begin(r, 0, 0);
+    (void) txn_begin_cancel(r, &c, &q, false);
 }
 
 /* The run needed a recipe that is being migrated. Its writes are dropped, and the call waits for
@@ -410,18 +428,18 @@ static void cancel_undone(struct resolver *r, const struct request *q)
 
 /* What the earlier runs of a call left must not stay when a later one is refused: its module
  * cleans up, in a transaction of its own behind the refusal. */
-static bool call_clean_up(struct resolver *r, const struct parked_call *c, const struct request *q)
+static enum cancel_outcome call_clean_up(struct resolver *r, struct parked_call *c,
+                                         const struct request *q, bool may_give_way)
 {
     const struct asker nobody = { 0 };
 
-    txn_begin(r, c->asker.session, CALL_OPS_MAX);
-    if (!run_cancel(r, c, q)) return true;
+    if (!txn_begin_cancel(r, c, q, may_give_way)) return CANCEL_GAVE_WAY;
     tx_finish(&r->tx);
     if (!txn_fits(r, 0)) cancel_undone(r, q);
-    if (r->tx.ops.len == 0 || !txn_fits(r, 0)) return true;
-    if (txn_awaits_recall(r)) return false;
+    if (r->tx.ops.len == 0 || !txn_fits(r, 0)) return CANCEL_DONE;
+    if (txn_awaits_recall(r)) return CANCEL_AWAITS_RECALL;
     txn_commit(r, &nobody, 0, (struct bytes){ 0 });
-    return true;
+    return CANCEL_DONE;
 }
 
 void call_orphan(struct resolver *r, struct parked_call *c, struct list *orphans)
@@ -431,17 +449,25 @@ void call_orphan(struct resolver *r, struct parked_call *c, struct list *orphans
     call_charge(r, c);
 }
 
-bool call_orphan_end(struct resolver *r, struct list *orphans, bool cancels)
+void call_orphan_drop(struct resolver *r, struct list *orphans)
+{
+    struct parked_call *c = LIST_FIRST(orphans, struct parked_call, by_lane);
+
+    list_remove(&c->by_lane);
+    call_uncharge(r, c);
+    call_free(c);
+}
+
+enum cancel_outcome call_orphan_cancel(struct resolver *r, struct list *orphans, bool may_give_way)
 {
     struct parked_call *c = LIST_FIRST(orphans, struct parked_call, by_lane);
     struct request q;
 
     CHECK(request_decode(c->request, &q) == 0);
-    if (cancels && !call_clean_up(r, c, &q)) return false;
-    list_remove(&c->by_lane);
-    call_uncharge(r, c);
-    call_free(c);
-    return true;
+    const enum cancel_outcome outcome = call_clean_up(r, c, &q, may_give_way);
+
+    if (outcome == CANCEL_DONE) call_orphan_drop(r, orphans);
+    return outcome;
 }
 
 /* The call's error is already committed, so a copy of the call waits for a recall, or for the next
@@ -455,6 +481,7 @@ static void cleanup_defer(struct resolver *r, const struct parked_call *c)
     r->calls->cleanups_wait = false; /* cleanups_run() finds out */
 }
 
+/* These never give way: the client has its error, and a retry of the call could overtake them. */
 void cleanups_run(struct resolver *r)
 {
     struct list waiting;
@@ -464,7 +491,7 @@ void cleanups_run(struct resolver *r)
     while (!list_empty(&r->calls->cleanups) && resolver_room(r)) {
         struct list *first = r->calls->cleanups.next;
 
-        if (call_orphan_end(r, &r->calls->cleanups, true)) continue;
+        if (call_orphan_cancel(r, &r->calls->cleanups, false) == CANCEL_DONE) continue;
         list_remove(first);
         list_push(&waiting, first);
     }
@@ -520,7 +547,7 @@ static int call_run(struct resolver *r, struct parked_call *c, const struct requ
         txn_refuse(r, &c->asker, ERR_QUARANTINED, BYTES_LIT(QUARANTINE_WHY), -1);
     }
     if (code == 0 && !good && has_waited) {
-        if (!batch_has_room(r) || !call_clean_up(r, c, q)) cleanup_defer(r, c);
+        if (!batch_has_room(r) || call_clean_up(r, c, q, false) != CANCEL_DONE) cleanup_defer(r, c);
     } else if (c->only_held && !r->out.held && !is_put_off(r)) {
         call_end_hold(r, c);
     }
@@ -603,29 +630,31 @@ bool call_attach(struct resolver *r, const struct asker *a)
 }
 
 /* The call ends without its answer: its module cleans up, and `code` is its one result.
- * When the clean-up fails, nothing but the result is written. False: the clean-up waits for a
- * recall, and nothing has changed. */
-static bool call_withdraw(struct resolver *r, struct parked_call *c, int code)
+ * When the clean-up fails, nothing but the result is written. Nothing has changed unless the
+ * outcome is CANCEL_DONE. */
+static enum cancel_outcome call_withdraw(struct resolver *r, struct parked_call *c, int code,
+                                         bool may_give_way)
 {
     struct result result = { .code = code, .index = -1 };
     struct request q;
 
     CHECK(request_decode(c->request, &q) == 0);
     result.message = bytes_str(error_name(code));
-    txn_begin(r, c->asker.session, CALL_OPS_MAX);
-    if (!run_cancel(r, c, &q)) txn_begin(r, c->asker.session, 0);
-    if (txn_awaits_recall(r)) return false;
+    if (!txn_begin_cancel(r, c, &q, may_give_way)) return CANCEL_GAVE_WAY;
+    if (txn_awaits_recall(r)) return CANCEL_AWAITS_RECALL;
     watches_drop(r, c);
     txn_answer(r, &c->asker, &result);
     call_finish(r, c);
-    return true;
+    return CANCEL_DONE;
 }
 
-/* Withdraws the call now, or after a recall. Its function does not run again in between. */
+/* Withdraws the call now, or in a later turn. Its function does not run again in between. */
 static void call_withdraw_soon(struct resolver *r, struct parked_call *c, int code)
 {
-    if (call_withdraw(r, c, code)) return;
-    recalls_after_turn(r, writer_of(c), true, true);
+    const enum cancel_outcome outcome = call_withdraw(r, c, code, true);
+
+    if (outcome == CANCEL_DONE) return;
+    recalls_after_turn(r, writer_of(c), true, outcome == CANCEL_AWAITS_RECALL);
     c->withdrawn = code;
     c->deadline_ms = c->again_ms = 0;
     call_due_changed(r, c);
@@ -644,10 +673,12 @@ void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq)
         txn_refuse(r, &unstored, ERR_NO_CALL, (struct bytes){ 0 }, -1);
         return;
     }
-    if (!call_withdraw(r, c, ERR_CANCELLED)) {
-        r->awaits_recall = true; /* the request stays pending, so a new leader receives it too */
-        return;
-    }
+    const enum cancel_outcome outcome = call_withdraw(r, c, ERR_CANCELLED, r->trying);
+
+    /* In both cases the request stays pending, so a new leader receives it too. */
+    if (outcome == CANCEL_GAVE_WAY) r->io_budget.gave_way = true;
+    if (outcome == CANCEL_AWAITS_RECALL) r->awaits_recall = true;
+    if (outcome != CANCEL_DONE) return;
     txn_begin(r, 0, 0);
     txn_answer(r, &unstored, &done);
 }

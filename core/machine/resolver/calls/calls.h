@@ -137,10 +137,17 @@ void calls_time_out(struct resolver *r);
 /* Takes it out of everything and frees it; its lane may be empty then. */
 void call_drop(struct resolver *r, struct parked_call *c);
 /* Moves a call of an ending session from its lane to `orphans`, by its `by_lane`. It counts against
- * the limits on waiting calls until call_orphan_end(), which runs its `cancel` if `cancels`. */
+ * the limits on waiting calls until it is dropped. */
 void call_orphan(struct resolver *r, struct parked_call *c, struct list *orphans);
-/* False: the `cancel` waits for a recall, and the call stays in the list. */
-bool call_orphan_end(struct resolver *r, struct list *orphans, bool cancels);
+void call_orphan_drop(struct resolver *r, struct list *orphans); /* the first one */
+enum cancel_outcome {
+    CANCEL_DONE,
+    CANCEL_AWAITS_RECALL,
+    CANCEL_GAVE_WAY /* io_budget.h */
+};
+/* Runs the `cancel` of the first orphan, and drops that orphan if the outcome is CANCEL_DONE. */
+enum cancel_outcome call_orphan_cancel(struct resolver *r, struct list *orphans,
+                                       bool may_give_way);
 void cleanups_run(struct resolver *r);
 
 /* watches.c */

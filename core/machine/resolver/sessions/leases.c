@@ -394,7 +394,7 @@ static void cancel_next(struct resolver *r, struct ending *e)
 {
     const uint64_t fuel = r->fuel;
 
-    if (!call_orphan_end(r, &e->orphans, true)) e->from_ms = AFTER_RECALL;
+    if (call_orphan_cancel(r, &e->orphans, true) == CANCEL_AWAITS_RECALL) e->from_ms = AFTER_RECALL;
     r->fuel += CANCEL_FUEL;
     e->cancels_fuel += r->fuel - fuel;
 }
@@ -475,7 +475,7 @@ void leases_clear(struct resolver *r)
     while (!list_empty(&r->sessions->endings)) {
         struct ending *e = LIST_FIRST(&r->sessions->endings, struct ending, link);
 
-        while (!list_empty(&e->orphans)) (void) call_orphan_end(r, &e->orphans, false);
+        while (!list_empty(&e->orphans)) call_orphan_drop(r, &e->orphans);
         ending_free(r, e);
     }
     r->sessions->endings_pace = (struct pace){ 0 };
