@@ -1,6 +1,7 @@
 #include "core/paxos/election.h"
 
 #include "core/base/check.h"
+#include "core/paxos/members.h"
 #include "core/paxos/nodes.h"
 #include "core/paxos/output.h"
 
@@ -98,10 +99,12 @@ uint64_t election_round_next(const struct election *e, const struct acceptor *a)
     return (promised > e->round_seen ? promised : e->round_seen) + 1;
 }
 
+/* The answers of learners do not count, but one of them may be the only server that knows of a
+ * chosen membership change, and a learner speaks only when it is asked. */
 static void send_would_you(struct election *e, const struct acceptor *a, uint64_t now_ms,
                            struct paxos_output *out)
 {
-    output_send(out, a->members.voters & ~node_bit(e->self) & ~e->yes, 0,
+    output_send(out, members_all(&a->members) & ~node_bit(e->self) & ~e->yes, 0,
                 &(struct paxos_message){
                     .kind = PAXOS_WOULD_YOU,
                     .ballot = a->promised,

@@ -176,6 +176,8 @@ struct membership {
     struct roster roster; /* in force behind what is applied here, or the founders */
     bool stated;          /* it is the state's, and not only configured */
     bool removed;
+    nodes_set refused_by; /* they know of a removal that is not applied here */
+    uint64_t refused_ms;  /* when the first one said so */
     /* The leader's side. */
     bool changing;        /* a change was proposed: nothing more in this reign */
     uint64_t reign_ms;    /* since when it leads */

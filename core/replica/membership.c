@@ -101,6 +101,17 @@ void replica_let_go(struct replica *r, uint32_t node)
     paxos_let_go(r->paxos, node);
 }
 
+bool replica_refused(struct replica *r, struct replica_time time, uint32_t node)
+{
+    struct membership *m = &r->membership;
+    const nodes_set others = roster_sets(&m->roster).voters & ~node_bit(r->self);
+
+    if (m->refused_by == 0) m->refused_ms = time.now_ms;
+    m->refused_by |= node_bit(node);
+    if (!belongs(r) || others == 0) return true;
+    return nodes_quorum(m->refused_by, others) || time.now_ms - m->refused_ms >= LEAVE_MS_MAX;
+}
+
 void membership_applied(struct replica *r, const struct proposal *p, bool counted)
 {
     if (counted && (p->members.number != 0 || !r->membership.stated)) membership_follow(r);

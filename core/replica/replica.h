@@ -154,6 +154,10 @@ void replica_leave(struct replica *r);
 /* `node` goes by a roster without this server, which was removed: it said so by other means
  * than a frame. */
 void replica_let_go(struct replica *r, uint32_t node);
+/* The same, while this server has not applied its removal. False: it must keep running, because
+ * the other voters may need it for a quorum until they learn of the removal. Call it again at
+ * each refusal: it is true once a quorum of them has refused, or after LEAVE_MS_MAX. */
+bool replica_refused(struct replica *r, struct replica_time time, uint32_t node);
 
 /* Who sent a frame, as its connection attests. */
 struct replica_peer {

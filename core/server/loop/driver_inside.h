@@ -41,6 +41,7 @@ struct driver {
     bool installing;           /* as the clients were told last */
     uint64_t flush_due_ms;
     bool members_changed;
+    uint64_t members_seq; /* the log record that stores the change; 0: it is on disk */
     bool outdated;        /* the others store a level that this program does not speak */
     bool level_changed;   /* of what is stored here */
     uint64_t parted_slot; /* up to there the log was told to let go: downgrade.c */

@@ -102,6 +102,7 @@ static void io_members(void *ctx)
     struct driver *d = ctx;
 
     d->members_changed = true;
+    d->members_seq = d->appended;
 }
 
 static void io_removed(void *ctx)

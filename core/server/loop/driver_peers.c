@@ -24,6 +24,9 @@ static void on_refused(void *ctx, uint32_t node, int code)
         replica_let_go(d->replica, node);
         return;
     }
+    if (code == ERR_NO_MEMBER && joined && d->replica != NULL &&
+        !replica_refused(d->replica, clock_now(), node))
+        return;
     membership_end(&d->config.datadir->identity, node, code);
     if (!joined) log_exit(EXIT_FAILURE);
     d->config.ended(d->config.ctx);

@@ -52,7 +52,7 @@ static void follow_members(struct driver *d)
     if (roster->number == 0) return;
     say_members(roster);
     d->flush_due_ms = 0; /* a new member may need a snapshot */
-    peers_follow(d->peers, roster);
+    peers_follow(d->peers, roster, d->members_seq);
 }
 
 /* Only who has left is noted as gone: one that ends before tells the others when it is

@@ -207,6 +207,7 @@ static int on_greeted(void *ctx, const struct wire_hello *theirs)
     if (peer_addresses_runs_twice(p, peer, theirs->claim.process)) return ERR_IN_USE;
     int code = p->config.identity->joined ? judge_member(p, peer, theirs->number)
                                           : judge_founder(p, theirs);
+    if (code == ERR_NO_MEMBER && p->durable < p->roster_seq) return ERR_BUSY;
     if (code == 0 && !p->config.events.meets(p->config.events.ctx, peer, &theirs->claim)) {
         code = ERR_OTHER_DATA;
     }
@@ -539,10 +540,11 @@ static void dial_all(struct peers *p)
 
 /* What the identity names may be newer than what is applied: a server that joins has
  * everything before it still to learn. */
-void peers_follow(struct peers *p, const struct roster *roster)
+void peers_follow(struct peers *p, const struct roster *roster, uint64_t seq)
 {
     if (!p->started || roster->number < p->roster.number) return;
     p->roster = *roster;
+    if (seq > p->roster_seq) p->roster_seq = seq;
     p->context.number = p->config.identity->joined ? roster->number : 0;
     p->clients_version++;
     dial_all(p);

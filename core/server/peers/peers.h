@@ -37,7 +37,8 @@ struct peers_events {
     void (*down)(void *ctx, uint32_t node);
     /* `node` knows this server by another data directory (ERR_OTHER_DATA, or of another
      * cluster, ERR_WRONG_CLUSTER), or not at all (ERR_NO_MEMBER), and is right: it must
-     * stop. Or it stores a level that this program does not speak (ERR_OTHER_LEVEL). */
+     * stop (in the last case when replica_refused() says so). Or it stores a level that this
+     * program does not speak (ERR_OTHER_LEVEL). Repeats with each attempt to connect. */
     void (*refused)(void *ctx, uint32_t node, int code);
     /* Part of a long transfer arrived from `peer`, or was confirmed by it. */
     void (*active)(void *ctx, struct peer_id peer);
@@ -58,8 +59,9 @@ struct peers *peers_new(const struct peers_config *config);
 int peers_start(struct peers *p, const struct witness_claim *claim, char *why,
                 size_t why_size);
 /* The roster in force has changed: dials those that came, leaves those that went. Not to be
- * called within an event. */
-void peers_follow(struct peers *p, const struct roster *roster);
+ * called within an event. No server is told that it was removed until the log write `seq` is
+ * durable, because it may then stop for good. */
+void peers_follow(struct peers *p, const struct roster *roster, uint64_t seq);
 /* Closes all; peers_free() when the loop has run out. */
 void peers_stop(struct peers *p);
 void peers_free(struct peers *p);

@@ -27,6 +27,7 @@ struct peers {
     /* The peers that have confirmed the same cluster ID. Used only until this server joins. */
     nodes_set agreed;
     struct roster roster; /* the newest known membership */
+    uint64_t roster_seq;  /* the log write that stores it */
     /* The outgoing links, indexed by server ID - 1. An entry is NULL if there is no such
      * peer. */
     struct link *links[NODES_MAX];

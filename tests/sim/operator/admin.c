@@ -179,6 +179,11 @@ bool admin_was_removed(const struct server *n)
     return was && !roster_knows(known, n->id, n->incarnation);
 }
 
+bool admin_roster_is_durable(const struct server *n)
+{
+    return n->disk.chosen_durable >= n->world->admin->slots[replica_roster(n->replica)->number];
+}
+
 /* --- B2 --- */
 
 void admin_ballot_acts(struct server *n, struct ballot ballot)

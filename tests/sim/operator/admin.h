@@ -21,6 +21,7 @@ bool admin_may_lose(const struct world *w, const struct server *n);
 void admin_lost(struct server *n); /* it did: it is another one from now on, and joins */
 void admin_tick(struct server *n); /* its process ends when it has left */
 bool admin_was_removed(const struct server *n); /* by what it knows itself */
+bool admin_roster_is_durable(const struct server *n); /* the one that it goes by */
 /* A ballot proposes, under the configuration that its server goes by now. */
 void admin_ballot_acts(struct server *n, struct ballot ballot);
 nodes_set admin_voters(const struct world *w, struct ballot ballot);

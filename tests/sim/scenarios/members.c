@@ -43,6 +43,30 @@ static void removed_in_recovery(struct world *w)
     scene_expect_writes(w, leader);
 }
 
+/* 20: only the leader learns that a removal is chosen. It refuses the removed server, and
+ * crashes. The two other servers are a quorum of the new voters, but need the removed one to find
+ * that out. */
+static void removal_known_to_one(struct world *w)
+{
+    const uint32_t leader = scene_leader(w), gone = scene_other(w, leader, 0);
+    const struct server *n = scene_node(w, leader);
+
+    admin_begin(w, MEMBER_REMOVE, scene_node(w, gone));
+    while (!votes_for_a_change(n))
+        world_step(w);
+    for (uint32_t id = 1; id <= w->options.nodes; id++)
+        w->clogged_until_us[id - 1][leader - 1] = w->now_us + 60000;
+    scene_run(w, 50);
+    for (uint32_t id = 1; id <= w->options.nodes; id++)
+        scene_cut(w, leader, id);
+    scene_run(w, 100);
+    node_peer_up(scene_node(w, gone), leader);
+    scene_crash(w, leader);
+    scene_mend(w);
+    scene_expect_writes(w, scene_other(w, leader, gone));
+    scene_start(w, leader);
+}
+
 /* 20: the leader goes, again and again, while clients write; and comes back as another. */
 static void leader_is_removed(struct world *w)
 {
@@ -168,6 +192,7 @@ static void successor_is_not_its_predecessor(struct world *w)
 
 const struct scenario scenarios_members[] = {
     { "20-removed-in-recovery", 2, removed_in_recovery },
+    { "20-removal-known-to-one", 4, removal_known_to_one },
     { "20-leader-is-removed", 3, leader_is_removed },
     { "20-leader-dies-amid-a-change", 5, leader_dies_amid_a_change },
     { "20-changes-of-two-leaders", 5, changes_of_two_leaders },

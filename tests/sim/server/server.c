@@ -209,7 +209,8 @@ static bool meets(struct server *n, const struct server *peer)
 }
 
 /* Who was removed and has not heard of it is told by the first member that it connects with:
- * that one's roster is newer, and does not know it. Then its process ends. */
+ * that one's roster is newer, and does not know it. Its process ends when the replica allows it,
+ * or at once if its ID has been reused. */
 static void judge(struct server *n, const struct server *by)
 {
     const struct roster *own = replica_roster(n->replica), *theirs = replica_roster(by->replica);
@@ -217,7 +218,11 @@ static void judge(struct server *n, const struct server *by)
 
     if (n->dying || replica_status(n->replica).removed) return;
     if (theirs->number <= number || roster_knows(theirs, n->id, n->incarnation)) return;
+    const bool is_reused = roster_find(theirs, n->id) != NULL;
+
+    if (!is_reused && !admin_roster_is_durable(by)) return;
     trace(n->world, "node %u is refused by node %u: it was removed", n->id, by->id);
+    if (!is_reused && !replica_refused(n->replica, node_time(n), by->id)) return;
     n->away = n->dying = n->world->some_dying = true;
 }
 

@@ -262,7 +262,7 @@ static void learners_are_sent_everything_and_counted_nowhere(void)
     among(TWO_AND_A_LEARNER);
     become_asking();
     const uint64_t nonce = sent(PAXOS_WOULD_YOU)->message.round;
-    IS(sent(PAXOS_WOULD_YOU)->to, node_bit(2));
+    IS(sent(PAXOS_WOULD_YOU)->to, 6);
     say_yes(3, nonce);
     IS(paxos_role(p), PAXOS_ASKING);
     say_yes(2, nonce);

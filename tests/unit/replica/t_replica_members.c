@@ -199,6 +199,32 @@ static void a_removed_follower_hears_it_and_stops(void)
     end();
 }
 
+static bool refused(uint32_t by, uint64_t after_ms)
+{
+    struct replica *r = trio_replica(t, 4);
+
+    return replica_refused(r, (struct replica_time){ .now_ms = r->time.now_ms + after_ms }, by);
+}
+
+static void a_refused_server_runs_until_a_quorum_of_the_other_voters_refuses_it(void)
+{
+    found(5, 4);
+    OK(!refused(5, 0));
+    OK(!refused(1, 0));
+    OK(!refused(1, 0));
+    OK(refused(2, 0));
+    end();
+}
+
+static void a_refused_server_runs_for_a_limited_time(void)
+{
+    found(4, 4);
+    OK(!refused(1, 0));
+    OK(!refused(1, LEAVE_MS_MAX - 1));
+    OK(refused(1, LEAVE_MS_MAX));
+    end();
+}
+
 static void a_learner_for_good_is_not_seated_unless_it_is_asked_for(void)
 {
     found(4, 3);
@@ -437,6 +463,8 @@ int main(void)
     TEST(a_leader_that_is_removed_hands_over_and_stops);
     TEST(a_leader_that_is_demoted_goes_on_as_a_learner);
     TEST(a_removed_follower_hears_it_and_stops);
+    TEST(a_refused_server_runs_until_a_quorum_of_the_other_voters_refuses_it);
+    TEST(a_refused_server_runs_for_a_limited_time);
     TEST(a_learner_for_good_is_not_seated_unless_it_is_asked_for);
     TEST(who_does_not_keep_up_is_not_seated);
     TEST(a_member_is_promoted_although_its_reports_are_a_heartbeat_old);
