@@ -14,7 +14,7 @@ int tx_object_fuel(lua_State *L)
 {
     tx_run_of(L)->uses_steps = true;
     sandbox_charge(L, TX_TIME_FUEL);
-    lua_pushinteger(L, (lua_Integer) sandbox_of(L)->fuel);
+    lua_pushinteger(L, (lua_Integer) sandbox_fuel_left(sandbox_of(L)));
     return 1;
 }
 

@@ -150,9 +150,27 @@ static bool cpu_spent(struct sandbox *s)
     uint64_t now;
 
     if (s->budget.cpu_ms_max == 0) return false;
-    now = slow_time_read_cpu_ns() + 1;
+    now = s->cpu_last_ns = slow_time_read_cpu_ns() + 1;
     if (s->cpu_first_ns == 0) s->cpu_first_ns = now;
     return now - s->cpu_first_ns > s->budget.cpu_ms_max * 1000000u;
+}
+
+uint64_t sandbox_fuel_left(struct sandbox *s)
+{
+    const uint64_t limit_us = s->budget.cpu_ms_max * 1000;
+
+    if (limit_us == 0) return s->fuel;
+    const uint64_t tick_ns = os_ns(CLOCK_MONOTONIC_COARSE);
+
+    if (tick_ns != s->fuel_tick_ns) (void) cpu_spent(s);
+    s->fuel_tick_ns = tick_ns;
+    if (s->cpu_first_ns == 0 || s->cpu_last_ns <= s->cpu_first_ns) return s->fuel;
+    const uint64_t spent_us = (s->cpu_last_ns - s->cpu_first_ns) / 1000;
+    const uint64_t lasts =
+        spent_us < limit_us ? s->budget.fuel_max * (limit_us - spent_us) / limit_us : 0;
+
+    if (spent_us < limit_us / 5) return s->fuel; /* so that ordinary runs repeat exactly */
+    return lasts < s->fuel ? lasts : s->fuel;
 }
 
 static void hook(lua_State *L, lua_Debug *activation)

@@ -68,6 +68,8 @@ struct sandbox {
     size_t memory_limit; /* of this run: the budget's, or what a run around it has left */
     uint64_t fuel;             /* left */
     uint64_t cpu_first_ns;     /* when the hook first asked in this run; 0 = not yet */
+    uint64_t cpu_last_ns;      /* when it last asked */
+    uint64_t fuel_tick_ns;     /* the coarse clock at the latest sandbox_fuel_left() */
     uint64_t stall_first_ns;   /* the same for sandbox_check_stall() */
     uint64_t stall_ns_max;     /* of this run */
     uint64_t stall_tick_ns;    /* the coarse clock at its latest check */
@@ -154,6 +156,9 @@ void sandbox_set_entry(lua_State *L, int table);
 /* Pays for work done in C; raises when the fuel does not last. After a signal it also checks for a
  * stall, so a C loop that pays at each step is limited even where its steps are slower than they seem. */
 void sandbox_charge(lua_State *L, uint64_t fuel);
+
+/* The remaining fuel, but no larger a share of the budget than is left of the CPU time. */
+uint64_t sandbox_fuel_left(struct sandbox *s);
 
 /* For each step of a C loop whose cost Lua does not reveal, such as the walk of a table that was
  * once large. Ends a run that is far beyond its CPU time. It costs a few nanoseconds. */
