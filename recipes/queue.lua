@@ -42,6 +42,8 @@ local PRIORITY <const>, PRIORITY_MAX <const> = 500, 999
 local VALUE_BYTES_MAX <const> = 1000000 -- so that an answer with a value fits a message
 local LOOKS_MAX <const> = 1000 -- claimed items that one call looks at
 local LOOK_AGAIN_MS <const> = 10
+local FUEL_KEPT <const> = 400000 -- for the rest of a call, after its searches and moves
+local PATH_BYTES_MAX <const> = 1024
 local ID_BYTES_MAX <const>, ERROR_BYTES_MAX <const> = 255, 1024
 local LEASE_MS_MIN <const>, TIME_MS_MAX <const> = 100, 366 * 24 * 3600000
 local MOVES_MAX <const> = 50 -- due items, and failed items, that one call moves
@@ -61,6 +63,11 @@ local TRY <const> = { "boolean?", doc = "If true, the call returns nil instead o
 local CLAIM_ARGS <const> = { path = "path", token = "integer", item = "string?", ["..."] = "any" }
 local ID_ARGS <const> = { path = "path", id = "name" }
 
+-- Long paths and large items make each step dearer, so counting the steps is not enough.
+local function is_tired(tx)
+  return tx:fuel() < FUEL_KEPT
+end
+
 local function look_from(tx, path, item)
   local look <const> = path .. "/look"
   if tx:exists(look) then tx:set(look, item) else tx:create(look, item) end
@@ -79,6 +86,7 @@ local function find_abandoned(tx, path, looks)
   for _ = 1, looks or LOOKS_MAX do
     if not tx:exists(claims .. item:sub(#claimed + 1)) then return item, item end
     item = tx:next(item) or tx:first(claimed)
+    if is_tired(tx) then break end
   end
   return nil, item
 end
@@ -96,7 +104,7 @@ local function has_tracked(tx, path)
 end
 
 local function name_of(node)
-  return node:match("^.*/(.*)$")
+  return node:match("^.*/(.*)$", -32) or node:match("^.*/(.*)$")
 end
 
 local function put(tx, node, data)
@@ -207,6 +215,7 @@ local function move_due(tx, path)
     if not sum then break end
     move(tx, path, node)
     bytes, moves, node = sum, moves + 1, tx:next(node)
+    if is_tired(tx) then break end
   end
   return bytes, node and math.max(1, math.min(due_in(tx, node), WAIT_MS_MAX)), node and due_in(tx, node) <= 0 and node
 end
@@ -227,7 +236,7 @@ local function move_urgent(tx, path, node, bytes)
     if priority < lowest then lowest, urgent = priority, node end
     node = tx:next(node)
     if node and due_in(tx, node) > 0 then node = nil end
-    if not node then break end
+    if not node or is_tired(tx) then break end
   end
   local sum <const> = urgent and plus_move(tx, bytes, urgent)
   if sum then move(tx, path, urgent) end
@@ -251,7 +260,7 @@ local function find_tracked(tx, path, args, mine)
   for moves = 0, MOVES_MAX do
     local record <const> = failed_record(tx, path, item)
     if not record then break end
-    local sum <const> = moves < MOVES_MAX and plus_move(tx, bytes, item)
+    local sum <const> = moves < MOVES_MAX and (moves == 0 or not is_tired(tx)) and plus_move(tx, bytes, item)
     if not sum then
       item = nil
       break
@@ -329,6 +338,10 @@ function queue.add(tx, args)
   if args.id then
     if args.id:sub(1, 1) == "#" then
       tx:fail("the item's `id` must not start with #, which is reserved for generated IDs",
+              { code = "bad_argument", argument = "id" })
+    end
+    if args.max_attempts and #args.path + #"/.meta/dead/" + #args.id > PATH_BYTES_MAX then
+      tx:fail("the queue's path and the item's `id` are too long together: shorten one of them",
               { code = "bad_argument", argument = "id" })
     end
     local record <const> = find_by_id(tx, args.path, args.id)
@@ -572,7 +585,7 @@ local function unmoved_dead_ids(tx, path, after)
   if not has_tracked(tx, path) then return ids end
   local abandoned, item = tx:count(path .. "/claimed") - tx:count(path .. "/claims"), tx:first(path .. "/claimed")
   for _ = 1, LOOKS_MAX do
-    if not item or abandoned <= 0 then break end
+    if not item or abandoned <= 0 or is_tired(tx) then break end
     if not tx:exists(path .. "/claims" .. item:sub(#path + #"/claimed" + 1)) then
       local record <const> = failed_record(tx, path, item)
       if record and is_exhausted(record) and record.id > (after or "") then ids[#ids + 1] = record.id end
@@ -675,7 +688,9 @@ end
 -- Items that are due count as queued, although only a taker moves them.
 local function add_tracked_counts(tx, path, summary)
   local due, node = 0, tx:first(path .. "/.meta/delayed")
-  while node and due < DUE_COUNTED_MAX and due_in(tx, node) <= 0 do due, node = due + 1, tx:next(node) end
+  while node and due < DUE_COUNTED_MAX and due_in(tx, node) <= 0 and not is_tired(tx) do
+    due, node = due + 1, tx:next(node)
+  end
   summary.size, summary.delayed = summary.size + due, tx:count(path .. "/.meta/delayed") - due
   summary.dead = tx:count(path .. "/.meta/dead")
   return summary

@@ -37,6 +37,9 @@ registry.about = { _declarations = 1, _doc = "Service discovery and group member
 local STATES <const> = { up = true, draining = true, down = true }
 local DATA_BYTES_MAX <const> = 4096 -- so that a page of members fits an answer
 local PAGE_MAX <const> = 200
+local PAGE_BYTES_AIM <const> = 700000 -- of changes, which leaves room for the rest of a transaction
+local FUEL_KEPT <const> = 500000 -- for the rest of a call, after it has looked for members that are gone
+local LOOK_AGAIN_MS <const> = 10
 local LOOKED_MAX <const> = 1000 -- members that one call looks at
 local CHANGES_MAX <const> = 1000 -- that are kept
 local GONE_MAX <const> = 100 -- members whose going one call records
@@ -98,7 +101,7 @@ end
 local function record(tx, path, change)
   local directory <const> = path .. "/.changes"
   local newest <const> = tx:last(directory)
-  local number <const> = newest and tonumber(newest:match("%d+$")) + 1 or 0
+  local number <const> = newest and tonumber(newest:match("%d+$", -20)) + 1 or 0
   local name <const> = string.format("/%020d-%010d", tx.zxid, number)
   if not newest then put(tx, directory) end
   tx:create(directory .. name, change, ATTACHED)
@@ -118,22 +121,26 @@ local function read_share(tx, share)
   return tonumber(count), text:sub(#count + 2)
 end
 
--- Records who is known in this share and gone, `most` of them. Returns how many they were,
--- and how many members it looked at.
+-- Records who is known in this share and gone, `most` of them. Returns how many they were, how many
+-- members it looked at, and whether it stopped early. The next call begins with the IDs that it left.
 local function record_gone(tx, path, share, most)
   local count <const>, ids <const> = read_share(tx, share)
-  local gone, here <const> = 0, {}
+  local gone, here <const>, rest = 0, {}, ""
   if tx:count(share) == count then return 0, 0 end
-  for id in ids:gmatch("[^/]+") do
-    if gone < most and not tx:exists(share .. "/" .. id) then
+  for id, after in ids:gmatch("([^/]+)/?()") do
+    if tx:exists(share .. "/" .. id) then
+      here[#here + 1] = id .. "/"
+    else
       record(tx, path, "left " .. id)
       gone = gone + 1
-    else
-      here[#here + 1] = id .. "/"
+    end
+    if gone == most or tx:fuel() < FUEL_KEPT then
+      rest = ids:sub(after)
+      break
     end
   end
-  tx:set(share, #here .. "/" .. table.concat(here), TRANSIENT)
-  return gone, count
+  tx:set(share, (rest == "" and #here or math.max(count - gone, 0)) .. "/" .. rest .. table.concat(here), TRANSIENT)
+  return gone, count, rest ~= ""
 end
 
 -- The zxid of the newest coming or going, or 0. An empty <path>/members is deleted after a while,
@@ -153,7 +160,8 @@ end
 local function settle(tx, path)
   local share, gone, looked = is_open(tx, path) and tx:first(path .. "/.known") or nil, 0, 0
   while share and gone < GONE_MAX and looked < LOOKED_MAX do
-    local more <const>, all <const> = record_gone(tx, path, share, GONE_MAX - gone)
+    local more <const>, all <const>, stopped <const> = record_gone(tx, path, share, GONE_MAX - gone)
+    if stopped then return end
     gone, looked, share = gone + more, looked + all, tx:next(share)
   end
   if not share and gone < GONE_MAX then put(tx, path .. "/.known") end
@@ -195,11 +203,19 @@ end
 
 -- --- members ---
 
+local function record_left(tx, path, share, id)
+  local count <const>, ids <const> = read_share(tx, share)
+  local at <const> = ("/" .. ids):find("/" .. id .. "/", 1, true)
+  tx:delete(share .. "/" .. id)
+  if not at then return end
+  tx:set(share, math.max(count - 1, 0) .. "/" .. ids:sub(1, at - 1) .. ids:sub(at + #id + 1), TRANSIENT)
+  record(tx, path, "left " .. id)
+end
+
 local function add(tx, path, id, text)
   local share <const> = share_of(path, id)
   if tx:exists(share .. "/" .. id) then -- the member's node was deleted without registry.leave
-    tx:delete(share .. "/" .. id)
-    record_gone(tx, path, share, GONE_MAX)
+    record_left(tx, path, share, id)
   end
   local count <const>, ids <const> = read_share(tx, share)
   tx:create(member_of(path, id), text, EPHEMERAL)
@@ -213,8 +229,7 @@ local function remove(tx, path, id)
   tx:delete(member_of(path, id))
   drop_health(tx, path, id)
   if not tx:exists(share .. "/" .. id) then return end -- it was made by hand
-  tx:delete(share .. "/" .. id)
-  record_gone(tx, path, share, GONE_MAX)
+  record_left(tx, path, share, id)
 end
 
 -- Any user may change a member's state, for health checks. Its data belongs to its own user.
@@ -588,7 +603,7 @@ end
 local function is_lost(tx, directory, after)
   local oldest <const> = tx:first(directory)
   if not oldest then return false end
-  local zxid <const>, number <const> = oldest:match("(%d+)%-(%d+)$")
+  local zxid <const>, number <const> = oldest:match("(%d+)%-(%d+)$", -41)
   if tonumber(number) > 0 then return after < tonumber(zxid) end
   return after > 0 and after < tx:stat(directory).czxid
 end
@@ -634,13 +649,14 @@ function registry.changes(tx, args)
     return { changes = found, version = newest and tx:stat(newest).czxid or 0, lost = true }
   end
 
-  local node, version = tx:next(string.format("%s/%020d~", directory, args.after)), 0
-  while node and (#found < PAGE_MAX or tx:stat(node).czxid == version) do
-    found[#found + 1] = describe_change(tx, node)
-    node, version = tx:next(node), found[#found].zxid
+  local node, version, bytes = tx:next(string.format("%s/%020d~", directory, args.after)), 0, 0
+  while node and (#found < PAGE_MAX and bytes < PAGE_BYTES_AIM or tx:stat(node).czxid == version) do
+    local one <const> = describe_change(tx, node)
+    found[#found + 1] = one
+    node, version, bytes = tx:next(node), one.zxid, bytes + #one.id + #(one.data or "")
   end
-  if #found == 0 then return tx:wait(args.path .. "/members", directory) end
-  return { changes = found, version = version, lost = false }
+  if #found > 0 then return { changes = found, version = version, lost = false } end
+  return tx:wait(args.path .. "/members", directory, { within = is_open(tx, args.path) and LOOK_AGAIN_MS or nil })
 end
 
 return registry

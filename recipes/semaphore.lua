@@ -48,7 +48,7 @@ local function used(tx, path)
   local sum, more = tx:count(directories[1]), tx:first(path .. "/more")
   while more do
     directories[#directories + 1] = more
-    sum = sum + tx:count(more) * math.tointeger(tonumber(more:match("%d+$")))
+    sum = sum + tx:count(more) * math.tointeger(tonumber(more:match("%d+$", -20)))
     more = tx:next(more)
   end
   return sum, directories
