@@ -180,6 +180,7 @@ static const char watches[] =
     "\n"
     "    [2, \"nodes\", [zxid, watch, [[path, mzxid, data], ...], more]]\n"
     "\n"
+    "A page can be empty.\n"
     "The server sends the pages as fast as the client reads them. Parents come before their\n"
     "children. `mzxid` is the transaction that last changed the node's data. `data` is\n"
     "present if the watch has the option `value`.\n"
