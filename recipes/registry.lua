@@ -37,7 +37,7 @@ registry.about = { _declarations = 1, _doc = "Service discovery and group member
 local STATES <const> = { up = true, draining = true, down = true }
 local DATA_BYTES_MAX <const> = 4096 -- so that a page of members fits an answer
 local PAGE_MAX <const> = 200
-local PAGE_BYTES_AIM <const> = 700000 -- of changes, which leaves room for the rest of a transaction
+local PAGE_BYTES_MAX <const>, CHANGE_BYTES <const> = 1000000, 64 -- of a page of changes; of each beside its text
 local FUEL_KEPT <const> = 500000 -- for the rest of a call, after it has looked for members that are gone
 local LOOK_AGAIN_MS <const> = 10
 local LOOKED_MAX <const> = 1000 -- members that one call looks at
@@ -650,10 +650,16 @@ function registry.changes(tx, args)
   end
 
   local node, version, bytes = tx:next(string.format("%s/%020d~", directory, args.after)), 0, 0
-  while node and (#found < PAGE_MAX and bytes < PAGE_BYTES_AIM or tx:stat(node).czxid == version) do
+  local whole = 0 -- changes of earlier transactions
+  while node and (#found < PAGE_MAX or tx:stat(node).czxid == version) do
     local one <const> = describe_change(tx, node)
+    if one.zxid ~= version then whole = #found end
+    bytes = bytes + CHANGE_BYTES + #one.id + #(one.data or "")
+    if bytes > PAGE_BYTES_MAX and whole > 0 then
+      return { changes = table.move(found, 1, whole, 1, array {}), version = found[whole].zxid, lost = false }
+    end
     found[#found + 1] = one
-    node, version, bytes = tx:next(node), one.zxid, bytes + #one.id + #(one.data or "")
+    node, version = tx:next(node), one.zxid
   end
   if #found > 0 then return { changes = found, version = version, lost = false } end
   return tx:wait(args.path .. "/members", directory, { within = is_open(tx, args.path) and LOOK_AGAIN_MS or nil })
