@@ -75,7 +75,10 @@ static struct bytes refusal_of(struct resolver *r, const struct want *w, int cod
     struct buf *text = &r->created;
 
     buf_clear(text);
-    if (creates && code == ERR_NO_NODE && w->path.len <= PATH_BYTES_MAX) {
+    /* As in ZooKeeper, an invalid path can be reported as a missing parent. */
+    const bool has_parent = w->path.len > 1 && w->path.ptr[0] == '/';
+
+    if (creates && code == ERR_NO_NODE && has_parent && w->path.len <= PATH_BYTES_MAX) {
         buf_put_bytes_raw(text, path_parent(w->path));
         buf_put_bytes_raw(text, BYTES_LIT(", the parent of "));
     }

@@ -111,7 +111,13 @@ void answer_tree_touch(const struct job *j, struct kv_view *disk)
     const struct read_args args = read_args_of(j);
     struct buf nodes = { 0 };
 
-    if (path_check_long(args.path) == 0) (void) tree_page(disk, &args, 0, NULL, &nodes);
+    /* answer_node_read() reports such mistakes only later. */
+    if (path_check_long(args.path) != 0) return;
+    if (args.after.len > 0 &&
+        (path_check_long(args.after) != 0 || !path_is_within(args.after, args.path))) {
+        return;
+    }
+    (void) tree_page(disk, &args, 0, NULL, &nodes);
     buf_fini(&nodes);
 }
 

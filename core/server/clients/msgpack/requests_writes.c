@@ -110,7 +110,11 @@ int write_end(struct requests *q, struct rpc_values *v, struct request *r, struc
             "the request has too many operations: split it into smaller requests");
     r->wants = buf_bytes(&q->wants);
     job_build_write(j, r);
-    return 0;
+    if (j->body.len <= RPC_BYTES_MAX) return 0;
+    /* Encoding can enlarge a request: a float of 5 bytes may become an integer of 9. */
+    return requests_refuse(v, ERR_TOO_LARGE,
+                           "the request is too large in the server's encoding: send less "
+                           "data in one request");
 }
 
 /* --- writes with one op --- */
