@@ -10,6 +10,7 @@
 #include "tests/fuzz/requests/client.h"
 #include "tests/fuzz/requests/recipes.h"
 #include "tests/fuzz/requests/values.h"
+#include "tests/sim/server/front.h"
 
 enum {
     CLIENTS = 5,
@@ -162,6 +163,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     traffic = 0;
     choices_begin(size < STEP_BYTES ? defaults : data);
     start();
+    front_is_cold = one_in(4);
     for (size_t at = STEP_BYTES; at + STEP_BYTES <= size && is_within_budget();
          at += STEP_BYTES) {
         choices_begin(data + at);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "core/base/check.h"
+#include "core/jute/stored_acl.h"
 #include "core/machine/script.h"
 #include "core/rpc/spec.h"
 #include "core/server/clients/msgpack/protocol.h"
@@ -140,7 +141,18 @@ static void pack_list(struct buf *out, const struct client *c, char type)
         value_list(type == 'w' ? WATCH_MANY_MAX : MULTI_OPS_MAX, pack_element,
                    &(struct list_kind){ c, type }, &count);
 
-    pack_array(out, count);
+    /* The leader takes these two guards for a ZooKeeper write of an older release. */
+    const bool imitates = type == 'o' && one_in(8);
+
+    pack_array(out, count + (imitates ? 2 : 0));
+    if (imitates) {
+        pack_array(out, 2);
+        pack_cstr(out, "alive");
+        pack_uint(out, c->session);
+        pack_array(out, 2);
+        pack_cstr(out, "absent");
+        pack_cstr(out, STORED_ACL_ROOT);
+    }
     buf_put_bytes_raw(out, list);
 }
 

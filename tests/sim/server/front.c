@@ -265,17 +265,18 @@ struct driver_age driver_age(const struct driver *d)
 }
 
 /* What is applied lies in memory here. */
+bool front_is_cold;
+
 bool driver_is_cold(struct driver *d)
 {
     (void)d;
-    return false;
+    return front_is_cold;
 }
 
 bool driver_read_ahead(struct driver *d, const struct will_read *w, struct state_ahead *ahead)
 {
-    (void)d;
     (void)w;
-    (void)ahead;
+    if (ahead->read != NULL) ahead->read(ahead, driver_view(d));
     return false;
 }
 

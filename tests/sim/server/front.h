@@ -10,6 +10,7 @@ struct server;
 struct txn;
 
 extern const struct client_protocol *front_wire; /* what clients speak here */
+extern bool front_is_cold; /* requests prefetch what they will read, at once */
 
 void front_start(struct server *n); /* before its replica: it hears what that recalls */
 void front_end(struct server *n);
