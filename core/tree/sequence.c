@@ -5,6 +5,7 @@
 #include "core/base/errors.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_inside.h"
+#include "core/tree/tx_meter.h"
 
 /* The op is a touch only in its encoding, so it must not require a touch's permission. */
 void tx_append_sequence(struct tx *t, struct bytes path, uint64_t next)
@@ -63,7 +64,9 @@ int tx_raise_sequence(struct tx *t, struct bytes path, uint64_t next)
     if (err != 0) return err;
     if (!tx_find(t, path, &n)) return ERR_NO_NODE;
     if (n.owner != 0) return ERR_EPHEMERAL_PARENT;
-    if (n.created >= next) return 0;
+    tx_charge(t, cost_of_load(&n));
+    err = tx_check_cost(t, 0);
+    if (err != 0 || n.created >= next) return err;
     if (next > SEQUENCE_RAISE_MAX) {
         tx_why(t, "a sequence counter cannot be raised above %" PRIu64, SEQUENCE_RAISE_MAX);
         return ERR_TOO_LARGE;

@@ -80,6 +80,7 @@ static bool subtree_prefetch_holds(struct tx *t, const struct subtree_prefetch *
 {
     struct node n;
 
+    if (s->nodes == 0) return false; /* the top was created later, perhaps by this transaction */
     for (uint64_t i = 0; i < s->nodes; i++) {
         if (tx_gives_way(t)) return false;
         if (!node_find(&t->over.view, subtree_prefetch_path(s, i), &n) || n.pzxid > s->zxid) return false;
@@ -310,6 +311,7 @@ static int copy_each(struct subtree_copy *c, copy_each_fn each)
         const bool prefetches = c->work_max != UINT64_MAX;
 
         if (prefetches ? tree_walk_work(&w) > c->work_max : tx_gives_way(c->t)) err = ERR_PENDING;
+        if (n.owner != 0 && !c->admitted) tx_charge(c->t, cost_of_load(&n));
         if (err == 0 && !c->admitted) err = tx_check_cost(c->t, w.nodes * COST_OF_WALKED_NODE);
         if (err != 0 || n.owner != 0) continue;
         put_target(c, buf_bytes(&w.path));

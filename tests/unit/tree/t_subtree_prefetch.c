@@ -96,6 +96,32 @@ static void a_small_one_is_not_put_off(void)
     IS(prefetches.count, 0);
 }
 
+static void a_subtree_that_the_transaction_creates_is_copied_and_deleted(void)
+{
+    struct tx_deleted deleted = { 0 };
+    uint64_t nodes = 0;
+    int err = ERR_PENDING;
+    char path[32];
+
+    fresh_tree(0);
+    for (int attempt = 0; attempt < 3 && err == ERR_PENDING; attempt++) {
+        drop();
+        if (attempt > 0) prefetch();
+        IS(create("/new", 0), 0);
+        for (unsigned i = 0; i < 2 * STEP_NODES_MAX; i++) {
+            snprintf(path, sizeof path, "/new/%u", i);
+            if (create(path, 0) != 0) OK(false);
+        }
+        err = tx_copy(&t, BYTES_LIT("/new"), BYTES_LIT("/copy"), &nodes);
+        if (err == 0) err = tx_delete_tree(&t, BYTES_LIT("/new"), false, &deleted);
+        prefetches.wanted = err == ERR_PENDING;
+    }
+    IS(err, 0);
+    IS(nodes, 2 * STEP_NODES_MAX + 1);
+    IS(deleted.nodes, 2 * STEP_NODES_MAX + 1);
+    keep();
+}
+
 static void what_changes_meanwhile_goes_too(void)
 {
     struct tx_deleted deleted;
@@ -252,6 +278,7 @@ int main(void)
     subtree_prefetches_init(&prefetches, &state.view);
     TEST(a_large_delete_is_put_off_until_it_was_read_in_steps);
     TEST(a_small_one_is_not_put_off);
+    TEST(a_subtree_that_the_transaction_creates_is_copied_and_deleted);
     TEST(what_changes_meanwhile_goes_too);
     TEST(what_comes_meanwhile_is_no_less_a_part_of_it);
     TEST(one_that_is_too_large_is_refused_without_reading_it_all);

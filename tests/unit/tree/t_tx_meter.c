@@ -50,6 +50,30 @@ static void children_of_a_large_parent_are_limited_by_its_size(void)
     OK(t.why.len > 0);
 }
 
+static void a_sequence_counter_that_is_high_enough_still_costs_its_node(void)
+{
+    int count = 0;
+
+    fresh();
+    plant("/p", 0, 0);
+    enlarge("/p", MIB);
+    while (count < 1000 && tx_raise_sequence(&t, BYTES_LIT("/p"), 0) == 0) count++;
+    IS(count, TX_LOADED_BYTES_MAX / MIB);
+}
+
+static void a_copy_pays_for_the_ephemeral_nodes_that_it_skips(void)
+{
+    uint64_t nodes;
+
+    fresh();
+    plant("/p", 0, 0);
+    IS(tx_create(&t, BYTES_LIT("/p/e"), bytes_of(large, MIB), TX_EPHEMERAL, &created), 0);
+    keep_tx();
+    IS(tx_copy(&t, BYTES_LIT("/p"), BYTES_LIT("/q"), &nodes), 0);
+    IS(nodes, 1);
+    OK(t.cost >= TX_COST_MAX / TX_LOADED_BYTES_MAX * MIB);
+}
+
 static void a_full_multi_below_the_largest_parent_is_served(void)
 {
     fresh();
@@ -304,6 +328,8 @@ int main(void)
     for (size_t i = 0; i < sizeof large; i++) large[i] = (uint8_t) (i % 251);
     begin();
     TEST(children_of_a_large_parent_are_limited_by_its_size);
+    TEST(a_sequence_counter_that_is_high_enough_still_costs_its_node);
+    TEST(a_copy_pays_for_the_ephemeral_nodes_that_it_skips);
     TEST(a_full_multi_below_the_largest_parent_is_served);
     TEST(a_child_changes_the_counters_of_a_large_parent_and_not_its_data);
     TEST(a_joined_put_has_the_digest_of_a_whole_one);
