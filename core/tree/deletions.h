@@ -9,8 +9,9 @@
 #include "core/tree/node.h"
 
 struct deletions {
-    struct buf nodes; /* in the order of the ops */
+    struct buf nodes;
     struct buf acls;
+    bool is_sorted; /* by the first search, because most transactions have none */
 };
 
 void deletions_fini(struct deletions *d);
@@ -21,6 +22,6 @@ void deletions_add(struct deletions *d, struct bytes path, const struct node *n)
 
 /* `path` must point into the same ops, as the path of an event does. Finds the first deletion of
  * that path by this op or a later one, and fills in the czxid, aversion and ACL of `n`. */
-bool deletions_find(const struct deletions *d, struct bytes path, struct node *n);
+bool deletions_find(struct deletions *d, struct bytes path, struct node *n);
 
 #endif

@@ -65,7 +65,7 @@ struct job *job_new(struct jobs *t, struct conn *conn)
 void job_keep_body(struct jobs *t, struct job *j)
 {
     CHECK(j->held == 0);
-    j->held = j->body.len;
+    j->held = j->body.len + j->reply_bytes;
     t->bytes += j->held;
 }
 

@@ -93,6 +93,7 @@ struct job {
     };
     uint8_t drawn[KEY_SECRET_BYTES];      /* of a new user's key; 0: of none */
     struct early_error *refusal;          /* early_error.h; mostly NULL */
+    uint32_t reply_bytes; /* of a response that the body's size does not bound; held too */
     size_t held; /* of the body, here or at the replica, as jobs.bytes counts it */
     struct buf
         body; /* WRITE, CALL: request.h; else job_builders.h, or the wire's; at last its answer */

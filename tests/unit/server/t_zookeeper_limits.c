@@ -79,6 +79,25 @@ static void send_checks(uint32_t count)
     send_multi(&one, &ops);
 }
 
+static void the_response_to_a_rejected_multi_counts_as_in_flight(void)
+{
+    struct buf ops = { 0 };
+
+    begin();
+    const uint32_t server = scene_follower(world);
+    const struct jobs *jobs = &scene_node(world, server)->front->service.jobs;
+
+    join(&one, server);
+    scene_isolate(world, server);
+    for (int i = 0; i < 1000; i++) put_versioned(&ops, JUTE_DELETE, "/");
+    send_multi(&one, &ops);
+    for (int i = 0; i < 1000 && jobs->bytes == 0; i++) scene_run(world, 1);
+    OK(jobs->bytes >= 13000);
+    scene_mend(world);
+    OK(!multi_succeeds(&one));
+    end();
+}
+
 static void a_multi_has_up_to_16383_operations(void)
 {
     begin();
@@ -238,6 +257,7 @@ static void a_connection_is_closed_at_the_watch_after_its_limit(void)
 
 int main(void)
 {
+    TEST(the_response_to_a_rejected_multi_counts_as_in_flight);
     TEST(a_multi_has_up_to_16383_operations);
     TEST(a_count_in_steps_is_exact_while_nodes_move);
     TEST(pipelined_counts_see_earlier_writes_and_only_visible_nodes);

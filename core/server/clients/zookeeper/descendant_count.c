@@ -143,16 +143,33 @@ static void follow(struct zk_all *all, struct bytes path, int change)
     }
 }
 
+/* The work of follow() for one count. */
+static uint64_t follow_steps(struct bytes ops)
+{
+    uint64_t steps = 0;
+    struct op op;
+
+    for (struct reader r = reader_of(ops); reader_left(&r) > 0;) {
+        CHECK(op_decode(&r, &op) == 0);
+        if (op.kind == OP_CREATE || op.kind == OP_DELETE)
+            steps += 2 + op.path.len / WATCH_STEP_BYTES;
+    }
+    return steps;
+}
+
 void zk_counts_follow(struct zk_all *all, struct bytes ops)
 {
     struct reader r = reader_of(ops);
     struct op op;
 
+    if (list_empty(&all->counts)) return;
+    const uint64_t steps = follow_steps(ops);
+
     LIST_EACH_SAFE(at, after, &all->counts)
     {
         struct zk_count *n = CONTAINER_OF(at, struct zk_count, member);
 
-        if (!meter_afford(n->conn, ops.len / WATCH_STEP_BYTES, 0)) restart(n);
+        if (!meter_afford(n->conn, steps, 0)) restart(n);
     }
     while (!list_empty(&all->counts) && reader_left(&r) > 0) {
         CHECK(op_decode(&r, &op) == 0);

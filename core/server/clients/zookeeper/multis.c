@@ -69,6 +69,9 @@ static bool take_all(struct conn *c, struct multi *m, struct reader *r)
     return !r->bad;
 }
 
+/* Operations after a rejected one are not sent to the leader, but each gets a result. */
+enum { FAILED_OP_BYTES = 13 };
+
 void zk_multi_ask(struct job *j, struct bytes body)
 {
     struct reader r = reader_of(body);
@@ -82,6 +85,7 @@ void zk_multi_ask(struct job *j, struct bytes body)
     } else if (!zk_wants_send(j, &m.ops)) {
         zk_refuse_ask(j, JUTE_BAD_ARGUMENTS);
     } else {
+        if (m.note.error != 0) j->reply_bytes = m.note.count * FAILED_OP_BYTES;
         zk_reply_context_put(j->conn, &m.note, buf_bytes(&m.items));
     }
     buf_fini(&m.ops.wants);

@@ -167,7 +167,7 @@ static bool find_subject(struct conn *c, const struct event *e, uint64_t zxid,
                          struct node *n)
 {
     struct driver *d = c->service->driver;
-    const struct deletions *deletions = &driver_queries(d)->machine->deletions;
+    struct deletions *deletions = &driver_queries(d)->machine->deletions;
     const struct legacy_acls *legacy = &((struct zk_all *) c->all)->legacy_acls;
     const bool exists = e->kind != EVENT_DELETED && node_read(driver_view(d), e->path, n);
 
