@@ -7,6 +7,7 @@
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/buf_trim.h"
 #include "core/server/clients/dispatch.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/net/counters.h"
 
@@ -36,6 +37,9 @@ static size_t messages_take(struct conn *c, struct bytes in)
 {
     size_t used = 0, len = 0;
 
+    meter_begin(c->service);
+    const uint32_t began_ms = c->service->meter.began_cpu_ms;
+
     while (!c->closing && used < in.len && c->skips == 0 && may_take(c)) {
         if (c->parting_ms != 0) return in.len;
         const struct bytes rest = bytes_of(in.ptr + used, in.len - used);
@@ -50,6 +54,8 @@ static size_t messages_take(struct conn *c, struct bytes in)
         }
         if (conn_awaits_key_check(c)) break; /* the same message comes again */
         used += len;
+        if (meter_cpu_ms(&c->service->meter) - began_ms >= METER_SLICE_CPU_MS)
+            conn_spend(c, SHARE_SLICE_COST * SHARE_UNIT_BYTES);
     }
     return used;
 }

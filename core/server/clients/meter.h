@@ -27,6 +27,8 @@ enum {
     METER_DATA_BYTES = 128,     /* of a node that is loaded count as one step */
     METER_NAME_BYTES = 16,      /* of the path of a child that is found, likewise */
     METER_ORDINARY_READ_US = 100,
+    /* Ends a connection's slice even if its requests were not metered: two ticks of the CPU clock. */
+    METER_SLICE_CPU_MS = 20,
     METER_PAGE_NAMES_MIN = 32, /* the meter never shortens a page below this */
     METER_PIECE_STEPS = 1 << 18,
     METER_PAGE_STEPS = 1 << 20,

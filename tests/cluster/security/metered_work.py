@@ -83,6 +83,21 @@ def a_value_is_sent_once_to_a_connection_however_its_watches_alternate():
 
 
 @rule
+def requests_that_no_meter_counts_still_end_their_connections_slice():
+    own = "127.0.0.1:%d" % free_port()
+    server = Server("--id", "1", "--data", make_folder(), "--client", own, "--admin", "off")
+    server.wait_serving(own)
+    rules = "".join("allow read write /apps/team-%04d/config\n" % i for i in range(999))
+    with Connection(own, timeout=60) as c:
+        c.call("create", "/tidelock/access/users/role", rules.encode(), parents=True)
+        c.send_raw(pack([0, 99, "user.allow", ["role", "read /gone", {"remove": True}]]) * 1000)
+        for _ in range(1000):
+            c.receive()
+    server.end()
+    assert "an iteration of the event loop was slow" not in server.text(), server.text()
+
+
+@rule
 def a_page_without_data_ends_early_if_its_nodes_are_large():
     with Connection(address, timeout=60) as c:
         for i in range(150):

@@ -202,7 +202,7 @@ static void children_walk(struct kv_view *v, struct bytes parent, child_fn each,
     buf_fini(&path);
 }
 
-enum { INHERITED_BYTES_MAX = 2 << 20 };
+enum { CHECKED_BYTES_MAX = 2 << 20 };
 
 struct listed_key {
     struct bytes user;
@@ -214,7 +214,7 @@ struct listing {
     struct listed_key *at;
     size_t count, size;
     struct kv_view *view;
-    size_t inherited_bytes; /* the size of the inherited rules that were checked so far */
+    size_t checked_bytes; /* the size of the inherited rules that were checked so far */
     struct buf rows, keys, lines, path, problem;
     uint32_t rows_count;
     size_t next; /* The index of the next key in `at`, which is sorted by user name. */
@@ -257,7 +257,7 @@ static bool text_of(void *ctx, struct bytes user, struct bytes *text)
     path_join(&l->path, BYTES_LIT(ACCESS_USERS), user);
     if (!node_read(l->view, buf_bytes(&l->path), &n)) return false;
     *text = n.data;
-    l->inherited_bytes += n.data.len;
+    l->checked_bytes += n.data.len;
     return true;
 }
 
@@ -268,8 +268,9 @@ static bool check_rules(struct listing *l, struct bytes user, struct bytes text)
     const struct rules_source source = { .ctx = l, .text_of = text_of };
 
     /* Skip the check once the size limit is reached. Checking thousands of users with many
-     * inherited rules would block the event loop. */
-    if (l->inherited_bytes > INHERITED_BYTES_MAX) return true;
+     * rules would block the event loop. */
+    if (l->checked_bytes > CHECKED_BYTES_MAX) return true;
+    l->checked_bytes += text.len;
     return rules_check(text, user, &source, &l->problem);
 }
 
