@@ -87,6 +87,9 @@ static void set_options(struct rocks *r)
     rocksdb_block_based_options_set_filter_policy(
         t, rocksdb_filterpolicy_create_bloom_full(BLOOM_BITS)); /* now owned by `t` */
     rocksdb_block_based_options_set_format_version(t, ROCKS_TABLE_FORMAT);
+    /* Ends a block before a value that does not fit. A read of a small node would otherwise load
+     * its large neighbor too. The value 100 would turn this off. */
+    rocksdb_block_based_options_set_block_size_deviation(t, 99);
     rocksdb_options_set_block_based_table_factory(o, t);
     rocksdb_options_set_create_if_missing(o, 1);
     rocksdb_options_set_paranoid_checks(o, 1);

@@ -31,6 +31,8 @@ enum {
     /* The first seek sorts a layer, so many cells in near 10 ms. Only very small ones get that
      * numerous before they are due, and those are sorted as they come. */
     UNSORTED_CELLS_MAX = 32768,
+    /* Deletion marks have few bytes, and one seek may pass all that a layer holds. */
+    DIRTY_CELLS_MAX = 2 * UNSORTED_CELLS_MAX,
     AUDIT_MS = 24 * 3600 * 1000,
     /* While a write waits for room on the disk, so much may gather before all must be refused. */
     DIRTY_FULL = 4,
@@ -207,7 +209,8 @@ static void empty_behind(struct state *s)
 static void write_behind_when_due(struct state *s)
 {
     if (s->dirty.bytes >= DIRTY_GROWTH_MAX * s->config.dirty_bytes) empty_behind(s);
-    if (s->dirty.bytes >= s->config.dirty_bytes || s->flush_wanted) {
+    if (s->dirty.bytes >= s->config.dirty_bytes || s->dirty.count >= DIRTY_CELLS_MAX ||
+        s->flush_wanted) {
         if (freeze(s)) s->flush_wanted = false;
     }
 }

@@ -30,6 +30,25 @@ static void what_is_applied_comes_back_after_a_stop(void)
     state_close(s);
 }
 
+static void many_deletions_are_written_although_they_have_few_bytes(void)
+{
+    char key[16];
+
+    scratch_wipe(dir);
+    configure();
+    config.dirty_bytes = 64 << 20;
+    reopen();
+    for (slot = 1; slot <= 100; slot++) {
+        for (int i = 0; i < 1000; i++) {
+            snprintf(key, sizeof key, "n/%d", 1000 * (int) slot + i);
+            kv_delete(state_applied(s), bytes_str(key), slot);
+        }
+        state_turn(s, slot);
+    }
+    OK(state_applied(s)->count < 50000);
+    state_close(s);
+}
+
 static void a_cell_is_found_wherever_it_lies(void)
 {
     fresh();
@@ -490,6 +509,7 @@ int main(void)
     rng_init(&rng, tap_seed(20260303));
     if (!rig_begin("t_state")) return 1;
     TEST(what_is_applied_comes_back_after_a_stop);
+    TEST(many_deletions_are_written_although_they_have_few_bytes);
     TEST(a_cell_is_found_wherever_it_lies);
     TEST(a_key_that_was_absent_is_seen_when_it_is_written);
     TEST(flushed_names_the_slot_that_is_on_disk);
