@@ -13,7 +13,7 @@ struct family {
 
 struct kv_gaps {
     uint64_t seed;
-    struct family *families; /* FAMILIES_MAX of them; what nobody touched costs no memory */
+    struct family *families[FAMILIES_MAX]; /* allocated on first use */
     /* Which places are somebody's. Each change of a key asks, mostly for one that is not:
      * these few bytes are at hand, where the places are far away in memory. */
     uint64_t settled[FAMILIES_MAX / 64];
@@ -25,11 +25,10 @@ struct kv_gaps *gaps_new(uint64_t seed)
     struct kv_gaps *g = mem_zalloc(sizeof *g);
 
     g->seed = seed;
-    g->families = mem_zalloc(FAMILIES_MAX * sizeof *g->families);
     return g;
 }
 
-static void family_fini(struct family *f)
+static void family_free(struct family *f)
 {
     buf_fini(&f->name);
     buf_fini(&f->end);
@@ -37,14 +36,15 @@ static void family_fini(struct family *f)
         buf_fini(&f->gaps[i].low.key);
         buf_fini(&f->gaps[i].high.key);
     }
+    free(f);
 }
 
 void gaps_free(struct kv_gaps *g)
 {
     if (g == NULL) return;
-    for (size_t i = 0; i < FAMILIES_MAX; i++)
-        family_fini(&g->families[i]);
-    free(g->families);
+    for (size_t i = 0; i < FAMILIES_MAX; i++) {
+        if (g->families[i] != NULL) family_free(g->families[i]);
+    }
     free(g);
 }
 
@@ -87,7 +87,7 @@ static inline struct family *family_of(const struct kv_gaps *g, struct bytes key
     const struct bytes name = g->count == 0 ? (struct bytes){ 0 } : name_of(key);
     const size_t place = name.len == 0 ? 0 : place_of(g, name);
 
-    return name.len > 0 && is_settled(g, place) ? &g->families[place] : NULL;
+    return name.len > 0 && is_settled(g, place) ? g->families[place] : NULL;
 }
 
 /* Both directions begin strictly beyond `from`, so that may be the end that they leave. */
@@ -123,7 +123,9 @@ static void end_set(struct kv_end *end, struct bytes key, enum kv_end_kind kind)
 static struct family *settle(struct kv_gaps *g, struct bytes name)
 {
     const size_t place = place_of(g, name);
-    struct family *f = &g->families[place];
+
+    if (g->families[place] == NULL) g->families[place] = mem_zalloc(sizeof(struct family));
+    struct family *f = g->families[place];
 
     CHECK(name.len > 0);
     if (!is_settled(g, place))
@@ -192,7 +194,7 @@ void gaps_deleted(struct kv_gaps *g, struct bytes key)
 void gaps_each(const struct kv_gaps *g, gaps_each_fn each, void *ctx)
 {
     for (size_t i = 0; i < FAMILIES_MAX; i++) {
-        const struct family *f = &g->families[i];
+        const struct family *f = g->families[i];
 
         for (size_t k = 0; is_settled(g, i) && k < GAPS_COUNT; k++) {
             if (f->gaps[k].known) each(ctx, &f->gaps[k]);
