@@ -46,7 +46,7 @@ static void *clock_run(void *unused)
                                   (uint32_t) (ms < TICK_MS_MAX ? ms : TICK_MS_MAX),
                                   memory_order_relaxed);
         last_ms = now_ms;
-        preempt_poll();
+        preempt_poll((uint32_t) (ms < TICK_MS_CPU ? ms : TICK_MS_CPU) * 1000000);
     }
     return unused;
 }

@@ -61,6 +61,7 @@ enum {
     HOST_DEPTH_MAX = 8,      /* recipes that call each other */
     HOST_RUN_FUEL = 200,     /* what any run costs a turn beside its own fuel: near 2 us */
     HOST_PAGES_FUEL = 10000, /* the same, when the recipe's data is put back by the page */
+    HOST_SOURCE_BYTES_OF_FUEL = 128, /* of a source that a run compares or hashes */
     HOST_BINDINGS_MAX = SCRIPT_BINDINGS_MAX,
     HOST_RECORDS_MAX = 1024, /* functions with statistics; a later one has none, unless it
                               * exceeds its budget */

@@ -75,10 +75,11 @@ void about_load_library(lua_State *L)
     for (uint32_t i = added.first; i < added.first + added.count; i++) {
         const char *name = schema_name(schema, schema_function_at(schema, i)->name);
 
+        lua_pushstring(L, name);
         lua_getfield(L, library, name);
         lua_pushinteger(L, i);
         lua_pushcclosure(L, call_checked, 2);
-        lua_setfield(L, -2, name);
+        sandbox_set_entry(L, library + 1);
     }
     lua_replace(L, library);
 }

@@ -159,6 +159,7 @@ bool record_rests(const struct host_record *r, const struct script_call *call,
     if (t == NULL) return false;
     left = t->rests_until_ms - facts->clock_ms;
     if (left <= 0 || t->source != hash_bytes(facts->source, 0)) return false;
+    out->fuel = facts->source.len / HOST_SOURCE_BYTES_OF_FUEL;
     snprintf(text, sizeof text,
              "%.*s exceeded its resource budget %d times and is throttled: "
              "retry in %" PRId64 " ms",

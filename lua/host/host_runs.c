@@ -308,12 +308,12 @@ uint64_t fuel_spent(const struct sandbox *b, uint64_t fuel_first)
 /* What the system does for large recipes is the turn's, not the run's. */
 static uint64_t pages_fuel(const struct recipe_state *s)
 {
-    enum { FREE_BYTES = 64 << 10, BYTES_OF_FUEL = 128 };
+    enum { FREE_BYTES = 64 << 10 };
     /* Each run compares the sources with those that its state was compiled from. */
     const size_t compared = (s->built_in == NULL ? s->source.len : 0) + s->libraries.len;
 
     return (s->sandbox.heap.shelf.is_frozen ? HOST_PAGES_FUEL : 0) +
-           (compared > FREE_BYTES ? compared / BYTES_OF_FUEL : 0);
+           (compared > FREE_BYTES ? compared / HOST_SOURCE_BYTES_OF_FUEL : 0);
 }
 
 /* A function that a recipe called waits: its error value says so. */
@@ -366,6 +366,7 @@ enum sandbox_over run_frame(struct host_frame *f, struct script_result *out,
     uint64_t fuel_first;
     int status;
 
+    sandbox_timing_begin(&f->run.host->budget);
     if (around == NULL) {
         sandbox_refill(b);
         sandbox_limit(b, c.call->fuel_max);
@@ -394,7 +395,10 @@ enum sandbox_over run_frame(struct host_frame *f, struct script_result *out,
     f->state->load_fuel = 0;
     f->state->running = false;
     over = b->over;
+    const uint64_t fuel_left = fuel_first - fuel_spent(b, fuel_first);
+
     recipe_state_settle(f->state);
+    out->fuel += sandbox_timing_end(&f->run.host->budget, out->fuel, fuel_left);
     return over;
 }
 

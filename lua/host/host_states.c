@@ -120,6 +120,18 @@ static void cache_trim_versions(struct lua_host *h, struct bytes name)
     }
 }
 
+/* A state that is not kept is large, and is closed only after a run. If its run was rejected, it
+ * stays open until the next such state is loaded. */
+static void cache_remove_unkept(struct lua_host *h)
+{
+    LIST_EACH_SAFE(at, after, &h->states_by_use)
+    {
+        struct recipe_state *s = CONTAINER_OF(at, struct recipe_state, by_use);
+
+        if (!s->running && !s->sandbox.is_kept) cache_remove(h, s);
+    }
+}
+
 static void cache_add(struct lua_host *h, struct recipe_state *s)
 {
     const struct bytes name = bytes_str(s->name);
@@ -127,6 +139,7 @@ static void cache_add(struct lua_host *h, struct recipe_state *s)
     cache_trim_versions(h, name);
     s->bytes = sizeof *s + s->source.cap + s->libraries.cap + s->schema.types.cap;
     if (s->sandbox.is_kept) s->bytes += heap_kept_bytes(&s->sandbox.heap);
+    else cache_remove_unkept(h);
     h->states_bytes += s->bytes;
     LIST_EACH_SAFE(at, after, &h->states_by_use)
     {

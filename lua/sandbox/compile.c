@@ -10,7 +10,7 @@ enum { PIECE_BYTES = 512 };
 struct pieces {
     struct bytes rest;
     struct compile_meter *meter;
-    uint64_t cpu_us_max, checked_us;
+    uint64_t cpu_us_max;
     bool too_slow;
 };
 
@@ -18,8 +18,8 @@ static void measure(struct pieces *p)
 {
     const uint64_t now_us = os_us(CLOCK_THREAD_CPUTIME_ID);
 
-    p->meter->cpu_us += now_us - p->checked_us;
-    p->checked_us = now_us;
+    p->meter->cpu_us += now_us - p->meter->piece_began_us;
+    p->meter->piece_began_us = now_us;
 }
 
 static uint64_t allowed_us(const struct pieces *p)
@@ -52,11 +52,19 @@ int compile_text(lua_State *L, const char *title, struct bytes source, uint64_t 
 {
     struct pieces p = { .rest = source, .meter = meter, .cpu_us_max = 1000 * cpu_ms_max };
 
-    if (cpu_ms_max != 0) p.checked_us = os_us(CLOCK_THREAD_CPUTIME_ID);
+    if (cpu_ms_max != 0) meter->piece_began_us = os_us(CLOCK_THREAD_CPUTIME_ID);
     const int status = lua_load(L, next_piece, &p, title, "t");
 
     if (cpu_ms_max != 0) measure(&p);
+    meter->piece_began_us = 0;
     return p.too_slow ? COMPILE_TOO_SLOW : status;
+}
+
+bool compile_is_stalling(const struct compile_meter *meter, uint64_t cpu_ms_max)
+{
+    const uint64_t began_us = meter->piece_began_us;
+
+    return began_us != 0 && os_us(CLOCK_THREAD_CPUTIME_ID) - began_us > 1000 * cpu_ms_max;
 }
 
 static bool is_in_word(uint8_t c)

@@ -22,6 +22,7 @@ static struct {
     pthread_t thread;
     const struct thread_calls *calls;
     unsigned polled_edges;
+    atomic_uint interval_ns;
 } target;
 
 static void count_edge(void)
@@ -78,10 +79,16 @@ void preempt_enable(void)
     CHECK(pthread_sigmask(SIG_UNBLOCK, &set, NULL) == 0);
 }
 
-void preempt_poll(void)
+uint32_t preempt_delay_ns(void)
+{
+    return atomic_load(&target.interval_ns);
+}
+
+void preempt_poll(uint32_t interval_ns)
 {
     const unsigned edges = atomic_load_explicit(&target.calls->edges, memory_order_relaxed);
 
+    atomic_store(&target.interval_ns, interval_ns);
     if (edges % 2 == 1 && edges == target.polled_edges)
         (void) pthread_kill(target.thread, PREEMPT_SIGNAL);
     target.polled_edges = edges;

@@ -11,6 +11,7 @@
 
 #include <signal.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 /* A timer of type ITIMER_PROF can take the place of preempt_poll() in a single-threaded program. */
 enum { PREEMPT_SIGNAL = SIGPROF };
@@ -30,7 +31,10 @@ int preempt_call(struct preemptible_call *call);
 /* Installs the signal handler, and makes the calling thread the target of preempt_poll(). */
 void preempt_enable(void);
 /* Another thread calls this regularly. It signals the target if the target is still in the same
- * outermost call as at the previous poll, so short calls and other code get no signal. */
-void preempt_poll(void);
+ * outermost call as at the previous poll, so short calls and other code get no signal.
+ * `interval_ns`: the CPU time that the target has used since that poll, at least. */
+void preempt_poll(uint32_t interval_ns);
+/* How long a call has already run when it gets its first signal, at least. */
+uint32_t preempt_delay_ns(void);
 
 #endif

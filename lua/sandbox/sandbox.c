@@ -74,7 +74,9 @@ static bool has_run_for(struct sandbox *s, uint64_t limit_ns)
     const uint64_t now = slow_time_read_cpu_ns() + 1;
 
     s->stall_tick_ns = tick_ns;
-    if (s->stall_first_ns == 0) s->stall_first_ns = now;
+    if (s->stall_first_ns == 0) {
+        s->stall_first_ns = now - (s->is_check_due ? preempt_delay_ns() : 0);
+    }
     return now > s->stall_first_ns + limit_ns; /* a signal may have started the clock after `now` */
 }
 
@@ -383,6 +385,8 @@ static bool must_leave(struct preemptible_call *call)
 
     s->is_check_due = true;
     if (!s->is_preemptible) return false;
+    if (s->compiled.piece_began_us != 0)
+        return compile_is_stalling(&s->compiled, s->budget.cpu_ms_max);
     if (s->is_overdue) return true;
     s->is_overdue = is_stalling(s);
     if (s->is_overdue) lua_sethook(s->lua, hook, LUA_MASKCOUNT, 1);
@@ -413,7 +417,8 @@ static int call_preemptibly(struct sandbox *s, int arguments)
     CHECK(open_state(s));
     lua_settop(s->lua, 2);
     s->fuel = 0;
-    s->over = SANDBOX_TIME;
+    s->over = s->compiled.piece_began_us != 0 ? SANDBOX_COMPILE_TIME : SANDBOX_TIME;
+    s->compiled.piece_began_us = 0;
     return LUA_ERRRUN;
 }
 
@@ -444,21 +449,41 @@ void sandbox_set_entry(lua_State *L, int table)
     sandbox_set_preemptible(sandbox_of(L), was);
 }
 
-/* A call that has taken a part of the time at which it would stall costs at least that part of the
- * fuel. The call itself does not fail for it. */
-static int call_timed(struct sandbox *s, int arguments)
+/* The time that one unit of fuel stands for. */
+static uint64_t fuel_ns_of(const struct sandbox_budget *b)
 {
-    const uint64_t fuel = s->fuel, stall_ns = stall_ns_of(&s->budget);
+    return stall_ns_of(b) / b->fuel_max;
+}
 
-    if (stall_ns <= s->budget.fuel_max) return lua_pcall(s->lua, arguments, 0, 1);
-    const uint64_t fuel_ns = stall_ns / s->budget.fuel_max;
+static bool is_timed(const struct sandbox_budget *b)
+{
+    return stall_ns_of(b) > b->fuel_max;
+}
 
-    slow_time_begin();
-    const int status = call_preemptibly(s, arguments);
-    const uint64_t spent = fuel > s->fuel ? fuel - s->fuel : 0;
+void sandbox_timing_begin(const struct sandbox_budget *b)
+{
+    if (is_timed(b)) slow_time_begin();
+}
+
+uint64_t sandbox_timing_end(const struct sandbox_budget *b, uint64_t spent, uint64_t left)
+{
+    if (!is_timed(b)) return 0;
+    const uint64_t fuel_ns = fuel_ns_of(b);
     const uint64_t slow_ns = slow_time_end_ns((spent + CALL_FUEL) * fuel_ns);
 
-    if (slow_ns > 0) s->fuel -= slow_ns / fuel_ns < s->fuel ? slow_ns / fuel_ns : s->fuel;
+    if (slow_ns == 0) return 0;
+    return slow_ns / fuel_ns < left ? slow_ns / fuel_ns : left;
+}
+
+static int call_timed(struct sandbox *s, int arguments)
+{
+    const uint64_t fuel = s->fuel;
+
+    if (!is_timed(&s->budget)) return lua_pcall(s->lua, arguments, 0, 1);
+    slow_time_begin();
+    const int status = call_preemptibly(s, arguments);
+
+    s->fuel -= sandbox_timing_end(&s->budget, fuel > s->fuel ? fuel - s->fuel : 0, s->fuel);
     return status;
 }
 
@@ -502,7 +527,10 @@ static void push_compiled(lua_State *L, const char *name, struct bytes source,
         luaL_error(L, "%s: a source may contain the words `goto` and `break` at most %d times: "
                       "move some of its code into a library", name, COMPILE_JUMPS_MAX);
     }
-    int status = compile_text(L, title, source, cpu_ms_max, &s->compiled);
+    const bool was = sandbox_set_preemptible(s, cpu_ms_max != 0);
+    const int status = compile_text(L, title, source, cpu_ms_max, &s->compiled);
+
+    sandbox_set_preemptible(s, was);
     const uint64_t chain = status == LUA_OK ? field_chains_longest(source) : 0;
 
     slow_time_explain(os_ns(CLOCK_MONOTONIC) - began_ns);
@@ -581,10 +609,13 @@ void sandbox_keep(struct sandbox *s)
     s->lua_kept = s->lua;
 }
 
+enum { SCRATCH_IDLE_MAX = 4 << 10 }; /* the recipe cache does not count this buffer */
+
 void sandbox_restore(struct sandbox *s)
 {
     CHECK(s->is_kept);
     heap_restore(&s->heap);
+    if (s->scratch.cap > SCRATCH_IDLE_MAX) buf_fini(&s->scratch);
     s->memory = s->memory_kept;
     s->lua = s->lua_kept;
     s->over = s->refused = SANDBOX_WITHIN;

@@ -18,7 +18,7 @@
  *       state's memory is the same, byte for byte (heap.h).
  *   B4  A signal leaves a run only while the sandbox is *preemptible*: while the running code
  *       changes nothing but the state's own memory, and holds no lock of the C library. Recipe
- *       code and Lua's libraries are preemptible. The allocator, the hook and whatever runs
+ *       code, Lua's compiler and its libraries are preemptible. The allocator, the hook and what runs
  *       through sandbox_call_host() are not.
  *
  * The caller's duty: every Lua call stands inside sandbox_call(), conversions included. */
@@ -156,6 +156,12 @@ void sandbox_set_entry(lua_State *L, int table);
 /* Pays for work done in C; raises when the fuel does not last. After a signal it also checks for a
  * stall, so a C loop that pays at each step is limited even where its steps are slower than they seem. */
 void sandbox_charge(lua_State *L, uint64_t fuel);
+
+/* Work that has taken a part of the time at which a run would stall costs at least that part of the
+ * fuel (slow_time.h), but does not fail for it. The end returns the fuel to add to `spent`, at most
+ * `left`. sandbox_call() times itself; a host can time the work around it too. */
+void sandbox_timing_begin(const struct sandbox_budget *b);
+uint64_t sandbox_timing_end(const struct sandbox_budget *b, uint64_t spent, uint64_t left);
 
 /* The remaining fuel, but no larger a share of the budget than is left of the CPU time. */
 uint64_t sandbox_fuel_left(struct sandbox *s);

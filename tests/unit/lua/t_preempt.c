@@ -45,12 +45,30 @@ static void a_slow_instruction_is_left_wherever_recipe_code_runs(void)
     OK(is_left("h", FULL_TABLE "t[-1] = 1"));
     bench_recipe_put(&b, "h", bytes_str("local g = require 'g' return { f = g.f }"));
     OK(is_left("g", FULL_TABLE "t[-1] = 1"));
+    OK(is_left("g", "about = { _declarations = 1, type = {}, select = {} } "
+                    "for i = 1, 32766 do _ENV[i * 65535] = true end return _ENV"));
     bench_recipe_put(
         &b, "h", bytes_str("return { f = function(tx) pcall(tx.call, tx, 'g.f') end }"));
     bench_recipe_put(&b, "g",
                      bytes_str("return { f = function() " FULL_TABLE "t.a = 1 end }"));
     OK(has(bench_text(&b, bench_call(&b, 1, "h.f", "{}")), "over_budget: time"));
     honest();
+    bench_fini(&b);
+}
+
+static void the_compiler_is_left_when_it_rehashes_colliding_constants(void)
+{
+    struct buf source = { 0 };
+
+    begin(100);
+    buf_put_text(&source, "return {");
+    for (uint64_t i = 2; i < 32778; i++)
+        buf_printf(&source, "%llu,", (unsigned long long) (i * 65535));
+    buf_put_text(&source, "}");
+    bench_recipe_put(&b, "h", buf_bytes(&source));
+    OK(has(bench_text(&b, bench_call(&b, 1, "h.f", "{}")), "over_budget"));
+    honest();
+    buf_fini(&source);
     bench_fini(&b);
 }
 
@@ -103,7 +121,7 @@ struct counted_call {
 static int poll_in_call(struct preemptible_call *call)
 {
     for (int i = 0; i < CONTAINER_OF(call, struct counted_call, call)->polls; i++)
-        preempt_poll();
+        preempt_poll(0);
     return 0;
 }
 
@@ -167,6 +185,7 @@ int main(void)
     TEST(only_a_call_that_spans_two_polls_gets_a_signal);
     preemption_begin();
     TEST(a_slow_instruction_is_left_wherever_recipe_code_runs);
+    TEST(the_compiler_is_left_when_it_rehashes_colliding_constants);
     TEST(a_recipe_that_was_left_works_again_and_has_written_nothing);
     TEST(a_slow_loop_of_the_host_ends_by_the_clock);
     TEST(signals_at_random_moments_corrupt_nothing);

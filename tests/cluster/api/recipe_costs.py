@@ -1,0 +1,69 @@
+"""recipe_costs.py -- what a recipe makes the host do outside its function is bounded too.
+
+Method: one server for each rule. The rules check fuel and resident memory, but no elapsed time.
+"""
+import contextlib
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from tidelock import (Connection, Refused, Server, begin, free_port, make_folder,  # noqa: E402
+                      memory_kb, refusal, rule, run, same)
+
+begin(120)
+
+
+@contextlib.contextmanager
+def serving(recipes):
+    address = "127.0.0.1:%d" % free_port()
+    server = Server("--id", "1", "--data", make_folder(), "--client", address, "--admin", "off")
+    server.wait_serving(address)
+    with Connection(address, timeout=60) as c:
+        for name, source in recipes.items():
+            c.call("create", "/tidelock/recipes/" + name, source.encode(), parents=True)
+        yield c, server.pid
+    server.end()
+
+
+@rule
+def large_states_whose_run_is_rejected_do_not_pile_up():
+    large = """local s, kept = ("x"):rep(1000):rep(500), {}
+        for i = 1, 9 do kept[i] = s .. i end
+        return { f = function() return #kept end }"""
+    outer = """return { f = function(tx, name)
+        while tx:fuel() > 5000 do local s = ("x"):rep(1000):rep(10) end
+        return tx:call(name .. ".f", {}) end }"""
+    recipes = {"large%d" % i: large for i in range(40)}
+    with serving(dict(recipes, outer=outer)) as (c, pid):
+        before = memory_kb(pid)
+        for name in recipes:
+            same(refusal(c, "query", "outer.f", name), "over_budget")
+        assert memory_kb(pid) - before < 64 << 10, memory_kb(pid) - before
+        same(c.call("query", "large0.f", {})["value"], 9)
+
+
+@rule
+def cached_states_keep_no_large_buffers():
+    source = 'return { f = function() return #json.encode(("x"):rep(1000):rep(900)) end }'
+    recipes = {"encodes%d" % i: source for i in range(150)}
+    with serving(recipes) as (c, pid):
+        before = memory_kb(pid)
+        for name in recipes:
+            same(c.call("query", name + ".f", {})["value"], 900002)
+        assert memory_kb(pid) - before < 64 << 10, memory_kb(pid) - before
+
+
+@rule
+def converting_an_error_costs_fuel():
+    source = """local t = {} for i = 1, 600 do t[i] = 1 / (i + 0.3) end
+        t[#t + 1] = type
+        return { f = function() error(t) end }"""
+    with serving({"fails": source}) as (c, _):
+        for number in [c.send("call", "fails.f", {}) for _ in range(300)]:
+            with contextlib.suppress(Refused):
+                c.answer(number)
+        stats, = c.call("recipe.stats")["functions"]
+        assert stats["fuel"] // stats["runs"] > 2000, stats
+
+
+run()
