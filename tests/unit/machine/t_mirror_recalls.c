@@ -98,6 +98,32 @@ static uint64_t acquire(uint64_t session, uint64_t timeout_ms)
 
 #define TICKET "/m/queue/w-0000000000"
 
+static void a_large_write_keeps_its_prefetch_while_it_waits(void)
+{
+    const struct want delete = { .kind = WANT_DELETE_TREE, .path = BYTES_LIT("/m") };
+    int wakes = 0;
+
+    begin_enabled();
+    for (unsigned i = 0; i < 2 * STEP_NODES_MAX; i++) {
+        rig_create(&g, none, "/m/n", TX_SEQUENTIAL);
+        rig_settle(&g);
+    }
+    lease();
+    rig_want(&g, id(a, 1), &delete);
+    for (int turn = 0; turn < 100; turn++) {
+        IS(g.code, ERR_PENDING);
+        if (!resolver_prefetch_subtree(g.resolver)) continue;
+        wakes++;
+        rig_want(&g, id(a, 1), &delete);
+    }
+    IS(wakes, 1);
+    acknowledge();
+    rig_want(&g, id(a, 1), &delete);
+    rig_settle(&g);
+    OK(!rig_exists(&g, "/m"));
+    end();
+}
+
 static void a_write_waits_for_the_acknowledgement(void)
 {
     begin_enabled();
@@ -417,6 +443,7 @@ static void invalid_entries_from_an_earlier_level_are_ignored(void)
 
 int main(void)
 {
+    TEST(a_large_write_keeps_its_prefetch_while_it_waits);
     TEST(a_write_waits_for_the_acknowledgement);
     TEST(a_silent_holder_delays_a_write_by_one_lease);
     TEST(no_lease_is_granted_before_a_write_is_applied);

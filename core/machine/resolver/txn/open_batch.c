@@ -96,7 +96,7 @@ bool try_end(struct resolver *r)
     r->trying = r->io_budget.gave_way = false;
     r->tx.prefetches = NULL; /* what the caller adds is not put off */
     r->tx.io_budget = NULL;
-    r->prefetches.wanted = put_off; /* those that it has used are kept for its next try */
+    r->prefetches.wanted = put_off || r->awaits_recall; /* keeps them for its next try */
     subtree_prefetches_end(&r->prefetches);
     const bool awaits_recall = r->awaits_recall;
 
