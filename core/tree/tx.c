@@ -389,12 +389,17 @@ static int resolve_name(struct tx *t, struct bytes path, unsigned flags,
     return tx_check_sorts_last(t, buf_bytes(created), strlen(number));
 }
 
+/* A session whose end has begun has a timeout of 0, after the version byte (core/session/session.h). */
 static bool session_is_alive(struct tx *t, uint64_t id)
 {
     uint8_t room[KV_ID_KEY_BYTES];
     struct bytes value;
 
-    return id != 0 && kv_get(&t->over.view, kv_id_key(room, 's', id), &value);
+    if (id == 0 || !kv_get(&t->over.view, kv_id_key(room, 's', id), &value)) return false;
+    struct reader cell = reader_of(value);
+
+    (void) read_u8(&cell);
+    return read_u64(&cell) != 0;
 }
 
 /* What is missing above a new node. */

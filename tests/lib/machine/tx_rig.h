@@ -17,12 +17,12 @@ static struct buf created;
 static struct tree_tally tally; /* of `state`, if the test keeps it: keep_tx() */
 static uint64_t clock_ms;       /* the service's, for the transactions to come */
 
-/* The tree asks no more of a session than that its cell is there. */
+/* The tree asks no more of a session than that its cell is there, with a timeout. */
 static inline void put_session(struct kv_overlay *o, uint64_t id)
 {
     uint8_t room[KV_ID_KEY_BYTES];
 
-    kv_put(o, kv_id_key(room, 's', id), BYTES_LIT("alive"), 0);
+    kv_put(o, kv_id_key(room, 's', id), BYTES_LIT("\1is alive"), 0);
 }
 
 static inline void begin_tx(uint64_t zxid)

@@ -319,7 +319,7 @@ void bench_session_open(struct recipe_bench *b, uint64_t id)
 {
     uint8_t room[KV_ID_KEY_BYTES];
 
-    kv_put(&b->state, kv_id_key(room, 's', id), BYTES_LIT(""), b->zxid);
+    kv_put(&b->state, kv_id_key(room, 's', id), BYTES_LIT("\1is alive"), b->zxid);
 }
 
 /* The first node of the session, into `path`. */

@@ -214,6 +214,15 @@ static void an_ephemeral_needs_a_live_session(void)
     IS(t.ops_count, 1);
 }
 
+static void a_session_whose_end_has_begun_gets_no_ephemeral(void)
+{
+    uint8_t room[KV_ID_KEY_BYTES];
+
+    fresh();
+    kv_put(&t.over, kv_id_key(room, 's', SESSION), BYTES_LIT("\1\0\0\0\0\0\0\0\0"), 0);
+    IS(create("/e", TX_EPHEMERAL), ERR_SESSION_EXPIRED);
+}
+
 static void an_ephemeral_has_no_children(void)
 {
     fresh();
@@ -517,6 +526,7 @@ static void test_creates(void)
     TEST(a_sequence_number_beside_a_taken_name_is_refused);
     TEST(an_ephemeral_belongs_to_the_session_that_created_it);
     TEST(an_ephemeral_needs_a_live_session);
+    TEST(a_session_whose_end_has_begun_gets_no_ephemeral);
     TEST(an_ephemeral_has_no_children);
     TEST(the_parents_of_an_ephemeral_are_not_ephemeral);
 }
