@@ -75,6 +75,8 @@ static void run_script(struct queries *q, const struct query *query)
     q->tx.read_only = true;
     q->tx.io_budget = &q->io_budget;
     q->tx.who = who;
+    q->tx.work = &q->work;
+    q->work = 0;
     q->tx.by = query->by;
     q->tx.tally = m->tally;
     q->tx.zxid = m->zxid;
@@ -82,7 +84,7 @@ static void run_script(struct queries *q, const struct query *query)
     q->tx.clock_ms = service_clock_ms(&m->clock, m->clock_ms);
     script_result_clear(&q->out);
     call_auth_run(q->scripts, &q->permissions, &call, &q->tx, &q->out);
-    q->fuel += q->out.fuel + io_budget_cost_us(&q->io_budget) * FUEL_OF_A_US;
+    q->fuel += q->out.fuel + q->work * FUEL_OF_WORK + io_budget_cost_us(&q->io_budget) * FUEL_OF_A_US;
     CHECK(q->tx.ops_count == 0 && q->tx.over.count == 0); /* Q1 */
     if (who != NULL && who->denied != 0 && !who->only_notes) script_result_deny(&q->out, who);
 }

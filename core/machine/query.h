@@ -35,7 +35,10 @@ struct queries {             /* work space, and what this turn has spent */
     struct script_result out;
     struct buf message;
     uint64_t fuel;
+    uint64_t work; /* of the run at hand, such as compiling: tx.work */
 };
+
+enum { FUEL_OF_WORK = 20 * FUEL_OF_A_US };
 
 void queries_init(struct queries *q, struct scripts *scripts, struct machine *machine,
                   uint64_t seed);

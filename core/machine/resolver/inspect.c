@@ -283,6 +283,7 @@ bool resolver_explain(struct resolver *r, const struct query *query, struct expl
     viewer.args = query->args;
     out->steps.viewer = &viewer;
     r->tx.io_budget = &io_budget;
+    r->tx.work = &out->work;
     r->steps = &out->steps;
     run(r, query);
     r->steps = NULL;

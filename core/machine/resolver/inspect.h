@@ -46,6 +46,7 @@ struct explained {
      * `paths`. */
     struct buf woken;
     uint64_t fuel;
+    uint64_t work; /* that a real call would not pay as fuel: tx.work */
 };
 /* Predicts the effects of a call. Zero `out` first, and release it with explained_fini(). A
  * follower uses the applied state and reports no woken calls. Returns false if the run was

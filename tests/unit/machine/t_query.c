@@ -89,6 +89,26 @@ static void it_sees_the_applied_state_and_nothing_that_is_only_resolved(void)
     end();
 }
 
+static void compiling_counts_toward_the_iteration(void)
+{
+    struct buf source = { 0 };
+
+    begin();
+    put("return 1");
+    buf_put_text(&source, "return { f = function() return 2 end } --");
+    while (source.len < 200000) buf_put_u8(&source, '-');
+    buf_put_u8(&source, 0);
+    rig_set(&rig, (struct rig_id){ 0 }, "/tidelock/recipes/r", (const char *) source.ptr);
+    rig_settle(&rig);
+    STR(ask(&twins), "2");
+    OK(queries_are_tired(&twins));
+    queries_turn(&twins);
+    STR(ask(&twins), "2");
+    OK(!queries_are_tired(&twins));
+    buf_fini(&source);
+    end();
+}
+
 static void a_recipe_that_is_only_resolved_is_not_run_yet(void)
 {
     begin();
@@ -259,6 +279,7 @@ static void a_value_over_the_limit_is_refused(void)
 int main(void)
 {
     TEST(it_sees_the_applied_state_and_nothing_that_is_only_resolved);
+    TEST(compiling_counts_toward_the_iteration);
     TEST(a_recipe_that_is_only_resolved_is_not_run_yet);
     TEST(it_runs_on_a_follower_too);
     TEST(every_attempt_to_write_or_to_wait_fails_and_changes_nothing);
