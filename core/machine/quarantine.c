@@ -53,6 +53,13 @@ void quarantine_leave(struct quarantine *q, const struct guarded_work *w)
     if (took_ms >= WORK_SLOW_MS) q->clock->slow(q->clock, w, took_ms);
 }
 
+bool quarantine_is_stalling(const struct quarantine *q)
+{
+    if (q == NULL || q->clock == NULL || q->clock->stall_ms == 0 || q->current == NULL)
+        return false;
+    return q->clock->cpu_ms - q->current->began_cpu_ms >= q->clock->stall_ms;
+}
+
 const struct guarded_work *quarantine_suspect(const struct quarantine *q)
 {
     if (q == NULL) return NULL;

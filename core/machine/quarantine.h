@@ -40,7 +40,8 @@ enum { WORK_SLOW_MS = 20 };
 
 struct work_clock {
     _Atomic uint32_t
-        cpu_ms; /* of the thread that does the work; another thread advances it */
+        cpu_ms;        /* of the thread that does the work; another thread advances it */
+    uint32_t stall_ms; /* work that takes longer is quarantined; 0: no limit */
     /* Called by quarantine_leave() for work that took at least WORK_SLOW_MS. */
     void (*slow)(struct work_clock *clock, const struct guarded_work *w, uint32_t cpu_ms);
 };
@@ -62,6 +63,10 @@ uint64_t work_fingerprint(const struct guarded_work *w);
  * and calls quarantine_leave(). Both functions accept NULL for `q`. */
 bool quarantine_enter(struct quarantine *q, struct guarded_work *w);
 void quarantine_leave(struct quarantine *q, const struct guarded_work *w);
+
+/* True if the innermost work has reached the clock's `stall_ms`. Work that can still fail
+ * without effect should do so: the meters have missed a cost. Accepts NULL. */
+bool quarantine_is_stalling(const struct quarantine *q);
 
 /* What a crash is blamed on, or NULL. A trigger comes before the expiry that fired it, so that the
  * expiry can proceed without the trigger. */

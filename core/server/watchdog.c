@@ -81,6 +81,7 @@ static void clock_start(struct watchdog *w)
     pthread_t thread;
 
     cpu.watchdog = w;
+    cpu.clock.stall_ms = w->stall_ms;
     if (cpu.is_running) return;
     cpu.is_running = true;
     cpu.clock.slow = on_slow;

@@ -429,11 +429,12 @@ static int check_quotas_below(const struct subtree_copy *c)
     int err = 0;
 
     buf_put_bytes_raw(&at, c->to);
+    buf_put_u8(&at, '/');
     while (err == 0 && c->t->tally.quotas > 0 && quota_next(&c->t->over.view, &at) &&
-           at.len > c->to.len && memcmp(at.ptr, c->to.ptr, c->to.len) == 0) {
+           path_is_within(buf_bytes(&at), c->to)) {
         uint64_t nodes = 0, bytes = 0;
 
-        if (!path_is_within(buf_bytes(&at), c->to)) continue;
+        tx_charge(c->t, COST_OF_QUOTA);
         count_below(c, buf_bytes(&at), &nodes, &bytes);
         err = tx_check_quotas(c->t, buf_bytes(&at), nodes, bytes);
         if (err == 0) err = tx_check_cost(c->t, c->estimate.cost);

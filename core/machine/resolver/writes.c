@@ -333,6 +333,13 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
 
         CHECK(code == 0); /* request_decode() has seen them all */
         if (tx_gives_way(&r->tx)) return false;
+        if (i > 0 && quarantine_is_stalling(r->quarantine)) {
+            txn_refuse(r, a, ERR_TOO_LARGE,
+                       BYTES_LIT("the operations take longer than an election timeout: use "
+                                 "several transactions"),
+                       i);
+            return false;
+        }
         const bool reserved = may_be_reserved(&w);
 
         if (reserved) code = want_allowed(r, &w);

@@ -97,6 +97,37 @@ def requests_that_no_meter_counts_still_end_their_connections_slice():
     assert "an iteration of the event loop was slow" not in server.text(), server.text()
 
 
+def loop_cpu_s(pid):
+    with open("/proc/%d/task/%d/stat" % (pid, pid), encoding="ascii") as stat:
+        ticks = stat.read().rsplit(")", 1)[1].split()[11:13]
+    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
+
+
+@rule
+def a_multi_whose_work_no_meter_counts_ends_by_the_clock():
+    """Each copy passes the marks of 20,000 deleted nodes, in two gaps that displace each other."""
+    own = "127.0.0.1:%d" % free_port()
+    flags = "--id", "1", "--data", make_folder(), "--client", own, "--admin", "off"
+    deleted = ["/d/%s%d" % (gap, i) for gap in "bn" for i in range(10000)]
+    server = Server(*flags)
+    server.wait_serving(own)
+    with Connection(own, timeout=120) as c:
+        c.call("multi", [["create", path, b""] for path in ("/d", "/d/a", "/d/m", "/d/z")])
+        for first in range(0, len(deleted), 1000):
+            c.call("multi", [["create", path, b""] for path in deleted[first:first + 1000]])
+    server.end()
+    server = Server(*flags)
+    server.wait_serving(own)
+    with Connection(own, timeout=120) as c:
+        for first in range(0, len(deleted), 1000):
+            c.call("multi", [["delete", path] for path in deleted[first:first + 1000]])
+        before = loop_cpu_s(server.pid)
+        outcome = refusal(c, "multi", [["copy", "/d", "/c%d" % i] for i in range(1000)])
+        assert loop_cpu_s(server.pid) - before < 10
+        assert (outcome, refusal(c, "stat", "/c0")) in (("too_large", "no_node"), ("ok", "ok"))
+    server.end()
+
+
 @rule
 def a_page_without_data_ends_early_if_its_nodes_are_large():
     with Connection(address, timeout=60) as c:
