@@ -31,6 +31,7 @@ foreach(name t_backup_commands t_cluster_commands t_key_commands t_recipe_comman
   wrap_functions(${name} malloc calloc realloc free) # lib/process/fake_remote.h
 endforeach()
 wrap_functions(t_key_commands credentials_take)
+wrap_functions(t_rule_costs memcmp)
 wrap_functions(t_tls_library OPENSSL_init_ssl OPENSSL_cleanse SSL_new SSL_write_ex)
 add_dependencies(t_local tidelock-local)
 add_dependencies(t_lock_watch tidelock-local)

@@ -8,12 +8,12 @@
 #include "core/base/hash.h"
 #include "core/tree/path.h"
 
-/* --- the tree of path components --- */
+/* --- the index of path components --- */
 
 /* Components are often long and differ only near the end, so the hash covers all their bytes. */
-static uint32_t slot_of(const struct rules *r, uint32_t parent, struct bytes part)
+static uint32_t slot_of(const struct rules *r, uint32_t depth, struct bytes part)
 {
-    uint64_t h = parent * UINT64_C(0x9e3779b97f4a7c15) + part.len;
+    uint64_t h = depth * UINT64_C(0x9e3779b97f4a7c15) + part.len;
 
     for (size_t i = 0; i + 8 <= part.len; i += 8) {
         h = (h ^ get_u64(part.ptr + i)) * UINT64_C(0xff51afd7ed558ccd);
@@ -29,52 +29,55 @@ static inline bool part_equal(struct bytes a, struct bytes b)
     return a.len == b.len && memcmp(a.ptr, b.ptr, a.len) == 0;
 }
 
-/* Returns 0 if no rule has this component below `parent`. */
-static uint32_t place_find(const struct rules *r, uint32_t parent, struct bytes part)
+/* Returns the table's entry for this component. It holds 0 if no rule has the component. */
+static inline uint32_t *entry_of(const struct rules *r, uint32_t depth, struct bytes part)
 {
-    for (uint32_t at = slot_of(r, parent, part);; at = (at + 1) & (r->table_size - 1)) {
+    for (uint32_t at = slot_of(r, depth, part);; at = (at + 1) & (r->table_size - 1)) {
         const struct rule_place *p = &r->places[r->table[at]];
 
-        if (r->table[at] == 0) return 0;
-        if (p->parent == parent && part_equal(p->part, part)) return r->table[at];
+        if (r->table[at] == 0 || (p->depth == depth && part_equal(p->part, part)))
+            return &r->table[at];
     }
 }
 
-static void table_grow(struct rules *r)
+static void places_grow(struct rules *r)
 {
-    r->table_size *= 2;
+    r->places_cap = r->places_cap == 0 ? 16 : 2 * r->places_cap;
+    r->places = mem_grow(r->places, r->places_cap * sizeof *r->places);
+    r->table_size = 2 * r->places_cap;
     free(r->table);
     r->table = mem_zalloc(r->table_size * sizeof *r->table);
-    for (uint32_t i = 1; i < r->places_count; i++) {
-        uint32_t at = slot_of(r, r->places[i].parent, r->places[i].part);
-
-        while (r->table[at] != 0) at = (at + 1) & (r->table_size - 1);
-        r->table[at] = i;
-    }
+    for (uint32_t i = 1; i < r->places_count; i++)
+        *entry_of(r, r->places[i].depth, r->places[i].part) = i;
 }
 
-static uint32_t place_make(struct rules *r, uint32_t parent, struct bytes part)
+/* Rules are added in order, so only the latest place of a component can be in `group`. */
+static struct rule_place *place_make(struct rules *r, uint16_t depth, struct bytes part,
+                                     uint16_t group)
 {
-    const uint32_t found = place_find(r, parent, part);
+    if (r->places_count == r->places_cap) places_grow(r);
+    uint32_t *entry = entry_of(r, depth, part);
 
-    if (found != 0) return found;
-    if (r->places_count == r->places_cap) {
-        r->places_cap *= 2;
-        r->places = mem_grow(r->places, r->places_cap * sizeof *r->places);
+    if (*entry == 0 || r->places[*entry].group != group) {
+        r->places[r->places_count] = (struct rule_place){
+            .part = part, .depth = depth, .group = group, .next = *entry
+        };
+        *entry = r->places_count++;
     }
-    r->places[r->places_count++] =
-        (struct rule_place){ .parent = parent, .part = part, .ends = true };
-    r->places[parent].ends = false;
-    if (part.len == 1 && part.ptr[0] == RULE_ANY) r->places[parent].any_below = true;
-    if (2 * r->places_count >= r->table_size) {
-        table_grow(r);
-    } else {
-        uint32_t at = slot_of(r, parent, part);
+    return &r->places[*entry];
+}
 
-        while (r->table[at] != 0) at = (at + 1) & (r->table_size - 1);
-        r->table[at] = r->places_count - 1;
-    }
-    return r->places_count - 1;
+static inline struct rule_level *level_at(const struct rules *r, uint32_t depth)
+{
+    return (struct rule_level *) (void *) r->levels.ptr + depth;
+}
+
+static struct rule_level *level_make(struct rules *r, uint32_t depth)
+{
+    static const struct rule_level empty;
+
+    while (r->levels.len <= depth * sizeof empty) buf_put(&r->levels, &empty, sizeof empty);
+    return level_at(r, depth);
 }
 
 /* Removes the first component from a path that begins with a slash. Returns false if no
@@ -98,35 +101,30 @@ static bool admits_sources(const struct line *l)
             path_is_within(BYTES_LIT(RECIPE_SOURCES), l->path));
 }
 
-static void place_rule(struct rules *r, const struct line *l)
+static void set_add(struct rule_set *set, uint16_t group, uint64_t lines)
 {
-    struct bytes path = l->path, part;
-    uint32_t at = 0;
-
-    while (next_part(&path, &part)) at = place_make(r, at, part);
-    struct rule_place *p = &r->places[at];
-    uint64_t *words = l->denies ? l->only ? &p->denied_here : &p->denied
-                      : l->only ? &p->allowed_here
-                                : &p->allowed;
-    *words |= l->words;
-    r->deploys |= !l->denies && (l->owns.ptr != NULL || admits_sources(l));
+    set->groups |= 1u << group;
+    set->lines[group] |= lines;
 }
 
-void rules_place(struct rules *r)
+static void place_rule(struct rules *r, uint32_t index)
 {
-    size_t at = 0;
+    const struct line *l = &r->lines[index];
+    const uint64_t bit = UINT64_C(1) << index % 64;
+    const uint16_t group = (uint16_t) (index / 64);
+    struct bytes path = l->path, part;
+    uint16_t depth = 0;
 
-    r->places_cap = 16;
-    r->places = mem_alloc(r->places_cap * sizeof *r->places);
-    r->places[r->places_count++] = (struct rule_place){ .ends = true };
-    r->table_size = 32;
-    r->table = mem_zalloc(r->table_size * sizeof *r->table);
-    for (uint32_t i = 0; i < r->lines_count; i++) {
-        r->lines[i].path.ptr = r->paths.ptr + at;
-        at += r->lines[i].path.len;
-        place_rule(r, &r->lines[i]);
+    for (; next_part(&path, &part); depth++) {
+        if (part.len == 1 && part.ptr[0] == RULE_ANY) {
+            set_add(&level_make(r, depth)->any, group, bit);
+        } else {
+            place_make(r, depth, part, group)->lines |= bit;
+        }
     }
-    CHECK(at == r->paths.len);
+    set_add(&level_make(r, depth)->ends, group, bit);
+    set_add(&r->all, group, bit);
+    r->deploys |= !l->denies && (l->owns.ptr != NULL || admits_sources(l));
 }
 
 /* --- checks --- */
@@ -135,46 +133,102 @@ struct said {
     uint64_t allowed, denied;
 };
 
-static inline void hear(struct said *s, const struct rule_place *p, bool last)
+/* Adds the rules in one group of a set. `last` means that their path is the checked path. */
+static inline void hear(struct said *s, const struct line *group, uint64_t lines, bool last)
 {
-    s->allowed |= p->allowed | (last ? p->allowed_here : 0);
-    s->denied |= p->denied | (last ? p->denied_here : 0);
+    for (; lines != 0; lines &= lines - 1) {
+        const struct line *l = &group[__builtin_ctzll(lines)];
+
+        if (l->only && !last) continue;
+        s->allowed |= l->denies ? 0 : l->words;
+        s->denied |= l->denies ? l->words : 0;
+    }
 }
 
-/* With wildcards, a path can match several branches of the tree. */
-static void say_many(const struct rules *r, uint32_t from, struct bytes path,
-                     struct said *s)
+static inline void set_narrow(struct rule_set *set, int group, uint64_t lines)
 {
-    static const uint8_t any = RULE_ANY;
-    struct bytes part;
-    uint32_t at;
-
-    hear(s, &r->places[from], path.len <= 1);
-    if (r->places[from].ends || !next_part(&path, &part)) return;
-    at = place_find(r, from, part);
-    if (at != 0) say_many(r, at, path, s);
-    at = r->places[from].any_below ? place_find(r, from, bytes_of(&any, 1)) : 0;
-    if (at != 0) say_many(r, at, path, s);
+    set->lines[group] &= lines;
+    if (set->lines[group] == 0) set->groups &= ~(1u << group);
 }
 
-static struct said say(const struct rules *r, struct bytes path)
+/* Takes the rules whose path ends here out of `matching`, and adds what they say. */
+static inline void hear_ending(struct said *s, const struct rules *r,
+                               struct rule_set *matching, const struct rule_set *ends,
+                               bool last)
 {
-    struct said s = { 0 };
-    struct bytes part;
-    uint32_t at = 0;
+    for (uint32_t left = matching->groups & ends->groups; left != 0; left &= left - 1) {
+        const int group = __builtin_ctz(left);
 
-    for (;;) {
+        hear(s, &r->lines[64 * group], matching->lines[group] & ends->lines[group], last);
+        set_narrow(matching, group, ~ends->lines[group]);
+    }
+}
+
+/* Keeps the rules that have `part` or a star at this depth. */
+static inline void match_part(const struct rules *r, struct rule_set *matching,
+                              uint32_t depth, struct bytes part)
+{
+    const struct rule_set *any = &level_at(r, depth)->any;
+    uint32_t named = 0;
+
+    for (uint32_t at = *entry_of(r, depth, part); at != 0; at = r->places[at].next) {
         const struct rule_place *p = &r->places[at];
 
-        if (p->any_below) {
-            say_many(r, at, path, &s);
-            return s;
-        }
-        hear(&s, p, path.len <= 1);
-        if (p->ends || !next_part(&path, &part)) return s;
-        at = place_find(r, at, part);
-        if (at == 0) return s;
+        set_narrow(matching, p->group, p->lines | any->lines[p->group]);
+        named |= 1u << p->group;
     }
+    matching->groups &= named | any->groups;
+    for (uint32_t left = matching->groups & ~named; left != 0; left &= left - 1)
+        set_narrow(matching, __builtin_ctz(left), any->lines[__builtin_ctz(left)]);
+}
+
+/* Takes one lookup for each component, however many rules match through their wildcards. */
+static struct said say(const struct rules *r, struct bytes path)
+{
+    struct rule_set matching = r->all;
+    struct said s = { 0 };
+    struct bytes part;
+
+    for (uint32_t depth = 0; matching.groups != 0; depth++) {
+        hear_ending(&s, r, &matching, &level_at(r, depth)->ends, path.len <= 1);
+        if (matching.groups == 0 || !next_part(&path, &part)) break;
+        match_part(r, &matching, depth, part);
+    }
+    return s;
+}
+
+/* Without these notes, each call would check the path of every allow rule. */
+static void note_denials(struct rules *r)
+{
+    struct buf below = { 0 };
+
+    for (uint32_t i = 0; i < r->lines_count; i++) {
+        struct line *l = &r->lines[i];
+
+        l->overruled_here = l->denies ? 0 : say(r, l->path).denied;
+        l->overruled_below = l->overruled_here;
+        if (l->overruled_here == 0 || l->only) continue;
+        path_join(&below, l->path, bytes_of(&(uint8_t){ RULE_ANY }, 1));
+        l->overruled_below = say(r, buf_bytes(&below)).denied;
+    }
+    buf_fini(&below);
+}
+
+void rules_place(struct rules *r)
+{
+    bool denies = false;
+    size_t at = 0;
+
+    r->places_count = 1;
+    places_grow(r);
+    for (uint32_t i = 0; i < r->lines_count; i++) {
+        r->lines[i].path.ptr = r->paths.ptr + at;
+        at += r->lines[i].path.len;
+        place_rule(r, i);
+        denies |= r->lines[i].denies;
+    }
+    CHECK(at == r->paths.len);
+    if (denies) note_denials(r);
 }
 
 /* Returns a bit mask of the permission and recipe names that can authorize this action. The
@@ -373,17 +427,9 @@ static uint64_t functions_of(const struct rules *r, struct bytes recipe)
 /* True if the allow rule `l` has no effect, because every node that it covers is also
  * covered by a deny rule. Only deny rules that name a permission or recipe in the bit mask
  * `words` are considered. */
-static bool is_overruled(const struct rules *r, const struct line *l, uint64_t words)
+static bool is_overruled(const struct line *l, uint64_t words)
 {
-    struct buf below = { 0 };
-
-    if ((say(r, l->path).denied & words) == 0) return false;
-    if (l->only) return true;
-    path_join(&below, l->path, bytes_of(&(uint8_t){ RULE_ANY }, 1));
-    const bool denied = (say(r, buf_bytes(&below)).denied & words) != 0;
-
-    buf_fini(&below);
-    return denied;
+    return (l->overruled_here & words) != 0 && (l->overruled_below & words) != 0;
 }
 
 /* True if some node has an allow rule for a name in `wanted`, and no deny rule for any name
@@ -393,7 +439,7 @@ static bool allow_somewhere(const struct rules *r, uint64_t wanted, uint64_t und
     for (uint32_t i = 0; wanted != 0 && i < r->lines_count; i++) {
         const struct line *l = &r->lines[i];
 
-        if (!l->denies && (l->words & wanted) != 0 && !is_overruled(r, l, undenied))
+        if (!l->denies && (l->words & wanted) != 0 && !is_overruled(l, undenied))
             return true;
     }
     return false;

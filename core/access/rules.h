@@ -9,8 +9,8 @@
  * reading, creating, writing and deleting on its path, and gives access to the nodes that
  * store the named recipes (recipe_words.h).
  *
- * The rules form a tree of path components, so the cost of a check depends on the depth
- * of the path and not on the number of rules. Pure. */
+ * The rules are indexed by the components of their paths. A check takes one lookup for each
+ * component of the checked path, whatever the number of rules and wildcards. Pure. */
 #ifndef CORE_ACCESS_RULES_H
 #define CORE_ACCESS_RULES_H
 

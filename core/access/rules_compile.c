@@ -352,6 +352,7 @@ void rules_free(struct rules *r)
     buf_fini(&r->yielded);
     buf_fini(&r->texts);
     buf_fini(&r->paths);
+    buf_fini(&r->levels);
     free(r->places);
     free(r->table);
     free(r->lines);

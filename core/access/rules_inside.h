@@ -7,28 +7,44 @@
 
 enum { RECIPES_MAX = 64 - PERMISSIONS_COUNT };
 
-/* A node in the tree of rule paths: one path component, and the permissions that rules give it. */
+/* A set of rules has one bit for each index into `rules.lines`, in groups of 64. */
+enum { RULE_GROUPS = (RULES_MAX + 63) / 64 };
+
+struct rule_set {
+    uint32_t groups; /* a bit for each group that has rules in the set */
+    uint64_t lines[RULE_GROUPS];
+};
+
+/* The rules of one group whose path has the component `part` after `depth` others. */
 struct rule_place {
-    uint32_t parent; /* the index of the previous component */
     struct bytes part;
-    uint64_t allowed, denied;           /* here and below */
-    uint64_t allowed_here, denied_here; /* by rules with `only` */
-    bool any_below;                     /* a child component is a star */
-    bool ends;                          /* it has no child components */
+    uint64_t lines;
+    uint16_t depth, group;
+    uint32_t next; /* the same component and depth in an earlier group; 0: none */
+};
+
+/* The rules whose path ends, or continues with a star, after some number of components. */
+struct rule_level {
+    struct rule_set ends, any;
 };
 
 struct line {
     bool denies, only;
     uint64_t words;
+    /* For an allow rule: the words that are denied at its path, and at every child of that
+     * path. With `only`, the two are equal. */
+    uint64_t overruled_here, overruled_below;
     struct bytes text, path;
     struct bytes owns; /* the names in an `own` rule; else null */
 };
 
 struct rules {
-    struct rule_place *places; /* the first is the root */
+    struct rule_place *places; /* the first is unused */
     uint32_t places_count, places_cap;
-    uint32_t *table; /* a hash table of indexes by parent and component; 0: empty */
+    struct buf levels; /* of struct rule_level, by depth */
+    uint32_t *table;   /* a hash table of places by depth and component; 0: empty */
     uint32_t table_size;
+    struct rule_set all;
     struct line *lines;
     uint32_t lines_count;
     struct bytes recipes[RECIPES_MAX];
@@ -39,7 +55,7 @@ struct rules {
     struct buf texts, paths; /* owns the text that lines and recipes borrow */
 };
 
-/* Builds the tree of path components, once all lines have been read. */
+/* Builds the index of path components, once all lines have been read. */
 void rules_place(struct rules *r);
 
 #endif

@@ -1,0 +1,101 @@
+/* The work of compiling and checking large sets of rules, counted in comparisons of names. */
+#include "core/access/rules_inside.h"
+#include "core/base/rng.h"
+#include "tests/lib/expect.h"
+
+static volatile size_t comparisons;
+static struct buf text;
+
+int __real_memcmp(const void *a, const void *b, size_t len);
+int __wrap_memcmp(const void *a, const void *b, size_t len);
+int __wrap_memcmp(const void *a, const void *b, size_t len)
+{
+    comparisons++;
+    return __real_memcmp(a, b, len);
+}
+
+static struct rules *compiled(void)
+{
+    struct rules *r =
+        rules_new(buf_bytes(&text), BYTES_LIT("web"), &(struct rules_source){ 0 });
+
+    buf_clear(&text);
+    comparisons = 0;
+    return r;
+}
+
+static void wildcards_add_no_lookups_to_a_check(void)
+{
+    for (int i = 0; i < RULES_MAX; i++) {
+        buf_put_text(&text, "allow read ");
+        for (int bit = 0; bit < 10; bit++) buf_put_text(&text, i >> bit & 1 ? "/a" : "/*");
+        buf_put_text(&text, "/a/a\n");
+    }
+    struct rules *r = compiled();
+
+    OK(rules_may(r, 0, PERMISSION_READ, bytes_str(repeated("/a", 12))));
+    OK(comparisons <= 2 * 12);
+    rules_free(r);
+}
+
+static void a_call_does_not_check_the_path_of_each_rule(void)
+{
+    buf_printf(&text, "%sdeny lock /a\n", repeated("allow lock /a/#\n", RULES_MAX - 1));
+    struct rules *r = compiled();
+
+    OK(!rules_may_call(r, BYTES_LIT("lock"), BYTES_LIT("acquire"), true));
+    OK(comparisons < 10);
+    rules_free(r);
+}
+
+static void put_path(struct rng *rng, struct buf *out, uint64_t depth, bool stars)
+{
+    for (; depth > 0; depth--)
+        buf_printf(out, "/%c", "abcde*"[rng_below(rng, stars ? 6 : 5)]);
+}
+
+static struct rules *random_rules(struct rng *rng, int count)
+{
+    for (int i = 0; i < count; i++) {
+        buf_put_text(&text, rng_below(rng, 4) == 0 ? "deny read " : "allow read ");
+        put_path(rng, &text, 4 + rng_below(rng, 3), true);
+        buf_put_text(&text, rng_below(rng, 4) == 0 ? " only\n" : "\n");
+    }
+    return compiled();
+}
+
+/* rules_why() reads the rules one by one. */
+static void the_index_agrees_with_the_text_for_any_number_of_rules(void)
+{
+    static const int counts[] = { 0, 1, 63, 64, 65, 128, 129, 500, RULES_MAX };
+    struct buf path = { 0 };
+    struct rng rng;
+    int wrong = 0, allowed = 0;
+
+    rng_init(&rng, tap_seed(1));
+    for (size_t i = 0; i < COUNT_OF(counts); i++) {
+        struct rules *r = random_rules(&rng, counts[i]);
+
+        for (int k = 0; k < 2000; k++) {
+            buf_clear(&path);
+            put_path(&rng, &path, 3 + rng_below(&rng, 5), false);
+            const struct bytes why = rules_why(r, 0, PERMISSION_READ, buf_bytes(&path));
+            const bool may = rules_may(r, 0, PERMISSION_READ, buf_bytes(&path));
+
+            allowed += may;
+            wrong += may != bytes_begin_with(why, BYTES_LIT("allow"));
+        }
+        rules_free(r);
+    }
+    OK(wrong == 0 && allowed > 500);
+    buf_fini(&path);
+}
+
+int main(void)
+{
+    TEST(wildcards_add_no_lookups_to_a_check);
+    TEST(a_call_does_not_check_the_path_of_each_rule);
+    TEST(the_index_agrees_with_the_text_for_any_number_of_rules);
+    buf_fini(&text);
+    return tap_done();
+}
