@@ -32,6 +32,7 @@ foreach(name t_backup_commands t_cluster_commands t_key_commands t_recipe_comman
 endforeach()
 wrap_functions(t_key_commands credentials_take)
 wrap_functions(t_rule_costs memcmp)
+wrap_functions(t_rule_writes rule_reader_init)
 wrap_functions(t_tls_library OPENSSL_init_ssl OPENSSL_cleanse SSL_new SSL_write_ex)
 add_dependencies(t_local tidelock-local)
 add_dependencies(t_lock_watch tidelock-local)

@@ -121,12 +121,10 @@ static struct rules *read_rules(struct permissions *r, struct bytes name, uint64
                                          .text_of = text_of,
                                          .next_user = next_user };
     struct bytes text = { 0 };
-    struct buf own = { 0 };
 
     (void) text_of(&reading, name, &text); /* a user without rules has no permissions */
-    buf_put_bytes_raw(&own, text);
-    struct rules *rules = rules_new(buf_bytes(&own), name, &source);
-    buf_fini(&own);
+    struct rules *rules = rules_new(text, name, &source);
+
     *since = users_changed(r) > reading.since ? users_changed(r) : reading.since;
     return rules;
 }

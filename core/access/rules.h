@@ -76,7 +76,7 @@ bool rules_inherit_from(struct bytes text, struct bytes parent);
 
 /* Compiles the rules, including those inherited with `like`. Returns NULL for invalid
  * text, which may have been stored before validation existed. Such a user has no
- * permissions. */
+ * permissions. `text` must be valid only until the first call of `text_of`. */
 struct rules *rules_new(struct bytes text, struct bytes user,
                         const struct rules_source *source);
 void rules_free(struct rules *r);

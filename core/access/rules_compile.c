@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "core/access/recipe_words.h"
+#include "core/base/hash.h"
 #include "core/tree/path.h"
 
 /* --- reading the text --- */
@@ -143,10 +144,23 @@ static bool fits_reserved(const struct rule_reader *reader, const struct line *l
     return false;
 }
 
+/* Inherited text is only borrowed. Its comments and `like` lines are not kept. */
+static void rule_keep_text(struct rules *r, struct rule *rule)
+{
+    uint8_t *copy = mem_alloc(rule->text.len);
+
+    memcpy(copy, rule->text.ptr, rule->text.len);
+    buf_put(&r->texts, &copy, sizeof copy);
+    rule->words.ptr = copy + (rule->words.ptr - rule->text.ptr);
+    rule->text.ptr = copy;
+}
+
 static bool line_add(struct rules *r, struct rule_reader *reader,
                      const struct rules_source *source, struct buf *paths, struct buf *why)
 {
     struct rule *rule = &reader->rule;
+
+    rule_keep_text(r, rule);
     struct line l = { .denies = rule->kind == RULE_DENY,
                       .only = rule->only,
                       .text = rule->text,
@@ -172,35 +186,16 @@ static bool line_add(struct rules *r, struct rule_reader *reader,
     return true;
 }
 
-/* Reads one user's text as the rules of `user`. */
-static bool text_read(struct rules *r, struct bytes text, struct bytes user, bool strict,
-                      const struct rules_source *source, struct buf *why)
-{
-    struct rule_reader reader;
-    bool good = true;
-
-    rule_reader_init(&reader, text, user);
-    reader.strict = strict;
-    while (good && rule_next(&reader)) {
-        if (reader.rule.kind != RULE_LIKE)
-            good = line_add(r, &reader, source, &r->paths, why);
-    }
-    if (reader.mistake[0] != '\0') {
-        buf_clear(why);
-        buf_put_bytes_raw(why, bytes_str(reader.mistake));
-        good = false;
-    }
-    rule_reader_fini(&reader);
-    return good;
-}
-
 /* --- inheritance --- */
+
+enum { ANCESTRY_SLOTS = 2 * (RULES_INHERITED_MAX + 1) };
 
 /* The users whose rules apply, each once. The first is the user itself. */
 struct ancestry {
     struct buf users; /* of struct ancestor */
     bool strict;      /* a cycle or a missing user is an error */
     struct buf *why;
+    uint16_t slots[ANCESTRY_SLOTS]; /* a hash table of 1 + the index of a user; 0: empty */
 };
 
 struct ancestor {
@@ -225,13 +220,23 @@ static bool ancestry_fail(struct ancestry *a, unsigned line, struct bytes name,
     return false;
 }
 
+static uint16_t *ancestry_slot(struct ancestry *a, struct bytes name)
+{
+    size_t at = hash_bytes(name, 0) % ANCESTRY_SLOTS;
+
+    while (a->slots[at] != 0 &&
+           !bytes_equal(name, bytes_str(ancestor_at(a, a->slots[at] - 1u)->name)))
+        at = (at + 1) % ANCESTRY_SLOTS;
+    return &a->slots[at];
+}
+
 static bool ancestry_add(struct ancestry *a, struct bytes name, unsigned line)
 {
     struct ancestor added = { .line = line };
+    uint16_t *slot = ancestry_slot(a, name);
 
-    for (size_t i = 0; i < ancestors_count(a); i++) {
-        if (!bytes_equal(name, bytes_str(ancestor_at(a, i)->name))) continue;
-        return i > 0 || !a->strict ||
+    if (*slot != 0) {
+        return *slot > 1 || !a->strict ||
                ancestry_fail(a, line, name,
                              "would create an inheritance cycle: a user cannot inherit its "
                              "own rules, directly or through other users");
@@ -244,47 +249,50 @@ static bool ancestry_add(struct ancestry *a, struct bytes name, unsigned line)
     snprintf(added.name, sizeof added.name, "%.*s", (int) name.len,
              (const char *) name.ptr);
     buf_put(&a->users, &added, sizeof added);
+    *slot = (uint16_t) ancestors_count(a);
     return true;
 }
 
-/* Adds the users that `text` inherits from. Syntax errors are left to text_read(). */
-static bool ancestry_follow(struct ancestry *a, struct bytes text, unsigned line)
+/* Adds the rules in the text of the ancestor `index`, and the users that it inherits from. */
+static bool text_read(struct rules *r, struct ancestry *a, size_t index, struct bytes text,
+                      const struct rules_source *source)
 {
+    const unsigned line = ancestor_at(a, index)->line;
     struct rule_reader reader;
-    bool good = true;
-    const struct ancestor user = *ancestor_at(a, 0); /* the list grows meanwhile */
+    bool good = true, inherits = true;
 
-    rule_reader_init(&reader, text, bytes_str(user.name));
-    while (good && rule_next(&reader)) {
-        if (reader.rule.kind == RULE_LIKE)
-            good = ancestry_add(a, reader.rule.like, line != 0 ? line : reader.line);
+    rule_reader_init(&reader, text, bytes_str(r->user));
+    reader.strict = a->strict && index == 0;
+    while (good && inherits && rule_next(&reader)) {
+        if (reader.rule.kind != RULE_LIKE) {
+            good = line_add(r, &reader, source, &r->paths, a->why);
+        } else {
+            inherits = ancestry_add(a, reader.rule.like, index > 0 ? line : reader.line);
+        }
     }
+    if (reader.mistake[0] != '\0') {
+        buf_put_text(a->why, reader.mistake);
+        good = false;
+    }
+    if (!good && index > 0)
+        buf_printf(a->why, " (in the rules of %s)", ancestor_at(a, index)->name);
     rule_reader_fini(&reader);
-    return good;
+    return good && inherits;
 }
 
-/* Copies the text of every ancestor into r->texts, from which the rules borrow. */
-static bool texts_gather(struct rules *r, struct ancestry *a, struct bytes text,
-                         const struct rules_source *source)
+static bool inherited_read(struct rules *r, struct ancestry *a, size_t index,
+                           const struct rules_source *source)
 {
-    buf_put_bytes(&r->texts, text);
-    if (!ancestry_follow(a, text, 0)) return false;
-    for (size_t i = 1; i < ancestors_count(a); i++) {
-        const struct ancestor parent = *ancestor_at(a, i);
-        const struct bytes name = bytes_str(parent.name);
+    /* Owners remove recipes and functions, which must not prevent changes to other rules. */
+    const struct rules_source any_name = { 0 };
+    const struct ancestor *parent = ancestor_at(a, index);
+    struct bytes text;
 
-        if (!source->text_of(source->ctx, name, &text)) {
-            if (a->strict) {
-                return ancestry_fail(
-                    a, parent.line, name,
-                    "is not a user: add it first with `tidelock user add`");
-            }
-            text = BYTES_LIT("");
-        }
-        buf_put_bytes(&r->texts, text);
-        if (!ancestry_follow(a, text, parent.line)) return false;
-    }
-    return true;
+    if (source->text_of(source->ctx, bytes_str(parent->name), &text))
+        return text_read(r, a, index, text, &any_name);
+    return !a->strict ||
+           ancestry_fail(a, parent->line, bytes_str(parent->name),
+                         "is not a user: add it first with `tidelock user add`");
 }
 
 bool rules_inherit_from(struct bytes text, struct bytes parent)
@@ -329,26 +337,21 @@ static bool rules_read(struct rules *r, struct bytes text, struct bytes user, bo
                        const struct rules_source *source, struct buf *why)
 {
     struct ancestry a = { .strict = strict, .why = why };
-    bool good = ancestry_add(&a, user, 0) && texts_gather(r, &a, text, source);
-    struct reader texts = reader_of(buf_bytes(&r->texts));
-
-    /* Owners remove recipes and functions, which must not prevent changes to other rules. */
-    const struct rules_source any_name = { 0 };
 
     snprintf(r->user, sizeof r->user, "%.*s", (int) user.len, (const char *) user.ptr);
-    for (size_t i = 0; good && reader_left(&texts) > 0; i++) {
-        good = text_read(r, read_bytes(&texts, SIZE_MAX), user, strict && i == 0,
-                         i == 0 ? source : &any_name, why);
-        if (!good && i > 0)
-            buf_printf(why, " (in the rules of %s)", ancestor_at(&a, i)->name);
-    }
+    bool good = ancestry_add(&a, user, 0) && text_read(r, &a, 0, text, source);
+
+    for (size_t i = 1; good && i < ancestors_count(&a); i++)
+        good = inherited_read(r, &a, i, source);
     buf_fini(&a.users);
     return good;
 }
 
-void rules_free(struct rules *r)
+static void rules_fini(struct rules *r)
 {
-    if (r == NULL) return;
+    void **texts = (void **) (void *) r->texts.ptr;
+
+    for (size_t i = 0; i < r->texts.len / sizeof *texts; i++) free(texts[i]);
     buf_fini(&r->yielded);
     buf_fini(&r->texts);
     buf_fini(&r->paths);
@@ -356,6 +359,11 @@ void rules_free(struct rules *r)
     free(r->places);
     free(r->table);
     free(r->lines);
+}
+
+void rules_free(struct rules *r)
+{
+    if (r != NULL) rules_fini(r);
     free(r);
 }
 
@@ -388,18 +396,18 @@ static void yield_to(struct rules *r, struct bytes own, struct bytes user,
                      const struct rules_source *source)
 {
     const struct rules_source alone = { .ctx = source->ctx, .text_of = source->text_of };
-    struct buf pattern = { 0 };
+    struct buf pattern = { 0 }, why = { 0 };
+    struct rules theirs = { 0 };
     struct bytes text;
 
     buf_put_bytes_raw(&pattern, user);
     buf_put_u8(&pattern, '*');
     if (any_overlap(own, buf_bytes(&pattern)) &&
-        source->text_of(source->ctx, user, &text)) {
-        struct rules *theirs = rules_new(text, user, &alone);
-
-        if (theirs != NULL) put_user_names(theirs, user, &r->yielded);
-        rules_free(theirs);
-    }
+        source->text_of(source->ctx, user, &text) &&
+        rules_read(&theirs, text, user, false, &alone, &why))
+        put_user_names(&theirs, user, &r->yielded);
+    rules_fini(&theirs);
+    buf_fini(&why);
     buf_fini(&pattern);
 }
 
@@ -446,8 +454,6 @@ bool rules_check(struct bytes text, struct bytes user, const struct rules_source
     buf_clear(why);
     if (good) good = rules_read(&r, text, user, true, source, why);
     else buf_put_bytes_raw(why, BYTES_LIT("the rules of one user must not exceed 64 KiB"));
-    buf_fini(&r.texts);
-    buf_fini(&r.paths);
-    free(r.lines);
+    rules_fini(&r);
     return good;
 }

@@ -5,6 +5,7 @@
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
 #include "core/tree/path.h"
+#include "core/tree/tx_meter.h"
 
 /* Returns the user whose rules are stored at this path, or null bytes. */
 static struct bytes user_of(struct bytes path)
@@ -31,43 +32,13 @@ static int refuse(struct resolver *r, int code, const char *why)
 
 /* --- validating new rules --- */
 
+/* In the units of core/tree/tx_meter.h. One request can read 9 MiB of stored rules. */
+enum { COST_OF_RULES_BYTE = TX_COST_MAX / (9 << 20) };
+
 struct rules_write {
     struct resolver *r;
     struct bytes path;
 };
-
-/* Returns true if the user's current rules already mention this recipe or function. Such a name
- * is accepted even if it no longer exists, so that a stale rule does not block edits to other
- * rules. */
-static bool was_named(const struct rules_write *write, struct bytes name)
-{
-    enum cluster_permission cluster;
-    struct rule_reader reader;
-    struct bytes word;
-    struct node n;
-    bool found = false;
-
-    if (cluster_permission_find(name, &cluster)) return false;
-    if (!node_read(&write->r->tx.over.view, write->path, &n)) return false;
-    rule_reader_init(&reader, n.data, user_of(write->path));
-    while (!found && rule_next(&reader)) {
-        if (own_names(reader.rule.words).ptr != NULL) continue;
-        while (!found && rule_word(&reader.rule.words, &word))
-            found = bytes_equal(word, name);
-    }
-    rule_reader_fini(&reader);
-    return found;
-}
-
-static bool is_recipe(void *ctx, struct bytes name)
-{
-    const struct rules_write *write = ctx;
-    struct resolver *r = write->r;
-
-    return r->scripts == NULL || r->scripts->has == NULL ||
-           r->scripts->has(r->scripts, &r->tx, r->level.number, name) ||
-           was_named(write, name);
-}
 
 /* Reads a user's rules, including the writes of the current transaction. */
 static bool text_of(struct resolver *r, struct bytes user, struct bytes *text)
@@ -80,9 +51,66 @@ static bool text_of(struct resolver *r, struct bytes user, struct bytes *text)
     return true;
 }
 
-static bool inherited_text(void *ctx, struct bytes user, struct bytes *text)
+/* Once the meter is spent, this finds no user. That ends the check, and rules_validate()
+ * reports the cost instead. */
+static bool metered_text(void *ctx, struct bytes user, struct bytes *text)
 {
-    return text_of(((struct rules_write *) ctx)->r, user, text);
+    struct resolver *r = ((const struct rules_write *) ctx)->r;
+
+    if (r->tx.cost > TX_COST_MAX || !text_of(r, user, text)) return false;
+    tx_charge(&r->tx, COST_OF_WALKED_NODE + COST_OF_RULES_BYTE * text->len);
+    return true;
+}
+
+/* Returns true if the user's current rules already mention this recipe or function. Such a name
+ * is accepted even if it no longer exists, so that a stale rule does not block edits to other
+ * rules. */
+static bool was_named(struct rules_write *write, struct bytes name)
+{
+    enum cluster_permission cluster;
+    struct rule_reader reader;
+    struct bytes text, word;
+    bool found = false;
+
+    if (cluster_permission_find(name, &cluster)) return false;
+    if (!metered_text(write, user_of(write->path), &text)) return false;
+    rule_reader_init(&reader, text, user_of(write->path));
+    while (!found && rule_next(&reader)) {
+        if (own_names(reader.rule.words).ptr != NULL) continue;
+        while (!found && rule_word(&reader.rule.words, &word))
+            found = bytes_equal(word, name);
+    }
+    rule_reader_fini(&reader);
+    return found;
+}
+
+static bool is_recipe(void *ctx, struct bytes name)
+{
+    struct rules_write *write = ctx;
+    struct resolver *r = write->r;
+
+    return r->scripts == NULL || r->scripts->has == NULL ||
+           r->scripts->has(r->scripts, &r->tx, r->level.number, name) ||
+           was_named(write, name);
+}
+
+static int rules_validate(struct resolver *r, const struct want *w)
+{
+    struct rules_write write = { r, w->path };
+    const struct rules_source source = { .ctx = &write,
+                                         .before_level_3 = r->level_open < LEVEL_0_3,
+                                         .is_recipe = is_recipe,
+                                         .text_of = metered_text };
+
+    script_result_clear(&r->out);
+    const bool good = rules_check(w->data, user_of(w->path), &source, &r->out.message);
+
+    if (r->tx.cost <= TX_COST_MAX) return good ? 0 : ERR_BAD_PARAMS;
+    return refuse(
+        r, ERR_TOO_LARGE,
+        "the request would read more than 9 MiB of stored permission rules, where "
+        "a role counts once for each user that inherits it: change fewer users at "
+        "once, or shorten the roles");
 }
 
 bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why)
@@ -129,11 +157,6 @@ static bool is_temporary(const struct want *w)
 
 int rules_stored_check(struct resolver *r, const struct want *w)
 {
-    struct rules_write write = { r, w->path };
-    const struct rules_source source = { .ctx = &write,
-                                         .before_level_3 = r->level_open < LEVEL_0_3,
-                                         .is_recipe = is_recipe,
-                                         .text_of = inherited_text };
     const struct bytes user = user_of(w->path);
 
     if (w->kind == WANT_COPY && path_is_within(w->to, BYTES_LIT(ACCESS_TOP))) {
@@ -161,8 +184,7 @@ int rules_stored_check(struct resolver *r, const struct want *w)
                       "a user name must be 1 to 64 characters long and may contain only "
                       "letters, digits, _ and -");
     }
-    script_result_clear(&r->out);
-    return rules_check(w->data, user, &source, &r->out.message) ? 0 : ERR_BAD_PARAMS;
+    return rules_validate(r, w);
 }
 
 /* --- keeping the previous rules --- */

@@ -91,11 +91,36 @@ static void the_index_agrees_with_the_text_for_any_number_of_rules(void)
     buf_fini(&path);
 }
 
+/* Each role inherits from the first hundred roles. */
+static bool role_text(void *ctx, struct bytes user, struct bytes *role)
+{
+    (void) user;
+    *role = bytes_str(ctx);
+    return true;
+}
+
+static void inherited_text_is_read_in_linear_time(void)
+{
+    const struct rules_source roles = {
+        .ctx = (void *) formatted("%sallow read /a\n", repeated("like r#\n", 100)),
+        .text_of = role_text
+    };
+
+    comparisons = 0;
+    struct rules *r = rules_new(BYTES_LIT("like r0"), BYTES_LIT("web"), &roles);
+
+    OK(comparisons < 5 * 100 * 100);
+    OK(r->lines_count == 100);
+    BYTES(rules_why(r, 0, PERMISSION_READ, BYTES_LIT("/a")), "allow read /a");
+    rules_free(r);
+}
+
 int main(void)
 {
     TEST(wildcards_add_no_lookups_to_a_check);
     TEST(a_call_does_not_check_the_path_of_each_rule);
     TEST(the_index_agrees_with_the_text_for_any_number_of_rules);
+    TEST(inherited_text_is_read_in_linear_time);
     buf_fini(&text);
     return tap_done();
 }

@@ -1,0 +1,62 @@
+/* The work of the leader for one request that stores or deletes the rules of many users.
+ *
+ * Method: tests/lib/machine/resolver_rig.h. The test counts the texts that are parsed. */
+#include "core/access/principal.h"
+#include "core/access/rule.h"
+#include "core/base/errors.h"
+#include "tests/lib/expect.h"
+#include "tests/lib/machine/resolver_one.h"
+
+enum { USERS = 200 };
+
+static size_t texts_parsed, recipes_loaded;
+
+void __real_rule_reader_init(struct rule_reader *r, struct bytes text, struct bytes user);
+void __wrap_rule_reader_init(struct rule_reader *r, struct bytes text, struct bytes user);
+void __wrap_rule_reader_init(struct rule_reader *r, struct bytes text, struct bytes user)
+{
+    texts_parsed++;
+    __real_rule_reader_init(r, text, user);
+}
+
+/* Sends one multi for the users PREFIX0, PREFIX1 and so on. */
+static uint64_t write_users(enum want_kind kind, const char *prefix, uint32_t count,
+                            const char *text)
+{
+    static char paths[USERS][64];
+    struct want wants[USERS];
+
+    for (uint32_t i = 0; i < count; i++) {
+        snprintf(paths[i], sizeof paths[i], ACCESS_USERS "/%s%u", prefix, i);
+        wants[i] = (struct want){ .kind = kind,
+                                  .path = bytes_str(paths[i]),
+                                  .data = bytes_str(text),
+                                  .flags = kind == WANT_CREATE ? TX_PARENTS : 0,
+                                  .version = -1 };
+    }
+    texts_parsed = recipes_loaded = 0;
+    const uint64_t tag = rig_multi(&g, id(0, 0), wants, count);
+
+    rig_settle(&g);
+    return tag;
+}
+
+static void a_request_inherits_a_limited_amount_of_text(void)
+{
+    begin();
+    IS(code(write_users(WANT_CREATE, "role", 10, repeated(" ", RULES_BYTES_MAX))), 0);
+    const char *likes = repeated("like role#\n", 10);
+    const uint64_t tag = write_users(WANT_CREATE, "u", USERS, likes);
+
+    IS(code(tag), ERR_TOO_LARGE);
+    HAS(message(tag), "permission rules");
+    OK(texts_parsed < USERS);
+    IS(code(write_users(WANT_CREATE, "u", 10, likes)), 0);
+    end();
+}
+
+int main(void)
+{
+    TEST(a_request_inherits_a_limited_amount_of_text);
+    return tap_done();
+}
