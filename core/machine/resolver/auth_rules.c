@@ -32,12 +32,20 @@ static int refuse(struct resolver *r, int code, const char *why)
 
 /* --- validating new rules --- */
 
-/* In the units of core/tree/tx_meter.h. One request can read 9 MiB of stored rules. */
-enum { COST_OF_RULES_BYTE = TX_COST_MAX / (9 << 20) };
+enum {
+    /* In the units of core/tree/tx_meter.h. One request can read 9 MiB of stored rules. */
+    COST_OF_RULES_BYTE = TX_COST_MAX / (9 << 20),
+    /* In the units of tx->work: 40 ms for all function names in one request. */
+    LOOKUPS_WORK_MAX = 2000,
+    LOOKUP_WORK = 2, /* the source is compared with that of the cached recipe */
+    /* A load also runs the recipe's top level, which tx->work does not include. */
+    LOAD_WORK_MIN = LOOKUPS_WORK_MAX / 8,
+};
 
 struct rules_write {
     struct resolver *r;
     struct bytes path;
+    struct rules_request *request;
 };
 
 /* Reads a user's rules, including the writes of the current transaction. */
@@ -84,19 +92,39 @@ static bool was_named(struct rules_write *write, struct bytes name)
     return found;
 }
 
+/* Finding a function may load its recipe. The check only catches typos, so once the request's
+ * budget is spent, it is enough that the recipe exists. */
+static bool name_exists(struct resolver *r, struct rules_request *request,
+                        struct bytes name)
+{
+    const uint64_t work_first = r->work;
+    struct bytes recipe, function;
+
+    recipe_word_split(name, &recipe, &function);
+    if (function.ptr == NULL || request->lookup_work >= LOOKUPS_WORK_MAX)
+        return r->scripts->has(r->scripts, &r->tx, r->level.number, recipe);
+    const bool found = r->scripts->has(r->scripts, &r->tx, r->level.number, name);
+    const uint64_t work = r->work - work_first;
+
+    request->lookup_work += work == 0              ? LOOKUP_WORK
+                            : work < LOAD_WORK_MIN ? LOAD_WORK_MIN
+                                                   : work;
+    return found;
+}
+
 static bool is_recipe(void *ctx, struct bytes name)
 {
     struct rules_write *write = ctx;
     struct resolver *r = write->r;
 
     return r->scripts == NULL || r->scripts->has == NULL ||
-           r->scripts->has(r->scripts, &r->tx, r->level.number, name) ||
-           was_named(write, name);
+           name_exists(r, write->request, name) || was_named(write, name);
 }
 
-static int rules_validate(struct resolver *r, const struct want *w)
+static int rules_validate(struct resolver *r, const struct want *w,
+                          struct rules_request *request)
 {
-    struct rules_write write = { r, w->path };
+    struct rules_write write = { r, w->path, request };
     const struct rules_source source = { .ctx = &write,
                                          .before_level_3 = r->level_open < LEVEL_0_3,
                                          .is_recipe = is_recipe,
@@ -155,7 +183,8 @@ static bool is_temporary(const struct want *w)
     return (w->flags & (TX_EPHEMERAL | TX_CONTAINER)) != 0 || w->ttl_ms != 0;
 }
 
-int rules_stored_check(struct resolver *r, const struct want *w)
+int rules_stored_check(struct resolver *r, const struct want *w,
+                       struct rules_request *request)
 {
     const struct bytes user = user_of(w->path);
 
@@ -184,7 +213,7 @@ int rules_stored_check(struct resolver *r, const struct want *w)
                       "a user name must be 1 to 64 characters long and may contain only "
                       "letters, digits, _ and -");
     }
-    return rules_validate(r, w);
+    return rules_validate(r, w, request);
 }
 
 /* --- keeping the previous rules --- */

@@ -18,9 +18,13 @@ void write_resolve(struct resolver *r, const struct asker *a, const struct reque
 bool guards_pass(struct resolver *r, const struct asker *a, const struct request *q);
 
 /* auth_rules.c */
+/* What the wants of one request have done to users so far. It begins as zero. */
+struct rules_request {
+    uint64_t lookup_work; /* spent on the names of functions, in the units of tx->work */
+};
 /* The rules of a user are stored only when they can be read, whoever writes them: 0, or a code
  * with r->out's message. */
-int rules_stored_check(struct resolver *r, const struct want *w);
+int rules_stored_check(struct resolver *r, const struct want *w, struct rules_request *request);
 /* Whether another user has the rule `like USER`. If so, it appends an explanation to `why`. */
 bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why);
 /* Before the want is resolved: what it replaces. */

@@ -308,12 +308,13 @@ static bool may_be_reserved(const struct want *w)
     return w->kind == WANT_COPY || path_is_reserved(w->path);
 }
 
-static int reserved_check(struct resolver *r, const struct want *w, uint64_t fuel_first)
+static int reserved_check(struct resolver *r, const struct want *w, uint64_t fuel_first,
+                          struct rules_request *rules)
 {
     int code = ownership_assign(r, w);
 
     if (code == 0) code = recipe_check(r, w, fuel_first);
-    return code != 0 ? code : rules_stored_check(r, w);
+    return code != 0 ? code : rules_stored_check(r, w, rules);
 }
 
 /* All wants in order; at the first that fails refuses the whole and is false. */
@@ -323,6 +324,7 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
     struct reader wants = reader_of(q->wants);
     struct done done;
     struct want w;
+    struct rules_request rules = { 0 };
     const uint64_t fuel_first = r->fuel;
 
     *parts_count = 0;
@@ -347,7 +349,7 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
             *parts_count += 1;
             continue;
         }
-        if (reserved && code == 0) code = reserved_check(r, &w, fuel_first);
+        if (reserved && code == 0) code = reserved_check(r, &w, fuel_first, &rules);
         if (code == ERR_NOT_PERMITTED) (void) txn_allowed(r); /* what it takes */
         if (code != 0) {
             txn_refuse(r, a, code, buf_bytes(&r->out.message), i);

@@ -55,8 +55,36 @@ static void a_request_inherits_a_limited_amount_of_text(void)
     end();
 }
 
+/* Every recipe whose name begins with `r` exists. It has one function, `f`, and is not cached. */
+static bool has(struct scripts *s, struct tx *tx, uint32_t level, struct bytes name)
+{
+    const uint8_t *dot = memchr(name.ptr, '.', name.len);
+
+    (void) s;
+    (void) level;
+    if (name.ptr[0] != 'r' || dot == NULL) return name.ptr[0] == 'r';
+    recipes_loaded++;
+    *tx->work += 500;
+    return dot[1] == 'f';
+}
+
+static void a_request_loads_few_recipes_to_check_function_names(void)
+{
+    begin();
+    g.scripts.has = has;
+    const char *names = repeated("r#.f ", 50);
+
+    IS(code(write_users(WANT_CREATE, "u", USERS, formatted("allow %s /", names))), 0);
+    OK(recipes_loaded <= 4);
+    IS(code(write_users(WANT_SET, "u", 1, "allow r0.f r0.g /")), ERR_BAD_PARAMS);
+    IS(code(write_users(WANT_SET, "u", 1, formatted("allow %s x.f /", names))),
+       ERR_BAD_PARAMS);
+    end();
+}
+
 int main(void)
 {
     TEST(a_request_inherits_a_limited_amount_of_text);
+    TEST(a_request_loads_few_recipes_to_check_function_names);
     return tap_done();
 }
