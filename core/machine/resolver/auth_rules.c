@@ -1,5 +1,7 @@
 /* auth_rules.c -- handles writes to a user's permission rules. New rules are validated first,
  * so that a typo cannot lock users out. The previous rules are kept. */
+#include <stdlib.h>
+
 #include "core/access/permissions.h"
 #include "core/access/recipe_words.h"
 #include "core/base/errors.h"
@@ -21,6 +23,11 @@ static struct bytes user_of(struct bytes path)
 static bool stores_rules(const struct want *w)
 {
     return w->kind == WANT_CREATE || w->kind == WANT_CREATE_AS || w->kind == WANT_SET;
+}
+
+static bool deletes_rules(const struct want *w)
+{
+    return w->kind == WANT_DELETE || w->kind == WANT_DELETE_TREE;
 }
 
 static int refuse(struct resolver *r, int code, const char *why)
@@ -141,43 +148,8 @@ static int rules_validate(struct resolver *r, const struct want *w,
         "once, or shorten the roles");
 }
 
-bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why)
-{
-    struct buf name = { 0 }, next = { 0 };
-    struct bytes text;
-    bool found = false;
-
-    while (!found && node_child_next(&r->tx.over.view, BYTES_LIT(ACCESS_USERS),
-                                     buf_bytes(&name), KV_FORWARD, &next)) {
-        buf_clear(&name);
-        buf_put_bytes_raw(&name, buf_bytes(&next));
-        found = !bytes_equal(buf_bytes(&name), user) &&
-                text_of(r, buf_bytes(&name), &text) && rules_inherit_from(text, user);
-    }
-    if (found) {
-        buf_printf(why,
-                   "these permission rules cannot be deleted while the user %.*s "
-                   "inherits them: first end the inheritance with `tidelock user like "
-                   "%.*s %.*s --remove`",
-                   (int) name.len, (const char *) name.ptr, (int) name.len,
-                   (const char *) name.ptr, (int) user.len, (const char *) user.ptr);
-    }
-    buf_fini(&name);
-    buf_fini(&next);
-    return found;
-}
-
-static int delete_check(struct resolver *r, struct bytes user)
-{
-    struct bytes text;
-
-    script_result_clear(&r->out);
-    if (!access_name_fits(user) || !text_of(r, user, &text)) return 0;
-    return rules_have_heir(r, user, &r->out.message) ? ERR_IN_USE : 0;
-}
-
 /* Returns true for ephemeral, container and TTL nodes. They must not hold rules, because their
- * automatic deletion would bypass delete_check(). */
+ * automatic deletion would bypass rules_deleted_check(). */
 static bool is_temporary(const struct want *w)
 {
     return (w->flags & (TX_EPHEMERAL | TX_CONTAINER)) != 0 || w->ttl_ms != 0;
@@ -195,7 +167,7 @@ int rules_stored_check(struct resolver *r, const struct want *w,
             "`tidelock user add`");
     }
     if (user.ptr == NULL) return 0;
-    if (w->kind == WANT_DELETE || w->kind == WANT_DELETE_TREE) return delete_check(r, user);
+    request->deletes |= deletes_rules(w);
     if (!stores_rules(w)) return 0;
     if (is_temporary(w)) {
         return refuse(r, ERR_BAD_OPTION,
@@ -214,6 +186,118 @@ int rules_stored_check(struct resolver *r, const struct want *w,
                       "letters, digits, _ and -");
     }
     return rules_validate(r, w, request);
+}
+
+/* --- deleting users --- */
+
+enum { HEIR_SEARCH_BYTES_OF_WORK = 2048, HEIR_SEARCH_USER_BYTES = 256 /* for the seek */ };
+
+struct deleted_user {
+    struct bytes name;
+    uint32_t index; /* of the want */
+};
+
+struct deleted_users {
+    struct deleted_user *at; /* sorted by name */
+    size_t count;
+};
+
+static int compare_deleted(const void *one, const void *other)
+{
+    return bytes_cmp(((const struct deleted_user *) one)->name,
+                     ((const struct deleted_user *) other)->name);
+}
+
+/* Returns a deleted user whose rules `heir` inherits, or NULL. */
+static const struct deleted_user *deleted_role_of(struct bytes heir, struct bytes text,
+                                                  struct deleted_users deleted)
+{
+    const struct deleted_user *found = NULL;
+    struct rule_reader reader;
+
+    rule_reader_init(&reader, text, heir);
+    while (found == NULL && rule_next(&reader)) {
+        const struct deleted_user role = { .name = reader.rule.like };
+
+        if (reader.rule.kind != RULE_LIKE || bytes_equal(role.name, heir)) continue;
+        found = bsearch(&role, deleted.at, deleted.count, sizeof role, compare_deleted);
+    }
+    rule_reader_fini(&reader);
+    return found;
+}
+
+static void explain_heir(struct buf *why, struct bytes heir, struct bytes role)
+{
+    buf_printf(why,
+               "these permission rules cannot be deleted while the user %.*s "
+               "inherits them: first end the inheritance with `tidelock user like "
+               "%.*s %.*s --remove`",
+               (int) heir.len, (const char *) heir.ptr, (int) heir.len,
+               (const char *) heir.ptr, (int) role.len, (const char *) role.ptr);
+}
+
+/* Reads the rules of all users. This ends the leader's loop iteration if it takes long, but it
+ * never fails the request, because then no user could be deleted. */
+static const struct deleted_user *
+find_inherited(struct resolver *r, struct deleted_users deleted, struct buf *why)
+{
+    const struct deleted_user *found = NULL;
+    struct buf name = { 0 }, next = { 0 };
+    struct bytes text;
+    uint64_t bytes = 0;
+
+    while (found == NULL && node_child_next(&r->tx.over.view, BYTES_LIT(ACCESS_USERS),
+                                            buf_bytes(&name), KV_FORWARD, &next)) {
+        buf_clear(&name);
+        buf_put_bytes_raw(&name, buf_bytes(&next));
+        if (!text_of(r, buf_bytes(&name), &text)) continue;
+        found = deleted_role_of(buf_bytes(&name), text, deleted);
+        bytes += HEIR_SEARCH_USER_BYTES + text.len;
+    }
+    r->work += bytes / HEIR_SEARCH_BYTES_OF_WORK;
+    if (found != NULL) explain_heir(why, buf_bytes(&name), found->name);
+    buf_fini(&name);
+    buf_fini(&next);
+    return found;
+}
+
+bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why)
+{
+    struct deleted_user one = { .name = user };
+
+    return find_inherited(r, (struct deleted_users){ &one, 1 }, why) != NULL;
+}
+
+/* A user that the request has created again is not deleted. The caller frees `at`. */
+static struct deleted_users deleted_users_of(struct resolver *r, const struct request *q)
+{
+    struct deleted_users deleted = { mem_alloc(q->wants_count * sizeof *deleted.at), 0 };
+    struct reader wants = reader_of(q->wants);
+    struct bytes text;
+    struct want w;
+
+    for (uint32_t i = 0; i < q->wants_count && want_next(&wants, &w) == 0; i++) {
+        const struct bytes user = user_of(w.path);
+
+        if (deletes_rules(&w) && access_name_fits(user) && !text_of(r, user, &text))
+            deleted.at[deleted.count++] = (struct deleted_user){ user, i };
+    }
+    qsort(deleted.at, deleted.count, sizeof *deleted.at, compare_deleted);
+    return deleted;
+}
+
+int rules_deleted_check(struct resolver *r, const struct request *q, uint32_t *index)
+{
+    const struct deleted_users deleted = deleted_users_of(r, q);
+
+    script_result_clear(&r->out);
+    const struct deleted_user *found =
+        deleted.count == 0 ? NULL : find_inherited(r, deleted, &r->out.message);
+    const int code = found == NULL ? 0 : ERR_IN_USE;
+
+    if (found != NULL) *index = found->index;
+    free(deleted.at);
+    return code;
 }
 
 /* --- keeping the previous rules --- */

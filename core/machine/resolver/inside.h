@@ -21,10 +21,14 @@ bool guards_pass(struct resolver *r, const struct asker *a, const struct request
 /* What the wants of one request have done to users so far. It begins as zero. */
 struct rules_request {
     uint64_t lookup_work; /* spent on the names of functions, in the units of tx->work */
+    bool deletes;         /* rules_deleted_check() is due */
 };
 /* The rules of a user are stored only when they can be read, whoever writes them: 0, or a code
  * with r->out's message. */
 int rules_stored_check(struct resolver *r, const struct want *w, struct rules_request *request);
+/* After all wants: 0, or ERR_IN_USE with r->out's message if a remaining user inherits from
+ * one that the request has deleted. `*index` is then the want that deleted it. */
+int rules_deleted_check(struct resolver *r, const struct request *q, uint32_t *index);
 /* Whether another user has the rule `like USER`. If so, it appends an explanation to `why`. */
 bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why);
 /* Before the want is resolved: what it replaces. */

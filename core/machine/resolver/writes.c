@@ -378,7 +378,11 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
         }
         *parts_count += 1;
     }
-    return true;
+    uint32_t index;
+
+    if (!rules.deletes || rules_deleted_check(r, q, &index) == 0) return true;
+    txn_refuse(r, a, ERR_IN_USE, buf_bytes(&r->out.message), index);
+    return false;
 }
 
 /* A ZooKeeper multi has a result for each operation, so the error must name one. */

@@ -82,9 +82,25 @@ static void a_request_loads_few_recipes_to_check_function_names(void)
     end();
 }
 
+static void a_request_looks_for_heirs_once_however_many_users_it_deletes(void)
+{
+    begin();
+    IS(code(write_users(WANT_CREATE, "u", USERS, "allow read /")), 0);
+    IS(code(write_users(WANT_CREATE, "z", 1, "like u150\nlike u170")), 0);
+    const uint64_t tag = write_users(WANT_DELETE, "u", USERS, "");
+
+    IS(code(tag), ERR_IN_USE);
+    IS(rig_answer(&g, tag)->index, 150);
+    HAS(message(tag), "tidelock user like z0 u150 --remove");
+    IS(code(write_users(WANT_DELETE, "u", 150, "")), 0);
+    OK(texts_parsed <= USERS);
+    end();
+}
+
 int main(void)
 {
     TEST(a_request_inherits_a_limited_amount_of_text);
     TEST(a_request_loads_few_recipes_to_check_function_names);
+    TEST(a_request_looks_for_heirs_once_however_many_users_it_deletes);
     return tap_done();
 }
