@@ -57,6 +57,8 @@
 #define SESSION_FREE_BYTES         LIMIT(16384u, 256u)
 /* While the disk is full, a user's share of stored results shrinks to this. */
 #define FULL_DISK_RESULT_BYTES_MAX (1u << 20)
+/* Of stored results that one transaction makes every server read: about 20 ms. */
+#define SESSION_ACK_BYTES_AIM      (16u << 20)
 
 /* Requests at one server that are not yet answered: what fits in memory at the
  * largest request would not, so bytes are bounded too. */

@@ -82,8 +82,9 @@ int machine_apply(struct machine *m, const struct proposal *p, machine_txn_fn ea
 
 /* What a transaction leaves in its session, its ops aside: the result, the highest seq, the
  * mark of what is acknowledged. Nothing when the session is over. One function for the
- * leader's pending state and for apply, so that the two cannot differ. */
-void machine_record(struct kv_overlay *o, const struct txn *t, uint64_t zxid);
+ * leader's pending state and for apply, so that the two cannot differ. Returns as
+ * session_record(). */
+uint64_t machine_record(struct kv_overlay *o, const struct txn *t, uint64_t zxid);
 
 uint64_t machine_slot(const struct machine *m);
 /* The roster behind the applied slot; number 0: the state has none yet. ERR_DAMAGED. */

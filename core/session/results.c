@@ -2,6 +2,7 @@
  * dropping the acknowledged ones, and counting their bytes. session.h describes the cells. */
 #include "core/base/check.h"
 #include "core/session/session_cell.h"
+#include "core/tree/tx_meter.h"
 
 enum {
     RESULT_KEY_BYTES = KV_ID_KEY_BYTES + 8,
@@ -166,57 +167,75 @@ uint64_t session_results_in(struct kv_view *v, const struct session *s, uint64_t
 
 /* --- dropping --- */
 
-bool session_prefetch_results(struct kv_view *v, const struct session *s, uint64_t ack,
-                              const struct io_budget *budget)
+enum session_read_end session_read_results(struct kv_view *v, const struct session *s,
+                                           uint64_t *through, struct bytes except,
+                                           const struct io_budget *budget)
 {
     const struct bytes list = exceptions_of(v, s);
-    const size_t excepted = list_count(list);
-    const uint64_t count = session_results_in(v, s, ack);
-    struct bytes cell;
+    const size_t listed = list_count(list);
+    const uint64_t count = session_results_in(v, s, *through);
+    uint64_t bytes = 0;
 
-    for (uint64_t i = 0; i < count; i++) {
-        if (io_budget_is_exhausted(budget)) return false;
-        const uint64_t seq =
-            i < excepted ? list_at(list, i) : s->ack_high + 1 + (i - excepted);
+    for (uint64_t i = list_above(list, s->ack); i < count; i++) {
+        const uint64_t seq = i < listed ? list_at(list, i) : s->ack_high + 1 + (i - listed);
 
-        MAYBE(result_cell(v, s->id, seq, &cell));
+        if (seq > *through) break;
+        if (list_has(except, seq)) continue;
+        if (bytes >= SESSION_ACK_BYTES_AIM) {
+            *through = seq - 1;
+            return SESSION_READ_PART;
+        }
+        if (budget != NULL && io_budget_is_exhausted(budget)) return SESSION_READ_GAVE_WAY;
+        bytes += bytes_in_range(v, s->id, seq - 1, seq);
     }
-    return true;
+    return SESSION_READ_ALL;
 }
 
-/* A request that stored no result leaves a gap, so the cell may be missing. */
-static void drop_one(struct kv_overlay *o, uint64_t zxid, struct session *s, uint64_t seq)
+bool session_ack_reads(const struct session *s, uint64_t ack)
+{
+    return s->counted && ack > s->ack && ack < s->last;
+}
+
+/* Returns the cost of the result, which only a read can tell. Without `reads` it returns 0. */
+static uint64_t drop_one(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
+                         bool reads)
 {
     uint8_t room[RESULT_KEY_BYTES];
+    const struct bytes key = result_key(room, id, seq);
     size_t len;
 
-    if (kv_take_sized(o, result_key(room, s->id, seq), zxid, &len) && s->counted) {
-        s->result_bytes -= session_result_cost(len);
-    }
+    if (reads) return kv_take_sized(o, key, zxid, &len) ? session_result_cost(len) : 0;
+    kv_delete(o, key, zxid); /* S6 */
+    return 0;
 }
 
-/* Drops every result up to `ack`. The sequence numbers are known, which avoids a seek. */
-static void drop_through(struct kv_overlay *o, uint64_t zxid, struct session *s,
-                         uint64_t ack)
+/* Drops every result up to `ack`, and returns the bytes that it has read. The sequence numbers are
+ * known, which avoids a seek. */
+static uint64_t drop_through(struct kv_overlay *o, uint64_t zxid, struct session *s,
+                             uint64_t ack)
 {
     const struct bytes list = exceptions_of(&o->view, s);
+    const bool reads = session_ack_reads(s, ack);
     uint8_t room[KV_ID_KEY_BYTES];
+    uint64_t bytes = 0;
 
     for (size_t i = list_above(list, s->ack); i < list_above(list, ack); i++) {
-        drop_one(o, zxid, s, list_at(list, i));
+        bytes += drop_one(o, zxid, s->id, list_at(list, i), reads);
     }
     if (s->ack < s->ack_high && ack >= s->ack_high) {
         kv_delete(o, kv_id_key(room, 'x', s->id), zxid);
     }
-    for (; s->ack_high < ack; s->ack_high++) drop_one(o, zxid, s, s->ack_high + 1);
+    while (s->ack_high < ack) bytes += drop_one(o, zxid, s->id, ++s->ack_high, reads);
+    s->result_bytes = reads ? s->result_bytes - bytes : 0;
     s->ack = ack;
+    return bytes;
 }
 
 void results_drop_all(struct kv_overlay *o, uint64_t zxid, struct session *s)
 {
     const uint64_t bytes_before = s->result_bytes;
 
-    drop_through(o, zxid, s, s->last);
+    (void) drop_through(o, zxid, s, s->last);
     charge_user(o, zxid, s, bytes_before);
 }
 
@@ -229,15 +248,15 @@ void session_ack(struct tx *t, uint64_t id, uint64_t through, struct bytes excep
     };
 
     tx_append_session(t, &op);
-    results_apply_ack(&t->over, t->zxid, &op);
+    tx_charge(t, COST_OF_LOADED_BYTE * results_apply_ack(&t->over, t->zxid, &op));
 }
 
 /* Drops the result if the op acknowledges it. Otherwise appends `seq` to `kept`. */
 static void ack_one(struct kv_overlay *o, uint64_t zxid, struct session *s,
                     const struct op *op, uint64_t seq, struct buf *kept)
 {
-    if (seq <= op->seq && !list_has(op->data, seq)) drop_one(o, zxid, s, seq);
-    else buf_put_u64(kept, seq);
+    if (seq > op->seq || list_has(op->data, seq)) buf_put_u64(kept, seq);
+    else s->result_bytes -= drop_one(o, zxid, s->id, seq, true);
 }
 
 static void put_exceptions(struct kv_overlay *o, uint64_t zxid, struct session *s,
@@ -252,7 +271,7 @@ static void put_exceptions(struct kv_overlay *o, uint64_t zxid, struct session *
 
 /* Acknowledgements from two connections can arrive in either order. Both are true, so a
  * result stays only if neither covers it. */
-void results_apply_ack(struct kv_overlay *o, uint64_t zxid, const struct op *op)
+uint64_t results_apply_ack(struct kv_overlay *o, uint64_t zxid, const struct op *op)
 {
     struct buf kept = { 0 };
     struct session s;
@@ -260,8 +279,11 @@ void results_apply_ack(struct kv_overlay *o, uint64_t zxid, const struct op *op)
     CHECK(session_read(&o->view, op->owner, &s));
     const uint64_t bytes_before = s.result_bytes;
     const struct bytes list = exceptions_of(&o->view, &s);
+    const bool was_counted = s.counted;
 
     if (!s.counted) s.result_bytes = bytes_in_range(&o->view, s.id, s.ack, s.last);
+    const uint64_t held = s.result_bytes;
+
     s.counted = true;
     for (size_t i = list_above(list, s.ack); i < list_count(list); i++) {
         ack_one(o, zxid, &s, op, list_at(list, i), &kept);
@@ -273,6 +295,7 @@ void results_apply_ack(struct kv_overlay *o, uint64_t zxid, const struct op *op)
     session_cell_put(o, &s, zxid);
     charge_user(o, zxid, &s, bytes_before);
     buf_fini(&kept);
+    return was_counted ? held - s.result_bytes : held;
 }
 
 /* --- exactly once --- */
@@ -357,29 +380,31 @@ static void put_later(struct kv_overlay *o, uint64_t zxid, struct session *s, ui
 
 /* The order of the changes is part of the digest. A session without byte counts must keep
  * the order of earlier releases, which store its cell before the result. */
-void session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
-                    uint64_t ack, struct bytes result)
+uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
+                        uint64_t ack, struct bytes result)
 {
     uint8_t room[KV_ID_KEY_BYTES];
     struct kv_place at;
     struct bytes cell;
     struct session s;
 
-    if (!kv_get_place(o, kv_id_key(room, 's', id), &at, &cell)) return;
+    if (!kv_get_place(o, kv_id_key(room, 's', id), &at, &cell)) return 0;
     session_cell_decode(cell, id, &s);
-    if (s.timeout_ms == 0) return; /* it is over */
+    if (s.timeout_ms == 0) return 0; /* it is over */
     const uint64_t bytes_before = s.result_bytes;
     const bool first = seq > s.last;
 
     CHECK(seq >= 1);
     CHECK(seq <= s.last + 1);
     ack = ack_after(&s, seq, ack);
-    if (ack > s.ack) drop_through(o, zxid, &s, ack);
+    const uint64_t bytes_read = ack > s.ack ? drop_through(o, zxid, &s, ack) : 0;
+
     if (first) s.last = seq;
     if (!s.counted) session_cell_put_at(o, &at, &s, zxid);
     (first ? put_first : put_later)(o, zxid, &s, seq, result);
     if (s.counted) session_cell_put_at(o, &at, &s, zxid);
     charge_user(o, zxid, &s, bytes_before);
+    return bytes_read;
 }
 
 /* --- checking --- */
@@ -404,6 +429,14 @@ static void check_exceptions(struct kv_view *v, struct bytes key)
     CHECK(s.ack < s.ack_high);                                /* S4 */
 }
 
+static uint64_t check_stored(struct kv_view *v, uint64_t id, uint64_t seq)
+{
+    struct bytes cell;
+
+    CHECK(result_cell(v, id, seq, &cell)); /* S6 */
+    return session_result_cost(cell.len);
+}
+
 /* Returns what the session adds to its user's cell. */
 static uint64_t check_bytes(struct kv_view *v, uint64_t id)
 {
@@ -411,10 +444,11 @@ static uint64_t check_bytes(struct kv_view *v, uint64_t id)
 
     CHECK(session_cell_read(v, id, &s));
     const struct bytes list = exceptions_of(v, &s);
-    uint64_t bytes = bytes_in_range(v, id, s.ack_high, s.last);
+    uint64_t bytes = 0;
 
-    for (size_t i = 0; i < list_count(list); i++) {
-        bytes += bytes_in_range(v, id, list_at(list, i) - 1, list_at(list, i));
+    for (uint64_t seq = s.ack_high; seq < s.last;) bytes += check_stored(v, id, ++seq);
+    for (size_t i = list_above(list, s.ack); i < list_count(list); i++) {
+        bytes += check_stored(v, id, list_at(list, i));
     }
     CHECK(s.result_bytes == (s.counted ? bytes : 0)); /* S5 */
     return session_user(v, id).len > 0 ? session_excess(s.result_bytes) : 0;

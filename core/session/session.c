@@ -175,7 +175,7 @@ void session_apply(struct kv_overlay *o, const struct tree_context *c, const str
     if (op->kind == OP_SESSION_OPEN) {
         apply_open(o, c, op);
     } else if (op->kind == OP_SESSION_ACK) {
-        results_apply_ack(o, c->zxid, op);
+        (void) results_apply_ack(o, c->zxid, op);
     } else if (op->kind == OP_SESSION_END) {
         apply_end(o, c->zxid, op);
     } else {

@@ -24,7 +24,8 @@
  * Pure. Invariants: S1 ack <= ack_high <= last. S2 no 'r' cell at or below ack, none above last. S3 no
  * 'r' and no 'e' cell of a session without an 's' cell. S4 the 'x' cell exists exactly while
  * ack < ack_high, and lists every 'r' cell up to ack_high. S5 result_bytes and the 'u' cells
- * equal what is stored. */
+ * equal what is stored. S6 every number up to last that is not acknowledged has an 'r' cell, so
+ * a result can be deleted without being read. */
 #ifndef CORE_SESSION_SESSION_H
 #define CORE_SESSION_SESSION_H
 
@@ -107,9 +108,9 @@ uint64_t session_began(struct kv_view *v, uint64_t id, uint64_t seq);
 /* Records that seq was resolved, with its result (ptr NULL: the call waits) and drops
  * results up to `ack`, which is cut to what is legal (never past seq - 1). A result that
  * was acknowledged before it came is not kept. Applied by leader and replicas alike. Nothing
- * when the session is over. */
-void session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
-                    uint64_t ack, struct bytes result);
+ * when the session is over. Returns the bytes of the dropped results that it had to read. */
+uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
+                        uint64_t ack, struct bytes result);
 
 /* The leader builds a selective acknowledgement for a live session, at level 3 or above: the
  * client has every result up to `through`, except those in the list. A list holds ascending
@@ -120,10 +121,19 @@ bool session_list_is_valid(struct bytes list);
 
 /* How many results an acknowledgement up to `ack` has to look at, at most. */
 uint64_t session_results_in(struct kv_view *v, const struct session *s, uint64_t ack);
-/* Reads those results into the cache, because an op drops them all without yielding. False: the
- * budget ran out first. */
-bool session_prefetch_results(struct kv_view *v, const struct session *s, uint64_t ack,
-                              const struct io_budget *budget);
+/* Whether session_record() reads the results up to `ack` for their size. It need not if none stays,
+ * and neither does the end of a session. A selective acknowledgement always reads them. */
+bool session_ack_reads(const struct session *s, uint64_t ack);
+/* Reads the results that an acknowledgement would drop into the cache, because every replica drops
+ * them without yielding. `budget` may be NULL. */
+enum session_read_end {
+    SESSION_READ_ALL = 1,
+    SESSION_READ_PART, /* they exceed SESSION_ACK_BYTES_AIM, so `through` was lowered */
+    SESSION_READ_GAVE_WAY,
+};
+enum session_read_end session_read_results(struct kv_view *v, const struct session *s,
+                                           uint64_t *through, struct bytes except,
+                                           const struct io_budget *budget);
 /* The bytes that a stored result of this length is counted as. */
 uint64_t session_result_cost(size_t len);
 /* What is left of s->result_bytes once request `seq` has brought its `ack`. */
@@ -138,7 +148,7 @@ bool session_is_ending(struct kv_view *v, uint64_t id);
 /* The next session behind `*id`, those included whose end has begun; 0 starts. */
 bool session_next(struct kv_view *v, uint64_t *id);
 
-/* S1..S5 over the whole state. */
+/* S1..S6 over the whole state. */
 void session_check(struct kv_view *v);
 
 #endif

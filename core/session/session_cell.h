@@ -15,7 +15,8 @@ void session_cell_put_at(struct kv_overlay *o, const struct kv_place *at,
 
 /* Deletes every stored result of the session. The caller stores or deletes `s`. */
 void results_drop_all(struct kv_overlay *o, uint64_t zxid, struct session *s);
-void results_apply_ack(struct kv_overlay *o, uint64_t zxid, const struct op *op);
+/* Returns the bytes of the results that it has read. */
+uint64_t results_apply_ack(struct kv_overlay *o, uint64_t zxid, const struct op *op);
 void results_check(struct kv_view *v);
 
 #endif

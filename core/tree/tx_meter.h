@@ -26,6 +26,7 @@ enum {
     TX_LOADED_BYTES_MAX = 128 << 20, /* of deleted, replaced or checked nodes: as much */
     TX_STEP_COST_MAX = 72 << 20,     /* of one step of resumable work */
     TX_HELD_BYTES_MAX = 32 << 20, /* changed cells; every server holds them until a flush */
+    COST_OF_LOADED_BYTE = TX_COST_MAX / TX_LOADED_BYTES_MAX,
     COST_OF_WALKED_NODE = 9 << 10,
     COST_OF_HIDDEN_NODE = 72 << 10, /* a seek and a permission check */
     COST_OF_REPEATED_BYTE = 256,    /* of a stored result that is encoded and sent again */
@@ -44,7 +45,7 @@ static inline uint64_t cost_of_rewrite(const struct node *n)
 /* A server that does not have the node in its cache reads it from the database. */
 static inline uint64_t cost_of_load(const struct node *n)
 {
-    return (TX_COST_MAX / TX_LOADED_BYTES_MAX) * cost_of_rewrite(n);
+    return COST_OF_LOADED_BYTE * cost_of_rewrite(n);
 }
 
 /* A change of a node checks and updates each of the `count` quotas at or above it. */

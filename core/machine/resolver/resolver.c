@@ -269,10 +269,11 @@ static int resolve_waiting(struct resolver *r, const struct asker *a, const stru
     return 0;
 }
 
-static int request_resolve(struct resolver *r, const struct asker *a, const struct request *q,
-                    struct bytes request)
+static int request_resolve(struct resolver *r, const struct asker *asker, const struct request *q,
+                           struct bytes request)
 {
     struct kv_view *view = &r->pending.view;
+    struct asker lowered = *asker, *a = &lowered;
     struct session s;
 
     if (a->session != 0) renewal_by_request(r, a->session);
@@ -281,12 +282,13 @@ static int request_resolve(struct resolver *r, const struct asker *a, const stru
     switch (session_read(view, a->session, &s) ? session_judge_live(view, &s, a->seq, a->ack)
                                                : SESSION_OVER) {
     case SESSION_NEW:
-        return results_give_way(r, &s, a->ack) ? 0 : resolve_new(r, a, q, request);
+        return results_give_way(r, &s, a) ? 0 : resolve_new(r, a, q, request);
     case SESSION_REPEATED:
+        if (results_give_way(r, &s, a)) return 0;
         if (!user_repeat(r, a, q)) txn_repeat(r, a);
         return 0;
     case SESSION_WAITING:
-        return resolve_waiting(r, a, q, request);
+        return results_give_way(r, &s, a) ? 0 : resolve_waiting(r, a, q, request);
     case SESSION_GAP:
         return held_add(r, a, request);
     case SESSION_ACKNOWLEDGED:

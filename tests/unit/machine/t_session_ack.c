@@ -7,6 +7,7 @@
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/rejected_request.h"
 #include "core/session/session.h"
+#include "core/tree/tx_meter.h"
 #include "tests/lib/machine/resolver_one.h"
 
 static int settled(uint64_t tag)
@@ -155,6 +156,96 @@ static void on_a_full_disk_results_cannot_pile_up_and_deletes_still_work(void)
     end();
 }
 
+/* --- many large results --- */
+
+enum { LARGE_BYTES = 1000000, LARGE_COUNT = 40, LARGE_PER_STEP = 17, OTHER_READS_MAX = 8 };
+
+/* The results lie on a disk that counts its reads. */
+static void store_large_results(uint64_t session)
+{
+    static char data[LARGE_BYTES + 1];
+
+    memset(data, 'x', LARGE_BYTES);
+    IS(settled(rig_create(&g, id(0, 0), "/large", 0)), 0);
+    IS(settled(rig_set(&g, id(0, 0), "/large", data)), 0);
+    for (uint64_t seq = 1; seq <= LARGE_COUNT; seq++)
+        IS(settled(read_large(id(session, seq))), 0);
+    rig_chill(&g, 1);
+}
+
+static void the_end_of_a_session_reads_none_of_its_results(void)
+{
+    begin();
+    store_large_results(a);
+    IS(settled(rig_close(&g, a)), 0);
+    OK(g.disk.far.reads <= OTHER_READS_MAX);
+    end();
+}
+
+static void an_acknowledgement_of_all_results_reads_none_of_them(void)
+{
+    begin();
+    store_large_results(a);
+    g.ack = LARGE_COUNT;
+    IS(settled(rig_set(&g, id(a, LARGE_COUNT + 1), "/large", "")), 0);
+    OK(g.disk.far.reads <= OTHER_READS_MAX);
+    IS(verdict(a, LARGE_COUNT), SESSION_ACKNOWLEDGED);
+    end();
+}
+
+static void each_write_drops_a_part_of_many_large_results_even_on_a_full_disk(void)
+{
+    begin();
+    store_large_results(a);
+    resolver_full(g.resolver, true);
+    g.ack = LARGE_COUNT - 1;
+    for (uint64_t i = 1; i <= 2; i++) {
+        const uint64_t tag = read_large(id(a, LARGE_COUNT + i));
+
+        OK(g.resolver->tx.cost >= (uint64_t) SESSION_ACK_BYTES_AIM * COST_OF_LOADED_BYTE);
+        IS(settled(tag), 0);
+        IS(verdict(a, i * LARGE_PER_STEP), SESSION_ACKNOWLEDGED);
+        IS(verdict(a, i * LARGE_PER_STEP + 1), SESSION_REPEATED);
+    }
+    end();
+}
+
+static void a_resent_write_drops_a_part_of_many_large_results(void)
+{
+    begin();
+    store_large_results(a);
+    g.ack = LARGE_COUNT - 1;
+    IS(settled(read_large(id(a, LARGE_COUNT))), 0);
+    OK(g.disk.far.reads <= LARGE_PER_STEP + OTHER_READS_MAX);
+    end();
+}
+
+static void a_selective_acknowledgement_of_many_large_results_takes_several_attempts(void)
+{
+    begin();
+    store_large_results(a);
+    g.patient = true;
+    for (int attempt = 1; attempt <= 3; attempt++) {
+        IS(acknowledge(a, LARGE_COUNT, (uint64_t[]){ 2 }, 1), attempt < 3);
+        IS(g.code, attempt < 3 ? ERR_PENDING : 0);
+    }
+    IS(verdict(a, 2), SESSION_REPEATED);
+    IS(verdict(a, LARGE_COUNT), SESSION_ACKNOWLEDGED);
+    end();
+}
+
+static void the_large_results_of_an_older_session_are_not_counted_at_once(void)
+{
+    rig_init_at_level(&g, 7, NULL, LEVEL_0_2);
+    a = rig_open(&g);
+    store_large_results(a);
+    g.resolver->level.number = g.resolver->level_open = LEVEL_0_3;
+    rig_submit(&g, &(struct request){ .kind = REQUEST_ACK, .session = a, .target_seq = 1 });
+    OK(g.disk.far.reads <= LARGE_PER_STEP + OTHER_READS_MAX);
+    IS(g.resolver->tx.ops_count, 0);
+    rig_fini(&g);
+}
+
 /* --- abandoned requests --- */
 
 static uint64_t abandon(struct rig_id who, bool is_call)
@@ -225,6 +316,12 @@ int main(void)
     TEST(below_level_3_an_acknowledgement_changes_nothing);
     TEST(a_result_stays_until_some_acknowledgement_covers_it);
     TEST(on_a_full_disk_results_cannot_pile_up_and_deletes_still_work);
+    TEST(the_end_of_a_session_reads_none_of_its_results);
+    TEST(an_acknowledgement_of_all_results_reads_none_of_them);
+    TEST(each_write_drops_a_part_of_many_large_results_even_on_a_full_disk);
+    TEST(a_resent_write_drops_a_part_of_many_large_results);
+    TEST(a_selective_acknowledgement_of_many_large_results_takes_several_attempts);
+    TEST(the_large_results_of_an_older_session_are_not_counted_at_once);
     TEST(a_late_copy_of_an_abandoned_write_has_no_effect);
     TEST(abandoning_a_write_that_took_effect_returns_its_result);
     TEST(an_abandoned_call_leaves_its_queue);

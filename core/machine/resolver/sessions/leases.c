@@ -277,10 +277,6 @@ static int end_before_nodes(struct resolver *r, struct ending *e, uint64_t from_
 
 static void end_begin(struct resolver *r, const struct asker *a, bool expired)
 {
-    struct session s;
-
-    CHECK(session_read(&r->pending.view, a->session, &s));
-    if (results_give_way(r, &s, s.last)) return;
     struct ending *e = ending_new(r, a, expired);
     int code = lane_has_cancels(r, a->session) ? end_after_cancels(r, e) : end_at_once(r, e);
 

@@ -185,9 +185,10 @@ struct guarded_work request_work(const struct asker *a, const struct request *q,
  * ERR_DISK_FULL with the cause in `why`. */
 int result_admit(struct resolver *r, const struct asker *a, size_t len,
                  char why[SHARE_WHY_MAX]);
-/* Call before dropping the session's results up to `ack`. True: they are still being read from disk,
- * so this attempt must end without a change. */
-bool results_give_way(struct resolver *r, const struct session *s, uint64_t ack);
+/* Call before a numbered request is resolved. Lowers a->ack to what one transaction can drop: the
+ * client's next request repeats the rest. True: the results are still being read from disk, so this
+ * attempt must end without a change. */
+bool results_give_way(struct resolver *r, const struct session *s, struct asker *a);
 void ack_resolve(struct resolver *r, const struct asker *a, const struct request *q);
 
 /* auth_check.c */

@@ -54,39 +54,69 @@ int result_admit(struct resolver *r, const struct asker *a, size_t len,
     if (frees_something(r, &s, a->seq, len)) return 0;
     if (a->ack > s.ack && a->ack < s.last)
         r->fuel += session_results_in(&r->pending.view, &s, a->ack) * RESULT_FUEL;
-    const uint64_t after =
-        session_excess(session_bytes_after(&r->pending.view, &s, a->seq, a->ack) + cost);
+    const uint64_t kept = session_bytes_after(&r->pending.view, &s, a->seq, a->ack);
+
+    /* The client may have acknowledged the rest too: see results_give_way(). */
+    if (s.result_bytes - kept >= SESSION_ACK_BYTES_AIM) return 0;
+    const uint64_t after = session_excess(kept + cost);
     const uint64_t others = excess_held(r, &s) - session_excess(s.result_bytes);
 
     return after == 0 ? 0 : admit_excess(r, a, others, after, why);
 }
 
-bool results_give_way(struct resolver *r, const struct session *s, uint64_t ack)
+static enum session_read_end results_read(struct resolver *r, const struct session *s,
+                                          uint64_t *through, struct bytes except)
 {
-    enum { UNCHECKED_RESULTS_MAX = 32 };
+    const enum session_read_end end = session_read_results(
+        &r->pending.view, s, through, except, r->trying ? &r->io_budget : NULL);
 
-    if (!r->trying || ack <= s->ack + UNCHECKED_RESULTS_MAX) return false;
-    if (session_prefetch_results(&r->pending.view, s, ack, &r->io_budget)) return false;
-    r->io_budget.gave_way = true;
-    return true;
+    if (end == SESSION_READ_GAVE_WAY) r->io_budget.gave_way = true;
+    return end;
 }
 
-/* Below level 3 the request succeeds without effect: the results stay until `ack` passes them. */
+bool results_give_way(struct resolver *r, const struct session *s, struct asker *a)
+{
+    enum { UNCHECKED_RESULTS_MAX = 32 };
+    uint64_t ack = a->ack < a->seq ? a->ack : a->seq - 1;
+
+    if (!session_ack_reads(s, ack)) return false;
+    if (ack <= s->ack + UNCHECKED_RESULTS_MAX && s->result_bytes <= SESSION_ACK_BYTES_AIM)
+        return false;
+    const enum session_read_end end = results_read(r, s, &ack, (struct bytes){ 0 });
+
+    if (end == SESSION_READ_PART) a->ack = ack;
+    return end == SESSION_READ_GAVE_WAY;
+}
+
+/* Below level 3 the request succeeds without effect: the results stay until `ack` passes them. The
+ * same holds for an older session whose results are too large to be counted in one transaction.
+ * Otherwise each attempt drops a part, and the last one answers. */
 void ack_resolve(struct resolver *r, const struct asker *a, const struct request *q)
 {
     const struct asker unstored = asker_unstored(a);
+    uint64_t through = q->target_seq, all = UINT64_MAX;
+    enum session_read_end end = SESSION_READ_ALL;
     struct session s;
 
     if (!session_read(&r->pending.view, a->session, &s)) {
         txn_refuse_unstored(r, a, ERR_SESSION_EXPIRED, (struct bytes){ 0 });
         return;
     }
-    if (results_give_way(r, &s, q->target_seq)) return;
-    r->fuel += (session_results_in(&r->pending.view, &s, q->target_seq) +
+    if (r->level.number >= LEVEL_0_3) {
+        end = s.counted ? results_read(r, &s, &through, q->except)
+                        : results_read(r, &s, &all, (struct bytes){ 0 });
+    }
+    if (end == SESSION_READ_GAVE_WAY) return;
+    r->fuel += (session_results_in(&r->pending.view, &s, through) +
                 q->except.len / SESSION_SEQ_BYTES) *
                EXCEPTION_FUEL;
     txn_begin(r, 0, 1);
-    if (r->level.number >= LEVEL_0_3)
-        session_ack(&r->tx, a->session, q->target_seq, q->except);
+    if (r->level.number >= LEVEL_0_3 && (s.counted || end == SESSION_READ_ALL))
+        session_ack(&r->tx, a->session, through, q->except);
+    if (through < q->target_seq && r->trying) {
+        (void) txn_commit(r, &(struct asker){ 0 }, TXN_FINAL, (struct bytes){ 0 });
+        r->io_budget.gave_way = true;
+        return;
+    }
     txn_answer(r, &unstored, &(struct result){ .index = -1 });
 }
