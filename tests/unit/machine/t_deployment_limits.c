@@ -1,5 +1,6 @@
 /* The limits and the messages of deployments, and of the owners of recipes. */
 #include "tests/lib/recipes/trial_messages.h"
+#include "tests/lib/recipes/trial_reads.h"
 
 /* --- deployments --- */
 
@@ -88,19 +89,24 @@ static void a_put_that_starts_a_migration_replaces_at_most_one_and_a_half_mib(vo
 
 /* --- owners --- */
 
-static const char *as_user(uint64_t user, struct want w)
+static const char *all_as_user(uint64_t user, const struct want *list, uint32_t count)
 {
     struct buf wants = { 0 };
 
-    want_encode(&wants, &w);
+    for (uint32_t i = 0; i < count; i++) want_encode(&wants, &list[i]);
     const size_t call = trial_send(&t, user,
                                    &(struct request){ .kind = REQUEST_WRITE,
-                                                      .single = true,
-                                                      .wants_count = 1,
+                                                      .single = count == 1,
+                                                      .wants_count = count,
                                                       .wants = buf_bytes(&wants) });
 
     buf_fini(&wants);
     return message(call);
+}
+
+static const char *as_user(uint64_t user, struct want w)
+{
+    return all_as_user(user, &w, 1);
 }
 
 static uint64_t begin_with_team(void)
@@ -208,6 +214,50 @@ static void an_owners_triggers_count_together_and_may_always_shrink(void)
     end();
 }
 
+#define TRIGGERED "return { on = { { path = '/pay/x', react = 'f' } }, f = type }"
+
+/* Together with pay_a, these are as many recipes as an owner may have. */
+static const char *put_bundle(uint64_t team, enum want_kind kind, const char *source)
+{
+    static char paths[OWNER_RECIPES_MAX - 1][40];
+    static struct want put[OWNER_RECIPES_MAX - 1];
+
+    for (int i = 0; i < OWNER_RECIPES_MAX - 1; i++) {
+        snprintf(paths[i], sizeof paths[i], SCRIPT_DIRECTORY "/pay_%d", i);
+        put[i] = want(kind, paths[i], source);
+    }
+    return all_as_user(team, put, OWNER_RECIPES_MAX - 1);
+}
+
+static void a_put_that_cannot_exceed_the_quota_reads_no_other_recipe_of_its_owner(void)
+{
+    const uint64_t team = begin_with_team();
+
+    STR(as_user(team, want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", OLD)), "");
+    STR(put_bundle(team, WANT_CREATE, TRIGGERED), "");
+    reads_begin(RECIPE_OWNERS, "pay_a");
+    STR(put_bundle(team, WANT_SET, TRIGGERED), "");
+    IS(reads_end(), 0);
+    HAS(as_user(team, want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_b", OLD)), "limit of 256");
+    STR(as_user(team, want(WANT_DELETE, SCRIPT_DIRECTORY "/pay_a", NULL)), "");
+    STR(as_user(team, want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_b", OLD)), "");
+    end();
+}
+
+static void a_request_may_count_an_owners_triggers_about_once_for_each_recipe(void)
+{
+    static struct want put[3 * OWNER_RECIPES_MAX];
+    const uint64_t team = begin_with_team();
+
+    STR(as_user(team, want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", OLD)), "");
+    STR(put_bundle(team, WANT_CREATE, OLD), "");
+    STR(put_bundle(team, WANT_SET, TRIGGERED), "");
+    for (int i = 0; i < 3 * OWNER_RECIPES_MAX; i++)
+        put[i] = want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", i % 2 == 0 ? TRIGGERED : OLD);
+    HAS(all_as_user(team, put, 3 * OWNER_RECIPES_MAX), "use several transactions");
+    end();
+}
+
 int main(void)
 {
     TEST(a_rejected_change_of_a_library_names_ten_dependents_and_the_first_error);
@@ -218,5 +268,7 @@ int main(void)
     TEST(a_permissive_server_records_owners_but_enforces_nothing);
     TEST(an_administrator_keeps_a_former_owner_only_for_a_rollback);
     TEST(an_owners_triggers_count_together_and_may_always_shrink);
+    TEST(a_put_that_cannot_exceed_the_quota_reads_no_other_recipe_of_its_owner);
+    TEST(a_request_may_count_an_owners_triggers_about_once_for_each_recipe);
     return tap_done();
 }

@@ -6,6 +6,7 @@
 #include "core/machine/recipe_owner.h"
 #include "core/machine/resolver/deployment/deployments.h"
 #include "core/tree/path.h"
+#include "core/tree/tx_meter.h"
 
 #define PRINTED(b) (int) (b).len, (const char *) (b).ptr
 
@@ -195,6 +196,11 @@ static int check_patterns(struct resolver *r, struct bytes recipe, const char *o
 
 /* --- the quota --- */
 
+/* One transaction can afford a count for each recipe that an owner may have. */
+enum { COST_OF_COUNTED_RECIPE = 16 << 10 };
+static_assert(OWNER_RECIPES_MAX * OWNER_RECIPES_MAX * COST_OF_COUNTED_RECIPE < TX_COST_MAX,
+              "an owner can deploy all its recipes at once");
+
 struct holdings {
     uint64_t recipes, bindings;
 };
@@ -234,6 +240,7 @@ static int count_others(struct resolver *r, const struct buf *index, const char 
 
     while (code == 0 && next_child(r, index, &name)) {
         if (bytes_equal(buf_bytes(&name), except)) continue;
+        tx_charge(&r->tx, COST_OF_COUNTED_RECIPE);
         if (is_stored_and_owned(r, buf_bytes(&name), user)) {
             held->recipes++;
             held->bindings += stored_bindings_count(r, buf_bytes(&name));
@@ -243,7 +250,7 @@ static int count_others(struct resolver *r, const struct buf *index, const char 
         }
     }
     buf_fini(&name);
-    return code;
+    return code != 0 ? code : tx_check_cost(&r->tx, 0);
 }
 
 static int check_quota(struct resolver *r, const char *user, const struct holdings *others,
@@ -267,26 +274,37 @@ static int check_quota(struct resolver *r, const char *user, const struct holdin
     return ERR_OVER_QUOTA;
 }
 
+static bool is_over_limit(struct resolver *r, const struct buf *index)
+{
+    struct node n;
+
+    return node_read(&r->tx.over.view, buf_bytes(index), &n) &&
+           n.children > OWNER_RECIPES_MAX;
+}
+
+/* The size of the index is an upper bound for the recipes, so most puts need no count. A
+ * server that enforces no quota counts only to delete stale entries. */
 static int charge(struct resolver *r, struct bytes recipe, const char *user, uint64_t count)
 {
+    const bool enforces = r->permissions.mode == ACCESS_CLOSED;
     struct buf index = { 0 };
     struct holdings others = { 0 };
-    uint64_t before = stored_bindings_count(r, recipe);
 
     buf_printf(&index, RECIPES_OWNED "/@%s", user);
-    int code = count_others(r, &index, user, recipe, &others);
-
     path_join(&r->kept, buf_bytes(&index), recipe);
-    if (code == 0) {
-        code =
-            tx_create(&r->tx, buf_bytes(&r->kept), BYTES_LIT(""), TX_PARENTS, &r->created);
-        if (code == ERR_NODE_EXISTS) code = 0;
-        else before = 0; /* the recipe was not this user's */
-    }
+    int code =
+        tx_create(&r->tx, buf_bytes(&r->kept), BYTES_LIT(""), TX_PARENTS, &r->created);
+    const bool is_new = code != ERR_NODE_EXISTS; /* the recipe was not this user's */
+    const uint64_t before = is_new ? 0 : stored_bindings_count(r, recipe);
+    const bool counts =
+        is_over_limit(r, &index) ? enforces || is_new : enforces && count > before;
+
+    if (!is_new) code = 0;
+    if (code == 0 && counts) code = count_others(r, &index, user, recipe, &others);
     buf_fini(&index);
-    if (code != 0 || r->permissions.mode != ACCESS_CLOSED) return code;
+    if (code != 0) return code;
     buf_clear(&r->tx.why);
-    return check_quota(r, user, &others, before, count);
+    return enforces ? check_quota(r, user, &others, before, count) : 0;
 }
 
 int ownership_admit(struct resolver *r, struct bytes recipe, struct bytes bindings)

@@ -17,7 +17,7 @@
 #include "core/access/owner.h"
 #include "core/machine/request.h"
 
-enum { OWNER_RECIPES_MAX = 256 }; /* each put reads the owner's whole index */
+enum { OWNER_RECIPES_MAX = 256 }; /* a put may read the owner's whole index */
 
 struct resolver;
 
