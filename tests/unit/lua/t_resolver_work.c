@@ -3,6 +3,7 @@
 #include "core/machine/resolver/inspect.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
+#include "tests/lib/recipes/trial_reads.h"
 
 enum { UNANSWERED = 1, PATHS = 1000, PATH_BYTES = 1000 };
 
@@ -91,6 +92,29 @@ static void many_operations_times_many_patterns_are_rejected(void)
     end();
 }
 
+static uint64_t trigger_reads_of_puts(uint32_t count)
+{
+    const char *source = "return { on = { { path = '/x', react = 'f' } }, f = type }";
+    struct want put[50];
+
+    for (uint32_t i = 0; i < count; i++)
+        put[i] = want(WANT_SET, SCRIPT_DIRECTORY "/r", source);
+    reads_begin(SCRIPT_EVENTS, "r");
+    IS(answer(send_wants(put, count))->code, 0);
+    IS(t.resolver->triggers->bindings_count, 1);
+    return reads_end();
+}
+
+static void a_transaction_reloads_the_triggers_of_a_recipe_once(void)
+{
+    begin();
+    IS(put_source("r", "return { f = type }"), 0);
+    const uint64_t few = trigger_reads_of_puts(1) + trigger_reads_of_puts(1);
+
+    OK(trigger_reads_of_puts(50) <= few);
+    end();
+}
+
 static uint64_t fuel_of_tick(void)
 {
     resolver_turn(t.resolver);
@@ -164,6 +188,7 @@ int main(void)
     TEST(a_shared_path_is_paid_once_also_after_its_first_waiter_has_gone);
     TEST(a_listing_copies_few_calls_and_few_of_their_paths);
     TEST(many_operations_times_many_patterns_are_rejected);
+    TEST(a_transaction_reloads_the_triggers_of_a_recipe_once);
     TEST(the_records_of_failed_migrations_are_not_read_in_every_tick);
     TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);
     TEST(a_node_without_triggers_expires_ahead_of_expensive_ones);

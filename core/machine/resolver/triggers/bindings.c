@@ -233,12 +233,16 @@ void bindings_load(struct resolver *r)
     buf_fini(&key);
 }
 
-static void follow_write(struct resolver *r, struct bytes path)
+/* The pending state has the whole transaction, so one reload of a recipe covers all its ops. */
+static void follow_write(struct resolver *r, struct bytes path, struct kv_overlay *reloaded)
 {
     const struct bytes parent = path_parent(path), name = path_name(path);
+    struct bytes unused;
 
     if (bytes_equal(parent, BYTES_LIT(SCRIPT_EVENTS)) ||
         bytes_equal(parent, BYTES_LIT(SCRIPT_DIRECTORY))) {
+        if (kv_get(&reloaded->view, name, &unused)) return;
+        kv_put(reloaded, name, BYTES_LIT(""), 0);
         triggers_remove(r, name);
         recipe_load(r, name);
         timer_queues_recipe_changed(r, name);
@@ -251,14 +255,17 @@ void bindings_follow(struct resolver *r, struct bytes ops)
 {
     const struct bytes reserved = BYTES_LIT("/tidelock/");
     struct reader reader = reader_of(ops);
+    struct kv_overlay reloaded;
     struct op op;
 
     if (r->tally.internal_zxid != r->zxid) return; /* almost every transaction ends here */
+    kv_overlay_init(&reloaded, NULL, r->seed);
     while (reader_left(&reader) > 0 && op_decode(&reader, &op) == 0) {
         const bool writes = op.kind == OP_CREATE || op.kind == OP_SET || op.kind == OP_DELETE;
 
-        if (writes && bytes_begin_with(op.path, reserved)) follow_write(r, op.path);
+        if (writes && bytes_begin_with(op.path, reserved)) follow_write(r, op.path, &reloaded);
     }
+    kv_overlay_fini(&reloaded);
 }
 
 /* --- the index in the tree --- */
