@@ -1,7 +1,9 @@
 /* t_dependents.c -- a change of a library is checked against the recipes that require it, and
  * updates what they derive from it. */
 #include "core/machine/resolver/deployment/recipe_migrations.h"
+#include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
+#include "tests/lib/recipes/trial_reads.h"
 
 #define RECIPES "/tidelock/recipes/"
 
@@ -148,6 +150,24 @@ static void many_dependents_are_checked_over_several_turns(void)
     end();
 }
 
+static void an_attempt_does_not_examine_the_dependents_of_earlier_attempts(void)
+{
+    enum { COUNT = 1000 };
+    char name[16];
+
+    prepare();
+    for (int i = 0; i < COUNT; i++) {
+        snprintf(name, sizeof name, "a%d", i);
+        IS(put_source(name, "pcall(require, 'optional') return { lib = require 'lib' }"),
+           0);
+    }
+    reads_begin(SCRIPT_DIRECTORY, "optional");
+    OK(put_patiently("return { limits = { max = 6 }, path = '/a/*' }") > 8);
+    OK(reads_end() <= 5 * COUNT);
+    HAS(data(RECIPES "lib"), "max = 6");
+    end();
+}
+
 #define SLOW_LIBRARY "for _ = 1, 300000 do end return { n = 1 }"
 
 enum { SLOW_COUNT = 30 };
@@ -248,6 +268,7 @@ int main(void)
     TEST(a_data_version_from_a_library_starts_the_migration_of_its_dependent);
     TEST(a_copied_source_is_checked_and_bound);
     TEST(many_dependents_are_checked_over_several_turns);
+    TEST(an_attempt_does_not_examine_the_dependents_of_earlier_attempts);
     TEST(a_migration_loads_the_replaced_sources_over_several_turns);
     TEST(a_rollback_of_many_recipes_examines_their_migration_once);
     TEST(a_put_that_arrived_out_of_order_does_not_load_all_dependents_at_once);

@@ -25,12 +25,16 @@ static uint64_t fuel_of_update(const char *name, bool unchecked)
     struct resolver *r = t.resolver;
     const uint64_t before = r->fuel;
     struct buf names = { 0 }, why = { 0 };
+    struct kv_overlay set;
 
     buf_put_bytes(&names, bytes_str(name));
+    kv_overlay_init(&set, NULL, r->seed);
+    kv_put(&set, bytes_str(name), BYTES_LIT(""), 0);
     txn_begin(r, 0, CALL_OPS_MAX);
-    IS(dependents_update(r, &names, unchecked, &why), 0);
+    IS(dependents_update(r, &names, &set, unchecked, &why), 0);
     dependents_end(r);
     IS(names.len, strlen(name) + 1); /* no triggers have changed */
+    kv_overlay_fini(&set);
     buf_fini(&names);
     return r->fuel - before;
 }

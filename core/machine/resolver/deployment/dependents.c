@@ -35,6 +35,7 @@ struct update {
     struct resolver *r;
     struct dependents *d;
     struct bytes changed;
+    struct kv_overlay *changed_set;
     struct buf rebound; /* names that are not in `changed` */
     struct buf broken, first_error;
     uint32_t broken_count;
@@ -75,6 +76,18 @@ static struct dependents *dependents_of(struct resolver *r)
         kv_overlay_init(&r->deployments->dependents->results, NULL, r->seed);
     }
     return r->deployments->dependents;
+}
+
+static bool is_changed(const struct update *u, struct bytes name)
+{
+    struct bytes unused;
+
+    return kv_get(&u->changed_set->view, name, &unused);
+}
+
+static bool is_stored(const struct update *u, struct bytes name)
+{
+    return script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name).ptr != NULL;
 }
 
 /* --- loading --- */
@@ -228,8 +241,8 @@ static uint64_t fingerprint_of(struct resolver *r, struct bytes name,
     return hash;
 }
 
-static bool result_find(struct update *u, struct bytes key, struct bytes name,
-                        struct loaded *l)
+/* The result may be out of date. */
+static bool result_read(struct update *u, struct bytes key, struct loaded *l)
 {
     struct bytes value;
 
@@ -241,7 +254,14 @@ static bool result_find(struct update *u, struct bytes key, struct bytes name,
     l->value = read_bytes(&reader, SIZE_MAX);
     l->libraries = read_bytes(&reader, SIZE_MAX);
     l->failed_before = read_u8(&reader) != 0;
-    return l->fingerprint == fingerprint_of(u->r, name, l->libraries);
+    return true;
+}
+
+static bool result_find(struct update *u, struct bytes key, struct bytes name,
+                        struct loaded *l)
+{
+    return result_read(u, key, l) &&
+           l->fingerprint == fingerprint_of(u->r, name, l->libraries);
 }
 
 static void result_compute(struct update *u, struct bytes key, struct bytes name)
@@ -255,8 +275,7 @@ static void result_compute(struct update *u, struct bytes key, struct bytes name
     buf_put_u8(&value, fails);
     buf_put_bytes(&value, buf_bytes(fails ? &r->out.message : &r->out.value));
     buf_put_bytes(&value, buf_bytes(&r->out.paths));
-    buf_put_u8(&value,
-               fails && !script_names_have(u->changed, name) && !load_before(r, name));
+    buf_put_u8(&value, fails && !is_changed(u, name) && !load_before(r, name));
     kv_put(&u->d->results, key, buf_bytes(&value), 0);
     buf_fini(&value);
 }
@@ -327,14 +346,15 @@ bool dependents_add_libraries(struct resolver *r, struct bytes name,
 static bool is_affected(const struct update *u, struct bytes name, struct bytes libraries)
 {
     for (struct reader l = reader_of(libraries); reader_left(&l) > 0;) {
-        if (script_names_have(u->changed, read_bytes(&l, SIZE_MAX))) return true;
+        if (is_changed(u, read_bytes(&l, SIZE_MAX))) return true;
     }
-    return script_names_have(u->changed, name);
+    return is_changed(u, name);
 }
 
 /* A failed migration could not restore a library whose dependents have changed meanwhile. */
 static int check_not_migrating(struct update *u, struct bytes name, struct bytes libraries)
 {
+    if (u->r->deployments->has_none) return 0;
     int code = migration_check_member(u->r, name, u->why);
 
     for (struct reader l = reader_of(libraries); code == 0 && reader_left(&l) > 0;) {
@@ -350,10 +370,7 @@ static void first_error_put(struct update *u, struct bytes recipe,
     for (struct reader l = reader_of(loaded->libraries); reader_left(&l) > 0;) {
         const struct bytes name = read_bytes(&l, SIZE_MAX);
 
-        if (!script_names_have(u->changed, name) ||
-            script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name).ptr != NULL) {
-            continue;
-        }
+        if (!is_changed(u, name) || is_stored(u, name)) continue;
         buf_printf(&u->first_error, "the recipe %.*s requires the library %.*s",
                    (int) recipe.len, (const char *) recipe.ptr, (int) name.len,
                    (const char *) name.ptr);
@@ -377,10 +394,13 @@ static int rebind(struct update *u, struct bytes name, struct bytes bindings)
 
     if (bound.len == bindings.len && (bound.len == 0 || bytes_equal(bound, bindings)))
         return 0;
-    if (!script_names_have(u->changed, name)) buf_put_bytes(&u->rebound, name);
+    if (!is_changed(u, name)) buf_put_bytes(&u->rebound, name);
     buf_clear(&t->why);
+    const uint64_t work = u->r->work;
     int code = ownership_admit(u->r, name, bindings);
 
+    /* Every attempt repeats this work, so it must not take the time in which they load. */
+    u->d->work_first += u->r->work - work;
     if (code == 0) code = recipe_bind(u->r, name, bindings);
     if (code != 0) {
         buf_printf(u->why,
@@ -397,7 +417,7 @@ static int candidate_update(struct update *u, struct bytes name, struct buf *key
 {
     struct loaded l = { 0 };
 
-    if (script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name).ptr == NULL) return 0;
+    if (!is_stored(u, name)) return 0;
     result_key(key, u->d, name);
     if (!result_find(u, buf_bytes(key), name, &l)) {
         if (is_out_of_time(u->r)) return ERR_PENDING;
@@ -411,6 +431,28 @@ static int candidate_update(struct update *u, struct bytes name, struct buf *key
     if (!l.fails) return rebind(u, name, l.value);
     broken_add(u, name, &l);
     return 0;
+}
+
+/* Examining a result reads all its libraries, and every attempt would repeat that. So the
+ * candidates are loaded first, up to one that is broken. False: the request is put off. */
+static bool candidates_load(struct update *u, struct kv_overlay *candidates)
+{
+    struct buf name = { 0 }, key = { 0 };
+    struct loaded l = { 0 };
+    bool in_time = true;
+
+    while (in_time && (!l.fails || l.failed_before) &&
+           kv_next(&candidates->view, BYTES_LIT(""), &name)) {
+        result_key(&key, u->d, buf_bytes(&name));
+        if (result_read(u, buf_bytes(&key), &l) || !is_stored(u, buf_bytes(&name)))
+            continue;
+        in_time = !is_out_of_time(u->r);
+        if (in_time) result_compute(u, buf_bytes(&key), buf_bytes(&name));
+        MAYBE(result_read(u, buf_bytes(&key), &l));
+    }
+    buf_fini(&name);
+    buf_fini(&key);
+    return in_time;
 }
 
 static int candidates_update(struct update *u, struct kv_overlay *candidates)
@@ -434,12 +476,14 @@ static int candidates_update(struct update *u, struct kv_overlay *candidates)
     return ERR_REFUSED;
 }
 
-int dependents_update(struct resolver *r, struct buf *names, bool unchecked,
-                      struct buf *why)
+int dependents_update(struct resolver *r, struct buf *names, struct kv_overlay *set,
+                      bool unchecked, struct buf *why)
 {
-    struct update u = {
-        .r = r, .d = dependents_of(r), .changed = buf_bytes(names), .why = why
-    };
+    struct update u = { .r = r,
+                        .d = dependents_of(r),
+                        .changed = buf_bytes(names),
+                        .changed_set = set,
+                        .why = why };
     struct kv_overlay candidates;
 
     u.d->hash = r->seed;
@@ -448,7 +492,8 @@ int dependents_update(struct resolver *r, struct buf *names, bool unchecked,
     if (!index_build(&u)) return ERR_PENDING;
     kv_overlay_init(&candidates, NULL, r->seed);
     candidates_find(&u, unchecked, &candidates);
-    const int code = candidates_update(&u, &candidates);
+    const int code =
+        candidates_load(&u, &candidates) ? candidates_update(&u, &candidates) : ERR_PENDING;
 
     buf_put_bytes_raw(names, buf_bytes(&u.rebound));
     kv_overlay_fini(&candidates);

@@ -17,12 +17,13 @@ struct kv_overlay;
 struct resolver;
 
 /* Call when the current transaction has changed the recipes in `names`, each as buf_put_bytes().
- * Loads their dependents, updates the bindings that differ, and appends the recipes with new
- * bindings to `names`. With `unchecked`, the changed sources have not been loaded yet.
+ * `set` has the same names as keys. Loads their dependents, updates the bindings that differ, and
+ * appends the recipes with new bindings to `names`. With `unchecked`, the changed sources have not
+ * been loaded yet.
  *
  * Returns 0, ERR_PENDING if the request is put off, or an error with its text in `why`. */
-int dependents_update(struct resolver *r, struct buf *names, bool unchecked,
-                      struct buf *why);
+int dependents_update(struct resolver *r, struct buf *names, struct kv_overlay *set,
+                      bool unchecked, struct buf *why);
 
 /* Call after dependents_update(). Adds to `libraries`, as keys, the names that the recipe required
  * before the current transaction. Returns false if the request is put off. */

@@ -8,9 +8,10 @@
 #include "core/tree/path.h"
 
 struct deployment {
-    struct buf changed; /* names of recipes, each as buf_put_bytes() */
-    struct buf aborted; /* likewise */
-    bool unchecked;     /* sources may have been stored without recipe_check() */
+    struct buf changed;            /* names of recipes, each as buf_put_bytes() */
+    struct buf aborted;            /* likewise */
+    bool unchecked;                /* sources may have been stored without recipe_check() */
+    struct kv_overlay changed_set; /* the keys are the names in `changed` */
     struct buf why;
 };
 
@@ -64,30 +65,30 @@ static bool changes_source(struct resolver *r, const struct op *op)
 
 static int ops_scan(struct resolver *r, struct deployment *d)
 {
-    struct kv_overlay seen;
     struct bytes unused;
     int code = 0;
 
-    kv_overlay_init(&seen, NULL, r->seed);
     for (size_t at = 0; code == 0 && at < r->tx.ops.len;) {
         const struct op op = event_op_at(&r->tx.ops, &at);
 
         if (op.kind != OP_CREATE && op.kind != OP_SET && op.kind != OP_DELETE) continue;
         code = check_not_migrating(r, op.path, &d->why);
-        if (!changes_source(r, &op) || kv_get(&seen.view, op.path, &unused)) continue;
-        kv_put(&seen, op.path, BYTES_LIT(""), 0);
-        buf_put_bytes(&d->changed, path_name(op.path));
+        if (!changes_source(r, &op)) continue;
+        const struct bytes name = path_name(op.path);
+
+        if (kv_get(&d->changed_set.view, name, &unused)) continue;
+        kv_put(&d->changed_set, name, BYTES_LIT(""), 0);
+        buf_put_bytes(&d->changed, name);
     }
-    kv_overlay_fini(&seen);
     return code;
 }
 
 static int sources_change(struct resolver *r, struct deployment *d)
 {
-    int code = migration_check_pinned(r, buf_bytes(&d->changed), &d->why);
+    int code = migration_check_pinned(r, &d->changed_set, &d->why);
 
     if (code != 0) return code;
-    code = dependents_update(r, &d->changed, d->unchecked, &d->why);
+    code = dependents_update(r, &d->changed, &d->changed_set, d->unchecked, &d->why);
     if (code == 0) code = migration_begin(r, buf_bytes(&d->changed), &d->why);
     if (code != ERR_PENDING) dependents_end(r);
     if (code != ERR_PENDING || is_put_off(r)) return code;
@@ -110,9 +111,10 @@ static int deploy(struct resolver *r, const struct request *q, struct deployment
 
 bool deployment_finish(struct resolver *r, const struct asker *a, const struct request *q)
 {
+    if (r->scripts == NULL || r->scripts->check == NULL || !q->names_reserved) return true;
     struct deployment d = { 0 };
 
-    if (r->scripts == NULL || r->scripts->check == NULL || !q->names_reserved) return true;
+    kv_overlay_init(&d.changed_set, NULL, r->seed);
     const struct tx_unasked unasked = tx_unasked_begin(&r->tx);
     const int code = deploy(r, q, &d);
 
@@ -121,6 +123,7 @@ bool deployment_finish(struct resolver *r, const struct asker *a, const struct r
 
     if (code != 0 && !put_off) txn_refuse(r, a, code, buf_bytes(&d.why), -1);
     buf_fini(&d.changed);
+    kv_overlay_fini(&d.changed_set);
     buf_fini(&d.aborted);
     buf_fini(&d.why);
     return code == 0 && !put_off;

@@ -197,18 +197,19 @@ int migration_check_member(struct resolver *r, struct bytes name, struct buf *wh
     return member ? ERR_REFUSED : 0;
 }
 
-static bool names_overlap(struct bytes some, struct bytes others, struct bytes *name)
+static bool names_overlap(struct bytes some, struct kv_overlay *others, struct bytes *name)
 {
     struct reader r = reader_of(some);
+    struct bytes unused;
 
     while (reader_left(&r) > 0 && !r.bad) {
         *name = read_bytes(&r, SCRIPT_NAME_BYTES_MAX);
-        if (script_names_have(others, *name)) return true;
+        if (!r.bad && kv_get(&others->view, *name, &unused)) return true;
     }
     return false;
 }
 
-int migration_check_pinned(struct resolver *r, struct bytes names, struct buf *why)
+int migration_check_pinned(struct resolver *r, struct kv_overlay *names, struct buf *why)
 {
     struct kv_view *v = &r->pending.view;
     struct buf lead = { 0 };

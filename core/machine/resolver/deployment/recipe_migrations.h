@@ -42,9 +42,9 @@ struct want;
 int migration_begin(struct resolver *r, struct bytes names, struct buf *why);
 /* Returns 0, or ERR_REFUSED if the recipe is part of a running migration. */
 int migration_check_member(struct resolver *r, struct bytes name, struct buf *why);
-/* Returns 0, or ERR_REFUSED if undoing a running migration would need one of these recipes
- * (invariant M3). */
-int migration_check_pinned(struct resolver *r, struct bytes names, struct buf *why);
+/* Returns 0, or ERR_REFUSED if undoing a running migration would need one of the recipes that are
+ * the keys of `names` (invariant M3). */
+int migration_check_pinned(struct resolver *r, struct kv_overlay *names, struct buf *why);
 
 /* True if the write `w` restores the previous source of a recipe that is being migrated.
  * The caller must then call migration_abort() instead of executing `w`, because the abort
