@@ -173,20 +173,22 @@ int admission_decide(struct conn *c, const char **why)
 {
     struct service *s = c->service;
 
-    if (c->admission.admitted) return 0;
     struct user_load *user = user_load_of(s, conn_limited_user(c));
     const bool privileged = is_closed(s) ? user == NULL : c->who.key == PRINCIPAL_ADMIN;
 
+    if (c->admission.admitted && user == c->load.user) return 0;
     if (user != NULL &&
         !share_has_room(&s->user_shares, &user->usage, SHARE_CONNECTIONS, 1)) {
         *why = reject_for_share(s, user);
         return ERR_BUSY;
     }
-    if (!has_slot(c, privileged || is_open_socket(c))) {
+    if (!c->admission.admitted && !has_slot(c, privileged || is_open_socket(c))) {
         *why = reject_for_slot(c);
         return ERR_CLOSED;
     }
-    admit(c);
+    if (!c->admission.admitted) admit(c);
+    if (c->load.paused != NULL)
+        conn_wake(c); /* the previous user's limits no longer apply */
     load_assign(c, user);
     return 0;
 }

@@ -21,7 +21,11 @@ void admission_fini(struct admission *a); /* every connection has left */
 void admission_arrive(struct conn *c);
 /* For a connection whose user is known. 0: it is admitted. Otherwise the caller ends the
  * connection: ERR_BUSY if its user is at the limit, ERR_CLOSED if the server or the address
- * is. `*why` is borrowed until the next call. */
+ * is. `*why` is borrowed until the next call.
+ *
+ * After a further `hello`, an admitted connection keeps its slot and counts toward its new user.
+ * If that `hello` identifies no user, the connection still counts toward the previous one.
+ * Watches stay charged to the user that set them. */
 int admission_decide(struct conn *c, const char **why);
 void admission_leave(struct conn *c);
 

@@ -135,6 +135,17 @@ bool query_queue_again(const struct service *s)
     return !list_empty(&s->queries);
 }
 
+void query_queue_give_back(struct conn *c)
+{
+    while (!list_empty(&c->queries)) {
+        struct job *j = LIST_FIRST(&c->queries, struct job, of_conn);
+
+        dequeue(j);
+        list_push(&c->confirmed, &j->member);
+        conn_wake(c);
+    }
+}
+
 void query_queue_forget(struct conn *c)
 {
     while (!list_empty(&c->queries)) {

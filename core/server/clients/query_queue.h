@@ -15,6 +15,9 @@ void query_queue_due(struct job *j);
 /* Runs what this turn has the budget for. */
 void query_queue_turn(struct service *s);
 bool query_queue_again(const struct service *s); /* something is put off */
+/* Returns the connection's queries to its confirmed reads. They are queued by user, so call
+ * this before the connection's user changes. */
+void query_queue_give_back(struct conn *c);
 /* The connection ends: its queries are forgotten. */
 void query_queue_forget(struct conn *c);
 

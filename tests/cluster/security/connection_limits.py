@@ -11,7 +11,7 @@ from typing import List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Client, Secured  # noqa: E402
-from tidelock import Refused, begin, rule, run, same, wait_for  # noqa: E402
+from tidelock import Refused, begin, pack, refusal, rule, run, same, wait_for  # noqa: E402
 
 CONNECTIONS, PENDING = 120, 64
 
@@ -72,6 +72,28 @@ def a_user_has_half_of_the_connections_from_all_addresses_together() -> None:
     held.pop().close()
     wait_for(lambda: cluster.cli("get", "/", user="a")[0] == 0, "the slot is free again")
     close(held)
+
+
+@rule
+def a_second_hello_counts_against_the_connections_of_its_user() -> None:
+    held, other = fill("a", "127.0.0.2"), cluster.connect("b")
+    held[0].call("hello", 1, key=cluster.keys["a"])
+    same(refusal(other, "hello", 1, key=cluster.keys["a"]), "busy")
+    held[0].call("hello", 1, key=cluster.keys["b"])
+    close(held, [other, cluster.connect("a")])
+
+
+@rule
+def waiting_queries_are_answered_after_a_second_hello() -> None:
+    with cluster.root() as root:
+        root.call("create", "/tidelock/recipes/slow",
+                  b"return { run = function() for _ = 1, 800000 do end end }", parents=True)
+    client = cluster.connect("a")
+    client.send_raw(pack([0, 99, "query", ["slow.run", None]]) * 50)
+    same(client.receive()[2], None)
+    client.send("hello", 1, key=cluster.keys["operator"])
+    same([client.receive()[2] for _ in range(50)], [None] * 50)
+    close([client])
 
 
 @rule

@@ -107,6 +107,17 @@ def session_list_includes_detached_sessions() -> None:
 
 
 @rule
+def a_second_hello_moves_the_connection_to_its_new_user() -> None:
+    watches = [[i, "/work/%d" % i] for i in range(WATCHES + 1)]
+    for first in "b", "operator":
+        with cluster.connect(first) as client:
+            client.call("hello", 1, key=cluster.keys["a"])
+            rejected("user-watches-max", lambda: client.call("watch.many", watches))
+            client.call("hello", 1, key=cluster.keys["operator"])
+            client.call("watch.many", watches)
+
+
+@rule
 def watches_are_limited_across_connections_and_long_paths_count_more() -> None:
     with cluster.connect("a") as one, cluster.connect("a") as other:
         one.call("watch.many", [[i, "/work/%d" % i] for i in range(WATCHES - 2)])
