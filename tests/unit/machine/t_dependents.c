@@ -101,7 +101,7 @@ static void a_copied_source_is_checked_and_bound(void)
 }
 
 /* Submits the put as a server does, which retries what is put off. Returns the attempts. */
-static uint32_t send_patiently(const struct want *list, uint32_t count)
+static uint32_t send_within(const struct want *list, uint32_t count, uint64_t turn_fuel_max)
 {
     struct request q = { .kind = REQUEST_WRITE, .wants_count = count };
     struct buf wants = { 0 }, request = { 0 };
@@ -114,13 +114,18 @@ static uint32_t send_patiently(const struct want *list, uint32_t count)
     for (; r.tries < 100; r.tries++) {
         resolver_turn(t.resolver);
         if (resolver_try(t.resolver, &r, t.now) != ERR_PENDING) break;
-        OK(resolver_fuel(t.resolver) < 2 * SCRIPT_FUEL_MAX &&
+        OK(resolver_fuel(t.resolver) < turn_fuel_max &&
            resolver_prefetch_subtree(t.resolver));
     }
     trial_advance(&t, 1);
     buf_fini(&wants);
     buf_fini(&request);
     return r.tries + 1;
+}
+
+static uint32_t send_patiently(const struct want *list, uint32_t count)
+{
+    return send_within(list, count, 2 * SCRIPT_FUEL_MAX);
 }
 
 static uint32_t put_patiently(const char *source)
@@ -165,6 +170,57 @@ static void an_attempt_does_not_examine_the_dependents_of_earlier_attempts(void)
     OK(put_patiently("return { limits = { max = 6 }, path = '/a/*' }") > 8);
     OK(reads_end() <= 5 * COUNT);
     HAS(data(RECIPES "lib"), "max = 6");
+    end();
+}
+
+static void (*check_source)(struct scripts *, struct tx *, struct bytes, struct bytes,
+                            struct script_result *);
+static uint32_t checks;
+
+static void count_check(struct scripts *s, struct tx *tx, struct bytes name,
+                        struct bytes source, struct script_result *out)
+{
+    checks++;
+    check_source(s, tx, name, source, out);
+}
+
+/* Its size alone makes it count as a whole attempt. */
+static const char *slow_source(const char *statements)
+{
+    static char source[1030000];
+
+    memset(source, ' ', sizeof source - 1);
+    memcpy(source, statements, strlen(statements));
+    return source;
+}
+
+static void a_source_that_is_slow_to_compile_is_loaded_once_in_each_attempt(void)
+{
+    const struct want put = want(WANT_SET, RECIPES "user", slow_source(USER));
+
+    prepare();
+    check_source = t.resolver->scripts->check;
+    t.resolver->scripts->check = count_check;
+    IS(send_within(&put, 1, UINT64_MAX), 2);
+    IS(checks, 2);
+    t.resolver->scripts->check = check_source;
+    IS(script_node_data(trial_view(&t), SCRIPT_DIRECTORY, BYTES_LIT("user")).len,
+       put.data.len);
+    IS(write_node(WANT_CREATE, "/a/x", ""), ERR_REFUSED);
+    end();
+}
+
+static void a_slow_source_is_checked_again_after_its_library_has_changed(void)
+{
+    const struct want put[] = { want(WANT_SET, RECIPES "lib", "return { path = '/a/*' }"),
+                                want(WANT_SET, RECIPES "user", slow_source(USER)) };
+
+    prepare();
+    IS(answer(send_wants(&put[1], 1))->code, 0);
+    const size_t call = send_wants(put, 2);
+
+    IS(answer(call)->index, 1);
+    OK(message_has(call, "attempt to index"));
     end();
 }
 
@@ -269,6 +325,8 @@ int main(void)
     TEST(a_copied_source_is_checked_and_bound);
     TEST(many_dependents_are_checked_over_several_turns);
     TEST(an_attempt_does_not_examine_the_dependents_of_earlier_attempts);
+    TEST(a_source_that_is_slow_to_compile_is_loaded_once_in_each_attempt);
+    TEST(a_slow_source_is_checked_again_after_its_library_has_changed);
     TEST(a_migration_loads_the_replaced_sources_over_several_turns);
     TEST(a_rollback_of_many_recipes_examines_their_migration_once);
     TEST(a_put_that_arrived_out_of_order_does_not_load_all_dependents_at_once);

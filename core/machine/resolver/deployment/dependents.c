@@ -15,6 +15,7 @@ enum {
     SCAN_BYTES_PER_FUEL = 16,
     LOAD_FUEL = 10000,           /* for the Lua state in which a source is loaded */
     ATTEMPT_WORK_MAX = 2000,     /* in the units of tx->work: 40 ms of compiling */
+    SLOW_CHECK_WORK = 100,       /* the result of a faster check is not worth keeping */
     STALE_BYTES_MAX = 16u << 20, /* growth after which the index is built again */
     BROKEN_NAMES_MAX = 10,       /* in one error message */
 };
@@ -25,6 +26,8 @@ struct dependents {
     struct buf scanned;        /* the last recipe that was added while the index is built */
     bool complete;
     size_t complete_bytes;
+    uint64_t checks_fuel,
+        checks_work; /* of slow checks since the last dependents_update() */
     /* The current attempt at a request, from dependents_update() to dependents_end(). */
     uint64_t hash;                   /* of the changed sources */
     uint64_t fuel_first, work_first; /* r->fuel and r->work at its start */
@@ -66,8 +69,8 @@ static struct dependents *dependents_of(struct resolver *r)
 {
     const struct dependents *d = r->deployments->dependents;
 
-    if (d != NULL && d->complete &&
-        d->pairs.bytes + d->results.bytes > d->complete_bytes + STALE_BYTES_MAX) {
+    if (d != NULL && (d->complete ? d->pairs.bytes : 0) + d->results.bytes >
+                         d->complete_bytes + STALE_BYTES_MAX) {
         dependents_forget(r);
     }
     if (r->deployments->dependents == NULL) {
@@ -170,6 +173,7 @@ static bool index_build(struct update *u)
     struct dependents *d = u->d;
 
     while (!d->complete) {
+        if (is_out_of_time(u->r)) return false;
         if (!node_child_next(&u->r->pending.view, BYTES_LIT(SCRIPT_DIRECTORY),
                              buf_bytes(&d->scanned), KV_FORWARD, &d->scanned)) {
             d->complete = true;
@@ -179,7 +183,6 @@ static bool index_build(struct update *u)
         if (requires_before(u->r, buf_bytes(&d->scanned))) {
             pairs_add(d, buf_bytes(&d->scanned), buf_bytes(&u->r->out.paths));
         }
-        if (is_out_of_time(u->r)) return false;
     }
     return true;
 }
@@ -291,6 +294,67 @@ void dependents_end(struct resolver *r)
     }
     buf_fini(&prefix);
     buf_fini(&key);
+}
+
+/* --- slow checks --- */
+
+/* Of the sources as the transaction has them, which may have changed them too. */
+static uint64_t libraries_hash(struct resolver *r, struct bytes libraries)
+{
+    uint64_t hash = r->seed;
+
+    for (struct reader l = reader_of(libraries); reader_left(&l) > 0;) {
+        const struct bytes source =
+            script_node_data(&r->tx.over.view, SCRIPT_DIRECTORY, read_bytes(&l, SIZE_MAX));
+
+        hash = hash_bytes(source, hash + (source.ptr == NULL));
+    }
+    return hash;
+}
+
+static bool check_find(struct resolver *r, struct bytes key)
+{
+    struct bytes value;
+
+    if (!kv_get(&r->deployments->dependents->results.view, key, &value)) return false;
+    struct reader reader = reader_of(value);
+    const struct bytes libraries = read_bytes(&reader, SIZE_MAX);
+
+    if (read_u64(&reader) != libraries_hash(r, libraries)) return false;
+    r->out.outcome = SCRIPT_DONE;
+    buf_put_bytes_raw(&r->out.value, read_bytes(&reader, SIZE_MAX));
+    return true;
+}
+
+static void check_keep(struct resolver *r, struct bytes key)
+{
+    struct buf value = { 0 };
+
+    buf_put_bytes(&value, buf_bytes(&r->out.paths));
+    buf_put_u64(&value, libraries_hash(r, buf_bytes(&r->out.paths)));
+    buf_put_bytes(&value, buf_bytes(&r->out.value));
+    kv_put(&r->deployments->dependents->results, key, buf_bytes(&value), 0);
+    buf_fini(&value);
+}
+
+/* The owner's permission to require a library is not part of a kept result. It is checked again
+ * for a source that names `require`: see candidates_find(). */
+void dependents_check(struct resolver *r, struct bytes name, struct bytes source)
+{
+    struct dependents *d = dependents_of(r);
+    const uint64_t work_first = r->work;
+    uint8_t room[KV_ID_KEY_BYTES];
+    const struct bytes key =
+        kv_id_key(room, 'c', hash_bytes(source, hash_bytes(name, r->seed)));
+
+    if (check_find(r, key)) return;
+    r->scripts->check(r->scripts, &r->tx, name, source, &r->out);
+    r->fuel += r->out.fuel;
+    if (r->out.outcome == SCRIPT_ERROR || r->work - work_first < SLOW_CHECK_WORK) return;
+    if (r->out.paths.len > 0 && !mentions_require(source)) return;
+    check_keep(r, key);
+    d->checks_fuel += r->out.fuel + 1; /* even without fuel, it is progress */
+    d->checks_work += r->work - work_first;
 }
 
 /* --- the libraries of replaced sources --- */
@@ -487,8 +551,9 @@ int dependents_update(struct resolver *r, struct buf *names, struct kv_overlay *
     struct kv_overlay candidates;
 
     u.d->hash = r->seed;
-    u.d->fuel_first = r->fuel;
-    u.d->work_first = r->work;
+    u.d->fuel_first = r->fuel - u.d->checks_fuel;
+    u.d->work_first = r->work - u.d->checks_work;
+    u.d->checks_fuel = u.d->checks_work = 0;
     if (!index_build(&u)) return ERR_PENDING;
     kv_overlay_init(&candidates, NULL, r->seed);
     candidates_find(&u, unchecked, &candidates);

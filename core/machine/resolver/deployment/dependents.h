@@ -16,6 +16,10 @@
 struct kv_overlay;
 struct resolver;
 
+/* Loads a source that the current transaction is about to store. The result is in r->out. A slow
+ * load counts toward the attempt's time, and is not repeated by the next attempt. */
+void dependents_check(struct resolver *r, struct bytes name, struct bytes source);
+
 /* Call when the current transaction has changed the recipes in `names`, each as buf_put_bytes().
  * `set` has the same names as keys. Loads their dependents, updates the bindings that differ, and
  * appends the recipes with new bindings to `names`. With `unchecked`, the changed sources have not

@@ -6,6 +6,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/recipe_stamp.h"
+#include "core/machine/resolver/deployment/dependents.h"
 #include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/deployment/recipe_ownership.h"
 
@@ -45,8 +46,7 @@ int recipe_check(struct resolver *r, const struct want *w, uint64_t fuel_first)
                                     "once"));
         return ERR_OVER_BUDGET;
     }
-    r->scripts->check(r->scripts, &r->tx, name, w->data, &r->out);
-    r->fuel += r->out.fuel;
+    dependents_check(r, name, w->data);
     return r->out.outcome == SCRIPT_ERROR ? r->out.code : 0;
 }
 
