@@ -115,6 +115,53 @@ static void a_transaction_reloads_the_triggers_of_a_recipe_once(void)
     end();
 }
 
+enum { LARGE_RECIPES = 40 };
+
+/* Recipe `z` sorts behind the large ones. Its validator rejects every write of /z. */
+static void begin_with_large_sources(void)
+{
+    static char large[1000000];
+    const char *source = "return { on = { { path = '/large', react = 'f' } }, f = type }";
+
+    memset(large, ' ', sizeof large - 1);
+    memcpy(large, source, strlen(source));
+    begin();
+    for (int i = 0; i < LARGE_RECIPES; i++) IS(put_source(formatted("r%d", i), large), 0);
+    IS(put_source("z", "return { on = { { path = '/z', validate = 'f' } },\n"
+                       "  f = function() error('no') end }"),
+       0);
+}
+
+static void a_new_leader_reads_only_some_of_many_large_sources(void)
+{
+    begin_with_large_sources();
+    reads_begin(SCRIPT_DIRECTORY, "");
+    bindings_load(t.resolver);
+    OK(reads_end() < LARGE_RECIPES / 2);
+    OK(write_node(WANT_CREATE, "/z", "") != 0);
+    end();
+}
+
+static void triggers_without_a_source_neither_run_nor_count_on_a_new_leader(void)
+{
+    const char *source = "local m = { on = {}, f = type }\n"
+                         "for i = 1, 16 do m.on[i] = { path = '/x', react = 'f' } end\n"
+                         "return m";
+
+    begin_with_large_sources();
+    IS(write_node(WANT_DELETE_TREE, SCRIPT_DIRECTORY "/z", NULL), 0);
+    OK(strcmp(data(SCRIPT_EVENTS "/z"), "none") != 0);
+    for (int i = 0; i < (EVENT_BINDINGS_MAX - LARGE_RECIPES) / 16; i++)
+        IS(put_source(formatted("s%d", i), source), 0);
+    trial_new_leader(&t);
+    IS(write_node(WANT_CREATE, "/z", ""), 0);
+    const size_t put = send_one(WANT_CREATE, SCRIPT_DIRECTORY "/last", source);
+
+    trial_advance(&t, 10);
+    OK(message_has(put, "would raise the total to 1032"));
+    end();
+}
+
 static uint64_t fuel_of_tick(void)
 {
     resolver_turn(t.resolver);
@@ -189,6 +236,8 @@ int main(void)
     TEST(a_listing_copies_few_calls_and_few_of_their_paths);
     TEST(many_operations_times_many_patterns_are_rejected);
     TEST(a_transaction_reloads_the_triggers_of_a_recipe_once);
+    TEST(a_new_leader_reads_only_some_of_many_large_sources);
+    TEST(triggers_without_a_source_neither_run_nor_count_on_a_new_leader);
     TEST(the_records_of_failed_migrations_are_not_read_in_every_tick);
     TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);
     TEST(a_node_without_triggers_expires_ahead_of_expensive_ones);

@@ -3,7 +3,11 @@
  * What a recipe's check found in its field `on` stands in SCRIPT_EVENTS/<name>, put with
  * the source, so that a leader runs nothing to know it. The leader keeps the bindings by
  * the first part of their pattern; without any a write costs one comparison. After each
- * transaction it reloads only the recipes whose nodes were written. */
+ * transaction it reloads only the recipes whose nodes were written.
+ *
+ * A recursive delete removes a source and leaves its bindings, which must then neither run nor
+ * count. Only a read of the whole source shows that it exists. A new leader therefore reads up to
+ * SOURCE_BYTES_MAX of sources, and each of the others when it first needs the answer. */
 #include <stdlib.h>
 
 #include "core/base/errors.h"
@@ -14,6 +18,7 @@
 
 /* A step takes about 3 ns. */
 enum { PART_STEPS = 6, BYTES_OF_A_STEP = 32, STEPS_OF_A_FUEL = 4 };
+enum { SOURCE_BYTES_MAX = 16 << 20 }; /* about 20 ms */
 
 /* --- patterns --- */
 
@@ -108,20 +113,62 @@ const struct binding *binding_next(struct resolver *r, const struct binding *b,
 
 /* --- the table --- */
 
+static bool source_exists(struct resolver *r, struct bytes recipe, size_t *bytes_read)
+{
+    const struct bytes source = script_node_data(&r->pending.view, SCRIPT_DIRECTORY, recipe);
+
+    *bytes_read += source.len;
+    return source.ptr != NULL;
+}
+
+/* A write of the source replaces the binding, so the answer stays true. */
+bool binding_has_source(struct resolver *r, const struct binding *b)
+{
+    size_t unused = 0;
+
+    if (!b->has_source)
+        ((struct binding *) (uintptr_t) b)->has_source = source_exists(r, b->recipe, &unused);
+    return b->has_source;
+}
+
+static void binding_remove(struct resolver *r, struct binding **at)
+{
+    struct binding *b = *at;
+
+    *at = b->next;
+    free(b);
+    r->triggers->bindings_count--;
+}
+
 /* Null bytes: the triggers of all recipes. */
 static void triggers_remove(struct resolver *r, struct bytes recipe)
 {
     for (size_t i = 0; r->triggers->bindings_count > 0 && i <= EVENT_BUCKETS; i++) {
         for (struct binding **at = &r->triggers->bindings[i], *b; (b = *at) != NULL;) {
-            if (recipe.ptr != NULL && !bytes_equal(b->recipe, recipe)) {
-                at = &b->next;
-                continue;
-            }
-            *at = b->next;
-            free(b);
-            r->triggers->bindings_count--;
+            if (recipe.ptr == NULL || bytes_equal(b->recipe, recipe)) binding_remove(r, at);
+            else at = &b->next;
         }
     }
+}
+
+/* Removes the triggers that have no source. Returns false if the attempt gave way first; the next
+ * one continues. A server that does not lead loads the table for each attempt, so it cannot. */
+static bool orphans_remove(struct resolver *r)
+{
+    size_t bytes_read = 0;
+
+    for (size_t i = 0; i <= EVENT_BUCKETS; i++) {
+        for (struct binding **at = &r->triggers->bindings[i], *b; (b = *at) != NULL;) {
+            if (bytes_read >= SOURCE_BYTES_MAX && r->started && r->tx.io_budget != NULL) {
+                r->tx.io_budget->gave_way = true;
+                return false;
+            }
+            b->has_source = b->has_source || source_exists(r, b->recipe, &bytes_read);
+            if (b->has_source) at = &b->next;
+            else binding_remove(r, at);
+        }
+    }
+    return true;
 }
 
 struct triggers *triggers_new(void)
@@ -165,13 +212,14 @@ static size_t literal_len(struct bytes pattern)
 }
 
 static void binding_add(struct resolver *r, struct bytes recipe,
-                        const struct script_binding *from)
+                        const struct script_binding *from, bool has_source)
 {
     struct binding **at = bucket_of_path(r, from->pattern);
     struct binding *b =
         mem_alloc(sizeof *b + recipe.len + from->pattern.len + from->function.len);
     uint8_t *room = (uint8_t *)(b + 1);
 
+    b->has_source = has_source;
     b->b.validates = from->validates;
     b->recipe = copy(&room, recipe);
     b->b.pattern = copy(&room, from->pattern);
@@ -200,10 +248,10 @@ static int64_t triggers_count(struct bytes bindings)
     return count;
 }
 
-/* What stands there was made by recipe_bind(); a client may have written over it. A recursive
- * delete removes a source and leaves its bindings. */
-static void recipe_load(struct resolver *r, struct bytes recipe)
+/* What stands there was made by recipe_bind(); a client may have written over it. */
+static void recipe_load(struct resolver *r, struct bytes recipe, size_t *bytes_read)
 {
+    const bool reads_source = *bytes_read < SOURCE_BYTES_MAX;
     struct buf path = { 0 };
     struct script_binding b;
     struct node n;
@@ -212,9 +260,10 @@ static void recipe_load(struct resolver *r, struct bytes recipe)
     if (!node_read(&r->pending.view, buf_bytes(&path), &n)) n.data = (struct bytes){ 0 };
     buf_fini(&path);
     if (r->started) schedules_load(r, recipe, n.data);
-    if (triggers_count(n.data) == 0 || later_recipe_czxid(&r->pending.view, recipe) == 0) return;
+    if (triggers_count(n.data) == 0) return;
+    if (reads_source && !source_exists(r, recipe, bytes_read)) return;
     for (struct reader reader = reader_of(n.data); script_binding_next(&reader, &b);) {
-        if (is_trigger(&b)) binding_add(r, recipe, &b);
+        if (is_trigger(&b)) binding_add(r, recipe, &b, reads_source);
     }
 }
 
@@ -222,11 +271,12 @@ static void recipe_load(struct resolver *r, struct bytes recipe)
 void bindings_load(struct resolver *r)
 {
     struct buf prefix = { 0 }, key = { 0 };
+    size_t bytes_read = 0;
 
     bindings_clear(r);
     node_children_prefix(&prefix, BYTES_LIT(SCRIPT_EVENTS));
     while (kv_next(&r->pending.view, buf_bytes(&prefix), &key)) {
-        recipe_load(r, node_key_name(buf_bytes(&key)));
+        recipe_load(r, node_key_name(buf_bytes(&key)), &bytes_read);
     }
     if (r->started) timer_queues_load(r);
     buf_fini(&prefix);
@@ -238,13 +288,14 @@ static void follow_write(struct resolver *r, struct bytes path, struct kv_overla
 {
     const struct bytes parent = path_parent(path), name = path_name(path);
     struct bytes unused;
+    size_t bytes_read = 0;
 
     if (bytes_equal(parent, BYTES_LIT(SCRIPT_EVENTS)) ||
         bytes_equal(parent, BYTES_LIT(SCRIPT_DIRECTORY))) {
         if (kv_get(&reloaded->view, name, &unused)) return;
         kv_put(reloaded, name, BYTES_LIT(""), 0);
         triggers_remove(r, name);
-        recipe_load(r, name);
+        recipe_load(r, name, &bytes_read);
         timer_queues_recipe_changed(r, name);
     } else if (bytes_begin_with(parent, BYTES_LIT(LATER_DIRECTORY "/"))) {
         timer_queue_changed(r, path_name(parent));
@@ -291,11 +342,16 @@ int recipe_bind(struct resolver *r, struct bytes name, struct bytes bindings)
     return code;
 }
 
+static int64_t triggers_total(const struct resolver *r)
+{
+    return (int64_t) r->triggers->bindings_count + r->triggers_added;
+}
+
 int bindings_admit(struct resolver *r)
 {
-    const int64_t count = (int64_t) r->triggers->bindings_count + r->triggers_added;
-
-    if (r->triggers_added <= 0 || count <= EVENT_BINDINGS_MAX) return 0;
+    if (r->triggers_added <= 0 || triggers_total(r) <= EVENT_BINDINGS_MAX) return 0;
+    if (!orphans_remove(r)) return ERR_PENDING;
+    if (triggers_total(r) <= EVENT_BINDINGS_MAX) return 0;
     script_result_clear(&r->out);
     r->out.outcome = SCRIPT_ERROR;
     r->out.code = ERR_OVER_QUOTA;
@@ -303,6 +359,6 @@ int bindings_admit(struct resolver *r)
                "a cluster is limited to %d triggers that watch nodes, and this "
                "deployment would raise the total to %" PRId64 ". Remove unused recipes, "
                "or merge triggers with a path pattern such as /jobs/*",
-               EVENT_BINDINGS_MAX, count);
+               EVENT_BINDINGS_MAX, triggers_total(r));
     return r->out.code;
 }

@@ -42,7 +42,8 @@ const struct binding *trigger_next(struct resolver *r, const struct binding *b,
                                    struct bytes recipe, struct bytes path)
 {
     do b = binding_next(r, b, path);
-    while (b != NULL && (b->b.validates || !bytes_equal(b->recipe, recipe)));
+    while (b != NULL && (b->b.validates || !bytes_equal(b->recipe, recipe) ||
+                         !binding_has_source(r, b)));
     return b;
 }
 

@@ -126,8 +126,8 @@ const struct binding *event_next(const struct events *e, const struct binding *b
                                  struct bytes path)
 {
     do b = binding_next(e->r, b, path);
-    while (b != NULL && (b->b.validates ? e->hears == HEARS_FOLLOWERS
-                                        : e->hears == HEARS_JUDGES));
+    while (b != NULL && (e->hears == (b->b.validates ? HEARS_FOLLOWERS : HEARS_JUDGES) ||
+                         !binding_has_source(e->r, b)));
     return b;
 }
 

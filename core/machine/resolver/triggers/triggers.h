@@ -18,6 +18,7 @@ enum {
 struct binding {
     struct binding *next; /* of the same bucket, by recipe, then as the recipe has them */
     struct script_binding b;
+    bool has_source;     /* false: not known, see binding_has_source() */
     size_t literal_len;  /* of the pattern, before its first star */
     struct bytes recipe; /* all three borrow from the bytes behind this struct */
 };
@@ -84,12 +85,16 @@ void bindings_load(struct resolver *r);
 void bindings_clear(struct resolver *r);
 /* Updates the triggers and timers after these ops were committed. */
 void bindings_follow(struct resolver *r, struct bytes ops);
-/* 0, or ERR_OVER_QUOTA in r->out if the transaction at hand adds too many triggers. */
+/* 0, or ERR_OVER_QUOTA in r->out if the transaction at hand adds too many triggers.
+ * ERR_PENDING if the attempt gave way. */
 int bindings_admit(struct resolver *r);
 /* The one after `b` whose pattern fits the path, NULL at the end; `b` NULL: the first. Also NULL
  * once r->match_steps exceeds MATCH_STEPS_MAX, after which the transaction does not fit. */
 const struct binding *binding_next(struct resolver *r, const struct binding *b,
                                    struct bytes path);
+/* False if the recipe's source is gone, and `b` must not run. It may read the source, so ask only
+ * about a trigger that would run next. */
+bool binding_has_source(struct resolver *r, const struct binding *b);
 /* What the recipe of that name is bound to from now on, in the tree. */
 int recipe_bind(struct resolver *r, struct bytes name, struct bytes bindings);
 
