@@ -19,6 +19,7 @@ enum {
     UNDO_ACL,
     UNDO_CONTAINER,
     SLICE_BYTES_MAX = REQUEST_BYTES_MAX - 1024,
+    MARKED_SLICE_BYTES_MIN = 16 << 10, /* a smaller slice is cheap enough to read */
     /* The size limit for the undo records of a put, the transaction that stores the
      * recipes. The limit is needed because a single transaction must undo the whole put. */
     PUT_BYTES_MAX = 3 << 19,
@@ -78,13 +79,21 @@ static struct bytes log_path(struct undo_log *log, const char *prefix, uint64_t 
 
 /* --- nodes that the migration wrote last ("own" nodes in undo.h) --- */
 
+/* With `zxid_only`, only n->czxid is valid, so a large slice's empty mark can be read instead. */
+static bool slice_read(struct undo_log *log, uint64_t number, bool zxid_only,
+                       struct node *n)
+{
+    return (zxid_only && node_read(log->view, log_path(log, "step-", number), n)) ||
+           node_read(log->view, log_path(log, "", number), n);
+}
+
 /* Finds the newest slice (one step's undo records) numbered below `end`. Release 0.2.0 leaves
  * gaps in the numbers. Only those need a seek, which costs far more than a read. */
-static bool slice_before(struct undo_log *log, uint64_t end, uint64_t *number,
-                         struct node *n)
+static bool slice_before(struct undo_log *log, uint64_t end, bool zxid_only,
+                         uint64_t *number, struct node *n)
 {
     *number = end - 1;
-    if (end > 0 && node_read(log->view, log_path(log, "", *number), n)) return true;
+    if (end > 0 && slice_read(log, *number, zxid_only, n)) return true;
     const struct bytes path = log_path(log, "", end);
     struct buf name = { 0 };
     const bool found =
@@ -93,17 +102,19 @@ static bool slice_before(struct undo_log *log, uint64_t end, uint64_t *number,
     buf_put_u8(&name, '\0');
     *number = strtoull((const char *) name.ptr, NULL, 10);
     buf_fini(&name);
-    return found && *number < end && node_read(log->view, log_path(log, "", *number), n);
+    return found && *number < end && slice_read(log, *number, zxid_only, n);
 }
 
-/* Steps without writes have no slice, so this can be far below the number of steps. */
+/* Steps without writes have no slice, so this can be far below the number of steps. Release
+ * 0.2.0 deletes the slices that it has undone but not their marks, so this reads the slice. */
 static uint64_t slices_end(struct undo_log *log)
 {
     uint64_t number;
     struct node n;
 
     if (log->slices_end == 0)
-        log->slices_end = slice_before(log, log->s->steps, &number, &n) ? number + 1 : 1;
+        log->slices_end =
+            slice_before(log, log->s->steps, false, &number, &n) ? number + 1 : 1;
     return log->slices_end;
 }
 
@@ -114,7 +125,7 @@ static bool is_step(struct undo_log *log, uint64_t zxid)
 
     while (low < high) {
         const uint64_t middle = low + (high - low) / 2;
-        const bool found = slice_before(log, middle + 1, &number, &n);
+        const bool found = slice_before(log, middle + 1, true, &number, &n);
 
         if (found && n.czxid == zxid) return true;
         if (found && n.czxid > zxid) high = number;
@@ -131,8 +142,8 @@ static bool is_undo_of_0_2(struct undo_log *log, uint64_t zxid)
     uint64_t number;
     struct node n;
 
-    return zxid <= log->s->adopted_zxid && slice_before(log, log->s->steps, &number, &n) &&
-           zxid > n.czxid;
+    return zxid <= log->s->adopted_zxid &&
+           slice_before(log, log->s->steps, false, &number, &n) && zxid > n.czxid;
 }
 
 static bool is_own(struct undo_log *log, uint64_t zxid)
@@ -334,6 +345,10 @@ int undo_record_step(struct resolver *r, struct migration_state *s,
             "nodes per step");
     } else if (summary->writes > 0) {
         code = slice_create(r, log_path(&log, "", s->slices), buf_bytes(&records));
+        if (code == 0 && records.len >= MARKED_SLICE_BYTES_MIN) {
+            MAYBE(
+                bookkeeping_put(log.tx, log_path(&log, "step-", s->slices), BYTES_LIT("")));
+        }
         if (code == 0) s->slices++;
     }
     buf_fini(&records);
@@ -514,7 +529,7 @@ void undo_some(struct resolver *r, struct migration_state *s)
     uint64_t number;
     struct node n;
 
-    if (slice_before(&log, s->slices, &number, &n)) {
+    if (slice_before(&log, s->slices, false, &number, &n)) {
         const size_t count = changes_decode(n.data, &changes);
         const size_t left =
             s->undo_left != 0 && s->undo_left < count ? s->undo_left : count;

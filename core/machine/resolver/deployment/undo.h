@@ -15,6 +15,7 @@
  * Children of the lead's node (migration_state.h):
  *
  *     <10 digits>   a slice: the records of one step, whose zxid is the slice's czxid
+ *     step-<n>      empty; has the czxid of the large slice <n>. Releases before 0.4.0 write none
  *     own-<zxid>    marks a transaction that undid intermediate changes
  *     gone-<hash>   a path that a step created and a client deleted, so it stays deleted
  *     put-<n>       pieces of the records of the put itself: sources, history and bindings
