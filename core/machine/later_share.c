@@ -145,9 +145,13 @@ static void add_marker(struct tx *t, struct bytes directory, uint64_t delay_ms)
 
     if (!ensure_container(t, path_parent(directory)) || !ensure_container(t, directory))
         return;
-    buf_put_bytes_raw(&path, directory);
-    buf_printf(&path, "/%" PRIu64 "-%zu", t->zxid, t->ops.len);
-    while (node_find(&t->over.view, buf_bytes(&path), &n)) buf_put_u8(&path, '+');
+    uint64_t number = node_find(&t->over.view, directory, &n) ? n.created : 0;
+
+    do {
+        buf_clear(&path);
+        buf_put_bytes_raw(&path, directory);
+        buf_printf(&path, "/%" PRIu64 "-%" PRIu64, t->zxid, number++);
+    } while (node_find(&t->over.view, buf_bytes(&path), &n));
     tx_append(t, &(struct op){ .kind = OP_CREATE,
                                .path = buf_bytes(&path),
                                .life = NODE_TTL,

@@ -374,6 +374,35 @@ static void the_timers_of_all_recipes_of_an_owner_share_one_limit(void)
     end();
 }
 
+static void the_markers_of_many_nested_calls_have_valid_paths(void)
+{
+    const struct later_charge charge = {
+        .recipe = BYTES_LIT("registry"), .user = "pay", .by_caller = true, .delay_ms = 1000
+    };
+    struct tx outer, inner;
+    struct op op;
+
+    begin();
+    (void) open_team("pay");
+    tx_init(&outer, &t.resolver->pending.view, t.resolver->seed);
+    outer.zxid = t.resolver->zxid + 1;
+    outer.ops_max = CALL_OPS_MAX;
+    for (int i = 0; i < 1100; i++) {
+        tx_begin_inside(&inner, &outer);
+        later_share_record(&inner, &charge);
+        IS(tx_join(&outer, &inner), 0);
+        tx_fini(&inner);
+    }
+    struct reader ops = reader_of(buf_bytes(&outer.ops));
+    int markers = 0;
+
+    while (reader_left(&ops) > 0 && op_decode(&ops, &op) == 0)
+        markers += op.life == NODE_TTL;
+    IS(markers, 1100);
+    tx_fini(&outer);
+    end();
+}
+
 static void the_timers_of_a_built_in_recipe_count_against_the_caller(void)
 {
     begin();
@@ -428,6 +457,7 @@ int main(void)
     TEST(edits_by_hand_cannot_grow_a_queue_beyond_the_ceiling);
     TEST(every_quota_above_a_deep_path_is_counted);
     TEST(the_timers_of_all_recipes_of_an_owner_share_one_limit);
+    TEST(the_markers_of_many_nested_calls_have_valid_paths);
     TEST(the_timers_of_a_built_in_recipe_count_against_the_caller);
     TEST(a_recipe_may_delete_its_callers_node_that_an_older_leader_created);
     return tap_done();
