@@ -262,7 +262,10 @@ static void recipe_load(struct resolver *r, struct bytes recipe, size_t *bytes_r
     if (r->started) schedules_load(r, recipe, n.data);
     if (triggers_count(n.data) == 0) return;
     if (reads_source && !source_exists(r, recipe, bytes_read)) return;
-    for (struct reader reader = reader_of(n.data); script_binding_next(&reader, &b);) {
+    struct reader reader = reader_of(n.data);
+
+    /* The factor leaves room for the entries that are no triggers. */
+    for (int i = 0; i < 4 * SCRIPT_BINDINGS_MAX && script_binding_next(&reader, &b); i++) {
         if (is_trigger(&b)) binding_add(r, recipe, &b, reads_source);
     }
 }
