@@ -57,6 +57,11 @@ struct quarantine {
     } entries[QUARANTINE_MAX];
 };
 
+static inline uint32_t quarantine_cpu_ms(const struct quarantine *q)
+{
+    return q == NULL || q->clock == NULL ? 0 : q->clock->cpu_ms;
+}
+
 uint64_t work_fingerprint(const struct guarded_work *w);
 
 /* False: the work is quarantined and must not be executed. Otherwise the caller executes it

@@ -76,11 +76,11 @@ void owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
                            &name)) {
         const struct bytes recipe = buf_bytes(&name);
 
-        if (!owner_read(p->state, recipe, &owner)) continue;
-        const struct rules *rules = permissions_of_user(p, changed, bytes_str(owner.name));
-
         buf_clear(&bindings);
         buf_put_bytes_raw(&bindings, script_node_data(p->state, SCRIPT_EVENTS, recipe));
+        if (bindings.len == 0 || !owner_read(p->state, recipe, &owner)) continue;
+        const struct rules *rules = permissions_of_user(p, changed, bytes_str(owner.name));
+
         for (struct reader r = reader_of(buf_bytes(&bindings));
              script_binding_next(&r, &b);) {
             if (path_check(b.pattern) != 0 ||

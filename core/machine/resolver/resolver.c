@@ -171,7 +171,7 @@ void resolver_stop(struct resolver *r)
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
     r->unapplied = (struct backlog){ 0 };
-    r->fuel = r->work = 0;
+    r->fuel = r->work = r->cpu_ms = r->calls_visited = 0;
     r->started = r->gave_way = r->due_put_off = r->calls->cleanups_wait = false;
 }
 
@@ -182,7 +182,7 @@ bool resolver_started(const struct resolver *r)
 
 void resolver_turn(struct resolver *r)
 {
-    r->fuel = r->work = 0;
+    r->fuel = r->work = r->cpu_ms = r->calls_visited = 0;
     recalls_note_turn(r);
     list_splice(&r->calls->paused, &r->calls->ready); /* the paused calls were woken first */
     list_splice(&r->calls->ready, &r->calls->paused);
@@ -356,7 +356,10 @@ static int submit(struct resolver *r, const struct resolver_request *request,
     recalls_note_busy(r);
     if (patient && pacing_pauses(r, &work)) return ERR_RESTING;
     if (patient) try_begin(r, request->tries);
+    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
+
     code = request_resolve(r, &a, &q, request->request);
+    r->cpu_ms += quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
     const bool awaits_recall = r->awaits_recall;
 
     if (patient && try_end(r)) code = ERR_PENDING;

@@ -97,6 +97,20 @@ def requests_that_no_meter_counts_still_end_their_connections_slice():
     assert "an iteration of the event loop was slow" not in server.text(), server.text()
 
 
+@rule
+def writes_that_no_meter_counts_still_end_the_leaders_turn():
+    """Each removal reads all users and all keys."""
+    own = Secured(1)
+    with own.root() as c:
+        for first in range(0, 3000, 100):
+            for number in [c.send("user.add", "u%d" % i) for i in range(first, first + 100)]:
+                c.answer(number)
+        c.send_raw(b"".join(pack([0, 99, "user.remove", ["u%d" % i]]) for i in range(150)))
+        for _ in range(150):
+            same(c.receive()[2], None)
+    assert "an iteration of the event loop was slow" not in own.servers[0].text()
+
+
 def loop_cpu_s(pid):
     with open("/proc/%d/task/%d/stat" % (pid, pid), encoding="ascii") as stat:
         ticks = stat.read().rsplit(")", 1)[1].split()[11:13]

@@ -10,7 +10,7 @@
 /* A new leader learns of the waiting calls only when their clients resend them. */
 enum { RESEND_MS = 60000 };
 /* One request can replace 1,024 recipes, and each would visit all waiting calls. */
-enum { SEARCH_FUEL_MAX = 2 * SCRIPT_FUEL_MAX };
+enum { SEARCH_FUEL_MAX = 2 * SCRIPT_FUEL_MAX, VISITS_MAX = 1 << 20 };
 
 static bool call_uses(struct resolver *r, const struct parked_call *c, struct bytes recipe)
 {
@@ -29,13 +29,15 @@ bool version_is_pinned(struct resolver *r, struct bytes recipe, uint64_t from_zx
                        uint64_t until_zxid)
 {
     if (from_zxid <= r->zxid_inherited && calls_may_be_resent(r)) return true;
-    if (r->fuel >= SEARCH_FUEL_MAX) return true; /* a later put prunes it */
+    if (r->fuel >= SEARCH_FUEL_MAX || r->calls_visited >= VISITS_MAX)
+        return true; /* a later put prunes it */
     LIST_EACH(at, &r->calls->lanes_all)
     {
         LIST_EACH(call, &CONTAINER_OF(at, struct lane, by_all)->calls)
         {
             const struct parked_call *c = CONTAINER_OF(call, struct parked_call, by_lane);
 
+            r->calls_visited++;
             if (c->asker.began < until_zxid && call_uses(r, c, recipe)) return true;
         }
     }

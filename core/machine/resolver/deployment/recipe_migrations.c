@@ -264,6 +264,7 @@ static void wake_all_calls(struct resolver *r)
         {
             struct parked_call *c = CONTAINER_OF(call, struct parked_call, by_lane);
 
+            r->fuel += CALL_VISIT_FUEL;
             if (list_empty(&c->by_ready)) call_ready(r, c);
         }
     }

@@ -27,7 +27,7 @@ bool resolver_room(const struct resolver *r)
 
 bool resolver_is_tired(const struct resolver *r)
 {
-    return resolver_fuel(r) >= TURN_FUEL_MAX;
+    return resolver_fuel(r) >= TURN_FUEL_MAX || r->cpu_ms >= TURN_CPU_MS_MAX;
 }
 
 uint64_t resolver_fuel(const struct resolver *r)

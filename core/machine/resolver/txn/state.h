@@ -31,6 +31,9 @@ enum {
     /* Each op by which a session or a node ends, and each node of a subtree that is read or
      * changed as a whole, as a part of a turn's SCRIPT_FUEL_MAX. */
     ENDING_FUEL = 2000,
+    CALL_VISIT_FUEL = 2, /* for each waiting call that a search passes */
+    /* Ends a turn whose requests cost more than their fuel says: three ticks of the CPU clock. */
+    TURN_CPU_MS_MAX = 30,
     /* Comparisons of paths with the patterns of triggers, for one transaction: near 40 ms. */
     MATCH_STEPS_MAX = 12000000,
 };
@@ -127,10 +130,12 @@ struct resolver {
     uint32_t container_delay_ms;
     struct buf expiry_hastened; /* the last 't' key that was checked for that delay */
 
-    uint64_t runs;            /* of scripts */
-    unsigned ticks;           /* which kind of what is due comes first */
-    uint64_t fuel;            /* what scripts and endings cost in this turn */
-    uint64_t work;            /* nodes of whole subtrees that were read or changed in it */
+    uint64_t runs;          /* of scripts */
+    unsigned ticks;         /* which kind of what is due comes first */
+    uint64_t fuel;          /* what scripts and endings cost in this turn */
+    uint32_t calls_visited; /* in this turn, to find the versions that they use */
+    uint32_t cpu_ms;        /* of the requests in this turn, as sampled by a coarse clock */
+    uint64_t work;          /* nodes of whole subtrees that were read or changed in it */
     uint64_t cost_committed;  /* a running total of all transactions */
     struct backlog unapplied; /* the cost of resolved requests, by zxid */
 };
