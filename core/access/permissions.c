@@ -11,6 +11,8 @@
 #include "core/tree/path.h"
 
 enum { STRING_CACHE_MAX = 1 << 14 }; /* a full cache is cleared and refilled */
+/* Rules whose list of sources is longer are compiled again after every change. */
+enum { SOURCES_BYTES_MAX = 128 << 10 };
 
 struct permissions_of {
     bool there; /* false if this cache entry is free */
@@ -18,7 +20,7 @@ struct permissions_of {
     bool administers; /* the principal's rules allow `admin` at "/" */
     char name[ACCESS_NAME_MAX + 1];
     uint64_t by;
-    uint64_t since;
+    uint64_t since, compilation;
     const struct rules *rules; /* shared by a user's keys; NULL: no permissions */
 };
 
@@ -26,30 +28,42 @@ struct named_rules {
     /* This field must be first, because ledger entries are cast to this struct. Only the
      * user's name in it is used. */
     struct user_usage user;
-    bool is_read;
-    uint64_t since;
+    uint64_t epoch;       /* in which the entry was last compared with the state */
+    uint64_t compilation; /* 0: not compiled yet */
+    uint64_t since;       /* the newest mzxid of the texts that were compiled */
+    bool exists;          /* the user has a node */
+    /* The name and user_stamp() of each user that the compiler looked at. */
+    struct buf sources;
+    bool lists_users; /* the compiler looked for names that begin with this user's name */
+    uint32_t longer_names; /* how many it found */
     struct rules *rules;
 };
 
 void permissions_init(struct permissions *r, struct kv_view *state, enum access_mode mode)
 {
     *r = (struct permissions){ .state = state, .mode = mode };
-    user_ledger_init(&r->known_users, sizeof(struct named_rules));
-    user_ledger_init(&r->by_name.users, sizeof(struct named_rules));
+    user_ledger_init(&r->known_users.users, sizeof(struct named_rules));
+    user_ledger_init(&r->by_name.compiled.users, sizeof(struct named_rules));
+}
+
+static void named_fini(struct named_rules *named)
+{
+    rules_free(named->rules);
+    buf_fini(&named->sources);
 }
 
 static void forget_users(struct user_ledger *users)
 {
     LIST_EACH(at, &users->all)
     {
-        rules_free(CONTAINER_OF(at, struct named_rules, user.member)->rules);
+        named_fini(CONTAINER_OF(at, struct named_rules, user.member));
     }
     user_ledger_clear(users);
 }
 
 static void forget_principals(struct permissions *r)
 {
-    forget_users(&r->known_users);
+    r->known_users.epoch++;
     free(r->known);
     r->known = NULL;
     r->count = r->size = 0;
@@ -59,7 +73,8 @@ static void forget_principals(struct permissions *r)
 void permissions_forget(struct permissions *r)
 {
     forget_principals(r);
-    forget_users(&r->by_name.users);
+    forget_users(&r->known_users.users);
+    forget_users(&r->by_name.compiled.users);
 }
 
 void permissions_fini(struct permissions *r)
@@ -79,30 +94,59 @@ static bool read_user(struct permissions *r, struct bytes name, struct node *n)
     return node_find(r->state, buf_bytes(&r->scratch), n);
 }
 
+/* Changes whenever the user's node is created, written or deleted. 0: there is no node. */
+static uint64_t user_stamp(struct permissions *r, struct bytes name)
+{
+    struct node n;
+
+    return read_user(r, name, &n) ? n.mzxid + 1 : 0;
+}
+
+/* Advances `name` to the next user, if that user's name begins with `prefix`. */
+static bool next_longer_name(struct permissions *r, const char *prefix, struct buf *name)
+{
+    buf_clear(&r->scratch);
+    buf_put_bytes_raw(&r->scratch, buf_bytes(name));
+    return node_child_next(r->state, BYTES_LIT(ACCESS_USERS), buf_bytes(&r->scratch),
+                           KV_FORWARD, name) &&
+           bytes_begin_with(buf_bytes(name), bytes_str(prefix));
+}
+
 struct reading {
     struct permissions *r;
-    uint64_t since;
+    struct named_rules *named;
 };
+
+static void source_add(struct named_rules *named, struct bytes user, uint64_t stamp)
+{
+    if (named->sources.len > SOURCES_BYTES_MAX) return;
+    buf_put_bytes(&named->sources, user);
+    buf_put_u64(&named->sources, stamp);
+}
 
 static bool text_of(void *ctx, struct bytes user, struct bytes *text)
 {
-    struct reading *reading = ctx;
+    const struct reading *reading = ctx;
     struct node n;
+    const bool found = read_user(reading->r, user, &n);
 
-    if (!read_user(reading->r, user, &n)) return false;
-    if (n.mzxid > reading->since) reading->since = n.mzxid;
+    source_add(reading->named, user, found ? n.mzxid + 1 : 0);
+    if (!found) return false;
+    if (n.mzxid > reading->named->since) reading->named->since = n.mzxid;
     *text = n.data;
     return true;
 }
 
 static bool next_user(void *ctx, struct buf *name)
 {
-    struct permissions *r = ((struct reading *) ctx)->r;
+    const struct reading *reading = ctx;
+    struct named_rules *named = reading->named;
 
-    buf_clear(&r->scratch);
-    buf_put_bytes_raw(&r->scratch, buf_bytes(name));
-    return node_child_next(r->state, BYTES_LIT(ACCESS_USERS), buf_bytes(&r->scratch),
-                           KV_FORWARD, name);
+    named->lists_users = true;
+    if (!next_longer_name(reading->r, named->user.name, name)) return false;
+    named->longer_names++;
+    source_add(named, buf_bytes(name), user_stamp(reading->r, buf_bytes(name)));
+    return true;
 }
 
 /* Returns a zxid that changes whenever a user is created or deleted: the pzxid of the parent
@@ -114,19 +158,77 @@ static uint64_t users_changed(struct permissions *r)
     return node_find(r->state, BYTES_LIT(ACCESS_USERS), &n) ? n.pzxid : 0;
 }
 
-static struct rules *read_rules(struct permissions *r, struct bytes name, uint64_t *since)
+static void compile(struct permissions *r, struct named_rules *named)
 {
-    struct reading reading = { .r = r };
+    struct reading reading = { r, named };
     const struct rules_source source = { .ctx = &reading,
                                          .text_of = text_of,
                                          .next_user = next_user };
-    struct bytes text = { 0 };
+    const struct bytes name = bytes_str(named->user.name);
+    struct bytes text = { 0 }; /* a user without rules has no permissions */
 
-    (void) text_of(&reading, name, &text); /* a user without rules has no permissions */
-    struct rules *rules = rules_new(text, name, &source);
+    named_fini(named);
+    *named = (struct named_rules){ .user = named->user, .compilation = ++r->compilations };
+    named->exists = text_of(&reading, name, &text);
+    named->rules = rules_new(text, name, &source);
+}
 
-    *since = users_changed(r) > reading.since ? users_changed(r) : reading.since;
-    return rules;
+static uint32_t count_longer_names(struct permissions *r, const char *user)
+{
+    struct buf name = { 0 };
+    uint32_t count = 0;
+
+    buf_put_text(&name, user);
+    while (next_longer_name(r, user, &name)) count++;
+    buf_fini(&name);
+    return count;
+}
+
+/* True if compiling the rules again would give the same result (invariant R1). */
+static bool is_current(struct permissions *r, const struct named_rules *named)
+{
+    struct reader sources = reader_of(buf_bytes(&named->sources));
+
+    if (named->compilation == 0 || named->sources.len > SOURCES_BYTES_MAX) return false;
+    while (!reader_done(&sources)) {
+        const struct bytes user = read_bytes(&sources, SIZE_MAX);
+
+        if (read_u64(&sources) != user_stamp(r, user)) return false;
+    }
+    return !named->lists_users ||
+           named->longer_names == count_longer_names(r, named->user.name);
+}
+
+/* Visits two entries for each one that is compiled, so deleted users cannot accumulate. */
+static void drop_deleted_users(struct permissions *r, struct compiled_users *c)
+{
+    for (int i = 0; i < 2; i++) {
+        struct named_rules *named =
+            LIST_FIRST(&c->users.all, struct named_rules, user.member);
+
+        if (named->epoch != c->epoch && user_stamp(r, bytes_str(named->user.name)) == 0) {
+            named_fini(named);
+            user_ledger_remove(&c->users, &named->user);
+        } else {
+            list_remove(&named->user.member);
+            list_push(&c->users.all, &named->user.member);
+        }
+    }
+}
+
+/* Compiling takes milliseconds, and one transaction can need the rules of every user. */
+static const struct named_rules *compiled_user(struct permissions *r,
+                                               struct compiled_users *c, struct bytes name)
+{
+    struct named_rules *named = (struct named_rules *) user_ledger_entry(&c->users, name);
+
+    if (named->compilation != 0 && named->epoch == c->epoch) return named;
+    const bool compiles = !is_current(r, named);
+
+    if (compiles) compile(r, named);
+    named->epoch = c->epoch;
+    if (compiles) drop_deleted_users(r, c);
+    return named;
 }
 
 static struct permissions_of *place_of(struct permissions *r, uint64_t by)
@@ -155,17 +257,6 @@ static void make_room(struct permissions *r)
     free(before.known);
 }
 
-/* Compiling takes milliseconds, and a user can have a thousand keys. */
-static const struct named_rules *known_user(struct permissions *r, struct bytes name)
-{
-    struct named_rules *named =
-        (struct named_rules *) user_ledger_entry(&r->known_users, name);
-
-    if (!named->is_read) named->rules = read_rules(r, name, &named->since);
-    named->is_read = true;
-    return named;
-}
-
 static const struct permissions_of *find(struct permissions *r, uint64_t changed,
                                          uint64_t by)
 {
@@ -184,10 +275,13 @@ static const struct permissions_of *find(struct permissions *r, uint64_t changed
     of->admin = who.admin;
     memcpy(of->name, who.name, sizeof of->name);
     if (who.admin) return of;
-    const struct named_rules *named = known_user(r, bytes_str(who.name));
+    const struct named_rules *named =
+        compiled_user(r, &r->known_users, bytes_str(who.name));
+    const uint64_t users_zxid = users_changed(r);
 
     of->rules = named->rules;
-    of->since = named->since;
+    of->compilation = named->compilation;
+    of->since = users_zxid > named->since ? users_zxid : named->since;
     of->administers =
         of->rules != NULL && rules_may(of->rules, 0, PERMISSION_ADMIN, BYTES_LIT("/"));
     return of;
@@ -196,18 +290,12 @@ static const struct permissions_of *find(struct permissions *r, uint64_t changed
 const struct rules *permissions_of_user(struct permissions *r, uint64_t changed,
                                         struct bytes user)
 {
-    struct node n;
-
     if (!access_name_fits(user)) return NULL;
-    if (r->by_name.changed != changed) forget_users(&r->by_name.users);
+    if (r->by_name.changed != changed) r->by_name.compiled.epoch++;
     r->by_name.changed = changed;
-    struct named_rules *named =
-        (struct named_rules *) user_ledger_entry(&r->by_name.users, user);
+    const struct named_rules *named = compiled_user(r, &r->by_name.compiled, user);
 
-    if (!named->is_read && read_user(r, user, &n))
-        named->rules = read_rules(r, user, &named->since);
-    named->is_read = true;
-    return named->rules;
+    return named->exists ? named->rules : NULL;
 }
 
 /* --- checks --- */
@@ -362,6 +450,11 @@ uint64_t permissions_since(struct permissions *r, uint64_t changed, uint64_t by)
     return r->mode != ACCESS_CLOSED ? 0 : find(r, changed, by)->since;
 }
 
+uint64_t permissions_compilation(struct permissions *r, uint64_t changed, uint64_t by)
+{
+    return r->mode == ACCESS_OPEN ? 0 : find(r, changed, by)->compilation;
+}
+
 /* --- explanations --- */
 
 static void put_needed(struct buf *out, struct bytes word, struct bytes path)
@@ -431,11 +524,11 @@ void permissions_explain(struct permissions *r, uint64_t changed, struct bytes u
 {
     enum cluster_permission cluster;
     struct node n;
-    uint64_t since;
     /* The rules of an unknown user are built outside the cache, so that requests for
      * arbitrary names cannot fill it. */
     const bool is_stored = read_user(r, user, &n);
-    struct rules *empty = is_stored ? NULL : read_rules(r, user, &since);
+    struct rules *empty =
+        is_stored ? NULL : rules_new(BYTES_LIT(""), user, &(struct rules_source){ 0 });
     const struct rules *rules = is_stored ? permissions_of_user(r, changed, user) : empty;
 
     buf_clear(&v->rule);

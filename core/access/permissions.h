@@ -1,7 +1,7 @@
 /* permissions.h -- checks a principal's permissions in one state.
  *
- * Rules are looked up by the principal's number (principal.h), and cached until
- * something below /tidelock/access changes. The leader checks against its newest state.
+ * Rules are looked up by the principal's number (principal.h), and cached until a node
+ * that they were compiled from changes. The leader checks against its newest state.
  * Other servers check against their applied state, so a response and its authorization
  * come from the same state. Pure.
  *
@@ -16,17 +16,25 @@
 
 struct permissions_of; /* the cached rules of one principal */
 
+struct compiled_users {
+    struct user_ledger users; /* an entry keeps its address while others are added */
+    /* Advances when the state may have changed. An entry of an earlier epoch is not in use, and
+     * is compared with the state before its next use. */
+    uint64_t epoch;
+};
+
 struct permissions {
     struct kv_view *state;
     enum access_mode mode;
     /* The caller sets this field. If it is NULL, denials are not recorded. */
     struct denials *denials;
     /* The value of permissions_check()'s `changed` argument for which the cache is valid. A
-     * call with a different value clears the cache. */
+     * call with a different value revalidates the cache. */
     uint64_t changed;
     struct permissions_of *known;
     uint32_t count, size;
-    struct user_ledger known_users; /* owns the rules of `known` */
+    struct compiled_users known_users; /* owns the rules of `known` */
+    uint64_t compilations;
     struct permissions_checker {
         /* This field must be first, because its callbacks cast its address to the enclosing
          * struct. */
@@ -42,13 +50,14 @@ struct permissions {
     } asker;
     struct permissions_by_name {
         uint64_t changed;
-        struct user_ledger users; /* an entry keeps its address while others are added */
+        struct compiled_users compiled;
     } by_name;
     struct buf scratch;
 };
 
 void permissions_init(struct permissions *r, struct kv_view *state, enum access_mode mode);
 void permissions_fini(struct permissions *r);
+/* Call this if the state's history is replaced, so that a zxid may be used a second time. */
 void permissions_forget(struct permissions *r);
 
 /* Prepares the checks for one transaction or read by the principal `by`. `recipe` is the
@@ -96,6 +105,10 @@ struct bytes permissions_limited_user(struct permissions *r, uint64_t changed, u
 /* Returns the zxid of the latest change to this principal's permissions, or 0 if none is
  * known. */
 uint64_t permissions_since(struct permissions *r, uint64_t changed, uint64_t by);
+
+/* Identifies the principal's compiled rules: equal results mean equal rules. Returns 0 for an
+ * administrator or a deleted key. */
+uint64_t permissions_compilation(struct permissions *r, uint64_t changed, uint64_t by);
 
 /* The explanation of a decision about a named user, for display. */
 struct permissions_verdict {

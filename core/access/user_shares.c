@@ -57,15 +57,17 @@ void user_ledger_init(struct user_ledger *l, size_t entry_bytes)
     list_init(&l->all);
 }
 
+void user_ledger_remove(struct user_ledger *l, struct user_usage *u)
+{
+    list_remove(&u->member);
+    table_remove(&l->by_name, &u->link);
+    free(u);
+}
+
 void user_ledger_clear(struct user_ledger *l)
 {
-    while (!list_empty(&l->all)) {
-        struct user_usage *u = LIST_FIRST(&l->all, struct user_usage, member);
-
-        list_remove(&u->member);
-        table_remove(&l->by_name, &u->link);
-        free(u);
-    }
+    while (!list_empty(&l->all))
+        user_ledger_remove(l, LIST_FIRST(&l->all, struct user_usage, member));
     table_fini(&l->by_name);
     l->by_name = (struct table){ 0 };
 }

@@ -112,5 +112,7 @@ void user_ledger_clear(struct user_ledger *l);
  * administrators create users, so clients cannot make a ledger grow. NULL for an empty
  * name. */
 struct user_usage *user_ledger_entry(struct user_ledger *l, struct bytes name);
+/* Frees one entry. */
+void user_ledger_remove(struct user_ledger *l, struct user_usage *u);
 
 #endif

@@ -75,7 +75,7 @@ static void each_of_many_keys_has_the_rules_of_its_user(void)
     for (int round = 0; round < 2; round++) {
         for (uint64_t by = 100; by < 300; by++) IS(reads(by, "/a"), by % 2 == 0);
         IS(p.count, 200);
-        IS(p.known_users.by_name.count, 1);
+        IS(p.known_users.users.by_name.count, 1);
     }
     OK(reads(PRINCIPAL_UNCHECKED, "/b") && !reads(PRINCIPAL_UNCHECKED, "/a"));
     for (uint64_t by = 1000; by < 21000; by++) (void) check(by, "");
@@ -105,6 +105,103 @@ static void rules_are_cached_until_they_change_or_are_forgotten(void)
     }
     OK(permissions_of_user(&p, changed, BYTES_LIT("missing")) == NULL);
     OK(permissions_of_user(&p, changed, BYTES_LIT("")) == NULL);
+    stop();
+}
+
+static void remove_node(const char *path)
+{
+    t.reserved_allowed = true;
+    IS(tx_delete(&t, bytes_str(path), -1), 0);
+    changed = t.zxid;
+    keep_tx();
+}
+
+static const struct rules *rules_of(const char *user)
+{
+    return permissions_of_user(&p, changed, bytes_str(user));
+}
+
+/* Both caches must agree. */
+static bool ann_reads(const char *path)
+{
+    const struct rules *rules = rules_of("ann");
+
+    IS(rules != NULL && rules_may(rules, 0, PERMISSION_READ, bytes_str(path)),
+       reads(ANN, path));
+    return reads(ANN, path);
+}
+
+static void a_change_of_other_users_compiles_nothing(void)
+{
+    start("like role\nlike missing");
+    put(ACCESS_USERS "/role", "allow read /a\nallow own ${user}_* /b");
+    OK(ann_reads("/a"));
+    const uint64_t before = p.compilations;
+
+    put(ACCESS_USERS "/bob", "like role");
+    OK(ann_reads("/a"));
+    put(ACCESS_KEYS "/20", "user ann");
+    OK(ann_reads("/a") && reads(20, "/a"));
+    remove_node(ACCESS_USERS "/bob");
+    OK(ann_reads("/a"));
+    IS(p.compilations, before);
+    stop();
+}
+
+static void a_change_of_a_role_or_key_takes_effect_at_once(void)
+{
+    start("like team");
+    put(ACCESS_USERS "/team", "like role");
+    OK(!ann_reads("/a"));
+    put(ACCESS_USERS "/role", "allow read /a");
+    OK(ann_reads("/a"));
+    put(ACCESS_USERS "/role", "allow read /b");
+    OK(!ann_reads("/a") && ann_reads("/b"));
+    remove_node(ACCESS_USERS "/role");
+    put(ACCESS_USERS "/role", "allow read /c"); /* a snapshot skips states, too */
+    OK(!ann_reads("/b") && ann_reads("/c"));
+    remove_node(ACCESS_USERS "/role");
+    OK(!ann_reads("/c"));
+    put(ACCESS_USERS "/ann", "allow read /d");
+    OK(ann_reads("/d"));
+    put(ACCESS_KEYS "/10", "user team");
+    OK(!reads(ANN, "/d"));
+    put(ACCESS_KEYS "/10", "user ann");
+    OK(ann_reads("/d"));
+    remove_node(ACCESS_KEYS "/10");
+    OK(!reads(ANN, "/d") && permissions_compilation(&p, changed, ANN) == 0);
+    remove_node(ACCESS_USERS "/ann");
+    OK(rules_of("ann") == NULL);
+    stop();
+}
+
+static void a_user_with_a_longer_name_takes_its_recipes_at_once(void)
+{
+    const struct bytes recipe = BYTES_LIT("ann_eu_pay");
+
+    start("allow own ${user}_* /a");
+    put(ACCESS_USERS "/annex", "");
+    OK(rules_deploy(rules_of("ann"), recipe));
+    remove_node(ACCESS_USERS "/annex");
+    put(ACCESS_USERS "/ann_eu", "like ann");
+    OK(!rules_deploy(rules_of("ann"), recipe));
+    remove_node(ACCESS_USERS "/ann_eu");
+    OK(rules_deploy(rules_of("ann"), recipe));
+    put(ACCESS_USERS "/ann_eu", "like ann");
+    OK(!rules_deploy(rules_of("ann"), recipe));
+    stop();
+}
+
+static void deleted_users_do_not_accumulate_in_the_cache(void)
+{
+    start("allow read /a");
+    for (int i = 0; i < 50; i++) {
+        OK(ann_reads("/a"));
+        put(formatted(ACCESS_USERS "/u%d", i), "");
+        OK(rules_of(formatted("u%d", i)) != NULL);
+        remove_node(formatted(ACCESS_USERS "/u%d", i));
+    }
+    OK(p.by_name.compiled.users.by_name.count <= 4);
     stop();
 }
 
@@ -430,6 +527,10 @@ int main(void)
 {
     TEST(each_of_many_keys_has_the_rules_of_its_user);
     TEST(rules_are_cached_until_they_change_or_are_forgotten);
+    TEST(a_change_of_other_users_compiles_nothing);
+    TEST(a_change_of_a_role_or_key_takes_effect_at_once);
+    TEST(a_user_with_a_longer_name_takes_its_recipes_at_once);
+    TEST(deleted_users_do_not_accumulate_in_the_cache);
     TEST(permissions_date_from_the_last_change_of_a_user_or_its_roles);
     TEST(each_mode_enforces_records_or_ignores_a_denial);
     TEST(anybody_is_known_only_if_a_rule_allows_something);
