@@ -81,6 +81,14 @@ uint64_t conn_permissions_since(const struct conn *c)
     return permissions_since(&q->permissions, q->machine->tally.access_zxid, c->who.key);
 }
 
+uint64_t conn_rules_compilation(const struct conn *c)
+{
+    struct queries *q = queries_of(c);
+
+    return permissions_compilation(&q->permissions, q->machine->tally.access_zxid,
+                                   c->who.key);
+}
+
 bool hidden_is(struct hidden *h, struct bytes path, bool name_only)
 {
     const struct permission_request *who = h->who;

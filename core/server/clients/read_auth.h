@@ -48,5 +48,7 @@ struct bytes conn_limited_user(const struct conn *c);
 /* Returns the transaction that last changed the connection's permissions, or 0 if none
  * did. */
 uint64_t conn_permissions_since(const struct conn *c);
+/* See permissions_compilation(). */
+uint64_t conn_rules_compilation(const struct conn *c);
 
 #endif

@@ -259,6 +259,8 @@ struct conn {
     bool was_doubted;
     /* Of the permissions that its watches were last checked against. */
     uint64_t reviewed_zxid;
+    uint64_t
+        watch_rules; /* the permissions_compilation() that allows all its watches, or 0 */
     uint8_t address
         [CLIENT_ADDRESS_BYTES]; /* of the client, without its port; 0: on this machine */
     char name[64];              /* chosen by the client; usually program@host:pid */

@@ -32,15 +32,21 @@ static bool resumes_watches(const struct conn *c)
     return c->wire->progress != NULL;
 }
 
+struct recheck {
+    const struct conn *conn;
+    uint64_t since;
+    bool same_rules; /* they have already allowed every watch */
+};
+
 /* Nodes of a tree may have become visible or hidden without an event. A client that resumed the
  * watch with a zxid after the change would never learn that. */
 static bool may_keep(void *ctx, const struct watch_spec *w)
 {
-    const struct conn *c = ctx;
+    const struct recheck *r = ctx;
 
-    if (resumes_watches(c) && w->what == WATCH_TREE && w->since < conn_permissions_since(c))
-        return false;
-    return permission_check(conn_authorize(c), PERMISSION_READ, w->path);
+    if (w->what == WATCH_TREE && w->since < r->since) return false;
+    return r->same_rules ||
+           permission_check(conn_authorize(r->conn), PERMISSION_READ, w->path);
 }
 
 /* The zxid of `lagged` is below the change, so that arm() rejects an attempt to resume. */
@@ -52,9 +58,21 @@ static void review(struct conn *c)
     if (c->reviewed_zxid == changed) return;
     c->reviewed_zxid = changed;
     if (watches_count(c) == 0 || conn_authorize(c) == NULL) return;
-    const uint64_t since = conn_permissions_since(c);
+    const uint64_t rules = conn_rules_compilation(c);
+    struct recheck r = { .conn = c,
+                         .since = conn_permissions_since(c),
+                         .same_rules = rules != 0 && rules == c->watch_rules };
 
-    feed_review(&s->feed, owner_of(c), (since != 0 ? since : changed) - 1, may_keep, c);
+    c->watch_rules = rules;
+    feed_review(&s->feed, owner_of(c), (r.since != 0 ? r.since : changed) - 1, may_keep, &r);
+}
+
+/* Call this before adding a watch that the current rules allow. */
+static void note_watch_rules(struct conn *c)
+{
+    const uint64_t rules = conn_rules_compilation(c);
+
+    c->watch_rules = watches_count(c) == 0 || rules == c->watch_rules ? rules : 0;
 }
 
 void watches_review(struct conn *c)
@@ -414,6 +432,7 @@ static int arm(struct job *j, const struct watch_args *a)
         return ERR_NOT_PERMITTED;
     /* The log tells nobody what stood there before they were let in. */
     if (a->resumes && a->since < conn_permissions_since(j->conn)) return ERR_LAGGED;
+    note_watch_rules(j->conn);
     return feed_arm(&s->feed, &wish, driver_zxid(s->driver));
 }
 
