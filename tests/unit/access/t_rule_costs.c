@@ -48,6 +48,17 @@ static void a_call_does_not_check_the_path_of_each_rule(void)
     rules_free(r);
 }
 
+static void a_rule_of_many_wildcards_adds_no_lookups_to_a_call(void)
+{
+    buf_printf(&text, "allow read %s\ndeny read /a\n", repeated("/*", 40));
+    struct rules *r = compiled();
+
+    OK(rules_may_call(r, BYTES_LIT("counter"), BYTES_LIT("add"), false));
+    OK(rules_may(r, 0, PERMISSION_READ, bytes_str(repeated("/\x01", 40))));
+    OK(comparisons <= 2 * 40);
+    rules_free(r);
+}
+
 static void put_path(struct rng *rng, struct buf *out, uint64_t depth, bool stars)
 {
     for (; depth > 0; depth--)
@@ -119,6 +130,7 @@ int main(void)
 {
     TEST(wildcards_add_no_lookups_to_a_check);
     TEST(a_call_does_not_check_the_path_of_each_rule);
+    TEST(a_rule_of_many_wildcards_adds_no_lookups_to_a_call);
     TEST(the_index_agrees_with_the_text_for_any_number_of_rules);
     TEST(inherited_text_is_read_in_linear_time);
     buf_fini(&text);
