@@ -1,6 +1,7 @@
 /* auth_rules.c -- handles writes to a user's permission rules. New rules are validated first,
  * so that a typo cannot lock users out. The previous rules are kept. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "core/access/permissions.h"
 #include "core/access/recipe_words.h"
@@ -208,6 +209,37 @@ static int compare_deleted(const void *one, const void *other)
                      ((const struct deleted_user *) other)->name);
 }
 
+/* Removes the leading bytes that are, or are not, valid in a user name, and returns them. */
+static struct bytes take_run(struct bytes *text, bool of_name)
+{
+    struct bytes run = bytes_of(text->ptr, 0);
+
+    while (run.len < text->len &&
+           access_name_fits(bytes_of(run.ptr + run.len, 1)) == of_name)
+        run.len++;
+    *text = bytes_of(text->ptr + run.len, text->len - run.len);
+    return run;
+}
+
+/* True if a deleted user's name follows "like" anywhere, even in a comment. This search is much
+ * faster than parsing. */
+static bool may_inherit(struct bytes text, struct deleted_users deleted)
+{
+    const struct bytes like = BYTES_LIT("like");
+    const uint8_t *at;
+
+    while (text.len > 0 && (at = memmem(text.ptr, text.len, like.ptr, like.len)) != NULL) {
+        text = bytes_of(at + like.len, text.len - (size_t) (at + like.len - text.ptr));
+        if (take_run(&text, false).len == 0) continue;
+        struct bytes rest = text; /* the name may be the next `like` */
+        const struct deleted_user role = { .name = take_run(&rest, true) };
+
+        if (bsearch(&role, deleted.at, deleted.count, sizeof role, compare_deleted) != NULL)
+            return true;
+    }
+    return false;
+}
+
 /* Returns a deleted user whose rules `heir` inherits, or NULL. */
 static const struct deleted_user *deleted_role_of(struct bytes heir, struct bytes text,
                                                   struct deleted_users deleted)
@@ -215,6 +247,7 @@ static const struct deleted_user *deleted_role_of(struct bytes heir, struct byte
     const struct deleted_user *found = NULL;
     struct rule_reader reader;
 
+    if (!may_inherit(text, deleted)) return NULL;
     rule_reader_init(&reader, text, heir);
     while (found == NULL && rule_next(&reader)) {
         const struct deleted_user role = { .name = reader.rule.like };

@@ -97,10 +97,25 @@ static void a_request_looks_for_heirs_once_however_many_users_it_deletes(void)
     end();
 }
 
+static void deleting_a_user_parses_only_the_rules_that_may_inherit_from_it(void)
+{
+    begin();
+    IS(code(write_users(WANT_CREATE, "role", 2, "")), 0);
+    IS(code(write_users(WANT_CREATE, "u", USERS, "allow read /role0\nlike role1")), 0);
+    IS(code(write_users(WANT_CREATE, "y", 1, "# like role0")), 0);
+    IS(code(write_users(WANT_CREATE, "z", 1, "# alike\r like,\trole0\rallow read /")), 0);
+    IS(code(write_users(WANT_DELETE, "role", 1, "")), ERR_IN_USE);
+    IS(texts_parsed, 2);
+    IS(code(write_users(WANT_DELETE, "z", 1, "")), 0);
+    IS(code(write_users(WANT_DELETE, "role", 1, "")), 0);
+    end();
+}
+
 int main(void)
 {
     TEST(a_request_inherits_a_limited_amount_of_text);
     TEST(a_request_loads_few_recipes_to_check_function_names);
     TEST(a_request_looks_for_heirs_once_however_many_users_it_deletes);
+    TEST(deleting_a_user_parses_only_the_rules_that_may_inherit_from_it);
     return tap_done();
 }
