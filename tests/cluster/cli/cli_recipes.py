@@ -273,7 +273,14 @@ def what_functions_did_is_told_and_who_goes_over_its_budget_rests():
     stats = answers("recipe", "stats", "slow")["functions"]
     same([f["name"] for f in stats], ["slow.f"], "functions of one recipe")
     same((stats[0]["over_budget"], stats[0]["rests"]), (5, 1), "over budget")
-    assert " throttled for " in cli("recipe", "stats", "slow")[1]
+
+    def shows_a_rest():
+        """The first rest lasts a second, and may be over. Each further one lasts longer."""
+        if " throttled for " in cli("recipe", "stats", "slow")[1]:
+            return True
+        cli("call", "slow.f", "true")
+        return False
+    wait_for(shows_a_rest, "the statistics show a rest")
     wait_for(lambda: cli("call", "slow.f")[1] == "1\n", "it has rested")
     prints("", "recipe", "rm", "slow")
 

@@ -11,6 +11,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import time
 from typing import Callable, List, Optional, Set, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
@@ -210,13 +211,19 @@ def an_expiring_certificate() -> None:
 
 @rule
 def a_full_disk() -> None:
+    seen = []
+
     def is_full(scrapes: Scrapes) -> bool:
+        """At first, a server gets room again by reusing the old files of its log."""
         with cluster.root(cluster.leader()) as root:
             try:
                 root.call("set", "/", b"x" * 20000)
             except Refused as error:
                 assert error.name in ("disk_full", "no_quorum"), error
-        return 1 in value(scrapes, "disk_full") and is_settled(scrapes, 0)
+        full = value(scrapes, "disk_full")
+        if not seen or seen[-1][0] != full:
+            seen.append((full, time.monotonic()))
+        return 1 in full and time.monotonic() - seen[-1][1] > 2 and is_settled(scrapes, 0)
     with open(bad_disk, "w", encoding="utf-8") as file:
         file.write("f")
     try:
