@@ -44,7 +44,8 @@ static bool may_keep(void *ctx, const struct watch_spec *w)
 {
     const struct recheck *r = ctx;
 
-    if (w->what == WATCH_TREE && w->since < r->since) return false;
+    if (resumes_watches(r->conn) && w->what == WATCH_TREE && w->since < r->since)
+        return false;
     return r->same_rules ||
            permission_check(conn_authorize(r->conn), PERMISSION_READ, w->path);
 }

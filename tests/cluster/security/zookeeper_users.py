@@ -16,7 +16,7 @@ from tidelock import begin, rule, run, same, wait_for  # noqa: E402
 import zk_client as zk  # noqa: E402
 
 begin(90)
-GET_ACL, WHO_AM_I, ALL = 6, 107, 31
+GET_ACL, ADD_WATCH, WHO_AM_I, ALL, RECURSIVE = 6, 106, 107, 31, 1
 cluster = Secured(1)
 root = cluster.root()
 HOST, PORT = cluster.zookeeper[0].split(":")
@@ -150,6 +150,20 @@ def losing_the_permission_for_a_watched_node_ends_the_connection():
     client.get("/apps/some/a", watch=True)
     root.call("user.deny", "ann", "read /apps/some/a")
     same(client.sock.recv(1), b"")
+
+
+@rule
+def adding_a_user_does_not_close_a_connection_with_an_idle_recursive_watch():
+    """The server checks connections in order, so it has checked `kept` when it closes `lost`."""
+    root.call("create", "/apps/tree", b"")
+    kept, lost = (zk.Client(cluster.zookeeper[:], 30000, USERS[name]) for name in ("bob", "ann"))
+    same(kept.do(ADD_WATCH, pack("/apps/tree", RECURSIVE))[0], zk.OK)
+    lost.sock.settimeout(30)
+    lost.get("/apps/tree", watch=True)
+    root.call("user.add", "carol")
+    root.call("user.deny", "ann", "read /apps/tree")
+    same(lost.sock.recv(1), b"")
+    same(kept.get("/apps/tree"), b"")
 
 
 run(cluster.log_tails)
