@@ -66,4 +66,15 @@ def converting_an_error_costs_fuel():
         assert stats["fuel"] // stats["runs"] > 2000, stats
 
 
+@rule
+def a_stored_trigger_with_a_long_function_name_is_rejected_and_not_recorded():
+    source = 'return { _t = function() end, on = { { path = "/a", react = "_t" } } }'
+    with serving({"t": source}) as (c, _):
+        bindings = c.call("get", "/tidelock/events/t")["data"]
+        assert bindings.endswith(b"\x03_t"), bindings
+        c.call("set", "/tidelock/events/t", bindings[:-3] + b"\xe9\x07" + b"f" * 1000)
+        same(refusal(c, "create", "/a", b""), "no_function")
+        same([f["name"] for f in c.call("recipe.stats")["functions"] if len(f["name"]) > 129], [])
+
+
 run()
