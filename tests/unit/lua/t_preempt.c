@@ -58,15 +58,19 @@ static void a_slow_instruction_is_left_wherever_recipe_code_runs(void)
 
 static void the_compiler_is_left_when_it_rehashes_colliding_constants(void)
 {
-    struct buf source = { 0 };
+    struct buf source = { 0 }, padded = { 0 };
 
     begin(100);
     buf_put_text(&source, "return {");
     for (uint64_t i = 2; i < 32778; i++)
         buf_printf(&source, "%llu,", (unsigned long long) (i * 65535));
     buf_put_text(&source, "}");
-    bench_recipe_put(&b, "h", buf_bytes(&source));
-    OK(has(bench_text(&b, bench_call(&b, 1, "h.f", "{}")), "over_budget"));
+    /* Puts the rehash into the last piece of 512 bytes, after which only a signal can end it. */
+    while ((padded.len + source.len) % 512 != 0) buf_put_u8(&padded, ' ');
+    buf_put_bytes_raw(&padded, buf_bytes(&source));
+    bench_recipe_put(&b, "h", buf_bytes(&padded));
+    OK(has(bench_text(&b, bench_call(&b, 1, "h.f", "{}")), "too long to compile"));
+    buf_fini(&padded);
     honest();
     buf_fini(&source);
     bench_fini(&b);
