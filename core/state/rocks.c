@@ -108,8 +108,22 @@ static bool iterator_move(struct rocks *r, struct bytes from, enum kv_direction 
     return iterator_key(r, key);
 }
 
+/* A listing seeks once for each child, even for those that are only in memory. Each of these
+ * seeks would pass the same tombstones again, and load the same neighbors, which can be large. */
+static bool iterator_is_next(const struct rocks *r, struct bytes from,
+                             enum kv_direction direction)
+{
+    const int sign = direction == KV_FORWARD ? 1 : -1;
+    struct bytes at;
+
+    if (r->sought_direction != direction || sign * bytes_cmp(from, buf_bytes(&r->sought)) < 0)
+        return false;
+    return !iterator_key(r, &at) || sign * bytes_cmp(from, at) < 0;
+}
+
 static void iterator_drop(struct rocks *r)
 {
+    r->sought_direction = 0;
     if (r->iterator == NULL) return;
     rocksdb_iter_destroy(r->iterator);
     r->iterator = NULL;
@@ -139,7 +153,14 @@ bool rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
         iterator_make(r, prefix);
     }
     buf_clear(key);
-    if (!iterator_move(r, from, direction, &at)) return false;
+    if (iterator_is_next(r, from, direction)) {
+        if (!iterator_key(r, &at)) return false;
+    } else {
+        r->sought_direction = direction;
+        buf_clear(&r->sought);
+        buf_put_bytes_raw(&r->sought, from);
+        if (!iterator_move(r, from, direction, &at)) return false;
+    }
     buf_put_bytes_raw(key, at);
     return true;
 }

@@ -62,6 +62,9 @@ struct rocks {
     rocksdb_ingestexternalfileoptions_t *taking_in;
     rocksdb_iterator_t *iterator; /* of `listing`; NULL: to be made anew when needed */
     struct buf prefix, prefix_end;
+    /* No key lies between `sought` and the iterator's position, in that direction. 0: none yet. */
+    struct buf sought;
+    enum kv_direction sought_direction;
     struct sorted gathered; /* the writer's */
     bool failed; /* the writer's: the last write found no space, whatever the disk says */
     uint64_t release_due_ms; /* for os_release_deleted_space() in the writer thread */

@@ -126,6 +126,7 @@ static void destroy_options(struct rocks *r)
     rocksdb_cache_destroy(r->blocks);
     buf_fini(&r->prefix);
     buf_fini(&r->prefix_end);
+    buf_fini(&r->sought);
     sorted_fini(&r->gathered);
     scrub_fini(&r->audit);
     free(r->dir);

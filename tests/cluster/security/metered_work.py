@@ -226,10 +226,10 @@ def reads_times_children_fail_at_the_limit():
 
 @rule
 def the_children_of_a_long_path_cost_more_to_list():
-    client, short, long = zk.Client([port], 40000), "/s", "/" + "l" * 990
+    client, short, long = zk.Client([port], 40000), "/s", "/" + "l" * 3990
     for parent in short, long:
         create_all(client, [parent] + ["%s/%d" % (parent, i) for i in range(100)])
-    same([multi_read(client, parent, 450, zk.CHILDREN) for parent in (short, long)],
+    same([multi_read(client, parent, 130, zk.CHILDREN) for parent in (short, long)],
          [zk.OK, SYSTEM_ERROR])
 
 

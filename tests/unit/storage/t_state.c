@@ -49,6 +49,44 @@ static void many_deletions_are_written_although_they_have_few_bytes(void)
     state_close(s);
 }
 
+static uint64_t bytes_read(void)
+{
+    FILE *io = fopen("/proc/thread-self/io", "r");
+    unsigned long long count = 0;
+
+    OK(io != NULL && fscanf(io, "rchar: %llu", &count) == 1);
+    if (io != NULL) fclose(io);
+    return count;
+}
+
+static void a_listing_of_new_cells_loads_their_large_neighbor_once(void)
+{
+    static char large[5 << 20]; /* more than the block cache holds */
+    struct buf at = { 0 };
+    char key[16];
+    int count = 0;
+
+    fresh();
+    slot = 1;
+    memset(large, 'x', sizeof large - 1);
+    put("n/a", "");
+    put("n/z", large);
+    state_close(s);
+    reopen();
+    slot = 2;
+    for (int i = 0; i < 20; i++) {
+        snprintf(key, sizeof key, "n/m%d", i);
+        put(key, "");
+    }
+    const uint64_t before = bytes_read();
+
+    while (kv_next(view(), BYTES_LIT("n/m"), &at)) count++;
+    IS(count, 20);
+    OK(bytes_read() - before < 2 * sizeof large);
+    buf_fini(&at);
+    state_close(s);
+}
+
 static void a_cell_is_found_wherever_it_lies(void)
 {
     fresh();
@@ -510,6 +548,7 @@ int main(void)
     if (!rig_begin("t_state")) return 1;
     TEST(what_is_applied_comes_back_after_a_stop);
     TEST(many_deletions_are_written_although_they_have_few_bytes);
+    TEST(a_listing_of_new_cells_loads_their_large_neighbor_once);
     TEST(a_cell_is_found_wherever_it_lies);
     TEST(a_key_that_was_absent_is_seen_when_it_is_written);
     TEST(flushed_names_the_slot_that_is_on_disk);
