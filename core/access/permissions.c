@@ -32,6 +32,7 @@ struct named_rules {
     uint64_t compilation; /* 0: not compiled yet */
     uint64_t since;       /* the newest mzxid of the texts that were compiled */
     bool exists;          /* the user has a node */
+    bool lacks_source;    /* the user, or one that it inherits from, has no node */
     /* The name and user_stamp() of each user that the compiler looked at. */
     struct buf sources;
     bool lists_users; /* the compiler looked for names that begin with this user's name */
@@ -131,6 +132,7 @@ static bool text_of(void *ctx, struct bytes user, struct bytes *text)
     const bool found = read_user(reading->r, user, &n);
 
     source_add(reading->named, user, found ? n.mzxid + 1 : 0);
+    reading->named->lacks_source |= !found;
     if (!found) return false;
     if (n.mzxid > reading->named->since) reading->named->since = n.mzxid;
     *text = n.data;
@@ -277,7 +279,8 @@ static const struct permissions_of *find(struct permissions *r, uint64_t changed
     if (who.admin) return of;
     const struct named_rules *named =
         compiled_user(r, &r->known_users, bytes_str(who.name));
-    const uint64_t users_zxid = users_changed(r);
+    /* A deleted user leaves no zxid of its own, so the latest change to the list stands in. */
+    const uint64_t users_zxid = named->lacks_source || named->lists_users ? users_changed(r) : 0;
 
     of->rules = named->rules;
     of->compilation = named->compilation;
@@ -453,6 +456,15 @@ uint64_t permissions_since(struct permissions *r, uint64_t changed, uint64_t by)
 uint64_t permissions_compilation(struct permissions *r, uint64_t changed, uint64_t by)
 {
     return r->mode == ACCESS_OPEN ? 0 : find(r, changed, by)->compilation;
+}
+
+bool permissions_are_compiled(struct permissions *r, uint64_t by)
+{
+    struct access_principal who;
+
+    if (r->mode == ACCESS_OPEN || !principal_find(r->state, by, &who) || who.admin) return true;
+    return is_current(r, (struct named_rules *) user_ledger_entry(&r->known_users.users,
+                                                                  bytes_str(who.name)));
 }
 
 /* --- explanations --- */

@@ -264,6 +264,7 @@ static void apply_txn(struct machine *m, struct tree_context *c, const struct tx
 
     buf_clear(&m->deleted);
     deletions_clear(&m->deletions);
+    m->cost = 0;
     apply_ops(m, c, t->ops);
     if (t->session != 0 && t->seq == 0) {
         follow_end(m, t);
@@ -282,6 +283,7 @@ static void apply_batch(struct machine *m, struct batch *b, machine_txn_fn each,
                               .tally = &m->tally,
                               .deleted = &m->deleted,
                               .deletions = &m->deletions,
+                              .cost = &m->cost,
                               .level = m->level.number };
     struct txn t;
 

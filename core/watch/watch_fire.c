@@ -60,18 +60,19 @@ static struct found *found_at(const struct watch_table *t, uint32_t link)
     return &ITEMS(t->found, struct found)[link - 1];
 }
 
-static bool concerns(unsigned what, const struct event *e)
+/* The kinds of watch that the event fires. */
+static unsigned concerned(const struct event *e)
 {
     switch (e->kind) {
     case EVENT_CREATED:
     case EVENT_CHANGED:
-        return (what & (WATCH_DATA | WATCH_TREE)) != 0;
+        return WATCH_DATA | WATCH_TREE;
     case EVENT_CHILDREN:
-        return (what & WATCH_CHILDREN) != 0;
+        return WATCH_CHILDREN;
     case EVENT_DELETED:
         break;
     }
-    return true; /* without the node there is nothing of it to watch for */
+    return WATCH_DATA | WATCH_CHILDREN | WATCH_TREE;
 }
 
 static bool is_replaying(const struct watch *w)
@@ -101,7 +102,7 @@ static void path_hit(const struct matching *m, struct watch_path *p, uint32_t ev
     struct watch_table *t = m->t;
     const struct event *e = changes_at(m->changes, event);
 
-    if (p == NULL || !concerns(p->what, e)) return;
+    if (p == NULL || (p->what & concerned(e)) == 0) return;
     buf_put(&t->hits, &(struct hit){ .event = event }, sizeof(struct hit));
     const uint32_t link = COUNT(t->hits, struct hit);
 
@@ -186,21 +187,18 @@ static void path_group(struct matching *m, const struct hit_path *h)
 
 /* --- pass 3: firings --- */
 
-/* Counts the event as unread; false, and it is not counted: that would be too much. */
-static bool unread_add(struct watch *w, const struct event *e)
+/* Counts an event as unread; false, and it is not counted: that would be too much. */
+static bool unread_add(struct watch *w, size_t units)
 {
-    const size_t bytes = e->path.len + (w->value ? e->data.len : 0);
-    const size_t units = 1 + bytes / WATCH_UNREAD_UNIT;
     const size_t max = WATCH_UNREAD_MAX / WATCH_UNREAD_UNIT;
 
-    if (w->reading != w->owner->reading) w->unread = 0;
-    w->reading = w->owner->reading;
-    if (w->unread > 0 && w->unread + units > max) return false;
+    if (w->unread + units > max && w->unread > 0) return false;
     w->unread = (uint16_t) (units < max ? w->unread + units : max);
     return true;
 }
 
-static void firing_add(struct watch_table *t, uint32_t place, uint32_t event, bool too_much)
+static inline void firing_add(struct watch_table *t, uint32_t place, uint32_t event,
+                              bool too_much)
 {
     const struct watch *w = watch_at(t, place);
     const struct watch_firing firing = {
@@ -211,18 +209,24 @@ static void firing_add(struct watch_table *t, uint32_t place, uint32_t event, bo
     if (w->once) watch_release(t, place); /* W3 */
 }
 
+struct fired_event { /* what is the same for all its watches */
+    uint32_t index;
+    unsigned concerned;
+    struct bytes path;
+    size_t units[2]; /* as unread, without and with the value */
+};
+
 /* False: the watch fires no more in this transaction. */
-static bool member_fire(const struct matching *m, uint32_t place, uint32_t event)
+static bool member_fire(const struct matching *m, uint32_t place, const struct fired_event *e)
 {
     struct watch *w = watch_at(m->t, place);
-    const struct event *e = changes_at(m->changes, event);
 
-    if (!concerns(w->what, e)) return true;
+    if ((w->what & e->concerned) == 0) return true;
     if (walk_of(w) != NULL && !walk_has_passed(walk_of(w), e->path)) return true;
-    const bool too_much = !m->replay && !unread_add(w, e);
+    const bool too_much = !m->replay && !unread_add(w, e->units[w->value]);
     const bool stays = !too_much && !w->once;
 
-    firing_add(m->t, place, event, too_much);
+    firing_add(m->t, place, e->index, too_much);
     return stays;
 }
 
@@ -231,9 +235,17 @@ static bool cursor_fire(const struct matching *m, struct cursor *c)
 {
     uint32_t *members = ITEMS(m->t->members, uint32_t), kept = c->begin;
     const struct hit *hit = hit_at(m->t, c->hit);
+    const struct event *e = changes_at(m->changes, hit->event);
+    const struct fired_event fired = {
+        .index = hit->event,
+        .concerned = concerned(e),
+        .path = e->path,
+        .units = { 1 + e->path.len / WATCH_UNREAD_UNIT,
+                   1 + (e->path.len + e->data.len) / WATCH_UNREAD_UNIT },
+    };
 
     for (uint32_t i = c->begin; i < c->end; i++) {
-        if (member_fire(m, members[i], hit->event)) members[kept++] = members[i];
+        if (member_fire(m, members[i], &fired)) members[kept++] = members[i];
     }
     c->end = kept;
     c->hit = hit->next;
@@ -262,10 +274,12 @@ static void cursors_gather(const struct matching *m, const struct group *g)
     buf_clear(&t->cursors);
     for (uint32_t link = g->first; link != 0; link = found_at(t, link)->next) {
         const struct found *f = found_at(t, link);
-        const struct watch *w = watch_at(t, f->watch);
+        struct watch *w = watch_at(t, f->watch);
         const uint32_t at = COUNT(t->members, uint32_t);
 
         if (w->path == NULL || !listens(w, m)) continue; /* a callback may have ended it */
+        if (w->reading != w->owner->reading) w->unread = 0;
+        w->reading = w->owner->reading;
         if (f->hit != hit)
             buf_put(&t->cursors, &(struct cursor){ f->hit, at, at }, sizeof(struct cursor));
         hit = f->hit;

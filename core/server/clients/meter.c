@@ -18,6 +18,7 @@ static struct event_pool *pool_of(struct conn *c)
                           u != NULL &&
                               pace_is_limited(&s->user_shares, &u->usage, s->loads.now_ms));
     }
+    event_pool_shrink(pool, s->shares.applied_cost);
     return pool;
 }
 

@@ -89,6 +89,11 @@ uint64_t conn_rules_compilation(const struct conn *c)
                                    c->who.key);
 }
 
+bool conn_rules_are_compiled(const struct conn *c)
+{
+    return permissions_are_compiled(&queries_of(c)->permissions, c->who.key);
+}
+
 bool hidden_is(struct hidden *h, struct bytes path, bool name_only)
 {
     const struct permission_request *who = h->who;

@@ -50,5 +50,7 @@ struct bytes conn_limited_user(const struct conn *c);
 uint64_t conn_permissions_since(const struct conn *c);
 /* See permissions_compilation(). */
 uint64_t conn_rules_compilation(const struct conn *c);
+/* See permissions_are_compiled(). */
+bool conn_rules_are_compiled(const struct conn *c);
 
 #endif

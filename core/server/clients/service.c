@@ -40,6 +40,7 @@ static void on_txn(void *ctx, const struct txn *t, uint64_t zxid)
 {
     struct service *s = ctx;
 
+    if (s->driver != NULL) s->shares.applied_cost += driver_queries(s->driver)->machine->cost;
     attached_txn(s, t);
     for (uint32_t i = 0; i < ENTRANCES_MAX && s->protocol_listeners[i].wire != NULL; i++) {
         const struct protocol_listener *listener = &s->protocol_listeners[i];
@@ -252,7 +253,8 @@ static void sweep_continue(struct service *s)
     struct time_budget budget = budget_of(BUDGET_SWEEP_US);
     const uint64_t now_ms = uv_now(s->loop);
 
-    while (s->sweep_next != &s->conns && time_budget_take(&budget)) {
+    while (s->sweep_next != &s->conns && !watches_reviews_are_spent(s) &&
+           time_budget_take(&budget)) {
         struct conn *c = CONTAINER_OF(s->sweep_next, struct conn, member);
 
         s->sweep_next = c->member.next;

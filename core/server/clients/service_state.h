@@ -106,6 +106,7 @@ struct meter {
     uint32_t began_cpu_ms;
     size_t queued_max;        /* of the output, while events are encoded */
     struct event_pool common; /* of the connections that have no limited user */
+    struct share reviews;     /* CPU milliseconds for checking watches against new rules */
 };
 
 /* --- owned by slow_log.h --- */
@@ -257,7 +258,7 @@ struct conn {
     struct access_principal who; /* authenticate.h */
     uint64_t doubted_ms;         /* when its key was found to be unknown; 0: it was not */
     bool was_doubted;
-    /* Of the permissions that its watches were last checked against. */
+    /* Its watches were checked against all changes of permissions up to this zxid. */
     uint64_t reviewed_zxid;
     uint64_t
         watch_rules; /* the permissions_compilation() that allows all its watches, or 0 */

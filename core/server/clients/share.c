@@ -1,10 +1,13 @@
 #include "core/server/clients/share.h"
 
+#include "core/tree/tx_meter.h"
+
 void shares_next_turn(struct shares *all)
 {
     all->turn++;
     all->spent = 0;
     all->repeated_bytes = 0;
+    all->applied_cost = 0;
 }
 
 uint32_t share_spend(struct shares *all, struct share *one, size_t bytes)
@@ -51,6 +54,16 @@ void event_pool_refill(struct event_pool *p, uint64_t turn, bool contended)
     p->used = contended && p->used > refill ? p->used - refill : 0;
     p->turn = turn;
     p->unbilled = 0;
+}
+
+void event_pool_shrink(struct event_pool *p, uint64_t applied_cost)
+{
+    enum { COST_OF_STEP = TX_COST_MAX / (EVENT_POOL_STEPS - EVENT_POOL_STEPS_MIN) };
+    const uint64_t cost = applied_cost < TX_COST_MAX ? applied_cost : TX_COST_MAX;
+    int64_t size = EVENT_POOL_STEPS - (int64_t) (cost / COST_OF_STEP);
+
+    if (size < p->used) size = p->used; /* a debt would stop the free events too */
+    if (size < p->size) p->size = size;
 }
 
 void event_pool_charge(struct event_pool *p, struct share *one, uint64_t steps)

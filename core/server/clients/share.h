@@ -41,6 +41,7 @@ enum {
     /* While other users are active, the pool is smaller and takes several turns to fill. */
     EVENT_POOL_CONTENDED_STEPS = 1 << 21,
     EVENT_POOL_REFILL_STEPS = 1 << 19,
+    EVENT_POOL_STEPS_MIN = 1 << 20, /* is left after the most expensive transaction */
     EVENT_POOL_DEBT_STEPS = 1 << 20, /* with this much debt, not even free events are sent */
 };
 
@@ -48,6 +49,7 @@ struct shares { /* of all */
     uint64_t turn;
     uint32_t spent;
     size_t repeated_bytes;
+    uint64_t applied_cost; /* of the turn's transactions (core/tree/tx_meter.h) */
 };
 
 struct share {     /* of one */
@@ -75,6 +77,8 @@ bool shares_are_over(const struct shares *all, bool last);
 
 /* Call it before the pool's first use in a turn. */
 void event_pool_refill(struct event_pool *p, uint64_t turn, bool contended);
+/* Applying transactions and delivering their events share the time of one turn. */
+void event_pool_shrink(struct event_pool *p, uint64_t applied_cost);
 /* False: the connection `one` may not take these steps. `free_steps` is its allowance per turn. */
 bool event_pool_take(struct event_pool *p, struct share *one, uint64_t steps, uint64_t free_steps);
 /* For steps that were already taken. */

@@ -50,35 +50,94 @@ static bool may_keep(void *ctx, const struct watch_spec *w)
            permission_check(conn_authorize(r->conn), PERMISSION_READ, w->path);
 }
 
-/* The zxid of `lagged` is below the change, so that arm() rejects an attempt to resume. */
-static void review(struct conn *c)
+static bool keeps_none(void *ctx, const struct watch_spec *w)
 {
-    struct service *s = c->service;
-    const uint64_t changed = driver_tally(s->driver)->access_zxid;
+    (void) ctx;
+    (void) w;
+    return false;
+}
 
-    if (c->reviewed_zxid == changed) return;
-    c->reviewed_zxid = changed;
-    if (watches_count(c) == 0 || conn_authorize(c) == NULL) return;
+bool watches_reviews_are_spent(const struct service *s)
+{
+    return s->meter.reviews.turn == s->shares.turn &&
+           s->meter.reviews.spent >= METER_REVIEWS_CPU_MS;
+}
+
+/* True if a review has neither rules to compile nor paths to check. */
+static bool is_unaffected(const struct conn *c)
+{
+    return conn_rules_are_compiled(c) && (conn_authorize(c) == NULL || watches_count(c) == 0 ||
+                                          conn_rules_compilation(c) == c->watch_rules);
+}
+
+/* The zxid of `lagged` is below the change, so that arm() rejects an attempt to resume. */
+static void recheck(struct conn *c, uint64_t changed)
+{
+    if (conn_authorize(c) == NULL) return;
     const uint64_t rules = conn_rules_compilation(c);
     struct recheck r = { .conn = c,
                          .since = conn_permissions_since(c),
                          .same_rules = rules != 0 && rules == c->watch_rules };
 
     c->watch_rules = rules;
-    feed_review(&s->feed, owner_of(c), (r.since != 0 ? r.since : changed) - 1, may_keep, &r);
+    feed_review(&c->service->feed, owner_of(c), (r.since != 0 ? r.since : changed) - 1,
+                may_keep, &r);
+}
+
+/* One change of a role can affect thousands of users, and an event cannot wait until all their
+ * rules are compiled. False: there was no time left, and all the connection's watches lagged. */
+static bool recheck_in_time(struct conn *c, uint64_t changed)
+{
+    struct service *s = c->service;
+    struct share *reviews = &s->meter.reviews;
+    const uint32_t began_ms = quarantine_cpu_ms(driver_quarantine(s->driver));
+
+    if (watches_reviews_are_spent(s) && !is_unaffected(c)) {
+        feed_review(&s->feed, owner_of(c), c->reviewed_zxid, keeps_none, NULL);
+        return false;
+    }
+    recheck(c, changed);
+    if (reviews->turn != s->shares.turn) *reviews = (struct share){ .turn = s->shares.turn };
+    reviews->spent += quarantine_cpu_ms(driver_quarantine(s->driver)) - began_ms;
+    return true;
+}
+
+/* Prepares for a message about the transaction `zxid`. */
+static bool review(struct conn *c, uint64_t zxid)
+{
+    const uint64_t changed = driver_tally(c->service->driver)->access_zxid;
+
+    if (changed > c->reviewed_zxid) {
+        if (!recheck_in_time(c, changed)) return false;
+        c->reviewed_zxid = changed;
+    }
+    if (zxid > c->reviewed_zxid) c->reviewed_zxid = zxid;
+    return true;
+}
+
+/* A connection without watches needs no compiled rules. */
+static void review_now(struct conn *c)
+{
+    const struct driver *d = c->service->driver;
+
+    if (driver_tally(d)->access_zxid <= c->reviewed_zxid || watches_count(c) > 0)
+        (void) review(c, driver_zxid(d));
+    else c->reviewed_zxid = driver_tally(d)->access_zxid;
 }
 
 /* Call this before adding a watch that the current rules allow. */
 static void note_watch_rules(struct conn *c)
 {
     const uint64_t rules = conn_rules_compilation(c);
+    const bool is_first = watches_count(c) == 0;
 
-    c->watch_rules = watches_count(c) == 0 || rules == c->watch_rules ? rules : 0;
+    c->watch_rules = is_first || rules == c->watch_rules ? rules : 0;
+    if (is_first) c->reviewed_zxid = driver_zxid(c->service->driver);
 }
 
 void watches_review(struct conn *c)
 {
-    if (c->who.key > PRINCIPAL_ADMIN && resumes_watches(c) && conn_hears(c)) review(c);
+    if (c->who.key > PRINCIPAL_ADMIN && resumes_watches(c) && conn_hears(c)) review_now(c);
 }
 
 static void review_owner(uint64_t owner)
@@ -94,26 +153,36 @@ void watches_turn(struct service *s)
 
 /* --- notifications --- */
 
-/* What the client may be told of it, by the state of which it is told. False: it lost a
- * watch's path, or did not see all of a tree until now: it has to read again. */
+/* The firings of the first event. Returns their number, or 0 if the client must reload: it has
+ * lost a watch's path, or did not see all of a tree until now. */
+static size_t firings_check(const struct watch_firing *f, size_t count, uint64_t since, bool may)
+{
+    size_t i = 0;
+
+    for (; i < count && f[i].event == f->event; i++) {
+        if (f[i].tree ? f[i].since < since : !may) return 0;
+    }
+    return i;
+}
+
+/* What the client may be told of it, by the state of which it is told. False: it has to read
+ * again. */
 static bool choose(const struct conn *c, const struct changes *changes, struct buf *chosen,
                    const struct watch_firing *f, size_t count)
 {
     const uint64_t since = conn_permissions_since(c);
     struct permission_request *who = conn_authorize(c);
-    bool may = true;
 
     buf_clear(chosen);
-    for (size_t i = 0; i < count; i++) {
-        if (!who->only_notes && (i == 0 || f[i].event != f[i - 1].event)) {
-            const struct bytes path = changes_at(changes, f[i].event)->path;
+    for (size_t i = 0, same; i < count; i += same) {
+        const struct bytes path = changes_at(changes, f[i].event)->path;
+        const bool may = who->only_notes || who->may(who, PERMISSION_READ, path);
 
+        if (!who->only_notes)
             meter_add(c, METER_PERMISSION_STEPS + path.len / (4 * WATCH_STEP_BYTES));
-            may = who->may(who, PERMISSION_READ, path);
-            if (meter_events_are_over(c)) return false;
-        }
-        if (f[i].tree ? f[i].since < since : !may) return false;
-        if (may) buf_put(chosen, &f[i], sizeof f[i]);
+        same = firings_check(&f[i], count - i, since, may);
+        if (same == 0 || meter_events_are_over(c)) return false;
+        if (may) buf_put(chosen, &f[i], same * sizeof *f);
     }
     return true;
 }
@@ -151,8 +220,8 @@ static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
     struct conn *c = conn_of(owner);
     struct service *s = ctx;
 
+    if (conn_hears(c) && c->who.key > PRINCIPAL_ADMIN && !review(c, zxid)) return false;
     if (!conn_hears(c)) return true;
-    watches_review(c);
     const size_t queued = out_queued(&c->out), before = c->out.pending.len;
     const bool defers = !out_is_dirty(&c->out) && queued < CONN_DEFERRED_BYTES_MAX;
 
@@ -528,7 +597,7 @@ void watches_sweep(struct conn *c, uint64_t now_ms)
 {
     struct service *s = c->service;
 
-    if (s->driver != NULL && conn_hears(c)) review(c);
+    if (s->driver != NULL && conn_hears(c)) review_now(c);
     if (out_queued(&c->out) == 0) set_sends_pages(c, false); /* it may have been cancelled */
     if (now_ms - c->progress_ms < WATCH_PROGRESS_MS || s->driver == NULL) return;
     if (c->wire->progress == NULL || !conn_hears(c) ||

@@ -45,6 +45,8 @@ size_t watches_count(const struct conn *c);
 /* Ends the watches that a change of permissions has invalidated. Call it before the connection is
  * sent a message that can contain a zxid. */
 void watches_review(struct conn *c);
+/* True if further reviews in this iteration would end watches that they have no time to check. */
+bool watches_reviews_are_spent(const struct service *s);
 void watches_turn(struct service *s); /* continues catching up and snapshots */
 void watches_written(struct conn *c);                /* some of its output */
 void watches_sweep(struct conn *c, uint64_t now_ms); /* now and then */

@@ -90,6 +90,11 @@ static void on_active(void *ctx, struct peer_id peer)
     if (d->replica != NULL) replica_peer_active(d->replica, clock_now(), sender);
 }
 
+static uint32_t on_cpu_ms(void *ctx)
+{
+    return quarantine_cpu_ms(driver_quarantine(ctx));
+}
+
 void driver_open_peers(struct driver *d)
 {
     const struct peers_config config = { .loop = d->config.loop,
@@ -100,7 +105,7 @@ void driver_open_peers(struct driver *d)
                                          .seed = os_random(),
                                          .events = { d, on_frame, on_meets, on_speaks,
                                                      on_up, on_down, on_refused,
-                                                     on_active } };
+                                                     on_active, on_cpu_ms } };
 
     d->held.ctx = d;
     d->held.give = on_held_frame;

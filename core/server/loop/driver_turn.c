@@ -206,7 +206,8 @@ static void on_prepare(uv_prepare_t *prepare)
     d->is_long = replica_again(d->replica) || queries_are_tired(driver_queries(d));
     /* What is left, or got room by the flush, is the next turn's: do not sleep before it.
      */
-    if (c->again(c->ctx) || replica_again(d->replica)) waker_wake(&d->wake);
+    if (peers_resume(d->peers) || c->again(c->ctx) || replica_again(d->replica))
+        waker_wake(&d->wake);
     plan_wake_on_sync(d);
     driver_plan_tick(d);
     count_iteration(d);

@@ -96,6 +96,21 @@ static bool on_hello(struct inlet *i, struct bytes body)
     return true;
 }
 
+static bool is_paused(const struct inlet *i)
+{
+    return i->cpu_ms >= INLET_TURN_CPU_MS;
+}
+
+static bool deliver(struct inlet *i, struct bytes frame)
+{
+    const struct peer_context *c = i->context;
+    const uint32_t began_ms = c->cpu_ms(c->peers);
+    const bool is_valid = c->frame(c->peers, i->peer, frame);
+
+    i->cpu_ms += c->cpu_ms(c->peers) - began_ms;
+    return is_valid;
+}
+
 static bool on_frame(void *ctx, struct bytes body)
 {
     struct inlet *i = ctx;
@@ -105,8 +120,7 @@ static bool on_frame(void *ctx, struct bytes body)
     const enum reassembly_result result = reassembly_take(&i->reassembly, body, &frame);
 
     if (result == REASSEMBLY_PENDING) return true;
-    if (result == REASSEMBLY_FRAME && i->context->frame(i->context->peers, i->peer, frame))
-        return true;
+    if (result == REASSEMBLY_FRAME && deliver(i, frame)) return !is_paused(i);
     refuse(i, ERR_BAD_MESSAGE);
     return false;
 }
@@ -158,6 +172,7 @@ static void on_heard(void *ctx, struct bytes said)
 
     if (!wire_feed(&i->in, said, &i->body_max, on_frame, i)) refuse(i, ERR_BAD_MESSAGE);
     if (!i->closing && i->peer.node != 0) report_progress(i);
+    if (!i->closing && is_paused(i)) (void)uv_read_stop((uv_stream_t *)&i->tcp);
 }
 
 static void on_no_tls(void *ctx, const char *why)
@@ -178,6 +193,17 @@ static void on_reads(void *ctx, bool reads)
     } else if (uv_read_start(stream, on_read_buffer, on_read) != 0) {
         inlet_close(i);
     }
+}
+
+bool inlet_resume(struct inlet *i)
+{
+    const bool was_paused = is_paused(i) && !i->closing;
+
+    i->cpu_ms = 0;
+    if (!was_paused) return false;
+    on_heard(i, BYTES_LIT(""));
+    if (!i->closing && !is_paused(i)) on_reads(i, true);
+    return true;
 }
 
 static void tls_accept_open(struct inlet *i)

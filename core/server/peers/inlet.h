@@ -3,13 +3,18 @@
  * The first frame must be a hello that fits; it is answered with ours, once what it says
  * of its sender's data directory is durable. A sender that is no member, or not by this
  * directory, is answered with a refusal. Any frame that is none costs this connection,
- * nothing else. */
+ * nothing else.
+ *
+ * A small frame can be expensive to apply, and a server that has fallen behind reads many at
+ * once. After INLET_TURN_CPU_MS the inlet therefore pauses until the next loop iteration. */
 #ifndef CORE_SERVER_PEERS_INLET_H
 #define CORE_SERVER_PEERS_INLET_H
 
 #include "core/server/net/tls_accept.h"
 #include "core/server/peers/peer_context.h"
 #include "core/server/peers/pieces.h"
+
+enum { INLET_TURN_CPU_MS = 30 }; /* three ticks of the CPU clock */
 
 struct inlet {
     struct peer_context *context;
@@ -20,6 +25,7 @@ struct inlet {
     uint32_t number; /* of the roster that it knew when it greeted */
     size_t body_max; /* a stranger's frames are small */
     uint64_t opened_ms;
+    uint32_t cpu_ms; /* that its frames took in this loop iteration */
     bool closing;
     uv_tcp_t tcp;
     struct out out;
@@ -31,6 +37,8 @@ struct inlet {
 /* Takes the next connection off the listener; it frees itself when it ends. */
 void inlet_accept(uv_stream_t *listener, struct peer_context *context, struct list *all);
 void inlet_close(struct inlet *i);
+/* Begins the next iteration. True if the inlet was paused. */
+bool inlet_resume(struct inlet *i);
 /* Does nothing if no receipt is due, or while receipts are withheld. */
 void inlet_send_receipt(struct inlet *i);
 /* True while only a part of a member's frame has arrived. */

@@ -60,6 +60,7 @@ struct peer_context {
     void (*up)(void *peers, uint32_t node);
     void (*down)(void *peers, struct peer_id peer);
     void (*active)(void *peers, struct peer_id peer); /* see peers_events */
+    uint32_t (*cpu_ms)(void *peers);
     /* How that server has connected last. */
     void (*speaks_tls)(void *peers, uint32_t node, bool does);
     /* Where members are: addresses.h. */

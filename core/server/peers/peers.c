@@ -107,6 +107,14 @@ void peers_flush(struct peers *p)
     out_flush_all(&p->context.dirties, on_flushed);
 }
 
+bool peers_resume(struct peers *p)
+{
+    bool any = false;
+
+    LIST_EACH(at, &p->inlets) any |= inlet_resume(CONTAINER_OF(at, struct inlet, member));
+    return any;
+}
+
 struct link_delay peers_delay(struct peers *p, uint32_t node)
 {
     struct link *l = p->links[node - 1];
@@ -424,6 +432,13 @@ static void on_active(void *ctx, struct peer_id peer)
     if (p->config.identity->joined) p->config.events.active(p->config.events.ctx, peer);
 }
 
+static uint32_t on_cpu_ms(void *ctx)
+{
+    const struct peers_events *events = &((struct peers *) ctx)->config.events;
+
+    return events->cpu_ms == NULL ? 0 : events->cpu_ms(events->ctx);
+}
+
 static void on_speaks_tls(void *ctx, uint32_t node, bool does)
 {
     struct peers *p = ctx;
@@ -587,6 +602,7 @@ struct peers *peers_new(const struct peers_config *config)
                                         .up = on_up,
                                         .down = on_down,
                                         .active = on_active,
+                                        .cpu_ms = on_cpu_ms,
                                         .speaks_tls = on_speaks_tls,
                                         .next_place = peer_addresses_next,
                                         .own_place = on_own_place,

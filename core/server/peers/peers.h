@@ -42,6 +42,8 @@ struct peers_events {
     void (*refused)(void *ctx, uint32_t node, int code);
     /* Part of a long transfer arrived from `peer`, or was confirmed by it. */
     void (*active)(void *ctx, struct peer_id peer);
+    /* A coarse CPU clock of the loop. NULL: none, and peers_resume() is not needed. */
+    uint32_t (*cpu_ms)(void *ctx);
 };
 
 struct peers_config {
@@ -72,6 +74,9 @@ void peers_durable(struct peers *p, uint64_t seq);
 /* While `withhold` is true, paced peers stop sending values after one window. */
 void peers_withhold_receipts(struct peers *p, bool withhold);
 void peers_flush(struct peers *p); /* once per turn */
+/* Once per turn, at its end: delivers frames that had to wait because earlier ones took long
+ * (inlet.h). True if there were any; the loop must then not sleep. */
+bool peers_resume(struct peers *p);
 /* For struct replica_io. */
 struct link_delay peers_delay(struct peers *p, uint32_t node);
 nodes_set peers_congested(const struct peers *p);

@@ -64,9 +64,9 @@ def a_watch_ends_when_a_role_loses_the_permission():
         ann.call("watch", "/b", 2)
         ann.call("watch", "/b", 3, recursive=True)
         root.call("user.add", "other")
-        same(lagged(ann), [3])
+        same(lagged(ann), [])
         root.call("set", USERS + "ann_role", b"allow read /b")
-        same(lagged(ann), [1])
+        same(lagged(ann), [1, 3])
 
 
 @rule

@@ -153,7 +153,7 @@ def losing_the_permission_for_a_watched_node_ends_the_connection():
 
 
 @rule
-def adding_a_user_does_not_close_a_connection_with_an_idle_recursive_watch():
+def adding_a_user_does_not_close_a_connection_with_a_recursive_watch():
     """The server checks connections in order, so it has checked `kept` when it closes `lost`."""
     root.call("create", "/apps/tree", b"")
     kept, lost = (zk.Client(cluster.zookeeper[:], 30000, USERS[name]) for name in ("bob", "ann"))
@@ -163,7 +163,9 @@ def adding_a_user_does_not_close_a_connection_with_an_idle_recursive_watch():
     root.call("user.add", "carol")
     root.call("user.deny", "ann", "read /apps/tree")
     same(lost.sock.recv(1), b"")
-    same(kept.get("/apps/tree"), b"")
+    root.call("set", "/apps/tree", b"new")
+    same(kept.get("/apps/tree"), b"new")
+    same([path for _, path in kept.events], ["/apps/tree"])
 
 
 run(cluster.log_tails)

@@ -216,6 +216,13 @@ static void permissions_date_from_the_last_change_of_a_user_or_its_roles(void)
     IS(permissions_since(&p, changed, ANN), role_changed);
     OK(reads(ANN, "/a"));
     put(ACCESS_USERS "/new", "");
+    remove_node(ACCESS_USERS "/new");
+    IS(permissions_since(&p, changed, ANN), role_changed);
+    remove_node(ACCESS_USERS "/role");
+    IS(permissions_since(&p, changed, ANN), changed);
+    put(ACCESS_USERS "/role", "allow own ${user}_* /a");
+    put(ACCESS_USERS "/ann_eu", "like role");
+    remove_node(ACCESS_USERS "/ann_eu");
     IS(permissions_since(&p, changed, ANN), changed);
     p.mode = ACCESS_WATCH;
     IS(permissions_since(&p, changed, ANN), 0);

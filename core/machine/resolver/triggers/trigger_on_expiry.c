@@ -20,6 +20,7 @@ enum {
      * Triggers of later nodes run only while the total fuel used is below
      * SCRIPT_FUEL_MAX. */
     FOLLOW_BUDGETS_MAX = 4,
+    FOLLOW_STALL_PART = 3, /* the extra budgets end after this part of an election timeout */
     CHAIN_FUEL = 100, /* the fixed cost of a trigger, even if it is skipped */
     BYTES_OF_A_FUEL = 16,
     CHAIN_DEPTH_MAX = 64, /* the longest chain of triggers that fire each other */
@@ -30,6 +31,7 @@ enum {
 
 struct following {
     struct resolver *r;
+    uint32_t began_cpu_ms;
     uint64_t fuel;     /* the fuel spent so far */
     struct bytes user; /* the user whose session is ending */
     bool may_shrink;   /* the caller can retry with fewer nodes */
@@ -214,12 +216,23 @@ static bool follow(struct following *f, const struct binding *b,
     return fits;
 }
 
+/* Slow instructions can make one budget last ten times as long as usual. */
+static bool has_time(const struct following *f)
+{
+    const struct quarantine *q = f->r->quarantine;
+
+    return q == NULL || q->clock == NULL || q->clock->stall_ms == 0 ||
+           quarantine_cpu_ms(q) - f->began_cpu_ms < q->clock->stall_ms / FOLLOW_STALL_PART;
+}
+
 /* True if there is fuel for another trigger. The triggers of the first deleted node get a
  * larger budget. Later nodes can be left to the next transaction when fuel runs out, but
  * each transaction must delete at least one node. */
 static bool has_fuel(const struct following *f)
 {
-    return f->fuel < (f->heard == 0 ? FOLLOW_BUDGETS_MAX : 1) * (uint64_t) SCRIPT_FUEL_MAX;
+    if (f->fuel < SCRIPT_FUEL_MAX) return true;
+    return f->heard == 0 && f->fuel < FOLLOW_BUDGETS_MAX * (uint64_t) SCRIPT_FUEL_MAX &&
+           has_time(f);
 }
 
 /* Returns the data that an expired node had before `op`. `op` is usually an OP_DELETE. It
@@ -251,7 +264,7 @@ static bool follow_end(struct following *f, const struct op *op, size_t at,
         if (!has_fuel(f)) {
             undone(f->r, b,
                    "earlier triggers in the same transaction used the whole "
-                   "instruction budget (fuel)");
+                   "instruction budget (fuel) or CPU time");
             if (f->heard > 0) return false;
             continue;
         }
@@ -282,7 +295,10 @@ static bool follow_ends(struct following *f, size_t from, struct bytes ended,
 size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes user,
                      bool may_shrink)
 {
-    struct following f = { .r = r, .user = user, .may_shrink = may_shrink };
+    struct following f = { .r = r,
+                           .began_cpu_ms = quarantine_cpu_ms(r->quarantine),
+                           .user = user,
+                           .may_shrink = may_shrink };
     struct buf ended = { 0 };
     size_t from = 0;
     bool all = true;

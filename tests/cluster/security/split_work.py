@@ -1,0 +1,87 @@
+"""split_work.py -- work that piles up is spread over loop iterations, or ends early.
+
+Method: secured servers. The rules check outcomes, but measure no time.
+"""
+import os
+import signal
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from secured import Secured  # noqa: E402
+from tidelock import begin, pack, refusal, rule, run, same, wait_for  # noqa: E402
+
+begin(180)
+USERS = "/tidelock/access/users/"
+
+
+@rule
+def a_follower_serves_its_clients_while_it_applies_expensive_batches():
+    """Each created child rewrites its large parent. One read holds all the batches."""
+    cluster = Secured(3, "--election-min-ms", "1000", "--election-max-ms", "2000")
+    leader = cluster.leader()
+    behind = (leader + 1) % 3
+    with cluster.root(leader) as root, cluster.root(behind) as reader:
+        root.call("create", "/p", bytes(1000000))
+        reader.call("stat", "/p")
+        os.kill(cluster.servers[behind].pid, signal.SIGSTOP)
+        try:
+            for batch in range(12):
+                root.call("multi", [["create", "/p/%x%d" % (batch, i), b""] for i in range(900)])
+            reader.send_raw(pack([0, 9, "stat", ["/p", {"consistency": "any"}]]) * 3000)
+        finally:
+            os.kill(cluster.servers[behind].pid, signal.SIGCONT)
+        seen = {reader.receive()[3]["stat"]["cversion"] // 900 for _ in range(3000)}
+
+        def has_caught_up():
+            seen.add(reader.call("stat", "/p", consistency="any")["stat"]["cversion"] // 900)
+            return 12 in seen
+
+        wait_for(has_caught_up, "the follower has applied all batches")
+        assert seen & set(range(1, 11)), seen
+
+
+@rule
+def the_watches_of_a_large_role_lag_if_there_is_no_time_to_check_them():
+    cluster = Secured(1)
+    root = cluster.root()
+    rules = "".join("allow read /%03d%s\n" % (i, "/a" * 20) for i in range(990)).encode()
+    root.call("create", "/w", b"")
+    root.call("create", USERS + "role", b"allow read /w", parents=True)
+    names = ["u%d" % i for i in range(600)]
+    for name in names + ["other"]:
+        cluster.keys[name] = root.call("user.add", name)["key"]
+        root.call("set", USERS + name, b"allow read /w" if name == "other" else b"like role")
+    *heirs, other = clients = [cluster.connect(name) for name in names + ["other"]]
+    for c in clients:
+        c.call("watch", "/w", 1)
+    root.call("multi", [["set", USERS + "role", rules + b"allow read /w"], ["set", "/w", b"x"]])
+
+    def note(c):
+        c.call("stat", "/w")
+        only, = [note for note in c.notes if note[0] != "progress"]
+        return only
+
+    same([note(c)[0] for c in (heirs[0], heirs[-1], other)], ["events", "lagged", "events"])
+    same(refusal(heirs[-1], "watch", "/w", 1, since=note(heirs[-1])[1][0]), "lagged")
+    same(refusal(heirs[-1], "watch", "/w", 1), "ok")
+    for c in clients:
+        c.close()
+
+
+@rule
+def slow_triggers_of_an_expiry_get_no_extra_budgets():
+    source = b"""return { on = { { path = "/gone", react = "_slow" } }, _slow = function(tx, event)
+        if event.cause ~= "ttl" then return end
+        local a, b = ("x"):rep(1000):rep(1000), ("x"):rep(1000):rep(1000)
+        while a == b do end end }"""
+    with Secured(1).root() as root:
+        for i in range(4):
+            root.call("create", "/tidelock/recipes/slow%d" % i, source, parents=True)
+        root.call("create", "/gone", b"", ttl_ms=100)
+        wait_for(lambda: refusal(root, "stat", "/gone") == "no_node", "the node expires")
+        errors = {f["name"]: f["last_error"] for f in root.call("recipe.stats")["functions"]}
+    assert "CPU time limit" in errors["slow0._slow"], errors
+    assert "earlier triggers" in errors["slow3._slow"], errors
+
+
+run()
