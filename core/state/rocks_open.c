@@ -22,6 +22,8 @@ enum {
     BLOOM_BITS = 14,
     /* The newest table format that Debian 12 reads (core/FORMATS.md). */
     ROCKS_TABLE_FORMAT = 5,
+    INDEX_WITH_FIRST_KEY = 3, /* kBinarySearchWithFirstKey, which has no name in the C API */
+    INDEX_RESTART_KEYS = 16,
     INFO_LOG_HEADER = 5, /* HEADER_LEVEL, the highest level that RocksDB defines */
     INFO_LOGS_MAX = 1,
     STAGE_MANIFEST_BYTES = 64 << 10, /* by default, RocksDB preallocates 4 MiB */
@@ -90,6 +92,11 @@ static void set_options(struct rocks *r)
     /* Ends a block before a value that does not fit. A read of a small node would otherwise load
      * its large neighbor too. The value 100 would turn this off. */
     rocksdb_block_based_options_set_block_size_deviation(t, 99);
+    /* A seek lands on some block in every file. With each block's first key in the index, it need
+     * not load a large value that follows the keys that it looks for. */
+    rocksdb_block_based_options_set_index_type(t, INDEX_WITH_FIRST_KEY);
+    /* Shared prefixes in the index save about as much memory as the first keys take. */
+    rocksdb_block_based_options_set_index_block_restart_interval(t, INDEX_RESTART_KEYS);
     rocksdb_options_set_block_based_table_factory(o, t);
     rocksdb_options_set_create_if_missing(o, 1);
     rocksdb_options_set_paranoid_checks(o, 1);

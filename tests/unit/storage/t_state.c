@@ -59,9 +59,11 @@ static uint64_t bytes_read(void)
     return count;
 }
 
-static void a_listing_of_new_cells_loads_their_large_neighbor_once(void)
+static char large[5 << 20]; /* more than the block cache holds */
+
+/* Lists `prefix`, with 20 cells in memory that precede two large deleted cells. */
+static uint64_t bytes_read_by_listing(const char *prefix, int expected)
 {
-    static char large[5 << 20]; /* more than the block cache holds */
     struct buf at = { 0 };
     char key[16];
     int count = 0;
@@ -69,22 +71,38 @@ static void a_listing_of_new_cells_loads_their_large_neighbor_once(void)
     fresh();
     slot = 1;
     memset(large, 'x', sizeof large - 1);
-    put("n/a", "");
+    put("n/a", large + sizeof large - 100);
+    put("n/y", large);
     put("n/z", large);
     state_close(s);
     reopen();
-    slot = 2;
+    kv_delete(state_applied(s), BYTES_LIT("n/y"), slot);
+    kv_delete(state_applied(s), BYTES_LIT("n/z"), slot);
+    state_close(s);
+    reopen();
     for (int i = 0; i < 20; i++) {
         snprintf(key, sizeof key, "n/m%d", i);
         put(key, "");
     }
     const uint64_t before = bytes_read();
 
-    while (kv_next(view(), BYTES_LIT("n/m"), &at)) count++;
-    IS(count, 20);
-    OK(bytes_read() - before < 2 * sizeof large);
+    while (kv_next(view(), bytes_str(prefix), &at)) count++;
+    const uint64_t bytes = bytes_read() - before;
+
+    IS(count, expected);
     buf_fini(&at);
     state_close(s);
+    return bytes;
+}
+
+static void a_listing_does_not_pass_deleted_cells_again_for_each_new_cell(void)
+{
+    OK(bytes_read_by_listing("n/", 21) < 5 * sizeof large);
+}
+
+static void a_listing_does_not_load_a_large_cell_after_its_prefix(void)
+{
+    OK(bytes_read_by_listing("n/m", 20) < sizeof large / 2);
 }
 
 static void a_cell_is_found_wherever_it_lies(void)
@@ -548,7 +566,8 @@ int main(void)
     if (!rig_begin("t_state")) return 1;
     TEST(what_is_applied_comes_back_after_a_stop);
     TEST(many_deletions_are_written_although_they_have_few_bytes);
-    TEST(a_listing_of_new_cells_loads_their_large_neighbor_once);
+    TEST(a_listing_does_not_pass_deleted_cells_again_for_each_new_cell);
+    TEST(a_listing_does_not_load_a_large_cell_after_its_prefix);
     TEST(a_cell_is_found_wherever_it_lies);
     TEST(a_key_that_was_absent_is_seen_when_it_is_written);
     TEST(flushed_names_the_slot_that_is_on_disk);
