@@ -547,13 +547,18 @@ void kv_overlay_remember(struct kv_overlay *o)
     if (o->gaps == NULL) o->gaps = gaps_new(o->view.seed);
 }
 
+void kv_overlay_stop_remembering(struct kv_overlay *o)
+{
+    gaps_free(o->gaps);
+    o->gaps = NULL;
+}
+
 void kv_overlay_fini(struct kv_overlay *o)
 {
     kv_overlay_clear(o);
     kv_table_fini(&o->table);
     kv_pool_fini(&o->pool);
-    gaps_free(o->gaps);
-    o->gaps = NULL;
+    kv_overlay_stop_remembering(o);
 }
 
 static void check_stamps(const struct kv_overlay *o)

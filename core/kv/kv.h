@@ -136,6 +136,7 @@ void kv_overlay_fini(struct kv_overlay *o);
  * (gaps.h). K5: its view changes only by its own changes; what leaves it, by being handed
  * on, moved or forgotten, is the same below by then. A cleared one begins anew. */
 void kv_overlay_remember(struct kv_overlay *o);
+void kv_overlay_stop_remembering(struct kv_overlay *o);
 
 /* Copies key and value; `stamp` is remembered for kv_overlay_forget(). */
 void kv_put(struct kv_overlay *o, struct bytes key, struct bytes value, uint64_t stamp);

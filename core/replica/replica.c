@@ -691,6 +691,7 @@ void replica_check(struct replica *r)
     CHECK(r->stopped || machine_slot(&r->machine) == paxos_chosen(r->paxos));
     CHECK(IMPLIES(r->reign.round != 0, paxos_role(r->paxos) == PAXOS_LEADING));
     CHECK((r->reign.round != 0) == resolver_started(r->resolver));
+    resolver_check(r->resolver);
     writes_check(r);
     membership_check(r);
     snapshots_check(&r->snapshots);

@@ -74,7 +74,6 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     r->machine = m;
     r->quarantine = config->quarantine;
     kv_overlay_init(&r->pending, &m->applied->view, m->applied->view.seed);
-    kv_overlay_remember(&r->pending); /* what is forgotten of it was applied */
     tx_init(&r->tx, &r->pending.view, m->applied->view.seed);
     legacy_acls_init(&r->legacy_acls, m->applied->view.seed);
     r->tx.legacy_acls = &r->legacy_acls;
@@ -130,6 +129,8 @@ void resolver_start(struct resolver *r, uint64_t now_ms)
 {
     CHECK(!r->started);
     r->started = true;
+    /* K5 holds only while this server leads: a follower's changes do not pass through it. */
+    kv_overlay_remember(&r->pending);
     r->now_ms = now_ms;
     r->zxid = r->zxid_inherited = r->machine->zxid;
     r->time_ms = r->machine->time_ms;
@@ -167,12 +168,18 @@ void resolver_stop(struct resolver *r)
     bindings_clear(r);
     deployments_clear(r);
     kv_overlay_clear(&r->pending);
+    kv_overlay_stop_remembering(&r->pending);
     buf_clear(&r->txns);
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
     r->unapplied = (struct backlog){ 0 };
     r->fuel = r->work = r->cpu_ms = r->calls_visited = 0;
     r->started = r->gave_way = r->due_put_off = r->calls->cleanups_wait = false;
+}
+
+void resolver_check(struct resolver *r)
+{
+    if (!r->started) kv_overlay_check(&r->pending);
 }
 
 bool resolver_started(const struct resolver *r)

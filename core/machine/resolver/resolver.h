@@ -45,6 +45,8 @@ void resolver_set_access(struct resolver *r, enum access_mode access);
 void resolver_start(struct resolver *r, uint64_t now_ms);
 void resolver_stop(struct resolver *r);
 bool resolver_started(const struct resolver *r);
+/* For tests: a resolver that is not started keeps nothing that contradicts the applied state. */
+void resolver_check(struct resolver *r);
 
 struct resolver_time {
     uint64_t now_ms; /* monotonic: deadlines */
