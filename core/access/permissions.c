@@ -405,6 +405,11 @@ uint64_t permissions_function(const struct permissions *r, struct bytes recipe,
     return rules == NULL ? 0 : rules_function(rules, recipe, function);
 }
 
+const struct rules *permissions_rules(const struct permissions *r)
+{
+    return r->asker.of->rules;
+}
+
 void permissions_note_denied_call(struct permissions *r, struct bytes recipe)
 {
     char word[DENIAL_WORD_MAX];

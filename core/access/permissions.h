@@ -79,6 +79,9 @@ void permissions_note_denied_call(struct permissions *r, struct bytes recipe);
 uint64_t permissions_function(const struct permissions *r, struct bytes recipe,
                               struct bytes function);
 
+/* The current principal's rules, or NULL if it has no permissions. */
+const struct rules *permissions_rules(const struct permissions *r);
+
 /* Returns the rules of the named user, or NULL if there is no such user. The result is
  * valid until this function is called with a different `changed`. Calling this function
  * does not invalidate the result of permissions_check(). */

@@ -41,5 +41,9 @@ struct bytes requirement_blocked_by(const struct rules *r, struct bytes word,
 void requirement_put(struct buf *out, struct requirement needed)
 {
     buf_printf(out, "requires the `%s` permission on ", needed.word);
-    buf_put_bytes_raw(out, needed.path);
+    /* Permissions are checked before the syntax, so the path can be as long as a request. */
+    const bool is_cut = needed.path.len > LONG_PATH_BYTES_MAX;
+
+    buf_put(out, needed.path.ptr, is_cut ? PATH_BYTES_MAX : needed.path.len);
+    if (is_cut) buf_put_text(out, "...");
 }

@@ -381,6 +381,11 @@ bool rules_hide(const struct rules *r, uint64_t recipe, struct bytes path)
     return (say(r, path).denied & asked(recipe, PERMISSION_READ, path)) != 0;
 }
 
+bool rules_name_part(const struct rules *r, uint32_t depth, struct bytes part)
+{
+    return *entry_of(r, depth, part) != 0;
+}
+
 bool rules_are_empty(const struct rules *r)
 {
     bool empty = true;

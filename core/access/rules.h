@@ -113,6 +113,9 @@ bool rules_grant(const struct rules *r, enum cluster_permission permission);
 struct bytes rules_why_granted(const struct rules *r, enum cluster_permission permission);
 /* True if a rule denies reading the path. */
 bool rules_hide(const struct rules *r, uint64_t recipe, struct bytes path);
+/* True if the path of some rule has the component `part` after `depth` others. Outside
+ * /tidelock, siblings for which this is false have the same permissions. */
+bool rules_name_part(const struct rules *r, uint32_t depth, struct bytes part);
 
 /* Returns the text of the rule that allowed or denied the action, or null bytes if no
  * rule allows it. This is slow, because it scans all rules. */

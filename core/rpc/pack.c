@@ -62,10 +62,11 @@ void pack_message(struct buf *b, struct bytes s)
     }
     for (size_t at = 0; at < s.len;) {
         const size_t step = utf8_step(bytes_of(s.ptr + at, s.len - at));
-        char spelt[8];
+        static const char hex[] = "0123456789abcdef";
+        const char spelt[] = { '\\', 'x', hex[s.ptr[at] >> 4], hex[s.ptr[at] & 15] };
 
-        snprintf(spelt, sizeof spelt, "\\x%02x", s.ptr[at]);
-        buf_put_bytes_raw(&text, step == 0 ? bytes_str(spelt) : bytes_of(s.ptr + at, step));
+        if (step == 0) buf_put(&text, spelt, sizeof spelt);
+        else buf_put(&text, s.ptr + at, step);
         at += step == 0 ? 1 : step;
     }
     pack_str(b, buf_bytes(&text));

@@ -256,9 +256,17 @@ int node_decode(struct bytes cell, struct node *n)
 
 /* -- Reading -------------------------------------------------------------------------- */
 
+/* Only valid paths are stored, so a read need not validate, which is slow for long paths that are
+ * not ASCII. It must only exclude "//a", which has the key of "/a". */
+static bool has_own_key(struct bytes path)
+{
+    return path.len > 0 && path.len <= LONG_PATH_BYTES_MAX && path.ptr[0] == '/' &&
+           (path.len == 1 || path.ptr[1] != '/');
+}
+
 bool node_read(struct kv_view *v, struct bytes path, struct node *n)
 {
-    return path_check_long(path) == 0 && node_find(v, path, n);
+    return has_own_key(path) && node_find(v, path, n);
 }
 
 bool node_find(struct kv_view *v, struct bytes path, struct node *n)
@@ -280,7 +288,7 @@ bool node_child_next(struct kv_view *v, struct bytes parent, struct bytes name,
     struct buf from = { .ptr = rooms[1], .cap = sizeof rooms[1] };
     bool found;
 
-    if (path_check_long(parent) != 0) return false;
+    if (!has_own_key(parent) || memchr(parent.ptr, '\0', parent.len) != NULL) return false;
     /* Views remember where a seek began. No child has so long a name, so the order is kept. */
     if (name.len > LONG_PATH_BYTES_MAX) name.len = LONG_PATH_BYTES_MAX;
     if (parent.len + name.len + 2 > sizeof rooms[1]) from = (struct buf){ 0 };

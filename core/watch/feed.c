@@ -565,6 +565,7 @@ static void replays_turn(struct feed *f)
 static bool page_tell(struct feed *f, struct snapshot *s, struct kv_view *view,
                       uint64_t zxid)
 {
+    const uint64_t began_us = kv_took_us(view);
     size_t bytes = 0;
     bool more = true;
     struct node n;
@@ -577,6 +578,7 @@ static bool page_tell(struct feed *f, struct snapshot *s, struct kv_view *view,
         if (step != WALK_NODE) break;
         f->io.node(f->io.ctx, s->loader->owner, path, n.mzxid, s->value, n.data);
         bytes += path.len + (s->value ? n.data.len : n.data.len / 16); /* it was loaded */
+        if (kv_took_us(view) - began_us >= FEED_PAGES_US) break;
     }
     f->io.page(f->io.ctx, s->loader->owner, s->id, zxid, more);
     return more;
@@ -621,11 +623,15 @@ static void loader_page(struct feed *f, struct loader *l, struct kv_view *view, 
 
 static void snapshots_turn(struct feed *f, struct kv_view *view, uint64_t zxid)
 {
+    if (list_empty(&f->paging)) return;
+    const uint64_t began_us = kv_took_us(view);
+
     for (int pages = 0; pages < FEED_PAGES_A_TURN && !list_empty(&f->paging);) {
         struct loader *l = LIST_FIRST(&f->paging, struct loader, paging);
 
         if (loader_waits(f, l)) continue;
         loader_page(f, l, view, zxid);
+        if (kv_took_us(view) - began_us >= FEED_PAGES_US) return;
         pages++;
     }
 }

@@ -56,7 +56,7 @@
 enum {
     /* Recipes stay loaded up to so many bytes; the least recently used one makes room. */
     HOST_CACHE_BYTES_DEFAULT = 256 << 20,
-    HOST_STATES_MIN = 32,    /* stay loaded whatever their size */
+    HOST_STATES_MIN = 32,    /* stay loaded in a cache that is smaller than the default */
     HOST_NAME_BYTES_MAX = SCRIPT_NAME_BYTES_MAX,
     HOST_DEPTH_MAX = 8,      /* recipes that call each other */
     HOST_RUN_FUEL = 200,     /* what any run costs a turn beside its own fuel: near 2 us */

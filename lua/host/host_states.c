@@ -145,7 +145,8 @@ static void cache_add(struct lua_host *h, struct recipe_state *s)
     {
         struct recipe_state *old = CONTAINER_OF(at, struct recipe_state, by_use);
 
-        if (h->states_bytes <= h->states_bytes_max || h->states.count < HOST_STATES_MIN) break;
+        if (h->states_bytes <= h->states_bytes_max) break;
+        if (h->states.count < HOST_STATES_MIN && h->states_bytes <= HOST_CACHE_BYTES_DEFAULT) break;
         if (!old->running) cache_remove(h, old);
     }
     table_add(&h->states, &s->link, hash_bytes(name, 0));

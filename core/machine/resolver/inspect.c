@@ -17,6 +17,8 @@
 /* --- waiting calls --- */
 
 enum { RECIPES_CACHED = 64, SMALL_ARGS_BYTES = 256 };
+/* Finding a version loads the whole source. The listing ends after this many bytes. */
+enum { SOURCE_BYTES_MAX = 32 << 20 };
 
 /* The information that all calls of one recipe share. */
 struct listed_recipe {
@@ -28,7 +30,7 @@ struct listed_recipe {
 struct call_listing {
     struct resolver *r;
     const struct recipe_viewer *viewer;
-    size_t args_bytes;
+    size_t args_bytes, source_bytes;
     struct listed_recipe recipes[RECIPES_CACHED];
 };
 
@@ -41,9 +43,11 @@ static const struct listed_recipe *recipe_of(struct call_listing *l, struct byte
     if (p->name.ptr != NULL && bytes_equal(p->name, name)) return p;
     *p = (struct listed_recipe){ .name = name,
                                  .migrated_zxid = recipe_migrated_zxid(v, name) };
-    if (script_node_read(v, SCRIPT_DIRECTORY, name, &newest))
-        p->version = recipe_source_zxid(v, name, newest.mzxid);
     p->is_visible = l->viewer == NULL || viewer_sees_version(l->viewer, name, 0);
+    if (p->is_visible && script_node_read(v, SCRIPT_DIRECTORY, name, &newest)) {
+        l->source_bytes += newest.data.len;
+        p->version = recipe_source_zxid(v, name, newest.mzxid);
+    }
     return p;
 }
 
@@ -107,7 +111,7 @@ uint64_t resolver_list_waiting(struct resolver *r, const struct recipe_viewer *v
     {
         LIST_EACH(call, &CONTAINER_OF(at, struct lane, by_all)->calls)
         {
-            if (max == 0) return r->calls->count;
+            if (max == 0 || l.source_bytes > SOURCE_BYTES_MAX) return r->calls->count;
             if (!describe_call(&l, CONTAINER_OF(call, struct parked_call, by_lane), &w))
                 continue;
             each(ctx, &w);

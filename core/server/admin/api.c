@@ -18,7 +18,8 @@ enum { CHILDREN_PAGE = 200, CHILDREN_SKIPPED_MAX = 2000, DATA_SHOWN_MAX = 4096 }
 enum {
     /* A page of results ends once it has loaded this many bytes of node data. The last child
      * can exceed the limit, because its size is unknown until it is loaded. */
-    PAGE_READ_BYTES_MAX = 16 << 20
+    PAGE_READ_BYTES_MAX = 16 << 20,
+    SKIPPED_CHILD_BYTES = 16 << 10, /* of a skipped child's data count as one more child */
 };
 
 /* --- /api/cluster --- */
@@ -186,9 +187,11 @@ static void put_children(struct buf *out, const struct api_request *q, struct by
         buf_put_bytes_raw(&child, path);
         if (path.len > 1) buf_put_u8(&child, '/');
         buf_put_bytes_raw(&child, buf_bytes(&name));
-        if (!login_may_read(q->admin, q->login, buf_bytes(&child)) ||
-            !node_read(v, buf_bytes(&child), &n)) {
-            skipped++;
+        const bool exists = node_read(v, buf_bytes(&child), &n);
+
+        if (!exists || !login_may_read(q->admin, q->login, buf_bytes(&child))) {
+            /* The seek has loaded its data too. */
+            skipped += 1 + (exists ? (int) (n.data.len / SKIPPED_CHILD_BYTES) : 0);
             continue;
         }
         count++;
@@ -201,7 +204,7 @@ static void put_children(struct buf *out, const struct api_request *q, struct by
     buf_put_u8(out, ']');
     if (count == CHILDREN_PAGE || bytes >= PAGE_READ_BYTES_MAX)
         api_cursor_put(out, buf_bytes(&name));
-    if (skipped == CHILDREN_SKIPPED_MAX) json_bool(out, "truncated", true);
+    if (skipped >= CHILDREN_SKIPPED_MAX) json_bool(out, "truncated", true);
     buf_fini(&name);
     buf_fini(&next);
     buf_fini(&child);

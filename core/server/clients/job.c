@@ -62,9 +62,20 @@ struct job *job_new(struct jobs *t, struct conn *conn)
     return j;
 }
 
+/* Only a body's length is counted, and a rejected request replaces a large body by a small one. */
+static void body_shrink(struct job *j)
+{
+    struct buf exact = { 0 };
+
+    buf_put_bytes_raw(&exact, buf_bytes(&j->body));
+    buf_fini(&j->body);
+    j->body = exact;
+}
+
 void job_keep_body(struct jobs *t, struct job *j)
 {
     CHECK(j->held == 0);
+    if (j->body.cap > KEEP_BYTES && j->body.cap > 4 * j->body.len) body_shrink(j);
     j->held = j->body.len + j->reply_bytes;
     t->bytes += j->held;
 }

@@ -7,10 +7,15 @@
 #include "core/server/loop/cells.h"
 #include "core/state/state.h"
 
+/* A queued prefetch outlives its connection, so no user's limit counts it. Beyond this total,
+ * requests are not prefetched. */
+enum { PREFETCH_BYTES_MAX = 64 << 20 };
+
 struct read_ahead {
     struct state_ahead ahead;
     struct service *service;
     uint64_t tag;
+    size_t bytes; /* in the service's `prefetch_bytes` */
     const struct client_protocol *wire;
     struct job walk; /* of a WALKS: what it asks */
 };
@@ -32,6 +37,7 @@ static void ask_for_walk(struct read_ahead *a, const struct job *j)
 
 static void ask_free(struct read_ahead *a)
 {
+    a->service->prefetch_bytes -= a->bytes;
     buf_fini(&a->walk.body);
     buf_fini(&a->ahead.cells);
     free(a);
@@ -79,6 +85,8 @@ static void ask(struct job *j)
     if (j->kind == JOB_WALKS) ask_for_walk(a, j);
     const struct will_read reads = reads_of(j);
     if (driver_read_ahead(s->driver, &reads, &a->ahead)) {
+        a->bytes = sizeof *a + a->walk.body.cap + a->ahead.cells.cap;
+        s->prefetch_bytes += a->bytes;
         j->conn->aheads++;
         j->ahead = JOB_ASKED_AHEAD;
         return;
@@ -91,6 +99,10 @@ static void ask(struct job *j)
 /* Once is enough: what was read ahead may be out of memory again, but hardly is. */
 bool job_waits_for_disk(struct job *j)
 {
-    if (j->ahead == JOB_NOT_AHEAD && driver_is_cold(j->conn->service->driver)) ask(j);
+    const struct service *s = j->conn->service;
+
+    if (j->ahead == JOB_NOT_AHEAD && driver_is_cold(s->driver) &&
+        s->prefetch_bytes < PREFETCH_BYTES_MAX)
+        ask(j);
     return j->ahead == JOB_ASKED_AHEAD;
 }

@@ -1,6 +1,7 @@
 #include "core/server/clients/read_auth.h"
 
 #include "core/access/requirement.h"
+#include "core/tree/path.h"
 
 static struct queries *queries_of(const struct conn *c)
 {
@@ -103,4 +104,32 @@ bool hidden_is(struct hidden *h, struct bytes path, bool name_only)
         name_only ? who->hides(who, path) : !who->may(who, PERMISSION_READ, path);
     h->count += hidden;
     return hidden;
+}
+
+struct hidden_names hidden_names_of(const struct conn *c, struct bytes parent)
+{
+    struct hidden_names h = { .hidden = { .who = conn_authorize(c) } };
+
+    if (h.hidden.who == NULL) return h;
+    h.rules = permissions_rules(&queries_of(c)->permissions);
+    if (parent.len > 1) buf_put_bytes_raw(&h.path, parent);
+    for (size_t i = 0; i < h.path.len; i++) h.depth += h.path.ptr[i] == '/';
+    buf_put_u8(&h.path, '/');
+    h.parent_len = h.path.len;
+    return h;
+}
+
+bool hidden_names_have(struct hidden_names *h, struct bytes name)
+{
+    if (h->hidden.who == NULL) return false;
+    h->path.len = h->parent_len;
+    buf_put_bytes_raw(&h->path, name);
+    const struct bytes path = buf_bytes(&h->path);
+
+    if (h->rules == NULL || path_is_reserved(path) || rules_name_part(h->rules, h->depth, name))
+        return hidden_is(&h->hidden, path, true);
+    if (h->knows_others) h->hidden.count += h->hides_others;
+    else h->hides_others = hidden_is(&h->hidden, path, true);
+    h->knows_others = true;
+    return h->hides_others;
 }

@@ -30,6 +30,19 @@ enum { HIDDEN_MAX = LIMIT(5000, 50) };
  * the node. With `name_only`, the node is omitted only if a deny rule covers reading it. */
 bool hidden_is(struct hidden *h, struct bytes path, bool name_only);
 
+/* Filters the names of one node's children. The rules can single out only a few names, so most
+ * names need no check of their whole path. */
+struct hidden_names {
+    struct hidden hidden;
+    const struct rules *rules;
+    struct buf path; /* of the latest child; the caller frees it */
+    size_t parent_len;
+    uint32_t depth;
+    bool knows_others, hides_others; /* the names that no rule has */
+};
+struct hidden_names hidden_names_of(const struct conn *c, struct bytes parent);
+bool hidden_names_have(struct hidden_names *h, struct bytes name);
+
 /* True if the connection is authenticated, or unauthenticated clients have permissions. */
 bool conn_is_known(const struct conn *c);
 /* Both functions check a cluster permission of the connection. conn_is_granted() only

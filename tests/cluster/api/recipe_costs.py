@@ -8,7 +8,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (Connection, Refused, Server, begin, free_port, make_folder,  # noqa: E402
-                      memory_kb, refusal, rule, run, same)
+                      memory_kb, refusal, rule, run, same, wait_for)
 
 begin(120)
 
@@ -20,7 +20,10 @@ def serving(recipes):
     server.wait_serving(address)
     with Connection(address, timeout=60) as c:
         for name, source in recipes.items():
-            c.call("create", "/tidelock/recipes/" + name, source.encode(), parents=True)
+            path = "/tidelock/recipes/" + name
+            wait_for(lambda: refusal(c, "create", path, source, parents=True) != "over_budget",
+                     "the recipe loads in time")
+            c.call("stat", path)
         yield c, server.pid
     server.end()
 
@@ -51,6 +54,21 @@ def cached_states_keep_no_large_buffers():
         for name in recipes:
             same(c.call("query", name + ".f", {})["value"], 900002)
         assert memory_kb(pid) - before < 64 << 10, memory_kb(pid) - before
+
+
+@rule
+def a_few_large_states_do_not_exceed_the_cache():
+    source = """local s = ("x"):rep(1000):rep(500)
+        for i = 1, 30 do local garbage = s .. i end
+        return { f = function() end }"""
+    recipes = {"litters%d" % i: source for i in range(32)}
+    with serving(recipes) as (c, pid):
+        for name in recipes:
+            wait_for(lambda: refusal(c, "query", name + ".f", {}) == "ok", "it loads in time")
+        with open("/proc/%d/maps" % pid, encoding="utf-8") as maps:
+            spans = [line.split()[0].split("-") for line in maps if "memfd:" in line]
+        mapped_mib = sum(int(end, 16) - int(start, 16) for start, end in spans) >> 20
+        assert 100 < mapped_mib <= 256, mapped_mib
 
 
 @rule

@@ -10,8 +10,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from secured import Secured  # noqa: E402
 from tidelock import begin, pack, refusal, rule, run, same, wait_for  # noqa: E402
 
-begin(180)
-USERS = "/tidelock/access/users/"
+begin(300)
+USERS, RECIPES = "/tidelock/access/users/", "/tidelock/recipes/"
 
 
 @rule
@@ -76,12 +76,59 @@ def slow_triggers_of_an_expiry_get_no_extra_budgets():
         while a == b do end end }"""
     with Secured(1).root() as root:
         for i in range(4):
-            root.call("create", "/tidelock/recipes/slow%d" % i, source, parents=True)
+            root.call("create", RECIPES + "slow%d" % i, source, parents=True)
         root.call("create", "/gone", b"", ttl_ms=100)
         wait_for(lambda: refusal(root, "stat", "/gone") == "no_node", "the node expires")
         errors = {f["name"]: f["last_error"] for f in root.call("recipe.stats")["functions"]}
     assert "CPU time limit" in errors["slow0._slow"], errors
     assert "earlier triggers" in errors["slow3._slow"], errors
+
+
+@rule
+def requests_do_not_read_any_amount_of_source_code():
+    cluster = Secured(1)
+    cluster.add_user("ann", "own ann_* /app")
+    source = 'require "ann_lib" return { w = function(tx) return tx:wait("/app") end } --'
+    trigger = 'return { on = { { path = "/app", react = "_r" } }, _r = function() end }'
+    with cluster.connect("ann") as ann:
+        ann.socket.settimeout(120)
+        ann.call("create", RECIPES + "ann_lib", "return { 1 }", parents=True)
+        for i in range(150):
+            ann.call("create", RECIPES + "ann_%d" % i, source.ljust(900000))
+        same(refusal(ann, "set", RECIPES + "ann_lib", "return { 2 }"), "too_large")
+        same(refusal(ann, "create", RECIPES + "ann_t", trigger), "too_large")
+        session = ann.call("session.open", timeout_ms=120000)["id"]
+        for i in range(50):
+            ann.send("call", "ann_%d.w" % i, None, session=session, seq=i + 1)
+        wait_for(lambda: cluster.status(0)["waiting_calls"] == 50, "the calls wait")
+        same(len(ann.call("recipe.waiting")["calls"]), 38)
+        for i in range(140, 150):
+            ann.call("delete", RECIPES + "ann_%d" % i)
+        same(refusal(ann, "create", RECIPES + "ann_t", trigger), "ok")
+
+
+@rule
+def a_denial_does_not_repeat_an_overlong_path():
+    cluster = Secured(1)
+    cluster.add_user("ann", "read /app")
+    with cluster.connect("ann") as ann:
+        ann.send("watch", b"/" + b"\xff" * 1000000, 1)
+        error = ann.receive()[2]
+    same(error["name"], "not_permitted")
+    assert len(error["message"]) < 8192
+
+
+@rule
+def rules_hide_all_children_or_only_those_that_they_name():
+    cluster = Secured(1)
+    cluster.add_user("ann", "read /")
+    with cluster.root() as root, cluster.connect("ann") as ann:
+        root.call("multi", [["create", "/%s/%s" % (top, name), b"", {"parents": True}]
+                            for top in "xyz" for name in "abcd"])
+        for pattern in "/x/a", "/*/c", "/y/*", "/z/b/d":
+            root.call("user.deny", "ann", "read " + pattern)
+        same(["".join(ann.call("children", "/" + top)["children"]) for top in "xyz"],
+             ["bd", "", "abd"])
 
 
 run()

@@ -264,6 +264,17 @@ static void a_late_answer_finds_no_job(void)
     OK(job_find(&jobs, 12345) == NULL);
 }
 
+static void a_job_keeps_no_large_buffer_for_a_small_body(void)
+{
+    struct job *j = job_new(&jobs, (struct conn *)&zone);
+
+    buf_reserve(&j->body, 1 << 20);
+    buf_put_text(&j->body, "small");
+    job_keep_body(&jobs, j);
+    OK(j->body.cap <= 1024 && bytes_equal(buf_bytes(&j->body), BYTES_LIT("small")));
+    job_free(&jobs, j);
+}
+
 /* J2 */
 static void the_bytes_of_bodies_are_counted_until_the_job_ends(void)
 {
@@ -357,6 +368,7 @@ int main(void)
     TEST(a_session_time_out_of_range_is_refused);
     TEST(consistency_decides_whether_a_read_is_local);
     TEST(a_late_answer_finds_no_job);
+    TEST(a_job_keeps_no_large_buffer_for_a_small_body);
     TEST(the_bytes_of_bodies_are_counted_until_the_job_ends);
     job_free(&jobs, job);
     jobs_fini(&jobs);

@@ -256,6 +256,9 @@ static void a_node_is_not_found_by_what_is_no_path(void)
     OK(node_read(&o.view, BYTES_LIT("/a"), &n));
     OK(!node_read(&o.view, BYTES_LIT("//a"), &n));
     OK(!node_read(&o.view, BYTES_LIT("a"), &n));
+    OK(!node_read(&o.view, BYTES_LIT("/a/"), &n));
+    OK(!node_read(&o.view, BYTES_LIT("/\0a"), &n));
+    OK(!node_read(&o.view, BYTES_LIT("/./a"), &n));
     OK(!node_read(&o.view, BYTES_LIT(""), &n));
     OK(!node_child_next(&o.view, BYTES_LIT(""), BYTES_LIT(""), KV_FORWARD, &other));
     kv_overlay_fini(&o);

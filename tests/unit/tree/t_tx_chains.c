@@ -1,6 +1,7 @@
 /* t_tx_chains.c -- no operation loads every node of a long chain of large nodes. */
 #include "core/base/errors.h"
 #include "core/base/level.h"
+#include "core/machine/resolver/txn/bookkeeping.h"
 #include "core/tree/transient.h"
 #include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
@@ -60,6 +61,16 @@ static void missing_parents_are_created_without_loading_the_existing_ones(void)
     buf_put_bytes_raw(&deepest, BYTES_LIT("/x/y/z"));
     IS(tx_create(&t, buf_bytes(&deepest), BYTES_LIT(""), TX_PARENTS, &created), 0);
     IS(t.ops_count, 3);
+    OK(loaded < 4 * MIB);
+    keep_tx();
+}
+
+static void the_servers_own_nodes_get_parents_without_loading_the_existing_ones(void)
+{
+    plant_chain(0);
+    buf_put_bytes_raw(&deepest, BYTES_LIT("/x/y/z"));
+    OK(bookkeeping_make_parents(&t, buf_bytes(&deepest), NODE_STAYS));
+    IS(t.ops_count, 2);
     OK(loaded < 4 * MIB);
     keep_tx();
 }
@@ -143,6 +154,7 @@ int main(void)
 {
     begin();
     TEST(missing_parents_are_created_without_loading_the_existing_ones);
+    TEST(the_servers_own_nodes_get_parents_without_loading_the_existing_ones);
     TEST(a_long_climb_takes_several_steps);
     TEST(a_chain_is_deleted_in_small_steps);
     TEST(an_atomic_delete_reads_a_chain_ahead);

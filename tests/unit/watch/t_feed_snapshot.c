@@ -239,6 +239,34 @@ static void grow(void)
 
 /* --- rules --- */
 
+static struct kv_view plain;
+static struct kv_far database;
+
+static bool slow_get(struct kv_view *v, struct bytes key, uint64_t hash, struct bytes *value)
+{
+    database.took_us += FEED_PAGES_US;
+    return plain.get(v, key, hash, value);
+}
+
+static void a_slow_read_ends_the_pages_of_a_turn(void)
+{
+    int nodes = 0;
+
+    begin(1);
+    grow();
+    plain = tree.view;
+    tree.view.get = slow_get;
+    tree.view.far = &database;
+    arm(true);
+    turn();
+    for (int i = 0; i < PLACES; i++) nodes += known[i] != 0;
+    IS(nodes, 1);
+    OK(!whole);
+    run();
+    OK(whole);
+    end();
+}
+
 static void a_walk_goes_in_the_order_of_paths_below_each_other(void)
 {
     places_name();
@@ -373,5 +401,6 @@ int main(void)
     TEST(a_watch_that_is_gone_gets_no_page);
     TEST(one_that_lagged_may_begin_anew);
     TEST(all_that_is_told_adds_up_to_the_tree_in_a_storm);
+    TEST(a_slow_read_ends_the_pages_of_a_turn);
     return tap_done();
 }

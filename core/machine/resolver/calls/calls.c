@@ -535,6 +535,7 @@ static int call_run(struct resolver *r, struct parked_call *c, const struct requ
 {
     const bool has_waited = call_has_waited(r, c);
     struct guarded_work work = request_work(&c->asker, q, "call");
+    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
     bool good = false;
     int code = 0;
 
@@ -547,7 +548,10 @@ static int call_run(struct resolver *r, struct parked_call *c, const struct requ
         txn_refuse(r, &c->asker, ERR_QUARANTINED, BYTES_LIT(QUARANTINE_WHY), -1);
     }
     if (code == 0 && !good && has_waited) {
-        if (!batch_has_room(r) || call_clean_up(r, c, q, false) != CANCEL_DONE) cleanup_defer(r, c);
+        const bool was_slow = quarantine_cpu_ms(r->quarantine) - began_cpu_ms >= TURN_CPU_MS_MAX;
+        const bool turn_is_over = !batch_has_room(r) || (was_slow && resolver_is_tired(r));
+
+        if (turn_is_over || call_clean_up(r, c, q, false) != CANCEL_DONE) cleanup_defer(r, c);
     } else if (c->only_held && !r->out.held && !is_put_off(r)) {
         call_end_hold(r, c);
     }

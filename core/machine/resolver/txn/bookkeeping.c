@@ -1,18 +1,19 @@
 #include "core/machine/resolver/txn/bookkeeping.h"
 
+#include "core/tree/path.h"
+
+/* Searches upward, because the ancestors that exist can be many and large. */
 bool bookkeeping_make_parents(struct tx *t, struct bytes path, enum node_life life)
 {
-    struct node n;
+    struct bytes top = path_parent(path);
+    struct node n = { 0 };
 
-    for (size_t i = 1; i < path.len; i++) {
-        const struct bytes parent = bytes_of(path.ptr, i);
+    while (!path_is_root(top) && !node_find(&t->over.view, top, &n)) top = path_parent(top);
+    if (n.owner != 0) return false;
+    for (size_t i = top.len + 1; i < path.len; i++) {
+        const struct op op = { .kind = OP_CREATE, .path = bytes_of(path.ptr, i), .life = life };
 
-        if (path.ptr[i] != '/') continue;
-        if (!node_find(&t->over.view, parent, &n)) {
-            tx_append(t, &(struct op){ .kind = OP_CREATE, .path = parent, .life = life });
-        } else if (n.owner != 0) {
-            return false;
-        }
+        if (path.ptr[i] == '/') tx_append(t, &op);
     }
     return true;
 }

@@ -71,24 +71,13 @@ struct names_page {
     struct buf *names; /* the names, encoded as MessagePack */
     uint32_t count;
     bool more;
-    struct hidden hidden;
+    struct hidden_names filter;
 };
-
-static bool name_is_hidden(struct hidden *h, struct bytes parent, struct bytes name)
-{
-    struct buf path = { 0 };
-
-    if (h->who == NULL) return false;
-    path_join(&path, parent, name);
-    const bool hidden = hidden_is(h, buf_bytes(&path), true);
-    buf_fini(&path);
-    return hidden;
-}
 
 static struct names_page children_page(struct kv_view *view, const struct read_args *args,
                                        const struct conn *c, struct buf *names)
 {
-    struct names_page page = { .names = names, .hidden = { .who = conn_authorize(c) } };
+    struct names_page page = { .names = names, .filter = hidden_names_of(c, args->path) };
     uint64_t limit = args->limit == 0 ? CHILDREN_DEFAULT : args->limit;
     struct buf name = { 0 }, next = { 0 };
 
@@ -100,8 +89,13 @@ static struct names_page children_page(struct kv_view *view, const struct read_a
         page.more = page.count == limit || names->len >= CHILDREN_BYTES_AIM ||
                     (page.count >= METER_PAGE_NAMES_MIN &&
                      meter_cpu_steps(c->service) > METER_PAGE_STEPS);
-        if (page.more || page.hidden.count > HIDDEN_MAX) break;
-        if (!name_is_hidden(&page.hidden, args->path, buf_bytes(&next))) {
+        if (!page.more && page.filter.hidden.count > 0 &&
+            meter_cpu_steps(c->service) > METER_ATOMIC_STEPS) {
+            if (page.count > 0) page.more = true;
+            else page.filter.hidden.count = HIDDEN_MAX + 1;
+        }
+        if (page.more || page.filter.hidden.count > HIDDEN_MAX) break;
+        if (!hidden_names_have(&page.filter, buf_bytes(&next))) {
             pack_str(names, buf_bytes(&next));
             page.count++;
         }
@@ -111,6 +105,7 @@ static struct names_page children_page(struct kv_view *view, const struct read_a
     }
     buf_fini(&name);
     buf_fini(&next);
+    buf_fini(&page.filter.path);
     return page;
 }
 
@@ -120,9 +115,9 @@ static int answer_children(struct buf *out, const struct job *j, struct kv_view 
 {
     const struct stat_view stat = node_stat(n);
     const struct names_page page = children_page(view, args, j->conn, scratch);
-    const bool partial = page.hidden.count > 0;
+    const bool partial = page.filter.hidden.count > 0;
 
-    if (page.hidden.count > HIDDEN_MAX) return answer_too_hidden(out, j);
+    if (page.filter.hidden.count > HIDDEN_MAX) return answer_too_hidden(out, j);
     rpc_response_begin(out, j->id);
     pack_map(out, 4u + (j->class == JOB_LOCAL) + partial);
     answer_put_age(out, j);

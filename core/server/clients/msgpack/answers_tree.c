@@ -65,10 +65,11 @@ static bool climb_ends_page(struct nodes_page *page, const struct tree_walk *w,
     return true;
 }
 
+/* `c` is NULL on a thread that only prefetches. */
 static struct nodes_page tree_page(struct kv_view *view, const struct read_args *args,
-                                   size_t climbed_len, struct permission_request *who,
-                                   struct buf *nodes)
+                                   size_t climbed_len, const struct conn *c, struct buf *nodes)
 {
+    struct permission_request *who = c == NULL ? NULL : conn_authorize(c);
     const uint64_t top = level_of(args->path);
     struct nodes_page page = { .nodes = nodes, .hidden = { .who = who } };
     uint64_t limit = args->limit;
@@ -91,9 +92,13 @@ static struct nodes_page tree_page(struct kv_view *view, const struct read_args 
             continue;
         }
         page.steps += METER_NODE_STEPS + METER_NAME_STEPS + w.path.len / 4 + n.data.len / METER_DATA_BYTES;
+        /* Half of the measured time, so that a slow machine rarely shortens an ordinary page. */
+        const uint64_t measured = c == NULL ? 0 : meter_cpu_steps(c->service) / 2;
+        const uint64_t steps = measured > page.steps ? measured : page.steps;
+
         page.more = page.count == limit || nodes->len >= PAGE_BYTES_AIM ||
-                    (page.count > 0 && page.steps > METER_PAGE_STEPS);
-        if (page.steps > METER_ATOMIC_STEPS) page.hidden.count = HIDDEN_MAX + 1;
+                    (page.count > 0 && steps > METER_PAGE_STEPS);
+        if (!page.more && steps > METER_ATOMIC_STEPS) page.hidden.count = HIDDEN_MAX + 1;
         if (page.more || page.hidden.count > HIDDEN_MAX) break;
         if (hidden_is(&page.hidden, buf_bytes(&w.path), false)) {
             page.hides_data |= !path_is_reserved(buf_bytes(&w.path));
@@ -126,7 +131,7 @@ int answer_tree(struct buf *out, struct job *j, struct kv_view *view, uint64_t z
 {
     const struct read_args args = read_args_of(j);
     const struct nodes_page page =
-        tree_page(view, &args, j->items_done, conn_authorize(j->conn), scratch);
+        tree_page(view, &args, j->items_done, j->conn, scratch);
     const bool partial = page.hidden.count > 0;
 
     meter_add(j->conn, page.steps);

@@ -62,31 +62,24 @@ static bool may_see(const struct job *j, struct bytes path)
 static int32_t hide_names(struct buf *out, size_t begun, const struct job *j,
                           struct bytes parent, int32_t count)
 {
-    struct hidden hidden = { .who = conn_authorize(j->conn) };
+    struct hidden_names names = hidden_names_of(j->conn, parent);
     struct reader r = reader_of(bytes_of(out->ptr + begun, out->len - begun));
-    struct buf path = { 0 };
     size_t kept = begun;
     int32_t left = 0;
 
-    if (hidden.who == NULL) return count;
+    if (names.hidden.who == NULL) return count;
     for (; count > 0; count--) {
         const struct bytes name = jute_bytes(&r);
         const size_t size = name.len + 4;
 
         meter_add(j->conn, METER_PERMISSION_STEPS + (parent.len + size) / WATCH_STEP_BYTES);
-        buf_clear(&path);
-        if (parent.len > 1) buf_put_bytes_raw(&path, parent);
-        buf_put_u8(&path, '/');
-        buf_put_bytes_raw(&path, name);
-        if (!zk_path_is_special(buf_bytes(&path)) &&
-            hidden_is(&hidden, buf_bytes(&path), true)) {
+        if (hidden_names_have(&names, name) && !zk_path_is_special(buf_bytes(&names.path)))
             continue;
-        }
         memmove(out->ptr + kept, name.ptr - 4, size);
         kept += size;
         left++;
     }
-    buf_fini(&path);
+    buf_fini(&names.path);
     out->len = kept;
     return left;
 }

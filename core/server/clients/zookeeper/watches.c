@@ -183,7 +183,7 @@ static bool may_hear(struct conn *c, const struct event *e, uint64_t zxid)
     struct node n;
 
     /* Counts half the usual cost of a read, because the node is already cached. */
-    meter_add(c, METER_NODE_STEPS / 2);
+    meter_add(c, METER_NODE_STEPS / 2 + e->path.len / METER_DATA_BYTES);
     if (zk_path_is_hidden(e->path)) return false;
     return !find_subject(c, e, zxid, &n) ||
            zk_acl_allows(c, zk_acl_of(c, zxid, e->path, &n).list, ACL_READ);
