@@ -31,6 +31,7 @@ local PAGE_BYTES <const> = 500000 -- of values in one answer of history, or one 
 local PASS_BYTES <const> = 4000000 -- of values that one call reads to tell of them, or drops
 local PAGE_MAX <const> = 200
 local GROUP_MAX <const> = 50
+local COMPARED_BYTES_MAX <const> = 16384 -- so that a call can compare a whole group
 local LINES_MAX <const> = 6000 -- of a version that is compared
 local DIFF_MAX <const> = 150 -- lines that differ: the work grows with their square
 local ANSWER_BYTES <const> = 1040000 -- of lines
@@ -133,7 +134,11 @@ end
 -- Has <path> been written since its newest version at `newest` (nil: none) was kept?
 local function is_written(tx, path, newest)
   if not newest then return tx:get(path) ~= nil end
-  return tx:stat(path).mzxid > tx:stat(newest).czxid
+  local value <const>, kept <const> = tx:stat(path), tx:stat(newest)
+  if value.mzxid ~= kept.czxid then return value.mzxid > kept.czxid end
+  -- A copy, a trigger or a calling recipe can write both in one transaction.
+  if value.dataLength ~= kept.dataLength then return true end
+  return value.dataLength <= COMPARED_BYTES_MAX and tx:get(path) ~= tx:get(newest)
 end
 
 -- The number of the newest version, 0 when there is none. F4 is done here.

@@ -125,21 +125,25 @@ end
 -- members it looked at, and whether it stopped early. The next call begins with the IDs that it left.
 local function record_gone(tx, path, share, most)
   local count <const>, ids <const> = read_share(tx, share)
-  local gone, here <const>, rest = 0, {}, ""
+  local gone, twice, seen <const>, here <const>, rest = 0, 0, {}, {}, ""
   if tx:count(share) == count then return 0, 0 end
   for id, after in ids:gmatch("([^/]+)/?()") do
-    if tx:exists(share .. "/" .. id) then
+    if seen[id] then -- version 0.3.0 could list a member twice
+      twice = twice + 1
+    elseif tx:exists(share .. "/" .. id) then
       here[#here + 1] = id .. "/"
     else
       record(tx, path, "left " .. id)
       gone = gone + 1
     end
+    seen[id] = true
     if gone == most or tx:fuel() < FUEL_KEPT then
       rest = ids:sub(after)
       break
     end
   end
-  tx:set(share, (rest == "" and #here or math.max(count - gone, 0)) .. "/" .. rest .. table.concat(here), TRANSIENT)
+  local known <const> = rest == "" and #here or math.max(count - gone - twice, 0)
+  tx:set(share, known .. "/" .. rest .. table.concat(here), TRANSIENT)
   return gone, count, rest ~= ""
 end
 
@@ -206,7 +210,7 @@ end
 local function record_left(tx, path, share, id)
   local count <const>, ids <const> = read_share(tx, share)
   local at <const> = ("/" .. ids):find("/" .. id .. "/", 1, true)
-  tx:delete(share .. "/" .. id)
+  if tx:exists(share .. "/" .. id) then tx:delete(share .. "/" .. id) end
   if not at then return end
   tx:set(share, math.max(count - 1, 0) .. "/" .. ids:sub(1, at - 1) .. ids:sub(at + #id + 1), TRANSIENT)
   record(tx, path, "left " .. id)
@@ -214,9 +218,7 @@ end
 
 local function add(tx, path, id, text)
   local share <const> = share_of(path, id)
-  if tx:exists(share .. "/" .. id) then -- the member's node was deleted without registry.leave
-    record_left(tx, path, share, id)
-  end
+  record_left(tx, path, share, id) -- if an earlier member's departure is not recorded yet
   local count <const>, ids <const> = read_share(tx, share)
   tx:create(member_of(path, id), text, EPHEMERAL)
   put(tx, share, count + 1 .. "/" .. ids .. id .. "/")

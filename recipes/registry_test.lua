@@ -409,3 +409,23 @@ explore("a client that follows the changes sees exactly the members", {
     if is_current then t:equal(model.seen, members, "what the follower has seen") end
   end,
 })
+
+test("a member that rejoins before its departure is recorded is known once", function(t)
+  local old <const>, new <const> = t:session(), t:session()
+  for i = 1, 300 do old:call("registry.join", { path = "/group", id = "m" .. i }) end
+  old:call("registry.join", { path = "/group", id = "?" }) -- in the last share
+  old:close()
+  new:call("registry.join", { path = "/group", id = "?" })
+  t:equal(select(2, t:get("/group/.known/63"):gsub("%?", "")), 1)
+end)
+
+test("a share that lists a member twice is repaired", function(t)
+  local s <const> = t:session()
+  s:call("registry.join", { path = "/group", id = "?" })
+  t:set("/group/.known/63", "2/?/?/")
+  local other <const> = t:session()
+  other:call("registry.join", { path = "/group", id = "a" })
+  other:close()
+  s:call("registry.join", { path = "/group", id = "b" })
+  t:equal(t:get("/group/.known/63"), "1/?/")
+end)

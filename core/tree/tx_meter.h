@@ -48,13 +48,6 @@ static inline uint64_t cost_of_load(const struct node *n)
     return COST_OF_LOADED_BYTE * cost_of_rewrite(n);
 }
 
-/* For a search that one transaction may repeat for each of its operations. Small nodes stay in
- * the cache, so the search charges a fixed price for them. */
-static inline uint64_t cost_of_large_load(size_t bytes)
-{
-    return bytes > 64 << 10 ? COST_OF_LOADED_BYTE * bytes : 0;
-}
-
 /* A change of a node checks and updates each of the `count` quotas at or above it. */
 static inline uint64_t cost_of_quotas(uint64_t count, struct bytes path)
 {

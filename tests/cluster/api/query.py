@@ -184,4 +184,14 @@ def a_client_that_leaves_takes_its_queries_with_it():
     assert cluster.told(node), "it is gone"
 
 
+@rule
+def a_copied_configuration_has_the_value_of_the_last_plain_write():
+    for number, value in enumerate((b"new", b"longer" * 9000)):
+        source, target = "/config%d" % number, "/copy%d" % number
+        session.write("call", "config.put", {"path": source, "data": b"old"})
+        session.write("set", source, value)
+        session.write("copy", source, target)
+        same(session.write("call", "config.get", {"path": target})["value"]["version"], 2)
+
+
 run(cluster.log_tails)

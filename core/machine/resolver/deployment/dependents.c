@@ -9,7 +9,6 @@
 #include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/deployment/recipe_ownership.h"
-#include "core/tree/tx_meter.h"
 
 enum {
     SCAN_FUEL = 200, /* for each source that is searched for `require` */
@@ -36,7 +35,6 @@ struct dependents {
 
 /* One attempt at dependents_update(). */
 struct update {
-    size_t source_bytes; /* of the candidates that this attempt has examined */
     struct resolver *r;
     struct dependents *d;
     struct bytes changed;
@@ -481,16 +479,9 @@ static int rebind(struct update *u, struct bytes name, struct bytes bindings)
 /* A recipe that was already broken does not block the change, which may be part of its repair. */
 static int candidate_update(struct update *u, struct bytes name, struct buf *key)
 {
-    const struct bytes source = script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name);
     struct loaded l = { 0 };
 
-    if (source.ptr == NULL) return 0;
-    u->source_bytes += source.len;
-    if (u->source_bytes > TX_LOADED_BYTES_MAX / 2) {
-        buf_put_text(u->why, "the recipes that may require this library have more than 64 MiB "
-                             "of source code in total: remove some of them first");
-        return ERR_TOO_LARGE;
-    }
+    if (!is_stored(u, name)) return 0;
     result_key(key, u->d, name);
     if (!result_find(u, buf_bytes(key), name, &l)) {
         if (is_out_of_time(u->r)) return ERR_PENDING;

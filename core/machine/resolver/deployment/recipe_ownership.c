@@ -227,9 +227,8 @@ static bool is_stored_and_owned(struct resolver *r, struct bytes recipe, const c
     struct recipe_owner owner;
     struct node n;
 
-    if (!read_child(r, SCRIPT_DIRECTORY, recipe, &n) || n.data.ptr == NULL) return false;
-    tx_charge(&r->tx, cost_of_large_load(n.data.len));
-    return owner_find(&r->tx, recipe, &owner) && strcmp(owner.name, user) == 0;
+    return read_child(r, SCRIPT_DIRECTORY, recipe, &n) && n.data.ptr != NULL &&
+           owner_find(&r->tx, recipe, &owner) && strcmp(owner.name, user) == 0;
 }
 
 /* Counts the user's recipes other than `except`, and deletes stale entries of the index. */
@@ -245,7 +244,6 @@ static int count_others(struct resolver *r, const struct buf *index, const char 
         if (is_stored_and_owned(r, buf_bytes(&name), user)) {
             held->recipes++;
             held->bindings += stored_bindings_count(r, buf_bytes(&name));
-            code = tx_check_cost(&r->tx, 0);
         } else {
             path_join(&r->kept, buf_bytes(index), buf_bytes(&name));
             code = tx_delete(&r->tx, buf_bytes(&r->kept), -1);
