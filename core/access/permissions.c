@@ -280,7 +280,8 @@ static const struct permissions_of *find(struct permissions *r, uint64_t changed
     const struct named_rules *named =
         compiled_user(r, &r->known_users, bytes_str(who.name));
     /* A deleted user leaves no zxid of its own, so the latest change to the list stands in. */
-    const uint64_t users_zxid = named->lacks_source || named->lists_users ? users_changed(r) : 0;
+    const uint64_t users_zxid =
+        named->lacks_source || named->lists_users ? users_changed(r) : 0;
 
     of->rules = named->rules;
     of->compilation = named->compilation;
@@ -467,7 +468,8 @@ bool permissions_are_compiled(struct permissions *r, uint64_t by)
 {
     struct access_principal who;
 
-    if (r->mode == ACCESS_OPEN || !principal_find(r->state, by, &who) || who.admin) return true;
+    if (r->mode == ACCESS_OPEN || !principal_find(r->state, by, &who) || who.admin)
+        return true;
     return is_current(r, (struct named_rules *) user_ledger_entry(&r->known_users.users,
                                                                   bytes_str(who.name)));
 }

@@ -244,8 +244,8 @@ static int fetch(struct rescue *r, const struct config *c, const struct address 
                                          .cluster = config_cluster_hash(c),
                                          .seed = claim->process,
                                          .events = { r, on_frame, on_meets, on_speaks,
-                                                     on_up, on_down, on_refused,
-                                                     on_active, NULL } };
+                                                     on_up, on_down, on_refused, on_active,
+                                                     NULL } };
 
     CHECK(uv_loop_init(&r->loop) == 0);
     CHECK(uv_timer_init(&r->loop, &r->turn) == 0);

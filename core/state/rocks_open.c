@@ -22,7 +22,8 @@ enum {
     BLOOM_BITS = 14,
     /* The newest table format that Debian 12 reads (core/FORMATS.md). */
     ROCKS_TABLE_FORMAT = 5,
-    INDEX_WITH_FIRST_KEY = 3, /* kBinarySearchWithFirstKey, which has no name in the C API */
+    INDEX_WITH_FIRST_KEY =
+        3, /* kBinarySearchWithFirstKey, which has no name in the C API */
     INDEX_RESTART_KEYS = 16,
     INFO_LOG_HEADER = 5, /* HEADER_LEVEL, the highest level that RocksDB defines */
     INFO_LOGS_MAX = 1,

@@ -31,6 +31,7 @@ struct call_listing {
     struct resolver *r;
     const struct recipe_viewer *viewer;
     size_t args_bytes, source_bytes;
+    struct kv_overlay counted; /* the recipes in `source_bytes` */
     struct listed_recipe recipes[RECIPES_CACHED];
 };
 
@@ -39,13 +40,15 @@ static const struct listed_recipe *recipe_of(struct call_listing *l, struct byte
     struct listed_recipe *p = &l->recipes[hash_bytes(name, l->r->seed) % RECIPES_CACHED];
     struct kv_view *v = &l->r->pending.view;
     struct node newest;
+    struct bytes unused;
 
     if (p->name.ptr != NULL && bytes_equal(p->name, name)) return p;
     *p = (struct listed_recipe){ .name = name,
                                  .migrated_zxid = recipe_migrated_zxid(v, name) };
     p->is_visible = l->viewer == NULL || viewer_sees_version(l->viewer, name, 0);
     if (p->is_visible && script_node_read(v, SCRIPT_DIRECTORY, name, &newest)) {
-        l->source_bytes += newest.data.len;
+        if (!kv_get(&l->counted.view, name, &unused)) l->source_bytes += newest.data.len;
+        kv_put(&l->counted, name, BYTES_LIT(""), 0);
         p->version = recipe_source_zxid(v, name, newest.mzxid);
     }
     return p;
@@ -107,11 +110,12 @@ uint64_t resolver_list_waiting(struct resolver *r, const struct recipe_viewer *v
     struct call_listing l = { .r = r, .viewer = viewer };
     struct waiting_call w;
 
+    kv_overlay_init(&l.counted, NULL, r->seed);
     LIST_EACH(at, &r->calls->lanes_all)
     {
         LIST_EACH(call, &CONTAINER_OF(at, struct lane, by_all)->calls)
         {
-            if (max == 0 || l.source_bytes > SOURCE_BYTES_MAX) return r->calls->count;
+            if (max == 0 || l.source_bytes > SOURCE_BYTES_MAX) break;
             if (!describe_call(&l, CONTAINER_OF(call, struct parked_call, by_lane), &w))
                 continue;
             each(ctx, &w);
@@ -119,6 +123,7 @@ uint64_t resolver_list_waiting(struct resolver *r, const struct recipe_viewer *v
             max--;
         }
     }
+    kv_overlay_fini(&l.counted);
     return r->calls->count;
 }
 

@@ -317,6 +317,8 @@ static int request_resolve(struct resolver *r, const struct asker *asker, const 
 static void run_put_off(struct resolver *r)
 {
     for (int i = 0; i < ROUND_RUNS_MAX && resolver_room(r); i++) {
+        const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
+
         if (!list_empty(&r->calls->ripe))
             held_run_first(r);
         else if (!list_empty(&r->calls->ready))
@@ -325,6 +327,7 @@ static void run_put_off(struct resolver *r)
             lanes_answer_first(r);
         else
             return;
+        r->cpu_ms += quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
     }
 }
 

@@ -29,7 +29,8 @@ enum {
     METER_ORDINARY_READ_US = 100,
     /* Ends a connection's slice even if its requests were not metered: two ticks of the CPU clock. */
     METER_SLICE_CPU_MS = 20,
-    METER_REVIEWS_CPU_MS = 50, /* in one iteration, for checking watches against new rules */
+    METER_REVIEWS_CPU_MS =
+        50, /* in one iteration, for checking watches against new rules */
     METER_PAGE_NAMES_MIN = 32, /* the meter never shortens a page below this */
     METER_PIECE_STEPS = 1 << 18,
     METER_PAGE_STEPS = 1 << 20,

@@ -126,7 +126,8 @@ bool hidden_names_have(struct hidden_names *h, struct bytes name)
     buf_put_bytes_raw(&h->path, name);
     const struct bytes path = buf_bytes(&h->path);
 
-    if (h->rules == NULL || path_is_reserved(path) || rules_name_part(h->rules, h->depth, name))
+    if (h->rules == NULL || path_is_reserved(path) ||
+        rules_name_part(h->rules, h->depth, name))
         return hidden_is(&h->hidden, path, true);
     if (h->knows_others) h->hidden.count += h->hides_others;
     else h->hides_others = hidden_is(&h->hidden, path, true);

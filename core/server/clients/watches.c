@@ -125,8 +125,7 @@ static void review_now(struct conn *c)
     else c->reviewed_zxid = driver_tally(d)->access_zxid;
 }
 
-/* Call this before adding a watch that the current rules allow. */
-static void note_watch_rules(struct conn *c)
+void watches_note_rules(struct conn *c)
 {
     const uint64_t rules = conn_rules_compilation(c);
     const bool is_first = watches_count(c) == 0;
@@ -502,7 +501,7 @@ static int arm(struct job *j, const struct watch_args *a)
         return ERR_NOT_PERMITTED;
     /* The log tells nobody what stood there before they were let in. */
     if (a->resumes && a->since < conn_permissions_since(j->conn)) return ERR_LAGGED;
-    note_watch_rules(j->conn);
+    watches_note_rules(j->conn);
     return feed_arm(&s->feed, &wish, driver_zxid(s->driver));
 }
 

@@ -42,6 +42,8 @@ void watches_unarm(struct conn *c,
                    uint64_t id);     /* a wire does, when it answers an UNWATCHES */
 void watches_forget(struct conn *c); /* it closes */
 size_t watches_count(const struct conn *c);
+/* Call this before adding a watch that the current rules allow. */
+void watches_note_rules(struct conn *c);
 /* Ends the watches that a change of permissions has invalidated. Call it before the connection is
  * sent a message that can contain a zxid. */
 void watches_review(struct conn *c);

@@ -104,8 +104,8 @@ void driver_open_peers(struct driver *d)
                                          .cluster = config_cluster_hash(d->config.config),
                                          .seed = os_random(),
                                          .events = { d, on_frame, on_meets, on_speaks,
-                                                     on_up, on_down, on_refused,
-                                                     on_active, on_cpu_ms } };
+                                                     on_up, on_down, on_refused, on_active,
+                                                     on_cpu_ms } };
 
     d->held.ctx = d;
     d->held.give = on_held_frame;

@@ -1,14 +1,16 @@
 """split_work.py -- work that piles up is spread over loop iterations, or ends early.
 
-Method: secured servers. The rules check outcomes, but measure no time.
+Method: secured servers. The rules check outcomes and CPU time, but no elapsed time.
 """
 import os
+import re
 import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import begin, pack, refusal, rule, run, same, wait_for  # noqa: E402
+from tidelock import PATIENT, begin, pack, refusal, rule, run, same, wait_for  # noqa: E402
+import zk_client as zk  # noqa: E402
 
 begin(300)
 USERS, RECIPES = "/tidelock/access/users/", "/tidelock/recipes/"
@@ -54,6 +56,10 @@ def the_watches_of_a_large_role_lag_if_there_is_no_time_to_check_them():
     *heirs, other = clients = [cluster.connect(name) for name in names + ["other"]]
     for c in clients:
         c.call("watch", "/w", 1)
+    root.call("user.allow", "anybody", "read /w")
+    bystander = zk.Client(cluster.zookeeper[:], 40000, cluster.tls)
+    bystander.get("/w", watch=True)
+    same(bystander.do(zk.CHILDREN, zk.text(b"/w") + b"\1")[0], zk.OK)
     root.call("multi", [["set", USERS + "role", rules + b"allow read /w"], ["set", "/w", b"x"]])
 
     def note(c):
@@ -64,6 +70,7 @@ def the_watches_of_a_large_role_lag_if_there_is_no_time_to_check_them():
     same([note(c)[0] for c in (heirs[0], heirs[-1], other)], ["events", "lagged", "events"])
     same(refusal(heirs[-1], "watch", "/w", 1, since=note(heirs[-1])[1][0]), "lagged")
     same(refusal(heirs[-1], "watch", "/w", 1), "ok")
+    same((bystander.get("/w"), len(bystander.events)), (b"x", 1))
     for c in clients:
         c.close()
 
@@ -84,27 +91,45 @@ def slow_triggers_of_an_expiry_get_no_extra_budgets():
     assert "earlier triggers" in errors["slow3._slow"], errors
 
 
+def loop_read_mib(pid):
+    with open("/proc/{0}/task/{0}/io".format(pid), encoding="ascii") as io:
+        return int(io.readline().split()[1]) >> 20
+
+
 @rule
-def requests_do_not_read_any_amount_of_source_code():
-    cluster = Secured(1)
+def requests_read_a_limited_amount_of_source_code():
+    cluster = Secured(1, *PATIENT)
     cluster.add_user("ann", "own ann_* /app")
-    source = 'require "ann_lib" return { w = function(tx) return tx:wait("/app") end } --'
+    source = 'return { w = function(tx) return tx:wait("/app") end } --'
     trigger = 'return { on = { { path = "/app", react = "_r" } }, _r = function() end }'
     with cluster.connect("ann") as ann:
         ann.socket.settimeout(120)
-        ann.call("create", RECIPES + "ann_lib", "return { 1 }", parents=True)
         for i in range(150):
-            ann.call("create", RECIPES + "ann_%d" % i, source.ljust(900000))
-        same(refusal(ann, "set", RECIPES + "ann_lib", "return { 2 }"), "too_large")
-        same(refusal(ann, "create", RECIPES + "ann_t", trigger), "too_large")
+            ann.call("create", RECIPES + "ann_%d" % i, source.ljust(900000), parents=True)
+        before = loop_read_mib(cluster.servers[0].pid)
+        ann.call("create", RECIPES + "ann_t", trigger)
+        assert loop_read_mib(cluster.servers[0].pid) - before < 40
         session = ann.call("session.open", timeout_ms=120000)["id"]
-        for i in range(50):
-            ann.send("call", "ann_%d.w" % i, None, session=session, seq=i + 1)
-        wait_for(lambda: cluster.status(0)["waiting_calls"] == 50, "the calls wait")
-        same(len(ann.call("recipe.waiting")["calls"]), 38)
-        for i in range(140, 150):
-            ann.call("delete", RECIPES + "ann_%d" % i)
-        same(refusal(ann, "create", RECIPES + "ann_t", trigger), "ok")
+        for seq, i in enumerate([*range(30)] * 3 + [*range(30, 50)], 1):
+            ann.send("call", "ann_%d.w" % i, None, session=session, seq=seq)
+        wait_for(lambda: cluster.status(0)["waiting_calls"] == 110, "the calls wait")
+        same(len(ann.call("recipe.waiting")["calls"]), 3 * 30 + 8)  # 38 sources exceed 32 MiB
+
+
+@rule
+def writes_that_arrived_out_of_order_end_the_leaders_turn_too():
+    """A rejected write uses almost no fuel and no room in the batch."""
+    cluster = Secured(1)
+    ops = [["create", "/%d" % i + "/b" * 300, b"", {"parents": True}] for i in range(3)]
+    with cluster.root() as c:
+        session = c.call("session.open", timeout_ms=120000)["id"]
+        c.send_raw(b"".join(
+            pack([0, 9, "multi", [ops + [["check", "/none", 0]], {"session": session, "seq": seq}]])
+            for seq in [*range(2, 1001), 1]))
+        same([c.receive()[2]["name"] for _ in range(1000)][0], "no_node")
+    cluster.servers[0].end()
+    slow_ms = [int(ms) for ms in re.findall(r" cpu_ms=(\d+)", cluster.servers[0].text())]
+    assert max(slow_ms, default=0) < 200, slow_ms  # all of them take about 400 ms
 
 
 @rule

@@ -222,13 +222,21 @@ static uint64_t stored_bindings_count(struct resolver *r, struct bytes recipe)
     return read_child(r, SCRIPT_EVENTS, recipe, &n) ? bindings_count(n.data) : 0;
 }
 
-static bool is_stored_and_owned(struct resolver *r, struct bytes recipe, const char *user)
+/* Only reading a whole source shows that it exists. After SOURCE_BYTES_MAX, the remaining recipes
+ * count even if a recursive delete has removed their sources. */
+static bool is_stored_and_owned(struct resolver *r, struct bytes recipe, const char *user,
+                                size_t *bytes_read)
 {
+    enum { SOURCE_BYTES_MAX = 16 << 20 };
     struct recipe_owner owner;
     struct node n;
 
-    return read_child(r, SCRIPT_DIRECTORY, recipe, &n) && n.data.ptr != NULL &&
-           owner_find(&r->tx, recipe, &owner) && strcmp(owner.name, user) == 0;
+    if (*bytes_read < SOURCE_BYTES_MAX) {
+        if (!read_child(r, SCRIPT_DIRECTORY, recipe, &n) || n.data.ptr == NULL)
+            return false;
+        *bytes_read += n.data.len;
+    }
+    return owner_find(&r->tx, recipe, &owner) && strcmp(owner.name, user) == 0;
 }
 
 /* Counts the user's recipes other than `except`, and deletes stale entries of the index. */
@@ -236,12 +244,13 @@ static int count_others(struct resolver *r, const struct buf *index, const char 
                         struct bytes except, struct holdings *held)
 {
     struct buf name = { 0 };
+    size_t bytes_read = 0;
     int code = 0;
 
     while (code == 0 && next_child(r, index, &name)) {
         if (bytes_equal(buf_bytes(&name), except)) continue;
         tx_charge(&r->tx, COST_OF_COUNTED_RECIPE);
-        if (is_stored_and_owned(r, buf_bytes(&name), user)) {
+        if (is_stored_and_owned(r, buf_bytes(&name), user, &bytes_read)) {
             held->recipes++;
             held->bindings += stored_bindings_count(r, buf_bytes(&name));
         } else {

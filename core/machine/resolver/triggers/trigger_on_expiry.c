@@ -20,7 +20,8 @@ enum {
      * Triggers of later nodes run only while the total fuel used is below
      * SCRIPT_FUEL_MAX. */
     FOLLOW_BUDGETS_MAX = 4,
-    FOLLOW_STALL_PART = 3, /* the extra budgets end after this part of an election timeout */
+    FOLLOW_STALL_PART =
+        3,            /* the extra budgets end after this part of an election timeout */
     CHAIN_FUEL = 100, /* the fixed cost of a trigger, even if it is skipped */
     BYTES_OF_A_FUEL = 16,
     CHAIN_DEPTH_MAX = 64, /* the longest chain of triggers that fire each other */

@@ -11,7 +11,9 @@ bool bookkeeping_make_parents(struct tx *t, struct bytes path, enum node_life li
     while (!path_is_root(top) && !node_find(&t->over.view, top, &n)) top = path_parent(top);
     if (n.owner != 0) return false;
     for (size_t i = top.len + 1; i < path.len; i++) {
-        const struct op op = { .kind = OP_CREATE, .path = bytes_of(path.ptr, i), .life = life };
+        const struct op op = { .kind = OP_CREATE,
+                               .path = bytes_of(path.ptr, i),
+                               .life = life };
 
         if (path.ptr[i] == '/') tx_append(t, &op);
     }

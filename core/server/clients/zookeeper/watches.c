@@ -52,6 +52,8 @@ static bool arm(struct conn *c, struct bytes path, enum zk_watch kind)
                                               .account = watches_account(c) },
                                     .long_path = true,
                                     .owner_max = s->config->zookeeper_watches_max };
+
+    watches_note_rules(c);
     const int code = feed_arm(&s->feed, &wish, driver_zxid(s->driver));
 
     /* It is not an error if the watch already exists, or if no node can have this path. */
