@@ -40,7 +40,8 @@ static void on_txn(void *ctx, const struct txn *t, uint64_t zxid)
 {
     struct service *s = ctx;
 
-    if (s->driver != NULL) s->shares.applied_cost += driver_queries(s->driver)->machine->cost;
+    if (feed_listens(&s->feed)) /* no watch exists yet while the log is replayed */
+        s->shares.applied_cost += driver_queries(s->driver)->machine->cost;
     attached_txn(s, t);
     for (uint32_t i = 0; i < ENTRANCES_MAX && s->protocol_listeners[i].wire != NULL; i++) {
         const struct protocol_listener *listener = &s->protocol_listeners[i];
