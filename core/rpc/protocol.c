@@ -164,7 +164,7 @@ static const char watches[] =
     "again with the option `since` set to that zxid.\n"
     "\n"
     "The server also cancels a user's recursive watches when the user's permissions change,\n"
-    "and when any user is added or removed.\n"
+    "which adding or removing another user can also cause.\n"
     "These watches cannot be resumed: an attempt fails with the error `lagged`. Register them\n"
     "again without `since`. The `lagged` notification arrives before any later event,\n"
     "`progress` notification, or response to a read or write.\n"
