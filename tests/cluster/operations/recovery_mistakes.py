@@ -133,9 +133,11 @@ def a_server_with_a_damaged_log_rejoins():
 
 @rule
 def a_lost_quorum_is_recovered_from_a_survivor():
+    # A server that is not part of the quorum can apply a write before its own log has it.
+    third.stop(signal.SIGKILL)
     hosts.write()
     hosts.wait_applied(first)
-    for host in hosts:
+    for host in first, second:
         host.stop(signal.SIGKILL)
     run_with_every_interruption(first, "survivor", "recover", LOST)
     first.run("recover", LOST)
