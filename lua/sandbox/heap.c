@@ -16,6 +16,9 @@ enum {
      * faults at every load, and a huge page each where the system uses those. */
     BEFORE_SHELF_BYTES = 160 << 10,
     SKIPPED_MIN = 128, /* fewer free bytes are cheaper to copy than to skip */
+    /* glibc copies more with `rep movsb`. At some distances between source and target, that is
+     * 15 times slower on AMD processors. */
+    SPAN_BYTES_MAX = 2048,
 };
 
 struct heap_chunk {
@@ -195,10 +198,14 @@ struct heap_span {
 
 static void span_add(struct heap *h, uint8_t *at, size_t len)
 {
-    const struct heap_span span = { at, len };
-
-    if (len > 0) buf_put(&h->spans, &span, sizeof span);
     h->copy_len += len;
+    while (len > 0) {
+        const struct heap_span span = { at, len < SPAN_BYTES_MAX ? len : SPAN_BYTES_MAX };
+
+        buf_put(&h->spans, &span, sizeof span);
+        at += span.len;
+        len -= span.len;
+    }
 }
 
 /* Sets the flag of each step of the chunk that belongs to a free block. */
