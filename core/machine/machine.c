@@ -180,11 +180,12 @@ static void record_user(struct kv_overlay *o, const struct txn *t, uint64_t zxid
     session_own(o, zxid, zxid, bytes_str(who.name), records_key ? t->by : 0);
 }
 
-uint64_t machine_record(struct kv_overlay *o, const struct txn *t, uint64_t zxid)
+uint64_t machine_record(struct kv_overlay *o, const struct txn *t, uint64_t zxid, bool is_pending)
 {
     record_user(o, t, zxid);
     if (t->session == 0 || t->seq == 0) return 0;
-    return session_record(o, zxid, t->session, t->seq, t->ack, t->result);
+    return session_record(o, zxid, t->session, t->seq, t->ack, t->result,
+                          is_pending ? SESSION_PENDING : SESSION_APPLIED);
 }
 
 /* A seek passes the marks of deleted nodes once (core/kv/gaps.h). The leader has passed those of
@@ -270,7 +271,7 @@ static void apply_txn(struct machine *m, struct tree_context *c, const struct tx
         follow_end(m, t);
         idle_sessions_txn(&m->idle_sessions, t);
     }
-    (void) machine_record(m->applied, t, c->zxid);
+    (void) machine_record(m->applied, t, c->zxid, false);
     if ((t->flags & TXN_REPEATED) != 0) result = stored_result(m, t, c->zxid);
     if (each != NULL) each(ctx, t, c->zxid, result);
 }

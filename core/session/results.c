@@ -212,7 +212,7 @@ static uint64_t drop_one(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint6
 /* Drops every result up to `ack`, and returns the bytes that it has read. The sequence numbers are
  * known, which avoids a seek. */
 static uint64_t drop_through(struct kv_overlay *o, uint64_t zxid, struct session *s,
-                             uint64_t ack)
+                             uint64_t ack, enum session_layer layer)
 {
     const struct bytes list = exceptions_of(&o->view, s);
     const bool reads = session_ack_reads(s, ack);
@@ -225,6 +225,10 @@ static uint64_t drop_through(struct kv_overlay *o, uint64_t zxid, struct session
     if (s->ack < s->ack_high && ack >= s->ack_high) {
         kv_delete(o, kv_id_key(room, 'x', s->id), zxid);
     }
+    if (layer == SESSION_PENDING && s->ack_high < ack) {
+        if (reads) bytes += bytes_in_range(&o->view, s->id, s->ack_high, ack);
+        s->ack_high = ack;
+    }
     while (s->ack_high < ack) bytes += drop_one(o, zxid, s->id, ++s->ack_high, reads);
     s->result_bytes = reads ? s->result_bytes - bytes : 0;
     s->ack = ack;
@@ -235,7 +239,7 @@ void results_drop_all(struct kv_overlay *o, uint64_t zxid, struct session *s)
 {
     const uint64_t bytes_before = s->result_bytes;
 
-    (void) drop_through(o, zxid, s, s->last);
+    (void) drop_through(o, zxid, s, s->last, SESSION_APPLIED);
     charge_user(o, zxid, s, bytes_before);
 }
 
@@ -381,7 +385,7 @@ static void put_later(struct kv_overlay *o, uint64_t zxid, struct session *s, ui
 /* The order of the changes is part of the digest. A session without byte counts must keep
  * the order of earlier releases, which store its cell before the result. */
 uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
-                        uint64_t ack, struct bytes result)
+                        uint64_t ack, struct bytes result, enum session_layer layer)
 {
     uint8_t room[KV_ID_KEY_BYTES];
     struct kv_place at;
@@ -397,7 +401,7 @@ uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64
     CHECK(seq >= 1);
     CHECK(seq <= s.last + 1);
     ack = ack_after(&s, seq, ack);
-    const uint64_t bytes_read = ack > s.ack ? drop_through(o, zxid, &s, ack) : 0;
+    const uint64_t bytes_read = ack > s.ack ? drop_through(o, zxid, &s, ack, layer) : 0;
 
     if (first) s.last = seq;
     if (!s.counted) session_cell_put_at(o, &at, &s, zxid);

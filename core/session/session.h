@@ -105,12 +105,16 @@ bool session_result(struct kv_view *v, uint64_t id, uint64_t seq, struct bytes *
  * it goes on with; 0 when it has a result or was never seen. */
 uint64_t session_began(struct kv_view *v, uint64_t id, uint64_t seq);
 
+/* The leader's pending state leaves acknowledged results for apply to delete. No lookup reaches
+ * them, because each first compares its seq with `ack`. S2 and S3 hold only once that is applied. */
+enum session_layer { SESSION_APPLIED = 1, SESSION_PENDING };
+
 /* Records that seq was resolved, with its result (ptr NULL: the call waits) and drops
  * results up to `ack`, which is cut to what is legal (never past seq - 1). A result that
  * was acknowledged before it came is not kept. Applied by leader and replicas alike. Nothing
  * when the session is over. Returns the bytes of the dropped results that it had to read. */
 uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
-                        uint64_t ack, struct bytes result);
+                        uint64_t ack, struct bytes result, enum session_layer layer);
 
 /* The leader builds a selective acknowledgement for a live session, at level 3 or above: the
  * client has every result up to `through`, except those in the list. A list holds ascending

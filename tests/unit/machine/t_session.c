@@ -75,7 +75,7 @@ static void record(uint64_t seq, uint64_t ack, const char *result)
     struct bytes bytes = { 0 };
 
     if (result != NULL) bytes = bytes_str(result);
-    session_record(&state, ++zxid, ID, seq, ack, bytes);
+    session_record(&state, ++zxid, ID, seq, ack, bytes, SESSION_APPLIED);
     session_check(&state.view);
 }
 
@@ -354,7 +354,7 @@ static void a_full_session_takes_a_request_that_acknowledges(void)
 {
     fresh();
     for (uint64_t seq = 1; seq <= SESSION_RESULTS_MAX; seq++) {
-        session_record(&state, ++zxid, ID, seq, 0, BYTES_LIT("r"));
+        session_record(&state, ++zxid, ID, seq, 0, BYTES_LIT("r"), SESSION_APPLIED);
     }
     IS(judge(SESSION_RESULTS_MAX + 1), SESSION_FULL);
     IS(judge(1), SESSION_REPEATED);
@@ -368,6 +368,7 @@ static void a_full_session_takes_a_request_that_acknowledges(void)
 enum { STORM_STEPS = 20000 };
 
 static struct rng rng;
+static enum session_layer storm_layer;
 
 /* What the storm's client was answered, by seq; 0 = it waits. */
 static uint64_t answers[STORM_STEPS + 1];
@@ -381,7 +382,7 @@ static void storm_record(uint64_t seq, uint64_t ack)
     if (!waits) answers[seq] = rng_next(&rng) | 1;
     put_u64(result, answers[seq]);
     session_record(&state, ++zxid, ID, seq, ack,
-                   waits ? (struct bytes){ 0 } : bytes_of(result, sizeof result));
+                   waits ? (struct bytes){ 0 } : bytes_of(result, sizeof result), storm_layer);
     if (ack >= seq) ack = seq - 1;
     if (ack > storm_ack) storm_ack = ack;
     if (seq > storm_last) storm_last = seq;
@@ -409,20 +410,33 @@ static bool storm_step(void)
            get_u64(result.ptr) == answers[seq];
 }
 
-static void every_request_is_answered_once_and_the_same(void)
+static void storm(enum session_layer layer)
 {
     long wrong = 0;
 
     fresh();
     rng_init(&rng, seed);
+    memset(answers, 0, sizeof answers);
+    storm_last = storm_ack = 0;
+    storm_layer = layer;
     for (int i = 0; i < STORM_STEPS; i++) {
         if (!storm_step()) wrong++;
-        if (i % 64 == 0) session_check(&state.view);
+        if (i % 64 == 0 && layer == SESSION_APPLIED) session_check(&state.view);
         if (i % 1000 == 0) kv_overlay_move(&state, &low, zxid);
     }
     IS(wrong, 0);
     OK(storm_last > STORM_STEPS / 20);
     OK(storm_ack > 0);
+}
+
+static void every_request_is_answered_once_and_the_same(void)
+{
+    storm(SESSION_APPLIED);
+}
+
+static void results_that_a_pending_state_leaves_in_place_are_never_returned(void)
+{
+    storm(SESSION_PENDING);
 }
 
 int main(void)
@@ -449,6 +463,7 @@ int main(void)
     TEST(without_a_session_there_is_no_request);
     TEST(a_full_session_takes_a_request_that_acknowledges);
     TEST(every_request_is_answered_once_and_the_same);
+    TEST(results_that_a_pending_state_leaves_in_place_are_never_returned);
     end();
     return tap_done();
 }

@@ -162,7 +162,7 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     subtree_prefetches_follow(&r->prefetches, &r->tx.over);
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
     r->tally = r->tx.tally;
-    const uint64_t bytes_read = machine_record(&r->pending, &t, r->zxid);
+    const uint64_t bytes_read = machine_record(&r->pending, &t, r->zxid, true);
 
     if (bytes_read > 0) tx_charge(&r->tx, COST_OF_LOADED_BYTE * bytes_read);
     r->cost_committed += r->tx.cost;
