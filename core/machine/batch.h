@@ -26,7 +26,7 @@ struct txn {
     uint64_t session, seq, ack;
     uint64_t by;         /* who asked: core/access/principal.h */
     struct bytes ops;    /* op.h */
-    struct bytes result; /* result.h; null for REPEATED and for calls that wait */
+    struct bytes result; /* result.h; null for REPEATED; null or session_marker() unless FINAL */
 };
 
 struct batch {

@@ -7,7 +7,6 @@
 enum {
     RESULT_KEY_BYTES = KV_ID_KEY_BYTES + 8,
     WAITS = 0, /* in place of a result, followed by the zxid of the first commit */
-    WAITS_BYTES = 1 + 8,
 };
 
 static struct bytes result_key(uint8_t room[RESULT_KEY_BYTES], uint64_t id, uint64_t seq)
@@ -17,9 +16,16 @@ static struct bytes result_key(uint8_t room[RESULT_KEY_BYTES], uint64_t id, uint
     return bytes_of(room, RESULT_KEY_BYTES);
 }
 
+struct bytes session_marker(uint8_t room[SESSION_MARKER_BYTES], uint64_t zxid)
+{
+    room[0] = WAITS;
+    put_u64(room + 1, zxid);
+    return bytes_of(room, SESSION_MARKER_BYTES);
+}
+
 static bool is_waiting(struct bytes cell)
 {
-    return cell.len == WAITS_BYTES && cell.ptr[0] == WAITS;
+    return cell.len == SESSION_MARKER_BYTES && cell.ptr[0] == WAITS;
 }
 
 static bool result_cell(struct kv_view *v, uint64_t id, uint64_t seq, struct bytes *cell)
@@ -359,10 +365,9 @@ uint64_t session_bytes_after(struct kv_view *v, const struct session *s, uint64_
 static void put_first(struct kv_overlay *o, uint64_t zxid, struct session *s, uint64_t seq,
                       struct bytes result)
 {
-    uint8_t room[RESULT_KEY_BYTES], waits[WAITS_BYTES] = { WAITS };
+    uint8_t room[RESULT_KEY_BYTES], marker[SESSION_MARKER_BYTES];
 
-    put_u64(waits + 1, zxid);
-    if (result.ptr == NULL) result = bytes_of(waits, sizeof waits);
+    if (result.ptr == NULL) result = session_marker(marker, zxid);
     kv_put_new(o, result_key(room, s->id, seq), result, zxid);
     if (s->counted) s->result_bytes += session_result_cost(result.len);
 }

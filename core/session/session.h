@@ -104,6 +104,9 @@ bool session_result(struct kv_view *v, uint64_t id, uint64_t seq, struct bytes *
 /* Of a call that waits: the zxid of its first commit, which says which version of a recipe
  * it goes on with; 0 when it has a result or was never seen. */
 uint64_t session_began(struct kv_view *v, uint64_t id, uint64_t seq);
+/* The cell of a call that waits since `zxid`. Recorded as a result, it replaces an earlier one. */
+enum { SESSION_MARKER_BYTES = 1 + 8 };
+struct bytes session_marker(uint8_t room[SESSION_MARKER_BYTES], uint64_t zxid);
 
 /* The leader's pending state leaves acknowledged results for apply to delete. No lookup reaches
  * them, because each first compares its seq with `ack`. S2 and S3 hold only once that is applied. */

@@ -252,13 +252,15 @@ static int resolve_new(struct resolver *r, const struct asker *a, const struct r
 }
 
 /* A call that waited under another leader: it runs from its start, on the version of the
- * recipe that it began with. */
+ * recipe that it began with. If this leader stored the marker, it has rejected the request that had
+ * this seq, and nothing waits. */
 static int resolve_again(struct resolver *r, const struct asker *a, const struct request *q,
                          struct bytes request)
 {
     struct asker again = *a;
 
     again.began = session_began(&r->pending.view, a->session, a->seq);
+    if (again.began > r->zxid_inherited) again.began = 0;
     return resolve_new(r, &again, q, request);
 }
 

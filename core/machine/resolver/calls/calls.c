@@ -225,6 +225,18 @@ static void wake_by_others(struct resolver *r)
     watches_wake(r, bytes_of(ops->ptr + r->own_ops, ops->len - r->own_ops));
 }
 
+/* A call that takes over the seq of a rejected request replaces that marker, so that the next
+ * leader finds the version with which the call began. */
+static void commit_wait(struct resolver *r, const struct asker *a)
+{
+    uint8_t room[SESSION_MARKER_BYTES];
+    struct session s;
+    const bool replaces =
+        a->began == 0 && session_read(&r->pending.view, a->session, &s) && s.last >= a->seq;
+
+    txn_commit(r, a, 0, replaces ? session_marker(room, r->tx.zxid) : (struct bytes){ 0 });
+}
+
 /* Ends the run of a call that goes on waiting. Its writes are committed before it watches
  * anything, and a call that runs again watches nothing: so they cannot wake it (V3). A run
  * that wrote nothing leaves no trace in the log, except the first of a reign, which marks
@@ -253,7 +265,7 @@ static int call_wait(struct resolver *r, struct parked_call *c)
     } else if (!txn_fits(r, 0)) {
         txn_refuse(r, a, ERR_TOO_LARGE, txn_why_too_large(r), -1);
     } else {
-        if (r->tx.ops.len > 0 || !c->recorded) txn_commit(r, a, 0, (struct bytes){ 0 });
+        if (r->tx.ops.len > 0 || !c->recorded) commit_wait(r, a);
         c->recorded = true;
         c->has_cancel = c->has_cancel || r->out.has_cancel;
         if (c->asker.began == 0) c->asker.began = r->zxid;
@@ -292,13 +304,9 @@ static void run_script(struct resolver *r, const struct parked_call *c, const st
 }
 
 /* An earlier run of this call was committed, here or under another leader. */
-static bool call_has_waited(struct resolver *r, const struct parked_call *c)
+static bool call_has_waited(const struct parked_call *c)
 {
-    struct session s;
-
-    if (c->waits) return true;
-    return c->asker.session != 0 && session_read(&r->pending.view, c->asker.session, &s) &&
-           s.last >= c->asker.seq;
+    return c->asker.began != 0;
 }
 
 /* What a call is to wait for tells it of changes there: that is to read. */
@@ -315,15 +323,19 @@ static void ask_for_waits(struct resolver *r)
     }
 }
 
+static bool is_built_in(const struct resolver *r, const struct request *q)
+{
+    return r->scripts->is_built_in != NULL && r->scripts->is_built_in(q->recipe);
+}
+
 /* A trigger that keeps an audit trail must not make a release fail at a quota. A call that can be
  * repeated without freeing anything gets no overdraft for its triggers, and a full disk allows none,
  * because a trigger's writes have no fixed size. */
 static enum overdraft overdraft_of_triggers(const struct resolver *r, const struct request *q)
 {
     const bool frees = r->tx.tally.nodes < r->tx.nodes_before;
-    const bool is_built_in = r->scripts->is_built_in != NULL && r->scripts->is_built_in(q->recipe);
 
-    return frees && is_built_in && !r->tx.full ? OVERDRAFT_ALL : OVERDRAFT_NONE;
+    return frees && is_built_in(r, q) && !r->tx.full ? OVERDRAFT_ALL : OVERDRAFT_NONE;
 }
 
 /* What the run wrote is judged by event functions, beside which its own result is kept.
@@ -348,7 +360,10 @@ static bool call_passes(struct resolver *r, const struct parked_call *c, const s
     return code == 0;
 }
 
-/* Runs the recipe's `cancel` function. False: what it wrote must be dropped. */
+/* Runs the recipe's `cancel` function. False: what it wrote must be dropped.
+ *
+ * A new leader knows that a seq has waited, but the client may resend any call with that seq. Such a
+ * call gets only its caller's permissions. The built-in recipes delete only the call's own nodes. */
 static bool run_cancel(struct resolver *r, const struct parked_call *c, const struct request *q)
 {
     struct guarded_work work = request_work(&c->asker, q, "cancel");
@@ -358,6 +373,7 @@ static bool run_cancel(struct resolver *r, const struct parked_call *c, const st
         return true;
     }
     if (!quarantine_enter(r->quarantine, &work)) return false;
+    if (!c->asker.is_proven && !is_built_in(r, q)) txn_ask(r, &c->asker, q->recipe);
     run_script(r, c, q, NULL, true);
     const bool passes = call_passes(r, c, q);
 
@@ -400,7 +416,7 @@ void call_run_deferred_cancel(struct resolver *r, const struct asker *a, struct 
  * the end of the migration. */
 static int call_hold(struct resolver *r, struct parked_call *c)
 {
-    if (!call_has_waited(r, c)) c->only_held = true;
+    if (!call_has_waited(c)) c->only_held = true;
     txn_begin(r, c->asker.session, CALL_OPS_MAX);
     if (c->only_held) held_call_mark(r, &c->asker);
     if (!c->only_held) c->has_cancel = true; /* a new leader cannot find out while it is held */
@@ -519,6 +535,7 @@ static int run_once(struct resolver *r, struct parked_call *c, const struct requ
         *good = txn_answer(r, &c->asker, &result);
         return 0;
     case SCRIPT_WAIT:
+        c->asker.is_proven = true;
         return call_wait(r, c);
     case SCRIPT_ERROR:
         CHECK(r->out.code < 0);
@@ -533,7 +550,7 @@ static int run_once(struct resolver *r, struct parked_call *c, const struct requ
  * when it was not taken at all. */
 static int call_run(struct resolver *r, struct parked_call *c, const struct request *q)
 {
-    const bool has_waited = call_has_waited(r, c);
+    const bool has_waited = call_has_waited(c);
     struct guarded_work work = request_work(&c->asker, q, "call");
     const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
     bool good = false;

@@ -53,6 +53,7 @@ static void run_cancel(struct resolver *r, struct reader *entry)
     a.began = read_uint(entry);
     const struct bytes request = read_bytes(entry, SIZE_MAX);
 
+    a.is_proven = reader_left(entry) == 0 || read_u8(entry) != 0; /* 0.3.0 stored no flag */
     if (entry->bad || request_decode(request, &q) != 0 || q.kind != REQUEST_CALL) return;
     call_run_deferred_cancel(r, &a, request);
 }

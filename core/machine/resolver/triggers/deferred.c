@@ -77,6 +77,7 @@ void migration_defer_cancel(struct resolver *r, const struct asker *a, struct by
     buf_put_uint(&entry, a->by);
     buf_put_uint(&entry, a->began);
     buf_put_bytes(&entry, request);
+    buf_put_u8(&entry, a->is_proven);
     if (!enqueue(r, &r->tx, buf_bytes(&entry))) report_lost(r, q.recipe, q.function);
     buf_fini(&entry);
 }
