@@ -112,7 +112,8 @@ static void on_sample(enum counter counter)
     const int64_t amount = counts[counter] - event_start[counter];
 
     if (!is_in_event) return;
-    stacks_take(&stacks[counter], counter == COUNTER_HEAP ? sampled_block : NULL);
+    if (counter == COUNTER_LIBRARY_NS) stacks_take_interrupted(&stacks[counter]);
+    else stacks_take(&stacks[counter], counter == COUNTER_HEAP ? sampled_block : NULL);
     if (amount <= GIVE_UP_FACTOR * ITERATION[counter].limit) return;
     is_in_event = false;
     report_iteration(counter, amount, "more than ");

@@ -2,6 +2,8 @@
 
 #include <execinfo.h>
 #include <limits.h>
+#include <setjmp.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -26,6 +28,23 @@ void stacks_take(struct stacks *s, const void *block)
 
     stack->block = block;
     stack->depth = backtrace(stack->frames, STACK_FRAMES_MAX);
+}
+
+static sigjmp_buf after_unwinding;
+
+static void on_unwinder_fault(int number)
+{
+    siglongjmp(after_unwinding, number);
+}
+
+void stacks_take_interrupted(struct stacks *s)
+{
+    struct sigaction before;
+
+    sigaction(SIGSEGV, &(struct sigaction){ .sa_handler = on_unwinder_fault }, &before);
+    if (sigsetjmp(after_unwinding, 1) == 0) stacks_take(s, NULL);
+    else s->kept[--s->taken % STACKS_KEPT].depth = 0;
+    sigaction(SIGSEGV, &before, NULL);
 }
 
 static bool contains(const struct stack *stack, void *function)

@@ -17,6 +17,9 @@ struct stacks {
 
 /* The stack of a `block` that has been freed is replaced first. `block` may be NULL. */
 void stacks_take(struct stacks *s, const void *block);
+/* For a timer's signal handler. Some assembly code of libc has wrong unwind tables, on which the
+ * unwinder crashes. Such a sample is dropped. */
+void stacks_take_interrupted(struct stacks *s);
 /* Appends the functions that are in at least half of the stacks, innermost first, as
  * "name < caller < ...". It omits the fuzzer, core/base and core/kv. Needs addr2line. */
 void stacks_describe(const struct stacks *s, struct buf *out);
