@@ -58,9 +58,9 @@ void event_pool_refill(struct event_pool *p, uint64_t turn, bool contended)
 
 void event_pool_shrink(struct event_pool *p, uint64_t applied_cost)
 {
-    enum { COST_OF_STEP = TX_COST_MAX / (EVENT_POOL_STEPS - EVENT_POOL_STEPS_MIN) };
-    const uint64_t cost = applied_cost < TX_COST_MAX ? applied_cost : TX_COST_MAX;
-    int64_t size = EVENT_POOL_STEPS - (int64_t) (cost / COST_OF_STEP);
+    enum { COST_MAX = TX_COST_MAX / 2, SHRINK_MAX = EVENT_POOL_STEPS - EVENT_POOL_STEPS_MIN };
+    const uint64_t cost = applied_cost < COST_MAX ? applied_cost : COST_MAX;
+    int64_t size = EVENT_POOL_STEPS - (int64_t) (cost * SHRINK_MAX / COST_MAX);
 
     if (size < p->used) size = p->used; /* a debt would stop the free events too */
     if (size < p->size) p->size = size;

@@ -41,7 +41,7 @@ enum {
     /* While other users are active, the pool is smaller and takes several turns to fill. */
     EVENT_POOL_CONTENDED_STEPS = 1 << 21,
     EVENT_POOL_REFILL_STEPS = 1 << 19,
-    EVENT_POOL_STEPS_MIN = 1 << 20, /* is left after the most expensive transaction */
+    EVENT_POOL_STEPS_MIN = 1 << 19,  /* is left after expensive transactions */
     EVENT_POOL_DEBT_STEPS = 1 << 20, /* with this much debt, not even free events are sent */
 };
 
