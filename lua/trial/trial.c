@@ -138,13 +138,19 @@ static void settle(struct trial *t)
     if (t->rounds_max == 0 && t->endless.len == 0) describe_endless(t);
 }
 
+static void start_resolver(struct trial *t)
+{
+    resolver_start(t->resolver, t->now.now_ms);
+    while (resolver_is_tired(t->resolver)) resolver_turn(t->resolver);
+}
+
 static void reign_begin(struct trial *t)
 {
     struct buf batch = { 0 };
 
     t->round++;
     t->reign_first = t->slot + 1;
-    resolver_start(t->resolver, t->now.now_ms);
+    start_resolver(t);
     resolver_take_opening(t->resolver, t->now, &batch);
     apply(t, buf_bytes(&batch));
     buf_fini(&batch);
@@ -576,7 +582,7 @@ void trial_restore(struct trial *t, const struct trial_snapshot *s)
     t->round = s->round;
     t->slot = s->slot;
     t->reign_first = s->reign_first;
-    resolver_start(t->resolver, t->now.now_ms);
+    start_resolver(t);
     renew_all(t);
     wait_probe_restore(t->resolver, buf_bytes(&s->resolver));
 }

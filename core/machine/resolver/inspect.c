@@ -284,7 +284,10 @@ bool resolver_explain(struct resolver *r, const struct query *query, struct expl
     struct io_budget io_budget = io_budget_of(&r->pending.view, query->tries);
     size_t own;
 
-    if (!r->started) bindings_load(r);
+    if (!r->started) bindings_load_begin(r);
+    while (!bindings_load_some(r)) {
+        if (r->started) return false; /* the next attempt continues */
+    }
     own = begin(r);
     struct recipe_viewer viewer =
         viewer_of(&r->permissions, r->tx.tally.access_zxid, query->by);

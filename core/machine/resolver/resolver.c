@@ -125,6 +125,12 @@ void resolver_free(struct resolver *r)
     free(r);
 }
 
+/* A turn without fuel takes no request and starts no work, and is followed by another at once. */
+static void load_triggers(struct resolver *r)
+{
+    if (!bindings_load_some(r)) r->fuel = TURN_FUEL_MAX;
+}
+
 void resolver_start(struct resolver *r, uint64_t now_ms)
 {
     CHECK(!r->started);
@@ -143,7 +149,8 @@ void resolver_start(struct resolver *r, uint64_t now_ms)
     r->tally = r->machine->tally;
     r->tally.expires_first = 0;
     renewals_start(r);
-    bindings_load(r);
+    bindings_load_begin(r);
+    load_triggers(r);
     recalls_start(r);
 }
 
@@ -190,6 +197,7 @@ bool resolver_started(const struct resolver *r)
 void resolver_turn(struct resolver *r)
 {
     r->fuel = r->work = r->cpu_ms = r->calls_visited = 0;
+    load_triggers(r);
     recalls_note_turn(r);
     list_splice(&r->calls->paused, &r->calls->ready); /* the paused calls were woken first */
     list_splice(&r->calls->ready, &r->calls->paused);

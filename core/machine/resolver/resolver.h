@@ -41,7 +41,8 @@ void resolver_free(struct resolver *r);
 /* Replaces resolver_config.access. Call it between requests. */
 void resolver_set_access(struct resolver *r, enum access_mode access);
 
-/* The reign begins: everything before it is applied. Gives every session its deadline. */
+/* The reign begins: everything before it is applied. Gives every session its deadline.
+ * With many recipes, the first turns only load their triggers, and have no room. */
 void resolver_start(struct resolver *r, uint64_t now_ms);
 void resolver_stop(struct resolver *r);
 bool resolver_started(const struct resolver *r);

@@ -136,9 +136,28 @@ static void a_new_leader_reads_only_some_of_many_large_sources(void)
 {
     begin_with_large_sources();
     reads_begin(SCRIPT_DIRECTORY, "");
-    bindings_load(t.resolver);
+    bindings_load_begin(t.resolver);
+    OK(bindings_load_some(t.resolver));
     OK(reads_end() < LARGE_RECIPES / 2);
     OK(write_node(WANT_CREATE, "/z", "") != 0);
+    end();
+}
+
+static void a_new_leader_loads_many_recipes_over_several_turns_before_it_takes_requests(void)
+{
+    begin();
+    for (int i = 0; i < 2500; i++) {
+        IS(put_source(formatted("r%d", i),
+                      "return { on = { { every = 86400000, run = 'f' } }, f = type }"),
+           0);
+    }
+    resolver_stop(t.resolver);
+    resolver_start(t.resolver, t.now.now_ms);
+    resolver_turn(t.resolver);
+    OK(!resolver_room(t.resolver));
+    resolver_turn(t.resolver);
+    OK(resolver_room(t.resolver));
+    IS(t.resolver->triggers->timers.by_recipe.count, 2500);
     end();
 }
 
@@ -237,6 +256,7 @@ int main(void)
     TEST(many_operations_times_many_patterns_are_rejected);
     TEST(a_transaction_reloads_the_triggers_of_a_recipe_once);
     TEST(a_new_leader_reads_only_some_of_many_large_sources);
+    TEST(a_new_leader_loads_many_recipes_over_several_turns_before_it_takes_requests);
     TEST(triggers_without_a_source_neither_run_nor_count_on_a_new_leader);
     TEST(the_records_of_failed_migrations_are_not_read_in_every_tick);
     TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);

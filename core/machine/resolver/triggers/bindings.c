@@ -189,6 +189,8 @@ void bindings_clear(struct resolver *r)
 {
     triggers_remove(r, (struct bytes){ 0 });
     timers_clear(r);
+    buf_fini(&r->triggers->loader.name);
+    r->triggers->loader = (struct bindings_loader){ 0 };
 }
 
 static struct bytes copy(uint8_t **room, struct bytes from)
@@ -271,19 +273,33 @@ static void recipe_load(struct resolver *r, struct bytes recipe, size_t *bytes_r
 }
 
 /* All are loaded, also beyond EVENT_BINDINGS_MAX: version 0.2.0 accepted any number. */
-void bindings_load(struct resolver *r)
+static void load_next(struct resolver *r, struct bindings_loader *l)
 {
-    struct buf prefix = { 0 }, key = { 0 };
-    size_t bytes_read = 0;
+    const bool is_recipe = l->phase == LOADING_RECIPES;
+    const struct bytes directory = bytes_str(is_recipe ? SCRIPT_EVENTS : LATER_DIRECTORY);
 
-    bindings_clear(r);
-    node_children_prefix(&prefix, BYTES_LIT(SCRIPT_EVENTS));
-    while (kv_next(&r->pending.view, buf_bytes(&prefix), &key)) {
-        recipe_load(r, node_key_name(buf_bytes(&key)), &bytes_read);
+    if (!node_child_next(&r->pending.view, directory, buf_bytes(&l->name), KV_FORWARD, &l->name)) {
+        buf_clear(&l->name);
+        l->phase = is_recipe && r->started ? LOADING_QUEUES : LOADING_DONE;
+    } else if (is_recipe) {
+        recipe_load(r, buf_bytes(&l->name), &l->bytes_read);
+    } else {
+        timer_queue_changed(r, buf_bytes(&l->name));
     }
-    if (r->started) timer_queues_load(r);
-    buf_fini(&prefix);
-    buf_fini(&key);
+}
+
+void bindings_load_begin(struct resolver *r)
+{
+    bindings_clear(r);
+    r->triggers->loader.phase = LOADING_RECIPES;
+}
+
+bool bindings_load_some(struct resolver *r)
+{
+    struct bindings_loader *l = &r->triggers->loader;
+
+    for (int i = 0; i < LOADED_RECIPES_MAX && l->phase != LOADING_DONE; i++) load_next(r, l);
+    return l->phase == LOADING_DONE;
 }
 
 /* The pending state has the whole transaction, so one reload of a recipe covers all its ops. */

@@ -138,15 +138,3 @@ void timer_queues_recipe_changed(struct resolver *r, struct bytes recipe)
     wake(r, timer_find(r, TIMER_QUEUE, recipe));
     wake(r, timer_find(r, TIMER_RETRY_QUEUE, recipe));
 }
-
-void timer_queues_load(struct resolver *r)
-{
-    struct buf prefix = { 0 }, key = { 0 };
-
-    node_children_prefix(&prefix, BYTES_LIT(LATER_DIRECTORY));
-    while (kv_next(&r->pending.view, buf_bytes(&prefix), &key)) {
-        timer_queue_changed(r, node_key_name(buf_bytes(&key)));
-    }
-    buf_fini(&prefix);
-    buf_fini(&key);
-}

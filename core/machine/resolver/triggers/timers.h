@@ -107,7 +107,6 @@ void schedule_step(struct resolver *r, struct timer *t);
 
 /* --- timer_queue.c --- */
 
-void timer_queues_load(struct resolver *r);
 /* `directory` is the name of a child of LATER_DIRECTORY in which something changed. */
 void timer_queue_changed(struct resolver *r, struct bytes directory);
 void timer_queues_recipe_changed(struct resolver *r, struct bytes recipe);

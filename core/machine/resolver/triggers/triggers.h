@@ -13,6 +13,7 @@ enum {
         1024, /* triggers of all recipes: a write may be compared with each */
     EVENT_BUCKETS = 64,
     EVENT_RUNS_MAX = 4096, /* of one transaction, when its fuel has not ended it before */
+    LOADED_RECIPES_MAX = 1024, /* by a new leader in one turn: about 10 ms */
 };
 
 struct binding {
@@ -23,7 +24,14 @@ struct binding {
     struct bytes recipe; /* all three borrow from the bytes behind this struct */
 };
 
+struct bindings_loader {
+    enum { LOADING_DONE = 0, LOADING_RECIPES, LOADING_QUEUES } phase;
+    struct buf name;   /* that was loaded last */
+    size_t bytes_read; /* of sources */
+};
+
 struct triggers {
+    struct bindings_loader loader;
     struct binding *bindings[EVENT_BUCKETS + 1]; /* the last: any first part */
     size_t bindings_count;
     struct timers timers;
@@ -81,7 +89,10 @@ size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes u
 /* bindings.c */
 struct triggers *triggers_new(void);
 void triggers_free(struct triggers *t); /* after bindings_clear() */
-void bindings_load(struct resolver *r);
+/* Loads the triggers, and on a leader the timers, in steps. No node may be written until
+ * bindings_load_some() has returned true. */
+void bindings_load_begin(struct resolver *r);
+bool bindings_load_some(struct resolver *r);
 void bindings_clear(struct resolver *r);
 /* Updates the triggers and timers after these ops were committed. */
 void bindings_follow(struct resolver *r, struct bytes ops);
