@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/resolver/deployment/dependents.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/rejected_request.h"
@@ -19,6 +20,7 @@ static void on_committed(struct resolver *r, const struct txn *t)
     recalls_committed(r, t->ops);
     bindings_follow(r, t->ops);
     migrations_follow(r, t->ops);
+    dependents_follow(r, t->ops);
     watches_wake(r, t->ops);
     if (t->session != 0 && t->seq != 0) held_ripen(r, t->session, t->seq);
 }

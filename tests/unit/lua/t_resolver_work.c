@@ -143,7 +143,27 @@ static void a_new_leader_reads_only_some_of_many_large_sources(void)
     end();
 }
 
-static void a_new_leader_loads_many_recipes_over_several_turns_before_it_takes_requests(void)
+static void a_transaction_that_rebinds_many_large_sources_reads_only_some(void)
+{
+    struct buf ops = { 0 };
+
+    begin_with_large_sources();
+    for (int i = 0; i < LARGE_RECIPES; i++) {
+        op_encode(&ops,
+                  &(struct op){ .kind = OP_DELETE,
+                                .path = bytes_str(formatted(SCRIPT_EVENTS "/r%d", i)) });
+    }
+    reads_begin(SCRIPT_DIRECTORY, "");
+    bindings_follow(t.resolver, buf_bytes(&ops));
+    const uint64_t count = reads_end();
+
+    OK(count > 0 && count < LARGE_RECIPES / 2);
+    buf_fini(&ops);
+    end();
+}
+
+static void
+a_new_leader_loads_many_recipes_over_several_turns_before_it_takes_requests(void)
 {
     begin();
     for (int i = 0; i < 2500; i++) {
@@ -256,6 +276,7 @@ int main(void)
     TEST(many_operations_times_many_patterns_are_rejected);
     TEST(a_transaction_reloads_the_triggers_of_a_recipe_once);
     TEST(a_new_leader_reads_only_some_of_many_large_sources);
+    TEST(a_transaction_that_rebinds_many_large_sources_reads_only_some);
     TEST(a_new_leader_loads_many_recipes_over_several_turns_before_it_takes_requests);
     TEST(triggers_without_a_source_neither_run_nor_count_on_a_new_leader);
     TEST(the_records_of_failed_migrations_are_not_read_in_every_tick);

@@ -100,6 +100,8 @@ static void a_copied_source_is_checked_and_bound(void)
     end();
 }
 
+static uint64_t reads_of_attempt; /* the last one of send_within() */
+
 /* Submits the put as a server does, which retries what is put off. Returns the attempts. */
 static uint32_t send_within(const struct want *list, uint32_t count, uint64_t turn_fuel_max)
 {
@@ -113,7 +115,11 @@ static uint32_t send_within(const struct want *list, uint32_t count, uint64_t tu
     r.request = buf_bytes(&request);
     for (; r.tries < 100; r.tries++) {
         resolver_turn(t.resolver);
-        if (resolver_try(t.resolver, &r, t.now) != ERR_PENDING) break;
+        const uint64_t reads_before = reads.count;
+        const int code = resolver_try(t.resolver, &r, t.now);
+
+        reads_of_attempt = reads.count - reads_before;
+        if (code != ERR_PENDING) break;
         OK(resolver_fuel(t.resolver) < turn_fuel_max &&
            resolver_prefetch_subtree(t.resolver));
     }
@@ -170,6 +176,25 @@ static void an_attempt_does_not_examine_the_dependents_of_earlier_attempts(void)
     OK(put_patiently("return { limits = { max = 6 }, path = '/a/*' }") > 8);
     OK(reads_end() <= 5 * COUNT);
     HAS(data(RECIPES "lib"), "max = 6");
+    end();
+}
+
+static void the_last_attempt_does_not_read_the_sources_of_all_dependents(void)
+{
+    enum { COUNT = 1000 };
+    const struct want put = want(WANT_SET, RECIPES "lib", "return { every = 9000000 }");
+
+    begin();
+    IS(put_source("lib", "return { every = 8000000 }"), 0);
+    for (int i = 0; i < COUNT; i++) {
+        IS(put_source(formatted("a%d", i), "return { f = type, on = { { run = 'f', "
+                                           "every = require('lib').every } } }"),
+           0);
+    }
+    reads_begin(SCRIPT_DIRECTORY, "a");
+    (void) send_within(&put, 1, UINT64_MAX);
+    OK(reads_end() >= COUNT && reads_of_attempt < COUNT / 2);
+    HAS(data(RECIPES "lib"), "9000000");
     end();
 }
 
@@ -315,6 +340,24 @@ static void a_put_that_arrived_out_of_order_does_not_load_all_dependents_at_once
     end();
 }
 
+static void a_dependent_that_is_replaced_between_two_attempts_is_loaded_again(void)
+{
+    const struct want put =
+        want(WANT_SET, RECIPES "lib", "for _ = 1, 300000 do end return { m = 1 }");
+
+    begin_with_slow_dependents();
+    const size_t early = send_as(2, put);
+
+    IS(answer(send_as(1, want(WANT_CREATE, "/first", "")))->code, 0);
+    IS(answer(early)->code, ERR_BUSY);
+    const struct want other =
+        want(WANT_SET, RECIPES "a0", "return { require('lib').n + 1 }");
+
+    IS(answer(send_as(2, other))->code, 0);
+    OK(message_has(send_as(3, put), "no longer load: a0"));
+    end();
+}
+
 int main(void)
 {
     TEST(a_library_in_use_cannot_be_removed_in_any_way);
@@ -325,10 +368,12 @@ int main(void)
     TEST(a_copied_source_is_checked_and_bound);
     TEST(many_dependents_are_checked_over_several_turns);
     TEST(an_attempt_does_not_examine_the_dependents_of_earlier_attempts);
+    TEST(the_last_attempt_does_not_read_the_sources_of_all_dependents);
     TEST(a_source_that_is_slow_to_compile_is_loaded_once_in_each_attempt);
     TEST(a_slow_source_is_checked_again_after_its_library_has_changed);
     TEST(a_migration_loads_the_replaced_sources_over_several_turns);
     TEST(a_rollback_of_many_recipes_examines_their_migration_once);
     TEST(a_put_that_arrived_out_of_order_does_not_load_all_dependents_at_once);
+    TEST(a_dependent_that_is_replaced_between_two_attempts_is_loaded_again);
     return tap_done();
 }

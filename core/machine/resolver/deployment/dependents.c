@@ -23,6 +23,7 @@ enum {
 struct dependents {
     struct kv_overlay pairs;   /* keys: library, '/', dependent */
     struct kv_overlay results; /* of requests that were put off: see result_key() */
+    struct kv_overlay written; /* for each source that has changed meanwhile: the zxid */
     struct buf scanned;        /* the last recipe that was added while the index is built */
     bool complete;
     size_t complete_bytes;
@@ -60,6 +61,7 @@ void dependents_forget(struct resolver *r)
     if (d == NULL) return;
     kv_overlay_fini(&d->pairs);
     kv_overlay_fini(&d->results);
+    kv_overlay_fini(&d->written);
     buf_fini(&d->scanned);
     free(d);
     r->deployments->dependents = NULL;
@@ -69,14 +71,16 @@ static struct dependents *dependents_of(struct resolver *r)
 {
     const struct dependents *d = r->deployments->dependents;
 
-    if (d != NULL && (d->complete ? d->pairs.bytes : 0) + d->results.bytes >
-                         d->complete_bytes + STALE_BYTES_MAX) {
+    if (d != NULL &&
+        (d->complete ? d->pairs.bytes : 0) + d->results.bytes + d->written.bytes >
+            d->complete_bytes + STALE_BYTES_MAX) {
         dependents_forget(r);
     }
     if (r->deployments->dependents == NULL) {
         r->deployments->dependents = mem_zalloc(sizeof *r->deployments->dependents);
         kv_overlay_init(&r->deployments->dependents->pairs, NULL, r->seed);
         kv_overlay_init(&r->deployments->dependents->results, NULL, r->seed);
+        kv_overlay_init(&r->deployments->dependents->written, NULL, r->seed);
     }
     return r->deployments->dependents;
 }
@@ -224,12 +228,30 @@ static void result_key(struct buf *key, const struct dependents *d, struct bytes
     buf_put_bytes_raw(key, name);
 }
 
+void dependents_follow(struct resolver *r, struct bytes ops)
+{
+    struct dependents *d = r->deployments->dependents;
+    struct reader reader = reader_of(ops);
+    uint8_t room[KV_ID_KEY_BYTES];
+    struct op op;
+
+    if (d == NULL || r->tally.internal_zxid != r->zxid) return;
+    while (reader_left(&reader) > 0 && op_decode_valid(&reader, &op) == 0) {
+        const struct bytes name = script_name_of(SCRIPT_DIRECTORY, op.path);
+
+        if (name.ptr != NULL) kv_put(&d->written, name, kv_id_key(room, 'z', r->zxid), 0);
+    }
+}
+
+/* The node's mzxid would do as well, but reading it loads the whole source. */
 static uint64_t fingerprint_add(struct resolver *r, struct bytes name, uint64_t hash)
 {
-    struct node n;
+    struct bytes zxid;
 
-    return hash_u64(
-        script_node_read(&r->pending.view, SCRIPT_DIRECTORY, name, &n) ? n.mzxid : 0, hash);
+    return hash_bytes(kv_get(&r->deployments->dependents->written.view, name, &zxid)
+                          ? zxid
+                          : BYTES_LIT(""),
+                      hash);
 }
 
 /* Changes when another request replaces the recipe or one of its libraries. */
@@ -481,9 +503,9 @@ static int candidate_update(struct update *u, struct bytes name, struct buf *key
 {
     struct loaded l = { 0 };
 
-    if (!is_stored(u, name)) return 0;
     result_key(key, u->d, name);
     if (!result_find(u, buf_bytes(key), name, &l)) {
+        if (!is_stored(u, name)) return 0;
         if (is_out_of_time(u->r)) return ERR_PENDING;
         result_compute(u, buf_bytes(key), name);
         CHECK(result_find(u, buf_bytes(key), name, &l));
@@ -497,7 +519,7 @@ static int candidate_update(struct update *u, struct bytes name, struct buf *key
     return 0;
 }
 
-/* Examining a result reads all its libraries, and every attempt would repeat that. So the
+/* Examining a result visits all its libraries, and every attempt would repeat that. So the
  * candidates are loaded first, up to one that is broken. False: the request is put off. */
 static bool candidates_load(struct update *u, struct kv_overlay *candidates)
 {

@@ -37,6 +37,9 @@ bool dependents_add_libraries(struct resolver *r, struct bytes name,
 /* Call after dependents_update(), unless the request is put off. Discards its results. */
 void dependents_end(struct resolver *r);
 
+/* Call after these ops were committed. Outdates the results for the sources that they change. */
+void dependents_follow(struct resolver *r, struct bytes ops);
+
 /* Discards the index, for example because sources have changed without dependents_update(). */
 void dependents_forget(struct resolver *r);
 

@@ -279,8 +279,8 @@ static int needs_migration(struct resolver *r, struct bytes name, bool *needs,
     uint64_t from = data_version_read(v, name);
 
     *needs = false;
+    if (newest == (from == 0 ? 1 : from)) return 0;
     if (script_node_data(v, SCRIPT_DIRECTORY, name).ptr == NULL) return 0;
-    if (from == 0 && newest == 1) return 0;
     if (from == 0 && !may_have_data(&r->pending.view, name)) {
         data_version_put(&r->tx, name, newest);
         return 0;

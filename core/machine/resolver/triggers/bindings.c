@@ -6,8 +6,8 @@
  * transaction it reloads only the recipes whose nodes were written.
  *
  * A recursive delete removes a source and leaves its bindings, which must then neither run nor
- * count. Only a read of the whole source shows that it exists. A new leader therefore reads up to
- * SOURCE_BYTES_MAX of sources, and each of the others when it first needs the answer. */
+ * count. Only a read of the whole source shows that it exists. A load or a reload therefore reads
+ * up to SOURCE_BYTES_MAX of sources, and each of the others when it first needs the answer. */
 #include <stdlib.h>
 
 #include "core/base/errors.h"
@@ -303,18 +303,18 @@ bool bindings_load_some(struct resolver *r)
 }
 
 /* The pending state has the whole transaction, so one reload of a recipe covers all its ops. */
-static void follow_write(struct resolver *r, struct bytes path, struct kv_overlay *reloaded)
+static void follow_write(struct resolver *r, struct bytes path, struct kv_overlay *reloaded,
+                         size_t *bytes_read)
 {
     const struct bytes parent = path_parent(path), name = path_name(path);
     struct bytes unused;
-    size_t bytes_read = 0;
 
     if (bytes_equal(parent, BYTES_LIT(SCRIPT_EVENTS)) ||
         bytes_equal(parent, BYTES_LIT(SCRIPT_DIRECTORY))) {
         if (kv_get(&reloaded->view, name, &unused)) return;
         kv_put(reloaded, name, BYTES_LIT(""), 0);
         triggers_remove(r, name);
-        recipe_load(r, name, &bytes_read);
+        recipe_load(r, name, bytes_read);
         timer_queues_recipe_changed(r, name);
     } else if (bytes_begin_with(parent, BYTES_LIT(LATER_DIRECTORY "/"))) {
         timer_queue_changed(r, path_name(parent));
@@ -326,6 +326,7 @@ void bindings_follow(struct resolver *r, struct bytes ops)
     const struct bytes reserved = BYTES_LIT("/tidelock/");
     struct reader reader = reader_of(ops);
     struct kv_overlay reloaded;
+    size_t bytes_read = 0;
     struct op op;
 
     if (r->tally.internal_zxid != r->zxid) return; /* almost every transaction ends here */
@@ -333,7 +334,8 @@ void bindings_follow(struct resolver *r, struct bytes ops)
     while (reader_left(&reader) > 0 && op_decode(&reader, &op) == 0) {
         const bool writes = op.kind == OP_CREATE || op.kind == OP_SET || op.kind == OP_DELETE;
 
-        if (writes && bytes_begin_with(op.path, reserved)) follow_write(r, op.path, &reloaded);
+        if (writes && bytes_begin_with(op.path, reserved))
+            follow_write(r, op.path, &reloaded, &bytes_read);
     }
     kv_overlay_fini(&reloaded);
 }
