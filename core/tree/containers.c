@@ -21,7 +21,10 @@ static bool ensure_directory(struct tx *t, struct bytes path, enum node_life lif
 static void record_create(struct tx *t, struct bytes paths)
 {
     const struct bytes directory = BYTES_LIT(TREE_EMPTIED);
-    struct op op = { .kind = OP_CREATE, .data = paths, .life = NODE_TTL, .life_ms = 1 };
+    struct op op = { .kind = OP_CREATE,
+                     .data = paths,
+                     .life = NODE_TTL,
+                     .life_ms = t->resumes_cleanup ? CONTAINER_STEP_PAUSE_MS : 1 };
     char path[sizeof TREE_EMPTIED + 48];
     struct node n;
 
@@ -81,7 +84,8 @@ struct cleanup {
 /* A resumed cleanup is no longer atomic, so it takes small steps that delay no other request. */
 static bool step_is_full(const struct tx *t, const struct cleanup *c)
 {
-    return c->deleted >= CONTAINERS_STEP_MAX || tx_step_is_full(t);
+    return c->deleted >= CONTAINERS_STEP_MAX ||
+           c->deleted_path_bytes >= CONTAINER_STEP_PATHS_BYTES || tx_step_is_full(t);
 }
 
 /* The deletion may empty the parent, which must still fit into a record. */

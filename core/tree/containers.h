@@ -2,7 +2,7 @@
  *
  * One deletion can empty a chain of 2,000 containers, so the chains may not fit into the
  * transaction. The containers at which tx_finish() had to stop are then listed in a record: a node
- * in TREE_EMPTIED whose TTL expires at once. The transaction that deletes the record continues
+ * in TREE_EMPTIED with a very short TTL. The transaction that deletes the record continues
  * with them. The record is part of the tree, so it survives a leader change or a restore. A leader
  * of release 0.3.0 deletes it like any TTL node, and leaves the containers. Pure. */
 #ifndef CORE_TREE_CONTAINERS_H
@@ -16,7 +16,10 @@ enum {
     CONTAINERS_MAX = SUBTREE_NODES_MAX, /* that one tx_finish() deletes */
     CONTAINERS_STEP_MAX = 256,          /* the same, when it continues from a record */
     CONTAINER_PATHS_BYTES = 512
-                            << 10,  /* at which it stops: long paths are slow to delete */
+                            << 10, /* at which it stops: long paths are slow to delete */
+    CONTAINER_STEP_PATHS_BYTES = 96 << 10, /* the same, when it continues from a record */
+    CONTAINER_STEP_PAUSE_MS =
+        15, /* after such a step, so that no server is busy with them */
     CONTAINER_RECORDS_BYTES = 1024, /* what the records take besides the paths */
 };
 

@@ -121,6 +121,24 @@ static void a_cleanup_that_was_too_large_continues_in_small_steps(void)
     end();
 }
 
+static void a_cleanup_of_long_paths_takes_smaller_steps_and_pauses_between_them(void)
+{
+    static char leaves[CHAINS][PATH_BYTES_MAX];
+
+    begin_guarded();
+    create_chains(leaves);
+    pass(SESSION_MS);
+    const uint64_t before = g.resolver->tally.nodes;
+
+    pass(10);
+    const uint64_t after = g.resolver->tally.nodes;
+
+    OK(after < before && before - after < CONTAINERS_STEP_MAX * 3 / 4);
+    pass(10);
+    IS(g.resolver->tally.nodes, after);
+    end();
+}
+
 static void a_delete_succeeds_however_many_containers_it_empties(void)
 {
     static char leaves[CHAINS][PATH_BYTES_MAX];
@@ -406,6 +424,7 @@ int main(void)
     TEST(containers_that_do_not_fit_are_deleted_by_the_next_leader);
     TEST(the_first_step_of_a_cleanup_is_limited_by_its_paths);
     TEST(a_cleanup_that_was_too_large_continues_in_small_steps);
+    TEST(a_cleanup_of_long_paths_takes_smaller_steps_and_pauses_between_them);
     TEST(a_delete_succeeds_however_many_containers_it_empties);
     TEST(a_damaged_record_of_containers_is_dropped);
     TEST(nodes_below_a_large_parent_go_in_affordable_steps);
