@@ -273,6 +273,35 @@ static void a_costly_call_pauses_its_user_only_while_another_is_active(void)
     end();
 }
 
+static void ignore_slow(struct work_clock *clock, const struct guarded_work *w,
+                        uint32_t cpu_ms)
+{
+    (void) clock, (void) w, (void) cpu_ms;
+}
+
+static struct work_clock cpu_clock = { .slow = ignore_slow };
+
+static void run_slowly(struct scripts *s, const struct script_call *call, struct tx *tx,
+                       struct script_result *out)
+{
+    cpu_clock.cpu_ms += 60;
+    rig_run_script(s, call, tx, out);
+}
+
+static void a_slow_call_pauses_its_user_for_its_time_whatever_its_fuel(void)
+{
+    static struct quarantine quarantine = { .clock = &cpu_clock };
+
+    begin_paced();
+    OK(!is_paused(OTHER));
+    g.resolver->quarantine = &quarantine;
+    g.scripts.run = run_slowly;
+    rig_call(&g, (struct rig_id){ 0 }, "any.echo", "1");
+    rig_pass(&g, 120);
+    OK(is_paused(PRINCIPAL_ANYBODY));
+    end();
+}
+
 static void large_writes_and_large_results_pause_their_user(void)
 {
     static char large[900000];
@@ -373,6 +402,7 @@ int main(void)
     TEST(a_call_resent_too_often_answers_its_oldest_copy);
     TEST(a_mass_wake_up_does_not_delay_another_users_call);
     TEST(a_costly_call_pauses_its_user_only_while_another_is_active);
+    TEST(a_slow_call_pauses_its_user_for_its_time_whatever_its_fuel);
     TEST(large_writes_and_large_results_pause_their_user);
     TEST(woken_calls_pause_and_another_users_call_passes_them);
     TEST(waking_calls_counts_as_work_of_the_writer);
