@@ -88,18 +88,25 @@ static void forget_old(struct learner *l, uint64_t chosen)
 
 void learner_advance(struct learner *l, struct acceptor *a, struct paxos_output *out)
 {
-    while (out->chosen_count < WINDOW_MAX) {
+    for (;;) {
         const struct learned *kept = place_of(l, a->chosen + 1);
+        const bool has_voted = leader_says_chosen(l, a) || quorum_has_voted(l, a);
 
-        if (leader_says_chosen(l, a) || quorum_has_voted(l, a)) {
-            acceptor_advance(a, out);
-        } else if (kept->slot == a->chosen + 1) {
-            acceptor_learn(a, &kept->proposal, out);
-        } else {
+        if (!has_voted && kept->slot != a->chosen + 1) {
+            l->is_stepping = false;
             break;
         }
+        if (out->chosen_count >= (l->is_stepping ? 1 : WINDOW_MAX)) break;
+        if (has_voted) acceptor_advance(a, out);
+        else acceptor_learn(a, &kept->proposal, out);
     }
     forget_old(l, a->chosen);
+}
+
+void learner_advance_stepwise(struct learner *l, struct acceptor *a, struct paxos_output *out)
+{
+    l->is_stepping = true;
+    learner_advance(l, a, out);
 }
 
 static void keep(struct learner *l, uint64_t slot, const struct proposal *proposal)
@@ -120,12 +127,9 @@ void learner_take(struct learner *l, struct acceptor *a, const struct paxos_mess
     if (place_of(l, m->slot)->slot == m->slot) return; /* told before */
     keep(l, m->slot, &m->vote.proposal);
     if (m->yes && m->slot > l->series_end) l->series_end = m->slot;
-    learner_advance(l, a, out);
-
-    const bool whole = l->series_end != 0 && l->series_end <= a->chosen;
-
+    learner_advance_stepwise(l, a, out);
     l->wait_ms = LEARN_WAIT_MS;
-    l->due_ms = whole ? now_ms : now_ms + LEARN_WAIT_MS;
+    l->due_ms = now_ms + LEARN_WAIT_MS;
 }
 
 /* The next that speaks of a chosen slot is asked instead. */
@@ -138,7 +142,10 @@ static void give_up(struct learner *l)
 void learner_ask(struct learner *l, const struct acceptor *a, uint64_t now_ms,
                  struct paxos_output *out)
 {
-    if (l->known <= a->chosen || l->source == 0 || now_ms < l->due_ms) return;
+    const bool has_series = l->series_end != 0 && l->series_end <= a->chosen;
+
+    if (l->known <= a->chosen || l->source == 0 || l->is_stepping) return;
+    if (now_ms < l->due_ms && !has_series) return;
     if (l->wait_ms >= LEARN_WAIT_MS_MAX) {
         give_up(l);
         return;

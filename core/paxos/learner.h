@@ -9,6 +9,9 @@
  * LEARNs may come in any order: those within a window above the prefix are kept until it
  * is their turn.  What is kept is chosen, so it never becomes wrong, only old.
  *
+ * A LEARN or a snapshot may fill a gap before a whole window of slots, and applying them all could
+ * take seconds.  The prefix then moves by one slot in each step, until it can move no further.
+ *
  * Requests are paced: a series of LEARNs on its way must not be asked for again while it
  * still arrives, and an answer that is slow must not be asked for ever more often.  Who
  * never answers (paused, cut off in silence) is given up: the next that speaks of a chosen
@@ -33,6 +36,7 @@ struct learner {
         uint64_t slot;
         uint32_t configuration;
     } voted;
+    bool is_stepping; /* a gap was filled, and the prefix may be able to move further */
     uint32_t ahead_count;
     struct learned { /* slot s lives at s % WINDOW_MAX; holds a reference */
         uint64_t slot; /* 0 = nothing is kept here */
@@ -54,6 +58,9 @@ void learner_take_voted(struct learner *l, const struct paxos_message *m);
 
 /* Moves the chosen prefix as far as the leader's word for own votes, and LEARNs, reach. */
 void learner_advance(struct learner *l, struct acceptor *a, struct paxos_output *out);
+
+/* The same after a gap was filled. */
+void learner_advance_stepwise(struct learner *l, struct acceptor *a, struct paxos_output *out);
 
 /* A LEARN: ignored when it is of no slot of the window above the prefix. */
 void learner_take(struct learner *l, struct acceptor *a, const struct paxos_message *m,

@@ -142,6 +142,12 @@ bool paxos_can_change(const struct paxos *p)
     return paxos_can_propose(p) && !proposer_has_open(&p->proposer, &p->acceptor);
 }
 
+/* The same roles that take a LEARN. */
+bool paxos_can_advance(const struct paxos *p)
+{
+    return p->learner.is_stepping && !paxos_reigns(p) && p->leave.slot == 0;
+}
+
 bool paxos_leaving(const struct paxos *p)
 {
     return p->leave.on;

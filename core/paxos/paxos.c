@@ -187,7 +187,7 @@ static void on_installed(struct paxos *p, const struct paxos_input *in,
 {
     reign_end(p);
     acceptor_install(&p->acceptor, in->run, &in->members, out);
-    learner_advance(&p->learner, &p->acceptor, out);
+    learner_advance_stepwise(&p->learner, &p->acceptor, out);
 }
 
 static void on_input(struct paxos *p, const struct paxos_input *in,
@@ -227,6 +227,10 @@ static void on_input(struct paxos *p, const struct paxos_input *in,
         return;
     case PAXOS_IN_INSTALLED:
         on_installed(p, in, out);
+        return;
+    case PAXOS_IN_ADVANCE:
+        CHECK(paxos_can_advance(p));
+        learner_advance(&p->learner, &p->acceptor, out);
         return;
     }
 }

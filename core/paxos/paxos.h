@@ -108,6 +108,7 @@ enum paxos_input_kind {
                              that are expected from it may only be delayed */
     PAXOS_IN_PEER_READS,  /* node: a read there now waits for paxos_read_index(), without a
                              round; requires paxos_peer_confirms() */
+    PAXOS_IN_ADVANCE,     /* move the chosen prefix by one slot; requires paxos_can_advance() */
 };
 
 struct paxos_input {
@@ -227,6 +228,8 @@ bool paxos_peer_confirms(const struct paxos *p, uint32_t node, struct ballot pro
 uint64_t paxos_slot_next(const struct paxos *p);    /* LEADING: where a batch would go */
 /* When a tick would do anything: 0 = the next one. Any other input may make it sooner. */
 uint64_t paxos_due_ms(const struct paxos *p);
+/* More slots may be known as chosen, which the steps so far have left for later: learner.h. */
+bool paxos_can_advance(const struct paxos *p);
 bool paxos_can_propose(const struct paxos *p);      /* LEADING, the window has room, and no
                                                        hand-over goes on */
 /* True: PAXOS_IN_DURABLE would neither choose a slot nor announce a vote, so it can wait until

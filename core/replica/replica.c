@@ -440,6 +440,10 @@ static bool propose_next(struct replica *r)
 void replica_turn(struct replica *r, struct replica_time time)
 {
     if (!enter(r, time)) return;
+    if (paxos_can_advance(r->paxos)) {
+        replica_step(r, &(struct paxos_input){ .kind = PAXOS_IN_ADVANCE });
+        if (r->stopped) return;
+    }
     if (r->reign.round == 0 && paxos_role(r->paxos) == PAXOS_LEADING) reign_open(r);
     catch_up_turn(r);
     mirror_leases_turn(r);
@@ -465,6 +469,7 @@ bool replica_again(const struct replica *r)
 {
     if (r->stopped) return false;
     if (snapshots_again(&r->snapshots) || catch_up_again(r)) return true;
+    if (paxos_can_advance(r->paxos)) return true;
     return resolves(r) && (resolver_is_tired(r->resolver) || writes_again(r) ||
                            resolver_prefetch_subtrees(r->resolver));
 }

@@ -175,6 +175,7 @@ static void step_once(struct server *n, struct paxos_input *in)
     release(n);
     for (uint32_t i = 0; i < CANDIDATES; i++)
         judge_read_index(&world->servers[i].paxos);
+    if (paxos_can_advance(&n->paxos)) step_once(n, &(struct paxos_input){ .kind = PAXOS_IN_ADVANCE });
 }
 
 static bool sync_all(struct server *n)

@@ -132,6 +132,7 @@ static void step(struct net *n, uint32_t id, struct paxos_input in)
     if (out->round_confirmed > 0) net_judge_reads(n, id, out->round_confirmed);
     if (out->role_changed) s->reads_count = 0;
     if (out->serve.to != 0) serve(n, id, out->serve.to, out->serve.slot_first);
+    if (paxos_can_advance(s->paxos)) step(n, id, (struct paxos_input){ .kind = PAXOS_IN_ADVANCE });
 }
 
 static void deliver(struct net *n, const struct net_packet *packet)

@@ -182,6 +182,16 @@ static void learn_from(uint32_t from, uint64_t slot, uint64_t chosen, bool last)
                   });
 }
 
+/* Exactly so many slots were left for later steps. */
+static void advance(uint32_t slots)
+{
+    for (; paxos_can_advance(p); slots--) {
+        step((struct paxos_input){ .kind = PAXOS_IN_ADVANCE });
+        IS(out.chosen_count, 1);
+    }
+    IS(slots, 0);
+}
+
 static void missing_slots_are_asked_for_at_a_pace(void)
 {
     fresh(THREE);
@@ -196,7 +206,9 @@ static void missing_slots_are_asked_for_at_a_pace(void)
     learn_from(2, 3, 5, false);
     IS(out.chosen_count, 0); /* not the next */
     learn_from(2, 2, 5, true);
-    IS(out.chosen_count, 2);
+    IS(out.chosen_count, 1);
+    OK(sent(PAXOS_LEARN_REQUEST) == NULL); /* it has slot 3 */
+    advance(1);
     IS(sent(PAXOS_LEARN_REQUEST)->message.slot, 4); /* that was the last: ask on */
     tick(20);
     IS(sent(PAXOS_LEARN_REQUEST)->message.slot, 4); /* lost: ask again */
@@ -214,10 +226,10 @@ static void learned_slots_may_come_in_any_order(void)
     learn_from(2, 2, 9, false);
     IS(out.chosen_count + out.sends_count, 0); /* the end came, the rest is on its way */
     learn_from(2, 1, 9, false);
-    IS(out.chosen_count, 4);
-    IS(out.writes_count, 4);
-    IS(out.writes[3].vote.slot, 4);
-    IS(out.writes[3].chosen, 4);
+    advance(3);
+    IS(out.writes_count, 1);
+    IS(out.writes[0].vote.slot, 4);
+    IS(out.writes[0].chosen, 4);
     IS(sent(PAXOS_LEARN_REQUEST)->message.slot, 5);
 }
 
@@ -229,10 +241,10 @@ static void slots_beyond_the_window_are_not_kept(void)
     for (uint32_t slot = 3; slot <= WINDOW_MAX; slot++)
         learn_from(2, slot, 99, false);
     learn_from(2, 1, 99, false);
-    IS(out.chosen_count, WINDOW_MAX);
+    advance(WINDOW_MAX - 1);
     learn_from(2, WINDOW_MAX + 2, 99, false);
     learn_from(2, WINDOW_MAX + 1, 99, false);
-    IS(out.chosen_count, 2);
+    advance(1);
 }
 
 /* What is kept may become known on the leader's word before its turn. */

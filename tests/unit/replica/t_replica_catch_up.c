@@ -64,6 +64,32 @@ static void a_catch_up_answer_is_bounded_in_bytes(void)
     end();
 }
 
+static void the_slots_behind_a_filled_gap_are_applied_one_in_each_turn(void)
+{
+    enum { BEHIND = WINDOW_MAX / 2 };
+
+    begin(3);
+    t->cut = node_bit(3);
+    trio_mark(t, 1);
+    trio_settle(t);
+    t->cut = 0;
+    hold(1, LEARN);
+    for (uint32_t i = 0; i < BEHIND; i++) {
+        trio_mark(t, 1);
+        trio_settle(t);
+    }
+    trio_pass(t, TICK_MS);
+    OK(trio_deliver(t, 1, 3, LEARN));
+    IS(trio_marks(t, 3), 1);
+    for (uint32_t i = 0; i < BEHIND && replica_again(trio_replica(t, 3)); i++) {
+        trio_turn(t, 3);
+        IS(trio_marks(t, 3), 2 + i);
+    }
+    IS(trio_marks(t, 3), 1 + BEHIND);
+    OK(!replica_again(trio_replica(t, 3)));
+    end();
+}
+
 /* --- snapshots --- */
 
 /* The third replica lacks slots that no log has any more. */
@@ -222,6 +248,7 @@ int main(void)
 {
     TEST(a_catch_up_answer_is_bounded_in_slots_and_says_its_end);
     TEST(a_catch_up_answer_is_bounded_in_bytes);
+    TEST(the_slots_behind_a_filled_gap_are_applied_one_in_each_turn);
     TEST(a_slot_that_the_log_no_longer_has_comes_as_a_snapshot);
     TEST(what_was_asked_before_a_snapshot_is_never_sent_again);
     TEST(what_is_asked_after_a_snapshot_goes_to_the_same_reign);
