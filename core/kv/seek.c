@@ -44,36 +44,67 @@ static struct kv_entry *own_next(struct kv_overlay *o, struct bytes prefix,
     return e != NULL && bytes_begin_with(entry_key(e), prefix) ? e : NULL;
 }
 
-static bool below_seek(struct kv_overlay *o, struct bytes prefix, struct bytes from,
-                       enum kv_direction direction, struct buf *key)
+enum merge_end { MERGE_FOUND = 1, MERGE_NONE, MERGE_NONE_WITHIN /* up to and with the limit */ };
+
+static bool is_beyond(struct bytes key, struct bytes limit, enum kv_direction direction)
 {
-    buf_clear(key);
-    return o->below != NULL && kv_seek(o->below, prefix, from, direction, key);
+    if (limit.ptr == NULL) return false;
+    return direction == KV_FORWARD ? bytes_cmp(key, limit) > 0 : bytes_cmp(key, limit) < 0;
 }
 
-/* `key` holds the nearest key from below until an own one turns out to be nearer. cmp < 0:
- * the own one is. */
+/* What is asked for together stands in one family; a walk of the whole state does not. */
+static bool is_remembered(const struct kv_overlay *o, struct bytes prefix)
+{
+    return o->gaps != NULL && gaps_family(prefix) > 0;
+}
+
+static enum merge_end merge(struct kv_overlay *o, struct bytes prefix, struct bytes from,
+                            struct bytes limit, enum kv_direction direction, struct buf *key);
+
+static enum merge_end below_seek(struct kv_overlay *o, struct bytes prefix, struct bytes from,
+                                 struct bytes limit, enum kv_direction direction, struct buf *key)
+{
+    struct kv_overlay *lower = (struct kv_overlay *) o->below;
+
+    buf_clear(key);
+    if (o->below == NULL) return MERGE_NONE;
+    if (o->below->seek == overlay_seek && !is_remembered(lower, prefix))
+        return merge(lower, prefix, from, limit, direction, key);
+    return kv_seek(o->below, prefix, from, direction, key) ? MERGE_FOUND : MERGE_NONE;
+}
+
+/* `key` holds the nearest key from below until an own one turns out to be nearer. The layers below
+ * pass their deletions only up to the next own change, or a walk over keys that were deleted there
+ * and put again here would pass all the remaining ones at each step. A null `limit` is none. A key
+ * that is found may lie beyond it. */
+static enum merge_end merge(struct kv_overlay *o, struct bytes prefix, struct bytes from,
+                            struct bytes limit, enum kv_direction direction, struct buf *key)
+{
+    enum merge_end below = MERGE_NONE_WITHIN;
+
+    overlay_order(o, prefix);
+    for (;;) {
+        struct kv_entry *own = own_next(o, prefix, from, direction);
+        const bool is_near = own != NULL && !is_beyond(entry_key(own), limit, direction);
+
+        if (below == MERGE_NONE_WITHIN)
+            below = below_seek(o, prefix, from, is_near ? entry_key(own) : limit, direction, key);
+        if (own == NULL) return below;
+        if (below == MERGE_FOUND && is_beyond(entry_key(own), buf_bytes(key), direction)) return below;
+        if (!is_near && (below == MERGE_NONE_WITHIN || own->deleted)) return MERGE_NONE_WITHIN;
+        if (!own->deleted) {
+            buf_set(key, entry_key(own));
+            return MERGE_FOUND;
+        }
+        from = entry_key(own);
+        if (below == MERGE_FOUND && bytes_equal(from, buf_bytes(key))) below = MERGE_NONE_WITHIN;
+    }
+}
+
 static bool merged_seek(struct kv_overlay *o, struct bytes prefix, struct bytes from,
                         enum kv_direction direction, struct buf *key)
 {
-    overlay_order(o, prefix);
-
-    struct kv_entry *own = own_next(o, prefix, from, direction);
-    bool below = below_seek(o, prefix, from, direction, key);
-
-    while (own != NULL) {
-        int cmp = below ? bytes_cmp(entry_key(own), buf_bytes(key)) : -1;
-
-        if (direction == KV_BACKWARD && below) cmp = -cmp;
-        if (cmp > 0) return true;
-        if (!own->deleted) {
-            buf_set(key, entry_key(own));
-            return true;
-        }
-        if (cmp == 0) below = below_seek(o, prefix, entry_key(own), direction, key);
-        own = own_next(o, prefix, entry_key(own), direction);
-    }
-    return below;
+    return merge(o, prefix, from, (struct bytes){ 0 }, direction, key) == MERGE_FOUND;
 }
 
 /* -- Remembering ---------------------------------------------------------------------- */
@@ -202,12 +233,6 @@ static bool remembering_seek(struct kv_search *s, struct bytes from, struct buf 
     buf_clear(key);
     if (verdict == FOUND) buf_put_bytes_raw(key, buf_bytes(&end_ahead(s, gap)->key));
     return verdict == FOUND;
-}
-
-/* What is asked for together stands in one family; a walk of the whole state does not. */
-static bool is_remembered(const struct kv_overlay *o, struct bytes prefix)
-{
-    return o->gaps != NULL && gaps_family(prefix) > 0;
 }
 
 bool overlay_seek(struct kv_view *v, struct bytes prefix, struct bytes from,

@@ -171,6 +171,53 @@ static void many_keys_come_and_go(void)
     kv_overlay_check(&low);
 }
 
+static struct {
+    struct kv_view view;
+    uint64_t seeks;
+} counted;
+
+static bool counted_get(struct kv_view *v, struct bytes key, uint64_t hash, struct bytes *value)
+{
+    (void) v;
+    (void) hash;
+    return kv_get(&low.view, key, value);
+}
+
+static bool counted_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
+                         enum kv_direction direction, struct buf *key)
+{
+    (void) v;
+    counted.seeks++;
+    return kv_seek(&low.view, prefix, from, direction, key);
+}
+
+/* The top layer puts every tenth key again, and deletes the others once more. */
+static void a_walk_passes_the_deletions_of_a_lower_layer_once(void)
+{
+    enum { KEYS = 1000 };
+    struct kv_overlay middle, top;
+    char key[16];
+    int count = 0;
+
+    fresh();
+    counted.view = (struct kv_view){ .get = counted_get, .seek = counted_seek };
+    kv_overlay_init(&middle, &counted.view, seed);
+    kv_overlay_init(&top, &middle.view, seed);
+    for (int i = 0; i < KEYS; i++) {
+        snprintf(key, sizeof key, "p%04d", i);
+        put(&low, key, "");
+        drop(&middle, key);
+        if (i % 10 == 0) put(&top, key, "");
+        else drop(&top, key);
+    }
+    buf_clear(&found);
+    while (kv_next(&top.view, BYTES_LIT("p"), &found)) count++;
+    IS(count, KEYS / 10);
+    OK(counted.seeks < 3 * KEYS);
+    kv_overlay_fini(&top);
+    kv_overlay_fini(&middle);
+}
+
 int main(void)
 {
     seed = tap_seed(1);
@@ -178,6 +225,7 @@ int main(void)
     TEST(seek_goes_in_byte_order_over_both_layers);
     TEST(seek_names_a_key_of_both_layers_once);
     TEST(seek_skips_what_was_deleted);
+    TEST(a_walk_passes_the_deletions_of_a_lower_layer_once);
     TEST(seek_stays_within_its_prefix);
     TEST(first_and_last_include_the_prefix_itself);
     TEST(first_and_last_of_the_empty_prefix_are_of_all);
