@@ -70,6 +70,8 @@ void machine_fini(struct machine *m);
  * (docs/internals/benchmarks.md). */
 enum {
     TURN_FUEL_MAX = SCRIPT_FUEL_MAX / 4,
+    /* Ends a turn whose requests cost more than their fuel says: three ticks of the CPU clock. */
+    TURN_CPU_MS_MAX = 30,
     FUEL_OF_A_US = 100, /* what reads below the cache take of it */
 };
 

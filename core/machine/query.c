@@ -26,12 +26,12 @@ void queries_fini(struct queries *q)
 
 void queries_turn(struct queries *q)
 {
-    q->fuel = 0;
+    q->fuel = q->cpu_ms = 0;
 }
 
 bool queries_are_tired(const struct queries *q)
 {
-    return q->fuel >= TURN_FUEL_MAX;
+    return q->fuel >= TURN_FUEL_MAX || q->cpu_ms >= TURN_CPU_MS_MAX;
 }
 
 static void refuse(struct queries *q, struct result *result, int code, struct bytes detail)

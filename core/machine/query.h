@@ -35,6 +35,7 @@ struct queries {             /* work space, and what this turn has spent */
     struct script_result out;
     struct buf message;
     uint64_t fuel;
+    uint64_t cpu_ms; /* the caller adds it, for the costs that fuel misses */
     uint64_t work; /* of the run at hand, such as compiling: tx.work */
 };
 

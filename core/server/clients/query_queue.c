@@ -79,10 +79,13 @@ static bool run(struct job *j)
 {
     struct buf *out = reply_begin(j);
     const size_t before = out->len;
-    const struct queries *queries = driver_queries(j->conn->service->driver);
+    struct queries *queries = driver_queries(j->conn->service->driver);
+    const struct quarantine *q = driver_quarantine(j->conn->service->driver);
+    const uint32_t began_cpu_ms = quarantine_cpu_ms(q);
     const uint64_t fuel = queries->fuel;
     const bool done = answer_unless_quarantined(j, out);
 
+    queries->cpu_ms += quarantine_cpu_ms(q) - began_cpu_ms;
     load_charge_read(j, out->len - before, queries->fuel - fuel);
     if (!done) {
         j->tries++;

@@ -4,7 +4,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import PATIENT, begin, refusal, rule, run, same, wait_for  # noqa: E402
+from tidelock import PATIENT, begin, pack, refusal, rule, run, same, wait_for  # noqa: E402
 
 begin(120)
 RECIPES = "/tidelock/recipes/"
@@ -46,6 +46,23 @@ def a_former_leader_explains_with_the_newest_children():
         for count in 1, 2, 3:
             c.call("create", "/b/%d" % count, b"", parents=True)
             same(would_drop(c, "/b"), 1 + count)
+
+
+@rule
+def explanations_that_load_many_triggers_take_turns_with_other_work():
+    source = "return { on = { { path = '/%s/%d', react = '_f' } }, _f = function() end }"
+    follower = (cluster.leader() + 1) % 3
+    with cluster.root(cluster.leader()) as c:
+        for i in range(1000):
+            c.call("create", RECIPES + "r%d" % i, source % ("x" * 900, i))
+    cluster.wait_current()
+    with cluster.root(follower) as c:
+        c.send_raw(b"".join(pack([0, 100 + i, "query", ["no.f", None, {"explain": True}]])
+                            for i in range(300)))
+        for i in range(300):
+            c.answer(100 + i)
+    cluster.servers[follower].end()
+    assert "event loop was slow" not in cluster.servers[follower].text()
 
 
 run(cluster.log_tails)

@@ -32,8 +32,6 @@ enum {
      * changed as a whole, as a part of a turn's SCRIPT_FUEL_MAX. */
     ENDING_FUEL = 2000,
     CALL_VISIT_FUEL = 2, /* for each waiting call that a search passes */
-    /* Ends a turn whose requests cost more than their fuel says: three ticks of the CPU clock. */
-    TURN_CPU_MS_MAX = 30,
     /* Comparisons of paths with the patterns of triggers, for one transaction: near 40 ms. */
     MATCH_STEPS_MAX = 12000000,
 };
