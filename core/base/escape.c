@@ -29,6 +29,15 @@ static bool is_invisible(uint32_t c)
     return c == 0xa0 || c == 0x200b || c == 0x202f || c == 0x2060 || c == 0xfeff;
 }
 
+/* snprintf() is too slow for megabytes of such characters. */
+static void write_hex(char letter, uint32_t c, int digits, char out[ESCAPE_STEP_MAX])
+{
+    *out++ = '\\';
+    *out++ = letter;
+    while (digits-- > 0) *out++ = "0123456789abcdef"[c >> 4 * digits & 0xf];
+    *out = '\0';
+}
+
 static void write_byte(uint8_t byte, char out[ESCAPE_STEP_MAX])
 {
     if (byte == '\n' || byte == '\r' || byte == '\t') {
@@ -37,7 +46,7 @@ static void write_byte(uint8_t byte, char out[ESCAPE_STEP_MAX])
                  : byte == '\r' ? 'r'
                                 : 't');
     } else {
-        snprintf(out, ESCAPE_STEP_MAX, "\\x%02x", byte);
+        write_hex('x', byte, 2, out);
     }
 }
 
@@ -50,7 +59,7 @@ size_t escape_step(struct bytes text, char out[ESCAPE_STEP_MAX])
         memcpy(out, text.ptr, len);
         out[len] = '\0';
     } else if (len > 1) {
-        snprintf(out, ESCAPE_STEP_MAX, "\\u%04x", (unsigned) (uint16_t) c);
+        write_hex('u', c, 4, out);
     } else {
         write_byte(text.ptr[0], out);
     }

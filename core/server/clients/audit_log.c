@@ -15,6 +15,8 @@
 #include "core/tree/path.h"
 
 enum { SLOTS_A_TURN = 16, MARK_MS = 60000, SWEEP_MS = 1000, TARGET_BYTES_MAX = 256 };
+/* Of transactions and of lines. Beyond it, later iterations take the rest from the Paxos log. */
+enum { BYTES_A_TURN = 1 << 20 };
 
 /* --- formatting a line --- */
 
@@ -177,7 +179,7 @@ void audit_log_txn(struct service *s, const struct txn *t, uint64_t zxid)
 
     skip_unused_zxids(s);
     if (a->files == NULL || a->behind || zxid <= a->zxid) return;
-    if (zxid != a->zxid + 1) {
+    if (zxid != a->zxid + 1 || a->due.len >= BYTES_A_TURN) {
         a->behind = true;
         return;
     }
@@ -250,7 +252,8 @@ static void catch_up(struct service *s)
 
         tell_missing(a, before > a->zxid ? before : driver_zxid(s->driver));
     } else {
-        for (int i = 0; i < SLOTS_A_TURN && slot <= h->slot_last; i++) tell_slot(s, slot++);
+        for (int i = 0; i < SLOTS_A_TURN && slot <= h->slot_last && a->lines.len < BYTES_A_TURN; i++)
+            tell_slot(s, slot++);
     }
 }
 

@@ -63,6 +63,17 @@ def each_server_tells_of_a_write_at_any_of_them() -> None:
 
 
 @rule
+def transactions_beyond_the_budget_of_an_iteration_are_logged_later() -> None:
+    names = ["/large-%d" % i for i in range(12)]
+    with Connection(cluster.nodes[1]) as c:
+        for number in [c.send("create", name, bytes(700000)) for name in names]:
+            c.answer(number)
+    for node in cluster.nodes:
+        wait_for(lambda: set(names) <= paths(node), "server %d has logged them" % node)
+        same([t["path"] for t in lines(node) if t.get("path", "").startswith("/large-")], names)
+
+
+@rule
 def who_asked_is_named() -> None:
     with Connection("unix:" + data(1) + "/admin.sock") as root:
         root.call("upgrade", 2)
