@@ -175,6 +175,7 @@ void rocks_touch(struct rocks *r, struct bytes key)
 void rocks_touch_next(struct rocks *r, struct bytes prefix, struct bytes from,
                       uint64_t count)
 {
+    enum { TOUCHED_BYTES_MAX = 16 << 20 }; /* all users share the threads that prefetch */
     rocksdb_readoptions_t *reading = rocksdb_readoptions_create();
     struct buf end = { 0 };
     rocksdb_iterator_t *it;
@@ -183,7 +184,11 @@ void rocks_touch_next(struct rocks *r, struct bytes prefix, struct bytes from,
     rocksdb_readoptions_set_iterate_upper_bound(reading, (const char *) end.ptr, end.len);
     it = rocksdb_create_iterator(r->db, reading);
     rocksdb_iter_seek(it, (const char *) from.ptr, from.len);
-    while (count-- > 0 && rocksdb_iter_valid(it)) rocksdb_iter_next(it);
+    for (size_t bytes = 0, len; count-- > 0 && bytes < TOUCHED_BYTES_MAX && rocksdb_iter_valid(it);
+         bytes += len) {
+        (void) rocksdb_iter_value(it, &len);
+        rocksdb_iter_next(it);
+    }
     rocksdb_iter_destroy(it); /* what it could not read, the loop will meet */
     rocksdb_readoptions_destroy(reading);
     buf_fini(&end);

@@ -262,6 +262,7 @@ struct conn {
     uint64_t reviewed_zxid;
     uint64_t
         watch_rules; /* the permissions_compilation() that allows all its watches, or 0 */
+    struct user_load *watch_user; /* whose limit its watches count against; may be NULL */
     uint8_t address
         [CLIENT_ADDRESS_BYTES]; /* of the client, without its port; 0: on this machine */
     char name[64];              /* chosen by the client; usually program@host:pid */
@@ -303,6 +304,7 @@ struct service {
     uv_idle_t backlog; /* keeps the loop awake while work waits for a budget */
     struct read_budget reads;
     size_t prefetch_bytes; /* job_prefetch.c */
+    uint32_t page_prefetches; /* watches.c */
     struct open_queue opens;
     struct list deferred;                  /* of outs that contain only notifications */
     void (*on_conn_close)(struct conn *c); /* releases what higher modules hold for it */

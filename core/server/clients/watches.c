@@ -300,6 +300,9 @@ static void on_page(void *ctx, uint64_t owner, uint64_t id, uint64_t zxid, bool 
     s->page_nodes = 0;
 }
 
+/* A prefetch outlives its watch, so no user's limit counts it. Further pages are read directly. */
+enum { PAGE_PREFETCHES_MAX = 64 };
+
 /* One page on a slow disk, read by a thread before the loop reads it. */
 struct page_ahead {
     struct state_ahead ahead;
@@ -314,13 +317,16 @@ static void page_read(struct state_ahead *ahead, struct kv_view *disk)
     struct page_ahead *p = CONTAINER_OF(ahead, struct page_ahead, ahead);
     struct node n;
 
-    while (p->nodes-- > 0 && walk_next(&p->walk, disk, &n) == WALK_NODE) continue;
+    for (size_t bytes = 0; p->nodes-- > 0 && bytes < 16 * FEED_PAGE_BYTES; bytes += n.data.len) {
+        if (walk_next(&p->walk, disk, &n) != WALK_NODE) return;
+    }
 }
 
 static void page_is_read(struct state_ahead *ahead)
 {
     struct page_ahead *p = CONTAINER_OF(ahead, struct page_ahead, ahead);
 
+    p->service->page_prefetches--;
     feed_page_is_read(&p->service->feed, p->snapshot);
     walk_fini(&p->walk);
     free(p);
@@ -330,7 +336,8 @@ static bool on_ahead(void *ctx, uint64_t snapshot, const struct walk *walk, int 
 {
     struct service *s = ctx;
 
-    if (!driver_is_cold(s->driver)) return false;
+    if (!driver_is_cold(s->driver) || s->page_prefetches == PAGE_PREFETCHES_MAX) return false;
+    s->page_prefetches++;
     struct page_ahead *p = mem_alloc(sizeof *p);
     *p = (struct page_ahead){ .ahead = { .read = page_read, .done = page_is_read },
                               .service = s,
@@ -536,16 +543,22 @@ static bool arm_many(struct job *j)
     return !later;
 }
 
+/* All watches of a connection count against one user, also after a second `hello`. */
+static struct user_load *charged_user(struct conn *c)
+{
+    if (c->watch_user != c->load.user && watches_count(c) == 0) c->watch_user = c->load.user;
+    return c->watch_user;
+}
+
 uint64_t *watches_account(struct conn *c)
 {
-    return c->load.user == NULL ? NULL : &c->load.user->usage.used[SHARE_WATCHES];
+    return charged_user(c) == NULL ? NULL : &c->watch_user->usage.used[SHARE_WATCHES];
 }
 
 bool watches_admit(struct conn *c, uint64_t weight, char why[SHARE_WHY_MAX])
 {
-    return c->load.user == NULL ||
-           share_admit(&c->service->user_shares, &c->load.user->usage, SHARE_WATCHES,
-                       weight, why);
+    return charged_user(c) == NULL ||
+           share_admit(&c->service->user_shares, &c->watch_user->usage, SHARE_WATCHES, weight, why);
 }
 
 /* A request is rejected as a whole, because only then does its answer have a message. */
@@ -572,7 +585,7 @@ static bool reject_for_share(struct job *j)
 
 bool watches_arm(struct job *j)
 {
-    if (j->conn->load.user != NULL && reject_for_share(j)) return true;
+    if (charged_user(j->conn) != NULL && reject_for_share(j)) return true;
     return j->kind == JOB_WATCHES ? arm_one(j) : arm_many(j);
 }
 

@@ -118,6 +118,14 @@ def a_second_hello_moves_the_connection_to_its_new_user() -> None:
 
 
 @rule
+def a_second_hello_does_not_escape_the_limit_of_the_user_who_has_the_watches() -> None:
+    with cluster.connect("a") as client:
+        client.call("watch.many", [[i, "/work/%d" % i] for i in range(WATCHES)])
+        client.call("hello", 1, key=cluster.keys["b"])
+        rejected("user-watches-max", lambda: client.call("watch", "/work", WATCHES))
+
+
+@rule
 def watches_are_limited_across_connections_and_long_paths_count_more() -> None:
     with cluster.connect("a") as one, cluster.connect("a") as other:
         one.call("watch.many", [[i, "/work/%d" % i] for i in range(WATCHES - 2)])
