@@ -38,8 +38,10 @@ static const char *next_piece(lua_State *L, void *ctx, size_t *len)
     (void) L;
     *len = 0;
     if (p->rest.len == 0) return NULL;
-    if (p->cpu_us_max != 0) measure(p);
-    p->too_slow = p->too_slow || p->meter->cpu_us > allowed_us(p);
+    if (p->cpu_us_max != 0) {
+        measure(p);
+        p->too_slow = p->too_slow || p->meter->cpu_us > allowed_us(p);
+    }
     if (p->too_slow) return NULL;
     *len = p->rest.len < PIECE_BYTES ? p->rest.len : PIECE_BYTES;
     p->rest = bytes_of(piece + *len, p->rest.len - *len);
