@@ -122,6 +122,9 @@ def lists_leave_out_what_is_hidden_and_say_so() -> None:
         same([n["path"] for n in got["nodes"]], ["/apps", "/apps/web", "/apps/web/colour"])
         same(got.get("partial"), True)
         same("partial" in web.call("tree", "/apps/web/colour"), False)
+        # The answer must not tell whether a hidden node follows a hidden cursor.
+        same(web.call("tree", "/apps", after="/apps/web/secrets/zz").get("partial"), True)
+        same(web.call("children", "/apps/web", after="secrets").get("partial"), True)
         same(refusal(web, "get", "/apps/web/secrets/key"), "not_permitted")
         same(refusal(web, "query", "counter.get", {"path": "/apps/web/secrets"}), "not_permitted")
 

@@ -84,6 +84,12 @@ static struct names_page children_page(struct kv_view *view, const struct read_a
     if (limit > LIST_COUNT_MAX) limit = LIST_COUNT_MAX;
     buf_clear(names);
     buf_put_bytes_raw(&name, args->after);
+    /* A hidden cursor counts, or `partial` would let a client search for hidden names. */
+    if (name.len > 0 && page.filter.hidden.who != NULL) {
+        path_join(&next, args->path, args->after);
+        if (path_check_long(buf_bytes(&next)) != 0) page.filter.hidden.count++;
+        else (void) hidden_is(&page.filter.hidden, buf_bytes(&next), true);
+    }
     while (node_child_next(view, args->path, buf_bytes(&name), KV_FORWARD, &next)) {
         meter_add(c, METER_NAME_STEPS + args->path.len / WATCH_STEP_BYTES);
         page.more = page.count == limit || names->len >= CHILDREN_BYTES_AIM ||

@@ -78,6 +78,9 @@ static struct nodes_page tree_page(struct kv_view *view, const struct read_args 
 
     if (limit == 0 || limit > PAGE_NODES_MAX) limit = PAGE_NODES_MAX;
     buf_clear(nodes);
+    /* Otherwise `partial` would let a client search for hidden names with its cursor. */
+    if (args->after.len > 0 && hidden_is(&page.hidden, args->after, false))
+        page.hides_data = !path_is_reserved(args->after);
     tree_walk_init(&w, view, args->path, args->after);
     w.has_left = climbed_len > 0;
     if (w.has_left) w.path.len = climbed_len;
