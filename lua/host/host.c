@@ -134,8 +134,7 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
     run->tx = tx;
     run->call = call;
     run->out = out;
-    if (!host_name_is_legal(call->recipe) ||
-        !host_find_source(h, tx, call, &run->name, &source)) {
+    if (!host_find_source(h, tx, call, &run->name, &source)) {
         end_with_name(out, ERR_NO_RECIPE, call->recipe);
     } else if (call->describes) {
         host_run_describe(h, call, tx, source.text, out);
@@ -188,8 +187,7 @@ static bool host_has(struct scripts *scripts, struct tx *tx, uint32_t level, str
     struct recipe_source source;
 
     recipe_word_split(name, &call.recipe, &call.function);
-    if (!host_name_is_legal(call.recipe) ||
-        !host_find_source(h, tx, &call, &h->frames[0].run.name, &source)) return false;
+    if (!host_find_source(h, tx, &call, &h->frames[0].run.name, &source)) return false;
     if (call.function.ptr == NULL) return true;
     h->from.tx = tx;
     h->from.began = 0;

@@ -88,9 +88,9 @@ static bool find_in_tree(struct tx *t, struct bytes name, uint64_t began,
 bool host_find_source(struct lua_host *h, struct tx *t, const struct script_call *call,
                       struct buf *scratch, struct recipe_source *source)
 {
+    if (!host_name_is_legal(call->recipe)) return false;
     if (source_find(t, call, scratch, source)) return true;
-    return h->beside.find != NULL && host_name_is_legal(call->recipe) &&
-           h->beside.find(h->beside.ctx, call->recipe, &source->text);
+    return h->beside.find != NULL && h->beside.find(h->beside.ctx, call->recipe, &source->text);
 }
 
 /* The recipe's own node does not count as read: a waiting call is not woken by a new

@@ -233,6 +233,7 @@ static uint64_t slow_compile_fuel(const struct sandbox *s)
 static bool recipe_state_load(struct lua_host *h, struct recipe_state *s, struct bytes name,
                               struct bytes source, lua_CFunction loader)
 {
+    CHECK(name.len < sizeof s->name);
     memcpy(s->name, name.ptr, name.len);
     s->name[name.len] = '\0';
     buf_clear(&s->source);

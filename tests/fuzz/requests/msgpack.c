@@ -338,6 +338,28 @@ static void send_recipe(struct client *c, enum method method, struct bytes name,
     send_node(c, method, value_keep(&path), source);
 }
 
+/* No deployment checks a node further down, so only `tx:call` can keep it from running. */
+static void send_nested_recipe(struct client *c)
+{
+    struct buf name = { 0 }, params = { 0 };
+
+    buf_put_text(&name, "x/");
+    for (uint64_t i = value_near_limit(PATH_BYTES_MAX / 2); i > 0; i--) buf_put_u8(&name, 'x');
+    send_recipe(c, METHOD_CREATE, buf_bytes(&name), recipes_source());
+    buf_put_text(&name, ".run");
+    pack_array(&params, 2);
+    pack_cstr(&params, "probe.run");
+    pack_map(&params, 2);
+    pack_cstr(&params, "times");
+    pack_uint(&params, 1);
+    pack_cstr(&params, "instructions");
+    pack_array(&params, 1);
+    pack_array(&params, 2);
+    pack_cstr(&params, "call");
+    pack_str(&params, value_keep(&name));
+    msgpack_send(c, METHOD_CALL, &params);
+}
+
 static void send_any_recipe(struct client *c)
 {
     static const char *const names[] = { "triggers", "triggers", "probe", "lock" };
@@ -345,6 +367,7 @@ static void send_any_recipe(struct client *c)
     const struct bytes source = recipes_source();
 
     send_recipe(c, one_in(2) ? METHOD_CREATE : METHOD_SET, name, source);
+    if (one_in(4)) send_nested_recipe(c);
 }
 
 /* A lease needs a recursive watch in an enabled subtree, which random arguments rarely set up. */

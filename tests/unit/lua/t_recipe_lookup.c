@@ -1,0 +1,42 @@
+/* t_recipe_lookup.c -- which sources `tx:call` and `require` can load. */
+#include "tests/lib/recipes/recipe_bench.h"
+#include "tests/lib/tap.h"
+
+static struct recipe_bench b;
+
+static void begin(const char *source)
+{
+    bench_init(&b, (struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 50 });
+    bench_session_open(&b, 1);
+    bench_recipe_put(&b, "h", bytes_str(source));
+}
+
+static const char *call(void)
+{
+    return bench_text(&b, bench_call(&b, 1, "h.f", "{}"));
+}
+
+static void a_node_below_a_recipe_is_not_a_recipe(void)
+{
+    char name[903] = "x/";
+
+    memset(name + 2, 'L', 900);
+    begin("return { f = function(tx) return tx:call('x/' .. ('L'):rep(900) .. '.f') end }");
+    bench_recipe_put(&b, name, bytes_str("return { f = function() return 1 end }"));
+    OK(strstr(call(), "no_recipe") != NULL);
+    bench_fini(&b);
+}
+
+static void a_recipe_with_a_time_limit_can_require_a_built_in_recipe(void)
+{
+    begin("local c = require 'counter' return { f = function() return type(c.add) end }");
+    STR(call(), "\"function\"");
+    bench_fini(&b);
+}
+
+int main(void)
+{
+    TEST(a_recipe_with_a_time_limit_can_require_a_built_in_recipe);
+    TEST(a_node_below_a_recipe_is_not_a_recipe);
+    return tap_done();
+}
