@@ -215,6 +215,14 @@ static uint64_t drop_one(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint6
     return 0;
 }
 
+static bool is_unapplied(const struct kv_overlay *pending, uint64_t id, uint64_t seq)
+{
+    uint8_t room[RESULT_KEY_BYTES];
+    const struct bytes key = result_key(room, id, seq);
+
+    return kv_overlay_changes(pending, key, kv_hash(key, pending->view.seed));
+}
+
 /* Drops every result up to `ack`, and returns the bytes that it has read. The sequence numbers are
  * known, which avoids a seek. */
 static uint64_t drop_through(struct kv_overlay *o, uint64_t zxid, struct session *s,
@@ -231,11 +239,13 @@ static uint64_t drop_through(struct kv_overlay *o, uint64_t zxid, struct session
     if (s->ack < s->ack_high && ack >= s->ack_high) {
         kv_delete(o, kv_id_key(room, 'x', s->id), zxid);
     }
-    if (layer == SESSION_PENDING && s->ack_high < ack) {
-        if (reads) bytes += bytes_in_range(&o->view, s->id, s->ack_high, ack);
-        s->ack_high = ack;
+    while (s->ack_high < ack) {
+        const uint64_t seq = ++s->ack_high;
+
+        if (layer == SESSION_APPLIED || is_unapplied(o, s->id, seq))
+            bytes += drop_one(o, zxid, s->id, seq, reads);
+        else if (reads) bytes += bytes_in_range(&o->view, s->id, seq - 1, seq);
     }
-    while (s->ack_high < ack) bytes += drop_one(o, zxid, s->id, ++s->ack_high, reads);
     s->result_bytes = reads ? s->result_bytes - bytes : 0;
     s->ack = ack;
     return bytes;

@@ -108,8 +108,8 @@ uint64_t session_began(struct kv_view *v, uint64_t id, uint64_t seq);
 enum { SESSION_MARKER_BYTES = 1 + 8 };
 struct bytes session_marker(uint8_t room[SESSION_MARKER_BYTES], uint64_t zxid);
 
-/* The leader's pending state leaves acknowledged results for apply to delete. No lookup reaches
- * them, because each first compares its seq with `ack`. S2 and S3 hold only once that is applied. */
+/* The leader's pending state does not delete acknowledged results that lie below it, because apply
+ * will. No lookup reaches them, as each first compares its seq with `ack`. S2 and S3 hold after apply. */
 enum session_layer { SESSION_APPLIED = 1, SESSION_PENDING };
 
 /* Records that seq was resolved, with its result (ptr NULL: the call waits) and drops
