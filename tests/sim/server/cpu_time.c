@@ -42,7 +42,7 @@ struct scripts *cpu_time_scripts(struct server *n, struct scripts *counted)
 void cpu_time_begin(struct server *n)
 {
     n->cold.is_ahead = false;
-    n->work.began_us = n->cold.far.waited_us;
+    n->work.began_us = n->work.turn_began_us = n->cold.far.waited_us;
     n->work.spent_us = 0;
 }
 
@@ -59,6 +59,18 @@ void cpu_time_end(struct server *n, const char *what)
                what, n->id, took_us / 1000, waited_us / 1000);
     }
     if (took_us >= NOTICED_US) n->work.until_us = w->now_us + took_us;
+}
+
+void cpu_time_replica_turn(struct server *n)
+{
+    n->work.turn_began_us = n->cold.far.waited_us;
+    replica_turn(n->replica, node_time(n));
+}
+
+void cpu_time_batch_applied(struct server *n)
+{
+    n->work.began_us += n->cold.far.waited_us - n->work.turn_began_us;
+    n->work.turn_began_us = n->cold.far.waited_us;
 }
 
 void cpu_time_applied(struct server *n, const struct txn *t)

@@ -22,9 +22,10 @@ struct server;
 struct cpu_time_clock {
     struct scripts scripts; /* must be first */
     struct scripts *counted;
-    uint64_t began_us; /* the disk's total wait when the current work began */
-    uint64_t spent_us; /* the current work's time, excluding disk waits */
-    uint64_t until_us; /* the loop is busy until then */
+    uint64_t began_us;      /* the disk's total wait when the current work began */
+    uint64_t turn_began_us; /* the same for the replica's turn */
+    uint64_t spent_us;      /* the current work's time, excluding disk waits */
+    uint64_t until_us;      /* the loop is busy until then */
 };
 
 /* Call when the server starts. Returns the script host that the replica must use. */
@@ -33,6 +34,11 @@ struct scripts *cpu_time_scripts(struct server *n, struct scripts *counted);
 /* Call these around a loop iteration or a tick. */
 void cpu_time_begin(struct server *n);
 void cpu_time_end(struct server *n, const char *what);
+
+/* Runs replica_turn(), which may begin by applying a batch from an earlier peer message. The reads
+ * of that batch cost no time either, once cpu_time_batch_applied() has reported it. */
+void cpu_time_replica_turn(struct server *n);
+void cpu_time_batch_applied(struct server *n);
 
 /* Charges a batch that this server resolved. */
 void cpu_time_resolved(struct server *n, struct bytes batch);

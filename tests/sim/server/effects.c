@@ -170,6 +170,7 @@ static void io_applied(void *ctx, uint64_t slot, const struct proposal *p, bool 
     struct server *n = ctx;
 
     must_run(n);
+    cpu_time_batch_applied(n);
     checks_applied(n->world, n, slot, p, counted);
     front_applied(n, slot);
 }

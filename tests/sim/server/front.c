@@ -148,7 +148,7 @@ static void turn_with_clients(struct server *n)
     queries_turn(replica_queries(n->replica));
     for (int i = 0; i < ROUNDS_MAX; i++) {
         c->turn(c->ctx);
-        replica_turn(n->replica, node_time(n));
+        cpu_time_replica_turn(n);
         if (n->dying || !c->again(c->ctx) || replica_again(n->replica)) break;
     }
     if (n->dying) return;
@@ -165,7 +165,7 @@ bool front_listens(const struct server *n)
 void front_turn(struct server *n)
 {
     if (n->front == NULL) {
-        replica_turn(n->replica, node_time(n));
+        cpu_time_replica_turn(n);
     } else {
         turn_with_clients(n);
     }
