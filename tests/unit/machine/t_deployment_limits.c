@@ -258,6 +258,66 @@ static void a_request_may_count_an_owners_triggers_about_once_for_each_recipe(vo
     end();
 }
 
+/* One deployment makes `change` and starts a migration of pay_a, which runs until /fail or /end. */
+static void migrate_with(uint64_t team, const struct want *change, uint32_t count)
+{
+    struct want put[3] = { want(WANT_SET, SCRIPT_DIRECTORY "/pay_a",
+                                STAGED("", "") "return m") };
+
+    t.rounds_max = 1;
+    IS(write_node(WANT_SET, ACCESS_USERS "/pay", "allow own pay_* /"), 0);
+    memcpy(put + 1, change, count * sizeof *change);
+    STR(all_as_user(team, put, 1 + count), "");
+}
+
+static void what_a_failed_migration_would_restore_counts_for_the_owner(void)
+{
+    static struct user_shares shares = { .max = { [SHARE_BINDINGS] = 6 } };
+    const char *timers = "return { on = { { every = 60000, run = 'f' }, { every = 70000, "
+                         "run = 'f' }, { path = '/pay/x', react = 'f' } }, f = type }";
+
+    for (int removes = 0; removes <= 1; removes++) {
+        const uint64_t team = begin_with_team();
+        const struct want change[] = {
+            want(removes ? WANT_DELETE : WANT_SET, SCRIPT_DIRECTORY "/pay_b",
+                 removes ? NULL : OLD),
+            want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_c", TRIGGERED), /* causes a count */
+        };
+        const struct want more =
+            want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_d",
+                 "return { on = { { path = '/y', react = 'f' }, { path = '/z', react = 'f' "
+                 "} }, f = type }");
+
+        t.resolver->shares = &shares;
+        STR(as_user(team, want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_b", timers)), "");
+        migrate_with(team, change, 2);
+        HAS(as_user(team, more), "user pay is limited to 6");
+        finish_migration("pay_a", "/end");
+        STR(as_user(team, more), "");
+        t.resolver->shares = NULL;
+        end();
+    }
+}
+
+static void what_a_failed_migration_would_restore_counts_for_the_cluster(void)
+{
+    for (int removes = 0; removes <= 1; removes++) {
+        const uint64_t team = begin_with_team();
+        const struct want change = want(removes ? WANT_DELETE : WANT_SET,
+                                        SCRIPT_DIRECTORY "/pay_0", removes ? NULL : OLD);
+
+        for (int i = 0; i < EVENT_BINDINGS_MAX / 16; i++)
+            IS(put_source(formatted("pay_%d", i), with_triggers(16)), 0);
+        migrate_with(team, &change, 1);
+        IS(put_source("more", TRIGGERED), ERR_OVER_QUOTA);
+        trial_new_leader(&t);
+        IS(put_source("more", TRIGGERED), ERR_OVER_QUOTA);
+        finish_migration("pay_a", "/end");
+        IS(put_source("more", TRIGGERED), 0);
+        end();
+    }
+}
+
 int main(void)
 {
     TEST(a_rejected_change_of_a_library_names_ten_dependents_and_the_first_error);
@@ -270,5 +330,7 @@ int main(void)
     TEST(an_owners_triggers_count_together_and_may_always_shrink);
     TEST(a_put_that_cannot_exceed_the_quota_reads_no_other_recipe_of_its_owner);
     TEST(a_request_may_count_an_owners_triggers_about_once_for_each_recipe);
+    TEST(what_a_failed_migration_would_restore_counts_for_the_owner);
+    TEST(what_a_failed_migration_would_restore_counts_for_the_cluster);
     return tap_done();
 }

@@ -9,6 +9,7 @@
 #include "core/machine/recipe_stamp.h"
 #include "core/machine/resolver/deployment/dependents.h"
 #include "core/machine/resolver/deployment/migration_inside.h"
+#include "core/machine/resolver/deployment/recipe_ownership.h"
 #include "core/machine/resolver/deployment/undo.h"
 #include "core/tree/path.h"
 
@@ -349,6 +350,7 @@ static int plan_create(struct resolver *r, struct bytes lead, struct bytes names
 
         member_create(r, name, s);
         migration_placeholders_add(r, name);
+        ownership_reserve(r, name);
     }
     buf_put_bytes(&plan, names);
     buf_put_bytes(&plan, buf_bytes(&pinned));

@@ -2,7 +2,10 @@
  *
  * A failure brings these triggers back, and they must not have missed a write. Each one that the new
  * source lacks is therefore bound to MIGRATION_PLACEHOLDER, whose runs are held like those of any
- * other trigger. A leader of release 0.2.0 would try to run it, so this needs format level 3. */
+ * other trigger. A leader of release 0.2.0 would try to run it, so this needs format level 3.
+ *
+ * A failure cannot be rejected, so what it would bring back must keep counting against the limits.
+ * Placeholders that match no path therefore fill the bindings up to their previous number. */
 #include "core/base/check.h"
 #include "core/machine/resolver/deployment/migration_inside.h"
 #include "core/tree/path.h"
@@ -30,20 +33,32 @@ static void bindings_put(struct tx *t, struct bytes name, struct bytes bindings)
     buf_fini(&path);
 }
 
+static void fill(struct buf *bindings, struct bytes old, struct bytes pattern,
+                 int64_t (*count)(struct bytes bindings))
+{
+    const struct script_binding b = { .pattern = pattern,
+                                      .function = BYTES_LIT(MIGRATION_PLACEHOLDER) };
+
+    for (int64_t i = count(old) - count(buf_bytes(bindings)); i > 0; i--)
+        script_binding_put(bindings, &b);
+}
+
 void migration_placeholders_add(struct resolver *r, struct bytes name)
 {
     struct buf bindings = { 0 };
     struct script_binding b;
 
     if (r->tx.level < LEVEL_0_3) return;
-    struct reader old = reader_of(script_node_data(&r->pending.view, SCRIPT_EVENTS, name));
+    const struct bytes old = script_node_data(&r->pending.view, SCRIPT_EVENTS, name);
 
     buf_put_bytes_raw(&bindings, script_node_data(&r->tx.over.view, SCRIPT_EVENTS, name));
-    while (script_binding_next(&old, &b)) {
+    for (struct reader all = reader_of(old); script_binding_next(&all, &b);) {
         if (path_check(b.pattern) != 0 || is_bound(buf_bytes(&bindings), &b)) continue;
         b.function = BYTES_LIT(MIGRATION_PLACEHOLDER);
         script_binding_put(&bindings, &b);
     }
+    fill(&bindings, old, BYTES_LIT("/./"), bindings_count_triggers);
+    fill(&bindings, old, BYTES_LIT("/../"), bindings_count); /* timers and migrations */
     bindings_put(&r->tx, name, buf_bytes(&bindings));
     buf_fini(&bindings);
 }

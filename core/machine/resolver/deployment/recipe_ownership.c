@@ -1,10 +1,12 @@
 #include "core/machine/resolver/deployment/recipe_ownership.h"
 
 #include "core/access/recipe_words.h"
+#include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/later.h"
 #include "core/machine/recipe_owner.h"
 #include "core/machine/resolver/deployment/deployments.h"
+#include "core/machine/resolver/txn/bookkeeping.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_meter.h"
 
@@ -205,21 +207,11 @@ struct holdings {
     uint64_t recipes, bindings;
 };
 
-static uint64_t bindings_count(struct bytes bindings)
-{
-    struct reader reader = reader_of(bindings);
-    struct script_binding b;
-    uint64_t count = 0;
-
-    while (script_binding_next(&reader, &b)) count++;
-    return count;
-}
-
 static uint64_t stored_bindings_count(struct resolver *r, struct bytes recipe)
 {
     struct node n;
 
-    return read_child(r, SCRIPT_EVENTS, recipe, &n) ? bindings_count(n.data) : 0;
+    return read_child(r, SCRIPT_EVENTS, recipe, &n) ? (uint64_t) bindings_count(n.data) : 0;
 }
 
 /* Only reading a whole source shows that it exists. After SOURCE_BYTES_MAX, the remaining recipes
@@ -239,6 +231,16 @@ static bool is_stored_and_owned(struct resolver *r, struct bytes recipe, const c
     return owner_find(&r->tx, recipe, &owner) && strcmp(owner.name, user) == 0;
 }
 
+/* A failed migration restores the source and the owner of each member. */
+static bool may_be_restored(struct resolver *r, struct bytes recipe)
+{
+    struct node n;
+
+    if (!read_child(r, SCRIPT_MIGRATIONS, recipe, &n)) return false;
+    tx_charge(&r->tx, cost_of_load(&n));
+    return true;
+}
+
 /* Counts the user's recipes other than `except`, and deletes stale entries of the index. */
 static int count_others(struct resolver *r, const struct buf *index, const char *user,
                         struct bytes except, struct holdings *held)
@@ -250,9 +252,11 @@ static int count_others(struct resolver *r, const struct buf *index, const char 
     while (code == 0 && next_child(r, index, &name)) {
         if (bytes_equal(buf_bytes(&name), except)) continue;
         tx_charge(&r->tx, COST_OF_COUNTED_RECIPE);
-        if (is_stored_and_owned(r, buf_bytes(&name), user, &bytes_read)) {
+        if (is_stored_and_owned(r, buf_bytes(&name), user, &bytes_read) ||
+            may_be_restored(r, buf_bytes(&name))) {
             held->recipes++;
             held->bindings += stored_bindings_count(r, buf_bytes(&name));
+            code = tx_check_cost(&r->tx, 0);
         } else {
             path_join(&r->kept, buf_bytes(index), buf_bytes(&name));
             code = tx_delete(&r->tx, buf_bytes(&r->kept), -1);
@@ -325,5 +329,21 @@ int ownership_admit(struct resolver *r, struct bytes recipe, struct bytes bindin
     buf_clear(&r->tx.why);
     if (r->permissions.mode == ACCESS_CLOSED)
         code = check_patterns(r, recipe, owner.name, bindings);
-    return code != 0 ? code : charge(r, recipe, owner.name, bindings_count(bindings));
+    if (code != 0) return code;
+    return charge(r, recipe, owner.name, (uint64_t) bindings_count(bindings));
+}
+
+void ownership_reserve(struct resolver *r, struct bytes recipe)
+{
+    struct recipe_owner owner;
+    struct buf entry = { 0 };
+    struct node n;
+
+    if (!owner_read(&r->pending.view, recipe, &owner)) return;
+    buf_printf(&entry, RECIPES_OWNED "/@%s/%.*s", owner.name, PRINTED(recipe));
+    if (node_read(&r->pending.view, buf_bytes(&entry), &n) &&
+        !node_read(&r->tx.over.view, buf_bytes(&entry), &n)) {
+        MAYBE(bookkeeping_put(&r->tx, buf_bytes(&entry), BYTES_LIT("")));
+    }
+    buf_fini(&entry);
 }

@@ -7,12 +7,14 @@
  *
  * A recursive delete removes a source and leaves its bindings, which must then neither run nor
  * count. Only a read of the whole source shows that it exists. A load or a reload therefore reads
- * up to SOURCE_BYTES_MAX of sources, and each of the others when it first needs the answer. */
+ * up to SOURCE_BYTES_MAX of sources, and each of the others when it first needs the answer.
+ * The bindings of a recipe that a failed migration would restore count, but do not run. */
 #include <stdlib.h>
 
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/machine/later.h"
+#include "core/machine/migration_state.h"
 #include "core/machine/resolver/triggers/triggers.h"
 #include "core/tree/path.h"
 
@@ -164,7 +166,7 @@ static bool orphans_remove(struct resolver *r)
                 return false;
             }
             b->has_source = b->has_source || source_exists(r, b->recipe, &bytes_read);
-            if (b->has_source) at = &b->next;
+            if (b->has_source || migration_is_on(&r->pending.view, b->recipe)) at = &b->next;
             else binding_remove(r, at);
         }
     }
@@ -240,13 +242,23 @@ static bool is_trigger(const struct script_binding *b)
     return !bytes_begin_with(b->pattern, BYTES_LIT("/../"));
 }
 
-static int64_t triggers_count(struct bytes bindings)
+int64_t bindings_count_triggers(struct bytes bindings)
 {
     struct reader reader = reader_of(bindings);
     struct script_binding b;
     int64_t count = 0;
 
     while (script_binding_next(&reader, &b)) count += is_trigger(&b);
+    return count;
+}
+
+int64_t bindings_count(struct bytes bindings)
+{
+    struct reader reader = reader_of(bindings);
+    struct script_binding b;
+    int64_t count = 0;
+
+    while (script_binding_next(&reader, &b)) count++;
     return count;
 }
 
@@ -262,13 +274,15 @@ static void recipe_load(struct resolver *r, struct bytes recipe, size_t *bytes_r
     if (!node_read(&r->pending.view, buf_bytes(&path), &n)) n.data = (struct bytes){ 0 };
     buf_fini(&path);
     if (r->started) schedules_load(r, recipe, n.data);
-    if (triggers_count(n.data) == 0) return;
-    if (reads_source && !source_exists(r, recipe, bytes_read)) return;
+    if (bindings_count_triggers(n.data) == 0) return;
+    const bool has_source = reads_source && source_exists(r, recipe, bytes_read);
+
+    if (reads_source && !has_source && !migration_is_on(&r->pending.view, recipe)) return;
     struct reader reader = reader_of(n.data);
 
     /* The factor leaves room for the entries that are no triggers. */
     for (int i = 0; i < 4 * SCRIPT_BINDINGS_MAX && script_binding_next(&reader, &b); i++) {
-        if (is_trigger(&b)) binding_add(r, recipe, &b, reads_source);
+        if (is_trigger(&b)) binding_add(r, recipe, &b, has_source);
     }
 }
 
@@ -351,7 +365,8 @@ int recipe_bind(struct resolver *r, struct bytes name, struct bytes bindings)
     const bool exists = tx_read(&r->tx, buf_bytes(&path), &n);
 
     if (exists) buf_put_bytes_raw(&old, n.data);
-    r->triggers_added += triggers_count(bindings) - triggers_count(buf_bytes(&old));
+    r->triggers_added +=
+        bindings_count_triggers(bindings) - bindings_count_triggers(buf_bytes(&old));
     int code = schedules_forget(r, name, buf_bytes(&old), bindings);
 
     if (code == 0 && exists) code = tx_delete(&r->tx, buf_bytes(&path), -1);

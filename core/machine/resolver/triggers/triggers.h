@@ -106,6 +106,9 @@ const struct binding *binding_next(struct resolver *r, const struct binding *b,
 /* False if the recipe's source is gone, and `b` must not run. It may read the source, so ask only
  * about a trigger that would run next. */
 bool binding_has_source(struct resolver *r, const struct binding *b);
+/* The entries in the data of a node of SCRIPT_EVENTS: all, or those that watch nodes. */
+int64_t bindings_count(struct bytes bindings);
+int64_t bindings_count_triggers(struct bytes bindings);
 /* What the recipe of that name is bound to from now on, in the tree. */
 int recipe_bind(struct resolver *r, struct bytes name, struct bytes bindings);
 
