@@ -181,6 +181,30 @@ a_new_leader_loads_many_recipes_over_several_turns_before_it_takes_requests(void
     end();
 }
 
+/* Earlier releases can have stored more triggers than the limit allows. */
+static void loading_triggers_takes_linear_work(void)
+{
+    const struct script_binding b = { false, BYTES_LIT("/x"), BYTES_LIT("f") };
+    struct buf bindings = { 0 };
+
+    for (int i = 0; i < 16; i++) script_binding_put(&bindings, &b);
+    begin();
+    for (int i = 0; i < 200; i++) {
+        IS(put_source(formatted("r%d", i), "return { f = type }"), 0);
+        struct want w = want(WANT_CREATE, formatted(SCRIPT_EVENTS "/r%d", i), "");
+
+        w.data = buf_bytes(&bindings);
+        IS(answer(send_wants(&w, 1))->code, 0);
+    }
+    resolver_turn(t.resolver);
+    bindings_load_begin(t.resolver);
+    OK(bindings_load_some(t.resolver));
+    IS(t.resolver->triggers->bindings_count, 3200);
+    OK(resolver_fuel(t.resolver) < 10 * 3200);
+    buf_fini(&bindings);
+    end();
+}
+
 static void triggers_without_a_source_neither_run_nor_count_on_a_new_leader(void)
 {
     const char *source = "local m = { on = {}, f = type }\n"
@@ -278,6 +302,7 @@ int main(void)
     TEST(a_new_leader_reads_only_some_of_many_large_sources);
     TEST(a_transaction_that_rebinds_many_large_sources_reads_only_some);
     TEST(a_new_leader_loads_many_recipes_over_several_turns_before_it_takes_requests);
+    TEST(loading_triggers_takes_linear_work);
     TEST(triggers_without_a_source_neither_run_nor_count_on_a_new_leader);
     TEST(the_records_of_failed_migrations_are_not_read_in_every_tick);
     TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);

@@ -138,6 +138,7 @@ static void binding_remove(struct resolver *r, struct binding **at)
     struct binding *b = *at;
 
     *at = b->next;
+    r->triggers->newest[bucket_of_path(r, b->b.pattern) - r->triggers->bindings] = NULL;
     free(b);
     r->triggers->bindings_count--;
 }
@@ -219,6 +220,7 @@ static void binding_add(struct resolver *r, struct bytes recipe,
                         const struct script_binding *from, bool has_source)
 {
     struct binding **at = bucket_of_path(r, from->pattern);
+    struct binding **newest = &r->triggers->newest[at - r->triggers->bindings];
     struct binding *b =
         mem_alloc(sizeof *b + recipe.len + from->pattern.len + from->function.len);
     uint8_t *room = (uint8_t *)(b + 1);
@@ -229,10 +231,11 @@ static void binding_add(struct resolver *r, struct bytes recipe,
     b->b.pattern = copy(&room, from->pattern);
     b->literal_len = literal_len(from->pattern);
     b->b.function = copy(&room, from->function);
-    while (*at != NULL && bytes_cmp((*at)->recipe, recipe) <= 0)
+    if (*newest != NULL && bytes_cmp((*newest)->recipe, recipe) <= 0) at = &(*newest)->next;
+    for (; *at != NULL && bytes_cmp((*at)->recipe, recipe) <= 0; r->fuel++)
         at = &(*at)->next;
     b->next = *at;
-    *at = b;
+    *at = *newest = b;
     r->triggers->bindings_count++;
 }
 

@@ -33,6 +33,8 @@ struct bindings_loader {
 struct triggers {
     struct bindings_loader loader;
     struct binding *bindings[EVENT_BUCKETS + 1]; /* the last: any first part */
+    /* What each bucket got last, or NULL. A load adds in order, so it searches from there. */
+    struct binding *newest[EVENT_BUCKETS + 1];
     size_t bindings_count;
     struct timers timers;
     struct buf event; /* a copy of what the current event borrows */
