@@ -63,19 +63,33 @@ bool owner_covers_pattern(const struct rules *rules, struct bytes recipe,
     return covered;
 }
 
-void owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
-                                void (*each)(void *ctx, const struct skipped_trigger *t),
-                                void *ctx)
+/* A recipe must be in both directories. Removed recipes stay among the owners, and any number of
+ * recipes without an owner may have bindings. */
+static struct bytes smaller_directory(struct kv_view *v)
 {
+    struct node owners = { 0 }, events = { 0 };
+
+    (void) node_read(v, BYTES_LIT(RECIPE_OWNERS), &owners);
+    (void) node_read(v, BYTES_LIT(SCRIPT_EVENTS), &events);
+    return bytes_str(owners.children < events.children ? RECIPE_OWNERS : SCRIPT_EVENTS);
+}
+
+uint64_t owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
+                                    void (*each)(void *ctx,
+                                                 const struct skipped_trigger *t),
+                                    void *ctx)
+{
+    const struct bytes directory = smaller_directory(p->state);
     struct buf name = { 0 }, bindings = { 0 };
+    uint64_t visited = 0;
     struct recipe_owner owner;
     struct script_binding b;
 
     while (p->mode == ACCESS_CLOSED &&
-           node_child_next(p->state, BYTES_LIT(RECIPE_OWNERS), buf_bytes(&name), KV_FORWARD,
-                           &name)) {
+           node_child_next(p->state, directory, buf_bytes(&name), KV_FORWARD, &name)) {
         const struct bytes recipe = buf_bytes(&name);
 
+        visited++;
         buf_clear(&bindings);
         buf_put_bytes_raw(&bindings, script_node_data(p->state, SCRIPT_EVENTS, recipe));
         if (bindings.len == 0 || !owner_read(p->state, recipe, &owner)) continue;
@@ -91,6 +105,7 @@ void owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
     }
     buf_fini(&name);
     buf_fini(&bindings);
+    return visited;
 }
 
 bool owner_may_require(struct tx *t, struct bytes recipe, struct bytes library)

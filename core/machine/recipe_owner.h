@@ -43,10 +43,11 @@ struct skipped_trigger {
     const char *owner;
 };
 /* Reports each trigger whose owner's rules do not cover its pattern. `changed` is that of
- * permissions_check(). */
-void owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
-                                void (*each)(void *ctx, const struct skipped_trigger *t),
-                                void *ctx);
+ * permissions_check(). Returns the number of recipes that it has examined. */
+uint64_t owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
+                                    void (*each)(void *ctx,
+                                                 const struct skipped_trigger *t),
+                                    void *ctx);
 
 bool owner_may_require(struct tx *t, struct bytes recipe, struct bytes library); /* O3 */
 

@@ -406,6 +406,17 @@ static void triggers_outside_their_owners_paths_are_listed(void)
     stop();
 }
 
+static void listing_skipped_triggers_passes_no_owners_of_removed_recipes(void)
+{
+    start("allow own * /m");
+    put(SCRIPT_EVENTS "/a", "");
+    for (int i = 0; i < 10; i++) put(formatted(RECIPE_OWNERS "/%d", i), "ann");
+    IS(owner_each_skipped_trigger(&p, changed, list_trigger, NULL), 1);
+    for (int i = 0; i < 20; i++) put(formatted(SCRIPT_EVENTS "/b%d", i), "");
+    IS(owner_each_skipped_trigger(&p, changed, list_trigger, NULL), 10);
+    stop();
+}
+
 static void a_denial_names_the_first_missing_permission_and_a_recipe_that_would_do(void)
 {
     static const struct {
@@ -545,6 +556,7 @@ int main(void)
     TEST(a_decision_is_explained_by_a_rule_or_by_the_missing_one);
     TEST(a_viewer_sees_only_its_own_recipes_and_readable_paths);
     TEST(triggers_outside_their_owners_paths_are_listed);
+    TEST(listing_skipped_triggers_passes_no_owners_of_removed_recipes);
     TEST(a_denial_names_the_first_missing_permission_and_a_recipe_that_would_do);
     TEST(changing_what_controls_acls_needs_admin);
     TEST(another_users_ephemeral_node_needs_admin);

@@ -288,12 +288,10 @@ static void put_skipped_triggers(const struct conn *c, const struct recipe_viewe
     struct skipped_list skipped = { .viewer = viewer };
 
     if (viewer->sees_all || (viewer->rules != NULL && rules_deploy_some(viewer->rules))) {
-        struct node owners;
+        const uint64_t examined = owner_each_skipped_trigger(
+            &q->permissions, q->machine->tally.access_zxid, put_skipped_trigger, &skipped);
 
-        if (node_read(driver_view(c->service->driver), BYTES_LIT(RECIPE_OWNERS), &owners))
-            meter_add(c, owners.children * (METER_NAME_STEPS + 2 * METER_NODE_STEPS));
-        owner_each_skipped_trigger(&q->permissions, q->machine->tally.access_zxid,
-                                   put_skipped_trigger, &skipped);
+        meter_add(c, examined * (METER_NAME_STEPS + 2 * METER_NODE_STEPS));
     }
     put_list(out, "skipped_triggers", &skipped.list);
 }
