@@ -55,14 +55,16 @@ static struct bytes skip_ancestors(struct kv_view *v, struct bytes key, struct b
 }
 
 /* The nearest quota at or above *at, which moves there; `key` is that of a path that *at is the
- * start of, as each path is of what lies below it. */
-static bool next_above(struct kv_view *v, struct bytes key, struct bytes *at, struct quota *q)
+ * start of, as each path is of what lies below it. Adds its seeks to *steps. */
+static bool next_above(struct kv_view *v, struct bytes key, struct bytes *at, struct quota *q,
+                       uint64_t *steps)
 {
     size_t misses = 0;
 
     while (!read_cell(v, bytes_of(key.ptr, 1 + at->len), q)) {
         if (path_is_root(*at)) return false;
         *at = ++misses < MISSES_BEFORE_SEEK ? path_parent(*at) : skip_ancestors(v, key, *at);
+        *steps += misses >= MISSES_BEFORE_SEEK;
     }
     return true;
 }
@@ -102,8 +104,9 @@ bool quota_exceeded(struct kv_view *v, struct bytes path, uint64_t nodes, uint64
 {
     uint8_t room[KEY_BYTES_MAX];
     const struct bytes key = quota_key(room, path);
+    uint64_t steps = 0;
 
-    for (*at = path; next_above(v, key, at, q); *at = path_parent(*at)) {
+    for (*at = path; next_above(v, key, at, q, &steps); *at = path_parent(*at)) {
         if (over(q->nodes_max, q->nodes, nodes) || over(q->bytes_max, q->bytes, bytes)) {
             return true;
         }
@@ -119,7 +122,7 @@ uint64_t quotas_above(struct kv_view *v, struct bytes path)
     uint64_t count = 0;
     struct quota q;
 
-    for (; next_above(v, key, &path, &q); path = path_parent(path)) {
+    for (; next_above(v, key, &path, &q, &count); path = path_parent(path)) {
         count++;
         if (path_is_root(path)) break;
     }
@@ -135,7 +138,7 @@ uint64_t quotas_account(struct kv_overlay *o, uint64_t zxid, struct bytes path, 
     uint64_t count = 0;
     struct quota q;
 
-    for (; next_above(&o->view, key, &at, &q); at = path_parent(at)) {
+    for (; next_above(&o->view, key, &at, &q, &count); at = path_parent(at)) {
         q.nodes += (uint64_t) nodes;
         q.bytes += (uint64_t) bytes;
         quota_put(o, zxid, at, &q);

@@ -32,10 +32,10 @@ bool quota_next(struct kv_view *v, struct buf *path);
 bool quota_exceeded(struct kv_view *v, struct bytes path, uint64_t nodes, uint64_t bytes,
                     struct bytes *at, struct quota *q);
 
-/* The number of quotas at or above `path`. */
+/* The number of quotas at or above `path`, plus the seeks past other quotas that finding them takes. */
 uint64_t quotas_above(struct kv_view *v, struct bytes path);
 
-/* For tree_apply(). Returns the number of quotas that it has updated. */
+/* For tree_apply(). Returns the same count as quotas_above(). */
 uint64_t quotas_account(struct kv_overlay *o, uint64_t zxid, struct bytes path, int64_t nodes,
                         int64_t bytes);
 void quota_apply(struct kv_overlay *o, const struct tree_context *c, const struct op *op);

@@ -261,6 +261,24 @@ static void each_change_pays_for_deeply_nested_quotas(void)
     OK(count > 100 && count < 200);
 }
 
+static void each_change_pays_for_the_quotas_that_its_search_passes(void)
+{
+    static char path[1024];
+
+    fresh();
+    for (size_t len = 2; len <= 800; len += 2) {
+        strcpy(path + len - 2, "/a");
+        plant(path, 0, 0);
+    }
+    for (size_t len = 2; len <= 800; len += 2) {
+        path[len - 1] = '0'; /* a sibling that sorts just before the path */
+        IS(tx_quota(&t, bytes_of(path, len), 10, 0), 0);
+        path[len - 1] = 'a';
+    }
+    keep_tx();
+    OK(create_until_rejected(path) < 200);
+}
+
 static void a_subtree_below_deeply_nested_quotas_changes_only_in_steps(void)
 {
     const char *top = plant_below_quotas(400, 130);
@@ -340,6 +358,7 @@ int main(void)
     TEST(an_expensive_subtree_is_deleted_in_steps);
     TEST(many_cheap_transactions_add_up_to_work_of_the_iteration);
     TEST(each_change_pays_for_deeply_nested_quotas);
+    TEST(each_change_pays_for_the_quotas_that_its_search_passes);
     TEST(a_subtree_below_deeply_nested_quotas_changes_only_in_steps);
     TEST(passing_over_hidden_children_ends_in_a_denial);
     TEST(a_longer_sequence_number_waits_until_it_sorts_last);
