@@ -541,6 +541,10 @@ static void replays_turn(struct feed *f)
     size_t visits = 0;
     uint64_t steps = 0;
 
+    if (f->paused_turns > 0) {
+        f->paused_turns--;
+        return;
+    }
     LIST_EACH(at, &f->replays) visits++;
     if (visits == 0) return;
     if (visits < f->loaders.count) visits = f->loaders.count;
@@ -557,6 +561,7 @@ static void replays_turn(struct feed *f)
         slot_end(f, kept, passed, &steps);
     }
     f->turns++;
+    f->paused_turns = steps / (4 * FEED_REPLAY_STEPS_A_TURN);
 }
 
 /* --- snapshots --- */

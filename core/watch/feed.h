@@ -103,6 +103,7 @@ struct feed {
     struct list paging;             /* those that have a page to send; the next one first */
     struct list asked;              /* snapshots that wait for the disk */
     uint64_t turns;
+    uint64_t paused_turns; /* of replays, after a transaction far beyond the steps of a turn */
     uint64_t snapshots_ever;
     struct buf ids, kept;           /* work space */
 };

@@ -391,6 +391,23 @@ static void a_replay_pauses_within_a_slot_and_charges_no_other_owner(void)
     end();
 }
 
+static void an_expensive_transaction_pauses_replays_for_another_turn(void)
+{
+    begin();
+    for (int i = 0; i < 3; i++) set("/a");
+    for (uint64_t owner = 2; owner <= 5; owner++) {
+        for (uint64_t id = 1; id <= FEED_REPLAY_STEPS_A_TURN; id++) CHECK(arm(owner, id, "/a") == 0);
+    }
+    IS(arm_since(1, 9, "/a", 1), FEED_LATER);
+    turn();
+    turn();
+    STR(told(), "1@2: 9 changed /a; ");
+    run();
+    STR(told(), "1@3: 9 changed /a; tag 9 0; ");
+    for (uint64_t owner = 2; owner <= 5; owner++) feed_forget(&feed, owner);
+    end();
+}
+
 static void what_is_no_longer_kept_or_still_to_come_is_lagged(void)
 {
     begin();
@@ -610,6 +627,7 @@ int main(void)
     TEST(an_owner_that_is_waited_for_costs_a_turn_nothing);
     TEST(an_owner_that_cannot_afford_a_transaction_lags_alone);
     TEST(a_replay_pauses_within_a_slot_and_charges_no_other_owner);
+    TEST(an_expensive_transaction_pauses_replays_for_another_turn);
     TEST(what_is_no_longer_kept_or_still_to_come_is_lagged);
     TEST(a_watch_that_cannot_be_told_more_is_gone_alone_and_its_owner_hears);
     TEST(a_watch_with_too_much_unread_lags_alone_until_its_owner_has_read);
