@@ -112,6 +112,7 @@ static struct host_record *record_make(struct lua_host *h, const struct script_c
     bool none = call->event == NULL && out->outcome == SCRIPT_ERROR && out->code == ERR_NO_FUNCTION;
 
     if (r != NULL || none) return r;
+    if (call->recipe.len > HOST_NAME_BYTES_MAX || call->function.len > HOST_NAME_BYTES_MAX) return NULL;
     if (h->records_count == HOST_RECORDS_MAX) {
         /* Without a record, the function would never be throttled. */
         return out->code == ERR_OVER_BUDGET ? record_add(h, call, record_evict(h)) : NULL;

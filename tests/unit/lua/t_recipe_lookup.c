@@ -34,8 +34,25 @@ static void a_recipe_with_a_time_limit_can_require_a_built_in_recipe(void)
     bench_fini(&b);
 }
 
+static void a_stored_trigger_with_an_overlong_name_gets_no_statistics(void)
+{
+    static const char name[1000] = "_f";
+    const struct script_call trigger = { .recipe = BYTES_LIT("h"),
+                                         .function = bytes_of(name, sizeof name) };
+    struct host_stats stats;
+    struct tx tx;
+
+    begin("return {}");
+    tx_init(&tx, &b.state.view, 0);
+    host_scripts(b.host)->undone(host_scripts(b.host), &trigger, &tx, BYTES_LIT("no fuel"));
+    OK(!host_stats(b.host, 0, &stats));
+    tx_fini(&tx);
+    bench_fini(&b);
+}
+
 int main(void)
 {
+    TEST(a_stored_trigger_with_an_overlong_name_gets_no_statistics);
     TEST(a_recipe_with_a_time_limit_can_require_a_built_in_recipe);
     TEST(a_node_below_a_recipe_is_not_a_recipe);
     return tap_done();
