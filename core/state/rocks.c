@@ -175,7 +175,7 @@ void rocks_touch(struct rocks *r, struct bytes key)
 void rocks_touch_next(struct rocks *r, struct bytes prefix, struct bytes from,
                       uint64_t count)
 {
-    enum { TOUCHED_BYTES_MAX = 16 << 20 }; /* all users share the threads that prefetch */
+    enum { TOUCHED_BYTES_MAX = 2 << 20 }; /* all users share the threads that prefetch */
     rocksdb_readoptions_t *reading = rocksdb_readoptions_create();
     struct buf end = { 0 };
     rocksdb_iterator_t *it;
