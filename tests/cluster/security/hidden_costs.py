@@ -105,6 +105,22 @@ def an_unread_error_does_not_keep_the_buffer_of_the_discarded_reply():
 
 
 @rule
+def denied_zookeeper_listings_do_not_take_the_slots_of_others():
+    denied = ["/denied-%d" % i for i in range(4)]
+    for parent in denied + ["/app/many"]:
+        root.call("create", parent, b"")
+        for part in range(3):
+            root.call("multi", [["create", "%s/%d-%d" % (parent, part, i), b""]
+                                for i in range(700)])
+    one, other = zookeeper(), zookeeper()
+    same([one.do(zk.CHILDREN, zk.seen(path))[0] for path in denied], [-102] * 4, "NoAuth")
+    other.sock.settimeout(30)  # a slot would stay taken for a minute
+    same(other.do(zk.CHILDREN, zk.seen("/app/many"))[0], zk.OK)
+    one.drop()
+    other.drop()
+
+
+@rule
 def a_denial_keeps_a_valid_path_but_only_the_start_of_an_invalid_one():
     c = zookeeper()
     for length in 4095, 1000000:

@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/meter.h"
+#include "core/server/clients/read_auth.h"
 #include "core/server/clients/watches.h"
 #include "core/server/clients/zookeeper/watches.h"
 #include "core/server/clients/zookeeper/sorted_names.h"
@@ -175,12 +176,15 @@ static bool waits_for_disk(struct conn *c, const struct will_read *reads)
 
 /* --- collecting names for a request --- */
 
-static bool has_many(struct conn *c, struct bytes path)
+/* A request that will be denied must not await a listing, because it would never read it. */
+static bool needs_listing(struct conn *c, struct bytes path, bool exists)
 {
     struct zk_node n;
 
-    return zk_node_read(c, path, &n) && n.stat.num_children > ZK_NAMES_AT_ONCE &&
-           zk_acl_allows(c, n.acl, ACL_READ);
+    if (!zk_node_read(c, path, &n) || (!exists && n.stat.num_children <= ZK_NAMES_AT_ONCE))
+        return false;
+    return zk_acl_allows(c, n.acl, ACL_READ) &&
+           (zk_path_is_special(path) || permission_holds(conn_authorize(c), PERMISSION_READ, path));
 }
 
 /* Finds or starts a listing for this connection. Returns NULL if there is no room yet, and also
@@ -232,7 +236,7 @@ bool zk_listing_waits(struct conn *c, struct bytes message)
     if (r.bad || path_check_long(path) != 0) return false;
     struct zk_listing *l = find(c, path);
     if (l == NULL && waits_for_disk(c, &(struct will_read){ .path = path })) return true;
-    if (l == NULL && !has_many(c, path)) return false;
+    if (!needs_listing(c, path, l != NULL)) return false;
     /* Wait for earlier requests, because they may change the client's identity or the node's
      * children. */
     if (c->jobs > 0) {
