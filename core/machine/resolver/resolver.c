@@ -19,7 +19,7 @@ static void on_committed(struct resolver *r, const struct txn *t)
 {
     recalls_committed(r, t->ops);
     bindings_follow(r, t->ops);
-    migrations_follow(r, t->ops);
+    leads_follow(r, t->ops);
     dependents_follow(r, t->ops);
     watches_wake(r, t->ops);
     if (t->session != 0 && t->seq != 0) held_ripen(r, t->session, t->seq);

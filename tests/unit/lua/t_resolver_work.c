@@ -1,4 +1,5 @@
 /* The leader's memory and work for waiting calls and triggers, where two quantities multiply. */
+#include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/inspect.h"
 #include "tests/lib/expect.h"
@@ -237,9 +238,44 @@ static void the_records_of_failed_migrations_are_not_read_in_every_tick(void)
     begin();
     for (int i = 0; i < 100; i++)
         create(formatted(SCRIPT_MIGRATIONS "/r%d.failed", i), "why");
-    t.resolver->deployments->has_none = false;
+    deployments_clear(t.resolver);
     OK(fuel_of_tick() > 0);
     IS(fuel_of_tick(), 0);
+    end();
+}
+
+static void begin_with_failure_records_and_a_migration(void)
+{
+    begin();
+    t.rounds_max = 1;
+    for (int i = 0; i < 6000; i++)
+        create(formatted(SCRIPT_MIGRATIONS "/f%d.failed", i), "why");
+    IS(put_source("lib", "return { n = 1 }"), 0);
+    IS(put_source("r", "return { n = require('lib').n }"), 0);
+    IS(put_source("r", STAGED("", "") "return m"), 0);
+}
+
+static void a_put_during_a_migration_passes_no_records_of_failed_ones(void)
+{
+    begin_with_failure_records_and_a_migration();
+    resolver_turn(t.resolver);
+    struct kv_overlay none;
+
+    kv_overlay_init(&none, NULL, 0);
+    IS(migration_check_pinned(t.resolver, &none, NULL), 0);
+    OK(resolver_fuel(t.resolver) < 1000);
+    kv_overlay_fini(&none);
+    end();
+}
+
+static void a_put_waits_until_a_new_leader_has_found_all_migrations(void)
+{
+    begin_with_failure_records_and_a_migration();
+    deployments_clear(t.resolver);
+    IS(write_node(WANT_SET, SCRIPT_DIRECTORY "/lib", "return { n = 2 }"), ERR_BUSY);
+    for (int i = 0; i < 10; i++) trial_advance(&t, 1);
+    IS(write_node(WANT_SET, SCRIPT_DIRECTORY "/lib", "return { n = 2 }"), ERR_REFUSED);
+    finish_migration("r", "/end");
     end();
 }
 
@@ -305,6 +341,8 @@ int main(void)
     TEST(loading_triggers_takes_linear_work);
     TEST(triggers_without_a_source_neither_run_nor_count_on_a_new_leader);
     TEST(the_records_of_failed_migrations_are_not_read_in_every_tick);
+    TEST(a_put_during_a_migration_passes_no_records_of_failed_ones);
+    TEST(a_put_waits_until_a_new_leader_has_found_all_migrations);
     TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);
     TEST(a_node_without_triggers_expires_ahead_of_expensive_ones);
     return tap_done();

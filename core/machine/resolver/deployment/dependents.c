@@ -440,7 +440,7 @@ static bool is_affected(const struct update *u, struct bytes name, struct bytes 
 /* A failed migration could not restore a library whose dependents have changed meanwhile. */
 static int check_not_migrating(struct update *u, struct bytes name, struct bytes libraries)
 {
-    if (u->r->deployments->has_none) return 0;
+    if (u->r->deployments->leads.by_name.count == 0) return 0;
     int code = migration_check_member(u->r, name, u->why);
 
     for (struct reader l = reader_of(libraries); code == 0 && reader_left(&l) > 0;) {

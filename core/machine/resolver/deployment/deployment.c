@@ -18,7 +18,7 @@ struct deployment {
 void deployments_clear(struct resolver *r)
 {
     dependents_forget(r);
-    buf_fini(&r->deployments->turn);
+    leads_fini(&r->deployments->leads);
     buf_fini(&r->deployments->recalling);
     buf_fini(&r->deployments->examined);
     buf_fini(&r->deployments->abortable);
@@ -87,10 +87,11 @@ static int sources_change(struct resolver *r, struct deployment *d)
 {
     int code = migration_check_pinned(r, &d->changed_set, &d->why);
 
-    if (code != 0) return code;
-    code = dependents_update(r, &d->changed, &d->changed_set, d->unchecked, &d->why);
-    if (code == 0) code = migration_begin(r, buf_bytes(&d->changed), &d->why);
-    if (code != ERR_PENDING) dependents_end(r);
+    if (code == 0) {
+        code = dependents_update(r, &d->changed, &d->changed_set, d->unchecked, &d->why);
+        if (code == 0) code = migration_begin(r, buf_bytes(&d->changed), &d->why);
+        if (code != ERR_PENDING) dependents_end(r);
+    }
     if (code != ERR_PENDING || is_put_off(r)) return code;
     buf_put_text(&d->why, "the server is still loading the affected recipes: retry");
     return ERR_BUSY;

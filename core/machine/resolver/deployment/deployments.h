@@ -2,14 +2,13 @@
 #ifndef CORE_MACHINE_RESOLVER_DEPLOYMENT_DEPLOYMENTS_H
 #define CORE_MACHINE_RESOLVER_DEPLOYMENT_DEPLOYMENTS_H
 
+#include "core/machine/resolver/deployment/migration_leads.h"
 #include "core/machine/resolver/sessions/sessions.h"
 
 struct deployments {
     struct dependents *dependents; /* NULL until a put needs the index */
-    struct buf turn;               /* the migration that ran last */
-    bool has_none;   /* a whole pass found no migration, and their directory is unchanged */
-    bool found_none; /* the same for the current pass, so far */
-    bool behind;     /* the latest tick left migrations work to do */
+    struct leads leads;
+    bool behind;          /* the latest tick left migrations work to do */
     struct buf recalling; /* the leads that wait for a recall, as buf_put_bytes() */
     /* The leads that migration_is_aborted_by() has examined in the state at `examined_zxid`, and
      * those of them that have steps left. */

@@ -2,6 +2,7 @@
  *
  *     migration_plan.c      which recipes take part, their data versions, and the next step
  *     recipe_migrations.c   the phases, and the scheduling of migrations
+ *     migration_leads.c     the list of running migrations
  *     migration_restore.c   the sources and versions after a failure
  *     migration_deferred.c  triggers and `cancel` functions that wait for the end
  *     migration_triggers.c  the paths of the triggers that a failure would restore

@@ -210,29 +210,36 @@ static bool names_overlap(struct bytes some, struct kv_overlay *others, struct b
     return false;
 }
 
+static int refuse_pinned(struct resolver *r, struct bytes name, struct bytes lead,
+                         struct buf *why)
+{
+    buf_printf(why,
+               "the recipe %.*s cannot be changed now, because a rollback of the "
+               "current data migration would need it; ",
+               (int) name.len, (const char *) name.ptr);
+    (void) migration_check_member(r, lead, why);
+    return ERR_REFUSED;
+}
+
 int migration_check_pinned(struct resolver *r, struct kv_overlay *names, struct buf *why)
 {
-    struct kv_view *v = &r->pending.view;
-    struct buf lead = { 0 };
-    struct bytes name = { 0 };
-    bool pinned = false;
+    struct leads *all = &r->deployments->leads;
+    struct bytes name;
 
-    if (r->deployments->has_none) return 0;
-    while (!pinned && node_child_next(v, BYTES_LIT(SCRIPT_MIGRATIONS), buf_bytes(&lead),
-                                      KV_FORWARD, &lead)) {
+    if (!leads_load_some(r)) {
+        if (r->tx.io_budget != NULL) r->tx.io_budget->gave_way = true;
+        return ERR_PENDING;
+    }
+    if (all->by_name.count == 0) return 0;
+    LIST_EACH(at, &all->by_turn)
+    {
+        const struct bytes lead = buf_bytes(&CONTAINER_OF(at, struct lead, by_turn)->name);
+
         r->fuel += MEMBER_FUEL;
-        pinned = migration_is_on(v, buf_bytes(&lead)) &&
-                 names_overlap(plan_read(v, buf_bytes(&lead), true), names, &name);
+        if (names_overlap(plan_read(&r->pending.view, lead, true), names, &name))
+            return refuse_pinned(r, name, lead, why);
     }
-    if (pinned) {
-        buf_printf(why,
-                   "the recipe %.*s cannot be changed now, because a rollback of the "
-                   "current data migration would need it; ",
-                   (int) name.len, (const char *) name.ptr);
-        (void) migration_check_member(r, buf_bytes(&lead), why);
-    }
-    buf_fini(&lead);
-    return pinned ? ERR_REFUSED : 0;
+    return 0;
 }
 
 /* --- the put --- */

@@ -9,8 +9,7 @@
 
 enum {
     STEP_FUEL = 1000, /* the cost of the bookkeeping in each step */
-    /* The fuel charged for checking one child of /tidelock/migrations. */
-    VISIT_FUEL = 100,
+    VISIT_FUEL = 100, /* of a migration that cannot proceed */
     DELETE_FUEL = 1000,
     DELETE_BYTES_PER_FUEL = 8,
     /* After this many consecutive writes without visible progress, a migration is assumed
@@ -285,66 +284,49 @@ static bool run_finish(struct resolver *r, const struct migration *m)
 
 /* --- scheduling --- */
 
-/* Runs one transaction of the migration whose lead recipe is `name`. Does nothing if there is
- * no such migration or it cannot proceed. */
-static bool run_one(struct resolver *r, struct bytes name)
+/* Runs one transaction of the migration. Returns false if it cannot proceed. */
+static bool run_one(struct resolver *r, struct migration *m)
 {
-    r->fuel += VISIT_FUEL;
-    if (!migration_is_on(&r->pending.view, name)) return false;
-    r->deployments->found_none = false;
-    if (script_names_have(buf_bytes(&r->deployments->recalling), name)) return false;
-    struct guarded_work work = background_work("migration", name);
-    struct migration m;
-    bool ran = migration_load(r, name, &m) && bytes_equal(m.s.lead, name) &&
-               background_enter(r, &work) == 0;
+    struct guarded_work work = background_work("migration", m->s.lead);
+    bool ran;
 
-    if (ran) {
-        r->migrating = m.s.lead;
-        r->fuel += STEP_FUEL;
-        if (m.s.phase == MIGRATION_RUNNING) ran = run_forward(r, &m);
-        else if (m.s.phase == MIGRATION_UNDOING) ran = run_undo(r, &m);
-        else ran = run_finish(r, &m);
-        r->migrating = (struct bytes){ 0 };
-        (void) background_leave(r, &work);
-    }
-    migration_fini(&m);
+    if (background_enter(r, &work) != 0) return false;
+    r->migrating = m->s.lead;
+    r->fuel += STEP_FUEL;
+    if (m->s.phase == MIGRATION_RUNNING) ran = run_forward(r, m);
+    else if (m->s.phase == MIGRATION_UNDOING) ran = run_undo(r, m);
+    else ran = run_finish(r, m);
+    r->migrating = (struct bytes){ 0 };
+    (void) background_leave(r, &work);
     return ran;
 }
 
-void migrations_follow(struct resolver *r, struct bytes ops)
+/* Returns false if nothing has changed. */
+static bool visit(struct resolver *r, struct lead *lead)
 {
-    struct reader reader = reader_of(ops);
-    struct op op;
+    const struct bytes name = buf_bytes(&lead->name);
+    struct migration m;
+    bool changed = true;
 
-    if (r->tally.internal_zxid != r->zxid) return;
-    while (reader_left(&reader) > 0 && op_decode_valid(&reader, &op) == 0) {
-        if (bytes_begin_with(op.path, BYTES_LIT(SCRIPT_MIGRATIONS "/")))
-            r->deployments->has_none = r->deployments->found_none = false;
-    }
+    r->fuel += VISIT_FUEL;
+    if (script_names_have(buf_bytes(&r->deployments->recalling), name)) return false;
+    if (migration_load(r, name, &m) && bytes_equal(m.s.lead, name))
+        changed = run_one(r, &m);
+    else leads_remove(&r->deployments->leads, lead);
+    migration_fini(&m);
+    return changed;
 }
 
 /* Runs one transaction of each migration in turn, until the batch is full or a complete
- * pass runs nothing. r->deployments->turn holds the name of the migration that was visited
- * last, so that the next call continues after it. */
+ * pass runs nothing. */
 void migrations_run(struct resolver *r)
 {
-    const struct bytes directory = BYTES_LIT(SCRIPT_MIGRATIONS);
-    struct buf *name = &r->deployments->turn;
-    bool again = name->len > 0;
+    struct deployments *d = r->deployments;
+    size_t idle = 0;
 
-    r->deployments->behind = false;
-    if (r->scripts == NULL || r->deployments->has_none) return;
-    while (resolver_room(r) && !r->due_put_off) {
-        if (name->len == 0) r->deployments->found_none = true;
-        if (node_child_next(&r->pending.view, directory, buf_bytes(name), KV_FORWARD,
-                            name)) {
-            again |= run_one(r, buf_bytes(name));
-            continue;
-        }
-        buf_clear(name);
-        r->deployments->has_none = r->deployments->found_none;
-        if (!again || r->deployments->has_none) return;
-        again = false;
-    }
-    r->deployments->behind = true;
+    if (r->scripts == NULL) return;
+    if (resolver_room(r)) (void) leads_load_some(r);
+    while (idle < d->leads.by_name.count && resolver_room(r) && !r->due_put_off)
+        idle = visit(r, leads_next(&d->leads)) ? 0 : idle + 1;
+    d->behind = !d->leads.complete || idle < d->leads.by_name.count;
 }

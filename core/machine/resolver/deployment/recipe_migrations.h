@@ -45,7 +45,7 @@ int migration_begin(struct resolver *r, struct bytes names, struct buf *why);
 /* Returns 0, or ERR_REFUSED if the recipe is part of a running migration. */
 int migration_check_member(struct resolver *r, struct bytes name, struct buf *why);
 /* Returns 0, or ERR_REFUSED if undoing a running migration would need one of the recipes that are
- * the keys of `names` (invariant M3). */
+ * the keys of `names` (invariant M3). ERR_PENDING until a new leader knows all migrations. */
 int migration_check_pinned(struct resolver *r, struct kv_overlay *names, struct buf *why);
 
 /* True if the write `w` restores the previous source of a recipe that is being migrated.
@@ -54,8 +54,6 @@ int migration_check_pinned(struct resolver *r, struct kv_overlay *names, struct 
 bool migration_is_aborted_by(struct resolver *r, const struct want *w);
 void migration_abort(struct resolver *r, struct bytes member);
 
-/* Call after `ops` have been committed. */
-void migrations_follow(struct resolver *r, struct bytes ops);
 /* Runs as many steps as the batch has capacity for. */
 void migrations_run(struct resolver *r);
 

@@ -1,0 +1,83 @@
+#include "core/machine/resolver/deployment/migration_leads.h"
+
+#include <stdlib.h>
+
+#include "core/base/hash.h"
+#include "core/machine/migration_state.h"
+#include "core/machine/resolver/deployment/deployments.h"
+#include "core/tree/path.h"
+
+enum { CHILD_FUEL = 100, BYTES_PER_FUEL = 64 };
+
+static void add_if_lead(struct resolver *r, struct bytes name)
+{
+    struct leads *all = &r->deployments->leads;
+    const uint64_t hash = hash_bytes(name, r->seed);
+    struct migration_state s;
+
+    for (struct table_link *l = table_chain(&all->by_name, hash); l != NULL; l = l->next) {
+        if (bytes_equal(buf_bytes(&CONTAINER_OF(l, struct lead, by_name)->name), name))
+            return;
+    }
+    if (!migration_state_read(&r->pending.view, name, &s)) return;
+    r->fuel += s.at.len / BYTES_PER_FUEL;
+    if (!bytes_equal(s.lead, name)) return;
+    struct lead *lead = mem_zalloc(sizeof *lead);
+
+    buf_put_bytes_raw(&lead->name, name);
+    if (all->by_name.count == 0) list_init(&all->by_turn);
+    list_push(&all->by_turn, &lead->by_turn);
+    table_add(&all->by_name, &lead->by_name, hash);
+}
+
+bool leads_load_some(struct resolver *r)
+{
+    struct leads *all = &r->deployments->leads;
+    const uint64_t fuel_max = r->fuel + TURN_FUEL_MAX;
+
+    while (!all->complete && r->fuel < fuel_max) {
+        all->complete = !node_child_next(&r->pending.view, BYTES_LIT(SCRIPT_MIGRATIONS),
+                                         buf_bytes(&all->walked), KV_FORWARD, &all->walked);
+        if (all->complete) break;
+        r->fuel += CHILD_FUEL;
+        add_if_lead(r, buf_bytes(&all->walked));
+    }
+    return all->complete;
+}
+
+void leads_follow(struct resolver *r, struct bytes ops)
+{
+    struct reader reader = reader_of(ops);
+    struct op op;
+
+    if (r->tally.internal_zxid != r->zxid) return;
+    while (reader_left(&reader) > 0 && op_decode_valid(&reader, &op) == 0) {
+        const struct bytes name = script_name_of(SCRIPT_MIGRATIONS, op.path);
+
+        if (name.ptr != NULL) add_if_lead(r, name);
+    }
+}
+
+struct lead *leads_next(struct leads *all)
+{
+    struct lead *lead = LIST_FIRST(&all->by_turn, struct lead, by_turn);
+
+    list_remove(&lead->by_turn);
+    list_push(&all->by_turn, &lead->by_turn);
+    return lead;
+}
+
+void leads_remove(struct leads *all, struct lead *lead)
+{
+    list_remove(&lead->by_turn);
+    table_remove(&all->by_name, &lead->by_name);
+    buf_fini(&lead->name);
+    free(lead);
+}
+
+void leads_fini(struct leads *all)
+{
+    while (all->by_name.count > 0) leads_remove(all, leads_next(all));
+    table_fini(&all->by_name);
+    buf_fini(&all->walked);
+}

@@ -1,0 +1,37 @@
+/* migration_leads.h -- the leader's list of running migrations, by their lead recipes.
+ *
+ * SCRIPT_MIGRATIONS also holds every member, and any number of records of failures. A leader
+ * therefore walks it only once, over several loop iterations, and then follows its writes. */
+#ifndef CORE_MACHINE_RESOLVER_MIGRATION_LEADS_H
+#define CORE_MACHINE_RESOLVER_MIGRATION_LEADS_H
+
+#include "core/base/bytes.h"
+#include "core/base/list.h"
+#include "core/base/table.h"
+
+struct resolver;
+
+struct lead {
+    struct table_link by_name;
+    struct list by_turn;
+    struct buf name;
+};
+
+/* It may still have a lead whose migration has ended, until that lead's next turn. */
+struct leads {
+    struct table by_name;
+    struct list by_turn; /* valid only while the table has an entry */
+    struct buf walked;   /* the last child of SCRIPT_MIGRATIONS that was examined */
+    bool complete;
+};
+
+/* Continues the walk for about one turn. Returns true once all leads are known. */
+bool leads_load_some(struct resolver *r);
+/* Call after `ops` have been committed. */
+void leads_follow(struct resolver *r, struct bytes ops);
+/* Returns each lead in turn, without end. There must be one. */
+struct lead *leads_next(struct leads *all);
+void leads_remove(struct leads *all, struct lead *lead);
+void leads_fini(struct leads *all);
+
+#endif
