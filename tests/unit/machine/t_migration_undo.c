@@ -321,24 +321,18 @@ static void a_migration_that_release_0_2_began_is_undone(void)
     end();
 }
 
-/* The first 20 steps each create a small node, and the second stage sets all of these. Steps 11,
- * 13 and so on have no mark, like all steps of earlier releases. The others have large slices. */
-static void a_step_does_not_read_large_slices_to_recognize_its_nodes(void)
+/* The first 20 steps each create a small node, and the second stage sets all of these. */
+static void a_step_does_not_read_the_undo_log_to_recognize_its_nodes(void)
 {
-    static char large[20000];
-
-    memset(large, 'x', sizeof large - 1);
     prepare();
-    create("/large", large);
-    IS(put_source("r", STAGED("local n, d = at.count, tx:get('/large')\n"
-                              "tx:create('/d/' .. n, '')\n"
-                              "if n < 10 or n % 2 == 0 then\n"
-                              "  tx:delete('/large') tx:create('/large', d) end\n"
+    IS(put_source("r", STAGED("local n = at.count tx:create('/d/' .. n, '')\n"
                               "if n < 19 then at.count = n + 1 return at end",
                               "for i = 0, 19 do tx:set('/d/' .. i, '2') end") "return m"),
        0);
     for (int i = 0; i < 100 && children_of("/d") < 22; i++) trial_advance(&t, 1);
     IS(write_node(WANT_SET, "/d/7", "client"), 0);
+    trial_new_leader(&t);
+    trial_advance(&t, 1);
     reads_begin(SCRIPT_MIGRATIONS "/r", "000000000"); /* the first ten slices */
     create("/second", "");
     IS(reads_end(), 0);
@@ -393,7 +387,7 @@ int main(void)
     TEST(the_previous_source_aborts_it_and_other_changes_are_rejected);
     TEST(a_migration_that_release_0_2_began_is_completed);
     TEST(a_migration_that_release_0_2_began_is_undone);
-    TEST(a_step_does_not_read_large_slices_to_recognize_its_nodes);
+    TEST(a_step_does_not_read_the_undo_log_to_recognize_its_nodes);
     TEST(damaged_records_do_not_stop_the_leader);
     return tap_done();
 }

@@ -72,6 +72,7 @@ void leads_remove(struct leads *all, struct lead *lead)
     list_remove(&lead->by_turn);
     table_remove(&all->by_name, &lead->by_name);
     buf_fini(&lead->name);
+    buf_fini(&lead->steps.zxids);
     free(lead);
 }
 

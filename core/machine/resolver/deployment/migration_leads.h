@@ -8,6 +8,7 @@
 #include "core/base/bytes.h"
 #include "core/base/list.h"
 #include "core/base/table.h"
+#include "core/machine/resolver/deployment/undo.h"
 
 struct resolver;
 
@@ -15,6 +16,7 @@ struct lead {
     struct table_link by_name;
     struct list by_turn;
     struct buf name;
+    struct undo_steps steps;
 };
 
 /* It may still have a lead whose migration has ended, until that lead's next turn. */

@@ -58,14 +58,15 @@ static int check_progress(struct resolver *r, struct migration_state *s, bool sa
 /* Stores a step's undo records and progress. `at` is the position that the migration
  * function returned. `member` is the state of the recipe that ran the step, and may be the
  * same pointer as `lead`. */
-static int step_record(struct resolver *r, struct migration_state *lead,
-                       struct migration_state *member, struct bytes at)
+static int step_record(struct resolver *r, const struct undo_steps *steps,
+                       struct migration_state *lead, struct migration_state *member,
+                       struct bytes at)
 {
     const bool reached = at.len == 0 || at.ptr[0] == 0xc0; /* 0xc0 is nil in MessagePack */
     struct undo_summary summary;
 
     buf_clear(&r->tx.why);
-    int code = undo_record_step(r, lead, &summary);
+    int code = undo_record_step(r, lead, steps, &summary);
 
     if (code == 0) {
         code = check_progress(r, lead, !reached && bytes_equal(at, member->at), &summary);
@@ -150,7 +151,7 @@ static bool step_forward(struct resolver *r, struct migration *m,
     const bool later = r->due_put_off || (code == ERR_BUSY && waits_for_newer(r, m));
 
     if (code == 0) {
-        code = step_record(r, &next, is_lead ? &next : &member.s, buf_bytes(&at));
+        code = step_record(r, m->steps, &next, is_lead ? &next : &member.s, buf_bytes(&at));
         buf_clear(&r->out.message);
         buf_put_bytes_raw(&r->out.message, r->tx.why.len > 0 ? buf_bytes(&r->tx.why)
                                                              : bytes_str(error_text(code)));
@@ -198,7 +199,7 @@ static bool run_undo(struct resolver *r, struct migration *m)
     txn_begin(r, 0, CALL_OPS_MAX);
     r->tx.reserved_allowed = true;
     if (m->s.slices > 0) {
-        undo_some(r, &m->s);
+        undo_some(r, &m->s, m->steps);
         migration_store(&r->tx, m->s.lead, &m->s);
     } else {
         migration_restore_sources(r, m);
@@ -285,7 +286,7 @@ static bool run_finish(struct resolver *r, const struct migration *m)
 /* --- scheduling --- */
 
 /* Runs one transaction of the migration. Returns false if it cannot proceed. */
-static bool run_one(struct resolver *r, struct migration *m)
+static bool run_one(struct resolver *r, struct migration *m, struct undo_steps *steps)
 {
     struct guarded_work work = background_work("migration", m->s.lead);
     bool ran;
@@ -293,9 +294,11 @@ static bool run_one(struct resolver *r, struct migration *m)
     if (background_enter(r, &work) != 0) return false;
     r->migrating = m->s.lead;
     r->fuel += STEP_FUEL;
-    if (m->s.phase == MIGRATION_RUNNING) ran = run_forward(r, m);
-    else if (m->s.phase == MIGRATION_UNDOING) ran = run_undo(r, m);
-    else ran = run_finish(r, m);
+    m->steps = steps;
+    if (m->s.phase == MIGRATION_FINISHING) ran = run_finish(r, m);
+    else if (!undo_load_steps(r, &m->s, steps)) ran = true;
+    else if (m->s.phase == MIGRATION_RUNNING) ran = run_forward(r, m);
+    else ran = run_undo(r, m);
     r->migrating = (struct bytes){ 0 };
     (void) background_leave(r, &work);
     return ran;
@@ -311,7 +314,7 @@ static bool visit(struct resolver *r, struct lead *lead)
     r->fuel += VISIT_FUEL;
     if (script_names_have(buf_bytes(&r->deployments->recalling), name)) return false;
     if (migration_load(r, name, &m) && bytes_equal(m.s.lead, name))
-        changed = run_one(r, &m);
+        changed = run_one(r, &m, &lead->steps);
     else leads_remove(&r->deployments->leads, lead);
     migration_fini(&m);
     return changed;

@@ -19,7 +19,6 @@ enum {
     UNDO_ACL,
     UNDO_CONTAINER,
     SLICE_BYTES_MAX = REQUEST_BYTES_MAX - 1024,
-    MARKED_SLICE_BYTES_MIN = 16 << 10, /* a smaller slice is cheap enough to read */
     /* The size limit for the undo records of a put, the transaction that stores the
      * recipes. The limit is needed because a single transaction must undo the whole put. */
     PUT_BYTES_MAX = 3 << 19,
@@ -30,6 +29,8 @@ enum {
     PARENTS_STEP_BYTES = 256,
     CHANGE_FUEL = 300,
     BYTES_PER_FUEL = 8,
+    SLICE_FUEL = 250, /* to read the zxid of a slice */
+    SLICE_BYTES_PER_FUEL = 64,
 };
 
 /* The flags in the last byte of an UNDO_NOTE record. */
@@ -52,21 +53,22 @@ struct undo_log {
     struct tx *tx;
     struct kv_view *view; /* the state before the transaction */
     const struct migration_state *s;
+    const struct undo_steps *steps;
     /* True when recording or undoing the put (the transaction that stored the recipes).
      * False for the migration's steps. */
     bool is_put;
     struct buf path; /* scratch space for the path of a log node */
-    uint64_t cached_zxid;
-    bool cached_own;
-    uint64_t slices_end; /* the number after that of the newest slice, or 0 if unknown */
 };
 
+/* `steps` is NULL for the put. */
 static struct undo_log log_of(struct resolver *r, const struct migration_state *s,
-                              bool is_put)
+                              const struct undo_steps *steps)
 {
-    return (struct undo_log){
-        .tx = &r->tx, .view = &r->pending.view, .s = s, .is_put = is_put
-    };
+    return (struct undo_log){ .tx = &r->tx,
+                              .view = &r->pending.view,
+                              .s = s,
+                              .steps = steps,
+                              .is_put = steps == NULL };
 }
 
 /* Returns the path of a node of the undo log. The result is valid until the next call. */
@@ -77,73 +79,84 @@ static struct bytes log_path(struct undo_log *log, const char *prefix, uint64_t 
     return buf_bytes(&log->path);
 }
 
-/* --- nodes that the migration wrote last ("own" nodes in undo.h) --- */
-
-/* With `zxid_only`, only n->czxid is valid, so a large slice's empty mark can be read instead. */
-static bool slice_read(struct undo_log *log, uint64_t number, bool zxid_only,
-                       struct node *n)
+/* Returns the number of the nearest slice in that direction from `number`, or 0. Release 0.2.0
+ * leaves gaps in the numbers. Only those need a seek, which costs far more than a read. */
+static uint64_t slice_seek(struct undo_log *log, uint64_t number,
+                           enum kv_direction direction)
 {
-    return (zxid_only && node_read(log->view, log_path(log, "step-", number), n)) ||
-           node_read(log->view, log_path(log, "", number), n);
+    const struct bytes path = log_path(log, "", number);
+    struct buf name = { 0 };
+
+    (void) node_child_next(log->view, path_parent(path), path_name(path), direction, &name);
+    buf_put_u8(&name, '\0');
+    number = strtoull((const char *) name.ptr, NULL, 10);
+    buf_fini(&name);
+    return number;
 }
 
-/* Finds the newest slice (one step's undo records) numbered below `end`. Release 0.2.0 leaves
- * gaps in the numbers. Only those need a seek, which costs far more than a read. */
-static bool slice_before(struct undo_log *log, uint64_t end, bool zxid_only,
-                         uint64_t *number, struct node *n)
+/* Finds the newest slice (one step's undo records) numbered below `end`. */
+static bool slice_before(struct undo_log *log, uint64_t end, uint64_t *number,
+                         struct node *n)
 {
     *number = end - 1;
-    if (end > 0 && slice_read(log, *number, zxid_only, n)) return true;
-    const struct bytes path = log_path(log, "", end);
-    struct buf name = { 0 };
-    const bool found =
-        node_child_next(log->view, path_parent(path), path_name(path), KV_BACKWARD, &name);
-
-    buf_put_u8(&name, '\0');
-    *number = strtoull((const char *) name.ptr, NULL, 10);
-    buf_fini(&name);
-    return found && *number < end && slice_read(log, *number, zxid_only, n);
+    if (end > 0 && node_read(log->view, log_path(log, "", *number), n)) return true;
+    *number = slice_seek(log, end, KV_BACKWARD);
+    return *number < end && node_read(log->view, log_path(log, "", *number), n);
 }
 
-/* Steps without writes have no slice, so this can be far below the number of steps. Release
- * 0.2.0 deletes the slices that it has undone but not their marks, so this reads the slice. */
-static uint64_t slices_end(struct undo_log *log)
+/* --- nodes that the migration wrote last ("own" nodes in undo.h) --- */
+
+/* Adds slice `steps->next`, or skips the gap that starts there. */
+static void step_load(struct resolver *r, struct undo_log *log, struct undo_steps *steps,
+                      uint64_t end)
 {
-    uint64_t number;
     struct node n;
 
-    if (log->slices_end == 0)
-        log->slices_end =
-            slice_before(log, log->s->steps, false, &number, &n) ? number + 1 : 1;
-    return log->slices_end;
+    r->fuel += SLICE_FUEL;
+    if (node_read(log->view, log_path(log, "", steps->next), &n)) {
+        r->fuel += n.data.len / SLICE_BYTES_PER_FUEL;
+        buf_put(&steps->zxids, &n.czxid, sizeof n.czxid);
+        steps->next++;
+    } else {
+        const uint64_t following = slice_seek(log, steps->next, KV_FORWARD);
+
+        steps->next = following > steps->next && following < end ? following : end;
+    }
 }
 
-static bool is_step(struct undo_log *log, uint64_t zxid)
+/* The undo counts s->slices down, but keeps the slices. There are no more of them than steps. */
+bool undo_load_steps(struct resolver *r, const struct migration_state *s,
+                     struct undo_steps *steps)
 {
-    uint64_t low = 0, high = slices_end(log), number;
-    struct node n;
+    const uint64_t end = s->phase == MIGRATION_RUNNING ? s->slices : s->steps;
+    const uint64_t fuel_max = r->fuel + TURN_FUEL_MAX;
+    struct undo_log log = log_of(r, s, steps);
+
+    if (steps->began != s->began) {
+        buf_fini(&steps->zxids);
+        *steps = (struct undo_steps){ .began = s->began };
+    }
+    while (steps->next < end && r->fuel < fuel_max) step_load(r, &log, steps, end);
+    buf_fini(&log.path);
+    return steps->next >= end;
+}
+
+/* Release 0.2.0 does not mark its undo transactions, and deletes the slices that it has undone.
+ * Any transaction after the newest remaining slice, up to `adopted_zxid`, is assumed to be one. */
+static bool is_step_or_undo_of_0_2(const struct undo_log *log, uint64_t zxid)
+{
+    const uint64_t *zxids = (const uint64_t *) (const void *) log->steps->zxids.ptr;
+    const size_t count = log->steps->zxids.len / sizeof *zxids;
+    size_t low = 0, high = count;
 
     while (low < high) {
-        const uint64_t middle = low + (high - low) / 2;
-        const bool found = slice_before(log, middle + 1, true, &number, &n);
+        const size_t middle = low + (high - low) / 2;
 
-        if (found && n.czxid == zxid) return true;
-        if (found && n.czxid > zxid) high = number;
+        if (zxids[middle] == zxid) return true;
+        if (zxids[middle] > zxid) high = middle;
         else low = middle + 1;
     }
-    return false;
-}
-
-/* True if transaction `zxid` may be an undo transaction of a 0.2.0 leader. That release
- * does not mark its undo transactions. Any transaction after the newest remaining slice, up
- * to `adopted_zxid`, is therefore assumed to be one. */
-static bool is_undo_of_0_2(struct undo_log *log, uint64_t zxid)
-{
-    uint64_t number;
-    struct node n;
-
-    return zxid <= log->s->adopted_zxid &&
-           slice_before(log, log->s->steps, false, &number, &n) && zxid > n.czxid;
+    return count > 0 && low == count && zxid <= log->s->adopted_zxid;
 }
 
 static bool is_own(struct undo_log *log, uint64_t zxid)
@@ -152,12 +165,8 @@ static bool is_own(struct undo_log *log, uint64_t zxid)
 
     if (log->is_put) return zxid == log->s->began;
     if (zxid <= log->s->began) return false;
-    if (zxid != log->cached_zxid) {
-        log->cached_zxid = zxid;
-        log->cached_own = is_step(log, zxid) || is_undo_of_0_2(log, zxid) ||
-                          node_read(log->view, log_path(log, "own-", zxid), &n);
-    }
-    return log->cached_own;
+    return is_step_or_undo_of_0_2(log, zxid) ||
+           node_read(log->view, log_path(log, "own-", zxid), &n);
 }
 
 /* --- recording --- */
@@ -328,9 +337,9 @@ static int slice_create(struct resolver *r, struct bytes path, struct bytes reco
 }
 
 int undo_record_step(struct resolver *r, struct migration_state *s,
-                     struct undo_summary *summary)
+                     const struct undo_steps *steps, struct undo_summary *summary)
 {
-    struct undo_log log = log_of(r, s, false);
+    struct undo_log log = log_of(r, s, steps);
     struct buf records = { 0 };
     int code = 0;
 
@@ -345,10 +354,6 @@ int undo_record_step(struct resolver *r, struct migration_state *s,
             "nodes per step");
     } else if (summary->writes > 0) {
         code = slice_create(r, log_path(&log, "", s->slices), buf_bytes(&records));
-        if (code == 0 && records.len >= MARKED_SLICE_BYTES_MIN) {
-            MAYBE(
-                bookkeeping_put(log.tx, log_path(&log, "step-", s->slices), BYTES_LIT("")));
-        }
         if (code == 0) s->slices++;
     }
     buf_fini(&records);
@@ -358,7 +363,7 @@ int undo_record_step(struct resolver *r, struct migration_state *s,
 
 int undo_record_put(struct resolver *r, const struct migration_state *s)
 {
-    struct undo_log log = log_of(r, s, true);
+    struct undo_log log = log_of(r, s, NULL);
     struct undo_summary summary;
     struct buf records = { 0 };
 
@@ -522,14 +527,15 @@ static size_t changes_undo(struct undo_log *log, const struct undo_change *chang
     return left;
 }
 
-void undo_some(struct resolver *r, struct migration_state *s)
+void undo_some(struct resolver *r, struct migration_state *s,
+               const struct undo_steps *steps)
 {
-    struct undo_log log = log_of(r, s, false);
+    struct undo_log log = log_of(r, s, steps);
     struct buf changes = { 0 };
     uint64_t number;
     struct node n;
 
-    if (slice_before(&log, s->slices, false, &number, &n)) {
+    if (slice_before(&log, s->slices, &number, &n)) {
         const size_t count = changes_decode(n.data, &changes);
         const size_t left =
             s->undo_left != 0 && s->undo_left < count ? s->undo_left : count;
@@ -547,7 +553,7 @@ void undo_some(struct resolver *r, struct migration_state *s)
 
 void undo_put(struct resolver *r, const struct migration_state *s)
 {
-    struct undo_log log = log_of(r, s, true);
+    struct undo_log log = log_of(r, s, NULL);
     struct buf records = { 0 }, changes = { 0 };
     struct node n;
 

@@ -15,7 +15,6 @@
  * Children of the lead's node (migration_state.h):
  *
  *     <10 digits>   a slice: the records of one step, whose zxid is the slice's czxid
- *     step-<n>      empty; has the czxid of the large slice <n>. Releases before 0.4.0 write none
  *     own-<zxid>    marks a transaction that undid intermediate changes
  *     gone-<hash>   a path that a step created and a client deleted, so it stays deleted
  *     put-<n>       pieces of the records of the put itself: sources, history and bindings
@@ -44,15 +43,29 @@ struct undo_summary {
     bool reaches_nodes;
 };
 
+/* The zxids of a migration's slices, in the leader's memory. One step can ask about thousands of
+ * nodes whether they are own, which is too many to search the slices for. Starts as zeros. */
+struct undo_steps {
+    uint64_t began;   /* of the migration */
+    uint64_t next;    /* the number of the first slice that is not loaded */
+    struct buf zxids; /* uint64_t, ascending */
+};
+
+/* Loads the missing zxids for about one turn. It must return true before each call of
+ * undo_record_step() or undo_some(). */
+bool undo_load_steps(struct resolver *r, const struct migration_state *s,
+                     struct undo_steps *steps);
+
 /* Adds the writes of the current transaction to the undo log. `s` is the state of the
  * migration's lead recipe, and the caller must store it afterwards. Returns 0, or an error with
  * details in r->tx.why if undoing the writes would be impossible. */
 int undo_record_step(struct resolver *r, struct migration_state *s,
-                     struct undo_summary *summary);
+                     const struct undo_steps *steps, struct undo_summary *summary);
 
 /* Undoes the next portion of the undo log, newest first, and updates `s`. The writes go into
  * the current transaction. The undo is complete when s->slices is 0. */
-void undo_some(struct resolver *r, struct migration_state *s);
+void undo_some(struct resolver *r, struct migration_state *s,
+               const struct undo_steps *steps);
 
 /* Adds a recipe put (the current transaction) to the undo log: its changes to sources, history
  * and bindings. Returns 0 or ERR_TOO_LARGE. undo_put() reverts them in one transaction. */
