@@ -318,6 +318,53 @@ static void what_a_failed_migration_would_restore_counts_for_the_cluster(void)
     }
 }
 
+#define VALIDATED      "return { on = { { path = '/pay', validate = 'f' } }, f = type }"
+#define VALIDATE_OFTEN "for _ = 1, 2000 do tx:validate('/pay', '') end"
+
+static uint64_t begin_with_large_validated_node(void)
+{
+    static char large[1000000];
+    const uint64_t team = begin_with_team();
+
+    memset(large, 'x', sizeof large - 1);
+    create("/pay", large);
+    STR(as_user(team, want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", VALIDATED)), "");
+    return team;
+}
+
+static void the_data_of_a_validated_node_counts_even_if_the_trigger_is_skipped(void)
+{
+    (void) begin_with_large_validated_node();
+    IS(write_node(WANT_SET, ACCESS_USERS "/pay", ""), 0);
+    IS(put_source("r", "return { f = function(tx) " VALIDATE_OFTEN " end }"), 0);
+    HAS(message(start_call(0, "r", "f")), "use several transactions");
+    end();
+}
+
+static void a_migration_pays_nothing_for_the_triggers_that_its_source_lacks(void)
+{
+    (void) begin_with_large_validated_node();
+    IS(put_source("pay_a", migration(VALIDATE_OFTEN)), 0);
+    await_migration("pay_a");
+    STR(data(SCRIPT_VERSIONS "/pay_a"), "2");
+    end();
+}
+
+static void a_write_does_not_look_for_the_source_of_a_removed_member(void)
+{
+    const uint64_t team = begin_with_team();
+    const struct want change = want(WANT_DELETE, SCRIPT_DIRECTORY "/pay_b", NULL);
+
+    create("/pay", "");
+    IS(put_source("pay_b", TRIGGERED), 0);
+    migrate_with(team, &change, 1);
+    reads_begin(SCRIPT_DIRECTORY, "pay_b");
+    OK(!binding_has_source(t.resolver,
+                           binding_next(t.resolver, NULL, BYTES_LIT("/pay/x"))));
+    IS(reads_end(), 0);
+    end();
+}
+
 int main(void)
 {
     TEST(a_rejected_change_of_a_library_names_ten_dependents_and_the_first_error);
@@ -332,5 +379,8 @@ int main(void)
     TEST(a_request_may_count_an_owners_triggers_about_once_for_each_recipe);
     TEST(what_a_failed_migration_would_restore_counts_for_the_owner);
     TEST(what_a_failed_migration_would_restore_counts_for_the_cluster);
+    TEST(the_data_of_a_validated_node_counts_even_if_the_trigger_is_skipped);
+    TEST(a_migration_pays_nothing_for_the_triggers_that_its_source_lacks);
+    TEST(a_write_does_not_look_for_the_source_of_a_removed_member);
     return tap_done();
 }

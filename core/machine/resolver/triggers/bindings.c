@@ -115,12 +115,12 @@ const struct binding *binding_next(struct resolver *r, const struct binding *b,
 
 /* --- the table --- */
 
-static bool source_exists(struct resolver *r, struct bytes recipe, size_t *bytes_read)
+static enum source_state source_find(struct resolver *r, struct bytes recipe, size_t *bytes_read)
 {
     const struct bytes source = script_node_data(&r->pending.view, SCRIPT_DIRECTORY, recipe);
 
     *bytes_read += source.len;
-    return source.ptr != NULL;
+    return source.ptr != NULL ? SOURCE_EXISTS : SOURCE_MISSING;
 }
 
 /* A write of the source replaces the binding, so the answer stays true. */
@@ -128,9 +128,14 @@ bool binding_has_source(struct resolver *r, const struct binding *b)
 {
     size_t unused = 0;
 
-    if (!b->has_source)
-        ((struct binding *) (uintptr_t) b)->has_source = source_exists(r, b->recipe, &unused);
-    return b->has_source;
+    if (b->source == SOURCE_UNKNOWN)
+        ((struct binding *) (uintptr_t) b)->source = source_find(r, b->recipe, &unused);
+    return b->source == SOURCE_EXISTS;
+}
+
+static bool is_orphan(struct resolver *r, struct bytes recipe, enum source_state source)
+{
+    return source == SOURCE_MISSING && !migration_is_on(&r->pending.view, recipe);
 }
 
 static void binding_remove(struct resolver *r, struct binding **at)
@@ -166,9 +171,9 @@ static bool orphans_remove(struct resolver *r)
                 r->tx.io_budget->gave_way = true;
                 return false;
             }
-            b->has_source = b->has_source || source_exists(r, b->recipe, &bytes_read);
-            if (b->has_source || migration_is_on(&r->pending.view, b->recipe)) at = &b->next;
-            else binding_remove(r, at);
+            if (b->source == SOURCE_UNKNOWN) b->source = source_find(r, b->recipe, &bytes_read);
+            if (is_orphan(r, b->recipe, b->source)) binding_remove(r, at);
+            else at = &b->next;
         }
     }
     return true;
@@ -217,7 +222,7 @@ static size_t literal_len(struct bytes pattern)
 }
 
 static void binding_add(struct resolver *r, struct bytes recipe,
-                        const struct script_binding *from, bool has_source)
+                        const struct script_binding *from, enum source_state source)
 {
     struct binding **at = bucket_of_path(r, from->pattern);
     struct binding **newest = &r->triggers->newest[at - r->triggers->bindings];
@@ -225,7 +230,7 @@ static void binding_add(struct resolver *r, struct bytes recipe,
         mem_alloc(sizeof *b + recipe.len + from->pattern.len + from->function.len);
     uint8_t *room = (uint8_t *)(b + 1);
 
-    b->has_source = has_source;
+    b->source = source;
     b->b.validates = from->validates;
     b->recipe = copy(&room, recipe);
     b->b.pattern = copy(&room, from->pattern);
@@ -278,14 +283,15 @@ static void recipe_load(struct resolver *r, struct bytes recipe, size_t *bytes_r
     buf_fini(&path);
     if (r->started) schedules_load(r, recipe, n.data);
     if (bindings_count_triggers(n.data) == 0) return;
-    const bool has_source = reads_source && source_exists(r, recipe, bytes_read);
+    const enum source_state source =
+        reads_source ? source_find(r, recipe, bytes_read) : SOURCE_UNKNOWN;
 
-    if (reads_source && !has_source && !migration_is_on(&r->pending.view, recipe)) return;
+    if (is_orphan(r, recipe, source)) return;
     struct reader reader = reader_of(n.data);
 
     /* The factor leaves room for the entries that are no triggers. */
     for (int i = 0; i < 4 * SCRIPT_BINDINGS_MAX && script_binding_next(&reader, &b); i++) {
-        if (is_trigger(&b)) binding_add(r, recipe, &b, has_source);
+        if (is_trigger(&b)) binding_add(r, recipe, &b, source);
     }
 }
 

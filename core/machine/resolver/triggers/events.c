@@ -14,6 +14,7 @@
 #include "core/machine/resolver/triggers/triggers.h"
 #include "core/machine/resolver/txn/shares.h"
 #include "core/tree/path.h"
+#include "core/tree/tx_meter.h"
 
 enum { MANY_RUNS = 64 }; /* from here on it is not one function that spent the budget */
 
@@ -24,6 +25,13 @@ static int fail(struct resolver *r, int code, const char *message)
     buf_clear(&r->out.value);
     buf_clear(&r->out.message);
     buf_put_bytes_raw(&r->out.message, bytes_str(message));
+    return code;
+}
+
+static int fail_cost(struct resolver *r, const struct tx *t, int code)
+{
+    (void) fail(r, code, "");
+    buf_put_bytes_raw(&r->out.message, buf_bytes(&t->why));
     return code;
 }
 
@@ -127,7 +135,7 @@ const struct binding *event_next(const struct events *e, const struct binding *b
 {
     do b = binding_next(e->r, b, path);
     while (b != NULL && (e->hears == (b->b.validates ? HEARS_FOLLOWERS : HEARS_JUDGES) ||
-                         !binding_has_source(e->r, b)));
+                         !binding_has_source(e->r, b) || is_idle_placeholder(e->r, &e->r->tx, b)));
     return b;
 }
 
@@ -174,8 +182,11 @@ static int run_proposed(struct events *e, struct tx *t)
         if (node_read(&t->over.view, event.path, &n)) {
             event.kind = OP_SET;
             event.before = n.data;
+            tx_charge(t, n.data.len); /* for its copy, which no write has paid for */
+            code = tx_check_cost(t, 0);
         }
-        code = run_bound(e, t, b, &event);
+        if (code == 0) code = run_bound(e, t, b, &event);
+        else code = fail_cost(e->r, t, code);
     }
     e->hears = hears;
     buf_clear(&t->judged);

@@ -16,12 +16,14 @@ enum {
     LOADED_RECIPES_MAX = 1024, /* by a new leader in one turn: about 10 ms */
 };
 
+enum source_state { SOURCE_UNKNOWN = 0, SOURCE_EXISTS, SOURCE_MISSING };
+
 struct binding {
     struct binding *next; /* of the same bucket, by recipe, then as the recipe has them */
     struct script_binding b;
-    bool has_source;     /* false: not known, see binding_has_source() */
-    size_t literal_len;  /* of the pattern, before its first star */
-    struct bytes recipe; /* all three borrow from the bytes behind this struct */
+    enum source_state source; /* see binding_has_source() */
+    size_t literal_len;       /* of the pattern, before its first star */
+    struct bytes recipe;      /* all three borrow from the bytes behind this struct */
 };
 
 struct bindings_loader {
