@@ -365,6 +365,66 @@ static void a_write_does_not_look_for_the_source_of_a_removed_member(void)
     end();
 }
 
+static uint64_t open_other_team(void)
+{
+    const uint64_t team = trial_open_as(&t, 10000, trial_add_user(&t, BYTES_LIT("ops")));
+
+    IS(write_node(WANT_SET, ACCESS_USERS "/ops", "allow own ops_* /ops"), 0);
+    STR(as_user(team, want(WANT_CREATE, SCRIPT_DIRECTORY "/ops_old", OLD)), "");
+    return team;
+}
+
+static void a_failed_require_does_not_block_another_teams_deployment(void)
+{
+    const uint64_t team = begin_with_team(), other = open_other_team();
+    const char *source = "local _, a = pcall(require, 'ops_new')\n"
+                         "local _, b = pcall(require, 'ops_old')\n"
+                         "assert(a.name == 'no_recipe' and b.name ~= a.name) " OLD;
+
+    for (int removes = 0; removes <= 1; removes++) {
+        STR(as_user(team, want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", source)), "");
+        if (!removes)
+            STR(as_user(other, want(WANT_CREATE, SCRIPT_DIRECTORY "/ops_new", OLD)), "");
+        STR(as_user(other, want(WANT_DELETE,
+                                removes ? SCRIPT_DIRECTORY "/ops_old"
+                                        : SCRIPT_DIRECTORY "/ops_new",
+                                NULL)),
+            "");
+    }
+    end();
+}
+
+static void a_library_cannot_be_taken_from_its_owners_dependents(void)
+{
+    const uint64_t team = begin_with_team(), other = open_other_team();
+
+    STR(as_user(team, want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_b", "require 'pay_a' " OLD)),
+        "");
+    IS(write_node(WANT_SET, ACCESS_USERS "/ops", "allow own pay_a /ops"), 0);
+    HAS(as_user(other, want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", OLD)),
+        "would no longer load");
+    end();
+}
+
+static void a_migration_pins_no_recipe_of_another_team(void)
+{
+    const uint64_t team = begin_with_team(), other = open_other_team();
+    const struct want change = want(WANT_SET, SCRIPT_DIRECTORY "/pay_b", OLD);
+
+    IS(put_source("shared", OLD), 0);
+    STR(as_user(team, want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_b",
+                           "for _, name in ipairs { 'ops_old', 'ops_new', 'pay_new', "
+                           "'shared' } do pcall(require, name) end " OLD)),
+        "");
+    migrate_with(team, &change, 1);
+    STR(as_user(other, want(WANT_SET, SCRIPT_DIRECTORY "/ops_old", OLD)), "");
+    STR(as_user(other, want(WANT_CREATE, SCRIPT_DIRECTORY "/ops_new", OLD)), "");
+    HAS(as_user(team, want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_new", OLD)),
+        "would need it");
+    HAS(replace("shared", OLD), "would need it");
+    end();
+}
+
 int main(void)
 {
     TEST(a_rejected_change_of_a_library_names_ten_dependents_and_the_first_error);
@@ -382,5 +442,8 @@ int main(void)
     TEST(the_data_of_a_validated_node_counts_even_if_the_trigger_is_skipped);
     TEST(a_migration_pays_nothing_for_the_triggers_that_its_source_lacks);
     TEST(a_write_does_not_look_for_the_source_of_a_removed_member);
+    TEST(a_failed_require_does_not_block_another_teams_deployment);
+    TEST(a_library_cannot_be_taken_from_its_owners_dependents);
+    TEST(a_migration_pins_no_recipe_of_another_team);
     return tap_done();
 }

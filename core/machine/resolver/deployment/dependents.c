@@ -2,9 +2,11 @@
 
 #include <stdlib.h>
 
+#include "core/access/recipe_words.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
+#include "core/machine/recipe_owner.h"
 #include "core/machine/resolver/calls/calls.h"
 #include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
@@ -95,6 +97,29 @@ static bool is_changed(const struct update *u, struct bytes name)
 static bool is_stored(const struct update *u, struct bytes name)
 {
     return script_node_data(&u->r->tx.over.view, SCRIPT_DIRECTORY, name).ptr != NULL;
+}
+
+/* --- other owners ---
+ *
+ * A source can name any recipe in pcall(require). That must give it no hold on the recipes of other
+ * owners, which it cannot load (O3 in core/machine/recipe_owner.h). */
+
+/* Whether, before the transaction, the recipe could load the library or its owner could add it. */
+static bool could_require(struct resolver *r, struct bytes name, struct bytes library)
+{
+    struct kv_view *v = &r->pending.view;
+    struct recipe_owner of_recipe, of_library;
+
+    if (r->permissions.mode != ACCESS_CLOSED) return true;
+    const bool is_owned = owner_read(v, name, &of_recipe);
+
+    if (owner_read(v, library, &of_library))
+        return strcmp(of_library.name, of_recipe.name) == 0;
+    if (!is_owned) return true;
+    const struct rules *rules = owner_rules(&r->tx, bytes_str(of_recipe.name));
+
+    return (rules != NULL && rules_deploy(rules, library)) ||
+           script_node_data(v, SCRIPT_DIRECTORY, library).ptr != NULL;
 }
 
 /* --- loading --- */
@@ -422,7 +447,11 @@ bool dependents_add_libraries(struct resolver *r, struct bytes name,
     }
     buf_fini(&key);
     for (struct reader l = reader_of(required); found && reader_left(&l) > 0;) {
-        kv_put(libraries, read_bytes(&l, SIZE_MAX), BYTES_LIT(""), 0);
+        const struct bytes library = read_bytes(&l, SIZE_MAX);
+        struct bytes unused;
+
+        if (!kv_get(&libraries->view, library, &unused) && could_require(r, name, library))
+            kv_put(libraries, library, BYTES_LIT(""), 0);
     }
     return found;
 }
@@ -432,7 +461,11 @@ bool dependents_add_libraries(struct resolver *r, struct bytes name,
 static bool is_affected(const struct update *u, struct bytes name, struct bytes libraries)
 {
     for (struct reader l = reader_of(libraries); reader_left(&l) > 0;) {
-        if (is_changed(u, read_bytes(&l, SIZE_MAX))) return true;
+        const struct bytes library = read_bytes(&l, SIZE_MAX);
+
+        if (is_changed(u, library) && (owner_may_require(&u->r->tx, name, library) ||
+                                       could_require(u->r, name, library)))
+            return true;
     }
     return is_changed(u, name);
 }
@@ -510,7 +543,7 @@ static int candidate_update(struct update *u, struct bytes name, struct buf *key
         result_compute(u, buf_bytes(key), name);
         CHECK(result_find(u, buf_bytes(key), name, &l));
     }
-    if (l.failed_before || (!l.fails && !is_affected(u, name, l.libraries))) return 0;
+    if (l.failed_before || !is_affected(u, name, l.libraries)) return 0;
     const int code = check_not_migrating(u, name, l.libraries);
 
     if (code != 0) return code;

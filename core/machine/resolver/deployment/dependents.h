@@ -30,7 +30,8 @@ int dependents_update(struct resolver *r, struct buf *names, struct kv_overlay *
                       bool unchecked, struct buf *why);
 
 /* Call after dependents_update(). Adds to `libraries`, as keys, the names that the recipe required
- * before the current transaction. Returns false if the request is put off. */
+ * before the current transaction, except those of other owners. Returns false if the request is
+ * put off. */
 bool dependents_add_libraries(struct resolver *r, struct bytes name,
                               struct kv_overlay *libraries);
 
