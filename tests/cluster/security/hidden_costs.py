@@ -155,11 +155,11 @@ def a_listing_is_charged_for_the_waiting_calls_that_it_hides():
 
 
 @rule
-def recipe_statistics_are_charged_for_each_owned_recipe():
+def recipe_statistics_are_charged_for_each_owned_recipe_with_bindings():
+    source = "return { f = function() end, on = { { every = 86400000, run = 'f' } } }"
     with cluster.connect("ann") as c:
         for i in range(100):
-            c.call("create", "/tidelock/recipes/ann_%d" % i, "return { f = function() end }",
-                   parents=True)
+            c.call("create", "/tidelock/recipes/ann_%d" % i, source, parents=True)
     assert work_of("recipe.stats") > 100
 
 
