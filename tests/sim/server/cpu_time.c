@@ -61,12 +61,6 @@ void cpu_time_end(struct server *n, const char *what)
     if (took_us >= NOTICED_US) n->work.until_us = w->now_us + took_us;
 }
 
-void cpu_time_replica_turn(struct server *n)
-{
-    n->work.turn_began_us = n->cold.far.waited_us;
-    replica_turn(n->replica, node_time(n));
-}
-
 void cpu_time_batch_applied(struct server *n)
 {
     n->work.began_us += n->cold.far.waited_us - n->work.turn_began_us;

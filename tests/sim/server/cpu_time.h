@@ -35,9 +35,8 @@ struct scripts *cpu_time_scripts(struct server *n, struct scripts *counted);
 void cpu_time_begin(struct server *n);
 void cpu_time_end(struct server *n, const char *what);
 
-/* Runs replica_turn(), which may begin by applying a batch from an earlier peer message. The reads
- * of that batch cost no time either, once cpu_time_batch_applied() has reported it. */
-void cpu_time_replica_turn(struct server *n);
+/* The replica's turn may begin by applying a batch from an earlier peer message. This takes back
+ * the time of that batch's reads. */
 void cpu_time_batch_applied(struct server *n);
 
 /* Charges a batch that this server resolved. */

@@ -141,6 +141,12 @@ static void follow_snapshots(struct driver *d)
     d->hooks.installing(d->hooks.ctx, installing);
 }
 
+static void turn_replica(struct server *n)
+{
+    n->work.turn_began_us = n->cold.far.waited_us;
+    replica_turn(n->replica, node_time(n));
+}
+
 static void turn_with_clients(struct server *n)
 {
     const struct driver_clients *c = &n->front->hooks;
@@ -148,7 +154,7 @@ static void turn_with_clients(struct server *n)
     queries_turn(replica_queries(n->replica));
     for (int i = 0; i < ROUNDS_MAX; i++) {
         c->turn(c->ctx);
-        cpu_time_replica_turn(n);
+        turn_replica(n);
         if (n->dying || !c->again(c->ctx) || replica_again(n->replica)) break;
     }
     if (n->dying) return;
@@ -165,7 +171,7 @@ bool front_listens(const struct server *n)
 void front_turn(struct server *n)
 {
     if (n->front == NULL) {
-        cpu_time_replica_turn(n);
+        turn_replica(n);
     } else {
         turn_with_clients(n);
     }
