@@ -13,6 +13,7 @@
 #include "core/machine/resolver/background.h"
 #include "core/server/net/clock.h"
 #include "lua/sandbox/preempt.h"
+#include "lua/sandbox/slow_time.h"
 
 enum {
     TICK_MS_CPU = 10,
@@ -85,6 +86,7 @@ static void clock_start(struct watchdog *w)
     if (cpu.is_running) return;
     cpu.is_running = true;
     cpu.clock.slow = on_slow;
+    cpu.clock.slow_script_us = slow_time_total_us;
     preempt_enable();
     CHECK(pthread_getcpuclockid(pthread_self(), &cpu.id) == 0);
     CHECK(pthread_create(&thread, NULL, clock_run, NULL) == 0);

@@ -357,16 +357,6 @@ uint64_t who_asks(const struct resolver *r, const struct request *q)
     return r->level_open == LEVEL_FIRST ? PRINCIPAL_ADMIN : PRINCIPAL_ANYBODY;
 }
 
-/* Fuel can understate slow work several times, and its user would be paused too briefly. The clock
- * is too coarse to measure shorter work. */
-static void charge_cpu(struct resolver *r, uint32_t cpu_ms, uint64_t fuel_before)
-{
-    const uint64_t due = fuel_before + UINT64_C(1000) * cpu_ms * FUEL_OF_A_US;
-
-    r->cpu_ms += cpu_ms;
-    if (cpu_ms >= TURN_CPU_MS_MAX && due > resolver_fuel(r)) r->fuel += due - resolver_fuel(r);
-}
-
 static int submit(struct resolver *r, const struct resolver_request *request,
                   struct resolver_time time, bool patient)
 {
@@ -391,7 +381,7 @@ static int submit(struct resolver *r, const struct resolver_request *request,
     const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
 
     code = request_resolve(r, &a, &q, request->request);
-    charge_cpu(r, quarantine_cpu_ms(r->quarantine) - began_cpu_ms, work.fuel);
+    r->cpu_ms += quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
     const bool awaits_recall = r->awaits_recall;
 
     if (patient && try_end(r)) code = ERR_PENDING;

@@ -273,31 +273,31 @@ static void a_costly_call_pauses_its_user_only_while_another_is_active(void)
     end();
 }
 
-static void ignore_slow(struct work_clock *clock, const struct guarded_work *w,
-                        uint32_t cpu_ms)
-{
-    (void) clock, (void) w, (void) cpu_ms;
-}
+static uint64_t slow_us;
 
-static struct work_clock cpu_clock = { .slow = ignore_slow };
+static uint64_t read_slow_us(void)
+{
+    return slow_us;
+}
 
 static void run_slowly(struct scripts *s, const struct script_call *call, struct tx *tx,
                        struct script_result *out)
 {
-    cpu_clock.cpu_ms += 60;
+    slow_us += 10000;
     rig_run_script(s, call, tx, out);
 }
 
 static void a_slow_call_pauses_its_user_for_its_time_whatever_its_fuel(void)
 {
-    static struct quarantine quarantine = { .clock = &cpu_clock };
+    static struct work_clock clock = { .slow_script_us = read_slow_us };
+    static struct quarantine quarantine = { .clock = &clock };
 
     begin_paced();
     OK(!is_paused(OTHER));
     g.resolver->quarantine = &quarantine;
     g.scripts.run = run_slowly;
     rig_call(&g, (struct rig_id){ 0 }, "any.echo", "1");
-    rig_pass(&g, 120);
+    rig_pass(&g, 20);
     OK(is_paused(PRINCIPAL_ANYBODY));
     end();
 }

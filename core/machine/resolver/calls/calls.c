@@ -294,12 +294,13 @@ static void run_script(struct resolver *r, const struct parked_call *c, const st
                                 .migration = r->migrating,
                                 .sources = sources,
                                 .cancel = cancel };
+    const uint64_t slow_fuel = slow_script_fuel(r);
 
     script_result_clear(&r->out);
     r->tx.by = c->asker.by; /* also for `cancel`, which has no txn_ask() */
     call_auth_run(r->scripts, &r->permissions, &call, &r->tx, &r->out);
     r->own_ops = r->tx.ops.len;
-    r->fuel += r->out.fuel;
+    r->fuel += r->out.fuel + slow_script_fuel(r) - slow_fuel;
     r->runs++;
 }
 

@@ -75,11 +75,13 @@ static int run_function(struct events *e, struct tx *t, const struct binding *b,
     t->reserved_allowed = t->track_reads = false;
     t->read_only = b->b.validates;
     script_result_clear(&r->out);
+    const uint64_t slow_fuel = slow_script_fuel(r);
+
     r->scripts->run(r->scripts, &call, t, &r->out);
     t->read_only = false;
     t->reserved_allowed = reserved_allowed;
     t->track_reads = track_reads;
-    r->fuel += r->out.fuel;
+    r->fuel += r->out.fuel + slow_script_fuel(r) - slow_fuel;
     r->runs++;
     e->fuel -= r->out.fuel < e->fuel ? r->out.fuel : e->fuel;
     if (r->out.outcome == SCRIPT_WAIT) {

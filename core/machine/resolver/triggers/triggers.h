@@ -54,6 +54,17 @@ void before_end(struct before *b);
  * transaction changes. */
 struct bytes before_write(struct before *b, size_t at, struct bytes path);
 
+/* A running total, whose growth during a run is added to r->fuel. The run's own fuel includes
+ * only a seventh of its slow instructions, which would pause their user far too briefly. */
+static inline uint64_t slow_script_fuel(const struct resolver *r)
+{
+    const struct work_clock *clock = r->quarantine == NULL ? NULL : r->quarantine->clock;
+
+    return clock == NULL || clock->slow_script_us == NULL
+               ? 0
+               : clock->slow_script_us() * FUEL_OF_A_US;
+}
+
 /* events.c */
 enum event_hearing { HEARS_ALL = 0, HEARS_JUDGES, HEARS_FOLLOWERS };
 struct events {
