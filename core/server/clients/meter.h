@@ -31,6 +31,7 @@ enum {
     METER_SLICE_CPU_MS = 20,
     METER_REVIEWS_CPU_MS =
         50, /* in one iteration, for checking watches against new rules */
+    METER_OVERDUE_CPU_MS = 110, /* of one read; more than METER_ATOMIC_STEPS stand for */
     METER_PAGE_NAMES_MIN = 32, /* the meter never shortens a page below this */
     METER_PIECE_STEPS = 1 << 18,
     METER_PAGE_STEPS = 1 << 20,
@@ -72,6 +73,12 @@ static inline bool meter_has_read_database(const struct meter *m)
     return m->database != NULL && m->database->reads != m->before.reads;
 }
 
+/* Copying what the database returns is in no step count and in no database time. */
+static inline bool meter_is_overdue(const struct meter *m)
+{
+    return meter_has_read_database(m) && meter_cpu_ms(m) - m->began_cpu_ms >= METER_OVERDUE_CPU_MS;
+}
+
 /* The task's steps so far, apart from its output, with the database time that the CPU clock confirms.
  * A slow disk or a busy machine does not raise them, so they may decide what the client receives. */
 static inline uint64_t meter_cpu_steps(const struct service *s)
@@ -81,7 +88,8 @@ static inline uint64_t meter_cpu_steps(const struct service *s)
     if (!meter_has_read_database(m)) return m->steps;
     const uint64_t took_us = m->database->took_us - m->before.took_us;
     const uint64_t cpu_us = UINT64_C(1000) * (uint32_t) (meter_cpu_ms(m) - m->began_cpu_ms);
-    const uint64_t confirmed = (took_us < cpu_us ? took_us : cpu_us) * SHARE_UNIT_BYTES;
+    const uint64_t confirmed =
+        (took_us < cpu_us && !meter_is_overdue(m) ? took_us : cpu_us) * SHARE_UNIT_BYTES;
 
     return m->steps > confirmed ? m->steps : confirmed;
 }

@@ -101,7 +101,8 @@ static struct nodes_page tree_page(struct kv_view *view, const struct read_args 
 
         page.more = page.count == limit || nodes->len >= PAGE_BYTES_AIM ||
                     (page.count > 0 && steps > METER_PAGE_STEPS);
-        if (!page.more && steps > METER_ATOMIC_STEPS) page.hidden.count = HIDDEN_MAX + 1;
+        if (!page.more && (steps > METER_ATOMIC_STEPS || 2 * measured > METER_ATOMIC_STEPS))
+            page.hidden.count = HIDDEN_MAX + 1;
         if (page.more || page.hidden.count > HIDDEN_MAX) break;
         if (hidden_is(&page.hidden, buf_bytes(&w.path), false)) {
             page.hides_data |= !path_is_reserved(buf_bytes(&w.path));

@@ -147,7 +147,8 @@ int32_t zk_children_put(struct buf *out, struct conn *c, struct bytes path,
         /* Long names cost more steps to read, so raise the step limit with each name's
          * length. Otherwise a listing could fail although it fits in ZK_NAMES_BYTES_MAX. */
         if (steps == meter_cpu_steps) steps_max += name.len / 2;
-        stops = ++count > ZK_NAMES_MAX || out->len > end || steps(c->service) > steps_max;
+        stops = ++count > ZK_NAMES_MAX || out->len > end || steps(c->service) > steps_max ||
+                meter_is_overdue(&c->service->meter);
     }
     buf_fini(&name);
     buf_fini(&next);
