@@ -314,7 +314,8 @@ static int copy_each(struct subtree_copy *c, copy_each_fn each)
         const bool prefetches = c->work_max != UINT64_MAX;
 
         if (prefetches ? tree_walk_work(&w) > c->work_max : tx_gives_way(c->t)) err = ERR_PENDING;
-        if (n.owner != 0 && !c->admitted) tx_charge(c->t, cost_of_load(&n));
+        if (n.owner != 0 && !c->admitted) /* ops_left() does not limit the nodes that are skipped */
+            tx_charge(c->t, cost_of_load(&n) + COST_OF_HIDDEN_NODE + COST_OF_QUOTA_PATH_BYTE * w.path.len);
         if (err == 0 && !c->admitted) err = tx_check_cost(c->t, w.nodes * COST_OF_WALKED_NODE);
         if (err != 0 || n.owner != 0) continue;
         put_target(c, buf_bytes(&w.path));
@@ -339,10 +340,16 @@ static int check_name_below_counter(const struct subtree_copy *c)
 
 static int measure_acl(struct subtree_copy *c, const struct node *n)
 {
-    const size_t len = tx_acl_of(c->t, c->source, n).list.len;
+    const struct bytes list = tx_acl_of(c->t, c->source, n).list;
 
-    if (len == 0) return 0;
-    c->bytes += c->path.len + len + OP_HEAD_BYTES_MAX;
+    if (list.len == 0) return 0;
+    /* An administrator of the copy could read the password hashes in its ACL. */
+    if (memmem(list.ptr, list.len, "digest", strlen("digest")) != NULL &&
+        permission_holds(c->t->who, PERMISSION_ADMIN, buf_bytes(&c->path)) &&
+        tx_ask(c->t, PERMISSION_ADMIN, c->source) != 0) {
+        return ERR_NOT_PERMITTED;
+    }
+    c->bytes += c->path.len + list.len + OP_HEAD_BYTES_MAX;
     if (c->t->level >= LEVEL_0_3) return 0;
     tx_why(c->t, "copying a ZooKeeper ACL requires format level 3: run `tidelock upgrade "
                  "finish` first (node %.*s)",

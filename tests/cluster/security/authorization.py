@@ -130,6 +130,17 @@ def lists_leave_out_what_is_hidden_and_say_so() -> None:
 
 
 @rule
+def a_copy_does_not_reveal_the_password_hashes_of_an_acl() -> None:
+    acl = b"\0\0\0\1\0\0\0\x1f\0\0\0\6digest\0\0\0\x08bob:HASH"
+    root.call("multi", [["create", "/hashed", b""], ["restore", "/hashed", {"acl": acl}],
+                        ["create", "/copies", b""]])
+    with user("copier", "allow read /hashed\nallow read,create /copies\n"
+              "allow admin /copies/own") as copier:
+        same(refusal(copier, "copy", "/hashed", "/copies/own"), "not_permitted")
+        copier.call("copy", "/hashed", "/copies/plain")
+
+
+@rule
 def a_mirror_lease_needs_read_and_is_recalled_before_that_is_revoked() -> None:
     def lease_start() -> float:
         start = time.monotonic()

@@ -133,6 +133,32 @@ def writes_that_arrived_out_of_order_end_the_leaders_turn_too():
 
 
 @rule
+def a_quota_that_arrived_out_of_order_does_not_count_a_large_subtree_at_once():
+    with Secured(1).root() as c:
+        c.call("multi", [["create", "/q/%d" % i, b"", {"parents": True}] for i in range(500)])
+        session = c.call("session.open", timeout_ms=120000)["id"]
+        c.send_raw(pack([0, 8, "quota.set", ["/q", {"nodes": 1000, "session": session, "seq": 2}]])
+                   + pack([0, 9, "create", ["/first", b"", {"session": session, "seq": 1}]]))
+        errors = {answer[1]: answer[2] for answer in (c.receive(), c.receive())}
+        same((errors[8]["name"], errors[9]), ("busy", None))
+        c.call("quota.set", "/q", nodes=1000, session=session, seq=2)
+        same(c.call("quota.list")["quotas"][0]["nodes_used"], 501)
+
+
+@rule
+def a_copy_pays_for_the_ephemeral_nodes_that_it_skips():
+    with Secured(1).root() as c:
+        session = c.call("session.open", timeout_ms=120000)["id"]
+        c.call("create", "/e", b"")
+        for seq in range(1, 21):
+            c.call("multi", [["create", "/e/%d-%d" % (seq, i), b"", {"ephemeral": True}]
+                             for i in range(1000)], session=session, seq=seq)
+        # The create makes the prefetched list of nodes stale, so the copy has to walk.
+        same(refusal(c, "multi", [["create", "/e/new", b""], ["copy", "/e", "/f"]]), "too_large")
+        c.call("copy", "/e", "/f")
+
+
+@rule
 def a_denial_does_not_repeat_an_overlong_path():
     cluster = Secured(1)
     cluster.add_user("ann", "read /app")
