@@ -12,6 +12,9 @@ hardening="-fstack-protector-strong -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2"
 # Code that the training never ran is optimized as usual, and not for size. Of the code that ran,
 # only the blocks that make up the last 0.1 % of the work count as cold.
 use="-fprofile-use -fprofile-partial-training --param=hot-bb-count-ws-permille=999"
+# A request passes through hundreds of small functions, and the default limits leave most of them as calls.
+inline="--param=max-inline-insns-auto=400 --param=max-inline-insns-single=800 --param=inline-unit-growth=200"
+inline="$inline --param=large-function-growth=1000 --param=large-function-insns=20000 --param=large-stack-frame=16384"
 # Threads still run while a server writes its profile, and the server omits some of the layers' files.
 tolerance="-fprofile-correction -Wno-missing-profile"
 
@@ -40,4 +43,4 @@ mkdir optimized
     echo "optimize.sh: the servers wrote no profile: unset GCOV_PREFIX" >&2
     exit 1
 }
-build optimized server-object "$use $tolerance" -DTIDELOCK_LTO=ON
+build optimized server-object "$use $inline $tolerance -fno-plt" -DTIDELOCK_LTO=ON
