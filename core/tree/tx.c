@@ -380,6 +380,11 @@ static int resolve_name(struct tx *t, struct bytes path, unsigned flags,
     buf_put_u8(created, '0');
     err = check_path(t, buf_bytes(created));
     if (err != 0) return err;
+    buf_put_bytes_raw(created, BYTES_LIT("000000000"));
+    /* A denial names the path, and must not reveal the parent's counter. */
+    if (!permission_holds(t->who, PERMISSION_CREATE, buf_bytes(created)))
+        err = tx_check_writable(t, PERMISSION_CREATE, buf_bytes(created));
+    if (err != 0) return err;
     MAYBE(tx_find(t, path_parent(buf_bytes(created)), &parent)); /* else the first number */
     created->len = path.len;
     snprintf(number, sizeof number, "%010llu", (unsigned long long) parent.created);

@@ -130,6 +130,17 @@ def lists_leave_out_what_is_hidden_and_say_so() -> None:
 
 
 @rule
+def a_denied_sequential_create_does_not_reveal_the_counter() -> None:
+    root.call("create", "/counted/a", b"", parents=True)
+    with user("stranger", "allow read /apps") as stranger:
+        try:
+            stranger.call("create", "/counted/n-", b"", sequential=True)
+            raise AssertionError("it was permitted")
+        except Refused as error:
+            assert "/counted/n-0000000000" in error.message, error.message
+
+
+@rule
 def a_copy_does_not_reveal_the_password_hashes_of_an_acl() -> None:
     acl = b"\0\0\0\1\0\0\0\x1f\0\0\0\6digest\0\0\0\x08bob:HASH"
     root.call("multi", [["create", "/hashed", b""], ["restore", "/hashed", {"acl": acl}],
