@@ -252,7 +252,8 @@ static void catch_up(struct service *s)
 
         tell_missing(a, before > a->zxid ? before : driver_zxid(s->driver));
     } else {
-        for (int i = 0; i < SLOTS_A_TURN && slot <= h->slot_last && a->lines.len < BYTES_A_TURN; i++)
+        for (int i = 0;
+             i < SLOTS_A_TURN && slot <= h->slot_last && a->lines.len < BYTES_A_TURN; i++)
             tell_slot(s, slot++);
     }
 }

@@ -32,7 +32,7 @@ enum {
     METER_REVIEWS_CPU_MS =
         50, /* in one iteration, for checking watches against new rules */
     METER_OVERDUE_CPU_MS = 110, /* of one read; more than METER_ATOMIC_STEPS stand for */
-    METER_PAGE_NAMES_MIN = 32, /* the meter never shortens a page below this */
+    METER_PAGE_NAMES_MIN = 32,  /* the meter never shortens a page below this */
     METER_PIECE_STEPS = 1 << 18,
     METER_PAGE_STEPS = 1 << 20,
     METER_EVENTS_STEPS = 1 << 21,
@@ -76,7 +76,8 @@ static inline bool meter_has_read_database(const struct meter *m)
 /* Copying what the database returns is in no step count and in no database time. */
 static inline bool meter_is_overdue(const struct meter *m)
 {
-    return meter_has_read_database(m) && meter_cpu_ms(m) - m->began_cpu_ms >= METER_OVERDUE_CPU_MS;
+    return meter_has_read_database(m) &&
+           meter_cpu_ms(m) - m->began_cpu_ms >= METER_OVERDUE_CPU_MS;
 }
 
 /* The task's steps so far, apart from its output, with the database time that the CPU clock confirms.

@@ -303,7 +303,7 @@ struct service {
         *sweep_next;   /* in `conns`; the head of that list: no sweep is in progress */
     uv_idle_t backlog; /* keeps the loop awake while work waits for a budget */
     struct read_budget reads;
-    size_t prefetch_bytes; /* job_prefetch.c */
+    size_t prefetch_bytes;    /* job_prefetch.c */
     uint32_t page_prefetches; /* watches.c */
     struct open_queue opens;
     struct list deferred;                  /* of outs that contain only notifications */

@@ -344,7 +344,8 @@ static void send_nested_recipe(struct client *c)
     struct buf name = { 0 }, params = { 0 };
 
     buf_put_text(&name, "x/");
-    for (uint64_t i = value_near_limit(PATH_BYTES_MAX / 2); i > 0; i--) buf_put_u8(&name, 'x');
+    for (uint64_t i = value_near_limit(PATH_BYTES_MAX / 2); i > 0; i--)
+        buf_put_u8(&name, 'x');
     send_recipe(c, METHOD_CREATE, buf_bytes(&name), recipes_source());
     buf_put_text(&name, ".run");
     pack_array(&params, 2);

@@ -6,7 +6,8 @@
 static const char JOB[] = "return { wait = function(tx) return tx:wait('/own/go') end,"
                           "fail = function(tx) tx:fail('no') end,"
                           "cancel = function(tx, path) tx:delete(path) end }";
-static const char SECRET[] = "\xa7/secret", OWN[] = "\xa9/own/node"; /* MessagePack strings */
+static const char SECRET[] = "\xa7/secret",
+                  OWN[] = "\xa9/own/node"; /* MessagePack strings */
 
 static uint64_t web; /* a session */
 
@@ -72,7 +73,8 @@ static void a_call_with_a_skipped_seq_keeps_the_version_that_it_first_ran(void)
 {
     begin_with_rules("allow job /own");
     skip_seq();
-    IS(put_source("job", "return { fail = function(tx) return tx:wait('/own/go') end }"), 0);
+    IS(put_source("job", "return { fail = function(tx) return tx:wait('/own/go') end }"),
+       0);
     const size_t waiting = call("job", "fail", OWN);
 
     IS(answer(waiting)->code, 1);

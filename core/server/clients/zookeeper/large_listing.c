@@ -184,7 +184,8 @@ static bool needs_listing(struct conn *c, struct bytes path, bool exists)
     if (!zk_node_read(c, path, &n) || (!exists && n.stat.num_children <= ZK_NAMES_AT_ONCE))
         return false;
     return zk_acl_allows(c, n.acl, ACL_READ) &&
-           (zk_path_is_special(path) || permission_holds(conn_authorize(c), PERMISSION_READ, path));
+           (zk_path_is_special(path) ||
+            permission_holds(conn_authorize(c), PERMISSION_READ, path));
 }
 
 /* Finds or starts a listing for this connection. Returns NULL if there is no room yet, and also
