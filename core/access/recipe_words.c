@@ -155,8 +155,16 @@ static const struct {
     { "/tidelock/later/", PERMISSION_READ | PERMISSION_DELETE, true, true },
 };
 
+/* The built-in recipe `registry` keeps the timers of all users, even if an `own` rule matches it. */
+static bool holds_shared_timers(struct bytes path)
+{
+    return take_prefix(&path, BYTES_LIT("/tidelock/later/registry")) &&
+           span_until(path, '/', '.') == 0;
+}
+
 struct bytes recipe_of_node(struct bytes path, enum permission right)
 {
+    if (holds_shared_timers(path)) return (struct bytes){ 0 };
     for (size_t i = 0; i < sizeof NODES / sizeof *NODES; i++) {
         if (!take_prefix(&path, bytes_str(NODES[i].directory))) continue;
         const size_t name = span_until(path, '/', '.'), node = span_until(path, '/', '/');

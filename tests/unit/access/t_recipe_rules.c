@@ -129,6 +129,14 @@ static void an_owner_writes_its_sources_and_only_reads_their_records(void)
     OK(!rules_hide(rules, 0, BYTES_LIT("/tidelock/recipes/mail")));
 }
 
+static void no_own_rule_covers_the_timers_of_a_built_in_recipe(void)
+{
+    use("allow own re* /apps/re");
+    OK(!may(PERMISSION_READ, "/tidelock/later/registry"));
+    OK(!may(PERMISSION_DELETE, "/tidelock/later/registry.retry/1"));
+    OK(may(PERMISSION_DELETE, "/tidelock/later/registry2/1"));
+}
+
 static void rules_that_would_not_do_what_they_say_are_rejected(void)
 {
     OK(rejected("allow own /apps", false, "has no recipe names after it"));
@@ -163,6 +171,7 @@ int main(void)
     TEST(lock_covers_limited_and_shared_locks_and_nothing_else_of_their_recipes);
     TEST(own_names_recipes_by_name_or_prefix);
     TEST(an_owner_writes_its_sources_and_only_reads_their_records);
+    TEST(no_own_rule_covers_the_timers_of_a_built_in_recipe);
     TEST(rules_that_would_not_do_what_they_say_are_rejected);
     TEST(removing_one_name_leaves_an_own_rule_with_the_others);
     rules_free(rules);
