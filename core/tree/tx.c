@@ -264,7 +264,7 @@ static void tell_quota(struct tx *t, struct bytes at, const struct quota *q)
         snprintf(bytes, sizeof bytes, " %" PRIu64 " of %" PRIu64 " bytes", q->bytes,
                  q->bytes_max);
     }
-    tx_why(t, "of %.*s:%s%s", (int) (at.len > 128 ? 128 : at.len), (const char *) at.ptr,
+    tx_why(t, "quota of %.*s:%s%s", (int) (at.len > 128 ? 128 : at.len), (const char *) at.ptr,
            nodes, bytes);
 }
 

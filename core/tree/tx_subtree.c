@@ -60,7 +60,7 @@ static void estimate_parent(struct tx *t, struct estimate *e, struct bytes path)
 
 static void estimate_quotas(struct tx *t, struct estimate *e, struct bytes path)
 {
-    if (t->tally.quotas <= QUOTAS_UNMETERED) return;
+    if (t->tally.quotas == 0) return;
     const uint64_t cost = cost_of_quotas(quotas_above(&t->over.view, path), path);
 
     tx_charge(t, cost / 4); /* for these lookups, even if the operation is then rejected */

@@ -306,7 +306,7 @@ static void a_refusal_names_the_quota(void)
     IS(create("/a", 0), 0);
     IS(quota("/a", 1, 0), 0);
     IS(create("/a/b", 0), ERR_OVER_QUOTA);
-    OK(bytes_equal(buf_bytes(&t.why), BYTES_LIT("of /a: 1 of 1 nodes")));
+    OK(bytes_equal(buf_bytes(&t.why), BYTES_LIT("quota of /a: 1 of 1 nodes")));
 }
 
 static void bytes_count_data_and_shrinking_is_always_allowed(void)
