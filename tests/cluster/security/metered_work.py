@@ -149,8 +149,12 @@ def a_page_without_data_ends_early_if_its_nodes_are_large():
             c.call("create", "/large/%03d" % i, bytes(1000000), parents=True)
         page = c.call("tree", "/large", data=False)
         assert page["more"] and len(page["nodes"]) > 1
-        rest = c.call("tree", "/large", data=False, after=page["nodes"][-1]["path"])
-        same(len(page["nodes"]) + len(rest["nodes"]), 151)
+        paths = [node["path"] for node in page["nodes"]]
+        while page["more"]:  # the CPU time of the reads decides the size of a page
+            page = c.call("tree", "/large", data=False, after=paths[-1])
+            assert page["nodes"] or not page["more"]
+            paths += [node["path"] for node in page["nodes"]]
+        same(paths, ["/large"] + ["/large/%03d" % i for i in range(150)])
 
 
 @rule
