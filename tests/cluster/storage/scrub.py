@@ -50,12 +50,12 @@ def a_value_that_was_changed_by_hand_is_found_and_mended() -> None:
         wait_for(lambda: refusal(c, "create", "/price", b"price: 100") == "ok", "it is written")
         for number in range(50):
             c.call("create", "/other-%d" % number, b"%d" % number)
-    wait_for(lambda: value_at(3) == b"price: 100", "server 3 has it")
+    wait_for(lambda: value_at(2) == value_at(3) == b"price: 100", "servers 2 and 3 have it")
     same(servers.pop(3).end(), 0, "the status of server 3")  # flushes its whole state
     subprocess.run([CHANGE, os.path.join(data(3), "state"), "price: 100"], check=True,
                    stdout=subprocess.DEVNULL, timeout=20)
     with Connection(clients[2]) as c:  # writes that the repaired state must catch up on
-        c.call("create", "/later", b"later")
+        wait_for(lambda: refusal(c, "create", "/later", b"later") == "ok", "two servers commit it")
     servers[3] = start(3)
     wait_for(lambda: "is not what was written there" in servers[3].text(), "it is found")
     wait_for(lambda: "installed a peer's snapshot" in servers[3].text(), "a new state", 30)
