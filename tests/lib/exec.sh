@@ -29,7 +29,7 @@ if grep -E '^(ok |1\.\.0).*# SKIP' "$out" | sed "s|^|$test: |" | grep . >&2 && [
     status=1
 fi
 if [ "$status" != 0 ] && [ -n "${TIDELOCK_TEST_FAILURES:-}" ]; then
-    { grep -E -m 3 -A 12 '^not ok|# SKIP' "$out" || tail -n 12 "$out"; } | grep -v '^ok [^#]*$' |
+    { grep -E -m 3 -A 40 '^not ok|# SKIP' "$out" || tail -n 12 "$out"; } | grep -vE '^ok [^#]*(# [0-9]+ ms)?$|^#[ ~^]*$' |
         cut -c 1-300 | sed "s|^|$test: |" >>"$TIDELOCK_TEST_FAILURES"
 fi
 cat "$out"

@@ -119,6 +119,12 @@ def write_until_refused(connection, first):
     raise AssertionError("no write was refused")
 
 
+def refuses_when_filled(nodes, connection):
+    """Fills the disk again, because a server gets room by deleting files that it no longer needs."""
+    nodes.fill(1)
+    return refusal(connection, "set", "/", b"x") == "disk_full"
+
+
 def check_there(connection, numbers):
     for number in numbers:
         same(refusal(connection, "get", name_of(number)), "ok", name_of(number))
@@ -133,11 +139,6 @@ def with_a_full_disk_reads_go_on_and_writes_come_back_with_the_space():
     if needs_root():
         raise Skip("only root can mount a small disk")
     nodes = Nodes([1], small_disks=True)
-
-    def refuses_when_filled(client):
-        """What the server no longer needs gives it room again."""
-        nodes.fill(1)
-        return refusal(client, "set", name_of(0), b"x") == "disk_full"
     nodes.start(1)
     nodes.servers[1].wait_serving(nodes.clients[1])
     with Connection(nodes.clients[1]) as c:
@@ -147,7 +148,7 @@ def with_a_full_disk_reads_go_on_and_writes_come_back_with_the_space():
             first, last = last, write_until_refused(c, last)
             check_there(c, range(first, last))
             same(refusal(c, "get", name_of(last)), "no_node", "what was refused")
-            wait_for(lambda: refuses_when_filled(c), "a write is refused")
+            wait_for(lambda: refuses_when_filled(nodes, c), "a write is refused")
             if first == 0:
                 wait_for(lambda: "component=state" in nodes.text(1), "a flush is due", 15)
             check_there(c, range(first, last))
@@ -202,7 +203,7 @@ def a_server_that_is_started_on_a_full_disk_reads_and_takes_writes_when_there_is
         nodes.start(1)
         nodes.servers[1].wait_serving(nodes.clients[1])
         with Connection(nodes.clients[1]) as c:
-            wait_for(lambda: refusal(c, "create", "/none", b"") == "disk_full", "it refuses")
+            wait_for(lambda: refuses_when_filled(nodes, c), "it refuses")
             check_there(c, range(last))
             nodes.free(1)
             wait_for(lambda: refusal(c, "create", name_of(last), b"") == "ok",
@@ -294,8 +295,8 @@ def a_failed_write_or_sync_stops_the_server_and_nothing_is_lost():
         server = nodes.servers.pop(victim)
         wait_for(lambda: server.process.poll() is not None, "the server has stopped")
         same(server.end(), 70, "its status")
-        last = server.text().splitlines()[-1]
-        assert "level=error" in last, last
+        # Other threads can log until the process has exited.
+        last = [line for line in server.text().splitlines() if "level=error" in line][-1]
         # The whole disk fails, so a flush of the state can fail before the log does.
         assert ("the log on disk may be incomplete" in last or
                 "cannot write to the state database; exiting" in last), last
