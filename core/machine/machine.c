@@ -326,7 +326,7 @@ static int roster_in(struct batch b, struct roster *roster)
     for (uint32_t i = 0; i < b.count && txn_next(&b, &t) == 0; i++) {
         struct reader r = reader_of(t.ops);
 
-        while (reader_left(&r) > 0 && op_decode(&r, &op) == 0) {
+        while (reader_left(&r) > 0 && op_decode_valid(&r, &op) == 0) {
             if (op.kind == OP_MEMBERS) return roster_decode(op.data, roster);
         }
     }

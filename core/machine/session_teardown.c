@@ -28,7 +28,7 @@ static struct bytes resume_path(struct reader *rest, struct bytes first)
     struct bytes last = first;
     struct op op;
 
-    while (reader_left(rest) > 0 && op_decode(rest, &op) == 0) {
+    while (reader_left(rest) > 0 && op_decode_valid(rest, &op) == 0) {
         if (op.kind == OP_SESSION_END) return last;
         if (op.kind == OP_DELETE) last = op.path;
     }
@@ -41,7 +41,7 @@ void session_teardown_step(struct session_teardown *e, uint64_t session, struct 
     struct teardown_entry *end;
     struct op op;
 
-    if (reader_left(&r) == 0 || op_decode(&r, &op) != 0 || op.kind != OP_DELETE) return;
+    if (reader_left(&r) == 0 || op_decode_valid(&r, &op) != 0 || op.kind != OP_DELETE) return;
     end = take_place(e, session);
     buf_clear(&end->path);
     buf_put_bytes_raw(&end->path, resume_path(&r, op.path));

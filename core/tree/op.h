@@ -71,7 +71,7 @@ void op_encode(struct buf *out, const struct op *op); /* appends */
 
 /* Reads the next op; ERR_BAD_MESSAGE when the bytes are none. Borrowed from the reader. */
 int op_decode(struct reader *r, struct op *op);
-/* The same without validating the path: for bytes that op_decode() has already accepted. */
+/* Skips the slow check of the path: for bytes that op_decode() has accepted, or a transaction has written. */
 int op_decode_valid(struct reader *r, struct op *op);
 
 /* The encoding of a history, which requests share. */

@@ -35,7 +35,7 @@ static bool list_below(struct tx *t, struct bytes top,
 {
     struct tree_walk w;
     struct node n, parent;
-    uint64_t cost = t->cost;
+    uint64_t cost = 0;
     bool all = true;
 
     tree_walk_init(&w, &t->over.view, top, BYTES_LIT(""));
@@ -43,10 +43,10 @@ static bool list_below(struct tx *t, struct bytes top,
         CHECK(node_find(&t->over.view, buf_bytes(&w.path), &n));
         buf_put_bytes(paths, buf_bytes(&w.path));
         all = may_delete(&n);
-        cost += cost_of_load(&n);
+        cost += cost_of_load(&n) + tx_estimate_quotas(t, buf_bytes(&w.path));
         CHECK(node_find(&t->over.view, path_parent(buf_bytes(&w.path)), &parent));
         cost += cost_of_rewrite(&parent);
-        all = all && count < TRANSIENT_TREE_NODES_MAX && cost < TX_COST_MAX &&
+        all = all && count < TRANSIENT_TREE_NODES_MAX && t->cost + cost < TX_COST_MAX &&
               t->ops.len + paths->len < TX_BYTES_MAX / 2 && !tx_gives_way(t);
     }
     tree_walk_fini(&w);

@@ -1,6 +1,7 @@
 #include "core/tree/tx_meter.h"
 
 #include "core/base/errors.h"
+#include "core/tree/quota.h"
 #include "core/tree/tx_inside.h"
 
 /* The remainder outlives the transaction, so that many small charges add up too. */
@@ -10,6 +11,15 @@ void tx_charge(struct tx *t, uint64_t cost)
     t->cost_remainder += cost;
     if (t->work != NULL) *t->work += t->cost_remainder / COST_OF_TURN_WORK;
     t->cost_remainder %= COST_OF_TURN_WORK;
+}
+
+uint64_t tx_estimate_quotas(struct tx *t, struct bytes path)
+{
+    if (t->tally.quotas == 0) return 0;
+    const uint64_t cost = cost_of_quotas(quotas_above(&t->over.view, path), path);
+
+    tx_charge(t, cost / 4); /* even if the operation is then rejected */
+    return cost;
 }
 
 int tx_check_cost(struct tx *t, uint64_t cost)

@@ -20,7 +20,7 @@ struct tx;
 enum {
     /* About 60 ms on every server. A full multi may create children of the largest parent. */
     TX_COST_MAX = 1152 << 20,
-    /* The leader waits at this cost of resolved requests. They can be much cheaper to resolve
+    /* The leader waits at this cost of resolved transactions. They can be much cheaper to resolve
      * than to apply, and a server applies all chosen batches in one loop iteration. */
     UNAPPLIED_COST_MAX = TX_COST_MAX / 4,
     TX_LOADED_BYTES_MAX = 128 << 20, /* of deleted, replaced or checked nodes: as much */
@@ -57,6 +57,8 @@ static inline uint64_t cost_of_quotas(uint64_t count, struct bytes path)
 }
 
 void tx_charge(struct tx *t, uint64_t cost);
+/* What the quotas will add to the cost of a change at `path`. Charges for the lookup. */
+uint64_t tx_estimate_quotas(struct tx *t, struct bytes path);
 /* 0, or ERR_TOO_LARGE if the transaction cannot afford `cost` more, or holds too much already. */
 int tx_check_cost(struct tx *t, uint64_t cost);
 /* Resumable work adds no more to the transaction, and continues in another one. */

@@ -112,7 +112,7 @@ static bool is_parent(const struct op *op, struct reader next)
 
     return op->kind == OP_CREATE && op->data.ptr == NULL && op->owner == 0 &&
            (op->life == NODE_STAYS || op->life == NODE_TRANSIENT) &&
-           reader_left(&next) > 0 && op_decode(&next, &below) == 0 &&
+           reader_left(&next) > 0 && op_decode_valid(&next, &below) == 0 &&
            below.kind == OP_CREATE && bytes_equal(path_parent(below.path), op->path);
 }
 
@@ -137,7 +137,7 @@ bool tx_is_covered(struct tx *t)
             from = read_uint(&unasked);
             to = read_uint(&unasked);
         }
-        CHECK(op_decode(&ops, &op) == 0);
+        CHECK(op_decode_valid(&ops, &op) == 0);
         if (at >= from && at < to) continue;
         const enum permission right = right_of_op(&op);
         if (right == 0 || is_parent(&op, ops) || is_consequence(&op)) continue;

@@ -58,15 +58,6 @@ static void estimate_parent(struct tx *t, struct estimate *e, struct bytes path)
     e->cost += e->parent_cost;
 }
 
-static void estimate_quotas(struct tx *t, struct estimate *e, struct bytes path)
-{
-    if (t->tally.quotas == 0) return;
-    const uint64_t cost = cost_of_quotas(quotas_above(&t->over.view, path), path);
-
-    tx_charge(t, cost / 4); /* for these lookups, even if the operation is then rejected */
-    e->cost += cost;
-}
-
 /* The survey that a transaction may use: NULL, as long as there is none. */
 static const struct subtree_prefetch *subtree_prefetch_for(struct tx *t, struct bytes top, enum subtree_prefetch_kind kind)
 {
@@ -110,7 +101,7 @@ static int ask_to_delete(struct tx *t, struct bytes path, struct estimate *e)
     CHECK(node_find(&t->over.view, path, &n));
     e->cost += cost_of_load(&n);
     estimate_parent(t, e, path);
-    estimate_quotas(t, e, path);
+    e->cost += tx_estimate_quotas(t, path);
     return t->who == NULL ? 0 : tx_ask_owner(t, path, &n);
 }
 
@@ -376,7 +367,7 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
         return too_large(c->t, "the copy is too large");
     }
     estimate_parent(c->t, &c->estimate, c->nodes == 1 ? c->to : c->source);
-    estimate_quotas(c->t, &c->estimate, buf_bytes(&c->path));
+    c->estimate.cost += tx_estimate_quotas(c->t, buf_bytes(&c->path));
     if (err == 0) err = tx_check_cost(c->t, c->estimate.cost);
     if (err == 0) err = tx_ask(c->t, PERMISSION_CREATE, buf_bytes(&c->path));
     if (err == 0 && c->t->level < LEVEL_0_3) err = check_name_below_counter(c);

@@ -41,7 +41,7 @@ void events_each(struct bytes ops, event_fn each, void *ctx)
     struct op op;
 
     while (reader_left(&r) > 0) {
-        CHECK(op_decode(&r, &op) == 0);
+        CHECK(op_decode_valid(&r, &op) == 0);
         op_events(&op, each, ctx);
     }
 }

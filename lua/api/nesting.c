@@ -44,6 +44,7 @@ static void claim_name(lua_State *L, struct tx_run *run, struct bytes path,
     path_join(&run->note, path, bytes_of(name.ptr, name.len - directory));
     tx_charge_read(L, run, TX_READ_FUEL);
     tx_charge_path(L, run->note.len);
+    if (run->note.len > LONG_PATH_BYTES_MAX) return; /* no node has such a path */
     if (!tx_read(run->tx, buf_bytes(&run->note), &n)) return;
     if (n.children == 0 &&
         (directory ? n.data.len == 0 : n.owner != 0 || n.life == NODE_TTL))

@@ -181,7 +181,7 @@ void resolver_stop(struct resolver *r)
     buf_clear(&r->txns);
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
-    r->unapplied = (struct backlog){ 0 };
+    r->unapplied = r->unapplied_own = (struct backlog){ 0 };
     r->fuel = r->work = r->cpu_ms = r->calls_visited = 0;
     r->started = r->gave_way = r->due_put_off = r->calls->cleanups_wait = false;
 }
@@ -401,11 +401,7 @@ int resolver_submit(struct resolver *r, const struct resolver_request *request,
 int resolver_try(struct resolver *r, const struct resolver_request *request,
                  struct resolver_time time)
 {
-    const uint64_t before = r->cost_committed;
-    const int code = submit(r, request, time, true);
-
-    backlog_add(&r->unapplied, r->zxid, r->cost_committed - before);
-    return code;
+    return submit(r, request, time, true);
 }
 
 bool resolver_awaits_apply(const struct resolver *r)
@@ -413,12 +409,17 @@ bool resolver_awaits_apply(const struct resolver *r)
     return backlog_size(&r->unapplied) >= UNAPPLIED_COST_MAX;
 }
 
+static bool tick_awaits_apply(const struct resolver *r)
+{
+    return backlog_size(&r->unapplied_own) >= UNAPPLIED_COST_MAX;
+}
+
 bool resolver_prefetch_subtree(struct resolver *r)
 {
     const bool again = subtree_prefetches_step(&r->prefetches, STEP_NODES_MAX) || r->gave_way;
 
     r->gave_way = false;
-    cleanups_run(r); /* before the later requests of their clients */
+    if (!resolver_awaits_apply(r)) cleanups_run(r); /* before their clients' later requests */
     if (again) list_splice(&r->calls->ready, &r->calls->resting);
     return again;
 }
@@ -452,8 +453,9 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
     enum { KINDS = sizeof kinds / sizeof *kinds };
     const bool suspended = resolver_is_suspended(r);
 
-    if (!r->started) return;
+    if (!r->started || tick_awaits_apply(r)) return;
     set_time(r, time);
+    r->is_ticking = true;
     r->due_tries = r->due_put_off ? r->due_tries + 1 : 0;
     r->due_put_off = false;
     cleanups_run(r);
@@ -466,6 +468,7 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
     if (!suspended) acl_upgrade_run(r);
     run_put_off(r); /* what they have woken */
     r->ticks++;
+    r->is_ticking = false;
 }
 
 bool resolver_has_batch(const struct resolver *r)
@@ -525,11 +528,13 @@ void resolver_applied(struct resolver *r, uint64_t zxid)
 {
     kv_overlay_forget(&r->pending, zxid);
     backlog_finish(&r->unapplied, zxid);
+    backlog_finish(&r->unapplied_own, zxid);
 }
 
 static bool is_behind(const struct resolver *r)
 {
-    return r->started && (r->due_put_off || !list_empty(&r->sessions->endings) || !r->sessions->renewals.loaded ||
+    return r->started && (r->due_put_off || tick_awaits_apply(r) ||
+                          !list_empty(&r->sessions->endings) || !r->sessions->renewals.loaded ||
                           r->sessions->renewals.to_mark.len > 0 || r->deployments->behind ||
                           timers_are_due_soon(r) || r->mirrors->recalling != 0 ||
                           !list_empty(&r->calls->cleanups) || !list_empty(&r->calls->unanswered) ||

@@ -108,8 +108,8 @@ void resolver_full(struct resolver *r, bool full);
 /* False: the open batch is big enough, take it first; or this turn has had its share of
  * scripts, and the rest is for the next one. */
 bool resolver_room(const struct resolver *r);
-/* True while further requests must wait until expensive ones are applied. The leader's own work
- * neither counts nor waits, so that neither kind of work can starve the other. */
+/* True while further requests must wait until expensive ones are applied. The work of
+ * resolver_tick() has the same limit but a separate count, so that neither can starve the other. */
 bool resolver_awaits_apply(const struct resolver *r);
 /* A turn begins. Between turns the server hears its peers and clients, so that scripts,
  * however many are asked for, cost no leader its reign. */

@@ -14,7 +14,7 @@
 #include "core/tree/op.h"
 #include "core/tree/path.h"
 
-enum { SLOTS_A_TURN = 16, MARK_MS = 60000, SWEEP_MS = 1000, TARGET_BYTES_MAX = 256 };
+enum { SLOTS_A_TURN = 64, MARK_MS = 60000, SWEEP_MS = 1000, TARGET_BYTES_MAX = 256 };
 /* Of transactions and of lines. Beyond it, later iterations take the rest from the Paxos log. */
 enum { BYTES_A_TURN = 1 << 20 };
 
@@ -99,7 +99,7 @@ static bool is_due(const struct audit_log *a, const struct txn *t)
     if (a->writes) return true;
     if (t->by == PRINCIPAL_UNCHECKED || is_plain_set(t->ops)) return false;
     if (code_of(t) == ERR_NOT_PERMITTED) return true;
-    while (reader_left(&ops) > 0 && op_decode(&ops, &op) == 0) {
+    while (reader_left(&ops) > 0 && op_decode_valid(&ops, &op) == 0) {
         if (takes_admin(&op)) return true;
     }
     return false;
@@ -150,7 +150,7 @@ static void tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int6
         buf_printf(out, " do=nothing");
         buf_put_bytes_raw(out, buf_bytes(&end));
     }
-    while (reader_left(&ops) > 0 && op_decode(&ops, &op) == 0) {
+    while (reader_left(&ops) > 0 && op_decode_valid(&ops, &op) == 0) {
         buf_put_bytes_raw(out, buf_bytes(&front));
         buf_printf(out, " do=%s", op_name(op.kind));
         if (op_is_of_tree(op.kind)) {
@@ -214,7 +214,8 @@ static void tell_missing(struct audit_log *a, uint64_t to)
     a->zxid = a->told = to;
 }
 
-static void tell_slot(struct service *s, uint64_t slot)
+/* Returns the number of bytes that it has read. */
+static size_t tell_slot(struct service *s, uint64_t slot)
 {
     struct audit_log *a = &s->audit_log;
     const uint64_t last = history_zxid(&s->feed.history, slot);
@@ -222,10 +223,10 @@ static void tell_slot(struct service *s, uint64_t slot)
     struct batch b;
     struct txn t;
 
-    if (!history_counted(&s->feed.history, slot) || last <= a->zxid) return;
+    if (!history_counted(&s->feed.history, slot) || last <= a->zxid) return 0;
     if (driver_read_log(s->driver, slot, &p) != 0 || p.batch == NULL) {
         tell_missing(a, last);
-        return;
+        return 0;
     }
     /* An applied batch is always valid. */
     CHECK(batch_decode(blob_bytes(p.batch), &b) == 0);
@@ -233,16 +234,22 @@ static void tell_slot(struct service *s, uint64_t slot)
         CHECK(txn_next(&b, &t) == 0);
         if (zxid > a->zxid && is_due(a, &t)) tell_txn(s, &t, zxid, b.time_ms);
     }
+    const size_t bytes = blob_bytes(p.batch).len;
+
     a->zxid = last;
     blob_unref(p.batch);
+    return bytes;
 }
 
 static void catch_up(struct service *s)
 {
     const struct history *h = &s->feed.history;
     struct audit_log *a = &s->audit_log;
+    size_t bytes = 0;
     uint64_t slot;
 
+    if (a->catch_up_turn == s->shares.turn) return;
+    a->catch_up_turn = s->shares.turn;
     if (a->zxid >= driver_zxid(s->driver)) {
         a->behind = false;
     } else if (!history_find(h, a->zxid, &slot) || slot == 0) {
@@ -252,9 +259,10 @@ static void catch_up(struct service *s)
 
         tell_missing(a, before > a->zxid ? before : driver_zxid(s->driver));
     } else {
-        for (int i = 0;
-             i < SLOTS_A_TURN && slot <= h->slot_last && a->lines.len < BYTES_A_TURN; i++)
-            tell_slot(s, slot++);
+        for (int i = 0; i < SLOTS_A_TURN && slot <= h->slot_last; i++) {
+            bytes += tell_slot(s, slot++);
+            if (bytes + a->lines.len >= BYTES_A_TURN) break;
+        }
     }
 }
 

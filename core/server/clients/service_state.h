@@ -83,6 +83,7 @@ struct audit_log {
     uint64_t safe;             /* `zxid` when lines were last passed to the writer */
     uint64_t told;             /* the newest transaction that has a line */
     uint64_t marked_ms, swept_ms;
+    uint64_t catch_up_turn; /* the latest loop iteration that read the Paxos log */
     size_t unmarked_bytes; /* written since the last `mark` line */
     bool lost;             /* login or denial lines were lost; they cannot be regenerated */
     struct buf due;        /* this iteration's transactions: zxid and txn each */

@@ -81,7 +81,7 @@ static void add_txn(struct state *s, struct buf *cells, const struct txn *t)
     struct op op;
 
     add_session(s, cells, t->session);
-    while (reader_left(&ops) > 0 && op_decode(&ops, &op) == 0) {
+    while (reader_left(&ops) > 0 && op_decode_valid(&ops, &op) == 0) {
         const bool changes_parent = op.kind == OP_CREATE || op.kind == OP_DELETE;
 
         if (!op_is_of_tree(op.kind) || path_check_long(op.path) != 0) continue;

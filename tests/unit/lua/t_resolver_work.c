@@ -233,6 +233,27 @@ static uint64_t fuel_of_tick(void)
     return resolver_fuel(t.resolver);
 }
 
+/* Each timer costs about half of the limit. The ticks below propose and apply nothing. */
+static void expensive_timers_wait_until_earlier_ones_are_applied(void)
+{
+    begin();
+    IS(put_source("t", "return { go = function(tx) tx:create('/p', ('x'):rep(1000):rep(500))\n"
+                       "    for _ = 1, 20 do tx:later(50, '_work') end end,\n"
+                       "  _work = function(tx) tx:create('/done/', '', { sequential = true, parents = true })\n"
+                       "    for _ = 1, 170 do tx:create('/p/x', '') tx:delete('/p/x') end end }"),
+       0);
+    IS(answer(start_call(session, "t", "go"))->code, 0);
+    t.now.now_ms += 100;
+    t.now.wall_ms += 100;
+    for (int i = 0; i < 20; i++) (void) fuel_of_tick();
+    IS(t.resolver->zxid - t.machine.zxid, 2);
+    OK(!resolver_awaits_apply(t.resolver));
+    OK(resolver_stats(t.resolver).behind);
+    trial_advance(&t, 100);
+    OK(strcmp(data("/done/0000000019"), "none") != 0);
+    end();
+}
+
 static void the_records_of_failed_migrations_are_not_read_in_every_tick(void)
 {
     begin();
@@ -340,6 +361,7 @@ int main(void)
     TEST(a_new_leader_loads_many_recipes_over_several_turns_before_it_takes_requests);
     TEST(loading_triggers_takes_linear_work);
     TEST(triggers_without_a_source_neither_run_nor_count_on_a_new_leader);
+    TEST(expensive_timers_wait_until_earlier_ones_are_applied);
     TEST(the_records_of_failed_migrations_are_not_read_in_every_tick);
     TEST(a_put_during_a_migration_passes_no_records_of_failed_ones);
     TEST(a_put_waits_until_a_new_leader_has_found_all_migrations);

@@ -5,6 +5,7 @@
 #include "core/base/errors.h"
 #include "core/kv/place.h"
 #include "core/tree/sequence.h"
+#include "core/tree/transient.h"
 #include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
 #include "tests/lib/machine/tx_rig.h"
@@ -299,6 +300,31 @@ static void a_subtree_below_deeply_nested_quotas_changes_only_in_steps(void)
     OK(!exists(top));
 }
 
+static void transient_nodes_below_deeply_nested_quotas_are_not_reclaimed_at_once(void)
+{
+    static char top[PATH_BYTES_MAX];
+
+    for (int children = 10; children <= 1000; children *= 100) {
+        snprintf(top, sizeof top, "%s/t", plant_below_quotas(400, 0));
+        for (int i = 0; i < children; i++) {
+            t.level = LEVEL_0_3;
+            IS(tx_create(&t, child(top, i), BYTES_LIT(""), TX_TRANSIENT | TX_PARENTS, &created), 0);
+            if (i % 50 == 0) keep_tx();
+        }
+        keep_tx();
+        IS(tx_reclaim(&t, bytes_str(top)), children == 10 ? 0 : ERR_NOT_EMPTY);
+        OK(t.cost < TX_COST_MAX);
+    }
+}
+
+static void the_search_of_quotas_is_charged_if_the_operation_is_rejected(void)
+{
+    struct tx_deleted deleted;
+
+    IS(tx_delete_tree(&t, bytes_str(plant_below_quotas(400, 130)), false, &deleted), ERR_TOO_LARGE);
+    OK(t.cost > TX_COST_MAX / 8);
+}
+
 static bool is_child(const struct permission_request *who, struct bytes path)
 {
     (void) who;
@@ -309,6 +335,15 @@ static bool may_read_parent(const struct permission_request *who, unsigned right
                             struct bytes path)
 {
     return right == PERMISSION_READ && !is_child(who, path);
+}
+
+static void a_denial_keeps_no_more_than_the_longest_path(void)
+{
+    struct permission_request who = { .may = may_read_parent };
+
+    OK(!permission_check(&who, PERMISSION_READ, bytes_of(large, MIB)));
+    IS(who.denied_at.len, LONG_PATH_BYTES_MAX);
+    buf_fini(&who.denied_at);
 }
 
 static void passing_over_hidden_children_ends_in_a_denial(void)
@@ -360,6 +395,9 @@ int main(void)
     TEST(each_change_pays_for_deeply_nested_quotas);
     TEST(each_change_pays_for_the_quotas_that_its_search_passes);
     TEST(a_subtree_below_deeply_nested_quotas_changes_only_in_steps);
+    TEST(transient_nodes_below_deeply_nested_quotas_are_not_reclaimed_at_once);
+    TEST(the_search_of_quotas_is_charged_if_the_operation_is_rejected);
+    TEST(a_denial_keeps_no_more_than_the_longest_path);
     TEST(passing_over_hidden_children_ends_in_a_denial);
     TEST(a_longer_sequence_number_waits_until_it_sorts_last);
     end();

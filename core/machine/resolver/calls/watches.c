@@ -290,7 +290,7 @@ static void ops_wake(struct resolver *r, struct bytes ops)
 
     r->calls->wakes++;
     while (r->calls->watch_paths.count > 0 && reader_left(&reader) > 0) {
-        CHECK(op_decode(&reader, &op) == 0); /* the tx has just written it */
+        CHECK(op_decode_valid(&reader, &op) == 0); /* the tx has just written it */
         op_wake(r, &op);
     }
 }

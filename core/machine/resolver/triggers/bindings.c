@@ -354,7 +354,7 @@ void bindings_follow(struct resolver *r, struct bytes ops)
 
     if (r->tally.internal_zxid != r->zxid) return; /* almost every transaction ends here */
     kv_overlay_init(&reloaded, NULL, r->seed);
-    while (reader_left(&reader) > 0 && op_decode(&reader, &op) == 0) {
+    while (reader_left(&reader) > 0 && op_decode_valid(&reader, &op) == 0) {
         const bool writes = op.kind == OP_CREATE || op.kind == OP_SET || op.kind == OP_DELETE;
 
         if (writes && bytes_begin_with(op.path, reserved))

@@ -159,7 +159,7 @@ struct op event_op_at(const struct buf *ops, size_t *at)
     struct reader reader = reader_of(bytes_of(ops->ptr + *at, ops->len - *at));
     struct op op;
 
-    CHECK(op_decode(&reader, &op) == 0); /* the tx has just written it */
+    CHECK(op_decode_valid(&reader, &op) == 0); /* the tx has just written it */
     *at = (size_t)(reader.at - ops->ptr);
     return op;
 }

@@ -22,7 +22,7 @@ static struct op op_from(const struct tx *t, size_t at, size_t *next)
     struct reader reader = reader_of(bytes_of(t->ops.ptr + at, t->ops.len - at));
     struct op op;
 
-    CHECK(op_decode(&reader, &op) == 0); /* this transaction encoded the op itself */
+    CHECK(op_decode_valid(&reader, &op) == 0); /* this transaction encoded the op itself */
     *next = (size_t) (reader.at - t->ops.ptr);
     return op;
 }

@@ -286,7 +286,7 @@ static bool follow_ends(struct following *f, size_t from, struct bytes ended,
     while (reader_left(&reader) > 0) {
         const size_t at = from + (size_t) (reader.at - ended.ptr);
 
-        CHECK(op_decode(&reader, &op) == 0);
+        CHECK(op_decode_valid(&reader, &op) == 0);
         if (event_is_told(&op) && !follow_end(f, &op, at, cause)) return false;
         f->heard += op.kind == OP_DELETE;
     }

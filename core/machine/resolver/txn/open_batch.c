@@ -165,7 +165,7 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     const uint64_t bytes_read = machine_record(&r->pending, &t, r->zxid, true);
 
     if (bytes_read > 0) tx_charge(&r->tx, COST_OF_LOADED_BYTE * bytes_read);
-    r->cost_committed += r->tx.cost;
+    backlog_add(r->is_ticking ? &r->unapplied_own : &r->unapplied, r->zxid, r->tx.cost);
     r->hooks->committed(r, &t);
     return 0;
 }

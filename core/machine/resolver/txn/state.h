@@ -43,8 +43,7 @@ struct asker {
     uint64_t session, seq, ack;
     uint64_t by;    /* core/access/principal.h */
     uint64_t began; /* zxid of the first commit of a call that waited before; else 0 */
-    bool
-        is_proven; /* this call's function has asked to wait, so its `cancel` needs no permission */
+    bool is_proven; /* the function has asked to wait, so its `cancel` needs no permission */
 };
 
 /* The only calls from a subject to a later one. resolver.c provides them. */
@@ -136,8 +135,9 @@ struct resolver {
     uint32_t calls_visited; /* in this turn, to find the versions that they use */
     uint32_t cpu_ms;        /* of the requests in this turn, as sampled by a coarse clock */
     uint64_t work;          /* nodes of whole subtrees that were read or changed in it */
-    uint64_t cost_committed;  /* a running total of all transactions */
-    struct backlog unapplied; /* the cost of resolved requests, by zxid */
+    bool is_ticking;        /* inside resolver_tick() */
+    /* The cost of the transactions that are not applied yet, by zxid: of requests, and of ticks. */
+    struct backlog unapplied, unapplied_own;
 };
 
 /* The current transaction needs a prefetch, has yielded or waits for a recall: nothing of it is

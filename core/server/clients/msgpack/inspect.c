@@ -42,7 +42,7 @@ static void put_writes(struct buf *out, const struct buf *ops)
     struct op op;
 
     while (reader_left(&r) > 0 && list.count < WRITES_TOLD_MAX) {
-        CHECK(op_decode(&r, &op) == 0);
+        CHECK(op_decode_valid(&r, &op) == 0);
         if (!op_is_of_tree(op.kind)) continue;
         pack_array(&list.items, 3);
         pack_cstr(&list.items, op_name(op.kind));

@@ -150,7 +150,7 @@ static uint64_t follow_steps(struct bytes ops)
     struct op op;
 
     for (struct reader r = reader_of(ops); reader_left(&r) > 0;) {
-        CHECK(op_decode(&r, &op) == 0);
+        CHECK(op_decode_valid(&r, &op) == 0);
         if (op.kind == OP_CREATE || op.kind == OP_DELETE)
             steps += 2 + op.path.len / WATCH_STEP_BYTES;
     }
@@ -172,7 +172,7 @@ void zk_counts_follow(struct zk_all *all, struct bytes ops)
         if (!meter_afford(n->conn, steps, 0)) restart(n);
     }
     while (!list_empty(&all->counts) && reader_left(&r) > 0) {
-        CHECK(op_decode(&r, &op) == 0);
+        CHECK(op_decode_valid(&r, &op) == 0);
         if (op.kind == OP_CREATE) follow(all, op.path, 1);
         if (op.kind == OP_DELETE) follow(all, op.path, -1);
     }
