@@ -221,12 +221,18 @@ void fair_end(struct fair *f, uint64_t cost)
     if (lets_ahead) let_ahead(f);
 }
 
-void fair_rest(struct fair *f)
+void fair_rest(struct fair *f, uint64_t cost)
 {
     struct fair_flow *flow = first_flow(f);
 
     step_out(f, flow);
     list_push(&f->resting, &flow->in_ring);
+    if (list_empty(&flow->crowd->flows)) return; /* it will start again behind all others */
+    f->crowd_spent += cost;
+    if (f->crowd_spent < FAIR_TURN) return;
+    f->crowd_spent = 0;
+    flow->crowd->is_ahead = false;
+    turn_round(&f->ring);
 }
 
 void fair_pause(struct fair *f)

@@ -72,8 +72,9 @@ void fair_hurry(struct fair *f, struct fair_item *item);
 struct fair_item *fair_first(const struct fair *f);
 /* The first item, which has cost so much (1 = a cheap one): it leaves. */
 void fair_end(struct fair *f, uint64_t cost);
-/* The first item has to wait, and its flow with it, until fair_wake(). */
-void fair_rest(struct fair *f);
+/* The first item has to wait, and its flow with it, until fair_wake(). The attempt has cost
+ * its user so much. */
+void fair_rest(struct fair *f, uint64_t cost);
 void fair_wake(struct fair *f); /* all that rest */
 /* The first item has to wait, and all flows of its user with it, until fair_resume(). */
 void fair_pause(struct fair *f);

@@ -651,7 +651,7 @@ static void request_taken(struct replica *r, uint64_t cost)
 }
 
 /* It comes again, before all others of its flow. */
-static void request_put_off(struct replica *r)
+static void request_put_off(struct replica *r, uint64_t cost)
 {
     struct fair_item *item = fair_first(&r->writes.queue);
 
@@ -660,7 +660,7 @@ static void request_put_off(struct replica *r)
     } else {
         CONTAINER_OF(item, struct inbound, turn)->tries++;
     }
-    fair_rest(&r->writes.queue);
+    fair_rest(&r->writes.queue, cost);
 }
 
 bool writes_resolve(struct replica *r)
@@ -679,12 +679,14 @@ bool writes_resolve(struct replica *r)
             fair_pause(&w->queue);
             continue;
         }
+        const uint64_t cost = 1 + (resolver_fuel(r->resolver) - fuel) / FUEL_OF_A_REQUEST +
+                              q.request.len / BYTES_OF_A_REQUEST;
+
         w->resolved++;
         if (code == 0) {
-            request_taken(r, 1 + (resolver_fuel(r->resolver) - fuel) / FUEL_OF_A_REQUEST +
-                                 q.request.len / BYTES_OF_A_REQUEST);
+            request_taken(r, cost);
         } else {
-            request_put_off(r);
+            request_put_off(r, cost);
         }
     }
     if (some) feed_starved(r);

@@ -92,6 +92,15 @@ const struct subtree_prefetch *subtree_prefetches_find(struct subtree_prefetches
     return s;
 }
 
+bool subtree_prefetches_can_help(struct subtree_prefetches *all, struct bytes top,
+                                 enum subtree_prefetch_kind kind)
+{
+    if (all == NULL) return false;
+    const struct subtree_prefetch *s = find(all, top, kind);
+
+    return s != NULL ? !s->done : all->tries < SUBTREE_PREFETCH_TRIES_MAX;
+}
+
 int subtree_prefetches_request(struct subtree_prefetches *all, struct bytes top,
                                enum subtree_prefetch_kind kind, uint64_t zxid)
 {

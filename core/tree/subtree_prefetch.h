@@ -12,12 +12,17 @@
  * of nodes and bytes stay exact, because each change to an already counted node adjusts
  * them.
  *
+ * A recipe can ask for another subtree in each attempt. After SUBTREE_PREFETCH_TRIES_MAX
+ * attempts, a delete or a copy therefore starts no further prefetch, and walks under the meter.
+ *
  * Nodes are read in key order, in which parents precede their children. Pure. */
 #ifndef CORE_TREE_SUBTREE_PREFETCH_H
 #define CORE_TREE_SUBTREE_PREFETCH_H
 
 #include "core/base/list.h"
 #include "core/tree/node.h"
+
+enum { SUBTREE_PREFETCH_TRIES_MAX = 16 };
 
 enum subtree_prefetch_kind {
     SUBTREE_PREFETCH_DELETE = 1, /* lists all nodes, SUBTREE_NODES_MAX at most */
@@ -57,6 +62,7 @@ struct subtree_prefetches {
     /* The current transaction is waiting for a prefetch or for the disk. It will be aborted
      * and retried. */
     bool wanted;
+    uint32_t tries; /* earlier attempts at the current transaction */
 };
 
 void subtree_prefetches_init(struct subtree_prefetches *s, struct kv_view *view);
@@ -67,6 +73,9 @@ void subtree_prefetches_clear(struct subtree_prefetches *s);
 const struct subtree_prefetch *subtree_prefetches_find(struct subtree_prefetches *s,
                                                        struct bytes top,
                                                        enum subtree_prefetch_kind kind);
+/* False if the current transaction must read the subtree itself. `s` may be NULL. */
+bool subtree_prefetches_can_help(struct subtree_prefetches *s, struct bytes top,
+                                 enum subtree_prefetch_kind kind);
 /* Requests a prefetch. `zxid` is the newest transaction in the view. Always returns
  * ERR_PENDING. */
 int subtree_prefetches_request(struct subtree_prefetches *s, struct bytes top,

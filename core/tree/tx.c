@@ -82,7 +82,7 @@ bool tx_gives_way(struct tx *t)
 
 static void note_read(struct tx *t, struct bytes path)
 {
-    if (t->track_reads) buf_put_bytes(&t->reads, path);
+    if (t->track_reads && path.len <= LONG_PATH_BYTES_MAX) buf_put_bytes(&t->reads, path);
 }
 
 bool tx_read(struct tx *t, struct bytes path, struct node *n)

@@ -85,9 +85,13 @@ static bool subtree_prefetch_holds(struct tx *t, const struct subtree_prefetch *
 }
 
 /* How much may be read at once: what is not in memory yet is surveyed first. */
-static uint64_t work_max_of(const struct tx *t, const struct subtree_prefetch *s)
+static uint64_t work_max_of(struct tx *t, struct bytes top, enum subtree_prefetch_kind kind)
 {
-    return t->prefetches != NULL && s == NULL ? STEP_NODES_MAX : UINT64_MAX;
+    struct node n;
+
+    if (!subtree_prefetches_can_help(t->prefetches, top, kind)) return UINT64_MAX;
+    /* A subtree that this transaction has created is in memory already. */
+    return node_find(t->prefetches->view, top, &n) && n.children > 0 ? STEP_NODES_MAX : UINT64_MAX;
 }
 
 /* -- Delete --------------------------------------------------------------------------- */
@@ -221,12 +225,14 @@ static int delete_whole(struct tx *t, struct bytes path, struct tx_deleted *dele
     if (s != NULL && s->too_large)
         return too_large(t, "the subtree must be deleted in smaller parts");
     if (s != NULL && subtree_prefetch_holds(t, s, NULL)) return delete_listed(t, s, deleted);
-    err = gather_up(t, path, work_max_of(t, s), false, &paths, deleted);
+    const uint64_t work_max = work_max_of(t, path, SUBTREE_PREFETCH_DELETE);
+
+    err = gather_up(t, path, work_max, false, &paths, deleted);
     if (err != 0) {
         *deleted = (struct tx_deleted){ 0 };
     } else if (!deleted->more) {
         delete_gathered(t, buf_bytes(&paths));
-    } else if (t->prefetches != NULL && s == NULL) {
+    } else if (work_max != UINT64_MAX) {
         err = subtree_prefetches_request(t->prefetches, path, SUBTREE_PREFETCH_DELETE, t->zxid - 1);
     } else {
         err = too_large(t, "the subtree must be deleted in smaller parts");
@@ -472,7 +478,7 @@ int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes)
     *nodes = 0;
     if (err != 0) return err;
     c.prefetch = subtree_prefetch_for(t, from, SUBTREE_PREFETCH_COPY);
-    c.work_max = work_max_of(t, c.prefetch);
+    c.work_max = work_max_of(t, from, SUBTREE_PREFETCH_COPY);
     if (c.prefetch != NULL && c.prefetch->too_large)
         return too_large(t, "the copy is too large");
     if (c.prefetch != NULL && !subtree_prefetch_holds(t, c.prefetch, &c.found)) c.prefetch = NULL;

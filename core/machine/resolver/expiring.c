@@ -70,9 +70,9 @@ static bool fires_triggers(struct resolver *r, struct bytes path)
     return binding_next(r, NULL, path) != NULL;
 }
 
-/* Triggers have used up the turn at the node `behind`. Later nodes that fire none go ahead, with a
- * budget of their own, so that one team's triggers do not hold up everyone's lock delays and leases.
- * What this passes over stays due, and expires in its order. */
+/* Triggers have used up the turn, or were put off, at the node `behind`. Later nodes that fire none
+ * go ahead, with a budget of their own, so that one team's triggers do not hold up everyone's lock
+ * delays and leases. What this passes over stays due, and expires in its order. */
 static void overtake(struct resolver *r, struct bytes behind)
 {
     const uint64_t fuel_max = resolver_fuel(r) + TURN_FUEL_MAX / 2;
@@ -141,18 +141,20 @@ void nodes_expire_due(struct resolver *r)
     struct buf key = { 0 };
     const uint64_t runs = r->runs;
     uint64_t expires = 0;
+    bool is_stuck = false;
 
     if (r->txns_count == 0) batch_times_set(r);
     if (r->expiry_retry_ms != 0 && r->now_ms >= r->expiry_retry_ms) {
         buf_clear(&r->expiry_skipped);
         r->expiry_retry_ms = 0;
     }
-    while (resolver_room(r) && r->tally.expires_first <= r->clock_ms) {
+    while (!is_stuck && resolver_room(r) && r->tally.expires_first <= r->clock_ms) {
         if (!first_expiring(r, &key, &expires)) expires = UINT64_MAX;
         if (r->expiry_skipped.len == 0) r->tally.expires_first = expires;
-        if (expires > r->clock_ms || !node_try(r, buf_bytes(&key), &r->expiry_skipped)) break;
+        if (expires > r->clock_ms) break;
+        is_stuck = !node_try(r, buf_bytes(&key), &r->expiry_skipped);
     }
-    if (r->runs > runs && resolver_is_tired(r)) overtake(r, buf_bytes(&key));
+    if (r->runs > runs && (is_stuck || resolver_is_tired(r))) overtake(r, buf_bytes(&key));
     buf_fini(&key);
     hasten_containers(r);
     tell_time(r);

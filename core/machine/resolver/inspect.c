@@ -269,7 +269,7 @@ static void take_result(struct resolver *r, struct explained *out, size_t own)
     out->within_ms = s->within_ms;
     struct reader paths = reader_of(buf_bytes(s->paths.len > 0 ? &s->paths : &r->tx.reads));
 
-    while (reader_left(&paths) > 0) {
+    for (int i = 0; i < WAITING_PATHS_MAX && reader_left(&paths) > 0; i++) {
         const struct bytes path = script_wait_path(read_bytes(&paths, SIZE_MAX));
 
         buf_put_bytes(&out->paths, viewer_sees_text(out->steps.viewer, path)

@@ -26,10 +26,29 @@ static bool may_take(struct conn *c)
     return !conn_is_tired(c, false);
 }
 
-static bool must_wait(struct conn *c, struct bytes message)
+/* The protocol is asked again at every wake, so its work is charged even if nothing is taken. */
+static bool protocol_waits(struct conn *c, struct bytes message)
 {
-    return (c->wire->must_wait != NULL && c->wire->must_wait(c, message)) ||
-           !load_may_take(c, message.len);
+    if (c->wire->must_wait == NULL) return false;
+    c->service->meter.steps = 0;
+    if (!c->wire->must_wait(c, message)) return false;
+    conn_spend(c, meter_steps(c->service));
+    return true;
+}
+
+/* Finds the next message, if it is complete and may be taken now. Cutting can scan a million
+ * values, so a message that waits for its user's limits is not cut again until it may pass. */
+static enum frame_result cut_next(struct conn *c, struct bytes rest, size_t *len)
+{
+    if (c->paused_len > 0 && !load_may_take(c, c->paused_len)) return FRAME_INCOMPLETE;
+    c->paused_len = 0;
+    const enum frame_result cut = c->wire->cut(c, rest, len);
+
+    if (cut != FRAME_COMPLETE) return cut;
+    if (protocol_waits(c, bytes_of(rest.ptr, *len))) return FRAME_INCOMPLETE;
+    if (load_may_take(c, *len)) return FRAME_COMPLETE;
+    c->paused_len = *len;
+    return FRAME_INCOMPLETE;
 }
 
 /* Cuts messages off the front; returns how much was used. Stops where room ends. */
@@ -43,10 +62,8 @@ static size_t messages_take(struct conn *c, struct bytes in)
     while (!c->closing && used < in.len && c->skips == 0 && may_take(c)) {
         if (c->parting_ms != 0) return in.len;
         const struct bytes rest = bytes_of(in.ptr + used, in.len - used);
-        const enum frame_result cut = c->wire->cut(c, rest, &len);
-        if (cut == FRAME_INCOMPLETE ||
-            (cut == FRAME_COMPLETE && must_wait(c, bytes_of(rest.ptr, len))))
-            break;
+        const enum frame_result cut = cut_next(c, rest, &len);
+        if (cut == FRAME_INCOMPLETE) break;
         if (cut == FRAME_COMPLETE) conn_spend(c, len);
         if (cut == FRAME_INVALID || !c->wire->take(c, bytes_of(rest.ptr, len))) {
             conn_part(c);

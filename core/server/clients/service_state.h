@@ -249,6 +249,7 @@ struct conn {
     size_t unread;                  /* the output that remained at that time */
     uint64_t written;               /* the bytes written before that time */
     size_t in_counted, out_counted; /* in the service's sums */
+    size_t paused_len;              /* of a complete message that waits for its user's limits */
     uint64_t sent_counted;          /* of out.written, in the metrics */
     uint64_t read_round;            /* read_budget.h */
     struct share share, event_share;

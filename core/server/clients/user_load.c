@@ -14,6 +14,8 @@ enum {
     BURST_MS = 1000,       /* unused credit accumulates for this long */
     ADMIN_PART =
         16, /* of the request slots and their bytes, users cannot take one such part */
+    /* The last large request may exceed a user's limit, which must not stop its renewals. */
+    OVERSHOOT_BYTES = 4 * REQUEST_BYTES_MAX,
     LOG_EVERY_MS = 10000,
     REQUEST_BYTES_OF_A_US = 32, /* the paths in a read are looked up */
     RESPONSE_BYTES_OF_A_US = 256,
@@ -162,15 +164,18 @@ static bool has_room_or_pause(struct conn *c, enum load_pause why)
     return false;
 }
 
-/* Orphans use up the minimum too, or each reconnection would add to them. */
+/* Orphans use up the minimum too, or each reconnection would add to them. So do the bytes that
+ * requests hold, because a small ZooKeeper request can expand to hundreds of kilobytes. */
 static bool has_minimum_left(const struct conn *c)
 {
-    const uint64_t max = c->service->user_shares.max[SHARE_REQUESTS];
-    const uint64_t *used = c->load.user->usage.used;
+    const uint64_t *max = c->service->user_shares.max, *used = c->load.user->usage.used;
+    const uint64_t extra = LOAD_REQUESTS_MIN * used[SHARE_CONNECTIONS];
+    const uint64_t extra_bytes = extra * LOAD_SMALL_BYTES + OVERSHOOT_BYTES;
 
     return c->jobs - c->calls < LOAD_REQUESTS_MIN &&
-           (max == 0 ||
-            used[SHARE_REQUESTS] < max + LOAD_REQUESTS_MIN * used[SHARE_CONNECTIONS]);
+           (max[SHARE_REQUESTS] == 0 || used[SHARE_REQUESTS] < max[SHARE_REQUESTS] + extra) &&
+           (max[SHARE_REQUEST_BYTES] == 0 ||
+            used[SHARE_REQUEST_BYTES] < max[SHARE_REQUEST_BYTES] + extra_bytes);
 }
 
 bool load_may_take(struct conn *c, size_t message_bytes)

@@ -2,10 +2,13 @@
 
 Method: secured servers. The rules check outcomes and CPU time, but no elapsed time.
 """
+import fcntl
 import os
 import re
 import signal
+import struct
 import sys
+import termios
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
@@ -91,6 +94,15 @@ def slow_triggers_of_an_expiry_get_no_extra_budgets():
     assert "earlier triggers" in errors["slow3._slow"], errors
 
 
+def loop_cpu_s(pid):
+    with open("/proc/{0}/task/{0}/stat".format(pid), encoding="ascii") as stat:
+        return sum(map(int, stat.read().rpartition(")")[2].split()[11:13])) / os.sysconf("SC_CLK_TCK")
+
+
+def unsent_bytes(c):
+    return struct.unpack("i", fcntl.ioctl(c.socket, termios.TIOCOUTQ, bytes(4)))[0]
+
+
 def loop_read_mib(pid):
     with open("/proc/{0}/task/{0}/io".format(pid), encoding="ascii") as io:
         return int(io.readline().split()[1]) >> 20
@@ -116,6 +128,12 @@ def requests_read_a_limited_amount_of_source_code():
         same(len(ann.call("recipe.waiting")["calls"]), 3 * 30 + 8)  # 38 sources exceed 32 MiB
 
 
+def expect_short_iterations(server):
+    server.end()
+    slow_ms = [int(ms) for ms in re.findall(r" cpu_ms=(\d+)", server.text())]
+    assert max(slow_ms, default=0) < 200, slow_ms
+
+
 @rule
 def writes_that_arrived_out_of_order_end_the_leaders_turn_too():
     """A rejected write uses almost no fuel and no room in the batch."""
@@ -127,9 +145,7 @@ def writes_that_arrived_out_of_order_end_the_leaders_turn_too():
             pack([0, 9, "multi", [ops + [["check", "/none", 0]], {"session": session, "seq": seq}]])
             for seq in [*range(2, 1001), 1]))
         same([c.receive()[2]["name"] for _ in range(1000)][0], "no_node")
-    cluster.servers[0].end()
-    slow_ms = [int(ms) for ms in re.findall(r" cpu_ms=(\d+)", cluster.servers[0].text())]
-    assert max(slow_ms, default=0) < 200, slow_ms  # all of them take about 400 ms
+    expect_short_iterations(cluster.servers[0])  # all of them take about 400 ms
 
 
 @rule
@@ -156,6 +172,58 @@ def a_copy_pays_for_the_ephemeral_nodes_that_it_skips():
         # The create makes the prefetched list of nodes stale, so the copy has to walk.
         same(refusal(c, "multi", [["create", "/e/new", b""], ["copy", "/e", "/f"]]), "too_large")
         c.call("copy", "/e", "/f")
+
+
+@rule
+def a_message_that_waits_for_its_users_limit_is_not_scanned_at_every_event():
+    cluster = Secured(1)
+    cluster.add_user("ann", "read,write,create /app")
+    query = pack([0, 9, "query", ["none.f", [None] * 1000000]]).replace(b"\xc0", b"\x90")
+    with cluster.root() as root, cluster.connect("ann") as holder:
+        root.call("create", "/app", b"")
+        waiters = [cluster.connect("ann") for _ in range(55)]
+        for c in waiters:
+            c.call("watch", "/app", 1)
+            c.send_raw(query[:-1])
+        wait_for(lambda: not any(unsent_bytes(c) for c in waiters), "the server has the queries")
+        session = holder.call("session.open")["id"]
+        for seq in 2, 3:  # they wait for seq 1, and use up the user's request bytes
+            holder.send("set", "/app", bytes(600000), session=session, seq=seq)
+        wait_for(lambda: cluster.status(0)["requests"] >= 2, "the writes are held")
+        for c in waiters:
+            c.send_raw(query[-1:])
+        before = loop_cpu_s(cluster.servers[0].pid)
+        for _ in range(30):
+            root.call("set", "/app", b"")
+        assert loop_cpu_s(cluster.servers[0].pid) - before < 1.5
+        for c in waiters:
+            c.close()
+
+
+# Each attempt deletes another subtree. `old` adds to one of many that exist already.
+SHIFTING = """local function churn(tx, top)
+        for i = 1, 300 do tx:create(top .. "/" .. i, "", { parents = true }) end
+        tx:delete_tree(top) end
+    local function new(tx) churn(tx, "/new" .. tx:now()) end
+    local function old(tx) churn(tx, "/old/" .. tx:now() % 5000) end
+    return { new = new, old = old, _new = function(tx, e) if e.cause == "ttl" then new(tx) end end,
+        _old = function(tx, e) if e.cause == "ttl" then old(tx) end end,
+        on = { { path = "/ttl/new", react = "_new" }, { path = "/ttl/old", react = "_old" } } }"""
+
+
+@rule
+def work_that_needs_another_prefetch_in_each_attempt_still_finishes():
+    with Secured(1).root() as c:
+        c.call("create", RECIPES + "shifting", SHIFTING, parents=True)
+        for first in range(0, 5000, 250):
+            c.call("multi", [["create", "/old/%d/x" % i, b"", {"parents": True}]
+                             for i in range(first, first + 250)])
+        for kind in "new", "old":
+            c.call("call", "shifting." + kind, None)
+            c.call("create", "/ttl/" + kind, b"", ttl_ms=100, parents=True)
+            wait_for(lambda k=kind: refusal(c, "stat", "/ttl/" + k) == "no_node", "it expires")
+        runs = {f["name"]: (f["runs"], f["errors"]) for f in c.call("recipe.stats")["functions"]}
+        same([runs["shifting." + name] for name in ("_new", "_old")], [(2, 0), (2, 0)])
 
 
 @rule

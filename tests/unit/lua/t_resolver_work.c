@@ -93,6 +93,35 @@ static void many_operations_times_many_patterns_are_rejected(void)
     end();
 }
 
+static void long_patterns_cost_little_for_paths_that_differ_early(void)
+{
+    begin();
+    for (int i = 0; i < 16; i++) {
+        IS(put_source(formatted("a%d", i),
+                      "local m = { on = {}, _f = type }\n"
+                      "for i = 1, 16 do\n"
+                      "  m.on[i] = { path = '/apps/a/' .. ('x'):rep(990) .. '/' .. i, react = '_f' } end\n"
+                      "return m"),
+           0);
+    }
+    IS(put_source("b", "return { f = function(tx) local long = '/apps/b/' .. ('x'):rep(1000)\n"
+                       "  for i = 1, 1500 do tx:create(long .. i, '', { parents = true }) end end }"),
+       0);
+    IS(answer(start_call(session, "b", "f"))->code, 0);
+    end();
+}
+
+static void an_overlong_name_is_not_among_the_paths_of_a_waiting_call(void)
+{
+    begin();
+    IS(put_source("w", "return { f = function(tx) tx:exists('/x')\n"
+                       "  tx:reserve('/r', ('x'):rep(1000):rep(500)) return tx:wait() end }"),
+       0);
+    IS(answer(start_call(session, "w", "f"))->code, UNANSWERED);
+    OK(t.resolver->calls->kept_bytes < 10000);
+    end();
+}
+
 static uint64_t trigger_reads_of_puts(uint32_t count)
 {
     const char *source = "return { on = { { path = '/x', react = 'f' } }, f = type }";
@@ -223,6 +252,26 @@ static void triggers_without_a_source_neither_run_nor_count_on_a_new_leader(void
 
     trial_advance(&t, 10);
     OK(message_has(put, "would raise the total to 1032"));
+    end();
+}
+
+static void a_library_that_starts_a_migration_reads_each_member_only_a_few_times(void)
+{
+    static char large[1000000];
+    const char *source = "return { on = require('library').spec, f = type, _m = function() end }";
+
+    memset(large, ' ', sizeof large - 1);
+    memcpy(large, source, strlen(source));
+    begin();
+    IS(put_source("library", "return { f = type }"), 0);
+    for (int i = 0; i < LARGE_RECIPES; i++) IS(put_source(formatted("r%d", i), large), 0);
+    reads_begin(SCRIPT_DIRECTORY, "r0");
+    const size_t put = send_one(WANT_SET, SCRIPT_DIRECTORY "/library",
+                                "return { f = type, spec = { { version = 2, migrate = '_m' } } }");
+
+    trial_advance(&t, 100);
+    OK(reads_end() < LARGE_RECIPES / 2);
+    IS(answer(put)->code, 0);
     end();
 }
 
@@ -361,6 +410,9 @@ int main(void)
     TEST(a_new_leader_loads_many_recipes_over_several_turns_before_it_takes_requests);
     TEST(loading_triggers_takes_linear_work);
     TEST(triggers_without_a_source_neither_run_nor_count_on_a_new_leader);
+    TEST(long_patterns_cost_little_for_paths_that_differ_early);
+    TEST(an_overlong_name_is_not_among_the_paths_of_a_waiting_call);
+    TEST(a_library_that_starts_a_migration_reads_each_member_only_a_few_times);
     TEST(expensive_timers_wait_until_earlier_ones_are_applied);
     TEST(the_records_of_failed_migrations_are_not_read_in_every_tick);
     TEST(a_put_during_a_migration_passes_no_records_of_failed_ones);

@@ -56,7 +56,7 @@ static void a_flow_that_rests_is_passed_over_and_keeps_its_order(void)
 {
     for (int i = 0; i < 3; i++) push(i, 1, 7);
     push(10, 1, 8);
-    fair_rest(&f);
+    fair_rest(&f, 1);
     push(3, 1, 7);
     IS(take(), 10);
     IS(first(), -1);
@@ -223,6 +223,16 @@ static void what_only_looks_cheap_does_not_stop_the_round(void)
     IS(take(), 103);
 }
 
+static void expensive_attempts_that_are_put_off_end_their_users_turn(void)
+{
+    for (int i = 0; i < 3; i++) push(i, 1, flow_of(1, (uint64_t) i));
+    push(10, 1, flow_of(2, 10));
+    fair_rest(&f, FAIR_TURN);
+    fair_wake(&f);
+    IS(take(), 10);
+    for (int i = 0; i < 3; i++) IS(take(), (i + 1) % 3);
+}
+
 static void in_a_storm_each_flow_keeps_its_order_and_nothing_is_lost(void)
 {
     uint64_t newest[4][8] = { 0 };
@@ -235,7 +245,7 @@ static void in_a_storm_each_flow_keeps_its_order_and_nothing_is_lost(void)
             const uint64_t flow = rng_below(&rng, 8);
             push(i, (uint32_t)rng_below(&rng, 4), flow_of(flow % 3, flow));
             if (rng_below(&rng, 2) == 0) fair_hurry(&f, &things[i].item);
-            if (rng_below(&rng, 50) == 0) fair_rest(&f);
+            if (rng_below(&rng, 50) == 0) fair_rest(&f, rng_below(&rng, 2 * FAIR_TURN));
             if (rng_below(&rng, 20) == 0 || first() < 0) fair_wake(&f);
         } else if (rng_below(&rng, 3) == 0) {
             fair_remove(&f, &things[i].item);
@@ -273,6 +283,7 @@ int main(void)
     TEST(what_is_removed_is_never_met);
     TEST(what_looks_cheap_waits_for_one_dear_thing_and_not_for_a_round);
     TEST(what_only_looks_cheap_does_not_stop_the_round);
+    TEST(expensive_attempts_that_are_put_off_end_their_users_turn);
     TEST(in_a_storm_each_flow_keeps_its_order_and_nothing_is_lost);
     fair_fini(&f);
     return tap_done();

@@ -56,7 +56,7 @@ static void only_a_node_with_many_children_is_listed_in_steps_after_earlier_requ
     OK(waits(c, "/p") && !is_kept("/p") && listed("/p") == ZK_NOT_GATHERED);
     script.budget_bytes = 1 << 30;
     script.is_cold = true;
-    OK(waits(other, "/p")); /* only the owner reads */
+    OK(waits(other, "/p")); /* only one connection reads */
     STR(calls(), "wake;wake;");
     script.is_cold = false;
     OK(notify(c, 1, EVENT_CREATED, "/p/0008a") && notify(c, 2, EVENT_CREATED, "/p/0009a"));
@@ -64,6 +64,37 @@ static void only_a_node_with_many_children_is_listed_in_steps_after_earlier_requ
     OK(!waits(c, "/p") && is_kept("/p"));
     IS(listed("/p"), MANY + 1);
     STR(calls(), "");
+    end();
+}
+
+static void another_connection_finishes_a_listing_whose_owner_has_paused(void)
+{
+    begin();
+    create_children("/p", MANY);
+    script.budget_bytes = 64 * 10;
+    OK(waits(c, "/p"));
+    script.budget_bytes = 1 << 30;
+    OK(waits(other, "/p"));
+    fake.now_ms += 101;
+    OK(!waits(other, "/p"));
+    IS(listed("/p"), MANY);
+    end();
+}
+
+static void abandoned_listings_give_up_their_places(void)
+{
+    static const char *const paths[] = { "/a", "/b", "/c", "/d", "/e" };
+
+    begin();
+    for (size_t i = 0; i < COUNT_OF(paths); i++) create_children(paths[i], MANY);
+    for (size_t i = 0; i < ZK_LISTINGS_MAX; i++) {
+        script.budget_bytes = 64 * 10;
+        OK(waits(c, paths[i]));
+    }
+    script.budget_bytes = 1 << 30;
+    OK(waits(other, "/e"));
+    fake.now_ms += 2001;
+    OK(!waits(other, "/e"));
     end();
 }
 
@@ -276,6 +307,8 @@ static void removing_a_name_from_an_empty_listing_changes_nothing(void)
 int main(void)
 {
     TEST(only_a_node_with_many_children_is_listed_in_steps_after_earlier_requests);
+    TEST(another_connection_finishes_a_listing_whose_owner_has_paused);
+    TEST(abandoned_listings_give_up_their_places);
     TEST(a_kept_listing_follows_each_transaction_once_and_only_its_own_children);
     TEST(a_listing_is_kept_three_seconds_after_its_use_or_a_minute_until_then);
     TEST(a_listing_is_dropped_if_it_misses_events_or_its_owner_leaves);

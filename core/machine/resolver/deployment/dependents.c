@@ -11,6 +11,7 @@
 #include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/deployment/recipe_ownership.h"
+#include "core/tree/tx_meter.h"
 
 enum {
     SCAN_FUEL = 200, /* for each source that is searched for `require` */
@@ -69,7 +70,7 @@ void dependents_forget(struct resolver *r)
     r->deployments->dependents = NULL;
 }
 
-static struct dependents *dependents_of(struct resolver *r)
+static void forget_if_stale(struct resolver *r)
 {
     const struct dependents *d = r->deployments->dependents;
 
@@ -78,6 +79,11 @@ static struct dependents *dependents_of(struct resolver *r)
             d->complete_bytes + STALE_BYTES_MAX) {
         dependents_forget(r);
     }
+}
+
+static struct dependents *dependents_of(struct resolver *r)
+{
+    forget_if_stale(r);
     if (r->deployments->dependents == NULL) {
         r->deployments->dependents = mem_zalloc(sizeof *r->deployments->dependents);
         kv_overlay_init(&r->deployments->dependents->pairs, NULL, r->seed);
@@ -266,6 +272,7 @@ void dependents_follow(struct resolver *r, struct bytes ops)
 
         if (name.ptr != NULL) kv_put(&d->written, name, kv_id_key(room, 'z', r->zxid), 0);
     }
+    forget_if_stale(r);
 }
 
 /* The node's mzxid would do as well, but reading it loads the whole source. */
@@ -354,6 +361,7 @@ static uint64_t libraries_hash(struct resolver *r, struct bytes libraries)
         const struct bytes source =
             script_node_data(&r->tx.over.view, SCRIPT_DIRECTORY, read_bytes(&l, SIZE_MAX));
 
+        tx_charge(&r->tx, source.len);
         hash = hash_bytes(source, hash + (source.ptr == NULL));
     }
     return hash;

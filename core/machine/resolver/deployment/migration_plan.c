@@ -167,9 +167,10 @@ bool migration_next_step(struct resolver *r, const struct migration *m,
     while (step->version == 0 && reader_left(&members) > 0) {
         step->recipe = read_bytes(&members, SIZE_MAX);
         r->fuel += MEMBER_FUEL;
-        if (script_node_data(v, SCRIPT_DIRECTORY, step->recipe).ptr == NULL) continue;
         step->version = version_next(script_node_data(v, SCRIPT_EVENTS, step->recipe),
                                      data_version_read(v, step->recipe), &function);
+        if (step->version != 0 && script_node_data(v, SCRIPT_DIRECTORY, step->recipe).ptr == NULL)
+            step->version = 0;
     }
     buf_put_bytes_raw(&step->function, function);
     return step->version != 0;
@@ -249,8 +250,8 @@ static bool may_have_data(struct kv_view *before, struct bytes name)
 {
     struct node n;
 
-    return script_node_data(before, SCRIPT_DIRECTORY, name).ptr != NULL ||
-           (script_node_read(before, SCRIPT_HISTORY, name, &n) && n.children > 0);
+    return (script_node_read(before, SCRIPT_HISTORY, name, &n) && n.children > 0) ||
+           script_node_data(before, SCRIPT_DIRECTORY, name).ptr != NULL;
 }
 
 static int versions_check(struct bytes name, struct bytes bindings, uint64_t from,
@@ -278,6 +279,13 @@ static int versions_check(struct bytes name, struct bytes bindings, uint64_t fro
     return ERR_REFUSED;
 }
 
+static bool changes_version(struct kv_view *v, struct bytes name)
+{
+    const uint64_t from = data_version_read(v, name);
+
+    return version_newest(script_node_data(v, SCRIPT_EVENTS, name)) != (from == 0 ? 1 : from);
+}
+
 static int needs_migration(struct resolver *r, struct bytes name, bool *needs,
                            struct buf *why)
 {
@@ -287,7 +295,7 @@ static int needs_migration(struct resolver *r, struct bytes name, bool *needs,
     uint64_t from = data_version_read(v, name);
 
     *needs = false;
-    if (newest == (from == 0 ? 1 : from)) return 0;
+    if (!changes_version(v, name)) return 0;
     if (script_node_data(v, SCRIPT_DIRECTORY, name).ptr == NULL) return 0;
     if (from == 0 && !may_have_data(&r->pending.view, name)) {
         data_version_put(&r->tx, name, newest);
@@ -342,16 +350,16 @@ static bool pinned_find(struct resolver *r, struct bytes names, struct buf *pinn
     return found;
 }
 
-/* Returns 0, ERR_PENDING, or ERR_TOO_LARGE if the put changes too much. */
-static int plan_create(struct resolver *r, struct bytes lead, struct bytes names)
+/* Returns 0, or ERR_TOO_LARGE if the put changes too much. */
+static int plan_create(struct resolver *r, struct bytes lead, struct bytes names,
+                       struct bytes pinned)
 {
     const struct migration_state s = {
         .began = r->tx.zxid, .lead = lead, .recipe = lead, .phase = MIGRATION_RUNNING
     };
     struct reader members = reader_of(names);
-    struct buf path = { 0 }, plan = { 0 }, pinned = { 0 };
+    struct buf path = { 0 }, plan = { 0 };
 
-    if (!pinned_find(r, names, &pinned)) return ERR_PENDING;
     for (size_t i = 0; reader_left(&members) > 0 && i < MEMBERS_MAX; i++) {
         const struct bytes name = read_bytes(&members, SIZE_MAX);
 
@@ -360,7 +368,7 @@ static int plan_create(struct resolver *r, struct bytes lead, struct bytes names
         ownership_reserve(r, name);
     }
     buf_put_bytes(&plan, names);
-    buf_put_bytes(&plan, buf_bytes(&pinned));
+    buf_put_bytes(&plan, pinned);
     migration_path(&path, lead, MIGRATION_PLAN);
     const bool fits = reader_left(&members) == 0 && plan.len <= REQUEST_BYTES_MAX &&
                       bookkeeping_put(&r->tx, buf_bytes(&path), buf_bytes(&plan)) &&
@@ -368,7 +376,6 @@ static int plan_create(struct resolver *r, struct bytes lead, struct bytes names
 
     buf_fini(&path);
     buf_fini(&plan);
-    buf_fini(&pinned);
     return fits ? 0 : ERR_TOO_LARGE;
 }
 
@@ -381,7 +388,8 @@ static void failure_forget(struct tx *t, struct bytes name)
     buf_fini(&path);
 }
 
-int migration_begin(struct resolver *r, struct bytes names, struct buf *why)
+static int begin_if_needed(struct resolver *r, struct bytes names, struct bytes pinned,
+                           struct buf *why)
 {
     struct reader reader = reader_of(names);
     struct bytes lead = { 0 };
@@ -403,11 +411,28 @@ int migration_begin(struct resolver *r, struct bytes names, struct buf *why)
                      "run `tidelock upgrade finish`");
         return ERR_NOT_ALL_READY;
     }
-    const int code = plan_create(r, lead, names);
+    const int code = plan_create(r, lead, names, pinned);
 
     if (code != ERR_TOO_LARGE) return code;
     buf_put_text(why, "a deployment with a data migration is limited to 1024 recipes and "
                       "may replace at most 1.5 MiB of source code: deploy fewer "
                       "recipes at once");
     return ERR_TOO_LARGE;
+}
+
+/* The search for libraries can take many attempts. It comes first, because the rest reads every
+ * member's source. */
+int migration_begin(struct resolver *r, struct bytes names, struct buf *why)
+{
+    struct buf pinned = { 0 };
+    bool may_migrate = false;
+
+    for (struct reader each = reader_of(names); !may_migrate && reader_left(&each) > 0;)
+        may_migrate = changes_version(&r->tx.over.view, read_bytes(&each, SIZE_MAX));
+    const int code = may_migrate && !pinned_find(r, names, &pinned)
+                         ? ERR_PENDING
+                         : begin_if_needed(r, names, buf_bytes(&pinned), why);
+
+    buf_fini(&pinned);
+    return code;
 }

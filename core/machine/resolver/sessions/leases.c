@@ -478,26 +478,26 @@ void leases_clear(struct resolver *r)
     renewals_clear(r);
 }
 
-/* False: it was put off. It is due again behind those that are due now, unless it is renewed;
- * and it may have had a mark. */
-static bool lease_expire(struct resolver *r, const struct asker *a)
+/* If it is put off, it is due again in the next tick, unless it is renewed; and it may have had a
+ * mark. */
+static void lease_expire(struct resolver *r, const struct asker *a)
 {
     struct session s;
 
     try_begin(r, r->due_tries);
     const bool skipped = !lease_end(r, a, true);
-    /* Neither holds up other work. After a recall it is due again in the next tick. */
-    const uint64_t later_ms = skipped ? BACKGROUND_RETRY_MS : r->awaits_recall;
+    const bool awaits_recall = r->awaits_recall;
 
     r->awaits_recall = false;
-    if (!try_end_due(r) && later_ms == 0) {
+    if (!try_end_due(r) && !skipped && !awaits_recall) {
         r->sessions->expiries++;
-        return true;
+        return;
     }
+    const uint64_t later_ms = skipped ? BACKGROUND_RETRY_MS : 1;
+
     CHECK(session_read(&r->pending.view, a->session, &s));
     expiry_inherit(r->sessions->expiry, s.id, s.timeout_ms, r->now_ms + later_ms);
     *expiry_mark(r->sessions->expiry, s.id) = LEASE_MARKED;
-    return later_ms != 0;
 }
 
 /* Those that are due first: each is in the log as over before the next giant goes on. */
@@ -508,7 +508,7 @@ void leases_expire_due(struct resolver *r)
         const struct asker a = { .session = expiry_take_due(r->sessions->expiry, r->now_ms) };
 
         if (a.session == 0) break;
-        if (!lease_expire(r, &a)) break;
+        lease_expire(r, &a);
     }
     endings_go_on(r);
 }

@@ -50,6 +50,17 @@ static bool any_is_hidden(struct bytes path, size_t at, uint64_t *steps)
     return false;
 }
 
+/* Counts only the bytes that it compares: another team's long pattern differs early. */
+static bool starts_alike(struct bytes a, struct bytes b, size_t len, uint64_t *steps)
+{
+    size_t at = 0;
+
+    for (; len - at > BYTES_OF_A_STEP; at += BYTES_OF_A_STEP, *steps += 1) {
+        if (memcmp(a.ptr + at, b.ptr + at, BYTES_OF_A_STEP) != 0) return false;
+    }
+    return memcmp(a.ptr + at, b.ptr + at, len - at) == 0;
+}
+
 /* "*" is any one part, "**" at the end all that is below; neither is a name that begins with a
  * dot, as in a shell. */
 static bool pattern_fits(const struct binding *b, struct bytes path, uint64_t *steps)
@@ -57,8 +68,8 @@ static bool pattern_fits(const struct binding *b, struct bytes path, uint64_t *s
     const struct bytes pattern = b->b.pattern;
     size_t i = b->literal_len, k = b->literal_len;
 
-    *steps += 1 + i / BYTES_OF_A_STEP;
-    if (path.len < i || memcmp(path.ptr, pattern.ptr, i) != 0) return false;
+    *steps += 1;
+    if (path.len < i || !starts_alike(path, pattern, i, steps)) return false;
     *steps += path.len / BYTES_OF_A_STEP;
     while (i < pattern.len && k < path.len) {
         const struct bytes want = part_next(pattern, &i);

@@ -76,6 +76,7 @@ void try_begin(struct resolver *r, uint32_t tries)
 {
     CHECK(!r->trying);
     r->trying = true;
+    r->prefetches.tries = tries;
     r->io_budget = io_budget_of(&r->pending.view, tries);
 }
 

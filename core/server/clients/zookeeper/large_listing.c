@@ -18,6 +18,8 @@ enum {
     NAME_COST_BYTES = 64,
     KEPT_MS = 3000,     /* how long an unused listing is kept */
     AWAITED_MS = 60000, /* how long a listing is kept while a request waits to read it */
+    STALLED_MS = 2000,  /* ... or is unfinished, if its place is needed */
+    TAKEOVER_MS = 100,  /* how long the connection that collects the names may pause */
     NAMES_AHEAD = 1000, /* the number of names that are prefetched together */
 };
 
@@ -32,7 +34,8 @@ struct zk_listing {
     /* `heard` is true once the listing's watch has fired. `lost` is true if the listing is
      * stale. */
     bool heard, lost;
-    uint64_t zxid, used_ms;
+    uint64_t zxid, used_ms, read_ms;
+    const void *reader; /* the connection that last collected names, at `read_ms`; it may be gone */
 };
 
 static struct zk_all *all_of(const struct conn *c)
@@ -91,7 +94,8 @@ static bool has_room(struct zk_all *all, uint64_t now)
     LIST_EACH(at, &all->listings)
     {
         struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
-        if (is_idle(l, now) && (oldest == NULL || l->used_ms < oldest->used_ms)) oldest = l;
+        if (!is_idle(l, now) && now - l->used_ms <= STALLED_MS) continue;
+        if (oldest == NULL || l->used_ms < oldest->used_ms) oldest = l;
     }
     if (oldest != NULL) listing_free(oldest);
     return oldest != NULL;
@@ -101,7 +105,7 @@ static struct zk_listing *begin(struct conn *c, struct bytes path)
 {
     struct zk_listing *l = mem_zalloc(sizeof *l);
 
-    l->owner = c;
+    l->reader = l->owner = c;
     l->watch = zk_watch_id(c, path, ZK_WATCH_LISTING);
     buf_put_bytes_raw(&l->path, path);
     list_init(&l->member);
@@ -208,9 +212,14 @@ static bool gather(struct conn *c, struct zk_listing *l)
                                      .after = buf_bytes(&l->last),
                                      .limit = NAMES_AHEAD };
 
-    if (l->owner == c && !l->whole && waits_for_disk(c, &names)) return false;
-    if (l->owner == c) read_some(l, c);
     l->used_ms = now_ms(c);
+    /* A connection whose client has stopped reading gets no turn, so another one takes over. */
+    if (l->reader == c || l->used_ms - l->read_ms > TAKEOVER_MS) {
+        l->reader = c;
+        l->read_ms = l->used_ms;
+        if (!l->whole && waits_for_disk(c, &names)) return false;
+        read_some(l, c);
+    }
     l->awaited = l->whole;
     if (!l->whole) conn_wake(c);
     return l->whole;
@@ -237,7 +246,8 @@ bool zk_listing_waits(struct conn *c, struct bytes message)
     if (r.bad || path_check_long(path) != 0) return false;
     struct zk_listing *l = find(c, path);
     if (l == NULL && waits_for_disk(c, &(struct will_read){ .path = path })) return true;
-    if (!needs_listing(c, path, l != NULL)) return false;
+    /* The check is slow, and would take its user's time from collecting the names. */
+    if ((l == NULL || l->whole) && !needs_listing(c, path, l != NULL)) return false;
     /* Wait for earlier requests, because they may change the client's identity or the node's
      * children. */
     if (c->jobs > 0) {
