@@ -5,7 +5,14 @@
 #include "core/tree/walk.h"
 
 enum { FORMAT = 1, CELL_BYTES = 1 + 4 * 8, KEY_BYTES_MAX = 1 + LONG_PATH_BYTES_MAX };
-enum { MISSES_BEFORE_SEEK = 12 }; /* a seek costs about as much as these lookups */
+/* The first seek for a path is usually answered from memory, and costs about as much as these
+ * lookups. Further ones displace each other there, and each costs as much as many quotas. */
+enum { MISSES_BEFORE_SEEK = 12, STEPS_OF_FURTHER_SEEK = 30 };
+
+struct search_cost {
+    uint64_t steps;
+    bool has_sought;
+};
 
 /* In `room`, of KEY_BYTES_MAX. */
 static struct bytes quota_key(uint8_t *room, struct bytes path)
@@ -55,16 +62,21 @@ static struct bytes skip_ancestors(struct kv_view *v, struct bytes key, struct b
 }
 
 /* The nearest quota at or above *at, which moves there; `key` is that of a path that *at is the
- * start of, as each path is of what lies below it. Adds its seeks to *steps. */
+ * start of, as each path is of what lies below it. Adds its seeks to *cost. */
 static bool next_above(struct kv_view *v, struct bytes key, struct bytes *at, struct quota *q,
-                       uint64_t *steps)
+                       struct search_cost *cost)
 {
     size_t misses = 0;
 
     while (!read_cell(v, bytes_of(key.ptr, 1 + at->len), q)) {
         if (path_is_root(*at)) return false;
-        *at = ++misses < MISSES_BEFORE_SEEK ? path_parent(*at) : skip_ancestors(v, key, *at);
-        *steps += misses >= MISSES_BEFORE_SEEK;
+        if (++misses % MISSES_BEFORE_SEEK != 0) {
+            *at = path_parent(*at);
+            continue;
+        }
+        *at = skip_ancestors(v, key, *at);
+        cost->steps += cost->has_sought ? STEPS_OF_FURTHER_SEEK : 1;
+        cost->has_sought = true;
     }
     return true;
 }
@@ -104,9 +116,9 @@ bool quota_exceeded(struct kv_view *v, struct bytes path, uint64_t nodes, uint64
 {
     uint8_t room[KEY_BYTES_MAX];
     const struct bytes key = quota_key(room, path);
-    uint64_t steps = 0;
+    struct search_cost cost = { 0 };
 
-    for (*at = path; next_above(v, key, at, q, &steps); *at = path_parent(*at)) {
+    for (*at = path; next_above(v, key, at, q, &cost); *at = path_parent(*at)) {
         if (over(q->nodes_max, q->nodes, nodes) || over(q->bytes_max, q->bytes, bytes)) {
             return true;
         }
@@ -119,14 +131,14 @@ uint64_t quotas_above(struct kv_view *v, struct bytes path)
 {
     uint8_t room[KEY_BYTES_MAX];
     const struct bytes key = quota_key(room, path);
-    uint64_t count = 0;
+    struct search_cost cost = { 0 };
     struct quota q;
 
-    for (; next_above(v, key, &path, &q, &count); path = path_parent(path)) {
-        count++;
+    for (; next_above(v, key, &path, &q, &cost); path = path_parent(path)) {
+        cost.steps++;
         if (path_is_root(path)) break;
     }
-    return count;
+    return cost.steps;
 }
 
 uint64_t quotas_account(struct kv_overlay *o, uint64_t zxid, struct bytes path, int64_t nodes,
@@ -135,17 +147,17 @@ uint64_t quotas_account(struct kv_overlay *o, uint64_t zxid, struct bytes path, 
     uint8_t room[KEY_BYTES_MAX];
     const struct bytes key = quota_key(room, path);
     struct bytes at = path;
-    uint64_t count = 0;
+    struct search_cost cost = { 0 };
     struct quota q;
 
-    for (; next_above(&o->view, key, &at, &q, &count); at = path_parent(at)) {
+    for (; next_above(&o->view, key, &at, &q, &cost); at = path_parent(at)) {
         q.nodes += (uint64_t) nodes;
         q.bytes += (uint64_t) bytes;
         quota_put(o, zxid, at, &q);
-        count++;
+        cost.steps++;
         if (path_is_root(at)) break;
     }
-    return count;
+    return cost.steps;
 }
 
 void quota_apply(struct kv_overlay *o, const struct tree_context *c, const struct op *op)

@@ -32,7 +32,7 @@ bool quota_next(struct kv_view *v, struct buf *path);
 bool quota_exceeded(struct kv_view *v, struct bytes path, uint64_t nodes, uint64_t bytes,
                     struct bytes *at, struct quota *q);
 
-/* The number of quotas at or above `path`, plus the seeks past other quotas that finding them takes. */
+/* The number of quotas at or above `path`, plus an equivalent for the seeks that find them. */
 uint64_t quotas_above(struct kv_view *v, struct bytes path);
 
 /* For tree_apply(). Returns the same count as quotas_above(). */

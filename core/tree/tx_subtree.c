@@ -266,7 +266,8 @@ struct subtree_copy {
     struct buf counters; /* path and sequence counter of each copy whose source has one */
     uint64_t nodes, bytes, data;
     struct estimate estimate;
-    bool admitted; /* it has passed all checks, and must not fail half done */
+    struct kv_overlay quotas; /* as they would be after the copy */
+    struct buf measured; /* the source path and the struct node of each node to copy */
 };
 
 static void put_target(struct subtree_copy *c, struct bytes path)
@@ -311,15 +312,28 @@ static int copy_each(struct subtree_copy *c, copy_each_fn each)
         const bool prefetches = c->work_max != UINT64_MAX;
 
         if (prefetches ? tree_walk_work(&w) > c->work_max : tx_gives_way(c->t)) err = ERR_PENDING;
-        if (n.owner != 0 && !c->admitted) /* ops_left() does not limit the nodes that are skipped */
+        if (n.owner != 0) /* ops_left() does not limit the nodes that are skipped */
             tx_charge(c->t, cost_of_load(&n) + COST_OF_HIDDEN_NODE + COST_OF_QUOTA_PATH_BYTE * w.path.len);
-        if (err == 0 && !c->admitted) err = tx_check_cost(c->t, w.nodes * COST_OF_WALKED_NODE);
+        if (err == 0) err = tx_check_cost(c->t, w.nodes * COST_OF_WALKED_NODE);
         if (err != 0 || n.owner != 0) continue;
         put_target(c, buf_bytes(&w.path));
         err = each(c, &n);
     }
     walk_end(c->t, &w);
     return err;
+}
+
+/* The same for the nodes that copy_measure() has seen, without reading them again. */
+static void copy_each_measured(struct subtree_copy *c,
+                               void (*each)(struct subtree_copy *c, const struct node *n))
+{
+    for (struct reader r = reader_of(buf_bytes(&c->measured)); reader_left(&r) > 0;) {
+        struct node n;
+
+        put_target(c, read_bytes(&r, LONG_PATH_BYTES_MAX));
+        memcpy(&n, read_bytes(&r, sizeof n).ptr, sizeof n);
+        each(c, &n);
+    }
 }
 
 /* Below LEVEL_0_3, a copy's counter is the number of its children. A copy is rejected only
@@ -358,6 +372,8 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
 {
     int err = tx_ask(c->t, PERMISSION_READ, c->source);
 
+    buf_put_bytes(&c->measured, c->source);
+    buf_put_bytes(&c->measured, bytes_of(n, sizeof *n));
     c->nodes++;
     c->data += n->data.len;
     c->bytes += c->path.len + n->data.len + OP_HEAD_BYTES_MAX;
@@ -381,7 +397,7 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
 }
 
 /* The new nodes are no part of the source. They are the user's, so none is transient. */
-static int copy_node(struct subtree_copy *c, const struct node *n)
+static void copy_node(struct subtree_copy *c, const struct node *n)
 {
     const bool transient = node_is_transient(n);
     const struct node_acl acl = { .list = tx_acl_of(c->t, c->source, n).list };
@@ -393,10 +409,9 @@ static int copy_node(struct subtree_copy *c, const struct node *n)
                                   .life_ms = transient ? 0 : n->life_ms });
     if (acl.list.len > 0) CHECK(tx_append_acl(c->t, buf_bytes(&c->path), acl));
     c->t->subtree_ops++;
-    if (n->created == 0 || c->t->level < LEVEL_0_3) return 0;
+    if (n->created == 0 || c->t->level < LEVEL_0_3) return;
     buf_put_bytes(&c->counters, buf_bytes(&c->path));
     buf_put_uint(&c->counters, n->created);
-    return 0;
 }
 
 /* This comes last, because creating a child increments its parent's counter. */
@@ -409,43 +424,37 @@ static void copy_counters(struct subtree_copy *c)
     }
 }
 
-/* What the copy puts at and below `at`, which lies below its top. */
-static void count_below(const struct subtree_copy *c, struct bytes at, uint64_t *nodes,
-                        uint64_t *bytes)
+static void count_for_quotas(struct subtree_copy *c, const struct node *n)
 {
-    struct buf source = { 0 };
-    struct tree_walk w;
-    struct node n;
+    (void) quotas_account(&c->quotas, 0, buf_bytes(&c->path), 1, (int64_t) n->data.len);
+}
 
-    if (!path_is_root(c->from)) buf_put_bytes_raw(&source, c->from);
-    buf_put_bytes_raw(&source, bytes_of(at.ptr + c->to.len, at.len - c->to.len));
-    tree_walk_init(&w, &c->t->over.view, buf_bytes(&source), BYTES_LIT(""));
-    while (tree_walk_down(&w, true, &n)) {
-        if (n.owner != 0) continue;
-        *nodes += 1;
-        *bytes += n.data.len;
-    }
-    walk_end(c->t, &w);
-    buf_fini(&source);
+static bool next_quota_below(const struct subtree_copy *c, struct buf *at)
+{
+    return c->t->tally.quotas > 0 && quota_next(&c->t->over.view, at) &&
+           path_is_within(buf_bytes(at), c->to);
 }
 
 /* A quota may stand where there is no node yet: also below the top of the copy. */
-static int check_quotas_below(const struct subtree_copy *c)
+static int check_quotas_below(struct subtree_copy *c)
 {
+    struct quota before, after;
     struct buf at = { 0 };
     int err = 0;
 
+    kv_overlay_init(&c->quotas, &c->t->over.view, c->t->over.view.seed);
     buf_put_bytes_raw(&at, c->to);
     buf_put_u8(&at, '/');
-    while (err == 0 && c->t->tally.quotas > 0 && quota_next(&c->t->over.view, &at) &&
-           path_is_within(buf_bytes(&at), c->to)) {
-        uint64_t nodes = 0, bytes = 0;
-
+    for (bool first = true; err == 0 && next_quota_below(c, &at); first = false) {
+        if (first) copy_each_measured(c, count_for_quotas);
+        CHECK(quota_read(&c->t->over.view, buf_bytes(&at), &before));
+        CHECK(quota_read(&c->quotas.view, buf_bytes(&at), &after));
         tx_charge(c->t, COST_OF_QUOTA);
-        count_below(c, buf_bytes(&at), &nodes, &bytes);
-        err = tx_check_quotas(c->t, buf_bytes(&at), nodes, bytes);
+        err = tx_check_quotas(c->t, buf_bytes(&at), after.nodes - before.nodes,
+                              after.bytes - before.bytes);
         if (err == 0) err = tx_check_cost(c->t, c->estimate.cost);
     }
+    kv_overlay_fini(&c->quotas);
     buf_fini(&at);
     return err;
 }
@@ -486,16 +495,15 @@ int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes)
     if (err == ERR_PENDING && c.work_max != UINT64_MAX) {
         err = subtree_prefetches_request(t->prefetches, from, SUBTREE_PREFETCH_COPY, t->zxid - 1);
     }
-    c.work_max = UINT64_MAX; /* it has been read */
     if (err == 0) err = tx_check_quotas(t, to, c.nodes, c.data);
     if (err == 0) err = check_quotas_below(&c);
-    c.admitted = true;
-    if (err == 0) err = copy_each(&c, copy_node);
+    if (err == 0) copy_each_measured(&c, copy_node);
     if (err == 0) copy_counters(&c);
     if (err == 0) *nodes = c.nodes;
     if (err == 0 && tx_find(t, path_parent(to), &parent)) tx_keep(t, path_parent(to), &parent);
     buf_fini(&c.path);
     buf_fini(&c.found);
+    buf_fini(&c.measured);
     buf_fini(&c.counters);
     buf_fini(&c.estimate.parent);
     return err;

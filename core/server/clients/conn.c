@@ -71,6 +71,7 @@ void conn_part(struct conn *c)
     if (c->closing || c->parting_ms != 0) return;
     c->parting_ms = uv_now(c->service->loop);
     if (c->parting == NULL) c->parting = mem_zalloc(sizeof *c->parting);
+    conn_spend(c, out_queued(&c->out)); /* thousands can end together */
     if (out_flush(&c->out) != 0 || uv_shutdown(c->parting, &c->stream, NULL) != 0) {
         conn_close(c);
     }

@@ -9,6 +9,7 @@
 #include "core/base/check.h"
 
 enum { KEEP_BYTES = 64 << 10 }; /* of an idle connection's buffers */
+enum { SMALL_BYTES = 16 << 10 };
 enum { LARGE_BYTES = 256 << 10 }; /* take as long to copy and encrypt as many small flushes */
 
 struct out_shared {
@@ -241,16 +242,46 @@ static void flush_within(struct out *o, struct time_budget *budget,
     each(o, out_flush(o));
 }
 
+static struct out *out_at(struct list *link, size_t offset)
+{
+    return (struct out *) (void *) ((char *) link - offset);
+}
+
+/* Small outputs go first, so that a renewal never waits behind gigabytes for other connections. The
+ * oldest large one goes in any case. `offset`: of the link of `all` in an out. */
+static void flush_list(struct list *all, size_t offset, struct time_budget *budget,
+                       void (*each)(struct out *o, int code))
+{
+    struct list large;
+
+    list_init(&large);
+    while (!list_empty(all)) {
+        struct list *link = all->next;
+        struct out *o = out_at(link, offset);
+
+        if (o->pending.len + o->shared_bytes > SMALL_BYTES) {
+            list_remove(link);
+            list_push(&large, link);
+        } else if (time_budget_take(budget)) {
+            each(o, out_flush(o));
+        } else {
+            break;
+        }
+    }
+    for (bool first = true; !list_empty(&large) && (time_budget_take(budget) || first); first = false)
+        flush_within(out_at(large.next, offset), budget, each);
+    list_splice(&large, all);
+    list_splice(all, &large);
+}
+
 void out_flush_dirty(struct list *dirties, struct time_budget *budget,
                      void (*each)(struct out *o, int code))
 {
-    while (!list_empty(dirties) && time_budget_take(budget))
-        flush_within(LIST_FIRST(dirties, struct out, dirty), budget, each);
+    flush_list(dirties, offsetof(struct out, dirty), budget, each);
 }
 
 void out_flush_deferred(struct list *deferred, struct time_budget *budget,
                         void (*each)(struct out *o, int code))
 {
-    while (!list_empty(deferred) && time_budget_take(budget))
-        flush_within(LIST_FIRST(deferred, struct out, deferred), budget, each);
+    flush_list(deferred, offsetof(struct out, deferred), budget, each);
 }

@@ -86,7 +86,7 @@ static inline bool out_is_dirty(const struct out *o)
 }
 /* Moves a dirty out to `deferred`. An out that waits there already keeps its position. */
 void out_defer(struct out *o, struct list *deferred);
-/* Like out_flush_all(), oldest first, until the budget is exhausted. */
+/* Like out_flush_all(), small outputs first, until the budget is exhausted. */
 void out_flush_dirty(struct list *dirties, struct time_budget *budget,
                      void (*each)(struct out *o, int code));
 void out_flush_deferred(struct list *deferred, struct time_budget *budget,

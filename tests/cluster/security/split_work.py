@@ -226,6 +226,52 @@ def work_that_needs_another_prefetch_in_each_attempt_still_finishes():
         same([runs["shifting." + name] for name in ("_new", "_old")], [(2, 0), (2, 0)])
 
 
+def two_teams():
+    cluster = Secured(1)
+    with cluster.root() as root:
+        for name in "ab":
+            cluster.add_user(name, "own {0}_* /{0}".format(name))
+            root.call("create", "/" + name, b"")
+    return cluster
+
+
+@rule
+def a_migration_does_not_hold_up_the_health_timeouts_of_other_teams():
+    source = """return { _r = type, _m = function(_, e) return (e.at or 0) + 1 end,
+        on = { { path = "/a/service/members/*", react = "_r" }, %s } }"""
+
+    def join(c, path, timeout_ms):
+        session = c.call("session.open", timeout_ms=120000)["id"]
+        c.call("call", "registry.join", {"path": path, "id": "m", "health_timeout": timeout_ms},
+               session=session, seq=1)
+
+    cluster = two_teams()
+    with cluster.connect("a") as a, cluster.connect("b") as b:
+        a.call("create", RECIPES + "a_t", source % "", parents=True)
+        join(a, "/a/service", 1000)
+        a.call("set", RECIPES + "a_t", source % '{ version = 2, migrate = "_m" }')
+        join(b, "/b/service", 1100)
+        wait_for(lambda: b.call("query", "registry.get", {"path": "/b/service", "id": "m"})
+                 ["value"]["state"] == "down", "the member is marked down")
+    cluster.servers[0].end()  # the migration never ends
+
+
+@rule
+def a_put_does_not_load_the_recipes_of_other_teams_that_name_it():
+    source = 'pcall(require, "b_library") for _ = 1, 900000 do end return { f = type }'
+    cluster = two_teams()
+    with cluster.connect("a") as a, cluster.connect("b") as b:
+        for i in range(100):
+            a.call("create", RECIPES + "a_%d" % i, source, parents=True)
+
+        def seconds_of_put(name):
+            before = loop_cpu_s(cluster.servers[0].pid)
+            b.call("create", RECIPES + name, "return { f = type }")
+            return loop_cpu_s(cluster.servers[0].pid) - before
+
+        assert seconds_of_put("b_library") < seconds_of_put("b_other") + 0.15
+
+
 @rule
 def a_denial_does_not_repeat_an_overlong_path():
     cluster = Secured(1)

@@ -232,6 +232,19 @@ static void large_output_uses_up_the_budget_sooner(void)
     clients_close();
 }
 
+static void small_output_passes_large_output_but_does_not_starve_it(void)
+{
+    static const uint8_t large[300 << 10];
+
+    clients_open();
+    for (int i = 0; i < 5; i++) buf_put(out_buf(&clients[i].out), large, sizeof large);
+    for (int i = 5; i < CLIENTS; i++) buf_put_text(out_buf(&clients[i].out), "a");
+    iterate();
+    STR(received(5), "a");
+    OK(!out_is_dirty(&clients[0].out) && out_is_dirty(&clients[1].out));
+    clients_close();
+}
+
 static void an_idle_connection_keeps_no_output_buffer(void)
 {
     struct out *o = &clients[0].out;
@@ -423,6 +436,7 @@ int main(void)
     TEST(continuous_events_do_not_starve_the_last_watchers);
     TEST(responses_beyond_the_budget_are_written_first_in_the_next_iteration);
     TEST(large_output_uses_up_the_budget_sooner);
+    TEST(small_output_passes_large_output_but_does_not_starve_it);
     TEST(an_idle_connection_keeps_no_output_buffer);
     TEST(shared_bytes_are_sent_in_their_place_unless_truncated);
     TEST(a_large_value_is_not_copied_for_each_watcher_before_the_flush);

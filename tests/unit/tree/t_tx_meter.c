@@ -280,6 +280,33 @@ static void each_change_pays_for_the_quotas_that_its_search_passes(void)
     OK(create_until_rejected(path) < 200);
 }
 
+static uint64_t cost_of_create_beside_quotas(size_t spacing)
+{
+    static char path[256];
+
+    fresh();
+    for (size_t len = 2; len <= 200; len += 2) {
+        strcpy(path + len - 2, "/a");
+        plant(path, 0, 0);
+    }
+    for (size_t i = 1; i <= 3; i++) {
+        const size_t len = 2 * i * spacing;
+
+        path[len - 1] = '0';
+        IS(tx_quota(&t, bytes_of(path, len), 10, 0), 0);
+        path[len - 1] = 'a';
+    }
+    keep_tx();
+    IS(tx_create(&t, child(path, 0), BYTES_LIT(""), 0, &created), 0);
+    return t.cost;
+}
+
+static void only_quotas_that_are_far_apart_take_more_than_one_seek(void)
+{
+    OK(cost_of_create_beside_quotas(2) < COST_OF_QUOTA);
+    OK(cost_of_create_beside_quotas(20) > 50 * COST_OF_QUOTA);
+}
+
 static void a_subtree_below_deeply_nested_quotas_changes_only_in_steps(void)
 {
     const char *top = plant_below_quotas(400, 130);
@@ -394,6 +421,7 @@ int main(void)
     TEST(many_cheap_transactions_add_up_to_work_of_the_iteration);
     TEST(each_change_pays_for_deeply_nested_quotas);
     TEST(each_change_pays_for_the_quotas_that_its_search_passes);
+    TEST(only_quotas_that_are_far_apart_take_more_than_one_seek);
     TEST(a_subtree_below_deeply_nested_quotas_changes_only_in_steps);
     TEST(transient_nodes_below_deeply_nested_quotas_are_not_reclaimed_at_once);
     TEST(the_search_of_quotas_is_charged_if_the_operation_is_rejected);

@@ -128,6 +128,11 @@ static bool could_require(struct resolver *r, struct bytes name, struct bytes li
            script_node_data(v, SCRIPT_DIRECTORY, library).ptr != NULL;
 }
 
+static bool can_depend(struct resolver *r, struct bytes name, struct bytes library)
+{
+    return owner_may_require(&r->tx, name, library) || could_require(r, name, library);
+}
+
 /* --- loading --- */
 
 static bool mentions_require(struct bytes source)
@@ -241,8 +246,11 @@ static void candidates_find(struct update *u, bool unchecked, struct kv_overlay 
         buf_put_bytes_raw(&prefix, name);
         buf_put_u8(&prefix, '/');
         while (kv_next(&u->d->pairs.view, buf_bytes(&prefix), &key)) {
-            kv_put(candidates, bytes_of(key.ptr + prefix.len, key.len - prefix.len),
-                   BYTES_LIT(""), 0);
+            const struct bytes dependent = bytes_of(key.ptr + prefix.len, key.len - prefix.len);
+            struct bytes unused;
+
+            if (!kv_get(&candidates->view, dependent, &unused) && can_depend(u->r, dependent, name))
+                kv_put(candidates, dependent, BYTES_LIT(""), 0);
         }
     }
     buf_fini(&prefix);
@@ -471,9 +479,7 @@ static bool is_affected(const struct update *u, struct bytes name, struct bytes 
     for (struct reader l = reader_of(libraries); reader_left(&l) > 0;) {
         const struct bytes library = read_bytes(&l, SIZE_MAX);
 
-        if (is_changed(u, library) && (owner_may_require(&u->r->tx, name, library) ||
-                                       could_require(u->r, name, library)))
-            return true;
+        if (is_changed(u, library) && can_depend(u->r, name, library)) return true;
     }
     return is_changed(u, name);
 }

@@ -6,6 +6,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
+#include "core/machine/later.h"
 #include "core/machine/migration_state.h"
 #include "core/machine/resolver/background.h"
 #include "core/machine/resolver/triggers/triggers.h"
@@ -198,14 +199,21 @@ static int run(struct resolver *r, const struct timer *t, const struct script_ev
     return code;
 }
 
+static bool is_shared(struct resolver *r, const struct timer *t)
+{
+    return t->kind != TIMER_SCHEDULED &&
+           later_recipe_czxid(&r->pending.view, bytes_str(t->recipe)) == 0;
+}
+
 int timer_call(struct resolver *r, struct timer *t, const struct script_event *event,
                struct buf *cursor)
 {
     const int code = run(r, t, event, cursor);
     const bool put_off = try_end_due(r);
 
-    /* ERR_BUSY means that it needs a recipe that is being migrated. */
-    if (put_off || code == ERR_BUSY) {
+    /* ERR_BUSY means that it needs a recipe that is being migrated. All users share the queue of a
+     * built-in recipe, so there it counts as a failure, which lets the later timers pass. */
+    if (put_off || (code == ERR_BUSY && !is_shared(r, t))) {
         timer_wake_at(r, t, (uint64_t) r->time_ms + (put_off ? 1 : POSTPONE_MS));
         return ERR_PENDING;
     }
