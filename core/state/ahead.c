@@ -61,10 +61,15 @@ static void read_otherwise(const struct rocks *r, struct state_ahead *ask)
 /* The next to be read, taken out; NULL: there is none. */
 static struct state_ahead *next(struct ahead *a)
 {
-    a->turn = 1 - a->turn;
-    if (list_empty(&a->asked[a->turn])) a->turn = 1 - a->turn;
-    if (list_empty(&a->asked[a->turn])) return NULL;
-    struct state_ahead *ask = LIST_FIRST(&a->asked[a->turn], struct state_ahead, link);
+    struct list *queue = &a->walks;
+
+    if (list_empty(queue) || a->walking == AHEAD_WALKING_MAX) {
+        a->turn = 1 - a->turn;
+        if (list_empty(&a->asked[a->turn])) a->turn = 1 - a->turn;
+        queue = &a->asked[a->turn];
+    }
+    if (list_empty(queue)) return NULL;
+    struct state_ahead *ask = LIST_FIRST(queue, struct state_ahead, link);
 
     list_remove(&ask->link);
     return ask;
@@ -74,6 +79,7 @@ static struct state_ahead *next(struct ahead *a)
 static void read_ask(struct ahead *a, struct state_ahead *ask, uint64_t *waited)
 {
     a->busy++;
+    a->walking += ask->read != NULL;
     pthread_mutex_unlock(&a->lock);
     read_cells(a->rocks, buf_bytes(&ask->cells));
     if (ask->read != NULL) read_otherwise(a->rocks, ask);
@@ -86,6 +92,7 @@ static void read_ask(struct ahead *a, struct state_ahead *ask, uint64_t *waited)
     *waited = now;
     pthread_mutex_lock(&a->lock);
     a->busy--;
+    a->walking -= ask->read != NULL;
     list_push(&a->done, &ask->link);
     if (a->busy == 0) pthread_cond_signal(&a->idle);
 }
@@ -129,6 +136,7 @@ void ahead_init(struct ahead *a, struct rocks *rocks)
                          .doubts = is_new(rocks) ? 0 : DOUBTS };
     list_init(&a->asked[0]);
     list_init(&a->asked[1]);
+    list_init(&a->walks);
     list_init(&a->done);
     CHECK(pthread_mutex_init(&a->lock, NULL) == 0);
     CHECK(pthread_cond_init(&a->wake, NULL) == 0);
@@ -146,6 +154,7 @@ void ahead_fini(struct ahead *a)
     }
     list_splice(&a->done, &a->asked[0]);
     list_splice(&a->done, &a->asked[1]);
+    list_splice(&a->done, &a->walks);
     ahead_turn(a);
     pthread_cond_destroy(&a->idle);
     pthread_cond_destroy(&a->wake);
@@ -208,7 +217,7 @@ void ahead_ask(struct ahead *a, struct state_ahead *ask)
         return;
     }
     pthread_mutex_lock(&a->lock);
-    list_push(&a->asked[ask->first], &ask->link);
+    list_push(ask->read != NULL ? &a->walks : &a->asked[ask->first], &ask->link);
     pthread_cond_signal(&a->wake);
     pthread_mutex_unlock(&a->lock);
 }

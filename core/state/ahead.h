@@ -21,7 +21,8 @@
 #include "core/state/rocks.h"
 #include "core/state/state.h"
 
-enum { AHEAD_THREADS = 4 };
+/* Walks can read a hundred megabytes, so they leave some threads to writes and peers. */
+enum { AHEAD_THREADS = 4, AHEAD_WALKING_MAX = 2 };
 
 struct ahead {
     struct rocks *rocks;
@@ -41,9 +42,10 @@ struct ahead {
     pthread_cond_t wake; /* of the threads */
     pthread_cond_t idle; /* of the loop, in ahead_pause() */
     struct list asked[2];    /* of struct state_ahead: [1] are firsts; under `lock`, as all below */
+    struct list walks;       /* those with `read` */
     struct list done;
     unsigned turn;           /* of the two */
-    uint32_t busy;           /* threads that read */
+    uint32_t busy, walking;  /* threads that read; those of them that took a walk */
     bool paused, stopping;
 };
 

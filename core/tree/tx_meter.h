@@ -48,6 +48,15 @@ static inline uint64_t cost_of_load(const struct node *n)
     return COST_OF_LOADED_BYTE * cost_of_rewrite(n);
 }
 
+/* Only the leader prefetches, so a follower may read each changed cell from its database. This
+ * counts toward UNAPPLIED_COST_MAX only. Ordinary pipelined writes stay free. */
+static inline uint64_t cost_of_cells(uint64_t count)
+{
+    enum { CELLS_FREE = 64, COST_OF_CELL = 64 << 10 };
+
+    return count <= CELLS_FREE ? 0 : (count - CELLS_FREE) * COST_OF_CELL;
+}
+
 /* A change of a node checks and updates each of the `count` quotas at or above it. */
 static inline uint64_t cost_of_quotas(uint64_t count, struct bytes path)
 {

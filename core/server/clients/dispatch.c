@@ -133,14 +133,14 @@ static int start_write(struct job *j)
 {
     struct conn *c = j->conn;
 
-    if (j->class == JOB_CALL && !j->abandons && call_admit(j) != 0) return ERR_BUSY;
+    if (job_counts_as_call(j) && call_admit(j) != 0) return ERR_BUSY;
     if (j->kind == JOB_OPENS && c->sessions_count == CONN_SESSIONS_MAX) {
         return ERR_TOO_LARGE;
     }
     int code = driver_submit(c->service->driver, j->tag, auth_flow(c), buf_bytes(&j->body));
     if (code != 0) return code;
     if (j->class == JOB_WRITE) c->writes++;
-    if (j->class == JOB_CALL) {
+    if (job_counts_as_call(j)) {
         c->calls++;
         c->call_bytes += j->held;
         load_update(c);

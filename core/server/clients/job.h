@@ -101,6 +101,12 @@ struct job {
     uint8_t about[JOB_ABOUT_BYTES]; /* the path or function that it names first, cut */
 };
 
+/* An abandoned call does not wait, so it counts among the ordinary requests in flight. */
+static inline bool job_counts_as_call(const struct job *j)
+{
+    return j->class == JOB_CALL && !j->abandons;
+}
+
 struct jobs {
     struct job **chunks;
     uint32_t places; /* in all chunks */

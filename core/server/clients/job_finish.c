@@ -13,7 +13,7 @@ void job_uncount(struct job *j)
 {
     if (j->class == JOB_READ) j->conn->reads--;
     if (j->class == JOB_WRITE) j->conn->writes--;
-    if (j->class != JOB_CALL) return;
+    if (!job_counts_as_call(j)) return;
     j->conn->calls--;
     j->conn->call_bytes -= j->held;
 }

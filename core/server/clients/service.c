@@ -187,6 +187,7 @@ static void on_flush(void *ctx)
     struct time_budget notifications = budget_of(BUDGET_NOTIFICATIONS_US);
 
     out_flush_dirty(&s->dirties, &responses, on_flushed);
+    s->is_flush_behind = !list_empty(&s->dirties);
     out_flush_deferred(&s->deferred, &notifications, on_flushed);
     if (!list_empty(&s->dirties) || !list_empty(&s->deferred) || !list_empty(&s->opens.waiting))
         backlog_wake(s);

@@ -34,6 +34,7 @@ enum {
     CONNS_KEEPING_BUFFERS = 1000, /* with more, buffers are freed after each write */
     SERVICE_IN_MAX = 64 << 20,    /* incomplete messages of all connections */
     SERVICE_OUT_MAX = 256 << 20,  /* unread output of all connections */
+    SERVICE_BULK_MAX = SERVICE_OUT_MAX / 8,       /* then snapshots wait for a late flush */
     SERVICE_EVENTS_MAX = SERVICE_OUT_MAX / 4 * 3, /* unread output: then watches lag */
     CONN_JOBS_MAX = LIMIT(4096, 64),     /* unanswered requests: then stop reading */
     CONN_OUT_AIM = LIMIT(1 << 20, 4096), /* unread output: then stop reading */
@@ -333,6 +334,7 @@ struct service {
     struct shares shares;
     struct meter meter;
     struct pulse pulse;
+    bool is_flush_behind;       /* the last iteration had no time to flush all responses */
     size_t in_bytes, out_bytes; /* incomplete input and unread output of all connections */
     struct list queries;        /* deferred jobs: query_queue.h */
     struct attached attached;

@@ -105,7 +105,7 @@ void load_orphan_add(const struct job *j)
     struct orphan *o = mem_alloc(sizeof *o);
 
     *o = (struct orphan){ .tag = j->tag, .user = j->conn->load.user };
-    o->charge = j->class == JOB_CALL
+    o->charge = job_counts_as_call(j)
                     ? (struct load_charge){ .calls = 1, .call_bytes = j->held }
                     : (struct load_charge){ .requests = 1, .request_bytes = j->held };
     charge_change(o->user, &(struct load_charge){ 0 }, &o->charge);

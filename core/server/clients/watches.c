@@ -296,6 +296,7 @@ static void on_page(void *ctx, uint64_t owner, uint64_t id, uint64_t zxid, bool 
     c->page_turn = s->shares.turn;
     feed_read(&s->feed, owner); /* the kernel has taken all earlier output */
     if (conn_hears(c)) c->wire->page(c, id, zxid, buf_bytes(&s->page), s->page_nodes, more);
+    conn_count_output(c);
     buf_clear(&s->page);
     s->page_nodes = 0;
 }
@@ -358,9 +359,11 @@ static bool on_waits(void *ctx, uint64_t owner)
     const struct service *s = ctx;
     struct conn *c = conn_of(owner);
     const bool had_page = c->page_turn == s->shares.turn;
+    const bool outruns_flush = s->is_flush_behind && s->out_bytes > SERVICE_BULK_MAX;
 
-    c->feed_waits =
-        c->out.busy || out_queued(&c->out) >= (had_page ? CONN_BULK_BYTES_AIM : CONN_OUT_AIM);
+    if (outruns_flush) (void) out_buf(&c->out); /* its flush wakes the feed */
+    c->feed_waits = outruns_flush || load_output_is_full(c) || c->out.busy ||
+                    out_queued(&c->out) >= (had_page ? CONN_BULK_BYTES_AIM : CONN_OUT_AIM);
     return c->feed_waits;
 }
 
@@ -610,6 +613,7 @@ void watches_sweep(struct conn *c, uint64_t now_ms)
     struct service *s = c->service;
 
     if (s->driver != NULL && conn_hears(c)) review_now(c);
+    if (c->feed_waits) watches_written(c); /* its user's other connections may have made room */
     if (out_queued(&c->out) == 0) set_sends_pages(c, false); /* it may have been cancelled */
     if (now_ms - c->progress_ms < WATCH_PROGRESS_MS || s->driver == NULL) return;
     if (c->wire->progress == NULL || !conn_hears(c) ||

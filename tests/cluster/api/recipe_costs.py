@@ -73,11 +73,12 @@ def a_few_large_states_do_not_exceed_the_cache():
 
 @rule
 def converting_an_error_costs_fuel():
-    source = """local t = {} for i = 1, 600 do t[i] = 1 / (i + 0.3) end
+    """Each conversion takes longer than the free time that a pause between two runs restores."""
+    source = """local t = {} for i = 1, 3000 do t[i] = 1 / (i + 0.3) end
         t[#t + 1] = type
         return { f = function() error(t) end }"""
     with serving({"fails": source}) as (c, _):
-        for number in [c.send("call", "fails.f", {}) for _ in range(300)]:
+        for number in [c.send("call", "fails.f", {}) for _ in range(60)]:
             with contextlib.suppress(Refused):
                 c.answer(number)
         stats, = c.call("recipe.stats")["functions"]

@@ -202,11 +202,15 @@ def a_message_that_waits_for_its_users_limit_is_not_scanned_at_every_event():
 
 # Each attempt deletes another subtree. `old` adds to one of many that exist already.
 SHIFTING = """local function churn(tx, top)
+        for _ = 1, 500000 do end -- so that the next attempt has another time
         for i = 1, 300 do tx:create(top .. "/" .. i, "", { parents = true }) end
         tx:delete_tree(top) end
     local function new(tx) churn(tx, "/new" .. tx:now()) end
     local function old(tx) churn(tx, "/old/" .. tx:now() % 5000) end
-    return { new = new, old = old, _new = function(tx, e) if e.cause == "ttl" then new(tx) end end,
+    local function fill(tx, first)
+        for i = first, first + 499 do tx:create("/old/" .. i .. "/x", "", { parents = true }) end end
+    return { fill = fill, new = new, old = old,
+        _new = function(tx, e) if e.cause == "ttl" then new(tx) end end,
         _old = function(tx, e) if e.cause == "ttl" then old(tx) end end,
         on = { { path = "/ttl/new", react = "_new" }, { path = "/ttl/old", react = "_old" } } }"""
 
@@ -215,9 +219,8 @@ SHIFTING = """local function churn(tx, top)
 def work_that_needs_another_prefetch_in_each_attempt_still_finishes():
     with Secured(1).root() as c:
         c.call("create", RECIPES + "shifting", SHIFTING, parents=True)
-        for first in range(0, 5000, 250):
-            c.call("multi", [["create", "/old/%d/x" % i, b"", {"parents": True}]
-                             for i in range(first, first + 250)])
+        for first in range(0, 5000, 500):
+            c.call("call", "shifting.fill", first)
         for kind in "new", "old":
             c.call("call", "shifting." + kind, None)
             c.call("create", "/ttl/" + kind, b"", ttl_ms=100, parents=True)

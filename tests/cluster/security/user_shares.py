@@ -11,7 +11,7 @@ from typing import Any, Callable, List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Client, Secured  # noqa: E402
-from tidelock import Closed, Refused, begin, refusal, rule, run, same, wait_for  # noqa: E402
+from tidelock import Closed, Refused, begin, pack, refusal, rule, run, same, wait_for  # noqa: E402
 import zk_client as zk  # noqa: E402
 
 SESSIONS, WATCHES, CALLS, REQUESTS, RATE = 3, 10, 4, 8, 200
@@ -179,6 +179,16 @@ def requests_in_flight_are_paced_without_errors() -> None:
         client.answer(number)
     assert cluster.hits("user-requests-max") > before
     same(max(c["pending"] for c in root.call("client.list")["clients"]), 0)
+
+
+@rule
+def abandoned_calls_count_as_requests_in_flight() -> None:
+    before = cluster.hits("user-requests-max")
+    with cluster.connect("a") as client:
+        client.send_raw(pack([0, 9, "call", ["test.sum", 1, {"abandon": True}]]) * 50)
+        for _ in range(50):
+            client.receive()
+    assert cluster.hits("user-requests-max") > before
 
 
 @rule

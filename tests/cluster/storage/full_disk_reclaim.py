@@ -43,12 +43,23 @@ class Disk:
         server.wait_serving(self.address)
         return server
 
-    def fill_and_restart(self) -> None:
-        same(self.server.end(signal.SIGTERM), 0, "the exit status")
+    def fill(self) -> None:
         with open(self.path + "/filler", "ab", 0) as file, contextlib.suppress(OSError):
             for _ in range(DISK_MB + 1):
                 file.write(bytes(1 << 20))
+
+    def fill_and_restart(self) -> None:
+        """Fills it again if the new server makes room by deleting files that it no longer needs."""
+        same(self.server.end(signal.SIGTERM), 0, "the exit status")
+        self.fill()
         self.server = self.start()
+        with Connection(self.address) as c:
+            def is_full() -> bool:
+                if refusal(c, "create", "/probe-", b"", sequential=True) == "disk_full":
+                    return True
+                self.fill()
+                return False
+            wait_for(is_full, "creates fail with disk_full")
 
 
 @contextlib.contextmanager
@@ -73,11 +84,6 @@ def create_large(c: Connection, count: int) -> list[str]:
         same(result, "ok", "a create")
         paths.append("/n%05d" % number)
     return paths
-
-
-def wait_until_full(c: Connection) -> None:
-    wait_for(lambda: refusal(c, "create", "/probe-", b"", sequential=True) == "disk_full",
-             "creates fail with disk_full")
 
 
 def wait_until_writable(c: Connection) -> None:
@@ -106,7 +112,6 @@ def a_compaction_of_mostly_live_data_fits_into_the_reserve() -> None:
             paths = create_large(c, DISK_MB // 4)
         disk.fill_and_restart()
         with Connection(disk.address) as c:
-            wait_until_full(c)
             for path in rng.sample(paths, 6):
                 c.call("delete", path)
             wait_until_writable(c)
@@ -122,7 +127,6 @@ def closing_a_session_frees_its_stored_results() -> None:
                 c.call("multi", [["get", "/large"]], session=opened["id"], seq=seq, ack=0)
         disk.fill_and_restart()
         with Connection(disk.address) as c:
-            wait_until_full(c)
             c.call("session.attach", opened["id"], opened["secret"])
             c.call("session.close", opened["id"])
             wait_until_writable(c)
@@ -135,7 +139,6 @@ def space_of_nodes_deleted_just_before_a_crash_is_freed_after_the_restart() -> N
             paths = create_large(c, DISK_MB // 4)
         disk.fill_and_restart()
         with Connection(disk.address) as c:
-            wait_until_full(c)
             c.call("multi", [["delete", path] for path in paths[1:]])
         disk.server.end(signal.SIGKILL)
         disk.server = disk.start()

@@ -15,7 +15,7 @@ from pathlib import Path
 NEW_SOURCE = Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(NEW_SOURCE / "tests/lib"))
 from mixed import NEW, released  # noqa: E402
-from tidelock import Skip, begin, make_folder, rule, run, same  # noqa: E402
+from tidelock import PATIENT, Skip, begin, make_folder, rule, run, same  # noqa: E402
 
 begin(1200)
 NEW_BUILD, OLD_BUILD = Path(NEW).resolve().parent, Path(released("0.3.0")).resolve().parent
@@ -45,6 +45,12 @@ def link_c_driver(build: Path, libraries: Path) -> None:
           "-o", build / "tests/client-driver")
 
 
+def replace(file: Path, old: str, new: str) -> None:
+    text = file.read_text()
+    assert old in text, "%s does not contain %s" % (file, old)
+    file.write_text(text.replace(old, new))
+
+
 @functools.cache
 def checkout(source: Path, libraries: Path) -> Path:
     """The released tests and command line, with the client libraries of `source`."""
@@ -54,9 +60,10 @@ def checkout(source: Path, libraries: Path) -> Path:
     shutil.copytree(source / "clients", top / "clients", symlinks=True)
     shutil.copy(source / "package.json", top)
     # The released rules reject any output on stderr, where Java's default logging prints warnings.
-    toolchain = top / "tests/clients/java/toolchain.py"
-    toolchain.write_text(toolchain.read_text().replace(
-        'JAVA = ["java",', 'JAVA = ["java", "-Djava.util.logging.config.file=/dev/null",'))
+    replace(top / "tests/clients/java/toolchain.py", 'JAVA = ["java",',
+            'JAVA = ["java", "-Djava.util.logging.config.file=/dev/null",')
+    # They also assume that the leader stays, which the default timeouts do not ensure under load.
+    replace(top / "tests/clients/conformance.py", "else Servers(3)", "else Servers(3, *%r)" % (PATIENT,))
     (build / "bin").mkdir(parents=True)
     shutil.copy(OLD_BUILD / "bin/tidelock", build / "bin")
     (build / "lua").symlink_to(libraries / "lua")

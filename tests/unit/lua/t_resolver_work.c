@@ -303,6 +303,31 @@ static void expensive_timers_wait_until_earlier_ones_are_applied(void)
     end();
 }
 
+static void requests_wait_until_a_change_of_many_empty_nodes_is_applied(void)
+{
+    const struct request q = { .kind = REQUEST_CALL,
+                               .recipe = BYTES_LIT("m"),
+                               .function = BYTES_LIT("drop"),
+                               .args = BYTES_LIT("\xc0") };
+    struct buf encoded = { 0 };
+
+    begin();
+    IS(put_source("m", "return { drop = function(tx) tx:delete_tree('/d') end, fill = function(tx)\n"
+                       "  for i = 1, 2000 do tx:create('/d/', '', { parents = true, sequential = true }) end\n"
+                       "end }"),
+       0);
+    for (int i = 0; i < 3; i++) IS(answer(start_call(session, "m", "fill"))->code, 0);
+    OK(!resolver_awaits_apply(t.resolver));
+    request_encode(&encoded, &q);
+    resolver_turn(t.resolver);
+    IS(resolver_submit(t.resolver,
+                       &(struct resolver_request){ .origin = 1, .request = buf_bytes(&encoded) }, t.now),
+       0);
+    OK(resolver_awaits_apply(t.resolver));
+    buf_fini(&encoded);
+    end();
+}
+
 static void the_records_of_failed_migrations_are_not_read_in_every_tick(void)
 {
     begin();
@@ -413,6 +438,7 @@ int main(void)
     TEST(long_patterns_cost_little_for_paths_that_differ_early);
     TEST(an_overlong_name_is_not_among_the_paths_of_a_waiting_call);
     TEST(a_library_that_starts_a_migration_reads_each_member_only_a_few_times);
+    TEST(requests_wait_until_a_change_of_many_empty_nodes_is_applied);
     TEST(expensive_timers_wait_until_earlier_ones_are_applied);
     TEST(the_records_of_failed_migrations_are_not_read_in_every_tick);
     TEST(a_put_during_a_migration_passes_no_records_of_failed_ones);

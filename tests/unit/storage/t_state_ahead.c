@@ -3,6 +3,8 @@
  *
  * Method: the disk is taken for cold, and threads read as they get to it. */
 #include <sched.h>
+#include <stdatomic.h>
+#include <time.h>
 
 #include "tests/lib/storage/state_rig.h"
 
@@ -70,6 +72,31 @@ static void what_was_asked_for_is_given_back_once(void)
     for (int i = 0; i < ASKS; i++) IS(done[i], 1);
     for (int i = 0; i < CELLS; i++) OK(holds(key_of(i), "here"));
     state_close(s);
+}
+
+static atomic_bool walks_may_end;
+
+static void endless_walk(struct state_ahead *ahead, struct kv_view *disk)
+{
+    (void) ahead;
+    (void) disk;
+    while (!atomic_load(&walks_may_end)) sched_yield();
+}
+
+static void walks_leave_threads_for_other_reads(void)
+{
+    cold();
+    for (int i = 1; i < ASKS; i++) {
+        asks[i] = (struct state_ahead){ .first = true, .read = endless_walk, .done = on_done };
+        state_ahead(s, &asks[i]);
+    }
+    ask(0);
+    for (const time_t until = time(NULL) + 60; done[0] == 0 && time(NULL) < until; sched_yield())
+        state_ahead_turn(s);
+    IS(done_count(), 1);
+    atomic_store(&walks_may_end, true);
+    state_close(s);
+    IS(done_count(), ASKS);
 }
 
 static void what_is_in_memory_is_not_asked_for(void)
@@ -146,6 +173,7 @@ int main(void)
 {
     if (!rig_begin("t_state_ahead")) return 1;
     TEST(what_was_asked_for_is_given_back_once);
+    TEST(walks_leave_threads_for_other_reads);
     TEST(what_is_in_memory_is_not_asked_for);
     TEST(a_disk_that_nobody_needs_is_not_cold);
     TEST(a_state_that_closes_gives_back_all);

@@ -160,13 +160,16 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     CHECK(r->tx.zxid == r->zxid + 1); /* V1: computed on the one before */
     put_into_batch(r, &t);
     r->zxid++;
+    const uint64_t cells_cost = cost_of_cells(r->tx.over.count);
+
     subtree_prefetches_follow(&r->prefetches, &r->tx.over);
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
     r->tally = r->tx.tally;
     const uint64_t bytes_read = machine_record(&r->pending, &t, r->zxid, true);
 
     if (bytes_read > 0) tx_charge(&r->tx, COST_OF_LOADED_BYTE * bytes_read);
-    backlog_add(r->is_ticking ? &r->unapplied_own : &r->unapplied, r->zxid, r->tx.cost);
+    backlog_add(r->is_ticking ? &r->unapplied_own : &r->unapplied, r->zxid,
+                r->tx.cost + cells_cost);
     r->hooks->committed(r, &t);
     return 0;
 }

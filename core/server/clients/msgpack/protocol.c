@@ -23,6 +23,7 @@
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/early_error.h"
 #include "core/server/clients/watches.h"
+#include "core/server/clients/user_load.h"
 
 enum { ZONE_BYTES = 16 << 10 };
 
@@ -162,6 +163,14 @@ static void keep(struct conn *c, struct buf *in)
 
 /* --- handling a message --- */
 
+/* These responses can be large, and cannot wait for room as reads do. */
+static bool is_listing(enum method method)
+{
+    return method == METHOD_CLIENT_LIST || method == METHOD_SESSION_LIST ||
+           method == METHOD_RECIPE_STATS || method == METHOD_RECIPE_WAITING ||
+           method == METHOD_RECIPE_LOG;
+}
+
 /* Answers the methods that touch no state. They are not ordered with other requests. */
 static bool answered_at_once(struct conn *c, const struct rpc_message *m)
 {
@@ -184,6 +193,10 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
         return grants_watch(c, m->msgid, &all->values, out);
     } else if (m->method == METHOD_MIRROR_RELEASE) {
         mirrors_release(c, m->msgid, &all->values, out);
+    } else if (is_listing(m->method) && load_output_is_full(c)) {
+        rpc_error(out, m->msgid, ERR_BUSY,
+                  "busy: this user has too much unread output: read the earlier responses, "
+                  "then retry");
     } else if (m->method == METHOD_CLIENT_LIST) {
         clients_list(c, m->msgid, &all->values, out);
     } else if (m->method == METHOD_SESSION_LIST) {
@@ -226,6 +239,7 @@ static bool answered_and_charged(struct conn *c, const struct rpc_message *m)
 
     if (cost <= SHARE_SMALL_BYTES) return true;
     conn_spend(c, cost);
+    conn_count_output(c);
     conn_note_slow_input(c);
     return true;
 }
