@@ -10,8 +10,9 @@ enum {
     COST_OF_STEP = 4,
     COST_OF_DECODED_ENTRY = 1,
     COST_OF_EXAMINED_ENTRY = 2,
-    COST_OF_IDENTITY = 2,
-    COST_OF_NETWORK = 4,
+    COST_OF_IDENTITY = 1,
+    COST_OF_COMPARED_ID = 1, /* only IDs of equal length are compared */
+    COST_OF_NETWORK = 5,
     ID_BYTES_OF_A_COST = 256,
 };
 
@@ -78,6 +79,7 @@ static bool has_identity(struct bytes identities, struct bytes scheme, struct by
         *cost += COST_OF_IDENTITY;
         if (!bytes_equal(own_scheme, scheme)) continue;
         *cost += is_network ? COST_OF_NETWORK : id.len / ID_BYTES_OF_A_COST;
+        if (!is_network && own_id.len == id.len) *cost += COST_OF_COMPARED_ID;
         if (is_network ? network_contains(id, own_id) : bytes_equal(own_id, id))
             return true;
     }

@@ -16,7 +16,6 @@
 
 enum {
     LATER_STEPS_MAX = 12,
-    STEP_WORK = 1000000000, /* a step stops sending after this much */
     STEPS_WORK = 600000000,
     EXPIRY_WORK = 400000000,
     IDLE_DIRECTORY_MS = 90000,
@@ -132,5 +131,6 @@ void input_run(uint64_t seed)
 
         take_step(choose_step(), family);
     }
+    if (!steps_can_write()) oracles_report("starved write", "an administrator's write is not applied");
     expire_everything();
 }

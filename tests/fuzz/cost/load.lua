@@ -7,7 +7,18 @@ local function filler(size)
   return ("x"):rep(1024):rep(size // 1024) .. ("x"):rep(size % 1024)
 end
 
+-- Each attempt builds and deletes another subtree.
+local function rebuild(tx, path, children)
+  local top <const> = path .. "-" .. tx:now()
+  for _ = 1, 500000 do end
+  for i = 1, children do tx:create(top .. "/" .. i, "", { parents = true }) end
+  return tx:delete_tree(top)
+end
+
 local function apply(tx, job, path, data)
+  if job.op == "rebuild" then return rebuild(tx, job.directory .. "/r", job.size) end
+  if job.op == "churn" then return tx:delete(tx:create(path .. "c", "", job.options)) end
+  if job.op == "reserve" then return tx:reserve(job.directory, data) end
   if job.op == "put" and tx:exists(path) then return tx:set(path, data) end
   if job.op == "put" or job.op == "create" then return tx:create(path, data, job.options) end
   if job.op == "set" then return tx:set(path, data) end
@@ -16,7 +27,7 @@ local function apply(tx, job, path, data)
 end
 
 function load.run(tx, job)
-  local data <const> = job.op ~= "exists" and filler(job.size) or nil
+  local data <const> = job.op ~= "exists" and job.op ~= "churn" and filler(job.size) or nil
   local results <const> = {}
   for i = job.first, job.first + job.count - 1 do
     local path <const> = ("%s/%05d%s"):format(job.directory, i, job.padding)

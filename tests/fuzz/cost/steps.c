@@ -5,6 +5,7 @@
 #include "core/jute/ops.h"
 #include "core/machine/script.h"
 #include "core/rpc/spec.h"
+#include "core/tree/node.h"
 #include "core/tree/path.h"
 #include "tests/fuzz/cost/operations.h"
 #include "tests/fuzz/cost/oracles.h"
@@ -21,7 +22,9 @@ enum {
     RECONNECTS_MAX = 20,
     OPERATIONS_OF_STEP = 4,
     OPERATION_CALLS_MAX = 8,
+    BYSTANDER_MS = 2000,
 };
+static const int64_t BYSTANDER_WORK = 10 * (int64_t) STEP_WORK;
 
 extern const struct recipe_shipped LOAD_RECIPE[];
 const struct step *steps_current;
@@ -391,6 +394,7 @@ struct job { /* the arguments of load.lua */
     const char *op, *kind;
     uint32_t first, count, size;
     bool waits, returns, cancels;
+    const struct job *timer; /* for "later"; by default, one put */
 };
 
 static void pack_job(struct buf *out, const struct job *job)
@@ -413,7 +417,9 @@ static void pack_job(struct buf *out, const struct job *job)
     if (job->kind != NULL) pack_flag(out, job->kind, true);
     if (!is_timer) return;
     pack_cstr(out, "later");
-    pack_job(out, &(struct job){ .op = "put", .count = 1, .size = job->size });
+    const struct job put = { .op = "put", .count = 1, .size = job->size };
+
+    pack_job(out, job->timer != NULL ? job->timer : &put);
 }
 
 static void send_job(struct client *c, const char *function, const struct job *job)
@@ -465,6 +471,42 @@ static void recipe_calls(struct client *c)
 {
     repeat(c, repetitions(), send_any_job, false);
     flush(c);
+}
+
+/* The timers are due together, and each changes a parent many times. */
+static void busy_timers(struct client *c)
+{
+    const struct job timer = { .op = "churn", .count = shape_amount(CALL_OPS_MAX / 4) };
+
+    fill_directory(c);
+    send_job(c, "app_load.run",
+             &(struct job){ .op = "later", .count = shape_amount(200), .size = 50, .timer = &timer });
+    flush(c);
+}
+
+/* The same call on all of the user's connections, which then compete for its turn. */
+static void rebuild_everywhere(struct client *c)
+{
+    const struct job job = { .op = "rebuild", .count = 1, .size = 2 * shape_amount(STEP_NODES_MAX) };
+
+    for (c = &clients[CLIENT_MAIN]; c <= &clients[CLIENT_THIRD]; c++) {
+        traffic_allow(STEP_WORK / 4);
+        traffic_begin(c);
+        send_job(c, "app_load.run", &job);
+        flush(c);
+    }
+}
+
+/* Calls that wait for the same long name, and the listings that show them. */
+static void wait_for_long_name(struct client *c)
+{
+    const struct job job = {
+        .op = "reserve", .count = 1, .size = shape_amount(TX_BYTES_MAX), .waits = true
+    };
+
+    for (uint32_t i = shape_amount(200); i > 0; i--) send_job(c, "app_load.run", &job);
+    flush(c);
+    every_listing(c);
 }
 
 static void resend(struct client *c)
@@ -613,8 +655,31 @@ const struct step STEPS[] = {
     { "disconnect", disconnect, 0, 1 },
     { "change leader", change_leader, 0, 1 },
     { "repeat result", repeat_result, 0, 1 },
+    { "busy timers", busy_timers, 0, 2 },
+    { "rebuild everywhere", rebuild_everywhere, 0, 2 },
+    { "wait for long name", wait_for_long_name, 0, 2 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
+
+bool steps_can_write(void)
+{
+    const struct bytes path = BYTES_LIT("/bystander");
+    struct client *c = &clients[CLIENT_ADMIN];
+    struct node n;
+
+    oracles_set_activity("bystander's write", "");
+    for (int tries = 0; tries < 2; tries++) { /* the first can meet a change of leader */
+        traffic_allow(BYSTANDER_WORK);
+        traffic_begin(c);
+        put_node(c, path, BYTES_LIT(""));
+        traffic_send(c);
+        for (int ms = 0; ms < BYSTANDER_MS; ms += 20) {
+            if (node_read(cluster_view(), path, &n)) return true;
+            traffic_wait(20);
+        }
+    }
+    return cluster_disk_bytes() >= TRAFFIC_DISK_BYTES_MAX; /* then nothing was sent */
+}
 
 void steps_prepare(void)
 {

@@ -4,6 +4,8 @@
 
 #include "tests/fuzz/requests/client.h"
 
+enum { STEP_WORK = 1000000000 }; /* a step stops sending after this much */
+
 struct step {
     const char *name;
     void (*run)(struct client *c); /* a native client of the user */
@@ -16,5 +18,7 @@ extern const size_t STEPS_COUNT;
 extern const struct step *steps_current;
 
 void steps_prepare(void); /* the user, its permissions and load.lua */
+/* False: a small write of an administrator is not applied within seconds. */
+bool steps_can_write(void);
 
 #endif

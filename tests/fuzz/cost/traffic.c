@@ -16,7 +16,6 @@ enum {
     CHEAP_WORK = 25000000,
     WORK_PER_RETAINED_BYTE = 4,
 };
-static const uint64_t DISK_BYTES_MAX = 1500u << 20;
 
 struct client clients[CLIENTS];
 
@@ -62,7 +61,7 @@ bool traffic_is_promising(void)
 
 bool traffic_has_budget(void)
 {
-    return counters_cpu_ns() < until_ns && cluster_disk_bytes() < DISK_BYTES_MAX;
+    return counters_cpu_ns() < until_ns && cluster_disk_bytes() < TRAFFIC_DISK_BYTES_MAX;
 }
 
 bool traffic_has_room(const struct client *c)

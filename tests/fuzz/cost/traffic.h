@@ -6,6 +6,8 @@
 
 enum { CLIENT_ADMIN, CLIENT_MAIN, CLIENT_SECOND, CLIENT_THIRD, CLIENT_ZOOKEEPER, CLIENTS };
 
+enum { TRAFFIC_DISK_BYTES_MAX = 1500 << 20 }; /* nothing is sent beyond this */
+
 extern struct client clients[CLIENTS];
 
 void traffic_start(uint32_t servers);

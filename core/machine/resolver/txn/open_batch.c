@@ -160,7 +160,8 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     CHECK(r->tx.zxid == r->zxid + 1); /* V1: computed on the one before */
     put_into_batch(r, &t);
     r->zxid++;
-    const uint64_t cells_cost = cost_of_cells(r->tx.over.count);
+    /* A tick's steps are small and far apart. */
+    const uint64_t cells_cost = r->is_ticking ? 0 : cost_of_cells(r->tx.over.count);
 
     subtree_prefetches_follow(&r->prefetches, &r->tx.over);
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
