@@ -41,7 +41,8 @@ void session_teardown_step(struct session_teardown *e, uint64_t session, struct 
     struct teardown_entry *end;
     struct op op;
 
-    if (reader_left(&r) == 0 || op_decode_valid(&r, &op) != 0 || op.kind != OP_DELETE) return;
+    if (reader_left(&r) == 0 || op_decode_valid(&r, &op) != 0 || op.kind != OP_DELETE)
+        return;
     end = take_place(e, session);
     buf_clear(&end->path);
     buf_put_bytes_raw(&end->path, resume_path(&r, op.path));

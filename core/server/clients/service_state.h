@@ -85,9 +85,9 @@ struct audit_log {
     uint64_t told;             /* the newest transaction that has a line */
     uint64_t marked_ms, swept_ms;
     uint64_t catch_up_turn; /* the latest loop iteration that read the Paxos log */
-    size_t unmarked_bytes; /* written since the last `mark` line */
-    bool lost;             /* login or denial lines were lost; they cannot be regenerated */
-    struct buf due;        /* this iteration's transactions: zxid and txn each */
+    size_t unmarked_bytes;  /* written since the last `mark` line */
+    bool lost;      /* login or denial lines were lost; they cannot be regenerated */
+    struct buf due; /* this iteration's transactions: zxid and txn each */
     struct buf lines;
 };
 
@@ -250,9 +250,9 @@ struct conn {
     size_t unread;                  /* the output that remained at that time */
     uint64_t written;               /* the bytes written before that time */
     size_t in_counted, out_counted; /* in the service's sums */
-    size_t paused_len;              /* of a complete message that waits for its user's limits */
-    uint64_t sent_counted;          /* of out.written, in the metrics */
-    uint64_t read_round;            /* read_budget.h */
+    size_t paused_len;     /* of a complete message that waits for its user's limits */
+    uint64_t sent_counted; /* of out.written, in the metrics */
+    uint64_t read_round;   /* read_budget.h */
     struct share share, event_share;
     struct address_member admission;
     struct conn_load load;

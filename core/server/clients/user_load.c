@@ -173,7 +173,8 @@ static bool has_minimum_left(const struct conn *c)
     const uint64_t extra_bytes = extra * LOAD_SMALL_BYTES + OVERSHOOT_BYTES;
 
     return c->jobs - c->calls < LOAD_REQUESTS_MIN &&
-           (max[SHARE_REQUESTS] == 0 || used[SHARE_REQUESTS] < max[SHARE_REQUESTS] + extra) &&
+           (max[SHARE_REQUESTS] == 0 ||
+            used[SHARE_REQUESTS] < max[SHARE_REQUESTS] + extra) &&
            (max[SHARE_REQUEST_BYTES] == 0 ||
             used[SHARE_REQUEST_BYTES] < max[SHARE_REQUEST_BYTES] + extra_bytes);
 }

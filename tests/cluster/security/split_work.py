@@ -96,7 +96,8 @@ def slow_triggers_of_an_expiry_get_no_extra_budgets():
 
 def loop_cpu_s(pid):
     with open("/proc/{0}/task/{0}/stat".format(pid), encoding="ascii") as stat:
-        return sum(map(int, stat.read().rpartition(")")[2].split()[11:13])) / os.sysconf("SC_CLK_TCK")
+        ticks = stat.read().rpartition(")")[2].split()[11:13]
+    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
 
 
 def unsent_bytes(c):
@@ -208,7 +209,8 @@ SHIFTING = """local function churn(tx, top)
     local function new(tx) churn(tx, "/new" .. tx:now()) end
     local function old(tx) churn(tx, "/old/" .. tx:now() % 5000) end
     local function fill(tx, first)
-        for i = first, first + 499 do tx:create("/old/" .. i .. "/x", "", { parents = true }) end end
+        for i = first, first + 499 do tx:create("/old/" .. i .. "/x", "", { parents = true }) end
+    end
     return { fill = fill, new = new, old = old,
         _new = function(tx, e) if e.cause == "ttl" then new(tx) end end,
         _old = function(tx, e) if e.cause == "ttl" then old(tx) end end,

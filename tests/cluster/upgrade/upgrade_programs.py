@@ -63,7 +63,8 @@ def checkout(source: Path, libraries: Path) -> Path:
     replace(top / "tests/clients/java/toolchain.py", 'JAVA = ["java",',
             'JAVA = ["java", "-Djava.util.logging.config.file=/dev/null",')
     # They also assume that the leader stays, which the default timeouts do not ensure under load.
-    replace(top / "tests/clients/conformance.py", "else Servers(3)", "else Servers(3, *%r)" % (PATIENT,))
+    replace(top / "tests/clients/conformance.py", "else Servers(3)",
+            "else Servers(3, *%r)" % (PATIENT,))
     (build / "bin").mkdir(parents=True)
     shutil.copy(OLD_BUILD / "bin/tidelock", build / "bin")
     (build / "lua").symlink_to(libraries / "lua")

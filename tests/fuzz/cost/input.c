@@ -131,6 +131,7 @@ void input_run(uint64_t seed)
 
         take_step(choose_step(), family);
     }
-    if (!steps_can_write()) oracles_report("starved write", "an administrator's write is not applied");
+    if (!steps_can_write())
+        oracles_report("starved write", "an administrator's write is not applied");
     expire_everything();
 }

@@ -480,14 +480,17 @@ static void busy_timers(struct client *c)
 
     fill_directory(c);
     send_job(c, "app_load.run",
-             &(struct job){ .op = "later", .count = shape_amount(200), .size = 50, .timer = &timer });
+             &(struct job){
+                 .op = "later", .count = shape_amount(200), .size = 50, .timer = &timer });
     flush(c);
 }
 
 /* The same call on all of the user's connections, which then compete for its turn. */
 static void rebuild_everywhere(struct client *c)
 {
-    const struct job job = { .op = "rebuild", .count = 1, .size = 2 * shape_amount(STEP_NODES_MAX) };
+    const struct job job = { .op = "rebuild",
+                             .count = 1,
+                             .size = 2 * shape_amount(STEP_NODES_MAX) };
 
     for (c = &clients[CLIENT_MAIN]; c <= &clients[CLIENT_THIRD]; c++) {
         traffic_allow(STEP_WORK / 4);

@@ -100,12 +100,15 @@ static void long_patterns_cost_little_for_paths_that_differ_early(void)
         IS(put_source(formatted("a%d", i),
                       "local m = { on = {}, _f = type }\n"
                       "for i = 1, 16 do\n"
-                      "  m.on[i] = { path = '/apps/a/' .. ('x'):rep(990) .. '/' .. i, react = '_f' } end\n"
+                      "  m.on[i] = { path = '/apps/a/' .. ('x'):rep(990) .. '/' .. i, "
+                      "react = '_f' } end\n"
                       "return m"),
            0);
     }
-    IS(put_source("b", "return { f = function(tx) local long = '/apps/b/' .. ('x'):rep(1000)\n"
-                       "  for i = 1, 1500 do tx:create(long .. i, '', { parents = true }) end end }"),
+    IS(put_source(
+           "b",
+           "return { f = function(tx) local long = '/apps/b/' .. ('x'):rep(1000)\n"
+           "  for i = 1, 1500 do tx:create(long .. i, '', { parents = true }) end end }"),
        0);
     IS(answer(start_call(session, "b", "f"))->code, 0);
     end();
@@ -114,8 +117,9 @@ static void long_patterns_cost_little_for_paths_that_differ_early(void)
 static void an_overlong_name_is_not_among_the_paths_of_a_waiting_call(void)
 {
     begin();
-    IS(put_source("w", "return { f = function(tx) tx:exists('/x')\n"
-                       "  tx:reserve('/r', ('x'):rep(1000):rep(500)) return tx:wait() end }"),
+    IS(put_source("w",
+                  "return { f = function(tx) tx:exists('/x')\n"
+                  "  tx:reserve('/r', ('x'):rep(1000):rep(500)) return tx:wait() end }"),
        0);
     IS(answer(start_call(session, "w", "f"))->code, UNANSWERED);
     OK(t.resolver->calls->kept_bytes < 10000);
@@ -258,7 +262,8 @@ static void triggers_without_a_source_neither_run_nor_count_on_a_new_leader(void
 static void a_library_that_starts_a_migration_reads_each_member_only_a_few_times(void)
 {
     static char large[1000000];
-    const char *source = "return { on = require('library').spec, f = type, _m = function() end }";
+    const char *source =
+        "return { on = require('library').spec, f = type, _m = function() end }";
 
     memset(large, ' ', sizeof large - 1);
     memcpy(large, source, strlen(source));
@@ -266,8 +271,9 @@ static void a_library_that_starts_a_migration_reads_each_member_only_a_few_times
     IS(put_source("library", "return { f = type }"), 0);
     for (int i = 0; i < LARGE_RECIPES; i++) IS(put_source(formatted("r%d", i), large), 0);
     reads_begin(SCRIPT_DIRECTORY, "r0");
-    const size_t put = send_one(WANT_SET, SCRIPT_DIRECTORY "/library",
-                                "return { f = type, spec = { { version = 2, migrate = '_m' } } }");
+    const size_t put =
+        send_one(WANT_SET, SCRIPT_DIRECTORY "/library",
+                 "return { f = type, spec = { { version = 2, migrate = '_m' } } }");
 
     trial_advance(&t, 100);
     OK(reads_end() < LARGE_RECIPES / 2);
@@ -286,10 +292,12 @@ static uint64_t fuel_of_tick(void)
 static void expensive_timers_wait_until_earlier_ones_are_applied(void)
 {
     begin();
-    IS(put_source("t", "return { go = function(tx) tx:create('/p', ('x'):rep(1000):rep(500))\n"
-                       "    for _ = 1, 20 do tx:later(50, '_work') end end,\n"
-                       "  _work = function(tx) tx:create('/done/', '', { sequential = true, parents = true })\n"
-                       "    for _ = 1, 170 do tx:create('/p/x', '') tx:delete('/p/x') end end }"),
+    IS(put_source(
+           "t", "return { go = function(tx) tx:create('/p', ('x'):rep(1000):rep(500))\n"
+                "    for _ = 1, 20 do tx:later(50, '_work') end end,\n"
+                "  _work = function(tx) \n"
+                "    tx:create('/done/', '', { sequential = true, parents = true })\n"
+                "    for _ = 1, 170 do tx:create('/p/x', '') tx:delete('/p/x') end end }"),
        0);
     IS(answer(start_call(session, "t", "go"))->code, 0);
     t.now.now_ms += 100;
@@ -312,16 +320,21 @@ static void requests_wait_until_a_change_of_many_empty_nodes_is_applied(void)
     struct buf encoded = { 0 };
 
     begin();
-    IS(put_source("m", "return { drop = function(tx) tx:delete_tree('/d') end, fill = function(tx)\n"
-                       "  for i = 1, 2000 do tx:create('/d/', '', { parents = true, sequential = true }) end\n"
-                       "end }"),
+    IS(put_source(
+           "m",
+           "return { drop = function(tx) tx:delete_tree('/d') end, fill = function(tx)\n"
+           "  for i = 1, 2000 do\n"
+           "    tx:create('/d/', '', { parents = true, sequential = true }) end\n"
+           "end }"),
        0);
     for (int i = 0; i < 3; i++) IS(answer(start_call(session, "m", "fill"))->code, 0);
     OK(!resolver_awaits_apply(t.resolver));
     request_encode(&encoded, &q);
     resolver_turn(t.resolver);
-    IS(resolver_submit(t.resolver,
-                       &(struct resolver_request){ .origin = 1, .request = buf_bytes(&encoded) }, t.now),
+    IS(resolver_submit(
+           t.resolver,
+           &(struct resolver_request){ .origin = 1, .request = buf_bytes(&encoded) },
+           t.now),
        0);
     OK(resolver_awaits_apply(t.resolver));
     buf_fini(&encoded);

@@ -335,7 +335,9 @@ static void transient_nodes_below_deeply_nested_quotas_are_not_reclaimed_at_once
         snprintf(top, sizeof top, "%s/t", plant_below_quotas(400, 0));
         for (int i = 0; i < children; i++) {
             t.level = LEVEL_0_3;
-            IS(tx_create(&t, child(top, i), BYTES_LIT(""), TX_TRANSIENT | TX_PARENTS, &created), 0);
+            IS(tx_create(&t, child(top, i), BYTES_LIT(""), TX_TRANSIENT | TX_PARENTS,
+                         &created),
+               0);
             if (i % 50 == 0) keep_tx();
         }
         keep_tx();
@@ -348,7 +350,8 @@ static void the_search_of_quotas_is_charged_if_the_operation_is_rejected(void)
 {
     struct tx_deleted deleted;
 
-    IS(tx_delete_tree(&t, bytes_str(plant_below_quotas(400, 130)), false, &deleted), ERR_TOO_LARGE);
+    IS(tx_delete_tree(&t, bytes_str(plant_below_quotas(400, 130)), false, &deleted),
+       ERR_TOO_LARGE);
     OK(t.cost > TX_COST_MAX / 8);
 }
 

@@ -246,10 +246,12 @@ static void candidates_find(struct update *u, bool unchecked, struct kv_overlay 
         buf_put_bytes_raw(&prefix, name);
         buf_put_u8(&prefix, '/');
         while (kv_next(&u->d->pairs.view, buf_bytes(&prefix), &key)) {
-            const struct bytes dependent = bytes_of(key.ptr + prefix.len, key.len - prefix.len);
+            const struct bytes dependent =
+                bytes_of(key.ptr + prefix.len, key.len - prefix.len);
             struct bytes unused;
 
-            if (!kv_get(&candidates->view, dependent, &unused) && can_depend(u->r, dependent, name))
+            if (!kv_get(&candidates->view, dependent, &unused) &&
+                can_depend(u->r, dependent, name))
                 kv_put(candidates, dependent, BYTES_LIT(""), 0);
         }
     }

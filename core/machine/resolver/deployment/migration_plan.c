@@ -169,7 +169,8 @@ bool migration_next_step(struct resolver *r, const struct migration *m,
         r->fuel += MEMBER_FUEL;
         step->version = version_next(script_node_data(v, SCRIPT_EVENTS, step->recipe),
                                      data_version_read(v, step->recipe), &function);
-        if (step->version != 0 && script_node_data(v, SCRIPT_DIRECTORY, step->recipe).ptr == NULL)
+        if (step->version != 0 &&
+            script_node_data(v, SCRIPT_DIRECTORY, step->recipe).ptr == NULL)
             step->version = 0;
     }
     buf_put_bytes_raw(&step->function, function);
@@ -283,7 +284,8 @@ static bool changes_version(struct kv_view *v, struct bytes name)
 {
     const uint64_t from = data_version_read(v, name);
 
-    return version_newest(script_node_data(v, SCRIPT_EVENTS, name)) != (from == 0 ? 1 : from);
+    return version_newest(script_node_data(v, SCRIPT_EVENTS, name)) !=
+           (from == 0 ? 1 : from);
 }
 
 static int needs_migration(struct resolver *r, struct bytes name, bool *needs,

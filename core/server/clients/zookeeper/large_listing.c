@@ -35,7 +35,8 @@ struct zk_listing {
      * stale. */
     bool heard, lost;
     uint64_t zxid, used_ms, read_ms;
-    const void *reader; /* the connection that last collected names, at `read_ms`; it may be gone */
+    const void *
+        reader; /* the connection that last collected names, at `read_ms`; it may be gone */
 };
 
 static struct zk_all *all_of(const struct conn *c)
