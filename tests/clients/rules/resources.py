@@ -20,9 +20,11 @@ def expect_no_growth(s: Context, one_round: Callable[[int], None]) -> None:
     before = counts()
     for number in range(1, ROUNDS + 1):
         one_round(number)
+    # One low count suffices: closing starts short-lived threads, which deliver the losses.
     with contextlib.suppress(AssertionError):
         wait_for(is_back, "", 10)
-    assert is_back(), "tasks and descriptors grew from %s to %s" % (before, counts())
+        return
+    raise AssertionError("tasks and descriptors grew from %s to %s" % (before, counts()))
 
 
 def open_streams(s: Context, number: int) -> List[str]:
