@@ -9,6 +9,7 @@
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/user_load.h"
+#include "core/server/clients/watches.h"
 #include "core/server/net/counters.h"
 
 /* --- bytes in --- */
@@ -247,6 +248,7 @@ void conn_resume(struct conn *c)
     }
     if (c->ending) conn_part(c);
     if (c->closing) return;
+    if (c->feed_waits) watches_written(c);
     dispatch_resume(c);
     if (c->in.len > 0 && conn_has_room(c)) {
         size_t used = messages_take(c, buf_bytes(&c->in));

@@ -278,6 +278,11 @@ bool load_output_is_full(const struct conn *c)
     return !has_room(c->service, c->load.user, PAUSE_OUTPUT);
 }
 
+bool load_may_output(struct conn *c)
+{
+    return has_room_or_pause(c, PAUSE_OUTPUT);
+}
+
 bool load_is_tired(const struct conn *c)
 {
     return c->load.user != NULL &&

@@ -362,7 +362,7 @@ static bool on_waits(void *ctx, uint64_t owner)
     const bool outruns_flush = s->is_flush_behind && s->out_bytes > SERVICE_BULK_MAX;
 
     if (outruns_flush) (void) out_buf(&c->out); /* its flush wakes the feed */
-    c->feed_waits = outruns_flush || load_output_is_full(c) || c->out.busy ||
+    c->feed_waits = outruns_flush || !load_may_output(c) || c->out.busy ||
                     out_queued(&c->out) >= (had_page ? CONN_BULK_BYTES_AIM : CONN_OUT_AIM);
     return c->feed_waits;
 }
@@ -613,7 +613,6 @@ void watches_sweep(struct conn *c, uint64_t now_ms)
     struct service *s = c->service;
 
     if (s->driver != NULL && conn_hears(c)) review_now(c);
-    if (c->feed_waits) watches_written(c); /* its user's other connections may have made room */
     if (out_queued(&c->out) == 0) set_sends_pages(c, false); /* it may have been cancelled */
     if (now_ms - c->progress_ms < WATCH_PROGRESS_MS || s->driver == NULL) return;
     if (c->wire->progress == NULL || !conn_hears(c) ||

@@ -247,11 +247,12 @@ static struct out *out_at(struct list *link, size_t offset)
     return (struct out *) (void *) ((char *) link - offset);
 }
 
-/* Small outputs go first, so that a renewal never waits behind gigabytes for other connections. The
- * oldest large one goes in any case. `offset`: of the link of `all` in an out. */
+/* Small outputs go first, so that a renewal never waits behind gigabytes for other connections.
+ * Large ones have half a budget of their own, so that they do not starve. `offset`: of the link of `all` in an out. */
 static void flush_list(struct list *all, size_t offset, struct time_budget *budget,
                        void (*each)(struct out *o, int code))
 {
+    struct time_budget of_large = { .now_us = budget->now_us, .limit_us = budget->limit_us / 2 };
     struct list large;
 
     list_init(&large);
@@ -268,8 +269,8 @@ static void flush_list(struct list *all, size_t offset, struct time_budget *budg
             break;
         }
     }
-    for (bool first = true; !list_empty(&large) && (time_budget_take(budget) || first); first = false)
-        flush_within(out_at(large.next, offset), budget, each);
+    while (!list_empty(&large) && time_budget_take(&of_large))
+        flush_within(out_at(large.next, offset), &of_large, each);
     list_splice(&large, all);
     list_splice(all, &large);
 }

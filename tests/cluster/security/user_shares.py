@@ -245,6 +245,24 @@ def connections_that_do_not_read_are_closed_at_the_limit_of_unread_output() -> N
 
 
 @rule
+def a_snapshot_pauses_at_the_limit_of_unread_output_and_then_continues() -> None:
+    before = cluster.hits("user-output-bytes-max")
+    clients = [cluster.connect("a", 2) for _ in range(12)]
+    root.call("create", "/work/pages", b"")
+    for i in range(8):
+        root.call("create", "/work/pages/%d" % i, bytes(900000))
+    for client in clients:
+        client.send("watch", "/work/pages", 1, recursive=True, snapshot=True, value=True)
+    wait_for(lambda: cluster.hits("user-output-bytes-max") > before, "the snapshots pause")
+    with cluster.connect("a", 2) as late:
+        late.send("watch", "/work/large", 1, recursive=True, snapshot=True)
+        for client in clients:
+            client.close()
+        while late.receive()[1] != "nodes":
+            pass
+
+
+@rule
 def a_function_or_trigger_is_throttled_only_for_the_user_who_exceeded_its_budget() -> None:
     a, b = cluster.connect("a"), cluster.connect("b")
     wait_for(lambda: refusal(a, "call", "test.sum", 10**9) == "resting", "a is throttled")

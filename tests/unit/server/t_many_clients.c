@@ -241,7 +241,7 @@ static void small_output_passes_large_output_but_does_not_starve_it(void)
     for (int i = 5; i < CLIENTS; i++) buf_put_text(out_buf(&clients[i].out), "a");
     iterate();
     STR(received(5), "a");
-    OK(!out_is_dirty(&clients[0].out) && out_is_dirty(&clients[1].out));
+    OK(!out_is_dirty(&clients[1].out) && out_is_dirty(&clients[2].out));
     clients_close();
 }
 

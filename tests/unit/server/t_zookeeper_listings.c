@@ -98,6 +98,22 @@ static void abandoned_listings_give_up_their_places(void)
     end();
 }
 
+static void a_read_collects_the_names_again_if_their_owner_has_left(void)
+{
+    const struct bytes message = message_of(JUTE_GET_CHILDREN, "/p");
+
+    begin();
+    create_children("/p", ZK_NAMES_MAX + 1);
+    OK(!waits(other, "/p") && !waits(c, "/p"));
+    zk_listings_forget(other);
+    zk_read_ask(&job, JUTE_GET_CHILDREN, bytes_of(message.ptr + 8, message.len - 8));
+    IS(zk_read(&out, &job), 0);
+    OK(job.unfinished && !job.ends);
+    IS(zk_read(&out, &job), 0);
+    OK(!job.unfinished && !job.ends && out.len > ZK_NAMES_MAX);
+    end();
+}
+
 static void a_kept_listing_follows_each_transaction_once_and_only_its_own_children(void)
 {
     begin();
@@ -309,6 +325,7 @@ int main(void)
     TEST(only_a_node_with_many_children_is_listed_in_steps_after_earlier_requests);
     TEST(another_connection_finishes_a_listing_whose_owner_has_paused);
     TEST(abandoned_listings_give_up_their_places);
+    TEST(a_read_collects_the_names_again_if_their_owner_has_left);
     TEST(a_kept_listing_follows_each_transaction_once_and_only_its_own_children);
     TEST(a_listing_is_kept_three_seconds_after_its_use_or_a_minute_until_then);
     TEST(a_listing_is_dropped_if_it_misses_events_or_its_owner_leaves);

@@ -181,7 +181,7 @@ static bool waits_for_disk(struct conn *c, const struct will_read *reads)
 
 /* --- collecting names for a request --- */
 
-/* A request that will be denied must not await a listing, because it would never read it. */
+/* A request that will be denied must not start or keep a listing, because it would never read it. */
 static bool needs_listing(struct conn *c, struct bytes path, bool exists)
 {
     struct zk_node n;

@@ -93,24 +93,25 @@ static int put_data(struct buf *out, const struct zk_node *n)
     return JUTE_OK;
 }
 
-/* Reads the names of the children in one pass. If that takes too long, as it can with large
- * nodes, marks the job to collect the names incrementally (large_listing.h). */
-static int32_t read_names(struct buf *out, struct job *j, struct bytes path)
+/* Reads the names of the children in one pass. If they are too many, or that takes too long, as it
+ * can with large nodes, marks the job to collect the names incrementally (large_listing.h). */
+static int32_t read_names(struct buf *out, struct job *j, struct bytes path,
+                          bool are_too_many)
 {
     const bool may_gather =
         j->method != JUTE_MULTI_READ && j->items_done == 0 && path.len > 0;
-    const int32_t count = zk_children_put(
-        out, j->conn, path, may_gather ? METER_PAGE_STEPS : METER_ATOMIC_STEPS);
+    const uint64_t steps = may_gather ? METER_PAGE_STEPS : METER_ATOMIC_STEPS;
+    const int32_t count = are_too_many ? -1 : zk_children_put(out, j->conn, path, steps);
 
     if (count >= 0) return count;
     j->unfinished = may_gather;
     j->items_done = may_gather;
-    return ZK_TOO_LARGE;
+    return are_too_many ? ZK_NOT_GATHERED : ZK_TOO_LARGE;
 }
 
 /* Appends the names of a node's children. A long list must be collected in advance
  * (large_listing.h). Returns ZK_NOT_GATHERED if that has not happened yet, for example
- * because the list has only just become long. */
+ * because the list has only just become long, or its owner has disconnected. */
 static int32_t put_names(struct buf *out, struct job *j, struct bytes path, uint64_t count)
 {
     struct kv_view *v = driver_view(j->conn->service->driver);
@@ -125,7 +126,7 @@ static int32_t put_names(struct buf *out, struct job *j, struct bytes path, uint
         out->len = before;
         if (gathered == ZK_TOO_LARGE) return gathered;
     }
-    return count <= ZK_NAMES_MAX ? read_names(out, j, path) : ZK_NOT_GATHERED;
+    return read_names(out, j, path, count > ZK_NAMES_MAX);
 }
 
 static int put_children(struct buf *out, struct job *j, const struct jute_ask *ask,
