@@ -16,7 +16,7 @@ local function rebuild(tx, path, children)
 end
 
 local function apply(tx, job, path, data)
-  if job.op == "rebuild" then return rebuild(tx, job.directory .. "/r", job.size) end
+  if job.op == "rebuild" then return rebuild(tx, job.directory:match("^/%w+") .. "/r", job.size) end
   if job.op == "churn" then return tx:delete(tx:create(path .. "c", "", job.options)) end
   if job.op == "reserve" then return tx:reserve(job.directory, data) end
   if job.op == "put" and tx:exists(path) then return tx:set(path, data) end
