@@ -23,8 +23,8 @@ bool permission_check_one(struct permission_request *who, unsigned right, struct
     if (who->denied == 0) {
         who->denied = right;
         buf_clear(&who->denied_at);
-        if (path.len > LONG_PATH_BYTES_MAX)
-            path.len = LONG_PATH_BYTES_MAX; /* it is logged */
+        /* It goes into messages and logs. An overlong path must stay invalid. */
+        if (path.len > LONG_PATH_BYTES_MAX) path.len = LONG_PATH_BYTES_MAX + 1;
         buf_put_bytes_raw(&who->denied_at, path);
         if (who->refused != NULL) who->refused(who);
     }
