@@ -56,7 +56,7 @@ def a_follower_with_a_stalled_disk_stops_receiving_values_and_catches_up_later()
         reader.call("get", "/value")
         before = status(follower)["zxid"]
         with open(fault_file(follower), "w", encoding="ascii") as file:
-            file.write("hang")
+            file.write("jam")  # a read that hangs would block the event loop after a flush
         for number in range(VALUES):
             writer.call("set", "/value", bytes([number]) * 1000000)
         received = status(follower)["zxid"] - before

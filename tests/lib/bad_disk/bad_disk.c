@@ -6,7 +6,8 @@
  * fdatasync(), with the error that a dying disk gives. If it begins with an `r`,
  * nothing fails, but the first read of each place in the state's files takes READ_US,
  * as on a slow disk when the system has nothing in memory yet; and its count of what a
- * thread waited for says so. If it begins with an `h`, syncs and reads hang until FILE is gone.
+ * thread waited for says so. If it begins with an `h`, syncs and reads hang until FILE is gone;
+ * with a `j`, only syncs do.
  * If it begins with a `d`, each sync takes SYNC_US longer; with
  * an `f`, it is full. */
 #include <dlfcn.h>
@@ -40,11 +41,11 @@ static char fails(void)
 }
 
 /* FILE.hangs tells that something does. */
-static void hang(void)
+static void hang(char mode)
 {
     char name[4096];
 
-    for (bool first = true; fails() == 'h'; first = false, usleep(READ_US)) {
+    for (bool first = true; fails() == mode; first = false, usleep(READ_US)) {
         if (!first) continue;
         snprintf(name, sizeof name, "%s.hangs", getenv("BAD_DISK"));
         close(open(name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
@@ -66,7 +67,8 @@ int fdatasync(int fd)
     int (*real)(int);
 
     memcpy(&real, &symbol, sizeof real); /* ISO C has no cast from data to a function */
-    hang();
+    hang('h');
+    hang('j');
     const char bad = fails();
     if (bad == 'd') usleep(SYNC_US);
     if (bad != 's') return real(fd);
@@ -103,7 +105,7 @@ ssize_t pread(int fd, void *bytes, size_t len, off_t at)
     ssize_t (*real)(int, void *, size_t, off_t);
 
     memcpy(&real, &symbol, sizeof real);
-    hang();
+    hang('h');
     if (fails() == 'r' && is_cold(fd, at)) {
         blocks_read += READ_BLOCKS;
         usleep(READ_US);
