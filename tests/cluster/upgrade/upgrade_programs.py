@@ -68,6 +68,9 @@ def checkout(source: Path, libraries: Path) -> Path:
     # They count threads again after the count has fallen, and can then see short-lived ones.
     replace(top / "tests/clients/rules/resources.py", '        wait_for(is_back, "", 10)\n',
             '        wait_for(is_back, "", 10)\n        return\n')
+    # They do not wait until a paused process has stopped.
+    replace(top / "tests/clients/commands.py", "signal.SIGSTOP)\n", "signal.SIGSTOP)\n"
+            "        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)\n")
     (build / "bin").mkdir(parents=True)
     shutil.copy(OLD_BUILD / "bin/tidelock", build / "bin")
     (build / "lua").symlink_to(libraries / "lua")
