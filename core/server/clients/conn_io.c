@@ -248,7 +248,7 @@ void conn_resume(struct conn *c)
     }
     if (c->ending) conn_part(c);
     if (c->closing) return;
-    if (c->feed_waits && c->load.user != NULL) watches_written(c); /* see load_may_output() */
+    if (c->feed_waits && c->load.user != NULL) watches_written(c);
     dispatch_resume(c);
     if (c->in.len > 0 && conn_has_room(c)) {
         size_t used = messages_take(c, buf_bytes(&c->in));

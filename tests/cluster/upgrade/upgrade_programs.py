@@ -70,7 +70,8 @@ def checkout(source: Path, libraries: Path) -> Path:
             '        wait_for(is_back, "", 10)\n        return\n')
     # They do not wait until a paused process has stopped.
     replace(top / "tests/clients/commands.py", "signal.SIGSTOP)\n", "signal.SIGSTOP)\n"
-            "        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)\n")
+            "        os.waitid(os.P_PID, self.process.pid,\n"
+            "                  os.WSTOPPED | os.WEXITED | os.WNOWAIT)\n")
     (build / "bin").mkdir(parents=True)
     shutil.copy(OLD_BUILD / "bin/tidelock", build / "bin")
     (build / "lua").symlink_to(libraries / "lua")
