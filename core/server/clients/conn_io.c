@@ -248,6 +248,7 @@ void conn_resume(struct conn *c)
     }
     if (c->ending) conn_part(c);
     if (c->closing) return;
+    /* Its snapshots may have paused at its user's output limit. */
     if (c->feed_waits && c->load.user != NULL) watches_written(c);
     dispatch_resume(c);
     if (c->in.len > 0 && conn_has_room(c)) {

@@ -18,7 +18,7 @@ enum {
     NAME_COST_BYTES = 64,
     KEPT_MS = 3000,     /* how long an unused listing is kept */
     AWAITED_MS = 60000, /* how long a listing is kept while a request waits to read it */
-    STALLED_MS = 2000,  /* ... or is unfinished, if its place is needed */
+    STALLED_MS = 2000,  /* after this long unused, any listing may be evicted for another */
     TAKEOVER_MS = 100,  /* how long the connection that collects the names may pause */
     NAMES_AHEAD = 1000, /* the number of names that are prefetched together */
 };
