@@ -59,6 +59,7 @@ class Mixed:
         for i, build in zip(ids, programs):
             self.start(i, build)
         self.leader()
+        wait_for(lambda: all((self.told(i) or {}).get("leader") for i in ids), "all have a leader")
 
     def log(self, node: int) -> str:
         return os.path.join(self.dir, "node-%d.log" % node)

@@ -7,11 +7,11 @@ import sys
 from typing import Any, Dict, List, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (Cluster, Connection, Refused, Session, begin, refusal, rule,  # noqa: E402
-                      run, same)
+from tidelock import (PATIENT, Cluster, Connection, Refused, Session, begin, refusal,  # noqa: E402
+                      rule, run, same)
 
 begin(60)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 
 # The mistake, the method, its arguments, its options, and the expected error.
 Wrong = Tuple[str, str, List[Any], Dict[str, Any], str]

@@ -8,13 +8,13 @@ import sys
 from typing import Dict, List, Tuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (Cluster, Refused, Session, begin, rule, run, same,  # noqa: E402
+from tidelock import (PATIENT, Cluster, Refused, Session, begin, rule, run, same,  # noqa: E402
                       wait_for)
 
 CALLS = 4096  # the most waiting calls of one session
 
 begin(100)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 
 
 def outcome(session: Session, msgid: int) -> Tuple[str, str]:

@@ -9,11 +9,11 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import Cluster, begin, rule, run, same
+from tidelock import PATIENT, Cluster, begin, rule, run, same
 from command import FAILED, OK, answers, cli
 
 begin(180)
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 os.environ["TIDELOCK_SERVERS"] = cluster.servers
 KEYS = {"op", "clients", "depth", "size", "seconds", "count", "ops_per_s", "p50_us",
         "p90_us", "p99_us", "p999_us", "max_us", "errors", "errors_by_name",

@@ -8,7 +8,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (BIN, Closed, Connection, Refused, Server, begin, free_port,  # noqa: E402
-                      make_folder, refusal, rule, run, same, wait_for)
+                      make_folder, refusal, rule, run, same, wait_for, wait_reads)
 
 IDS = (1, 2, 3)
 VALUES = 80
@@ -49,6 +49,7 @@ def leads(node):
 def a_follower_with_a_stalled_disk_stops_receiving_values_and_catches_up_later():
     for node in IDS:
         start(node)
+    wait_reads(*clients.values())
     leader = wait_for(lambda: [i for i in IDS if leads(i)], "a server leads", 60)[0]
     follower = leader % len(IDS) + 1
     with Connection(clients[leader], 30) as writer, Connection(clients[follower], 60) as reader:

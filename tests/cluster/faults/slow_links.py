@@ -104,6 +104,7 @@ def copy_three_times(connection: Connection, name: str) -> int:
 @rule
 def servers_150_ms_apart_form_a_cluster() -> None:
     call(leader(), "create", "/distant", b"")
+    wait_for(lambda: all(status(i).get("leader") for i in IDS), "all servers have a leader")
     shape.one_way_seconds, shape.bytes_per_second = 0.0, SLOW
 
 

@@ -12,13 +12,13 @@ import threading
 from typing import Dict, List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (TIDELOCK, TIDELOCKD, Cluster, Connection, Server, Session,  # noqa: E402
-                      begin, free_port, make_folder, refusal, rule, run, same, wait_for)
+from tidelock import (PATIENT, TIDELOCK, TIDELOCKD, Cluster, Connection, Server,  # noqa: E402
+                      Session, begin, free_port, make_folder, refusal, rule, run, same, wait_for)
 
 begin(60)
 folder = make_folder()
 FILE = os.path.join(folder, "file")
-cluster = Cluster(3)
+cluster = Cluster(3, *PATIENT)
 client = Session(cluster.addresses, 60000)  # it is not renewed between rules
 tokens: List[int] = []
 

@@ -15,7 +15,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (TIDELOCKD, Closed, Connection, Refused, Server, Session, Skip, begin,
-                      free_port, make_folder, refusal, rule, run, same, wait_for)
+                      free_port, make_folder, refusal, rule, run, same, wait_for, wait_reads)
 
 SEGMENT = 64 << 10
 DISK = 16 << 20
@@ -70,6 +70,7 @@ class Nodes:
     def start_all(self):
         for node in self.ids:
             self.start(node)
+        wait_reads(*self.clients.values())
 
     def end_all(self):
         for node in list(self.servers):

@@ -15,8 +15,9 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from lua_process import Lua  # noqa: E402
-from tidelock import (TIDELOCK, Closed, Connection, Server, Skip, begin, free_port,  # noqa: E402
-                      SECURITY, make_folder, refusal, rule, run, same, wait_for)
+from tidelock import (PATIENT, SECURITY, TIDELOCK, Closed, Connection, Server, Skip,  # noqa: E402
+                      begin, free_port, make_folder, refusal, rule, run, same, wait_for,
+                      wait_reads)
 import zk_client as zk  # noqa: E402
 
 ROUNDS = int(os.environ.get("ROUNDS", "3"))
@@ -50,13 +51,6 @@ def mount_btrfs(folder: str) -> None:
     mounted.append(folder)
 
 
-def connect(address: str) -> Connection | None:
-    try:
-        return Connection(address)
-    except Closed:
-        return None
-
-
 class Disks:
     """Servers, each with its data on a disk of its own."""
 
@@ -71,7 +65,7 @@ class Disks:
             os.mkdir(self.disk(i))
             mount(self.disk(i))
             self.start(i)
-        self.servers[1].wait_serving(self.clients[1]) if count == 1 else self.wait_leader()
+        wait_reads(*self.clients.values())
 
     def disk(self, node: int) -> str:
         return os.path.join(self.folder, "disk-%d" % node)
@@ -79,13 +73,9 @@ class Disks:
     def start(self, node: int) -> None:
         self.servers[node] = Server(
             "--id", str(node), "--client", self.clients[node], "--members", self.members,
-            "--zookeeper", self.zookeeper[node],
+            "--zookeeper", self.zookeeper[node], *PATIENT,
             "--data", os.path.join(self.disk(node), "data"), "--log-segment-bytes", str(SEGMENT),
             "--log-keep-bytes", str(4 * SEGMENT), log=os.path.join(self.folder, "log-%d" % node))
-
-    def wait_leader(self) -> None:
-        with wait_for(lambda: connect(self.clients[1]), "server 1 listens") as c:
-            wait_for(lambda: refusal(c, "get", "/") == "ok", "a server leads")
 
     def fill(self, node: int) -> None:
         """Fills the disk, as another program might."""
