@@ -9,7 +9,7 @@ void disk_init(struct disk *d)
 
 void disk_lead(struct disk *d)
 {
-    d->bad_ms = 0;
+    d->bad_ms = d->slow_us = d->run_us = d->run_count = 0;
 }
 
 void disk_writes(struct disk *d, uint64_t seq, uint64_t now_ms)
@@ -31,8 +31,10 @@ void disk_durable(struct disk *d, uint64_t seq, uint64_t now_ms)
     if (d->seq == 0 || seq < d->seq) return;
     const uint64_t us = us_since(d->since_ms, now_ms);
     const uint64_t before = d->smooth_us == 0 ? us : d->smooth_us;
+    const bool is_slow = d->slow_us != 0 && us > d->slow_us;
 
-    d->latest_us = (uint32_t)us;
+    d->run_us = is_slow ? d->run_us + us : 0;
+    d->run_count = is_slow ? d->run_count + 1 : 0;
     d->smooth_us = (uint32_t)((7 * before + us) / 8);
     if (d->smooth_us == 0) d->smooth_us = 1; /* less than the clock shows, and known */
     d->seq = 0;
@@ -62,8 +64,9 @@ static uint32_t fastest(const struct paxos_peers *peers, nodes_set among)
 
 static bool is_still_slow(const struct disk *d, uint64_t now_ms)
 {
-    if (d->seq != 0 && us_since(d->since_ms, now_ms) > DISK_SLOW_US) return true;
-    return d->since_ms > d->bad_ms && d->latest_us > DISK_SLOW_US && d->seq == 0;
+    const uint64_t hanging_us = d->seq == 0 ? 0 : us_since(d->since_ms, now_ms);
+
+    return d->run_count >= DISK_SLOW_WRITES || d->run_us + hanging_us >= 1000 * DISK_BAD_MS;
 }
 
 uint32_t disk_step_aside(struct disk *d, const struct paxos_peers *peers, nodes_set voters,
@@ -72,8 +75,9 @@ uint32_t disk_step_aside(struct disk *d, const struct paxos_peers *peers, nodes_
     const uint64_t own = disk_us(d, now_ms);
     const uint32_t best = fastest(peers, voters);
 
-    if (best == 0 || own <= DISK_SLOW_US ||
-        own <= (uint64_t)DISK_TIMES * peers->of[best - 1].disk_us) {
+    d->slow_us = best == 0 ? 0 : (uint64_t)DISK_TIMES * peers->of[best - 1].disk_us;
+    if (best != 0 && d->slow_us < DISK_SLOW_US) d->slow_us = DISK_SLOW_US;
+    if (best == 0 || own <= d->slow_us) {
         d->bad_ms = 0;
         return 0;
     }

@@ -4,8 +4,9 @@
  * is the slowest should not lead.  The figure is smoothed, and grows while a write hangs.
  * A leader hands over when its own was more than four times the best voter's, and bad as
  * such, all through DISK_BAD_MS; and then not again for DISK_REST_MS, whatever comes of
- * it.  The figure stays as it is while nothing is written, so the latest write must be
- * slow too, and more recent than the one that spoiled the figure. */
+ * it.  One large write or one stall spoils the figure for many writes, and for ever on an idle
+ * server.  So the latest DISK_SLOW_WRITES must each have been that slow too, or fewer that
+ * took DISK_BAD_MS together. */
 #ifndef CORE_PAXOS_DISK_H
 #define CORE_PAXOS_DISK_H
 
@@ -15,13 +16,16 @@ enum {
     DISK_SLOW_US = 20000, /* what is faster than this is no reason to go */
     DISK_TIMES = 4,
     DISK_BAD_MS = 3000,
+    DISK_SLOW_WRITES = 8,
     DISK_REST_MS = 60000,
 };
 
 struct disk {
     uint64_t seq;       /* this write is being watched, */
     uint64_t since_ms;  /* handed out here; seq 0 = none is */
-    uint32_t latest_us; /* of the latest watched write that has ended */
+    uint64_t slow_us;   /* as leader: a write that takes longer is slow; 0 = none is */
+    uint64_t run_us;    /* of the latest slow writes in a row, together */
+    uint32_t run_count; /* of the same */
     uint32_t smooth_us; /* 0 = not known yet */
     uint32_t told_us;   /* counts instead: a step may come late, and the disk is not to blame */
     uint64_t bad_ms;    /* as leader: the slowest since here; 0 = it is not */

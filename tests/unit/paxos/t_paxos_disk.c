@@ -132,7 +132,28 @@ static void one_slow_write_does_not_move_an_idle_leader(void)
     batch(0, 1000, 1000);
     idle(3 * DISK_BAD_MS);
     OK(!paxos_transferring(p));
-    OK(goes(200, 100, 1000, 1000));
+    OK(goes(100 * (DISK_SLOW_WRITES + 1), 100, 1000, 1000));
+}
+
+static void a_few_slow_writes_do_not_move_a_leader(void)
+{
+    leading();
+    for (int i = 0; i < 3 * DISK_SLOW_WRITES; i++) {
+        batch(i % 4 == 3 ? 0 : 300, 1000, 1000);
+        idle(DISK_BAD_MS / 2);
+    }
+    OK(!paxos_transferring(p));
+}
+
+static void a_leader_whose_write_hangs_hands_over(void)
+{
+    leading();
+    batch(0, 1000, 1000);
+    propose(1, 0);
+    idle(DISK_BAD_MS - 100);
+    OK(!paxos_transferring(p));
+    idle(200);
+    OK(paxos_transferring(p));
 }
 
 static void a_leader_hands_over_for_its_disk_once_a_minute_at_most(void)
@@ -176,6 +197,8 @@ int main(void)
     TEST(a_leader_stays_whose_disk_is_quick_enough_or_no_worse_than_others);
     TEST(a_leader_that_was_slow_for_a_moment_stays);
     TEST(one_slow_write_does_not_move_an_idle_leader);
+    TEST(a_few_slow_writes_do_not_move_a_leader);
+    TEST(a_leader_whose_write_hangs_hands_over);
     TEST(a_leader_hands_over_for_its_disk_once_a_minute_at_most);
     TEST(a_cluster_gets_a_leader_with_a_quick_disk_and_keeps_it);
     return rig_end();
