@@ -5,10 +5,13 @@
 #include "core/base/check.h"
 
 enum { FAMILIES_MAX = 4096, FRONT = 0, BACK, RECENT, GAPS_COUNT };
+/* Clients choose the keys, of up to 8 KB. Families with long ones are forgotten from time to time. */
+enum { LONG_KEY_BYTES = 128, LONG_KEYS_BYTES_MAX = 4 << 20 };
 
 struct family {
     struct buf name, end;
     struct kv_gap gaps[GAPS_COUNT];
+    size_t longest_key; /* that this place has had: its buffers never shrink */
 };
 
 struct kv_gaps {
@@ -18,6 +21,7 @@ struct kv_gaps {
      * these few bytes are at hand, where the places are far away in memory. */
     uint64_t settled[FAMILIES_MAX / 64];
     size_t count; /* of them; while it is 0 nothing is looked up */
+    size_t long_keys_bytes; /* the sum of the families' long `longest_key`, times their buffers */
 };
 
 struct kv_gaps *gaps_new(uint64_t seed)
@@ -141,6 +145,34 @@ static struct family *settle(struct kv_gaps *g, struct bytes name)
     return f;
 }
 
+static size_t long_bytes_of(const struct family *f)
+{
+    return f->longest_key > LONG_KEY_BYTES ? f->longest_key * (2 + 2 * GAPS_COUNT) : 0;
+}
+
+static void forget_long_keys(struct kv_gaps *g, const struct family *kept)
+{
+    for (size_t place = 0; place < FAMILIES_MAX; place++) {
+        struct family *f = g->families[place];
+
+        if (f == NULL || f == kept || long_bytes_of(f) == 0) continue;
+        g->count -= is_settled(g, place);
+        g->settled[place / 64] &= ~(UINT64_C(1) << place % 64);
+        g->families[place] = NULL;
+        family_free(f);
+    }
+    g->long_keys_bytes = long_bytes_of(kept);
+}
+
+static inline void count_key(struct kv_gaps *g, struct family *f, struct bytes key)
+{
+    if (key.len <= f->longest_key) return;
+    g->long_keys_bytes -= long_bytes_of(f);
+    f->longest_key = key.len;
+    g->long_keys_bytes += long_bytes_of(f);
+    if (g->long_keys_bytes > LONG_KEYS_BYTES_MAX) forget_long_keys(g, f);
+}
+
 void gaps_learn(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range)
 {
     struct family *f = settle(g, name_of(prefix));
@@ -152,6 +184,7 @@ void gaps_learn(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_rang
     end_set(&gap->low, range->low, range->low_kind);
     end_set(&gap->high, range->high, range->high_kind);
     gap->known = true;
+    count_key(g, f, range->low.len > range->high.len ? range->low : range->high);
 }
 
 /* At the back the gap behind the key is left, elsewhere the one before it. */
@@ -173,6 +206,7 @@ void gaps_put(struct kv_gaps *g, struct bytes key)
     for (size_t i = 0; f != NULL && i < GAPS_COUNT; i++) {
         if (f->gaps[i].known) gap_put(&f->gaps[i], i == BACK, key);
     }
+    if (f != NULL) count_key(g, f, key);
 }
 
 static void end_deleted(struct kv_end *end, struct bytes key)

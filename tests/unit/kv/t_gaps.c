@@ -228,6 +228,34 @@ static void what_is_forgotten_once_it_is_below_changes_nothing(void)
     end();
 }
 
+static void add_size(void *ctx, const struct kv_gap *gap)
+{
+    *(size_t *) ctx += gap->low.key.cap + gap->high.key.cap;
+}
+
+static void long_keys_are_forgotten_before_they_fill_memory(void)
+{
+    struct buf prefix = { 0 }, key = { 0 };
+    size_t bytes = 0, bytes_max = 0;
+
+    begin();
+    for (int i = 0; i < 2000; i++) {
+        buf_clear(&prefix);
+        buf_printf(&prefix, "n/%04000d%c", i, '\0');
+        OK(!kv_seek(&top.view, buf_bytes(&prefix), buf_bytes(&prefix), KV_FORWARD, &key));
+        bytes = 0;
+        gaps_each(top.gaps, add_size, &bytes);
+        if (bytes > bytes_max) bytes_max = bytes;
+    }
+    OK(bytes > 0 && bytes_max < 4u << 20);
+    asked = 0;
+    OK(!kv_seek(&top.view, buf_bytes(&prefix), buf_bytes(&prefix), KV_FORWARD, &key));
+    IS(asked, 0);
+    buf_fini(&prefix);
+    buf_fini(&key);
+    end();
+}
+
 static void a_walk_of_the_whole_state_is_not_remembered(void)
 {
     struct buf key = { 0 };
@@ -426,6 +454,7 @@ int main(void)
     TEST(what_is_moved_in_is_found);
     TEST(a_view_that_goes_back_to_what_is_below_forgets);
     TEST(what_is_forgotten_once_it_is_below_changes_nothing);
+    TEST(long_keys_are_forgotten_before_they_fill_memory);
     TEST(a_walk_of_the_whole_state_is_not_remembered);
     TEST(a_storm_agrees_with_a_walk_over_all_keys);
     return tap_done();
