@@ -58,6 +58,34 @@ static void callers_wait_however_they_reach_the_recipe(void)
     end();
 }
 
+/* The calls wait while /v is "old", but not for /v: only the end of the migration runs them. */
+static void its_end_runs_the_waiting_calls_that_use_the_recipe_and_no_others(void)
+{
+#define UNTIL_NEW(VALUE)                                                                   \
+    " return { f = function(tx) if " VALUE " == 'old' then return tx:wait('/never') end "  \
+    "return 'ran' end }"
+    static const char *const users[] = {
+        "local r = require 'r'" UNTIL_NEW("r.get(tx)"),
+        UNTIL_NEW("tx:call('r.get')"),
+        UNTIL_NEW("tx:get('/v')"),
+    };
+    static const char *const names[] = { "u0", "u1", "u2" };
+    size_t calls[3];
+
+    prepare();
+    for (size_t i = 0; i < 3; i++) {
+        IS(put_source(names[i], users[i]), 0);
+        calls[i] = start_call(session, names[i], "f");
+    }
+    IS(put_source("r", NEW), 0);
+    succeed();
+    trial_advance(&t, 100);
+    STR(outcome(calls[0]), "ran");
+    STR(outcome(calls[1]), "ran");
+    STR(outcome(calls[2]), "waits");
+    end();
+}
+
 static void a_write_that_fires_its_trigger_is_busy_and_can_be_sent_again(void)
 {
     const struct want w = want(WANT_CREATE, "/watched/x", "");
@@ -343,6 +371,7 @@ int main(void)
     TEST(a_multi_that_its_own_migration_would_hold_is_rejected_as_final);
     TEST(a_recipe_that_a_failed_put_removed_gets_its_timers_back);
     TEST(callers_wait_however_they_reach_the_recipe);
+    TEST(its_end_runs_the_waiting_calls_that_use_the_recipe_and_no_others);
     TEST(a_write_that_fires_its_trigger_is_busy_and_can_be_sent_again);
     TEST(a_timer_of_a_dependent_waits);
     TEST(cancel_does_not_run_for_a_call_that_only_waited_for_the_migration);

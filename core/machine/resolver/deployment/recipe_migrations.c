@@ -254,10 +254,27 @@ static bool release_members(struct resolver *r, const struct migration *m)
     return true;
 }
 
-/* Reruns every waiting call (invariant M5), because a migrated recipe may now wait for
- * different nodes. */
-static void wake_all_calls(struct resolver *r)
+static bool uses_one_of(struct kv_view *names, const struct parked_call *c)
 {
+    struct reader sources = reader_of(buf_bytes(&c->sources));
+    struct bytes name = c->recipe, unused;
+
+    while (!kv_get(names, name, &unused)) {
+        if (reader_left(&sources) == 0) return false;
+        name = read_bytes(&sources, SIZE_MAX);
+    }
+    return true;
+}
+
+/* Invariant M5: a migrated recipe may now wait for different nodes. A call that was held waits for
+ * the migration's node, and wakes by itself. */
+static void wake_calls(struct resolver *r, const struct migration *m)
+{
+    struct kv_overlay members;
+
+    kv_overlay_init(&members, NULL, r->seed);
+    for (struct reader names = reader_of(buf_bytes(&m->members)); reader_left(&names) > 0;)
+        kv_put(&members, read_bytes(&names, SIZE_MAX), BYTES_LIT(""), 0);
     LIST_EACH(at, &r->calls->lanes_all)
     {
         LIST_EACH(call, &CONTAINER_OF(at, struct lane, by_all)->calls)
@@ -265,9 +282,10 @@ static void wake_all_calls(struct resolver *r)
             struct parked_call *c = CONTAINER_OF(call, struct parked_call, by_lane);
 
             r->fuel += CALL_VISIT_FUEL;
-            if (list_empty(&c->by_ready)) call_ready(r, c);
+            if (list_empty(&c->by_ready) && uses_one_of(&members.view, c)) call_ready(r, c);
         }
     }
+    kv_overlay_fini(&members);
 }
 
 static bool run_finish(struct resolver *r, const struct migration *m)
@@ -279,7 +297,7 @@ static bool run_finish(struct resolver *r, const struct migration *m)
         released = release_members(r, m);
     }
     if (!commit(r)) return false;
-    if (released) wake_all_calls(r);
+    if (released) wake_calls(r, m);
     return true;
 }
 

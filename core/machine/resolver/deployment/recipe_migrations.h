@@ -24,7 +24,7 @@
  *   M3  Until the migration ends, no client changes a member, or a library that the
  *       restored sources need.
  *   M4  Migrations take turns, and a migration never waits for an older migration.
- *   M5  At the end, every waiting call runs again.
+ *   M5  At the end, every waiting call that uses a migrated recipe or library runs again.
  *   M6  From format level 3 on, the recipes and bindings that a failure would restore count
  *       against the limits of their owner and of the cluster until the migration ends. */
 #ifndef CORE_MACHINE_RESOLVER_RECIPE_MIGRATIONS_H
