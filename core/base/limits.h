@@ -59,6 +59,7 @@
 #define FULL_DISK_RESULT_BYTES_MAX (1u << 20)
 /* Of stored results that one transaction makes every server read: about 20 ms. */
 #define SESSION_ACK_BYTES_AIM      (16u << 20)
+#define SESSION_ACK_COUNT_MAX      1024u /* results that every server reads to drop them, at once */
 
 /* Requests at one server that are not yet answered: what fits in memory at the
  * largest request would not, so bytes are bounded too. */

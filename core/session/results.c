@@ -180,7 +180,7 @@ enum session_read_end session_read_results(struct kv_view *v, const struct sessi
     const struct bytes list = exceptions_of(v, s);
     const size_t listed = list_count(list);
     const uint64_t count = session_results_in(v, s, *through);
-    uint64_t bytes = 0;
+    uint64_t bytes = 0, reads = 0;
 
     for (uint64_t i = list_above(list, s->ack); i < count; i++) {
         const uint64_t seq = i < listed ? list_at(list, i) : s->ack_high + 1 + (i - listed);
@@ -190,6 +190,10 @@ enum session_read_end session_read_results(struct kv_view *v, const struct sessi
         if (bytes >= SESSION_ACK_BYTES_AIM) {
             *through = seq - 1;
             return SESSION_READ_PART;
+        }
+        if (reads++ == SESSION_ACK_COUNT_MAX && budget != NULL && s->counted) {
+            *through = seq - 1;
+            return SESSION_READ_MANY;
         }
         if (budget != NULL && io_budget_is_exhausted(budget)) return SESSION_READ_GAVE_WAY;
         bytes += bytes_in_range(v, s->id, seq - 1, seq);

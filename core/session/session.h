@@ -136,6 +136,7 @@ bool session_ack_reads(const struct session *s, uint64_t ack);
 enum session_read_end {
     SESSION_READ_ALL = 1,
     SESSION_READ_PART, /* they exceed SESSION_ACK_BYTES_AIM, so `through` was lowered */
+    SESSION_READ_MANY, /* the same for SESSION_ACK_COUNT_MAX; only if counted, with a budget */
     SESSION_READ_GAVE_WAY,
 };
 enum session_read_end session_read_results(struct kv_view *v, const struct session *s,

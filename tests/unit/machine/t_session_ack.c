@@ -234,6 +234,38 @@ static void a_selective_acknowledgement_of_many_large_results_takes_several_atte
     end();
 }
 
+static void many_small_results_are_dropped_in_parts(bool by_write)
+{
+    const uint64_t last = 2 * SESSION_ACK_COUNT_MAX + 10;
+
+    begin();
+    IS(settled(rig_create(&g, id(0, 0), "/n", 0)), 0);
+    for (uint64_t seq = 1; seq <= last; seq++)
+        (void) settled(rig_set(&g, id(a, seq), "/n", "x"));
+    g.patient = true;
+    g.ack = by_write ? last - 1 : 0;
+    for (uint64_t attempt = 1; attempt <= 3; attempt++) {
+        IS(by_write ? settled(rig_set(&g, id(a, last + 1), "/n", "y"))
+                    : acknowledge(a, last - 1, NULL, 0),
+           attempt < 3);
+        const uint64_t dropped = attempt < 3 ? attempt * SESSION_ACK_COUNT_MAX : last - 1;
+
+        IS(verdict(a, dropped), SESSION_ACKNOWLEDGED);
+        IS(verdict(a, dropped + 1), SESSION_REPEATED);
+    }
+    end();
+}
+
+static void an_acknowledgement_drops_many_small_results_in_parts(void)
+{
+    many_small_results_are_dropped_in_parts(false);
+}
+
+static void a_write_drops_many_small_results_in_parts_before_it_runs(void)
+{
+    many_small_results_are_dropped_in_parts(true);
+}
+
 static void the_large_results_of_an_older_session_are_not_counted_at_once(void)
 {
     rig_init_at_level(&g, 7, NULL, LEVEL_0_2);
@@ -321,6 +353,8 @@ int main(void)
     TEST(each_write_drops_a_part_of_many_large_results_even_on_a_full_disk);
     TEST(a_resent_write_drops_a_part_of_many_large_results);
     TEST(a_selective_acknowledgement_of_many_large_results_takes_several_attempts);
+    TEST(an_acknowledgement_drops_many_small_results_in_parts);
+    TEST(a_write_drops_many_small_results_in_parts_before_it_runs);
     TEST(the_large_results_of_an_older_session_are_not_counted_at_once);
     TEST(a_late_copy_of_an_abandoned_write_has_no_effect);
     TEST(abandoning_a_write_that_took_effect_returns_its_result);

@@ -74,6 +74,13 @@ static enum session_read_end results_read(struct resolver *r, const struct sessi
     return end;
 }
 
+/* Commits the results that the transaction at hand drops. The request then comes again. */
+static void commit_part(struct resolver *r)
+{
+    (void) txn_commit(r, &(struct asker){ 0 }, TXN_FINAL, (struct bytes){ 0 });
+    r->io_budget.gave_way = true;
+}
+
 bool results_give_way(struct resolver *r, const struct session *s, struct asker *a)
 {
     enum { UNCHECKED_RESULTS_MAX = 32 };
@@ -85,7 +92,12 @@ bool results_give_way(struct resolver *r, const struct session *s, struct asker 
     const enum session_read_end end = results_read(r, s, &ack, (struct bytes){ 0 });
 
     if (end == SESSION_READ_PART) a->ack = ack;
-    return end == SESSION_READ_GAVE_WAY;
+    if (end != SESSION_READ_MANY) return end == SESSION_READ_GAVE_WAY;
+    r->fuel += SESSION_ACK_COUNT_MAX * RESULT_FUEL;
+    txn_begin(r, 0, 1);
+    session_ack(&r->tx, s->id, ack, (struct bytes){ 0 });
+    commit_part(r);
+    return true;
 }
 
 /* Below level 3 the request succeeds without effect: the results stay until `ack` passes them. The
@@ -113,10 +125,6 @@ void ack_resolve(struct resolver *r, const struct asker *a, const struct request
     txn_begin(r, 0, 1);
     if (r->level.number >= LEVEL_0_3 && (s.counted || end == SESSION_READ_ALL))
         session_ack(&r->tx, a->session, through, q->except);
-    if (through < q->target_seq && r->trying) {
-        (void) txn_commit(r, &(struct asker){ 0 }, TXN_FINAL, (struct bytes){ 0 });
-        r->io_budget.gave_way = true;
-        return;
-    }
-    txn_answer(r, &unstored, &(struct result){ .index = -1 });
+    if (through < q->target_seq && r->trying) commit_part(r);
+    else txn_answer(r, &unstored, &(struct result){ .index = -1 });
 }
