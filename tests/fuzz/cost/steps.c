@@ -1,124 +1,23 @@
 #include "tests/fuzz/cost/steps.h"
 
-#include <stdio.h>
-
 #include "core/jute/ops.h"
 #include "core/machine/script.h"
 #include "core/rpc/spec.h"
 #include "core/tree/node.h"
 #include "core/tree/path.h"
-#include "tests/fuzz/cost/operations.h"
 #include "tests/fuzz/cost/oracles.h"
+#include "tests/fuzz/cost/recipe_steps.h"
 #include "tests/fuzz/cost/shape.h"
-#include "tests/fuzz/cost/sources.h"
 #include "tests/fuzz/cost/traffic.h"
+#include "tests/fuzz/cost/writing.h"
 #include "tests/fuzz/requests/choices.h"
 #include "tests/fuzz/requests/recipes.h"
 
-enum {
-    DATA_BYTES_MAX = REQUEST_BYTES_MAX - 8192,
-    FILL_BYTES_MAX = 64 << 20,
-    RECIPE_NAMES = 4,
-    RECONNECTS_MAX = 20,
-    OPERATIONS_OF_STEP = 4,
-    OPERATION_CALLS_MAX = 8,
-    BYSTANDER_MS = 2000,
-};
+enum { FILL_BYTES_MAX = 64 << 20, BYSTANDER_MS = 2000 };
 static const int64_t BYSTANDER_WORK = 10 * (int64_t) STEP_WORK;
 
 extern const struct recipe_shipped LOAD_RECIPE[];
 const struct step *steps_current;
-
-static void flush(struct client *c)
-{
-    oracles_set_activity(steps_current->name, c->last_request);
-    traffic_send(c);
-}
-
-/* --- packing --- */
-
-static void pack_flag(struct buf *out, const char *name, bool value)
-{
-    pack_cstr(out, name);
-    pack_bool(out, value);
-}
-
-static void pack_number(struct buf *out, const char *name, uint64_t value)
-{
-    pack_cstr(out, name);
-    pack_uint(out, value);
-}
-
-static void pack_member(struct buf *out, uint32_t index, uint32_t level)
-{
-    struct buf path = { 0 };
-
-    shape_put_member(&path, index, level);
-    pack_str(out, buf_bytes(&path));
-    buf_fini(&path);
-}
-
-static void pack_filler(struct buf *out, size_t size)
-{
-    struct buf data = { 0 };
-
-    shape_put_repeated(&data, "x", size);
-    pack_bin(out, buf_bytes(&data));
-    buf_fini(&data);
-}
-
-/* Appends the session's options to the arguments. */
-static void send_write(struct client *c, enum method method, struct buf *params)
-{
-    pack_map(params, 3);
-    pack_number(params, "session", c->session);
-    pack_number(params, "seq", ++c->seq);
-    pack_number(params, "ack", 0);
-    msgpack_send(c, method, params);
-}
-
-/* Creates the node with its parents, or sets it: one of the two requests fails. */
-static void put_node(struct client *c, struct bytes path, struct bytes data)
-{
-    for (int creates = 0; creates < 2; creates++) {
-        struct buf params = { 0 };
-
-        pack_array(&params, 3);
-        pack_str(&params, path);
-        pack_bin(&params, data);
-        pack_map(&params, (uint32_t) creates);
-        if (creates) pack_flag(&params, "parents", true);
-        msgpack_send(c, creates ? METHOD_CREATE : METHOD_SET, &params);
-    }
-}
-
-/* Operations are collected into as few `multi` requests as the limits allow. */
-static struct buf ops;
-static uint32_t ops_count;
-
-static void send_ops(struct client *c)
-{
-    struct buf params = { 0 };
-
-    if (ops_count == 0) return;
-    pack_array(&params, 2);
-    pack_array(&params, ops_count);
-    buf_put_bytes_raw(&params, buf_bytes(&ops));
-    send_write(c, METHOD_MULTI, &params);
-    buf_clear(&ops);
-    ops_count = 0;
-}
-
-/* Begins an operation on a member. The caller packs `more` values, with `size` bytes of data. */
-static void add_op(struct client *c, const char *name, uint32_t index, uint32_t level,
-                   uint32_t more, size_t size)
-{
-    if (ops_count == MULTI_OPS_MAX || ops.len + size > DATA_BYTES_MAX) send_ops(c);
-    ops_count++;
-    pack_array(&ops, 2 + more);
-    pack_cstr(&ops, name);
-    pack_member(&ops, index, level);
-}
 
 /* --- nodes --- */
 
@@ -147,7 +46,12 @@ static void populate_by_multi(struct client *c)
     flush(c);
 }
 
-static void fill_directory(struct client *c)
+static void populate(struct client *c)
+{
+    (shape_family->depth == 0 && one_in(3) ? populate_by_recipe : populate_by_multi)(c);
+}
+
+void fill_directory(struct client *c)
 {
     struct buf data = { 0 };
 
@@ -218,37 +122,7 @@ static void whole_subtree(struct client *c)
     flush(c);
 }
 
-/* --- repetition --- */
-
-/* The same one or two sequences of decisions, with the amplifier's next values. The
- * requests go out in growing bursts, so that a merely expensive repetition ends early. */
-static void repeat(struct client *c, uint32_t times,
-                   void (*send)(struct client *, uint32_t), uint32_t argument)
-{
-    const uint32_t period = 1 + one_in(3);
-    const struct choices mark = choices_mark();
-    const size_t bytes_max = c->batch->len + 16 * REQUEST_BYTES_MAX;
-    uint32_t burst_end = 2;
-
-    value_amplifier = &SHAPE_AMPLIFIER;
-    for (uint32_t i = 0; i < times && traffic_has_room(c) && c->batch->len < bytes_max;
-         i++) {
-        if (i % period == 0) choices_rewind(mark);
-        c->written_us = cluster_now_us(); /* the batch is numbered without gaps */
-        send(c, argument);
-        values_end_step();
-        if (i + 1 < burst_end) continue;
-        flush(c);
-        if (!traffic_is_promising()) break;
-        burst_end *= 2;
-    }
-    value_amplifier = NULL;
-}
-
-static uint32_t repetitions(void)
-{
-    return one_in(2) ? 1 : shape_amount(SESSION_CALLS_MAX);
-}
+/* --- generated requests --- */
 
 static void send_method(struct client *c, uint32_t method)
 {
@@ -279,8 +153,7 @@ static void any_multi(struct client *c)
     flush(c);
 }
 
-/* Every method that needs no node, as the user or as an operator who looks at the cluster. */
-static void every_listing(struct client *c)
+void every_listing(struct client *c)
 {
     if (one_in(2)) c = &clients[CLIENT_ADMIN];
     for (enum method m = 1; m < METHOD_COUNT && traffic_has_budget(); m++) {
@@ -386,224 +259,6 @@ static void watch_and_change(struct client *c)
     traffic_begin(c);
     if (one_in(2)) fill_directory(c);
     sweep(c);
-}
-
-/* --- recipes --- */
-
-struct job { /* the arguments of load.lua */
-    const char *op, *kind;
-    uint32_t first, count, size;
-    bool waits, returns, cancels;
-    const struct job *timer; /* for "later"; by default, one put */
-};
-
-static void pack_job(struct buf *out, const struct job *job)
-{
-    const bool is_timer = strcmp(job->op, "later") == 0;
-
-    pack_map(out, 10 + is_timer);
-    pack_cstr(out, "op"), pack_cstr(out, job->op);
-    pack_cstr(out, "directory"), pack_str(out, buf_bytes(&shape_family->directory));
-    pack_cstr(out, "padding"), pack_str(out, buf_bytes(&shape_family->padding));
-    pack_number(out, "first", job->first);
-    pack_number(out, "count", job->count);
-    pack_number(out, "size", job->size);
-    pack_flag(out, "waits", job->waits);
-    pack_flag(out, "returns", job->returns);
-    pack_flag(out, "cancels", job->cancels);
-    pack_cstr(out, "options");
-    pack_map(out, 1 + (job->kind != NULL));
-    pack_flag(out, "parents", true);
-    if (job->kind != NULL) pack_flag(out, job->kind, true);
-    if (!is_timer) return;
-    pack_cstr(out, "later");
-    const struct job put = { .op = "put", .count = 1, .size = job->size };
-
-    pack_job(out, job->timer != NULL ? job->timer : &put);
-}
-
-static void send_job(struct client *c, const char *function, const struct job *job)
-{
-    struct buf params = { 0 };
-
-    pack_array(&params, 3);
-    pack_cstr(&params, function);
-    pack_job(&params, job);
-    send_write(c, METHOD_CALL, &params);
-}
-
-/* Only recipes create transient and attached nodes. The first member is the transient one. */
-static void populate_by_recipe(struct client *c)
-{
-    static const char *const kinds[] = { "attached", "attached", "transient", "ephemeral" };
-    struct job job = { .op = "create", .kind = "transient", .count = 1 };
-    const char *kind = CHOOSE_IN(kinds);
-
-    while (job.first < shape_family->members) {
-        send_job(c, "app_load.run", &job);
-        job = (struct job){ "create", kind, job.first + job.count, .count = 50 };
-    }
-    flush(c);
-}
-
-static void populate(struct client *c)
-{
-    (shape_family->depth == 0 && one_in(3) ? populate_by_recipe : populate_by_multi)(c);
-}
-
-static void send_any_job(struct client *c, uint32_t waits)
-{
-    static const char *const names[] = { "exists",   "exists",     "get", "stat",
-                                         "children", "touch",      "put", "delete",
-                                         "later",    "delete_tree" };
-    struct job job = { .op = waits && !one_in(4) ? "exists" : CHOOSE_IN(names),
-                       .waits = waits };
-
-    job.count = one_in(2) ? 1 : shape_amount(waits ? MULTI_OPS_MAX : CALL_OPS_MAX / 2);
-    job.size = one_in(2) ? 1 : shape_amount(TX_BYTES_MAX / (job.count + 2));
-    job.returns = one_in(3);
-    job.cancels = one_in(4);
-    job.first = one_in(2) ? 0 : job.count * shape_cursor++;
-    send_job(c, "app_load.run", &job);
-}
-
-static void recipe_calls(struct client *c)
-{
-    repeat(c, repetitions(), send_any_job, false);
-    flush(c);
-}
-
-/* The timers are due together, and each changes a parent many times. */
-static void busy_timers(struct client *c)
-{
-    const struct job timer = { .op = "churn", .count = shape_amount(CALL_OPS_MAX / 4) };
-
-    fill_directory(c);
-    send_job(c, "app_load.run",
-             &(struct job){
-                 .op = "later", .count = shape_amount(200), .size = 50, .timer = &timer });
-    flush(c);
-}
-
-/* The same call on all of the user's connections, which then compete for its turn. */
-static void rebuild_everywhere(struct client *c)
-{
-    const struct job job = { .op = "rebuild",
-                             .count = 1,
-                             .size = 2 * shape_amount(STEP_NODES_MAX) };
-
-    for (c = &clients[CLIENT_MAIN]; c <= &clients[CLIENT_THIRD]; c++) {
-        traffic_allow(STEP_WORK / 4);
-        traffic_begin(c);
-        send_job(c, "app_load.run", &job);
-        flush(c);
-    }
-}
-
-/* Calls that wait for the same long name, and the listings that show them. */
-static void wait_for_long_name(struct client *c)
-{
-    const struct job job = {
-        .op = "reserve", .count = 1, .size = shape_amount(TX_BYTES_MAX), .waits = true
-    };
-
-    for (uint32_t i = shape_amount(200); i > 0; i--) send_job(c, "app_load.run", &job);
-    flush(c);
-    every_listing(c);
-}
-
-static void resend(struct client *c)
-{
-    oracles_set_activity("resend", c->last_request);
-    for (uint32_t i = shape_amount(RECONNECTS_MAX); i > 0 && traffic_has_budget(); i--)
-        traffic_resend(c);
-}
-
-/* Asks for one large stored result again and again. */
-static void repeat_result(struct client *c)
-{
-    const struct job job = { .op = "get", .count = 1, .returns = true };
-    const uint32_t times = shape_amount(SESSION_CALLS_MAX);
-
-    add_op(c, "set", 0, 0, 1, DATA_BYTES_MAX);
-    pack_filler(&ops, shape_amount(DATA_BYTES_MAX));
-    send_ops(c);
-    for (uint32_t i = 0; i <= times && traffic_has_room(c); i++) {
-        c->seq -= i > 0;
-        send_job(c, "app_load.run", &job);
-    }
-    flush(c);
-}
-
-static void waiting_calls(struct client *c)
-{
-    repeat(c, shape_amount(SESSION_CALLS_MAX), send_any_job, true);
-    flush(c);
-    if (one_in(2)) resend(c);
-}
-
-static void deploy(struct client *c, const char *name, struct bytes source)
-{
-    struct buf path = { 0 };
-
-    buf_printf(&path, SCRIPT_DIRECTORY "/%s", name);
-    put_node(c, value_keep(&path), source);
-}
-
-static void deploy_and_call(struct client *c, void (*put_source)(struct buf *))
-{
-    const uint32_t number = choose(RECIPE_NAMES);
-    struct buf source = { 0 };
-    char name[32];
-
-    put_source(&source);
-    snprintf(name, sizeof name, "app_%u", number);
-    deploy(c, name, value_keep(&source));
-    flush(c);
-    traffic_begin(c);
-    snprintf(name, sizeof name, "app_%u.run", number);
-    send_job(c, name, &(struct job){ .op = "exists" });
-    flush(c);
-}
-
-static void large_source(struct client *c)
-{
-    deploy_and_call(c, sources_put_repetitive);
-}
-
-static void triggers(struct client *c)
-{
-    deploy_and_call(c, sources_put_triggers);
-}
-
-/* Runs a generated function in a burst of calls, as woken calls, and as a trigger. */
-static void run_operation(struct client *c)
-{
-    const struct job job = { .op = "exists", .waits = one_in(4) };
-    const struct bytes directory = buf_bytes(&shape_family->directory);
-    struct buf source = { 0 };
-
-    traffic_begin(c);
-    operations_put_source(&source);
-    if (trace_messages) fwrite(source.ptr, 1, source.len, stderr);
-    deploy(c, "app_operation", value_keep(&source));
-    put_node(c, directory, BYTES_LIT(""));
-    flush(c);
-    for (uint32_t i = one_in(3) ? OPERATION_CALLS_MAX : 1; i > 0; i--)
-        send_job(c, "app_operation.run", &job);
-    flush(c);
-    if (job.waits) put_node(c, directory, BYTES_LIT("go"));
-    for (uint32_t i = shape_amount(64); i > 0; i--) {
-        add_op(c, "set", 0, 0, 1, 1);
-        pack_filler(&ops, 1);
-    }
-    send_ops(c);
-    flush(c);
-}
-
-static void operations(struct client *c)
-{
-    for (int i = 0; i < OPERATIONS_OF_STEP && traffic_has_budget(); i++) run_operation(c);
 }
 
 /* --- events --- */

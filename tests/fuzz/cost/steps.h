@@ -21,4 +21,9 @@ void steps_prepare(void); /* the user, its permissions and load.lua */
 /* False: a small write of an administrator is not applied within seconds. */
 bool steps_can_write(void);
 
+/* Recipe steps use these two as well. */
+void fill_directory(struct client *c);
+/* Every method that needs no node, as the user or as an operator who looks at the cluster. */
+void every_listing(struct client *c);
+
 #endif
