@@ -58,7 +58,14 @@ struct user_shares {
     bool pausing; /* paused work waits for time to pass; the event loop clears it */
 };
 
-struct user_pace {    /* user_pace.h */
+/* The changes that one queue of work has added since the leader last had room for more. */
+struct unflushed {
+    uint64_t round; /* as the resolver counts those times */
+    uint64_t bytes;
+};
+
+struct user_pace { /* user_pace.h */
+    struct unflushed unflushed;
     uint64_t paid_us; /* the time at which the work so far is paid off */
     bool paused;      /* the current pause is counted as a hit */
 };

@@ -510,7 +510,8 @@ int replica_load(struct replica *r)
     const struct resolver_config resolver = { r->config.scripts, r->config.seed,
                                               r->config.limits, r->config.access,
                                               r->config.denials, r->config.shares,
-                                              &r->quarantine, r->config.container_delay_ms };
+                                              &r->quarantine, r->config.container_delay_ms,
+                                              r->config.unflushed_bytes_max };
     int code = machine_init(&r->machine, r->config.applied);
 
     r->resolver = resolver_new(&resolver, &r->machine); /* on what machine_init() loaded */

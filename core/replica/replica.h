@@ -121,6 +121,7 @@ struct replica_config {
     struct scripts *scripts;      /* may be NULL */
     struct tx_limits limits;      /* of the whole tree, when it leads; 0 = none */
     uint32_t container_delay_ms;  /* when it leads: see resolver_config */
+    size_t unflushed_bytes_max;   /* likewise */
     enum access_mode access;      /* whether those who ask here, or of whom it leads, are judged */
     struct denials *denials;    /* where those who were refused are noted; may be NULL */
     struct user_shares *shares;   /* of each user, when it leads; NULL: no limits */

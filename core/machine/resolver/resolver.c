@@ -73,6 +73,7 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     r->seed = config->seed;
     r->limits = config->limits;
     r->container_delay_ms = config->container_delay_ms;
+    r->unflushed_bytes_max = config->unflushed_bytes_max == 0 ? SIZE_MAX : config->unflushed_bytes_max;
     r->machine = m;
     r->quarantine = config->quarantine;
     kv_overlay_init(&r->pending, &m->applied->view, m->applied->view.seed);
@@ -183,6 +184,7 @@ void resolver_stop(struct resolver *r)
     r->origins = 0;
     r->unapplied = r->unapplied_own = (struct backlog){ 0 };
     r->fuel = r->work = r->cpu_ms = r->calls_visited = 0;
+    r->has_plain_backlog = false;
     r->started = r->gave_way = r->due_put_off = r->calls->cleanups_wait = false;
 }
 
@@ -452,6 +454,7 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
                   { run_put_off, false } };
     enum { KINDS = sizeof kinds / sizeof *kinds };
     const bool suspended = resolver_is_suspended(r);
+    const uint64_t runs = r->runs;
 
     if (!r->started || tick_awaits_apply(r)) return;
     set_time(r, time);
@@ -467,6 +470,8 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
     }
     if (!suspended) acl_upgrade_run(r);
     run_put_off(r); /* what they have woken */
+    /* A tick with triggers can be long, so clients keep the time until the next regular one. */
+    r->has_plain_backlog = !resolver_room(r) && r->runs == runs;
     r->ticks++;
     r->is_ticking = false;
 }
@@ -550,5 +555,6 @@ struct resolver_stats resolver_stats(const struct resolver *r)
                                     .expiries = r->sessions->expiries,
                                     .behind = is_behind(r),
                                     .timers_backlog = r->triggers->timers.backlog,
+                                    .plain_backlog = r->has_plain_backlog,
                                     .leased = expiry_count(r->sessions->expiry) };
 }

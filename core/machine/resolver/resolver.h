@@ -34,6 +34,7 @@ struct resolver_config {
     struct user_shares *shares; /* borrowed: limits per user, and their hits; NULL: no limits */
     struct quarantine *quarantine; /* borrowed; may be NULL */
     uint32_t container_delay_ms;   /* shortens CONTAINER_GRACE_MS; 0: it does not */
+    size_t unflushed_bytes_max;    /* of pending and applied cells: see pacing.h; 0: no limit */
 };
 
 struct resolver *resolver_new(const struct resolver_config *config, struct machine *m);
@@ -145,6 +146,7 @@ struct resolver_stats {
     uint64_t waiting, held, pending_cells, script_runs, expiries;
     bool behind;     /* something is due, and goes on with the next tick */
     bool timers_backlog; /* timers that were due did not fit into the latest tick */
+    bool plain_backlog;  /* the latest tick was filled by work without Lua, such as expiries */
     uint64_t leased; /* sessions that have a deadline here */
 };
 struct resolver_stats resolver_stats(const struct resolver *r);

@@ -18,6 +18,8 @@
 
 enum {
     DIRTY_BYTES = 4 << 20,  /* applied changes in memory before they are written behind */
+    /* The largest transaction on top of this stays below the size at which state_turn() blocks. */
+    UNFLUSHED_BYTES_MAX = 6 * DIRTY_BYTES,
     SCRIPT_CPU_MAX_MS = 50, /* of one run: less than a heartbeat may be late */
     /* Whoever dials this address does so again in less, and would know of a cluster that was
      * founded here before: the clients of that one must not meet an empty tree. */
@@ -116,6 +118,7 @@ static int open_replica(struct driver *d, const struct log_recovered *recovered,
         .store = store_hooks(&d->store),
         .limits = { d->config.config->tree_nodes_max, d->config.config->tree_bytes_max },
         .container_delay_ms = d->config.config->zookeeper_container_delay_ms,
+        .unflushed_bytes_max = UNFLUSHED_BYTES_MAX,
         .access = d->config.config->access,
         .denials = d->config.denials,
         .shares = d->config.shares,

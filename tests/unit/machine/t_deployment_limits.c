@@ -247,6 +247,8 @@ static void a_put_that_cannot_exceed_the_quota_reads_no_other_recipe_of_its_owne
 static void a_request_may_count_an_owners_triggers_about_once_for_each_recipe(void)
 {
     static struct want put[3 * OWNER_RECIPES_MAX];
+    static struct user_shares at_limit = { .max = { [SHARE_BINDINGS] =
+                                                        OWNER_RECIPES_MAX } };
     const uint64_t team = begin_with_team();
 
     STR(as_user(team, want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", OLD)), "");
@@ -254,7 +256,27 @@ static void a_request_may_count_an_owners_triggers_about_once_for_each_recipe(vo
     STR(put_bundle(team, WANT_SET, TRIGGERED), "");
     for (int i = 0; i < 3 * OWNER_RECIPES_MAX; i++)
         put[i] = want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", i % 2 == 0 ? TRIGGERED : OLD);
+    t.resolver->shares = &at_limit; /* so that each added trigger needs an exact count */
     HAS(all_as_user(team, put, 3 * OWNER_RECIPES_MAX), "use several transactions");
+    t.resolver->shares = NULL;
+    end();
+}
+
+static void a_bundle_counts_its_owners_recipes_once_and_keeps_to_the_limit(void)
+{
+    static struct user_shares shares = { .max = { [SHARE_BINDINGS] =
+                                                      OWNER_RECIPES_MAX - 2 } };
+    const uint64_t team = begin_with_team();
+
+    t.resolver->shares = &shares;
+    STR(as_user(team, want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", OLD)), "");
+    STR(put_bundle(team, WANT_CREATE, OLD), "");
+    HAS(put_bundle(team, WANT_SET, TRIGGERED), "user pay is limited to 254 triggers");
+    shares.max[SHARE_BINDINGS]++;
+    reads_begin(RECIPE_OWNERS, "pay_a");
+    STR(put_bundle(team, WANT_SET, TRIGGERED), "");
+    IS(reads_end(), 1);
+    t.resolver->shares = NULL;
     end();
 }
 
@@ -436,6 +458,7 @@ int main(void)
     TEST(an_administrator_keeps_a_former_owner_only_for_a_rollback);
     TEST(an_owners_triggers_count_together_and_may_always_shrink);
     TEST(a_put_that_cannot_exceed_the_quota_reads_no_other_recipe_of_its_owner);
+    TEST(a_bundle_counts_its_owners_recipes_once_and_keeps_to_the_limit);
     TEST(a_request_may_count_an_owners_triggers_about_once_for_each_recipe);
     TEST(what_a_failed_migration_would_restore_counts_for_the_owner);
     TEST(what_a_failed_migration_would_restore_counts_for_the_cluster);

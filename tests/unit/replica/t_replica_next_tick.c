@@ -150,6 +150,32 @@ static void who_lacks_a_slot_has_every_tick(void)
     end();
 }
 
+static void overdue_expiries_do_not_wait_for_the_next_regular_tick(void)
+{
+    enum { NODES = 1000, TTL_MS = 500 };
+    const struct want w = { .kind = WANT_CREATE_AS,
+                            .path = BYTES_LIT("/marks/m-"),
+                            .version = -1,
+                            .flags = TX_SEQUENTIAL | TX_PARENTS,
+                            .ttl_ms = TTL_MS };
+    struct request q = { .kind = REQUEST_WRITE, .wants_count = NODES };
+    struct buf wants = { 0 };
+
+    begin_calmly();
+    for (int i = 0; i < NODES; i++) want_encode(&wants, &w);
+    q.wants = buf_bytes(&wants);
+    trio_submit(t, 1, &q);
+    pass(1);
+    IS(trio_marks(t, 1), NODES);
+    for (int ms = 0; ms < 2 * TTL_MS && trio_marks(t, 1) == NODES; ms++) pass(1);
+    OK(trio_marks(t, 1) > NODES / 2);
+    pass(2 * TICK_MS);
+    IS(trio_marks(t, 1), 0);
+    OK(replica_tick_within_ms(trio_replica(t, 1)) >= TICK_MS);
+    buf_fini(&wants);
+    end();
+}
+
 static void who_hands_over_has_every_tick(void)
 {
     begin_calmly();
@@ -183,6 +209,7 @@ int main(void)
     TEST(a_busy_follower_does_not_miss_its_leader_between_ticks);
     TEST(who_waits_has_every_tick);
     TEST(who_lacks_a_slot_has_every_tick);
+    TEST(overdue_expiries_do_not_wait_for_the_next_regular_tick);
     TEST(who_hands_over_has_every_tick);
     TEST(what_is_chosen_is_told_with_the_next_tick);
     return tap_done();

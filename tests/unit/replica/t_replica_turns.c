@@ -75,22 +75,29 @@ static uint64_t call_as(uint64_t key, uint32_t server)
                                           .args = BYTES_LIT("/") });
 }
 
-/* Returns the tag of a call that the leader holds back because its user is paused. */
-static uint64_t begin_with_paused_call(void)
+static struct user_shares shares;
+
+static void begin_with_users(void)
 {
-    static struct user_shares shares;
     static const char *const folders[] = { "/tidelock", ACCESS_TOP, ACCESS_USERS,
                                            ACCESS_KEYS };
 
     begin(3);
     for (int i = 0; i < 4; i++) trio_write(t, 1, folders[i], BYTES_LIT(""));
-    trio_write(t, 1, ACCESS_USERS "/busy", BYTES_LIT("allow read /"));
-    trio_write(t, 1, ACCESS_USERS "/other", BYTES_LIT("allow read /"));
+    trio_write(t, 1, ACCESS_USERS "/busy", BYTES_LIT("allow read,create /"));
+    trio_write(t, 1, ACCESS_USERS "/other", BYTES_LIT("allow read,create /"));
     trio_write(t, 1, ACCESS_KEYS "/7", BYTES_LIT("user busy"));
     trio_write(t, 1, ACCESS_KEYS "/8", BYTES_LIT("user other"));
-    shares = (struct user_shares){ .max = { [SHARE_WORK] = USER_WORK_PERCENT } };
+    shares = (struct user_shares){ 0 };
     replica_resolver(trio_replica(t, 1))->shares = &shares;
     replica_resolver(trio_replica(t, 1))->permissions.mode = ACCESS_CLOSED;
+}
+
+/* Returns the tag of a call that the leader holds back because its user is paused. */
+static uint64_t begin_with_paused_call(void)
+{
+    begin_with_users();
+    shares.max[SHARE_WORK] = USER_WORK_PERCENT;
     call_as(OTHER_KEY, 2);
     trio_settle(t);
     t->fuel = SCRIPT_FUEL_MAX;
@@ -177,8 +184,53 @@ static void a_former_leader_no_longer_waits_for_its_expensive_requests(void)
     end();
 }
 
+static uint64_t create_child_as(uint64_t key, const char *path)
+{
+    const struct want w = { .kind = WANT_CREATE, .path = bytes_str(path), .version = -1 };
+    struct buf wants = { 0 };
+
+    want_encode(&wants, &w);
+    t->flow = flow_of_user(key << (FAIR_USER_SHIFT + 1), 1);
+    const uint64_t tag = trio_submit(t, 1,
+                                     &(struct request){ .kind = REQUEST_WRITE,
+                                                        .by = key,
+                                                        .wants_count = 1,
+                                                        .wants = buf_bytes(&wants) });
+
+    buf_fini(&wants);
+    trio_settle(t);
+    return tag;
+}
+
+/* The rig never flushes, so the limit stands in for the flush. */
+static void who_changes_large_nodes_waits_for_the_flush_and_others_do_not(void)
+{
+    static const char data[PARENT_BYTES];
+
+    begin_with_users();
+    struct resolver *r = replica_resolver(trio_replica(t, 1));
+
+    r->permissions.mode = ACCESS_OPEN;
+    trio_write(t, 1, "/large", bytes_of(data, sizeof data));
+    r->permissions.mode = ACCESS_CLOSED;
+    r->unflushed_bytes_max = PARENT_BYTES;
+    IS(code(create_child_as(BUSY_KEY, "/large/1")), 0);
+    IS(code(create_child_as(BUSY_KEY, "/large/2")), 0);
+    const uint64_t paused = create_child_as(BUSY_KEY, "/large/3");
+
+    IS(code(create_child_as(OTHER_KEY, "/small")), 0);
+    trio_pass(t, 500);
+    IS(count(paused), 0);
+    OK(!replica_again(trio_replica(t, 1)));
+    r->unflushed_bytes_max = SIZE_MAX;
+    trio_pass(t, TICK_MS);
+    IS(code(paused), 0);
+    end();
+}
+
 int main(void)
 {
+    TEST(who_changes_large_nodes_waits_for_the_flush_and_others_do_not);
     TEST(expensive_requests_wait_until_earlier_ones_are_applied);
     TEST(a_former_leader_no_longer_waits_for_its_expensive_requests);
     TEST(dear_calls_share_out_turns);

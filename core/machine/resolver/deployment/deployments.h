@@ -14,6 +14,11 @@ struct deployments {
      * those of them that have steps left. */
     struct buf examined, abortable;
     uint64_t examined_zxid;
+    /* What the owner whose recipes the transaction at hand counted last has, at most. */
+    struct {
+        struct user_usage usage; /* the name and the bindings */
+        uint64_t recipes;
+    } counted;
 };
 
 /* deployment.c */

@@ -295,6 +295,31 @@ static bool is_over_limit(struct resolver *r, const struct buf *index)
            n.children > OWNER_RECIPES_MAX;
 }
 
+/* Adds to an earlier count of this transaction, so that deploying many recipes counts them once.
+ * False: there is none for this user, or the limits need an exact one. */
+static bool fits_earlier_count(struct resolver *r, const char *user, bool is_new,
+                               uint64_t added)
+{
+    struct user_usage *usage = &r->deployments->counted.usage;
+
+    if (!r->has_counted_recipes || strcmp(usage->name, user) != 0) return false;
+    r->deployments->counted.recipes += is_new;
+    usage->used[SHARE_BINDINGS] += added;
+    return r->deployments->counted.recipes <= OWNER_RECIPES_MAX &&
+           share_has_room(r->shares, usage, SHARE_BINDINGS, 0);
+}
+
+static void keep_count(struct resolver *r, const char *user, const struct holdings *others,
+                       uint64_t bindings)
+{
+    struct user_usage *usage = &r->deployments->counted.usage;
+
+    memcpy(usage->name, user, strlen(user) + 1);
+    usage->used[SHARE_BINDINGS] = others->bindings + bindings;
+    r->deployments->counted.recipes = others->recipes + 1;
+    r->has_counted_recipes = true;
+}
+
 /* The size of the index is an upper bound for the recipes, so most puts need no count. A
  * server that enforces no quota counts only to delete stale entries. */
 static int charge(struct resolver *r, struct bytes recipe, const char *user, uint64_t count)
@@ -313,7 +338,13 @@ static int charge(struct resolver *r, struct bytes recipe, const char *user, uin
         is_over_limit(r, &index) ? enforces || is_new : enforces && count > before;
 
     if (!is_new) code = 0;
-    if (code == 0 && counts) code = count_others(r, &index, user, recipe, &others);
+    const bool fits =
+        fits_earlier_count(r, user, is_new, count > before ? count - before : 0);
+
+    if (code == 0 && counts && !fits) {
+        code = count_others(r, &index, user, recipe, &others);
+        if (code == 0) keep_count(r, user, &others, count > before ? count : before);
+    }
     buf_fini(&index);
     if (code != 0) return code;
     buf_clear(&r->tx.why);

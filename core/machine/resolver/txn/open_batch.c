@@ -69,6 +69,7 @@ void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
     r->tx.reserved_allowed = false;
     r->tx.track_reads = false;
     r->triggers_added = 0;
+    r->has_counted_recipes = false;
     r->match_steps = 0;
 }
 
@@ -160,8 +161,9 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     CHECK(r->tx.zxid == r->zxid + 1); /* V1: computed on the one before */
     put_into_batch(r, &t);
     r->zxid++;
-    /* A tick's steps are small and far apart. */
-    const uint64_t cells_cost = r->is_ticking ? 0 : cost_of_cells(r->tx.over.count);
+    /* A tick's steps are small, and far apart unless there is a backlog. */
+    const uint64_t cells_cost =
+        r->is_ticking && !r->has_plain_backlog ? 0 : cost_of_cells(r->tx.over.count);
 
     subtree_prefetches_follow(&r->prefetches, &r->tx.over);
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);

@@ -4,12 +4,22 @@
 #include "core/access/owner.h"
 #include "core/access/user_pace.h"
 
-enum { BYTES_OF_A_US = 128 }; /* to copy, encrypt, send, log and apply them */
+enum {
+    BYTES_OF_A_US = 128, /* to copy, encrypt, send, log and apply them */
+    UNFLUSHED_FREE_BYTES = 1 << 20,
+};
 
 static struct paced_work begin(struct resolver *r, struct user_usage *u,
                                struct user_pace *pace)
 {
-    return (struct paced_work){ u, pace, resolver_fuel(r), r->txns.len };
+    return (struct paced_work){
+        u, pace, &pace->unflushed, resolver_fuel(r), r->txns.len, r->pending.bytes
+    };
+}
+
+static struct paced_work begin_unlimited(struct resolver *r, struct unflushed *unflushed)
+{
+    return (struct paced_work){ .unflushed = unflushed, .pending_bytes = r->pending.bytes };
 }
 
 static bool is_forced_end(const struct request *q)
@@ -26,13 +36,14 @@ struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,
     struct user_usage *u = principal_usage(r, a);
 
     if (u != NULL) return begin(r, u, &u->pace);
-    return begin(r, NULL,
-                 r->shares != NULL && is_forced_end(q) ? &r->forced_ends_pace : NULL);
+    if (r->shares != NULL && is_forced_end(q)) return begin(r, NULL, &r->forced_ends_pace);
+    return begin_unlimited(r, &r->unflushed_by_requests);
 }
 
 struct paced_work pacing_of_woken(struct resolver *r, struct user_usage *u)
 {
-    return begin(r, u, u == NULL ? NULL : &u->woken_pace);
+    return u == NULL ? begin_unlimited(r, &r->unflushed_by_woken)
+                     : begin(r, u, &u->woken_pace);
 }
 
 struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe)
@@ -41,14 +52,37 @@ struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe)
 
     if (r->shares == NULL || r->permissions.mode != ACCESS_CLOSED ||
         !owner_read(&r->pending.view, recipe, &owner))
-        return begin(r, NULL, NULL);
+        return begin_unlimited(r, &r->unflushed_by_timers);
     struct user_usage *u = user_ledger_entry(&r->usage, bytes_str(owner.name));
 
     return begin(r, u, &u->timer_pace);
 }
 
+static bool awaits_flush(struct resolver *r, const struct unflushed *added)
+{
+    if (r->machine->applied->bytes + r->pending.bytes < r->unflushed_bytes_max) {
+        r->unflushed_round++;
+        return false;
+    }
+    return added->round == r->unflushed_round && added->bytes >= UNFLUSHED_FREE_BYTES;
+}
+
+static void count_unflushed(const struct resolver *r, const struct paced_work *w)
+{
+    struct unflushed *added = w->unflushed;
+
+    if (added->round != r->unflushed_round)
+        *added = (struct unflushed){ r->unflushed_round, 0 };
+    if (r->pending.bytes > w->pending_bytes)
+        added->bytes += r->pending.bytes - w->pending_bytes;
+}
+
 bool pacing_pauses(struct resolver *r, const struct paced_work *w)
 {
+    if (awaits_flush(r, w->unflushed)) {
+        if (r->shares != NULL) r->shares->pausing = true;
+        return true;
+    }
     if (w->pace == NULL) return false;
     const bool pauses = pace_must_wait(r->shares, w->user, w->pace, r->now_ms);
 
@@ -61,6 +95,7 @@ bool pacing_pauses(struct resolver *r, const struct paced_work *w)
 
 void pacing_charge(struct resolver *r, const struct paced_work *w, size_t request_bytes)
 {
+    count_unflushed(r, w);
     if (w->pace == NULL) return;
     const size_t logged_bytes = r->txns.len - w->batch_bytes;
     const size_t bytes = logged_bytes > request_bytes ? logged_bytes : request_bytes;

@@ -1,4 +1,9 @@
-/* pacing.h -- charges the resolver's work to the user who causes it (core/access/user_pace.h). */
+/* pacing.h -- charges the resolver's work to the user who causes it (core/access/user_pace.h).
+ *
+ * It also keeps the changes from outrunning the state's flush. A small request can change many large
+ * cells, so the log's backlog does not slow it down. While the pending and the unflushed cells exceed
+ * `unflushed_bytes_max`, each queue of work that has added more than a little is paused. Other users
+ * go on. Work without a user shares one queue of each kind. */
 #ifndef CORE_MACHINE_RESOLVER_PACING_H
 #define CORE_MACHINE_RESOLVER_PACING_H
 
@@ -8,8 +13,9 @@
 struct paced_work {
     struct user_usage *user;
     struct user_pace *pace; /* NULL: it is not limited */
-    uint64_t fuel;          /* of the resolver when the work began */
-    size_t batch_bytes;     /* likewise */
+    struct unflushed *unflushed;
+    uint64_t fuel;                     /* of the resolver when the work began */
+    size_t batch_bytes, pending_bytes; /* likewise */
 };
 
 struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,

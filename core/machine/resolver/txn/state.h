@@ -102,6 +102,10 @@ struct resolver {
     struct user_shares *shares;        /* may be NULL */
     struct user_ledger usage;          /* of this reign */
     struct user_pace forced_ends_pace; /* of the sessions that administrators end */
+    size_t unflushed_bytes_max;
+    uint64_t unflushed_round;
+    struct unflushed unflushed_by_requests, unflushed_by_woken,
+        unflushed_by_timers;           /* of no user */
     struct tx tx;                      /* the transaction at hand */
     struct zookeeper_write *zookeeper; /* of that transaction */
     size_t triggering_op; /* the offset in tx.ops of the op whose triggers ran last */
@@ -119,8 +123,9 @@ struct resolver {
     struct script_steps *steps;   /* of all runs, while one is explained; else NULL */
     size_t own_ops;       /* bytes of tx.ops that the call's own run wrote; events follow */
     uint64_t match_steps; /* that binding_next() took for the transaction at hand */
-    int64_t triggers_added; /* by the transaction at hand; negative if it removes more */
-    struct bytes migrating; /* the lead of the migration whose transaction is at hand */
+    int64_t triggers_added;   /* by the transaction at hand; negative if it removes more */
+    bool has_counted_recipes; /* it has: see deployments.counted */
+    struct bytes migrating;   /* the lead of the migration whose transaction is at hand */
 
     bool awaits_recall;        /* the current request or call is put off for a recall */
     struct buf expiry_skipped; /* the 't' key of the last expired node that was skipped */
@@ -137,6 +142,7 @@ struct resolver {
     uint32_t cpu_ms;        /* of the requests in this turn, as sampled by a coarse clock */
     uint64_t work;          /* nodes of whole subtrees that were read or changed in it */
     bool is_ticking;        /* inside resolver_tick() */
+    bool has_plain_backlog; /* see resolver_stats */
     /* The cost of the transactions that are not applied yet, by zxid: of requests, and of ticks. */
     struct backlog unapplied, unapplied_own;
 };
