@@ -139,10 +139,10 @@ static void a_few_slow_writes_do_not_move_a_leader(void)
 {
     leading();
     for (int i = 0; i < 3 * DISK_SLOW_WRITES; i++) {
-        batch(i % 4 == 3 ? 0 : 300, 1000, 1000);
+        batch(i % 4 == 3 ? 0 : 100, 1000, 1000);
         idle(DISK_BAD_MS / 2);
+        OK(paxos_role(p) == PAXOS_LEADING && !paxos_transferring(p));
     }
-    OK(!paxos_transferring(p));
 }
 
 static void a_leader_whose_write_hangs_hands_over(void)
