@@ -249,6 +249,48 @@ static void a_slow_source_is_checked_again_after_its_library_has_changed(void)
     end();
 }
 
+/* The libraries after the first 16 are not loaded, but the result depends on them. */
+static void a_kept_check_pays_for_the_libraries_that_it_hashes(void)
+{
+    static struct want put[MULTI_OPS_MAX];
+    static char medium[60000];
+
+    memcpy(medium, slow_source(LIB), sizeof medium - 1);
+    begin();
+    IS(put_source("l0", medium), 0);
+    for (int i = 1; i < 20; i++) {
+        IS(put_source(formatted("l%d", i), i < 16 ? LIB : slow_source(LIB)), 0);
+    }
+    for (unsigned i = 0; i < MULTI_OPS_MAX; i++) {
+        put[i] = want(WANT_SET, RECIPES "user",
+                      "for i = 0, 19 do pcall(require, 'l' .. i) end return { n = 1 }");
+    }
+    IS(put_source("user", LIB), 0);
+    IS(answer(send_wants(put, 10))->code, 0);
+    IS(answer(send_wants(put, MULTI_OPS_MAX))->code, ERR_TOO_LARGE);
+    end();
+}
+
+static void the_leader_does_not_remember_every_name_that_was_ever_written(void)
+{
+    static char paths[MULTI_OPS_MAX / 2][1024];
+    static struct want writes[MULTI_OPS_MAX];
+
+    prepare();
+    OK(t.resolver->deployments->dependents != NULL);
+    for (int round = 0; round < 50; round++) {
+        for (unsigned i = 0; i < MULTI_OPS_MAX / 2; i++) {
+            snprintf(paths[i], sizeof paths[i], RECIPES "n%d_%0900u", round, i);
+            writes[2 * i] = want(WANT_CREATE, paths[i], NULL);
+            writes[2 * i + 1] = want(WANT_DELETE, paths[i], NULL);
+        }
+        IS(answer(send_wants(writes, MULTI_OPS_MAX))->code, 0);
+    }
+    OK(t.resolver->deployments->dependents == NULL);
+    IS(write_node(WANT_DELETE, RECIPES "lib", NULL), ERR_REFUSED);
+    end();
+}
+
 #define SLOW_LIBRARY "for _ = 1, 300000 do end return { n = 1 }"
 
 enum { SLOW_COUNT = 30 };
@@ -370,6 +412,8 @@ int main(void)
     TEST(an_attempt_does_not_examine_the_dependents_of_earlier_attempts);
     TEST(the_last_attempt_does_not_read_the_sources_of_all_dependents);
     TEST(a_source_that_is_slow_to_compile_is_loaded_once_in_each_attempt);
+    TEST(a_kept_check_pays_for_the_libraries_that_it_hashes);
+    TEST(the_leader_does_not_remember_every_name_that_was_ever_written);
     TEST(a_slow_source_is_checked_again_after_its_library_has_changed);
     TEST(a_migration_loads_the_replaced_sources_over_several_turns);
     TEST(a_rollback_of_many_recipes_examines_their_migration_once);

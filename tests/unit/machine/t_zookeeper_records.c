@@ -94,6 +94,24 @@ static void an_entry_needs_its_permission_its_scheme_and_its_name(void)
     OK(!acl_allows(ann, BYTES_LIT("\5super"), ACL_READ, &(uint64_t){ 0 }));
 }
 
+static uint64_t steps_of_check(struct bytes acl, const char *id)
+{
+    struct buf identities = { 0 };
+    uint64_t steps = 0;
+
+    for (int i = 0; i < 100; i++) acl_identity_put(&identities, "digest", bytes_str(id));
+    OK(!acl_allows(acl, buf_bytes(&identities), ACL_READ, &steps));
+    buf_fini(&identities);
+    return steps;
+}
+
+static void a_check_pays_for_each_id_that_it_compares(void)
+{
+    const struct bytes ann = acl_of(ACL_READ, "digest", "ann");
+
+    OK(steps_of_check(ann, "bob") > steps_of_check(ann, "carol") + 10);
+}
+
 static void a_stored_acl_is_complete_not_empty_and_of_limited_size(void)
 {
     const struct bytes open = acl_of(ACL_ALL, "world", "anyone");
@@ -617,6 +635,7 @@ int main(void)
     TEST(a_network_contains_exactly_the_addresses_of_its_prefix);
     TEST(a_network_is_an_address_and_at_most_32_bits);
     TEST(an_entry_needs_its_permission_its_scheme_and_its_name);
+    TEST(a_check_pays_for_each_id_that_it_compares);
     TEST(a_stored_acl_is_complete_not_empty_and_of_limited_size);
     TEST(only_minus_one_is_a_null_string_and_no_list_contains_it);
     TEST(a_sequential_record_belongs_to_its_prefix_and_ten_digits_or_more);
