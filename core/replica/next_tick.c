@@ -20,7 +20,7 @@ uint64_t replica_tick_within_ms(const struct replica *r)
     const uint64_t due_ms = paxos_due_ms(r->paxos);
     const struct resolver_stats s = resolver_stats(r->resolver);
 
-    if (s.timers_backlog || s.plain_backlog) return BACKLOG_MS;
+    if ((s.timers_backlog || s.plain_backlog) && !r->full.self) return BACKLOG_MS;
     if (is_waited_for(r, &s) || due_ms <= r->ticked_ms + TICK_MS) return TICK_MS;
     return due_ms - r->ticked_ms < CALM_MS ? due_ms - r->ticked_ms : CALM_MS;
 }

@@ -203,6 +203,7 @@ void resolver_turn(struct resolver *r)
     r->fuel = r->work = r->cpu_ms = r->calls_visited = 0;
     load_triggers(r);
     recalls_note_turn(r);
+    list_splice(&r->calls->ripe, &r->calls->ripe_paused);
     list_splice(&r->calls->paused, &r->calls->ready); /* the paused calls were woken first */
     list_splice(&r->calls->ready, &r->calls->paused);
 }
@@ -441,6 +442,31 @@ void resolver_refuse(struct resolver *r, const struct resolver_request *request,
     txn_refuse(r, &a, code, (struct bytes){ 0 }, -1);
 }
 
+static void run_unless_paused(struct resolver *r, enum unpaced_kind kind,
+                              void (*run)(struct resolver *))
+{
+    const struct paced_work work = pacing_of_nobody(r, kind);
+
+    if (pacing_pauses(r, &work)) return;
+    run(r);
+    pacing_charge(r, &work, 0);
+}
+
+static void end_sessions(struct resolver *r)
+{
+    run_unless_paused(r, UNPACED_SESSION_ENDS, leases_expire_due);
+}
+
+static void expire_nodes(struct resolver *r)
+{
+    run_unless_paused(r, UNPACED_EXPIRIES, nodes_expire_due);
+}
+
+static void migrate(struct resolver *r)
+{
+    run_unless_paused(r, UNPACED_MIGRATIONS, migrations_run);
+}
+
 /* All that ends or begins by itself. One kind alone may use up a turn, again and again: a giant's
  * end, say, while a lock waits for a node that expires. So each has its turn to be the first. */
 void resolver_tick(struct resolver *r, struct resolver_time time)
@@ -448,8 +474,8 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
     static const struct {
         void (*run)(struct resolver *);
         bool can_be_suspended; /* as a whole */
-    } kinds[] = { { leases_expire_due, false }, { nodes_expire_due, true },
-                  { migrations_run, true },     { timers_run_due, true },
+    } kinds[] = { { end_sessions, false }, { expire_nodes, true },
+                  { migrate, true },     { timers_run_due, true },
                   { calls_time_out, false },    { helds_time_out, false },
                   { run_put_off, false } };
     enum { KINDS = sizeof kinds / sizeof *kinds };
@@ -543,6 +569,7 @@ static bool is_behind(const struct resolver *r)
                           r->sessions->renewals.to_mark.len > 0 || r->deployments->behind ||
                           timers_are_due_soon(r) || r->mirrors->recalling != 0 ||
                           !list_empty(&r->calls->cleanups) || !list_empty(&r->calls->unanswered) ||
+                          !list_empty(&r->calls->ripe) || !list_empty(&r->calls->ripe_paused) ||
                           (r->acl_upgrade->phase != ACL_UPGRADE_IDLE && !r->full));
 }
 

@@ -190,6 +190,75 @@ static void held_requests_count_once(void)
     end();
 }
 
+enum { LARGE_PARENTS = 8 };
+
+/* Two changed parents fill what a queue may add while the flush is behind. */
+static void put_large_parents(void)
+{
+    static char data[600000], path[16];
+
+    memset(data, 'x', sizeof data - 1);
+    for (int i = 0; i < LARGE_PARENTS; i++) {
+        snprintf(path, sizeof path, "/p%d", i);
+        put(path, data);
+    }
+}
+
+static const char *child_of(int parent)
+{
+    static char path[24];
+
+    snprintf(path, sizeof path, "/p%d/child", parent);
+    return path;
+}
+
+static int children_of_large_parents(void)
+{
+    int count = 0;
+
+    for (int i = 0; i < 10; i++) {
+        rig_pass(&g, 10);
+        rig_settle(&g);
+    }
+    for (int i = 0; i < LARGE_PARENTS; i++) count += rig_exists(&g, child_of(i));
+    return count;
+}
+
+static void held_requests_wait_for_the_flush_too(void)
+{
+    begin();
+    shares.max[SHARE_WAITING_CALLS] = 0;
+    put_large_parents();
+    const uint64_t session = rig_open(&g);
+
+    g.resolver->unflushed_bytes_max = 1;
+    for (int i = LARGE_PARENTS - 1; i >= 0; i--)
+        rig_create(&g, (struct rig_id){ session, 1 + (uint64_t) i }, child_of(i), 0);
+    OK(children_of_large_parents() <= 2);
+    g.resolver->unflushed_bytes_max = SIZE_MAX;
+    IS(children_of_large_parents(), LARGE_PARENTS);
+    end();
+}
+
+static void expiries_that_have_changed_much_wait_for_the_flush(void)
+{
+    begin();
+    put_large_parents();
+    for (int i = 0; i < LARGE_PARENTS; i++) {
+        const struct want w = { .kind = WANT_CREATE_AS,
+                                .path = bytes_str(child_of(i)),
+                                .ttl_ms = 1000 + 10 * (uint64_t) i };
+
+        IS(code_of(rig_want(&g, (struct rig_id){ 0 }, &w)), 0);
+    }
+    g.resolver->unflushed_bytes_max = 1;
+    for (int i = 0; i < 15; i++) (void) children_of_large_parents();
+    IS(children_of_large_parents(), LARGE_PARENTS - 2);
+    g.resolver->unflushed_bytes_max = SIZE_MAX;
+    IS(children_of_large_parents(), 0);
+    end();
+}
+
 static void a_call_resent_too_often_answers_its_oldest_copy(void)
 {
     begin();
@@ -399,6 +468,8 @@ int main(void)
     TEST(a_rejected_call_does_not_block_its_session);
     TEST(waiting_calls_are_limited_in_bytes);
     TEST(held_requests_count_once);
+    TEST(held_requests_wait_for_the_flush_too);
+    TEST(expiries_that_have_changed_much_wait_for_the_flush);
     TEST(a_call_resent_too_often_answers_its_oldest_copy);
     TEST(a_mass_wake_up_does_not_delay_another_users_call);
     TEST(a_costly_call_pauses_its_user_only_while_another_is_active);

@@ -81,6 +81,7 @@ struct calls {
         resting; /* ... and were put off: until resolver_prefetch_subtree() is true */
     struct list paused;         /* ... and whose user is paused: until resolver_turn() */
     struct list ripe;           /* helds whose turn has come */
+    struct list ripe_paused;    /* ripe held requests that wait for the next turn */
     struct list ripe_recalling; /* ripe held requests that were put off for a recall */
     struct list helds;          /* all, the oldest first */
     struct list

@@ -6,6 +6,7 @@
 #include "core/base/hash.h"
 #include "core/machine/resolver/calls/account.h"
 #include "core/machine/resolver/calls/calls.h"
+#include "core/machine/resolver/txn/pacing.h"
 #include "core/machine/resolver/txn/shares.h"
 #include "core/session/session.h"
 
@@ -18,6 +19,7 @@ struct calls *calls_new(void)
     list_init(&all->resting);
     list_init(&all->paused);
     list_init(&all->ripe);
+    list_init(&all->ripe_paused);
     list_init(&all->ripe_recalling);
     list_init(&all->helds);
     list_init(&all->cleanups);
@@ -174,9 +176,8 @@ static void held_put_off(struct resolver *r, struct held_request *h, struct user
     list_push(&r->calls->ripe_recalling, &h->by_ripe);
 }
 
-void held_run_first(struct resolver *r)
+static void held_run(struct resolver *r, struct held_request *h)
 {
-    struct held_request *h = LIST_FIRST(&r->calls->ripe, struct held_request, by_ripe);
     struct user_usage *const usage = h->usage;
     struct lane *lane = lane_find(r, h->asker.session);
     struct request q;
@@ -200,6 +201,20 @@ void held_run_first(struct resolver *r)
     /* One that only joined a call that waits committed nothing that would have done so. */
     if (code == 0) held_ripen(r, h->asker.session, h->asker.seq);
     held_drop(r, h);
+}
+
+void held_run_first(struct resolver *r)
+{
+    struct held_request *h = LIST_FIRST(&r->calls->ripe, struct held_request, by_ripe);
+    const struct paced_work work = pacing_of_held(r, h->usage);
+
+    if (pacing_pauses(r, &work)) {
+        list_remove(&h->by_ripe);
+        list_push(&r->calls->ripe_paused, &h->by_ripe);
+        return;
+    }
+    held_run(r, h);
+    pacing_charge(r, &work, 0);
 }
 
 static void held_time_out(struct resolver *r, struct held_request *h)

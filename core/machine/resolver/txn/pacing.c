@@ -17,9 +17,10 @@ static struct paced_work begin(struct resolver *r, struct user_usage *u,
     };
 }
 
-static struct paced_work begin_unlimited(struct resolver *r, struct unflushed *unflushed)
+struct paced_work pacing_of_nobody(struct resolver *r, enum unpaced_kind kind)
 {
-    return (struct paced_work){ .unflushed = unflushed, .pending_bytes = r->pending.bytes };
+    return (struct paced_work){ .unflushed = &r->unflushed_of[kind],
+                                .pending_bytes = r->pending.bytes };
 }
 
 static bool is_forced_end(const struct request *q)
@@ -37,13 +38,20 @@ struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,
 
     if (u != NULL) return begin(r, u, &u->pace);
     if (r->shares != NULL && is_forced_end(q)) return begin(r, NULL, &r->forced_ends_pace);
-    return begin_unlimited(r, &r->unflushed_by_requests);
+    return pacing_of_nobody(r, UNPACED_REQUESTS);
+}
+
+struct paced_work pacing_of_held(struct resolver *r, struct user_usage *u)
+{
+    struct paced_work w = pacing_of_nobody(r, UNPACED_REQUESTS);
+
+    if (u != NULL) w.unflushed = &u->pace.unflushed;
+    return w;
 }
 
 struct paced_work pacing_of_woken(struct resolver *r, struct user_usage *u)
 {
-    return u == NULL ? begin_unlimited(r, &r->unflushed_by_woken)
-                     : begin(r, u, &u->woken_pace);
+    return u == NULL ? pacing_of_nobody(r, UNPACED_WOKEN) : begin(r, u, &u->woken_pace);
 }
 
 struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe)
@@ -52,7 +60,7 @@ struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe)
 
     if (r->shares == NULL || r->permissions.mode != ACCESS_CLOSED ||
         !owner_read(&r->pending.view, recipe, &owner))
-        return begin_unlimited(r, &r->unflushed_by_timers);
+        return pacing_of_nobody(r, UNPACED_TIMERS);
     struct user_usage *u = user_ledger_entry(&r->usage, bytes_str(owner.name));
 
     return begin(r, u, &u->timer_pace);

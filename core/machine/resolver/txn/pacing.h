@@ -20,6 +20,9 @@ struct paced_work {
 
 struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,
                                     const struct request *q);
+/* These two count toward no time share, and only wait for the flush. */
+struct paced_work pacing_of_nobody(struct resolver *r, enum unpaced_kind kind);
+struct paced_work pacing_of_held(struct resolver *r, struct user_usage *u);
 struct paced_work pacing_of_woken(struct resolver *r, struct user_usage *u);
 /* The owner of the recipe pays. */
 struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe);

@@ -60,6 +60,17 @@ struct resolver_hooks {
     bool (*guards_pass)(struct resolver *r, const struct asker *a, const struct request *q);
 };
 
+/* The queues of work that no user pays for. */
+enum unpaced_kind {
+    UNPACED_REQUESTS,
+    UNPACED_WOKEN,
+    UNPACED_TIMERS,
+    UNPACED_SESSION_ENDS,
+    UNPACED_EXPIRIES,
+    UNPACED_MIGRATIONS,
+    UNPACED_KINDS,
+};
+
 struct resolver {
     struct mirror_recalls *mirrors;
     struct triggers *triggers;
@@ -104,8 +115,7 @@ struct resolver {
     struct user_pace forced_ends_pace; /* of the sessions that administrators end */
     size_t unflushed_bytes_max;
     uint64_t unflushed_round;
-    struct unflushed unflushed_by_requests, unflushed_by_woken,
-        unflushed_by_timers;           /* of no user */
+    struct unflushed unflushed_of[UNPACED_KINDS];
     struct tx tx;                      /* the transaction at hand */
     struct zookeeper_write *zookeeper; /* of that transaction */
     size_t triggering_op; /* the offset in tx.ops of the op whose triggers ran last */
