@@ -8,13 +8,14 @@
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/dispatch.h"
+#include "core/server/clients/watches.h"
 #include "core/tree/node.h"
 #include "core/tree/tx.h"
 
 enum { LINE_BYTES_MAX = 4096, TIMEOUT_MS = 4000 };
 
-static const char *const verbs[] = { "other", "open", "take",  "set", "must", "own",
-                                     "get",   "sure", "watch", "end", "fail" };
+static const char *const verbs[] = { "other", "open", "take",  "set",  "must", "own",
+                                     "get",   "sure", "watch", "tree", "end",  "fail" };
 enum { VERBS = sizeof verbs / sizeof verbs[0] };
 
 struct line_conn {
@@ -119,6 +120,12 @@ static int request(struct job *j, const char *verb, struct bytes path, struct by
         job_build_watch(j, JOB_WATCHES,
                         &(struct watch_args){
                             .path = path, .id = ++l->watches, .data = true, .once = true });
+    } else if (strcmp(verb, "tree") == 0) {
+        read_one(j, (struct bytes){ 0 }, JOB_LEVEL_SESSION);
+        job_build_watch(
+            j, JOB_WATCHES,
+            &(struct watch_args){
+                .path = path, .id = ++l->watches, .recursive = true, .snapshot = true });
     } else if (strcmp(verb, "end") == 0) {
         job_build_close(j, l->session);
     } else {
@@ -220,6 +227,17 @@ static void events(struct conn *c, uint64_t zxid, const struct changes *changes,
         put(conn_out(c), "changed ", changes_at(changes, firings[i].event)->path);
 }
 
+static void page(struct conn *c, uint64_t id, uint64_t zxid, struct bytes nodes,
+                 uint32_t count, bool more)
+{
+    struct reader r = reader_of(nodes);
+
+    (void) id;
+    (void) zxid;
+    (void) more;
+    for (uint32_t i = 0; i < count; i++) put(conn_out(c), "node ", page_node_next(&r).path);
+}
+
 static void lagged(struct conn *c, uint64_t zxid, const uint64_t *ids, size_t count)
 {
     (void) zxid;
@@ -254,5 +272,6 @@ const struct client_protocol LINE_PROTOCOL = {
     .read = read_now,
     .events = events,
     .lagged = lagged,
+    .page = page,
     .moved = moved,
 };

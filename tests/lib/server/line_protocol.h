@@ -13,6 +13,7 @@
  *     get PATH           value DATA          not older than any earlier response
  *     sure PATH          value DATA          a linearizable read
  *     watch PATH         value DATA          and at the next change: changed PATH
+ *     tree PATH          value DATA          and for each node of a snapshot: node PATH
  *     long N, N bytes    no bad_params       the bytes are skipped
  *     nonsense           no bad_params
  *     fail               no busy             and closes the connection

@@ -7,6 +7,9 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/server/clients/conn.h"
+#include "core/server/clients/user_load.h"
+#include "tests/lib/expect.h"
 #include "tests/lib/server/line_protocol.h"
 #include "tests/lib/tap.h"
 #include "tests/sim/clients/clients.h"
@@ -462,6 +465,41 @@ static void every_loop_over_connections_keeps_the_pulse(void)
     end();
 }
 
+static void queue_line(struct conn *c, int bytes)
+{
+    buf_printf(conn_out(c), "%*s\n", bytes - 1, "");
+}
+
+/* Nothing else wakes the snapshot: its connection has no output, and sends no request. */
+static void a_paused_snapshot_continues_when_another_connection_makes_room(void)
+{
+    enum { NODES = 100, OUTPUT_BYTES_MAX = 100000 };
+    struct service *s = (begin(1), &scene_node(world, 1)->front->service);
+    struct user_load *user = user_load_of(s, BYTES_LIT("ann"));
+
+    open_session(&one, 1);
+    open_session(&other, 1);
+    struct conn *reader = LIST_FIRST(&s->conns, struct conn, member);
+    struct conn *stalled = CONTAINER_OF(reader->member.next, struct conn, member);
+
+    for (int i = 0; i < NODES; i++) say(&other, formatted("own /n%d\n", i));
+    (void) hear(&other, NODES);
+    s->user_shares.max[SHARE_OUTPUT_BYTES] = OUTPUT_BYTES_MAX;
+    load_assign(reader, user);
+    load_assign(stalled, user);
+    say(&one, "tree /\n");
+    while (!reader->sends_pages) world_step(world);
+    other.asleep = true;
+    queue_line(stalled, 2 * OUTPUT_BYTES_MAX);
+    conn_count_output(stalled);
+    scene_run(world, 100);
+    OK(lines_of(&one) < NODES);
+    hang_up(&other);
+    scene_run(world, 100);
+    OK(lines_of(&one) > NODES);
+    end();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -481,5 +519,6 @@ int main(void)
     TEST(each_answer_is_counted_by_what_was_asked_and_came_of_it);
     TEST(one_that_asks_for_much_keeps_nobody_waiting);
     TEST(one_that_reads_nothing_is_let_go);
+    TEST(a_paused_snapshot_continues_when_another_connection_makes_room);
     return tap_done();
 }
