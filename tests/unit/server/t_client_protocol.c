@@ -500,6 +500,55 @@ static void a_paused_snapshot_continues_when_another_connection_makes_room(void)
     end();
 }
 
+/* --- the work of one iteration --- */
+
+enum { CROWD = 32 };
+
+static struct client crowd[CROWD];
+
+/* Returns the service to which the crowd is connected. */
+static struct service *begin_with_crowd(void)
+{
+    begin(1);
+    for (int i = 0; i < CROWD; i++) open_session(&crowd[i], 1);
+    return &scene_node(world, 1)->front->service;
+}
+
+static void end_with_crowd(void)
+{
+    for (int i = 0; i < CROWD; i++) hang_up(&crowd[i]);
+    end();
+}
+
+static int parting_count(const struct service *s)
+{
+    int count = 0;
+
+    LIST_EACH(at, &s->conns)
+    count += CONTAINER_OF(at, struct conn, member)->parting_ms != 0;
+    return count;
+}
+
+static void connections_that_end_together_flush_over_several_iterations(void)
+{
+    enum { FIT = 4, LINE_BYTES = SHARE_TURN_COST * SHARE_UNIT_BYTES / FIT };
+    struct service *s = begin_with_crowd();
+
+    for (int i = 0; i < CROWD; i++) wire_set_window(crowd[i].wire, LINE_BYTES);
+    LIST_EACH(at, &s->conns)
+    {
+        queue_line(CONTAINER_OF(at, struct conn, member), LINE_BYTES);
+        conn_end(CONTAINER_OF(at, struct conn, member));
+    }
+    while (parting_count(s) == 0) world_step(world);
+    IS(parting_count(s), FIT);
+    for (int i = 0; i < CROWD; i++) {
+        IS(strlen(hear_end(&crowd[i])), LINE_BYTES);
+        OK(crowd[i].ended);
+    }
+    end_with_crowd();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -520,5 +569,6 @@ int main(void)
     TEST(one_that_asks_for_much_keeps_nobody_waiting);
     TEST(one_that_reads_nothing_is_let_go);
     TEST(a_paused_snapshot_continues_when_another_connection_makes_room);
+    TEST(connections_that_end_together_flush_over_several_iterations);
     return tap_done();
 }
