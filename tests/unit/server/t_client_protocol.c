@@ -8,6 +8,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/server/clients/conn.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/user_load.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/server/line_protocol.h"
@@ -549,6 +550,44 @@ static void connections_that_end_together_flush_over_several_iterations(void)
     end_with_crowd();
 }
 
+enum { CHECKS_THAT_FIT = 4 };
+
+static struct checks {
+    uint64_t turn;
+    int in_turn, in_turn_max;
+    bool may_pass;
+} checks;
+
+/* Behaves like a ZooKeeper connection that checks a long ACL and then waits for a listing. */
+static bool check_and_wait(struct conn *c, struct bytes message)
+{
+    (void) message;
+    if (checks.may_pass) return false;
+    if (checks.turn != c->service->shares.turn) checks.in_turn = 0;
+    checks.turn = c->service->shares.turn;
+    if (++checks.in_turn > checks.in_turn_max) checks.in_turn_max = checks.in_turn;
+    meter_add(c, SHARE_TURN_COST * SHARE_UNIT_BYTES / CHECKS_THAT_FIT);
+    conn_wake(c);
+    return true;
+}
+
+static void the_checks_of_waiting_messages_count_against_the_iteration(void)
+{
+    struct service *s = begin_with_crowd();
+    struct client_protocol waiting = LINE_PROTOCOL;
+
+    waiting.must_wait = check_and_wait;
+    LIST_EACH(at, &s->conns) CONTAINER_OF(at, struct conn, member)->wire = &waiting;
+    for (int i = 0; i < CROWD; i++) say(&crowd[i], "get /a\n");
+    scene_run(world, 200); /* each message is checked on arrival, whatever the budget */
+    checks.in_turn_max = 0;
+    scene_run(world, 10);
+    IS(checks.in_turn_max, CHECKS_THAT_FIT);
+    checks.may_pass = true;
+    for (int i = 0; i < CROWD; i++) STR(hear(&crowd[i], 1), "no no_node\n");
+    end_with_crowd();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -570,5 +609,6 @@ int main(void)
     TEST(one_that_reads_nothing_is_let_go);
     TEST(a_paused_snapshot_continues_when_another_connection_makes_room);
     TEST(connections_that_end_together_flush_over_several_iterations);
+    TEST(the_checks_of_waiting_messages_count_against_the_iteration);
     return tap_done();
 }

@@ -81,6 +81,23 @@ static void another_connection_finishes_a_listing_whose_owner_has_paused(void)
     end();
 }
 
+/* The check begins by reading the node, which the meter counts. */
+static void a_waiting_connection_checks_the_acl_only_when_the_listing_is_whole(void)
+{
+    begin();
+    create_children("/p", MANY);
+    script.budget_bytes = 64 * 10;
+    OK(waits(c, "/p"));
+    service.meter.steps = 0;
+    OK(waits(other, "/p"));
+    IS(service.meter.steps, 0);
+    script.budget_bytes = 1 << 30;
+    OK(!waits(c, "/p"));
+    service.meter.steps = 0;
+    OK(!waits(other, "/p") && service.meter.steps > 0);
+    end();
+}
+
 static void abandoned_listings_give_up_their_places(void)
 {
     static const char *const paths[] = { "/a", "/b", "/c", "/d", "/e" };
@@ -324,6 +341,7 @@ int main(void)
 {
     TEST(only_a_node_with_many_children_is_listed_in_steps_after_earlier_requests);
     TEST(another_connection_finishes_a_listing_whose_owner_has_paused);
+    TEST(a_waiting_connection_checks_the_acl_only_when_the_listing_is_whole);
     TEST(abandoned_listings_give_up_their_places);
     TEST(a_read_collects_the_names_again_if_their_owner_has_left);
     TEST(a_kept_listing_follows_each_transaction_once_and_only_its_own_children);
