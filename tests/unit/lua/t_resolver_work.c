@@ -114,6 +114,24 @@ static void long_patterns_cost_little_for_paths_that_differ_early(void)
     end();
 }
 
+/* Each path costs a permission check, which no budget counts. */
+static void an_explained_call_checks_only_the_paths_that_it_reports(void)
+{
+    const struct query query = { .recipe = BYTES_LIT("w"),
+                                 .function = BYTES_LIT("shared"),
+                                 .args = BYTES_LIT("\xc0") };
+    struct explained e = { 0 };
+    int count = 0;
+
+    begin_waiting();
+    OK(resolver_explain(t.resolver, &query, &e) && e.waits);
+    for (struct reader r = reader_of(buf_bytes(&e.paths)); reader_left(&r) > 0; count++)
+        (void) read_bytes(&r, SIZE_MAX);
+    IS(count, WAITING_PATHS_MAX);
+    explained_fini(&e);
+    end();
+}
+
 static void an_overlong_name_is_not_among_the_paths_of_a_waiting_call(void)
 {
     begin();
@@ -449,6 +467,7 @@ int main(void)
     TEST(loading_triggers_takes_linear_work);
     TEST(triggers_without_a_source_neither_run_nor_count_on_a_new_leader);
     TEST(long_patterns_cost_little_for_paths_that_differ_early);
+    TEST(an_explained_call_checks_only_the_paths_that_it_reports);
     TEST(an_overlong_name_is_not_among_the_paths_of_a_waiting_call);
     TEST(a_library_that_starts_a_migration_reads_each_member_only_a_few_times);
     TEST(requests_wait_until_a_change_of_many_empty_nodes_is_applied);
