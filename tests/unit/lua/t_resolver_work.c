@@ -454,6 +454,84 @@ static void a_node_without_triggers_expires_ahead_of_expensive_ones(void)
     end();
 }
 
+/* --- waiting for the flush --- */
+
+enum { LARGE_PARENTS = 8 };
+
+/* Two changed parents fill what a queue may add while the flush is behind. */
+static void begin_with_large_parents(void)
+{
+    static char large[600000];
+
+    begin();
+    memset(large, 'x', sizeof large - 1);
+    for (int i = 1; i <= LARGE_PARENTS; i++) create(formatted("/p%d", i), large);
+}
+
+static int children_after_a_second(void)
+{
+    int count = 0;
+
+    trial_advance(&t, 1000);
+    for (int i = 1; i <= LARGE_PARENTS; i++)
+        count += strcmp(data(formatted("/p%d/child", i)), "none") != 0;
+    return count;
+}
+
+/* A trial never flushes, so the limit stands in for the flush. */
+static void expect_pause_until_the_flush(void)
+{
+    IS(children_after_a_second(), 2);
+    t.resolver->unflushed_bytes_max = SIZE_MAX;
+    IS(children_after_a_second(), LARGE_PARENTS);
+}
+
+static void woken_calls_that_have_changed_much_wait_for_the_flush(void)
+{
+    begin_with_large_parents();
+    IS(put_source("r", "return { f = function(tx)\n"
+                       "  if not tx:exists('/go') then return tx:wait() end\n"
+                       "  local i = 1\n"
+                       "  while tx:exists('/p' .. i .. '/child') do i = i + 1 end\n"
+                       "  tx:create('/p' .. i .. '/child') end }"),
+       0);
+    for (int i = 0; i < LARGE_PARENTS; i++) start_call(session, "r", "f");
+    t.resolver->unflushed_bytes_max = 1;
+    create("/go", "");
+    expect_pause_until_the_flush();
+    end();
+}
+
+static void timers_that_have_changed_much_wait_for_the_flush(void)
+{
+    begin_with_large_parents();
+    IS(put_source("r", "return { f = function(tx)\n"
+                       "  for i = 1, 8 do tx:later(10 * i, '_g', i) end end,\n"
+                       "  _g = function(tx, i) tx:create('/p' .. i .. '/child') end }"),
+       0);
+    IS(answer(start_call(session, "r", "f"))->code, 0);
+    t.resolver->unflushed_bytes_max = 1;
+    expect_pause_until_the_flush();
+    end();
+}
+
+/* The pause begins between turns, so each step uses up a turn. */
+static void a_migration_that_has_changed_much_waits_for_the_flush(void)
+{
+    begin_with_large_parents();
+    IS(put_source("r", "return { n = 1 }"), 0);
+    t.resolver->unflushed_bytes_max = 1;
+    IS(put_source("r", "return { on = { { version = 2, migrate = '_m' } },\n"
+                       "  _m = function(tx, e) local i = e.at or 1\n"
+                       "    for _ = 1, 5e5 do end\n"
+                       "    tx:create('/p' .. i .. '/child')\n"
+                       "    if i < 8 then return i + 1 end end }"),
+       0);
+    expect_pause_until_the_flush();
+    OK(!migrates("r"));
+    end();
+}
+
 int main(void)
 {
     TEST(the_paths_of_waiting_calls_count_against_the_limit);
@@ -477,5 +555,8 @@ int main(void)
     TEST(a_put_waits_until_a_new_leader_has_found_all_migrations);
     TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);
     TEST(a_node_without_triggers_expires_ahead_of_expensive_ones);
+    TEST(woken_calls_that_have_changed_much_wait_for_the_flush);
+    TEST(timers_that_have_changed_much_wait_for_the_flush);
+    TEST(a_migration_that_has_changed_much_waits_for_the_flush);
     return tap_done();
 }

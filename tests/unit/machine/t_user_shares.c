@@ -259,6 +259,25 @@ static void expiries_that_have_changed_much_wait_for_the_flush(void)
     end();
 }
 
+static void session_ends_that_have_changed_much_wait_for_the_flush(void)
+{
+    begin();
+    shares.max[SHARE_SESSIONS] = 0;
+    put_large_parents();
+    for (int i = 0; i < LARGE_PARENTS; i++) {
+        const struct rig_id id = { rig_open(&g), 1 };
+
+        IS(code_of(rig_create(&g, id, child_of(i), TX_EPHEMERAL)), 0);
+        rig_pass(&g, 100); /* so that each session expires in another tick */
+    }
+    g.resolver->unflushed_bytes_max = 1;
+    for (int i = 0; i < 60; i++) (void) children_of_large_parents();
+    IS(children_of_large_parents(), LARGE_PARENTS - 2);
+    g.resolver->unflushed_bytes_max = SIZE_MAX;
+    IS(children_of_large_parents(), 0);
+    end();
+}
+
 static void a_call_resent_too_often_answers_its_oldest_copy(void)
 {
     begin();
@@ -470,6 +489,7 @@ int main(void)
     TEST(held_requests_count_once);
     TEST(held_requests_wait_for_the_flush_too);
     TEST(expiries_that_have_changed_much_wait_for_the_flush);
+    TEST(session_ends_that_have_changed_much_wait_for_the_flush);
     TEST(a_call_resent_too_often_answers_its_oldest_copy);
     TEST(a_mass_wake_up_does_not_delay_another_users_call);
     TEST(a_costly_call_pauses_its_user_only_while_another_is_active);
