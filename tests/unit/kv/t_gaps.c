@@ -256,6 +256,27 @@ static void long_keys_are_forgotten_before_they_fill_memory(void)
     end();
 }
 
+/* The seeks have short keys. Each put then makes a long key the end of a gap. */
+static void long_keys_that_are_put_into_gaps_are_forgotten_too(void)
+{
+    struct buf key = { 0 }, found = { 0 };
+    size_t bytes = 0;
+
+    begin();
+    for (int i = 0; i < 2000; i++) {
+        buf_clear(&key);
+        buf_printf(&key, "n/%d%c", i, '\0');
+        OK(!kv_first(&top.view, buf_bytes(&key), &found));
+        buf_printf(&key, "%08000d", i);
+        kv_put(&top, buf_bytes(&key), BYTES_LIT(""), 1);
+    }
+    gaps_each(top.gaps, add_size, &bytes);
+    OK(bytes > 0 && bytes < 4u << 20);
+    buf_fini(&key);
+    buf_fini(&found);
+    end();
+}
+
 static void a_walk_of_the_whole_state_is_not_remembered(void)
 {
     struct buf key = { 0 };
@@ -455,6 +476,7 @@ int main(void)
     TEST(a_view_that_goes_back_to_what_is_below_forgets);
     TEST(what_is_forgotten_once_it_is_below_changes_nothing);
     TEST(long_keys_are_forgotten_before_they_fill_memory);
+    TEST(long_keys_that_are_put_into_gaps_are_forgotten_too);
     TEST(a_walk_of_the_whole_state_is_not_remembered);
     TEST(a_storm_agrees_with_a_walk_over_all_keys);
     return tap_done();
