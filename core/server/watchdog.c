@@ -12,6 +12,7 @@
 #include "core/base/log.h"
 #include "core/machine/resolver/background.h"
 #include "core/server/net/clock.h"
+#include "core/server/peers/keepalive.h"
 #include "lua/sandbox/preempt.h"
 #include "lua/sandbox/slow_time.h"
 
@@ -48,6 +49,7 @@ static void *clock_run(void *unused)
                                   memory_order_relaxed);
         last_ms = now_ms;
         preempt_poll((uint32_t) (ms < TICK_MS_CPU ? ms : TICK_MS_CPU) * 1000000);
+        keepalive_poll((uint32_t) ms);
     }
     return unused;
 }

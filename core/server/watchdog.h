@@ -7,8 +7,9 @@
  * Only the CPU time of the loop's thread counts, so a paused process, a slow disk or a busy machine
  * gets no request blamed. Reading that clock is a system call. Another thread therefore sleeps on
  * it and publishes it, which costs nothing for each request or on an idle server. The same thread
- * preempts a recipe that stalls (lua/sandbox/preempt.h). A server embedded in a program has no
- * such thread, and only reports skipped work. */
+ * preempts a recipe that stalls (lua/sandbox/preempt.h), and sends keepalives
+ * (core/server/peers/keepalive.h). A server embedded in a program has no such thread, and
+ * only reports skipped work. */
 #ifndef CORE_SERVER_WATCHDOG_H
 #define CORE_SERVER_WATCHDOG_H
 

@@ -103,6 +103,8 @@ static void tell_leaderless(struct driver *d, struct replica_time time)
 void driver_on_tick(uv_timer_t *timer)
 {
     struct driver *d = timer->data;
+
+    peers_excuse_silence(d->peers);
     const struct replica_time time = clock_now();
 
     replica_full(d->replica, disk_is_full(d));

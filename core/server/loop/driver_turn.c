@@ -217,6 +217,7 @@ static void on_pulse(void *ctx)
 {
     struct driver *d = ctx;
 
+    peers_excuse_silence(d->peers);
     if (takes_part(d)) replica_heartbeat(d->replica, clock_now());
     peers_flush(d->peers);
 }

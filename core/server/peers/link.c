@@ -7,6 +7,7 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/base/log.h"
+#include "core/server/peers/keepalive.h"
 #include "core/server/peers/pieces.h"
 
 enum {
@@ -55,6 +56,9 @@ void link_close(struct link *l)
 
     if (l->state != LINK_DIALLING && l->state != LINK_GREETING && !was_up) return;
     l->state = LINK_CLOSING;
+    keepalive_lock();
+    link_lend(l);
+    keepalive_unlock();
     pacer_fini(&l->pacer);
     uv_timer_stop(&l->timer);
     uv_close((uv_handle_t *) &l->tcp, on_closed);
@@ -69,6 +73,16 @@ void link_close(struct link *l)
 static bool is_paced(const struct link *l)
 {
     return l->state == LINK_UP && l->level_newest >= LEVEL_0_3;
+}
+
+/* A note must not land inside a partly written frame, or overtake a TLS record. */
+void link_lend(struct link *l)
+{
+    const bool is_between_frames = is_paced(l) && !l->out.busy && l->out.wire.len == 0;
+    uv_os_fd_t fd = -1;
+
+    if (is_between_frames) (void) uv_fileno((uv_handle_t *) &l->tcp, &fd);
+    keepalive_set_link(l->peer.node, fd, l->tls_conn);
 }
 
 void link_probe(struct link *l)
@@ -267,8 +281,12 @@ static void take_encrypted(struct link *l, struct bytes received)
     struct buf *room = &l->context->keyring->room;
 
     buf_clear(room);
+    keepalive_lock();
     const bool works = tls_open(l->tls_conn, received, room, out_wire(&l->out));
 
+    if (works) link_lend(l);
+    else keepalive_set_link(l->peer.node, -1, NULL);
+    keepalive_unlock();
     if (!works && is_without_tls(l)) {
         lost(l);
         return;

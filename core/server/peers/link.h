@@ -70,6 +70,8 @@ struct link *link_new(struct peer_context *context, uint32_t node);
 /* Dropped unless UP, and when too much is queued already: Paxos stands loss. */
 void link_send(struct link *l, struct bytes body);
 void link_send_note(struct link *l, struct bytes body); /* notes.h; it is not paced */
+/* Updates what keepalive.h may use of this link. The caller holds keepalive_lock(). */
+void link_lend(struct link *l);
 /* Measures the round trip: see pacer_probe(). */
 void link_probe(struct link *l);
 struct link_delay link_delay(struct link *l);

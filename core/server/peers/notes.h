@@ -4,11 +4,14 @@
  *     note      magic "TIDENOTE" | the caller's bytes
  *
  * A note may be lost, and overtakes queued values. An older release would close the
- * connection, so send notes only when the cluster's format level is at least 3. */
+ * connection, so send notes only when the cluster's format level is at least 3.
+ * An empty note says only that its sender is alive (keepalive.h). */
 #ifndef CORE_SERVER_PEERS_NOTES_H
 #define CORE_SERVER_PEERS_NOTES_H
 
 #include "core/server/peers/peers.h"
+
+#define PEER_NOTE_MAGIC BYTES_LIT("TIDENOTE")
 
 /* `note` is borrowed, and `from` is a member. */
 typedef void (*peer_note_fn)(void *ctx, uint32_t from, struct bytes note);

@@ -10,6 +10,7 @@
 #include "core/server/setup/bootstrap.h"
 #include "core/server/setup/exit_codes.h"
 #include "core/server/net/listener.h"
+#include "core/server/peers/keepalive.h"
 #include "core/server/peers/membership.h"
 #include "core/server/peers/peers_inside.h"
 
@@ -104,13 +105,30 @@ static void on_flushed(struct out *o, int code)
 
 void peers_flush(struct peers *p)
 {
+    if (list_empty(&p->context.dirties)) return;
+    keepalive_lock();
     out_flush_all(&p->context.dirties, on_flushed);
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        if (p->links[id - 1] != NULL) link_lend(p->links[id - 1]);
+    }
+    keepalive_unlock();
+}
+
+void peers_excuse_silence(struct peers *p)
+{
+    if (!keepalive_take_long_iteration()) return;
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        const struct link *l = p->links[id - 1];
+
+        if (l != NULL && l->state == LINK_UP) p->context.active(p, l->peer);
+    }
 }
 
 bool peers_resume(struct peers *p)
 {
     bool any = false;
 
+    keepalive_next_iteration();
     LIST_EACH(at, &p->inlets) any |= inlet_resume(CONTAINER_OF(at, struct inlet, member));
     return any;
 }

@@ -40,7 +40,8 @@ struct peers_events {
      * stop (in the last case when replica_refused() says so). Or it stores a level that this
      * program does not speak (ERR_OTHER_LEVEL). Repeats with each attempt to connect. */
     void (*refused)(void *ctx, uint32_t node, int code);
-    /* Part of a long transfer arrived from `peer`, or was confirmed by it. */
+    /* Part of a long transfer arrived from `peer`, or was confirmed by it. Also: the peer or
+     * this server is busy (keepalive.h). */
     void (*active)(void *ctx, struct peer_id peer);
     /* A coarse CPU clock of the loop. NULL: none, and peers_resume() is not needed. */
     uint32_t (*cpu_ms)(void *ctx);
@@ -74,6 +75,9 @@ void peers_durable(struct peers *p, uint64_t seq);
 /* While `withhold` is true, paced peers stop sending values after one window. */
 void peers_withhold_receipts(struct peers *p, bool withhold);
 void peers_flush(struct peers *p); /* once per turn */
+/* Before timeouts are checked. After a long iteration, in which this server neither sent
+ * heartbeats nor read any, it reports every connected peer as `active`. */
+void peers_excuse_silence(struct peers *p);
 /* Once per turn, at its end: delivers frames that had to wait because earlier ones took long
  * (inlet.h). True if there were any; the loop must then not sleep. */
 bool peers_resume(struct peers *p);

@@ -5,14 +5,15 @@ service manager would. The client resends each request until it gets a response.
 """
 import os
 import resource
+import signal
 import subprocess
 import sys
 from typing import Any
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (  # noqa: E402
-    SECURITY, TIDELOCK, Refused, Server, Session, begin, free_port, make_folder, rule, run, same,
-    wait_for, wait_reads)
+    SECURITY, TIDELOCK, Connection, Refused, Server, Session, begin, free_port, make_folder, rule,
+    run, same, wait_for, wait_reads)
 
 begin(180)
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
@@ -194,14 +195,71 @@ def a_request_is_quarantined_for_its_cpu_time_and_not_for_waiting() -> None:
     same(error_of(session.insist, "get", stalls), "quarantined")
 
 
-@rule
-@SECURITY.off
-def servers_that_use_tls_quarantine_a_request_too() -> None:
+def with_tls() -> Supervised:
     folder = make_folder()
     subprocess.run([TIDELOCK, "cert", "new", "prod"], cwd=folder, check=True,
                    stdout=subprocess.DEVNULL)
-    secured = Supervised(3, "--cluster", "prod", "--tls", folder + "/server.pem",
-                         "--access", "closed", over_sockets=True)
+    return Supervised(3, "--cluster", "prod", "--tls", folder + "/server.pem",
+                      "--access", "closed", over_sockets=True)
+
+
+def term_of(address: str) -> tuple:
+    with Connection(address) as c:
+        status = c.call("status")
+    return status["leader"], status["round"]
+
+
+def keeps_leader(cluster: Supervised, path: str, at_leader: bool) -> bool:
+    """Holds up the leader, or both followers at once."""
+    cluster.wait_serving()
+    term = term_of(cluster.addresses[0])
+    busy = [Connection(address, 60) for i, address in enumerate(cluster.addresses)
+            if (i + 1 == term[0]) == at_leader]
+    for c, msgid in [(c, c.send("get", path, consistency="any")) for c in busy]:
+        same(error_of(c.answer, msgid), "no_node")
+        c.close()
+    cluster.wait_serving()
+    return term_of(cluster.addresses[0]) == term
+
+
+def check_that_work_keeps_the_leader(cluster: Supervised) -> None:
+    """A loaded machine can cause an election by itself, but not in each attempt."""
+    keeps_leader(cluster, "/nothing", True)
+    lost = [server.text().count("peer lost") for server in cluster.servers]
+    for at_leader in (True, False):
+        paths = ("/crash_in_read_by_working/%s/%d" % (at_leader, n) for n in range(5))
+        assert any(keeps_leader(cluster, path, at_leader) for path in paths), at_leader
+    same([server.text().count("peer lost") for server in cluster.servers], lost, "lost links")
+
+
+@rule
+def a_long_computation_causes_no_election() -> None:
+    check_that_work_keeps_the_leader(Supervised(3))
+
+
+@rule
+@SECURITY.off
+def a_long_computation_causes_no_election_with_tls() -> None:
+    check_that_work_keeps_the_leader(with_tls())
+
+
+@rule
+def a_leader_that_sleeps_or_never_returns_is_replaced() -> None:
+    three = Supervised(3)
+    paths = ("/crash_in_read_by_sleeping/%d" % n for n in range(5))
+    assert not all(keeps_leader(three, path, True) for path in paths)
+    leader = wait_for(lambda: term_of(three.addresses[0])[0], "a leader")
+    with Connection(three.addresses[leader - 1]) as c:
+        c.send("get", "/crash_in_read_by_looping", consistency="any")
+        other = three.addresses[leader % 3]
+        wait_for(lambda: term_of(other)[0] not in (None, 0, leader), "another leader")
+    three.servers[leader - 1].end(signal.SIGKILL)
+
+
+@rule
+@SECURITY.off
+def servers_that_use_tls_quarantine_a_request_too() -> None:
+    secured = with_tls()
     same(error_of(secured.session().write, "call", "lock.acquire",
                   {"path": "/crash_in_call_by_heap"}), "quarantined")
     secured.restart_one()

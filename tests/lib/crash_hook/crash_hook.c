@@ -1,6 +1,6 @@
 /* crash_hook.c -- linked into tidelockd-crashing only. The server crashes when it starts work
- * that contains the text "crash_in_STAGE_by_CAUSE". The causes "spinning" and "sleeping" only hold
- * up the event loop. */
+ * that contains the text "crash_in_STAGE_by_CAUSE". The causes "working", "spinning", "looping" and
+ * "sleeping" only hold up the event loop. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,13 +47,11 @@ static void damage_heap(void)
 }
 
 /* Until the watchdog's clock has advanced, or the thread has used a minute of CPU time. */
-static void spin(const struct quarantine *q, const struct guarded_work *w)
+static void spin(const struct quarantine *q, const struct guarded_work *w, uint32_t cpu_ms)
 {
     const clock_t until = clock() + 60 * CLOCKS_PER_SEC;
 
-    while (q->clock->cpu_ms - w->began_cpu_ms < 2 * WATCHDOG_SLOWDOWN * ELECTION_MAX_MS &&
-           clock() < until)
-        continue;
+    while (q->clock->cpu_ms - w->began_cpu_ms < cpu_ms && clock() < until) continue;
 }
 
 bool __wrap_quarantine_enter(struct quarantine *q, struct guarded_work *w)
@@ -63,7 +61,9 @@ bool __wrap_quarantine_enter(struct quarantine *q, struct guarded_work *w)
     if (is_marked(w, "signal")) raise(SIGSEGV);
     if (is_marked(w, "stack")) CHECK(recurse(SIZE_MAX) == 0);
     if (is_marked(w, "heap")) damage_heap();
-    if (is_marked(w, "spinning")) spin(q, w);
+    if (is_marked(w, "working")) spin(q, w, 2 * ELECTION_MAX_MS);
+    if (is_marked(w, "spinning")) spin(q, w, 2 * WATCHDOG_SLOWDOWN * ELECTION_MAX_MS);
+    if (is_marked(w, "looping")) spin(q, w, UINT32_MAX);
     if (is_marked(w, "sleeping")) usleep(3 * ELECTION_MAX_MS * 1000);
     return true;
 }
