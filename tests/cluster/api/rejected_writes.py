@@ -64,6 +64,20 @@ def after_a_refused_write_the_next_one_and_the_renewal_go_on() -> None:
 
 
 @rule
+def a_malformed_message_that_is_also_too_large_only_closes_its_connection() -> None:
+    limit = (1 << 20) + 4096
+    for start in (b"\x93\x02\xa1x", b"\x94\x00\x01\xa3set"):
+        session = Session(cluster.addresses)
+        session.connection.send_raw(start + b"\xdd\x00\x20\x00\x00" + b"\xc0" * (limit - 100))
+        with Connection(cluster.addresses[0]) as other:
+            for _ in range(100):  # in each iteration, the server also reads from the first
+                other.call("ping")
+        session.connection.send_raw(b"\xc1" + b"\xc0" * 150)
+        assert "0xc1" in repr(session.connection.receive())
+    cluster.wait_equal()
+
+
+@rule
 def a_mended_request_takes_the_refused_ones_seq_and_is_done_once() -> None:
     session = Session(cluster.addresses)
     client = session.connection

@@ -83,13 +83,13 @@ static bool msgid_peek(struct bytes in, uint32_t *msgid)
     return found;
 }
 
-static bool only_too_large(struct bytes in)
+static const char *why_malformed(struct bytes in)
 {
     struct rpc_scan scan;
     size_t len;
 
     rpc_scan_init(&scan);
-    return rpc_scan(&scan, in, SIZE_MAX, &len) != RPC_SCAN_BAD;
+    return rpc_scan(&scan, in, SIZE_MAX, &len) == RPC_SCAN_BAD ? scan.why : NULL;
 }
 
 /* Sends the reason for closing the connection. If `in` starts with a readable msgid, the
@@ -109,8 +109,10 @@ static void say_last(struct conn *c, struct bytes in, int code, const char *why)
 /* A malformed message or an oversized request closes the connection. */
 static enum frame_result refuse_bytes(struct conn *c, struct bytes in)
 {
-    if (!only_too_large(in)) {
-        say_last(c, in, ERR_BAD_MESSAGE, msgpack_conn_of(c)->scan.why);
+    const char *why = why_malformed(in);
+
+    if (why != NULL) {
+        say_last(c, in, ERR_BAD_MESSAGE, why);
     } else if (c->greeted) {
         say_last(c, in, ERR_TOO_LARGE, error_text(ERR_TOO_LARGE));
     } else {
@@ -132,7 +134,8 @@ static enum rpc_scan_verdict scan(struct conn *c, struct bytes in, size_t *len)
     if (all->is_small) return RPC_SCAN_WHOLE;
     if (!own->oversized) {
         const enum rpc_scan_verdict verdict = rpc_scan(&own->scan, in, max, len);
-        if (verdict != RPC_SCAN_BAD || c->sessions_count == 0 || !only_too_large(in)) {
+        if (verdict != RPC_SCAN_BAD || c->sessions_count == 0 ||
+            why_malformed(in) != NULL) {
             return verdict;
         }
         own->oversized = true;
