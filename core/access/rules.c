@@ -197,21 +197,40 @@ static struct said say(const struct rules *r, struct bytes path)
     return s;
 }
 
+/* What is denied for every descendant. A rule with `only` covers a single depth, so each depth counts. */
+static uint64_t denied_below(const struct rules *r, struct bytes path)
+{
+    static const uint8_t any = RULE_ANY;
+    struct rule_set matching = r->all;
+    struct said above = { 0 };
+    uint64_t denied = UINT64_MAX;
+    bool is_below = false;
+    struct bytes part;
+
+    for (uint32_t depth = 0; matching.groups != 0; depth++) {
+        struct rule_set ending = matching;
+        struct said here = above;
+
+        hear_ending(&here, r, &ending, &level_at(r, depth)->ends, true);
+        if (is_below) denied &= here.denied;
+        hear_ending(&above, r, &matching, &level_at(r, depth)->ends, false);
+        is_below = is_below || !next_part(&path, &part);
+        if (matching.groups != 0)
+            match_part(r, &matching, depth, is_below ? bytes_of(&any, 1) : part);
+    }
+    return denied & above.denied;
+}
+
 /* Without these notes, each call would check the path of every allow rule. */
 static void note_denials(struct rules *r)
 {
-    struct buf below = { 0 };
-
     for (uint32_t i = 0; i < r->lines_count; i++) {
         struct line *l = &r->lines[i];
 
         l->overruled_here = l->denies ? 0 : say(r, l->path).denied;
-        l->overruled_below = l->overruled_here;
-        if (l->overruled_here == 0 || l->only) continue;
-        path_join(&below, l->path, bytes_of(&(uint8_t){ RULE_ANY }, 1));
-        l->overruled_below = say(r, buf_bytes(&below)).denied;
+        l->overruled_below = l->overruled_here == 0 || l->only ? l->overruled_here
+                                                               : denied_below(r, l->path);
     }
-    buf_fini(&below);
 }
 
 void rules_place(struct rules *r)

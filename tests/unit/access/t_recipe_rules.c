@@ -72,6 +72,16 @@ static void a_rule_can_name_one_function(void)
     OK(calls("shop", "browse", true) && !calls("shop", "buy", false));
 }
 
+static void denials_of_single_depths_leave_a_recipe_callable_at_the_others(void)
+{
+    use("allow shop /a\ndeny shop /a only\ndeny shop /a/* only");
+    OK(calls("shop", "buy", true));
+    use("allow shop /a\ndeny shop /a only\ndeny shop /a/* only\ndeny shop /a/*/*/*");
+    OK(calls("shop", "buy", true));
+    use("allow shop /a\ndeny shop /a only\ndeny shop /a/* only\ndeny shop /a/*/*");
+    OK(!calls("shop", "buy", true));
+}
+
 static void a_function_that_is_denied_wherever_it_is_allowed_does_not_run(void)
 {
     use("allow shop /shop\ndeny shop.refund /\ndeny shop.buy /shop/closed\n"
@@ -166,6 +176,7 @@ static void removing_one_name_leaves_an_own_rule_with_the_others(void)
 int main(void)
 {
     TEST(a_rule_can_name_one_function);
+    TEST(denials_of_single_depths_leave_a_recipe_callable_at_the_others);
     TEST(a_function_that_is_denied_wherever_it_is_allowed_does_not_run);
     TEST(permissions_on_nodes_are_enough_only_for_recipes_without_an_owner);
     TEST(lock_covers_limited_and_shared_locks_and_nothing_else_of_their_recipes);
