@@ -13,6 +13,8 @@ enum {
     WINDOW_BLOCKS_MAX = 64,
     COLD_MS = 1000, /* since somebody waited last */
     DOUBTS = 100,
+    SLICE_BYTES = 1 << 20,     /* then an ask goes to the end of the queue, behind other users' */
+    ASK_BYTES_MAX = 128 << 20, /* no transaction may load more */
     SLOW_US = 25, /* no disk answers sooner, and to ask the system costs a microsecond */
 };
 
@@ -32,21 +34,26 @@ static void turn_cold(struct ahead *a)
 
 /* --- the threads --- */
 
-static void read_cells(struct rocks *r, struct bytes cells)
+/* Reads the next slice. False: cells are left. */
+static bool read_cells(struct rocks *r, struct state_ahead *ask)
 {
-    struct reader from = reader_of(cells);
+    struct reader from = reader_of(buf_bytes(&ask->cells));
+    const size_t slice_end = ask->read_bytes + SLICE_BYTES;
 
-    while (reader_left(&from) > 0) {
+    if (ask->at > 0) from = reader_of(bytes_of(ask->cells.ptr + ask->at, ask->cells.len - ask->at));
+    while (reader_left(&from) > 0 && ask->read_bytes < slice_end) {
         const uint64_t count = read_uint(&from), prefix = read_uint(&from);
         const struct bytes key = read_bytes(&from, SIZE_MAX);
 
         CHECK(!from.bad && prefix <= key.len);
         if (count == 0) {
-            rocks_touch(r, key);
+            ask->read_bytes += rocks_touch(r, key);
         } else {
             rocks_touch_next(r, bytes_of(key.ptr, (size_t) prefix), key, count);
         }
     }
+    ask->at = ask->cells.len - reader_left(&from);
+    return ask->at == ask->cells.len || ask->read_bytes >= ASK_BYTES_MAX;
 }
 
 static void read_otherwise(const struct rocks *r, struct state_ahead *ask)
@@ -81,8 +88,9 @@ static void read_ask(struct ahead *a, struct state_ahead *ask, uint64_t *waited)
     a->busy++;
     a->walking += ask->read != NULL;
     pthread_mutex_unlock(&a->lock);
-    read_cells(a->rocks, buf_bytes(&ask->cells));
-    if (ask->read != NULL) read_otherwise(a->rocks, ask);
+    const bool is_done = read_cells(a->rocks, ask);
+
+    if (is_done && ask->read != NULL) read_otherwise(a->rocks, ask);
     const uint64_t now = blocks_waited_for();
     if (now != *waited) {
         turn_cold(a);
@@ -93,7 +101,7 @@ static void read_ask(struct ahead *a, struct state_ahead *ask, uint64_t *waited)
     pthread_mutex_lock(&a->lock);
     a->busy--;
     a->walking -= ask->read != NULL;
-    list_push(&a->done, &ask->link);
+    list_push(is_done ? &a->done : ask->read != NULL ? &a->walks : &a->asked[ask->first], &ask->link);
     if (a->busy == 0) pthread_cond_signal(&a->idle);
 }
 
@@ -212,6 +220,7 @@ static void ask_for_nothing(struct ahead *a, struct state_ahead *ask)
 void ahead_ask(struct ahead *a, struct state_ahead *ask)
 {
     start(a);
+    ask->at = ask->read_bytes = 0;
     if (ask->cells.len == 0 && ask->read == NULL) {
         ask_for_nothing(a, ask);
         return;

@@ -165,11 +165,15 @@ bool rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
     return true;
 }
 
-void rocks_touch(struct rocks *r, struct bytes key)
+size_t rocks_touch(struct rocks *r, struct bytes key)
 {
     rocksdb_pinnableslice_t *slice = get(r, key);
+    size_t len = 0;
 
-    if (slice != NULL) rocksdb_pinnableslice_destroy(slice);
+    if (slice == NULL) return 0;
+    (void) rocksdb_pinnableslice_value(slice, &len);
+    rocksdb_pinnableslice_destroy(slice);
+    return len;
 }
 
 void rocks_touch_next(struct rocks *r, struct bytes prefix, struct bytes from,

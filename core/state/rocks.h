@@ -97,8 +97,9 @@ rocksdb_pinnableslice_t *rocks_get(struct rocks *r, struct bytes key, struct byt
 bool rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
                 enum kv_direction direction, struct buf *key);
 /* For threads beside the one that reads: reads a cell, or up to `count` behind `from` that
- * start with `prefix`, and forgets them. They are in memory then, for a while. */
-void rocks_touch(struct rocks *r, struct bytes key);
+ * start with `prefix`, and forgets them. They are in memory then, for a while. The first
+ * returns the cell's size. */
+size_t rocks_touch(struct rocks *r, struct bytes key);
 void rocks_touch_next(struct rocks *r, struct bytes prefix, struct bytes from,
                       uint64_t count);
 /* Seeks see all writes again, and what old ones pinned in memory is let go. */

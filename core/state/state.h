@@ -83,7 +83,8 @@ void state_flush(struct state *s, uint64_t slot);
 bool state_is_cold(struct state *s);
 
 struct state_ahead {
-    struct list link; /* internal */
+    struct list link;      /* internal */
+    size_t at, read_bytes; /* internal: the progress in `cells`, and the size of what was read */
     struct buf cells; /* what to read, by the two functions below; the caller frees it */
     /* Or NULL: reads what cells cannot name, on a thread; `disk` lacks what is new. */
     void (*read)(struct state_ahead *ahead, struct kv_view *disk);

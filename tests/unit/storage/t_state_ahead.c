@@ -12,11 +12,13 @@ enum { CELLS = 500, ASKS = 64 };
 
 static struct state_ahead asks[ASKS];
 static int done[ASKS];
+static ptrdiff_t first_done;
 
 static void on_done(struct state_ahead *ahead)
 {
     buf_fini(&ahead->cells);
     done[ahead - asks]++;
+    if (first_done < 0) first_done = ahead - asks;
 }
 
 static const char *key_of(int i)
@@ -39,6 +41,7 @@ static void cold(void)
     state_close(s);
     reopen();
     memset(done, 0, sizeof done);
+    first_done = -1;
 }
 
 static void ask(int i)
@@ -97,6 +100,32 @@ static void walks_leave_threads_for_other_reads(void)
     atomic_store(&walks_may_end, true);
     state_close(s);
     IS(done_count(), ASKS);
+}
+
+static void a_huge_ask_is_read_in_slices_up_to_a_limit(void)
+{
+    enum { BYTES = 512 << 10, REPEATS = 1000 };
+    static char large[BYTES];
+
+    cold();
+    memset(large, 'x', sizeof large - 1);
+    put("n/large", large);
+    state_flush(s, slot);
+    state_close(s);
+    reopen();
+    for (int i = 1; i <= 8; i++) {
+        asks[i] = (struct state_ahead){ .first = true, .done = on_done };
+        for (int n = 0; n < REPEATS; n++) state_ahead_get(s, &asks[i].cells, BYTES_LIT("n/large"));
+        state_ahead(s, &asks[i]);
+    }
+    ask(0);
+    while (done_count() < 9) {
+        state_ahead_turn(s);
+        sched_yield();
+    }
+    IS(first_done, 0);
+    OK(asks[1].read_bytes < REPEATS * BYTES / 2);
+    state_close(s);
 }
 
 static void what_is_in_memory_is_not_asked_for(void)
@@ -174,6 +203,7 @@ int main(void)
     if (!rig_begin("t_state_ahead")) return 1;
     TEST(what_was_asked_for_is_given_back_once);
     TEST(walks_leave_threads_for_other_reads);
+    TEST(a_huge_ask_is_read_in_slices_up_to_a_limit);
     TEST(what_is_in_memory_is_not_asked_for);
     TEST(a_disk_that_nobody_needs_is_not_cold);
     TEST(a_state_that_closes_gives_back_all);
