@@ -11,6 +11,9 @@
 enum {
     /* The maximum number of concurrent prefetches. Further requests wait. */
     SUBTREE_PREFETCHES_MAX = 16,
+    COUNTS_MAX = 4,                    /* the same for counts, which can take minutes */
+    KEPT_BYTES_MAX = 8 * TX_BYTES_MAX, /* of the paths of finished prefetches */
+    SKIPPED_NODES_MAX = 10 * SUBTREE_NODES_MAX,
     IDLE_TURNS_MAX = 1000, /* an unused prefetch is dropped after this many iterations */
 };
 
@@ -36,7 +39,6 @@ static void subtree_prefetch_free(struct subtree_prefetches *all,
                                   struct subtree_prefetch *s)
 {
     all->freed = true;
-    all->count--;
     all->counts -= s->kind == SUBTREE_PREFETCH_COUNT;
     all->open -= !s->done;
     list_remove(&s->link);
@@ -101,22 +103,46 @@ bool subtree_prefetches_can_help(struct subtree_prefetches *all, struct bytes to
     return s != NULL ? !s->done : all->tries < SUBTREE_PREFETCH_TRIES_MAX;
 }
 
+/* At the limit, a request waits, but only if a prefetch is still running. If all have finished, the
+ * limit may be exceeded, so that a transaction that needs more prefetches does not wait forever. */
+static bool has_slot(const struct subtree_prefetches *all, bool counts)
+{
+    uint32_t taken = 0;
+    bool is_running = false;
+
+    LIST_EACH(at, &all->all)
+    {
+        const struct subtree_prefetch *s = subtree_prefetch_of(at);
+
+        if ((s->kind == SUBTREE_PREFETCH_COUNT) != counts) continue;
+        taken++;
+        is_running = is_running || !s->done;
+    }
+    return !is_running || taken < (counts ? COUNTS_MAX : SUBTREE_PREFETCHES_MAX);
+}
+
+/* Every transaction updates every count, also one whose request is gone. */
+static void free_oldest_count(struct subtree_prefetches *all)
+{
+    struct list *at = all->all.next;
+
+    while (subtree_prefetch_of(at)->kind != SUBTREE_PREFETCH_COUNT) at = at->next;
+    subtree_prefetch_free(all, subtree_prefetch_of(at));
+}
+
 int subtree_prefetches_request(struct subtree_prefetches *all, struct bytes top,
                                enum subtree_prefetch_kind kind, uint64_t zxid)
 {
     all->wanted = true;
-    if (find(all, top, kind) != NULL) return ERR_PENDING;
-    /* At the limit, the request waits, but only if a prefetch is still running. If all have
-     * finished, the limit may be exceeded, so that a transaction that needs more than
-     * SUBTREE_PREFETCHES_MAX prefetches does not wait forever. */
-    if (all->count >= SUBTREE_PREFETCHES_MAX && all->open > 0) return ERR_PENDING;
+    if (find(all, top, kind) != NULL || !has_slot(all, kind == SUBTREE_PREFETCH_COUNT))
+        return ERR_PENDING;
+    if (kind == SUBTREE_PREFETCH_COUNT && all->counts == COUNTS_MAX) free_oldest_count(all);
     struct subtree_prefetch *s = mem_zalloc(sizeof *s);
     s->kind = kind;
     s->zxid = zxid;
     buf_put_bytes_raw(&s->top, top);
     put_prefixes(s, top);
     list_push(&all->all, &s->link);
-    all->count++;
     all->counts += kind == SUBTREE_PREFETCH_COUNT;
     all->open++;
     return ERR_PENDING;
@@ -150,7 +176,10 @@ static void note(struct subtree_prefetch *s, struct bytes path, const struct nod
 {
     const uint32_t place = (uint32_t) s->paths.len;
 
-    if (s->kind == SUBTREE_PREFETCH_COPY && n->owner != 0) return;
+    if (s->kind == SUBTREE_PREFETCH_COPY && n->owner != 0) {
+        s->too_large = ++s->skipped > SKIPPED_NODES_MAX;
+        return;
+    }
     s->nodes++;
     s->bytes += n->data.len;
     if (s->kind == SUBTREE_PREFETCH_COUNT) return;
@@ -231,16 +260,28 @@ static void subtree_prefetch_run(struct subtree_prefetch *s, struct kv_view *v,
     buf_fini(&path);
 }
 
+/* A recipe may never ask for its prefetch again. Those that finished last are kept. */
+static void free_unused(struct subtree_prefetches *all)
+{
+    size_t kept_bytes = 0;
+
+    for (struct list *at = all->all.prev; at != &all->all;) {
+        struct subtree_prefetch *s = subtree_prefetch_of(at);
+
+        at = at->prev;
+        if (!s->done) continue;
+        kept_bytes += s->paths.len;
+        if (s->idle++ == IDLE_TURNS_MAX ||
+            (s->paths.len > 0 && kept_bytes > KEPT_BYTES_MAX))
+            subtree_prefetch_free(all, s);
+    }
+}
+
 bool subtree_prefetches_step(struct subtree_prefetches *all, uint64_t nodes)
 {
     bool done = false;
 
-    LIST_EACH_SAFE(at, after, &all->all)
-    {
-        struct subtree_prefetch *s = subtree_prefetch_of(at);
-
-        if (s->done && s->idle++ == IDLE_TURNS_MAX) subtree_prefetch_free(all, s);
-    }
+    free_unused(all);
     if (all->open > 0) {
         struct subtree_prefetch *s = subtree_prefetch_of(all->all.next);
 

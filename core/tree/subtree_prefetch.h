@@ -41,6 +41,7 @@ struct subtree_prefetch {
     struct buf paths, places;
     /* The number of nodes listed or counted, and the number of data bytes counted. */
     uint64_t nodes, bytes;
+    uint64_t skipped; /* ephemeral nodes that a copy leaves out */
     bool begun, done;
     /* The subtree is too large for one transaction, so the prefetch stopped. */
     bool too_large;
@@ -55,9 +56,8 @@ struct subtree_prefetch {
 struct subtree_prefetches {
     struct kv_view *view; /* borrowed */
     struct list all;
-    /* `count` is the number of all prefetches. `counts` is the number with the kind
-     * SUBTREE_PREFETCH_COUNT. `open` is the number that are still running. */
-    uint32_t count, counts, open;
+    /* The number of prefetches with the kind SUBTREE_PREFETCH_COUNT, and of running ones. */
+    uint32_t counts, open;
     bool freed; /* a prefetch was released since the last step */
     /* The current transaction is waiting for a prefetch or for the disk. It will be aborted
      * and retried. */

@@ -449,9 +449,11 @@ static int check_quotas_below(struct subtree_copy *c)
         if (first) copy_each_measured(c, count_for_quotas);
         CHECK(quota_read(&c->t->over.view, buf_bytes(&at), &before));
         CHECK(quota_read(&c->quotas.view, buf_bytes(&at), &after));
-        tx_charge(c->t, COST_OF_QUOTA);
-        err = tx_check_quotas(c->t, buf_bytes(&at), after.nodes - before.nodes,
-                              after.bytes - before.bytes);
+        tx_charge(c->t, COST_OF_HIDDEN_NODE); /* the seek */
+        if (after.nodes > before.nodes) {
+            err = tx_check_quotas(c->t, buf_bytes(&at), after.nodes - before.nodes,
+                                  after.bytes - before.bytes);
+        }
         if (err == 0) err = tx_check_cost(c->t, c->estimate.cost);
     }
     kv_overlay_fini(&c->quotas);

@@ -80,7 +80,7 @@ static void a_large_delete_is_put_off_until_it_was_read_in_steps(void)
     IS(deleted.nodes, 5 * STEP_NODES_MAX + 1);
     keep();
     IS(tally.nodes, 1);
-    IS(prefetches.count, 0);
+    OK(list_empty(&prefetches.all));
 }
 
 static void a_small_one_is_not_put_off(void)
@@ -93,7 +93,7 @@ static void a_small_one_is_not_put_off(void)
     IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), 0);
     IS(tx_quota(&t, BYTES_LIT("/copy"), 1000, 0), 0);
     keep();
-    IS(prefetches.count, 0);
+    OK(list_empty(&prefetches.all));
 }
 
 static void a_subtree_that_the_transaction_creates_is_copied_and_deleted(void)
@@ -255,7 +255,6 @@ static void the_whole_tree_can_be_counted(void)
 static void a_few_are_under_way_at_a_time_and_forgotten_ones_go(void)
 {
     char path[16];
-    uint32_t before;
 
     fresh_tree(2 * STEP_NODES_MAX);
     for (int i = 0; i < 100; i++) {
@@ -264,11 +263,65 @@ static void a_few_are_under_way_at_a_time_and_forgotten_ones_go(void)
                                       1),
            ERR_PENDING);
     }
-    before = prefetches.count;
-    OK(before < 100);
+    OK(prefetches.open > 0 && prefetches.open < 100);
     drop();
     for (int i = 0; i < 3000; i++) subtree_prefetches_step(&prefetches, STEP_NODES_MAX);
-    IS(prefetches.count, 0);
+    OK(list_empty(&prefetches.all));
+}
+
+static void request_count(int number)
+{
+    char path[16];
+
+    snprintf(path, sizeof path, "/%d", number);
+    (void) subtree_prefetches_request(&prefetches, bytes_str(path), SUBTREE_PREFETCH_COUNT,
+                                      1);
+    drop();
+}
+
+static void counts_are_few_and_leave_the_slots_to_deletes(void)
+{
+    struct tx_deleted deleted;
+
+    fresh_tree(2 * STEP_NODES_MAX);
+    for (int i = 0; i < 100; i++) request_count(i);
+    const uint32_t counts = prefetches.open;
+
+    IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), ERR_PENDING);
+    IS(prefetches.open, counts + 1);
+    drop();
+    for (int i = 100; i < 200; i++) {
+        while (prefetches.open > 0) prefetch();
+        request_count(i);
+    }
+    IS(prefetches.counts, counts);
+}
+
+static void finished_lists_that_nobody_uses_take_bounded_memory(void)
+{
+    enum { DEPTH = 200, LEAVES = SUBTREE_NODES_MAX / 4 };
+    char path[PATH_BYTES_MAX];
+    size_t bytes = 0;
+
+    fresh_tree(0);
+    for (int i = 0; i < DEPTH; i++) memcpy(path + 2 * i, "/d", 2);
+    for (int i = 0; i < LEAVES; i++) {
+        snprintf(path + 2 * DEPTH, sizeof path - 2 * DEPTH, "/%0200d", i);
+        IS(create(path, TX_PARENTS), 0);
+        keep();
+    }
+    for (size_t i = 1; i <= DEPTH / 4; i++) {
+        (void) subtree_prefetches_request(&prefetches, bytes_of(path, 2 * i),
+                                          SUBTREE_PREFETCH_DELETE, 1);
+        drop();
+        while (prefetches.open > 0) prefetch();
+    }
+    LIST_EACH(at, &prefetches.all)
+    bytes += CONTAINER_OF(at, struct subtree_prefetch, link)->paths.len;
+    OK(bytes > 0 && bytes <= 9 * TX_BYTES_MAX);
+    OK(subtree_prefetches_find(&prefetches, bytes_of(path, DEPTH / 2),
+                               SUBTREE_PREFETCH_DELETE) != NULL);
+    drop();
 }
 
 int main(void)
@@ -278,6 +331,8 @@ int main(void)
     subtree_prefetches_init(&prefetches, &state.view);
     TEST(a_large_delete_is_put_off_until_it_was_read_in_steps);
     TEST(a_small_one_is_not_put_off);
+    TEST(counts_are_few_and_leave_the_slots_to_deletes);
+    TEST(finished_lists_that_nobody_uses_take_bounded_memory);
     TEST(a_subtree_that_the_transaction_creates_is_copied_and_deleted);
     TEST(what_changes_meanwhile_goes_too);
     TEST(what_comes_meanwhile_is_no_less_a_part_of_it);
