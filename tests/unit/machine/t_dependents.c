@@ -209,6 +209,37 @@ static void count_check(struct scripts *s, struct tx *tx, struct bytes name,
     check_source(s, tx, name, source, out);
 }
 
+/* The failed put has ended the dependency of "user" on "lib", and the undo restores it. */
+static uint32_t checks_after_failed_migration(bool has_new_leader)
+{
+    prepare();
+    t.rounds_max = 1;
+    IS(put_source(
+           "user",
+           "return { on = { { version = 2, migrate = '_m' } }, _m = function(tx, e)\n"
+           "if tx:exists('/fail') then tx:fail('no', 'no') end\n"
+           "tx:create('/n' .. (e.at or 0), '') return (e.at or 0) + 1 end }"),
+       0);
+    if (has_new_leader) trial_new_leader(&t);
+    IS(put_source("unrelated", "return { n = 1 }"), 0);
+    finish_migration("user", "/fail");
+    check_source = t.resolver->scripts->check;
+    t.resolver->scripts->check = count_check;
+    checks = 0;
+    IS(put_source("unrelated", "return { n = 2 }"), 0);
+    t.resolver->scripts->check = check_source;
+    IS(write_node(WANT_DELETE, RECIPES "lib", NULL), ERR_REFUSED);
+    end();
+    return checks;
+}
+
+static void
+a_failed_migration_discards_the_index_only_if_it_lacks_the_restored_sources(void)
+{
+    IS(checks_after_failed_migration(false), 1);
+    IS(checks_after_failed_migration(true), 2);
+}
+
 /* Its size alone makes it count as a whole attempt. */
 static const char *slow_source(const char *statements)
 {
@@ -226,6 +257,7 @@ static void a_source_that_is_slow_to_compile_is_loaded_once_in_each_attempt(void
     prepare();
     check_source = t.resolver->scripts->check;
     t.resolver->scripts->check = count_check;
+    checks = 0;
     IS(send_within(&put, 1, UINT64_MAX), 2);
     IS(checks, 2);
     t.resolver->scripts->check = check_source;
@@ -412,6 +444,7 @@ int main(void)
     TEST(an_attempt_does_not_examine_the_dependents_of_earlier_attempts);
     TEST(the_last_attempt_does_not_read_the_sources_of_all_dependents);
     TEST(a_source_that_is_slow_to_compile_is_loaded_once_in_each_attempt);
+    TEST(a_failed_migration_discards_the_index_only_if_it_lacks_the_restored_sources);
     TEST(a_kept_check_pays_for_the_libraries_that_it_hashes);
     TEST(the_leader_does_not_remember_every_name_that_was_ever_written);
     TEST(a_slow_source_is_checked_again_after_its_library_has_changed);

@@ -28,6 +28,7 @@ struct dependents {
     struct kv_overlay results; /* of requests that were put off: see result_key() */
     struct kv_overlay written; /* for each source that has changed meanwhile: the zxid */
     struct buf scanned;        /* the last recipe that was added while the index is built */
+    uint64_t first_zxid;       /* the newest transaction when the index was begun */
     bool complete;
     size_t complete_bytes;
     uint64_t checks_fuel,
@@ -70,6 +71,13 @@ void dependents_forget(struct resolver *r)
     r->deployments->dependents = NULL;
 }
 
+void dependents_restore(struct resolver *r, uint64_t put_zxid)
+{
+    const struct dependents *d = r->deployments->dependents;
+
+    if (d != NULL && d->first_zxid >= put_zxid) dependents_forget(r);
+}
+
 static void forget_if_stale(struct resolver *r)
 {
     const struct dependents *d = r->deployments->dependents;
@@ -86,6 +94,7 @@ static struct dependents *dependents_of(struct resolver *r)
     forget_if_stale(r);
     if (r->deployments->dependents == NULL) {
         r->deployments->dependents = mem_zalloc(sizeof *r->deployments->dependents);
+        r->deployments->dependents->first_zxid = r->zxid;
         kv_overlay_init(&r->deployments->dependents->pairs, NULL, r->seed);
         kv_overlay_init(&r->deployments->dependents->results, NULL, r->seed);
         kv_overlay_init(&r->deployments->dependents->written, NULL, r->seed);

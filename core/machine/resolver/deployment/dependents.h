@@ -41,7 +41,10 @@ void dependents_end(struct resolver *r);
 /* Call after these ops were committed. Outdates the results for the sources that they change. */
 void dependents_follow(struct resolver *r, struct bytes ops);
 
-/* Discards the index, for example because sources have changed without dependents_update(). */
+/* Call when a failed migration restores the sources that the put `put_zxid` replaced. An index
+ * from before that put still has their pairs, and a newer one is discarded. */
+void dependents_restore(struct resolver *r, uint64_t put_zxid);
+
 void dependents_forget(struct resolver *r);
 
 #endif

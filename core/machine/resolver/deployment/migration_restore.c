@@ -236,7 +236,7 @@ void migration_restore_sources(struct resolver *r, const struct migration *m)
     struct reader members = reader_of(buf_bytes(&m->members));
     struct migration_state s;
 
-    dependents_forget(r);
+    dependents_restore(r, m->s.began);
     if (m->s.legacy) {
         legacy_restore(r, m->s);
         return;
