@@ -70,6 +70,21 @@ struct user_pace { /* user_pace.h */
     bool paused;      /* the current pause is counted as a hit */
 };
 
+/* One user's items of a queue that all users share. Only one is in that queue, so users take turns. */
+struct user_turns {
+    struct list *queued; /* NULL: the user has no items */
+    struct list backlog;
+};
+
+/* `t` is NULL for an item without a user. */
+void user_turns_push(struct user_turns *t, struct list *queue, struct list *item);
+void user_turns_remove(struct user_turns *t, struct list *queue, struct list *item);
+
+/* The fuel that one user has lately taken in a queue that is ordered by time. */
+struct user_allowance {
+    uint64_t window, fuel;
+};
+
 /* What one user holds. The ledger's owner adds to `used` and subtracts from it. */
 struct user_usage {
     struct table_link link;
@@ -80,7 +95,11 @@ struct user_usage {
      * in the backlog and moves up as places become free. */
     uint32_t queued;
     struct list backlog;
-    struct user_pace pace;       /* of its requests */
+    struct user_turns endings; /* of its sessions, on the leader */
+    struct user_allowance expiry_allowance, timer_allowance; /* on the leader */
+    uint64_t
+        yielding_timers;   /* on the leader: its timers up to this order let others pass */
+    struct user_pace pace; /* of its requests */
     struct user_pace woken_pace; /* of its woken calls, on the leader */
     struct user_pace timer_pace; /* of the timers of its recipes, on the leader */
 };

@@ -17,10 +17,12 @@ void later_directory(struct buf *out, struct bytes recipe, bool retries)
     if (retries) buf_put_text(out, LATER_RETRIES);
 }
 
-void later_prefix(struct buf *out, struct bytes recipe, bool retries, int64_t time_ms)
+void later_prefix(struct buf *out, struct bytes recipe, bool retries, int64_t time_ms,
+                  struct bytes payer)
 {
     later_directory(out, recipe, retries);
     buf_printf(out, "/%0*" PRId64 "-", TIME_DIGITS, time_ms);
+    if (payer.len > 0) buf_printf(out, "@%.*s@", (int) payer.len, (const char *) payer.ptr);
 }
 
 void later_encode(struct buf *out, const struct later *l)
@@ -46,6 +48,17 @@ static bool time_parse(struct bytes name, int64_t *time_ms)
     return true;
 }
 
+static struct bytes payer_parse(struct bytes name)
+{
+    enum { FIRST = TIME_DIGITS + 2 };
+
+    if (name.len <= FIRST || name.ptr[FIRST - 1] != '@') return (struct bytes){ 0 };
+    const uint8_t *end = memrchr(name.ptr + FIRST, '@', name.len - FIRST);
+    const size_t len = end == NULL ? 0 : (size_t) (end - name.ptr) - FIRST;
+
+    return bytes_of(name.ptr + FIRST, len <= ACCESS_NAME_MAX ? len : 0);
+}
+
 bool later_decode(struct bytes name, const struct node *n, struct later *l,
                   int64_t *time_ms)
 {
@@ -58,6 +71,7 @@ bool later_decode(struct bytes name, const struct node *n, struct later *l,
     l->recipe_czxid = read_uint(&reader);
     l->failures = read_uint(&reader);
     l->code = -read_u8(&reader);
+    l->payer = payer_parse(name);
     return time_parse(name, time_ms) && format == FORMAT && reader_done(&reader) &&
            l->function.len > 0 && n->children == 0;
 }
@@ -127,29 +141,28 @@ static int admit(struct tx *t, struct bytes recipe, const struct later *l)
     return 0;
 }
 
-static int create(struct tx *t, struct bytes prefix, struct bytes data)
+static int create(struct tx *t, struct bytes prefix, struct bytes data, struct buf *created)
 {
-    struct buf created = { 0 };
-    int code = tx_create(t, prefix, data, TX_SEQUENTIAL, &created);
+    int code = tx_create(t, prefix, data, TX_SEQUENTIAL, created);
 
     if (code == ERR_NO_NODE) {
         code = tx_create(t, path_parent(prefix), (struct bytes){ 0 },
-                         TX_PARENTS | TX_CONTAINER, &created);
-        if (code == 0) code = tx_create(t, prefix, data, TX_SEQUENTIAL, &created);
+                         TX_PARENTS | TX_CONTAINER, created);
+        if (code == 0) code = tx_create(t, prefix, data, TX_SEQUENTIAL, created);
     }
-    buf_fini(&created);
     return code;
 }
 
 /* A waiting call must not be woken by other timers, so nothing here counts as a read. */
-static int create_reserved(struct tx *t, struct bytes prefix, struct bytes data)
+static int create_reserved(struct tx *t, struct bytes prefix, struct bytes data,
+                           struct buf *created)
 {
     const bool reserved_allowed = t->reserved_allowed, track_reads = t->track_reads;
     const struct tx_unasked unasked = tx_unasked_begin(t);
 
     t->reserved_allowed = true;
     t->track_reads = false;
-    const int code = create(t, prefix, data);
+    const int code = create(t, prefix, data, created);
 
     t->reserved_allowed = reserved_allowed;
     t->track_reads = track_reads;
@@ -157,20 +170,19 @@ static int create_reserved(struct tx *t, struct bytes prefix, struct bytes data)
     return code;
 }
 
-int later_add(struct tx *t, struct bytes recipe, struct bytes function, struct bytes args,
-              uint64_t delay_ms)
+int later_add(struct tx *t, const struct later_request *q, struct buf *created)
 {
-    const struct later l = { .function = function,
-                             .args = args,
-                             .due_ms = t->time_ms + (int64_t) delay_ms,
-                             .recipe_czxid = later_recipe_czxid(&t->over.view, recipe) };
+    const struct later l = { .function = q->function,
+                             .args = q->args,
+                             .due_ms = t->time_ms + (int64_t) q->delay_ms,
+                             .recipe_czxid = later_recipe_czxid(&t->over.view, q->recipe) };
     struct buf prefix = { 0 }, data = { 0 };
-    int code = admit(t, recipe, &l);
+    int code = admit(t, q->recipe, &l);
 
     if (code != 0) return code;
-    later_prefix(&prefix, recipe, false, l.due_ms);
+    later_prefix(&prefix, q->recipe, false, l.due_ms, q->payer);
     later_encode(&data, &l);
-    code = create_reserved(t, buf_bytes(&prefix), buf_bytes(&data));
+    code = create_reserved(t, buf_bytes(&prefix), buf_bytes(&data), created);
     buf_fini(&prefix);
     buf_fini(&data);
     return code;

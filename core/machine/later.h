@@ -4,7 +4,9 @@
  *     /tidelock/later/<recipe>.retry/<time>-<number>  a timer whose latest run failed
  *
  * <time> is when it runs next, in milliseconds of UTC with 16 digits, so a directory's first
- * child is its next timer and the leader keeps no timer in memory. Used from level 3 on. Pure. */
+ * child is its next timer and the leader keeps no timer in memory. If a timer of a built-in recipe
+ * counts against a user (later_share.h), its <number> begins with "@<user>@", which release 0.3.0
+ * ignores. Used from level 3 on. Pure. */
 #ifndef CORE_MACHINE_LATER_H
 #define CORE_MACHINE_LATER_H
 
@@ -25,17 +27,25 @@ struct later {
     int64_t due_ms;              /* a retry does not change it */
     uint64_t recipe_czxid;       /* of the recipe's node; 0: a built-in recipe */
     uint64_t failures;
-    int code; /* of the latest failure */
+    int code;           /* of the latest failure */
+    struct bytes payer; /* borrowed from the node's name; empty if it has none */
+};
+
+/* A timer that is about to be added. */
+struct later_request {
+    struct bytes recipe, function, args, payer;
+    uint64_t delay_ms;
 };
 
 /* Adds a timer to the transaction, which needs no permission for it. Returns 0, ERR_READ_ONLY,
- * ERR_NOT_ALL_READY, ERR_TOO_LARGE, ERR_OVER_QUOTA or ERR_DISK_FULL; t->why has the details. */
-int later_add(struct tx *t, struct bytes recipe, struct bytes function, struct bytes args,
-              uint64_t delay_ms);
+ * ERR_NOT_ALL_READY, ERR_TOO_LARGE, ERR_OVER_QUOTA or ERR_DISK_FULL; t->why has the details.
+ * `created` receives the timer's path. */
+int later_add(struct tx *t, const struct later_request *q, struct buf *created);
 
 /* These replace the content of `out`. The prefix is a timer's path without its <number>. */
 void later_directory(struct buf *out, struct bytes recipe, bool retries);
-void later_prefix(struct buf *out, struct bytes recipe, bool retries, int64_t time_ms);
+void later_prefix(struct buf *out, struct bytes recipe, bool retries, int64_t time_ms,
+                  struct bytes payer);
 void later_encode(struct buf *out, const struct later *l);
 
 /* False if the node is not a timer. `time_ms` receives the time in its name. */

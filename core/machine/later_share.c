@@ -12,6 +12,7 @@ enum {
     HEAD_BYTES = 100, /* what a timer's node holds beside the arguments */
     TIMER_BYTES_MAX = HEAD_BYTES + LATER_ARGS_BYTES_MAX,
     SIZE_DIGITS = 4,
+    MARKER_SLACK_MS = 86400000, /* a timer that is overdue by less still counts */
 };
 
 /* --- usage --- */
@@ -138,24 +139,23 @@ static bool ensure_container(struct tx *t, struct bytes path)
     return true;
 }
 
-static void add_marker(struct tx *t, struct bytes directory, uint64_t delay_ms)
+static void add_marker(struct tx *t, struct bytes directory, struct bytes name,
+                       uint64_t delay_ms)
 {
+    const uint64_t life_ms = delay_ms + MARKER_SLACK_MS;
     struct buf path = { 0 };
     struct node n;
 
     if (!ensure_container(t, path_parent(directory)) || !ensure_container(t, directory))
         return;
-    uint64_t number = node_find(&t->over.view, directory, &n) ? n.created : 0;
-
-    do {
-        buf_clear(&path);
-        buf_put_bytes_raw(&path, directory);
-        buf_printf(&path, "/%" PRIu64 "-%" PRIu64, t->zxid, number++);
-    } while (node_find(&t->over.view, buf_bytes(&path), &n));
-    tx_append(t, &(struct op){ .kind = OP_CREATE,
-                               .path = buf_bytes(&path),
-                               .life = NODE_TTL,
-                               .life_ms = delay_ms > 0 ? delay_ms : 1 });
+    path_join(&path, directory, name);
+    if (!node_find(&t->over.view, buf_bytes(&path), &n)) {
+        tx_append(t,
+                  &(struct op){ .kind = OP_CREATE,
+                                .path = buf_bytes(&path),
+                                .life = NODE_TTL,
+                                .life_ms = life_ms < TTL_MS_MAX ? life_ms : TTL_MS_MAX });
+    }
     buf_fini(&path);
 }
 
@@ -172,16 +172,30 @@ static void note_size(struct tx *t, struct bytes directory, uint64_t size)
 }
 
 /* These ops are the server's own, so the recipe keeps its number of operations. */
-void later_share_record(struct tx *t, const struct later_charge *c)
+void later_share_record(struct tx *t, const struct later_charge *c, struct bytes path)
 {
     const struct tx_unasked unasked = tx_unasked_begin(t);
     const uint32_t ops_count = t->ops_count;
     struct buf directory = { 0 };
 
     directory_of(c, &directory);
-    if (c->by_caller) add_marker(t, buf_bytes(&directory), c->delay_ms);
+    if (c->by_caller) add_marker(t, buf_bytes(&directory), path_name(path), c->delay_ms);
     note_size(t, buf_bytes(&directory), HEAD_BYTES + c->args_len);
     t->ops_count = ops_count;
     tx_unasked_end(t, unasked);
     buf_fini(&directory);
+}
+
+void later_share_release(struct tx *t, struct bytes payer, struct bytes path)
+{
+    const struct bytes name = path_name(path);
+    struct buf marker = { 0 };
+    struct node n;
+
+    if (payer.len == 0) return;
+    buf_printf(&marker, LATER_BY_CALLER "/@%.*s/%.*s", (int) payer.len,
+               (const char *) payer.ptr, (int) name.len, (const char *) name.ptr);
+    if (node_find(&t->over.view, buf_bytes(&marker), &n) && n.children == 0)
+        tx_append_delete(t, buf_bytes(&marker));
+    buf_fini(&marker);
 }

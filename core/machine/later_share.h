@@ -1,7 +1,8 @@
 /* later_share.h -- limits the one-shot timers (later.h) that one user may have pending.
  *
  * A timer counts against its recipe's owner. A timer of a built-in recipe counts against the caller,
- * as an empty node in /tidelock/later-by/@<user> whose TTL ends when the timer is due. Usage is
+ * as an empty node with the timer's name in /tidelock/later-by/@<user>. That marker is deleted with
+ * the timer, or by its TTL if an administrator or release 0.3.0 has deleted the timer. Usage is
  * read from the directories, so it stays right whoever runs or deletes a timer: a directory's data is
  * the size of its largest timer, and each child counts as that large. Without such data, a child
  * counts as the largest possible timer. Applies with access = closed. Pure. */
@@ -39,7 +40,9 @@ struct later_charge {
 /* Call before later_add(). Returns 0, or ERR_OVER_QUOTA with the details in t->why. */
 int later_share_admit(struct tx *t, struct later_payer *payer,
                       const struct later_charge *c);
-/* Call after later_add() has succeeded. */
-void later_share_record(struct tx *t, const struct later_charge *c);
+/* Call after the timer at `path` was stored. */
+void later_share_record(struct tx *t, const struct later_charge *c, struct bytes path);
+/* Call when the timer at `path`, whose name has this `payer`, is deleted. */
+void later_share_release(struct tx *t, struct bytes payer, struct bytes path);
 
 #endif

@@ -99,6 +99,7 @@ struct script_event {
     size_t op_end; /* the offset behind the write in tx->ops; 0: none; SIZE_MAX: tx_judge() */
     const struct tx *written_in; /* whose ops those are; NULL: the run's own */
     int64_t due_ms, missed; /* UTC; how many times before it were left out */
+    const char *payer;      /* of a built-in recipe's timer: the user that it counts against */
 };
 
 /* What one line of a recipe took, over all runs, with the C functions that it called. So many

@@ -161,7 +161,7 @@ void tx_raise_if(lua_State *L, int err, int path_index)
 
     if (err == 0) return;
     if (tx_is_put_off(tx_run_of(L)->tx)) sandbox_put_off(L);
-    if (err == ERR_TOO_LARGE) raise_if_too_large(L, path_index);
+    if (err == ERR_TOO_LARGE) raise_if_too_large(L, lua_absindex(L, path_index));
     why = &tx_run_of(L)->tx->why;
     lua_pushvalue(L, path_index);
     if (why->len > 0) text_push(L, buf_bytes(why));

@@ -41,6 +41,8 @@ static const char *payer_of(const struct tx_run *run, struct access_principal *c
     if (run->owner[0] != '\0') return run->owner;
     if (!run->is_built_in) return NULL;
     if (run->via[0] != '\0') return run->via;
+    if (run->call->event != NULL && run->call->event->payer != NULL)
+        return run->call->event->payer;
     return principal_find(&t->over.view, t->by, client) && !client->admin ? client->name
                                                                           : NULL;
 }
@@ -66,12 +68,18 @@ static int add_timer(struct tx_run *run, struct bytes function, struct bytes arg
                                          .args_len = args.len,
                                          .delay_ms = delay_ms };
     const bool is_charged = charge.user != NULL && args.len <= LATER_ARGS_BYTES_MAX;
+    const struct later_request timer = {
+        charge.recipe, function, args,
+        bytes_str(is_charged && charge.by_caller ? charge.user : ""), delay_ms
+    };
+    struct buf path = { 0 };
     int code = 0;
 
     if (is_charged && !replaces_own_timer(run, args))
         code = later_share_admit(run->tx, &run->payer, &charge);
-    if (code == 0) code = later_add(run->tx, charge.recipe, function, args, delay_ms);
-    if (code == 0 && is_charged) later_share_record(run->tx, &charge);
+    if (code == 0) code = later_add(run->tx, &timer, &path);
+    if (code == 0 && is_charged) later_share_record(run->tx, &charge, buf_bytes(&path));
+    buf_fini(&path);
     return code;
 }
 

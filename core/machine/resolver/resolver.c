@@ -327,22 +327,36 @@ static int request_resolve(struct resolver *r, const struct asker *asker, const 
     return 0;
 }
 
-/* Held requests go first: they are older than what they may wake. Each turn of the loop can
- * make more of both, so the round is bounded, and the rest is for the next one. */
-static void run_put_off(struct resolver *r)
+/* Serves the first queue that has work, starting at `first`. Returns that queue, or -1. */
+static int run_one_put_off(struct resolver *r, int first)
 {
-    for (int i = 0; i < ROUND_RUNS_MAX && resolver_room(r); i++) {
+    static void (*const run[])(struct resolver *) = { held_run_first, call_run_first,
+                                                      lanes_answer_first };
+    const struct list *queues[] = { &r->calls->ripe, &r->calls->ready, &r->calls->unanswered };
+    enum { QUEUES = sizeof run / sizeof *run };
+
+    for (int i = first; i < first + QUEUES; i++) {
+        if (list_empty(queues[i % QUEUES])) continue;
         const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
 
-        if (!list_empty(&r->calls->ripe))
-            held_run_first(r);
-        else if (!list_empty(&r->calls->ready))
-            call_run_first(r);
-        else if (!list_empty(&r->calls->unanswered))
-            lanes_answer_first(r);
-        else
-            return;
+        run[i % QUEUES](r);
         r->cpu_ms += quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
+        return i % QUEUES;
+    }
+    return -1;
+}
+
+/* Held requests go first: they are older than what they may wake. Each item can make more of
+ * both, so the round is bounded. The queue that ends a round goes last in the next one. */
+static void run_put_off(struct resolver *r)
+{
+    struct calls *c = r->calls;
+    const int first = c->first_queue;
+
+    if (list_empty(&c->ripe) && list_empty(&c->ready) && list_empty(&c->unanswered)) return;
+    for (int i = 0; i < ROUND_RUNS_MAX && resolver_room(r); i++) {
+        c->first_queue = run_one_put_off(r, first) + 1;
+        if (c->first_queue == 0) return;
     }
 }
 
@@ -454,6 +468,7 @@ static void run_unless_paused(struct resolver *r, enum unpaced_kind kind,
 
 static void end_sessions(struct resolver *r)
 {
+    renewals_tick(r);
     run_unless_paused(r, UNPACED_SESSION_ENDS, leases_expire_due);
 }
 
@@ -465,6 +480,20 @@ static void expire_nodes(struct resolver *r)
 static void migrate(struct resolver *r)
 {
     run_unless_paused(r, UNPACED_MIGRATIONS, migrations_run);
+}
+
+/* A kind without room has made no attempt, so it keeps its count. Otherwise other work could reset
+ * the count for ever, and an item that is put off would never get a larger budget. */
+static void run_due(struct resolver *r, void (*run)(struct resolver *), uint32_t *tries)
+{
+    const bool was_put_off = r->due_put_off, had_room = resolver_room(r);
+
+    r->due_tries = *tries;
+    r->due_put_off = false;
+    run(r);
+    if (r->due_put_off) ++*tries;
+    else if (had_room) *tries = 0;
+    r->due_put_off = r->due_put_off || was_put_off;
 }
 
 /* All that ends or begins by itself. One kind alone may use up a turn, again and again: a giant's
@@ -479,22 +508,23 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
                   { calls_time_out, false },    { helds_time_out, false },
                   { run_put_off, false } };
     enum { KINDS = sizeof kinds / sizeof *kinds };
+    static_assert(KINDS + 1 == sizeof r->tries_of / sizeof *r->tries_of, "one for each kind");
     const bool suspended = resolver_is_suspended(r);
     const uint64_t runs = r->runs;
 
     if (!r->started || tick_awaits_apply(r)) return;
     set_time(r, time);
     r->is_ticking = true;
-    r->due_tries = r->due_put_off ? r->due_tries + 1 : 0;
     r->due_put_off = false;
     cleanups_run(r);
     background_tick(r);
     for (unsigned i = 0; i < KINDS; i++) {
         const unsigned kind = (r->ticks + i) % KINDS;
 
-        if (!suspended || !kinds[kind].can_be_suspended) kinds[kind].run(r);
+        if (!suspended || !kinds[kind].can_be_suspended)
+            run_due(r, kinds[kind].run, &r->tries_of[kind]);
     }
-    if (!suspended) acl_upgrade_run(r);
+    if (!suspended) run_due(r, acl_upgrade_run, &r->tries_of[KINDS]);
     run_put_off(r); /* what they have woken */
     /* A tick with triggers can be long, so clients keep the time until the next regular one. */
     r->has_plain_backlog = !resolver_room(r) && r->runs == runs;

@@ -131,6 +131,72 @@ static void a_teams_timer_yields_to_other_users_but_does_not_starve(void)
     OK(shared > 0 && 2 * shared < alone);
 }
 
+static uint64_t open_with_ephemeral(uint64_t by, const char *path)
+{
+    const uint64_t opened = trial_open_as(&t, 1000, by);
+    struct want create = want(WANT_CREATE, path, "");
+
+    create.flags |= TX_EPHEMERAL;
+    IS(send_as(opened, create), 0);
+    return opened;
+}
+
+static struct node node_at(const char *path)
+{
+    struct node n = { 0 };
+
+    OK(node_read(trial_view(&t), bytes_str(path), &n));
+    return n;
+}
+
+/* With `waits`, the other session needs a step of its own, for its call's `cancel`. */
+static void expire_beside_slow_triggers(bool waits)
+{
+    enum { SESSIONS = 20 };
+    struct request wait = { .kind = REQUEST_CALL,
+                            .recipe = BYTES_LIT("pay_a"),
+                            .function = BYTES_LIT("f"),
+                            .args = BYTES_LIT("\xc0") };
+    char path[32];
+
+    begin_with_team(
+        "allow own pay_* /pay\nallow read create /pay",
+        "return { on = { { path = '/pay/*', react = '_f' } },"
+        "f = function(tx) return tx:wait('/pay/never') end, cancel = function() end,"
+        "_f = function(tx, event) if event.kind ~= 'delete' then return end\n"
+        "while tx:fuel() > 500000 do end end }");
+    const uint64_t web = trial_add_user(&t, BYTES_LIT("web"));
+
+    IS(write_node(WANT_SET, ACCESS_USERS "/web", "allow create /other\nallow pay_a /pay"),
+       0);
+    IS(write_node(WANT_CREATE, "/pay", ""), 0);
+    shares = (struct user_shares){ 0 };
+    t.resolver->shares = &shares;
+    for (int i = 0; i < SESSIONS; i++) {
+        snprintf(path, sizeof path, "/pay/%d", i);
+        trial_vanish(&t, open_with_ephemeral(trial_principal(&t, pay), path));
+    }
+    trial_advance(&t, 1);
+    const uint64_t other = open_with_ephemeral(web, "/other/lock");
+
+    if (waits) IS(answer(trial_send(&t, other, &wait))->code, 1);
+    trial_vanish(&t, other);
+    t.rounds_max = 1;
+    for (int i = 0; i < 5000 && node_at("/other").children > 0; i++) trial_advance(&t, 1);
+    IS(node_at("/other").children, 0);
+    OK(node_at("/pay").children > SESSIONS / 2);
+    trial_advance(&t, 5000);
+    IS(node_at("/pay").children, 0);
+    t.resolver->shares = NULL;
+    end();
+}
+
+static void a_teams_slow_triggers_do_not_delay_the_expiry_of_other_users_sessions(void)
+{
+    expire_beside_slow_triggers(false);
+    expire_beside_slow_triggers(true);
+}
+
 int main(void)
 {
     TEST(neither_a_timer_nor_an_administrators_call_leaves_the_owners_paths);
@@ -138,5 +204,6 @@ int main(void)
     TEST(a_revocation_applies_although_its_transaction_ran_the_owners_trigger);
     TEST(a_copy_cannot_store_a_recipe_without_an_owner);
     TEST(a_teams_timer_yields_to_other_users_but_does_not_starve);
+    TEST(a_teams_slow_triggers_do_not_delay_the_expiry_of_other_users_sessions);
     return tap_done();
 }

@@ -389,7 +389,7 @@ static void the_markers_of_many_nested_calls_have_valid_paths(void)
     outer.ops_max = CALL_OPS_MAX;
     for (int i = 0; i < 1100; i++) {
         tx_begin_inside(&inner, &outer);
-        later_share_record(&inner, &charge);
+        later_share_record(&inner, &charge, bytes_str(formatted("/timers/%d", i)));
         IS(tx_join(&outer, &inner), 0);
         tx_fini(&inner);
     }
@@ -419,6 +419,116 @@ static void the_timers_of_a_built_in_recipe_count_against_the_caller(void)
     trial_advance(&t, 6000);
     STR(data(LATER_BY_CALLER), "none");
     IS(answer(start_call(pay, "pay_a", "join"))->code, 0);
+    end();
+}
+
+static uint64_t children_at(const char *path)
+{
+    struct node n;
+
+    return node_read(trial_view(&t), bytes_str(path), &n) ? n.children : 0;
+}
+
+/* The trigger runs when the timer of one of the team's groups does. */
+static uint64_t open_team_with_groups(const char *trigger, int groups)
+{
+    const uint64_t pay = open_team("pay");
+
+    IS(write_node(WANT_SET, ACCESS_USERS "/pay",
+                  "allow own pay_* /pay\nallow registry /pay"),
+       0);
+    put_as(
+        pay, "pay_a",
+        formatted("return { on = { { path = '/pay/*/.health', react = '_f' } },"
+                  "_f = function(tx, e) if tx.session == 0 and not e.data then %s end end,"
+                  "join = function(tx) tx:call('registry.join', { path = '/pay/' .. tx.id,"
+                  "  id = 'a', health_timeout = 5000 }) end }",
+                  trigger));
+    create("/pay", "");
+    for (int i = 0; i < groups; i++) IS(answer(start_call(pay, "pay_a", "join"))->code, 0);
+    return pay;
+}
+
+static void a_failing_timer_of_a_built_in_recipe_still_counts_against_its_user(void)
+{
+    begin();
+    open_team_with_groups("if not tx:exists('/pay/mended') then tx:fail('no', 'no') end",
+                          3);
+    trial_advance(&t, 9000);
+    IS(children_at("/tidelock/later/registry.retry"), 3);
+    IS(children_at(LATER_BY_CALLER "/@pay"), 3);
+    create("/pay/mended", "");
+    trial_advance(&t, 20000);
+    IS(children_at("/tidelock/later"), 0);
+    STR(data(LATER_BY_CALLER), "none");
+    end();
+}
+
+static void the_successor_of_a_built_in_recipes_timer_counts_against_the_same_user(void)
+{
+    begin();
+    const uint64_t pay = open_team("pay");
+
+    put_as(pay, "pay_a",
+           "return { f = function(tx) for i = 1, 2 do tx:call('registry.join',"
+           "  { path = '/groups/g', id = 'a' .. i, health_timeout = 1000 * i * i }) end "
+           "end }");
+    IS(answer(start_call(pay, "pay_a", "f"))->code, 0);
+    trial_advance(&t, 2000);
+    IS(children_at("/tidelock/later/registry"), 1);
+    IS(children_at(LATER_BY_CALLER "/@pay"), 1);
+    end();
+}
+
+static void slow_registry_timers_do_not_delay_those_of_another_user(void)
+{
+    enum { GROUPS = 20 };
+
+    begin();
+    open_team_with_groups("while tx:fuel() > 500000 do end", GROUPS);
+    const uint64_t shop = open_team("shop");
+
+    put_as(shop, "shop_a", TIMERS);
+    IS(answer(start_call(shop, "shop_a", "join"))->code, 0);
+    t.rounds_max = 1;
+    for (int i = 0; i < 6000 && children_at(LATER_BY_CALLER "/@shop") > 0; i++)
+        trial_advance(&t, 1);
+    IS(children_at(LATER_BY_CALLER "/@shop"), 0);
+    OK(children_at(LATER_BY_CALLER "/@pay") > GROUPS / 2);
+    trial_advance(&t, 5000);
+    IS(children_at("/tidelock/later"), 0);
+    end();
+}
+
+static void an_owner_with_many_timers_gets_no_more_turns_than_an_owner_with_one(void)
+{
+    enum { RECIPES = 20 };
+    static struct user_shares unlimited;
+
+    begin();
+    const uint64_t pay = open_team("pay"), shop = open_team("shop");
+
+    create("/pay", "");
+    t.resolver->shares = &unlimited;
+    for (int i = 0; i <= RECIPES; i++) {
+        char name[16];
+
+        snprintf(name, sizeof name, i < RECIPES ? "pay_%d" : "shop_%d", i);
+        put_as(i < RECIPES ? pay : shop, name,
+               formatted(
+                   "return { f = function(tx) tx:later(1000, '_f') end, _f = function(tx)\n"
+                   "while tx:fuel() > 500000 do end tx:create('%s/' .. tx.id, '') end }",
+                   i < RECIPES ? "/pay" : "/shop"));
+        IS(answer(start_call(session, name, "f"))->code, 0);
+    }
+    create("/shop", "");
+    t.rounds_max = 1;
+    for (int i = 0; i < 2000 && children_at("/shop") == 0; i++) trial_advance(&t, 1);
+    IS(children_at("/shop"), 1);
+    OK(children_at("/pay") < RECIPES / 2);
+    trial_advance(&t, 5000);
+    IS(children_at("/pay"), RECIPES);
+    t.resolver->shares = NULL;
     end();
 }
 
@@ -459,6 +569,10 @@ int main(void)
     TEST(the_timers_of_all_recipes_of_an_owner_share_one_limit);
     TEST(the_markers_of_many_nested_calls_have_valid_paths);
     TEST(the_timers_of_a_built_in_recipe_count_against_the_caller);
+    TEST(a_failing_timer_of_a_built_in_recipe_still_counts_against_its_user);
+    TEST(the_successor_of_a_built_in_recipes_timer_counts_against_the_same_user);
+    TEST(an_owner_with_many_timers_gets_no_more_turns_than_an_owner_with_one);
+    TEST(slow_registry_timers_do_not_delay_those_of_another_user);
     TEST(a_recipe_may_delete_its_callers_node_that_an_older_leader_created);
     return tap_done();
 }

@@ -312,6 +312,58 @@ static void a_mass_wake_up_does_not_delay_another_users_call(void)
     end();
 }
 
+static void held_requests_do_not_starve_woken_calls(void)
+{
+    enum { MANY = 8 };
+    uint64_t last = 0;
+
+    begin();
+    shares.max[SHARE_WAITING_CALLS] = MANY;
+    const uint64_t session = rig_open(&g);
+
+    for (uint64_t i = 0; i < MANY; i++)
+        last = rig_call(&g, (struct rig_id){ session, 2 + i }, "any.dear", "1");
+    g.by = OTHER;
+    const uint64_t other = wait_for(rig_open(&g), 1, "/x");
+
+    g.by = PRINCIPAL_ANYBODY;
+    rig_create(&g, (struct rig_id){ session, 1 }, "/x", 0);
+    for (int i = 0; i < MANY && code_of(last) == 1; i++) rig_pass(&g, 1);
+    OK(code_of(last) == 0 && code_of(other) == 0);
+    OK(g.answers[other].zxid < g.answers[last].zxid);
+    end();
+}
+
+static uint64_t wait_briefly(uint64_t session, uint64_t seq)
+{
+    return rig_submit(&g, &(struct request){ .kind = REQUEST_CALL,
+                                             .session = session,
+                                             .seq = seq,
+                                             .recipe = BYTES_LIT("any"),
+                                             .function = BYTES_LIT("read"),
+                                             .args = BYTES_LIT("/x"),
+                                             .timeout_ms = 100 });
+}
+
+static void a_mass_timeout_does_not_delay_another_users_timeout(void)
+{
+    enum { MANY = 5 * USER_READY_CALLS_MAX };
+    uint64_t last = 0;
+
+    begin();
+    shares.max[SHARE_WAITING_CALLS] = MANY;
+    const uint64_t session = rig_open(&g);
+
+    for (uint64_t i = 0; i < MANY; i++) last = wait_briefly(session, 1 + i);
+    g.by = OTHER;
+    const uint64_t other = wait_briefly(rig_open(&g), 1);
+
+    rig_pass(&g, 100);
+    OK(code_of(last) == ERR_TIMEOUT && code_of(other) == ERR_TIMEOUT);
+    OK(g.answers[other].zxid < g.answers[last].zxid);
+    end();
+}
+
 /* --- the leader's time --- */
 
 enum { LONGEST_PAUSE_MS = 150 };
@@ -358,6 +410,19 @@ static void a_costly_call_pauses_its_user_only_while_another_is_active(void)
     OK(!is_paused(OTHER) && !is_paused(PRINCIPAL_ADMIN));
     rig_pass(&g, LONGEST_PAUSE_MS);
     OK(!is_paused(PRINCIPAL_ANYBODY));
+    end();
+}
+
+static void held_requests_count_toward_their_users_share(void)
+{
+    begin_paced();
+    const uint64_t session = rig_open(&g);
+
+    rig_call(&g, (struct rig_id){ session, 2 }, "any.dear", "1");
+    OK(!is_paused(OTHER));
+    rig_call(&g, (struct rig_id){ session, 1 }, "any.echo", "1");
+    rig_pass(&g, 1);
+    OK(is_paused(PRINCIPAL_ANYBODY));
     end();
 }
 
@@ -492,6 +557,9 @@ int main(void)
     TEST(session_ends_that_have_changed_much_wait_for_the_flush);
     TEST(a_call_resent_too_often_answers_its_oldest_copy);
     TEST(a_mass_wake_up_does_not_delay_another_users_call);
+    TEST(held_requests_do_not_starve_woken_calls);
+    TEST(a_mass_timeout_does_not_delay_another_users_timeout);
+    TEST(held_requests_count_toward_their_users_share);
     TEST(a_costly_call_pauses_its_user_only_while_another_is_active);
     TEST(a_slow_call_pauses_its_user_for_its_time_whatever_its_fuel);
     TEST(large_writes_and_large_results_pause_their_user);

@@ -601,15 +601,16 @@ void call_run_first(struct resolver *r)
     struct parked_call *c = LIST_FIRST(&r->calls->ready, struct parked_call, by_ready);
 
     recalls_note_busy(r);
-    if (c->withdrawn != 0) {
-        call_withdraw_soon(r, c, c->withdrawn);
-        return;
-    }
     const struct paced_work work = pacing_of_woken(r, c->usage);
 
     if (pacing_pauses(r, &work)) {
         list_remove(&c->by_ready);
         list_push(&r->calls->paused, &c->by_ready);
+        return;
+    }
+    if (c->withdrawn != 0) {
+        call_withdraw_soon(r, c, c->withdrawn);
+        pacing_charge(r, &work, 0);
         return;
     }
     struct request q;
@@ -670,6 +671,16 @@ static enum cancel_outcome call_withdraw(struct resolver *r, struct parked_call 
     return CANCEL_DONE;
 }
 
+/* Afterwards the call is in no queue. */
+static void call_mark_withdrawn(struct resolver *r, struct parked_call *c, int code)
+{
+    c->withdrawn = code;
+    c->deadline_ms = c->again_ms = 0;
+    call_due_changed(r, c);
+    watches_drop(r, c);
+    ready_remove(r, c);
+}
+
 /* Withdraws the call now, or in a later turn. Its function does not run again in between. */
 static void call_withdraw_soon(struct resolver *r, struct parked_call *c, int code)
 {
@@ -677,11 +688,7 @@ static void call_withdraw_soon(struct resolver *r, struct parked_call *c, int co
 
     if (outcome == CANCEL_DONE) return;
     recalls_after_turn(r, writer_of(c), true, outcome == CANCEL_AWAITS_RECALL);
-    c->withdrawn = code;
-    c->deadline_ms = c->again_ms = 0;
-    call_due_changed(r, c);
-    watches_drop(r, c);
-    ready_remove(r, c);
+    call_mark_withdrawn(r, c, code);
     list_push(&r->calls->resting, &c->by_ready);
 }
 
@@ -710,6 +717,7 @@ void call_abandon(struct resolver *r, const struct asker *a)
     call_withdraw_soon(r, call_find(r, a->session, a->seq), ERR_CANCELLED);
 }
 
+/* A `cancel` function can be slow, so it takes its user's turn like a woken call. */
 void calls_time_out(struct resolver *r)
 {
     while (resolver_room(r)) {
@@ -718,7 +726,7 @@ void calls_time_out(struct resolver *r)
         if (due == NULL) return;
         struct parked_call *c = CONTAINER_OF(due, struct parked_call, due);
 
-        if (c->again_ms != 0 && c->again_ms <= r->now_ms) call_ready(r, c);
-        else call_withdraw_soon(r, c, ERR_TIMEOUT);
+        if (c->again_ms == 0 || c->again_ms > r->now_ms) call_mark_withdrawn(r, c, ERR_TIMEOUT);
+        call_ready(r, c);
     }
 }

@@ -36,8 +36,8 @@ struct parked_call {
     bool recorded;        /* this reign has put it into a batch */
     bool only_held; /* it has waited only for migrations, and its function never ran */
     bool woken;
-    bool has_cancel; /* as in struct script_result */
-    int withdrawn;   /* its result, once its `cancel` no longer waits for a recall; or 0 */
+    bool has_cancel;    /* as in struct script_result */
+    int withdrawn;      /* its result, once its `cancel` has had its turn; or 0 */
     struct buf sources; /* as in struct script_call */
     bool is_queued;     /* it counts in usage->queued */
     uint32_t tries;     /* that were put off since it was woken */
@@ -86,6 +86,7 @@ struct calls {
     struct list helds;          /* all, the oldest first */
     struct list
         cleanups; /* failed calls whose `cancel` waits for a recall or a batch, by `by_lane` */
+    int first_queue; /* of the next run_put_off() */
     bool cleanups_wait;
     bool runs_held; /* the current request was held, so it cannot be put off */
     struct list

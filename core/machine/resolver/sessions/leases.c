@@ -8,6 +8,7 @@
 #include "core/machine/resolver/sessions/lock_search.h"
 #include "core/machine/resolver/sessions/session_counts.h"
 #include "core/machine/resolver/sessions/sessions.h"
+#include "core/machine/resolver/txn/pacing.h"
 #include "core/machine/resolver/txn/shares.h"
 #include "core/session/session.h"
 
@@ -93,6 +94,7 @@ void lease_open(struct resolver *r, const struct asker *a, const struct request 
 struct ending {
     struct list link;
     struct table_link by_session;
+    struct user_usage *usage; /* of the session's owner; may be NULL */
     struct asker asker; /* hears of the last part; its session is the one that ends */
     bool expired;
     uint64_t from_ms; /* it rests until then */
@@ -106,9 +108,14 @@ struct ending {
     size_t locks_next; /* the bytes of its paths that the transaction at hand takes */
 };
 
+static struct user_turns *turns_of(const struct ending *e)
+{
+    return e->usage == NULL ? NULL : &e->usage->endings;
+}
+
 static void ending_free(struct resolver *r, struct ending *e)
 {
-    list_remove(&e->link);
+    user_turns_remove(turns_of(e), &r->sessions->endings, &e->link);
     table_remove(&r->sessions->endings_by_session, &e->by_session);
     buf_fini(&e->last);
     buf_fini(&e->next);
@@ -143,7 +150,8 @@ static struct ending *ending_new(struct resolver *r, const struct asker *a, bool
     e->nodes_max = CLOSE_NODES_MAX;
     list_init(&e->orphans);
     buf_put_bytes_raw(&e->last, session_teardown_path(&r->machine->ends, a->session));
-    list_push(&r->sessions->endings, &e->link);
+    e->usage = session_usage(r, a->session);
+    user_turns_push(turns_of(e), &r->sessions->endings, &e->link);
     table_add(&r->sessions->endings_by_session, &e->by_session, hash_u64(a->session, r->seed));
     return e;
 }
@@ -255,7 +263,7 @@ static int end_at_once(struct resolver *r, struct ending *e)
 
 /* `cancel` functions may need many turns, and may look for the call's ephemeral nodes. So the first
  * transaction only marks the session as over, and endings_go_on() does the rest. */
-static int end_after_cancels(struct resolver *r, struct ending *e)
+static int end_in_steps(struct resolver *r, struct ending *e)
 {
     spend_on_drops(r, e->asker.session);
     lane_end(r, e->asker.session, &e->orphans);
@@ -275,10 +283,29 @@ static int end_before_nodes(struct resolver *r, struct ending *e, uint64_t from_
     return ERR_PENDING;
 }
 
+/* Only the work of triggers counts. Beyond the allowance, the nodes wait for their user's turn. */
+static int expire_within_share(struct resolver *r, struct ending *e)
+{
+    struct user_allowance *allowance = &e->usage->expiry_allowance;
+    const uint64_t fuel = resolver_fuel(r), runs = r->runs;
+
+    if (!pacing_has_allowance(r, allowance)) return end_in_steps(r, e);
+    const int code = end_at_once(r, e);
+
+    if (r->runs > runs) allowance->fuel += resolver_fuel(r) - fuel;
+    return code;
+}
+
+static int end_first(struct resolver *r, struct ending *e)
+{
+    if (lane_has_cancels(r, e->asker.session)) return end_in_steps(r, e);
+    return e->expired && e->usage != NULL ? expire_within_share(r, e) : end_at_once(r, e);
+}
+
 static void end_begin(struct resolver *r, const struct asker *a, bool expired)
 {
     struct ending *e = ending_new(r, a, expired);
-    int code = lane_has_cancels(r, a->session) ? end_after_cancels(r, e) : end_at_once(r, e);
+    int code = end_first(r, e);
 
     if (is_put_off(r)) {
         ending_free(r, e);
@@ -353,8 +380,8 @@ static struct ending *ending_next(struct resolver *r)
     for (size_t left = r->sessions->endings_by_session.count; left > 0; left--) {
         struct ending *e = LIST_FIRST(&r->sessions->endings, struct ending, link);
 
-        list_remove(&e->link);
-        list_push(&r->sessions->endings, &e->link);
+        user_turns_remove(turns_of(e), &r->sessions->endings, &e->link);
+        user_turns_push(turns_of(e), &r->sessions->endings, &e->link);
         if (e->from_ms <= r->now_ms && (e->asker.origin != 0 || !resolver_is_suspended(r))) return e;
         r->fuel++;
     }
@@ -450,13 +477,21 @@ static void endings_go_on(struct resolver *r)
     }
 }
 
+static void ending_resume(struct list *link)
+{
+    struct ending *e = CONTAINER_OF(link, struct ending, link);
+
+    if (e->from_ms == AFTER_RECALL) e->from_ms = 0;
+}
+
 void endings_resume(struct resolver *r)
 {
     LIST_EACH(at, &r->sessions->endings)
     {
-        struct ending *e = CONTAINER_OF(at, struct ending, link);
+        struct user_turns *turns = turns_of(CONTAINER_OF(at, struct ending, link));
 
-        if (e->from_ms == AFTER_RECALL) e->from_ms = 0;
+        ending_resume(at);
+        if (turns != NULL) LIST_EACH(later, &turns->backlog) ending_resume(later);
     }
 }
 
@@ -503,7 +538,6 @@ static void lease_expire(struct resolver *r, const struct asker *a)
 /* Those that are due first: each is in the log as over before the next giant goes on. */
 void leases_expire_due(struct resolver *r)
 {
-    renewals_tick(r);
     while (resolver_room(r) && !resolver_is_suspended(r)) {
         const struct asker a = { .session = expiry_take_due(r->sessions->expiry, r->now_ms) };
 

@@ -20,7 +20,8 @@ struct renewals {
 struct sessions {
     struct expiry *expiry;
     struct renewals renewals;
-    struct list endings; /* of leases.c: sessions that are over, and have nodes left */
+    struct list
+        endings; /* of leases.c: sessions that are over and have nodes left, one for each user */
     struct table endings_by_session;
     struct pace {
         uint64_t zxid, began_ms; /* of their newest step */

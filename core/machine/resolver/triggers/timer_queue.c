@@ -1,21 +1,25 @@
 /* timer_queue.c -- runs the one-shot timers of `tx:later` (core/machine/later.h).
  *
  * A run deletes the timer's node. If the function fails, the node moves to the recipe's retry
- * directory instead, so the timer is not lost and does not delay the timers after it. */
+ * directory instead, so the timer is not lost and does not delay the timers after it. So does
+ * a built-in recipe's timer whose user has used up its allowance (txn/pacing.h). */
 #include <inttypes.h>
 
 #include "core/base/errors.h"
 #include "core/machine/later.h"
+#include "core/machine/later_share.h"
 #include "core/machine/resolver/triggers/triggers.h"
+#include "core/machine/resolver/txn/pacing.h"
 #include "core/tree/path.h"
 
-enum { RETRY_MS_MIN = 1000, RETRY_MS_MAX = 300000 };
+enum { RETRY_MS_MIN = 1000, RETRY_MS_MAX = 300000, MOVE_FUEL = 300 };
 
-/* The next timer of a directory. `later` borrows from `data`. */
+/* The next timer of a directory. `later` borrows from `path` and `data`. */
 struct queued_timer {
     struct buf path, data;
     struct later later;
     int64_t time_ms;
+    struct user_usage *payer; /* may be NULL */
 };
 
 /* Nodes that are not timers are skipped and left alone. */
@@ -36,7 +40,7 @@ static bool entry_read_first(struct resolver *r, const struct timer *t,
         buf_clear(&e->data);
         buf_put_bytes_raw(&e->data, n.data);
         n.data = buf_bytes(&e->data);
-        found = later_decode(buf_bytes(&name), &n, &e->later, &e->time_ms);
+        found = later_decode(path_name(buf_bytes(&e->path)), &n, &e->later, &e->time_ms);
     }
     buf_fini(&directory);
     buf_fini(&after);
@@ -60,22 +64,33 @@ static int64_t retry_delay_ms(uint64_t failures)
     return delay_ms < RETRY_MS_MAX ? delay_ms : RETRY_MS_MAX;
 }
 
-static bool store_retry(struct resolver *r, const struct timer *t, struct later *l,
-                        int code)
+static bool store_retry(struct resolver *r, const struct timer *t,
+                        const struct queued_timer *e, int64_t delay_ms)
 {
     struct buf path = { 0 }, data = { 0 };
 
-    l->failures++;
-    l->code = code;
-    later_prefix(&path, bytes_str(t->recipe), true,
-                 r->time_ms + retry_delay_ms(l->failures));
+    later_prefix(&path, bytes_str(t->recipe), true, r->time_ms + delay_ms, e->later.payer);
     buf_printf(&path, "%020" PRIu64, r->tx.zxid);
-    later_encode(&data, l);
+    later_encode(&data, &e->later);
     const bool stored = timer_store(r, buf_bytes(&path), buf_bytes(&data), NODE_CONTAINER);
 
+    if (stored && e->payer != NULL) {
+        const struct later_charge charge = { .user = e->payer->name,
+                                             .by_caller = true,
+                                             .args_len = e->later.args.len,
+                                             .delay_ms = (uint64_t) delay_ms };
+
+        later_share_record(&r->tx, &charge, buf_bytes(&path));
+    }
     buf_fini(&path);
     buf_fini(&data);
     return stored;
+}
+
+static void entry_delete(struct resolver *r, const struct queued_timer *e)
+{
+    tx_append_delete(&r->tx, buf_bytes(&e->path));
+    later_share_release(&r->tx, e->later.payer, buf_bytes(&e->path));
 }
 
 /* The node is deleted first, so that a recipe at its limit can replace the timer. */
@@ -83,37 +98,65 @@ static void entry_run(struct resolver *r, struct timer *t, struct queued_timer *
 {
     const struct script_event event = { .cause = SCRIPT_LATER,
                                         .due_ms = e->later.due_ms,
-                                        .data = e->later.args };
+                                        .data = e->later.args,
+                                        .payer = e->payer == NULL ? NULL : e->payer->name };
 
-    timer_begin(r);
-    tx_append_delete(&r->tx, buf_bytes(&e->path));
-    const int code = timer_call(r, t, &event, NULL);
-
-    if (code == ERR_PENDING) return;
-    if (code != 0) tx_append_delete(&r->tx, buf_bytes(&e->path));
-    timer_commit(r, t, code == 0 || store_retry(r, t, &e->later, code));
+    timer_begin(r, t);
+    entry_delete(r, e);
+    e->later.code = timer_call(r, t, &event, NULL);
+    if (e->later.code == ERR_PENDING) return;
+    if (e->later.code != 0) entry_delete(r, e);
+    timer_commit(r, t,
+                 e->later.code == 0 ||
+                     store_retry(r, t, e, retry_delay_ms(++e->later.failures)));
 }
 
-static void entry_step(struct resolver *r, struct timer *t, struct queued_timer *e)
+/* True: the timer has moved to the retry directory instead. */
+static bool entry_run_or_move(struct resolver *r, struct timer *t, struct queued_timer *e)
+{
+    struct user_allowance *allowance = &e->payer->timer_allowance;
+    const uint64_t fuel = resolver_fuel(r);
+
+    if (pacing_has_allowance(r, allowance)) {
+        entry_run(r, t, e);
+        allowance->fuel += resolver_fuel(r) - fuel;
+        return false;
+    }
+    txn_begin(r, 0, CALL_OPS_MAX);
+    entry_delete(r, e);
+    const bool is_stored = store_retry(r, t, e, 0);
+
+    timer_commit(r, t, is_stored);
+    r->fuel += MOVE_FUEL;
+    return is_stored;
+}
+
+/* True: the timer has only moved, so the step may continue with the next one. */
+static bool entry_step(struct resolver *r, struct timer *t, struct queued_timer *e)
 {
     if (recipe_was_removed(r, t, &e->later)) {
         txn_begin(r, 0, CALL_OPS_MAX);
-        tx_append_delete(&r->tx, buf_bytes(&e->path));
+        entry_delete(r, e);
         timer_commit(r, t, true);
-        return;
+        return false;
     }
     timer_name_function(t, e->later.function);
     timer_set_failures(r, t, e->later.failures, e->later.code);
+    e->payer = user_ledger_entry(&r->usage, e->later.payer);
     if (e->time_ms > r->time_ms) timer_wake_at(r, t, (uint64_t) e->time_ms);
-    else entry_run(r, t, e);
+    else if (e->payer == NULL || t->kind == TIMER_RETRY_QUEUE) entry_run(r, t, e);
+    else return entry_run_or_move(r, t, e);
+    return false;
 }
 
 void timer_queue_step(struct resolver *r, struct timer *t)
 {
     struct queued_timer e = { 0 };
+    bool goes_on = true;
 
-    if (entry_read_first(r, t, &e)) entry_step(r, t, &e);
-    else timer_free(r, t);
+    while (goes_on && entry_read_first(r, t, &e))
+        goes_on = entry_step(r, t, &e) && resolver_room(r);
+    if (goes_on) timer_free(r, t);
     buf_fini(&e.path);
     buf_fini(&e.data);
 }

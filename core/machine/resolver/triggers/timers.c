@@ -120,11 +120,17 @@ static struct timer *first_due(const struct resolver *r)
     return due == NULL ? NULL : CONTAINER_OF(due, struct timer, due);
 }
 
+/* When a step ends the turn, all timers of its owner go behind the other due timers once. An owner
+ * with many timers thus gets no more turns than an owner with one. */
 static void step(struct resolver *r, struct timer *t)
 {
     const uint64_t took_us = kv_took_us(&r->pending.view);
     const struct paced_work work = pacing_of_timer(r, bytes_str(t->recipe));
 
+    if (work.user != NULL && t->due.order <= work.user->yielding_timers) {
+        timer_wake_at(r, t, 0);
+        return;
+    }
     if (pacing_pauses(r, &work)) {
         timer_wake_at(r, t, (uint64_t) r->time_ms + PAUSE_MS);
         return;
@@ -138,6 +144,8 @@ static void step(struct resolver *r, struct timer *t)
     }
     r->fuel += STEP_FUEL + (kv_took_us(&r->pending.view) - took_us) * FUEL_OF_A_US;
     pacing_charge(r, &work, 0);
+    if (work.user != NULL && !resolver_room(r))
+        work.user->yielding_timers = r->triggers->timers.order;
 }
 
 static void step_or_skip(struct resolver *r, struct timer *t)
@@ -168,9 +176,9 @@ void timers_run_due(struct resolver *r)
 
 /* --- one step --- */
 
-void timer_begin(struct resolver *r)
+void timer_begin(struct resolver *r, const struct timer *t)
 {
-    try_begin(r, r->due_tries);
+    try_begin(r, t->tries);
     txn_begin_try(r, 0, CALL_OPS_MAX);
 }
 
@@ -211,6 +219,7 @@ int timer_call(struct resolver *r, struct timer *t, const struct script_event *e
     const int code = run(r, t, event, cursor);
     const bool put_off = try_end_due(r);
 
+    t->tries = put_off ? t->tries + 1 : 0;
     /* ERR_BUSY means that it needs a recipe that is being migrated. All users share the queue of a
      * built-in recipe, so there it counts as a failure, which lets the later timers pass. */
     if (put_off || (code == ERR_BUSY && !is_shared(r, t))) {

@@ -43,6 +43,7 @@ struct timer {
     struct schedules schedules;
     uint64_t failures;
     int code;
+    uint32_t tries; /* steps in a row that were put off */
     uint64_t log_from_ms;
     bool awaits_recall; /* of mirror leases: mirror_recalls.h */
 };
@@ -76,7 +77,7 @@ void timer_name_function(struct timer *t, struct bytes function);
 void timer_wake_at(struct resolver *r, struct timer *t, uint64_t time_ms);
 
 /* A step is timer_begin(), timer_call(), the caller's records, and timer_commit(). */
-void timer_begin(struct resolver *r);
+void timer_begin(struct resolver *r, const struct timer *t);
 /* Runs t->function and the triggers that its writes fire. `cursor` may be NULL; it receives the
  * value with which the function continues, or nothing. Returns 0, the error, after which the
  * transaction is empty again, or ERR_PENDING: the step is postponed, and must not be committed. */

@@ -390,7 +390,7 @@ static void round_step(struct resolver *r, struct timer *t, struct schedule_prog
 {
     struct buf cursor = { 0 };
 
-    timer_begin(r);
+    timer_begin(r, t);
     int code = timer_call(r, t, event, &cursor);
 
     if (code == 0 && cursor.len > 0) code = cursor_check(r, t, p, buf_bytes(&cursor));

@@ -7,6 +7,7 @@
 enum {
     BYTES_OF_A_US = 128, /* to copy, encrypt, send, log and apply them */
     UNFLUSHED_FREE_BYTES = 1 << 20,
+    ALLOWANCE_WINDOW_MS = 250,
 };
 
 static struct paced_work begin(struct resolver *r, struct user_usage *u,
@@ -43,10 +44,7 @@ struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,
 
 struct paced_work pacing_of_held(struct resolver *r, struct user_usage *u)
 {
-    struct paced_work w = pacing_of_nobody(r, UNPACED_REQUESTS);
-
-    if (u != NULL) w.unflushed = &u->pace.unflushed;
-    return w;
+    return u == NULL ? pacing_of_nobody(r, UNPACED_REQUESTS) : begin(r, u, &u->pace);
 }
 
 struct paced_work pacing_of_woken(struct resolver *r, struct user_usage *u)
@@ -64,6 +62,14 @@ struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe)
     struct user_usage *u = user_ledger_entry(&r->usage, bytes_str(owner.name));
 
     return begin(r, u, &u->timer_pace);
+}
+
+bool pacing_has_allowance(const struct resolver *r, struct user_allowance *a)
+{
+    const uint64_t window = r->now_ms / ALLOWANCE_WINDOW_MS;
+
+    if (a->window != window) *a = (struct user_allowance){ .window = window };
+    return a->fuel < TURN_FUEL_MAX;
 }
 
 static bool awaits_flush(struct resolver *r, const struct unflushed *added)

@@ -123,9 +123,11 @@ struct resolver {
     struct subtree_prefetches prefetches; /* of pending */
     bool trying;                          /* between try_begin() and try_end() */
     struct io_budget io_budget;           /* of that try */
-    bool gave_way;      /* some try did since resolver_prefetch_subtree() */
-    uint32_t due_tries; /* ticks in a row in which something that is due was put off */
-    bool due_put_off;   /* ... as in this one */
+    bool gave_way; /* some try did since resolver_prefetch_subtree() */
+    uint32_t tries_of
+        [8]; /* for each kind of a tick's work: attempts in a row that were put off */
+    uint32_t due_tries;              /* of the kind that is running */
+    bool due_put_off;                /* some work was put off in this tick */
     struct script_result out, spare; /* while event functions run: the call's own result */
     struct buf result, parts, created, message;
     int passed;                   /* what txn_skip_rejected() told last */
