@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "core/access/user_shares.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
@@ -13,6 +14,7 @@ struct loader {
     struct table_link link;
     uint64_t owner;
     struct list awake, paging;      /* of the feed's lists with these names */
+    struct user_turns *turns;       /* of its user in `paging`; may be NULL */
     struct list replays, snapshots; /* all that it has */
     struct list ready;              /* its snapshots that do not wait for the disk */
 };
@@ -89,6 +91,7 @@ static struct loader *loader_take(struct feed *f, uint64_t owner)
     if (l != NULL) return l;
     l = mem_zalloc(sizeof *l);
     l->owner = owner;
+    l->turns = f->io.turns == NULL ? NULL : f->io.turns(f->io.ctx, owner);
     list_init(&l->paging);
     list_init(&l->replays);
     list_init(&l->snapshots);
@@ -106,8 +109,8 @@ static bool loader_is_awake(const struct loader *l)
 /* Call it when the loader's lists have changed. It may free the loader. */
 static void loader_settle(struct feed *f, struct loader *l)
 {
-    if (!loader_is_awake(l) || list_empty(&l->ready)) list_remove(&l->paging);
-    else if (list_empty(&l->paging)) list_push(&f->paging, &l->paging);
+    if (!loader_is_awake(l) || list_empty(&l->ready)) user_turns_remove(l->turns, &f->paging, &l->paging);
+    else if (list_empty(&l->paging)) user_turns_push(l->turns, &f->paging, &l->paging);
     if (!list_empty(&l->replays) || !list_empty(&l->snapshots)) return;
     list_remove(&l->awake);
     table_remove(&f->loaders, &l->link);
@@ -119,7 +122,7 @@ static bool loader_waits(struct feed *f, struct loader *l)
 {
     if (!f->io.waits(f->io.ctx, l->owner)) return false;
     list_remove(&l->awake);
-    list_remove(&l->paging);
+    user_turns_remove(l->turns, &f->paging, &l->paging);
     LIST_EACH(at, &l->replays) list_remove(&CONTAINER_OF(at, struct replay, of_loader)->all);
     return true;
 }
@@ -613,13 +616,13 @@ void feed_page_is_read(struct feed *f, uint64_t snapshot)
     }
 }
 
-/* Owners take turns, and so do the snapshots of each owner. */
+/* Users take turns, and so do each user's owners and each owner's snapshots. */
 static void loader_page(struct feed *f, struct loader *l, struct kv_view *view, uint64_t zxid)
 {
     struct snapshot *s = LIST_FIRST(&l->ready, struct snapshot, queue);
     const bool waits = page_waits(f, s);
 
-    list_remove(&l->paging);
+    user_turns_remove(l->turns, &f->paging, &l->paging);
     list_remove(&s->queue);
     list_push(waits ? &f->asked : &l->ready, &s->queue);
     if (waits || page_tell(f, s, view, zxid)) loader_settle(f, l);
@@ -659,7 +662,10 @@ bool feed_again(const struct feed *f)
         if (!f->io.waits(f->io.ctx, CONTAINER_OF(at, struct replay, all)->loader->owner)) return true;
     }
     LIST_EACH(at, &f->paging) {
-        if (!f->io.waits(f->io.ctx, CONTAINER_OF(at, struct loader, paging)->owner)) return true;
+        const struct loader *l = CONTAINER_OF(at, struct loader, paging);
+
+        if (l->turns != NULL && !list_empty(&l->turns->backlog)) return true;
+        if (!f->io.waits(f->io.ctx, l->owner)) return true;
     }
     return false;
 }

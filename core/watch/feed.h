@@ -87,6 +87,9 @@ struct feed_io {
     /* The next page of a snapshot is about to be read. True: it lies on a slow disk, and waits
      * until feed_page_is_read(). NULL: none ever waits. */
     bool (*ahead)(void *ctx, uint64_t snapshot, const struct walk *walk, int nodes);
+    /* The owner's user takes turns with other users in sending pages. NULL, or a NULL result: the
+     * owner takes turns by itself. The result must outlive the feed's watches. */
+    struct user_turns *(*turns)(void *ctx, uint64_t owner);
 };
 
 struct feed {

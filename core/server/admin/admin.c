@@ -92,7 +92,10 @@ static bool is_api(const struct http_request *r)
 
 bool admin_is_busy(const struct admin *a, const struct http_request *r, bool was_served)
 {
-    return (was_served || is_api(r)) && a->spent_ns >= ADMIN_SLICE_MS * UINT64_C(1000000);
+    const bool is_probe =
+        is_path(r, "/livez") || is_path(r, "/readyz") || is_path(r, "/leader");
+
+    return (was_served || !is_probe) && a->spent_ns >= ADMIN_SLICE_MS * UINT64_C(1000000);
 }
 
 static void start_lookup(struct http_conn *v, const struct http_request *r)
@@ -258,7 +261,14 @@ static void on_tick(uv_timer_t *timer)
     {
         http_conn_tick(CONTAINER_OF(at, struct http_conn, member), uv_now(a->loop));
     }
-    if (list_empty(&a->http_conns)) uv_timer_stop(&a->timer);
+    if (list_empty(&a->http_conns)) {
+        uv_timer_stop(&a->timer);
+        return;
+    }
+    struct list *first = a->http_conns.next; /* connections take turns at the time budget */
+
+    list_remove(first);
+    list_push(&a->http_conns, first);
 }
 
 static void on_connection(uv_stream_t *listener, int status)

@@ -48,7 +48,7 @@ void http_conn_flush_all(struct admin *a);
 
 /* True if the request must wait, because the admin port has used up its time budget in this loop
  * iteration. `was_served` says that the connection already got a response in this iteration.
- * Otherwise only API requests wait, so that health probes are always answered. */
+ * Otherwise a health probe is always answered. */
 bool admin_is_busy(const struct admin *a, const struct http_request *r, bool was_served);
 /* True if the request can be answered now. Otherwise starts fetching the data that it
  * needs. */

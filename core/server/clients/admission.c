@@ -159,12 +159,13 @@ static const char *reject_for_slot(const struct conn *c)
     return a->why;
 }
 
-static const char *reject_for_share(struct service *s, const struct user_load *user)
+static const char *reject_for_share(struct service *s, const struct user_load *user,
+                                    enum share_kind kind)
 {
     char why[SHARE_WHY_MAX];
 
     counters.conns_refused++;
-    share_hit(&s->user_shares, &user->usage, SHARE_CONNECTIONS, why);
+    share_hit(&s->user_shares, &user->usage, kind, why);
     snprintf(s->admission.why, sizeof s->admission.why, "busy: %s", why);
     return s->admission.why;
 }
@@ -177,9 +178,10 @@ int admission_decide(struct conn *c, const char **why)
     const bool privileged = is_closed(s) ? user == NULL : c->who.key == PRINCIPAL_ADMIN;
 
     if (c->admission.admitted && user == c->load.user) return 0;
-    if (user != NULL &&
-        !share_has_room(&s->user_shares, &user->usage, SHARE_CONNECTIONS, 1)) {
-        *why = reject_for_share(s, user);
+    const enum share_kind exceeded = load_exceeded_by_move(c, user);
+
+    if (user != NULL && exceeded != SHARE_KINDS) {
+        *why = reject_for_share(s, user, exceeded);
         return ERR_BUSY;
     }
     if (!c->admission.admitted && !has_slot(c, privileged || is_open_socket(c))) {

@@ -74,6 +74,8 @@ void conn_part(struct conn *c)
     conn_spend(c, out_queued(&c->out)); /* thousands can end together */
     if (out_flush(&c->out) != 0 || uv_shutdown(c->parting, &c->stream, NULL) != 0) {
         conn_close(c);
+    } else if (out_queued(&c->out) > 0) {
+        (void) out_buf(&c->out); /* the next flush holds what is left against the output limits */
     }
 }
 
@@ -144,11 +146,6 @@ struct buf *conn_out(struct conn *c)
 {
     if (out_queued(&c->out) > CONN_OUT_MAX) conn_doom(c);
     return out_buf(&c->out);
-}
-
-void conn_wake(struct conn *c)
-{
-    if (!c->closing && list_empty(&c->wake)) list_push(&c->service->wakes, &c->wake);
 }
 
 /* --- TLS --- */

@@ -12,8 +12,6 @@ void conn_part(struct conn *c);
 /* The same, with these last words, if its wire has any. */
 void conn_send_close_reason(struct conn *c, const char *why);
 
-/* To be looked at in this turn: it may go on, or is to be closed. Safe anywhere. */
-void conn_wake(struct conn *c);
 void conn_doom(struct conn *c);
 /* It hears what it was told so far, and then its end: the answer of wires that have no
  * other one for a failure. Safe anywhere. */

@@ -94,19 +94,28 @@ static bool is_slower(const struct conn *c, const struct conn *other)
 }
 
 /* Room is made by the one that took longest: the others may be whole soon. */
-static void close_slowest(struct service *s)
+static void close_slowest(struct service *s, size_t bytes_min)
 {
     struct conn *slowest = NULL;
 
     LIST_EACH(at, &s->conns)
     {
         struct conn *c = CONTAINER_OF(at, struct conn, member);
-        if (c->closing || c->in.len == 0) continue;
+        if (c->closing || c->in_counted < bytes_min) continue;
         if (slowest == NULL || is_slower(c, slowest)) slowest = c;
     }
     if (slowest != NULL)
         conn_reject(slowest, "the server is buffering too many incomplete messages, so it "
                              "closed the slowest connection");
+}
+
+/* Each search visits all connections, so it passes over those that hold too little to help. */
+static void limit_input(struct service *s)
+{
+    enum { CLOSED_MAX = 32 };
+
+    for (size_t left = CLOSED_MAX; left > 0 && s->in_bytes > SERVICE_IN_MAX; left--)
+        close_slowest(s, (s->in_bytes - SERVICE_IN_MAX + left - 1) / left);
 }
 
 /* What is left of the input; `used` of it made whole messages. */
@@ -120,7 +129,7 @@ static void input_left(struct conn *c, size_t used)
     load_update(c);
     if (c->in.len == 0) buf_fini(&c->in); /* thousands of idle connections keep nothing */
     buf_trim(&c->in);
-    if (s->in_bytes > SERVICE_IN_MAX) close_slowest(s);
+    if (s->in_bytes > SERVICE_IN_MAX) limit_input(s);
 }
 
 static void input_take(struct conn *c, struct bytes got)

@@ -77,6 +77,8 @@ void job_end(struct job *j)
         job_over(j);
         while ((j = reply_next(c)) != NULL) job_over(j);
     }
+    if (c->out.pending.len > SHARE_SMALL_BYTES * 4)
+        conn_count_output(c); /* its flush may be late */
     if (!c->reading || !list_empty(&c->queued)) conn_wake(c);
 }
 

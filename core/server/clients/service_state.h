@@ -162,9 +162,10 @@ struct user_load {
     struct user_usage usage;
     struct share turn; /* its work in the current loop iteration */
     struct event_pool events;
-    uint64_t input_bytes; /* received, and not yet taken as messages */
-    uint64_t rate_credit; /* in thousandths of a request */
-    uint64_t rate_ms;     /* when the credit was last raised */
+    struct user_turns pages; /* of its snapshots */
+    uint64_t input_bytes;    /* received, and not yet taken as messages */
+    uint64_t rate_credit;    /* in thousandths of a request */
+    uint64_t rate_ms;        /* when the credit was last raised */
     struct list paused[PAUSES];
     struct list member; /* of user_loads.pausing */
 };
@@ -354,5 +355,11 @@ struct service {
 
 /* Reads the clock once per loop iteration. Use it only for statistics. */
 uint64_t service_now_us(struct service *s);
+
+/* To be looked at in this turn: it may go on, or is to be closed. Safe anywhere. */
+static inline void conn_wake(struct conn *c)
+{
+    if (!c->closing && list_empty(&c->wake)) list_push(&c->service->wakes, &c->wake);
+}
 
 #endif

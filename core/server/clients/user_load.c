@@ -44,6 +44,7 @@ struct user_load *user_load_of(struct service *s, struct bytes name)
 
     if (u->member.next != NULL) return u;
     list_init(&u->member);
+    list_init(&u->pages.backlog);
     for (int i = 0; i < PAUSES; i++) list_init(&u->paused[i]);
     u->rate_credit = s->user_shares.max[SHARE_RATE] * BURST_MS;
     return u;
@@ -95,6 +96,28 @@ void load_assign(struct conn *c, struct user_load *user)
     free(c->load.paused);
     c->load = (struct conn_load){ .user = user };
     load_update(c);
+}
+
+enum share_kind load_exceeded_by_move(const struct conn *c, const struct user_load *to)
+{
+    const struct load_charge *held = &c->load.charged;
+    const struct {
+        enum share_kind kind;
+        uint64_t amount, free; /* a login itself must fit */
+    } moved[] = { { SHARE_CONNECTIONS, 1, 0 },
+                  { SHARE_REQUESTS, held->requests, LOAD_REQUESTS_MIN },
+                  { SHARE_REQUEST_BYTES, held->request_bytes, 4 * LOAD_SMALL_BYTES },
+                  { SHARE_WAITING_CALLS, held->calls, 0 },
+                  { SHARE_WAITING_BYTES, held->call_bytes, 0 },
+                  { SHARE_OUTPUT_BYTES, held->output_bytes, 4 * LOAD_SMALL_BYTES } };
+
+    for (size_t i = 0; to != NULL && i < sizeof moved / sizeof *moved; i++) {
+        if (moved[i].amount > moved[i].free &&
+            !share_has_room(&c->service->user_shares, &to->usage, moved[i].kind,
+                            moved[i].amount))
+            return moved[i].kind;
+    }
+    return SHARE_KINDS;
 }
 
 void load_orphan_add(const struct job *j)
@@ -192,11 +215,20 @@ static bool keeps_or_ends_session(const struct job *j)
     return j->renew != 0 || j->kind == JOB_CLOSES || j->is_heartbeat;
 }
 
+/* Without a user's limit, reads wait while they outrun the flush. */
+static bool flush_keeps_up(struct conn *c)
+{
+    if (c->service->out_bytes <= SERVICE_OUT_MAX / 2 || !c->service->is_flush_behind)
+        return true;
+    conn_wake(c);
+    return false;
+}
+
 bool load_may_answer(const struct job *j)
 {
-    if (j->conn->load.user == NULL) return true;
     if (j->class == JOB_WRITE || j->class == JOB_CALL || keeps_or_ends_session(j))
         return true;
+    if (j->conn->load.user == NULL) return flush_keeps_up(j->conn);
     return has_room_or_pause(j->conn, PAUSE_OUTPUT) &&
            has_room_or_pause(j->conn, PAUSE_WORK);
 }

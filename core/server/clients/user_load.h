@@ -40,6 +40,8 @@ struct user_load *user_load_of(struct service *s,
 
 /* Moves all that the connection holds to `user`, which may be NULL. */
 void load_assign(struct conn *c, struct user_load *user);
+/* The limit of `to` that load_assign() would exceed, or SHARE_KINDS. */
+enum share_kind load_exceeded_by_move(const struct conn *c, const struct user_load *to);
 /* To be called when the connection's jobs, input or output have changed. */
 void load_update(struct conn *c);
 /* The replica keeps the job's request although its connection closes. */

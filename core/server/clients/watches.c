@@ -301,6 +301,14 @@ static void on_page(void *ctx, uint64_t owner, uint64_t id, uint64_t zxid, bool 
     s->page_nodes = 0;
 }
 
+static struct user_turns *on_turns(void *ctx, uint64_t owner)
+{
+    struct user_load *u = conn_of(owner)->load.user;
+
+    (void) ctx;
+    return u == NULL ? NULL : &u->pages;
+}
+
 /* A prefetch outlives its watch, so no user's limit counts it. Further pages are read directly. */
 enum { PAGE_PREFETCHES_MAX = 64 };
 
@@ -473,7 +481,8 @@ void watches_init(struct service *s)
                                 .ended = on_ended,
                                 .node = on_node,
                                 .page = on_page,
-                                .ahead = on_ahead };
+                                .ahead = on_ahead,
+                                .turns = on_turns };
 
     /* One ZooKeeper connection must not be able to take all watches. */
     const size_t needed = 2 * (size_t) s->config->zookeeper_watches_max;

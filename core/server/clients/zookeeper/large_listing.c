@@ -18,7 +18,7 @@ enum {
     NAME_COST_BYTES = 64,
     KEPT_MS = 3000,     /* how long an unused listing is kept */
     AWAITED_MS = 60000, /* how long a listing is kept while a request waits to read it */
-    STALLED_MS = 2000,  /* after this long unused, any listing may be evicted for another */
+    STALLED_MS = 2000,  /* after its last names, any listing may be evicted for another */
     TAKEOVER_MS = 100,  /* how long the connection that collects the names may pause */
     NAMES_AHEAD = 1000, /* the number of names that are prefetched together */
 };
@@ -34,9 +34,9 @@ struct zk_listing {
     /* `heard` is true once the listing's watch has fired. `lost` is true if the listing is
      * stale. */
     bool heard, lost;
-    uint64_t zxid, used_ms, read_ms;
-    const void *
-        reader; /* the connection that last collected names, at `read_ms`; it may be gone */
+    uint64_t zxid, used_ms;
+    uint64_t read_ms;   /* when names were last collected */
+    const void *reader; /* the connection that did so; it may be gone */
 };
 
 static struct zk_all *all_of(const struct conn *c)
@@ -86,17 +86,35 @@ static bool is_idle(const struct zk_listing *l, uint64_t now)
     return l->whole && now - l->used_ms > (l->awaited ? AWAITED_MS : 0u);
 }
 
+static unsigned listings_of(const struct zk_all *all, const struct user_load *user)
+{
+    unsigned count = 0;
+
+    LIST_EACH(at, &all->listings)
+    {
+        count += CONTAINER_OF(at, struct zk_listing, member)->owner->load.user == user;
+    }
+    return count;
+}
+
+/* A user without a listing may take one from a user who has several. */
+static bool may_evict(const struct conn *c, const struct zk_listing *l)
+{
+    return is_idle(l, now_ms(c)) || now_ms(c) - l->read_ms > STALLED_MS ||
+           (listings_of(all_of(c), c->load.user) == 0 &&
+            listings_of(all_of(c), l->owner->load.user) > 1);
+}
+
 /* Makes room by evicting the least recently used listing. */
-static bool has_room(struct zk_all *all, uint64_t now)
+static bool has_room(const struct conn *c)
 {
     struct zk_listing *oldest = NULL;
 
-    if (all->listings_count < ZK_LISTINGS_MAX) return true;
-    LIST_EACH(at, &all->listings)
+    if (all_of(c)->listings_count < ZK_LISTINGS_MAX) return true;
+    LIST_EACH(at, &all_of(c)->listings)
     {
         struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
-        if (!is_idle(l, now) && now - l->used_ms <= STALLED_MS) continue;
-        if (oldest == NULL || l->used_ms < oldest->used_ms) oldest = l;
+        if (may_evict(c, l) && (oldest == NULL || l->used_ms < oldest->used_ms)) oldest = l;
     }
     if (oldest != NULL) listing_free(oldest);
     return oldest != NULL;
@@ -199,7 +217,7 @@ static struct zk_listing *listing_for(struct conn *c, struct bytes path, bool *f
 {
     struct zk_listing *l = find(c, path);
 
-    if (l != NULL || !has_room(all_of(c), now_ms(c))) return l;
+    if (l != NULL || !has_room(c)) return l;
     l = begin(c, path);
     *fails = l == NULL;
     return l;
@@ -215,10 +233,10 @@ static bool gather(struct conn *c, struct zk_listing *l)
 
     l->used_ms = now_ms(c);
     /* A connection whose client has stopped reading gets no turn, so another one takes over. */
-    if (l->reader == c || l->used_ms - l->read_ms > TAKEOVER_MS) {
+    if (!l->whole && (l->reader == c || l->used_ms - l->read_ms > TAKEOVER_MS)) {
         l->reader = c;
         l->read_ms = l->used_ms;
-        if (!l->whole && waits_for_disk(c, &names)) return false;
+        if (waits_for_disk(c, &names)) return false;
         read_some(l, c);
     }
     l->awaited = l->whole;

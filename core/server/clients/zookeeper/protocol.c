@@ -19,6 +19,8 @@
 #include "core/server/clients/zookeeper/four_letter.h"
 #include "core/server/clients/zookeeper/writes.h"
 
+enum { CONNECT_BYTES_MAX = 4096 }; /* of the first message, which normally has 45 bytes */
+
 /* --- setup and cleanup --- */
 
 static void open_all(struct service *s, void *own)
@@ -62,7 +64,9 @@ static enum frame_result cut(struct conn *c, struct bytes in, size_t *len)
     if (c->greeted && size > ZK_MESSAGE_BYTES_MAX)
         zk_log_limit(c, "the client's request is too large: split it into smaller requests",
                      ZK_MESSAGE_BYTES_MAX);
-    if (size < ZK_HEAD_BYTES || size > ZK_MESSAGE_BYTES_MAX) return FRAME_INVALID;
+    if (size < ZK_HEAD_BYTES ||
+        size > (c->greeted ? ZK_MESSAGE_BYTES_MAX : CONNECT_BYTES_MAX))
+        return FRAME_INVALID;
     *len = 4 + (size_t) size;
     return in.len < *len ? FRAME_INCOMPLETE : FRAME_COMPLETE;
 }
