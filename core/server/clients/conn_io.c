@@ -371,6 +371,8 @@ static void close_fullest(struct service *s)
     if (fullest == NULL) return;
     conn_doom(fullest);
     conn_count_output(fullest);
+    conn_resume(
+        fullest); /* closes it now, because busy iterations may not get to its wake */
 }
 
 static void release_buffers(struct conn *c)
