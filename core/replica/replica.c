@@ -231,12 +231,13 @@ static bool resolves(const struct replica *r)
     return replica_serving(r) == r->self && !paxos_transferring(r->paxos);
 }
 
-/* What is due has a share of its own: requests alone may use up every turn. */
+/* What is due has a share of its own: requests alone may use up every turn. Like requests, it
+ * waits for a membership change, which needs a moment without open slots. */
 static void tick_resolver(struct replica *r)
 {
     resolver_turn(r->resolver);
     if (!resolver_room(r->resolver)) return;
-    resolver_tick(r->resolver, resolver_now(r));
+    if (!membership_is_next(r)) resolver_tick(r->resolver, resolver_now(r));
     membership_tick(r);
 }
 

@@ -143,6 +143,45 @@ static void a_change_waits_for_what_is_under_way_and_goes_alone(void)
     end();
 }
 
+static void create_expiring(uint64_t ttl_ms)
+{
+    const struct want w = { .kind = WANT_CREATE_AS,
+                            .path = BYTES_LIT("/expires"),
+                            .flags = TX_SEQUENTIAL,
+                            .ttl_ms = ttl_ms,
+                            .version = -1 };
+    struct buf wants = { 0 };
+
+    want_encode(&wants, &w);
+    const struct request q = { .kind = REQUEST_WRITE, .wants = buf_bytes(&wants), .wants_count = 1 };
+    const uint64_t tag = trio_submit(t, 1, &q);
+
+    trio_settle(t);
+    IS(code(tag), 0);
+    buf_fini(&wants);
+}
+
+/* Votes arrive one tick late, and every tick has an expiry, so some slot would always be open. */
+static void steady_background_work_does_not_hold_up_a_change(void)
+{
+    enum { TICKS = 20 };
+    uint64_t member = 0;
+
+    found(4, 3);
+    for (uint64_t i = 1; i <= TICKS; i++) create_expiring(i * TICK_MS);
+    hold_all(ACCEPTED);
+    for (int i = 0; i < TICKS / 2; i++) {
+        uint32_t earlier = trio_lying(t, 2, 1, ACCEPTED);
+
+        trio_pass(t, TICK_MS);
+        while (earlier-- > 0) OK(trio_deliver(t, 2, 1, ACCEPTED));
+        if (i == 2) member = trio_member(t, 1, MEMBER_JOIN, 4);
+        trio_settle(t);
+    }
+    IS(code(member), 0);
+    end();
+}
+
 static void changes_that_are_asked_together_go_one_by_one(void)
 {
     uint64_t tags[3];
@@ -459,6 +498,7 @@ int main(void)
     TEST(a_lone_server_grows_to_three);
     TEST(nothing_fails_or_happens_twice_through_a_change);
     TEST(a_change_waits_for_what_is_under_way_and_goes_alone);
+    TEST(steady_background_work_does_not_hold_up_a_change);
     TEST(changes_that_are_asked_together_go_one_by_one);
     TEST(a_leader_that_is_removed_hands_over_and_stops);
     TEST(a_leader_that_is_demoted_goes_on_as_a_learner);
