@@ -6,6 +6,7 @@
 
 #include "core/base/check.h"
 #include "core/base/hash.h"
+#include "core/base/limits.h"
 
 static const struct {
     const char *key, *what, *remedy;
@@ -13,6 +14,21 @@ static const struct {
 #define X(kind, key, what, remedy) { key, what, remedy },
     SHARE_KINDS_EACH(X)
 #undef X
+};
+
+const uint64_t SHARE_DEFAULTS[SHARE_KINDS] = {
+    [SHARE_CONNECTIONS] = USER_CONNECTIONS_MAX,
+    [SHARE_SESSIONS] = USER_SESSIONS_MAX,
+    [SHARE_WATCHES] = USER_WATCHES_MAX,
+    [SHARE_WAITING_CALLS] = USER_WAITING_CALLS_MAX,
+    [SHARE_WAITING_BYTES] = USER_WAITING_BYTES_MAX,
+    [SHARE_RESULT_BYTES] = USER_RESULT_BYTES_MAX,
+    [SHARE_REQUESTS] = USER_REQUESTS_MAX,
+    [SHARE_REQUEST_BYTES] = USER_REQUEST_BYTES_MAX,
+    [SHARE_OUTPUT_BYTES] = USER_OUTPUT_BYTES_MAX,
+    [SHARE_BINDINGS] = USER_BINDINGS_MAX,
+    [SHARE_RATE] = USER_REQUESTS_PER_SECOND,
+    [SHARE_WORK] = USER_WORK_PERCENT,
 };
 
 const char *share_key(enum share_kind kind)
@@ -97,6 +113,8 @@ struct user_usage *user_ledger_entry(struct user_ledger *l, struct bytes name)
     memcpy(u->name, name.ptr, name.len);
     list_init(&u->backlog);
     list_init(&u->endings.backlog);
+    list_init(&u->cleanups.backlog);
+    list_init(&u->migrations.backlog);
     list_push(&l->all, &u->member);
     table_add(&l->by_name, &u->link, hash);
     return u;

@@ -82,7 +82,7 @@ void user_turns_remove(struct user_turns *t, struct list *queue, struct list *it
 
 /* The fuel that one user has lately taken in a queue that is ordered by time. */
 struct user_allowance {
-    uint64_t window, fuel;
+    uint64_t until_ms, fuel;
 };
 
 /* What one user holds. The ledger's owner adds to `used` and subtracts from it. */
@@ -95,7 +95,7 @@ struct user_usage {
      * in the backlog and moves up as places become free. */
     uint32_t queued;
     struct list backlog;
-    struct user_turns endings; /* of its sessions, on the leader */
+    struct user_turns endings, cleanups, migrations;         /* on the leader */
     struct user_allowance expiry_allowance, timer_allowance; /* on the leader */
     uint64_t
         yielding_timers;   /* on the leader: its timers up to this order let others pass */
@@ -109,6 +109,8 @@ struct user_ledger {
     struct list all;
     size_t entry_bytes;
 };
+
+extern const uint64_t SHARE_DEFAULTS[SHARE_KINDS];
 
 const char *share_key(enum share_kind kind); /* "user-sessions-max" */
 

@@ -210,6 +210,7 @@ struct replica {
     struct ballot reign;     /* started for this one; 0 = the resolver is stopped */
     struct replica_time time;
     uint64_t ticked_ms;
+    bool requests_had_turn; /* since the resolver's last tick */
     uint64_t stalled_until_ms; /* the end of the latest stall: see discount_stall() */
     uint64_t leaderless_ms;  /* since when no leader is known; 0 = one is */
     bool stopped;            /* io.stop was called: nothing happens any more */

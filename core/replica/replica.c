@@ -231,13 +231,17 @@ static bool resolves(const struct replica *r)
     return replica_serving(r) == r->self && !paxos_transferring(r->paxos);
 }
 
-/* What is due has a share of its own: requests alone may use up every turn. Like requests, it
- * waits for a membership change, which needs a moment without open slots. */
+/* What is due has a share of its own: requests alone may use up every turn. But it must not
+ * prolong what requests wait for: a membership change needs a moment without open slots, and
+ * congested links get only one tick for each turn in which requests could go. */
 static void tick_resolver(struct replica *r)
 {
     resolver_turn(r->resolver);
     if (!resolver_room(r->resolver)) return;
-    if (!membership_is_next(r)) resolver_tick(r->resolver, resolver_now(r));
+    if (!membership_is_next(r) && (r->requests_had_turn || !links_hold_requests(r))) {
+        resolver_tick(r->resolver, resolver_now(r));
+        r->requests_had_turn = false;
+    }
     membership_tick(r);
 }
 
@@ -456,7 +460,9 @@ void replica_turn(struct replica *r, struct replica_time time)
         writes_prefetch_subtrees(r);
         do {
             do {
-                if (!links_hold_requests(r)) writes_resolve(r);
+                if (links_hold_requests(r)) continue;
+                r->requests_had_turn = true;
+                writes_resolve(r);
             } while (propose_next(r));
         } while (resolves(r) && membership_turn(r));
         mirror_leases_turn(r); /* for the writes that were just put off */

@@ -111,22 +111,31 @@ void expiry_stalled(struct expiry *e, uint64_t lost_ms)
     e->shift_ms += lost_ms;
 }
 
-uint64_t expiry_take_due(struct expiry *e, uint64_t now_ms)
+uint64_t expiry_first_due(struct expiry *e, uint64_t now_ms)
 {
     struct deadline *first;
 
     if (now_ms < e->shift_ms) return 0;
     while ((first = deadlines_due(&e->turns, now_ms - e->shift_ms)) != NULL) {
         struct session_lease *l = CONTAINER_OF(first, struct session_lease, turn);
-        const uint64_t id = first->order;
 
-        if (first->ms == l->deadline) {
-            take_out(e, l);
-            return id;
-        }
+        if (first->ms == l->deadline) return first->order;
         deadlines_set(&e->turns, first, l->deadline);
     }
     return 0;
+}
+
+uint64_t expiry_take_due(struct expiry *e, uint64_t now_ms)
+{
+    const uint64_t id = expiry_first_due(e, now_ms);
+
+    if (id != 0) expiry_remove(e, id);
+    return id;
+}
+
+void expiry_postpone(struct expiry *e, uint64_t id, uint64_t deadline_ms)
+{
+    extend(e, find(e, id), deadline_ms);
 }
 
 uint64_t expiry_count(const struct expiry *e)

@@ -36,6 +36,8 @@ void expiry_stalled(struct expiry *e, uint64_t lost_ms); /* every deadline moves
 /* Takes out and returns the session whose deadline, now or earlier, is the first; 0 when
  * none is due. Ties in the order of ids. */
 uint64_t expiry_take_due(struct expiry *e, uint64_t now_ms);
+uint64_t expiry_first_due(struct expiry *e, uint64_t now_ms); /* the same, but it stays */
+void expiry_postpone(struct expiry *e, uint64_t id, uint64_t deadline_ms); /* a known one */
 uint64_t expiry_count(const struct expiry *e);
 
 #endif

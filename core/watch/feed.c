@@ -539,6 +539,22 @@ static void slot_end(struct feed *f, bool kept, uint64_t passed, uint64_t *steps
     }
 }
 
+/* Moves all replays of the first one's user to the end, so that users take turns. */
+static void replays_rotate(struct feed *f)
+{
+    if (list_empty(&f->replays)) return;
+    const struct user_turns *user = LIST_FIRST(&f->replays, struct replay, all)->loader->turns;
+    struct list moved;
+
+    list_init(&moved);
+    LIST_EACH_SAFE(at, after, &f->replays) {
+        if (CONTAINER_OF(at, struct replay, all)->loader->turns != user) continue;
+        list_remove(at);
+        list_push(&moved, at);
+    }
+    list_splice(&f->replays, &moved);
+}
+
 static void replays_turn(struct feed *f)
 {
     size_t visits = 0;
@@ -563,7 +579,7 @@ static void replays_turn(struct feed *f)
 
         slot_end(f, kept, passed, &steps);
     }
-    f->turns++;
+    if (f->turns++ % 2 == 0) replays_rotate(f);
     f->paused_turns = steps / (4 * FEED_REPLAY_STEPS_A_TURN);
 }
 

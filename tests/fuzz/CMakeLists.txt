@@ -33,10 +33,11 @@ file(GLOB sources CONFIGURE_DEPENDS requests/*.c)
 set(stubbed driver_host address_parse address_of_caller)
 if(TIDELOCK_FUZZ_COST)
   set(fuzzer tidelock-fuzz-cost)
+  file(GLOB cost_recipes CONFIGURE_DEPENDS cost/*.lua)
   add_custom_command(
     OUTPUT load.c
-    COMMAND sh ${PROJECT_SOURCE_DIR}/recipes/embed.sh load.c LOAD_RECIPE ${CMAKE_CURRENT_SOURCE_DIR}/cost/load.lua
-    DEPENDS cost/load.lua ${PROJECT_SOURCE_DIR}/recipes/embed.sh VERBATIM)
+    COMMAND sh ${PROJECT_SOURCE_DIR}/recipes/embed.sh load.c COST_RECIPES ${cost_recipes}
+    DEPENDS ${cost_recipes} ${PROJECT_SOURCE_DIR}/recipes/embed.sh VERBATIM)
   file(GLOB cost_sources CONFIGURE_DEPENDS cost/*.c)
   list(FILTER sources EXCLUDE REGEX "/main\\.c$")
   add_executable(${fuzzer} ${cost_sources} load.c)

@@ -62,7 +62,7 @@ static bool node_try(struct resolver *r, struct bytes key, struct buf *skipped)
     return !try_end_due(r);
 }
 
-enum { OVERTAKING_NODES_MAX = 256 }; /* that one tick looks at */
+enum { OVERTAKEN_NODE_FUEL = 50 }; /* to find a node and match its path */
 
 static bool fires_triggers(struct resolver *r, struct bytes path)
 {
@@ -78,7 +78,7 @@ static void overtake(struct resolver *r, struct bytes behind)
     const uint64_t fuel_max = resolver_fuel(r) + TURN_FUEL_MAX / 2;
     struct buf *at = &r->expiry_overtaken, key = { 0 };
 
-    for (int i = 0; i < OVERTAKING_NODES_MAX; i++) {
+    for (;; r->fuel += OVERTAKEN_NODE_FUEL + r->match_steps) {
         const struct bytes from = bytes_cmp(buf_bytes(at), behind) > 0 ? buf_bytes(at) : behind;
 
         if (resolver_fuel(r) >= fuel_max || r->txns.len >= BATCH_BYTES_AIM) break;

@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/resolver/calls/account.h"
 #include "core/machine/resolver/deployment/dependents.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/inside.h"
@@ -30,7 +31,7 @@ static void on_recalled(struct resolver *r)
     list_splice(&r->calls->ripe, &r->calls->ripe_recalling);
     buf_clear(&r->expiry_skipped);
     buf_clear(&r->expiry_hastened);
-    r->calls->cleanups_wait = false;
+    cleanups_add(r, &r->calls->cleanups_recalling);
     endings_resume(r);
     timers_resume(r);
     buf_clear(&r->deployments->recalling);
@@ -161,7 +162,7 @@ void resolver_stop(struct resolver *r)
 {
     lanes_clear(r);
     leases_clear(r);
-    while (!list_empty(&r->calls->cleanups)) call_orphan_drop(r, &r->calls->cleanups);
+    cleanups_clear(r);
     recalls_stop(r);
     buf_clear(&r->expiry_overtaken);
     buf_clear(&r->expiry_hastened);
@@ -169,7 +170,6 @@ void resolver_stop(struct resolver *r)
     r->expiry_retry_ms = r->background.count = 0;
     CHECK(r->calls->count == 0 && r->calls->helds_count == 0 && r->calls->kept_bytes == 0); /* V4 */
     CHECK(r->calls->watch_paths.count == 0 && r->calls->deadlines.count == 0);
-    user_ledger_clear(&r->usage);
     subtree_prefetches_clear(&r->prefetches);
     permissions_forget(&r->permissions);
     legacy_acls_clear(&r->legacy_acls);
@@ -177,6 +177,7 @@ void resolver_stop(struct resolver *r)
     tx_reset(&r->tx);
     bindings_clear(r);
     deployments_clear(r);
+    user_ledger_clear(&r->usage);
     kv_overlay_clear(&r->pending);
     kv_overlay_stop_remembering(&r->pending);
     buf_clear(&r->txns);
@@ -185,7 +186,7 @@ void resolver_stop(struct resolver *r)
     r->unapplied = r->unapplied_own = (struct backlog){ 0 };
     r->fuel = r->work = r->cpu_ms = r->calls_visited = 0;
     r->has_plain_backlog = false;
-    r->started = r->gave_way = r->due_put_off = r->calls->cleanups_wait = false;
+    r->started = r->gave_way = r->due_put_off = false;
 }
 
 void resolver_check(struct resolver *r)
@@ -331,8 +332,10 @@ static int request_resolve(struct resolver *r, const struct asker *asker, const 
 static int run_one_put_off(struct resolver *r, int first)
 {
     static void (*const run[])(struct resolver *) = { held_run_first, call_run_first,
-                                                      lanes_answer_first };
-    const struct list *queues[] = { &r->calls->ripe, &r->calls->ready, &r->calls->unanswered };
+                                                      lanes_answer_first,
+                                                      cleanups_run_first_of_users };
+    const struct list *queues[] = { &r->calls->ripe, &r->calls->ready, &r->calls->unanswered,
+                                    &r->calls->user_cleanups };
     enum { QUEUES = sizeof run / sizeof *run };
 
     for (int i = first; i < first + QUEUES; i++) {
@@ -353,7 +356,9 @@ static void run_put_off(struct resolver *r)
     struct calls *c = r->calls;
     const int first = c->first_queue;
 
-    if (list_empty(&c->ripe) && list_empty(&c->ready) && list_empty(&c->unanswered)) return;
+    if (list_empty(&c->ripe) && list_empty(&c->ready) && list_empty(&c->unanswered) &&
+        list_empty(&c->user_cleanups))
+        return;
     for (int i = 0; i < ROUND_RUNS_MAX && resolver_room(r); i++) {
         c->first_queue = run_one_put_off(r, first) + 1;
         if (c->first_queue == 0) return;
@@ -437,7 +442,12 @@ bool resolver_prefetch_subtree(struct resolver *r)
 
     r->gave_way = false;
     if (!resolver_awaits_apply(r)) cleanups_run(r); /* before their clients' later requests */
-    if (again) list_splice(&r->calls->ready, &r->calls->resting);
+    while (again && !list_empty(&r->calls->resting)) {
+        struct parked_call *c = LIST_FIRST(&r->calls->resting, struct parked_call, by_ready);
+
+        list_remove(&c->by_ready);
+        ready_push(r, c);
+    }
     return again;
 }
 
@@ -466,10 +476,15 @@ static void run_unless_paused(struct resolver *r, enum unpaced_kind kind,
     pacing_charge(r, &work, 0);
 }
 
-static void end_sessions(struct resolver *r)
+static void expire_sessions(struct resolver *r)
 {
     renewals_tick(r);
     run_unless_paused(r, UNPACED_SESSION_ENDS, leases_expire_due);
+}
+
+static void end_sessions(struct resolver *r)
+{
+    run_unless_paused(r, UNPACED_SESSION_ENDS, endings_go_on);
 }
 
 static void expire_nodes(struct resolver *r)
@@ -497,13 +512,13 @@ static void run_due(struct resolver *r, void (*run)(struct resolver *), uint32_t
 }
 
 /* All that ends or begins by itself. One kind alone may use up a turn, again and again: a giant's
- * end, say, while a lock waits for a node that expires. So each has its turn to be the first. */
+ * end, say, while a lock waits for a node that expires. So the kind after it goes first next time. */
 void resolver_tick(struct resolver *r, struct resolver_time time)
 {
     static const struct {
         void (*run)(struct resolver *);
         bool can_be_suspended; /* as a whole */
-    } kinds[] = { { end_sessions, false }, { expire_nodes, true },
+    } kinds[] = { { expire_sessions, false }, { end_sessions, false }, { expire_nodes, true },
                   { migrate, true },     { timers_run_due, true },
                   { calls_time_out, false },    { helds_time_out, false },
                   { run_put_off, false } };
@@ -518,17 +533,18 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
     r->due_put_off = false;
     cleanups_run(r);
     background_tick(r);
-    for (unsigned i = 0; i < KINDS; i++) {
-        const unsigned kind = (r->ticks + i) % KINDS;
+    for (unsigned i = 0, first = r->first_kind; i < KINDS; i++) {
+        const unsigned kind = (first + i) % KINDS;
 
+        if (resolver_room(r)) r->first_kind = kind + 1;
         if (!suspended || !kinds[kind].can_be_suspended)
             run_due(r, kinds[kind].run, &r->tries_of[kind]);
     }
+    if (resolver_room(r)) r->first_kind = 0;
     if (!suspended) run_due(r, acl_upgrade_run, &r->tries_of[KINDS]);
     run_put_off(r); /* what they have woken */
     /* A tick with triggers can be long, so clients keep the time until the next regular one. */
     r->has_plain_backlog = !resolver_room(r) && r->runs == runs;
-    r->ticks++;
     r->is_ticking = false;
 }
 
@@ -598,7 +614,9 @@ static bool is_behind(const struct resolver *r)
                           !list_empty(&r->sessions->endings) || !r->sessions->renewals.loaded ||
                           r->sessions->renewals.to_mark.len > 0 || r->deployments->behind ||
                           timers_are_due_soon(r) || r->mirrors->recalling != 0 ||
-                          !list_empty(&r->calls->cleanups) || !list_empty(&r->calls->unanswered) ||
+                          !list_empty(&r->calls->cleanups) || !list_empty(&r->calls->user_cleanups) ||
+                          !list_empty(&r->calls->cleanups_recalling) ||
+                          !list_empty(&r->calls->unanswered) ||
                           !list_empty(&r->calls->ripe) || !list_empty(&r->calls->ripe_paused) ||
                           (r->acl_upgrade->phase != ACL_UPGRADE_IDLE && !r->full));
 }

@@ -156,13 +156,13 @@ void wait_probe_rewind(struct resolver *r)
     resolver_stop(r);
     resolver_set_access(r, ACCESS_OPEN);
     r->runs = r->sessions->expiries = 0;
-    r->ticks = r->due_tries = 0;
+    r->first_kind = 0;
+    memset(r->tries_of, 0, sizeof r->tries_of);
 }
 
 struct saved_counters {
     uint64_t expires_first, clock_told_ms, runs;
     int64_t wall_ms, time_ms;
-    unsigned ticks;
 };
 
 static bool has_only_waiting_calls(const struct resolver *r)
@@ -174,9 +174,8 @@ static bool has_only_waiting_calls(const struct resolver *r)
 
 bool wait_probe_save(struct resolver *r, struct buf *out)
 {
-    const struct saved_counters counters = {
-        r->tally.expires_first, r->clock_told_ms, r->runs, r->wall_ms, r->time_ms, r->ticks
-    };
+    const struct saved_counters counters = { r->tally.expires_first, r->clock_told_ms,
+                                             r->runs, r->wall_ms, r->time_ms };
 
     if (!has_only_waiting_calls(r)) return false;
     buf_clear(out);
@@ -211,7 +210,6 @@ void wait_probe_restore(struct resolver *r, struct bytes saved)
     r->runs = counters.runs;
     r->wall_ms = counters.wall_ms;
     r->time_ms = counters.time_ms;
-    r->ticks = counters.ticks;
     while (reader_left(&calls) > 0) {
         struct parked_call copy;
 

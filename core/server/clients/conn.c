@@ -18,7 +18,7 @@ static void on_closed(uv_handle_t *handle)
     if (c->service->sweep_next == &c->member) c->service->sweep_next = c->member.next;
     list_remove(&c->member);
     list_remove(&c->wake);
-    list_remove(&c->opening);
+    open_queue_withdraw(&c->service->opens, &c->opening);
     c->service->conns_count--;
     counters.sent_bytes += c->out.written - c->sent_counted;
     c->service->in_bytes -= c->in_counted;
@@ -37,7 +37,7 @@ void conn_close(struct conn *c)
     c->closing = true;
     c->protocol_listener->clients -= c->greeted;
     c->protocol_listener->jobs -= c->jobs;
-    list_remove(&c->opening);
+    open_queue_withdraw(&c->service->opens, &c->opening);
     c->service->in_bytes -= c->in_counted;
     c->in_counted = 0;
     c->service->on_conn_close(c);

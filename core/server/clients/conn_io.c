@@ -308,7 +308,7 @@ void conn_accept(struct entrance *e)
     c->opened_ms = c->moved_ms = uv_now(s->loop);
     list_init(&c->member);
     list_init(&c->wake);
-    list_init(&c->opening);
+    list_init(&c->opening.link);
     list_init(&c->queued);
     list_init(&c->started);
     list_init(&c->confirmed);

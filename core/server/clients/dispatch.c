@@ -231,8 +231,12 @@ static void confirmed_end(struct job *j)
 /* True: not now, but in a later turn. */
 static bool is_put_off(struct job *j)
 {
-    if (j->kind == JOB_OPENS)
-        return !open_queue_admit(&j->conn->service->opens, &j->conn->opening);
+    struct user_load *user = j->conn->load.user;
+
+    if (j->kind == JOB_OPENS) {
+        return !open_queue_admit(&j->conn->service->opens, &j->conn->opening,
+                                 user == NULL ? NULL : &user->opens);
+    }
     return !j->express &&
            (conn_is_tired(j->conn, j->class == JOB_LOCAL) || !load_may_answer(j));
 }

@@ -18,21 +18,31 @@ static bool has_room(const struct open_queue *q)
     return q->started < (yields ? OPENS_DURING_ATTACHES : OPENS_PER_ITERATION);
 }
 
-bool open_queue_admit(struct open_queue *q, struct list *waiter)
+bool open_queue_admit(struct open_queue *q, struct open_waiter *waiter,
+                      struct user_turns *turns)
 {
     if (has_room(q) && (list_empty(&q->waiting) || waiter == q->released)) {
         q->started++;
         return true;
     }
-    if (list_empty(waiter)) list_push(&q->waiting, waiter);
+    if (!list_empty(&waiter->link)) return false;
+    waiter->turns = turns;
+    user_turns_push(turns, &q->waiting, &waiter->link);
     return false;
 }
 
-struct list *open_queue_release(struct open_queue *q)
+void open_queue_withdraw(struct open_queue *q, struct open_waiter *waiter)
 {
-    struct list *first = has_room(q) && !list_empty(&q->waiting) ? q->waiting.next : NULL;
+    user_turns_remove(waiter->turns, &q->waiting, &waiter->link);
+}
 
-    if (first != NULL) list_remove(first);
+struct open_waiter *open_queue_release(struct open_queue *q)
+{
+    struct open_waiter *first = has_room(q) && !list_empty(&q->waiting)
+                                    ? LIST_FIRST(&q->waiting, struct open_waiter, link)
+                                    : NULL;
+
+    if (first != NULL) open_queue_withdraw(q, first);
     q->released = first;
     return first;
 }

@@ -104,7 +104,7 @@ static void wakes_resume(struct service *s)
 
 static void opens_resume(struct service *s)
 {
-    struct list *waiter;
+    struct open_waiter *waiter;
 
     while ((waiter = open_queue_release(&s->opens)) != NULL)
         conn_resume(CONTAINER_OF(waiter, struct conn, opening));

@@ -161,11 +161,12 @@ struct user_load {
      * only the leader knows which of them wait. */
     struct user_usage usage;
     struct share turn; /* its work in the current loop iteration */
+    bool flush_mark;   /* struct out */
     struct event_pool events;
-    struct user_turns pages; /* of its snapshots */
-    uint64_t input_bytes;    /* received, and not yet taken as messages */
-    uint64_t rate_credit;    /* in thousandths of a request */
-    uint64_t rate_ms;        /* when the credit was last raised */
+    struct user_turns pages, opens; /* of its snapshots, and its new sessions */
+    uint64_t input_bytes;           /* received, and not yet taken as messages */
+    uint64_t rate_credit;           /* in thousandths of a request */
+    uint64_t rate_ms;               /* when the credit was last raised */
     struct list paused[PAUSES];
     struct list member; /* of user_loads.pausing */
 };
@@ -230,11 +231,11 @@ struct conn {
     struct service *service;
     const struct client_protocol *wire;
     struct protocol_listener *protocol_listener;
-    void *all;           /* as in its protocol_listener */
-    struct list member;  /* of service->conns */
-    struct list wake;    /* of service->wakes: it may be able to continue */
-    struct list opening; /* of service->opens */
-    union {              /* a TCP connection or a Unix socket's */
+    void *all;                  /* as in its protocol_listener */
+    struct list member;         /* of service->conns */
+    struct list wake;           /* of service->wakes: it may be able to continue */
+    struct open_waiter opening; /* of service->opens */
+    union {                     /* a TCP connection or a Unix socket's */
         uv_stream_t stream;
         uv_tcp_t tcp;
         uv_pipe_t pipe;

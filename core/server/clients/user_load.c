@@ -45,6 +45,7 @@ struct user_load *user_load_of(struct service *s, struct bytes name)
     if (u->member.next != NULL) return u;
     list_init(&u->member);
     list_init(&u->pages.backlog);
+    list_init(&u->opens.backlog);
     for (int i = 0; i < PAUSES; i++) list_init(&u->paused[i]);
     u->rate_credit = s->user_shares.max[SHARE_RATE] * BURST_MS;
     return u;
@@ -95,6 +96,7 @@ void load_assign(struct conn *c, struct user_load *user)
     for (int i = 0; c->load.paused != NULL && i < PAUSES; i++) unpause(&c->load.paused[i]);
     free(c->load.paused);
     c->load = (struct conn_load){ .user = user };
+    c->out.user_mark = user == NULL ? NULL : &user->flush_mark;
     load_update(c);
 }
 

@@ -247,6 +247,25 @@ static struct out *out_at(struct list *link, size_t offset)
     return (struct out *) (void *) ((char *) link - offset);
 }
 
+/* Moves the oldest out of each user to the front. Those that were furthest back come first. */
+static void users_first(struct list *large, size_t offset)
+{
+    size_t users = 0;
+
+    LIST_EACH_SAFE(link, after, large)
+    {
+        bool *mark = out_at(link, offset)->user_mark;
+
+        if (mark == NULL || *mark) continue;
+        *mark = true;
+        users++;
+        list_remove(link);
+        list_push(large->next, link);
+    }
+    for (struct list *link = large->next; users-- > 0; link = link->next)
+        *out_at(link, offset)->user_mark = false;
+}
+
 /* Small outputs go first, so that a renewal never waits behind gigabytes for other connections.
  * Large ones have half a budget of their own, so that they do not starve. `offset`: of the link of `all` in an out. */
 static void flush_list(struct list *all, size_t offset, struct time_budget *budget,
@@ -269,6 +288,7 @@ static void flush_list(struct list *all, size_t offset, struct time_budget *budg
             break;
         }
     }
+    users_first(&large, offset);
     while (!list_empty(&large) && time_budget_take(&of_large))
         flush_within(out_at(large.next, offset), &of_large, each);
     list_splice(&large, all);

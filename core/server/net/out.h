@@ -43,6 +43,7 @@ struct out {
     uv_write_t *request;      /* NULL until the kernel first takes only part of a flush */
     struct out_shared *shared; /* what belongs into `pending`, newest first */
     size_t shared_bytes;
+    bool *user_mark; /* one flag for all outs of a user, which only a flush uses; may be NULL */
 };
 
 void out_init(struct out *o, uv_stream_t *stream, struct list *dirties);
@@ -86,7 +87,7 @@ static inline bool out_is_dirty(const struct out *o)
 }
 /* Moves a dirty out to `deferred`. An out that waits there already keeps its position. */
 void out_defer(struct out *o, struct list *deferred);
-/* Like out_flush_all(), small outputs first, until the budget is exhausted. */
+/* Like out_flush_all(), small outputs first and then one of each user, until the budget is exhausted. */
 void out_flush_dirty(struct list *dirties, struct time_budget *budget,
                      void (*each)(struct out *o, int code));
 void out_flush_deferred(struct list *deferred, struct time_budget *budget,

@@ -274,20 +274,6 @@ static void defaults(struct config *c)
         .cluster = "tidelock",
         .tree_nodes_max = 50000000,
         .tree_bytes_max = UINT64_C(16) << 30,
-        .user_max = {
-            [SHARE_CONNECTIONS] = USER_CONNECTIONS_MAX,
-            [SHARE_SESSIONS] = USER_SESSIONS_MAX,
-            [SHARE_WATCHES] = USER_WATCHES_MAX,
-            [SHARE_WAITING_CALLS] = USER_WAITING_CALLS_MAX,
-            [SHARE_WAITING_BYTES] = USER_WAITING_BYTES_MAX,
-            [SHARE_RESULT_BYTES] = USER_RESULT_BYTES_MAX,
-            [SHARE_REQUESTS] = USER_REQUESTS_MAX,
-            [SHARE_REQUEST_BYTES] = USER_REQUEST_BYTES_MAX,
-            [SHARE_OUTPUT_BYTES] = USER_OUTPUT_BYTES_MAX,
-            [SHARE_BINDINGS] = USER_BINDINGS_MAX,
-            [SHARE_RATE] = USER_REQUESTS_PER_SECOND,
-            [SHARE_WORK] = USER_WORK_PERCENT,
-        },
         .log_segment_bytes = 64u << 20,
         .log_keep_bytes = 128u << 20,
         .cache_bytes = 64u << 20,
@@ -305,6 +291,7 @@ static void defaults(struct config *c)
         .admin = { "127.0.0.1", ADDRESS_ADMIN_PORT },
         .client_mode = 0660,
     };
+    memcpy(c->user_max, SHARE_DEFAULTS, sizeof c->user_max);
 }
 
 static void dev_defaults(struct config *c)

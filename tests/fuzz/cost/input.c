@@ -7,6 +7,7 @@
 #include "core/machine/script.h"
 #include "core/tree/node.h"
 #include "tests/fuzz/cost/counters.h"
+#include "tests/fuzz/cost/neighbour.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/shape.h"
 #include "tests/fuzz/cost/steps.h"
@@ -25,6 +26,7 @@ enum {
 bool input_prints_steps;
 
 static struct rng rng;
+static bool has_user_limits;
 
 /* Each step has its own decisions, so that one that ends early does not change the others. */
 static void begin_choices(void)
@@ -97,17 +99,20 @@ static void start(void)
 {
     const uint32_t servers = one_in(6) ? 3 : 1;
 
+    has_user_limits = !one_in(3);
     oracles_set_activity("start", "");
     recipes_focus(choose(256));
     shape_choose();
     cluster_start(&(struct cluster_options){ .servers = servers,
                                              .access = ACCESS_CLOSED,
                                              .level_newest = LEVEL_NEWEST,
+                                             .default_shares = has_user_limits,
                                              .observer = &ORACLES });
     traffic_start(servers);
     traffic_allow(STEP_WORK);
     msgpack_prepare(&clients[CLIENT_ADMIN], LEVEL_NEWEST, true);
     steps_prepare();
+    neighbour_prepare();
 }
 
 void input_run(uint64_t seed)
@@ -131,6 +136,7 @@ void input_run(uint64_t seed)
 
         take_step(choose_step(), family);
     }
+    if (has_user_limits) neighbour_check();
     if (!steps_can_write())
         oracles_report("starved write", "an administrator's write is not applied");
     expire_everything();

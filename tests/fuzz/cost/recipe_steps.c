@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "core/machine/resolver/deployment/recipe_ownership.h"
 #include "core/machine/script.h"
 #include "tests/fuzz/cost/operations.h"
 #include "tests/fuzz/cost/oracles.h"
@@ -23,6 +24,8 @@ struct job { /* the arguments of load.lua */
     const char *op, *kind;
     uint32_t first, count, size;
     bool waits, returns, cancels;
+    uint32_t burns;      /* Lua instructions of a run that does not wait, and of `cancel` */
+    uint32_t timeout_ms; /* of the call */
     const struct job *timer; /* for "later"; by default, one put */
 };
 
@@ -30,13 +33,14 @@ static void pack_job(struct buf *out, const struct job *job)
 {
     const bool is_timer = strcmp(job->op, "later") == 0;
 
-    pack_map(out, 10 + is_timer);
+    pack_map(out, 11 + is_timer);
     pack_cstr(out, "op"), pack_cstr(out, job->op);
     pack_cstr(out, "directory"), pack_str(out, buf_bytes(&shape_family->directory));
     pack_cstr(out, "padding"), pack_str(out, buf_bytes(&shape_family->padding));
     pack_number(out, "first", job->first);
     pack_number(out, "count", job->count);
     pack_number(out, "size", job->size);
+    pack_number(out, "burns", job->burns);
     pack_flag(out, "waits", job->waits);
     pack_flag(out, "returns", job->returns);
     pack_flag(out, "cancels", job->cancels);
@@ -58,7 +62,7 @@ static void send_job(struct client *c, const char *function, const struct job *j
     pack_array(&params, 3);
     pack_cstr(&params, function);
     pack_job(&params, job);
-    send_write(c, METHOD_CALL, &params);
+    send_write_within(c, METHOD_CALL, &params, job->timeout_ms);
 }
 
 void populate_by_recipe(struct client *c)
@@ -104,6 +108,69 @@ void busy_timers(struct client *c)
     send_job(c, "app_load.run",
              &(struct job){
                  .op = "later", .count = shape_amount(200), .size = 50, .timer = &timer });
+    flush(c);
+}
+
+static void slow_calls(struct client *c, const struct job *job)
+{
+    for (uint32_t i = shape_amount(SESSION_CALLS_MAX - 1); i > 0; i--)
+        send_job(c, "app_load.run", job);
+}
+
+static void slow_held_calls(struct client *c, uint32_t burns)
+{
+    const uint64_t gap = ++c->seq;
+
+    slow_calls(c, &(struct job){ .op = "exists", .burns = burns });
+    const uint64_t last = c->seq;
+
+    c->seq = gap - 1;
+    send_job(c, "app_load.run", &(struct job){ .op = "exists" });
+    c->seq = last;
+}
+
+static void slow_waiting_calls(struct client *c, uint32_t burns)
+{
+    slow_calls(c, &(struct job){
+                      .op = "exists", .waits = true, .burns = burns, .timeout_ms = 150 });
+}
+
+static void slow_timers(struct client *c, uint32_t burns)
+{
+    const struct job timer = { .op = "exists", .burns = burns };
+    char name[32];
+
+    for (uint32_t i = shape_amount(OWNER_RECIPES_MAX - 2 * RECIPE_NAMES); i > 0; i--) {
+        snprintf(name, sizeof name, "app_timer%u", i);
+        deploy(c, name, bytes_of(COST_RECIPES->source, COST_RECIPES->len));
+        strcat(name, ".run");
+        send_job(c, name,
+                 &(struct job){ .op = "later", .count = 8, .size = 150, .timer = &timer });
+    }
+}
+
+static void slow_health_timeouts(struct client *c, uint32_t burns)
+{
+    struct job job = { .op = "join", .count = 20 };
+    struct buf source = { 0 };
+
+    buf_printf(&source,
+               "return { on = { { path = '/a/groups/*/members/m', react = '_f' } },"
+               "_f = function(tx) if tx.session == 0 then for _ = 1, %u do end end end }",
+               burns);
+    deploy(c, "app_health", value_keep(&source));
+    for (uint32_t i = shape_amount(100); i > 0; i--, job.first += job.count)
+        send_job(c, "app_load.run", &job);
+}
+
+void slow_backlog(struct client *c)
+{
+    static void (*const routes[])(struct client *,
+                                  uint32_t) = { slow_held_calls, slow_waiting_calls,
+                                                slow_timers, slow_health_timeouts };
+
+    CHOOSE_IN(routes)(c, shape_amount(SCRIPT_FUEL_MAX * 3 / 4));
+    traffic_allow(STEP_WORK * 3 / 4); /* the rest is left for the neighbour to meet */
     flush(c);
 }
 

@@ -3,11 +3,16 @@
 #define TESTS_FUZZ_COST_RECIPE_STEPS_H
 
 #include "tests/fuzz/requests/client.h"
+#include "tests/fuzz/requests/recipes.h"
+
+extern const struct recipe_shipped COST_RECIPES[]; /* load.lua and neighbour.lua */
 
 /* Only recipes create transient and attached nodes. The first member is the transient one. */
 void populate_by_recipe(struct client *c);
 void recipe_calls(struct client *c);
 /* The timers are due together, and each changes a parent many times. */
+void slow_backlog(
+    struct client *c); /* seconds of slow runs, in one of the leader's queues */
 void busy_timers(struct client *c);
 /* The same call on all of the user's connections, which then compete for its turn. */
 void rebuild_everywhere(struct client *c);

@@ -16,7 +16,6 @@
 enum { FILL_BYTES_MAX = 64 << 20, BYSTANDER_MS = 2000 };
 static const int64_t BYSTANDER_WORK = 10 * (int64_t) STEP_WORK;
 
-extern const struct recipe_shipped LOAD_RECIPE[];
 const struct step *steps_current;
 
 /* --- nodes --- */
@@ -314,6 +313,7 @@ const struct step STEPS[] = {
     { "change leader", change_leader, 0, 1 },
     { "repeat result", repeat_result, 0, 1 },
     { "busy timers", busy_timers, 0, 2 },
+    { "slow backlog", slow_backlog, 0, 3 },
     { "rebuild everywhere", rebuild_everywhere, 0, 2 },
     { "wait for long name", wait_for_long_name, 0, 2 },
 };
@@ -341,23 +341,12 @@ bool steps_can_write(void)
 
 void steps_prepare(void)
 {
-    static const char *const rules[] = { "own app_* " SHAPE_ROOT, "admin " SHAPE_ROOT };
-    struct client *c = &clients[CLIENT_ADMIN];
+    struct client *c = &clients[CLIENT_MAIN];
 
-    traffic_begin(c);
-    for (size_t i = 0; i < COUNT_OF(rules); i++) {
-        struct buf params = { 0 };
-
-        pack_array(&params, 2);
-        pack_cstr(&params, "ann");
-        pack_cstr(&params, rules[i]);
-        msgpack_send(c, METHOD_USER_ALLOW, &params);
-        traffic_send(c);
-        traffic_begin(c);
-    }
-    c = &clients[CLIENT_MAIN];
+    allow("ann", "own app_* " SHAPE_ROOT);
+    allow("ann", "admin " SHAPE_ROOT);
     traffic_begin(c);
     put_node(c, BYTES_LIT(SHAPE_ROOT), BYTES_LIT(""));
-    deploy(c, "app_load", bytes_of(LOAD_RECIPE->source, LOAD_RECIPE->len));
+    deploy(c, "app_load", bytes_of(COST_RECIPES->source, COST_RECIPES->len));
     traffic_send(c);
 }

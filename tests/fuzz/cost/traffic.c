@@ -30,7 +30,9 @@ void traffic_start(uint32_t servers)
     for (uint32_t i = 0; i < CLIENTS; i++) {
         clients[i] = (struct client){
             .protocol = i == CLIENT_ZOOKEEPER ? &ZOOKEEPER_GENERATOR : &MSGPACK_GENERATOR,
-            .identity = i == CLIENT_ADMIN ? IDENTITY_ADMIN : IDENTITY_ANN,
+            .identity = i == CLIENT_ADMIN       ? IDENTITY_ADMIN
+                        : i == CLIENT_NEIGHBOUR ? IDENTITY_BOB
+                                                : IDENTITY_ANN,
             .server = i,
         };
     }
@@ -162,12 +164,17 @@ void traffic_begin(struct client *c)
     renew(c);
 }
 
-void traffic_send(struct client *c)
+void traffic_deliver(struct client *c)
 {
     const size_t from = delivered[c - clients];
 
     delivered[c - clients] = c->batch->len;
     deliver(c, bytes_of(c->batch->ptr + from, c->batch->len - from));
+}
+
+void traffic_send(struct client *c)
+{
+    traffic_deliver(c);
     settle();
 }
 

@@ -4,7 +4,15 @@
 
 #include "tests/fuzz/requests/client.h"
 
-enum { CLIENT_ADMIN, CLIENT_MAIN, CLIENT_SECOND, CLIENT_THIRD, CLIENT_ZOOKEEPER, CLIENTS };
+enum {
+    CLIENT_ADMIN,
+    CLIENT_MAIN,
+    CLIENT_SECOND,
+    CLIENT_THIRD,
+    CLIENT_ZOOKEEPER,
+    CLIENT_NEIGHBOUR,
+    CLIENTS
+};
 
 enum { TRAFFIC_DISK_BYTES_MAX = 1500 << 20 }; /* nothing is sent beyond this */
 
@@ -21,7 +29,9 @@ bool traffic_has_room(const struct client *c); /* for another request in this ba
 
 /* Connects if necessary, renews or replaces the session, and starts a new batch. */
 void traffic_begin(struct client *c);
-/* Sends what is new in the batch, and waits until the servers are quiet. */
+/* Sends what is new in the batch. */
+void traffic_deliver(struct client *c);
+/* The same, and waits until the servers are quiet. */
 void traffic_send(struct client *c);
 /* Connects to the next server with the same session, and sends the last batch again. */
 void traffic_resend(struct client *c);

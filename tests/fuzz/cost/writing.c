@@ -42,13 +42,33 @@ void pack_filler(struct buf *out, size_t size)
     buf_fini(&data);
 }
 
-void send_write(struct client *c, enum method method, struct buf *params)
+void send_write_within(struct client *c, enum method method, struct buf *params,
+                       uint64_t timeout_ms)
 {
-    pack_map(params, 3);
+    pack_map(params, 3 + (timeout_ms > 0));
+    if (timeout_ms > 0) pack_number(params, "timeout_ms", timeout_ms);
     pack_number(params, "session", c->session);
     pack_number(params, "seq", ++c->seq);
     pack_number(params, "ack", 0);
     msgpack_send(c, method, params);
+}
+
+void send_write(struct client *c, enum method method, struct buf *params)
+{
+    send_write_within(c, method, params, 0);
+}
+
+void allow(const char *user, const char *rule)
+{
+    struct client *c = &clients[CLIENT_ADMIN];
+    struct buf params = { 0 };
+
+    traffic_begin(c);
+    pack_array(&params, 2);
+    pack_cstr(&params, user);
+    pack_cstr(&params, rule);
+    msgpack_send(c, METHOD_USER_ALLOW, &params);
+    traffic_send(c);
 }
 
 void put_node(struct client *c, struct bytes path, struct bytes data)

@@ -17,6 +17,10 @@ void pack_member(struct buf *out, uint32_t index, uint32_t level);
 void pack_filler(struct buf *out, size_t size);
 /* Appends the session's options to the arguments. */
 void send_write(struct client *c, enum method method, struct buf *params);
+/* The same for a call that times out. 0: never. */
+void send_write_within(struct client *c, enum method method, struct buf *params,
+                       uint64_t timeout_ms);
+void allow(const char *user, const char *rule); /* as the administrator */
 /* Creates the node with its parents, or sets it: one of the two requests fails. */
 void put_node(struct client *c, struct bytes path, struct bytes data);
 void send_ops(struct client *c);

@@ -384,6 +384,8 @@ static void start_server(struct server *n)
     front_wire = &MSGPACK_PROTOCOL;
     front_start(n);
     n->front->config.access = options.access;
+    if (options.default_shares)
+        memcpy(n->front->service.user_shares.max, SHARE_DEFAULTS, sizeof SHARE_DEFAULTS);
     if (options.small_shares) shrink_shares(&n->front->service.user_shares);
     CHECK(service_open(&n->front->service, &ZOOKEEPER_PROTOCOL, NULL, NULL, 0) == 0);
     if (options.observer != NULL) n->front->service.feed.page_nodes = FEED_PAGE_NODES;

@@ -24,9 +24,10 @@ struct cluster_options {
     uint32_t servers;
     enum access_mode access;
     uint32_t
-        level_newest;  /* the newest format level that servers support until a restart */
-    bool small_tree;   /* the tree's size limits are within reach of a few requests */
-    bool small_shares; /* and so are the per-user shares */
+        level_newest;    /* the newest format level that servers support until a restart */
+    bool small_tree;     /* the tree's size limits are within reach of a few requests */
+    bool small_shares;   /* and so are the per-user shares */
+    bool default_shares; /* without either, users have no limits */
     /* With an observer, recipes have their limit on CPU time, snapshots have their real page
      * size, and invariants are checked only when a server stops. */
     const struct cluster_observer *observer;

@@ -149,22 +149,22 @@ static struct node node_at(const char *path)
     return n;
 }
 
-/* With `waits`, the other session needs a step of its own, for its call's `cancel`. */
+/* With `waits`, each session ends in steps, because its call has a slow `cancel`. */
 static void expire_beside_slow_triggers(bool waits)
 {
-    enum { SESSIONS = 20 };
+    enum { SESSIONS = 40 };
     struct request wait = { .kind = REQUEST_CALL,
                             .recipe = BYTES_LIT("pay_a"),
                             .function = BYTES_LIT("f"),
                             .args = BYTES_LIT("\xc0") };
     char path[32];
 
-    begin_with_team(
-        "allow own pay_* /pay\nallow read create /pay",
-        "return { on = { { path = '/pay/*', react = '_f' } },"
-        "f = function(tx) return tx:wait('/pay/never') end, cancel = function() end,"
-        "_f = function(tx, event) if event.kind ~= 'delete' then return end\n"
-        "while tx:fuel() > 500000 do end end }");
+    begin_with_team("allow own pay_* /pay\nallow read create /pay",
+                    "return { on = { { path = '/pay/*', react = '_f' } },"
+                    "f = function(tx) return tx:wait('/pay/never') end, "
+                    "cancel = function(tx) while tx:fuel() > 500000 do end end,"
+                    "_f = function(tx, event) if event.kind ~= 'delete' then return end\n"
+                    "while tx:fuel() > 500000 do end end }");
     const uint64_t web = trial_add_user(&t, BYTES_LIT("web"));
 
     IS(write_node(WANT_SET, ACCESS_USERS "/web", "allow create /other\nallow pay_a /pay"),
@@ -174,7 +174,10 @@ static void expire_beside_slow_triggers(bool waits)
     t.resolver->shares = &shares;
     for (int i = 0; i < SESSIONS; i++) {
         snprintf(path, sizeof path, "/pay/%d", i);
-        trial_vanish(&t, open_with_ephemeral(trial_principal(&t, pay), path));
+        const uint64_t own = open_with_ephemeral(trial_principal(&t, pay), path);
+
+        if (waits) IS(answer(trial_send(&t, own, &wait))->code, 1);
+        trial_vanish(&t, own);
     }
     trial_advance(&t, 1);
     const uint64_t other = open_with_ephemeral(web, "/other/lock");
@@ -182,10 +185,13 @@ static void expire_beside_slow_triggers(bool waits)
     if (waits) IS(answer(trial_send(&t, other, &wait))->code, 1);
     trial_vanish(&t, other);
     t.rounds_max = 1;
-    for (int i = 0; i < 5000 && node_at("/other").children > 0; i++) trial_advance(&t, 1);
+    const uint64_t runs = trial_runs(&t);
+
+    for (int i = 0; i < 5000 && node_at("/other").children > 0; i++) trial_advance(&t, 40);
     IS(node_at("/other").children, 0);
     OK(node_at("/pay").children > SESSIONS / 2);
-    trial_advance(&t, 5000);
+    OK(trial_runs(&t) - runs < SESSIONS / 2);
+    trial_advance(&t, 20000);
     IS(node_at("/pay").children, 0);
     t.resolver->shares = NULL;
     end();

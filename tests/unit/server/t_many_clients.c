@@ -334,13 +334,13 @@ static void a_large_value_is_not_copied_for_each_watcher_before_the_flush(void)
 
 /* --- opens and attaches --- */
 
-static int release_all(struct open_queue *q, const struct list *expected)
+static int release_all(struct open_queue *q, const struct open_waiter *expected)
 {
     int count = 0;
 
-    for (struct list *waiter; (waiter = open_queue_release(q)) != NULL; count++) {
+    for (struct open_waiter *waiter; (waiter = open_queue_release(q)) != NULL; count++) {
         OK(waiter == &expected[count]);
-        OK(open_queue_admit(q, waiter));
+        OK(open_queue_admit(q, waiter, NULL));
     }
     return count;
 }
@@ -348,22 +348,42 @@ static int release_all(struct open_queue *q, const struct list *expected)
 static void opens_yield_to_attaches_and_keep_their_order(void)
 {
     enum { FEW = OPENS_DURING_ATTACHES, MANY = OPENS_PER_ITERATION, OPENS = 2 * MANY };
-    static struct list waiters[OPENS + 1];
+    static struct open_waiter waiters[OPENS + 1];
     struct open_queue q;
 
     open_queue_init(&q);
-    for (int i = 0; i <= OPENS; i++) list_init(&waiters[i]);
+    for (int i = 0; i <= OPENS; i++) list_init(&waiters[i].link);
     open_queue_note_attach(&q);
-    for (int i = 0; i < OPENS; i++) IS(open_queue_admit(&q, &waiters[i]), i < FEW);
+    for (int i = 0; i < OPENS; i++) IS(open_queue_admit(&q, &waiters[i], NULL), i < FEW);
     open_queue_next_iteration(&q);
-    OK(!open_queue_admit(&q, &waiters[OPENS])); /* there is room, but others came first */
-    OK(!open_queue_admit(&q, &waiters[FEW]));   /* a retry keeps its position */
+    OK(!open_queue_admit(&q, &waiters[OPENS],
+                         NULL)); /* there is room, but others came first */
+    OK(!open_queue_admit(&q, &waiters[FEW], NULL)); /* a retry keeps its position */
     IS(release_all(&q, waiters + FEW), FEW);
     open_queue_next_iteration(&q);
     IS(release_all(&q, waiters + 2 * FEW), MANY);
     open_queue_next_iteration(&q);
     IS(release_all(&q, waiters + 2 * FEW + MANY), MANY - 2 * FEW + 1);
     OK(list_empty(&q.waiting));
+}
+
+static void users_take_turns_at_opens(void)
+{
+    enum { OPENS = 2 * OPENS_PER_ITERATION };
+    static struct open_waiter waiters[OPENS + 1];
+    struct user_turns busy = { 0 };
+    struct open_queue q;
+
+    open_queue_init(&q);
+    list_init(&busy.backlog);
+    for (int i = 0; i <= OPENS; i++) {
+        list_init(&waiters[i].link);
+        (void) open_queue_admit(&q, &waiters[i], i < OPENS ? &busy : NULL);
+    }
+    open_queue_next_iteration(&q);
+    open_queue_withdraw(&q, &waiters[OPENS_PER_ITERATION]);
+    OK(open_queue_release(&q) == &waiters[OPENS]);
+    OK(open_queue_release(&q) == &waiters[OPENS_PER_ITERATION + 1]);
 }
 
 /* --- addresses --- */
@@ -440,6 +460,7 @@ int main(void)
     TEST(an_idle_connection_keeps_no_output_buffer);
     TEST(shared_bytes_are_sent_in_their_place_unless_truncated);
     TEST(a_large_value_is_not_copied_for_each_watcher_before_the_flush);
+    TEST(users_take_turns_at_opens);
     TEST(opens_yield_to_attaches_and_keep_their_order);
     TEST(the_address_table_agrees_with_a_scan_of_all_connections);
     return tap_done();

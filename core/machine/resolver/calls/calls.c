@@ -492,28 +492,12 @@ enum cancel_outcome call_orphan_cancel(struct resolver *r, struct list *orphans,
 static void cleanup_defer(struct resolver *r, const struct parked_call *c)
 {
     struct parked_call *copy = call_new(&c->asker, c->request);
+    struct list one;
 
+    list_init(&one);
     copy->usage = c->usage;
-    call_orphan(r, copy, &r->calls->cleanups);
-    r->calls->cleanups_wait = false; /* cleanups_run() finds out */
-}
-
-/* These never give way: the client has its error, and a retry of the call could overtake them. */
-void cleanups_run(struct resolver *r)
-{
-    struct list waiting;
-
-    if (list_empty(&r->calls->cleanups) || r->calls->cleanups_wait) return;
-    list_init(&waiting);
-    while (!list_empty(&r->calls->cleanups) && resolver_room(r)) {
-        struct list *first = r->calls->cleanups.next;
-
-        if (call_orphan_cancel(r, &r->calls->cleanups, false) == CANCEL_DONE) continue;
-        list_remove(first);
-        list_push(&waiting, first);
-    }
-    r->calls->cleanups_wait = list_empty(&r->calls->cleanups) && !list_empty(&waiting);
-    list_splice(&r->calls->cleanups, &waiting);
+    call_orphan(r, copy, &one);
+    cleanups_add(r, &one);
 }
 
 static int run_once(struct resolver *r, struct parked_call *c, const struct request *q, bool *good)

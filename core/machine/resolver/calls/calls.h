@@ -84,11 +84,10 @@ struct calls {
     struct list ripe_paused;    /* ripe held requests that wait for the next turn */
     struct list ripe_recalling; /* ripe held requests that were put off for a recall */
     struct list helds;          /* all, the oldest first */
-    struct list
-        cleanups; /* failed calls whose `cancel` waits for a recall or a batch, by `by_lane` */
+    /* Failed calls whose `cancel` is still to run, by `by_lane`: cleanups.c. */
+    struct list cleanups, user_cleanups, cleanups_recalling;
     int first_queue; /* of the next run_put_off() */
-    bool cleanups_wait;
-    bool runs_held; /* the current request was held, so it cannot be put off */
+    bool runs_held;  /* the current request was held, so it cannot be put off */
     struct list
         unanswered; /* of struct also: their session has ended, and the batch was full */
     struct parked_call **woken;
@@ -150,7 +149,12 @@ enum cancel_outcome {
 /* Runs the `cancel` of the first orphan, and drops that orphan if the outcome is CANCEL_DONE. */
 enum cancel_outcome call_orphan_cancel(struct resolver *r, struct list *orphans,
                                        bool may_give_way);
-void cleanups_run(struct resolver *r);
+
+/* cleanups.c */
+void cleanups_add(struct resolver *r, struct list *orphans); /* takes all of them */
+void cleanups_run(struct resolver *r);                       /* those without a user */
+void cleanups_run_first_of_users(struct resolver *r);
+void cleanups_clear(struct resolver *r);
 
 /* watches.c */
 void watches_set(struct resolver *r, struct parked_call *c, struct bytes paths,

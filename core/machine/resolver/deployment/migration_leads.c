@@ -5,6 +5,7 @@
 #include "core/base/hash.h"
 #include "core/machine/migration_state.h"
 #include "core/machine/resolver/deployment/deployments.h"
+#include "core/machine/resolver/txn/shares.h"
 #include "core/tree/path.h"
 
 enum { CHILD_FUEL = 100, BYTES_PER_FUEL = 64 };
@@ -23,10 +24,12 @@ static void add_if_lead(struct resolver *r, struct bytes name)
     r->fuel += s.at.len / BYTES_PER_FUEL;
     if (!bytes_equal(s.lead, name)) return;
     struct lead *lead = mem_zalloc(sizeof *lead);
+    struct user_usage *owner = owner_usage(r, name);
 
     buf_put_bytes_raw(&lead->name, name);
     if (all->by_name.count == 0) list_init(&all->by_turn);
-    list_push(&all->by_turn, &lead->by_turn);
+    lead->turns = owner == NULL ? NULL : &owner->migrations;
+    user_turns_push(lead->turns, &all->by_turn, &lead->by_turn);
     table_add(&all->by_name, &lead->by_name, hash);
 }
 
@@ -62,14 +65,14 @@ struct lead *leads_next(struct leads *all)
 {
     struct lead *lead = LIST_FIRST(&all->by_turn, struct lead, by_turn);
 
-    list_remove(&lead->by_turn);
-    list_push(&all->by_turn, &lead->by_turn);
+    user_turns_remove(lead->turns, &all->by_turn, &lead->by_turn);
+    user_turns_push(lead->turns, &all->by_turn, &lead->by_turn);
     return lead;
 }
 
 void leads_remove(struct leads *all, struct lead *lead)
 {
-    list_remove(&lead->by_turn);
+    user_turns_remove(lead->turns, &all->by_turn, &lead->by_turn);
     table_remove(&all->by_name, &lead->by_name);
     buf_fini(&lead->name);
     buf_fini(&lead->steps.zxids);

@@ -15,6 +15,7 @@ struct resolver;
 struct lead {
     struct table_link by_name;
     struct list by_turn;
+    struct user_turns *turns; /* of its owner; may be NULL */
     struct buf name;
     struct undo_steps steps;
 };
@@ -31,7 +32,7 @@ struct leads {
 bool leads_load_some(struct resolver *r);
 /* Call after `ops` have been committed. */
 void leads_follow(struct resolver *r, struct bytes ops);
-/* Returns each lead in turn, without end. There must be one. */
+/* Returns the leads of each owner in turn, without end. There must be one. */
 struct lead *leads_next(struct leads *all);
 void leads_remove(struct leads *all, struct lead *lead);
 void leads_fini(struct leads *all);

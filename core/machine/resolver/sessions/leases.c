@@ -21,6 +21,8 @@ enum {
     CANCELS_FUEL_MAX = SCRIPT_FUEL_MAX, /* of a session, before its held locks are released */
     CANCEL_FUEL = 500,                  /* for each, beside its function */
     SESSION_NAME_BYTES = 24,
+    OVERDUE_MS = 250,
+    POSTPONED_MAX = 4096, /* in one tick; each takes about a microsecond */
 };
 
 #define AFTER_RECALL UINT64_MAX /* for ending.from_ms */
@@ -263,7 +265,7 @@ static int end_at_once(struct resolver *r, struct ending *e)
 
 /* `cancel` functions may need many turns, and may look for the call's ephemeral nodes. So the first
  * transaction only marks the session as over, and endings_go_on() does the rest. */
-static int end_in_steps(struct resolver *r, struct ending *e)
+static int end_after_cancels(struct resolver *r, struct ending *e)
 {
     spend_on_drops(r, e->asker.session);
     lane_end(r, e->asker.session, &e->orphans);
@@ -283,29 +285,10 @@ static int end_before_nodes(struct resolver *r, struct ending *e, uint64_t from_
     return ERR_PENDING;
 }
 
-/* Only the work of triggers counts. Beyond the allowance, the nodes wait for their user's turn. */
-static int expire_within_share(struct resolver *r, struct ending *e)
-{
-    struct user_allowance *allowance = &e->usage->expiry_allowance;
-    const uint64_t fuel = resolver_fuel(r), runs = r->runs;
-
-    if (!pacing_has_allowance(r, allowance)) return end_in_steps(r, e);
-    const int code = end_at_once(r, e);
-
-    if (r->runs > runs) allowance->fuel += resolver_fuel(r) - fuel;
-    return code;
-}
-
-static int end_first(struct resolver *r, struct ending *e)
-{
-    if (lane_has_cancels(r, e->asker.session)) return end_in_steps(r, e);
-    return e->expired && e->usage != NULL ? expire_within_share(r, e) : end_at_once(r, e);
-}
-
 static void end_begin(struct resolver *r, const struct asker *a, bool expired)
 {
     struct ending *e = ending_new(r, a, expired);
-    int code = end_first(r, e);
+    int code = lane_has_cancels(r, a->session) ? end_after_cancels(r, e) : end_at_once(r, e);
 
     if (is_put_off(r)) {
         ending_free(r, e);
@@ -457,7 +440,7 @@ static bool ending_step(struct resolver *r, struct ending *e)
     return true;
 }
 
-static void endings_go_on(struct resolver *r)
+void endings_go_on(struct resolver *r)
 {
     char name[SESSION_NAME_BYTES];
     struct ending *e;
@@ -535,14 +518,32 @@ static void lease_expire(struct resolver *r, const struct asker *a)
     *expiry_mark(r->sessions->expiry, s.id) = LEASE_MARKED;
 }
 
-/* Those that are due first: each is in the log as over before the next giant goes on. */
+/* Sessions are due in one order for all users. So when a tick has no more room, the overdue sessions
+ * of users who have had their allowance go behind the others that are due. */
+static void postpone_overdue(struct resolver *r)
+{
+    if (r->now_ms < OVERDUE_MS) return;
+    for (int i = 0; i < POSTPONED_MAX; i++) {
+        const uint64_t id = expiry_first_due(r->sessions->expiry, r->now_ms - OVERDUE_MS);
+        struct user_usage *u = id == 0 ? NULL : session_usage(r, id);
+
+        if (u == NULL || pacing_has_allowance(r, &u->expiry_allowance)) return;
+        expiry_postpone(r->sessions->expiry, id, r->now_ms);
+    }
+}
+
 void leases_expire_due(struct resolver *r)
 {
-    while (resolver_room(r) && !resolver_is_suspended(r)) {
+    if (resolver_is_suspended(r)) return;
+    while (resolver_room(r)) {
         const struct asker a = { .session = expiry_take_due(r->sessions->expiry, r->now_ms) };
 
-        if (a.session == 0) break;
+        if (a.session == 0) return;
+        struct user_usage *u = session_usage(r, a.session);
+        const uint64_t fuel = resolver_fuel(r);
+
         lease_expire(r, &a);
+        if (u != NULL) pacing_spend_allowance(r, &u->expiry_allowance, resolver_fuel(r) - fuel);
     }
-    endings_go_on(r);
+    postpone_overdue(r);
 }

@@ -38,6 +38,7 @@ void lease_close(struct resolver *r, const struct asker *a);
 void lease_ending_found(struct resolver *r, uint64_t id); /* by a new leader */
 void leases_clear(struct resolver *r);
 void leases_expire_due(struct resolver *r);
+void endings_go_on(struct resolver *r);
 void endings_resume(struct resolver *r); /* those that wait for a recall */
 
 /* session_renewals.c */

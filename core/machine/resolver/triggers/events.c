@@ -102,6 +102,7 @@ int event_run(struct events *e, struct tx *t, const struct binding *b,
     struct guarded_work work = { .stage = "trigger",
                          .recipe = b->recipe,
                          .operation = b->b.function,
+                         .content = bytes_str(event->payer == NULL ? "" : event->payer),
                          .path = event->path };
 
     if (q == NULL || q->current != NULL) return run_function(e, t, b, event);

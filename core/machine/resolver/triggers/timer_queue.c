@@ -8,11 +8,12 @@
 #include "core/base/errors.h"
 #include "core/machine/later.h"
 #include "core/machine/later_share.h"
+#include "core/machine/resolver/background.h"
 #include "core/machine/resolver/triggers/triggers.h"
 #include "core/machine/resolver/txn/pacing.h"
 #include "core/tree/path.h"
 
-enum { RETRY_MS_MIN = 1000, RETRY_MS_MAX = 300000, MOVE_FUEL = 300 };
+enum { RETRY_MS_MIN = 1000, RETRY_MS_MAX = 300000, ENTRY_FUEL = 300 };
 
 /* The next timer of a directory. `later` borrows from `path` and `data`. */
 struct queued_timer {
@@ -93,45 +94,67 @@ static void entry_delete(struct resolver *r, const struct queued_timer *e)
     later_share_release(&r->tx, e->later.payer, buf_bytes(&e->path));
 }
 
-/* The node is deleted first, so that a recipe at its limit can replace the timer. */
-static void entry_run(struct resolver *r, struct timer *t, struct queued_timer *e)
+/* A stall or crash in a shared queue is blamed on the timers of one user. */
+static int entry_call(struct resolver *r, struct timer *t, const struct queued_timer *e)
 {
     const struct script_event event = { .cause = SCRIPT_LATER,
                                         .due_ms = e->later.due_ms,
                                         .data = e->later.args,
                                         .payer = e->payer == NULL ? NULL : e->payer->name };
+    struct guarded_work work = background_work("user_timer", e->later.payer);
 
-    timer_begin(r, t);
-    entry_delete(r, e);
-    e->later.code = timer_call(r, t, &event, NULL);
-    if (e->later.code == ERR_PENDING) return;
-    if (e->later.code != 0) entry_delete(r, e);
-    timer_commit(r, t,
-                 e->later.code == 0 ||
-                     store_retry(r, t, e, retry_delay_ms(++e->later.failures)));
+    if (e->payer == NULL) return timer_call(r, t, &event, NULL);
+    if (!quarantine_enter(r->quarantine, &work)) {
+        (void) try_end_due(r);
+        return timer_reject(r, t, ERR_QUARANTINED, QUARANTINE_WHY);
+    }
+    const int code = timer_call(r, t, &event, NULL);
+
+    quarantine_leave(r->quarantine, &work);
+    return code;
 }
 
-/* True: the timer has moved to the retry directory instead. */
-static bool entry_run_or_move(struct resolver *r, struct timer *t, struct queued_timer *e)
+/* The node is deleted first, so that a recipe at its limit can replace the timer. False: it stays. */
+static bool entry_run(struct resolver *r, struct timer *t, struct queued_timer *e)
 {
-    struct user_allowance *allowance = &e->payer->timer_allowance;
-    const uint64_t fuel = resolver_fuel(r);
+    timer_begin(r, t);
+    entry_delete(r, e);
+    const int code = entry_call(r, t, e);
 
-    if (pacing_has_allowance(r, allowance)) {
-        entry_run(r, t, e);
-        allowance->fuel += resolver_fuel(r) - fuel;
-        return false;
-    }
+    if (code == ERR_PENDING) return false;
+    if (code != 0) entry_delete(r, e);
+    e->later.code = code;
+    e->later.failures++;
+    const bool is_stored =
+        code == 0 || store_retry(r, t, e, retry_delay_ms(e->later.failures));
+
+    timer_commit(r, t, is_stored);
+    return is_stored;
+}
+
+static bool entry_move(struct resolver *r, struct timer *t, const struct queued_timer *e)
+{
     txn_begin(r, 0, CALL_OPS_MAX);
     entry_delete(r, e);
     const bool is_stored = store_retry(r, t, e, 0);
 
     timer_commit(r, t, is_stored);
-    r->fuel += MOVE_FUEL;
     return is_stored;
 }
 
-/* True: the timer has only moved, so the step may continue with the next one. */
+static bool entry_run_or_move(struct resolver *r, struct timer *t, struct queued_timer *e)
+{
+    struct user_allowance *allowance = &e->payer->timer_allowance;
+    const uint64_t fuel = resolver_fuel(r);
+    const bool is_gone =
+        pacing_has_allowance(r, allowance) ? entry_run(r, t, e) : entry_move(r, t, e);
+
+    r->fuel += ENTRY_FUEL;
+    pacing_spend_allowance(r, allowance, resolver_fuel(r) - fuel);
+    return is_gone && r->background.code == 0;
+}
+
+/* True: the step continues with the next timer, because this queue serves all users. */
 static bool entry_step(struct resolver *r, struct timer *t, struct queued_timer *e)
 {
     if (recipe_was_removed(r, t, &e->later)) {
@@ -144,7 +167,7 @@ static bool entry_step(struct resolver *r, struct timer *t, struct queued_timer 
     timer_set_failures(r, t, e->later.failures, e->later.code);
     e->payer = user_ledger_entry(&r->usage, e->later.payer);
     if (e->time_ms > r->time_ms) timer_wake_at(r, t, (uint64_t) e->time_ms);
-    else if (e->payer == NULL || t->kind == TIMER_RETRY_QUEUE) entry_run(r, t, e);
+    else if (e->payer == NULL || t->kind == TIMER_RETRY_QUEUE) (void) entry_run(r, t, e);
     else return entry_run_or_move(r, t, e);
     return false;
 }

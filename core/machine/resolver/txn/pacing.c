@@ -1,7 +1,6 @@
 #include "core/machine/resolver/txn/pacing.h"
 #include "core/machine/resolver/txn/shares.h"
 
-#include "core/access/owner.h"
 #include "core/access/user_pace.h"
 
 enum {
@@ -54,22 +53,22 @@ struct paced_work pacing_of_woken(struct resolver *r, struct user_usage *u)
 
 struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe)
 {
-    struct recipe_owner owner;
+    struct user_usage *u = owner_usage(r, recipe);
 
-    if (r->shares == NULL || r->permissions.mode != ACCESS_CLOSED ||
-        !owner_read(&r->pending.view, recipe, &owner))
-        return pacing_of_nobody(r, UNPACED_TIMERS);
-    struct user_usage *u = user_ledger_entry(&r->usage, bytes_str(owner.name));
-
-    return begin(r, u, &u->timer_pace);
+    return u == NULL ? pacing_of_nobody(r, UNPACED_TIMERS) : begin(r, u, &u->timer_pace);
 }
 
-bool pacing_has_allowance(const struct resolver *r, struct user_allowance *a)
+bool pacing_has_allowance(const struct resolver *r, const struct user_allowance *a)
 {
-    const uint64_t window = r->now_ms / ALLOWANCE_WINDOW_MS;
+    return r->now_ms >= a->until_ms || a->fuel < TURN_FUEL_MAX;
+}
 
-    if (a->window != window) *a = (struct user_allowance){ .window = window };
-    return a->fuel < TURN_FUEL_MAX;
+void pacing_spend_allowance(const struct resolver *r, struct user_allowance *a,
+                            uint64_t fuel)
+{
+    if (r->now_ms >= a->until_ms)
+        *a = (struct user_allowance){ r->now_ms + ALLOWANCE_WINDOW_MS, 0 };
+    a->fuel += fuel;
 }
 
 static bool awaits_flush(struct resolver *r, const struct unflushed *added)
@@ -91,9 +90,16 @@ static void count_unflushed(const struct resolver *r, const struct paced_work *w
         added->bytes += r->pending.bytes - w->pending_bytes;
 }
 
+/* A request or woken call must not overtake the `cancel` of its user's failed call. */
+static bool awaits_cleanup(const struct paced_work *w)
+{
+    return w->user != NULL && w->user->cleanups.queued != NULL &&
+           w->pace != &w->user->timer_pace;
+}
+
 bool pacing_pauses(struct resolver *r, const struct paced_work *w)
 {
-    if (awaits_flush(r, w->unflushed)) {
+    if (awaits_flush(r, w->unflushed) || awaits_cleanup(w)) {
         if (r->shares != NULL) r->shares->pausing = true;
         return true;
     }

@@ -27,9 +27,10 @@ struct paced_work pacing_of_woken(struct resolver *r, struct user_usage *u);
 /* The owner of the recipe pays. */
 struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe);
 /* Session expiries and the timers of built-in recipes are ordered by time for all users. False: this
- * user has had a turn's fuel there in the last quarter of a second, and its item must move to a queue
- * in which it delays no other user. The caller adds what an item takes to `a->fuel`. */
-bool pacing_has_allowance(const struct resolver *r, struct user_allowance *a);
+ * user has lately had a turn's fuel there, so its items must make way for those of other users. */
+bool pacing_has_allowance(const struct resolver *r, const struct user_allowance *a);
+void pacing_spend_allowance(const struct resolver *r, struct user_allowance *a,
+                            uint64_t fuel);
 /* True: the work must not begin yet. */
 bool pacing_pauses(struct resolver *r, const struct paced_work *w);
 /* After the work, and before the open batch is taken. */

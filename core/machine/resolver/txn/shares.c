@@ -1,5 +1,6 @@
 #include "core/machine/resolver/txn/shares.h"
 
+#include "core/access/owner.h"
 #include "core/session/session.h"
 
 static bool shares_apply(const struct resolver *r)
@@ -18,6 +19,14 @@ struct user_usage *session_usage(struct resolver *r, uint64_t session)
 {
     if (!shares_apply(r)) return NULL;
     return user_ledger_entry(&r->usage, session_user(&r->pending.view, session));
+}
+
+struct user_usage *owner_usage(struct resolver *r, struct bytes recipe)
+{
+    struct recipe_owner owner;
+
+    if (!shares_apply(r) || !owner_read(&r->pending.view, recipe, &owner)) return NULL;
+    return user_ledger_entry(&r->usage, bytes_str(owner.name));
 }
 
 struct bytes usage_name(const struct user_usage *u)

@@ -124,8 +124,8 @@ struct resolver {
     bool trying;                          /* between try_begin() and try_end() */
     struct io_budget io_budget;           /* of that try */
     bool gave_way; /* some try did since resolver_prefetch_subtree() */
-    uint32_t tries_of
-        [8]; /* for each kind of a tick's work: attempts in a row that were put off */
+    /* For each kind of a tick's work: attempts in a row that were put off. */
+    uint32_t tries_of[9];
     uint32_t due_tries;              /* of the kind that is running */
     bool due_put_off;                /* some work was put off in this tick */
     struct script_result out, spare; /* while event functions run: the call's own result */
@@ -148,7 +148,7 @@ struct resolver {
     struct buf expiry_hastened; /* the last 't' key that was checked for that delay */
 
     uint64_t runs;          /* of scripts */
-    unsigned ticks;         /* which kind of what is due comes first */
+    unsigned first_kind;    /* of the next tick's work */
     uint64_t fuel;          /* what scripts and endings cost in this turn */
     uint32_t calls_visited; /* in this turn, to find the versions that they use */
     uint32_t cpu_ms;        /* of the requests in this turn, as sampled by a coarse clock */

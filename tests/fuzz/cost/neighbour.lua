@@ -1,0 +1,38 @@
+--- Another user's small work, through each of the leader's queues: see neighbour.c.
+-- @module neighbour
+local neighbour <const> = {}
+
+local function mark(tx, name)
+  if not tx:exists("/n/" .. name) then tx:create("/n/" .. name, "") end
+end
+
+function neighbour.wait(tx)
+  if not tx:exists("/n/call") then return tx:wait() end
+  mark(tx, "woken call")
+end
+
+function neighbour.never(tx)
+  return tx:wait("/n/never")
+end
+
+function neighbour.cancel(tx, _, name)
+  if name == "never" then mark(tx, "timeout") end
+end
+
+function neighbour.start(tx)
+  mark(tx, "call")
+  tx:later(100, "_timer")
+  tx:call("registry.join", { path = "/n/group", id = "m", health_timeout = 100 })
+end
+
+function neighbour._timer(tx)
+  mark(tx, "timer")
+end
+
+function neighbour._changed(tx, event)
+  if event.data and event.data:find("^down") then mark(tx, "health timeout") end
+end
+
+neighbour.on = { { path = "/n/group/members/m", react = "_changed" } }
+
+return neighbour
