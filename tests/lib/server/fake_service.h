@@ -67,14 +67,21 @@ void conn_end(struct conn *c)
 {
     buf_put_text(&trace, "end;");
 }
-void conn_wake(struct conn *c)
+
+/* conn_wake() is inline and cannot be replaced, so this moves the queued wakes to the trace. */
+static inline void trace_wakes(void)
 {
-    buf_put_text(&trace, "wake;");
+    LIST_EACH_SAFE(at, after, &service.wakes)
+    {
+        list_remove(at);
+        buf_put_text(&trace, "wake;");
+    }
 }
 
 /* The calls since the last use of this function. */
 static inline const char *calls(void)
 {
+    trace_wakes();
     const char *text = as_text(buf_bytes(&trace));
 
     buf_clear(&trace);
@@ -100,6 +107,7 @@ static inline void service_begin(void)
     config = (struct config){ .id = 1 };
     service = (struct service){ .config = &config, .names_travel = true };
     list_init(&service.conns);
+    list_init(&service.wakes);
     kv_overlay_init(&tree, NULL, 7);
     IS(machine_init(&machine, &tree), 0);
     machine.level.number = LEVEL_NEWEST;
@@ -116,6 +124,7 @@ static inline struct conn *service_connect(size_t own_bytes, void *all)
     c->stream.type = UV_TCP;
     c->tcp.io_watcher.fd = -1;
     list_init(&c->member);
+    list_init(&c->wake);
     list_push(&service.conns, &c->member);
     return c;
 }

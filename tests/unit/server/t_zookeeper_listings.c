@@ -13,6 +13,7 @@ static void create_children(const char *parent, int count)
 
 static bool waits(struct conn *conn, const char *path)
 {
+    trace_wakes();
     return zk_listing_waits(conn, message_of(JUTE_GET_CHILDREN, path));
 }
 
