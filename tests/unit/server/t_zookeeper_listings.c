@@ -11,6 +11,14 @@ static void create_children(const char *parent, int count)
         create_node(formatted("%s/%04d", parent, i), BYTES_LIT(""));
 }
 
+static const char *numbered(int number)
+{
+    static char path[16];
+
+    snprintf(path, sizeof path, "/%d", number);
+    return path;
+}
+
 static bool waits(struct conn *conn, const char *path)
 {
     trace_wakes();
@@ -113,6 +121,52 @@ static void abandoned_listings_give_up_their_places(void)
     OK(waits(other, "/e"));
     fake.now_ms += 2001;
     OK(!waits(other, "/e"));
+    end();
+}
+
+/* A request that fails or is paused after the names are collected never reads them. */
+static void asking_for_a_listing_again_does_not_keep_its_place(void)
+{
+    begin();
+    create_children("/p", MANY);
+    for (int i = 0; i < ZK_LISTINGS_MAX; i++) create_children(numbered(i), MANY);
+    for (int second = 0; second < 2; second++) {
+        for (int i = 0; i < ZK_LISTINGS_MAX; i++) OK(!waits(c, numbered(i)));
+        fake.now_ms += 1000;
+        OK(waits(other, "/p"));
+    }
+    fake.now_ms++;
+    OK(!waits(other, "/p"));
+    end();
+}
+
+static void a_user_without_a_listing_takes_one_place_from_a_user_with_several(void)
+{
+    static struct user_load ann, bob;
+
+    begin();
+    c->load.user = &ann;
+    other->load.user = &bob;
+    for (int i = 0; i < ZK_LISTINGS_MAX + 2; i++) create_children(numbered(i), MANY);
+    for (int i = 0; i < ZK_LISTINGS_MAX; i++) OK(!waits(c, numbered(i)));
+    OK(!waits(other, numbered(ZK_LISTINGS_MAX)));
+    OK(waits(other, numbered(ZK_LISTINGS_MAX + 1)));
+    end();
+}
+
+static void a_user_with_one_listing_keeps_its_place(void)
+{
+    static struct user_load users[ZK_LISTINGS_MAX + 1];
+    struct conn *conns[COUNT_OF(users)];
+
+    begin();
+    for (int i = 0; i <= ZK_LISTINGS_MAX; i++) {
+        conns[i] = service_connect(sizeof *own, &all);
+        conns[i]->load.user = &users[i];
+        create_children(numbered(i), MANY);
+        IS(waits(conns[i], numbered(i)), i == ZK_LISTINGS_MAX);
+    }
+    for (int i = 0; i <= ZK_LISTINGS_MAX; i++) zk_listings_forget(conns[i]);
     end();
 }
 
@@ -344,6 +398,9 @@ int main(void)
     TEST(another_connection_finishes_a_listing_whose_owner_has_paused);
     TEST(a_waiting_connection_checks_the_acl_only_when_the_listing_is_whole);
     TEST(abandoned_listings_give_up_their_places);
+    TEST(asking_for_a_listing_again_does_not_keep_its_place);
+    TEST(a_user_without_a_listing_takes_one_place_from_a_user_with_several);
+    TEST(a_user_with_one_listing_keeps_its_place);
     TEST(a_read_collects_the_names_again_if_their_owner_has_left);
     TEST(a_kept_listing_follows_each_transaction_once_and_only_its_own_children);
     TEST(a_listing_is_kept_three_seconds_after_its_use_or_a_minute_until_then);
