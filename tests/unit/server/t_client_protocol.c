@@ -8,6 +8,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/server/clients/conn.h"
+#include "core/server/clients/conn_io.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/user_load.h"
 #include "tests/lib/expect.h"
@@ -588,6 +589,132 @@ static void the_checks_of_waiting_messages_count_against_the_iteration(void)
     end_with_crowd();
 }
 
+static void a_user_with_many_snapshots_gets_no_more_pages_than_a_user_with_one(void)
+{
+    enum { NODES = 200 };
+    struct service *s = begin_with_crowd();
+    uint32_t crowd_lines = 0;
+
+    LIST_EACH(at, &s->conns)
+    load_assign(CONTAINER_OF(at, struct conn, member), user_load_of(s, BYTES_LIT("ann")));
+    open_session(&one, 1);
+    for (int i = 0; i < NODES; i++) say(&one, formatted("own /n%d\n", i));
+    (void) hear(&one, NODES);
+    for (int i = 0; i < CROWD; i++) say(&crowd[i], "tree /\n");
+    say(&one, "tree /\n");
+    (void) hear(&one, 2 * NODES);
+    for (int i = 0; i < CROWD; i++) crowd_lines += lines_of(&crowd[i]);
+    OK(lines_of(&one) >= 2 * NODES);
+    OK(crowd_lines < CROWD * NODES / 4);
+    end_with_crowd();
+}
+
+/* --- the limits on buffers --- */
+
+static int ended_in_crowd(void)
+{
+    int count = 0;
+
+    for (int i = 0; i < CROWD; i++) count += crowd[i].ended;
+    return count;
+}
+
+/* The crowd's incomplete messages reach the server's limit, and then `one` exceeds it. */
+static void exceed_input_limit(struct service *s, size_t crowd_bytes, size_t excess_bytes)
+{
+    for (int i = 0; i < CROWD; i++) say(&crowd[i], repeated("x", crowd_bytes));
+    open_session(&one, 1);
+    scene_run(world, 100);
+    const size_t elsewhere = SERVICE_IN_MAX - s->in_bytes;
+
+    s->in_bytes += elsewhere;
+    say(&one, repeated("x", excess_bytes));
+    scene_run(world, 100);
+    OK(s->in_bytes <= SERVICE_IN_MAX);
+    s->in_bytes -= elsewhere;
+}
+
+static void the_input_limit_closes_as_many_slow_connections_as_it_takes(void)
+{
+    exceed_input_limit(begin_with_crowd(), 100, 1000);
+    IS(ended_in_crowd(), 10);
+    OK(!one.ended);
+    end_with_crowd();
+}
+
+static void the_input_limit_spares_connections_that_hold_too_little_to_help(void)
+{
+    exceed_input_limit(begin_with_crowd(), 1, 1000);
+    IS(ended_in_crowd(), 0);
+    OK(one.ended);
+    end_with_crowd();
+}
+
+static struct conn *begin_with_one(void)
+{
+    begin(1);
+    open_session(&one, 1);
+    return LIST_FIRST(&scene_node(world, 1)->front->service.conns, struct conn, member);
+}
+
+enum { RESPONSE_BYTES = 5000 };
+
+static size_t queued_bytes_max;
+
+static int read_much(struct buf *out, struct job *j)
+{
+    const size_t queued = out_queued(&j->conn->out);
+
+    if (queued > queued_bytes_max) queued_bytes_max = queued;
+    buf_printf(out, "%*s\n", RESPONSE_BYTES - 1, "");
+    return 0;
+}
+
+static void responses_count_against_their_user_before_they_are_flushed(void)
+{
+    enum { READS = 10, OUTPUT_BYTES_MAX = 2 * RESPONSE_BYTES };
+    static struct client_protocol verbose;
+    struct conn *c = begin_with_one();
+
+    verbose = LINE_PROTOCOL;
+    verbose.read = read_much;
+    c->wire = &verbose;
+    c->service->user_shares.max[SHARE_OUTPUT_BYTES] = OUTPUT_BYTES_MAX;
+    load_assign(c, user_load_of(c->service, BYTES_LIT("ann")));
+    say(&one, repeated("get /\n", READS));
+    IS(strlen(hear(&one, READS)), READS * RESPONSE_BYTES);
+    OK(queued_bytes_max > 0 && queued_bytes_max <= OUTPUT_BYTES_MAX);
+    end();
+}
+
+static void the_unread_output_of_an_ending_connection_counts(void)
+{
+    enum { WINDOW_BYTES = 1000, UNREAD_BYTES = 100000 };
+    struct conn *c = begin_with_one();
+    const struct service *s = c->service;
+
+    one.asleep = true;
+    wire_set_window(one.wire, WINDOW_BYTES);
+    queue_line(c, WINDOW_BYTES + UNREAD_BYTES);
+    conn_part(c);
+    scene_run(world, 100);
+    OK(s->out_bytes >= UNREAD_BYTES);
+    end();
+}
+
+/* Busy iterations may not get to the connection's wake, and its memory would stay in use. */
+static void the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once(void)
+{
+    struct conn *c = begin_with_one();
+
+    queue_line(c, 1000);
+    c->service->out_bytes += SERVICE_OUT_MAX;
+    conn_flushed(c);
+    c->service->out_bytes -= SERVICE_OUT_MAX;
+    OK(c->closing);
+    end();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -610,5 +737,11 @@ int main(void)
     TEST(a_paused_snapshot_continues_when_another_connection_makes_room);
     TEST(connections_that_end_together_flush_over_several_iterations);
     TEST(the_checks_of_waiting_messages_count_against_the_iteration);
+    TEST(a_user_with_many_snapshots_gets_no_more_pages_than_a_user_with_one);
+    TEST(the_input_limit_closes_as_many_slow_connections_as_it_takes);
+    TEST(the_input_limit_spares_connections_that_hold_too_little_to_help);
+    TEST(responses_count_against_their_user_before_they_are_flushed);
+    TEST(the_unread_output_of_an_ending_connection_counts);
+    TEST(the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once);
     return tap_done();
 }

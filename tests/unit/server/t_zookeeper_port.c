@@ -48,6 +48,25 @@ static void each_recurring_problem_is_logged_at_once_and_then_at_intervals(void)
     }
 }
 
+static enum frame_result cut_after_length(int32_t length)
+{
+    size_t len;
+
+    buf_clear(&out);
+    jute_put_int(&out, length);
+    return port->cut(c, buf_bytes(&out), &len);
+}
+
+static void only_the_connect_request_is_limited_to_4_kib(void)
+{
+    begin();
+    IS(cut_after_length(4096), FRAME_INCOMPLETE);
+    IS(cut_after_length(4097), FRAME_INVALID);
+    c->greeted = true;
+    IS(cut_after_length(ZK_MESSAGE_BYTES_MAX), FRAME_INCOMPLETE);
+    end();
+}
+
 static void a_connect_request_needs_a_login_and_a_job(void)
 {
     begin();
@@ -361,6 +380,7 @@ int main(void)
 {
     TEST(each_recurring_problem_is_logged_at_once_and_then_at_intervals);
     TEST(a_connect_request_needs_a_login_and_a_job);
+    TEST(only_the_connect_request_is_limited_to_4_kib);
     TEST(a_read_only_session_needs_data_a_second_without_a_leader_and_its_secret);
     TEST(a_session_that_changes_while_it_is_attached_is_reported_as_expired);
     TEST(below_level_3_ephemeral_creates_continue_the_sequence_of_the_session);

@@ -3,6 +3,7 @@
  * Method: a tree of some forty places in a store in memory; a reader keeps what it is told
  * of in a map, and at the last page, and after every transaction from then on, that map is
  * compared with the tree. Replay: SEED=<n> ./t_feed_snapshot */
+#include "core/access/user_shares.h"
 #include "core/base/rng.h"
 #include "core/tree/node.h"
 #include "core/tree/op.h"
@@ -391,6 +392,42 @@ static void all_that_is_told_adds_up_to_the_tree_in_a_storm(void)
     end();
 }
 
+/* --- several owners of one user --- */
+
+static struct user_turns user;
+
+static struct user_turns *on_turns(void *ctx, uint64_t owner)
+{
+    (void) ctx, (void) owner;
+    return &user;
+}
+
+static bool only_the_other_waits(void *ctx, uint64_t owner)
+{
+    (void) ctx;
+    return owner != 1;
+}
+
+static void an_owner_that_does_not_read_holds_up_no_other_owner_of_its_user(void)
+{
+    const struct feed_wish first = {
+        .spec = { .owner = 2, .id = 5, .path = BYTES_LIT("/t"), .what = WATCH_TREE },
+        .snapshot = true
+    };
+
+    begin(7);
+    grow();
+    list_init(&user.backlog);
+    feed.io.turns = on_turns;
+    feed.io.waits = only_the_other_waits;
+    IS(feed_arm(&feed, &first, zxid), 0);
+    arm(true);
+    run();
+    OK(whole);
+    feed_forget(&feed, 2);
+    end();
+}
+
 int main(void)
 {
     TEST(a_walk_goes_in_the_order_of_paths_below_each_other);
@@ -398,6 +435,7 @@ int main(void)
     TEST(a_snapshot_of_nothing_is_one_empty_page);
     TEST(a_watch_of_one_node_is_told_of_that_node);
     TEST(no_page_is_told_to_an_owner_that_does_not_read);
+    TEST(an_owner_that_does_not_read_holds_up_no_other_owner_of_its_user);
     TEST(a_watch_that_is_gone_gets_no_page);
     TEST(one_that_lagged_may_begin_anew);
     TEST(all_that_is_told_adds_up_to_the_tree_in_a_storm);
