@@ -81,7 +81,7 @@ static void the_oldest_connection_of_the_busiest_address_makes_room(void)
     OK(http_conn_to_evict(&a) == NULL);
 }
 
-static void only_api_and_pipelined_requests_wait_when_the_slice_is_used(void)
+static void api_and_pipelined_requests_wait_when_the_slice_is_used(void)
 {
     const struct admin idle = { 0 }, busy = { .spent_ns = ADMIN_SLICE_MS * 1000000 };
     const struct http_request api = { .path = BYTES_LIT("/api/locks") },
@@ -93,10 +93,49 @@ static void only_api_and_pipelined_requests_wait_when_the_slice_is_used(void)
     OK(admin_is_busy(&busy, &probe, true));
 }
 
+static bool waits_when_busy(const char *path)
+{
+    const struct admin busy = { .spent_ns = ADMIN_SLICE_MS * 1000000 };
+
+    return admin_is_busy(&busy, &(struct http_request){ .path = bytes_str(path) }, false);
+}
+
+static void only_health_probes_are_exempt_from_the_time_budget(void)
+{
+    OK(waits_when_busy("/metrics") && waits_when_busy("/"));
+    OK(!waits_when_busy("/livez") && !waits_when_busy("/readyz"));
+    OK(!waits_when_busy("/leader"));
+}
+
+/* The connections are closing, so that a tick does not touch their sockets. */
+static void each_connection_in_turn_is_the_first_to_use_the_time_budget(void)
+{
+    enum { CONNS = 3 };
+    static struct http_conn conns[CONNS];
+    static struct admin a;
+    uv_loop_t loop;
+
+    IS(uv_loop_init(&loop), 0);
+    admin_init(&a, &loop, &config, NULL);
+    for (int i = 0; i < CONNS; i++) {
+        conns[i].closing = true;
+        list_push(&a.http_conns, &conns[i].member);
+    }
+    for (int i = 0; i <= CONNS; i++) {
+        OK(a.http_conns.next == &conns[i % CONNS].member);
+        a.system.done(&a.system); /* runs a tick */
+    }
+    admin_close(&a);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    IS(uv_loop_close(&loop), 0);
+}
+
 int main(void)
 {
     TEST(the_oldest_connection_of_the_busiest_address_makes_room);
-    TEST(only_api_and_pipelined_requests_wait_when_the_slice_is_used);
+    TEST(api_and_pipelined_requests_wait_when_the_slice_is_used);
+    TEST(only_health_probes_are_exempt_from_the_time_budget);
+    TEST(each_connection_in_turn_is_the_first_to_use_the_time_budget);
     TEST(names_of_users_are_shown_on_this_machine_only);
     TEST(a_name_that_is_none_of_the_servers_is_turned_away_everywhere);
     TEST(host_names_ignore_case_and_a_final_dot);
