@@ -454,6 +454,57 @@ static void a_node_without_triggers_expires_ahead_of_expensive_ones(void)
     end();
 }
 
+/* --- work that is put off --- */
+
+/* `roam` needs the prefetch of another subtree in each millisecond. It therefore succeeds only after
+ * SUBTREE_PREFETCH_TRIES_MAX attempts, when it is no longer put off. */
+#define ROAM                                                                               \
+    "local function roam(tx) local top = '/d/' .. tx:now() % 200\n"                        \
+    "  for i = 1, 300 do tx:create(top .. '/' .. i) end\n"                                 \
+    "  tx:delete_tree(top) tx:create('/done') end\n"
+
+static void begin_roaming(const char *source)
+{
+    begin();
+    for (int i = 0; i < 200; i++) create(formatted("/d/%d/c", i), "");
+    IS(put_source("p", source), 0);
+    IS(answer(start_call(session, "p", "f"))->code, 0);
+    t.rounds_max = 1;
+}
+
+static void expect_done_after_all_tries(void)
+{
+    int ms = 0;
+
+    for (; ms < 100 && strcmp(data("/done"), "none") == 0; ms++) {
+        trial_advance(&t, 1);
+        create(formatted("/tick%d", ms), ""); /* a second tick, in which no timer is due */
+    }
+    OK(ms > SUBTREE_PREFETCH_TRIES_MAX && ms < 100);
+}
+
+static void other_background_work_does_not_reset_the_attempts_of_an_expiry(void)
+{
+    begin_roaming(ROAM
+                  "return { on = { { path = '/ttl', react = '_f' } },\n"
+                  "  _f = function(tx, e) if e.kind == 'delete' then roam(tx) end end,\n"
+                  "  f = function(tx) tx:create('/ttl', '', { ttl = 10 }) end }");
+    IS(put_source("m", "return { n = 1 }"), 0);
+    IS(put_source("m", "return { on = { { version = 2, migrate = '_m' } },\n"
+                       "  _m = function(tx, e) while tx:fuel() > 500000 do end\n"
+                       "    return (e.at or 0) + 1 end }"),
+       0);
+    expect_done_after_all_tries();
+    end();
+}
+
+static void each_timer_counts_its_own_attempts(void)
+{
+    begin_roaming(ROAM "return { _f = roam, f = function(tx) tx:later(10, '_f') end }");
+    expect_done_after_all_tries();
+    end();
+}
+
 /* --- waiting for the flush --- */
 
 enum { LARGE_PARENTS = 8 };
@@ -555,6 +606,8 @@ int main(void)
     TEST(a_put_waits_until_a_new_leader_has_found_all_migrations);
     TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);
     TEST(a_node_without_triggers_expires_ahead_of_expensive_ones);
+    TEST(other_background_work_does_not_reset_the_attempts_of_an_expiry);
+    TEST(each_timer_counts_its_own_attempts);
     TEST(woken_calls_that_have_changed_much_wait_for_the_flush);
     TEST(timers_that_have_changed_much_wait_for_the_flush);
     TEST(a_migration_that_has_changed_much_waits_for_the_flush);
