@@ -308,8 +308,8 @@ static void finished_lists_that_nobody_uses_take_bounded_memory(void)
     for (int i = 0; i < LEAVES; i++) {
         snprintf(path + 2 * DEPTH, sizeof path - 2 * DEPTH, "/%0200d", i);
         IS(create(path, TX_PARENTS), 0);
-        keep();
     }
+    keep();
     for (size_t i = 1; i <= DEPTH / 4; i++) {
         (void) subtree_prefetches_request(&prefetches, bytes_of(path, 2 * i),
                                           SUBTREE_PREFETCH_DELETE, 1);
@@ -324,6 +324,43 @@ static void finished_lists_that_nobody_uses_take_bounded_memory(void)
     drop();
 }
 
+static void create_ephemerals(uint32_t first, uint32_t count)
+{
+    char path[32];
+
+    for (uint32_t i = first; i < first + count; i++) {
+        snprintf(path, sizeof path, "/big/%u", i);
+        if (create(path, TX_EPHEMERAL) != 0) OK(false);
+    }
+    keep();
+}
+
+static bool is_too_large_to_copy(void)
+{
+    subtree_prefetches_clear(&prefetches);
+    (void) subtree_prefetches_request(&prefetches, BYTES_LIT("/big"), SUBTREE_PREFETCH_COPY,
+                                      t.zxid);
+    drop();
+    prefetch();
+    uint64_t nodes;
+    const int code = tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &nodes);
+
+    OK(code == 0 || code == ERR_TOO_LARGE);
+    drop();
+    return code != 0;
+}
+
+static void a_copy_skips_a_limited_number_of_ephemeral_nodes(void)
+{
+    enum { SKIPPED_MAX = 10 * SUBTREE_NODES_MAX };
+
+    fresh_tree(0);
+    create_ephemerals(0, SKIPPED_MAX);
+    OK(!is_too_large_to_copy());
+    create_ephemerals(SKIPPED_MAX, 1);
+    OK(is_too_large_to_copy());
+}
+
 int main(void)
 {
     seed = tap_seed(1);
@@ -333,6 +370,7 @@ int main(void)
     TEST(a_small_one_is_not_put_off);
     TEST(counts_are_few_and_leave_the_slots_to_deletes);
     TEST(finished_lists_that_nobody_uses_take_bounded_memory);
+    TEST(a_copy_skips_a_limited_number_of_ephemeral_nodes);
     TEST(a_subtree_that_the_transaction_creates_is_copied_and_deleted);
     TEST(what_changes_meanwhile_goes_too);
     TEST(what_comes_meanwhile_is_no_less_a_part_of_it);

@@ -2,6 +2,7 @@
 #include "core/base/errors.h"
 #include "core/tree/path.h"
 #include "core/tree/sequence.h"
+#include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
 #include "tests/lib/machine/tx_rig.h"
 
@@ -361,6 +362,54 @@ static void a_copy_respects_quotas_within_what_it_brings(void)
     IS(create("/b/c/x/3", 0), ERR_OVER_QUOTA);
 }
 
+static struct kv_view plain;
+static uint64_t reads;
+
+static bool counted_get(struct kv_view *v, struct bytes key, uint64_t hash,
+                        struct bytes *value)
+{
+    reads++;
+    return plain.get(v, key, hash, value);
+}
+
+enum { NESTED_QUOTAS = 200 };
+
+/* The quotas are below /b/c, where no node exists. */
+static void small_tree_with_nested_quotas(void)
+{
+    struct buf path = { 0 };
+
+    small_tree();
+    buf_put_text(&path, "/b/c");
+    for (int i = 0; i < NESTED_QUOTAS; i++) {
+        buf_put_text(&path, "/q");
+        IS(tx_quota(&t, buf_bytes(&path), 10, 0), 0);
+        keep_tx();
+    }
+    buf_fini(&path);
+}
+
+static void a_copy_reads_each_quota_below_its_target_only_a_few_times(void)
+{
+    uint64_t nodes;
+
+    small_tree_with_nested_quotas();
+    plain = state.view;
+    state.view.get = counted_get;
+    IS(tx_copy(&t, BYTES_LIT("/a"), BYTES_LIT("/b/c"), &nodes), 0);
+    state.view.get = plain.get;
+    OK(reads >= NESTED_QUOTAS && reads < 5 * NESTED_QUOTAS);
+}
+
+static void a_copy_pays_for_a_seek_for_each_quota_below_its_target(void)
+{
+    uint64_t nodes;
+
+    small_tree_with_nested_quotas();
+    IS(tx_copy(&t, BYTES_LIT("/a"), BYTES_LIT("/b/c"), &nodes), 0);
+    OK(t.cost >= NESTED_QUOTAS * COST_OF_HIDDEN_NODE);
+}
+
 int main(void)
 {
     seed = tap_seed(1);
@@ -384,6 +433,8 @@ int main(void)
     TEST(subtrees_of_one_transaction_share_their_limit);
     TEST(a_copy_respects_quotas);
     TEST(a_copy_respects_quotas_within_what_it_brings);
+    TEST(a_copy_reads_each_quota_below_its_target_only_a_few_times);
+    TEST(a_copy_pays_for_a_seek_for_each_quota_below_its_target);
     end();
     buf_fini(&created);
     return tap_done();
