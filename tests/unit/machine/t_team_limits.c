@@ -480,6 +480,24 @@ static void the_successor_of_a_built_in_recipes_timer_counts_against_the_same_us
     end();
 }
 
+static void an_overdue_timer_of_a_built_in_recipe_still_counts_against_its_user(void)
+{
+    enum { GROUPS = 10 };
+
+    begin();
+    open_team_with_groups("while tx:fuel() > 500000 do end", GROUPS);
+    trial_advance(&t, 4990);
+    t.rounds_max = 1;
+    for (int i = 0; i < 1000 && children_at("/tidelock/later") > 0; i++) {
+        IS(children_at(LATER_BY_CALLER "/@pay"),
+           children_at("/tidelock/later/registry") +
+               children_at("/tidelock/later/registry.retry"));
+        trial_advance(&t, 1);
+    }
+    IS(children_at("/tidelock/later"), 0);
+    end();
+}
+
 static void slow_registry_timers_do_not_delay_those_of_another_user(void)
 {
     enum { GROUPS = 20 };
@@ -571,6 +589,7 @@ int main(void)
     TEST(the_timers_of_a_built_in_recipe_count_against_the_caller);
     TEST(a_failing_timer_of_a_built_in_recipe_still_counts_against_its_user);
     TEST(the_successor_of_a_built_in_recipes_timer_counts_against_the_same_user);
+    TEST(an_overdue_timer_of_a_built_in_recipe_still_counts_against_its_user);
     TEST(an_owner_with_many_timers_gets_no_more_turns_than_an_owner_with_one);
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
     TEST(a_recipe_may_delete_its_callers_node_that_an_older_leader_created);

@@ -426,6 +426,31 @@ static void held_requests_count_toward_their_users_share(void)
     end();
 }
 
+static void run_with_costly_cancel(struct scripts *s, const struct script_call *call,
+                                   struct tx *tx, struct script_result *out)
+{
+    rig_run_script(s, call, tx, out);
+    if (call->cancel) out->fuel = SCRIPT_FUEL_MAX;
+}
+
+static void the_cancel_of_a_call_that_times_out_counts_toward_its_users_share(void)
+{
+    begin_paced();
+    g.scripts.run = run_with_costly_cancel;
+    const uint64_t session = rig_open(&g);
+    const uint64_t first = wait_briefly(session, 1), second = wait_briefly(session, 2);
+
+    rig_pass(&g, 99);
+    OK(!is_paused(OTHER));
+    rig_pass(&g, 1);
+    rig_pass(&g, 1);
+    IS(code_of(first), ERR_TIMEOUT);
+    IS(code_of(second), 1);
+    rig_pass(&g, LONGEST_PAUSE_MS);
+    IS(code_of(second), ERR_TIMEOUT);
+    end();
+}
+
 static uint64_t slow_us;
 
 static uint64_t read_slow_us(void)
@@ -560,6 +585,7 @@ int main(void)
     TEST(held_requests_do_not_starve_woken_calls);
     TEST(a_mass_timeout_does_not_delay_another_users_timeout);
     TEST(held_requests_count_toward_their_users_share);
+    TEST(the_cancel_of_a_call_that_times_out_counts_toward_its_users_share);
     TEST(a_costly_call_pauses_its_user_only_while_another_is_active);
     TEST(a_slow_call_pauses_its_user_for_its_time_whatever_its_fuel);
     TEST(large_writes_and_large_results_pause_their_user);
