@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <time.h>
 
+#include "core/state/ahead.h"
 #include "tests/lib/storage/state_rig.h"
 
 enum { CELLS = 500, ASKS = 64 };
@@ -102,6 +103,18 @@ static void walks_leave_threads_for_other_reads(void)
     IS(done_count(), ASKS);
 }
 
+static atomic_int slices;
+static atomic_bool all_are_queued, small_is_done;
+
+/* Runs after each slice. Only one thread continues, so the order does not depend on the scheduler. */
+static void hold_threads(void *ctx)
+{
+    const bool continues = atomic_fetch_add(&slices, 1) >= AHEAD_THREADS - 1;
+
+    (void) ctx;
+    while (!atomic_load(continues ? &all_are_queued : &small_is_done)) sched_yield();
+}
+
 static void a_huge_ask_is_read_in_slices_up_to_a_limit(void)
 {
     enum { BYTES = 512 << 10, REPEATS = 1000 };
@@ -112,6 +125,7 @@ static void a_huge_ask_is_read_in_slices_up_to_a_limit(void)
     put("n/large", large);
     state_flush(s, slot);
     state_close(s);
+    config.on_flushed = hold_threads;
     reopen();
     for (int i = 1; i <= 8; i++) {
         asks[i] = (struct state_ahead){ .first = true, .done = on_done };
@@ -119,8 +133,10 @@ static void a_huge_ask_is_read_in_slices_up_to_a_limit(void)
         state_ahead(s, &asks[i]);
     }
     ask(0);
+    atomic_store(&all_are_queued, true);
     while (done_count() < 9) {
         state_ahead_turn(s);
+        atomic_store(&small_is_done, done[0] > 0);
         sched_yield();
     }
     IS(first_done, 0);
