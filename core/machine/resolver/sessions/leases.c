@@ -440,13 +440,22 @@ static bool ending_step(struct resolver *r, struct ending *e)
     return true;
 }
 
+/* Sessions that are due go first, but not twice in a row. */
+static bool endings_yield(struct resolver *r)
+{
+    struct sessions *s = r->sessions;
+
+    s->endings_have_yielded = !s->endings_have_yielded && expiry_first_due(s->expiry, r->now_ms) != 0;
+    return s->endings_have_yielded;
+}
+
 void endings_go_on(struct resolver *r)
 {
     char name[SESSION_NAME_BYTES];
     struct ending *e;
     bool goes_on = true;
 
-    if (endings_rest(r)) return;
+    if (endings_rest(r) || !resolver_room(r) || endings_yield(r)) return;
     while (goes_on && resolver_room(r) && (e = ending_next(r)) != NULL) {
         struct guarded_work work = end_work(r, e->asker.session, name);
         int code = background_enter(r, &work);

@@ -27,6 +27,7 @@ struct sessions {
         uint64_t zxid, began_ms; /* of their newest step */
         uint64_t until_ms;       /* the next one waits */
     } endings_pace;
+    bool endings_have_yielded;
     uint64_t expiries;
 };
 
