@@ -55,7 +55,7 @@ void client_close(struct client *c)
 {
     if (c->wire != NULL) wire_close(c->wire);
     c->wire = NULL;
-    c->greeted = c->needs_reset = false;
+    c->greeted = c->needs_reset = c->is_garbled = false;
     buf_fini(&c->in);
 }
 

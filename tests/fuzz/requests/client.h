@@ -15,6 +15,9 @@ struct protocol {
     void (*send)(struct client *c);                /* one generated request */
     /* Checks and uses the first message of `in`; its length, or 0 if it is incomplete. */
     size_t (*receive)(struct client *c, struct bytes in);
+    size_t bytes_max[2]; /* the limits on a message before and after the handshake */
+    size_t type_at;      /* the offset of the byte that holds the type of a message */
+    void (*pad)(struct buf *message, size_t len); /* keeps the framing valid */
 };
 
 extern const struct protocol MSGPACK_GENERATOR, ZOOKEEPER_GENERATOR;
@@ -31,8 +34,9 @@ struct client {
     const char *last_request; /* its method or operation */
     bool paused;              /* it does not read */
     bool greeted;
-    bool needs_reset;      /* its handshake failed, or its session is not attached */
-    uint32_t sent;         /* requests */
+    bool is_garbled;  /* its responses may belong to any request, and are only checked */
+    bool needs_reset; /* its handshake failed, or its session is not attached */
+    uint32_t sent;    /* requests */
     uint64_t session, seq; /* 0: none */
     uint64_t written_us;   /* when it last used a seq */
     uint8_t secret[SESSION_SECRET_BYTES];
@@ -49,6 +53,12 @@ uint64_t clients_take_traffic(void);   /* bytes in both directions since the las
 
 /* With `trace` set, requests and responses are printed. */
 extern bool trace_messages;
+
+/* --- damage.c --- */
+
+void damage_fill(struct buf *message, size_t len); /* appends bytes up to that length */
+/* Sends `message` padded, damaged, truncated or in pieces, and frees it. */
+void damage_send(struct client *c, struct buf *message);
 
 /* --- msgpack.c --- */
 

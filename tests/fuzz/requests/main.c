@@ -53,7 +53,7 @@ static void start(void)
     msgpack_prepare(&clients[0], o.level_newest, o.access != ACCESS_OPEN);
 }
 
-static void send_request(struct client *c)
+static void ensure_connected(struct client *c)
 {
     struct session s;
     const bool has_expired =
@@ -64,7 +64,26 @@ static void send_request(struct client *c)
         client_close(c);
     }
     if (c->wire == NULL) client_connect(c, true);
+}
+
+static void send_request(struct client *c)
+{
+    ensure_connected(c);
     c->protocol->send(c);
+}
+
+static void send_damaged(struct client *c)
+{
+    struct buf message = { 0 };
+    const bool is_handshake = one_in(8);
+
+    if (!is_handshake) ensure_connected(c);
+    c->batch = &message;
+    if (is_handshake) client_connect(c, one_in(2));
+    else c->protocol->send(c);
+    c->batch = NULL;
+    client_receive(c);
+    if (message.len > 0) damage_send(c, &message);
 }
 
 /* The same request many times fills the queues and tables that have a limit. */
@@ -135,7 +154,8 @@ static void take_step(const uint8_t step[STEP_BYTES])
     const uint32_t action = choose(64);
     struct client *c = &clients[CHOOSE_IN(turns)];
 
-    if (action < 56) send_request(c);
+    if (action >= 44 && action < 48) send_damaged(c);
+    else if (action < 56) send_request(c);
     else if (action < 57) send_burst(c, step);
     else if (action < 59) reconnect(c);
     else if (action < 62) pass_time();

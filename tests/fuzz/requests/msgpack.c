@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "core/base/check.h"
+#include "core/jute/jute.h"
 #include "core/jute/stored_acl.h"
 #include "core/machine/script.h"
 #include "core/rpc/spec.h"
@@ -482,14 +483,36 @@ static size_t receive(struct client *c, struct bytes in)
     CHECK(verdict == RPC_SCAN_WHOLE);
     CHECK(msgpack_zone_init(&zone, 1024));
     CHECK(rpc_decode(bytes_of(in.ptr, len), &zone, &m) == 0);
-    if (m.type == 1 && m.error->type == MSGPACK_OBJECT_NIL)
-        use_result(c, m.msgid % OPERATIONS_MAX, m.result);
-    else if (m.type == 1) use_error(c, m.error);
+    if (m.type == 1 && !c->is_garbled) {
+        if (m.error->type != MSGPACK_OBJECT_NIL) use_error(c, m.error);
+        else use_result(c, m.msgid % OPERATIONS_MAX, m.result);
+    }
     msgpack_zone_destroy(&zone);
     return len;
 }
 
-const struct protocol MSGPACK_GENERATOR = { &MSGPACK_PROTOCOL, greet, send_any, receive };
+/* Replaces the last value with a long str, bin or array. */
+static void pad(struct buf *message, size_t len)
+{
+    static const uint8_t formats[] = { 0xdb, 0xc6, 0xdd, 0xdd };
+    struct rpc_scan scan;
+    size_t whole_len;
+
+    rpc_scan_init(&scan);
+    (void) rpc_scan(&scan, bytes_of(message->ptr, message->len - 1), SIZE_MAX, &whole_len);
+    message->len = scan.at < message->len ? scan.at : scan.last;
+    buf_put_u8(message, CHOOSE_IN(formats));
+    jute_put_int(message, (int32_t) (len - message->len - 4));
+    damage_fill(message, len);
+}
+
+const struct protocol MSGPACK_GENERATOR = { &MSGPACK_PROTOCOL,
+                                            greet,
+                                            send_any,
+                                            receive,
+                                            { RPC_HELLO_BYTES_MAX, RPC_BYTES_MAX },
+                                            1,
+                                            pad };
 
 void msgpack_print_gaps(void)
 {

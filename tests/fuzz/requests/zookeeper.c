@@ -3,6 +3,7 @@
 
 #include "core/base/check.h"
 #include "core/jute/ops.h"
+#include "core/server/clients/zookeeper/conn_state.h"
 #include "core/server/clients/zookeeper/protocol.h"
 #include "tests/fuzz/requests/choices.h"
 #include "tests/fuzz/requests/client.h"
@@ -216,5 +217,16 @@ static size_t receive(struct client *c, struct bytes in)
     return 4 + message.len;
 }
 
-const struct protocol ZOOKEEPER_GENERATOR = { &ZOOKEEPER_PROTOCOL, greet, send_any,
-                                              receive };
+static void pad(struct buf *message, size_t len)
+{
+    damage_fill(message, len);
+    put_u32(message->ptr, __builtin_bswap32((uint32_t) len - 4));
+}
+
+const struct protocol ZOOKEEPER_GENERATOR = { &ZOOKEEPER_PROTOCOL,
+                                              greet,
+                                              send_any,
+                                              receive,
+                                              { 4 + 4096, 4 + ZK_MESSAGE_BYTES_MAX },
+                                              11,
+                                              pad };
