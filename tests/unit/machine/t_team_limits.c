@@ -5,7 +5,7 @@
 #include "core/machine/resolver/timer_failures.h"
 #include "core/tree/quota.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/recipes/trial_deploy.h"
+#include "tests/lib/recipes/trial_teams.h"
 
 /* Runs Lua statements in a recipe without an owner. `c(name, args)` calls a function with the path
  * /app/x, and `keep` and `kept` pass a value on to later statements. */
@@ -308,32 +308,6 @@ static void every_quota_above_a_deep_path_is_counted(void)
 
 /* --- timers --- */
 
-static uint64_t open_team(const char *name)
-{
-    const uint64_t team = trial_open_as(&t, 10000, trial_add_user(&t, bytes_str(name)));
-    char path[80];
-
-    snprintf(path, sizeof path, ACCESS_USERS "/%s", name);
-    IS(write_node(WANT_SET, path, "allow own ${user}_* /${user}\nallow registry /groups"),
-       0);
-    return team;
-}
-
-static void put_as(uint64_t team, const char *name, const char *source)
-{
-    struct request q = { .kind = REQUEST_WRITE, .single = true, .wants_count = 1 };
-    struct buf wants = { 0 };
-    char path[80];
-
-    snprintf(path, sizeof path, SCRIPT_DIRECTORY "/%s", name);
-    const struct want w = want(WANT_CREATE, path, source);
-
-    want_encode(&wants, &w);
-    q.wants = buf_bytes(&wants);
-    IS(answer(trial_send(&t, team, &q))->code, 0);
-    buf_fini(&wants);
-}
-
 static int calls_until_limit(uint64_t team, const char *recipe, const char *function)
 {
     int count = 0, code;
@@ -343,13 +317,6 @@ static int calls_until_limit(uint64_t team, const char *recipe, const char *func
     IS(code, ERR_OVER_QUOTA);
     return count;
 }
-
-#define TIMERS                                                                             \
-    "return { small = function(tx) tx:later(5000, '_f') end, _f = function() end,"         \
-    "large = function(tx) tx:later(5000, '_f', ('x'):rep(3897)) end,"                      \
-    "again = function(tx) tx:later(5000, 'again') end,"                                    \
-    "join = function(tx) tx:call('registry.join', { path = '/groups/' .. tx.id, id = 'a'," \
-    "  health_timeout = 5000 }) end }"
 
 static void the_timers_of_all_recipes_of_an_owner_share_one_limit(void)
 {
@@ -422,33 +389,6 @@ static void the_timers_of_a_built_in_recipe_count_against_the_caller(void)
     end();
 }
 
-static uint64_t children_at(const char *path)
-{
-    struct node n;
-
-    return node_read(trial_view(&t), bytes_str(path), &n) ? n.children : 0;
-}
-
-/* The trigger runs when the timer of one of the team's groups does. */
-static uint64_t open_team_with_groups(const char *trigger, int groups)
-{
-    const uint64_t pay = open_team("pay");
-
-    IS(write_node(WANT_SET, ACCESS_USERS "/pay",
-                  "allow own pay_* /pay\nallow registry /pay"),
-       0);
-    put_as(
-        pay, "pay_a",
-        formatted("return { on = { { path = '/pay/*/.health', react = '_f' } },"
-                  "_f = function(tx, e) if tx.session == 0 and not e.data then %s end end,"
-                  "join = function(tx) tx:call('registry.join', { path = '/pay/' .. tx.id,"
-                  "  id = 'a', health_timeout = 5000 }) end }",
-                  trigger));
-    create("/pay", "");
-    for (int i = 0; i < groups; i++) IS(answer(start_call(pay, "pay_a", "join"))->code, 0);
-    return pay;
-}
-
 static void a_failing_timer_of_a_built_in_recipe_still_counts_against_its_user(void)
 {
     begin();
@@ -498,58 +438,6 @@ static void an_overdue_timer_of_a_built_in_recipe_still_counts_against_its_user(
     end();
 }
 
-static void slow_registry_timers_do_not_delay_those_of_another_user(void)
-{
-    enum { GROUPS = 20 };
-
-    begin();
-    open_team_with_groups("while tx:fuel() > 500000 do end", GROUPS);
-    const uint64_t shop = open_team("shop");
-
-    put_as(shop, "shop_a", TIMERS);
-    IS(answer(start_call(shop, "shop_a", "join"))->code, 0);
-    t.rounds_max = 1;
-    for (int i = 0; i < 6000 && children_at(LATER_BY_CALLER "/@shop") > 0; i++)
-        trial_advance(&t, 1);
-    IS(children_at(LATER_BY_CALLER "/@shop"), 0);
-    OK(children_at(LATER_BY_CALLER "/@pay") > GROUPS / 2);
-    trial_advance(&t, 5000);
-    IS(children_at("/tidelock/later"), 0);
-    end();
-}
-
-static void an_owner_with_many_timers_gets_no_more_turns_than_an_owner_with_one(void)
-{
-    enum { RECIPES = 20 };
-    static struct user_shares unlimited;
-
-    begin();
-    const uint64_t pay = open_team("pay"), shop = open_team("shop");
-
-    create("/pay", "");
-    t.resolver->shares = &unlimited;
-    for (int i = 0; i <= RECIPES; i++) {
-        char name[16];
-
-        snprintf(name, sizeof name, i < RECIPES ? "pay_%d" : "shop_%d", i);
-        put_as(i < RECIPES ? pay : shop, name,
-               formatted(
-                   "return { f = function(tx) tx:later(1000, '_f') end, _f = function(tx)\n"
-                   "while tx:fuel() > 500000 do end tx:create('%s/' .. tx.id, '') end }",
-                   i < RECIPES ? "/pay" : "/shop"));
-        IS(answer(start_call(session, name, "f"))->code, 0);
-    }
-    create("/shop", "");
-    t.rounds_max = 1;
-    for (int i = 0; i < 2000 && children_at("/shop") == 0; i++) trial_advance(&t, 1);
-    IS(children_at("/shop"), 1);
-    OK(children_at("/pay") < RECIPES / 2);
-    trial_advance(&t, 5000);
-    IS(children_at("/pay"), RECIPES);
-    t.resolver->shares = NULL;
-    end();
-}
-
 /* --- ephemeral nodes from before the upgrade --- */
 
 static void a_recipe_may_delete_its_callers_node_that_an_older_leader_created(void)
@@ -590,8 +478,6 @@ int main(void)
     TEST(a_failing_timer_of_a_built_in_recipe_still_counts_against_its_user);
     TEST(the_successor_of_a_built_in_recipes_timer_counts_against_the_same_user);
     TEST(an_overdue_timer_of_a_built_in_recipe_still_counts_against_its_user);
-    TEST(an_owner_with_many_timers_gets_no_more_turns_than_an_owner_with_one);
-    TEST(slow_registry_timers_do_not_delay_those_of_another_user);
     TEST(a_recipe_may_delete_its_callers_node_that_an_older_leader_created);
     return tap_done();
 }
