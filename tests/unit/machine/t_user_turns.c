@@ -196,10 +196,39 @@ static void a_change_of_leader_frees_deferred_cancels(void)
     }
 }
 
+/* --- woken calls --- */
+
+static void calls_that_were_put_off_do_not_delay_another_users_woken_call(void)
+{
+    enum { MANY = 5 * USER_READY_CALLS_MAX };
+    uint64_t ahead = 0;
+
+    begin();
+    const uint64_t first = start_calls("any.write", MANY);
+
+    g.by = OTHER;
+    const uint64_t other =
+        rig_call(&g, (struct rig_id){ rig_open(&g), 1 }, "any.read", "/y");
+
+    grant_lease();
+    put("/x", "");
+    IS(code_of(first), UNANSWERED);
+    end_lease();
+    begin_turn();
+    put("/y", "");
+    IS(code_of(other), 0);
+    IS(children_at("/m"), MANY);
+    for (uint64_t i = 0; i < MANY; i++)
+        ahead += g.answers[first + i].zxid < g.answers[other].zxid;
+    IS(ahead, USER_READY_CALLS_MAX);
+    end();
+}
+
 int main(void)
 {
     TEST(deferred_cancels_do_not_delay_another_users_write);
     TEST(a_request_does_not_overtake_its_users_deferred_cancels);
     TEST(a_change_of_leader_frees_deferred_cancels);
+    TEST(calls_that_were_put_off_do_not_delay_another_users_woken_call);
     return tap_done();
 }
