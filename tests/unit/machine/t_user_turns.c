@@ -224,11 +224,80 @@ static void calls_that_were_put_off_do_not_delay_another_users_woken_call(void)
     end();
 }
 
+/* --- the kinds of a tick's work --- */
+
+enum { ENDS_IN_A_TICK = TURN_FUEL_MAX / ENDING_FUEL };
+
+static void the_kind_of_work_that_ends_a_tick_goes_last_in_the_next(void)
+{
+    enum { TICKS = 8 };
+    const struct want brief = { .kind = WANT_CREATE_AS,
+                                .path = BYTES_LIT("/m/brief-"),
+                                .flags = TX_SEQUENTIAL,
+                                .ttl_ms = 1 };
+    char kinds[TICKS + 1] = "";
+
+    begin();
+    for (int i = 0; i < TICKS * ENDS_IN_A_TICK; i++) rig_want(&g, none, &brief);
+    start_calls("any.slow", 2 * TICKS);
+    rig_create(&g, none, "/x", 0);
+    for (int i = 0; i < TICKS; i++) {
+        const uint64_t nodes = children_at("/m");
+
+        tick(1);
+        kinds[i] = children_at("/m") < nodes ? 'n' : 'c';
+    }
+    HAS(kinds, "ncncncn"); /* n: nodes expire; c: a woken call runs */
+    end();
+}
+
+/* A large session has just begun to end, and `sessions` empty ones are due in the next tick. */
+static void begin_with_large_end(int sessions)
+{
+    const struct request open = { .kind = REQUEST_SESSION_OPEN,
+                                  .timeout_ms = RIG_SESSION_MS + 1,
+                                  .secret = BYTES_LIT("0123456789abcdef") };
+
+    begin();
+    const uint64_t large = rig_open(&g);
+
+    for (uint64_t seq = 1; seq <= CLOSE_NODES_MAX + ENDS_IN_A_TICK; seq++)
+        rig_create(&g, (struct rig_id){ large, seq }, "/m/n-",
+                   TX_EPHEMERAL | TX_SEQUENTIAL);
+    for (int i = 0; i < sessions; i++) rig_submit(&g, &open);
+    rig_settle(&g);
+    tick(RIG_SESSION_MS);
+    IS(children_at("/m"), ENDS_IN_A_TICK);
+}
+
+static void a_session_that_is_due_goes_before_the_next_step_of_a_large_end(void)
+{
+    begin_with_large_end(1);
+    IS(resolver_stats(g.resolver).leased, 1);
+    tick(1);
+    IS(resolver_stats(g.resolver).leased, 0);
+    end();
+}
+
+static void sessions_that_are_due_do_not_starve_a_large_end(void)
+{
+    enum { TICKS = 8 };
+
+    begin_with_large_end(2 * TICKS * ENDS_IN_A_TICK);
+    for (int i = 0; i < TICKS; i++) tick(1);
+    IS(children_at("/m"), 0);
+    OK(resolver_stats(g.resolver).leased > 0);
+    end();
+}
+
 int main(void)
 {
     TEST(deferred_cancels_do_not_delay_another_users_write);
     TEST(a_request_does_not_overtake_its_users_deferred_cancels);
     TEST(a_change_of_leader_frees_deferred_cancels);
     TEST(calls_that_were_put_off_do_not_delay_another_users_woken_call);
+    TEST(the_kind_of_work_that_ends_a_tick_goes_last_in_the_next);
+    TEST(a_session_that_is_due_goes_before_the_next_step_of_a_large_end);
+    TEST(sessions_that_are_due_do_not_starve_a_large_end);
     return tap_done();
 }
