@@ -16,19 +16,25 @@ static inline uint64_t open_team(const char *name)
     return team;
 }
 
-static inline void put_as(uint64_t team, const char *name, const char *source)
+static inline void write_recipe_as(uint64_t team, enum want_kind kind, const char *name,
+                                   const char *source)
 {
     struct request q = { .kind = REQUEST_WRITE, .single = true, .wants_count = 1 };
     struct buf wants = { 0 };
     char path[80];
 
     snprintf(path, sizeof path, SCRIPT_DIRECTORY "/%s", name);
-    const struct want w = want(WANT_CREATE, path, source);
+    const struct want w = want(kind, path, source);
 
     want_encode(&wants, &w);
     q.wants = buf_bytes(&wants);
     IS(answer(trial_send(&t, team, &q))->code, 0);
     buf_fini(&wants);
+}
+
+static inline void put_as(uint64_t team, const char *name, const char *source)
+{
+    write_recipe_as(team, WANT_CREATE, name, source);
 }
 
 #define TIMERS                                                                             \

@@ -58,9 +58,47 @@ static void an_owner_with_many_timers_gets_no_more_turns_than_an_owner_with_one(
     end();
 }
 
+#define SLOW "while tx:fuel() > 700000 do end "
+
+/* `step` is the body of the function that migrates to version 2. */
+static void migrate_as(uint64_t team, const char *name, const char *step)
+{
+    put_as(team, name, "return { f = function() end }");
+    write_recipe_as(team, WANT_SET, name,
+                    formatted("return { on = { { version = 2, migrate = '_m' } },"
+                              "_m = function(tx, event) %s end }",
+                              step));
+}
+
+static void an_owner_with_many_migrations_gets_no_more_turns_than_an_owner_with_one(void)
+{
+    enum { RECIPES = 12, STEPS = 3 };
+    static struct user_shares unlimited;
+
+    begin();
+    const uint64_t pay = open_team("pay"), shop = open_team("shop");
+    int ticks = 0;
+
+    t.resolver->shares = &unlimited;
+    t.rounds_max = 1;
+    for (int i = 0; i < RECIPES; i++)
+        migrate_as(pay, formatted("pay_%d", i), SLOW "return (event.at or 0) + 1");
+    migrate_as(shop, "shop_a",
+               formatted(SLOW
+                         "local at = (event.at or 0) + 1 if at < %d then return at end",
+                         STEPS));
+    OK(migrates("shop_a"));
+    for (; ticks < 2 * RECIPES && migrates("shop_a"); ticks++) trial_advance(&t, 1);
+    OK(ticks < RECIPES);
+    OK(migrates("pay_0"));
+    t.resolver->shares = NULL;
+    end();
+}
+
 int main(void)
 {
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
     TEST(an_owner_with_many_timers_gets_no_more_turns_than_an_owner_with_one);
+    TEST(an_owner_with_many_migrations_gets_no_more_turns_than_an_owner_with_one);
     return tap_done();
 }
