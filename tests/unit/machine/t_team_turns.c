@@ -95,10 +95,31 @@ static void an_owner_with_many_migrations_gets_no_more_turns_than_an_owner_with_
     end();
 }
 
+static void many_cheap_registry_timers_run_between_two_steps_of_a_slow_timer(void)
+{
+    enum { GROUPS = 20 };
+
+    begin();
+    const uint64_t pay = open_team_with_groups("", GROUPS);
+
+    put_as(pay, "pay_slow",
+           "return { f = function(tx) tx:later(5000, '_f') end,"
+           "_f = function(tx) " SLOW "tx:later(0, '_f') end }");
+    IS(answer(start_call(pay, "pay_slow", "f"))->code, 0);
+    trial_advance(&t, 4999);
+    IS(children_at("/tidelock/later/registry"), GROUPS);
+    t.rounds_max = 1;
+    for (int tick = 0; tick < 4; tick++) trial_advance(&t, 1);
+    IS(children_at(LATER_BY_CALLER "/@pay"), 0);
+    IS(children_at("/tidelock/later/pay_slow"), 1);
+    end();
+}
+
 int main(void)
 {
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
     TEST(an_owner_with_many_timers_gets_no_more_turns_than_an_owner_with_one);
     TEST(an_owner_with_many_migrations_gets_no_more_turns_than_an_owner_with_one);
+    TEST(many_cheap_registry_timers_run_between_two_steps_of_a_slow_timer);
     return tap_done();
 }
