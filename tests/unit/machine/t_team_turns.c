@@ -115,11 +115,38 @@ static void many_cheap_registry_timers_run_between_two_steps_of_a_slow_timer(voi
     end();
 }
 
+static void create_with_ttl(const char *path, uint64_t ttl_ms)
+{
+    struct want w = want(WANT_CREATE_AS, path, "");
+
+    w.ttl_ms = ttl_ms;
+    IS(answer(send_wants(&w, 1))->code, 0);
+}
+
+static void a_node_without_triggers_overtakes_a_thousand_slow_expiries_in_one_tick(void)
+{
+    enum { NODES = 1000 };
+
+    begin();
+    create("/pay", "");
+    put_as(open_team("pay"), "pay_a",
+           "return { on = { { path = '/pay/*', react = '_f' } }, _f = function(tx, event)\n"
+           "if event.kind == 'delete' then " SLOW "end end }");
+    for (int i = 0; i < NODES; i++) create_with_ttl(formatted("/pay/%d", i), 1);
+    create_with_ttl("/plain", 2);
+    t.rounds_max = 1;
+    trial_advance(&t, 2);
+    IS(children_at("/pay"), NODES - 1);
+    STR(data("/plain"), "none");
+    end();
+}
+
 int main(void)
 {
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
     TEST(an_owner_with_many_timers_gets_no_more_turns_than_an_owner_with_one);
     TEST(an_owner_with_many_migrations_gets_no_more_turns_than_an_owner_with_one);
     TEST(many_cheap_registry_timers_run_between_two_steps_of_a_slow_timer);
+    TEST(a_node_without_triggers_overtakes_a_thousand_slow_expiries_in_one_tick);
     return tap_done();
 }
