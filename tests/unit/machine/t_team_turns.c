@@ -141,6 +141,58 @@ static void a_node_without_triggers_overtakes_a_thousand_slow_expiries_in_one_ti
     end();
 }
 
+static struct quarantine quarantine;
+static struct scripts original;
+/* The fingerprints that are blamed for a stall in a timer's function, and next to it. */
+static uint64_t blamed_inside, blamed_outside;
+
+static void run_and_note_blame(struct scripts *s, const struct script_call *call,
+                               struct tx *tx, struct script_result *out)
+{
+    if (call->event != NULL && call->event->cause == SCRIPT_LATER &&
+        bytes_equal(call->recipe, BYTES_LIT("registry"))) {
+        blamed_inside = work_fingerprint(quarantine.current);
+        blamed_outside = work_fingerprint(quarantine.background);
+    }
+    original.run(s, call, tx, out);
+}
+
+static void note_blame_for_next_timer(void)
+{
+    original = *t.resolver->scripts;
+    t.resolver->scripts->run = run_and_note_blame;
+    trial_advance(&t, 5000);
+    *t.resolver->scripts = original;
+}
+
+static void quarantine_one_users_timer(const uint64_t *blamed)
+{
+    begin();
+    const uint64_t pay = open_team_with_groups("", 1), shop = open_team("shop");
+
+    quarantine = (struct quarantine){ 0 };
+    t.resolver->quarantine = &quarantine;
+    note_blame_for_next_timer();
+    quarantine_add(&quarantine, *blamed, t.now.now_ms + QUARANTINE_MS);
+    put_as(shop, "shop_a", TIMERS);
+    IS(answer(start_call(pay, "pay_a", "join"))->code, 0);
+    IS(answer(start_call(shop, "shop_a", "join"))->code, 0);
+    trial_advance(&t, 5000);
+    IS(children_at(LATER_BY_CALLER "/@shop"), 0);
+    IS(children_at(LATER_BY_CALLER "/@pay"), 1);
+    IS(children_at("/tidelock/later/registry.retry"), 1);
+    quarantine_expire(&quarantine, UINT64_MAX);
+    trial_advance(&t, 5000);
+    IS(children_at("/tidelock/later"), 0);
+    end();
+}
+
+static void a_quarantined_registry_timer_stops_only_its_own_user_and_is_retried(void)
+{
+    quarantine_one_users_timer(&blamed_inside);
+    quarantine_one_users_timer(&blamed_outside);
+}
+
 int main(void)
 {
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
@@ -148,5 +200,6 @@ int main(void)
     TEST(an_owner_with_many_migrations_gets_no_more_turns_than_an_owner_with_one);
     TEST(many_cheap_registry_timers_run_between_two_steps_of_a_slow_timer);
     TEST(a_node_without_triggers_overtakes_a_thousand_slow_expiries_in_one_tick);
+    TEST(a_quarantined_registry_timer_stops_only_its_own_user_and_is_retried);
     return tap_done();
 }
