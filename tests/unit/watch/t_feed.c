@@ -3,6 +3,7 @@
  * Method: slots are batches in memory, as the log would give them; what owners are told is
  * written down as text, or compared in the storm with a plain list of all that was done.
  * Replay: SEED=<n> ./t_feed */
+#include "core/access/user_shares.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/rng.h"
@@ -280,6 +281,29 @@ static void a_turn_reads_fewer_slots_when_many_watches_catch_up(void)
     for (; feed_again(&feed); turns++) turn();
     IS(turns, 3);
     for (uint64_t owner = 1; owner <= WATCHERS; owner++) feed_forget(&feed, owner);
+    end();
+}
+
+/* The last owner belongs to one user, and all other owners to another. */
+static struct user_turns *on_turns(void *ctx, uint64_t owner)
+{
+    static struct user_turns users[2];
+
+    (void) ctx;
+    return &users[owner == OWNERS];
+}
+
+static void the_long_replays_of_one_user_do_not_delay_the_replay_of_another(void)
+{
+    begin();
+    feed.io.turns = on_turns;
+    for (int i = 0; i < 8 * FEED_SLOTS_A_TURN; i++) set("/b");
+    for (uint64_t owner = 1; owner < OWNERS; owner++)
+        IS(arm_since(owner, 1, "/a", owner), FEED_LATER);
+    IS(arm_since(OWNERS, 2, "/a", zxid - 1), FEED_LATER);
+    turn();
+    turn();
+    STR(told(), "tag 2 0; ");
     end();
 }
 
@@ -622,6 +646,7 @@ int main(void)
     TEST(void_batches_are_passed_over);
     TEST(what_comes_while_one_catches_up_is_told_in_its_turn);
     TEST(a_turn_reads_fewer_slots_when_many_watches_catch_up);
+    TEST(the_long_replays_of_one_user_do_not_delay_the_replay_of_another);
     TEST(a_failed_replay_costs_a_turn_one_step_for_each_watch_of_its_owner);
     TEST(an_owner_that_does_not_read_is_waited_for);
     TEST(an_owner_that_is_waited_for_costs_a_turn_nothing);
