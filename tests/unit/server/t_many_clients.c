@@ -245,6 +245,28 @@ static void small_output_passes_large_output_but_does_not_starve_it(void)
     clients_close();
 }
 
+static void large_output_of_one_user_does_not_delay_that_of_another(void)
+{
+    enum { BUSY_CLIENTS = 8 };
+    static const uint8_t large[300 << 10];
+    static bool busy_mark, other_mark;
+
+    clients_open();
+    for (int i = 0; i < CLIENTS; i++)
+        clients[i].out.user_mark = i < BUSY_CLIENTS ? &busy_mark : &other_mark;
+    for (int i = 0; i < BUSY_CLIENTS; i++)
+        buf_put(out_buf(&clients[i].out), large, sizeof large);
+    for (int i = 0; i < 2; i++) {
+        struct out *other = &clients[BUSY_CLIENTS + i].out;
+
+        buf_put(out_buf(other), large, sizeof large);
+        iterate();
+        OK(!out_is_dirty(other));
+        OK(!out_is_dirty(&clients[i].out) && out_is_dirty(&clients[i + 1].out));
+    }
+    clients_close();
+}
+
 static void an_idle_connection_keeps_no_output_buffer(void)
 {
     struct out *o = &clients[0].out;
@@ -457,6 +479,7 @@ int main(void)
     TEST(responses_beyond_the_budget_are_written_first_in_the_next_iteration);
     TEST(large_output_uses_up_the_budget_sooner);
     TEST(small_output_passes_large_output_but_does_not_starve_it);
+    TEST(large_output_of_one_user_does_not_delay_that_of_another);
     TEST(an_idle_connection_keeps_no_output_buffer);
     TEST(shared_bytes_are_sent_in_their_place_unless_truncated);
     TEST(a_large_value_is_not_copied_for_each_watcher_before_the_flush);
