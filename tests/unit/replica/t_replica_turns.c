@@ -228,6 +228,78 @@ static void who_changes_large_nodes_waits_for_the_flush_and_others_do_not(void)
     end();
 }
 
+static bool links_are_congested;
+
+static nodes_set congested_links(void *ctx)
+{
+    (void) ctx;
+    return links_are_congested ? node_bit(2) | node_bit(3) : 0;
+}
+
+static void begin_with_free_links(void)
+{
+    begin(3);
+    links_are_congested = false;
+    trio_replica(t, 1)->io.congested = congested_links;
+}
+
+/* The links have room for one turn of the leader, and are congested after it. */
+static void turn_and_congest(void)
+{
+    links_are_congested = false;
+    trio_turn(t, 1);
+    links_are_congested = true;
+}
+
+/* Each tick that reaches the resolver runs one of the woken calls. */
+static void congested_links_get_one_tick_for_each_turn_in_which_requests_could_go(void)
+{
+    begin_with_free_links();
+    const uint64_t session = trio_open(t, 1, 10000);
+
+    for (uint64_t seq = 1; seq <= 20; seq++) trio_call(t, 1, session, seq, "/x");
+    trio_settle(t);
+    t->fuel = TURN_FUEL_MAX;
+    trio_create(t, 1, "/x");
+    for (int i = 0; i < 3; i++) {
+        turn_and_congest();
+        const uint64_t runs = t->runs;
+
+        trio_pass(t, 5 * TICK_MS);
+        IS(t->runs - runs, 1);
+    }
+    end();
+}
+
+static void create_with_ttl(const char *path, uint64_t ttl_ms)
+{
+    const struct want w = { .kind = WANT_CREATE_AS,
+                            .path = bytes_str(path),
+                            .ttl_ms = ttl_ms };
+    struct request q = { .kind = REQUEST_WRITE, .wants_count = 1 };
+    struct buf wants = { 0 };
+
+    want_encode(&wants, &w);
+    q.wants = buf_bytes(&wants);
+    trio_submit(t, 1, &q);
+    buf_fini(&wants);
+    trio_settle(t);
+}
+
+static void nodes_expire_while_requests_congest_the_links_before_every_tick(void)
+{
+    begin_with_free_links();
+    create_with_ttl("/brief", 5 * TICK_MS);
+    OK(trio_exists(t, 1, "/brief"));
+    for (int i = 0; i < 10; i++) {
+        trio_mark(t, 1);
+        turn_and_congest();
+        trio_pass(t, TICK_MS);
+    }
+    OK(!trio_exists(t, 1, "/brief"));
+    end();
+}
+
 int main(void)
 {
     TEST(who_changes_large_nodes_waits_for_the_flush_and_others_do_not);
@@ -239,5 +311,7 @@ int main(void)
     TEST(a_paused_user_delays_no_other_and_keeps_no_server_busy);
     TEST(a_paused_request_goes_to_the_next_leader);
     TEST(a_leader_that_stops_drops_its_paused_requests);
+    TEST(congested_links_get_one_tick_for_each_turn_in_which_requests_could_go);
+    TEST(nodes_expire_while_requests_congest_the_links_before_every_tick);
     return tap_done();
 }
