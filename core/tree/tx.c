@@ -569,6 +569,17 @@ int tx_set(struct tx *t, struct bytes path, struct bytes data, int64_t version)
     return tx_set_as(t, path, data, version, 0);
 }
 
+/* A rewrite adds nothing to the tree, but takes its whole size from the disk's reserve. */
+static int check_rewrite(struct tx *t, size_t len)
+{
+    enum { SMALL_BYTES = 256, REWRITTEN_BYTES_MAX = 16 << 10 };
+
+    if (!t->full || t->overdraft != OVERDRAFT_NONE) return 0;
+    if (len <= SMALL_BYTES || t->ops.len + len <= REWRITTEN_BYTES_MAX) return 0;
+    tx_why(t, "until disk space is freed, a transaction can replace only 16 KiB of data");
+    return ERR_DISK_FULL;
+}
+
 int tx_set_as(struct tx *t, struct bytes path, struct bytes data, int64_t version,
               unsigned flags)
 {
@@ -579,6 +590,7 @@ int tx_set_as(struct tx *t, struct bytes path, struct bytes data, int64_t versio
     if (err == 0) err = read_at_version(t, path, version, &n);
     if (err == 0 && (flags & TX_SHARED) == 0) err = tx_ask_owner(t, path, &n);
     if (err == 0) err = tx_check_room(t, 1, path.len + data.len);
+    if (err == 0) err = check_rewrite(t, data.len);
     if (err == 0 && data.len > n.data.len) {
         err = tx_check_quotas(t, path, 0, data.len - n.data.len);
     }

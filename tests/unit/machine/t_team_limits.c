@@ -464,6 +464,21 @@ static void a_recipe_may_delete_its_callers_node_that_an_older_leader_created(vo
     end();
 }
 
+static void a_recipe_replaces_only_small_values_on_a_full_disk(void)
+{
+    begin();
+    IS(run("tx:create('/large', ('x'):rep(20000)) tx:create('/small', ('x'):rep(2000))"),
+       0);
+    IS(put_source("r",
+                  "return { large = function(tx) tx:set('/large', ('y'):rep(20000)) end,"
+                  "small = function(tx) tx:set('/small', ('y'):rep(2000)) end }"),
+       0);
+    resolver_full(t.resolver, true);
+    IS(answer(start_call(session, "r", "large"))->code, ERR_DISK_FULL);
+    IS(answer(start_call(session, "r", "small"))->code, 0);
+    end();
+}
+
 int main(void)
 {
     TEST(every_built_in_recipe_finishes_its_work_at_every_limit);
@@ -479,5 +494,6 @@ int main(void)
     TEST(the_successor_of_a_built_in_recipes_timer_counts_against_the_same_user);
     TEST(an_overdue_timer_of_a_built_in_recipe_still_counts_against_its_user);
     TEST(a_recipe_may_delete_its_callers_node_that_an_older_leader_created);
+    TEST(a_recipe_replaces_only_small_values_on_a_full_disk);
     return tap_done();
 }
