@@ -29,6 +29,7 @@ struct driver {
     struct gather gather;            /* of writes and calls */
     bool gathers;                    /* what is ready to leave waits for more */
     bool is_long;      /* the last turn did all that one may, and left some to this one */
+    uint64_t behind_iterations; /* in a row that left frames of peers for the next */
     struct waker wake; /* from the log's and the state's threads */
     atomic_bool awaits_sync; /* the log's thread must wake the loop after a sync */
     uint64_t wake_at_us;     /* as the waker was told last */

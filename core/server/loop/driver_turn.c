@@ -1,4 +1,5 @@
 /* driver_turn.c -- one iteration of the event loop, in the order that driver.h gives. */
+#include "core/access/user_pace.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
@@ -11,8 +12,9 @@
 #include "core/server/peers/stats.h"
 
 enum {
-    PAUSE_POLL_US = 1000, /* how often the work of a paused user is tried again */
-    ROUNDS_MAX = 4,       /* of starting requests in one turn */
+    PAUSE_POLL_US = 1000,   /* how often the work of a paused user is tried again */
+    BEHIND_ITERATIONS = 10, /* in a row, each with more frames than an inlet may deliver */
+    ROUNDS_MAX = 4,         /* of starting requests in one turn */
 };
 
 /* What began or ended within this turn. */
@@ -180,6 +182,16 @@ static void count_iteration(struct driver *d)
     if (took_us > UINT64_C(1000) * d->config.config->heartbeat_ms) counters.stalls++;
 }
 
+/* A server that cannot keep up with its peers delays all its users, also those who only renew their
+ * sessions. It then limits each user as if another one were active. */
+static bool resume_peers(struct driver *d)
+{
+    d->behind_iterations = peers_resume(d->peers) ? d->behind_iterations + 1 : 0;
+    if (d->behind_iterations >= BEHIND_ITERATIONS)
+        pace_note_active(d->config.shares, NULL, clock_now().now_ms);
+    return d->behind_iterations > 0;
+}
+
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct driver *d = prepare->data;
@@ -206,7 +218,7 @@ static void on_prepare(uv_prepare_t *prepare)
     d->is_long = replica_again(d->replica) || queries_are_tired(driver_queries(d));
     /* What is left, or got room by the flush, is the next turn's: do not sleep before it.
      */
-    if (peers_resume(d->peers) || c->again(c->ctx) || replica_again(d->replica))
+    if (resume_peers(d) || c->again(c->ctx) || replica_again(d->replica))
         waker_wake(&d->wake);
     plan_wake_on_sync(d);
     driver_plan_tick(d);
