@@ -76,12 +76,13 @@ static bool fires_triggers(struct resolver *r, struct bytes path)
 static void overtake(struct resolver *r, struct bytes behind)
 {
     const uint64_t fuel_max = resolver_fuel(r) + TURN_FUEL_MAX / 2;
+    const size_t bytes_max = r->txns.len + BATCH_BYTES_AIM / 2;
     struct buf *at = &r->expiry_overtaken, key = { 0 };
 
     for (;; r->fuel += OVERTAKEN_NODE_FUEL + r->match_steps) {
         const struct bytes from = bytes_cmp(buf_bytes(at), behind) > 0 ? buf_bytes(at) : behind;
 
-        if (resolver_fuel(r) >= fuel_max || r->txns.len >= BATCH_BYTES_AIM) break;
+        if (resolver_fuel(r) >= fuel_max || r->txns.len >= bytes_max || !batch_has_room(r)) break;
         if (!kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, &key)) break;
         if (get_u64_be(key.ptr + 1) > r->clock_ms) break;
         if (!fires_triggers(r, node_expiry_key_path(buf_bytes(&key))) &&
@@ -154,8 +155,17 @@ void nodes_expire_due(struct resolver *r)
         if (expires > r->clock_ms) break;
         is_stuck = !node_try(r, buf_bytes(&key), &r->expiry_skipped);
     }
-    if (r->runs > runs && (is_stuck || resolver_is_tired(r))) overtake(r, buf_bytes(&key));
+    if (r->runs > runs && (is_stuck || !resolver_room(r))) overtake(r, buf_bytes(&key));
     buf_fini(&key);
     hasten_containers(r);
     tell_time(r);
+}
+
+void nodes_overtake(struct resolver *r)
+{
+    uint8_t room[KV_ID_KEY_BYTES];
+
+    if (r->triggers->bindings_count == 0) return;
+    if (r->txns_count == 0) batch_times_set(r);
+    overtake(r, kv_id_key(room, 't', r->tally.expires_first));
 }

@@ -205,6 +205,7 @@ void resolver_turn(struct resolver *r)
     load_triggers(r);
     recalls_note_turn(r);
     list_splice(&r->calls->ripe, &r->calls->ripe_paused);
+    list_splice(&r->calls->user_cleanups, &r->calls->cleanups_paused);
     list_splice(&r->calls->paused, &r->calls->ready); /* the paused calls were woken first */
     list_splice(&r->calls->ready, &r->calls->paused);
 }
@@ -466,14 +467,16 @@ void resolver_refuse(struct resolver *r, const struct resolver_request *request,
     txn_refuse(r, &a, code, (struct bytes){ 0 }, -1);
 }
 
-static void run_unless_paused(struct resolver *r, enum unpaced_kind kind,
+/* False: it is paused. */
+static bool run_unless_paused(struct resolver *r, enum unpaced_kind kind,
                               void (*run)(struct resolver *))
 {
     const struct paced_work work = pacing_of_nobody(r, kind);
 
-    if (pacing_pauses(r, &work)) return;
+    if (pacing_pauses(r, &work)) return false;
     run(r);
     pacing_charge(r, &work, 0);
+    return true;
 }
 
 static void expire_sessions(struct resolver *r)
@@ -489,7 +492,8 @@ static void end_sessions(struct resolver *r)
 
 static void expire_nodes(struct resolver *r)
 {
-    run_unless_paused(r, UNPACED_EXPIRIES, nodes_expire_due);
+    if (!run_unless_paused(r, UNPACED_EXPIRIES, nodes_expire_due))
+        run_unless_paused(r, UNPACED_OVERTAKING, nodes_overtake);
 }
 
 static void migrate(struct resolver *r)
@@ -615,6 +619,7 @@ static bool is_behind(const struct resolver *r)
                           r->sessions->renewals.to_mark.len > 0 || r->deployments->behind ||
                           timers_are_due_soon(r) || r->mirrors->recalling != 0 ||
                           !list_empty(&r->calls->cleanups) || !list_empty(&r->calls->user_cleanups) ||
+                          !list_empty(&r->calls->cleanups_paused) ||
                           !list_empty(&r->calls->cleanups_recalling) ||
                           !list_empty(&r->calls->unanswered) ||
                           !list_empty(&r->calls->ripe) || !list_empty(&r->calls->ripe_paused) ||

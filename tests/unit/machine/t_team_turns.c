@@ -123,21 +123,86 @@ static void create_with_ttl(const char *path, uint64_t ttl_ms)
     IS(answer(send_wants(&w, 1))->code, 0);
 }
 
-static void a_node_without_triggers_overtakes_a_thousand_slow_expiries_in_one_tick(void)
+static void overtake_expiries_whose_trigger(const char *does)
 {
     enum { NODES = 1000 };
 
     begin();
     create("/pay", "");
     put_as(open_team("pay"), "pay_a",
-           "return { on = { { path = '/pay/*', react = '_f' } }, _f = function(tx, event)\n"
-           "if event.kind == 'delete' then " SLOW "end end }");
+           formatted("return { on = { { path = '/pay/*', react = '_f' } }, _f = "
+                     "function(tx, event)\n"
+                     "if event.kind == 'delete' then %s end end }",
+                     does));
     for (int i = 0; i < NODES; i++) create_with_ttl(formatted("/pay/%d", i), 1);
     create_with_ttl("/plain", 2);
     t.rounds_max = 1;
     trial_advance(&t, 2);
     IS(children_at("/pay"), NODES - 1);
     STR(data("/plain"), "none");
+    end();
+}
+
+static void a_node_without_triggers_overtakes_a_thousand_slow_expiries_in_one_tick(void)
+{
+    overtake_expiries_whose_trigger(SLOW);
+    overtake_expiries_whose_trigger(
+        "tx:set('/pay', ('x'):rep(1000):rep(270))"); /* fills the batch */
+}
+
+/* Each trigger changes four large nodes. The trial never flushes, so a pause does not end. */
+#define CHANGES_MUCH "for i = 1, 4 do tx:touch('/pay/large/' .. i) end"
+
+static void begin_flush_pause(void)
+{
+    static char large[500000];
+
+    memset(large, 'x', sizeof large - 1);
+    create("/pay/large", "");
+    for (int i = 1; i <= 4; i++) create(formatted("/pay/large/%d", i), large);
+    t.resolver->unflushed_bytes_max = 1;
+}
+
+static void a_node_without_triggers_expires_while_others_wait_for_the_flush(void)
+{
+    begin();
+    create("/pay", "");
+    put_as(open_team("pay"), "pay_a",
+           "return { on = { { path = '/pay/*', react = '_f' } }, _f = function(tx, event)\n"
+           "if event.kind == 'delete' then " CHANGES_MUCH " end end }");
+    for (int i = 0; i < 100; i++) create_with_ttl(formatted("/pay/%d", i), 100);
+    create_with_ttl("/plain", 500);
+    begin_flush_pause();
+    trial_advance(&t, 600);
+    OK(children_at("/pay") > 50);
+    STR(data("/plain"), "none");
+    end();
+}
+
+static void a_registry_timer_that_awaits_a_recall_lets_those_of_other_users_pass(void)
+{
+    struct buf mirrored = { 0 };
+
+    begin();
+    open_team_with_groups("", 1);
+    const uint64_t shop = open_team("shop");
+    const struct mirror_subtrees *all = &t.resolver->mirrors->subtrees;
+
+    put_as(shop, "shop_a", TIMERS);
+    IS(answer(start_call(shop, "shop_a", "join"))->code, 0);
+    mirror_subtree_node(&mirrored, BYTES_LIT("/pay"));
+    create(as_text(buf_bytes(&mirrored)), "10000");
+    trial_advance(&t, 4000);
+    OK(recalls_grant(t.resolver, 2, all->fingerprint,
+                     mirror_subtrees_containing(all, BYTES_LIT("/pay")),
+                     t.now.now_ms) != 0);
+    trial_advance(&t, 1500);
+    IS(children_at(LATER_BY_CALLER "/@shop"), 0);
+    IS(children_at(LATER_BY_CALLER "/@pay"), 1);
+    recalls_finish(t.resolver, t.now.now_ms + 10000);
+    trial_advance(&t, MIRROR_QUIET_MS);
+    IS(children_at("/tidelock/later"), 0);
+    buf_fini(&mirrored);
     end();
 }
 
@@ -200,6 +265,8 @@ int main(void)
     TEST(an_owner_with_many_migrations_gets_no_more_turns_than_an_owner_with_one);
     TEST(many_cheap_registry_timers_run_between_two_steps_of_a_slow_timer);
     TEST(a_node_without_triggers_overtakes_a_thousand_slow_expiries_in_one_tick);
+    TEST(a_node_without_triggers_expires_while_others_wait_for_the_flush);
+    TEST(a_registry_timer_that_awaits_a_recall_lets_those_of_other_users_pass);
     TEST(a_quarantined_registry_timer_stops_only_its_own_user_and_is_retried);
     return tap_done();
 }

@@ -184,6 +184,24 @@ static void a_request_does_not_overtake_its_users_deferred_cancels(void)
     IS(cleanups_before_a_write_of(PRINCIPAL_ANYBODY), CLEANUPS);
 }
 
+static void deferred_cancels_count_toward_their_users_share_of_the_time(void)
+{
+    static struct user_shares limited = { .max = { [SHARE_WORK] = USER_WORK_PERCENT } };
+
+    begin_with_cleanups_that_await_a_recall();
+    end_lease();
+    g.resolver->shares = &limited;
+    g.by = OTHER;
+    for (int i = 0; i < CLEANUPS; i++) {
+        begin_turn();
+        put(formatted("/%d", i), "");
+    }
+    IS(children_at("/m"), 1);
+    for (int i = 0; i < 2 * CLEANUPS; i++) tick(200);
+    IS(children_at("/m"), CLEANUPS);
+    end();
+}
+
 static void a_change_of_leader_frees_deferred_cancels(void)
 {
     for (int lease_has_ended = 0; lease_has_ended <= 1; lease_has_ended++) {
@@ -294,6 +312,7 @@ int main(void)
 {
     TEST(deferred_cancels_do_not_delay_another_users_write);
     TEST(a_request_does_not_overtake_its_users_deferred_cancels);
+    TEST(deferred_cancels_count_toward_their_users_share_of_the_time);
     TEST(a_change_of_leader_frees_deferred_cancels);
     TEST(calls_that_were_put_off_do_not_delay_another_users_woken_call);
     TEST(the_kind_of_work_that_ends_a_tick_goes_last_in_the_next);

@@ -85,7 +85,7 @@ struct calls {
     struct list ripe_recalling; /* ripe held requests that were put off for a recall */
     struct list helds;          /* all, the oldest first */
     /* Failed calls whose `cancel` is still to run, by `by_lane`: cleanups.c. */
-    struct list cleanups, user_cleanups, cleanups_recalling;
+    struct list cleanups, user_cleanups, cleanups_paused, cleanups_recalling;
     int first_queue; /* of the next run_put_off() */
     bool runs_held;  /* the current request was held, so it cannot be put off */
     struct list

@@ -23,13 +23,12 @@ void cleanups_add(struct resolver *r, struct list *orphans)
 }
 
 /* Moves the first cleanup of `queue` to `to`. */
-static struct user_usage *take_first(struct list *queue, struct list *to)
+static void take_first(struct list *queue, struct list *to)
 {
     struct parked_call *c = first_of(queue);
 
     user_turns_remove(c->usage == NULL ? NULL : &c->usage->cleanups, queue, &c->by_lane);
     list_push(to, &c->by_lane);
-    return c->usage;
 }
 
 static void run_first(struct resolver *r, struct list *queue)
@@ -37,11 +36,9 @@ static void run_first(struct resolver *r, struct list *queue)
     struct list one;
 
     list_init(&one);
-    const struct paced_work work = pacing_of_woken(r, take_first(queue, &one));
-
+    take_first(queue, &one);
     if (call_orphan_cancel(r, &one, false) != CANCEL_DONE)
         list_splice(&r->calls->cleanups_recalling, &one);
-    pacing_charge(r, &work, 0);
 }
 
 void cleanups_run(struct resolver *r)
@@ -52,15 +49,25 @@ void cleanups_run(struct resolver *r)
 
 void cleanups_run_first_of_users(struct resolver *r)
 {
+    struct parked_call *c = first_of(&r->calls->user_cleanups);
+    const struct paced_work work = pacing_of_cleanup(r, c->usage);
+
+    if (pacing_pauses(r, &work)) {
+        list_remove(&c->by_lane);
+        list_push(&r->calls->cleanups_paused, &c->by_lane);
+        return;
+    }
     run_first(r, &r->calls->user_cleanups);
+    pacing_charge(r, &work, 0);
 }
 
 void cleanups_clear(struct resolver *r)
 {
     struct calls *all = r->calls;
 
+    list_splice(&all->user_cleanups, &all->cleanups_paused);
     while (!list_empty(&all->user_cleanups))
-        (void) take_first(&all->user_cleanups, &all->cleanups);
+        take_first(&all->user_cleanups, &all->cleanups);
     list_splice(&all->cleanups, &all->cleanups_recalling);
     while (!list_empty(&all->cleanups)) call_orphan_drop(r, &all->cleanups);
 }

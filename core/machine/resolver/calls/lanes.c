@@ -24,6 +24,7 @@ struct calls *calls_new(void)
     list_init(&all->helds);
     list_init(&all->cleanups);
     list_init(&all->user_cleanups);
+    list_init(&all->cleanups_paused);
     list_init(&all->cleanups_recalling);
     list_init(&all->unanswered);
     return all;

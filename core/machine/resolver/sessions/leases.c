@@ -549,10 +549,10 @@ void leases_expire_due(struct resolver *r)
 
         if (a.session == 0) return;
         struct user_usage *u = session_usage(r, a.session);
-        const uint64_t fuel = resolver_fuel(r);
+        const uint64_t used = pacing_turn_used(r);
 
         lease_expire(r, &a);
-        if (u != NULL) pacing_spend_allowance(r, &u->expiry_allowance, resolver_fuel(r) - fuel);
+        if (u != NULL) pacing_spend_allowance(r, &u->expiry_allowance, used);
     }
     postpone_overdue(r);
 }

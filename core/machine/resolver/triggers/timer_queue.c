@@ -13,7 +13,12 @@
 #include "core/machine/resolver/txn/pacing.h"
 #include "core/tree/path.h"
 
-enum { RETRY_MS_MIN = 1000, RETRY_MS_MAX = 300000, ENTRY_FUEL = 300 };
+enum {
+    RETRY_MS_MIN = 1000,
+    RETRY_MS_MAX = 300000,
+    RECALL_RETRY_MS = MIRROR_QUIET_MS / 2, /* before new leases are granted */
+    ENTRY_FUEL = 300,
+};
 
 /* The next timer of a directory. `later` borrows from `path` and `data`. */
 struct queued_timer {
@@ -114,6 +119,26 @@ static int entry_call(struct resolver *r, struct timer *t, const struct queued_t
     return code;
 }
 
+static bool entry_move(struct resolver *r, struct timer *t, const struct queued_timer *e,
+                       int64_t delay_ms)
+{
+    txn_begin(r, 0, CALL_OPS_MAX);
+    entry_delete(r, e);
+    const bool is_stored = store_retry(r, t, e, delay_ms);
+
+    timer_commit(r, t, is_stored);
+    return is_stored;
+}
+
+/* A user's timer must not wait for a recall at the head of a shared queue. */
+static bool entry_postpone(struct resolver *r, struct timer *t,
+                           const struct queued_timer *e)
+{
+    if (e->payer == NULL || !t->awaits_recall) return false;
+    t->awaits_recall = false;
+    return entry_move(r, t, e, RECALL_RETRY_MS);
+}
+
 /* The node is deleted first, so that a recipe at its limit can replace the timer. False: it stays. */
 static bool entry_run(struct resolver *r, struct timer *t, struct queued_timer *e)
 {
@@ -121,7 +146,7 @@ static bool entry_run(struct resolver *r, struct timer *t, struct queued_timer *
     entry_delete(r, e);
     const int code = entry_call(r, t, e);
 
-    if (code == ERR_PENDING) return false;
+    if (code == ERR_PENDING) return entry_postpone(r, t, e);
     if (code != 0) entry_delete(r, e);
     e->later.code = code;
     e->later.failures++;
@@ -132,25 +157,15 @@ static bool entry_run(struct resolver *r, struct timer *t, struct queued_timer *
     return is_stored;
 }
 
-static bool entry_move(struct resolver *r, struct timer *t, const struct queued_timer *e)
-{
-    txn_begin(r, 0, CALL_OPS_MAX);
-    entry_delete(r, e);
-    const bool is_stored = store_retry(r, t, e, 0);
-
-    timer_commit(r, t, is_stored);
-    return is_stored;
-}
-
 static bool entry_run_or_move(struct resolver *r, struct timer *t, struct queued_timer *e)
 {
     struct user_allowance *allowance = &e->payer->timer_allowance;
-    const uint64_t fuel = resolver_fuel(r);
+    const uint64_t used = pacing_turn_used(r);
     const bool is_gone =
-        pacing_has_allowance(r, allowance) ? entry_run(r, t, e) : entry_move(r, t, e);
+        pacing_has_allowance(r, allowance) ? entry_run(r, t, e) : entry_move(r, t, e, 0);
 
     r->fuel += ENTRY_FUEL;
-    pacing_spend_allowance(r, allowance, resolver_fuel(r) - fuel);
+    pacing_spend_allowance(r, allowance, used);
     return is_gone && r->background.code == 0;
 }
 

@@ -125,7 +125,8 @@ static struct timer *first_due(const struct resolver *r)
 static void step(struct resolver *r, struct timer *t)
 {
     const uint64_t took_us = kv_took_us(&r->pending.view);
-    const struct paced_work work = pacing_of_timer(r, bytes_str(t->recipe));
+    const struct paced_work work =
+        pacing_of_timer(r, bytes_str(t->recipe), t->kind == TIMER_RETRY_QUEUE);
 
     if (work.user != NULL && t->due.order <= work.user->yielding_timers) {
         timer_wake_at(r, t, 0);

@@ -6,15 +6,29 @@
 enum {
     BYTES_OF_A_US = 128, /* to copy, encrypt, send, log and apply them */
     UNFLUSHED_FREE_BYTES = 1 << 20,
-    ALLOWANCE_WINDOW_MS = 250,
+    CHANGED_BYTES_PER_FUEL = 4, /* so that a pause for the flush counts as a turn or more */
+    ALLOWANCE_WINDOW_MS = 250,  /* for each turn's fuel */
 };
 
 static struct paced_work begin(struct resolver *r, struct user_usage *u,
                                struct user_pace *pace)
 {
-    return (struct paced_work){
-        u, pace, &pace->unflushed, resolver_fuel(r), r->txns.len, r->pending.bytes
-    };
+    return (struct paced_work){ .user = u,
+                                .pace = pace,
+                                .unflushed = &pace->unflushed,
+                                .fuel = resolver_fuel(r),
+                                .batch_bytes = r->txns.len,
+                                .pending_bytes = r->pending.bytes };
+}
+
+/* A request or a woken call must not overtake the `cancel` of its user's failed call. */
+static struct paced_work begin_after_cleanups(struct resolver *r, struct user_usage *u,
+                                              struct user_pace *pace)
+{
+    struct paced_work w = begin(r, u, pace);
+
+    w.awaits_cleanup = u->cleanups.queued != NULL;
+    return w;
 }
 
 struct paced_work pacing_of_nobody(struct resolver *r, enum unpaced_kind kind)
@@ -36,26 +50,39 @@ struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,
 {
     struct user_usage *u = principal_usage(r, a);
 
-    if (u != NULL) return begin(r, u, &u->pace);
+    if (u != NULL) return begin_after_cleanups(r, u, &u->pace);
     if (r->shares != NULL && is_forced_end(q)) return begin(r, NULL, &r->forced_ends_pace);
     return pacing_of_nobody(r, UNPACED_REQUESTS);
 }
 
 struct paced_work pacing_of_held(struct resolver *r, struct user_usage *u)
 {
-    return u == NULL ? pacing_of_nobody(r, UNPACED_REQUESTS) : begin(r, u, &u->pace);
+    return u == NULL ? pacing_of_nobody(r, UNPACED_REQUESTS)
+                     : begin_after_cleanups(r, u, &u->pace);
 }
 
 struct paced_work pacing_of_woken(struct resolver *r, struct user_usage *u)
 {
-    return u == NULL ? pacing_of_nobody(r, UNPACED_WOKEN) : begin(r, u, &u->woken_pace);
+    return u == NULL ? pacing_of_nobody(r, UNPACED_WOKEN)
+                     : begin_after_cleanups(r, u, &u->woken_pace);
 }
 
-struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe)
+struct paced_work pacing_of_cleanup(struct resolver *r, struct user_usage *u)
+{
+    return begin(r, u, &u->woken_pace);
+}
+
+struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe, bool is_retry)
 {
     struct user_usage *u = owner_usage(r, recipe);
 
-    return u == NULL ? pacing_of_nobody(r, UNPACED_TIMERS) : begin(r, u, &u->timer_pace);
+    return u == NULL ? pacing_of_nobody(r, is_retry ? UNPACED_RETRIES : UNPACED_TIMERS)
+                     : begin(r, u, &u->timer_pace);
+}
+
+uint64_t pacing_turn_used(const struct resolver *r)
+{
+    return resolver_fuel(r) + r->txns.len + r->pending.bytes / CHANGED_BYTES_PER_FUEL;
 }
 
 bool pacing_has_allowance(const struct resolver *r, const struct user_allowance *a)
@@ -64,10 +91,14 @@ bool pacing_has_allowance(const struct resolver *r, const struct user_allowance 
 }
 
 void pacing_spend_allowance(const struct resolver *r, struct user_allowance *a,
-                            uint64_t fuel)
+                            uint64_t used_before)
 {
+    const uint64_t used = pacing_turn_used(r),
+                   fuel = used > used_before ? used - used_before : 0;
+
     if (r->now_ms >= a->until_ms)
         *a = (struct user_allowance){ r->now_ms + ALLOWANCE_WINDOW_MS, 0 };
+    if (a->fuel < TURN_FUEL_MAX) a->until_ms += fuel / TURN_FUEL_MAX * ALLOWANCE_WINDOW_MS;
     a->fuel += fuel;
 }
 
@@ -90,16 +121,9 @@ static void count_unflushed(const struct resolver *r, const struct paced_work *w
         added->bytes += r->pending.bytes - w->pending_bytes;
 }
 
-/* A request or woken call must not overtake the `cancel` of its user's failed call. */
-static bool awaits_cleanup(const struct paced_work *w)
-{
-    return w->user != NULL && w->user->cleanups.queued != NULL &&
-           w->pace != &w->user->timer_pace;
-}
-
 bool pacing_pauses(struct resolver *r, const struct paced_work *w)
 {
-    if (awaits_flush(r, w->unflushed) || awaits_cleanup(w)) {
+    if (awaits_flush(r, w->unflushed) || w->awaits_cleanup) {
         if (r->shares != NULL) r->shares->pausing = true;
         return true;
     }

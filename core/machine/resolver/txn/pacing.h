@@ -16,6 +16,7 @@ struct paced_work {
     struct unflushed *unflushed;
     uint64_t fuel;                     /* of the resolver when the work began */
     size_t batch_bytes, pending_bytes; /* likewise */
+    bool awaits_cleanup;
 };
 
 struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,
@@ -24,13 +25,16 @@ struct paced_work pacing_of_held(struct resolver *r, struct user_usage *u);
 /* This counts toward no time share, and only waits for the flush. */
 struct paced_work pacing_of_nobody(struct resolver *r, enum unpaced_kind kind);
 struct paced_work pacing_of_woken(struct resolver *r, struct user_usage *u);
+struct paced_work pacing_of_cleanup(struct resolver *r, struct user_usage *u);
 /* The owner of the recipe pays. */
-struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe);
+struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe, bool is_retry);
 /* Session expiries and the timers of built-in recipes are ordered by time for all users. False: this
  * user has lately had a turn's fuel there, so its items must make way for those of other users. */
 bool pacing_has_allowance(const struct resolver *r, const struct user_allowance *a);
+/* What an item spends is the growth of this. A full batch or a pause for the flush ends a turn too. */
+uint64_t pacing_turn_used(const struct resolver *r);
 void pacing_spend_allowance(const struct resolver *r, struct user_allowance *a,
-                            uint64_t fuel);
+                            uint64_t used_before);
 /* True: the work must not begin yet. */
 bool pacing_pauses(struct resolver *r, const struct paced_work *w);
 /* After the work, and before the open batch is taken. */

@@ -9,8 +9,8 @@
 struct user_usage *principal_usage(struct resolver *r, const struct asker *a);
 /* The entry of the session's owner, who may be an administrator; NULL if it has no owner, or if
  * shares apply to no user. */
-struct user_usage *owner_usage(struct resolver *r, struct bytes recipe);
 struct user_usage *session_usage(struct resolver *r, uint64_t session);
+struct user_usage *owner_usage(struct resolver *r, struct bytes recipe); /* likewise */
 /* Empty for NULL. */
 struct bytes usage_name(const struct user_usage *u);
 

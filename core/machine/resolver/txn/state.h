@@ -65,8 +65,10 @@ enum unpaced_kind {
     UNPACED_REQUESTS,
     UNPACED_WOKEN,
     UNPACED_TIMERS,
+    UNPACED_RETRIES, /* of timers */
     UNPACED_SESSION_ENDS,
     UNPACED_EXPIRIES,
+    UNPACED_OVERTAKING, /* expiries without triggers, while the others are paused */
     UNPACED_MIGRATIONS,
     UNPACED_KINDS,
 };
