@@ -26,9 +26,11 @@ bool peer_notes_take(struct peers *p, struct peer_id from, struct bytes frame)
     if (!bytes_begin_with(frame, PEER_NOTE_MAGIC)) return false;
     if (frame.len == PEER_NOTE_MAGIC.len) {
         p->context.active(p, from);
-    } else if (p->on_note != NULL && roster_knows(&p->roster, from.node, from.incarnation)) {
-        p->on_note(p->note_ctx, from.node,
-                   bytes_of(frame.ptr + PEER_NOTE_MAGIC.len, frame.len - PEER_NOTE_MAGIC.len));
+    } else if (p->on_note != NULL &&
+               roster_knows(&p->roster, from.node, from.incarnation)) {
+        p->on_note(
+            p->note_ctx, from.node,
+            bytes_of(frame.ptr + PEER_NOTE_MAGIC.len, frame.len - PEER_NOTE_MAGIC.len));
     }
     return true;
 }

@@ -170,7 +170,7 @@ void slow_backlog(struct client *c)
                                                 slow_timers, slow_health_timeouts };
 
     CHOOSE_IN(routes)(c, shape_amount(SCRIPT_FUEL_MAX * 3 / 4));
-    traffic_allow(STEP_WORK * 3 / 4); /* the rest is left for the neighbour to meet */
+    traffic_allow(STEP_WORK / 4 * 3); /* the rest is left for the neighbour to meet */
     flush(c);
 }
 
