@@ -56,6 +56,7 @@ void tx_reset(struct tx *t)
     t->tally = (struct tree_tally){ 0 };
     t->limits = (struct tx_limits){ 0 };
     t->full = t->resumes_cleanup = false;
+    t->rewritten_bytes = 0;
     t->work = NULL;
     t->prefetches = NULL;
     t->io_budget = NULL;
@@ -572,10 +573,12 @@ int tx_set(struct tx *t, struct bytes path, struct bytes data, int64_t version)
 /* A rewrite adds nothing to the tree, but takes its whole size from the disk's reserve. */
 static int check_rewrite(struct tx *t, size_t len)
 {
-    enum { SMALL_BYTES = 256, REWRITTEN_BYTES_MAX = 16 << 10 };
+    enum { REWRITTEN_BYTES_MAX = 16 << 10 };
 
     if (!t->full || t->overdraft != OVERDRAFT_NONE) return 0;
-    if (len <= SMALL_BYTES || t->ops.len + len <= REWRITTEN_BYTES_MAX) return 0;
+    t->rewritten_bytes += len;
+    if (t->rewritten_bytes <= REWRITTEN_BYTES_MAX) return 0;
+    t->rewritten_bytes -= len;
     tx_why(t, "until disk space is freed, a transaction can replace only 16 KiB of data");
     return ERR_DISK_FULL;
 }

@@ -26,6 +26,7 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->tally = around->tally;
     t->limits = around->limits;
     t->full = around->full;
+    t->rewritten_bytes = around->rewritten_bytes;
     t->overdraft = around->overdraft;
     t->nodes_before = around->nodes_before;
     t->bytes_before = around->bytes_before;
@@ -61,6 +62,7 @@ int tx_join(struct tx *around, struct tx *t)
     around->subtree_ops = t->subtree_ops;
     around->tally = t->tally;
     around->cost = t->cost;
+    around->rewritten_bytes = t->rewritten_bytes;
     kv_overlay_move(&t->over, &around->over, around->zxid);
     return 0;
 }

@@ -473,8 +473,12 @@ static void a_recipe_replaces_only_small_values_on_a_full_disk(void)
                   "return { large = function(tx) tx:set('/large', ('y'):rep(20000)) end,"
                   "small = function(tx) tx:set('/small', ('y'):rep(2000)) end }"),
        0);
+    IS(put_source(
+           "m", "return { f = function(tx) for i = 1, 10 do tx:call('r.small') end end }"),
+       0);
     resolver_full(t.resolver, true);
     IS(answer(start_call(session, "r", "large"))->code, ERR_DISK_FULL);
+    IS(answer(start_call(session, "m", "f"))->code, ERR_DISK_FULL);
     IS(answer(start_call(session, "r", "small"))->code, 0);
     end();
 }
