@@ -38,15 +38,16 @@ static void put_escaped(struct buf *out, uint8_t c)
 {
     static const char from[] = "\"\\\b\f\n\r\t", to[] = "\"\\bfnrt";
     const char *found = c == 0 ? NULL : strchr(from, c);
-    char text[8];
+    const char text[] = {
+        '\\', 'u', '0', '0', "01"[c >> 4 & 1], "0123456789abcdef"[c & 15]
+    };
 
     if (found != NULL) {
         buf_put_u8(out, '\\');
         buf_put_u8(out, (uint8_t) to[found - from]);
         return;
     }
-    snprintf(text, sizeof text, "\\u%04x", c);
-    buf_put(out, text, 6);
+    buf_put(out, text, sizeof text);
 }
 
 /* True if any of these eight bytes is a quote, a backslash, a control character or not ASCII. */
@@ -88,6 +89,7 @@ static bool put_plain(struct buf *out, const char *s, size_t len)
 static void put_string(struct json_writer *p, const char *s, size_t len)
 {
     const uint8_t *at = (const uint8_t *) s, *end = at + len;
+    const size_t plain_end = p->out->len + len + 2;
 
     check_size(p, len);
     if (len >= BYTES_OF_FUEL) sandbox_charge(p->L, len / BYTES_OF_FUEL);
@@ -104,6 +106,7 @@ static void put_string(struct json_writer *p, const char *s, size_t len)
         if (at < end) put_escaped(p->out, *at++);
     }
     buf_put_u8(p->out, '"');
+    sandbox_charge(p->L, (p->out->len - plain_end) / BYTES_OF_FUEL);
 }
 
 static void put_integer(struct buf *out, lua_Integer v)
