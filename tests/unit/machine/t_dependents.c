@@ -1,5 +1,6 @@
 /* t_dependents.c -- a change of a library is checked against the recipes that require it, and
  * updates what they derive from it. */
+#include "core/machine/resolver/deployment/dependents.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
@@ -317,8 +318,9 @@ static void the_leader_does_not_remember_every_name_that_was_ever_written(void)
             writes[2 * i + 1] = want(WANT_DELETE, paths[i], NULL);
         }
         IS(answer(send_wants(writes, MULTI_OPS_MAX))->code, 0);
+        OK(t.resolver->deployments->dependents != NULL); /* the index itself stays */
+        OK(dependents_results_bytes(t.resolver->deployments->dependents) < 17 << 20);
     }
-    OK(t.resolver->deployments->dependents == NULL);
     IS(write_node(WANT_DELETE, RECIPES "lib", NULL), ERR_REFUSED);
     end();
 }

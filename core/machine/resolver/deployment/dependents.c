@@ -78,15 +78,23 @@ void dependents_restore(struct resolver *r, uint64_t put_zxid)
     if (d != NULL && d->first_zxid >= put_zxid) dependents_forget(r);
 }
 
+size_t dependents_results_bytes(const struct dependents *d)
+{
+    return d->results.bytes + d->written.bytes;
+}
+
+/* Rebuilding the index loads the recipes of all owners, so kept results alone must not cause it. */
 static void forget_if_stale(struct resolver *r)
 {
-    const struct dependents *d = r->deployments->dependents;
+    struct dependents *d = r->deployments->dependents;
 
-    if (d != NULL &&
-        (d->complete ? d->pairs.bytes : 0) + d->results.bytes + d->written.bytes >
-            d->complete_bytes + STALE_BYTES_MAX) {
-        dependents_forget(r);
+    if (d == NULL) return;
+    if (dependents_results_bytes(d) > STALE_BYTES_MAX) {
+        kv_overlay_clear(&d->results);
+        kv_overlay_clear(&d->written);
     }
+    if (d->complete && d->pairs.bytes > d->complete_bytes + STALE_BYTES_MAX)
+        dependents_forget(r);
 }
 
 static struct dependents *dependents_of(struct resolver *r)

@@ -47,4 +47,9 @@ void dependents_restore(struct resolver *r, uint64_t put_zxid);
 
 void dependents_forget(struct resolver *r);
 
+struct dependents;
+
+/* The memory of the results that are kept for requests that were put off. */
+size_t dependents_results_bytes(const struct dependents *d);
+
 #endif
