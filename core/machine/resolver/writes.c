@@ -312,7 +312,9 @@ static bool want_aborts(struct resolver *r, const struct want *w)
     const struct done done = { .stat_of = w->kind == WANT_SET ? w->path : (struct bytes){ 0 } };
     struct node n;
 
-    if (!migration_is_aborted_by(r, w) || !node_read(&r->tx.over.view, w->path, &n)) return false;
+    if (tx_check_cost(&r->tx, 0) != 0 || !migration_is_aborted_by(r, w)) return false;
+    if (!node_read(&r->tx.over.view, w->path, &n)) return false;
+    tx_charge(&r->tx, cost_of_load(&n));
     if (tx_ask(&r->tx, PERMISSION_WRITE, w->path) != 0) return false;
     put_part(r, w, &done);
     return true;

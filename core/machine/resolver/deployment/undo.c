@@ -464,6 +464,8 @@ static bool create_again(struct undo_log *log, const struct undo_change *c)
     if (!node_read(v, path_parent(c->path), &n)) {
         if (!c->parent_expires) return true;
         if (!make_some_parents(log, c->path)) return false;
+    } else {
+        tx_charge(log->tx, cost_of_load(&n));
     }
     if (!bookkeeping_make_parents(log->tx, c->path, NODE_CONTAINER)) return true;
     tx_append(log->tx,
@@ -493,6 +495,7 @@ static bool change_undo(struct undo_log *log, const struct undo_change *c,
             MAYBE(bookkeeping_put(log->tx, gone_path(log, c->path), c->path));
         return true;
     }
+    tx_charge(log->tx, cost_of_load(&n));
     if (c->expires) return true;
     if (n.mzxid == log->tx->zxid ? !intermediate : !is_own(log, n.mzxid)) return true;
     if (c->kind != OP_CREATE) MAYBE(bookkeeping_put(log->tx, c->path, c->before));
