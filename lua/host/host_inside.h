@@ -43,6 +43,7 @@ struct recipe_state {
     struct table_link link; /* these three: of a state in the cache */
     struct list by_use;
     size_t bytes;
+    uint64_t owner; /* a hash of its name when the state was cached; 0: none */
     char name[HOST_NAME_BYTES_MAX + 1];
     struct buf source; /* H3 */
     const uint8_t *built_in; /* the original of `source` if that is constant, else NULL */

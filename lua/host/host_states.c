@@ -1,6 +1,7 @@
 #include <lauxlib.h>
 #include <stdlib.h>
 
+#include "core/access/owner.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
@@ -132,6 +133,41 @@ static void cache_remove_unkept(struct lua_host *h)
     }
 }
 
+static uint64_t owner_hash(const struct lua_host *h, struct bytes name)
+{
+    struct recipe_owner owner;
+
+    if (h->from.tx == NULL || !owner_read(&h->from.tx->over.view, name, &owner)) return 0;
+    return hash_bytes(bytes_str(owner.name), 0);
+}
+
+/* Evicts the least recently used states, of one owner or of all, until the cache has room. */
+static void cache_evict(struct lua_host *h, const uint64_t *owner)
+{
+    LIST_EACH_SAFE(at, after, &h->states_by_use)
+    {
+        struct recipe_state *old = CONTAINER_OF(at, struct recipe_state, by_use);
+
+        if (h->states_bytes <= h->states_bytes_max) break;
+        if (h->states.count < HOST_STATES_MIN && h->states_bytes <= HOST_CACHE_BYTES_DEFAULT) break;
+        if (!old->running && (owner == NULL || old->owner == *owner)) cache_remove(h, old);
+    }
+}
+
+static bool owner_has_half(const struct lua_host *h, uint64_t owner)
+{
+    size_t bytes = 0;
+
+    LIST_EACH(at, &h->states_by_use)
+    {
+        const struct recipe_state *s = CONTAINER_OF(at, struct recipe_state, by_use);
+
+        if (s->owner == owner) bytes += s->bytes;
+    }
+    return bytes > h->states_bytes / 2;
+}
+
+/* A cold recipe costs a write fuel, so an owner with half of the cache evicts only its own. */
 static void cache_add(struct lua_host *h, struct recipe_state *s)
 {
     const struct bytes name = bytes_str(s->name);
@@ -141,14 +177,9 @@ static void cache_add(struct lua_host *h, struct recipe_state *s)
     if (s->sandbox.is_kept) s->bytes += heap_kept_bytes(&s->sandbox.heap);
     else cache_remove_unkept(h);
     h->states_bytes += s->bytes;
-    LIST_EACH_SAFE(at, after, &h->states_by_use)
-    {
-        struct recipe_state *old = CONTAINER_OF(at, struct recipe_state, by_use);
-
-        if (h->states_bytes <= h->states_bytes_max) break;
-        if (h->states.count < HOST_STATES_MIN && h->states_bytes <= HOST_CACHE_BYTES_DEFAULT) break;
-        if (!old->running) cache_remove(h, old);
-    }
+    s->owner = owner_hash(h, name);
+    if (h->states_bytes > h->states_bytes_max)
+        cache_evict(h, s->owner != 0 && owner_has_half(h, s->owner) ? &s->owner : NULL);
     table_add(&h->states, &s->link, hash_bytes(name, 0));
     list_init(&s->by_use);
 }

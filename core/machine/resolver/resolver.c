@@ -184,7 +184,7 @@ void resolver_stop(struct resolver *r)
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
     r->unapplied = r->unapplied_own = (struct backlog){ 0 };
-    r->fuel = r->work = r->cpu_ms = r->calls_visited = 0;
+    r->fuel = r->work = r->calls_visited = r->cpu_ms = 0;
     r->has_plain_backlog = false;
     r->started = r->gave_way = r->due_put_off = false;
 }
@@ -201,7 +201,7 @@ bool resolver_started(const struct resolver *r)
 
 void resolver_turn(struct resolver *r)
 {
-    r->fuel = r->work = r->cpu_ms = r->calls_visited = 0;
+    r->fuel = r->work = r->calls_visited = r->cpu_ms = 0;
     load_triggers(r);
     recalls_note_turn(r);
     list_splice(&r->calls->ripe, &r->calls->ripe_paused);

@@ -199,6 +199,7 @@ static void a_registry_timer_that_awaits_a_recall_lets_those_of_other_users_pass
     trial_advance(&t, 1500);
     IS(children_at(LATER_BY_CALLER "/@shop"), 0);
     IS(children_at(LATER_BY_CALLER "/@pay"), 1);
+    IS(children_at("/tidelock/later/registry.retry"), 0);
     recalls_finish(t.resolver, t.now.now_ms + 10000);
     trial_advance(&t, MIRROR_QUIET_MS);
     IS(children_at("/tidelock/later"), 0);
@@ -258,6 +259,62 @@ static void a_quarantined_registry_timer_stops_only_its_own_user_and_is_retried(
     quarantine_one_users_timer(&blamed_outside);
 }
 
+static uint64_t loading_work;
+
+static void run_and_count_work(struct scripts *s, const struct script_call *call,
+                               struct tx *tx, struct script_result *out)
+{
+    const uint64_t before = *tx->work;
+
+    original.run(s, call, tx, out);
+    loading_work += *tx->work - before;
+}
+
+static uint64_t work_of_call(uint64_t team, const char *recipe)
+{
+    const uint64_t before = loading_work;
+
+    IS(answer(start_call(team, recipe, "f"))->code, 0);
+    return loading_work - before;
+}
+
+static void a_team_with_many_recipes_does_not_evict_those_of_another(void)
+{
+    static const char source[] =
+        "local s = ('x'):rep(300000) return { f = function() return #s end }";
+
+    begin();
+    const uint64_t pay = open_team("pay"), shop = open_team("shop");
+
+    original = *t.resolver->scripts;
+    t.resolver->scripts->run = run_and_count_work;
+    host_limit_cache(t.host, 1);
+    put_as(shop, "shop_a", source);
+    (void) work_of_call(shop, "shop_a");
+    const uint64_t cached = work_of_call(shop, "shop_a");
+
+    for (int i = 0; i < 2 * HOST_STATES_MIN; i++) {
+        put_as(pay, formatted("pay_%d", i), source);
+        (void) work_of_call(pay, formatted("pay_%d", i));
+    }
+    IS(work_of_call(shop, "shop_a"), cached);
+    OK(work_of_call(pay, "pay_0") > cached);
+    *t.resolver->scripts = original;
+    end();
+}
+
+static void waiting_calls_do_not_use_up_the_loading_budget_of_a_deployment(void)
+{
+    begin();
+    IS(put_source("r", "return { f = function(tx) return tx:wait('/never') end }"), 0);
+    for (int i = 0; i < 1000; i++) (void) start_call(session, "r", "f");
+    resolver_turn(t.resolver);
+    OK(!version_is_pinned(t.resolver, BYTES_LIT("other"), UINT64_MAX, UINT64_MAX));
+    IS(t.resolver->fuel, 0);
+    OK(resolver_fuel(t.resolver) > 0);
+    end();
+}
+
 int main(void)
 {
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
@@ -268,5 +325,7 @@ int main(void)
     TEST(a_node_without_triggers_expires_while_others_wait_for_the_flush);
     TEST(a_registry_timer_that_awaits_a_recall_lets_those_of_other_users_pass);
     TEST(a_quarantined_registry_timer_stops_only_its_own_user_and_is_retried);
+    TEST(a_team_with_many_recipes_does_not_evict_those_of_another);
+    TEST(waiting_calls_do_not_use_up_the_loading_budget_of_a_deployment);
     return tap_done();
 }

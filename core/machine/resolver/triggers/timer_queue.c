@@ -70,12 +70,14 @@ static int64_t retry_delay_ms(uint64_t failures)
     return delay_ms < RETRY_MS_MAX ? delay_ms : RETRY_MS_MAX;
 }
 
-static bool store_retry(struct resolver *r, const struct timer *t,
-                        const struct queued_timer *e, int64_t delay_ms)
+static bool store_again(struct resolver *r, const struct timer *t,
+                        const struct queued_timer *e, enum timer_kind queue,
+                        int64_t delay_ms)
 {
     struct buf path = { 0 }, data = { 0 };
 
-    later_prefix(&path, bytes_str(t->recipe), true, r->time_ms + delay_ms, e->later.payer);
+    later_prefix(&path, bytes_str(t->recipe), queue == TIMER_RETRY_QUEUE,
+                 r->time_ms + delay_ms, e->later.payer);
     buf_printf(&path, "%020" PRIu64, r->tx.zxid);
     later_encode(&data, &e->later);
     const bool stored = timer_store(r, buf_bytes(&path), buf_bytes(&data), NODE_CONTAINER);
@@ -120,23 +122,24 @@ static int entry_call(struct resolver *r, struct timer *t, const struct queued_t
 }
 
 static bool entry_move(struct resolver *r, struct timer *t, const struct queued_timer *e,
-                       int64_t delay_ms)
+                       enum timer_kind queue, int64_t delay_ms)
 {
     txn_begin(r, 0, CALL_OPS_MAX);
     entry_delete(r, e);
-    const bool is_stored = store_retry(r, t, e, delay_ms);
+    const bool is_stored = store_again(r, t, e, queue, delay_ms);
 
     timer_commit(r, t, is_stored);
     return is_stored;
 }
 
-/* A user's timer must not wait for a recall at the head of a shared queue. */
+/* A user's timer must not wait for a recall at the head of a shared queue. Nor may it go to the retry
+ * queue, which can be so far behind that the timer would always meet a new lease. */
 static bool entry_postpone(struct resolver *r, struct timer *t,
                            const struct queued_timer *e)
 {
     if (e->payer == NULL || !t->awaits_recall) return false;
     t->awaits_recall = false;
-    return entry_move(r, t, e, RECALL_RETRY_MS);
+    return entry_move(r, t, e, TIMER_QUEUE, RECALL_RETRY_MS);
 }
 
 /* The node is deleted first, so that a recipe at its limit can replace the timer. False: it stays. */
@@ -150,8 +153,8 @@ static bool entry_run(struct resolver *r, struct timer *t, struct queued_timer *
     if (code != 0) entry_delete(r, e);
     e->later.code = code;
     e->later.failures++;
-    const bool is_stored =
-        code == 0 || store_retry(r, t, e, retry_delay_ms(e->later.failures));
+    const bool is_stored = code == 0 || store_again(r, t, e, TIMER_RETRY_QUEUE,
+                                                    retry_delay_ms(e->later.failures));
 
     timer_commit(r, t, is_stored);
     return is_stored;
@@ -161,8 +164,9 @@ static bool entry_run_or_move(struct resolver *r, struct timer *t, struct queued
 {
     struct user_allowance *allowance = &e->payer->timer_allowance;
     const uint64_t used = pacing_turn_used(r);
-    const bool is_gone =
-        pacing_has_allowance(r, allowance) ? entry_run(r, t, e) : entry_move(r, t, e, 0);
+    const bool is_gone = pacing_has_allowance(r, allowance)
+                             ? entry_run(r, t, e)
+                             : entry_move(r, t, e, TIMER_RETRY_QUEUE, 0);
 
     r->fuel += ENTRY_FUEL;
     pacing_spend_allowance(r, allowance, used);

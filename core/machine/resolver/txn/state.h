@@ -152,7 +152,7 @@ struct resolver {
     uint64_t runs;          /* of scripts */
     unsigned first_kind;    /* of the next tick's work */
     uint64_t fuel;          /* what scripts and endings cost in this turn */
-    uint32_t calls_visited; /* in this turn, to find the versions that they use */
+    uint64_t calls_visited; /* in this turn, to find the versions that they use */
     uint32_t cpu_ms;        /* of the requests in this turn, as sampled by a coarse clock */
     uint64_t work;          /* nodes of whole subtrees that were read or changed in it */
     bool is_ticking;        /* inside resolver_tick() */
