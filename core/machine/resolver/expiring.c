@@ -165,7 +165,7 @@ void nodes_overtake(struct resolver *r)
 {
     uint8_t room[KV_ID_KEY_BYTES];
 
-    if (r->triggers->bindings_count == 0) return;
+    if (r->triggers->bindings_count == 0 || r->triggers->loader.phase != LOADING_DONE) return;
     if (r->txns_count == 0) batch_times_set(r);
     overtake(r, kv_id_key(room, 't', r->tally.expires_first));
 }

@@ -179,6 +179,32 @@ static void a_node_without_triggers_expires_while_others_wait_for_the_flush(void
     end();
 }
 
+static void no_node_expires_before_a_new_leader_has_loaded_all_triggers(void)
+{
+    begin();
+    create("/pay", "");
+    IS(put_source("a",
+                  "return { on = { { path = '/a', react = '_f' } }, _f = function() end }"),
+       0);
+    for (int i = 0; i < LOADED_RECIPES_MAX; i++)
+        IS(put_source(
+               formatted("m%d", i),
+               "return { on = { { every = 60000, run = '_f' } }, _f = function() end }"),
+           0);
+    put_as(open_team("pay"), "pay_a",
+           "return { on = { { path = '/pay/*', react = '_f' } }, _f = function() end }");
+    create_with_ttl("/pay/n", 100);
+    resolver_stop(t.resolver);
+    resolver_start(t.resolver, t.now.now_ms);
+    t.resolver->now_ms = t.now.now_ms += 1000;
+    OK(t.resolver->triggers->bindings_count > 0);
+    nodes_overtake(t.resolver);
+    OK(!resolver_has_batch(t.resolver));
+    trial_advance(&t, 2000);
+    STR(data("/pay/n"), "none");
+    end();
+}
+
 static void a_registry_timer_that_awaits_a_recall_lets_those_of_other_users_pass(void)
 {
     struct buf mirrored = { 0 };
@@ -323,6 +349,7 @@ int main(void)
     TEST(many_cheap_registry_timers_run_between_two_steps_of_a_slow_timer);
     TEST(a_node_without_triggers_overtakes_a_thousand_slow_expiries_in_one_tick);
     TEST(a_node_without_triggers_expires_while_others_wait_for_the_flush);
+    TEST(no_node_expires_before_a_new_leader_has_loaded_all_triggers);
     TEST(a_registry_timer_that_awaits_a_recall_lets_those_of_other_users_pass);
     TEST(a_quarantined_registry_timer_stops_only_its_own_user_and_is_retried);
     TEST(a_team_with_many_recipes_does_not_evict_those_of_another);
