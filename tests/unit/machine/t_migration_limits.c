@@ -246,6 +246,29 @@ static void a_step_of_many_writes_is_undone_in_several_transactions(void)
     end();
 }
 
+static void an_undo_that_only_reads_large_nodes_takes_several_transactions(void)
+{
+    begin();
+    create("/a", "old");
+    create("/z", "old");
+    IS(put_source("r", OLD), 0);
+    t.rounds_max = 1;
+    IS(put_source("r",
+                  STAGED("tx:set('/a', 'new') for i = 1, 20 do tx:create('/d' .. i) end "
+                         "tx:set('/z', 'new')",
+                         "") "return m"),
+       0);
+    trial_advance(&t, 10);
+    STR(data("/z"), "new");
+    for (int i = 1; i <= 20; i++) run(formatted("tx:set('/d%d', ('x'):rep(900000))", i));
+    finish_migration("r", "/fail");
+    STR(data("/a"), "old");
+    STR(data("/z"), "old");
+    IS(node_at("/d1").data.len, 900000);
+    OK(node_at("/a").mzxid != node_at("/z").mzxid);
+    end();
+}
+
 int main(void)
 {
     TEST(a_step_that_could_not_be_undone_fails_its_migration);
@@ -256,5 +279,6 @@ int main(void)
     TEST(triggers_that_the_new_source_lacks_have_placeholders_until_the_end);
     TEST(a_deferred_trigger_gets_its_event_once_per_function);
     TEST(a_step_of_many_writes_is_undone_in_several_transactions);
+    TEST(an_undo_that_only_reads_large_nodes_takes_several_transactions);
     return tap_done();
 }
