@@ -27,7 +27,11 @@ static void add_if_lead(struct resolver *r, struct bytes name)
     struct user_usage *owner = owner_usage(r, name);
 
     buf_put_bytes_raw(&lead->name, name);
-    if (all->by_name.count == 0) list_init(&all->by_turn);
+    if (all->by_name.count == 0) {
+        list_init(&all->by_age);
+        list_init(&all->by_turn);
+    }
+    list_push(&all->by_age, &lead->by_age);
     lead->turns = owner == NULL ? NULL : &owner->migrations;
     user_turns_push(lead->turns, &all->by_turn, &lead->by_turn);
     table_add(&all->by_name, &lead->by_name, hash);
@@ -73,6 +77,7 @@ struct lead *leads_next(struct leads *all)
 void leads_remove(struct leads *all, struct lead *lead)
 {
     user_turns_remove(lead->turns, &all->by_turn, &lead->by_turn);
+    list_remove(&lead->by_age);
     table_remove(&all->by_name, &lead->by_name);
     buf_fini(&lead->name);
     buf_fini(&lead->steps.zxids);

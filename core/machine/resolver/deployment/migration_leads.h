@@ -14,7 +14,8 @@ struct resolver;
 
 struct lead {
     struct table_link by_name;
-    struct list by_turn;
+    struct list by_age, by_turn;
+    uint64_t pass;            /* of migrations_run() that visited it last */
     struct user_turns *turns; /* of its owner; may be NULL */
     struct buf name;
     struct undo_steps steps;
@@ -23,8 +24,10 @@ struct lead {
 /* It may still have a lead whose migration has ended, until that lead's next turn. */
 struct leads {
     struct table by_name;
-    struct list by_turn; /* valid only while the table has an entry */
-    struct buf walked;   /* the last child of SCRIPT_MIGRATIONS that was examined */
+    struct list by_age;  /* all; both lists are valid only while the table has an entry */
+    struct list by_turn; /* only one of each owner */
+    uint64_t pass;
+    struct buf walked; /* the last child of SCRIPT_MIGRATIONS that was examined */
     bool complete;
 };
 

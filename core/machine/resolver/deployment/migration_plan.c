@@ -233,9 +233,9 @@ int migration_check_pinned(struct resolver *r, struct kv_overlay *names, struct 
         return ERR_PENDING;
     }
     if (all->by_name.count == 0) return 0;
-    LIST_EACH(at, &all->by_turn)
+    LIST_EACH(at, &all->by_age)
     {
-        const struct bytes lead = buf_bytes(&CONTAINER_OF(at, struct lead, by_turn)->name);
+        const struct bytes lead = buf_bytes(&CONTAINER_OF(at, struct lead, by_age)->name);
 
         r->fuel += MEMBER_FUEL;
         if (names_overlap(plan_read(&r->pending.view, lead, true), names, &name))

@@ -347,7 +347,14 @@ void migrations_run(struct resolver *r)
 
     if (r->scripts == NULL) return;
     if (resolver_room(r)) (void) leads_load_some(r);
-    while (idle < d->leads.by_name.count && resolver_room(r) && !r->due_put_off)
-        idle = visit(r, leads_next(&d->leads)) ? 0 : idle + 1;
+    while (idle < d->leads.by_name.count && resolver_room(r) && !r->due_put_off) {
+        struct lead *lead = leads_next(&d->leads);
+
+        if (idle == 0) d->leads.pass++;
+        r->fuel++;
+        if (lead->pass == d->leads.pass) continue; /* its owner has fewer than another */
+        lead->pass = d->leads.pass;
+        idle = visit(r, lead) ? 0 : idle + 1;
+    }
     d->behind = !d->leads.complete || idle < d->leads.by_name.count;
 }
