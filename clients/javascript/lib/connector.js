@@ -148,6 +148,7 @@ class Connector {
   async #connect () {
     const fileProblem = this.#reloadCredentials()
     const servers = this.#servers()
+    if (servers[this.#turn % servers.length] === this.address) this.#turn++ // the list may have changed
     const address = this.address = this.#destination ?? servers[this.#turn++ % servers.length]
     this.#destination = null
     const socket = this.#dial(parseAddress(address))

@@ -27,6 +27,19 @@ def reconnection_backs_off_only_in_a_long_outage(s: Context) -> None:
 
 
 @rule
+def a_client_with_one_address_tries_another_server_after_a_failure(s: Context) -> None:
+    """The server that has just failed may be frozen, and a second attempt there would cost a sixth
+    of the session timeout. Learning the members must not make the client return to it."""
+    for _ in range(12):
+        s.connect(servers=s.proxy.servers.split(",")[0])
+        s.driver.do("get", s.path)
+        failed, count = s.proxy.connections[-1].server, len(s.proxy.connections)
+        s.proxy.cut()
+        s.driver.do("get", s.path)
+        assert s.proxy.connections[count].server != failed, "it tried the same server first"
+
+
+@rule
 def a_leader_loop_backs_off_between_failures(s: Context) -> None:
     """Double the pause after each failure, starting with 50 to 100 ms. Log each failure, and show
     the last one in the status."""

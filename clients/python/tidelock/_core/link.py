@@ -70,6 +70,8 @@ class Link:
             return
         servers = self._servers()
         self.attempts += 1
+        if servers[self.attempts % len(servers)] == self.address:  # the list may have changed
+            self.attempts += 1
         self.connection = Connection(self.destination or servers[self.attempts % len(servers)])
         self.address, self.destination = self.connection.address, ""
         self.expect_response(self.connection)

@@ -15,6 +15,7 @@ final class Endpoints {
     private final int firstServer = ThreadLocalRandom.current().nextInt(1 << 20);
     private int attempts;
     private int serverCount = 1;
+    private Address last;
     private String cluster;
     private String credentials;
     private long founding;
@@ -70,8 +71,12 @@ final class Endpoints {
             servers.addAll(discovered);
         }
         serverCount = servers.size();
-        var address = new ArrayList<>(servers).get(Math.floorMod(firstServer + attempts, servers.size()));
-        return new Target(address, attempts++ / servers.size(), file.setting("key"), tls, configured);
+        var all = new ArrayList<>(servers);
+        if (serverCount > 1 && all.get(Math.floorMod(firstServer + attempts, serverCount)).equals(last)) {
+            attempts++; // the list has changed
+        }
+        last = all.get(Math.floorMod(firstServer + attempts, serverCount));
+        return new Target(last, attempts++ / serverCount, file.setting("key"), tls, configured);
     }
 
     /** A failure of the application's secret store must not keep the client from reconnecting. */
