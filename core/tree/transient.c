@@ -49,6 +49,7 @@ static bool list_below(struct tx *t, struct bytes top,
         all = all && count < TRANSIENT_TREE_NODES_MAX && t->cost + cost < TX_COST_MAX &&
               t->ops.len + paths->len < TX_BYTES_MAX / 2 && !tx_gives_way(t);
     }
+    if (!all && t->work != NULL) *t->work += w.nodes; /* deletes are charged later */
     tree_walk_fini(&w);
     return all && !w.is_too_deep;
 }

@@ -429,6 +429,39 @@ static void the_discarded_writes_of_an_expirys_triggers_do_not_add_up(void)
     end();
 }
 
+static unsigned skipped_triggers;
+
+static void count_skip(struct scripts *s, const struct script_call *call,
+                       const struct tx *tx, struct bytes why)
+{
+    (void) s, (void) call, (void) tx, (void) why;
+    skipped_triggers++;
+}
+
+/* The first trigger fills its transaction, so all 3,000 * 15 triggers of its writes are skipped. */
+static void a_chain_of_triggers_ends_although_none_of_them_can_run(void)
+{
+    begin();
+    create("/x", "");
+    IS(put_source(
+           "p",
+           "local r = { on = { { path = '/e', react = '_fill' } }, _f = function() end }\n"
+           "for i = 2, 16 do r.on[i] = { path = '/x', react = '_f' } end\n"
+           "function r.own(tx) tx:create('/e', '', { ephemeral = true }) end\n"
+           "function r._fill(tx, e) if e.kind ~= 'delete' then return end\n"
+           "  for _ = 1, 3000 do tx:set('/x', '') end\n"
+           "  for i = 1, 70 do tx:create('/d' .. i .. ('/d'):rep(99), '', { parents = true "
+           "}) end\n"
+           "end return r"),
+       0);
+    IS(answer(start_call(session, "p", "own"))->code, 0);
+    t.resolver->scripts->undone = count_skip;
+    trial_send(&t, session, &(struct request){ .kind = REQUEST_SESSION_CLOSE });
+    STR(data("/d70"), "");
+    OK(skipped_triggers > 0 && skipped_triggers < 20000);
+    end();
+}
+
 static uint64_t emptied_at(const char *path)
 {
     struct node n = { 0 };
@@ -605,6 +638,7 @@ int main(void)
     TEST(a_put_during_a_migration_passes_no_records_of_failed_ones);
     TEST(a_put_waits_until_a_new_leader_has_found_all_migrations);
     TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);
+    TEST(a_chain_of_triggers_ends_although_none_of_them_can_run);
     TEST(a_node_without_triggers_expires_ahead_of_expensive_ones);
     TEST(other_background_work_does_not_reset_the_attempts_of_an_expiry);
     TEST(each_timer_counts_its_own_attempts);

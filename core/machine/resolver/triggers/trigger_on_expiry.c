@@ -23,11 +23,14 @@ enum {
     FOLLOW_STALL_PART =
         3,            /* the extra budgets end after this part of an election timeout */
     CHAIN_FUEL = 100, /* the fixed cost of a trigger, even if it is skipped */
+    LINK_FUEL = 20,   /* the same for each further trigger of its chain */
     BYTES_OF_A_FUEL = 16,
     CHAIN_DEPTH_MAX = 64, /* the longest chain of triggers that fire each other */
     /* If a chain of triggers runs out of fuel at this depth or deeper, it is treated as an
      * endless loop. */
     CHAIN_DEPTH_ODD = 8,
+    /* A chain goes on after a trigger fails or is skipped, but not beyond this many triggers. */
+    CHAIN_TRIGGERS_MAX = 2 * EVENT_RUNS_MAX,
 };
 
 struct following {
@@ -56,6 +59,7 @@ struct chain {
     struct tx tx;
     struct before before;
     struct buf stretches, event;
+    uint32_t triggers; /* including those that were skipped */
     bool endless;
     /* One of these triggers belongs to a recipe that is being migrated. All their writes
      * are discarded, and the first trigger runs again after the migration. */
@@ -106,6 +110,7 @@ static void run_apart(struct chain *c, const struct binding *b,
     struct follow_stretch s = { .at = c->tx.ops.len, .depth = depth };
     struct tx inside;
 
+    c->triggers++;
     if (tx_ops_left(&c->tx) == 0) {
         undone(c->events.r, b,
                "the trigger was skipped, because earlier triggers already filled the "
@@ -128,6 +133,11 @@ static void run_apart(struct chain *c, const struct binding *b,
     if (depth >= CHAIN_DEPTH_MAX) c->endless = true;
 }
 
+static bool goes_on(const struct chain *c)
+{
+    return !c->endless && !c->held && c->triggers < CHAIN_TRIGGERS_MAX;
+}
+
 /* Runs the triggers for the op at `s->at`, and advances `s->at` past it. */
 static void follow_write(struct chain *c, struct follow_stretch *s)
 {
@@ -146,8 +156,7 @@ static void follow_write(struct chain *c, struct follow_stretch *s)
     if (b == NULL) return;
     event.before = before_write(&c->before, here, op.path);
     event_copy(&c->event, &event);
-    for (; !c->endless && !c->held && b != NULL;
-         b = event_next(&c->events, b, event.path)) {
+    for (; goes_on(c) && b != NULL; b = event_next(&c->events, b, event.path)) {
         run_apart(c, b, &event, s->depth + 1);
     }
 }
@@ -160,7 +169,7 @@ static void chain_run(struct chain *c, const struct binding *b,
     run_apart(c, b, event, 0);
     for (size_t i = 0; i < c->stretches.len; i += sizeof s) {
         memcpy(&s, c->stretches.ptr + i, sizeof s);
-        while (!c->endless && !c->held && s.at < s.end) follow_write(c, &s);
+        while (goes_on(c) && s.at < s.end) follow_write(c, &s);
     }
 }
 
@@ -206,8 +215,10 @@ static bool follow(struct following *f, const struct binding *b,
         tx_begin_inside(&c.tx, &f->r->tx);
         migration_defer_trigger(f->r, &c.tx, b, event);
     }
-    f->fuel += CHAIN_FUEL + SCRIPT_FUEL_MAX - c.events.fuel;
-    f->r->fuel += CHAIN_FUEL;
+    const uint64_t fixed_fuel = CHAIN_FUEL + LINK_FUEL * (uint64_t) (c.triggers - 1);
+
+    f->fuel += fixed_fuel + SCRIPT_FUEL_MAX - c.events.fuel;
+    f->r->fuel += fixed_fuel;
     fits = chain_join(f, &c, b);
     if (c.tx.ops.len > 0 && f->r->tx.ops.len == ops_len)
         f->fuel += fuel_of_discarded(f->r, &c.tx, work);
