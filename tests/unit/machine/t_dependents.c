@@ -325,6 +325,54 @@ static void the_leader_does_not_remember_every_name_that_was_ever_written(void)
     end();
 }
 
+static void the_index_forgets_removed_dependents(void)
+{
+    enum { REMOVED = 2000 };
+    struct buf names = { 0 }, why = { 0 };
+    struct kv_overlay set;
+
+    prepare();
+    for (int i = 0; i < REMOVED; i++) {
+        IS(put_source(formatted("r%d", i), "pcall(require, 'late') return { n = 1 }"), 0);
+        IS(write_node(WANT_DELETE, formatted(RECIPES "r%d", i), NULL), 0);
+    }
+    buf_put_bytes(&names, BYTES_LIT("late"));
+    kv_overlay_init(&set, NULL, 1);
+    resolver_turn(t.resolver);
+    txn_begin(t.resolver, 0, 0);
+    IS(dependents_update(t.resolver, &names, &set, false, &why), 0);
+    OK(resolver_fuel(t.resolver) > 0 && resolver_fuel(t.resolver) < REMOVED / 10);
+    kv_overlay_fini(&set);
+    buf_fini(&names);
+    end();
+}
+
+/* Each put makes the leader sweep a few pairs. */
+static void sweep_the_index(void)
+{
+    for (int i = 0; i < 20; i++)
+        IS(put_source("busy", "pcall(require, 'none') return { n = 1 }"), 0);
+}
+
+static void the_index_keeps_dependents_that_are_being_put_or_may_be_restored(void)
+{
+    const struct want migrate[] = { want(WANT_DELETE, RECIPES "user", NULL),
+                                    want(WANT_SET, RECIPES "m",
+                                         STAGED("", "") "return m") };
+
+    prepare();
+    IS(put_source("m", "return { n = 1 }"), 0);
+    sweep_the_index();
+    IS(write_node(WANT_DELETE, RECIPES "lib", NULL), ERR_REFUSED);
+    t.rounds_max = 1;
+    IS(answer(send_wants(migrate, 2))->code, 0);
+    sweep_the_index();
+    finish_migration("m", "/fail");
+    STR(data(RECIPES "user"), USER);
+    IS(write_node(WANT_DELETE, RECIPES "lib", NULL), ERR_REFUSED);
+    end();
+}
+
 #define SLOW_LIBRARY "for _ = 1, 300000 do end return { n = 1 }"
 
 enum { SLOW_COUNT = 30 };
@@ -449,6 +497,8 @@ int main(void)
     TEST(a_failed_migration_discards_the_index_only_if_it_lacks_the_restored_sources);
     TEST(a_kept_check_pays_for_the_libraries_that_it_hashes);
     TEST(the_leader_does_not_remember_every_name_that_was_ever_written);
+    TEST(the_index_forgets_removed_dependents);
+    TEST(the_index_keeps_dependents_that_are_being_put_or_may_be_restored);
     TEST(a_slow_source_is_checked_again_after_its_library_has_changed);
     TEST(a_migration_loads_the_replaced_sources_over_several_turns);
     TEST(a_rollback_of_many_recipes_examines_their_migration_once);

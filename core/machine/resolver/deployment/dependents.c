@@ -6,27 +6,35 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
+#include "core/machine/migration_state.h"
 #include "core/machine/recipe_owner.h"
 #include "core/machine/resolver/calls/calls.h"
 #include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/deployment/recipe_ownership.h"
+#include "core/tree/path.h"
 #include "core/tree/tx_meter.h"
 
 enum {
     SCAN_FUEL = 200, /* for each source that is searched for `require` */
     SCAN_BYTES_PER_FUEL = 16,
+    PAIR_FUEL = 5,               /* to visit a pair of the index */
+    OWNERS_FUEL = 100,           /* to compare the owners of a pair */
     LOAD_FUEL = 10000,           /* for the Lua state in which a source is loaded */
     ATTEMPT_WORK_MAX = 2000,     /* in the units of tx->work: 40 ms of compiling */
     SLOW_CHECK_WORK = 100,       /* the result of a faster check is not worth keeping */
     STALE_BYTES_MAX = 16u << 20, /* growth after which the index is built again */
+    SWEEP_PAIRS_MAX = 32768,     /* for one attempt */
     BROKEN_NAMES_MAX = 10,       /* in one error message */
 };
 
 struct dependents {
     struct kv_overlay pairs;   /* keys: library, '/', dependent */
+    struct kv_overlay stored;  /* keys: the recipes that exist; the other pairs are stale */
     struct kv_overlay results; /* of requests that were put off: see result_key() */
     struct kv_overlay written; /* for each source that has changed meanwhile: the zxid */
+    struct buf swept;          /* the last pair that pairs_sweep() has visited */
+    uint64_t sweeps_due;       /* two visits for each added pair */
     struct buf scanned;        /* the last recipe that was added while the index is built */
     uint64_t first_zxid;       /* the newest transaction when the index was begun */
     bool complete;
@@ -64,9 +72,11 @@ void dependents_forget(struct resolver *r)
 
     if (d == NULL) return;
     kv_overlay_fini(&d->pairs);
+    kv_overlay_fini(&d->stored);
     kv_overlay_fini(&d->results);
     kv_overlay_fini(&d->written);
     buf_fini(&d->scanned);
+    buf_fini(&d->swept);
     free(d);
     r->deployments->dependents = NULL;
 }
@@ -104,6 +114,7 @@ static struct dependents *dependents_of(struct resolver *r)
         r->deployments->dependents = mem_zalloc(sizeof *r->deployments->dependents);
         r->deployments->dependents->first_zxid = r->zxid;
         kv_overlay_init(&r->deployments->dependents->pairs, NULL, r->seed);
+        kv_overlay_init(&r->deployments->dependents->stored, NULL, r->seed);
         kv_overlay_init(&r->deployments->dependents->results, NULL, r->seed);
         kv_overlay_init(&r->deployments->dependents->written, NULL, r->seed);
     }
@@ -208,6 +219,7 @@ static void pairs_add(struct dependents *d, struct bytes name, struct bytes libr
         buf_put_u8(&key, '/');
         buf_put_bytes_raw(&key, name);
         kv_put(&d->pairs, buf_bytes(&key), BYTES_LIT(""), 0);
+        d->sweeps_due += d->complete ? 2 : 0;
     }
     buf_fini(&key);
 }
@@ -237,11 +249,60 @@ static bool index_build(struct update *u)
             d->complete_bytes = d->pairs.bytes;
             break;
         }
+        kv_put(&d->stored, buf_bytes(&d->scanned), BYTES_LIT(""), 0);
         if (requires_before(u->r, buf_bytes(&d->scanned))) {
             pairs_add(d, buf_bytes(&d->scanned), buf_bytes(&u->r->out.paths));
         }
     }
     return true;
+}
+
+/* Every attempt repeats this work, so it must not take the time in which the attempts load. */
+static void charge_repeated(struct update *u, uint64_t fuel)
+{
+    u->r->fuel += fuel;
+    u->d->fuel_first += fuel;
+}
+
+static bool is_committed(struct dependents *d, struct bytes name)
+{
+    struct bytes unused;
+
+    return kv_get(&d->stored.view, name, &unused);
+}
+
+/* Deletes the pairs of absent recipes faster than they can be added. A failed migration may
+ * restore its members. */
+static void pairs_sweep(struct update *u)
+{
+    struct dependents *d = u->d;
+
+    for (int i = 0; i < SWEEP_PAIRS_MAX && d->sweeps_due > 0; i++, d->sweeps_due--) {
+        if (!kv_next(&d->pairs.view, BYTES_LIT(""), &d->swept)) {
+            buf_clear(&d->swept);
+            continue;
+        }
+        const struct bytes name = path_name(buf_bytes(&d->swept));
+
+        charge_repeated(u, PAIR_FUEL);
+        if (is_committed(d, name)) continue;
+        if (u->r->deployments->leads.by_name.count == 0 ||
+            !migration_is_on(&u->r->pending.view, name))
+            kv_delete(&d->pairs, buf_bytes(&d->swept), 0);
+    }
+}
+
+static void candidate_add(struct update *u, struct bytes dependent, struct bytes library,
+                          struct kv_overlay *candidates)
+{
+    struct bytes unused;
+
+    charge_repeated(u, PAIR_FUEL);
+    if (!is_committed(u->d, dependent) || kv_get(&candidates->view, dependent, &unused))
+        return;
+    charge_repeated(u, OWNERS_FUEL);
+    if (can_depend(u->r, dependent, library))
+        kv_put(candidates, dependent, BYTES_LIT(""), 0);
 }
 
 /* A changed source is loaded again if it requires anything, because the transaction may have
@@ -263,13 +324,8 @@ static void candidates_find(struct update *u, bool unchecked, struct kv_overlay 
         buf_put_bytes_raw(&prefix, name);
         buf_put_u8(&prefix, '/');
         while (kv_next(&u->d->pairs.view, buf_bytes(&prefix), &key)) {
-            const struct bytes dependent =
-                bytes_of(key.ptr + prefix.len, key.len - prefix.len);
-            struct bytes unused;
-
-            if (!kv_get(&candidates->view, dependent, &unused) &&
-                can_depend(u->r, dependent, name))
-                kv_put(candidates, dependent, BYTES_LIT(""), 0);
+            candidate_add(u, bytes_of(key.ptr + prefix.len, key.len - prefix.len), name,
+                          candidates);
         }
     }
     buf_fini(&prefix);
@@ -297,7 +353,10 @@ void dependents_follow(struct resolver *r, struct bytes ops)
     while (reader_left(&reader) > 0 && op_decode_valid(&reader, &op) == 0) {
         const struct bytes name = script_name_of(SCRIPT_DIRECTORY, op.path);
 
-        if (name.ptr != NULL) kv_put(&d->written, name, kv_id_key(room, 'z', r->zxid), 0);
+        if (name.ptr == NULL) continue;
+        kv_put(&d->written, name, kv_id_key(room, 'z', r->zxid), 0);
+        if (op.kind == OP_DELETE) kv_delete(&d->stored, name, 0);
+        else kv_put(&d->stored, name, BYTES_LIT(""), 0);
     }
     forget_if_stale(r);
 }
@@ -354,7 +413,7 @@ static void result_compute(struct update *u, struct bytes key, struct bytes name
     const bool fails = !load(r, &r->tx, name);
     struct buf value = { 0 };
 
-    pairs_add(u->d, name, buf_bytes(&r->out.paths));
+    if (is_committed(u->d, name)) pairs_add(u->d, name, buf_bytes(&r->out.paths));
     buf_put_u64(&value, fingerprint_of(r, name, buf_bytes(&r->out.paths)));
     buf_put_u8(&value, fails);
     buf_put_bytes(&value, buf_bytes(fails ? &r->out.message : &r->out.value));
@@ -576,6 +635,8 @@ static int candidate_update(struct update *u, struct bytes name, struct buf *key
         result_compute(u, buf_bytes(key), name);
         CHECK(result_find(u, buf_bytes(key), name, &l));
     }
+    /* Only now, because a sweep between two attempts would delete them. */
+    if (!is_committed(u->d, name)) pairs_add(u->d, name, l.libraries);
     if (l.failed_before || !is_affected(u, name, l.libraries)) return 0;
     const int code = check_not_migrating(u, name, l.libraries);
 
@@ -643,6 +704,7 @@ int dependents_update(struct resolver *r, struct buf *names, struct kv_overlay *
     u.d->work_first = r->work - u.d->checks_work;
     u.d->checks_fuel = u.d->checks_work = 0;
     if (!index_build(&u)) return ERR_PENDING;
+    pairs_sweep(&u);
     kv_overlay_init(&candidates, NULL, r->seed);
     candidates_find(&u, unchecked, &candidates);
     const int code =
