@@ -173,7 +173,8 @@ static void cache_add(struct lua_host *h, struct recipe_state *s)
     const struct bytes name = bytes_str(s->name);
 
     cache_trim_versions(h, name);
-    s->bytes = sizeof *s + s->source.cap + s->libraries.cap + s->schema.types.cap;
+    s->bytes = sizeof *s + s->source.cap + s->libraries.cap + s->schema.types.cap +
+ s->schema.functions.cap + s->schema.names.cap;
     if (s->sandbox.is_kept) s->bytes += heap_kept_bytes(&s->sandbox.heap);
     else cache_remove_unkept(h);
     h->states_bytes += s->bytes;

@@ -599,23 +599,30 @@ void sandbox_close(struct sandbox *s)
     s->lua = NULL;
 }
 
+/* The recipe cache does not count this buffer. */
+static void scratch_trim(struct sandbox *s)
+{
+    enum { SCRATCH_IDLE_MAX = 4 << 10 };
+
+    if (s->scratch.cap > SCRATCH_IDLE_MAX) buf_fini(&s->scratch);
+}
+
 void sandbox_keep(struct sandbox *s)
 {
     CHECK(!s->is_kept);
     CHECK(s->over == SANDBOX_WITHIN);
     heap_keep(&s->heap);
+    scratch_trim(s);
     s->is_kept = true;
     s->memory_kept = s->memory;
     s->lua_kept = s->lua;
 }
 
-enum { SCRATCH_IDLE_MAX = 4 << 10 }; /* the recipe cache does not count this buffer */
-
 void sandbox_restore(struct sandbox *s)
 {
     CHECK(s->is_kept);
     heap_restore(&s->heap);
-    if (s->scratch.cap > SCRATCH_IDLE_MAX) buf_fini(&s->scratch);
+    scratch_trim(s);
     s->memory = s->memory_kept;
     s->lua = s->lua_kept;
     s->over = s->refused = SANDBOX_WITHIN;

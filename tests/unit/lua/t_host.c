@@ -161,6 +161,18 @@ static void more_recipes_than_states_work_all_the_same(void)
     bench_fini(&b);
 }
 
+/* The cache does not count the buffer, and a recipe may be loaded without ever being run. */
+static void a_state_that_is_kept_frees_the_scratch_buffer_of_its_load(void)
+{
+    struct sandbox s;
+
+    IS(sandbox_open(&s, (struct sandbox_budget){ .memory_max = SCRIPT_MEMORY_MAX, .fuel_max = SCRIPT_FUEL_MAX }), 0);
+    buf_reserve(&s.scratch, 1 << 20);
+    sandbox_keep(&s);
+    IS(s.scratch.cap, 0);
+    sandbox_close(&s);
+}
+
 static void rarely_used_recipes_share_a_state_and_no_data(void)
 {
     char name[40];
@@ -513,6 +525,7 @@ int main(void)
     TEST(a_source_is_checked_before_it_is_stored);
     TEST(a_check_leaves_the_recipe_in_use_as_it_is);
     TEST(more_recipes_than_states_work_all_the_same);
+    TEST(a_state_that_is_kept_frees_the_scratch_buffer_of_its_load);
     TEST(rarely_used_recipes_share_a_state_and_no_data);
     TEST(a_function_beyond_the_limit_on_statistics_is_throttled);
     TEST(a_failed_run_writes_nothing);
