@@ -5,6 +5,7 @@
 #include "core/rpc/spec.h"
 #include "core/tree/node.h"
 #include "core/tree/path.h"
+#include "tests/fuzz/cost/many_recipes.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/recipe_steps.h"
 #include "tests/fuzz/cost/shape.h"
@@ -316,6 +317,8 @@ const struct step STEPS[] = {
     { "slow backlog", slow_backlog, 0, 3 },
     { "rebuild everywhere", rebuild_everywhere, 0, 2 },
     { "wait for long name", wait_for_long_name, 0, 2 },
+    { "recipe churn", recipe_churn, 0, 3 },
+    { "trigger fan", trigger_fan, 0, 2 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 
