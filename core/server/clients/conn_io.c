@@ -14,16 +14,21 @@
 
 /* --- bytes in --- */
 
+static bool has_spent(const struct conn *c)
+{
+    const struct shares *all = &c->service->shares;
+
+    if (!load_is_tired(c)) return share_is_over(all, &c->share);
+    return c->share.turn == all->turn ||
+           share_of_user_is_over(all, &c->load.user->overdraft);
+}
+
 /* When all have had their share one message is still looked at: it may be one that does not
  * wait (dispatch.c). What does, stands in the queue then. */
 static bool may_take(struct conn *c)
 {
-    const struct shares *all = &c->service->shares;
-    const bool has_spent =
-        load_is_tired(c) ? c->share.turn == all->turn : share_is_over(all, &c->share);
-
     if (!conn_has_room(c) || !load_may_take(c, 0)) return false;
-    if (list_empty(&c->queued) && !has_spent) return true;
+    if (list_empty(&c->queued) && !has_spent(c)) return true;
     return !conn_is_tired(c, false);
 }
 
@@ -52,30 +57,36 @@ static enum frame_result cut_next(struct conn *c, struct bytes rest, size_t *len
     return FRAME_INCOMPLETE;
 }
 
-/* Cuts messages off the front; returns how much was used. Stops where room ends. */
+/* Cuts messages off the front; returns how much was used. Stops where room ends. A connection that
+ * is ending keeps no input, because the protocol's state describes bytes that are gone. */
 static size_t messages_take(struct conn *c, struct bytes in)
 {
     size_t used = 0, len = 0;
 
     meter_begin(c->service);
     const uint32_t began_ms = c->service->meter.began_cpu_ms;
+    struct user_load *tired = load_is_tired(c) ? c->load.user : NULL;
+    const uint64_t work = c->work;
 
-    while (!c->closing && used < in.len && c->skips == 0 && may_take(c)) {
-        if (c->parting_ms != 0) return in.len;
+    while (!c->closing && c->parting_ms == 0 && used < in.len && c->skips == 0 &&
+           may_take(c)) {
         const struct bytes rest = bytes_of(in.ptr + used, in.len - used);
         const enum frame_result cut = cut_next(c, rest, &len);
         if (cut == FRAME_INCOMPLETE) break;
         if (cut == FRAME_COMPLETE) conn_spend(c, len);
         if (cut == FRAME_INVALID || !c->wire->take(c, bytes_of(rest.ptr, len))) {
             conn_part(c);
-            return in.len;
+            break;
         }
         if (conn_awaits_key_check(c)) break; /* the same message comes again */
         used += len;
         if (meter_cpu_ms(&c->service->meter) - began_ms >= METER_SLICE_CPU_MS)
             conn_spend(c, SHARE_SLICE_COST * SHARE_UNIT_BYTES);
     }
-    return used;
+    /* Small messages are free, so that any number of renewals can pass. */
+    if (tired != NULL && c->work - work > SHARE_SMALL_BYTES / SHARE_UNIT_BYTES)
+        share_overdraw(&c->service->shares, &tired->overdraft, (uint32_t) (c->work - work));
+    return c->parting_ms != 0 ? in.len : used;
 }
 
 /* What its user holds, if that is more than a share. */

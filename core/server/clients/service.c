@@ -102,12 +102,27 @@ static void wakes_resume(struct service *s)
     list_splice(&s->wakes, &passed);
 }
 
+/* libuv's clock, because the simulator replaces libuv. */
+static uint64_t budget_now_us(void)
+{
+    return uv_hrtime() / 1000;
+}
+
+static struct time_budget budget_of(uint64_t limit_us)
+{
+    return (struct time_budget){ .now_us = budget_now_us, .limit_us = limit_us };
+}
+
+/* A connection goes on with its later messages, which may be expensive. */
 static void opens_resume(struct service *s)
 {
+    struct time_budget budget = budget_of(BUDGET_READS_US);
     struct open_waiter *waiter;
 
-    while ((waiter = open_queue_release(&s->opens)) != NULL)
+    while (time_budget_take(&budget) && (waiter = open_queue_release(&s->opens)) != NULL) {
         conn_resume(CONTAINER_OF(waiter, struct conn, opening));
+        time_budget_end_batch(&budget);
+    }
 }
 
 static void on_turn(void *ctx)
@@ -160,17 +175,6 @@ static void on_flushed(struct out *o, int code)
                (!c->reading || !list_empty(&c->confirmed) || !list_empty(&c->queued))) {
         conn_wake(c);
     }
-}
-
-/* libuv's clock, because the simulator replaces libuv. */
-static uint64_t budget_now_us(void)
-{
-    return uv_hrtime() / 1000;
-}
-
-static struct time_budget budget_of(uint64_t limit_us)
-{
-    return (struct time_budget){ .now_us = budget_now_us, .limit_us = limit_us };
 }
 
 static void on_backlog(uv_idle_t *idle);

@@ -160,8 +160,9 @@ struct user_load {
     /* SHARE_WAITING_CALLS and SHARE_WAITING_BYTES count all calls in flight here, because
      * only the leader knows which of them wait. */
     struct user_usage usage;
-    struct share turn; /* its work in the current loop iteration */
-    bool flush_mark;   /* struct out */
+    struct share turn;      /* its work in the current loop iteration */
+    struct share overdraft; /* the messages that were taken although `turn` was spent */
+    bool flush_mark;        /* struct out */
     struct event_pool events;
     struct user_turns pages, opens; /* of its snapshots, and its new sessions */
     uint64_t input_bytes;           /* received, and not yet taken as messages */

@@ -35,6 +35,12 @@ bool share_of_user_is_over(const struct shares *all, const struct share *user)
     return user->turn == all->turn && user->spent >= SHARE_USER_COST;
 }
 
+void share_overdraw(const struct shares *all, struct share *overdraft, uint32_t cost)
+{
+    if (overdraft->turn != all->turn) *overdraft = (struct share){ .turn = all->turn };
+    overdraft->spent += cost;
+}
+
 bool share_is_over(const struct shares *all, const struct share *one)
 {
     return one->turn == all->turn && one->spent >= SHARE_SLICE_COST;

@@ -8,7 +8,9 @@
  * administers the service is done all the same.
  *
  * On a closed server all connections of one USER together have SHARE_USER_COST of a turn. What
- * a user spends beyond that, as with one large answer, is not taken from the others' work.
+ * a user spends beyond that, as with one large answer, is not taken from the others' work. Each
+ * of its connections may still take one message, which may be a renewal, until such messages have
+ * cost as much again.
  *
  * PLACES AND MEMORY  A connection may hold a quarter of what is free, and a little in any
  * case. So those that ask for much get equal parts, and leave enough for one that comes.
@@ -70,6 +72,8 @@ uint32_t share_spend(struct shares *all, struct share *one, size_t bytes);
 /* After share_spend() returned `cost` for a connection of this user. */
 void share_of_user_spend(struct shares *all, struct share *user, uint32_t cost);
 bool share_of_user_is_over(const struct shares *all, const struct share *user);
+/* For a message beyond the user's share. share_of_user_is_over() applies to `overdraft` too. */
+void share_overdraw(const struct shares *all, struct share *overdraft, uint32_t cost);
 /* It waits for the next turn. */
 bool share_is_over(const struct shares *all, const struct share *one);
 /* So does everybody; `last`: whoever comes last. */

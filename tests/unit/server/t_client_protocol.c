@@ -589,6 +589,35 @@ static void the_checks_of_waiting_messages_count_against_the_iteration(void)
     end_with_crowd();
 }
 
+static bool take_expensively(struct conn *c, struct bytes message)
+{
+    if (checks.turn != c->service->shares.turn) checks.in_turn = 0;
+    checks.turn = c->service->shares.turn;
+    if (++checks.in_turn > checks.in_turn_max) checks.in_turn_max = checks.in_turn;
+    conn_spend(c, SHARE_USER_COST * SHARE_UNIT_BYTES);
+    return LINE_PROTOCOL.take(c, message);
+}
+
+static void many_connections_of_one_user_take_few_expensive_messages_in_one_iteration(void)
+{
+    struct service *s = begin_with_crowd();
+    struct client_protocol expensive = LINE_PROTOCOL;
+
+    expensive.take = take_expensively;
+    checks = (struct checks){ 0 };
+    LIST_EACH(at, &s->conns)
+    {
+        struct conn *c = CONTAINER_OF(at, struct conn, member);
+
+        c->wire = &expensive;
+        load_assign(c, user_load_of(s, BYTES_LIT("greedy")));
+        tls_accept_take(&c->tls_accept, BYTES_LIT("get /a\n"));
+    }
+    for (int i = 0; i < CROWD; i++) STR(hear(&crowd[i], 1), "no no_node\n");
+    IS(checks.in_turn_max, 2);
+    end_with_crowd();
+}
+
 static void a_user_with_many_snapshots_gets_no_more_pages_than_a_user_with_one(void)
 {
     enum { NODES = 200 };
@@ -702,6 +731,18 @@ static void the_unread_output_of_an_ending_connection_counts(void)
     end();
 }
 
+/* The protocol would apply the state of the rejected message to these bytes. */
+static void an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn(void)
+{
+    struct conn *c = begin_with_one();
+
+    conn_part(c);
+    conn_spend(c, 100 << 20);
+    tls_accept_take(&c->tls_accept, BYTES_LIT("the rest of a message"));
+    IS(c->in.len, 0);
+    end();
+}
+
 /* Busy iterations may not get to the connection's wake, and its memory would stay in use. */
 static void the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once(void)
 {
@@ -737,11 +778,13 @@ int main(void)
     TEST(a_paused_snapshot_continues_when_another_connection_makes_room);
     TEST(connections_that_end_together_flush_over_several_iterations);
     TEST(the_checks_of_waiting_messages_count_against_the_iteration);
+    TEST(many_connections_of_one_user_take_few_expensive_messages_in_one_iteration);
     TEST(a_user_with_many_snapshots_gets_no_more_pages_than_a_user_with_one);
     TEST(the_input_limit_closes_as_many_slow_connections_as_it_takes);
     TEST(the_input_limit_spares_connections_that_hold_too_little_to_help);
     TEST(responses_count_against_their_user_before_they_are_flushed);
     TEST(the_unread_output_of_an_ending_connection_counts);
+    TEST(an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn);
     TEST(the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once);
     return tap_done();
 }

@@ -1,5 +1,7 @@
 #include "core/server/clients/msgpack/oversized.h"
 
+#include "core/base/check.h"
+
 /* Returns the width of the length field of a str or bin, or 0 for other types and for short
  * strings. */
 static size_t length_width(uint8_t format)
@@ -11,10 +13,12 @@ static size_t length_width(uint8_t format)
 uint64_t oversized_shorten(struct rpc_scan *scan, struct buf *in)
 {
     if (scan->at <= in->len) return 0;
+    CHECK(scan->last < in->len);
     uint8_t *value = in->ptr + scan->last;
     const size_t width = length_width(value[0]);
 
     if (width == 0) return 0;
+    CHECK(scan->last + 1 + width <= in->len);
     memset(value + 1, 0, width); /* sets the value's length to 0 */
     const uint64_t left = scan->at - in->len;
     in->len = scan->at = scan->last + 1 + width;

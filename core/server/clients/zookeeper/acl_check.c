@@ -222,7 +222,7 @@ static bool take_entry(const struct conn *c, const struct jute_acl *a,
     return true;
 }
 
-bool zk_acl_take(const struct conn *c, const struct jute_list *given, struct buf *out)
+bool zk_acl_take(struct conn *c, const struct jute_list *given, struct buf *out)
 {
     struct jute_list left = *given;
     uint64_t seen[SEEN_MAX];
@@ -240,6 +240,8 @@ bool zk_acl_take(const struct conn *c, const struct jute_list *given, struct buf
         sound = take_entry(c, &a, &b) && b.list.len <= ACL_BYTES_MAX;
     }
     if (sound) buf_put_bytes_raw(out, acl_stored_form(buf_bytes(&b.list)));
+    if (b.list.len > SHARE_SMALL_BYTES)
+        conn_spend(c, b.list.len); /* `auth` entries expand */
     buf_fini(&b.list);
     return sound;
 }

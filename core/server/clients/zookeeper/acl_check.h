@@ -10,7 +10,7 @@
 /* Converts a client's ACL to the stored form: expands "auth" to the client's identities
  * and removes duplicates. Appends nothing for an ACL that is open to all. Returns false
  * if the ACL is invalid. */
-bool zk_acl_take(const struct conn *c, const struct jute_list *given, struct buf *out);
+bool zk_acl_take(struct conn *c, const struct jute_list *given, struct buf *out);
 /* True if the ACL grants any of `permissions`. An empty `acl` means that there is no
  * ACL. */
 bool zk_acl_allows(const struct conn *c, struct bytes acl, unsigned permissions);

@@ -67,7 +67,7 @@ static bool is_closed(const struct conn *c, const struct jute_ask *ask)
 }
 
 /* `acl` receives the new node's ACL. */
-static int create_of(const struct conn *c, const struct jute_ask *ask, struct want *w,
+static int create_of(struct conn *c, const struct jute_ask *ask, struct want *w,
                      struct buf *acl)
 {
     struct buf *scratch = &((struct zk_all *) c->all)->scratch;
@@ -116,7 +116,7 @@ static int change_of(const struct jute_ask *ask, struct want *w, struct buf *scr
     return 0;
 }
 
-static int set_acl_of(const struct conn *c, const struct jute_ask *ask, struct want *w,
+static int set_acl_of(struct conn *c, const struct jute_ask *ask, struct want *w,
                       struct buf *acl)
 {
     struct buf *scratch = &((struct zk_all *) c->all)->scratch;
@@ -132,7 +132,7 @@ static int set_acl_of(const struct conn *c, const struct jute_ask *ask, struct w
     return 0;
 }
 
-static int want_of(const struct conn *c, const struct jute_ask *ask, struct want *w,
+static int want_of(struct conn *c, const struct jute_ask *ask, struct want *w,
                    struct buf *acl)
 {
     struct buf *scratch = &((struct zk_all *) c->all)->scratch;
