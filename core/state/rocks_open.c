@@ -61,22 +61,26 @@ static bool has_threads(void)
     return atomic_compare_exchange_strong(&starter, &first, getpid()) || first == getpid();
 }
 
-/* Limits the size of a compaction so that it fits into the reserve (reclaim.h). RocksDB 7.8
- * exceeds the limit unless ignore_max_compaction_bytes_for_input is false. Versions without
- * that option keep to the limit, so an "unknown option" error is ignored. */
-static void limit_compactions(rocksdb_options_t *o)
+/* For options that the C API lacks. One that this version of RocksDB does not know is ignored. */
+static void set_by_name(rocksdb_options_t *o, const char *assignment)
 {
+    rocksdb_options_t *base = rocksdb_options_create_copy(o);
     char *unknown = NULL;
 
+    rocksdb_get_options_from_string(base, assignment, o, &unknown);
+    rocksdb_options_destroy(base);
+    if (unknown != NULL) rocksdb_free(unknown);
+}
+
+/* Limits the size of a compaction so that it fits into the reserve (reclaim.h). RocksDB 7.8
+ * exceeds the limit unless ignore_max_compaction_bytes_for_input is false. Versions without
+ * that option keep to the limit. */
+static void limit_compactions(rocksdb_options_t *o)
+{
     rocksdb_options_set_target_file_size_base(o, RECLAIM_FILE_BYTES);
     rocksdb_options_set_max_bytes_for_level_base(o, RECLAIM_LEVEL_BYTES);
     rocksdb_options_set_max_compaction_bytes(o, RECLAIM_COMPACTION_BYTES);
-    rocksdb_options_t *base = rocksdb_options_create_copy(o);
-
-    rocksdb_get_options_from_string(base, "ignore_max_compaction_bytes_for_input=false", o,
-                                    &unknown);
-    rocksdb_options_destroy(base);
-    if (unknown != NULL) rocksdb_free(unknown);
+    set_by_name(o, "ignore_max_compaction_bytes_for_input=false");
 }
 
 static void set_options(struct rocks *r)
@@ -113,7 +117,10 @@ static void set_options(struct rocks *r)
     /* The default of this option changed in RocksDB 8.4. Setting it explicitly keeps a
      * RocksDB upgrade from moving files to other levels. */
     rocksdb_options_set_level_compaction_dynamic_level_bytes(o, 0);
+    /* A compaction waits for each piece before it writes the next. Otherwise it fills the
+     * disk's queue, and the syncs of the log wait behind it. */
     rocksdb_options_set_bytes_per_sync(o, 1 << 20);
+    set_by_name(o, "strict_bytes_per_sync=true");
     /* Makes RocksDB delete obsolete files in the background. Otherwise the last thread that
      * reads a file deletes it, which can block the event loop for 40 ms. */
     rocksdb_options_set_avoid_unnecessary_blocking_io(o, has_threads());

@@ -123,6 +123,7 @@ class Trial:
         for server in self.cluster.servers:
             server.end(signal.SIGKILL)
         shutil.rmtree(self.cluster.folder)
+        os.sync()  # or the file system frees that space while the next load is measured
 
 
 names = args.loads.split(",") if args.loads else list(LOADS)

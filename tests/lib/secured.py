@@ -42,6 +42,7 @@ class Secured:
         self.tls.check_hostname = False
         self.addresses, self.admin_ports, self.zookeeper, peers = (
             ["127.0.0.1:%d" % free_port() for _ in range(count)] for _ in range(4))
+        self.peer_ports = peers
         members = ",".join("%d=%s" % (i + 1, peer) for i, peer in enumerate(peers))
         self.servers = [
             Server("--id", str(i + 1), "--cluster", "prod", "--members", members,

@@ -241,16 +241,6 @@ void admin_answer(struct http_conn *v, const struct http_request *r,
     }
 }
 
-/* --- loop iterations --- */
-
-static void on_sleeps(uv_prepare_t *prepare)
-{
-    struct admin *a = prepare->data;
-
-    a->spent_ns = 0;
-    http_conn_flush_all(a);
-}
-
 /* --- connections --- */
 
 static void on_tick(uv_timer_t *timer)
@@ -274,11 +264,23 @@ static void on_tick(uv_timer_t *timer)
 static void on_connection(uv_stream_t *listener, int status)
 {
     struct admin *a = listener->data;
+    struct accept_budget *accepts =
+        listener->type == UV_TCP ? &a->accepts : &a->path_accepts;
 
-    if (status != 0) return;
+    if (status != 0 || !accept_budget_take(accepts, listener)) return;
     http_conn_accept(a, listener);
     if (!uv_is_active((uv_handle_t *) &a->timer))
         uv_timer_start(&a->timer, on_tick, LOOK_MS, LOOK_MS);
+}
+
+static void on_sleeps(uv_prepare_t *prepare)
+{
+    struct admin *a = prepare->data;
+
+    a->spent_ns = 0;
+    accept_budget_renew(&a->accepts, on_connection);
+    accept_budget_renew(&a->path_accepts, on_connection);
+    http_conn_flush_all(a);
 }
 
 static void on_looked(struct system_look *look)

@@ -19,6 +19,7 @@
 #include "core/server/admin/health.h"
 #include "core/server/admin/system.h"
 #include "core/server/clients/service.h"
+#include "core/server/net/listener.h"
 
 enum { ADMIN_HTTP_CONNS_MAX = 64, ADMIN_READ_BYTES = 4096, ADMIN_SLICE_MS = 10 };
 
@@ -29,6 +30,7 @@ struct admin {
     struct service *service; /* borrowed, like `loop`, `config` and `driver` */
     uv_tcp_t listener;
     uv_pipe_t path_listener;
+    struct accept_budget accepts, path_accepts;
     uv_timer_t timer;   /* runs while there are connections */
     uv_timer_t reports; /* sends health reports to the other servers */
     uv_prepare_t sleeps;

@@ -76,6 +76,22 @@ int listener_open(uv_loop_t *loop, uv_tcp_t *tcp, struct address *a,
     return 0;
 }
 
+bool accept_budget_take(struct accept_budget *b, uv_stream_t *listener)
+{
+    enum { ACCEPTS_MAX = 32 };
+
+    if (++b->used > ACCEPTS_MAX) b->paused = listener;
+    return b->paused == NULL;
+}
+
+void accept_budget_renew(struct accept_budget *b, uv_connection_cb on_connection)
+{
+    uv_stream_t *paused = b->paused;
+
+    *b = (struct accept_budget){ 0 };
+    if (paused != NULL && !uv_is_closing((uv_handle_t *)paused)) on_connection(paused, 0);
+}
+
 /* --- Unix sockets --- */
 
 /* What connecting to the socket says: 0, somebody listens; ECONNREFUSED, nobody does. */

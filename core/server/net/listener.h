@@ -18,4 +18,16 @@ int listener_open(uv_loop_t *loop, uv_tcp_t *tcp, struct address *a,
 int listener_open_path(uv_loop_t *loop, uv_pipe_t *pipe, const char *path, uint32_t mode,
                        uv_connection_cb on_connection, char *why, size_t why_size);
 
+/* libuv accepts until the backlog is empty, which a stream of connections can prevent. It pauses
+ * a listener whose callback does not accept. Initially zero. */
+struct accept_budget {
+    unsigned used;
+    uv_stream_t *paused;
+};
+
+/* False: the callback must return without accepting. */
+bool accept_budget_take(struct accept_budget *b, uv_stream_t *listener);
+/* Call it in each loop iteration. It repeats the callback of a paused listener. */
+void accept_budget_renew(struct accept_budget *b, uv_connection_cb on_connection);
+
 #endif

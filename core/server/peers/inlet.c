@@ -239,3 +239,17 @@ void inlet_accept(uv_stream_t *listener, struct peer_context *context, struct li
     }
     peer_tcp_tune(&i->tcp);
 }
+
+void inlets_limit_strangers(struct list *all, unsigned max)
+{
+    struct inlet *oldest = NULL;
+    unsigned count = 0;
+
+    LIST_EACH(at, all)
+    {
+        struct inlet *i = CONTAINER_OF(at, struct inlet, member);
+
+        if (!i->closing && i->peer.node == 0 && count++ == 0) oldest = i;
+    }
+    if (count > max) inlet_close(oldest);
+}

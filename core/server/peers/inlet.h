@@ -36,6 +36,8 @@ struct inlet {
 
 /* Takes the next connection off the listener; it frees itself when it ends. */
 void inlet_accept(uv_stream_t *listener, struct peer_context *context, struct list *all);
+/* Closes the oldest connection that has not greeted, if there are more than `max` of them. */
+void inlets_limit_strangers(struct list *all, unsigned max);
 void inlet_close(struct inlet *i);
 /* Begins the next iteration. True if the inlet was paused. */
 bool inlet_resume(struct inlet *i);

@@ -103,8 +103,11 @@ static void on_flushed(struct out *o, int code)
     if (code != 0) out_drop(o);
 }
 
+static void on_connection(uv_stream_t *listener, int status);
+
 void peers_flush(struct peers *p)
 {
+    accept_budget_renew(&p->accepts, on_connection);
     if (list_empty(&p->context.dirties)) return;
     keepalive_lock();
     out_flush_all(&p->context.dirties, on_flushed);
@@ -473,7 +476,9 @@ static void on_connection(uv_stream_t *listener, int status)
 {
     struct peers *p = listener->data;
 
-    if (status == 0) inlet_accept(listener, &p->context, &p->inlets);
+    if (status != 0 || !accept_budget_take(&p->accepts, listener)) return;
+    inlet_accept(listener, &p->context, &p->inlets);
+    inlets_limit_strangers(&p->inlets, INLETS_MAX);
 }
 
 /* Members that were never met; when all were, those that do not know all of them yet. */
@@ -519,6 +524,7 @@ static void on_sweep(uv_timer_t *timer)
     uint64_t now_ms = uv_now(p->config.loop);
     unsigned count = 0;
 
+    accept_budget_renew(&p->accepts, on_connection);
     LIST_EACH_SAFE(at, after, &p->inlets)
     {
         struct inlet *i = CONTAINER_OF(at, struct inlet, member);

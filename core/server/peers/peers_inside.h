@@ -3,6 +3,7 @@
 #ifndef CORE_SERVER_PEERS_PEERS_INSIDE_H
 #define CORE_SERVER_PEERS_PEERS_INSIDE_H
 
+#include "core/server/net/listener.h"
 #include "core/server/peers/inlet.h"
 #include "core/server/peers/link.h"
 #include "core/server/peers/notes.h"
@@ -14,6 +15,7 @@ struct peers {
     struct peer_context context;
     struct address listen;
     uv_tcp_t listener;
+    struct accept_budget accepts;
     uv_timer_t sweep; /* closes unidentified connections that stay silent */
     bool started;
     /* Peers report that another process is using this server's identity. */

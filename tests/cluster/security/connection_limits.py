@@ -3,8 +3,10 @@
 Method: one server with 240 descriptors, and therefore 120 connections. Clients come from several
 loopback addresses.
 """
+import functools
 import os
 import select
+import signal
 import socket
 import sys
 from typing import List
@@ -22,14 +24,18 @@ for name in "a", "b", "c":
 cluster.add_user("operator", "admin /")
 
 
-def idle(source: str, count: int) -> List[socket.socket]:
-    host, port = cluster.addresses[0].rsplit(":", 1)
+def idle(source: str, count: int, address: str = cluster.addresses[0]) -> List[socket.socket]:
+    host, port = address.rsplit(":", 1)
     return [socket.create_connection((host, int(port)), 5, (source, 0)) for _ in range(count)]
 
 
 def closed(sockets: List[socket.socket]) -> List[int]:
     ended = select.select(sockets, [], [], 0)[0]
     return [i for i, s in enumerate(sockets) if s in ended]
+
+
+def has_closed(sockets: List[socket.socket], count: int) -> bool:
+    return len(closed(sockets)) >= count
 
 
 def fill(user: str, source: str, count: int = CONNECTIONS // 2) -> List[Client]:
@@ -109,6 +115,17 @@ def a_full_server_reports_the_cause_inside_tls_and_admits_administrators() -> No
     cluster.cli("create", "/a", "", check=True)
     cluster.cli("delete", "/a", user="operator", check=True)
     close(held, strangers)
+
+
+@rule
+def a_backlog_at_the_admin_or_peer_port_is_accepted_and_the_oldest_are_closed() -> None:
+    for address in cluster.admin_ports[0], cluster.peer_ports[0]:
+        cluster.servers[0].process.send_signal(signal.SIGSTOP)
+        burst = idle("127.0.0.2", 500, address)
+        cluster.servers[0].process.send_signal(signal.SIGCONT)
+        wait_for(functools.partial(has_closed, burst, 500 - 64), "all but 64 are closed")
+        assert closed(burst[-10:]) == [], "the newest stay open"
+        close(burst)
 
 
 run(cluster.log_tails)
