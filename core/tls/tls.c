@@ -6,7 +6,29 @@
 #include "core/base/check.h"
 #include "core/tls/inside.h"
 
-enum { RECORD_BYTES = 16384 }; /* the maximum plaintext of one record */
+enum {
+    RECORD_BYTES = 16384, /* the maximum plaintext of one record */
+    /* A key update costs as much as many kilobytes of data, and no limit on requests sees it. */
+    KEY_UPDATES_FREE = 16,
+    BYTES_OF_A_KEY_UPDATE = 4096,
+};
+
+static bool updates_too_often(const struct tls_conn *s)
+{
+    return s->key_updates > KEY_UPDATES_FREE + s->plain_bytes / BYTES_OF_A_KEY_UPDATE;
+}
+
+static void on_message(int is_sent, int version, int type, const void *message, size_t len,
+                       SSL *ssl, void *ctx)
+{
+    struct tls_conn *s = ctx;
+
+    (void) version;
+    if (is_sent || type != SSL3_RT_HANDSHAKE || len == 0) return;
+    s->key_updates += *(const uint8_t *) message == SSL3_MT_KEY_UPDATE;
+    if (updates_too_often(s))
+        SSL_set_shutdown(ssl, SSL_RECEIVED_SHUTDOWN); /* ends the read */
+}
 
 /* --- OpenSSL's BIO, which reads the current input and appends to a buffer --- */
 
@@ -107,6 +129,8 @@ struct tls_conn *tls_new(struct tls_keys *keys, enum tls_kind kind, const char *
                        (kind == TLS_SERVICE ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT),
                    NULL);
     if (accepts(kind)) {
+        SSL_set_msg_callback(s->ssl, on_message);
+        SSL_set_msg_callback_arg(s->ssl, s);
         SSL_set_accept_state(s->ssl);
     } else {
         SSL_set_connect_state(s->ssl);
@@ -177,6 +201,11 @@ static bool open_records(struct tls_conn *s, struct buf *plain)
         buf_reserve(plain, RECORD_BYTES);
         const int done =
             SSL_read_ex(s->ssl, plain->ptr + plain->len, plain->cap - plain->len, &got);
+        if (updates_too_often(s)) {
+            snprintf(s->why, sizeof s->why, "%s updates its TLS keys too often",
+                     words_of_other(s->kind));
+            return fail(s);
+        }
         if (done != 1) {
             const int error = SSL_get_error(s->ssl, done);
 
@@ -184,6 +213,7 @@ static bool open_records(struct tls_conn *s, struct buf *plain)
             return error == SSL_ERROR_WANT_READ || s->closed || fail(s);
         }
         plain->len += got;
+        s->plain_bytes += got;
         if (s->in.len == 0 && SSL_has_pending(s->ssl) == 0) return true;
     }
 }
@@ -212,7 +242,9 @@ static void count_records(struct tls_conn *s, struct bytes in)
             s->body_left = (uint16_t) (s->body_left - step);
             at += step;
         }
-        if (s->header_bytes == HEADER_BYTES && s->body_left == 0) s->header_bytes = 0;
+        if (s->header_bytes < HEADER_BYTES || s->body_left > 0) continue;
+        s->header_bytes = 0;
+        s->records++;
     }
 }
 
@@ -246,6 +278,7 @@ bool tls_put(struct tls_conn *s, struct bytes plain, struct buf *out)
     if (SSL_write_ex(s->ssl, plain.ptr, plain.len, &written) != 1) return leave(s, fail(s));
     /* Writes are never partial, because the output buffer grows as needed. */
     CHECK(written == plain.len);
+    s->plain_bytes += written;
     return leave(s, true);
 }
 
@@ -268,6 +301,11 @@ void tls_release_buffers(struct tls_conn *s)
     if (s->is_ready && !s->rests && s->header_bytes == 0) {
         s->rests = SSL_free_buffers(s->ssl) == 1;
     }
+}
+
+uint64_t tls_records(const struct tls_conn *s)
+{
+    return s->records;
 }
 
 bool tls_is_ready(const struct tls_conn *s)

@@ -60,6 +60,7 @@ void tls_close(struct tls_conn *s, struct buf *wire);
 /* Frees 34 KB of buffers. Call it when the connection is idle. */
 void tls_release_buffers(struct tls_conn *s);
 
+uint64_t tls_records(const struct tls_conn *s);  /* received so far */
 bool tls_is_ready(const struct tls_conn *s);     /* the handshake is done */
 bool tls_has_received(const struct tls_conn *s); /* the other side has sent TLS data */
 /* True if the other side has authenticated as a server of this cluster. */

@@ -278,6 +278,7 @@ static void on_sleeps(uv_prepare_t *prepare)
     struct admin *a = prepare->data;
 
     a->spent_ns = 0;
+    a->iteration++;
     accept_budget_renew(&a->accepts, on_connection);
     accept_budget_renew(&a->path_accepts, on_connection);
     http_conn_flush_all(a);

@@ -30,6 +30,7 @@ struct admin {
     struct service *service; /* borrowed, like `loop`, `config` and `driver` */
     uv_tcp_t listener;
     uv_pipe_t path_listener;
+    uint64_t iteration;
     struct accept_budget accepts, path_accepts;
     uv_timer_t timer;   /* runs while there are connections */
     uv_timer_t reports; /* sends health reports to the other servers */

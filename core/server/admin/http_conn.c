@@ -152,7 +152,10 @@ static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
     struct http_conn *v = handle->data;
 
     (void) size;
-    *buf = uv_buf_init((char *) v->admin->read_buffer, ADMIN_READ_BYTES);
+    /* libuv would read 32 times, and small TLS records make that slow. */
+    *buf = uv_buf_init((char *) v->admin->read_buffer,
+                       v->read_in == v->admin->iteration ? 0 : ADMIN_READ_BYTES);
+    v->read_in = v->admin->iteration;
 }
 
 /* A client that closes its sending side still gets the responses to its complete requests
@@ -161,6 +164,7 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
 {
     struct http_conn *v = stream->data;
 
+    if (got == UV_ENOBUFS) return;
     if (got == UV_EOF) {
         v->input_ended = true;
         take(v, uv_now(v->admin->loop));

@@ -25,6 +25,7 @@ struct http_conn {
     uint64_t since_ms;
     uint64_t served_ms; /* the loop time of the latest response */
     uint64_t waits_ms;  /* the deadline of the deferred response, or 0 if there is none */
+    uint64_t read_in;   /* the loop iteration of the latest read */
     bool last;          /* close the connection after the pending output */
     bool input_ended;   /* the client has closed its sending side */
     /* The number of the access key whose login was last written to the audit log for this

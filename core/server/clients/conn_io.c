@@ -19,8 +19,7 @@ static bool has_spent(const struct conn *c)
     const struct shares *all = &c->service->shares;
 
     if (!load_is_tired(c)) return share_is_over(all, &c->share);
-    return c->share.turn == all->turn ||
-           share_of_user_is_over(all, &c->load.user->overdraft);
+    return c->share.turn == all->turn || load_is_overdrawn(c);
 }
 
 /* When all have had their share one message is still looked at: it may be one that does not
@@ -167,6 +166,26 @@ static void input_take(struct conn *c, struct bytes got)
 
 static void read_on(struct conn *c);
 
+/* Every readable connection is read once before any is read again, so one read must be cheap.
+ * With the smallest TLS records, a kilobyte takes as long as a few requests. */
+static unsigned read_size(const struct conn *c)
+{
+    const bool is_stranger =
+        !c->admission.admitted && c->tls_accept.state == TLS_ACCEPT_OPEN;
+
+    if (is_stranger || load_is_overdrawn(c)) return SHARE_SMALL_BYTES;
+    return load_reads_little(c) ? SERVICE_READ_LITTLE_BYTES : SERVICE_READ_BYTES;
+}
+
+/* A TLS record takes about one unit of work. A few are part of a message's own cost. */
+static void spend_on_records(struct conn *c, uint64_t records)
+{
+    if (records <= SHARE_SMALL_BYTES / SHARE_UNIT_BYTES) return;
+    if (load_is_tired(c))
+        share_overdraw(&c->service->shares, &c->load.user->overdraft, (uint32_t) records);
+    conn_spend(c, records * SHARE_UNIT_BYTES);
+}
+
 static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
 {
     struct conn *c = handle->data;
@@ -178,9 +197,7 @@ static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
         *buf = uv_buf_init(NULL, 0); /* libuv then reports UV_ENOBUFS without reading */
         return;
     }
-    *buf =
-        uv_buf_init((char *) c->service->read_buffer,
-                    load_reads_little(c) ? SERVICE_READ_LITTLE_BYTES : SERVICE_READ_BYTES);
+    *buf = uv_buf_init((char *) c->service->read_buffer, read_size(c));
 }
 
 static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
@@ -196,7 +213,11 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
         }
     }
     counters.received_bytes += (size_t) got;
+    const uint64_t records = tls_accept_records(&c->tls_accept);
+
     tls_accept_take(&c->tls_accept, bytes_of(buf->base, (size_t) got));
+    if (records > 0 && !c->closing)
+        spend_on_records(c, tls_accept_records(&c->tls_accept) - records);
 }
 
 static void on_heard(void *ctx, struct bytes said)

@@ -323,6 +323,12 @@ bool load_is_tired(const struct conn *c)
            share_of_user_is_over(&c->service->shares, &c->load.user->turn);
 }
 
+bool load_is_overdrawn(const struct conn *c)
+{
+    return c->load.user != NULL &&
+           share_of_user_is_over(&c->service->shares, &c->load.user->overdraft);
+}
+
 bool load_reads_little(const struct conn *c)
 {
     return load_is_tired(c) || !has_room(c->service, c->load.user, PAUSE_REQUESTS) ||

@@ -66,7 +66,8 @@ bool load_has_call_room(const struct job *j);
 bool load_output_is_full(const struct conn *c);
 bool load_may_output(
     struct conn *c); /* False: the connection is resumed when there is room. */
-bool load_is_tired(const struct conn *c); /* its user has had its share of this turn */
+bool load_is_tired(const struct conn *c);     /* its user has had its share of this turn */
+bool load_is_overdrawn(const struct conn *c); /* and as much again */
 bool load_reads_little(
     const struct conn *c); /* most of what it receives would have to wait */
 

@@ -172,6 +172,8 @@ void tls_accept_fini(struct tls_accept *g)
     g->out->tls_conn = NULL;
     if (g->shake != NULL) {
         CONTAINER_OF(g->shake, struct step, shake)->tls_accept = NULL;
+        if (g->shake->cancel != NULL && g->shake->cancel(g->shake))
+            tls_accept_drop(g->shake);
     } else {
         tls_free(g->tls_conn);
     }
@@ -181,6 +183,11 @@ void tls_accept_fini(struct tls_accept *g)
 void tls_accept_release_buffers(struct tls_accept *g)
 {
     if (g->state == TLS_ACCEPT_OPEN) tls_release_buffers(g->tls_conn);
+}
+
+uint64_t tls_accept_records(const struct tls_accept *g)
+{
+    return g->state == TLS_ACCEPT_OPEN ? tls_records(g->tls_conn) : 0;
 }
 
 bool tls_accept_is_plain(const struct tls_accept *g)

@@ -26,6 +26,13 @@ struct handshake_thread {
     struct list done;
 };
 
+static void dequeue(struct handshake_thread *h, struct handshake *s)
+{
+    list_remove(&s->queued);
+    s->is_waiting = false;
+    h->waiting--;
+}
+
 /* --- the thread --- */
 
 static struct handshake *next(struct handshake_thread *h)
@@ -39,8 +46,7 @@ static struct handshake *next(struct handshake_thread *h)
     } while (list_empty(queue));
     struct handshake *s = LIST_FIRST(queue, struct handshake, queued);
 
-    list_remove(&s->queued);
-    h->waiting--;
+    dequeue(h, s);
     return s;
 }
 
@@ -137,11 +143,24 @@ static void thread_add(struct handshake_thread *h)
     }
 }
 
+static bool cancel(struct handshake *s)
+{
+    pthread_mutex_lock(&s->thread->lock);
+    const bool was_waiting = s->is_waiting;
+
+    if (was_waiting) dequeue(s->thread, s);
+    pthread_mutex_unlock(&s->thread->lock);
+    return was_waiting;
+}
+
 void handshake_thread_take(struct handshake_thread *h, struct handshake *s)
 {
     struct list *queues = s->continues ? h->continuing : h->fresh;
 
     list_init(&s->queued);
+    s->thread = h;
+    s->cancel = cancel;
+    s->is_waiting = true;
     pthread_mutex_lock(&h->lock);
     list_push(&queues[s->from % TURNS], &s->queued);
     const bool overloaded = ++h->waiting > h->threads_count * HANDSHAKES_PER_THREAD;

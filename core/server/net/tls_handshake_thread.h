@@ -22,6 +22,8 @@ enum { HANDSHAKE_THREADS_MAX = 8, HANDSHAKES_PER_THREAD = 256 };
  * step or its TLS connection until it is done. */
 struct handshake {
     struct list queued;
+    struct handshake_thread *thread;
+    bool is_waiting; /* protected by the thread's lock */
     struct tls_conn *tls_conn;
     struct buf wire;         /* the received bytes */
     struct buf said, answer; /* the output of tls_open() */
@@ -31,6 +33,9 @@ struct handshake {
     uint64_t from;
     /* The event loop calls this when the step is done. The caller then owns `s` again. */
     void (*done)(struct handshake *s);
+    /* Set by handshake_thread_take(). True: no thread had begun the step. The caller then owns
+     * it again, and done() is not called. */
+    bool (*cancel)(struct handshake *s);
 };
 
 struct handshake_thread;

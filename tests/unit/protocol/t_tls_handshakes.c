@@ -145,6 +145,31 @@ static void the_other_sides_own_dates_are_not_blamed_on_its_ca(void)
     }
 }
 
+static bool updates_keys(struct tls_rig_pair *p, struct bytes text)
+{
+    OK(SSL_key_update(p->dials.tls_conn->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1);
+    tls_rig_send(&p->dials, text);
+    tls_rig_run(p, SIZE_MAX);
+    return !p->accepts.failed;
+}
+
+static void key_updates_must_be_rare_compared_with_data(void)
+{
+    static const uint8_t page[4096];
+    struct tls_rig_pair p;
+    int updates = 0;
+
+    tls_rig_pair_make(&p, load(root, CLIENT),
+                      load(with_key(ISSUE(.names = "DNS:a"), root), SERVER), TLS_CLIENT,
+                      "a");
+    tls_rig_run(&p, SIZE_MAX);
+    for (int i = 0; i < 100; i++) OK(updates_keys(&p, bytes_of(page, sizeof page)));
+    while (updates < 100 && updates_keys(&p, BYTES_LIT("x"))) updates++;
+    IS(updates, 16);
+    HAS(tls_error(p.accepts.tls_conn), "the client updates its TLS keys too often");
+    tls_rig_pair_free(&p);
+}
+
 static void empty_input_changes_nothing_and_a_failed_connection_stays_failed(void)
 {
     struct tls_keys *client = load(root, CLIENT),
@@ -216,6 +241,7 @@ int main(void)
     TEST(a_failed_handshake_names_the_cause_on_both_sides);
     TEST(a_client_uses_the_current_ca_of_its_file_or_access_file);
     TEST(the_other_sides_own_dates_are_not_blamed_on_its_ca);
+    TEST(key_updates_must_be_rare_compared_with_data);
     TEST(empty_input_changes_nothing_and_a_failed_connection_stays_failed);
     TEST(buffers_are_released_only_between_records_and_again_after_each_use);
     issuer_end();

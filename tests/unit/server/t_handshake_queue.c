@@ -131,6 +131,18 @@ static void end(void)
     buf_fini(&order);
 }
 
+static void a_step_can_be_cancelled_until_a_thread_begins_it(void)
+{
+    begin(0);
+    for (int i = 0; i < 3; i++) take(i, 0, false);
+    OK(steps[1].cancel(&steps[1]));
+    fake.run(threads);
+    BYTES(buf_bytes(&order), "02");
+    OK(!steps[0].cancel(&steps[0]));
+    end();
+    IS(fake.dropped, 0);
+}
+
 static void addresses_take_turns_and_continued_handshakes_come_first(void)
 {
     for (int niceness = 0; niceness <= 1; niceness++) {
@@ -209,6 +221,7 @@ void __wrap_tls_accept_drop(struct handshake *s)
 int main(void)
 {
     if (uv_loop_init(&loop) != 0) return 1;
+    TEST(a_step_can_be_cancelled_until_a_thread_begins_it);
     TEST(addresses_take_turns_and_continued_handshakes_come_first);
     TEST(a_thread_starts_for_each_full_queue_up_to_the_allowed_number);
     TEST(a_thread_that_the_system_refuses_is_not_requested_again);
