@@ -152,9 +152,12 @@ enum rpc_scan_verdict rpc_scan(struct rpc_scan *s, struct bytes bytes, size_t si
         place_advance(s, &h);
     }
     if (s->at > bytes.len) return RPC_SCAN_MORE;
+    if (s->at > size_max) { /* the limit was higher when the last value began */
+        s->why = "the message is too long";
+        return RPC_SCAN_BAD;
+    }
     *len = s->at;
     rpc_scan_init(s);
-    CHECK(*len <= size_max);
     return RPC_SCAN_WHOLE;
 }
 

@@ -362,8 +362,20 @@ static void integers_are_packed_as_msgpack_does(void)
     buf_fini(&b);
 }
 
+/* A server lowers the limit when the connection loses its user. */
+static void a_limit_that_falls_in_the_middle_of_a_message_rejects_it(void)
+{
+    const struct bytes message = BYTES_LIT("\x93\x02\xa1x\xa8" "12345678");
+    size_t len;
+
+    rpc_scan_init(&scan);
+    IS(rpc_scan(&scan, bytes_of(message.ptr, 8), 100, &len), RPC_SCAN_MORE);
+    IS(rpc_scan(&scan, message, 10, &len), RPC_SCAN_BAD);
+}
+
 int main(void)
 {
+    TEST(a_limit_that_falls_in_the_middle_of_a_message_rejects_it);
     TEST(a_whole_message_is_found_with_its_length);
     TEST(a_count_that_the_message_cannot_hold_is_refused);
     TEST(a_length_over_the_limit_is_refused_by_its_header);
