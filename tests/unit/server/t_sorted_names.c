@@ -96,8 +96,39 @@ static void blocks_are_small_and_never_empty(void)
     zk_names_fini(&set);
 }
 
+static struct bytes padded_name(unsigned number, size_t len)
+{
+    static char text[4096];
+
+    memset(text, '-', len);
+    memcpy(text, name_of(number).ptr, 4);
+    return bytes_of(text, len);
+}
+
+static void check_proportions(void)
+{
+    size_t memory = 0;
+
+    for (size_t i = 0; i < set.blocks_count; i++) memory += set.blocks[i].cap;
+    OK(set.blocks_count <= 2 + set.bytes / 1024);
+    OK(memory <= 4 * set.bytes + 8192);
+    zk_names_fini(&set);
+}
+
+static void long_names_do_not_leave_short_ones_in_blocks_of_their_own(void)
+{
+    zk_names_put(&set, padded_name(0, 4090));
+    for (unsigned i = NAMES; i > 0; i--) zk_names_put(&set, padded_name(i, 4));
+    check_proportions();
+    for (unsigned i = 0; i < NAMES; i++)
+        zk_names_put(&set, padded_name(i, i % 16 == 0 ? 4 : 4090));
+    for (unsigned i = 0; i < NAMES; i++) zk_names_take_out(&set, padded_name(i, 4090));
+    check_proportions();
+}
+
 int main(void)
 {
+    TEST(long_names_do_not_leave_short_ones_in_blocks_of_their_own);
     TEST(the_set_has_exactly_the_names_that_were_added_and_not_removed);
     TEST(blocks_are_small_and_never_empty);
     return tap_done();

@@ -5,6 +5,7 @@
 enum {
     /* Blocks are small, because each change in a multi searches one block. */
     BLOCK_BYTES = 4 << 10,
+    SPLIT_NAMES_MIN = 32,
     BEHIND_BYTES = 128, /* spare space for the rest of a reply */
 };
 
@@ -60,29 +61,63 @@ static size_t place_of(const struct buf *block, struct bytes name, bool *there)
     return block->len;
 }
 
-/* Returns the offset of the first name in the block's second half. If no name starts there, it
- * returns the offset of the last name. */
-static size_t middle_of(const struct buf *block)
+/* Passes at most `index` names, and returns the offset of the next one. */
+static size_t offset_of(const struct buf *block, size_t index, size_t *passed)
 {
     struct reader r = reader_of(buf_bytes(block));
-    size_t at = 0;
 
-    while (reader_left(&r) > 0 && at < block->len / 2) {
-        at = block->len - reader_left(&r);
+    for (*passed = 0; *passed < index && reader_left(&r) > 0; ++*passed)
         (void) jute_bytes(&r);
-    }
-    return at;
+    return block->len - reader_left(&r);
 }
 
+static void block_remove(struct zk_names *n, size_t at)
+{
+    buf_fini(&n->blocks[at]);
+    n->blocks_count--;
+    memmove(n->blocks + at, n->blocks + at + 1, (n->blocks_count - at) * sizeof *n->blocks);
+}
+
+static void merge_if_small(struct zk_names *n, size_t at)
+{
+    if (at + 1 >= n->blocks_count) return;
+    if (n->blocks[at].len + n->blocks[at + 1].len > BLOCK_BYTES / 2) return;
+    buf_put_bytes_raw(&n->blocks[at], buf_bytes(&n->blocks[at + 1]));
+    block_remove(n, at + 1);
+}
+
+/* For a block that has lost names. It keeps the number of blocks and their memory in proportion
+ * to the bytes of the names. */
+static void tidy(struct zk_names *n, size_t at)
+{
+    struct buf *block = &n->blocks[at];
+
+    if (block->len == 0) {
+        block_remove(n, at);
+    } else {
+        if (block->cap > 2 * block->len + BLOCK_BYTES / 4) {
+            block->ptr = mem_grow(block->ptr, block->len);
+            block->cap = block->len;
+        }
+        merge_if_small(n, at);
+    }
+    if (at > 0) merge_if_small(n, at - 1);
+}
+
+/* One long name exceeds BLOCK_BYTES, and must not cause a split for each name that joins it. */
 static void split(struct zk_names *n, size_t at)
 {
-    const size_t kept = middle_of(&n->blocks[at]);
+    size_t count;
 
-    /* Do not split a block that holds a single long name. One half would be empty. */
-    if (kept == 0) return;
+    (void) offset_of(&n->blocks[at], SIZE_MAX, &count);
+    if (count < SPLIT_NAMES_MIN) return;
+    const size_t kept = offset_of(&n->blocks[at], count / 2, &count);
     struct buf *after = block_add(n, at + 1), *block = &n->blocks[at];
+
     buf_put(after, block->ptr + kept, block->len - kept);
     block->len = kept;
+    merge_if_small(n, at + 1);
+    tidy(n, at);
 }
 
 void zk_names_put(struct zk_names *n, struct bytes name)
@@ -118,10 +153,7 @@ void zk_names_take_out(struct zk_names *n, struct bytes name)
     block->len -= size;
     n->bytes -= size;
     n->count--;
-    if (block->len > 0) return;
-    buf_fini(block);
-    n->blocks_count--;
-    memmove(block, block + 1, (n->blocks_count - at) * sizeof *block);
+    tidy(n, at);
 }
 
 void zk_names_append(struct zk_names *n, struct bytes name)
