@@ -142,15 +142,19 @@ void attached_elsewhere(struct service *s, uint64_t session, uint64_t zxid)
     if (a != NULL && a->zxid <= zxid) drop_moved(a);
 }
 
+void attached_count_close(struct conn *c, uint64_t session, bool begins)
+{
+    struct attachment *a = find_on(c, session);
+
+    if (a != NULL && begins) a->closes++;
+    else if (a != NULL && a->closes > 0) a->closes--;
+}
+
 bool attached_is_closing(const struct conn *c, uint64_t session)
 {
-    LIST_EACH(at, &c->started)
-    {
-        const struct job *j = CONTAINER_OF(at, struct job, member);
+    const struct attachment *a = find_on(c, session);
 
-        if (j->kind == JOB_CLOSES && j->session == session) return true;
-    }
-    return false;
+    return a != NULL && a->closes > 0;
 }
 
 /* The attachment stays, so that later requests fail with ERR_SESSION_EXPIRED. */

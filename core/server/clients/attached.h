@@ -21,6 +21,7 @@ struct attachment {
     struct conn *conn;
     uint64_t session;
     uint64_t zxid; /* of this server when it was attached */
+    uint32_t closes; /* the connection's requests to close it that have no response yet */
     bool auxiliary;
     bool reports_deletes;
     bool ended;    /* the session has ended, and the connection was notified */
@@ -40,6 +41,7 @@ void attached_elsewhere(struct service *s, uint64_t session, uint64_t zxid);
 /* From now on the connection is notified when a node of the session is deleted. False: the
  * session is not attached to it. */
 bool attached_report_deletes(struct conn *c, uint64_t session);
+void attached_count_close(struct conn *c, uint64_t session, bool begins);
 /* Whether the connection is waiting for the response to its own close of the session. That
  * response, and no notification, reports the end of the session. */
 bool attached_is_closing(const struct conn *c, uint64_t session);

@@ -208,6 +208,7 @@ static void job_start(struct job *j)
         job_refuse(j, level_code(j, code), NULL);
     } else {
         list_push(&c->started, &j->member);
+        if (j->kind == JOB_CLOSES) attached_count_close(c, j->session, true);
     }
 }
 
@@ -367,6 +368,7 @@ void dispatch_answer(struct service *s, uint64_t tag, int code, struct bytes byt
         return;
     }
     job_uncount(j);
+    if (j->kind == JOB_CLOSES) attached_count_close(j->conn, j->session, false);
     if (code != 0 || j->refusal != NULL) {
         job_refuse(j, code, NULL);
         return;
