@@ -42,12 +42,20 @@ static bool has_shorter_number(struct bytes sibling, struct bytes name, size_t d
 int tx_check_sorts_last(struct tx *t, struct bytes path, size_t digits)
 {
     const struct bytes name = path_name(path);
-    struct buf next = { 0 };
-    const bool overtakes =
-        node_child_next(&t->over.view, path_parent(path), name, KV_FORWARD, &next) &&
-        has_shorter_number(buf_bytes(&next), name, digits);
+    struct buf next = { 0 }, sibling = { 0 };
+    struct node n;
 
+    if (!node_child_next(&t->over.view, path_parent(path), name, KV_FORWARD, &next)) {
+        buf_fini(&next);
+        return 0;
+    }
+    const bool overtakes = has_shorter_number(buf_bytes(&next), name, digits);
+
+    path_join(&sibling, path_parent(path), buf_bytes(&next));
+    /* The seek has loaded it. */
+    if (node_find(&t->over.view, buf_bytes(&sibling), &n)) tx_charge(t, cost_of_load(&n));
     buf_fini(&next);
+    buf_fini(&sibling);
     if (!overtakes) return 0;
     tx_why(
         t,

@@ -82,6 +82,9 @@ static void load_and_run(struct lua_host *h, const struct recipe_source *source,
         if (call->event != NULL && !source->shipped)
             f->state->load_fuel += f->state->sandbox.compiled.bytes / HOST_TRIGGER_BYTES_OF_FUEL;
         run_frame(f, out, NULL);
+    } else if (f->state != NULL) {
+        out->fuel = f->state->load_fuel;
+        f->state->load_fuel = 0;
     }
     h->depth = 0;
     host_leave(f, out);
@@ -147,6 +150,10 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
     out->fuel += HOST_RUN_FUEL;
     if (!out->held) host_note(h, call, tx, out);
     host_hide_trigger_error(call, tx, out);
+    for (struct host_frame *f = &h->frames[1]; f < h->frames + HOST_DEPTH_MAX && f->tx_open; f++) {
+        tx_fini(&f->tx); /* a failed call leaves its writes there */
+        f->tx_open = false;
+    }
     run->tx = NULL;
     run->call = NULL;
     CHECK(out->outcome != 0);

@@ -17,8 +17,9 @@
 /* --- waiting calls --- */
 
 enum { RECIPES_CACHED = 64, SMALL_ARGS_BYTES = 256 };
-/* Finding a version loads the whole source. The listing ends after this many bytes. */
-enum { SOURCE_BYTES_MAX = 32 << 20 };
+/* Finding a version loads the whole source. The listing ends after this many bytes, or after
+ * this much time in the database. */
+enum { SOURCE_BYTES_MAX = 32 << 20, READ_US_MAX = 30000 };
 
 /* The information that all calls of one recipe share. */
 struct listed_recipe {
@@ -108,6 +109,7 @@ uint64_t resolver_list_waiting(struct resolver *r, const struct recipe_viewer *v
                                size_t max, waiting_fn each, void *ctx)
 {
     struct call_listing l = { .r = r, .viewer = viewer };
+    const uint64_t until_us = kv_took_us(&r->pending.view) + READ_US_MAX;
     struct waiting_call w;
 
     kv_overlay_init(&l.counted, NULL, r->seed);
@@ -116,6 +118,7 @@ uint64_t resolver_list_waiting(struct resolver *r, const struct recipe_viewer *v
         LIST_EACH(call, &CONTAINER_OF(at, struct lane, by_all)->calls)
         {
             if (max == 0 || l.source_bytes > SOURCE_BYTES_MAX) break;
+            if (kv_took_us(&r->pending.view) > until_us) break;
             if (!describe_call(&l, CONTAINER_OF(call, struct parked_call, by_lane), &w))
                 continue;
             each(ctx, &w);

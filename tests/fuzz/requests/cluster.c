@@ -23,6 +23,7 @@ enum {
     ACCEPT_US = 200,
     ELECTION_US_MAX = 10000000,
     SCRIPT_CPU_MS = 50,
+    RECIPE_CACHE_BYTES = 48 << 20, /* so that inputs fill it, and memory beyond it shows */
     CELL_OVERHEAD_BYTES = 160,
     SMALL_TREE_NODES = 40,
     SMALL_TREE_BYTES = 20000,
@@ -391,6 +392,7 @@ static void start_server(struct server *n)
     if (options.observer != NULL) n->front->service.feed.page_nodes = FEED_PAGE_NODES;
     n->host = host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX,
                                                 options.observer ? SCRIPT_CPU_MS : 0 });
+    host_limit_cache(n->host, RECIPE_CACHE_BYTES);
     start_replica(n);
     n->up = true;
     n->turning = false;

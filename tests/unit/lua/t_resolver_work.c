@@ -2,6 +2,10 @@
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/inspect.h"
+#include "core/machine/resolver/sessions/lock_search.h"
+#include "core/machine/resolver/txn/bookkeeping.h"
+#include "core/tree/tx_meter.h"
+#include "lua/host/host_inside.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
 #include "tests/lib/recipes/trial_reads.h"
@@ -429,6 +433,77 @@ static void the_discarded_writes_of_an_expirys_triggers_do_not_add_up(void)
     end();
 }
 
+/* The recipes are too large to be cached, and their migration keeps their triggers from running. */
+static void triggers_that_a_migration_holds_pay_for_their_loads(void)
+{
+    static const char large[] = "require 'lib' local s = ('x'):rep(1000):rep(2200)\n"
+                                "local other = s .. 'y' for _ = 1, 300000 do end\n"
+                                "return { on = { { path = '/e/*', react = '_f' } },\n"
+                                "  _f = function() local _ = s, other end }";
+
+    begin();
+    IS(put_source(
+           "lib",
+           "return { own = function(tx) for i = 1, 50 do\n"
+           "  tx:create('/e/' .. i, '', { ephemeral = true, parents = true }) end end }"),
+       0);
+    IS(answer(start_call(session, "lib", "own"))->code, 0);
+    IS(put_source("p", large), 0);
+    IS(put_source("q", large), 0);
+    t.rounds_max = 1;
+    IS(put_source("lib", STAGED("", "") "return m"), 0);
+    OK(migrates("lib"));
+    const uint64_t runs = t.resolver->runs;
+
+    trial_send(&t, session, &(struct request){ .kind = REQUEST_SESSION_CLOSE });
+    OK(t.resolver->runs > runs && t.resolver->runs < runs + 40);
+    end();
+}
+
+static void the_search_for_locks_pays_for_large_parents(void)
+{
+    struct lock_search search = { 0 };
+
+    begin();
+    IS(put_source("p",
+                  "return { f = function(tx) tx:create('/big', ('x'):rep(1000):rep(900))\n"
+                  "  for i = 1, 500 do tx:create('/big/' .. i, '', { ephemeral = true }) "
+                  "end end }"),
+       0);
+    IS(answer(start_call(session, "p", "f"))->code, 0);
+    resolver_turn(t.resolver);
+    lock_search_start(&search, LOCKS_ALL, session, BYTES_LIT(""));
+    lock_search_step(t.resolver, &search, session);
+    OK(search.is_running);
+    lock_search_fini(&search);
+    end();
+}
+
+static void a_search_for_missing_parents_costs_even_if_it_creates_none(void)
+{
+    begin();
+    IS(put_source(
+           "p",
+           "return { f = function(tx) tx:create('/e', '', { ephemeral = true }) end }"),
+       0);
+    IS(answer(start_call(session, "p", "f"))->code, 0);
+    txn_begin(t.resolver, 0, 0);
+    OK(!bookkeeping_make_parents(&t.resolver->tx, BYTES_LIT("/e/a/b/c/d"), NODE_CONTAINER));
+    IS(t.resolver->tx.cost, 3 * COST_OF_WALKED_NODE);
+    end();
+}
+
+static void a_failed_inner_call_leaves_no_transaction_in_the_host(void)
+{
+    begin();
+    IS(put_source("inner", "return { f = function(tx) tx:create('/x') error('no') end }"),
+       0);
+    IS(put_source("p", "return { f = function(tx) tx:call('inner.f') end }"), 0);
+    IS(answer(start_call(session, "p", "f"))->code, ERR_SCRIPT_FAILED);
+    OK(!CONTAINER_OF(t.resolver->scripts, struct lua_host, scripts)->frames[1].tx_open);
+    end();
+}
+
 static unsigned skipped_triggers;
 
 static void count_skip(struct scripts *s, const struct script_call *call,
@@ -638,6 +713,10 @@ int main(void)
     TEST(a_put_during_a_migration_passes_no_records_of_failed_ones);
     TEST(a_put_waits_until_a_new_leader_has_found_all_migrations);
     TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);
+    TEST(triggers_that_a_migration_holds_pay_for_their_loads);
+    TEST(the_search_for_locks_pays_for_large_parents);
+    TEST(a_search_for_missing_parents_costs_even_if_it_creates_none);
+    TEST(a_failed_inner_call_leaves_no_transaction_in_the_host);
     TEST(a_chain_of_triggers_ends_although_none_of_them_can_run);
     TEST(a_node_without_triggers_expires_ahead_of_expensive_ones);
     TEST(other_background_work_does_not_reset_the_attempts_of_an_expiry);

@@ -406,12 +406,27 @@ static void a_longer_sequence_number_waits_until_it_sorts_last(void)
     OK(exists("/q/job-10000000002"));
 }
 
+static void a_long_sequence_number_pays_for_the_sibling_that_it_is_compared_with(void)
+{
+    fresh();
+    plant("/q", 0, 0);
+    OK(tx_create(&t, BYTES_LIT("/q/z"), bytes_of(large, sizeof large), 0, &created) == 0);
+    keep_tx();
+    t.level = LEVEL_0_3;
+    IS(tx_raise_sequence(&t, BYTES_LIT("/q"), SEQUENCE_RAISE_MAX), 0);
+    IS(create("/q/a", TX_SEQUENTIAL), 0);
+    OK(t.cost < sizeof large);
+    IS(create("/q/b", TX_SEQUENTIAL), 0);
+    OK(t.cost > sizeof large);
+}
+
 int main(void)
 {
     for (size_t i = 0; i < sizeof large; i++) large[i] = (uint8_t) (i % 251);
     begin();
     TEST(children_of_a_large_parent_are_limited_by_its_size);
     TEST(a_sequence_counter_that_is_high_enough_still_costs_its_node);
+    TEST(a_long_sequence_number_pays_for_the_sibling_that_it_is_compared_with);
     TEST(a_copy_pays_for_the_ephemeral_nodes_that_it_skips);
     TEST(a_full_multi_below_the_largest_parent_is_served);
     TEST(a_child_changes_the_counters_of_a_large_parent_and_not_its_data);

@@ -28,6 +28,7 @@ static bool is_lock(struct resolver *r, enum lock_kinds kinds, struct bytes path
     if (n.life == NODE_LINGERS || n.life == NODE_LEASED) return true;
     if (kinds == LOCKS_HELD) return false;
     CHECK(node_find(&r->pending.view, path_parent(path), &n)); /* T3 */
+    r->fuel += n.data.len / BYTES_OF_A_FUEL;
     return n.life == NODE_TRANSIENT || n.life == NODE_GRACE_CONTAINER ||
            watches_await_deletion(r, path);
 }

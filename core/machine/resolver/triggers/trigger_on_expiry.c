@@ -21,7 +21,9 @@ enum {
      * SCRIPT_FUEL_MAX. */
     FOLLOW_BUDGETS_MAX = 4,
     FOLLOW_STALL_PART =
-        3,            /* the extra budgets end after this part of an election timeout */
+        3, /* the extra budgets end after this part of an election timeout */
+    UNMETERED_STALL_PART =
+        2,            /* the first budget ends too, in case fuel has missed a cost */
     CHAIN_FUEL = 100, /* the fixed cost of a trigger, even if it is skipped */
     LINK_FUEL = 20,   /* the same for each further trigger of its chain */
     BYTES_OF_A_FUEL = 16,
@@ -229,12 +231,12 @@ static bool follow(struct following *f, const struct binding *b,
 }
 
 /* Slow instructions can make one budget last ten times as long as usual. */
-static bool has_time(const struct following *f)
+static bool has_time(const struct following *f, uint32_t stall_part)
 {
     const struct quarantine *q = f->r->quarantine;
 
     return q == NULL || q->clock == NULL || q->clock->stall_ms == 0 ||
-           quarantine_cpu_ms(q) - f->began_cpu_ms < q->clock->stall_ms / FOLLOW_STALL_PART;
+           quarantine_cpu_ms(q) - f->began_cpu_ms < q->clock->stall_ms / stall_part;
 }
 
 /* True if there is fuel for another trigger. The triggers of the first deleted node get a
@@ -242,9 +244,9 @@ static bool has_time(const struct following *f)
  * each transaction must delete at least one node. */
 static bool has_fuel(const struct following *f)
 {
-    if (f->fuel < SCRIPT_FUEL_MAX) return true;
+    if (f->fuel < SCRIPT_FUEL_MAX) return has_time(f, UNMETERED_STALL_PART);
     return f->heard == 0 && f->fuel < FOLLOW_BUDGETS_MAX * (uint64_t) SCRIPT_FUEL_MAX &&
-           has_time(f);
+           has_time(f, FOLLOW_STALL_PART);
 }
 
 /* Returns the data that an expired node had before `op`. `op` is usually an OP_DELETE. It

@@ -62,6 +62,9 @@ int background_leave(struct resolver *r, const struct guarded_work *w)
     struct skipped_item *item = find(b, w);
 
     quarantine_leave(r->quarantine, w);
+    /* This ends the turn even if fuel has missed a cost. */
+    if (r->quarantine != NULL)
+        r->cpu_ms += quarantine_cpu_ms(r->quarantine) - w->began_cpu_ms;
     if (b->code != 0) note_failure(r, w, b->code);
     else if (item != NULL) *item = b->skipped[--b->count];
     return b->code;

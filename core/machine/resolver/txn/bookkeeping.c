@@ -1,6 +1,7 @@
 #include "core/machine/resolver/txn/bookkeeping.h"
 
 #include "core/tree/path.h"
+#include "core/tree/tx_meter.h"
 
 /* Searches upward, because the ancestors that exist can be many and large. */
 bool bookkeeping_make_parents(struct tx *t, struct bytes path, enum node_life life)
@@ -8,7 +9,8 @@ bool bookkeeping_make_parents(struct tx *t, struct bytes path, enum node_life li
     struct bytes top = path_parent(path);
     struct node n = { 0 };
 
-    while (!path_is_root(top) && !node_find(&t->over.view, top, &n)) top = path_parent(top);
+    for (; !path_is_root(top) && !node_find(&t->over.view, top, &n); top = path_parent(top))
+        tx_charge(t, COST_OF_WALKED_NODE);
     if (n.owner != 0) return false;
     for (size_t i = top.len + 1; i < path.len; i++) {
         const struct op op = { .kind = OP_CREATE,
