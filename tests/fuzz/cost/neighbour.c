@@ -76,9 +76,11 @@ void neighbour_check(void)
     call(c, "bob_probe.wait", 0);
     call(c, "bob_probe.never", 100);
     call(c, "bob_probe.start", 0);
+    cluster_turns_take_time = true;
     traffic_deliver(c);
     for (int ms = 0; ms < PATIENCE_MS && first_missing() != NULL; ms += 20)
         traffic_wait(20);
+    cluster_turns_take_time = false;
     if (first_missing() == NULL || cluster_disk_bytes() >= TRAFFIC_DISK_BYTES_MAX) return;
     oracles_set_activity("neighbour's", first_missing());
     oracles_report("delay", "it was not done after three seconds");

@@ -78,6 +78,9 @@ static bool is_current(const struct task *e)
     return e->server->up && e->server->life == e->life;
 }
 
+bool cluster_turns_take_time;
+static uint64_t latest_turn_us[NODES_MAX + 1]; /* 0 unless turns take time */
+
 static void on_turn(struct world *w, void *ctx)
 {
     const struct task *e = ctx;
@@ -85,8 +88,11 @@ static void on_turn(struct world *w, void *ctx)
 
     (void) w;
     if (is_current(e)) {
+        const uint64_t began_us = cluster_monotonic_us();
+
         n->turning = false;
         front_turn(n);
+        latest_turn_us[n->id] = cluster_turns_take_time ? cluster_monotonic_us() - began_us : 0;
         working = n->id;
         ends_iteration = true;
         if (options.observer == NULL) replica_check(n->replica);
@@ -160,7 +166,7 @@ int node_strong_read(struct server *n, uint64_t tag, uint64_t session)
 void node_soon(struct server *n)
 {
     working = n->id;
-    if (!n->turning) schedule(n, 10, on_turn);
+    if (!n->turning) schedule(n, 10 + latest_turn_us[n->id], on_turn);
     n->turning = true;
 }
 

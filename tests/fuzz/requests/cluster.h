@@ -38,6 +38,9 @@ void cluster_start(const struct cluster_options *options);
 /* Checks the state's invariants and frees everything. The caller has closed its wires. */
 void cluster_stop(void);
 
+/* With an observer: a server's next turn waits as long as the previous one has worked, so that
+ * timeouts become due during a backlog. */
+extern bool cluster_turns_take_time;
 void cluster_run(uint64_t us);
 uint64_t cluster_now_us(void);
 uint64_t
