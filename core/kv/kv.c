@@ -549,6 +549,7 @@ void kv_overlay_remember(struct kv_overlay *o)
 
 void kv_overlay_stop_remembering(struct kv_overlay *o)
 {
+    seek_forget(o);
     gaps_free(o->gaps);
     o->gaps = NULL;
 }

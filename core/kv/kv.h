@@ -38,7 +38,9 @@ enum kv_direction { KV_FORWARD = 1, KV_BACKWARD };
 /* What memory did not answer, as the lowest layer counts it. */
 struct kv_far {
     uint64_t reads;
-    uint64_t took_us;   /* by those reads */
+    uint64_t took_us;   /* by those reads, plus an estimate for passing `marks` */
+    uint64_t bytes;     /* of the values that those reads have loaded */
+    uint64_t marks;     /* of deletions in memory */
     uint64_t waited_us; /* ... of that, for a disk */
 };
 
@@ -53,12 +55,17 @@ struct kv_view {
      * from == prefix forward means the first; backward from kv_prefix_end() is the last. */
     bool (*seek)(struct kv_view *v, struct bytes prefix, struct bytes from,
                  enum kv_direction direction, struct buf *key);
-    const struct kv_far *far; /* NULL: memory answers all */
+    struct kv_far *far; /* NULL: memory answers all */
 };
 
 static inline uint64_t kv_took_us(const struct kv_view *v)
 {
     return v->far == NULL ? 0 : v->far->took_us;
+}
+
+static inline uint64_t kv_loaded_bytes(const struct kv_view *v)
+{
+    return v->far == NULL ? 0 : v->far->bytes;
 }
 
 static inline uint64_t kv_waited_us(const struct kv_view *v)
@@ -128,6 +135,7 @@ struct kv_overlay {
     struct list loose[2];  /* the others, by kv_loose */
     struct list by_stamp;  /* the same entries in the order of their newest change */
     struct kv_gaps *gaps;  /* kv_overlay_remember() */
+    struct kv_overlay *quota_keys; /* with `gaps`, once a seek needs them: all 'q' keys of the view */
 };
 
 void kv_overlay_init(struct kv_overlay *o, struct kv_view *below, uint64_t seed);

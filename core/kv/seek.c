@@ -7,6 +7,7 @@
 #include "core/kv/order.h"
 
 enum { FEW = 16 }; /* loose entries for which no memory is asked */
+enum { MARKS_OF_A_US = 4 };
 
 static void order_loose(struct kv_overlay *o, struct list *loose)
 {
@@ -96,6 +97,7 @@ static enum merge_end merge(struct kv_overlay *o, struct bytes prefix, struct by
             buf_set(key, entry_key(own));
             return MERGE_FOUND;
         }
+        if (o->view.far != NULL) o->view.far->took_us += ++o->view.far->marks % MARKS_OF_A_US == 0;
         from = entry_key(own);
         if (below == MERGE_FOUND && bytes_equal(from, buf_bytes(key))) below = MERGE_NONE_WITHIN;
     }
@@ -235,6 +237,30 @@ static bool remembering_seek(struct kv_search *s, struct bytes from, struct buf 
     return verdict == FOUND;
 }
 
+static bool is_of_quota(struct bytes key)
+{
+    return key.len > 0 && key.ptr[0] == 'q';
+}
+
+/* Every server seeks among the quotas while it applies a change, where no meter can stop it, and
+ * users can defeat the gaps. There are few quotas, so a copy of their keys avoids all marks. */
+static struct kv_view *quota_keys_of(struct kv_overlay *o)
+{
+    struct buf from = { 0 }, key = { 0 };
+
+    if (o->quota_keys != NULL) return &o->quota_keys->view;
+    o->quota_keys = mem_alloc(sizeof *o->quota_keys);
+    kv_overlay_init(o->quota_keys, NULL, o->view.seed);
+    buf_put_u8(&from, 'q');
+    while (merged_seek(o, BYTES_LIT("q"), buf_bytes(&from), KV_FORWARD, &key)) {
+        kv_put(o->quota_keys, buf_bytes(&key), BYTES_LIT(""), 0);
+        buf_set(&from, buf_bytes(&key));
+    }
+    buf_fini(&from);
+    buf_fini(&key);
+    return &o->quota_keys->view;
+}
+
 bool overlay_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
                   enum kv_direction direction, struct buf *key)
 {
@@ -242,12 +268,17 @@ bool overlay_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
     struct kv_search s = { .o = o, .prefix = prefix, .direction = direction };
 
     if (!is_remembered(o, prefix)) return merged_seek(o, prefix, from, direction, key);
+    if (is_of_quota(prefix)) return kv_seek(quota_keys_of(o), prefix, from, direction, key);
     return remembering_seek(&s, from, key);
 }
 
 void seek_note(struct kv_overlay *o, struct bytes key, bool there)
 {
     if (o->gaps == NULL) return;
+    if (o->quota_keys != NULL && is_of_quota(key)) {
+        if (there) kv_put(o->quota_keys, key, BYTES_LIT(""), 0);
+        else kv_delete(o->quota_keys, key, 0);
+    }
     if (there)
         gaps_put(o->gaps, key);
     else
@@ -256,7 +287,11 @@ void seek_note(struct kv_overlay *o, struct bytes key, bool there)
 
 void seek_forget(struct kv_overlay *o)
 {
-    if (o->gaps != NULL) gaps_clear(o->gaps);
+    if (o->gaps == NULL) return;
+    gaps_clear(o->gaps);
+    if (o->quota_keys != NULL) kv_overlay_fini(o->quota_keys);
+    free(o->quota_keys);
+    o->quota_keys = NULL;
 }
 
 /* -- Checking ------------------------------------------------------------------------- */

@@ -51,6 +51,7 @@ struct machine {
     struct deletions deletions; /* likewise: all nodes that the transaction deleted */
     uint64_t cost;              /* likewise: of applying it (core/tree/tx_meter.h) */
     struct buf scratch;
+    uint64_t marks_debt_us; /* see pass_marks() */
 };
 
 /* One transaction that was applied. `result` is what is stored for it, also for a repeated

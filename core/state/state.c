@@ -79,6 +79,7 @@ static bool clean_get(struct kv_view *v, struct bytes key, uint64_t hash,
         if (node_filter_miss(&s->behind.nodes, key)) behind_wake(&s->behind);
         return false;
     }
+    s->ahead.far.bytes += value->len;
     *value = cache_put(&s->cache, key, hash, *value);
     rocksdb_pinnableslice_destroy(slice);
     return true;

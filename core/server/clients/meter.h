@@ -70,7 +70,8 @@ static inline void meter_begin(struct service *s)
 
 static inline bool meter_has_read_database(const struct meter *m)
 {
-    return m->database != NULL && m->database->reads != m->before.reads;
+    return m->database != NULL && (m->database->reads != m->before.reads ||
+                                   m->database->took_us != m->before.took_us);
 }
 
 /* Copying what the database returns is in no step count and in no database time. */

@@ -218,6 +218,33 @@ static void a_walk_passes_the_deletions_of_a_lower_layer_once(void)
     kv_overlay_fini(&middle);
 }
 
+static void the_marks_of_removed_quotas_are_passed_once_and_counted(void)
+{
+    enum { MARKS = 400 };
+    struct kv_far far = { 0 };
+    char key[16];
+
+    fresh();
+    kv_overlay_remember(&high);
+    high.view.far = &far;
+    put(&low, "qa", "");
+    for (int i = 0; i < MARKS; i++) {
+        snprintf(key, sizeof key, "qm%03d", i);
+        drop(&high, key);
+    }
+    for (int i = 0; i < 100; i++) { /* each seek starts outside the gap of the previous one */
+        snprintf(key, sizeof key, "qz%03d", i);
+        STR(before("q", key), "qa");
+    }
+    IS(far.marks, MARKS);
+    OK(far.took_us > 0);
+    put(&high, "qb", "");
+    drop(&high, "qa");
+    STR(after("q", "q"), "qb");
+    kv_overlay_clear(&high);
+    STR(before("q", "r"), "qa");
+}
+
 int main(void)
 {
     seed = tap_seed(1);
@@ -233,6 +260,7 @@ int main(void)
     TEST(a_walk_may_delete_what_it_has_passed);
     TEST(the_order_is_right_after_each_kind_of_change);
     TEST(many_keys_come_and_go);
+    TEST(the_marks_of_removed_quotas_are_passed_once_and_counted);
     end();
     buf_fini(&found);
     return tap_done();
