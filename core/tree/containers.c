@@ -71,14 +71,17 @@ static bool is_left_empty(struct tx *t, struct bytes path)
 {
     struct node n;
 
-    return !path_is_root(path) && node_read(&t->over.view, path, &n) &&
-           n.life == NODE_CONTAINER && n.children == 0 && n.created > 0;
+    if (path_is_root(path) || !node_read(&t->over.view, path, &n)) return false;
+    if (n.life == NODE_CONTAINER && n.children == 0 && n.created > 0) return true;
+    if (t->resumes_cleanup)
+        tx_charge(t, cost_of_load(&n)); /* else it has just been changed */
+    return false;
 }
 
 struct cleanup {
     struct reader todo;
     struct buf left; /* the containers that did not fit */
-    uint64_t deleted, deleted_path_bytes;
+    uint64_t examined, deleted, deleted_path_bytes;
 };
 
 /* A resumed cleanup is no longer atomic, so it takes small steps that delay no other request. */
@@ -93,7 +96,7 @@ static bool has_room(const struct tx *t, const struct cleanup *c, struct bytes p
 {
     const size_t reserved = reader_left(&c->todo) + c->left.len + CONTAINER_RECORDS_BYTES;
 
-    if (t->resumes_cleanup && c->deleted > 0 && step_is_full(t, c)) return false;
+    if (t->resumes_cleanup && c->examined > 0 && step_is_full(t, c)) return false;
     return c->deleted < CONTAINERS_MAX && c->deleted_path_bytes < CONTAINER_PATHS_BYTES &&
            t->cost < TX_COST_MAX / 4 && t->over.bytes < TX_HELD_BYTES_MAX &&
            t->ops.len + reserved + 2 * (path.len + OP_HEAD_BYTES_MAX) <= TX_BYTES_MAX;
@@ -102,6 +105,7 @@ static bool has_room(const struct tx *t, const struct cleanup *c, struct bytes p
 static void delete_chain(struct tx *t, struct cleanup *c, struct bytes path)
 {
     for (; has_room(t, c, path); path = path_parent(path)) {
+        c->examined++;
         if (!is_left_empty(t, path)) return;
         c->deleted++;
         c->deleted_path_bytes += path.len;

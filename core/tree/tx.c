@@ -25,6 +25,7 @@ void tx_init(struct tx *t, struct kv_view *below, uint64_t seed)
 {
     *t = (struct tx){ 0 };
     kv_overlay_init(&t->over, below, seed);
+    t->loaded_before = kv_loaded_bytes(&t->over.view);
 }
 
 void tx_fini(struct tx *t)
@@ -57,6 +58,7 @@ void tx_reset(struct tx *t)
     t->limits = (struct tx_limits){ 0 };
     t->full = t->resumes_cleanup = false;
     t->rewritten_bytes = 0;
+    t->loaded_before = kv_loaded_bytes(&t->over.view);
     t->work = NULL;
     t->prefetches = NULL;
     t->io_budget = NULL;
@@ -100,8 +102,13 @@ bool tx_find(struct tx *t, struct bytes path, struct node *n)
 
 /* A read cannot return an error. So once the meter is spent, the next hidden child counts as a
  * denied read, which fails the transaction. */
-static bool may_pass_over(struct tx *t, struct bytes path)
+static bool may_pass_over(struct tx *t, struct bytes path, uint64_t seek_us)
 {
+    enum { LARGE_SEEK_US = 100 };
+    struct node n;
+
+    /* A seek loads the node that it finds. Time only says when to look at its size. */
+    if (seek_us >= LARGE_SEEK_US && node_find(&t->over.view, path, &n)) tx_charge(t, 2 * cost_of_load(&n));
     tx_charge(t, COST_OF_HIDDEN_NODE);
     return t->cost <= TX_COST_MAX || permission_check(t->who, PERMISSION_READ, path);
 }
@@ -111,16 +118,20 @@ static bool seen_child_next(struct tx *t, struct bytes parent, struct bytes name
                             enum kv_direction direction, struct buf *out)
 {
     struct buf path = { 0 }, from = { 0 };
+    uint64_t seek_us;
     bool found, hidden;
 
     buf_put_bytes_raw(&from, name);
     do {
+        const uint64_t began_us = kv_took_us(&t->over.view);
+
         found = node_child_next(&t->over.view, parent, buf_bytes(&from), direction, out);
+        seek_us = kv_took_us(&t->over.view) - began_us;
         path_join(&path, parent, buf_bytes(out));
         hidden = found && !t->who->only_notes && t->who->hides(t->who, buf_bytes(&path));
         buf_clear(&from);
         buf_put_bytes_raw(&from, buf_bytes(out));
-    } while (hidden && may_pass_over(t, buf_bytes(&path)));
+    } while (hidden && may_pass_over(t, buf_bytes(&path), seek_us));
     buf_fini(&path);
     buf_fini(&from);
     return found && !hidden;

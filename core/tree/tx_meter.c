@@ -40,7 +40,9 @@ int tx_check_cost(struct tx *t, uint64_t cost)
     return ERR_TOO_LARGE;
 }
 
+/* The bytes from the database count too, in case a loop has not charged for what it only reads. */
 bool tx_step_is_full(const struct tx *t)
 {
-    return t->cost >= TX_STEP_COST_MAX || t->over.bytes >= TX_HELD_BYTES_MAX / 4;
+    return t->cost >= TX_STEP_COST_MAX || t->over.bytes >= TX_HELD_BYTES_MAX / 4 ||
+           kv_loaded_bytes(&t->over.view) - t->loaded_before >= TX_HELD_BYTES_MAX;
 }

@@ -8,8 +8,8 @@
  *   - ends a step of resumable work, such as a partial delete or the end of a session;
  *   - adds to `tx.work`, which ends the leader's loop iteration and counts toward the user's share.
  *
- * The unit is one byte that is hashed, about 0.05 ns. The meter depends only on the tree, not on
- * a clock or a cache. Pure. */
+ * The unit is one byte that is hashed, about 0.05 ns. The cost depends only on the tree, not on
+ * a clock or a cache, except for large hidden nodes (tx.c). Pure. */
 #ifndef CORE_TREE_TX_METER_H
 #define CORE_TREE_TX_METER_H
 

@@ -8,6 +8,7 @@
 #include "core/tree/transient.h"
 #include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
+#include "core/tree/containers.h"
 #include "tests/lib/machine/tx_rig.h"
 
 enum { MIB = 1 << 20 };
@@ -420,6 +421,62 @@ static void a_long_sequence_number_pays_for_the_sibling_that_it_is_compared_with
     OK(t.cost > sizeof large);
 }
 
+static void a_resumed_cleanup_pays_for_the_nodes_that_it_keeps(void)
+{
+    struct buf record = { 0 };
+
+    fresh();
+    plant("/p", 20, MIB - 100);
+    for (int i = 0; i < 20; i++) buf_put_bytes(&record, child("/p", i));
+    containers_resume(&t, BYTES_LIT(TREE_EMPTIED "/1"),
+                      &(struct node){ .data = buf_bytes(&record) });
+    tx_finish(&t);
+    OK(t.cost >= TX_STEP_COST_MAX && t.cost < 2 * TX_STEP_COST_MAX);
+    OK(exists(TREE_EMPTIED));
+    buf_fini(&record);
+}
+
+static void loads_from_the_database_end_a_step_even_without_a_charge(void)
+{
+    struct kv_far far = { .bytes = 5 * TX_HELD_BYTES_MAX };
+
+    fresh();
+    t.over.view.far = &far;
+    tx_reset(&t);
+    OK(!tx_step_is_full(&t));
+    far.bytes += TX_HELD_BYTES_MAX;
+    OK(tx_step_is_full(&t));
+    t.over.view.far = NULL;
+}
+
+static bool (*seek_in_memory)(struct kv_view *, struct bytes, struct bytes,
+                              enum kv_direction, struct buf *);
+
+static bool seek_slowly(struct kv_view *v, struct bytes prefix, struct bytes from,
+                        enum kv_direction direction, struct buf *key)
+{
+    v->far->took_us += 1000;
+    return seek_in_memory(v, prefix, from, direction, key);
+}
+
+static void passing_over_large_hidden_children_ends_in_a_denial_early(void)
+{
+    struct permission_request who = { .may = may_read_parent, .hides = is_child };
+    struct kv_far far = { 0 };
+
+    fresh();
+    plant("/p", 80, MIB - 100);
+    t.who = &who;
+    t.over.view.far = &far;
+    seek_in_memory = t.over.view.seek;
+    t.over.view.seek = seek_slowly;
+    OK(!tx_child_next(&t, BYTES_LIT("/p"), BYTES_LIT(""), KV_FORWARD, &created));
+    OK(who.denied != 0);
+    t.over.view.seek = seek_in_memory;
+    t.over.view.far = NULL;
+    buf_fini(&who.denied_at);
+}
+
 int main(void)
 {
     for (size_t i = 0; i < sizeof large; i++) large[i] = (uint8_t) (i % 251);
@@ -446,6 +503,9 @@ int main(void)
     TEST(a_denial_keeps_only_the_start_of_an_overlong_path);
     TEST(passing_over_hidden_children_ends_in_a_denial);
     TEST(a_longer_sequence_number_waits_until_it_sorts_last);
+    TEST(a_resumed_cleanup_pays_for_the_nodes_that_it_keeps);
+    TEST(loads_from_the_database_end_a_step_even_without_a_charge);
+    TEST(passing_over_large_hidden_children_ends_in_a_denial_early);
     end();
     buf_fini(&created);
     return tap_done();
