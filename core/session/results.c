@@ -401,6 +401,8 @@ static void put_later(struct kv_overlay *o, uint64_t zxid, struct session *s, ui
     kv_put(o, result_key(room, s->id, seq), result, zxid);
 }
 
+enum { DROPS_UNMETERED = 64 };
+
 /* The order of the changes is part of the digest. A session without byte counts must keep
  * the order of earlier releases, which store its cell before the result. */
 uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
@@ -420,6 +422,7 @@ uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64
     CHECK(seq >= 1);
     CHECK(seq <= s.last + 1);
     ack = ack_after(&s, seq, ack);
+    const uint64_t dropped = ack > s.ack_high ? ack - s.ack_high : 0;
     const uint64_t bytes_read = ack > s.ack ? drop_through(o, zxid, &s, ack, layer) : 0;
 
     if (first) s.last = seq;
@@ -427,7 +430,8 @@ uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64
     (first ? put_first : put_later)(o, zxid, &s, seq, result);
     if (s.counted) session_cell_put_at(o, &at, &s, zxid);
     charge_user(o, zxid, &s, bytes_before);
-    return bytes_read;
+    return COST_OF_LOADED_BYTE * bytes_read +
+           (dropped > DROPS_UNMETERED ? dropped * COST_OF_WALKED_NODE : 0);
 }
 
 /* --- checking --- */

@@ -115,7 +115,7 @@ enum session_layer { SESSION_APPLIED = 1, SESSION_PENDING };
 /* Records that seq was resolved, with its result (ptr NULL: the call waits) and drops
  * results up to `ack`, which is cut to what is legal (never past seq - 1). A result that
  * was acknowledged before it came is not kept. Applied by leader and replicas alike. Nothing
- * when the session is over. Returns the bytes of the dropped results that it had to read. */
+ * when the session is over. Returns what the dropped results cost every server (tx_meter.h). */
 uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
                         uint64_t ack, struct bytes result, enum session_layer layer);
 

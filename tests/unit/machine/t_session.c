@@ -6,6 +6,7 @@
 #include "core/base/errors.h"
 #include "core/base/rng.h"
 #include "core/session/session.h"
+#include "core/tree/tx_meter.h"
 #include "tests/lib/tap.h"
 
 enum { ID = 10, OTHER = 11, TIMEOUT = 5000 };
@@ -439,6 +440,16 @@ static void results_that_a_pending_state_leaves_in_place_are_never_returned(void
     storm(SESSION_PENDING);
 }
 
+static void an_acknowledgement_of_all_results_has_a_cost_for_each(void)
+{
+    enum { RESULTS = 1000 };
+
+    fresh();
+    for (uint64_t seq = 1; seq <= RESULTS; seq++)
+        IS(session_record(&state, ++zxid, ID, seq, 0, BYTES_LIT("r"), SESSION_APPLIED), 0);
+    OK(session_record(&state, ++zxid, ID, RESULTS + 1, RESULTS, BYTES_LIT("r"), SESSION_APPLIED) >= RESULTS * COST_OF_WALKED_NODE);
+}
+
 int main(void)
 {
     seed = tap_seed(1);
@@ -464,6 +475,7 @@ int main(void)
     TEST(a_full_session_takes_a_request_that_acknowledges);
     TEST(every_request_is_answered_once_and_the_same);
     TEST(results_that_a_pending_state_leaves_in_place_are_never_returned);
+    TEST(an_acknowledgement_of_all_results_has_a_cost_for_each);
     end();
     return tap_done();
 }

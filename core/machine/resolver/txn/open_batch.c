@@ -168,9 +168,9 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     subtree_prefetches_follow(&r->prefetches, &r->tx.over);
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
     r->tally = r->tx.tally;
-    const uint64_t bytes_read = machine_record(&r->pending, &t, r->zxid, true);
+    const uint64_t drops_cost = machine_record(&r->pending, &t, r->zxid, true);
 
-    if (bytes_read > 0) tx_charge(&r->tx, COST_OF_LOADED_BYTE * bytes_read);
+    if (drops_cost > 0) tx_charge(&r->tx, drops_cost);
     backlog_add(r->is_ticking ? &r->unapplied_own : &r->unapplied, r->zxid,
                 r->tx.cost + cells_cost);
     r->hooks->committed(r, &t);
