@@ -483,6 +483,28 @@ static void a_recipe_replaces_only_small_values_on_a_full_disk(void)
     end();
 }
 
+static void a_team_cannot_store_recipe_nodes_without_a_source(void)
+{
+    struct request q = { .kind = REQUEST_WRITE, .wants_count = 1 };
+    const struct want writes[] = { want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_b", NULL),
+                                   want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", NULL) };
+    struct buf wants = { 0 };
+
+    begin();
+    const uint64_t pay = open_team("pay");
+
+    put_as(pay, "pay_a", TIMERS);
+    for (int i = 0; i < 2; i++) {
+        buf_clear(&wants);
+        want_encode(&wants, &writes[i]);
+        q.wants = buf_bytes(&wants);
+        OK(message_has(trial_send(&t, pay, &q), "a recipe needs a source"));
+    }
+    write_recipe_as(pay, WANT_DELETE, "pay_a", NULL);
+    buf_fini(&wants);
+    end();
+}
+
 int main(void)
 {
     TEST(every_built_in_recipe_finishes_its_work_at_every_limit);
@@ -499,5 +521,6 @@ int main(void)
     TEST(an_overdue_timer_of_a_built_in_recipe_still_counts_against_its_user);
     TEST(a_recipe_may_delete_its_callers_node_that_an_older_leader_created);
     TEST(a_recipe_replaces_only_small_values_on_a_full_disk);
+    TEST(a_team_cannot_store_recipe_nodes_without_a_source);
     return tap_done();
 }

@@ -30,7 +30,7 @@ enum {
 
 struct dependents {
     struct kv_overlay pairs;   /* keys: library, '/', dependent */
-    struct kv_overlay stored;  /* keys: the recipes that exist; the other pairs are stale */
+    struct kv_overlay stored;  /* keys: the recipes whose pairs may be true */
     struct kv_overlay results; /* of requests that were put off: see result_key() */
     struct kv_overlay written; /* for each source that has changed meanwhile: the zxid */
     struct buf swept;          /* the last pair that pairs_sweep() has visited */
@@ -249,8 +249,8 @@ static bool index_build(struct update *u)
             d->complete_bytes = d->pairs.bytes;
             break;
         }
-        kv_put(&d->stored, buf_bytes(&d->scanned), BYTES_LIT(""), 0);
         if (requires_before(u->r, buf_bytes(&d->scanned))) {
+            kv_put(&d->stored, buf_bytes(&d->scanned), BYTES_LIT(""), 0);
             pairs_add(d, buf_bytes(&d->scanned), buf_bytes(&u->r->out.paths));
         }
     }
@@ -356,7 +356,7 @@ void dependents_follow(struct resolver *r, struct bytes ops)
         if (name.ptr == NULL) continue;
         kv_put(&d->written, name, kv_id_key(room, 'z', r->zxid), 0);
         if (op.kind == OP_DELETE) kv_delete(&d->stored, name, 0);
-        else kv_put(&d->stored, name, BYTES_LIT(""), 0);
+        else if (op.data.len > 0) kv_put(&d->stored, name, BYTES_LIT(""), 0);
     }
     forget_if_stale(r);
 }

@@ -166,7 +166,14 @@ int ownership_assign(struct resolver *r, const struct want *w)
             r, "all users rely on this built-in recipe, so replacing it requires the "
                "`admin` permission on /");
     }
-    if (w->data.ptr == NULL) return 0;
+    if (w->data.ptr ==
+        NULL) { /* such a node has no owner, so it would count toward no limit */
+        if (administers || !(is_create(w) || w->kind == WANT_SET) ||
+            !ownership_allows(r, w))
+            return 0;
+        return require_administrator(r, "a recipe needs a source: use `tidelock recipe "
+                                        "put`, or `tidelock recipe remove` to remove it");
+    }
     if (administers) return assign_for_administrator(r, recipe, w->data);
     /* A permissive server also accepts sources from users who may not deploy them. */
     if (!who->may(who, PERMISSION_WRITE, w->path)) return 0;
