@@ -79,12 +79,21 @@ static struct table_link *states_named(const struct lua_host *h, struct bytes na
 static struct recipe_state *recipe_state_find(struct lua_host *h, struct bytes name,
                                               struct bytes source)
 {
+    bool has_passed_version = false;
+
     for (struct table_link *at = states_named(h, name); at != NULL; at = at->next) {
         struct recipe_state *s = CONTAINER_OF(at, struct recipe_state, link);
 
-        if (!s->running && recipe_state_holds(s, name, source) && libraries_hold(h, s)) {
-            return s;
+        if (s->running || !recipe_state_holds(s, name, source)) continue;
+        if (!libraries_hold(h, s)) {
+            has_passed_version = true;
+            continue;
         }
+        if (has_passed_version) { /* the next search finds it first */
+            table_remove(&h->states, at);
+            table_add(&h->states, at, at->hash);
+        }
+        return s;
     }
     return NULL;
 }

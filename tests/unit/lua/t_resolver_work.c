@@ -691,6 +691,51 @@ static void a_migration_that_has_changed_much_waits_for_the_flush(void)
     end();
 }
 
+static struct work_clock work_clock = { .stall_ms = 300 };
+static void (*run_script)(struct scripts *, const struct script_call *, struct tx *,
+                          struct script_result *);
+
+static void run_for_10_ms(struct scripts *s, const struct script_call *call, struct tx *tx,
+                          struct script_result *out)
+{
+    work_clock.cpu_ms += 10;
+    run_script(s, call, tx, out);
+}
+
+static void ignore_slow(struct work_clock *clock, const struct guarded_work *w,
+                        uint32_t cpu_ms)
+{
+    (void) clock, (void) w, (void) cpu_ms;
+}
+
+static void triggers_end_by_the_clock_if_fuel_misses_their_cost(void)
+{
+    static struct quarantine quarantine = { .clock = &work_clock };
+
+    begin();
+    IS(put_source(
+           "p",
+           "return { on = { { path = '/e/*', react = '_f' } }, _f = function() end,\n"
+           "  f = function(tx) for i = 1, 100 do\n"
+           "    tx:create('/e/' .. i, '', { ephemeral = true, parents = true }) end end }"),
+       0);
+    const uint64_t owner = trial_open(&t, 10000);
+
+    IS(answer(start_call(owner, "p", "f"))->code, 0);
+    work_clock.slow = ignore_slow;
+    t.resolver->quarantine = &quarantine;
+    run_script = t.resolver->scripts->run;
+    t.resolver->scripts->run = run_for_10_ms;
+    t.rounds_max = 1;
+    trial_send(&t, owner, &(struct request){ .kind = REQUEST_SESSION_CLOSE });
+    OK(work_clock.cpu_ms < 800);
+    trial_settle(&t);
+    trial_advance(&t, 5000);
+    STR(data("/e/99"), "none");
+    IS(answer(start_call(session, "p", "f"))->code, ERR_OVER_BUDGET);
+    end();
+}
+
 int main(void)
 {
     TEST(the_paths_of_waiting_calls_count_against_the_limit);
@@ -724,5 +769,6 @@ int main(void)
     TEST(woken_calls_that_have_changed_much_wait_for_the_flush);
     TEST(timers_that_have_changed_much_wait_for_the_flush);
     TEST(a_migration_that_has_changed_much_waits_for_the_flush);
+    TEST(triggers_end_by_the_clock_if_fuel_misses_their_cost);
     return tap_done();
 }

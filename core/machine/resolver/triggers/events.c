@@ -53,6 +53,16 @@ static bool is_idle_placeholder(const struct resolver *r, struct tx *t, const st
            (r->migrating.ptr != NULL || !migration_is_on(&t->over.view, b->recipe));
 }
 
+/* In case fuel has missed a cost of each run. */
+static bool is_overdue(struct events *e)
+{
+    const struct quarantine *q = e->r->quarantine;
+
+    if (q == NULL || q->clock == NULL || q->clock->stall_ms == 0) return false;
+    if (e->runs == 1) e->began_cpu_ms = quarantine_cpu_ms(q);
+    return quarantine_cpu_ms(q) - e->began_cpu_ms >= q->clock->stall_ms / 2;
+}
+
 static int run_function(struct events *e, struct tx *t, const struct binding *b,
                         const struct script_event *event)
 {
@@ -71,7 +81,7 @@ static int run_function(struct events *e, struct tx *t, const struct binding *b,
 
     if (tx_gives_way(t)) return fail(r, ERR_PENDING, "");
     if (is_idle_placeholder(r, t, b)) return 0;
-    if (++e->runs > EVENT_RUNS_MAX || e->fuel == 0) return fail_many(e);
+    if (++e->runs > EVENT_RUNS_MAX || e->fuel == 0 || is_overdue(e)) return fail_many(e);
     t->reserved_allowed = t->track_reads = false;
     t->read_only = b->b.validates;
     script_result_clear(&r->out);

@@ -73,6 +73,7 @@ struct events {
     struct bytes user;     /* as in struct script_call */
     uint64_t fuel;         /* left for all that one write or one end brings with it */
     unsigned runs;
+    uint32_t began_cpu_ms;    /* of the first run */
     enum event_hearing hears; /* which functions are told */
 };
 bool event_is_told(const struct op *op);
