@@ -135,7 +135,9 @@ struct kv_overlay {
     struct list loose[2];  /* the others, by kv_loose */
     struct list by_stamp;  /* the same entries in the order of their newest change */
     struct kv_gaps *gaps;  /* kv_overlay_remember() */
-    struct kv_overlay *quota_keys; /* with `gaps`, once a seek needs them: all 'q' keys of the view */
+    /* Set it for a long-lived overlay that remembers. A seek then copies the view's 'q' keys once. */
+    bool indexes_quotas;
+    struct kv_overlay *quota_keys;
 };
 
 void kv_overlay_init(struct kv_overlay *o, struct kv_view *below, uint64_t seed);

@@ -268,7 +268,7 @@ bool overlay_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
     struct kv_search s = { .o = o, .prefix = prefix, .direction = direction };
 
     if (!is_remembered(o, prefix)) return merged_seek(o, prefix, from, direction, key);
-    if (is_of_quota(prefix)) return kv_seek(quota_keys_of(o), prefix, from, direction, key);
+    if (o->indexes_quotas && is_of_quota(prefix)) return kv_seek(quota_keys_of(o), prefix, from, direction, key);
     return remembering_seek(&s, from, key);
 }
 

@@ -83,6 +83,7 @@ int machine_init(struct machine *m, struct kv_overlay *applied)
     idle_sessions_init(&m->idle_sessions);
     applied->settled = true; /* nobody but apply changes it, or what it is written to */
     kv_overlay_remember(applied);
+    applied->indexes_quotas = true;
     const int code = format_version_read(&applied->view, &m->level);
     if (code != 0) return code;
     if (kv_get(&applied->view, applied_key, &cell)) return read_place(m, cell);

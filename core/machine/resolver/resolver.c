@@ -141,6 +141,7 @@ void resolver_start(struct resolver *r, uint64_t now_ms)
     r->started = true;
     /* K5 holds only while this server leads: a follower's changes do not pass through it. */
     kv_overlay_remember(&r->pending);
+    r->pending.indexes_quotas = true;
     r->now_ms = now_ms;
     r->zxid = r->zxid_inherited = r->machine->zxid;
     r->time_ms = r->machine->time_ms;

@@ -226,6 +226,7 @@ static void the_marks_of_removed_quotas_are_passed_once_and_counted(void)
 
     fresh();
     kv_overlay_remember(&high);
+    high.indexes_quotas = true;
     high.view.far = &far;
     put(&low, "qa", "");
     for (int i = 0; i < MARKS; i++) {
