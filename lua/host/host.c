@@ -121,6 +121,22 @@ static void run_source(struct lua_host *h, const struct recipe_source *source,
     if (!tx_is_put_off(f->run.tx)) record_run(h, record, call, out, &facts);
 }
 
+/* A failed inner call leaves its writes in its frame, and any call can leave large buffers. */
+static void frames_release(struct lua_host *h)
+{
+    enum { KEPT_BYTES_MAX = 64 << 10 };
+
+    for (struct host_frame *f = &h->frames[1]; f < h->frames + HOST_DEPTH_MAX && f->tx_open; f++) {
+        struct buf *buffers[] = { &f->run.name, &f->run.other, &f->run.note, &f->name, &f->args, &f->out.value };
+
+        tx_fini(&f->tx);
+        f->tx_open = false;
+        for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) {
+            if (buffers[i]->cap > KEPT_BYTES_MAX) buf_fini(buffers[i]);
+        }
+    }
+}
+
 static void host_run(struct scripts *scripts, const struct script_call *call, struct tx *tx,
                      struct script_result *out)
 {
@@ -150,10 +166,7 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
     out->fuel += HOST_RUN_FUEL;
     if (!out->held) host_note(h, call, tx, out);
     host_hide_trigger_error(call, tx, out);
-    for (struct host_frame *f = &h->frames[1]; f < h->frames + HOST_DEPTH_MAX && f->tx_open; f++) {
-        tx_fini(&f->tx); /* a failed call leaves its writes there */
-        f->tx_open = false;
-    }
+    frames_release(h);
     run->tx = NULL;
     run->call = NULL;
     CHECK(out->outcome != 0);

@@ -470,6 +470,7 @@ static void find_state(lua_State *L, struct lua_host *h, struct host_frame *f)
     h->from.level = f->call.level;
     if (!recipe_state_is_ready(h, f->call.recipe, source.text)) {
         sandbox_charge(L, source.text.len);
+        sandbox_check_stall(L); /* each load has its own time limit, so the caller's must run too */
     }
     f->state = recipe_state_for(h, f->call.recipe, source.text, &f->out);
     if (f->state == NULL) {

@@ -2,6 +2,7 @@
 #include "core/base/errors.h"
 #include "core/base/rng.h"
 #include "lua/sandbox/field_chains.h"
+#include "core/base/os_time.h"
 #include "tests/lib/recipes/sandbox_rig.h"
 
 static const char *run_repeated(const char *first, const char *part, int count)
@@ -169,6 +170,38 @@ static void many_empty_log_arguments_and_captures_are_paid_for(void)
     bench_fini(&b);
 }
 
+static int slow_loads;
+
+/* The second line of each source runs only while it loads. */
+static void spin_on_line_2(struct line_observer *o, lua_State *L, lua_Debug *at)
+{
+    const uint64_t until_us = os_us(CLOCK_THREAD_CPUTIME_ID) + 25000;
+
+    (void) o, (void) L;
+    if (at->currentline != 2) return;
+    slow_loads++;
+    while (os_us(CLOCK_THREAD_CPUTIME_ID) < until_us) continue;
+}
+
+static void the_loads_of_nested_calls_share_the_time_of_the_outermost(void)
+{
+    struct line_observer observer = { .line = spin_on_line_2 };
+    char name[16], source[100];
+
+    bench_init(&b, (struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 3 });
+    for (int i = 0; i < 8; i++) {
+        snprintf(name, sizeof name, "r%d", i);
+        snprintf(source, sizeof source,
+                 "local m = { f = function(tx) tx:call('r%d.f') end }\nreturn m", i + 1);
+        bench_recipe_put(&b, name, bytes_str(source));
+    }
+    sandbox_observe_lines(&observer);
+    OK(has(bench_text(&b, bench_call(&b, 1, "r0.f", "{}")), "over_budget"));
+    sandbox_observe_lines(NULL);
+    OK(slow_loads >= 2 && slow_loads <= 5);
+    bench_fini(&b);
+}
+
 int main(void)
 {
     preemption_begin();
@@ -182,5 +215,6 @@ int main(void)
     TEST(a_recipe_fails_with_a_code_of_the_server_only_if_the_server_raised_it);
     TEST(formatting_part_of_a_long_string_is_paid_for);
     TEST(long_ranges_of_a_table_with_colliding_keys_end_by_the_clock);
+    TEST(the_loads_of_nested_calls_share_the_time_of_the_outermost);
     return tap_done();
 }
