@@ -14,20 +14,22 @@
 
 /* --- bytes in --- */
 
-static bool has_spent(const struct conn *c)
+static bool has_spent(const struct conn *c, struct bytes in)
 {
     const struct shares *all = &c->service->shares;
 
     if (!load_is_tired(c)) return share_is_over(all, &c->share);
-    return c->share.turn == all->turn || load_is_overdrawn(c);
+    if (c->share.turn == all->turn) return true;
+    return load_is_overdrawn(c) &&
+           (c->wire->is_renewal == NULL || !c->wire->is_renewal(in));
 }
 
 /* When all have had their share one message is still looked at: it may be one that does not
  * wait (dispatch.c). What does, stands in the queue then. */
-static bool may_take(struct conn *c)
+static bool may_take(struct conn *c, struct bytes in)
 {
     if (!conn_has_room(c) || !load_may_take(c, 0)) return false;
-    if (list_empty(&c->queued) && !has_spent(c)) return true;
+    if (list_empty(&c->queued) && !has_spent(c, in)) return true;
     return !conn_is_tired(c, false);
 }
 
@@ -67,9 +69,10 @@ static size_t messages_take(struct conn *c, struct bytes in)
     struct user_load *tired = load_is_tired(c) ? c->load.user : NULL;
     const uint64_t work = c->work;
 
-    while (!c->closing && c->parting_ms == 0 && used < in.len && c->skips == 0 &&
-           may_take(c)) {
+    while (!c->closing && c->parting_ms == 0 && used < in.len && c->skips == 0) {
         const struct bytes rest = bytes_of(in.ptr + used, in.len - used);
+
+        if (!may_take(c, rest)) break;
         const enum frame_result cut = cut_next(c, rest, &len);
         if (cut == FRAME_INCOMPLETE) break;
         if (cut == FRAME_COMPLETE) conn_spend(c, len);

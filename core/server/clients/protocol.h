@@ -72,6 +72,8 @@ struct client_protocol {
     /* (opt) Returns true if this complete message cannot be taken yet. The message is
      * offered again when the connection is woken. */
     bool (*must_wait)(struct conn *c, struct bytes message);
+    /* (opt) Whether the input starts with a session's renewal. A cheap false positive is harmless. */
+    bool (*is_renewal)(struct bytes in);
     /* Handles the message that cut() just found. Returns false if the message is invalid, which
      * has the same effect as FRAME_INVALID. */
     bool (*take)(struct conn *c, struct bytes message);

@@ -9,8 +9,8 @@
  *
  * On a closed server all connections of one USER together have SHARE_USER_COST of a turn. What
  * a user spends beyond that, as with one large answer, is not taken from the others' work. Each
- * of its connections may still take one message, which may be a renewal, until such messages have
- * cost as much again.
+ * of its connections may still take one message, until such messages have cost as much again. After
+ * that, only a renewal passes.
  *
  * PLACES AND MEMORY  A connection may hold a quarter of what is free, and a little in any
  * case. So those that ask for much get equal parts, and leave enough for one that comes.

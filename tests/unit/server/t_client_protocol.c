@@ -11,6 +11,7 @@
 #include "core/server/clients/conn_io.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/user_load.h"
+#include "core/server/clients/msgpack/protocol.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/server/line_protocol.h"
 #include "tests/lib/tap.h"
@@ -756,6 +757,32 @@ static void the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once(
     end();
 }
 
+static bool starts_with_get(struct bytes in)
+{
+    return bytes_begin_with(in, BYTES_LIT("get"));
+}
+
+static void a_renewal_passes_although_its_user_has_overdrawn(void)
+{
+    struct conn *c = begin_with_one();
+    struct service *s = c->service;
+    struct client_protocol renewing = LINE_PROTOCOL;
+
+    renewing.is_renewal = starts_with_get;
+    c->wire = &renewing;
+    load_assign(c, user_load_of(s, BYTES_LIT("greedy")));
+    c->share.turn = 0;
+    c->load.user->turn = c->load.user->overdraft =
+        (struct share){ s->shares.turn, SHARE_USER_COST };
+    tls_accept_take(&c->tls_accept, BYTES_LIT("get /a\n"));
+    IS(c->in.len, 0);
+    OK(MSGPACK_PROTOCOL.is_renewal(
+        BYTES_LIT("\x94\x00\xcd\x01\x02\xadsession.renew\x91\x07")));
+    OK(!MSGPACK_PROTOCOL.is_renewal(
+        BYTES_LIT("\x94\x00\x01\xaarecipe.log\x91\xadsession.renew")));
+    end();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -786,5 +813,6 @@ int main(void)
     TEST(the_unread_output_of_an_ending_connection_counts);
     TEST(an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn);
     TEST(the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once);
+    TEST(a_renewal_passes_although_its_user_has_overdrawn);
     return tap_done();
 }

@@ -157,6 +157,17 @@ static enum frame_result cut(struct conn *c, struct bytes in, size_t *len)
     return refuse_bytes(c, in);
 }
 
+/* It must be small too, because decoding is part of the cost that waits. */
+static bool is_renewal(struct bytes in)
+{
+    enum { HEAD_BYTES_MAX = 2 + 9, RENEWALS_BYTES_MAX = 256 };
+    const struct bytes name = BYTES_LIT("\xadsession.renew");
+    const size_t len =
+        in.len < HEAD_BYTES_MAX + name.len ? in.len : HEAD_BYTES_MAX + name.len;
+
+    return in.len <= RENEWALS_BYTES_MAX && memmem(in.ptr, len, name.ptr, name.len) != NULL;
+}
+
 static void keep(struct conn *c, struct buf *in)
 {
     struct msgpack_conn *own = msgpack_conn_of(c);
@@ -471,6 +482,7 @@ const struct client_protocol MSGPACK_PROTOCOL = {
     .cut = cut,
     .take = take,
     .keep = keep,
+    .is_renewal = is_renewal,
     .refuse = refuse,
     .result = answer_result,
     .read = answer_read,

@@ -71,6 +71,12 @@ static enum frame_result cut(struct conn *c, struct bytes in, size_t *len)
     return in.len < *len ? FRAME_INCOMPLETE : FRAME_COMPLETE;
 }
 
+/* A ping is a header without a body. */
+static bool is_renewal(struct bytes in)
+{
+    return bytes_begin_with(in, BYTES_LIT("\0\0\0\x08"));
+}
+
 static bool must_wait(struct conn *c, struct bytes frame)
 {
     const struct bytes message = bytes_of(frame.ptr + 4, frame.len - 4);
@@ -250,6 +256,7 @@ const struct client_protocol ZOOKEEPER_PROTOCOL = {
     .txn = follow_txn,
     .cut = cut,
     .must_wait = must_wait,
+    .is_renewal = is_renewal,
     .take = take,
     .refuse = refuse,
     .result = result,
