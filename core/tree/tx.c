@@ -100,6 +100,19 @@ bool tx_find(struct tx *t, struct bytes path, struct node *n)
     return node_find(&t->over.view, path, n);
 }
 
+/* The denial names the child only if no rule hides its siblings as well. */
+static bool deny_hidden(struct tx *t, struct bytes path)
+{
+    struct buf any = { 0 };
+
+    path_join(&any, path_parent(path), BYTES_LIT("*"));
+    const bool passes = permission_check(t->who, PERMISSION_READ, buf_bytes(&any)) &&
+                        permission_check(t->who, PERMISSION_READ, path);
+
+    buf_fini(&any);
+    return passes;
+}
+
 /* A read cannot return an error. So once the meter is spent, the next hidden child counts as a
  * denied read, which fails the transaction. */
 static bool may_pass_over(struct tx *t, struct bytes path, uint64_t seek_us)
@@ -110,7 +123,7 @@ static bool may_pass_over(struct tx *t, struct bytes path, uint64_t seek_us)
     /* A seek loads the node that it finds. Time only says when to look at its size. */
     if (seek_us >= LARGE_SEEK_US && node_find(&t->over.view, path, &n)) tx_charge(t, 2 * cost_of_load(&n));
     tx_charge(t, COST_OF_HIDDEN_NODE);
-    return t->cost <= TX_COST_MAX || permission_check(t->who, PERMISSION_READ, path);
+    return t->cost <= TX_COST_MAX || deny_hidden(t, path);
 }
 
 /* Passes over those that a rule hides. */

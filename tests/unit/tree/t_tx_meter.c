@@ -471,7 +471,7 @@ static void passing_over_large_hidden_children_ends_in_a_denial_early(void)
     seek_in_memory = t.over.view.seek;
     t.over.view.seek = seek_slowly;
     OK(!tx_child_next(&t, BYTES_LIT("/p"), BYTES_LIT(""), KV_FORWARD, &created));
-    OK(who.denied != 0);
+    OK(bytes_equal(buf_bytes(&who.denied_at), BYTES_LIT("/p/*")));
     t.over.view.seek = seek_in_memory;
     t.over.view.far = NULL;
     buf_fini(&who.denied_at);

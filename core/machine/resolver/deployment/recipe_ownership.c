@@ -172,7 +172,7 @@ int ownership_assign(struct resolver *r, const struct want *w)
             !ownership_allows(r, w))
             return 0;
         return require_administrator(r, "a recipe needs a source: use `tidelock recipe "
-                                        "put`, or `tidelock recipe remove` to remove it");
+                                        "put`, or `tidelock recipe rm` to remove it");
     }
     if (administers) return assign_for_administrator(r, recipe, w->data);
     /* A permissive server also accepts sources from users who may not deploy them. */

@@ -81,7 +81,10 @@ static int run_function(struct events *e, struct tx *t, const struct binding *b,
 
     if (tx_gives_way(t)) return fail(r, ERR_PENDING, "");
     if (is_idle_placeholder(r, t, b)) return 0;
-    if (++e->runs > EVENT_RUNS_MAX || e->fuel == 0 || is_overdue(e)) return fail_many(e);
+    if (++e->runs > EVENT_RUNS_MAX || e->fuel == 0) return fail_many(e);
+    if (is_overdue(e)) {
+        return fail(r, ERR_OVER_BUDGET, "time: the triggers of one write take too long: change fewer nodes per request");
+    }
     t->reserved_allowed = t->track_reads = false;
     t->read_only = b->b.validates;
     script_result_clear(&r->out);
