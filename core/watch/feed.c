@@ -617,6 +617,16 @@ static bool page_waits(struct feed *f, struct snapshot *s)
     return asked;
 }
 
+/* Only an owner's first few snapshots take turns, because each one that has begun holds a path. */
+static void snapshot_requeue(struct snapshot *s)
+{
+    enum { BEGUN_MAX = 8 };
+    struct list *ready = &s->loader->ready, *before = ready->next;
+
+    for (int i = 1; i < BEGUN_MAX && before != ready; i++) before = before->next;
+    list_push(s->walk.passed.len > 0 ? before : ready, &s->queue);
+}
+
 /* The disk answers about in order, so the search is short. */
 void feed_page_is_read(struct feed *f, uint64_t snapshot)
 {
@@ -626,7 +636,7 @@ void feed_page_is_read(struct feed *f, uint64_t snapshot)
         if (s->number != snapshot) continue;
         s->read = true;
         list_remove(&s->queue);
-        list_push(&s->loader->ready, &s->queue);
+        snapshot_requeue(s);
         loader_settle(f, s->loader);
         return;
     }
@@ -641,8 +651,15 @@ static void loader_page(struct feed *f, struct loader *l, struct kv_view *view, 
     user_turns_remove(l->turns, &f->paging, &l->paging);
     list_remove(&s->queue);
     list_push(waits ? &f->asked : &l->ready, &s->queue);
-    if (waits || page_tell(f, s, view, zxid)) loader_settle(f, l);
-    else snapshot_free(f, s);
+    if (!waits && !page_tell(f, s, view, zxid)) {
+        snapshot_free(f, s);
+        return;
+    }
+    if (!waits) {
+        list_remove(&s->queue);
+        snapshot_requeue(s);
+    }
+    loader_settle(f, l);
 }
 
 static void snapshots_turn(struct feed *f, struct kv_view *view, uint64_t zxid)

@@ -428,6 +428,40 @@ static void an_owner_that_does_not_read_holds_up_no_other_owner_of_its_user(void
     end();
 }
 
+enum { MANY = 50 };
+static bool has_begun[MANY + 1];
+static int under_way, under_way_max, finished;
+
+static void ignore_node(void *ctx, uint64_t owner, struct bytes path, uint64_t mzxid, bool value, struct bytes got)
+{
+    (void) ctx, (void) owner, (void) path, (void) mzxid, (void) value, (void) got;
+}
+
+static void count_page(void *ctx, uint64_t owner, uint64_t id, uint64_t z, bool more)
+{
+    (void) ctx, (void) owner, (void) z;
+    under_way += !has_begun[id];
+    has_begun[id] = true;
+    if (under_way > under_way_max) under_way_max = under_way;
+    under_way -= !more;
+    finished += !more;
+}
+
+static void only_a_few_snapshots_of_an_owner_are_under_way_at_once(void)
+{
+    struct feed_wish wish = { .spec = { .owner = 1, .path = BYTES_LIT("/t"), .what = WATCH_TREE, .value = true }, .snapshot = true };
+
+    begin(1);
+    grow();
+    feed.io.node = ignore_node;
+    feed.io.page = count_page;
+    for (wish.spec.id = 1; wish.spec.id <= MANY; wish.spec.id++) IS(feed_arm(&feed, &wish, zxid), 0);
+    while (feed_again(&feed)) feed_turn(&feed, &tree.view, zxid);
+    IS(finished, MANY);
+    IS(under_way_max, 8);
+    end();
+}
+
 int main(void)
 {
     TEST(a_walk_goes_in_the_order_of_paths_below_each_other);
@@ -440,5 +474,6 @@ int main(void)
     TEST(one_that_lagged_may_begin_anew);
     TEST(all_that_is_told_adds_up_to_the_tree_in_a_storm);
     TEST(a_slow_read_ends_the_pages_of_a_turn);
+    TEST(only_a_few_snapshots_of_an_owner_are_under_way_at_once);
     return tap_done();
 }
