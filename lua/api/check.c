@@ -283,14 +283,14 @@ static bool all_is_good(lua_State *L)
     size_t known = 0;
     bool given;
 
-    for (lua_pushnil(L); lua_next(L, 3) != 0; lua_pop(L, 1)) {
+    for (lua_pushnil(L); sandbox_next(L, 3) != 0; lua_pop(L, 1)) {
         sandbox_charge(L, CHECK_FUEL);
         if (others && is_others(L, -2)) continue;
         if (!one_is_good(L, &given)) return false;
         known += given;
     }
     if (others) return true;
-    for (lua_pushnil(L); lua_next(L, 2) != 0; lua_pop(L, 1)) {
+    for (lua_pushnil(L); sandbox_next(L, 2) != 0; lua_pop(L, 1)) {
         if (known-- == 0) return false;
     }
     return known == 0;

@@ -114,7 +114,7 @@ static void allow_keys(lua_State *L, const struct about_place *at, const char *l
                        bool has_kind)
 {
     sandbox_check_stall(L);
-    for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1)) {
+    for (lua_pushnil(L); sandbox_next(L, -2) != 0; lua_pop(L, 1)) {
         if (has_kind && lua_isinteger(L, -2) && lua_tointeger(L, -2) == 1) continue;
         if (lua_type(L, -2) == LUA_TSTRING && is_listed(list, lua_tostring(L, -2)))
             continue;

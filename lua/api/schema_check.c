@@ -246,7 +246,7 @@ static size_t count_entries(lua_State *L)
 {
     size_t count = 0;
 
-    for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1)) count++;
+    for (lua_pushnil(L); sandbox_next(L, -2) != 0; lua_pop(L, 1)) count++;
     sandbox_charge(L, count / ENTRIES_OF_FUEL);
     return count;
 }
@@ -306,7 +306,7 @@ static void push_entries(lua_State *L, struct record_entries *e)
     e->count = 0;
     e->is_complete = false;
     if (lua_getmetatable(L, e->table)) return; /* it may supply fields */
-    for (lua_pushnil(L); lua_next(L, e->table) != 0; lua_pushvalue(L, -2)) {
+    for (lua_pushnil(L); sandbox_next(L, e->table) != 0; lua_pushvalue(L, -2)) {
         if (e->count == ENTRIES_MAX) return;
         e->names[e->count++] =
             lua_type(L, -2) == LUA_TSTRING ? text_at(L, -2) : BYTES_LIT("");

@@ -91,7 +91,7 @@ static void read_options(lua_State *L, int index, const char *const names[], str
     o->given = o->is_true = o->is_integer = 0;
     if (lua_isnoneornil(L, index)) return;
     luaL_checktype(L, index, LUA_TTABLE);
-    for (lua_pushnil(L); lua_next(L, index) != 0;) {
+    for (lua_pushnil(L); sandbox_next(L, index) != 0;) {
         size_t i = 0, len = 1;
         const char *name = lua_type(L, -2) == LUA_TSTRING ? lua_tolstring(L, -2, &len) : "?";
 

@@ -54,7 +54,7 @@ static int call_checked(lua_State *L)
 static void push_copy(lua_State *L, int table)
 {
     lua_newtable(L);
-    for (lua_pushnil(L); lua_next(L, table) != 0;) {
+    for (lua_pushnil(L); sandbox_next(L, table) != 0;) {
         lua_pushvalue(L, -2);
         lua_insert(L, -2);
         sandbox_set_entry(L, -4);

@@ -80,7 +80,7 @@ static struct bytes function_named(lua_State *L, const char *name)
 /* What nobody reads must not look as if it counted. */
 static void check_members(lua_State *L)
 {
-    for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1)) {
+    for (lua_pushnil(L); sandbox_next(L, -2) != 0; lua_pop(L, 1)) {
         const char *name = lua_type(L, -2) == LUA_TSTRING ? lua_tostring(L, -2) : "?";
 
         if (strcmp(name, "path") == 0 || strcmp(name, "validate") == 0 ||
@@ -222,7 +222,7 @@ static void put_bindings(lua_State *L, struct buf *out)
     if (lua_rawget(L, MODULE) == LUA_TNIL) return;
     if (!lua_istable(L, LIST)) raise_no_list(L);
     count = (lua_Integer)lua_rawlen(L, LIST);
-    for (lua_pushnil(L); lua_next(L, LIST) != 0; lua_pop(L, 1)) members++;
+    for (lua_pushnil(L); sandbox_next(L, LIST) != 0; lua_pop(L, 1)) members++;
     if (members != count) raise_no_list(L);
     if (count > HOST_BINDINGS_MAX) {
         fault_raise(L, ERR_SCRIPT_FAILED,
@@ -262,7 +262,7 @@ static int check_protected(lua_State *L)
 
     recipe_state_push_module(L);
     lua_pushnil(L);
-    if (lua_next(L, MODULE) == 0) {
+    if (sandbox_next(L, MODULE) == 0) {
         fault_raise(L, ERR_SCRIPT_FAILED,
                     "the recipe %s returns an empty table; a recipe must return a table "
                     "of functions or constants",

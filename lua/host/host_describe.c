@@ -16,7 +16,7 @@ struct description {
 
 static void list_functions(lua_State *L, struct buf *functions)
 {
-    for (lua_pushnil(L); lua_next(L, -2) != 0; lua_pop(L, 1)) {
+    for (lua_pushnil(L); sandbox_next(L, -2) != 0; lua_pop(L, 1)) {
         if (lua_type(L, -2) == LUA_TSTRING && lua_type(L, -1) == LUA_TFUNCTION)
             buf_put_bytes(functions, text_at(L, -2));
     }
@@ -66,7 +66,7 @@ static void push_interface(lua_State *L, struct bytes only)
     lua_newtable(L);
     if (declares) copy_member(L, SCHEMA_MARKER);
     if (declares) copy_member(L, "_doc");
-    for (lua_pushnil(L); lua_next(L, MODULE) != 0; lua_pop(L, 1)) {
+    for (lua_pushnil(L); sandbox_next(L, MODULE) != 0; lua_pop(L, 1)) {
         if (lua_type(L, -2) != LUA_TSTRING || !lua_isfunction(L, -1)) continue;
         if (!host_function_is_public(text_at(L, -2))) continue;
         if (only.ptr != NULL && !bytes_equal(only, text_at(L, -2))) continue;

@@ -236,7 +236,7 @@ static void override_event(lua_State *L, struct bytes args)
     const int event = lua_gettop(L);
 
     value_push(L, args);
-    for (lua_pushnil(L); lua_istable(L, event + 1) && lua_next(L, event + 1) != 0;) {
+    for (lua_pushnil(L); lua_istable(L, event + 1) && sandbox_next(L, event + 1) != 0;) {
         lua_pushvalue(L, -2);
         lua_insert(L, -2);
         lua_rawset(L, event);

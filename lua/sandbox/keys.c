@@ -133,7 +133,7 @@ static void count(lua_State *L, int table, struct keys *k)
 
     k->count = 0;
     k->sequence = true;
-    for (lua_pushnil(L); lua_next(L, table) != 0; lua_pop(L, 1)) {
+    for (lua_pushnil(L); sandbox_next(L, table) != 0; lua_pop(L, 1)) {
         struct key key = key_read(L, -2);
 
         if (key.str != NULL || key.integer < 1 || (size_t) key.integer > border) {
@@ -148,7 +148,7 @@ static void fill(lua_State *L, int table, struct key *at)
 {
     size_t i = 0;
 
-    for (lua_pushnil(L); lua_next(L, table) != 0; lua_pop(L, 1)) at[i++] = key_read(L, -2);
+    for (lua_pushnil(L); sandbox_next(L, table) != 0; lua_pop(L, 1)) at[i++] = key_read(L, -2);
     sort(at, i);
 }
 
@@ -197,7 +197,7 @@ static bool gather_members(lua_State *L, int table, struct keys *k)
     size_t room = KEYS_SMALL;
 
     k->count = 0;
-    for (lua_pushnil(L); lua_next(L, table) != 0; lua_pushvalue(L, -2)) {
+    for (lua_pushnil(L); sandbox_next(L, table) != 0; lua_pushvalue(L, -2)) {
         if (k->count == VALUES_MAX) {
             lua_settop(L, top);
             return false;
@@ -224,6 +224,7 @@ void keys_gather_pairs(lua_State *L, int table, bool may_be_list, struct keys *k
 
 void key_push(lua_State *L, const struct key *key)
 {
+    sandbox_poll(L);
     if (key->str == NULL) {
         lua_pushinteger(L, key->integer);
     } else {

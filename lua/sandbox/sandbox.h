@@ -170,6 +170,19 @@ uint64_t sandbox_fuel_left(struct sandbox *s);
  * once large. Ends a run that is far beyond its CPU time. It costs a few nanoseconds. */
 void sandbox_check_stall(lua_State *L);
 
+/* The same, but only after a signal of the watchdog. One lookup in a recipe's table can pass 65,536
+ * colliding slots, so every loop over keys gets them from sandbox_next() or key_push(). */
+static inline void sandbox_poll(lua_State *L)
+{
+    if (sandbox_of(L)->is_check_due) sandbox_check_stall(L);
+}
+
+static inline int sandbox_next(lua_State *L, int table)
+{
+    sandbox_poll(L);
+    return lua_next(L, table);
+}
+
 void sandbox_put_off(lua_State *L); /* raises, as at the end of a budget */
 
 /* After a lua_pcall() of somebody else's code: sets `over` by its status, and raises again

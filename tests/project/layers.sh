@@ -113,6 +113,8 @@ finds_nothing "the resolver's subjects take only public headers from its top dir
 finds_nothing "the modules of core/server/clients form no include cycle" \
     "$(grep '^#include "core/server/clients/' core/server/clients/*.[ch] |
         sed 's|.*/\(.*\)\.[ch]:.*/\(.*\)\.h"|\1 \2|' | tsort 2>&1 >/dev/null)"
+finds_nothing "loops over a recipe's tables can be interrupted" \
+    "$(grep -n 'lua_next(L' -r lua/api lua/host lua/sandbox --include='*.c')"
 finds_nothing "tests are named in no source outside tests" \
     "$(grep -n '#include "tests/' -r core lua cli --include='*.[ch]')"
 finish

@@ -7,6 +7,7 @@
 #include "core/base/limits.h"
 #include "core/base/os_time.h"
 #include "lua/sandbox/sandbox.h"
+#include "lua/sandbox/keys.h"
 #include "tests/lib/tap.h"
 
 static struct sandbox s;
@@ -89,11 +90,39 @@ static void a_run_with_the_rest_of_a_budget_stalls_sooner(void)
     sandbox_close(&s);
 }
 
+static bool pushes_keys;
+
+static int spin_over_keys(lua_State *L)
+{
+    const uint64_t until_us = os_us(CLOCK_THREAD_CPUTIME_ID) + 2000000;
+
+    lua_newtable(L);
+    for (; os_us(CLOCK_THREAD_CPUTIME_ID) < until_us; lua_settop(L, 2)) {
+        s.is_check_due = true;
+        lua_pushnil(L);
+        if (pushes_keys) key_push(L, &(struct key){ .integer = 1 });
+        else (void) sandbox_next(L, 2);
+    }
+    return 0;
+}
+
+static void a_loop_over_keys_ends_after_a_signal(void)
+{
+    for (int i = 0; i < 2; i++) {
+        pushes_keys = i == 1;
+        begin(10);
+        sandbox_refill(&s);
+        OK(sandbox_call(&s, spin_over_keys, NULL) != LUA_OK && s.over == SANDBOX_TIME);
+        sandbox_close(&s);
+    }
+}
+
 int main(void)
 {
     TEST(many_short_slow_runs_use_up_one_budget);
     TEST(time_without_the_cpu_costs_nothing);
     TEST(without_a_time_limit_fuel_is_exact);
     TEST(a_run_with_the_rest_of_a_budget_stalls_sooner);
+    TEST(a_loop_over_keys_ends_after_a_signal);
     return tap_done();
 }
