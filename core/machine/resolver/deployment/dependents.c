@@ -6,13 +6,12 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
-#include "core/machine/migration_state.h"
 #include "core/machine/recipe_owner.h"
 #include "core/machine/resolver/calls/calls.h"
 #include "core/machine/resolver/deployment/deployments.h"
+#include "core/machine/resolver/deployment/library_pairs.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/deployment/recipe_ownership.h"
-#include "core/tree/path.h"
 #include "core/tree/tx_meter.h"
 
 enum {
@@ -24,17 +23,13 @@ enum {
     ATTEMPT_WORK_MAX = 2000,     /* in the units of tx->work: 40 ms of compiling */
     SLOW_CHECK_WORK = 100,       /* the result of a faster check is not worth keeping */
     STALE_BYTES_MAX = 16u << 20, /* growth after which the index is built again */
-    SWEEP_PAIRS_MAX = 32768,     /* for one attempt */
     BROKEN_NAMES_MAX = 10,       /* in one error message */
 };
 
 struct dependents {
-    struct kv_overlay pairs;   /* keys: library, '/', dependent */
-    struct kv_overlay stored;  /* keys: the recipes whose pairs may be true */
+    struct library_pairs index;
     struct kv_overlay results; /* of requests that were put off: see result_key() */
     struct kv_overlay written; /* for each source that has changed meanwhile: the zxid */
-    struct buf swept;          /* the last pair that pairs_sweep() has visited */
-    uint64_t sweeps_due;       /* two visits for each added pair */
     struct buf scanned;        /* the last recipe that was added while the index is built */
     uint64_t first_zxid;       /* the newest transaction when the index was begun */
     bool complete;
@@ -71,12 +66,10 @@ void dependents_forget(struct resolver *r)
     struct dependents *d = r->deployments->dependents;
 
     if (d == NULL) return;
-    kv_overlay_fini(&d->pairs);
-    kv_overlay_fini(&d->stored);
+    pairs_fini(&d->index);
     kv_overlay_fini(&d->results);
     kv_overlay_fini(&d->written);
     buf_fini(&d->scanned);
-    buf_fini(&d->swept);
     free(d);
     r->deployments->dependents = NULL;
 }
@@ -103,7 +96,7 @@ static void forget_if_stale(struct resolver *r)
         kv_overlay_clear(&d->results);
         kv_overlay_clear(&d->written);
     }
-    if (d->complete && d->pairs.bytes > d->complete_bytes + STALE_BYTES_MAX)
+    if (d->complete && d->index.pairs.bytes > d->complete_bytes + STALE_BYTES_MAX)
         dependents_forget(r);
 }
 
@@ -113,8 +106,7 @@ static struct dependents *dependents_of(struct resolver *r)
     if (r->deployments->dependents == NULL) {
         r->deployments->dependents = mem_zalloc(sizeof *r->deployments->dependents);
         r->deployments->dependents->first_zxid = r->zxid;
-        kv_overlay_init(&r->deployments->dependents->pairs, NULL, r->seed);
-        kv_overlay_init(&r->deployments->dependents->stored, NULL, r->seed);
+        pairs_init(&r->deployments->dependents->index, r->seed);
         kv_overlay_init(&r->deployments->dependents->results, NULL, r->seed);
         kv_overlay_init(&r->deployments->dependents->written, NULL, r->seed);
     }
@@ -209,21 +201,6 @@ static bool requires_before(struct resolver *r, struct bytes name)
 
 /* --- the index --- */
 
-static void pairs_add(struct dependents *d, struct bytes name, struct bytes libraries)
-{
-    struct buf key = { 0 };
-
-    for (struct reader l = reader_of(libraries); reader_left(&l) > 0;) {
-        buf_clear(&key);
-        buf_put_bytes_raw(&key, read_bytes(&l, SIZE_MAX));
-        buf_put_u8(&key, '/');
-        buf_put_bytes_raw(&key, name);
-        kv_put(&d->pairs, buf_bytes(&key), BYTES_LIT(""), 0);
-        d->sweeps_due += d->complete ? 2 : 0;
-    }
-    buf_fini(&key);
-}
-
 static bool is_out_of_time(struct resolver *r)
 {
     const struct dependents *d = r->deployments->dependents;
@@ -246,12 +223,12 @@ static bool index_build(struct update *u)
         if (!node_child_next(&u->r->pending.view, BYTES_LIT(SCRIPT_DIRECTORY),
                              buf_bytes(&d->scanned), KV_FORWARD, &d->scanned)) {
             d->complete = true;
-            d->complete_bytes = d->pairs.bytes;
+            d->complete_bytes = d->index.pairs.bytes;
             break;
         }
         if (requires_before(u->r, buf_bytes(&d->scanned))) {
-            kv_put(&d->stored, buf_bytes(&d->scanned), BYTES_LIT(""), 0);
-            pairs_add(d, buf_bytes(&d->scanned), buf_bytes(&u->r->out.paths));
+            pairs_set_present(&d->index, buf_bytes(&d->scanned), true);
+            pairs_add(&d->index, buf_bytes(&d->scanned), buf_bytes(&u->r->out.paths));
         }
     }
     return true;
@@ -264,41 +241,14 @@ static void charge_repeated(struct update *u, uint64_t fuel)
     u->d->fuel_first += fuel;
 }
 
-static bool is_committed(struct dependents *d, struct bytes name)
-{
-    struct bytes unused;
-
-    return kv_get(&d->stored.view, name, &unused);
-}
-
-/* Deletes the pairs of absent recipes faster than they can be added. A failed migration may
- * restore its members. */
-static void pairs_sweep(struct update *u)
-{
-    struct dependents *d = u->d;
-
-    for (int i = 0; i < SWEEP_PAIRS_MAX && d->sweeps_due > 0; i++, d->sweeps_due--) {
-        if (!kv_next(&d->pairs.view, BYTES_LIT(""), &d->swept)) {
-            buf_clear(&d->swept);
-            continue;
-        }
-        const struct bytes name = path_name(buf_bytes(&d->swept));
-
-        charge_repeated(u, PAIR_FUEL);
-        if (is_committed(d, name)) continue;
-        if (u->r->deployments->leads.by_name.count == 0 ||
-            !migration_is_on(&u->r->pending.view, name))
-            kv_delete(&d->pairs, buf_bytes(&d->swept), 0);
-    }
-}
-
 static void candidate_add(struct update *u, struct bytes dependent, struct bytes library,
                           struct kv_overlay *candidates)
 {
     struct bytes unused;
 
     charge_repeated(u, PAIR_FUEL);
-    if (!is_committed(u->d, dependent) || kv_get(&candidates->view, dependent, &unused))
+    if (!pairs_is_present(&u->d->index, dependent) ||
+        kv_get(&candidates->view, dependent, &unused))
         return;
     charge_repeated(u, OWNERS_FUEL);
     if (can_depend(u->r, dependent, library))
@@ -309,7 +259,7 @@ static void candidate_add(struct update *u, struct bytes dependent, struct bytes
  * changed its library after it. */
 static void candidates_find(struct update *u, bool unchecked, struct kv_overlay *candidates)
 {
-    struct buf prefix = { 0 }, key = { 0 };
+    struct buf key = { 0 };
 
     for (struct reader names = reader_of(u->changed); reader_left(&names) > 0;) {
         const struct bytes name = read_bytes(&names, SIZE_MAX);
@@ -320,16 +270,9 @@ static void candidates_find(struct update *u, bool unchecked, struct kv_overlay 
             hash_bytes(source, hash_bytes(name, u->d->hash + (source.ptr == NULL)));
         if (unchecked || mentions_require(source))
             kv_put(candidates, name, BYTES_LIT(""), 0);
-        buf_clear(&prefix);
-        buf_put_bytes_raw(&prefix, name);
-        buf_put_u8(&prefix, '/');
-        while (kv_next(&u->d->pairs.view, buf_bytes(&prefix), &key)) {
-            candidate_add(u, bytes_of(key.ptr + prefix.len, key.len - prefix.len), name,
-                          candidates);
-        }
+        for (struct bytes dependent; pairs_next(&u->d->index, name, &key, &dependent);)
+            candidate_add(u, dependent, name, candidates);
     }
-    buf_fini(&prefix);
-    buf_fini(&key);
 }
 
 /* --- results --- */
@@ -355,8 +298,8 @@ void dependents_follow(struct resolver *r, struct bytes ops)
 
         if (name.ptr == NULL) continue;
         kv_put(&d->written, name, kv_id_key(room, 'z', r->zxid), 0);
-        if (op.kind == OP_DELETE) kv_delete(&d->stored, name, 0);
-        else if (op.data.len > 0) kv_put(&d->stored, name, BYTES_LIT(""), 0);
+        if (op.kind == OP_DELETE || op.data.len > 0)
+            pairs_set_present(&d->index, name, op.kind != OP_DELETE);
     }
     forget_if_stale(r);
 }
@@ -413,7 +356,8 @@ static void result_compute(struct update *u, struct bytes key, struct bytes name
     const bool fails = !load(r, &r->tx, name);
     struct buf value = { 0 };
 
-    if (is_committed(u->d, name)) pairs_add(u->d, name, buf_bytes(&r->out.paths));
+    if (pairs_is_present(&u->d->index, name))
+        pairs_add(&u->d->index, name, buf_bytes(&r->out.paths));
     buf_put_u64(&value, fingerprint_of(r, name, buf_bytes(&r->out.paths)));
     buf_put_u8(&value, fails);
     buf_put_bytes(&value, buf_bytes(fails ? &r->out.message : &r->out.value));
@@ -636,7 +580,7 @@ static int candidate_update(struct update *u, struct bytes name, struct buf *key
         CHECK(result_find(u, buf_bytes(key), name, &l));
     }
     /* Only now, because a sweep between two attempts would delete them. */
-    if (!is_committed(u->d, name)) pairs_add(u->d, name, l.libraries);
+    if (!pairs_is_present(&u->d->index, name)) pairs_add(&u->d->index, name, l.libraries);
     if (l.failed_before || !is_affected(u, name, l.libraries)) return 0;
     const int code = check_not_migrating(u, name, l.libraries);
 
@@ -704,7 +648,10 @@ int dependents_update(struct resolver *r, struct buf *names, struct kv_overlay *
     u.d->work_first = r->work - u.d->checks_work;
     u.d->checks_fuel = u.d->checks_work = 0;
     if (!index_build(&u)) return ERR_PENDING;
-    pairs_sweep(&u);
+    struct kv_view *migrations =
+        r->deployments->leads.by_name.count > 0 ? &r->pending.view : NULL;
+
+    charge_repeated(&u, PAIR_FUEL * pairs_sweep(&u.d->index, migrations));
     kv_overlay_init(&candidates, NULL, r->seed);
     candidates_find(&u, unchecked, &candidates);
     const int code =
