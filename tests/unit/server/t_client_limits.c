@@ -1,0 +1,372 @@
+/* t_client_limits.c -- the limits on the work of one loop iteration and on buffers, whatever the
+ * client protocol. */
+#include "core/server/clients/msgpack/protocol.h"
+#include "tests/lib/server/line_clients.h"
+
+static uint64_t slow_us;
+static unsigned beats;
+
+static uint64_t slow_now_us(void)
+{
+    return slow_us += PULSE_US;
+}
+
+static void count_beat(void *ctx)
+{
+    (void) ctx;
+    beats++;
+}
+
+/* Accepting, reading and writing each take a step for every connection. */
+static void every_loop_over_connections_keeps_the_pulse(void)
+{
+    enum { CLIENTS = 8 * PULSE_ITEMS };
+    static struct client clients[CLIENTS];
+
+    begin(1);
+    scene_node(world, 1)->front->service.pulse =
+        (struct pulse){ .now_us = slow_now_us, .beat = count_beat };
+    for (int i = 0; i < CLIENTS; i++) dial(&clients[i], 1);
+    scene_run(world, 100);
+    OK(beats >= CLIENTS / PULSE_ITEMS);
+    beats = 0;
+    for (int i = 0; i < CLIENTS; i++) say(&clients[i], "open\n");
+    for (int i = 0; i < CLIENTS; i++) (void) hear(&clients[i], 1);
+    OK(beats >= 2 * CLIENTS / PULSE_ITEMS);
+    for (int i = 0; i < CLIENTS; i++) hang_up(&clients[i]);
+    end();
+}
+
+static void queue_line(struct conn *c, int bytes)
+{
+    buf_printf(conn_out(c), "%*s\n", bytes - 1, "");
+}
+
+/* Nothing else wakes the snapshot: its connection has no output, and sends no request. */
+static void a_paused_snapshot_continues_when_another_connection_makes_room(void)
+{
+    enum { NODES = 100, OUTPUT_BYTES_MAX = 100000 };
+    struct service *s = (begin(1), &scene_node(world, 1)->front->service);
+    struct user_load *user = user_load_of(s, BYTES_LIT("ann"));
+
+    open_session(&one, 1);
+    open_session(&other, 1);
+    struct conn *reader = LIST_FIRST(&s->conns, struct conn, member);
+    struct conn *stalled = CONTAINER_OF(reader->member.next, struct conn, member);
+
+    for (int i = 0; i < NODES; i++) say(&other, formatted("own /n%d\n", i));
+    (void) hear(&other, NODES);
+    s->user_shares.max[SHARE_OUTPUT_BYTES] = OUTPUT_BYTES_MAX;
+    load_assign(reader, user);
+    load_assign(stalled, user);
+    say(&one, "tree /\n");
+    while (!reader->sends_pages) world_step(world);
+    other.asleep = true;
+    queue_line(stalled, 2 * OUTPUT_BYTES_MAX);
+    conn_count_output(stalled);
+    scene_run(world, 100);
+    OK(lines_of(&one) < NODES);
+    hang_up(&other);
+    scene_run(world, 100);
+    OK(lines_of(&one) > NODES);
+    end();
+}
+
+/* --- the work of one iteration --- */
+
+enum { CROWD = 32 };
+
+static struct client crowd[CROWD];
+
+/* Returns the service to which the crowd is connected. */
+static struct service *begin_with_crowd(void)
+{
+    begin(1);
+    for (int i = 0; i < CROWD; i++) open_session(&crowd[i], 1);
+    return &scene_node(world, 1)->front->service;
+}
+
+static void end_with_crowd(void)
+{
+    for (int i = 0; i < CROWD; i++) hang_up(&crowd[i]);
+    end();
+}
+
+static int parting_count(const struct service *s)
+{
+    int count = 0;
+
+    LIST_EACH(at, &s->conns)
+    count += CONTAINER_OF(at, struct conn, member)->parting_ms != 0;
+    return count;
+}
+
+static void connections_that_end_together_flush_over_several_iterations(void)
+{
+    enum { FIT = 4, LINE_BYTES = SHARE_TURN_COST * SHARE_UNIT_BYTES / FIT };
+    struct service *s = begin_with_crowd();
+
+    for (int i = 0; i < CROWD; i++) wire_set_window(crowd[i].wire, LINE_BYTES);
+    LIST_EACH(at, &s->conns)
+    {
+        queue_line(CONTAINER_OF(at, struct conn, member), LINE_BYTES);
+        conn_end(CONTAINER_OF(at, struct conn, member));
+    }
+    while (parting_count(s) == 0) world_step(world);
+    IS(parting_count(s), FIT);
+    for (int i = 0; i < CROWD; i++) {
+        IS(strlen(hear_end(&crowd[i])), LINE_BYTES);
+        OK(crowd[i].ended);
+    }
+    end_with_crowd();
+}
+
+enum { CHECKS_THAT_FIT = 4 };
+
+static struct checks {
+    uint64_t turn;
+    int in_turn, in_turn_max;
+    bool may_pass;
+} checks;
+
+/* Behaves like a ZooKeeper connection that checks a long ACL and then waits for a listing. */
+static bool check_and_wait(struct conn *c, struct bytes message)
+{
+    (void) message;
+    if (checks.may_pass) return false;
+    if (checks.turn != c->service->shares.turn) checks.in_turn = 0;
+    checks.turn = c->service->shares.turn;
+    if (++checks.in_turn > checks.in_turn_max) checks.in_turn_max = checks.in_turn;
+    meter_add(c, SHARE_TURN_COST * SHARE_UNIT_BYTES / CHECKS_THAT_FIT);
+    conn_wake(c);
+    return true;
+}
+
+static void the_checks_of_waiting_messages_count_against_the_iteration(void)
+{
+    struct service *s = begin_with_crowd();
+    struct client_protocol waiting = LINE_PROTOCOL;
+
+    waiting.must_wait = check_and_wait;
+    LIST_EACH(at, &s->conns) CONTAINER_OF(at, struct conn, member)->wire = &waiting;
+    for (int i = 0; i < CROWD; i++) say(&crowd[i], "get /a\n");
+    scene_run(world, 200); /* each message is checked on arrival, whatever the budget */
+    checks.in_turn_max = 0;
+    scene_run(world, 10);
+    IS(checks.in_turn_max, CHECKS_THAT_FIT);
+    checks.may_pass = true;
+    for (int i = 0; i < CROWD; i++) STR(hear(&crowd[i], 1), "no no_node\n");
+    end_with_crowd();
+}
+
+static bool take_expensively(struct conn *c, struct bytes message)
+{
+    if (checks.turn != c->service->shares.turn) checks.in_turn = 0;
+    checks.turn = c->service->shares.turn;
+    if (++checks.in_turn > checks.in_turn_max) checks.in_turn_max = checks.in_turn;
+    conn_spend(c, SHARE_USER_COST * SHARE_UNIT_BYTES);
+    return LINE_PROTOCOL.take(c, message);
+}
+
+static void many_connections_of_one_user_take_few_expensive_messages_in_one_iteration(void)
+{
+    struct service *s = begin_with_crowd();
+    struct client_protocol expensive = LINE_PROTOCOL;
+
+    expensive.take = take_expensively;
+    checks = (struct checks){ 0 };
+    LIST_EACH(at, &s->conns)
+    {
+        struct conn *c = CONTAINER_OF(at, struct conn, member);
+
+        c->wire = &expensive;
+        load_assign(c, user_load_of(s, BYTES_LIT("greedy")));
+        tls_accept_take(&c->tls_accept, BYTES_LIT("get /a\n"));
+    }
+    for (int i = 0; i < CROWD; i++) STR(hear(&crowd[i], 1), "no no_node\n");
+    IS(checks.in_turn_max, 2);
+    end_with_crowd();
+}
+
+static void a_user_with_many_snapshots_gets_no_more_pages_than_a_user_with_one(void)
+{
+    enum { NODES = 200 };
+    struct service *s = begin_with_crowd();
+    uint32_t crowd_lines = 0;
+
+    LIST_EACH(at, &s->conns)
+    load_assign(CONTAINER_OF(at, struct conn, member), user_load_of(s, BYTES_LIT("ann")));
+    open_session(&one, 1);
+    for (int i = 0; i < NODES; i++) say(&one, formatted("own /n%d\n", i));
+    (void) hear(&one, NODES);
+    for (int i = 0; i < CROWD; i++) say(&crowd[i], "tree /\n");
+    say(&one, "tree /\n");
+    (void) hear(&one, 2 * NODES);
+    for (int i = 0; i < CROWD; i++) crowd_lines += lines_of(&crowd[i]);
+    OK(lines_of(&one) >= 2 * NODES);
+    OK(crowd_lines < CROWD * NODES / 4);
+    end_with_crowd();
+}
+
+/* --- the limits on buffers --- */
+
+static int ended_in_crowd(void)
+{
+    int count = 0;
+
+    for (int i = 0; i < CROWD; i++) count += crowd[i].ended;
+    return count;
+}
+
+/* The crowd's incomplete messages reach the server's limit, and then `one` exceeds it. */
+static void exceed_input_limit(struct service *s, size_t crowd_bytes, size_t excess_bytes)
+{
+    for (int i = 0; i < CROWD; i++) say(&crowd[i], repeated("x", crowd_bytes));
+    open_session(&one, 1);
+    scene_run(world, 100);
+    const size_t elsewhere = SERVICE_IN_MAX - s->in_bytes;
+
+    s->in_bytes += elsewhere;
+    say(&one, repeated("x", excess_bytes));
+    scene_run(world, 100);
+    OK(s->in_bytes <= SERVICE_IN_MAX);
+    s->in_bytes -= elsewhere;
+}
+
+static void the_input_limit_closes_as_many_slow_connections_as_it_takes(void)
+{
+    exceed_input_limit(begin_with_crowd(), 100, 1000);
+    IS(ended_in_crowd(), 10);
+    OK(!one.ended);
+    end_with_crowd();
+}
+
+static void the_input_limit_spares_connections_that_hold_too_little_to_help(void)
+{
+    exceed_input_limit(begin_with_crowd(), 1, 1000);
+    IS(ended_in_crowd(), 0);
+    OK(one.ended);
+    end_with_crowd();
+}
+
+static struct conn *begin_with_one(void)
+{
+    begin(1);
+    open_session(&one, 1);
+    return LIST_FIRST(&scene_node(world, 1)->front->service.conns, struct conn, member);
+}
+
+enum { RESPONSE_BYTES = 5000 };
+
+static size_t queued_bytes_max;
+
+static int read_much(struct buf *out, struct job *j)
+{
+    const size_t queued = out_queued(&j->conn->out);
+
+    if (queued > queued_bytes_max) queued_bytes_max = queued;
+    buf_printf(out, "%*s\n", RESPONSE_BYTES - 1, "");
+    return 0;
+}
+
+static void responses_count_against_their_user_before_they_are_flushed(void)
+{
+    enum { READS = 10, OUTPUT_BYTES_MAX = 2 * RESPONSE_BYTES };
+    static struct client_protocol verbose;
+    struct conn *c = begin_with_one();
+
+    verbose = LINE_PROTOCOL;
+    verbose.read = read_much;
+    c->wire = &verbose;
+    c->service->user_shares.max[SHARE_OUTPUT_BYTES] = OUTPUT_BYTES_MAX;
+    load_assign(c, user_load_of(c->service, BYTES_LIT("ann")));
+    say(&one, repeated("get /\n", READS));
+    IS(strlen(hear(&one, READS)), READS * RESPONSE_BYTES);
+    OK(queued_bytes_max > 0 && queued_bytes_max <= OUTPUT_BYTES_MAX);
+    end();
+}
+
+static void the_unread_output_of_an_ending_connection_counts(void)
+{
+    enum { WINDOW_BYTES = 1000, UNREAD_BYTES = 100000 };
+    struct conn *c = begin_with_one();
+    const struct service *s = c->service;
+
+    one.asleep = true;
+    wire_set_window(one.wire, WINDOW_BYTES);
+    queue_line(c, WINDOW_BYTES + UNREAD_BYTES);
+    conn_part(c);
+    scene_run(world, 100);
+    OK(s->out_bytes >= UNREAD_BYTES);
+    end();
+}
+
+/* The protocol would apply the state of the rejected message to these bytes. */
+static void an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn(void)
+{
+    struct conn *c = begin_with_one();
+
+    conn_part(c);
+    conn_spend(c, 100 << 20);
+    tls_accept_take(&c->tls_accept, BYTES_LIT("the rest of a message"));
+    IS(c->in.len, 0);
+    end();
+}
+
+/* Busy iterations may not get to the connection's wake, and its memory would stay in use. */
+static void the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once(void)
+{
+    struct conn *c = begin_with_one();
+
+    queue_line(c, 1000);
+    c->service->out_bytes += SERVICE_OUT_MAX;
+    conn_flushed(c);
+    c->service->out_bytes -= SERVICE_OUT_MAX;
+    OK(c->closing);
+    end();
+}
+
+static bool starts_with_get(struct bytes in)
+{
+    return bytes_begin_with(in, BYTES_LIT("get"));
+}
+
+static void a_renewal_passes_although_its_user_has_overdrawn(void)
+{
+    struct conn *c = begin_with_one();
+    struct service *s = c->service;
+    struct client_protocol renewing = LINE_PROTOCOL;
+
+    renewing.is_renewal = starts_with_get;
+    c->wire = &renewing;
+    load_assign(c, user_load_of(s, BYTES_LIT("greedy")));
+    c->share.turn = 0;
+    c->load.user->turn = c->load.user->overdraft =
+        (struct share){ s->shares.turn, SHARE_USER_COST };
+    tls_accept_take(&c->tls_accept, BYTES_LIT("get /a\n"));
+    IS(c->in.len, 0);
+    OK(MSGPACK_PROTOCOL.is_renewal(
+        BYTES_LIT("\x94\x00\xcd\x01\x02\xadsession.renew\x91\x07")));
+    OK(!MSGPACK_PROTOCOL.is_renewal(
+        BYTES_LIT("\x94\x00\x01\xaarecipe.log\x91\xadsession.renew")));
+    end();
+}
+
+int main(void)
+{
+    front_wire = &LINE_PROTOCOL;
+    TEST(every_loop_over_connections_keeps_the_pulse);
+    TEST(a_paused_snapshot_continues_when_another_connection_makes_room);
+    TEST(connections_that_end_together_flush_over_several_iterations);
+    TEST(the_checks_of_waiting_messages_count_against_the_iteration);
+    TEST(many_connections_of_one_user_take_few_expensive_messages_in_one_iteration);
+    TEST(a_user_with_many_snapshots_gets_no_more_pages_than_a_user_with_one);
+    TEST(the_input_limit_closes_as_many_slow_connections_as_it_takes);
+    TEST(the_input_limit_spares_connections_that_hold_too_little_to_help);
+    TEST(responses_count_against_their_user_before_they_are_flushed);
+    TEST(the_unread_output_of_an_ending_connection_counts);
+    TEST(an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn);
+    TEST(the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once);
+    TEST(a_renewal_passes_although_its_user_has_overdrawn);
+    return tap_done();
+}
