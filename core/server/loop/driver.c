@@ -214,6 +214,7 @@ void driver_close(struct driver *d)
     if (started) replica_free(d->replica);
     d->replica = NULL;
     d->held.give = NULL;
+    held_turn(&d->held);
     if (d->state != NULL) state_close(d->state);
     if (d->log != NULL) log_close(d->log);
     host_free(d->host);

@@ -109,5 +109,6 @@ void driver_open_peers(struct driver *d)
 
     d->held.ctx = d;
     d->held.give = on_held_frame;
+    d->held.cpu_ms = on_cpu_ms;
     d->peers = peers_new(&config);
 }

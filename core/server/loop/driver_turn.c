@@ -197,6 +197,7 @@ static void on_prepare(uv_prepare_t *prepare)
     struct driver *d = prepare->data;
     const struct driver_clients *c = &d->config.clients;
 
+    held_turn(&d->held);
     state_ahead_turn(d->state);
     tell_durable(d);
     limit_log_backlog(d);
@@ -218,7 +219,8 @@ static void on_prepare(uv_prepare_t *prepare)
     d->is_long = replica_again(d->replica) || queries_are_tired(driver_queries(d));
     /* What is left, or got room by the flush, is the next turn's: do not sleep before it.
      */
-    if (resume_peers(d) || c->again(c->ctx) || replica_again(d->replica))
+    if (resume_peers(d) || c->again(c->ctx) || replica_again(d->replica) ||
+        held_again(&d->held))
         waker_wake(&d->wake);
     plan_wake_on_sync(d);
     driver_plan_tick(d);

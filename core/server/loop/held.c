@@ -31,11 +31,21 @@ static void drop(struct kept *k)
     free(k);
 }
 
+static uint32_t cpu_ms(const struct held_frames *h)
+{
+    return h->cpu_ms == NULL ? 0 : h->cpu_ms(h->ctx);
+}
+
 static void give_first(struct held_frames *h)
 {
     struct kept *k = LIST_FIRST(&h->frames, struct kept, link);
 
-    if (h->give != NULL) h->give(h->ctx, k->from, buf_bytes(&k->frame));
+    if (h->give != NULL) {
+        const uint32_t began_ms = cpu_ms(h);
+
+        h->give(h->ctx, k->from, buf_bytes(&k->frame));
+        h->spent_ms += cpu_ms(h) - began_ms;
+    }
     h->count--;
     h->bytes -= k->frame.len;
     h->given++;
@@ -45,14 +55,20 @@ static void give_first(struct held_frames *h)
     if (k->ready) drop(k);
 }
 
+bool held_again(const struct held_frames *h)
+{
+    return !list_empty(&h->frames) && LIST_FIRST(&h->frames, struct kept, link)->ready;
+}
+
 static void give_ready(struct held_frames *h)
 {
-    while (!list_empty(&h->frames)) {
-        struct kept *k = LIST_FIRST(&h->frames, struct kept, link);
+    while (held_again(h) && h->spent_ms < HELD_CPU_MS_MAX) give_first(h);
+}
 
-        if (!k->ready) return;
-        give_first(h);
-    }
+void held_turn(struct held_frames *h)
+{
+    h->spent_ms = 0;
+    give_ready(h);
 }
 
 static void on_done(struct state_ahead *ahead)

@@ -14,11 +14,15 @@
 
 enum { HELD_MAX = 256, HELD_BYTES_MAX = 32 << 20 }; /* what finds no room goes on at once */
 enum { HELD_GIVEN_MAX = 16 * HELD_MAX };
+/* Of one loop iteration. The state is flushed and its cache trimmed only between iterations. */
+enum { HELD_CPU_MS_MAX = 30 };
 
 struct held_frames {
     struct state *state;
     void *ctx;
     void (*give)(void *ctx, struct peer_id from, struct bytes frame); /* NULL: nobody is left */
+    uint32_t (*cpu_ms)(void *ctx); /* of this thread; may be NULL */
+    uint32_t spent_ms;             /* by `give` in this loop iteration */
     struct list frames;
     uint32_t count;
     uint32_t given; /* frames that stopped waiting, and whose reads are unfinished */
@@ -29,5 +33,8 @@ void held_init(struct held_frames *h);
 /* True: it, or what it is a copy of, is kept, and `give` will have it in state_ahead_turn().
  * During a catch-up, this call may itself pass older frames to `give`. */
 bool held_take(struct held_frames *h, struct peer_id from, struct bytes frame);
+/* Call in each loop iteration. It gives the frames for which the previous one had no time. */
+void held_turn(struct held_frames *h);
+bool held_again(const struct held_frames *h); /* the loop must not sleep */
 
 #endif

@@ -107,11 +107,34 @@ static void a_catch_up_that_overflows_the_queue_stays_in_order(void)
     state_close(s);
 }
 
+static uint32_t ten_ms_for_each_frame(void *ctx)
+{
+    (void) ctx;
+    return 10 * (uint32_t) given_count;
+}
+
+static void slow_frames_that_are_ready_together_take_several_iterations(void)
+{
+    begin();
+    held.cpu_ms = ten_ms_for_each_frame;
+    for (uint64_t at = 1; at <= 7; at++) OK(take(2, 5, at));
+    wait_for(3);
+    state_close(s); /* it finishes all reads */
+    IS(given_count, 3);
+    held_turn(&held);
+    IS(given_count, 6);
+    OK(held_again(&held));
+    held_turn(&held);
+    IS(given[6], 7);
+    OK(!held_again(&held));
+}
+
 int main(void)
 {
     if (!rig_begin("t_held")) return 1;
     TEST(a_batch_that_is_sent_again_while_it_waits_is_read_for_once);
     TEST(a_catch_up_that_overflows_the_queue_stays_in_order);
+    TEST(slow_frames_that_are_ready_together_take_several_iterations);
     rig_end();
     return tap_done();
 }
