@@ -5,7 +5,7 @@
  * time: at `user-work-percent` = 50, one millisecond of work takes two milliseconds to pay
  * off, and a user who owes more than PACE_BURST_US is paused. A user who is alone pays nothing.
  *
- * Work is counted, not timed, in estimated microseconds. The server cannot interrupt a request,
+ * Work is counted in estimated microseconds. Only long work is timed too. The server cannot interrupt a request,
  * so the delay that it causes for others grows with the square of its length. Its price does too.
  *
  * Each queue of work has its own `struct user_pace` per user. With a common one, the queue that

@@ -567,6 +567,38 @@ static void an_administrator_pauses_between_costly_ends_but_not_for_their_owner(
     end();
 }
 
+static struct work_clock long_clock;
+
+static void run_for_200_ms(struct scripts *s, const struct script_call *call, struct tx *tx,
+                           struct script_result *out)
+{
+    long_clock.cpu_ms += 200;
+    rig_run_script(s, call, tx, out);
+}
+
+static void ignore_slow(struct work_clock *clock, const struct guarded_work *w,
+                        uint32_t cpu_ms)
+{
+    (void) clock, (void) w, (void) cpu_ms;
+}
+
+static void the_pause_for_a_long_call_begins_at_its_end(void)
+{
+    static struct quarantine quarantine = { .clock = &long_clock };
+
+    begin_paced();
+    OK(!is_paused(OTHER));
+    long_clock.slow = ignore_slow;
+    g.resolver->quarantine = &quarantine;
+    g.scripts.run = run_for_200_ms;
+    rig_call(&g, (struct rig_id){ 0 }, "any.echo", "1");
+    rig_pass(&g, 300);
+    OK(is_paused(PRINCIPAL_ANYBODY));
+    rig_pass(&g, 60);
+    OK(!is_paused(PRINCIPAL_ANYBODY));
+    end();
+}
+
 int main(void)
 {
     TEST(a_session_counts_until_it_is_closed_or_expires);
@@ -593,5 +625,6 @@ int main(void)
     TEST(waking_calls_counts_as_work_of_the_writer);
     TEST(the_end_of_a_session_with_many_results_uses_up_the_turn);
     TEST(an_administrator_pauses_between_costly_ends_but_not_for_their_owner);
+    TEST(the_pause_for_a_long_call_begins_at_its_end);
     return tap_done();
 }

@@ -17,6 +17,7 @@ static struct paced_work begin(struct resolver *r, struct user_usage *u,
                                 .pace = pace,
                                 .unflushed = &pace->unflushed,
                                 .fuel = resolver_fuel(r),
+                                .began_cpu_ms = quarantine_cpu_ms(r->quarantine),
                                 .batch_bytes = r->txns.len,
                                 .pending_bytes = r->pending.bytes };
 }
@@ -144,7 +145,12 @@ void pacing_charge(struct resolver *r, const struct paced_work *w, size_t reques
     const size_t logged_bytes = r->txns.len - w->batch_bytes;
     const size_t bytes = logged_bytes > request_bytes ? logged_bytes : request_bytes;
     const uint64_t fuel = resolver_fuel(r) - w->fuel;
+    const uint64_t counted_us = PACE_WRITE_US + fuel / FUEL_OF_A_US + bytes / BYTES_OF_A_US;
+    const uint32_t cpu_ms = quarantine_cpu_ms(r->quarantine) - w->began_cpu_ms;
+    /* The pause for long work begins at its end, or it would be over by then. */
+    const uint64_t long_ms = cpu_ms >= TURN_CPU_MS_MAX ? cpu_ms : 0;
 
     pace_charge(r->shares, w->user, w->pace,
-                PACE_WRITE_US + fuel / FUEL_OF_A_US + bytes / BYTES_OF_A_US, r->now_ms);
+                counted_us > 1000 * long_ms ? counted_us : 1000 * long_ms,
+                r->now_ms + long_ms);
 }

@@ -17,6 +17,7 @@ struct paced_work {
     uint64_t fuel;                     /* of the resolver when the work began */
     size_t batch_bytes, pending_bytes; /* likewise */
     bool awaits_cleanup;
+    uint32_t began_cpu_ms;
 };
 
 struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,
