@@ -65,7 +65,7 @@ static uint64_t later_of(uint64_t a, uint64_t b)
 /* Finds the libraries that the recipe required at `call->began`. Returns the zxid of the latest
  * migration among them. */
 static uint64_t libraries_migrated_zxid(struct lua_host *h, struct tx *t,
-                                        const struct script_call *call)
+                                        const struct script_call *call, bool *was_slow)
 {
     struct script_result unused = { 0 };
     struct recipe_source source;
@@ -79,6 +79,7 @@ static uint64_t libraries_migrated_zxid(struct lua_host *h, struct tx *t,
     if (host_find_source(h, t, call, &scratch, &source) && !source.shipped) {
         s = recipe_state_for(h, call->recipe, source.text, &unused);
     }
+    *was_slow = s != NULL && s->load_fuel >= h->budget.fuel_max / 2;
     struct reader libraries =
         reader_of(s == NULL ? BYTES_LIT("") : buf_bytes(&s->libraries));
 
@@ -98,7 +99,7 @@ static uint64_t libraries_migrated_zxid(struct lua_host *h, struct tx *t,
 /* Returns the zxid at which to read the call's source code. This is normally `call->began`.
  * If the recipe or one of its libraries was migrated later, it is the zxid of that
  * migration. The search then repeats, because the newer source may require other migrated
- * libraries. Each search loads a version of the recipe, so after SEARCHES_MAX searches the
+ * libraries. Each search loads a version of the recipe, so after SEARCHES_MAX searches, or a slow one, the
  * result is the zxid of the cluster's latest migration, which needs no search. */
 uint64_t host_sources_zxid(struct lua_host *h, struct tx *t, const struct script_call *call)
 {
@@ -112,10 +113,11 @@ uint64_t host_sources_zxid(struct lua_host *h, struct tx *t, const struct script
         return call->began;
     }
     uint64_t zxid = recipe_migrated_zxid(&t->over.view, call->recipe);
+    bool was_slow = false;
 
-    for (int i = 0; i < SEARCHES_MAX; i++) {
+    for (int i = 0; i < SEARCHES_MAX && !was_slow; i++) {
         at.began = later_of(at.began, zxid);
-        zxid = libraries_migrated_zxid(h, t, &at);
+        zxid = libraries_migrated_zxid(h, t, &at, &was_slow);
         if (zxid <= at.began) return at.began;
     }
     return later_of(zxid, n.pzxid);

@@ -460,6 +460,7 @@ static void find_state(lua_State *L, struct lua_host *h, struct host_frame *f)
 {
     struct recipe_source source;
 
+    if (f->call.began != 0) sandbox_check_stall(L); /* the search may load a version too */
     f->call.began = host_sources_zxid(h, f->run.tx, &f->call);
     if (!host_find_source(h, f->run.tx, &f->call, &f->run.name, &source)) {
         fault_raise(L, ERR_NO_RECIPE, "%s: %s", lua_tostring(L, 2),
