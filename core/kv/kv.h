@@ -68,6 +68,11 @@ static inline uint64_t kv_loaded_bytes(const struct kv_view *v)
     return v->far == NULL ? 0 : v->far->bytes;
 }
 
+static inline uint64_t kv_passed_marks(const struct kv_view *v)
+{
+    return v->far == NULL ? 0 : v->far->marks;
+}
+
 static inline uint64_t kv_waited_us(const struct kv_view *v)
 {
     return v->far == NULL ? 0 : v->far->waited_us;

@@ -477,6 +477,19 @@ static void passing_over_large_hidden_children_ends_in_a_denial_early(void)
     buf_fini(&who.denied_at);
 }
 
+static void a_transaction_that_passes_too_many_deleted_nodes_is_rejected(void)
+{
+    struct kv_far far = { .marks = 5 * TX_MARKS_MAX };
+
+    fresh();
+    t.over.view.far = &far;
+    begin_tx(ZXID);
+    IS(create("/a", 0), 0);
+    far.marks += TX_MARKS_MAX + 1;
+    IS(create("/b", 0), ERR_TOO_LARGE);
+    t.over.view.far = NULL;
+}
+
 int main(void)
 {
     for (size_t i = 0; i < sizeof large; i++) large[i] = (uint8_t) (i % 251);
@@ -506,6 +519,7 @@ int main(void)
     TEST(a_resumed_cleanup_pays_for_the_nodes_that_it_keeps);
     TEST(loads_from_the_database_end_a_step_even_without_a_charge);
     TEST(passing_over_large_hidden_children_ends_in_a_denial_early);
+    TEST(a_transaction_that_passes_too_many_deleted_nodes_is_rejected);
     end();
     buf_fini(&created);
     return tap_done();
