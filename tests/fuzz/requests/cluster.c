@@ -92,7 +92,8 @@ static void on_turn(struct world *w, void *ctx)
 
         n->turning = false;
         front_turn(n);
-        latest_turn_us[n->id] = cluster_turns_take_time ? cluster_monotonic_us() - began_us : 0;
+        latest_turn_us[n->id] =
+            cluster_turns_take_time ? cluster_monotonic_us() - began_us : 0;
         working = n->id;
         ends_iteration = true;
         if (options.observer == NULL) replica_check(n->replica);
