@@ -5,8 +5,8 @@
  * time: at `user-work-percent` = 50, one millisecond of work takes two milliseconds to pay
  * off, and a user who owes more than PACE_BURST_US is paused. A user who is alone pays nothing.
  *
- * Work is counted in estimated microseconds. Only long work is timed too. The server cannot interrupt a request,
- * so the delay that it causes for others grows with the square of its length. Its price does too.
+ * Work is counted in estimated microseconds. Only long work is timed too. The server cannot interrupt
+ * a request, so the delay that it causes for others grows with the square of its length. Its price does too.
  *
  * Each queue of work has its own `struct user_pace` per user. With a common one, the queue that
  * is served first would starve the others. Pure. */

@@ -38,9 +38,8 @@ enum kv_direction { KV_FORWARD = 1, KV_BACKWARD };
 /* What memory did not answer, as the lowest layer counts it. */
 struct kv_far {
     uint64_t reads;
-    uint64_t took_us;   /* by those reads, plus an estimate for passing `marks` */
+    uint64_t took_us;   /* by those reads, plus an estimate for passing deletions in memory */
     uint64_t bytes;     /* of the values that those reads have loaded */
-    uint64_t marks;     /* of deletions in memory */
     uint64_t waited_us; /* ... of that, for a disk */
 };
 
@@ -66,11 +65,6 @@ static inline uint64_t kv_took_us(const struct kv_view *v)
 static inline uint64_t kv_loaded_bytes(const struct kv_view *v)
 {
     return v->far == NULL ? 0 : v->far->bytes;
-}
-
-static inline uint64_t kv_passed_marks(const struct kv_view *v)
-{
-    return v->far == NULL ? 0 : v->far->marks;
 }
 
 static inline uint64_t kv_waited_us(const struct kv_view *v)
@@ -134,6 +128,7 @@ struct kv_overlay {
     uint64_t digest;       /* of all changes in order since it was set; part of the state */
     size_t count;          /* entries, deletions included */
     size_t bytes;          /* keys and values held */
+    uint64_t marks_passed; /* its deletions that seeks have passed, each time counted */
     struct kv_table table;
     struct kv_pool pool; /* their memory */
     struct kv_entry *root; /* those that are in key order by now */

@@ -97,7 +97,7 @@ static enum merge_end merge(struct kv_overlay *o, struct bytes prefix, struct by
             buf_set(key, entry_key(own));
             return MERGE_FOUND;
         }
-        if (o->view.far != NULL) o->view.far->took_us += ++o->view.far->marks % MARKS_OF_A_US == 0;
+        if (++o->marks_passed % MARKS_OF_A_US == 0 && o->view.far != NULL) o->view.far->took_us++;
         from = entry_key(own);
         if (below == MERGE_FOUND && bytes_equal(from, buf_bytes(key))) below = MERGE_NONE_WITHIN;
     }

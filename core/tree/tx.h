@@ -66,7 +66,6 @@ struct tx {
     bool full; /* the disks have no room for more than there is: ERR_DISK_FULL */
     size_t rewritten_bytes; /* counted only while `full` */
     uint64_t loaded_before; /* kv_loaded_bytes() at its start */
-    uint64_t marks_before; /* kv_passed_marks(), likewise */
     uint64_t nodes_before, bytes_before; /* with `full`: the tally when the transaction began */
     uint32_t subtree_ops;    /* of ops_count: what whole subtrees took, bounded by itself */
     uint64_t *work;          /* nodes that whole subtrees took, read or written, are added to it,

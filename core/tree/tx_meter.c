@@ -31,9 +31,9 @@ int tx_check_cost(struct tx *t, uint64_t cost)
                TX_HELD_BYTES_MAX >> 20);
         return ERR_TOO_LARGE;
     }
-    if (kv_passed_marks(&t->over.view) - t->marks_before > TX_MARKS_MAX) {
-        tx_why(t, "the transaction passes too many nodes that were just deleted: retry, or "
-                  "use several transactions");
+    if (t->over.marks_passed > TX_MARKS_MAX) {
+        tx_why(t, "the transaction searches too often among nodes that it has deleted: use "
+                  "several transactions");
         return ERR_TOO_LARGE;
     }
     if (t->cost + cost <= TX_COST_MAX) return 0;

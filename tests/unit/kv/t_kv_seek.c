@@ -237,7 +237,7 @@ static void the_marks_of_removed_quotas_are_passed_once_and_counted(void)
         snprintf(key, sizeof key, "qz%03d", i);
         STR(before("q", key), "qa");
     }
-    IS(far.marks, MARKS);
+    IS(high.marks_passed, MARKS);
     OK(far.took_us > 0);
     put(&high, "qb", "");
     drop(&high, "qa");

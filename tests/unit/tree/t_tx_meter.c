@@ -479,15 +479,21 @@ static void passing_over_large_hidden_children_ends_in_a_denial_early(void)
 
 static void a_transaction_that_passes_too_many_deleted_nodes_is_rejected(void)
 {
-    struct kv_far far = { .marks = 5 * TX_MARKS_MAX };
+    struct tx_deleted deleted;
+    int searches = 0, code = 0;
 
     fresh();
-    t.over.view.far = &far;
-    begin_tx(ZXID);
-    IS(create("/a", 0), 0);
-    far.marks += TX_MARKS_MAX + 1;
-    IS(create("/b", 0), ERR_TOO_LARGE);
-    t.over.view.far = NULL;
+    plant("/d", 1000, 0);
+    IS(tx_delete_tree(&t, BYTES_LIT("/d"), false, &deleted), 0);
+    IS(create("/d", 0), 0);
+    IS(create("/d/z", 0), 0);
+    for (; code == 0 && searches < 500; searches++) {
+        OK(node_child_next(&t.over.view, BYTES_LIT("/d"), BYTES_LIT(""), KV_FORWARD,
+                           &created));
+        code = tx_touch(&t, BYTES_LIT("/d/z"));
+    }
+    IS(code, ERR_TOO_LARGE);
+    IS(searches, TX_MARKS_MAX / 1000 + 1);
 }
 
 int main(void)

@@ -2,7 +2,7 @@
  *
  * The leader keeps an index from each library to its dependents in memory, and builds it for the
  * first put of its term. The index may contain pairs that are no longer true, or that come from a
- * rejected put. Those of absent recipes are swept away, and any other candidate is loaded before it counts.
+ * rejected put. They are harmless, because each candidate is loaded before it counts.
  *
  * Building the index and loading many dependents take longer than one loop iteration may. The
  * request is then put off like one that waits for the disk (core/tree/io_budget.h), and the next

@@ -166,8 +166,8 @@ int ownership_assign(struct resolver *r, const struct want *w)
             r, "all users rely on this built-in recipe, so replacing it requires the "
                "`admin` permission on /");
     }
-    if (w->data.ptr ==
-        NULL) { /* such a node has no owner, so it would count toward no limit */
+    /* A node without a source has no owner, so it would count toward no limit. */
+    if (w->data.ptr == NULL) {
         if (administers || !(is_create(w) || w->kind == WANT_SET) ||
             !ownership_allows(r, w))
             return 0;

@@ -20,10 +20,10 @@ enum {
      * Triggers of later nodes run only while the total fuel used is below
      * SCRIPT_FUEL_MAX. */
     FOLLOW_BUDGETS_MAX = 4,
-    FOLLOW_STALL_PART =
-        3, /* the extra budgets end after this part of an election timeout */
-    UNMETERED_STALL_PART =
-        2,            /* the first budget ends too, in case fuel has missed a cost */
+    /* The extra budgets end after this part of an election timeout. */
+    FOLLOW_STALL_PART = 3,
+    /* So does the first one, in case fuel has missed a cost. */
+    UNMETERED_STALL_PART = 2,
     CHAIN_FUEL = 100, /* the fixed cost of a trigger, even if it is skipped */
     LINK_FUEL = 20,   /* the same for each further trigger of its chain */
     BYTES_OF_A_FUEL = 16,
