@@ -156,18 +156,20 @@ static bool updates_keys(struct tls_rig_pair *p, struct bytes text)
 static void key_updates_must_be_rare_compared_with_data(void)
 {
     static const uint8_t page[4096];
+    struct tls_keys *client = load(root, CLIENT),
+                    *server = load(with_key(ISSUE(.names = "DNS:a"), root), SERVER);
     struct tls_rig_pair p;
     int updates = 0;
 
-    tls_rig_pair_make(&p, load(root, CLIENT),
-                      load(with_key(ISSUE(.names = "DNS:a"), root), SERVER), TLS_CLIENT,
-                      "a");
+    tls_rig_pair_make(&p, client, server, TLS_CLIENT, "a");
     tls_rig_run(&p, SIZE_MAX);
     for (int i = 0; i < 100; i++) OK(updates_keys(&p, bytes_of(page, sizeof page)));
     while (updates < 100 && updates_keys(&p, BYTES_LIT("x"))) updates++;
     IS(updates, 16);
     HAS(tls_error(p.accepts.tls_conn), "the client updates its TLS keys too often");
     tls_rig_pair_free(&p);
+    tls_keys_drop(client);
+    tls_keys_drop(server);
 }
 
 static void empty_input_changes_nothing_and_a_failed_connection_stays_failed(void)
