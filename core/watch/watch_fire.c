@@ -4,6 +4,8 @@
  *     1. Each event finds the watched paths that it hits.
  *     2. The watches of those paths are grouped by owner, which gives each owner's cost.
  *     3. An owner's watches are merged with the hits of their paths into firings. */
+#include <string.h>
+
 #include "core/base/check.h"
 #include "core/watch/watch_inside.h"
 
@@ -17,6 +19,7 @@ struct hit { /* hits are numbered in the order of W2 */
 struct hit_path {
     struct watch_path *path; /* only until pass 2 ends */
     uint32_t first, last, count;
+    uint32_t above; /* of a tree: the hit path of the nearest watched tree around it */
     size_t bytes; /* of the events' paths */
 };
 
@@ -53,6 +56,11 @@ struct matching {
 static struct hit *hit_at(const struct watch_table *t, uint32_t link)
 {
     return &ITEMS(t->hits, struct hit)[link - 1];
+}
+
+static struct hit_path *hit_path_of(const struct watch_table *t, const struct watch_path *p)
+{
+    return &ITEMS(t->hit_paths, struct hit_path)[p->hit - 1];
 }
 
 static struct found *found_at(const struct watch_table *t, uint32_t link)
@@ -112,22 +120,49 @@ static void path_hit(const struct matching *m, struct watch_path *p, uint32_t ev
         buf_put(&t->hit_paths, &first, sizeof first);
         p->hit = COUNT(t->hit_paths, struct hit_path);
     }
-    struct hit_path *h = &ITEMS(t->hit_paths, struct hit_path)[p->hit - 1];
+    struct hit_path *h = hit_path_of(t, p);
 
     if (h->count++ > 0) hit_at(t, h->last)->next = link;
     h->last = link;
     h->bytes += e->path.len;
 }
 
+/* `above` is a prefix of `path`, or NULL. If an earlier event has shown that it is a prefix of `p`
+ * too, only the rest is compared. Otherwise nested trees would cost their depth times their length. */
+static bool is_tree_at(const struct watch_table *t, const struct watch_path *p, struct bytes path,
+                       const struct watch_path *above)
+{
+    const bool is_known = above != NULL && p->hit != 0 && hit_path_of(t, p)->above == above->hit;
+    const size_t same = is_known ? above->len : 0;
+
+    return p->tree && p->len == path.len &&
+           memcmp(p->bytes + same, path.ptr + same, path.len - same) == 0;
+}
+
+/* Returns the tree at `path`, or `above` if it has no watch. */
+static const struct watch_path *tree_hit(struct matching *m, struct bytes path, uint64_t hash,
+                                         const struct watch_path *above, uint32_t event)
+{
+    for (struct table_link *at = table_chain(&m->t->paths, hash); at != NULL; at = at->next) {
+        struct watch_path *p = CONTAINER_OF(at, struct watch_path, link);
+
+        if (at->hash != hash || !is_tree_at(m->t, p, path, above)) continue;
+        path_hit(m, p, event);
+        hit_path_of(m->t, p)->above = above == NULL ? 0 : above->hit;
+        return p;
+    }
+    return above;
+}
+
 /* The root, then each path on the way down to that of the event, which is the last. */
 static void trees_hit(struct matching *m, struct bytes path, uint32_t event)
 {
     uint64_t hash = m->t->seed;
+    const struct watch_path *above = tree_hit(m, bytes_of(path.ptr, 1), hash, NULL, event);
 
-    path_hit(m, watch_path_find(m->t, bytes_of(path.ptr, 1), hash, true), event);
     for (size_t at = 1; at < path.len; at++, m->steps++) {
         hash = watch_hash_part(path, &at, hash);
-        path_hit(m, watch_path_find(m->t, bytes_of(path.ptr, at), hash, true), event);
+        above = tree_hit(m, bytes_of(path.ptr, at), hash, above, event);
     }
 }
 
