@@ -41,6 +41,8 @@ struct kv_far {
     uint64_t took_us;   /* by those reads, plus an estimate for passing deletions in memory */
     uint64_t bytes;     /* of the values that those reads have loaded */
     uint64_t waited_us; /* ... of that, for a disk */
+    /* CPU time of slow seeks. No count shows the files, tombstones and large neighbors that they pass. */
+    uint64_t slow_seeks_us;
 };
 
 struct kv_view {
@@ -70,6 +72,11 @@ static inline uint64_t kv_loaded_bytes(const struct kv_view *v)
 static inline uint64_t kv_waited_us(const struct kv_view *v)
 {
     return v->far == NULL ? 0 : v->far->waited_us;
+}
+
+static inline uint64_t kv_slow_seeks_us(const struct kv_view *v)
+{
+    return v->far == NULL ? 0 : v->far->slow_seeks_us;
 }
 
 /* The hash of a key that a view expects. The kind byte goes into the seed: most keys were just

@@ -189,6 +189,24 @@ void ahead_note_read(struct ahead *a, uint64_t began_us)
     if (a->window_blocks > WINDOW_BLOCKS_MAX) turn_cold(a);
 }
 
+/* A busy machine or a frozen process also makes a seek slow, so it counts for at most the CPU time
+ * since the previous slow seek, and never for very long. */
+void ahead_note_seek(struct ahead *a, uint64_t began_us)
+{
+    enum { SLOW_SEEK_US = 40, COUNTED_US_MAX = 20000 };
+    const uint64_t before_us = a->far.took_us - a->far.waited_us;
+
+    ahead_note_read(a, began_us);
+    uint64_t us = a->far.took_us - a->far.waited_us - before_us;
+
+    if (us < SLOW_SEEK_US) return;
+    const uint64_t cpu_us = os_us(CLOCK_THREAD_CPUTIME_ID);
+
+    if (us > cpu_us - a->seek_cpu_us) us = cpu_us - a->seek_cpu_us;
+    a->far.slow_seeks_us += us < COUNTED_US_MAX ? us : COUNTED_US_MAX;
+    a->seek_cpu_us = cpu_us;
+}
+
 bool ahead_is_cold(struct ahead *a)
 {
     if (a->always || atomic_load(&a->doubts) > 0) return true;

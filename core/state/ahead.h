@@ -32,6 +32,7 @@ struct ahead {
 
     uint64_t waited;          /* the system's count for the loop's thread, in its blocks */
     struct kv_far far;        /* the loop's reads */
+    uint64_t seek_cpu_us;     /* the thread's CPU time after its last slow seek */
     uint64_t window_ms, window_blocks; /* what the loop has waited for since then */
     _Atomic uint64_t cold_until_ms;
     atomic_int doubts; /* so many more asks that nobody has to wait for */
@@ -54,6 +55,7 @@ void ahead_fini(struct ahead *a); /* what was not done yet is given back undone 
 
 /* After each read of the loop from `rocks`, which began then by CLOCK_MONOTONIC. */
 void ahead_note_read(struct ahead *a, uint64_t began_us);
+void ahead_note_seek(struct ahead *a, uint64_t began_us);
 bool ahead_is_cold(struct ahead *a);
 /* One without cells and `read` is done at once: somebody needs nothing from the disk. */
 void ahead_ask(struct ahead *a, struct state_ahead *ask);

@@ -103,6 +103,8 @@ static void set_options(struct rocks *r)
     /* Shared prefixes in the index save about as much memory as the first keys take. */
     rocksdb_block_based_options_set_index_block_restart_interval(t, INDEX_RESTART_KEYS);
     rocksdb_options_set_block_based_table_factory(o, t);
+    /* A shortened last key would extend a block with a large value over the keys that follow it. */
+    set_by_name(o, "block_based_table_factory={index_shortening=kNoShortening}");
     rocksdb_options_set_create_if_missing(o, 1);
     rocksdb_options_set_paranoid_checks(o, 1);
     rocksdb_options_set_compression(o, rocksdb_no_compression);

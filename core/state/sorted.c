@@ -27,11 +27,13 @@ static int by_key(const void *a, const void *b)
     return bytes_cmp(one->key, other->key);
 }
 
-/* The start of a node's key that its siblings share (kv.h); of other keys nothing. */
+/* The start of a node's key that its siblings share (kv.h). All expiry cells count as siblings,
+ * so that the compactor finds the tombstones that touches leave. Of other keys nothing. */
 static struct bytes siblings_prefix(struct bytes key)
 {
     const uint8_t *zero = NULL;
 
+    if (key.len > 0 && key.ptr[0] == 't') return bytes_of(key.ptr, 1);
     if (key.len > 0 && key.ptr[0] == 'n') zero = memchr(key.ptr, 0, key.len);
     return bytes_of(key.ptr, zero == NULL ? 0 : (size_t) (zero - key.ptr) + 1);
 }

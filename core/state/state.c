@@ -93,7 +93,7 @@ static bool clean_seek(struct kv_view *v, struct bytes prefix, struct bytes from
     const uint64_t began_us = os_us(CLOCK_MONOTONIC);
     const bool found = rocks_seek(&s->rocks, prefix, from, direction, key);
 
-    ahead_note_read(&s->ahead, began_us);
+    ahead_note_seek(&s->ahead, began_us);
     return found;
 }
 

@@ -248,12 +248,12 @@ static void subtree_prefetch_run(struct subtree_prefetch *s, struct kv_view *v,
                                  uint64_t work_max)
 {
     struct buf path = { 0 };
-    const uint64_t until_us = kv_waited_us(v) + work_max * WALK_WORK_US;
+    const uint64_t until_us = walk_delay_us(v) + work_max * WALK_WORK_US;
     uint64_t work = 0;
 
     if (!s->begun) work += read_node(s, v, buf_bytes(&s->top));
     s->begun = true;
-    while (work < work_max && kv_waited_us(v) < until_us && !s->too_large && !s->done) {
+    while (work < work_max && walk_delay_us(v) < until_us && !s->too_large && !s->done) {
         work += (s->kind == SUBTREE_PREFETCH_LEAF ? descend : read_next)(s, v, &path);
     }
     s->done = s->done || s->too_large;

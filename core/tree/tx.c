@@ -26,6 +26,7 @@ void tx_init(struct tx *t, struct kv_view *below, uint64_t seed)
     *t = (struct tx){ 0 };
     kv_overlay_init(&t->over, below, seed);
     t->loaded_before = kv_loaded_bytes(&t->over.view);
+    t->seeks_before_us = kv_slow_seeks_us(&t->over.view);
 }
 
 void tx_fini(struct tx *t)
@@ -59,6 +60,7 @@ void tx_reset(struct tx *t)
     t->full = t->resumes_cleanup = false;
     t->rewritten_bytes = 0;
     t->loaded_before = kv_loaded_bytes(&t->over.view);
+    t->seeks_before_us = kv_slow_seeks_us(&t->over.view);
     t->over.marks_passed = 0;
     t->work = NULL;
     t->prefetches = NULL;

@@ -66,6 +66,7 @@ struct tx {
     bool full; /* the disks have no room for more than there is: ERR_DISK_FULL */
     size_t rewritten_bytes; /* counted only while `full` */
     uint64_t loaded_before; /* kv_loaded_bytes() at its start */
+    uint64_t seeks_before_us; /* likewise kv_slow_seeks_us() */
     uint64_t nodes_before, bytes_before; /* with `full`: the tally when the transaction began */
     uint32_t subtree_ops;    /* of ops_count: what whole subtrees took, bounded by itself */
     uint64_t *work;          /* nodes that whole subtrees took, read or written, are added to it,

@@ -22,6 +22,11 @@ uint64_t tx_estimate_quotas(struct tx *t, struct bytes path)
     return cost;
 }
 
+uint64_t tx_slow_seeks_us(const struct tx *t)
+{
+    return kv_slow_seeks_us(&t->over.view) - t->seeks_before_us;
+}
+
 int tx_check_cost(struct tx *t, uint64_t cost)
 {
     if (t->over.bytes > TX_HELD_BYTES_MAX) {
@@ -34,6 +39,11 @@ int tx_check_cost(struct tx *t, uint64_t cost)
     if (t->over.marks_passed > TX_MARKS_MAX) {
         tx_why(t, "the transaction searches too often among nodes that it has deleted: use "
                   "several transactions");
+        return ERR_TOO_LARGE;
+    }
+    if (tx_slow_seeks_us(t) > TX_SLOW_SEEKS_US_MAX) {
+        tx_why(t, "the transaction's searches in the database take too long: "
+                  "use several transactions");
         return ERR_TOO_LARGE;
     }
     if (t->cost + cost <= TX_COST_MAX) return 0;
@@ -49,5 +59,6 @@ int tx_check_cost(struct tx *t, uint64_t cost)
 bool tx_step_is_full(const struct tx *t)
 {
     return t->cost >= TX_STEP_COST_MAX || t->over.bytes >= TX_HELD_BYTES_MAX / 4 ||
-           kv_loaded_bytes(&t->over.view) - t->loaded_before >= TX_HELD_BYTES_MAX;
+           kv_loaded_bytes(&t->over.view) - t->loaded_before >= TX_HELD_BYTES_MAX ||
+           tx_slow_seeks_us(t) >= TX_SLOW_SEEKS_US_MAX / 16;
 }

@@ -9,7 +9,8 @@
  *   - adds to `tx.work`, which ends the leader's loop iteration and counts toward the user's share.
  *
  * The unit is one byte that is hashed, about 0.05 ns. The cost depends only on the tree, not on
- * a clock or a cache, except for large hidden nodes (tx.c). Pure. */
+ * a clock or a cache, except for large hidden nodes (tx.c). Slow seeks have their own limit,
+ * because their time depends on the files of the database. Pure. */
 #ifndef CORE_TREE_TX_METER_H
 #define CORE_TREE_TX_METER_H
 
@@ -27,6 +28,7 @@ enum {
     TX_STEP_COST_MAX = 72 << 20,     /* of one step of resumable work */
     TX_HELD_BYTES_MAX = 32 << 20, /* changed cells; every server holds them until a flush */
     TX_MARKS_MAX = 150000,        /* its own deletions that its seeks pass */
+    TX_SLOW_SEEKS_US_MAX = 150000,
     COST_OF_LOADED_BYTE = TX_COST_MAX / TX_LOADED_BYTES_MAX,
     COST_OF_WALKED_NODE = 9 << 10,
     COST_OF_HIDDEN_NODE = 72 << 10, /* a seek and a permission check */
@@ -69,6 +71,7 @@ static inline uint64_t cost_of_quotas(uint64_t count, struct bytes path)
 void tx_charge(struct tx *t, uint64_t cost);
 /* What the quotas will add to the cost of a change at `path`. Charges for the lookup. */
 uint64_t tx_estimate_quotas(struct tx *t, struct bytes path);
+uint64_t tx_slow_seeks_us(const struct tx *t);
 /* 0, or ERR_TOO_LARGE if the transaction cannot afford `cost` more, or holds too much already. */
 int tx_check_cost(struct tx *t, uint64_t cost);
 /* Resumable work adds no more to the transaction, and continues in another one. */

@@ -32,6 +32,7 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->bytes_before = around->bytes_before;
     t->work = around->work;
     t->cost = around->cost;
+    t->seeks_before_us = around->seeks_before_us;
     t->prefetches = around->prefetches;
     t->session = around->session;
     t->reserved_allowed = around->reserved_allowed;

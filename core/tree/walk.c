@@ -6,7 +6,7 @@
 void tree_walk_init(struct tree_walk *w, struct kv_view *v, struct bytes top,
                     struct bytes after)
 {
-    *w = (struct tree_walk){ .view = v, .top = top, .began_us = kv_waited_us(v) };
+    *w = (struct tree_walk){ .view = v, .top = top, .began_us = walk_delay_us(v) };
     buf_put_bytes_raw(&w->path, after);
 }
 

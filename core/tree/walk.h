@@ -12,7 +12,7 @@
 
 enum {
     WALK_WORK_BYTES = 16 << 10, /* of data take as long as another node */
-    WALK_WORK_US = 20,          /* and so does a wait for the disk of this length */
+    WALK_WORK_US = 20,          /* and so does a delay of this length (walk_delay_us()) */
     WALK_CLIMB_LEVELS_MAX = LIMIT(8, 1),
     WALK_DESCENT_BYTES_MAX = 8 << 20, /* of the nodes on the way to one leaf */
 };
@@ -25,15 +25,21 @@ struct tree_walk {
     struct buf path;  /* of the node at hand; empty before the first */
     struct buf scratch;
     uint64_t nodes;    /* read so far, large ones as several */
-    uint64_t began_us; /* by kv_waited_us() */
+    uint64_t began_us; /* by walk_delay_us() */
     bool has_left;     /* it has climbed back to `path`, so everything below is passed */
     bool is_too_deep;  /* tree_walk_up() gave up at `path`, which has children */
 };
 
+/* The time that counting nodes does not explain. */
+static inline uint64_t walk_delay_us(const struct kv_view *v)
+{
+    return kv_waited_us(v) + kv_slow_seeks_us(v);
+}
+
 /* What it has taken so far, in nodes. */
 static inline uint64_t tree_walk_work(const struct tree_walk *w)
 {
-    return w->nodes + (kv_waited_us(w->view) - w->began_us) / WALK_WORK_US;
+    return w->nodes + (walk_delay_us(w->view) - w->began_us) / WALK_WORK_US;
 }
 
 /* `after`: where to go on, a path at or below `top`; empty: begin at `top` itself. */

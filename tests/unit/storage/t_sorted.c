@@ -160,6 +160,21 @@ static void there_are_never_too_many_parts(void)
     OK(parts > SORTED_PARTS_MAX / 2);
 }
 
+static void deleted_expiry_cells_are_a_part_of_their_own(void)
+{
+    char key[KEY_MAX];
+
+    fresh();
+    cell("n/a|b", false);
+    for (int i = 0; i < 2 * SORTED_STRETCH_MIN; i++) {
+        snprintf(key, sizeof key, "t%05d/a/b", i);
+        cell(key, false);
+        if (i < SORTED_STRETCH_MIN) cells[count - 1].value = (struct bytes){ 0 };
+    }
+    IS(part(), 3);
+    IS(first[2] - first[1], SORTED_STRETCH_MIN);
+}
+
 int main(void)
 {
     rng_init(&rng, tap_seed(1));
@@ -169,6 +184,7 @@ int main(void)
     TEST(one_changed_cell_parts_a_stretch);
     TEST(children_of_two_parents_are_two_parts);
     TEST(new_results_are_no_stretch);
+    TEST(deleted_expiry_cells_are_a_part_of_their_own);
     TEST(there_are_never_too_many_parts);
     sorted_fini(&sorted);
     return tap_done();

@@ -7,6 +7,7 @@
 
 #include "core/base/rng.h"
 #include "core/state/cache.h"
+#include "core/tree/walk.h"
 #include "tests/lib/storage/state_rig.h"
 
 static struct rng rng;
@@ -103,6 +104,43 @@ static void a_listing_does_not_pass_deleted_cells_again_for_each_new_cell(void)
 static void a_listing_does_not_load_a_large_cell_after_its_prefix(void)
 {
     OK(bytes_read_by_listing("n/m", 20) < sizeof large / 2);
+}
+
+static void a_seek_does_not_load_a_large_cell_before_its_prefix(void)
+{
+    struct buf at = { 0 };
+
+    fresh();
+    slot = 1;
+    memset(large, 'x', sizeof large - 1);
+    put("n/a", large);
+    put("n/z", "");
+    state_close(s);
+    reopen();
+    const uint64_t before = bytes_read();
+
+    OK(!kv_next(view(), BYTES_LIT("n/au"), &at));
+    OK(bytes_read() - before < sizeof large / 2);
+    buf_fini(&at);
+    state_close(s);
+}
+
+static void a_seek_that_loads_a_large_cell_counts_as_slow(void)
+{
+    struct buf at = { 0 };
+
+    fresh();
+    slot = 1;
+    memset(large, 'x', sizeof large - 1);
+    put("n/a", large);
+    state_close(s);
+    reopen();
+    const uint64_t before_us = walk_delay_us(view());
+
+    OK(kv_next(view(), BYTES_LIT("n/"), &at));
+    OK(walk_delay_us(view()) > before_us);
+    buf_fini(&at);
+    state_close(s);
 }
 
 static void a_cell_is_found_wherever_it_lies(void)
@@ -568,6 +606,8 @@ int main(void)
     TEST(many_deletions_are_written_although_they_have_few_bytes);
     TEST(a_listing_does_not_pass_deleted_cells_again_for_each_new_cell);
     TEST(a_listing_does_not_load_a_large_cell_after_its_prefix);
+    TEST(a_seek_does_not_load_a_large_cell_before_its_prefix);
+    TEST(a_seek_that_loads_a_large_cell_counts_as_slow);
     TEST(a_cell_is_found_wherever_it_lies);
     TEST(a_key_that_was_absent_is_seen_when_it_is_written);
     TEST(flushed_names_the_slot_that_is_on_disk);

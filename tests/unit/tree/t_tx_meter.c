@@ -456,6 +456,7 @@ static bool seek_slowly(struct kv_view *v, struct bytes prefix, struct bytes fro
                         enum kv_direction direction, struct buf *key)
 {
     v->far->took_us += 1000;
+    v->far->slow_seeks_us += 1000;
     return seek_in_memory(v, prefix, from, direction, key);
 }
 
@@ -496,6 +497,27 @@ static void a_transaction_that_passes_too_many_deleted_nodes_is_rejected(void)
     IS(searches, TX_MARKS_MAX / 1000 + 1);
 }
 
+static void a_walk_ends_early_if_its_seeks_are_slow(void)
+{
+    struct kv_far far = { .slow_seeks_us = 5 * TX_SLOW_SEEKS_US_MAX };
+    struct tx_deleted deleted;
+
+    fresh();
+    plant("/p", 400, 0);
+    t.over.view.far = &far;
+    seek_in_memory = t.over.view.seek;
+    t.over.view.seek = seek_slowly;
+    keep_tx();
+    IS(tx_delete_tree(&t, BYTES_LIT("/p"), true, &deleted), 0);
+    OK(deleted.more && deleted.nodes < STEP_NODES_MAX / 10);
+    keep_tx();
+    IS(tx_delete_tree(&t, BYTES_LIT("/p"), false, &deleted), ERR_TOO_LARGE);
+    IS(tx_slow_seeks_us(&t), TX_SLOW_SEEKS_US_MAX + 1000);
+    OK(tx_step_is_full(&t));
+    t.over.view.seek = seek_in_memory;
+    t.over.view.far = NULL;
+}
+
 int main(void)
 {
     for (size_t i = 0; i < sizeof large; i++) large[i] = (uint8_t) (i % 251);
@@ -526,6 +548,7 @@ int main(void)
     TEST(loads_from_the_database_end_a_step_even_without_a_charge);
     TEST(passing_over_large_hidden_children_ends_in_a_denial_early);
     TEST(a_transaction_that_passes_too_many_deleted_nodes_is_rejected);
+    TEST(a_walk_ends_early_if_its_seeks_are_slow);
     end();
     buf_fini(&created);
     return tap_done();
