@@ -44,6 +44,16 @@ void pace_charge(struct user_shares *s, const struct user_usage *u, struct user_
                                      PACE_BURST_US + PACE_PRICE_US_MAX * 100 / percent);
 }
 
+void pace_charge_timed(struct user_shares *s, const struct user_usage *u,
+                       struct user_pace *pace, uint64_t work_us, uint32_t cpu_ms,
+                       uint64_t now_ms)
+{
+    const uint64_t long_ms = cpu_ms >= PACE_LONG_MS ? cpu_ms : 0;
+
+    pace_charge(s, u, pace, work_us > 1000 * long_ms ? work_us : 1000 * long_ms,
+                now_ms + long_ms);
+}
+
 bool pace_must_wait(const struct user_shares *s, const struct user_usage *u,
                     const struct user_pace *pace, uint64_t now_ms)
 {

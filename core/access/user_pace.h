@@ -21,6 +21,7 @@ enum {
     PACE_READ_US = 4,          /* the work of a small read */
     PACE_WRITE_US = 8,         /* of a small write, with its replication */
     PACE_DOUBLE_US = 2000,     /* a request of this length costs twice its work */
+    PACE_LONG_MS = 30,         /* three ticks of the CPU clock */
     PACE_PRICE_US_MAX = 75000, /* bounds a pause: 150 ms at 50 percent */
 };
 
@@ -29,11 +30,16 @@ void pace_note_active(struct user_shares *s, const struct user_usage *u, uint64_
 bool pace_is_limited(const struct user_shares *s, const struct user_usage *u,
                      uint64_t now_ms);
 
-/* In these two, `u` is NULL for work of no user, which yields to every active user. */
+/* In these three, `u` is NULL for work of no user, which yields to every active user. */
 
 /* Charges one uninterrupted piece of work, and notes the user as active. */
 void pace_charge(struct user_shares *s, const struct user_usage *u, struct user_pace *pace,
                  uint64_t work_us, uint64_t now_ms);
+/* The same for work that began at `now_ms` and took `cpu_ms`. If it was long, its estimate may be too
+ * low, and its pause begins at its end, or the pause would be over by then. */
+void pace_charge_timed(struct user_shares *s, const struct user_usage *u,
+                       struct user_pace *pace, uint64_t work_us, uint32_t cpu_ms,
+                       uint64_t now_ms);
 /* True: the next piece of work must wait. The caller then sets `s->pausing`. */
 bool pace_must_wait(const struct user_shares *s, const struct user_usage *u,
                     const struct user_pace *pace, uint64_t now_ms);

@@ -23,7 +23,7 @@ static void on_committed(struct resolver *r, const struct txn *t)
     leads_follow(r, t->ops);
     dependents_follow(r, t->ops);
     watches_wake(r, t->ops);
-    if (t->session != 0 && t->seq != 0) held_ripen(r, t->session, t->seq);
+    if (t->session != 0 && t->seq != 0) held_ripen(r, t->session);
 }
 
 static void on_recalled(struct resolver *r)
@@ -493,13 +493,12 @@ static void end_sessions(struct resolver *r)
 
 static void expire_nodes(struct resolver *r)
 {
-    if (!run_unless_paused(r, UNPACED_EXPIRIES, nodes_expire_due))
-        run_unless_paused(r, UNPACED_OVERTAKING, nodes_overtake);
-}
+    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
+    const uint64_t runs = r->runs;
 
-static void migrate(struct resolver *r)
-{
-    run_unless_paused(r, UNPACED_MIGRATIONS, migrations_run);
+    if (pacing_pauses_expiries(r) || !run_unless_paused(r, UNPACED_EXPIRIES, nodes_expire_due))
+        run_unless_paused(r, UNPACED_OVERTAKING, nodes_overtake);
+    if (r->runs > runs) pacing_charge_expiries(r, quarantine_cpu_ms(r->quarantine) - began_cpu_ms);
 }
 
 /* A kind without room has made no attempt, so it keeps its count. Otherwise other work could reset
@@ -524,7 +523,7 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
         void (*run)(struct resolver *);
         bool can_be_suspended; /* as a whole */
     } kinds[] = { { expire_sessions, false }, { end_sessions, false }, { expire_nodes, true },
-                  { migrate, true },     { timers_run_due, true },
+                  { migrations_run, true }, { timers_run_due, true },
                   { calls_time_out, false },    { helds_time_out, false },
                   { run_put_off, false } };
     enum { KINDS = sizeof kinds / sizeof *kinds };

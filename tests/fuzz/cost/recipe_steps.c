@@ -174,6 +174,31 @@ void slow_backlog(struct client *c)
     flush(c);
 }
 
+/* The session reaches its limit of results among writes that arrive out of order. */
+void disorder_at_the_limit(struct client *c)
+{
+    enum { LAST = 6 };
+    const struct job job = { .op = "exists" };
+    const uint32_t first = choose(LAST);
+
+    while (c->seq + LAST / 2 < SESSION_RESULTS_MAX && traffic_has_room(c)) {
+        struct buf params = { 0 };
+
+        pack_array(&params, 2);
+        pack_cstr(&params, "/");
+        send_write(c, METHOD_TOUCH, &params);
+        if (c->seq % 1000 == 0) flush(c);
+    }
+    const uint64_t before = c->seq;
+
+    for (uint32_t i = 0; i < LAST; i++) {
+        c->seq = before + (first + i) % LAST;
+        send_job(c, "app_load.run", &job);
+    }
+    c->seq = before + LAST;
+    flush(c);
+}
+
 void rebuild_everywhere(struct client *c)
 {
     const struct job job = { .op = "rebuild",

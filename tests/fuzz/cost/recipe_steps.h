@@ -15,6 +15,7 @@ void slow_backlog(
     struct client *c); /* seconds of slow runs, in one of the leader's queues */
 void busy_timers(struct client *c);
 /* The same call on all of the user's connections, which then compete for its turn. */
+void disorder_at_the_limit(struct client *c);
 void rebuild_everywhere(struct client *c);
 /* Calls that wait for the same long name, and the listings that show them. */
 void wait_for_long_name(struct client *c);

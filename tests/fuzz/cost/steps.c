@@ -313,6 +313,7 @@ const struct step STEPS[] = {
     { "disconnect", disconnect, 0, 1 },
     { "change leader", change_leader, 0, 1 },
     { "repeat result", repeat_result, 0, 1 },
+    { "disorder at the limit", disorder_at_the_limit, 0, 1 },
     { "busy timers", busy_timers, 0, 2 },
     { "slow backlog", slow_backlog, 0, 3 },
     { "rebuild everywhere", rebuild_everywhere, 0, 2 },

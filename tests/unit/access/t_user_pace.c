@@ -84,6 +84,19 @@ static void a_pause_is_bounded_and_affects_one_user(void)
     OK(!waits(busy));
 }
 
+static void long_work_pauses_from_its_end_even_if_its_estimate_is_low(void)
+{
+    begin(50);
+    pace_note_active(&shares, other, now_ms);
+    pace_charge_timed(&shares, busy, &busy->pace, 10, PACE_LONG_MS - 1, now_ms);
+    OK(!waits(busy));
+    pace_charge_timed(&shares, busy, &busy->pace, 10, 300, now_ms);
+    now_ms += 400;
+    OK(waits(busy));
+    now_ms += 100;
+    OK(!waits(busy));
+}
+
 static void zero_removes_the_limit(void)
 {
     begin(0);
@@ -99,6 +112,7 @@ int main(void)
     TEST(long_requests_get_less_time_than_short_ones);
     TEST(the_limit_ends_when_the_other_user_is_idle);
     TEST(a_pause_is_bounded_and_affects_one_user);
+    TEST(long_work_pauses_from_its_end_even_if_its_estimate_is_low);
     TEST(zero_removes_the_limit);
     user_ledger_clear(&ledger);
     return tap_done();

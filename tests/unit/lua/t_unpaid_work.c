@@ -1,4 +1,5 @@
 /* t_unpaid_work.c -- work that is skipped, fails or only reads is limited like any other. */
+#include "core/access/user_pace.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/sessions/lock_search.h"
 #include "core/machine/resolver/txn/bookkeeping.h"
@@ -180,6 +181,42 @@ static void triggers_end_by_the_clock_if_fuel_misses_their_cost(void)
     end();
 }
 
+/* Four triggers make each expiry of /e slow, and the first creates the node again. */
+static void slow_expiries_yield_to_active_users_but_plain_ones_go_on(void)
+{
+    static struct quarantine quarantine = { .clock = &work_clock };
+    static struct user_shares shares = { .max = { [SHARE_WORK] = 50 } };
+    const struct user_usage other = { .link.hash = 1 };
+
+    begin();
+    IS(put_source("p",
+                  "local m = { on = {} }\n"
+                  "for i = 1, 4 do m.on[i] = { path = '/e', react = '_f' } end\n"
+                  "function m._f(tx, event) if event.kind == 'delete' then\n"
+                  "  if not tx:exists('/e') then tx:create('/e', '', { ttl = 1 }) end\n"
+                  "end end\n"
+                  "function m.f(tx) tx:create('/e', '', { ttl = 1 })\n"
+                  "  tx:create('/plain', 'x', { ttl = 60 }) end return m"),
+       0);
+    IS(answer(start_call(session, "p", "f"))->code, 0);
+    work_clock.slow = ignore_slow;
+    t.resolver->quarantine = &quarantine;
+    t.resolver->shares = &shares;
+    run_script = t.resolver->scripts->run;
+    t.resolver->scripts->run = run_for_10_ms;
+    pace_note_active(&shares, &other, t.now.now_ms);
+    trial_advance(&t, 20);
+    const uint64_t runs = t.resolver->runs;
+
+    trial_advance(&t, 100);
+    IS(t.resolver->runs, runs);
+    STR(data("/plain"), "none");
+    trial_advance(&t, 200);
+    OK(t.resolver->runs > runs);
+    t.resolver->shares = NULL;
+    end();
+}
+
 int main(void)
 {
     TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);
@@ -189,5 +226,6 @@ int main(void)
     TEST(a_failed_inner_call_leaves_no_transaction_in_the_host);
     TEST(a_chain_of_triggers_ends_although_none_of_them_can_run);
     TEST(triggers_end_by_the_clock_if_fuel_misses_their_cost);
+    TEST(slow_expiries_yield_to_active_users_but_plain_ones_go_on);
     return tap_done();
 }

@@ -99,18 +99,20 @@ static void a_copy_cannot_store_a_recipe_without_an_owner(void)
     end();
 }
 
-/* The steps of a timer that never finishes, in half a second. */
-static uint64_t steps_taken(bool another_user_is_active)
+#define ENDLESS(BINDING)                                                                   \
+    "return { on = { { " BINDING " = '_f' } }, _f = function(tx, event)\n"                 \
+    "while tx:fuel() > 800000 do end return (event.at or 0) + 1 end }"
+
+/* The steps of a timer or a migration that never finishes, in half a second. */
+static uint64_t steps_taken(const char *source, bool another_user_is_active)
 {
     const struct user_usage other = { .link.hash = 1 };
 
-    begin_with_team("allow own pay_* /pay",
-                    "return { on = { { every = 1000, run = '_f' } },"
-                    "_f = function(tx, event) while tx:fuel() > 800000 do end\n"
-                    "return (event.at or 0) + 1 end }");
+    begin_with_team("allow own pay_* /pay", "return { f = function() end }");
     shares = (struct user_shares){ .max = { [SHARE_WORK] = 5 } };
     t.resolver->shares = &shares;
     t.rounds_max = 1;
+    IS(send_as(pay, want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", source)), 0);
     trial_advance(&t, 1000);
     if (another_user_is_active) pace_note_active(&shares, &other, t.now.now_ms);
     const uint64_t before = trial_runs(&t);
@@ -123,11 +125,59 @@ static uint64_t steps_taken(bool another_user_is_active)
     return steps;
 }
 
-static void a_teams_timer_yields_to_other_users_but_does_not_starve(void)
+static void check_that_it_yields(const char *source)
 {
-    const uint64_t alone = steps_taken(false), shared = steps_taken(true);
+    const uint64_t alone = steps_taken(source, false), shared = steps_taken(source, true);
 
     printf("# %d steps alone, %d with another user\n", (int) alone, (int) shared);
+    OK(shared > 0 && 2 * shared < alone);
+}
+
+static void a_teams_timer_yields_to_other_users_but_does_not_starve(void)
+{
+    check_that_it_yields(ENDLESS("every = 1000, run"));
+}
+
+static void a_teams_migration_yields_to_other_users_but_does_not_starve(void)
+{
+    check_that_it_yields(ENDLESS("version = 2, migrate"));
+}
+
+/* The `cancel` functions that run in half a second after a session with 100 calls has closed. */
+static uint64_t cancels_run(bool another_user_is_active)
+{
+    const struct user_usage other = { .link.hash = 1 };
+    struct request wait = { .kind = REQUEST_CALL,
+                            .recipe = BYTES_LIT("pay_a"),
+                            .function = BYTES_LIT("f"),
+                            .args = BYTES_LIT("\xc0") };
+
+    begin_with_team("allow own pay_* /pay",
+                    "return { f = function(tx) return tx:wait('/pay/never') end,"
+                    "cancel = function(tx) while tx:fuel() > 800000 do end end }");
+    shares = (struct user_shares){ .max = { [SHARE_WORK] = 5 } };
+    t.resolver->shares = &shares;
+    const uint64_t own = trial_open_as(&t, 10000, trial_principal(&t, pay));
+
+    for (int i = 0; i < 100; i++) IS(answer(trial_send(&t, own, &wait))->code, 1);
+    t.rounds_max = 1;
+    trial_send(&t, own, &(struct request){ .kind = REQUEST_SESSION_CLOSE });
+    if (another_user_is_active) pace_note_active(&shares, &other, t.now.now_ms);
+    const uint64_t before = trial_runs(&t);
+
+    trial_advance(&t, 500);
+    const uint64_t runs = trial_runs(&t) - before;
+
+    t.resolver->shares = NULL;
+    end();
+    return runs;
+}
+
+static void the_end_of_a_teams_session_yields_to_other_users_but_does_not_starve(void)
+{
+    const uint64_t alone = cancels_run(false), shared = cancels_run(true);
+
+    printf("# %d runs alone, %d with another user\n", (int) alone, (int) shared);
     OK(shared > 0 && 2 * shared < alone);
 }
 
@@ -210,6 +260,8 @@ int main(void)
     TEST(a_revocation_applies_although_its_transaction_ran_the_owners_trigger);
     TEST(a_copy_cannot_store_a_recipe_without_an_owner);
     TEST(a_teams_timer_yields_to_other_users_but_does_not_starve);
+    TEST(the_end_of_a_teams_session_yields_to_other_users_but_does_not_starve);
+    TEST(a_teams_migration_yields_to_other_users_but_does_not_starve);
     TEST(a_teams_slow_triggers_do_not_delay_the_expiry_of_other_users_sessions);
     return tap_done();
 }

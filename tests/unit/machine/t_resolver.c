@@ -347,6 +347,28 @@ static void a_seq_too_far_ahead_is_busy_and_told_what_is_missing(void)
     end();
 }
 
+static void a_request_behind_a_rejected_one_times_out_and_its_session_can_expire(void)
+{
+    begin();
+    for (uint64_t seq = 1; seq < SESSION_RESULTS_MAX; seq++) {
+        rig_create(&g, id(a, seq), "/x", 0);
+        if (seq % 500 == 0) rig_settle(&g);
+    }
+    const uint64_t rejected = rig_create(&g, id(a, SESSION_RESULTS_MAX + 1), "/y", 0);
+    const uint64_t behind = rig_create(&g, id(a, SESSION_RESULTS_MAX + 2), "/y", 0);
+
+    rig_create(&g, id(a, SESSION_RESULTS_MAX), "/x", 0);
+    for (int i = 0; i < 12; i++) {
+        if (resolver_has_batch(g.resolver)) rig_settle(&g);
+        rig_pass(&g, 1000);
+    }
+    IS(code(rejected), ERR_BUSY);
+    IS(code(behind), ERR_BUSY);
+    IS(resolver_stats(g.resolver).held, 0);
+    OK(!resolver_renew(g.resolver, a, g.now.now_ms));
+    end();
+}
+
 static void a_gap_that_is_not_filled_is_told_and_may_be_filled_later(void)
 {
     uint64_t second;
@@ -705,6 +727,7 @@ int main(void)
     TEST(a_gap_waits_and_the_rest_follows_in_seq_order);
     TEST(every_arrival_of_a_held_request_is_answered);
     TEST(a_seq_too_far_ahead_is_busy_and_told_what_is_missing);
+    TEST(a_request_behind_a_rejected_one_times_out_and_its_session_can_expire);
     TEST(a_gap_that_is_not_filled_is_told_and_may_be_filled_later);
     TEST(a_passed_seq_lets_the_next_go_on_and_is_still_free);
     TEST(expiry_takes_all_ephemerals_in_one_transaction);

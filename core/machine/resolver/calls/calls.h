@@ -112,7 +112,7 @@ bool lane_has_cancels(const struct resolver *r, uint64_t session);
 void lanes_answer_first(struct resolver *r); /* of r->calls->unanswered */
 void lanes_clear(struct resolver *r);
 int held_add(struct resolver *r, const struct asker *a, struct bytes request);
-void held_ripen(struct resolver *r, uint64_t session, uint64_t seq);
+void held_ripen(struct resolver *r, uint64_t session);
 void held_run_first(struct resolver *r);
 /* Those that have waited too long for the one before them are to be sent again. */
 void helds_time_out(struct resolver *r);

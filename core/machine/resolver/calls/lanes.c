@@ -153,14 +153,17 @@ int held_add(struct resolver *r, const struct asker *a, struct bytes request)
     return 0;
 }
 
-void held_ripen(struct resolver *r, uint64_t session, uint64_t seq)
+void held_ripen(struct resolver *r, uint64_t session)
 {
     struct lane *lane = lane_find(r, session);
     struct held_request *h;
+    struct session s;
 
     if (lane == NULL || list_empty(&lane->helds)) return;
     h = held_of_lane(lane->helds.next);
-    if (h->asker.seq > seq + 1 || !list_empty(&h->by_ripe)) return;
+    if (!list_empty(&h->by_ripe)) return;
+    /* A rejected predecessor may have left the gap. The request would be held and run for ever. */
+    if (session_read(&r->pending.view, session, &s) && h->asker.seq > s.last + 1) return;
     list_push(&r->calls->ripe, &h->by_ripe);
 }
 
@@ -202,7 +205,7 @@ static void held_run(struct resolver *r, struct held_request *h)
     }
     if (code != 0) txn_refuse_unstored(r, &h->asker, code, (struct bytes){ 0 });
     /* One that only joined a call that waits committed nothing that would have done so. */
-    if (code == 0) held_ripen(r, h->asker.session, h->asker.seq);
+    if (code == 0) held_ripen(r, h->asker.session);
     held_drop(r, h);
 }
 

@@ -4,6 +4,7 @@
 #include "core/base/errors.h"
 #include "core/machine/resolver/deployment/migration_inside.h"
 #include "core/machine/resolver/deployment/undo.h"
+#include "core/machine/resolver/txn/pacing.h"
 #include "core/tree/path.h"
 #include "core/tree/walk.h"
 
@@ -331,10 +332,14 @@ static bool visit(struct resolver *r, struct lead *lead)
 
     r->fuel += VISIT_FUEL;
     if (script_names_have(buf_bytes(&r->deployments->recalling), name)) return false;
+    const struct paced_work work = pacing_of_migration(r, name);
+
+    if (pacing_pauses(r, &work)) return false;
     if (migration_load(r, name, &m) && bytes_equal(m.s.lead, name))
         changed = run_one(r, &m, &lead->steps);
     else leads_remove(&r->deployments->leads, lead);
     migration_fini(&m);
+    pacing_charge(r, &work, 0);
     return changed;
 }
 

@@ -365,7 +365,9 @@ static struct ending *ending_next(struct resolver *r)
 
         user_turns_remove(turns_of(e), &r->sessions->endings, &e->link);
         user_turns_push(turns_of(e), &r->sessions->endings, &e->link);
-        if (e->from_ms <= r->now_ms && (e->asker.origin != 0 || !resolver_is_suspended(r))) return e;
+        if (e->from_ms <= r->now_ms && (e->asker.origin != 0 || !resolver_is_suspended(r)) &&
+            !pacing_pauses_ending(r, e->usage))
+            return e;
         r->fuel++;
     }
     return NULL;
@@ -458,12 +460,15 @@ void endings_go_on(struct resolver *r)
     if (endings_rest(r) || !resolver_room(r) || endings_yield(r)) return;
     while (goes_on && resolver_room(r) && (e = ending_next(r)) != NULL) {
         struct guarded_work work = end_work(r, e->asker.session, name);
+        const struct paced_work paced = pacing_of_ending(r, e->usage);
+        const uint64_t runs = r->runs;
         int code = background_enter(r, &work);
 
         if (code == 0) {
             goes_on = ending_step(r, e);
             code = background_leave(r, &work);
         }
+        if (r->runs > runs && paced.pace != NULL) pacing_charge(r, &paced, 0);
         if (code != 0 && (e = ending_find(r, work.session)) != NULL)
             e->from_ms = r->now_ms + BACKGROUND_RETRY_MS;
     }

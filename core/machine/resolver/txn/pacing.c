@@ -77,8 +77,41 @@ struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe, bool 
 {
     struct user_usage *u = owner_usage(r, recipe);
 
-    return u == NULL ? pacing_of_nobody(r, is_retry ? UNPACED_RETRIES : UNPACED_TIMERS)
-                     : begin(r, u, &u->timer_pace);
+    if (u != NULL) return begin(r, u, &u->timer_pace);
+    if (is_retry && r->shares != NULL) return begin(r, NULL, &r->retries_pace);
+    return pacing_of_nobody(r, is_retry ? UNPACED_RETRIES : UNPACED_TIMERS);
+}
+
+struct paced_work pacing_of_migration(struct resolver *r, struct bytes recipe)
+{
+    struct user_usage *u = owner_usage(r, recipe);
+
+    return u == NULL ? pacing_of_nobody(r, UNPACED_MIGRATIONS)
+                     : begin(r, u, &u->migration_pace);
+}
+
+struct paced_work pacing_of_ending(struct resolver *r, struct user_usage *u)
+{
+    return u == NULL || r->shares == NULL ? pacing_of_nobody(r, UNPACED_SESSION_ENDS)
+                                          : begin(r, u, &u->ending_pace);
+}
+
+bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u)
+{
+    return u != NULL && r->shares != NULL &&
+           pace_must_wait(r->shares, u, &u->ending_pace, r->now_ms);
+}
+
+void pacing_charge_expiries(struct resolver *r, uint32_t cpu_ms)
+{
+    if (r->shares != NULL)
+        pace_charge_timed(r->shares, NULL, &r->expiries_pace, 0, cpu_ms, r->now_ms);
+}
+
+bool pacing_pauses_expiries(struct resolver *r)
+{
+    return r->shares != NULL &&
+           pace_must_wait(r->shares, NULL, &r->expiries_pace, r->now_ms);
 }
 
 uint64_t pacing_turn_used(const struct resolver *r)
@@ -147,10 +180,6 @@ void pacing_charge(struct resolver *r, const struct paced_work *w, size_t reques
     const uint64_t fuel = resolver_fuel(r) - w->fuel;
     const uint64_t counted_us = PACE_WRITE_US + fuel / FUEL_OF_A_US + bytes / BYTES_OF_A_US;
     const uint32_t cpu_ms = quarantine_cpu_ms(r->quarantine) - w->began_cpu_ms;
-    /* The pause for long work begins at its end, or it would be over by then. */
-    const uint64_t long_ms = cpu_ms >= TURN_CPU_MS_MAX ? cpu_ms : 0;
 
-    pace_charge(r->shares, w->user, w->pace,
-                counted_us > 1000 * long_ms ? counted_us : 1000 * long_ms,
-                r->now_ms + long_ms);
+    pace_charge_timed(r->shares, w->user, w->pace, counted_us, cpu_ms, r->now_ms);
 }

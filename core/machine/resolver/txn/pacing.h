@@ -27,8 +27,17 @@ struct paced_work pacing_of_held(struct resolver *r, struct user_usage *u);
 struct paced_work pacing_of_nobody(struct resolver *r, enum unpaced_kind kind);
 struct paced_work pacing_of_woken(struct resolver *r, struct user_usage *u);
 struct paced_work pacing_of_cleanup(struct resolver *r, struct user_usage *u);
-/* The owner of the recipe pays. */
+/* The owner of the recipe pays. Without one, timers that have failed or were slow yield to all
+ * active users. */
 struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe, bool is_retry);
+struct paced_work pacing_of_migration(struct resolver *r, struct bytes recipe);
+/* Of the `cancel` functions and triggers that the end of the user's session runs. */
+struct paced_work pacing_of_ending(struct resolver *r, struct user_usage *u);
+bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u);
+/* The triggers of an expiry can belong to several owners, so no user pays. Instead, expiries that
+ * fire triggers yield to active users after they have taken `cpu_ms`. */
+void pacing_charge_expiries(struct resolver *r, uint32_t cpu_ms);
+bool pacing_pauses_expiries(struct resolver *r);
 /* Session expiries and the timers of built-in recipes are ordered by time for all users. False: this
  * user has lately had a turn's fuel there, so its items must make way for those of other users. */
 bool pacing_has_allowance(const struct resolver *r, const struct user_allowance *a);

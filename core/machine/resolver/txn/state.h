@@ -115,6 +115,8 @@ struct resolver {
     struct user_shares *shares;        /* may be NULL */
     struct user_ledger usage;          /* of this reign */
     struct user_pace forced_ends_pace; /* of the sessions that administrators end */
+    struct user_pace retries_pace;     /* of the failed and slow timers without an owner */
+    struct user_pace expiries_pace; /* of the ticks in which triggers made expiries slow */
     size_t unflushed_bytes_max;
     uint64_t unflushed_round;
     struct unflushed unflushed_of[UNPACED_KINDS];
