@@ -35,6 +35,7 @@ struct rpc_scan {
     size_t at;     /* bytes already judged */
     size_t last;   /* where the last value that was judged begins */
     uint32_t depth;
+    uint32_t values, values_of_whole; /* so far, and in the last message that was whole */
     uint64_t left[RPC_DEPTH_MAX + 1]; /* elements still to come, by depth */
     const char *why;
 };

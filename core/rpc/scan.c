@@ -96,6 +96,7 @@ static void place_advance(struct rpc_scan *s, const struct header *h)
     s->last = s->at;
     s->at += h->len + (size_t) h->content;
     s->left[s->depth]--;
+    s->values += (uint32_t) h->elements;
     if (h->elements > 0) s->left[++s->depth] = h->elements;
     while (s->depth > 0 && s->left[s->depth] == 0) s->depth--;
 }
@@ -157,7 +158,7 @@ enum rpc_scan_verdict rpc_scan(struct rpc_scan *s, struct bytes bytes, size_t si
         return RPC_SCAN_BAD;
     }
     *len = s->at;
-    rpc_scan_init(s);
+    *s = (struct rpc_scan){ .left = { 1 }, .values_of_whole = s->values };
     return RPC_SCAN_WHOLE;
 }
 

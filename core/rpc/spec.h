@@ -24,11 +24,15 @@ static inline bool is_text(const msgpack_object *o)
     return o->type == MSGPACK_OBJECT_STR || o->type == MSGPACK_OBJECT_BIN;
 }
 
+/* msgpack-c gives an empty string the pointer of an earlier value, or NULL. */
 static inline struct bytes text_of(const msgpack_object *o)
 {
-    if (o->type == MSGPACK_OBJECT_STR) return bytes_of(o->via.str.ptr, o->via.str.size);
-    if (o->type == MSGPACK_OBJECT_BIN) return bytes_of(o->via.bin.ptr, o->via.bin.size);
-    return (struct bytes){ 0 };
+    if (!is_text(o)) return (struct bytes){ 0 };
+    const struct bytes text = o->type == MSGPACK_OBJECT_STR
+                                  ? bytes_of(o->via.str.ptr, o->via.str.size)
+                                  : bytes_of(o->via.bin.ptr, o->via.bin.size);
+
+    return text.ptr != NULL ? text : BYTES_LIT("");
 }
 
 const struct spec *spec_of(enum method method); /* not METHOD_NONE */

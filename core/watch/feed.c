@@ -572,11 +572,14 @@ static void replays_turn(struct feed *f)
         const struct replay *next = replay_next(f);
 
         if (next == NULL) break;
+        const uint64_t before = steps;
         uint64_t passed = next->passed;
 
         slot_begin(f, next);
         const bool kept = slot_replay(f, next->slot, &passed, &steps);
 
+        if (steps - before > 2 * FEED_REPLAY_STEPS_A_TURN && f->io.replayed != NULL)
+            f->io.replayed(f->io.ctx, next->loader->owner, steps - before);
         slot_end(f, kept, passed, &steps);
     }
     if (f->turns++ % 2 == 0) replays_rotate(f);

@@ -75,6 +75,8 @@ struct feed_io {
     bool (*afford)(void *ctx, uint64_t owner, uint64_t steps, size_t watches);
     /* The batch that was chosen in a slot, a reference for the feed; NULL: no longer kept. */
     struct blob *(*batch)(void *ctx, uint64_t slot);
+    /* Replaying one slot for the owner has taken the steps of several turns. May be NULL. */
+    void (*replayed)(void *ctx, uint64_t owner, uint64_t steps);
     /* What feed_arm() put off, of all watches with this tag: they have caught up and are
      * armed, or fired and were armed once (0); or they are gone (ERR_LAGGED). It may call
      * feed_unarm(). */

@@ -7,13 +7,14 @@
 
 #include "core/base/bytes.h"
 
-enum { BUF_TRIM_KEPT_BYTES = 64 << 10 };
+/* Output buffers are also freed after each write if there are many connections. */
+enum { BUF_TRIM_OUTPUT_BYTES = 64 << 10, BUF_TRIM_INPUT_BYTES = 8 << 10 };
 
-/* Afterwards, the capacity is at most BUF_TRIM_KEPT_BYTES or about four times the length. The
+/* Afterwards, the capacity is at most `kept_bytes` or about four times the length. The
  * contents may move. */
-static inline void buf_trim(struct buf *b)
+static inline void buf_trim(struct buf *b, size_t kept_bytes)
 {
-    if (b->cap <= BUF_TRIM_KEPT_BYTES || b->len >= b->cap / 4) return;
+    if (b->cap <= kept_bytes || b->len >= b->cap / 4) return;
     struct buf trimmed = { 0 };
 
     buf_put_bytes_raw(&trimmed, buf_bytes(b));

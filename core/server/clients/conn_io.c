@@ -80,7 +80,7 @@ static size_t messages_take(struct conn *c, struct bytes in)
             conn_part(c);
             break;
         }
-        if (conn_awaits_key_check(c)) break; /* the same message comes again */
+        if (conn_awaits_key_check(c) || c->load.defers_report) break; /* it comes again */
         used += len;
         if (meter_cpu_ms(&c->service->meter) - began_ms >= METER_SLICE_CPU_MS)
             conn_spend(c, SHARE_SLICE_COST * SHARE_UNIT_BYTES);
@@ -141,7 +141,7 @@ static void input_left(struct conn *c, size_t used)
     c->in_counted = c->in.len;
     load_update(c);
     if (c->in.len == 0) buf_fini(&c->in); /* thousands of idle connections keep nothing */
-    buf_trim(&c->in);
+    buf_trim(&c->in, BUF_TRIM_INPUT_BYTES);
     if (s->in_bytes > SERVICE_IN_MAX) limit_input(s);
 }
 
@@ -196,11 +196,13 @@ static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
     (void) size;
     counter_note_input();
     pulse_check(&c->service->pulse);
-    if (!read_budget_take(&c->service->reads, &c->read_round)) {
+    if (read_budget_take(&c->service->reads, &c->read_round)) {
+        *buf = uv_buf_init((char *) c->service->read_buffer, read_size(c));
+    } else if (load_may_read_early(c)) {
+        *buf = uv_buf_init((char *) c->service->read_buffer, SHARE_SMALL_BYTES);
+    } else {
         *buf = uv_buf_init(NULL, 0); /* libuv then reports UV_ENOBUFS without reading */
-        return;
     }
-    *buf = uv_buf_init((char *) c->service->read_buffer, read_size(c));
 }
 
 static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
@@ -214,6 +216,8 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
             conn_close(c);
             return;
         }
+        /* The bytes may never become a message. Reading is 32 times cheaper than taking them. */
+        if (c->load.user != NULL) conn_spend(c, (size_t) got / SHARE_UNIT_BYTES);
     }
     counters.received_bytes += (size_t) got;
     const uint64_t records = tls_accept_records(&c->tls_accept);

@@ -238,8 +238,11 @@ static bool is_put_off(struct job *j)
         return !open_queue_admit(&j->conn->service->opens, &j->conn->opening,
                                  user == NULL ? NULL : &user->opens);
     }
-    return !j->express &&
-           (conn_is_tired(j->conn, j->class == JOB_LOCAL) || !load_may_answer(j));
+    /* With users, two busy ones would spend the part of `any` reads in every turn. */
+    const bool comes_last =
+        j->class == JOB_LOCAL && j->conn->service->config->access != ACCESS_CLOSED;
+
+    return !j->express && (conn_is_tired(j->conn, comes_last) || !load_may_answer(j));
 }
 
 void dispatch_resume(struct conn *c)

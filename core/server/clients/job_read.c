@@ -43,10 +43,12 @@ int job_check_session(struct job *j)
 
 static void charge(struct job *j, size_t response_bytes)
 {
+    const struct meter *m = &j->conn->service->meter;
     const uint64_t steps = meter_steps(j->conn->service);
 
     conn_spend(j->conn, response_bytes + steps);
-    load_charge_read(j, response_bytes, steps / SHARE_UNIT_BYTES * FUEL_OF_A_US);
+    load_charge_read(j, response_bytes, steps / SHARE_UNIT_BYTES * FUEL_OF_A_US,
+                     meter_cpu_ms(m) - m->began_cpu_ms);
 }
 
 static bool read_unguarded(struct job *j)

@@ -1,11 +1,20 @@
 #include "core/server/clients/meter.h"
 
 #include "core/access/user_pace.h"
+#include "core/tree/tx_meter.h"
 
 enum {
     ORDINARY_STEPS = 24, /* of a delivery, which WATCH_DELIVERY_STEPS has paid for */
     BILL_US = 1000, /* less work for events in an iteration does not make a user active */
+    /* Deliveries to thousands of connections miss the processor's caches, which no step counts. */
+    POOL_CPU_MS_MAX = 225,
 };
+
+static bool is_overdue(const struct event_pool *pool, const struct meter *m)
+{
+    return meter_cpu_ms(m) - pool->began_cpu_ms >=
+           POOL_CPU_MS_MAX / (pool->is_contended ? 3u : 1u);
+}
 
 static struct event_pool *pool_of(struct conn *c)
 {
@@ -17,8 +26,10 @@ static struct event_pool *pool_of(struct conn *c)
         event_pool_refill(pool, s->shares.turn,
                           u != NULL &&
                               pace_is_limited(&s->user_shares, &u->usage, s->loads.now_ms));
+        pool->began_cpu_ms = meter_cpu_ms(&s->meter);
     }
     event_pool_shrink(pool, s->shares.applied_cost);
+    if (u != NULL && is_overdue(pool, &s->meter)) event_pool_shrink(pool, TX_COST_MAX);
     return pool;
 }
 

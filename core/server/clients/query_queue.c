@@ -84,9 +84,10 @@ static bool run(struct job *j)
     const uint32_t began_cpu_ms = quarantine_cpu_ms(q);
     const uint64_t fuel = queries->fuel;
     const bool done = answer_unless_quarantined(j, out);
+    const uint32_t cpu_ms = quarantine_cpu_ms(q) - began_cpu_ms;
 
-    queries->cpu_ms += quarantine_cpu_ms(q) - began_cpu_ms;
-    load_charge_read(j, out->len - before, queries->fuel - fuel);
+    queries->cpu_ms += cpu_ms;
+    load_charge_read(j, out->len - before, queries->fuel - fuel, cpu_ms);
     if (!done) {
         j->tries++;
         put_off(j);

@@ -153,6 +153,7 @@ enum load_pause {
     PAUSE_OUTPUT,
     PAUSE_RATE,
     PAUSE_WORK,
+    PAUSE_BULK,
     PAUSES
 };
 
@@ -160,9 +161,11 @@ struct user_load {
     /* SHARE_WAITING_CALLS and SHARE_WAITING_BYTES count all calls in flight here, because
      * only the leader knows which of them wait. */
     struct user_usage usage;
-    struct share turn;      /* its work in the current loop iteration */
-    struct share overdraft; /* the messages that were taken although `turn` was spent */
-    bool flush_mark;        /* struct out */
+    struct share turn;          /* its work in the current loop iteration */
+    struct share overdraft;     /* the messages that were taken although `turn` was spent */
+    struct share early_reads;   /* those that passed the read budget */
+    struct user_pace bulk_pace; /* load_charge_bulk() */
+    bool flush_mark;            /* struct out */
     struct event_pool events;
     struct user_turns pages, opens; /* of its snapshots, and its new sessions */
     uint64_t input_bytes;           /* received, and not yet taken as messages */
@@ -193,6 +196,7 @@ struct conn_load {
         struct list link;
         struct conn *conn; /* NULL: it is not paused */
     } * paused;            /* by enum load_pause; NULL until it is first paused */
+    bool defers_report;    /* the first message of its input waits: load_may_report() */
 };
 
 /* --- connections and the service --- */
@@ -283,11 +287,12 @@ struct conn {
     uint32_t calls;               /* started; they may wait for a long time */
     /* Counted separately, so that calls block no other request. */
     size_t call_bytes;
-    uint32_t aheads;                     /* of its jobs: JOB_ASKED_AHEAD */
-    bool feed_waits;                     /* for room in its output: watches.c */
-    bool sends_pages;                    /* a snapshot is in progress: watches.c */
-    uint64_t page_turn;                  /* the iteration of its latest page */
-    size_t event_bytes;                  /* of events in `out`, at most */
+    uint32_t aheads;    /* of its jobs: JOB_ASKED_AHEAD */
+    bool feed_waits;    /* for room in its output: watches.c */
+    bool sends_pages;   /* a snapshot is in progress: watches.c */
+    bool limits_unsent; /* always, and not only for snapshots: admission.c */
+    uint64_t page_turn; /* the iteration of its latest page */
+    size_t event_bytes; /* of events in `out`, at most */
     uint64_t progress_ms, progress_zxid; /* of the last progress notification: watches.c */
     struct list sessions;                /* of struct attachment */
     struct list auxiliaries;             /* of struct attachment */

@@ -35,6 +35,12 @@ bool share_of_user_is_over(const struct shares *all, const struct share *user)
     return user->turn == all->turn && user->spent >= SHARE_USER_COST;
 }
 
+bool share_of_user_is_modest(const struct shares *all, const struct share *user)
+{
+    return (user->turn != all->turn || user->spent < SHARE_MODEST_COST) &&
+           all->spent < 2 * SHARE_TURN_COST;
+}
+
 void share_overdraw(const struct shares *all, struct share *overdraft, uint32_t cost)
 {
     if (overdraft->turn != all->turn) *overdraft = (struct share){ .turn = all->turn };
@@ -59,6 +65,7 @@ void event_pool_refill(struct event_pool *p, uint64_t turn, bool contended)
     if (p->used > p->size) p->used = p->size;
     p->used = contended && p->used > refill ? p->used - refill : 0;
     p->turn = turn;
+    p->is_contended = contended;
     p->unbilled = 0;
 }
 

@@ -4,7 +4,7 @@
  * A TURN has work for so much (TURN_COST), and a connection has a slice of it. Whoever has
  * spent its slice, or comes when the turn is spent, goes on in the next turn, behind those
  * that wait already; so it costs the others one turn at most, however much it asks for. Of
- * a turn `any` reads may spend half, so they come last; what keeps sessions alive and what
+ * a turn `any` reads may spend half, so they come last, except on a closed server; what keeps sessions alive and what
  * administers the service is done all the same.
  *
  * On a closed server all connections of one USER together have SHARE_USER_COST of a turn. What
@@ -33,7 +33,8 @@
 enum {
     SHARE_TURN_COST = LIMIT(8192, 64), /* less than a heartbeat may be late */
     SHARE_SLICE_COST = LIMIT(2048, 16),
-    SHARE_USER_COST = SHARE_TURN_COST * 3 / 8, /* leaves room for others' `any` reads */
+    SHARE_USER_COST = SHARE_TURN_COST * 3 / 8, /* two busy users leave room for a third */
+    SHARE_MODEST_COST = SHARE_TURN_COST / 32,
     SHARE_UNIT_BYTES = 32,
     SHARE_SMALL_BYTES = 1024, /* a smaller response costs no more than its request */
     SHARE_PART = 4,     /* of what is free: one such part */
@@ -63,6 +64,8 @@ struct event_pool { /* initially zero */
     uint64_t turn;  /* of the last refill */
     int64_t used;
     int64_t size;
+    bool is_contended;
+    uint32_t began_cpu_ms; /* at its first use in the turn; the caller sets it */
     uint64_t unbilled; /* taken in this turn; the caller may reset it */
 };
 
@@ -72,7 +75,10 @@ uint32_t share_spend(struct shares *all, struct share *one, size_t bytes);
 /* After share_spend() returned `cost` for a connection of this user. */
 void share_of_user_spend(struct shares *all, struct share *user, uint32_t cost);
 bool share_of_user_is_over(const struct shares *all, const struct share *user);
-/* For a message beyond the user's share. share_of_user_is_over() applies to `overdraft` too. */
+/* True: the user has spent so little that it is served although the turn is spent. Otherwise it
+ * would wait behind all connections of the busy users. */
+bool share_of_user_is_modest(const struct shares *all, const struct share *user);
+/* For work beyond the user's share. share_of_user_is_over() applies to `overdraft` too. */
 void share_overdraw(const struct shares *all, struct share *overdraft, uint32_t cost);
 /* It waits for the next turn. */
 bool share_is_over(const struct shares *all, const struct share *one);

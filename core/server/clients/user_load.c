@@ -24,7 +24,7 @@ enum {
 static const enum share_kind pause_kinds[PAUSES] = {
     [PAUSE_REQUESTS] = SHARE_REQUESTS,   [PAUSE_REQUEST_BYTES] = SHARE_REQUEST_BYTES,
     [PAUSE_OUTPUT] = SHARE_OUTPUT_BYTES, [PAUSE_RATE] = SHARE_RATE,
-    [PAUSE_WORK] = SHARE_WORK,
+    [PAUSE_WORK] = SHARE_WORK,           [PAUSE_BULK] = SHARE_WORK,
 };
 
 struct orphan {
@@ -163,8 +163,11 @@ static bool has_room(const struct service *s, const struct user_load *u,
                      enum load_pause why)
 {
     if (u == NULL) return true;
-    if (why == PAUSE_WORK)
-        return !pace_must_wait(&s->user_shares, &u->usage, &u->usage.pace, s->loads.now_ms);
+    if (pause_kinds[why] == SHARE_WORK) {
+        return !pace_must_wait(&s->user_shares, &u->usage,
+                               why == PAUSE_WORK ? &u->usage.pace : &u->bulk_pace,
+                               s->loads.now_ms);
+    }
     if (why != PAUSE_RATE)
         return share_has_room(&s->user_shares, &u->usage, pause_kinds[why], 1);
     return s->user_shares.max[SHARE_RATE] == 0 || u->rate_credit >= REQUEST_CREDIT;
@@ -176,7 +179,7 @@ static bool has_room_or_pause(struct conn *c, enum load_pause why)
     struct user_load *u = c->load.user;
 
     if (has_room(s, u, why)) return true;
-    if (why == PAUSE_WORK) s->user_shares.pausing = true;
+    if (pause_kinds[why] == SHARE_WORK) s->user_shares.pausing = true;
     if (c->load.paused == NULL)
         c->load.paused = mem_zalloc(PAUSES * sizeof *c->load.paused);
     struct load_paused *p = &c->load.paused[why];
@@ -207,9 +210,42 @@ static bool has_minimum_left(const struct conn *c)
 bool load_may_take(struct conn *c, size_t message_bytes)
 {
     if (c->load.user == NULL || c->parting_ms != 0) return true;
+    if ((message_bytes > LOAD_LARGE_BYTES || c->load.defers_report) &&
+        !has_room_or_pause(c, PAUSE_BULK))
+        return false;
     if (message_bytes <= LOAD_SMALL_BYTES && has_minimum_left(c)) return true;
     return has_room_or_pause(c, PAUSE_REQUESTS) &&
            has_room_or_pause(c, PAUSE_REQUEST_BYTES);
+}
+
+bool load_may_report(struct conn *c)
+{
+    c->load.defers_report = !has_room_or_pause(c, PAUSE_BULK);
+    return !c->load.defers_report;
+}
+
+bool load_may_replay(struct conn *c)
+{
+    return has_room_or_pause(c, PAUSE_BULK);
+}
+
+bool load_may_read_early(const struct conn *c)
+{
+    struct user_load *u = c->load.user;
+
+    if (u == NULL || c->in.len > 0 || load_is_tired(c)) return false;
+    share_overdraw(&c->service->shares, &u->early_reads, 1);
+    return u->early_reads.spent <= LOAD_EARLY_READS;
+}
+
+void load_charge_bulk(const struct conn *c, uint64_t steps)
+{
+    struct service *s = c->service;
+    struct user_load *u = c->load.user;
+    const uint64_t work_us = steps / SHARE_UNIT_BYTES;
+
+    if (u == NULL) return;
+    pace_charge(&s->user_shares, &u->usage, &u->bulk_pace, work_us, s->loads.now_ms);
 }
 
 static bool keeps_or_ends_session(const struct job *j)
@@ -235,16 +271,17 @@ bool load_may_answer(const struct job *j)
            has_room_or_pause(j->conn, PAUSE_WORK);
 }
 
-void load_charge_read(const struct job *j, size_t response_bytes, uint64_t fuel)
+void load_charge_read(const struct job *j, size_t response_bytes, uint64_t fuel,
+                      uint32_t cpu_ms)
 {
     struct service *s = j->conn->service;
     struct user_load *u = j->conn->load.user;
 
     if (u == NULL || !j->conn->admission.admitted || keeps_or_ends_session(j)) return;
-    pace_charge(&s->user_shares, &u->usage, &u->usage.pace,
-                PACE_READ_US + j->held / REQUEST_BYTES_OF_A_US +
-                    response_bytes / RESPONSE_BYTES_OF_A_US + fuel / FUEL_OF_A_US,
-                s->loads.now_ms);
+    pace_charge_timed(&s->user_shares, &u->usage, &u->usage.pace,
+                      PACE_READ_US + j->held / REQUEST_BYTES_OF_A_US +
+                          response_bytes / RESPONSE_BYTES_OF_A_US + fuel / FUEL_OF_A_US,
+                      cpu_ms, s->loads.now_ms);
 }
 
 static void rate_refill(const struct service *s, struct user_load *u)
@@ -359,9 +396,11 @@ static bool resume_user(struct service *s, struct user_load *u,
             resume(c);
         }
     }
-    for (enum load_pause why = 0; why < PAUSES; why++)
-        paused |= !list_empty(&u->paused[why]);
-    if (!list_empty(&u->paused[PAUSE_WORK])) s->user_shares.pausing = true;
+    for (enum load_pause why = 0; why < PAUSES; why++) {
+        if (list_empty(&u->paused[why])) continue;
+        paused = true;
+        if (pause_kinds[why] == SHARE_WORK) s->user_shares.pausing = true;
+    }
     return paused;
 }
 

@@ -4,7 +4,8 @@
  *     requests in flight, their bytes   the user's connections are not read
  *     unread output                     its reads wait; stalled connections are closed
  *     request rate                      its requests wait in their connections' queues
- *     the server's time                 its reads and queries wait (core/access/user_pace.h)
+ *     the server's time                 its reads, queries, reports, replays and large
+ *                                       messages wait (core/access/user_pace.h)
  *
  * These limits slow a user down and return no errors. Paused connections resume in the
  * order in which they were paused. Sessions survive the limits: a connection may always
@@ -24,8 +25,11 @@
 #define LOAD_UNAUTHENTICATED "(unauthenticated)" /* no user can have this name */
 
 enum {
-    LOAD_REQUESTS_MIN = 2,   /* one slow request and a renewal */
-    LOAD_SMALL_BYTES = 1024, /* a message that is taken even at the limit of bytes */
+    LOAD_REQUESTS_MIN = 2,       /* one slow request and a renewal */
+    LOAD_SMALL_BYTES = 1024,     /* a message that is taken even at the limit of bytes */
+    LOAD_LARGE_BYTES = 32 << 10, /* a smaller message is decoded within a millisecond */
+    LOAD_EARLY_READS = 4,
+    LOAD_BUFFERED_CONNS = 64, /* of a user may fill the kernel's whole send buffer */
 };
 
 void user_loads_init(struct service *s);
@@ -50,11 +54,20 @@ void load_orphan_answered(struct service *s, uint64_t tag);
 
 /* When one of these returns false, the connection is paused and will be resumed. */
 bool load_may_take(struct conn *c, size_t message_bytes);
+bool load_may_report(struct conn *c); /* after false, the same message is taken again */
+bool load_may_replay(struct conn *c);
 bool load_may_answer(const struct job *j);
 bool load_may_start(const struct job *j);
 void load_started(const struct job *j);
+/* Whether a small read may pass the connections that wait for the read budget. Those are served in
+ * rounds, which one user's many connections can make long. Counts the read. */
+bool load_may_read_early(const struct conn *c);
+/* Charges decoding, a report or a replay of the log, in steps (meter.h). Only such work then waits,
+ * and reads do not delay it. */
+void load_charge_bulk(const struct conn *c, uint64_t steps);
 /* Charges a read or a query to its user's share of the server's time. */
-void load_charge_read(const struct job *j, size_t response_bytes, uint64_t fuel);
+void load_charge_read(const struct job *j, size_t response_bytes, uint64_t fuel,
+                      uint32_t cpu_ms);
 /* A write was applied. Its user counts as active even if it is connected to another server,
  * because its writes wait for this server's votes. */
 void user_loads_note_write(struct service *s, uint64_t by);

@@ -283,7 +283,8 @@ struct page_node page_node_next(struct reader *nodes)
 /* Not for other output: the kernel's buffer absorbs bursts of events that would otherwise lag. */
 static void set_sends_pages(struct conn *c, bool sends)
 {
-    if (c->sends_pages != sends) out_limit_unsent(&c->out, sends ? CONN_BULK_BYTES_AIM : 0);
+    if (c->sends_pages != sends && !c->limits_unsent)
+        out_limit_unsent(&c->out, sends ? CONN_BULK_BYTES_AIM : 0);
     c->sends_pages = sends;
 }
 
@@ -370,9 +371,15 @@ static bool on_waits(void *ctx, uint64_t owner)
     const bool outruns_flush = s->is_flush_behind && s->out_bytes > SERVICE_BULK_MAX;
 
     if (outruns_flush) (void) out_buf(&c->out); /* its flush wakes the feed */
-    c->feed_waits = outruns_flush || !load_may_output(c) || c->out.busy ||
+    c->feed_waits = outruns_flush || !load_may_output(c) || !load_may_replay(c) || c->out.busy ||
                     out_queued(&c->out) >= (had_page ? CONN_BULK_BYTES_AIM : CONN_OUT_AIM);
     return c->feed_waits;
+}
+
+static void on_replayed(void *ctx, uint64_t owner, uint64_t steps)
+{
+    (void) ctx;
+    load_charge_bulk(conn_of(owner), steps);
 }
 
 static struct blob *on_batch(void *ctx, uint64_t slot)
@@ -478,6 +485,7 @@ void watches_init(struct service *s)
                                 .waits = on_waits,
                                 .afford = on_afford,
                                 .batch = on_batch,
+                                .replayed = on_replayed,
                                 .ended = on_ended,
                                 .node = on_node,
                                 .page = on_page,

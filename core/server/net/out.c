@@ -11,6 +11,7 @@
 enum { KEEP_BYTES = 64 << 10 }; /* of an idle connection's buffers */
 enum { SMALL_BYTES = 16 << 10 };
 enum { LARGE_BYTES = 256 << 10 }; /* take as long to copy and encrypt as many small flushes */
+enum { PIECE_BYTES = 4 << 20 };   /* of a backlog are encrypted in one iteration */
 
 struct out_shared {
     struct out_shared *older;
@@ -61,6 +62,7 @@ void out_fini(struct out *o)
     free(o->request);
     o->request = NULL;
     buf_fini(&o->pending);
+    buf_fini(&o->backlog);
     buf_fini(&o->writing);
     buf_fini(&o->wire);
 }
@@ -99,7 +101,7 @@ void out_truncate(struct out *o, size_t len)
 
 size_t out_queued(const struct out *o)
 {
-    return o->pending.len + o->shared_bytes + o->writing.len + o->wire.len;
+    return o->pending.len + o->shared_bytes + o->backlog.len + o->writing.len + o->wire.len;
 }
 
 size_t out_unacknowledged(const struct out *o)
@@ -190,17 +192,41 @@ static int write_rest(struct out *o, struct buf *ready, size_t done)
     return code;
 }
 
-/* False: the connection is broken. */
-static bool tls_pending(struct out *o)
+static bool tls_backlog(struct out *o, size_t bytes_max)
 {
-    if (o->tls_conn == NULL || o->pending.len == 0) return true;
+    const size_t left = o->backlog.len - o->backlog_at, len = left < bytes_max ? left : bytes_max;
+    const bool works =
+        tls_put(o->tls_conn, bytes_of(o->backlog.ptr + o->backlog_at, len), &o->wire);
+
+    o->backlog_at += len;
+    if (len < left) return works;
+    buf_fini(&o->backlog);
+    o->backlog_at = 0;
+    return works;
+}
+
+/* False: the connection is broken. */
+static bool tls_pending(struct out *o, size_t bytes_max)
+{
+    if (o->tls_conn == NULL) return true;
+    if (o->backlog.len == 0 && o->pending.len > bytes_max) {
+        o->backlog = o->pending;
+        o->pending = (struct buf){ 0 };
+    }
+    if (o->backlog.len > 0 && !tls_backlog(o, bytes_max)) return false;
+    if (o->backlog.len > 0 || o->pending.len == 0 || o->pending.len > bytes_max) return true;
     const bool works = tls_put(o->tls_conn, buf_bytes(&o->pending), &o->wire);
 
     forget(&o->pending);
     return works;
 }
 
-int out_flush(struct out *o)
+static size_t unflushed(const struct out *o)
+{
+    return o->pending.len + o->shared_bytes + o->backlog.len - o->backlog_at;
+}
+
+static int flush(struct out *o, size_t encrypted_max)
 {
     struct buf *ready = o->holds ? &o->wire : &o->pending;
 
@@ -208,7 +234,7 @@ int out_flush(struct out *o)
     list_remove(&o->deferred);
     if (o->busy) return 0;
     if (o->shared != NULL) shared_insert(o);
-    if (!tls_pending(o)) return UV_EPROTO;
+    if (!tls_pending(o, encrypted_max)) return UV_EPROTO;
     if (ready->len == 0) return 0;
     const uv_buf_t all = uv_buf_init((char *)ready->ptr, (unsigned)ready->len);
     int done = uv_try_write(o->stream, &all, 1);
@@ -217,7 +243,13 @@ int out_flush(struct out *o)
     o->written += (size_t)done;
     if ((size_t)done < ready->len) return write_rest(o, ready, (size_t)done);
     forget(ready);
+    if (o->tls_conn != NULL && unflushed(o) > 0) become_dirty(o);
     return 0;
+}
+
+int out_flush(struct out *o)
+{
+    return flush(o, SIZE_MAX);
 }
 
 void out_flush_all(struct list *dirties, void (*each)(struct out *o, int code))
@@ -238,8 +270,8 @@ void out_defer(struct out *o, struct list *deferred)
 static void flush_within(struct out *o, struct time_budget *budget,
                          void (*each)(struct out *o, int code))
 {
-    if (o->pending.len + o->shared_bytes > LARGE_BYTES) time_budget_end_batch(budget);
-    each(o, out_flush(o));
+    if (unflushed(o) > LARGE_BYTES) time_budget_end_batch(budget);
+    each(o, flush(o, PIECE_BYTES));
 }
 
 static struct out *out_at(struct list *link, size_t offset)
@@ -279,7 +311,7 @@ static void flush_list(struct list *all, size_t offset, struct time_budget *budg
         struct list *link = all->next;
         struct out *o = out_at(link, offset);
 
-        if (o->pending.len + o->shared_bytes > SMALL_BYTES) {
+        if (unflushed(o) > SMALL_BYTES) {
             list_remove(link);
             list_push(&large, link);
         } else if (time_budget_take(budget)) {

@@ -34,6 +34,8 @@ struct out {
     struct list dirty;
     struct list deferred; /* of the list given to out_defer() */
     struct buf pending; /* gathered since the last flush */
+    struct buf backlog; /* precedes `pending`, and is encrypted in pieces */
+    size_t backlog_at;  /* the bytes of it that are encrypted */
     struct buf writing; /* under way */
     struct buf wire;    /* records; only behind out_hold() */
     struct tls_conn *tls_conn;  /* borrowed; NULL: there is none, or not yet */

@@ -120,6 +120,15 @@ def a_message_that_crashes_its_parser_is_not_parsed_again() -> None:
 
 
 @rule
+def an_empty_method_name_is_an_error_while_the_quarantine_has_entries() -> None:
+    for address in trio.addresses:
+        with Connection(address) as c:
+            assert c.call("status")["quarantined"] > 0
+            c.send_raw(b"\x94\x00\x7f\xa0\xdc\x00\x00")  # too unusual for the fast decoder
+            same(error_of(c.answer, 0x7f), "unknown_method")
+
+
+@rule
 def a_clean_up_that_crashes_is_skipped() -> None:
     holder, waiter, path = trio.session(), trio.session(), {"path": "/crash_in_cancel_by_signal"}
     holder.write("call", "lock.acquire", path)

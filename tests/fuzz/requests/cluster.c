@@ -401,6 +401,10 @@ static void start_server(struct server *n)
                                                 options.observer ? SCRIPT_CPU_MS : 0 });
     host_limit_cache(n->host, RECIPE_CACHE_BYTES);
     start_replica(n);
+    /* Fingerprints are computed only while the quarantine has an entry. */
+    if (options.observer == NULL)
+        quarantine_add(replica_quarantine(n->replica), 1,
+                       node_time(n).now_ms + QUARANTINE_MS);
     n->up = true;
     n->turning = false;
     schedule(n, 0, on_tick);

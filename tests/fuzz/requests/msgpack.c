@@ -291,6 +291,25 @@ static void pack_options(struct buf *out, struct client *c, const struct spec *s
 
 /* --- requests --- */
 
+/* A long array header keeps the message from the decoder's fast path. */
+static void send_with_unknown_name(struct client *c, uint32_t operation, struct buf *params)
+{
+    static const uint32_t lengths[] = { 0, 0, 1, 32, 300 };
+    struct buf message = { 0 }, name = { 0 };
+
+    for (uint32_t left = CHOOSE_IN(lengths); left > 0; left--) buf_put_u8(&name, 'x');
+    pack_array(&message, 4);
+    pack_uint(&message, 0);
+    pack_uint(&message, one_in(2) ? METHOD_PING : c->sent * OPERATIONS_MAX + operation);
+    pack_str(&message, buf_bytes(&name));
+    buf_put_bytes_raw(&message, one_in(2) ? BYTES_LIT("\xdc\0\0") : buf_bytes(params));
+    trace_message("->", buf_bytes(&message));
+    client_send(c, buf_bytes(&message));
+    buf_fini(&message);
+    buf_fini(&name);
+    buf_fini(params);
+}
+
 void msgpack_send_generated(struct client *c, enum method method)
 {
     const struct spec *spec = spec_of(method);
@@ -310,7 +329,8 @@ void msgpack_send_generated(struct client *c, enum method method)
             pack_value(&params, c, spec, &spec->at[i]);
     }
     if (has_options) pack_options(&params, c, spec);
-    send_request(c, method, operation, &params);
+    if (one_in(64)) send_with_unknown_name(c, operation, &params);
+    else send_request(c, method, operation, &params);
 }
 
 static void send_node(struct client *c, enum method method, struct bytes path,

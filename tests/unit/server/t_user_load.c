@@ -3,6 +3,8 @@
  * Method: connections without sockets, whose requests are counted but never answered. */
 #include "core/base/errors.h"
 #include "core/server/clients/admission.h"
+#include "core/server/clients/conn.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/user_load.h"
 #include "tests/lib/tap.h"
 
@@ -24,6 +26,7 @@ struct bytes __wrap_conn_limited_user(const struct conn *c)
 static void connect_as(struct conn *c, const char *user)
 {
     *c = (struct conn){ .service = &service, .admission.admitted = true };
+    c->out.stream = &c->stream;
     list_init(&c->wake);
     load_assign(c, user_load_of(&service, bytes_str(user)));
 }
@@ -112,11 +115,84 @@ static void without_a_user_reads_wait_while_much_output_awaits_its_flush(void)
     end();
 }
 
+static void each_user_may_pass_the_read_budget_a_few_times_per_iteration(void)
+{
+    int reads = 0;
+
+    begin();
+    shares_next_turn(&service.shares);
+    for (int i = 0; i < CONNECTIONS; i++) reads += load_may_read_early(&greedy[i]);
+    IS(reads, LOAD_EARLY_READS);
+    OK(load_may_read_early(&modest));
+    shares_next_turn(&service.shares);
+    OK(load_may_read_early(&greedy[0]));
+    greedy[1].in.len = 1; /* a few bytes could complete a large message */
+    OK(!load_may_read_early(&greedy[1]));
+    greedy[1].in.len = 0;
+    end();
+}
+
+static void expensive_input_delays_only_large_messages_and_reports_of_its_user(void)
+{
+    begin();
+    service.user_shares.max[SHARE_WORK] = 50;
+    load_charge_bulk(&greedy[0], 1000000);
+    OK(load_may_report(&greedy[1])); /* no other user is active */
+    load_charge_bulk(&modest, 1);
+    load_charge_bulk(&greedy[0], 1000000);
+    OK(load_may_take(&greedy[1], LOAD_LARGE_BYTES));
+    OK(!load_may_take(&greedy[1], LOAD_LARGE_BYTES + 1));
+    OK(!load_may_report(&greedy[2]) && !load_may_take(&greedy[2], 0));
+    OK(load_may_report(&modest) && load_may_take(&modest, LOAD_LARGE_BYTES + 1));
+    service.loads.now_ms += 200;
+    OK(load_may_take(&greedy[2], 0) && load_may_report(&greedy[2]));
+    end();
+}
+
+static void a_users_events_end_by_the_clock_if_steps_miss_their_cost(void)
+{
+    struct work_clock clock = { 0 };
+
+    begin();
+    shares_next_turn(&service.shares);
+    service.meter.cpu = &clock;
+    OK(meter_afford(&greedy[0], EVENT_POOL_STEPS_MIN, 1));
+    OK(meter_afford(&greedy[1], 1000, 1));
+    clock.cpu_ms = 300;
+    OK(!meter_afford(&greedy[2], 1000, 1));
+    OK(meter_afford(&greedy[3], 1, 1) && meter_afford(&modest, 1000, 1));
+    shares_next_turn(&service.shares);
+    OK(meter_afford(&greedy[2], 1000, 1));
+    end();
+}
+
+static void a_modest_user_is_served_after_three_busy_ones_have_spent_the_turn(void)
+{
+    static const char *const busy[] = { "one", "two", "three" };
+
+    begin();
+    shares_next_turn(&service.shares);
+    for (int i = 0; i < 3; i++) {
+        load_assign(&greedy[i], user_load_of(&service, bytes_str(busy[i])));
+        conn_spend(&greedy[i], SHARE_USER_COST * SHARE_UNIT_BYTES);
+    }
+    OK(shares_are_over(&service.shares, false) && !conn_is_tired(&modest, false));
+    conn_spend(&modest, SHARE_MODEST_COST * SHARE_UNIT_BYTES);
+    OK(conn_is_tired(&modest, false) && !conn_is_tired(&greedy[3], false));
+    service.shares.spent = 2 * SHARE_TURN_COST;
+    OK(conn_is_tired(&greedy[3], false));
+    end();
+}
+
 int main(void)
 {
     TEST(small_requests_that_expand_leave_room_for_other_users);
     TEST(a_second_hello_cannot_move_requests_to_a_user_without_room);
     TEST(a_user_at_its_limit_can_still_log_in);
     TEST(without_a_user_reads_wait_while_much_output_awaits_its_flush);
+    TEST(each_user_may_pass_the_read_budget_a_few_times_per_iteration);
+    TEST(expensive_input_delays_only_large_messages_and_reports_of_its_user);
+    TEST(a_users_events_end_by_the_clock_if_steps_miss_their_cost);
+    TEST(a_modest_user_is_served_after_three_busy_ones_have_spent_the_turn);
     return tap_done();
 }

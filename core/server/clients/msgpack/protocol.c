@@ -25,7 +25,10 @@
 #include "core/server/clients/watches.h"
 #include "core/server/clients/user_load.h"
 
-enum { ZONE_BYTES = 16 << 10 };
+enum {
+    ZONE_BYTES = 16 << 10,
+    REPORT_BYTES_OF_A_STEP = 8,
+};
 
 /* --- setup and cleanup --- */
 
@@ -185,6 +188,12 @@ static bool is_listing(enum method method)
            method == METHOD_RECIPE_LOG;
 }
 
+static bool is_report(enum method method)
+{
+    return is_listing(method) || method == METHOD_USER_REFUSED || method == METHOD_TOP ||
+           method == METHOD_SLOW;
+}
+
 /* Answers the methods that touch no state. They are not ordered with other requests. */
 static bool answered_at_once(struct conn *c, const struct rpc_message *m)
 {
@@ -249,10 +258,12 @@ static bool answered_and_charged(struct conn *c, const struct rpc_message *m)
 
     if (has_state) meter_begin(s);
     if (!answered_at_once(c, m)) return false;
-    const size_t cost = c->out.pending.len - before + (has_state ? meter_steps(s) : 0);
+    const size_t bytes = c->out.pending.len - before,
+                 steps = has_state ? meter_steps(s) : 0;
 
-    if (cost <= SHARE_SMALL_BYTES) return true;
-    conn_spend(c, cost);
+    if (bytes + steps <= SHARE_SMALL_BYTES) return true;
+    conn_spend(c, bytes + steps);
+    if (is_report(m->method)) load_charge_bulk(c, steps + bytes / REPORT_BYTES_OF_A_STEP);
     conn_count_output(c);
     conn_note_slow_input(c);
     return true;
@@ -418,7 +429,9 @@ static void request_come(struct conn *c, struct rpc_message *m)
 static void request_guarded(struct conn *c, struct rpc_message *m, struct bytes message)
 {
     struct quarantine *q = driver_quarantine(c->service->driver);
-    const uint8_t *end = message.ptr + message.len, *from = m->method_name.ptr;
+    /* An empty name does not point into the message. */
+    const uint8_t *from = m->method_name.len > 0 ? m->method_name.ptr : message.ptr;
+    const uint8_t *end = message.ptr + message.len;
     struct guarded_work work = { .stage = "message",
                                  .operation = m->method_name,
                                  .content = bytes_of(from, (size_t) (end - from)),
@@ -437,17 +450,27 @@ static void request_guarded(struct conn *c, struct rpc_message *m, struct bytes 
     }
 }
 
+/* A large message has waited before it was decoded, and must not be decoded twice. */
+static bool waits_to_report(struct conn *c, const struct rpc_message *m, size_t bytes)
+{
+    return is_report(m->method) && bytes <= LOAD_LARGE_BYTES &&
+           !msgpack_conn_of(c)->oversized && !load_may_report(c);
+}
+
 static bool take(struct conn *c, struct bytes message)
 {
+    struct msgpack_conn *own = msgpack_conn_of(c);
     struct msgpack_all *all = c->all;
     struct rpc_message *m = &all->small.message;
     /* Type 1 is a response, and the server sends no requests. */
     const bool sound =
         (all->is_small || rpc_decode(message, &all->zone, m) == 0) && m->type != 1;
 
-    if (sound && m->type == 0)
+    if (!all->is_small && own->scan.values_of_whole > LOAD_LARGE_BYTES)
+        load_charge_bulk(c, own->scan.values_of_whole);
+    if (sound && m->type == 0 && !waits_to_report(c, m, message.len))
         request_guarded(c, m, message); /* notifications are ignored */
-    msgpack_conn_of(c)->oversized = false;
+    own->oversized = false;
     if (!all->is_small) msgpack_zone_clear(&all->zone);
     if (!sound) {
         say_last(

@@ -385,7 +385,7 @@ int zk_read(struct buf *out, struct job *j)
         j->ends = true;
     if (j->unfinished || error == ZK_UNTOLD) {
         discard_from(out, j, begun);
-        buf_trim(out);
+        buf_trim(out, BUF_TRIM_OUTPUT_BYTES);
         return 0;
     }
     if (error != JUTE_OK) {
@@ -396,6 +396,7 @@ int zk_read(struct buf *out, struct job *j)
         if (j->method == JUTE_SASL) jute_put_bytes(out, (struct bytes){ 0 });
     }
     zk_reply_end(out, begun);
-    buf_trim(out); /* an error or hidden names may have removed most of the reply */
+    /* An error or hidden names may have removed most of the reply. */
+    buf_trim(out, BUF_TRIM_OUTPUT_BYTES);
     return 0;
 }

@@ -43,7 +43,7 @@ static void drop_taken(struct zk_conn *own)
     }
     if (own->notes_taken <= own->notes.len / 2) return;
     buf_drop(&own->notes, own->notes_taken);
-    buf_trim(&own->notes);
+    buf_trim(&own->notes, BUF_TRIM_INPUT_BYTES);
     own->notes_taken = 0;
 }
 

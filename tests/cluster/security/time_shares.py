@@ -1,0 +1,123 @@
+"""time_shares.py -- each kind of expensive work makes way for another user.
+
+Method: a new secured server for each rule. The rules check order, counters and data, but no time.
+"""
+import contextlib
+import os
+import re
+import signal
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from secured import Secured  # noqa: E402
+from tidelock import begin, pack, refusal, rule, run, same, wait_for  # noqa: E402
+
+begin(180)
+
+
+@contextlib.contextmanager
+def server():
+    """Yields the cluster, and a connection of each of the users bob and eve."""
+    own = Secured(1)
+    own.add_user("bob", "@monitor /", "own bob_* /app")
+    own.add_user("eve", "@monitor /", "read /app")
+    with own.root() as root:
+        root.call("create", "/app", b"")
+    try:
+        with own.connect("bob") as bob, own.connect("eve") as eve:
+            yield own, bob, eve
+    finally:
+        own.servers[0].end()
+
+
+def assert_is_paused(own, eve, work):
+    def pauses():
+        return int(re.search(r'limit="user-work-percent"} (\d+)', own.metrics(0)).group(1))
+
+    def was_paused():
+        eve.call("stat", "/app")
+        work()
+        return pauses() > before
+    before = pauses()
+    wait_for(was_paused, "the work is paused")
+
+
+@rule
+def another_user_is_served_before_most_large_messages_that_ended_earlier():
+    message = pack([0, 9, "get", [[1] * 1000000]])
+    with server() as (own, _, eve):
+        senders = [own.connect("bob") for _ in range(40)]
+        for c in senders:
+            c.send_raw(message[:-1])
+        wait_for(lambda: own.metric("client_received_bytes_total") > 40 * len(message), "all read")
+        own.servers[0].process.send_signal(signal.SIGSTOP)
+        for c in senders:
+            c.send_raw(message[-1:])
+        listing = eve.send("client.list")
+        own.servers[0].process.send_signal(signal.SIGCONT)
+        taken = sum(row["work"] > 30000 for row in eve.answer(listing)["clients"])
+        assert taken < 10, "%d messages came first" % taken
+
+
+@rule
+def messages_with_many_values_wait_for_their_users_share_of_time():
+    request = pack([0, 9, "ping", [{"unknown": [1] * 500000}]])
+
+    def work():
+        bob.send_raw(request * 2)
+        refusal(bob, "ping")
+    with server() as (own, bob, eve):
+        assert_is_paused(own, eve, work)
+
+
+@rule
+def reports_wait_for_their_users_share_of_time_and_are_all_answered():
+    def work():
+        answers = [bob.answer(i) for i in [bob.send("user.refused") for _ in range(4)]]
+        assert all(len(str(answer)) > 500000 for answer in answers)
+    with server() as (own, bob, eve):
+        for i in range(1000):
+            same(refusal(bob, "get", "/%01000d" % i), "not_permitted")
+        assert_is_paused(own, eve, work)
+
+
+@rule
+def replays_wait_for_their_users_share_of_time_and_miss_no_event():
+    deep = "/app" + "/a" * 490
+
+    def work():
+        for _ in range(2):
+            bob.call("watch", deep + "/0", 1, since=before)
+            bob.call("unwatch", 1)
+            same([note[0] for note in bob.notes if note[0] != "progress"], ["events"])
+            bob.notes.clear()
+    with server() as (own, bob, eve):
+        before = bob.call("create", deep, b"", parents=True)["zxid"]
+        bob.call("multi", [["create", "%s/%d" % (deep, i), b""] for i in range(1000)])
+        eve.call("watch", "/app/other", 1, recursive=True)
+        assert_is_paused(own, eve, work)
+
+
+@rule
+def a_large_backlog_arrives_whole_and_in_order():
+    with server() as (own, bob, _):
+        values = [bytes([i]) * 1000000 for i in range(2)]
+        for i, value in enumerate(values):
+            bob.call("create", "/app/%d" % i, value)
+        ids = [bob.send("multi", [["get", "/app/0"], ["get", "/app/1"]]) for _ in range(12)]
+        wait_for(lambda: own.metric("client_unread_bytes") > 12 << 20, "a backlog exists")
+        for i in ids:
+            same([part["data"] for part in bob.answer(i)["results"]], values)
+
+
+@rule
+def the_kernel_buffers_little_output_for_a_user_with_many_connections():
+    with server() as (own, bob, _):
+        bob.call("create", "/app/large", bytes(1000000))
+        connections = [own.connect("bob") for _ in range(80)]
+        for c in connections[-10:]:
+            c.send("get", "/app/large")
+        wait_for(lambda: own.metric("client_unread_bytes") > 9000000, "the output is counted")
+
+
+run()
