@@ -263,6 +263,21 @@ def slow_triggers(g: Greedy) -> None:
     g.multi(["set", "/greedy/slow", b""] for _ in range(g.scaled(1024)))
 
 
+def slow_queries(g: Greedy) -> None:
+    deploy_comparing(g, "slow", 16, 300)
+    for _ in for_a_while(g.scaled(50)):
+        g.ask("query", "greedy_slow.run", None)
+
+
+def endless_migration(g: Greedy) -> None:
+    g.ask("create", "/tidelock/recipes/greedy_endless", "return { f = function() end }")
+    g.ask("set", "/tidelock/recipes/greedy_endless", """
+        local m = { on = { { version = 2, migrate = "_step" } } }
+        function m._step(tx, event) while tx:fuel() > 100000 do end return (event.at or 0) + 1 end
+        return m""")
+    time.sleep(REPEAT_SECONDS / 2 * g.scale)
+
+
 def mirror_under_load(g: Greedy) -> None:
     """Twelve connections run long calls, and a thirteenth writes what the user mirrors."""
     g.cluster.cli("mirror", "enable", "/greedy/one", "--lease", "1000", check=True)
@@ -326,6 +341,17 @@ def repeated_acks(g: Greedy) -> None:
     exchange(g.client, packed(acks))
 
 
+def many_values(g: Greedy) -> None:
+    """Fifty connections complete a message of a million values at the same time."""
+    message = packed([("get", [1] * g.scaled(1000000))])
+    clients = [g.connect(g.leader) for _ in range(50)]
+    for part in message[:-1], message[-1:]:
+        for client in clients:
+            client.send_raw(part)
+    for client in clients:
+        g.outcome("get", functools.partial(client.answer, LAST))
+
+
 def zookeeper_acl(g: Greedy) -> None:
     """A client without an account has 100 logins, and an ACL that repeats the scheme `auth`."""
     auth = zk_client.text(b"auth") + zk_client.text(b"")
@@ -348,7 +374,7 @@ LOADS: Dict[str, Callable[[Greedy], None]] = {
     "session-end-at-once": container_chains(0),
     **{load.__name__.replace("_", "-"): load for load in (
         idle_directory, ttl_chain, resent_calls, watch_fan_out, value_watches, unread_snapshots,
-        waiting_paths, recipe_compile, slow_calls, slow_triggers, mirror_under_load, large_parent,
-        large_parent_multi, large_parent_session, touch_large_nodes, nested_quotas, repeated_acks,
-        zookeeper_acl)},
+        waiting_paths, recipe_compile, slow_calls, slow_triggers, slow_queries, endless_migration,
+        mirror_under_load, large_parent, large_parent_multi, large_parent_session,
+        touch_large_nodes, nested_quotas, repeated_acks, many_values, zookeeper_acl)},
 }

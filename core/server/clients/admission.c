@@ -10,7 +10,6 @@
 #include "core/base/close_reasons.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/user_load.h"
-#include "core/server/clients/watches.h"
 #include "core/server/net/address.h"
 #include "core/server/net/counters.h"
 
@@ -195,7 +194,7 @@ int admission_decide(struct conn *c, const char **why)
     load_assign(c, user);
     /* No limit counts the output that waits in the kernel, which can be megabytes. */
     if (user != NULL && user->usage.used[SHARE_CONNECTIONS] > LOAD_BUFFERED_CONNS) {
-        out_limit_unsent(&c->out, CONN_BULK_BYTES_AIM);
+        out_limit_unsent(&c->out, LOAD_UNSENT_BYTES);
         c->limits_unsent = true;
     }
     return 0;

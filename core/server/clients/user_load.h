@@ -29,7 +29,8 @@ enum {
     LOAD_SMALL_BYTES = 1024,     /* a message that is taken even at the limit of bytes */
     LOAD_LARGE_BYTES = 32 << 10, /* a smaller message is decoded within a millisecond */
     LOAD_EARLY_READS = 4,
-    LOAD_BUFFERED_CONNS = 64, /* of a user may fill the kernel's whole send buffer */
+    LOAD_BUFFERED_CONNS = 64,     /* of a user may fill the kernel's whole send buffer */
+    LOAD_UNSENT_BYTES = 64 << 10, /* for each further one */
 };
 
 void user_loads_init(struct service *s);
