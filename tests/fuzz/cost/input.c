@@ -77,6 +77,18 @@ static bool has_sessions(void)
     return found;
 }
 
+/* Timers may keep the servers busy for ever, but a held request must run or time out. */
+static void check_progress(void)
+{
+    const uint64_t zxid = cluster_zxid();
+
+    if (cluster_held_requests() == 0) return;
+    traffic_allow(EXPIRY_WORK / 2);
+    traffic_wait(IDLE_DIRECTORY_MS);
+    if (!traffic_has_budget() && cluster_held_requests() > 0 && cluster_zxid() == zxid)
+        oracles_report("no progress", "a held request keeps the leader busy");
+}
+
 static void expire_everything(void)
 {
     if (input_prints_steps)
@@ -89,8 +101,8 @@ static void expire_everything(void)
     for (uint32_t ms = 0; ms < SESSION_TIMEOUT_MAX_MS + SESSION_GRACE_MS; ms += 1000) {
         if (has_sessions()) traffic_wait(1000);
     }
-    if (!traffic_has_budget()) return; /* timers keep the servers busy */
-    if (has_sessions())
+    if (!traffic_has_budget()) check_progress();
+    else if (has_sessions())
         oracles_report("immortal session", "a session outlived every timeout");
     else traffic_check_idle_memory();
 }

@@ -313,13 +313,13 @@ const struct step STEPS[] = {
     { "disconnect", disconnect, 0, 1 },
     { "change leader", change_leader, 0, 1 },
     { "repeat result", repeat_result, 0, 1 },
-    { "disorder at the limit", disorder_at_the_limit, 0, 1 },
     { "busy timers", busy_timers, 0, 2 },
     { "slow backlog", slow_backlog, 0, 3 },
     { "rebuild everywhere", rebuild_everywhere, 0, 2 },
     { "wait for long name", wait_for_long_name, 0, 2 },
     { "recipe churn", recipe_churn, 0, 3 },
     { "trigger fan", trigger_fan, 0, 2 },
+    { "disorder at the limit", disorder_at_the_limit, 4, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

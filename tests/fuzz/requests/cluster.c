@@ -547,6 +547,20 @@ uint32_t cluster_level(void)
     return replica_status(most_advanced()).level.number;
 }
 
+uint64_t cluster_zxid(void)
+{
+    return replica_machine(most_advanced())->zxid;
+}
+
+uint64_t cluster_held_requests(void)
+{
+    uint64_t held = 0;
+
+    for (uint32_t i = 0; i < options.servers; i++)
+        held += resolver_stats(replica_resolver(server_at(i)->replica)).held;
+    return held;
+}
+
 struct kv_view *cluster_view(void)
 {
     return &replica_machine(most_advanced())->applied->view;

@@ -50,6 +50,8 @@ uint64_t cluster_cpu_ns(void); /* the clock that the servers see as their CPU ti
 uint64_t
 cluster_disk_bytes(void); /* the memory that stands in for the logs and the states */
 uint32_t cluster_level(void);
+uint64_t cluster_zxid(void);
+uint64_t cluster_held_requests(void); /* that await their session's earlier requests */
 struct kv_view *cluster_view(void); /* the applied state of the most advanced server */
 
 /* `server` is any number; it is taken modulo the size of the cluster. */
