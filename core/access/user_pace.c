@@ -25,23 +25,29 @@ static uint64_t at_most(uint64_t value, uint64_t max)
     return value < max ? value : max;
 }
 
-static uint64_t price_us(uint64_t work_us)
+static uint64_t price_of(uint64_t work_us)
 {
     const uint64_t us = at_most(work_us, PACE_PRICE_US_MAX);
 
     return at_most(us + us * us / PACE_DOUBLE_US, PACE_PRICE_US_MAX);
 }
 
-void pace_charge(struct user_shares *s, const struct user_usage *u, struct user_pace *pace,
-                 uint64_t work_us, uint64_t now_ms)
+void pace_charge_price(struct user_shares *s, const struct user_usage *u,
+                       struct user_pace *pace, uint64_t price_us, uint64_t now_ms)
 {
     if (u != NULL) pace_note_active(s, u, now_ms);
     if (!pace_is_limited(s, u, now_ms)) return;
     const uint64_t percent = s->max[SHARE_WORK], now_us = 1000 * now_ms;
     const uint64_t owed_us = pace->paid_us > now_us ? pace->paid_us - now_us : 0;
 
-    pace->paid_us = now_us + at_most(owed_us + price_us(work_us) * 100 / percent,
+    pace->paid_us = now_us + at_most(owed_us + price_us * 100 / percent,
                                      PACE_BURST_US + PACE_PRICE_US_MAX * 100 / percent);
+}
+
+void pace_charge(struct user_shares *s, const struct user_usage *u, struct user_pace *pace,
+                 uint64_t work_us, uint64_t now_ms)
+{
+    pace_charge_price(s, u, pace, price_of(work_us), now_ms);
 }
 
 void pace_charge_timed(struct user_shares *s, const struct user_usage *u,

@@ -30,12 +30,15 @@ void pace_note_active(struct user_shares *s, const struct user_usage *u, uint64_
 bool pace_is_limited(const struct user_shares *s, const struct user_usage *u,
                      uint64_t now_ms);
 
-/* In these three, `u` is NULL for work of no user, which yields to every active user. */
+/* In these functions, `u` is NULL for work of no user, which yields to every active user. */
 
 /* Charges one uninterrupted piece of work, and notes the user as active. */
 void pace_charge(struct user_shares *s, const struct user_usage *u, struct user_pace *pace,
                  uint64_t work_us, uint64_t now_ms);
-/* The same for work that began at `now_ms` and took `cpu_ms`. If it was long, its estimate may be too
+/* The same without the extra price for length, for pieces whose size the server has chosen. */
+void pace_charge_price(struct user_shares *s, const struct user_usage *u,
+                       struct user_pace *pace, uint64_t price_us, uint64_t now_ms);
+/* pace_charge() for work that began at `now_ms` and took `cpu_ms`. If it was long, its estimate may be too
  * low, and its pause begins at its end, or the pause would be over by then. */
 void pace_charge_timed(struct user_shares *s, const struct user_usage *u,
                        struct user_pace *pace, uint64_t work_us, uint32_t cpu_ms,

@@ -220,7 +220,7 @@ static uint64_t end_ephemeral(struct tx *t, struct bytes path, bool expired)
 static bool takes_more(struct tx *t, uint64_t work, uint64_t nodes_max)
 {
     const bool is_large = t->cost >= TX_COST_MAX / 4 || t->over.bytes >= TX_HELD_BYTES_MAX / 2 ||
-                          tx_slow_seeks_us(t) >= TX_SLOW_SEEKS_US_MAX / 4;
+                          (work > 0 && tx_slow_seeks_us(t) >= TX_SLOW_SEEKS_US_MAX / 4);
     const bool is_full = nodes_max > END_STEP_NODES_MAX ? is_large : tx_step_is_full(t);
 
     return work < nodes_max && t->ops.len < CLOSE_BYTES_AIM && !is_full && !tx_gives_way(t);

@@ -15,6 +15,7 @@ enum {
     KEPT_BYTES_MAX = 8 * TX_BYTES_MAX, /* of the paths of finished prefetches */
     SKIPPED_NODES_MAX = 10 * SUBTREE_NODES_MAX,
     IDLE_TURNS_MAX = 1000, /* an unused prefetch is dropped after this many iterations */
+    IDLE_MS_MIN = 500,     /* but not before its user's pause can have ended */
 };
 
 /* A node's descendants have two key prefixes: one for its children and one for all deeper
@@ -260,6 +261,13 @@ static void subtree_prefetch_run(struct subtree_prefetch *s, struct kv_view *v,
     buf_fini(&path);
 }
 
+static bool is_unused(const struct subtree_prefetches *all, struct subtree_prefetch *s)
+{
+    if (s->idle++ == 0) s->idle_since_ms = all->now_ms;
+    return s->idle > IDLE_TURNS_MAX &&
+           (all->now_ms == 0 || all->now_ms >= s->idle_since_ms + IDLE_MS_MIN);
+}
+
 /* A recipe may never ask for its prefetch again. Those that finished last are kept. */
 static void free_unused(struct subtree_prefetches *all)
 {
@@ -271,8 +279,7 @@ static void free_unused(struct subtree_prefetches *all)
         at = at->prev;
         if (!s->done) continue;
         kept_bytes += s->paths.len;
-        if (s->idle++ == IDLE_TURNS_MAX ||
-            (s->paths.len > 0 && kept_bytes > KEPT_BYTES_MAX))
+        if (is_unused(all, s) || (s->paths.len > 0 && kept_bytes > KEPT_BYTES_MAX))
             subtree_prefetch_free(all, s);
     }
 }

@@ -47,7 +47,8 @@ struct subtree_prefetch {
     bool too_large;
     bool used;     /* the current transaction has used this prefetch */
     uint32_t idle; /* loop iterations since the prefetch finished */
-    int part;      /* the index of the key prefix that is being read */
+    uint64_t idle_since_ms;
+    int part; /* the index of the key prefix that is being read */
     struct buf prefix[2];
     /* The last key that was read under the current prefix, or empty if none was read yet. */
     struct buf at;
@@ -62,7 +63,8 @@ struct subtree_prefetches {
     /* The current transaction is waiting for a prefetch or for the disk. It will be aborted
      * and retried. */
     bool wanted;
-    uint32_t tries; /* earlier attempts at the current transaction */
+    uint32_t tries;  /* earlier attempts at the current transaction */
+    uint64_t now_ms; /* the caller sets it before each step; 0: there is no clock */
 };
 
 void subtree_prefetches_init(struct subtree_prefetches *s, struct kv_view *view);

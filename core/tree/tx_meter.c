@@ -55,10 +55,11 @@ int tx_check_cost(struct tx *t, uint64_t cost)
     return ERR_TOO_LARGE;
 }
 
-/* The bytes from the database count too, in case a loop has not charged for what it only reads. */
+/* The bytes from the database count too, in case a loop has not charged for what it only reads.
+ * A slow seek can repeat in every step, so it ends only a step that has made progress. */
 bool tx_step_is_full(const struct tx *t)
 {
     return t->cost >= TX_STEP_COST_MAX || t->over.bytes >= TX_HELD_BYTES_MAX / 4 ||
            kv_loaded_bytes(&t->over.view) - t->loaded_before >= TX_HELD_BYTES_MAX ||
-           tx_slow_seeks_us(t) >= TX_SLOW_SEEKS_US_MAX / 16;
+           (t->ops.len > 0 && tx_slow_seeks_us(t) >= TX_SLOW_SEEKS_US_MAX / 16);
 }

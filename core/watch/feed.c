@@ -512,6 +512,7 @@ static bool slot_replay(struct feed *f, uint64_t slot, uint64_t *passed, uint64_
         CHECK(txn_next(&b, &t) == 0);
         if (zxid <= from) continue;
         *steps += txn_fire(f, &t, zxid, true);
+        f->replayed_zxid = zxid;
         if (*steps < FEED_REPLAY_STEPS_A_TURN || zxid + 1 == end) continue;
         *passed = zxid;
         break;
@@ -578,8 +579,8 @@ static void replays_turn(struct feed *f)
         slot_begin(f, next);
         const bool kept = slot_replay(f, next->slot, &passed, &steps);
 
-        if (steps - before > 2 * FEED_REPLAY_STEPS_A_TURN && f->io.replayed != NULL)
-            f->io.replayed(f->io.ctx, next->loader->owner, steps - before);
+        if (steps > before && f->io.replayed != NULL)
+            f->io.replayed(f->io.ctx, next->loader->owner, f->replayed_zxid, steps - before);
         slot_end(f, kept, passed, &steps);
     }
     if (f->turns++ % 2 == 0) replays_rotate(f);

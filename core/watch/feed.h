@@ -75,8 +75,8 @@ struct feed_io {
     bool (*afford)(void *ctx, uint64_t owner, uint64_t steps, size_t watches);
     /* The batch that was chosen in a slot, a reference for the feed; NULL: no longer kept. */
     struct blob *(*batch)(void *ctx, uint64_t slot);
-    /* Replaying one slot for the owner has taken the steps of several turns. May be NULL. */
-    void (*replayed)(void *ctx, uint64_t owner, uint64_t steps);
+    /* Replaying a slot for the owner, up to `zxid`, has taken these steps. May be NULL. */
+    void (*replayed)(void *ctx, uint64_t owner, uint64_t zxid, uint64_t steps);
     /* What feed_arm() put off, of all watches with this tag: they have caught up and are
      * armed, or fired and were armed once (0); or they are gone (ERR_LAGGED). It may call
      * feed_unarm(). */
@@ -109,6 +109,7 @@ struct feed {
     struct list asked;              /* snapshots that wait for the disk */
     uint64_t turns;
     uint64_t paused_turns; /* of replays, after a transaction far beyond the steps of a turn */
+    uint64_t replayed_zxid; /* of the latest transaction that was replayed */
     uint64_t snapshots_ever;
     struct buf ids, kept;           /* work space */
 };

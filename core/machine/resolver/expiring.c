@@ -22,9 +22,32 @@ static bool first_expiring(struct resolver *r, struct buf *key, uint64_t *expire
     return true;
 }
 
+static bool fires_triggers(struct resolver *r, struct bytes path)
+{
+    r->match_steps = 0;
+    return binding_next(r, NULL, path) != NULL;
+}
+
+/* An expiry also deletes the containers that it empties, and attached nodes. */
+static bool expiry_fires_triggers(struct resolver *r)
+{
+    bool fires = false;
+
+    tx_finish(&r->tx);
+    for (size_t at = 0; !fires && at < r->tx.ops.len;) {
+        const struct op op = event_op_at(&r->tx.ops, &at);
+
+        if (!event_is_told(&op)) continue;
+        fires = fires_triggers(r, op.path);
+        r->fuel += r->match_steps;
+    }
+    r->match_steps = 0;
+    return fires;
+}
+
 /* One transaction of its own, so that each is found in the log by its zxid. False: it waits for a
- * recall. */
-static bool node_expire(struct resolver *r, struct bytes path)
+ * recall, or must not overtake. */
+static bool node_expire(struct resolver *r, struct bytes path, bool overtakes)
 {
     struct node n;
 
@@ -34,16 +57,18 @@ static bool node_expire(struct resolver *r, struct bytes path)
         node_is_container(&n) || bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED));
 
     tx_expire(&r->tx, path);
-    MAYBE(events_follow(r, emptied ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT(""), false));
+    const bool stays = overtakes && expiry_fires_triggers(r);
+
+    if (!overtakes) MAYBE(events_follow(r, emptied ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT(""), false));
     txn_spend_ending(r);
-    if (!is_put_off(r) && txn_awaits_recall(r)) return false;
+    if (!is_put_off(r) && (stays || txn_awaits_recall(r))) return false;
     if (!is_put_off(r)) txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
     return true;
 }
 
 /* False: it was put off. A node that fails or waits for a recall is skipped, so that it delays no
  * other node: its key goes to `skipped`. */
-static bool node_try(struct resolver *r, struct bytes key, struct buf *skipped)
+static bool node_try(struct resolver *r, struct bytes key, struct buf *skipped, bool overtakes)
 {
     struct guarded_work work = background_work("expiry", node_expiry_key_path(key));
     int code = background_enter(r, &work);
@@ -51,7 +76,7 @@ static bool node_try(struct resolver *r, struct bytes key, struct buf *skipped)
 
     try_begin(r, r->due_tries);
     if (code == 0) {
-        awaits_recall = !node_expire(r, work.path);
+        awaits_recall = !node_expire(r, work.path, overtakes);
         code = background_leave(r, &work);
     }
     if (code != 0 || awaits_recall) {
@@ -63,12 +88,6 @@ static bool node_try(struct resolver *r, struct bytes key, struct buf *skipped)
 }
 
 enum { OVERTAKEN_NODE_FUEL = 50 }; /* to find a node and match its path */
-
-static bool fires_triggers(struct resolver *r, struct bytes path)
-{
-    r->match_steps = 0;
-    return binding_next(r, NULL, path) != NULL;
-}
 
 /* Triggers have used up the turn, or were put off, at the node `behind`. Later nodes that fire none
  * go ahead, with a budget of their own, so that one team's triggers do not hold up everyone's lock
@@ -86,7 +105,7 @@ static void overtake(struct resolver *r, struct bytes behind)
         if (!kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, &key)) break;
         if (get_u64_be(key.ptr + 1) > r->clock_ms) break;
         if (!fires_triggers(r, node_expiry_key_path(buf_bytes(&key))) &&
-            !node_try(r, buf_bytes(&key), at)) break;
+            !node_try(r, buf_bytes(&key), at, true)) break;
         buf_clear(at);
         buf_put_bytes_raw(at, buf_bytes(&key));
     }
@@ -113,7 +132,7 @@ static void hasten_containers(struct resolver *r)
         if (!kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, &key)) break;
         if (get_u64_be(key.ptr + 1) > horizon_ms) break;
         CHECK(node_find(&r->pending.view, node_expiry_key_path(buf_bytes(&key)), &n)); /* T5 */
-        if (n.life == NODE_GRACE_CONTAINER && !node_try(r, buf_bytes(&key), at)) break;
+        if (n.life == NODE_GRACE_CONTAINER && !node_try(r, buf_bytes(&key), at, false)) break;
         buf_clear(at);
         buf_put_bytes_raw(at, buf_bytes(&key));
     }
@@ -153,7 +172,7 @@ void nodes_expire_due(struct resolver *r)
         if (!first_expiring(r, &key, &expires)) expires = UINT64_MAX;
         if (r->expiry_skipped.len == 0) r->tally.expires_first = expires;
         if (expires > r->clock_ms) break;
-        is_stuck = !node_try(r, buf_bytes(&key), &r->expiry_skipped);
+        is_stuck = !node_try(r, buf_bytes(&key), &r->expiry_skipped, false);
     }
     if (r->runs > runs && (is_stuck || !resolver_room(r))) overtake(r, buf_bytes(&key));
     buf_fini(&key);

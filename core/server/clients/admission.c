@@ -192,11 +192,6 @@ int admission_decide(struct conn *c, const char **why)
     if (c->load.paused != NULL)
         conn_wake(c); /* the previous user's limits no longer apply */
     load_assign(c, user);
-    /* No limit counts the output that waits in the kernel, which can be megabytes. */
-    if (user != NULL && user->usage.used[SHARE_CONNECTIONS] > LOAD_BUFFERED_CONNS) {
-        out_limit_unsent(&c->out, LOAD_UNSENT_BYTES);
-        c->limits_unsent = true;
-    }
     return 0;
 }
 

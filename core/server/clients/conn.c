@@ -114,9 +114,7 @@ bool conn_has_call_room(const struct conn *c, size_t call_bytes)
 bool conn_is_tired(struct conn *c, bool last)
 {
     const struct shares *all = &c->service->shares;
-    const bool turn_is_over =
-        shares_are_over(all, last) &&
-        (c->load.user == NULL || !share_of_user_is_modest(all, &c->load.user->turn));
+    const bool turn_is_over = shares_are_over(all, last) && !load_is_modest(c);
 
     if (!share_is_over(all, &c->share) && !turn_is_over && !load_is_tired(c)) return false;
     conn_wake(c);

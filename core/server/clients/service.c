@@ -83,6 +83,19 @@ static void announce(struct service *s)
     buf_clear(&s->announced);
 }
 
+/* Resuming a connection can close others, which leaves them in the list until the next iteration. */
+static void wakes_resume_modest(struct list *due)
+{
+    LIST_EACH_SAFE(at, after, due)
+    {
+        struct conn *c = CONTAINER_OF(at, struct conn, wake);
+
+        if (c->closing || !load_is_modest(c)) continue;
+        list_remove(&c->wake);
+        conn_resume(c);
+    }
+}
+
 static void wakes_resume(struct service *s)
 {
     struct list due, passed;
@@ -97,6 +110,7 @@ static void wakes_resume(struct service *s)
         if (load_is_tired(c) && !c->doomed) list_push(&passed, &c->wake);
         else conn_resume(c);
     }
+    wakes_resume_modest(&due);
     list_splice(&passed, &due); /* who was not looked at comes first in the next turn */
     list_splice(&passed, &s->wakes);
     list_splice(&s->wakes, &passed);

@@ -109,6 +109,7 @@ struct meter {
     size_t queued_max;        /* of the output, while events are encoded */
     struct event_pool common; /* of the connections that have no limited user */
     struct share reviews;     /* CPU milliseconds for checking watches against new rules */
+    struct share feed;        /* likewise, for replays and snapshots */
 };
 
 /* --- owned by slow_log.h --- */
@@ -154,6 +155,7 @@ enum load_pause {
     PAUSE_RATE,
     PAUSE_WORK,
     PAUSE_BULK,
+    PAUSE_REPLAY,
     PAUSES
 };
 
@@ -164,8 +166,11 @@ struct user_load {
     struct share turn;          /* its work in the current loop iteration */
     struct share overdraft;     /* the messages that were taken although `turn` was spent */
     struct share early_reads;   /* those that passed the read budget */
+    struct share early_events;  /* the connections whose events were not deferred */
     struct user_pace bulk_pace; /* load_charge_bulk() */
-    bool flush_mark;            /* struct out */
+    struct user_pace replay_pace;
+    uint64_t replayed_zxid; /* the newest one */
+    bool flush_mark;        /* struct out */
     struct event_pool events;
     struct user_turns pages, opens; /* of its snapshots, and its new sessions */
     uint64_t input_bytes;           /* received, and not yet taken as messages */
@@ -287,12 +292,11 @@ struct conn {
     uint32_t calls;               /* started; they may wait for a long time */
     /* Counted separately, so that calls block no other request. */
     size_t call_bytes;
-    uint32_t aheads;    /* of its jobs: JOB_ASKED_AHEAD */
-    bool feed_waits;    /* for room in its output: watches.c */
-    bool sends_pages;   /* a snapshot is in progress: watches.c */
-    bool limits_unsent; /* always, and not only for snapshots: admission.c */
-    uint64_t page_turn; /* the iteration of its latest page */
-    size_t event_bytes; /* of events in `out`, at most */
+    uint32_t aheads;                     /* of its jobs: JOB_ASKED_AHEAD */
+    bool feed_waits;                     /* for room in its output: watches.c */
+    bool sends_pages;                    /* a snapshot is in progress: watches.c */
+    uint64_t page_turn;                  /* the iteration of its latest page */
+    size_t event_bytes;                  /* of events in `out`, at most */
     uint64_t progress_ms, progress_zxid; /* of the last progress notification: watches.c */
     struct list sessions;                /* of struct attachment */
     struct list auxiliaries;             /* of struct attachment */

@@ -25,6 +25,7 @@ static const enum share_kind pause_kinds[PAUSES] = {
     [PAUSE_REQUESTS] = SHARE_REQUESTS,   [PAUSE_REQUEST_BYTES] = SHARE_REQUEST_BYTES,
     [PAUSE_OUTPUT] = SHARE_OUTPUT_BYTES, [PAUSE_RATE] = SHARE_RATE,
     [PAUSE_WORK] = SHARE_WORK,           [PAUSE_BULK] = SHARE_WORK,
+    [PAUSE_REPLAY] = SHARE_WORK,
 };
 
 struct orphan {
@@ -159,15 +160,19 @@ void load_orphan_answered(struct service *s, uint64_t tag)
 
 /* --- limits --- */
 
+static const struct user_pace *pace_of(const struct user_load *u, enum load_pause why)
+{
+    if (why == PAUSE_WORK) return &u->usage.pace;
+    return why == PAUSE_BULK ? &u->bulk_pace : &u->replay_pace;
+}
+
 static bool has_room(const struct service *s, const struct user_load *u,
                      enum load_pause why)
 {
     if (u == NULL) return true;
-    if (pause_kinds[why] == SHARE_WORK) {
-        return !pace_must_wait(&s->user_shares, &u->usage,
-                               why == PAUSE_WORK ? &u->usage.pace : &u->bulk_pace,
+    if (pause_kinds[why] == SHARE_WORK)
+        return !pace_must_wait(&s->user_shares, &u->usage, pace_of(u, why),
                                s->loads.now_ms);
-    }
     if (why != PAUSE_RATE)
         return share_has_room(&s->user_shares, &u->usage, pause_kinds[why], 1);
     return s->user_shares.max[SHARE_RATE] == 0 || u->rate_credit >= REQUEST_CREDIT;
@@ -226,16 +231,46 @@ bool load_may_report(struct conn *c)
 
 bool load_may_replay(struct conn *c)
 {
-    return has_room_or_pause(c, PAUSE_BULK);
+    return has_room_or_pause(c, PAUSE_REPLAY);
+}
+
+void load_charge_replay(const struct conn *c, uint64_t zxid, uint64_t steps)
+{
+    struct service *s = c->service;
+    struct user_load *u = c->load.user;
+
+    if (u == NULL) return;
+    if (zxid > u->replayed_zxid) {
+        u->replayed_zxid = zxid;
+        return;
+    }
+    /* The pause begins now, after the work. */
+    pace_charge_price(&s->user_shares, &u->usage, &u->replay_pace, steps / SHARE_UNIT_BYTES,
+                      clock_now().now_ms);
+}
+
+bool load_is_modest(const struct conn *c)
+{
+    return c->load.user != NULL &&
+           share_of_user_is_modest(&c->service->shares, &c->load.user->turn);
+}
+
+static bool is_early(const struct conn *c, struct share *count)
+{
+    share_overdraw(&c->service->shares, count, 1);
+    return count->spent <= LOAD_EARLY_CONNS;
 }
 
 bool load_may_read_early(const struct conn *c)
 {
     struct user_load *u = c->load.user;
 
-    if (u == NULL || c->in.len > 0 || load_is_tired(c)) return false;
-    share_overdraw(&c->service->shares, &u->early_reads, 1);
-    return u->early_reads.spent <= LOAD_EARLY_READS;
+    return u != NULL && c->in.len == 0 && !load_is_tired(c) && is_early(c, &u->early_reads);
+}
+
+bool load_may_notify_early(const struct conn *c)
+{
+    return c->load.user != NULL && is_early(c, &c->load.user->early_events);
 }
 
 void load_charge_bulk(const struct conn *c, uint64_t steps)

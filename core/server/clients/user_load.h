@@ -28,9 +28,7 @@ enum {
     LOAD_REQUESTS_MIN = 2,       /* one slow request and a renewal */
     LOAD_SMALL_BYTES = 1024,     /* a message that is taken even at the limit of bytes */
     LOAD_LARGE_BYTES = 32 << 10, /* a smaller message is decoded within a millisecond */
-    LOAD_EARLY_READS = 4,
-    LOAD_BUFFERED_CONNS = 64,     /* of a user may fill the kernel's whole send buffer */
-    LOAD_UNSENT_BYTES = 64 << 10, /* for each further one */
+    LOAD_EARLY_CONNS = 4,        /* of a user in one iteration */
 };
 
 void user_loads_init(struct service *s);
@@ -63,9 +61,13 @@ void load_started(const struct job *j);
 /* Whether a small read may pass the connections that wait for the read budget. Those are served in
  * rounds, which one user's many connections can make long. Counts the read. */
 bool load_may_read_early(const struct conn *c);
-/* Charges decoding, a report or a replay of the log, in steps (meter.h). Only such work then waits,
+/* Likewise for events, which would wait behind those for thousands of connections. */
+bool load_may_notify_early(const struct conn *c);
+/* Charges decoding or a report, in steps (meter.h). Only such work then waits,
  * and reads do not delay it. */
 void load_charge_bulk(const struct conn *c, uint64_t steps);
+/* A user's first replay of a transaction is free, because other users can make it expensive. */
+void load_charge_replay(const struct conn *c, uint64_t zxid, uint64_t steps);
 /* Charges a read or a query to its user's share of the server's time. */
 void load_charge_read(const struct job *j, size_t response_bytes, uint64_t fuel,
                       uint32_t cpu_ms);
@@ -80,6 +82,7 @@ bool load_has_call_room(const struct job *j);
 bool load_output_is_full(const struct conn *c);
 bool load_may_output(
     struct conn *c); /* False: the connection is resumed when there is room. */
+bool load_is_modest(const struct conn *c);    /* share_of_user_is_modest() */
 bool load_is_tired(const struct conn *c);     /* its user has had its share of this turn */
 bool load_is_overdrawn(const struct conn *c); /* and as much again */
 bool load_reads_little(

@@ -147,7 +147,12 @@ static void review_owner(uint64_t owner)
 void watches_turn(struct service *s)
 {
     if (s->config->access == ACCESS_CLOSED) feed_each_loading(&s->feed, review_owner);
+    /* An iteration has several turns, and steps can be far slower than their estimate. */
+    if (s->meter.feed.turn == s->shares.turn && s->meter.feed.spent >= METER_SLICE_CPU_MS) return;
+    const uint32_t began_ms = meter_cpu_ms(&s->meter);
+
     feed_turn(&s->feed, driver_view(s->driver), driver_zxid(s->driver));
+    share_overdraw(&s->shares, &s->meter.feed, meter_cpu_ms(&s->meter) - began_ms);
 }
 
 /* --- notifications --- */
@@ -235,7 +240,7 @@ static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
     }
     c->event_bytes += out_queued(&c->out) - queued;
     if (out_queued(&c->out) > CONN_EVENT_BYTES_MIN) conn_count_output(c);
-    if (defers) out_defer(&c->out, &s->deferred);
+    if (defers && !load_may_notify_early(c)) out_defer(&c->out, &s->deferred);
     return true;
 }
 
@@ -283,8 +288,7 @@ struct page_node page_node_next(struct reader *nodes)
 /* Not for other output: the kernel's buffer absorbs bursts of events that would otherwise lag. */
 static void set_sends_pages(struct conn *c, bool sends)
 {
-    if (c->sends_pages != sends && !c->limits_unsent)
-        out_limit_unsent(&c->out, sends ? CONN_BULK_BYTES_AIM : 0);
+    if (c->sends_pages != sends) out_limit_unsent(&c->out, sends ? CONN_BULK_BYTES_AIM : 0);
     c->sends_pages = sends;
 }
 
@@ -376,10 +380,10 @@ static bool on_waits(void *ctx, uint64_t owner)
     return c->feed_waits;
 }
 
-static void on_replayed(void *ctx, uint64_t owner, uint64_t steps)
+static void on_replayed(void *ctx, uint64_t owner, uint64_t zxid, uint64_t steps)
 {
     (void) ctx;
-    load_charge_bulk(conn_of(owner), steps);
+    load_charge_replay(conn_of(owner), zxid, steps);
 }
 
 static struct blob *on_batch(void *ctx, uint64_t slot)

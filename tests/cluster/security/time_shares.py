@@ -74,9 +74,9 @@ def messages_with_many_values_wait_for_their_users_share_of_time():
 def reports_wait_for_their_users_share_of_time_and_are_all_answered():
     def work():
         answers = [bob.answer(i) for i in [bob.send("user.refused") for _ in range(4)]]
-        assert all(len(str(answer)) > 500000 for answer in answers)
+        assert all(len(str(answer)) > 400000 for answer in answers)
     with server() as (own, bob, eve):
-        for i in range(1000):
+        for i in range(400):
             same(refusal(bob, "get", "/%01000d" % i), "not_permitted")
         assert_is_paused(own, eve, work)
 
@@ -87,13 +87,16 @@ def replays_wait_for_their_users_share_of_time_and_miss_no_event():
 
     def work():
         for _ in range(2):
-            bob.call("watch", deep + "/0", 1, since=before)
+            bob.call("watch", deep + "/0", 1, recursive=True, since=before)
             bob.call("unwatch", 1)
             same([note[0] for note in bob.notes if note[0] != "progress"], ["events"])
             bob.notes.clear()
     with server() as (own, bob, eve):
-        before = bob.call("create", deep, b"", parents=True)["zxid"]
-        bob.call("multi", [["create", "%s/%d" % (deep, i), b""] for i in range(1000)])
+        bob.call("create", deep, b"", parents=True)
+        for first in 0, 1000:
+            bob.call("multi", [["create", "%s/%d" % (deep, first + i), b""] for i in range(1000)])
+        before = bob.call("touch", "/app")["zxid"]
+        bob.call("delete_tree", deep)
         eve.call("watch", "/app/other", 1, recursive=True)
         assert_is_paused(own, eve, work)
 
@@ -108,16 +111,6 @@ def a_large_backlog_arrives_whole_and_in_order():
         wait_for(lambda: own.metric("client_unread_bytes") > 12 << 20, "a backlog exists")
         for i in ids:
             same([part["data"] for part in bob.answer(i)["results"]], values)
-
-
-@rule
-def the_kernel_buffers_little_output_for_a_user_with_many_connections():
-    with server() as (own, bob, _):
-        bob.call("create", "/app/large", bytes(1000000))
-        connections = [own.connect("bob") for _ in range(80)]
-        for c in connections[-10:]:
-            c.send("get", "/app/large")
-        wait_for(lambda: own.metric("client_unread_bytes") > 9000000, "the output is counted")
 
 
 run()

@@ -182,22 +182,22 @@ static void triggers_end_by_the_clock_if_fuel_misses_their_cost(void)
 }
 
 /* Four triggers make each expiry of /e slow, and the first creates the node again. */
-static void slow_expiries_yield_to_active_users_but_plain_ones_go_on(void)
+static void check_that_slow_expiries_yield(const char *create)
 {
     static struct quarantine quarantine = { .clock = &work_clock };
-    static struct user_shares shares = { .max = { [SHARE_WORK] = 50 } };
+    struct user_shares shares = { .max = { [SHARE_WORK] = 50 } };
     const struct user_usage other = { .link.hash = 1 };
+    char source[512];
 
     begin();
-    IS(put_source("p",
-                  "local m = { on = {} }\n"
-                  "for i = 1, 4 do m.on[i] = { path = '/e', react = '_f' } end\n"
-                  "function m._f(tx, event) if event.kind == 'delete' then\n"
-                  "  if not tx:exists('/e') then tx:create('/e', '', { ttl = 1 }) end\n"
-                  "end end\n"
-                  "function m.f(tx) tx:create('/e', '', { ttl = 1 })\n"
-                  "  tx:create('/plain', 'x', { ttl = 60 }) end return m"),
-       0);
+    snprintf(
+        source, sizeof source,
+        "local m = { on = {} } local function create(tx) %s end\n"
+        "for i = 1, 4 do m.on[i] = { path = '/e', react = '_f' } end\n"
+        "function m._f(tx) if not tx:exists('/e') then create(tx) end end\n"
+        "function m.f(tx) create(tx) tx:create('/plain', 'x', { ttl = 60 }) end return m",
+        create);
+    IS(put_source("p", source), 0);
     IS(answer(start_call(session, "p", "f"))->code, 0);
     work_clock.slow = ignore_slow;
     t.resolver->quarantine = &quarantine;
@@ -215,6 +215,13 @@ static void slow_expiries_yield_to_active_users_but_plain_ones_go_on(void)
     OK(t.resolver->runs > runs);
     t.resolver->shares = NULL;
     end();
+}
+
+static void slow_expiries_yield_to_active_users_but_plain_ones_go_on(void)
+{
+    check_that_slow_expiries_yield("tx:create('/e', '', { ttl = 1 })");
+    check_that_slow_expiries_yield("tx:create('/e', '', { container = true }) "
+                                   "tx:create('/e/child', '', { ttl = 1 })");
 }
 
 int main(void)

@@ -1,4 +1,6 @@
 /* Every cause of a change waits for the recall of a mirror lease, and delays nothing else. */
+#include "core/access/user_pace.h"
+#include "core/machine/resolver/txn/pacing.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
 #include "tests/lib/machine/resolver_one.h"
@@ -182,6 +184,32 @@ static void an_earlier_acknowledgement_does_not_end_a_recall(void)
     pass(0);
     rig_set(&g, none, "/m", "x");
     IS(g.code, ERR_PENDING);
+    end();
+}
+
+static void no_lease_is_granted_until_a_paused_expiry_has_had_its_turn(void)
+{
+    struct user_shares shares = { .max = { [SHARE_WORK] = 20 } };
+    const struct user_usage other = { .link.hash = 1 };
+
+    begin_enabled();
+    rig_want(
+        &g, none,
+        &(struct want){ .kind = WANT_CREATE_AS, .path = BYTES_LIT("/m/e"), .ttl_ms = 300 });
+    rig_settle(&g);
+    lease();
+    pass(300);
+    g.resolver->shares = &shares;
+    pace_note_active(&shares, &other, g.now.now_ms);
+    pacing_charge_expiries(g.resolver, 50);
+    acknowledge();
+    for (int i = 0; i < 30 && rig_exists(&g, "/m/e"); i++) {
+        OK(!is_granted("/m"));
+        pass(20);
+    }
+    OK(!rig_exists(&g, "/m/e"));
+    g.resolver->shares = NULL;
+    lease();
     end();
 }
 
@@ -448,6 +476,7 @@ int main(void)
     TEST(a_silent_holder_delays_a_write_by_one_lease);
     TEST(no_lease_is_granted_before_a_write_is_applied);
     TEST(an_earlier_acknowledgement_does_not_end_a_recall);
+    TEST(no_lease_is_granted_until_a_paused_expiry_has_had_its_turn);
     TEST(no_lease_is_granted_until_a_delayed_writer_has_had_its_turn);
     TEST(a_write_to_two_subtrees_keeps_both_until_it_runs);
     TEST(a_request_that_was_held_at_a_gap_waits);

@@ -109,7 +109,7 @@ static uint64_t steps_taken(const char *source, bool another_user_is_active)
     const struct user_usage other = { .link.hash = 1 };
 
     begin_with_team("allow own pay_* /pay", "return { f = function() end }");
-    shares = (struct user_shares){ .max = { [SHARE_WORK] = 5 } };
+    shares = (struct user_shares){ .max = { [SHARE_WORK] = 2 } };
     t.resolver->shares = &shares;
     t.rounds_max = 1;
     IS(send_as(pay, want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", source)), 0);
@@ -155,7 +155,7 @@ static uint64_t cancels_run(bool another_user_is_active)
     begin_with_team("allow own pay_* /pay",
                     "return { f = function(tx) return tx:wait('/pay/never') end,"
                     "cancel = function(tx) while tx:fuel() > 800000 do end end }");
-    shares = (struct user_shares){ .max = { [SHARE_WORK] = 5 } };
+    shares = (struct user_shares){ .max = { [SHARE_WORK] = 2 } };
     t.resolver->shares = &shares;
     const uint64_t own = trial_open_as(&t, 10000, trial_principal(&t, pay));
 
@@ -189,6 +189,44 @@ static uint64_t open_with_ephemeral(uint64_t by, const char *path)
     create.flags |= TX_EPHEMERAL;
     IS(send_as(opened, create), 0);
     return opened;
+}
+
+/* The triggers that run in half a second after 100 sessions have expired. */
+static uint64_t triggers_run(bool another_user_is_active)
+{
+    const struct user_usage other = { .link.hash = 1 };
+    char path[32];
+
+    begin_with_team("allow own pay_* /pay\nallow read create /pay",
+                    "return { on = { { path = '/pay/*', react = '_f' } },"
+                    "_f = function(tx, event) if event.kind ~= 'delete' then return end\n"
+                    "while tx:fuel() > 800000 do end end }");
+    IS(write_node(WANT_CREATE, "/pay", ""), 0);
+    shares = (struct user_shares){ .max = { [SHARE_WORK] = 2 } };
+    t.resolver->shares = &shares;
+    for (int i = 0; i < 100; i++) {
+        snprintf(path, sizeof path, "/pay/%d", i);
+        trial_vanish(&t, open_with_ephemeral(trial_principal(&t, pay), path));
+    }
+    t.rounds_max = 1;
+    trial_advance(&t, 990);
+    if (another_user_is_active) pace_note_active(&shares, &other, t.now.now_ms);
+    const uint64_t before = trial_runs(&t);
+
+    trial_advance(&t, 500);
+    const uint64_t runs = trial_runs(&t) - before;
+
+    t.resolver->shares = NULL;
+    end();
+    return runs;
+}
+
+static void the_triggers_of_expired_sessions_yield_to_other_users_but_do_not_starve(void)
+{
+    const uint64_t alone = triggers_run(false), shared = triggers_run(true);
+
+    printf("# %d runs alone, %d with another user\n", (int) alone, (int) shared);
+    OK(shared > 0 && 2 * shared < alone);
 }
 
 static struct node node_at(const char *path)
@@ -261,6 +299,7 @@ int main(void)
     TEST(a_copy_cannot_store_a_recipe_without_an_owner);
     TEST(a_teams_timer_yields_to_other_users_but_does_not_starve);
     TEST(the_end_of_a_teams_session_yields_to_other_users_but_does_not_starve);
+    TEST(the_triggers_of_expired_sessions_yield_to_other_users_but_do_not_starve);
     TEST(a_teams_migration_yields_to_other_users_but_does_not_starve);
     TEST(a_teams_slow_triggers_do_not_delay_the_expiry_of_other_users_sessions);
     return tap_done();

@@ -110,7 +110,7 @@ static void check_proportions(void)
     size_t memory = 0;
 
     for (size_t i = 0; i < set.blocks_count; i++) memory += set.blocks[i].cap;
-    OK(set.blocks_count <= 2 + set.bytes / 1024);
+    OK(set.blocks_count <= 2 + set.bytes / 256);
     OK(memory <= 4 * set.bytes + 8192);
     zk_names_fini(&set);
 }

@@ -1,11 +1,13 @@
 /* t_user_load.c -- which requests a server takes from a user who is at a limit.
  *
  * Method: connections without sockets, whose requests are counted but never answered. */
+#include "core/access/user_pace.h"
 #include "core/base/errors.h"
 #include "core/server/clients/admission.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/user_load.h"
+#include "core/server/net/clock.h"
 #include "tests/lib/tap.h"
 
 enum { CONNECTIONS = 300 };
@@ -122,13 +124,25 @@ static void each_user_may_pass_the_read_budget_a_few_times_per_iteration(void)
     begin();
     shares_next_turn(&service.shares);
     for (int i = 0; i < CONNECTIONS; i++) reads += load_may_read_early(&greedy[i]);
-    IS(reads, LOAD_EARLY_READS);
+    IS(reads, LOAD_EARLY_CONNS);
     OK(load_may_read_early(&modest));
     shares_next_turn(&service.shares);
     OK(load_may_read_early(&greedy[0]));
     greedy[1].in.len = 1; /* a few bytes could complete a large message */
     OK(!load_may_read_early(&greedy[1]));
     greedy[1].in.len = 0;
+    end();
+}
+
+static void the_events_of_a_few_connections_of_each_user_are_not_deferred(void)
+{
+    int early = 0;
+
+    begin();
+    shares_next_turn(&service.shares);
+    for (int i = 0; i < CONNECTIONS; i++) early += load_may_notify_early(&greedy[i]);
+    IS(early, LOAD_EARLY_CONNS);
+    OK(load_may_notify_early(&modest));
     end();
 }
 
@@ -184,6 +198,22 @@ static void a_modest_user_is_served_after_three_busy_ones_have_spent_the_turn(vo
     end();
 }
 
+static void only_repeated_replays_pause_a_user_and_reports_do_not_pause_them(void)
+{
+    begin();
+    service.user_shares.max[SHARE_WORK] = 50;
+    service.loads.now_ms = clock_now().now_ms;
+    pace_note_active(&service.user_shares, &modest.load.user->usage,
+                     service.loads.now_ms + 600000);
+    load_charge_bulk(&greedy[0], 1000000);
+    for (uint64_t zxid = 1; zxid < 10; zxid++)
+        load_charge_replay(&greedy[0], zxid, 1000000);
+    OK(load_may_replay(&greedy[0]));
+    load_charge_replay(&greedy[1], 5, 1000000);
+    OK(!load_may_replay(&greedy[0]) && load_may_replay(&modest));
+    end();
+}
+
 int main(void)
 {
     TEST(small_requests_that_expand_leave_room_for_other_users);
@@ -191,8 +221,10 @@ int main(void)
     TEST(a_user_at_its_limit_can_still_log_in);
     TEST(without_a_user_reads_wait_while_much_output_awaits_its_flush);
     TEST(each_user_may_pass_the_read_budget_a_few_times_per_iteration);
+    TEST(the_events_of_a_few_connections_of_each_user_are_not_deferred);
     TEST(expensive_input_delays_only_large_messages_and_reports_of_its_user);
     TEST(a_users_events_end_by_the_clock_if_steps_miss_their_cost);
     TEST(a_modest_user_is_served_after_three_busy_ones_have_spent_the_turn);
+    TEST(only_repeated_replays_pause_a_user_and_reports_do_not_pause_them);
     return tap_done();
 }

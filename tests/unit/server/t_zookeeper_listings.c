@@ -52,6 +52,27 @@ static bool notify(struct conn *conn, uint64_t zxid, enum event_kind kind, const
     return is_listing;
 }
 
+static void a_cached_listing_is_dropped_after_a_transaction_with_thousands_of_changes(void)
+{
+    struct changes changes;
+
+    begin();
+    create_children("/p", MANY);
+    OK(!waits(c, "/p"));
+    IS(listed("/p"), MANY);
+    changes_init(&changes, 1);
+    for (int i = 0; i < 3000; i++)
+        changes_add(&changes,
+                    &(struct event){ .kind = i % 2 ? EVENT_DELETED : EVENT_CREATED,
+                                     .path = BYTES_LIT("/p/x") });
+    OK(zk_listing_on_event(c, id_of("/p"), 1, &changes));
+    changes_fini(&changes);
+    OK(!is_kept("/p"));
+    OK(!waits(c, "/p"));
+    IS(listed("/p"), MANY);
+    end();
+}
+
 static void only_a_node_with_many_children_is_listed_in_steps_after_earlier_requests(void)
 {
     begin();
@@ -394,6 +415,7 @@ static void removing_a_name_from_an_empty_listing_changes_nothing(void)
 
 int main(void)
 {
+    TEST(a_cached_listing_is_dropped_after_a_transaction_with_thousands_of_changes);
     TEST(only_a_node_with_many_children_is_listed_in_steps_after_earlier_requests);
     TEST(another_connection_finishes_a_listing_whose_owner_has_paused);
     TEST(a_waiting_connection_checks_the_acl_only_when_the_listing_is_whole);

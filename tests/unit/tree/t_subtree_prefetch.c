@@ -251,6 +251,23 @@ static void the_whole_tree_can_be_counted(void)
     IS(q.nodes, tally.nodes);
 }
 
+static void an_unused_prefetch_outlasts_a_pause_however_fast_the_loop_turns(void)
+{
+    struct tx_deleted deleted;
+
+    fresh_tree(3 * STEP_NODES_MAX);
+    IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), ERR_PENDING);
+    drop();
+    prefetches.now_ms = 1;
+    prefetch();
+    for (int i = 0; i < 5000; i++) (void) subtree_prefetches_step(&prefetches, 1);
+    OK(!list_empty(&prefetches.all));
+    prefetches.now_ms += 1000;
+    (void) subtree_prefetches_step(&prefetches, 1);
+    OK(list_empty(&prefetches.all));
+    prefetches.now_ms = 0;
+}
+
 /* A request that finds no free slot retries when another prefetch finishes. */
 static void a_few_are_under_way_at_a_time_and_forgotten_ones_go(void)
 {
@@ -378,6 +395,7 @@ int main(void)
     TEST(a_copy_leaves_out_what_is_ephemeral);
     TEST(a_count_stays_true_while_the_tree_changes);
     TEST(the_whole_tree_can_be_counted);
+    TEST(an_unused_prefetch_outlasts_a_pause_however_fast_the_loop_turns);
     TEST(a_few_are_under_way_at_a_time_and_forgotten_ones_go);
     subtree_prefetches_clear(&prefetches);
     end();

@@ -513,7 +513,10 @@ static void a_walk_ends_early_if_its_seeks_are_slow(void)
     keep_tx();
     IS(tx_delete_tree(&t, BYTES_LIT("/p"), false, &deleted), ERR_TOO_LARGE);
     IS(tx_slow_seeks_us(&t), TX_SLOW_SEEKS_US_MAX + 1000);
-    OK(tx_step_is_full(&t));
+    OK(!tx_step_is_full(&t)); /* it has made no progress */
+    IS(tx_delete_tree(&t, BYTES_LIT("/p"), true, &deleted), 0);
+    far.slow_seeks_us += TX_SLOW_SEEKS_US_MAX / 16;
+    OK(deleted.nodes > 0 && tx_step_is_full(&t));
     t.over.view.seek = seek_in_memory;
     t.over.view.far = NULL;
 }

@@ -77,6 +77,16 @@ void recalls_note_busy(struct resolver *r)
     r->mirrors->busy_ms = r->now_ms;
 }
 
+void recalls_note_pause(struct resolver *r)
+{
+    for (uint32_t i = 0; i < r->mirrors->subtrees.count; i++) {
+        struct subtree_leases *s = &r->mirrors->of[i];
+
+        if (r->now_ms < s->unwritten_until_ms)
+            s->quiet_until_ms = r->now_ms + MIRROR_QUIET_MS;
+    }
+}
+
 void recalls_after_turn(struct resolver *r, struct writer_id id, bool is_put_off,
                         bool awaits_recall)
 {
@@ -209,7 +219,10 @@ static void resume(struct resolver *r, uint64_t now_ms)
     struct mirror_recalls *m = r->mirrors;
 
     while (m->wanted != 0) {
-        m->of[subtree_take(&m->wanted)].quiet_until_ms = now_ms + MIRROR_QUIET_MS;
+        struct subtree_leases *s = &m->of[subtree_take(&m->wanted)];
+
+        s->quiet_until_ms = now_ms + MIRROR_QUIET_MS;
+        s->unwritten_until_ms = now_ms + MIRROR_PAUSE_MS_MAX;
     }
     m->idle_turns = 0;
     m->busy_ms = now_ms;
@@ -235,6 +248,7 @@ void recalls_committed(struct resolver *r, struct bytes ops)
         struct subtree_leases *s = &m->of[subtree_take(&e.subtrees)];
 
         s->written_zxid = r->zxid;
+        s->unwritten_until_ms = 0;
         s->quiet_until_ms = r->now_ms + MIRROR_QUIET_MS;
     }
 }

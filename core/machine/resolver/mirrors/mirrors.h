@@ -8,6 +8,8 @@
 
 enum {
     MIRROR_QUIET_MS = 100, /* also after each write, so that a burst needs one recall */
+    MIRROR_PAUSE_MS_MAX =
+        1000, /* that a recalled subtree waits for paused background work */
     /* Further writers are remembered in a later recall, once some of these are done. */
     MIRROR_WRITERS_MAX = 64,
     MIRROR_WRITER_MS_MAX =
@@ -29,6 +31,7 @@ struct waiting_writer {
 struct subtree_leases {
     uint64_t until_ms[NODES_MAX]; /* by id - 1 */
     uint64_t quiet_until_ms;
+    uint64_t unwritten_until_ms; /* the write that caused a recall may still come */
     uint64_t written_zxid;
     uint64_t recall; /* the number of the recall in progress, unique within the term */
     uint64_t recalled_ms, resend_ms; /* of that recall */
@@ -59,6 +62,9 @@ bool txn_put_off_for_recall(struct resolver *r);
 /* L4. A leader that has nothing to resolve has no writer that waits for its turn. */
 void recalls_note_turn(struct resolver *r);
 void recalls_note_busy(struct resolver *r); /* also for work whose user is paused */
+/* Background work is paused (pacing.h). It may have caused a recall, and would never get its turn
+ * if new leases came first. */
+void recalls_note_pause(struct resolver *r);
 /* After each attempt at a request or a waiting call. */
 void recalls_after_turn(struct resolver *r, struct writer_id id, bool is_put_off,
                         bool awaits_recall);

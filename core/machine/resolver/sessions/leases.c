@@ -264,7 +264,8 @@ static int end_at_once(struct resolver *r, struct ending *e)
 }
 
 /* `cancel` functions may need many turns, and may look for the call's ephemeral nodes. So the first
- * transaction only marks the session as over, and endings_go_on() does the rest. */
+ * transaction only marks the session as over, and endings_go_on() does the rest. The same applies
+ * while the user's triggers are paused. */
 static int end_after_cancels(struct resolver *r, struct ending *e)
 {
     spend_on_drops(r, e->asker.session);
@@ -288,7 +289,8 @@ static int end_before_nodes(struct resolver *r, struct ending *e, uint64_t from_
 static void end_begin(struct resolver *r, const struct asker *a, bool expired)
 {
     struct ending *e = ending_new(r, a, expired);
-    int code = lane_has_cancels(r, a->session) ? end_after_cancels(r, e) : end_at_once(r, e);
+    const bool waits = lane_has_cancels(r, a->session) || (expired && pacing_pauses_ending(r, e->usage));
+    int code = waits ? end_after_cancels(r, e) : end_at_once(r, e);
 
     if (is_put_off(r)) {
         ending_free(r, e);
@@ -554,9 +556,11 @@ void leases_expire_due(struct resolver *r)
 
         if (a.session == 0) return;
         struct user_usage *u = session_usage(r, a.session);
-        const uint64_t used = pacing_turn_used(r);
+        const struct paced_work paced = pacing_of_ending(r, u);
+        const uint64_t used = pacing_turn_used(r), runs = r->runs;
 
         lease_expire(r, &a);
+        if (r->runs > runs && paced.pace != NULL) pacing_charge(r, &paced, 0);
         if (u != NULL) pacing_spend_allowance(r, &u->expiry_allowance, used);
     }
     postpone_overdue(r);

@@ -32,6 +32,15 @@ static struct paced_work begin_after_cleanups(struct resolver *r, struct user_us
     return w;
 }
 
+static struct paced_work begin_step(struct resolver *r, struct user_usage *u,
+                                    struct user_pace *pace)
+{
+    struct paced_work w = begin(r, u, pace);
+
+    w.is_step = true;
+    return w;
+}
+
 struct paced_work pacing_of_nobody(struct resolver *r, enum unpaced_kind kind)
 {
     return (struct paced_work){ .unflushed = &r->unflushed_of[kind],
@@ -78,7 +87,7 @@ struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe, bool 
     struct user_usage *u = owner_usage(r, recipe);
 
     if (u != NULL) return begin(r, u, &u->timer_pace);
-    if (is_retry && r->shares != NULL) return begin(r, NULL, &r->retries_pace);
+    if (is_retry && r->shares != NULL) return begin_step(r, NULL, &r->retries_pace);
     return pacing_of_nobody(r, is_retry ? UNPACED_RETRIES : UNPACED_TIMERS);
 }
 
@@ -87,19 +96,27 @@ struct paced_work pacing_of_migration(struct resolver *r, struct bytes recipe)
     struct user_usage *u = owner_usage(r, recipe);
 
     return u == NULL ? pacing_of_nobody(r, UNPACED_MIGRATIONS)
-                     : begin(r, u, &u->migration_pace);
+                     : begin_step(r, u, &u->migration_pace);
 }
 
 struct paced_work pacing_of_ending(struct resolver *r, struct user_usage *u)
 {
     return u == NULL || r->shares == NULL ? pacing_of_nobody(r, UNPACED_SESSION_ENDS)
-                                          : begin(r, u, &u->ending_pace);
+                                          : begin_step(r, u, &u->ending_pace);
+}
+
+static bool must_wait(struct resolver *r, const struct user_usage *u,
+                      const struct user_pace *pace)
+{
+    const bool waits = r->shares != NULL && pace_must_wait(r->shares, u, pace, r->now_ms);
+
+    r->was_paced |= waits;
+    return waits;
 }
 
 bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u)
 {
-    return u != NULL && r->shares != NULL &&
-           pace_must_wait(r->shares, u, &u->ending_pace, r->now_ms);
+    return u != NULL && must_wait(r, u, &u->ending_pace);
 }
 
 void pacing_charge_expiries(struct resolver *r, uint32_t cpu_ms)
@@ -110,8 +127,7 @@ void pacing_charge_expiries(struct resolver *r, uint32_t cpu_ms)
 
 bool pacing_pauses_expiries(struct resolver *r)
 {
-    return r->shares != NULL &&
-           pace_must_wait(r->shares, NULL, &r->expiries_pace, r->now_ms);
+    return must_wait(r, NULL, &r->expiries_pace);
 }
 
 uint64_t pacing_turn_used(const struct resolver *r)
@@ -162,7 +178,7 @@ bool pacing_pauses(struct resolver *r, const struct paced_work *w)
         return true;
     }
     if (w->pace == NULL) return false;
-    const bool pauses = pace_must_wait(r->shares, w->user, w->pace, r->now_ms);
+    const bool pauses = must_wait(r, w->user, w->pace);
 
     if (pauses && !w->pace->paused && w->user != NULL)
         share_hit(r->shares, w->user, SHARE_WORK, NULL);
@@ -181,5 +197,8 @@ void pacing_charge(struct resolver *r, const struct paced_work *w, size_t reques
     const uint64_t counted_us = PACE_WRITE_US + fuel / FUEL_OF_A_US + bytes / BYTES_OF_A_US;
     const uint32_t cpu_ms = quarantine_cpu_ms(r->quarantine) - w->began_cpu_ms;
 
-    pace_charge_timed(r->shares, w->user, w->pace, counted_us, cpu_ms, r->now_ms);
+    if (w->is_step && cpu_ms < PACE_LONG_MS)
+        pace_charge_price(r->shares, w->user, w->pace, counted_us,
+                          r->now_ms + counted_us / 1000);
+    else pace_charge_timed(r->shares, w->user, w->pace, counted_us, cpu_ms, r->now_ms);
 }

@@ -115,6 +115,7 @@ struct resolver {
     struct user_shares *shares;        /* may be NULL */
     struct user_ledger usage;          /* of this reign */
     struct user_pace forced_ends_pace; /* of the sessions that administrators end */
+    bool was_paced;                    /* some work of the current kind had to pause */
     struct user_pace retries_pace;     /* of the failed and slow timers without an owner */
     struct user_pace expiries_pace; /* of the ticks in which triggers made expiries slow */
     size_t unflushed_bytes_max;

@@ -297,6 +297,8 @@ int32_t zk_listing_put(struct buf *out, struct conn *c, struct bytes path)
 
 /* --- concurrent changes --- */
 
+enum { CACHED_CHANGES_MAX = 2048 }; /* in one transaction */
+
 static struct zk_listing *find_id(const struct conn *c, uint64_t id)
 {
     LIST_EACH(at, &all_of(c)->listings)
@@ -307,13 +309,16 @@ static struct zk_listing *find_id(const struct conn *c, uint64_t id)
     return NULL;
 }
 
-static void take_in(struct zk_listing *l, const struct event *e)
+/* False: the event does not change the listing. */
+static bool take_in(struct zk_listing *l, const struct event *e)
 {
     const struct bytes path = buf_bytes(&l->path);
 
-    if (e->kind != EVENT_CREATED && e->kind != EVENT_DELETED) return;
-    if (e->path.len <= 1 || !bytes_equal(path_parent(e->path), path)) return;
+    if (e->kind != EVENT_CREATED && e->kind != EVENT_DELETED) return false;
+    if (e->path.len <= 1 || !bytes_equal(path_parent(e->path), path)) return false;
     const struct bytes name = path_name(e->path);
+
+    meter_add(l->owner, 2 * METER_NAME_STEPS); /* searches a block of names */
     if (e->kind == EVENT_DELETED) {
         zk_names_take_out(&l->names, name);
     } else if ((l->whole || bytes_cmp(name, buf_bytes(&l->last)) <= 0) &&
@@ -321,6 +326,7 @@ static void take_in(struct zk_listing *l, const struct event *e)
         /* A name after `last` is not added here, because the scan will still reach it. */
         zk_names_put(&l->names, name);
     }
+    return true;
 }
 
 bool zk_listing_on_event(struct conn *c, uint64_t id, uint64_t zxid,
@@ -334,7 +340,11 @@ bool zk_listing_on_event(struct conn *c, uint64_t id, uint64_t zxid,
      * transaction's changes, so skip the others. */
     if (l->zxid == zxid || l->too_large) return true;
     l->zxid = zxid;
-    for (size_t i = 0; i < changes_count(changes); i++) take_in(l, changes_at(changes, i));
+    for (size_t i = 0, taken = 0; i < changes_count(changes) && !l->lost; i++) {
+        taken += take_in(l, changes_at(changes, i));
+        /* The writer does not pay for this work, but the next reader pays for a new listing. */
+        l->lost = taken > CACHED_CHANGES_MAX && l->whole && !l->awaited;
+    }
     /* A listing that exceeds the size limit is dropped. The next request reads the names
      * again, and fails if they still exceed the limit. */
     l->lost |= l->names.bytes > ZK_LISTING_BYTES_MAX;

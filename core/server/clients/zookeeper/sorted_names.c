@@ -4,7 +4,7 @@
 
 enum {
     /* Blocks are small, because each change in a multi searches one block. */
-    BLOCK_BYTES = 4 << 10,
+    BLOCK_BYTES = 1 << 10,
     SPLIT_NAMES_MIN = 32,
     BEHIND_BYTES = 128, /* spare space for the rest of a reply */
 };
