@@ -36,6 +36,7 @@ struct tls_conn {
     uint64_t records;     /* received */
     uint64_t plain_bytes; /* in both directions */
     uint64_t key_updates; /* received by a server */
+    bool renegotiates;
     bool has_begun, was_heard, is_ready, rests, is_server, failed, closed;
     char why[TLS_WHY_MAX];
 };

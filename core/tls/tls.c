@@ -24,9 +24,13 @@ static void on_message(int is_sent, int version, int type, const void *message, 
     struct tls_conn *s = ctx;
 
     (void) version;
-    if (is_sent || type != SSL3_RT_HANDSHAKE || len == 0) return;
-    s->key_updates += *(const uint8_t *) message == SSL3_MT_KEY_UPDATE;
-    if (updates_too_often(s))
+    if (is_sent || len == 0) return;
+    const uint8_t first = *(const uint8_t *) message;
+
+    s->key_updates += type == SSL3_RT_HANDSHAKE && first == SSL3_MT_KEY_UPDATE;
+    /* OpenSSL would decline each of the thousands of requests that fit into a TLS 1.2 record. */
+    s->renegotiates |= s->is_ready && type == SSL3_RT_HEADER && first == SSL3_RT_HANDSHAKE;
+    if (s->renegotiates || updates_too_often(s))
         SSL_set_shutdown(ssl, SSL_RECEIVED_SHUTDOWN); /* ends the read */
 }
 
@@ -201,9 +205,11 @@ static bool open_records(struct tls_conn *s, struct buf *plain)
         buf_reserve(plain, RECORD_BYTES);
         const int done =
             SSL_read_ex(s->ssl, plain->ptr + plain->len, plain->cap - plain->len, &got);
-        if (updates_too_often(s)) {
-            snprintf(s->why, sizeof s->why, "%s updates its TLS keys too often",
-                     words_of_other(s->kind));
+        if (s->renegotiates || updates_too_often(s)) {
+            snprintf(s->why, sizeof s->why, "%s %s", words_of_other(s->kind),
+                     s->renegotiates
+                         ? "requested a TLS renegotiation, which is not supported"
+                         : "updates its TLS keys too often");
             return fail(s);
         }
         if (done != 1) {

@@ -61,6 +61,31 @@ static bool accepts_old_client(bool allows_1_2, int version, const char *ciphers
     return accepted;
 }
 
+static void a_request_to_renegotiate_ends_a_tls_1_2_connection(void)
+{
+    struct tls_keys *client = tls_rig_keys("prod.pem", false);
+    struct tls_keys *server = tls_rig_keys("prod.pem", false);
+    struct tls_rig_pair p;
+
+    SSL_CTX_clear_options(client->context, SSL_OP_NO_RENEGOTIATION);
+    OK(SSL_CTX_set_min_proto_version(client->context, TLS1_2_VERSION) == 1);
+    OK(SSL_CTX_set_max_proto_version(client->context, TLS1_2_VERSION) == 1);
+    tls_rig_pair_make(&p, client, server, TLS_CLIENT, NULL);
+    tls_allow_version_1_2(p.accepts.tls_conn);
+    tls_rig_run(&p, SIZE_MAX);
+    tls_rig_send(&p.dials, BYTES_LIT("data"));
+    tls_rig_run(&p, SIZE_MAX);
+    OK(tls_rig_received(&p.accepts, "data"));
+    OK(SSL_renegotiate(p.dials.tls_conn->ssl) == 1);
+    OK(tls_begin(p.dials.tls_conn, &p.dials.wire));
+    tls_rig_run(&p, SIZE_MAX);
+    OK(p.accepts.failed &&
+       strstr(tls_error(p.accepts.tls_conn), "requested a TLS renegotiation") != NULL);
+    tls_rig_pair_free(&p);
+    tls_keys_drop(client);
+    tls_keys_drop(server);
+}
+
 static void tls_1_2_needs_permission_and_a_modern_cipher(void)
 {
     OK(accepts_old_client(true, TLS1_2_VERSION, "ALL"));
@@ -380,6 +405,7 @@ int main(void)
 {
     begin();
     TEST(servers_with_the_same_file_talk_both_ways);
+    TEST(a_request_to_renegotiate_ends_a_tls_1_2_connection);
     TEST(tls_1_2_needs_permission_and_a_modern_cipher);
     TEST(it_does_not_matter_how_the_bytes_are_cut);
     TEST(a_connection_that_rests_goes_on_where_it_was);
