@@ -33,9 +33,9 @@ struct tls_conn {
     /* The number of header bytes received for the current record; 0 between records. */
     uint8_t header_bytes;
     uint16_t body_left;
-    uint64_t records;     /* received */
-    uint64_t plain_bytes; /* in both directions */
-    uint64_t key_updates; /* received by a server */
+    uint64_t records; /* received */
+    uint64_t
+        unpaid_bytes; /* of data that must follow the key updates that a server received */
     bool renegotiates;
     bool has_begun, was_heard, is_ready, rests, is_server, failed, closed;
     char why[TLS_WHY_MAX];

@@ -15,7 +15,13 @@ enum {
 
 static bool updates_too_often(const struct tls_conn *s)
 {
-    return s->key_updates > KEY_UPDATES_FREE + s->plain_bytes / BYTES_OF_A_KEY_UPDATE;
+    return s->unpaid_bytes > KEY_UPDATES_FREE * BYTES_OF_A_KEY_UPDATE;
+}
+
+/* Data pays only for earlier updates, or a download would buy a burst of them. */
+static void pay_for_updates(struct tls_conn *s, size_t bytes)
+{
+    s->unpaid_bytes -= bytes < s->unpaid_bytes ? bytes : s->unpaid_bytes;
 }
 
 static void on_message(int is_sent, int version, int type, const void *message, size_t len,
@@ -27,7 +33,8 @@ static void on_message(int is_sent, int version, int type, const void *message, 
     if (is_sent || len == 0) return;
     const uint8_t first = *(const uint8_t *) message;
 
-    s->key_updates += type == SSL3_RT_HANDSHAKE && first == SSL3_MT_KEY_UPDATE;
+    if (type == SSL3_RT_HANDSHAKE && first == SSL3_MT_KEY_UPDATE)
+        s->unpaid_bytes += BYTES_OF_A_KEY_UPDATE;
     /* OpenSSL would decline each of the thousands of requests that fit into a TLS 1.2 record. */
     s->renegotiates |= s->is_ready && type == SSL3_RT_HEADER && first == SSL3_RT_HANDSHAKE;
     if (s->renegotiates || updates_too_often(s))
@@ -219,7 +226,7 @@ static bool open_records(struct tls_conn *s, struct buf *plain)
             return error == SSL_ERROR_WANT_READ || s->closed || fail(s);
         }
         plain->len += got;
-        s->plain_bytes += got;
+        pay_for_updates(s, got);
         if (s->in.len == 0 && SSL_has_pending(s->ssl) == 0) return true;
     }
 }
@@ -284,7 +291,7 @@ bool tls_put(struct tls_conn *s, struct bytes plain, struct buf *out)
     if (SSL_write_ex(s->ssl, plain.ptr, plain.len, &written) != 1) return leave(s, fail(s));
     /* Writes are never partial, because the output buffer grows as needed. */
     CHECK(written == plain.len);
-    s->plain_bytes += written;
+    pay_for_updates(s, written);
     return leave(s, true);
 }
 

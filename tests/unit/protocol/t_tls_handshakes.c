@@ -164,6 +164,7 @@ static void key_updates_must_be_rare_compared_with_data(void)
     tls_rig_pair_make(&p, client, server, TLS_CLIENT, "a");
     tls_rig_run(&p, SIZE_MAX);
     for (int i = 0; i < 100; i++) OK(updates_keys(&p, bytes_of(page, sizeof page)));
+    for (int i = 0; i < 100; i++) tls_rig_send(&p.dials, bytes_of(page, sizeof page));
     while (updates < 100 && updates_keys(&p, BYTES_LIT("x"))) updates++;
     IS(updates, 16);
     HAS(tls_error(p.accepts.tls_conn), "the client updates its TLS keys too often");

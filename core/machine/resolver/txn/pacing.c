@@ -5,6 +5,7 @@
 
 enum {
     BYTES_OF_A_US = 128, /* to copy, encrypt, send, log and apply them */
+    SLOW_RETRY_US = 2000,
     UNFLUSHED_FREE_BYTES = 1 << 20,
     CHANGED_BYTES_PER_FUEL = 4, /* so that a pause for the flush counts as a turn or more */
     ALLOWANCE_WINDOW_MS = 250,  /* for each turn's fuel */
@@ -197,6 +198,9 @@ void pacing_charge(struct resolver *r, const struct paced_work *w, size_t reques
     const uint64_t counted_us = PACE_WRITE_US + fuel / FUEL_OF_A_US + bytes / BYTES_OF_A_US;
     const uint32_t cpu_ms = quarantine_cpu_ms(r->quarantine) - w->began_cpu_ms;
 
+    /* A burst of registry timeouts also reaches the retry queue, and must drain quickly. */
+    if (w->pace == &r->retries_pace && counted_us < SLOW_RETRY_US && cpu_ms < PACE_LONG_MS)
+        return;
     if (w->is_step && cpu_ms < PACE_LONG_MS)
         pace_charge_price(r->shares, w->user, w->pace, counted_us,
                           r->now_ms + counted_us / 1000);
