@@ -52,7 +52,7 @@ cluster_disk_bytes(void); /* the memory that stands in for the logs and the stat
 uint32_t cluster_level(void);
 uint64_t cluster_zxid(void);
 uint64_t cluster_held_requests(void); /* that await their session's earlier requests */
-struct kv_view *cluster_view(void); /* the applied state of the most advanced server */
+struct kv_view *cluster_view(void);   /* the applied state of the most advanced server */
 
 /* `server` is any number; it is taken modulo the size of the cluster. */
 void cluster_restart(uint32_t server);

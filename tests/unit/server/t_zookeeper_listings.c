@@ -73,6 +73,32 @@ static void a_cached_listing_is_dropped_after_a_transaction_with_thousands_of_ch
     end();
 }
 
+static void watches_of_different_kinds_on_similar_short_paths_have_different_ids(void)
+{
+    enum { PATHS = 20, KINDS = 5 };
+    static const enum zk_watch kinds[KINDS] = { ZK_WATCH_CHILDREN, ZK_WATCH_DATA,
+                                                ZK_WATCH_PERSISTENT, ZK_WATCH_RECURSIVE,
+                                                ZK_WATCH_LISTING };
+    uint64_t ids[PATHS * KINDS];
+    int collisions = 0;
+
+    begin();
+    const uint64_t seed = all.seed;
+
+    for (all.seed = 0; all.seed < 64; all.seed++) {
+        for (int i = 0; i < PATHS * KINDS; i++) {
+            const char *path =
+                formatted(i / KINDS < 10 ? "/n%d" : "/db%dlog", i / KINDS % 10);
+
+            ids[i] = zk_watch_id(c, bytes_str(path), kinds[i % KINDS]);
+            for (int k = 0; k < i; k++) collisions += ids[k] == ids[i];
+        }
+    }
+    all.seed = seed;
+    IS(collisions, 0);
+    end();
+}
+
 static void only_a_node_with_many_children_is_listed_in_steps_after_earlier_requests(void)
 {
     begin();
@@ -416,6 +442,7 @@ static void removing_a_name_from_an_empty_listing_changes_nothing(void)
 int main(void)
 {
     TEST(a_cached_listing_is_dropped_after_a_transaction_with_thousands_of_changes);
+    TEST(watches_of_different_kinds_on_similar_short_paths_have_different_ids);
     TEST(only_a_node_with_many_children_is_listed_in_steps_after_earlier_requests);
     TEST(another_connection_finishes_a_listing_whose_owner_has_paused);
     TEST(a_waiting_connection_checks_the_acl_only_when_the_listing_is_whole);

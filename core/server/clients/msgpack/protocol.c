@@ -201,6 +201,8 @@ static bool answered_at_once(struct conn *c, const struct rpc_message *m)
     struct buf *out = conn_out(c);
 
     if (m->method == METHOD_HELLO) {
+        if (c->greeted)
+            conn_spend(c, SHARE_SMALL_BYTES); /* it costs as much as many pings */
         greet_hello(c, m->msgid, &all->values, out);
     } else if (!c->greeted) {
         rpc_error(out, m->msgid, ERR_NO_HELLO, HELLO_FIRST);
