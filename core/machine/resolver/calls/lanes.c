@@ -234,14 +234,29 @@ static void held_time_out(struct resolver *r, struct held_request *h)
     lane_release(r, lane);
 }
 
+/* The request, or the first one of its session, is about to run. That can take long if its user is
+ * paused, and must not delay the timeouts of other sessions. */
+static bool lane_advances(struct resolver *r, const struct held_request *h)
+{
+    const struct lane *lane = lane_find(r, h->asker.session);
+
+    return !list_empty(&h->by_ripe) || !list_empty(&held_of_lane(lane->helds.next)->by_ripe);
+}
+
 void helds_time_out(struct resolver *r)
 {
     while (!list_empty(&r->calls->helds) && resolver_room(r)) {
         struct held_request *h = LIST_FIRST(&r->calls->helds, struct held_request, by_age);
 
         if (r->now_ms < h->since_ms + HELD_MS_MAX) return;
-        if (!list_empty(&h->by_ripe)) return; /* it is about to run */
-        held_time_out(r, h);
+        if (lane_advances(r, h)) {
+            h->since_ms = r->now_ms;
+            list_remove(&h->by_age);
+            list_push(&r->calls->helds, &h->by_age);
+            r->fuel++;
+        } else {
+            held_time_out(r, h);
+        }
     }
 }
 

@@ -264,8 +264,7 @@ static int end_at_once(struct resolver *r, struct ending *e)
 }
 
 /* `cancel` functions may need many turns, and may look for the call's ephemeral nodes. So the first
- * transaction only marks the session as over, and endings_go_on() does the rest. The same applies
- * while the user's triggers are paused. */
+ * transaction only marks the session as over, and endings_go_on() does the rest. */
 static int end_after_cancels(struct resolver *r, struct ending *e)
 {
     spend_on_drops(r, e->asker.session);
@@ -289,8 +288,7 @@ static int end_before_nodes(struct resolver *r, struct ending *e, uint64_t from_
 static void end_begin(struct resolver *r, const struct asker *a, bool expired)
 {
     struct ending *e = ending_new(r, a, expired);
-    const bool waits = lane_has_cancels(r, a->session) || (expired && pacing_pauses_ending(r, e->usage));
-    int code = waits ? end_after_cancels(r, e) : end_at_once(r, e);
+    int code = lane_has_cancels(r, a->session) ? end_after_cancels(r, e) : end_at_once(r, e);
 
     if (is_put_off(r)) {
         ending_free(r, e);
@@ -535,7 +533,7 @@ static void lease_expire(struct resolver *r, const struct asker *a)
 }
 
 /* Sessions are due in one order for all users. So when a tick has no more room, the overdue sessions
- * of users who have had their allowance go behind the others that are due. */
+ * of users who are paused or have had their allowance go behind the others that are due. */
 static void postpone_overdue(struct resolver *r)
 {
     if (r->now_ms < OVERDUE_MS) return;
@@ -543,7 +541,8 @@ static void postpone_overdue(struct resolver *r)
         const uint64_t id = expiry_first_due(r->sessions->expiry, r->now_ms - OVERDUE_MS);
         struct user_usage *u = id == 0 ? NULL : session_usage(r, id);
 
-        if (u == NULL || pacing_has_allowance(r, &u->expiry_allowance)) return;
+        if (u == NULL) return;
+        if (pacing_has_allowance(r, &u->expiry_allowance) && !pacing_pauses_ending(r, u)) return;
         expiry_postpone(r->sessions->expiry, id, r->now_ms);
     }
 }
@@ -552,10 +551,13 @@ void leases_expire_due(struct resolver *r)
 {
     if (resolver_is_suspended(r)) return;
     while (resolver_room(r)) {
-        const struct asker a = { .session = expiry_take_due(r->sessions->expiry, r->now_ms) };
+        const struct asker a = { .session = expiry_first_due(r->sessions->expiry, r->now_ms) };
 
         if (a.session == 0) return;
         struct user_usage *u = session_usage(r, a.session);
+
+        if (pacing_pauses_ending(r, u)) break;
+        CHECK(expiry_take_due(r->sessions->expiry, r->now_ms) == a.session);
         const struct paced_work paced = pacing_of_ending(r, u);
         const uint64_t used = pacing_turn_used(r), runs = r->runs;
 
