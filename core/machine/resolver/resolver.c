@@ -502,18 +502,19 @@ static void expire_nodes(struct resolver *r)
     if (r->runs > runs) pacing_charge_expiries(r, quarantine_cpu_ms(r->quarantine) - began_cpu_ms);
 }
 
-/* A kind without room, or with a pause, has made no attempt, so it keeps its count. Otherwise other work could reset
- * the count for ever, and an item that is put off would never get a larger budget. */
+/* A kind that had no room or only paused has made no attempt, so it keeps its count. Otherwise other
+ * work could reset the count for ever, and an item that is put off would never get a larger budget. */
 static void run_due(struct resolver *r, void (*run)(struct resolver *), uint32_t *tries)
 {
     const bool was_put_off = r->due_put_off, had_room = resolver_room(r);
+    const uint64_t zxid = r->zxid, runs = r->runs;
 
     r->due_tries = *tries;
     r->due_put_off = r->was_paced = false;
     run(r);
     if (r->was_paced) recalls_note_pause(r);
     if (r->due_put_off) ++*tries;
-    else if (had_room && !r->was_paced) *tries = 0;
+    else if (had_room && (!r->was_paced || (r->zxid > zxid && r->runs > runs))) *tries = 0;
     r->due_put_off = r->due_put_off || was_put_off;
 }
 
