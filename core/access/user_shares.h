@@ -102,8 +102,8 @@ struct user_usage {
     struct user_pace pace; /* of its requests */
     struct user_pace woken_pace; /* of its woken calls, on the leader */
     struct user_pace timer_pace; /* of the timers of its recipes, on the leader */
-    struct user_pace migration_pace,
-        ending_pace; /* likewise, of migrations and session ends */
+    /* Likewise of its migrations, its due sessions, and its sessions that end in steps. */
+    struct user_pace migration_pace, ending_paces[2];
 };
 
 struct user_ledger {

@@ -140,7 +140,8 @@ static int gather_up(struct tx *t, struct bytes top, uint64_t work_max, bool par
                         (tree_walk_work(&w) > work_max && deleted->nodes > 0) || step_is_full;
         if (deleted->more) break;
         /* However slow the way to the first leaf was, a partial delete must make progress. */
-        if (partly && deleted->nodes == 0) t->seeks_before_us = kv_slow_seeks_us(w.view);
+        if (partly && deleted->nodes == 0 && t->ops.len == 0)
+            t->seeks_before_us = kv_slow_seeks_us(w.view);
         if (err == 0) err = tx_check_cost(t, e.cost);
         deleted->nodes++;
         buf_put_bytes(paths, buf_bytes(&w.path));

@@ -683,8 +683,8 @@ static void snapshots_turn(struct feed *f, struct kv_view *view, uint64_t zxid)
 
 void feed_turn(struct feed *f, struct kv_view *view, uint64_t zxid)
 {
+    snapshots_turn(f, view, zxid); /* first, because a replay can pause its user */
     replays_turn(f);
-    snapshots_turn(f, view, zxid);
 }
 
 bool feed_listens(const struct feed *f)

@@ -1,5 +1,6 @@
 /* The rules for owners that need the resolver's internals, and those that planted bugs
  * break. tests/recipes/owners_test.lua has the others. */
+#include "core/machine/resolver/txn/pacing.h"
 #include "core/machine/resolver/inside.h"
 #include "core/access/user_pace.h"
 #include "tests/lib/recipes/trial_one.h"
@@ -229,6 +230,23 @@ static void the_triggers_of_expired_sessions_yield_to_other_users_but_do_not_sta
     OK(shared > 0 && 2 * shared < alone);
 }
 
+static void a_teams_expiring_sessions_do_not_starve_its_ending_ones(void)
+{
+    struct user_usage team = { .link.hash = 2 };
+
+    begin_with_team("allow own pay_* /pay", "return { f = function() end }");
+    shares = (struct user_shares){ .max = { [SHARE_WORK] = 50 } };
+    t.resolver->shares = &shares;
+    pace_note_active(&shares, &(struct user_usage){ .link.hash = 1 }, t.resolver->now_ms);
+    const struct paced_work work = pacing_of_ending(t.resolver, &team, ENDING_FIRST);
+
+    pacing_charge(t.resolver, &work, 10 << 20);
+    OK(pacing_pauses_ending(t.resolver, &team, ENDING_FIRST));
+    OK(!pacing_pauses_ending(t.resolver, &team, ENDING_LATER));
+    t.resolver->shares = NULL;
+    end();
+}
+
 static struct node node_at(const char *path)
 {
     struct node n = { 0 };
@@ -300,6 +318,7 @@ int main(void)
     TEST(a_teams_timer_yields_to_other_users_but_does_not_starve);
     TEST(the_end_of_a_teams_session_yields_to_other_users_but_does_not_starve);
     TEST(the_triggers_of_expired_sessions_yield_to_other_users_but_do_not_starve);
+    TEST(a_teams_expiring_sessions_do_not_starve_its_ending_ones);
     TEST(a_teams_migration_yields_to_other_users_but_does_not_starve);
     TEST(a_teams_slow_triggers_do_not_delay_the_expiry_of_other_users_sessions);
     return tap_done();

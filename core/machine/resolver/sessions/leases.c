@@ -366,7 +366,7 @@ static struct ending *ending_next(struct resolver *r)
         user_turns_remove(turns_of(e), &r->sessions->endings, &e->link);
         user_turns_push(turns_of(e), &r->sessions->endings, &e->link);
         if (e->from_ms <= r->now_ms && (e->asker.origin != 0 || !resolver_is_suspended(r)) &&
-            !pacing_pauses_ending(r, e->usage))
+            !pacing_pauses_ending(r, e->usage, ENDING_LATER))
             return e;
         r->fuel++;
     }
@@ -460,7 +460,7 @@ void endings_go_on(struct resolver *r)
     if (endings_rest(r) || !resolver_room(r) || endings_yield(r)) return;
     while (goes_on && resolver_room(r) && (e = ending_next(r)) != NULL) {
         struct guarded_work work = end_work(r, e->asker.session, name);
-        const struct paced_work paced = pacing_of_ending(r, e->usage);
+        const struct paced_work paced = pacing_of_ending(r, e->usage, ENDING_LATER);
         const uint64_t runs = r->runs;
         int code = background_enter(r, &work);
 
@@ -542,7 +542,9 @@ static void postpone_overdue(struct resolver *r)
         struct user_usage *u = id == 0 ? NULL : session_usage(r, id);
 
         if (u == NULL) return;
-        if (pacing_has_allowance(r, &u->expiry_allowance) && !pacing_pauses_ending(r, u)) return;
+        if (pacing_has_allowance(r, &u->expiry_allowance) &&
+            !pacing_pauses_ending(r, u, ENDING_FIRST))
+            return;
         expiry_postpone(r->sessions->expiry, id, r->now_ms);
     }
 }
@@ -556,9 +558,9 @@ void leases_expire_due(struct resolver *r)
         if (a.session == 0) return;
         struct user_usage *u = session_usage(r, a.session);
 
-        if (pacing_pauses_ending(r, u)) break;
+        if (pacing_pauses_ending(r, u, ENDING_FIRST)) break;
         CHECK(expiry_take_due(r->sessions->expiry, r->now_ms) == a.session);
-        const struct paced_work paced = pacing_of_ending(r, u);
+        const struct paced_work paced = pacing_of_ending(r, u, ENDING_FIRST);
         const uint64_t used = pacing_turn_used(r), runs = r->runs;
 
         lease_expire(r, &a);

@@ -100,10 +100,11 @@ struct paced_work pacing_of_migration(struct resolver *r, struct bytes recipe)
                      : begin_step(r, u, &u->migration_pace);
 }
 
-struct paced_work pacing_of_ending(struct resolver *r, struct user_usage *u)
+struct paced_work pacing_of_ending(struct resolver *r, struct user_usage *u,
+                                   enum ending_stage stage)
 {
     return u == NULL || r->shares == NULL ? pacing_of_nobody(r, UNPACED_SESSION_ENDS)
-                                          : begin_step(r, u, &u->ending_pace);
+                                          : begin_step(r, u, &u->ending_paces[stage]);
 }
 
 static bool must_wait(struct resolver *r, const struct user_usage *u,
@@ -115,9 +116,10 @@ static bool must_wait(struct resolver *r, const struct user_usage *u,
     return waits;
 }
 
-bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u)
+bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u,
+                          enum ending_stage stage)
 {
-    return u != NULL && must_wait(r, u, &u->ending_pace);
+    return u != NULL && must_wait(r, u, &u->ending_paces[stage]);
 }
 
 void pacing_charge_expiries(struct resolver *r, uint32_t cpu_ms)

@@ -33,8 +33,11 @@ struct paced_work pacing_of_cleanup(struct resolver *r, struct user_usage *u);
 struct paced_work pacing_of_timer(struct resolver *r, struct bytes recipe, bool is_retry);
 struct paced_work pacing_of_migration(struct resolver *r, struct bytes recipe);
 /* Of the `cancel` functions and triggers that the end of the user's session runs. */
-struct paced_work pacing_of_ending(struct resolver *r, struct user_usage *u);
-bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u);
+enum ending_stage { ENDING_FIRST, ENDING_LATER };
+struct paced_work pacing_of_ending(struct resolver *r, struct user_usage *u,
+                                   enum ending_stage stage);
+bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u,
+                          enum ending_stage stage);
 /* The triggers of an expiry can belong to several owners, so no user pays. Instead, expiries that
  * fire triggers yield to active users after they have taken `cpu_ms`. */
 void pacing_charge_expiries(struct resolver *r, uint32_t cpu_ms);

@@ -317,8 +317,6 @@ static bool take_in(struct zk_listing *l, const struct event *e)
     if (e->kind != EVENT_CREATED && e->kind != EVENT_DELETED) return false;
     if (e->path.len <= 1 || !bytes_equal(path_parent(e->path), path)) return false;
     const struct bytes name = path_name(e->path);
-
-    meter_add(l->owner, 2 * METER_NAME_STEPS); /* searches a block of names */
     if (e->kind == EVENT_DELETED) {
         zk_names_take_out(&l->names, name);
     } else if ((l->whole || bytes_cmp(name, buf_bytes(&l->last)) <= 0) &&
