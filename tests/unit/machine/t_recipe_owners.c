@@ -255,8 +255,9 @@ static struct node node_at(const char *path)
     return n;
 }
 
-/* With `waits`, each session ends in steps, because its call has a slow `cancel`. */
-static void expire_beside_slow_triggers(bool waits)
+/* With `waits`, each session ends in steps, because its call has a slow `cancel`. With
+ * `alternates`, the other user has a session that is due after each of the team's. */
+static void expire_beside_slow_triggers(bool waits, bool alternates)
 {
     enum { SESSIONS = 40 };
     struct request wait = { .kind = REQUEST_CALL,
@@ -284,6 +285,8 @@ static void expire_beside_slow_triggers(bool waits)
 
         if (waits) IS(answer(trial_send(&t, own, &wait))->code, 1);
         trial_vanish(&t, own);
+        snprintf(path, sizeof path, "/other/%d", i);
+        if (alternates) trial_vanish(&t, open_with_ephemeral(web, path));
     }
     trial_advance(&t, 1);
     const uint64_t other = open_with_ephemeral(web, "/other/lock");
@@ -305,8 +308,9 @@ static void expire_beside_slow_triggers(bool waits)
 
 static void a_teams_slow_triggers_do_not_delay_the_expiry_of_other_users_sessions(void)
 {
-    expire_beside_slow_triggers(false);
-    expire_beside_slow_triggers(true);
+    expire_beside_slow_triggers(false, false);
+    expire_beside_slow_triggers(true, false);
+    expire_beside_slow_triggers(false, true);
 }
 
 int main(void)

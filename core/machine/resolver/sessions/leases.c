@@ -532,12 +532,12 @@ static void lease_expire(struct resolver *r, const struct asker *a)
     *expiry_mark(r->sessions->expiry, s.id) = LEASE_MARKED;
 }
 
-/* Sessions are due in one order for all users. So when a tick has no more room, the overdue sessions
- * of users who are paused or have had their allowance go behind the others that are due. */
-static void postpone_overdue(struct resolver *r)
+/* Sessions are due in one order for all users. So the overdue sessions of users who are paused or
+ * have had their allowance go behind the others that are due, `*left` of them at most. */
+static void postpone_overdue(struct resolver *r, int *left)
 {
     if (r->now_ms < OVERDUE_MS) return;
-    for (int i = 0; i < POSTPONED_MAX; i++) {
+    for (; *left > 0; --*left) {
         const uint64_t id = expiry_first_due(r->sessions->expiry, r->now_ms - OVERDUE_MS);
         struct user_usage *u = id == 0 ? NULL : session_usage(r, id);
 
@@ -551,14 +551,16 @@ static void postpone_overdue(struct resolver *r)
 
 void leases_expire_due(struct resolver *r)
 {
+    int left = POSTPONED_MAX;
+
     if (resolver_is_suspended(r)) return;
-    while (resolver_room(r)) {
+    for (postpone_overdue(r, &left); resolver_room(r); postpone_overdue(r, &left)) {
         const struct asker a = { .session = expiry_first_due(r->sessions->expiry, r->now_ms) };
 
         if (a.session == 0) return;
         struct user_usage *u = session_usage(r, a.session);
 
-        if (pacing_pauses_ending(r, u, ENDING_FIRST)) break;
+        if (pacing_pauses_ending(r, u, ENDING_FIRST)) return;
         CHECK(expiry_take_due(r->sessions->expiry, r->now_ms) == a.session);
         const struct paced_work paced = pacing_of_ending(r, u, ENDING_FIRST);
         const uint64_t used = pacing_turn_used(r), runs = r->runs;
@@ -567,5 +569,4 @@ void leases_expire_due(struct resolver *r)
         if (r->runs > runs && paced.pace != NULL) pacing_charge(r, &paced, 0);
         if (u != NULL) pacing_spend_allowance(r, &u->expiry_allowance, used);
     }
-    postpone_overdue(r);
 }
