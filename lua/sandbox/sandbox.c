@@ -472,7 +472,10 @@ uint64_t sandbox_timing_end(const struct sandbox_budget *b, uint64_t spent, uint
     const uint64_t slow_ns = slow_time_end_ns((spent + CALL_FUEL) * fuel_ns);
 
     if (slow_ns == 0) return 0;
-    return slow_ns / fuel_ns < left ? slow_ns / fuel_ns : left;
+    /* The last run may overshoot, so the fuel ends after two thirds of the stall limit. */
+    const uint64_t fuel = slow_ns / fuel_ns * 3 / 2;
+
+    return fuel < left ? fuel : left;
 }
 
 static int call_timed(struct sandbox *s, int arguments)
