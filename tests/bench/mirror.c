@@ -69,7 +69,7 @@ int main(int argc, char **argv)
     const tl_mirror_options linearizable = { .linearizable = 1 };
     char prefix[32], *root;
 
-    if (argc != 2 && argc != 3) {
+    if ((argc != 2 && argc != 3) || argv[1][0] == '-') {
         fputs("usage: bench-mirror SERVERS [SUBTREE]\n", stderr);
         return 2;
     }
