@@ -89,6 +89,7 @@ static void before_it_has_joined_a_server_takes_other_members(void)
     fill("d", "blue", 1, "1=h:1,2=h:2");
     const uint64_t before = dir.identity.incarnation;
 
+    usleep(64000); /* within one unit of time, only 8 bits would differ (first_zxid.h) */
     configure("d", "blue", 1, "1=h:1,2=h:3,3=h:4");
     IS(open_dir(), 0);
     OK(dir.identity.incarnation != before);
@@ -390,7 +391,7 @@ static void rejoin_sets_all_aside_and_deletes_nothing(void)
     char path[300];
 
     admit("t");
-    start_again("t", 0, "x");
+    start_again("t", 0, "127.0.0.1:1");
     config.rejoin = true;
     config.stops = is_told_to_stop;
     IS(open_dir(), ERR_STOPPING);
