@@ -17,6 +17,10 @@
 #define NODES_MAX   16u             /* members of a cluster; a set of them fits in 32 bits */
 #define WINDOW_MAX  LIMIT(64u, 8u)  /* undecided slots; a set of them fits in 64 bits */
 #define BATCH_BYTES_MAX (4u << 20)  /* hard size of one batch: one largest request, resolved */
+#define WINDOW_BYTES_MAX LIMIT(16u << 20, 16u << 10) /* of undecided slots, plus one batch: an
+                                                      election sends them twice */
+#define REPORT_PART_BYTES LIMIT(WINDOW_BYTES_MAX, 2048u) /* of votes that answer one PREPARE, plus
+                                                            one batch: they must fit a link's queue */
 #define BATCH_BYTES_AIM LIMIT(256u << 10, 1024u) /* a batch at this size takes no more requests */
 #define LEARN_BYTES_MAX (1u << 20)  /* what one catch-up answer may carry, one slot at least */
 

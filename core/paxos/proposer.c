@@ -74,13 +74,14 @@ static void keep_highest(struct proposer *p, const struct vote *v)
     *best = *v;
 }
 
-void proposer_take_promise(struct proposer *p, const struct acceptor *a,
+bool proposer_take_promise(struct proposer *p, const struct acceptor *a,
                            const struct paxos_message *m)
 {
     struct report *r = &p->reports[m->from - 1];
+    const uint64_t pages = r->pages;
 
-    if (m->slot != p->slot_asked) return;
-    if (r->pages != 0 && r->count != m->count) return; /* a broken acceptor */
+    if (m->slot != p->slot_asked) return false;
+    if (r->pages != 0 && r->count != m->count) return false; /* a broken acceptor */
     r->count = m->count;
     if (m->count > 0) {
         r->pages |= (uint64_t)1 << m->index;
@@ -89,6 +90,7 @@ void proposer_take_promise(struct proposer *p, const struct acceptor *a,
     if ((uint32_t)__builtin_popcountll(r->pages) == r->count) {
         p->promised |= node_bit(m->from);
     }
+    return r->pages != pages;
 }
 
 bool proposer_has_promises(const struct proposer *p, const struct acceptor *a)
@@ -177,6 +179,15 @@ void proposer_recover(struct proposer *p, struct acceptor *a, uint64_t now_ms,
     proposer_stop(p);
 }
 
+static bool window_has_room(const struct proposer *p, const struct acceptor *a)
+{
+    size_t bytes = 0;
+
+    for (uint64_t s = a->chosen + 1; s < p->slot_next; s++)
+        bytes += blob_bytes(acceptor_vote_at(a, s)->proposal.batch).len;
+    return p->slot_next <= a->chosen + WINDOW_MAX && bytes < WINDOW_BYTES_MAX;
+}
+
 bool proposer_has_recovered(const struct proposer *p, const struct acceptor *a)
 {
     return a->chosen + 1 >= p->reign_first;
@@ -189,7 +200,7 @@ bool proposer_is_done(const struct proposer *p, const struct acceptor *a)
 
 bool proposer_has_room(const struct proposer *p, const struct acceptor *a)
 {
-    return p->change == 0 && p->slot_next <= a->chosen + WINDOW_MAX;
+    return p->change == 0 && window_has_room(p, a);
 }
 
 bool proposer_has_open(const struct proposer *p, const struct acceptor *a)

@@ -54,7 +54,8 @@ void proposer_prepare(struct proposer *p, struct acceptor *a, uint64_t round,
                       struct ballot released, struct paxos_output *out);
 void proposer_prepare_again(const struct proposer *p, const struct acceptor *a,
                             struct paxos_output *out);
-void proposer_take_promise(struct proposer *p, const struct acceptor *a,
+/* True if the message had a vote that its sender had not reported yet. */
+bool proposer_take_promise(struct proposer *p, const struct acceptor *a,
                            const struct paxos_message *m);
 bool proposer_has_promises(const struct proposer *p, const struct acceptor *a);
 

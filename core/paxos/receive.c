@@ -145,7 +145,8 @@ static void on_promise(struct paxos *p, const struct paxos_message *m,
                        struct paxos_output *out)
 {
     if (p->role != PAXOS_PREPARING || !answers(p, m)) return;
-    proposer_take_promise(&p->proposer, &p->acceptor, m);
+    /* A large report needs several PREPAREs, and the next ballot would start it again. */
+    if (proposer_take_promise(&p->proposer, &p->acceptor, m)) reign_await_promises(p);
     reign_recover_if_promised(p, out);
 }
 

@@ -60,16 +60,34 @@ static bool report_in_flight(const struct replica *r, struct ballot ballot)
            r->time.now_ms - report->sent_ms < delay.rtt_ms;
 }
 
-bool links_is_duplicate(struct replica *r, const struct paxos_send *s)
+static void begin_part(struct replica *r, const struct paxos_send *s)
+{
+    struct vote_report *report = &r->links.report;
+    const struct ballot ballot = s->message.ballot;
+    const bool goes_on =
+        ballot_cmp(report->ballot, ballot) == 0 && report->next < s->message.count;
+
+    report->bytes_left = 0;
+    if (report_in_flight(r, ballot)) return;
+    *report = (struct vote_report){ .ballot = ballot,
+                                    .sent_ms = r->time.now_ms,
+                                    .after = s->after,
+                                    .next = goes_on ? report->next : 0,
+                                    .bytes_left = REPORT_PART_BYTES };
+}
+
+bool links_omits(struct replica *r, const struct paxos_send *s)
 {
     const struct paxos_message *m = &s->message;
     struct vote_report *report = &r->links.report;
 
     if (m->kind != PAXOS_PROMISE || m->count == 0) return false;
-    if (m->index > 0) return report->is_dropped;
-    report->is_dropped = report_in_flight(r, m->ballot);
-    if (report->is_dropped) return true;
-    *report = (struct vote_report){ m->ballot, r->time.now_ms, s->after, false };
+    if (m->index == 0) begin_part(r, s);
+    if (report->bytes_left == 0 || m->index != report->next) return true;
+    const size_t bytes = blob_bytes(m->vote.proposal.batch).len;
+
+    report->next++;
+    report->bytes_left -= bytes < report->bytes_left ? bytes : report->bytes_left;
     return false;
 }
 

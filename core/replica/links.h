@@ -17,7 +17,8 @@ struct links {
     struct vote_report {                 /* the last PROMISE with votes */
         struct ballot ballot;
         uint64_t sent_ms, after;
-        bool is_dropped; /* the copy that the current step produces */
+        uint32_t next;     /* the page with which the next part begins */
+        size_t bytes_left; /* of the part that the current step sends */
     } report;
 };
 
@@ -30,8 +31,9 @@ nodes_set links_congested(const struct replica *r);
 
 /* Completes the input of a Paxos step. */
 void links_before_step(struct replica *r, struct paxos_input *in);
-/* True for the pages of a PROMISE whose first copy is still in flight. */
-bool links_is_duplicate(struct replica *r, const struct paxos_send *s);
+/* True for the pages of a PROMISE that are not sent this time. A link would drop the same end of a
+ * large report every time. So each repeated PREPARE gets the next part, once the last has arrived. */
+bool links_omits(struct replica *r, const struct paxos_send *s);
 
 /* True while the links of the leader cannot take more: further requests then wait in the
  * fair queue, where a small request does not have to wait for all large ones. */

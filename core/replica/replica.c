@@ -132,7 +132,7 @@ static void send_all(struct replica *r)
         const struct paxos_send *s = &r->out.sends[i];
         nodes_set to = s->to;
 
-        if (links_is_duplicate(r, s)) continue;
+        if (links_omits(r, s)) continue;
         if (s->message.kind == PAXOS_ACCEPT) to &= ~catch_up_too_far_behind(r, s->message.slot);
         if (to == 0) continue;
         f.paxos = s->message;

@@ -244,8 +244,75 @@ static void a_late_request_for_trimmed_slots_does_not_cost_a_needed_vote(void)
     end();
 }
 
+/* --- large votes --- */
+
+enum { VOTE_BYTES = WINDOW_BYTES_MAX / 20 };
+
+/* Server 1 proposes as much as it may, and hears of no votes. */
+static void propose_large_values(void)
+{
+    uint8_t *big = mem_zalloc(VOTE_BYTES);
+    char path[16];
+
+    hold_all(ACCEPTED);
+    hold_all(VOTED);
+    for (uint32_t i = 0; i < 40; i++) {
+        snprintf(path, sizeof path, "/%u", i);
+        trio_write(t, 1, path, bytes_of(big, VOTE_BYTES));
+    }
+    free(big);
+}
+
+static void the_open_slots_are_bounded_in_bytes(void)
+{
+    begin(3);
+    propose_large_values();
+    OK(trio_lying(t, 2, 1, ACCEPTED) > 1);
+    OK(trio_lying(t, 2, 1, ACCEPTED) <= WINDOW_BYTES_MAX / VOTE_BYTES + 1);
+    release();
+    OK(trio_exists(t, 1, "/39"));
+    end();
+}
+
+/* A leader of release 0.3.0 could leave such votes. The link carries only some of them at once. */
+static void a_report_that_exceeds_the_links_queue_arrives_in_parts(void)
+{
+    enum { PAGES_MAX = REPORT_PART_BYTES / VOTE_BYTES + 1 };
+    uint8_t *big = mem_zalloc(VOTE_BYTES);
+    struct blob *batch = blob_new(bytes_of(big, VOTE_BYTES));
+    struct frame accept = { .kind = FRAME_PAXOS, .paxos.kind = PAXOS_ACCEPT };
+    struct buf encoded = { 0 };
+
+    begin(3);
+    accept.paxos.ballot = paxos_ballot(trio_replica(t, 1)->paxos);
+    accept.paxos.chosen = trio_status(t, 3).chosen;
+    accept.paxos.vote.proposal =
+        (struct proposal){ .reign = accept.paxos.ballot, .reign_first = 1, .batch = batch };
+    trio_crash(t, 1);
+    for (uint32_t i = 2; i <= WINDOW_MAX; i++) { /* behind a gap, so they are never applied */
+        accept.paxos.slot = accept.paxos.chosen + i;
+        buf_clear(&encoded);
+        frame_encode(&encoded, &accept);
+        OK(trio_give(t, 1, 3, &encoded));
+    }
+    hold(3, PROMISE);
+    for (int i = 0; i < 200 && !trio_status(t, 2).serving; i++) {
+        trio_tick(t, 2, TICK_MS);
+        trio_settle(t);
+        for (int k = 0; k < PAGES_MAX && trio_deliver(t, 3, 2, PROMISE); k++) continue;
+        while (trio_drop(t, 3, 2, PROMISE)) continue;
+    }
+    OK(trio_status(t, 2).serving);
+    buf_fini(&encoded);
+    blob_unref(batch);
+    free(big);
+    end();
+}
+
 int main(void)
 {
+    TEST(the_open_slots_are_bounded_in_bytes);
+    TEST(a_report_that_exceeds_the_links_queue_arrives_in_parts);
     TEST(a_catch_up_answer_is_bounded_in_slots_and_says_its_end);
     TEST(a_catch_up_answer_is_bounded_in_bytes);
     TEST(the_slots_behind_a_filled_gap_are_applied_one_in_each_turn);
