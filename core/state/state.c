@@ -243,6 +243,11 @@ static void compact_when_written(struct state *s)
     compactor_check(&s->compactor);
 }
 
+void state_trim(struct state *s)
+{
+    cache_trim(&s->cache);
+}
+
 void state_turn(struct state *s, uint64_t slot)
 {
     CHECK(slot >= s->slot);

@@ -52,6 +52,8 @@ struct kv_overlay *state_applied(struct state *s);
  * due, keeps the cache true and in its bound. To be called now and then also while nothing is
  * applied, or what was begun is not ended. `slot` is the applied slot. */
 void state_turn(struct state *s, uint64_t slot);
+/* Only the part of it that keeps the cache in its bound. */
+void state_trim(struct state *s);
 
 /* The disk is nearly full, or full: what makes the state larger should be refused. The rest goes
  * on, out of a reserve (reserve.h) and in memory ... */
@@ -90,6 +92,7 @@ struct state_ahead {
     void (*read)(struct state_ahead *ahead, struct kv_view *disk);
     bool first; /* of its asker nothing else is being read: it has every second turn, so that
                    it does not wait for all of those who ask for much */
+    bool is_brief; /* others wait behind it, so it ends after about a megabyte */
     /* It is yours again. Within state_ahead_turn(), or at last within state_close(). */
     void (*done)(struct state_ahead *ahead);
 };
