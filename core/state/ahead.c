@@ -53,7 +53,7 @@ static bool read_cells(struct rocks *r, struct state_ahead *ask)
         }
     }
     ask->at = ask->cells.len - reader_left(&from);
-    return ask->at == ask->cells.len || ask->read_bytes >= ASK_BYTES_MAX;
+    return ask->at == ask->cells.len || ask->is_brief || ask->read_bytes >= ASK_BYTES_MAX;
 }
 
 static void read_otherwise(const struct rocks *r, struct state_ahead *ask)

@@ -110,6 +110,8 @@ static enum held_verdict judge(struct held_frames *h, struct bytes bytes, struct
     const bool batch = f.kind == FRAME_PAXOS &&
                        (f.paxos.kind == PAXOS_ACCEPT || f.paxos.kind == PAXOS_LEARN);
 
+    /* Nobody pays for this, and the resolver waits for the disk by itself, one user at a time. */
+    new->ahead.is_brief = asks;
     if (batch) {
         new->slot = f.paxos.slot;
         new->ballot = f.paxos.ballot;

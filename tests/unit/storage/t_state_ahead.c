@@ -141,6 +141,11 @@ static void a_huge_ask_is_read_in_slices_up_to_a_limit(void)
     }
     IS(first_done, 0);
     OK(asks[1].read_bytes < REPEATS * BYTES / 2);
+    asks[9] = (struct state_ahead){ .is_brief = true, .done = on_done };
+    for (int n = 0; n < REPEATS; n++) state_ahead_get(s, &asks[9].cells, BYTES_LIT("n/large"));
+    state_ahead(s, &asks[9]);
+    for (; done_count() < 10; sched_yield()) state_ahead_turn(s);
+    OK(asks[9].read_bytes < 4 * BYTES);
     state_close(s);
 }
 
