@@ -1,6 +1,7 @@
 #include "core/server/clients/msgpack/protocol.h"
 
 #include <stdio.h>
+#include <sys/mman.h>
 
 #include "core/base/check.h"
 #include "core/base/log.h"
@@ -27,7 +28,9 @@
 
 enum {
     ZONE_BYTES = 16 << 10,
+    HUGE_PAGE_BYTES = 2 << 20,
     REPORT_BYTES_OF_A_STEP = 8,
+    SCANNED_BYTES_OF_A_STEP = 2, /* of a message with many values */
 };
 
 /* --- setup and cleanup --- */
@@ -149,10 +152,15 @@ static enum rpc_scan_verdict scan(struct conn *c, struct bytes in, size_t *len)
 
 static enum frame_result cut(struct conn *c, struct bytes in, size_t *len)
 {
+    const struct rpc_scan *progress = &msgpack_conn_of(c)->scan;
+    const size_t began = progress->at;
+
     switch (scan(c, in, len)) {
     case RPC_SCAN_WHOLE:
         return FRAME_COMPLETE;
     case RPC_SCAN_MORE:
+        if (progress->values > LOAD_LARGE_BYTES && progress->at <= in.len)
+            load_charge_bulk(c, (progress->at - began) / SCANNED_BYTES_OF_A_STEP);
         return FRAME_INCOMPLETE;
     case RPC_SCAN_BAD:
         break;
@@ -459,11 +467,37 @@ static bool waits_to_report(struct conn *c, const struct rpc_message *m, size_t 
            !msgpack_conn_of(c)->oversized && !load_may_report(c);
 }
 
+/* A million values take 24 MB, and page faults would be most of the time to decode them. */
+static void reserve_values(msgpack_zone *zone, size_t count)
+{
+    const size_t bytes = count * sizeof(msgpack_object);
+
+    if (bytes < HUGE_PAGE_BYTES) return;
+    msgpack_zone_destroy(zone);
+    CHECK(msgpack_zone_init(zone, bytes + ZONE_BYTES));
+    char *start = zone->chunk_list.ptr;
+    const size_t skipped = -(uintptr_t) start % HUGE_PAGE_BYTES;
+
+    (void) madvise(start + skipped, bytes - skipped, MADV_HUGEPAGE); /* only a hint */
+}
+
+static void release_values(msgpack_zone *zone)
+{
+    if (zone->chunk_size == ZONE_BYTES) {
+        msgpack_zone_clear(zone);
+        return;
+    }
+    msgpack_zone_destroy(zone);
+    CHECK(msgpack_zone_init(zone, ZONE_BYTES));
+}
+
 static bool take(struct conn *c, struct bytes message)
 {
     struct msgpack_conn *own = msgpack_conn_of(c);
     struct msgpack_all *all = c->all;
     struct rpc_message *m = &all->small.message;
+
+    if (!all->is_small) reserve_values(&all->zone, own->scan.values_of_whole);
     /* Type 1 is a response, and the server sends no requests. */
     const bool sound =
         (all->is_small || rpc_decode(message, &all->zone, m) == 0) && m->type != 1;
@@ -473,7 +507,7 @@ static bool take(struct conn *c, struct bytes message)
     if (sound && m->type == 0 && !waits_to_report(c, m, message.len))
         request_guarded(c, m, message); /* notifications are ignored */
     own->oversized = false;
-    if (!all->is_small) msgpack_zone_clear(&all->zone);
+    if (!all->is_small) release_values(&all->zone);
     if (!sound) {
         say_last(
             c, message, ERR_BAD_MESSAGE,
