@@ -44,6 +44,7 @@ local LOOKED_MAX <const> = 1000 -- members that one call looks at
 local CHANGES_MAX <const> = 1000 -- that are kept
 local GONE_MAX <const> = 100 -- members whose going one call records
 local SHARES <const> = 64
+local SHARE_BYTES_MAX <const> = 380000 -- so that one call can read all shares
 local UNRECORDED_MAX <const>, UNRECORDED_BYTES_MAX <const> = 2000, 50000 -- IDs that a follower's call looks at
 local JOINS_MASK <const> = 0x7fffffff -- a node's cversion has 32 bits
 local TIMEOUT_MS_MIN <const>, TIMEOUT_MS_MAX <const> = 100, 24 * 3600000
@@ -114,19 +115,21 @@ local function share_of(path, id)
   return string.format("%s/.known/%02d", path, h % SHARES)
 end
 
--- How many are known in this share, and their ids, each with a slash behind it.
-local function read_share(tx, share)
+-- How many are known in this share, and their ids, each with a slash behind it. Returns nothing if
+-- they are as many as `present`.
+local function read_share(tx, share, present)
   local text <const> = tx:get(share) or "0/"
   local count <const> = text:match("^%d+")
+  if tonumber(count) == present then return end
   return tonumber(count), text:sub(#count + 2)
 end
 
 -- Records who is known in this share and gone, `most` of them. Returns how many they were, how many
 -- members it looked at, and whether it stopped early. The next call begins with the IDs that it left.
 local function record_gone(tx, path, share, most)
-  local count <const>, ids <const> = read_share(tx, share)
+  local count <const>, ids <const> = read_share(tx, share, tx:count(share))
   local gone, twice, seen <const>, here <const>, rest = 0, 0, {}, {}, ""
-  if tx:count(share) == count then return 0, 0 end
+  if not count then return 0, 0 end
   for id, after in ids:gmatch("([^/]+)/?()") do
     if seen[id] then -- version 0.3.0 could list a member twice
       twice = twice + 1
@@ -220,6 +223,10 @@ local function add(tx, path, id, text)
   local share <const> = share_of(path, id)
   record_left(tx, path, share, id) -- if an earlier member's departure is not recorded yet
   local count <const>, ids <const> = read_share(tx, share)
+  if #ids + #id > SHARE_BYTES_MAX then
+    tx:fail("the IDs of a registry's members are limited to about 20 MB: use shorter IDs or several registries",
+            { code = "bad_argument", argument = "id" })
+  end
   tx:create(member_of(path, id), text, EPHEMERAL)
   put(tx, share, count + 1 .. "/" .. ids .. id .. "/")
   tx:create(share .. "/" .. id, nil, EPHEMERAL)
@@ -514,8 +521,8 @@ local function report_unrecorded(tx, path, version, result, reported)
   local share, looked, bytes = tx:first(path .. "/.known"), 0, 0
   while share do
     if tx:stat(share).pzxid > version then
-      local count <const>, ids <const> = read_share(tx, share)
-      if tx:count(share) ~= count then
+      local count <const>, ids <const> = read_share(tx, share, tx:count(share))
+      if count then
         looked, bytes = looked + count, bytes + #ids
         if looked > UNRECORDED_MAX or bytes > UNRECORDED_BYTES_MAX then return false end
         for id in ids:gmatch("[^/]+") do

@@ -429,3 +429,20 @@ test("a share that lists a member twice is repaired", function(t)
   s:call("registry.join", { path = "/group", id = "b" })
   t:equal(t:get("/group/.known/63"), "1/?/")
 end)
+
+test("a registry whose IDs are at their limit rejects a join, and members can still leave", function(t)
+  local s <const>, other <const> = t:session(), t:session()
+  join(s, "?") -- in the last share
+  join(other, "x")
+  local filler <const> = ("x"):rep(379990) .. "/"
+  for i = 0, 62 do
+    local share <const> = ("/g/.known/%02d"):format(i)
+    if not t:get(share) then t:create(share, "0/" .. filler) end
+  end
+  t:set("/g/.known/63", t:get("/g/.known/63") .. filler)
+  t:refused(s:start("registry.join", { path = "/g", id = "a longer name" }), "limited to about 20 MB")
+  t:equal(s:call("registry.leave", { path = "/g", id = "?" }), { left = true })
+  other:close()
+  join(s, "?")
+  t:equal(ids(t), { "?" })
+end)

@@ -53,6 +53,8 @@ static const struct reserved_name {
     enum recipe_kind kind;
     enum { STATE, GRANT, GRANT_DIRECTORY } role;
 } RESERVED_NAMES[] = {
+    { NAME(".versions"), CONFIG, STATE },
+    { NAME(".authors"), CONFIG, STATE },
     { NAME("holder"), LOCK, GRANT },
     { NAME("leader"), ELECTION, GRANT },
     { NAME("writer"), RWLOCK, GRANT },

@@ -90,3 +90,9 @@ test("a waiter whose note was overwritten deletes nothing else when it leaves", 
   waiter:cancel()
   t:ok(t:call("lock.state", { path = "/l" }).held)
 end)
+
+test("a configuration cannot be stored among the versions of another", function(t)
+  t:call("config.put", { path = "/c", data = "a" })
+  is_conflict(t, t:session():start("config.put", { path = "/c/.versions/x", data = "b" }))
+  t:equal(t:call("config.get", { path = "/c" }).data, "a")
+end)
