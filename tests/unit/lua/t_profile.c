@@ -118,8 +118,18 @@ static void one_that_goes_over_its_budget_is_told_as_far_as_it_came(void)
     end();
 }
 
+static void a_call_is_explained_at_the_format_level_of_the_cluster(void)
+{
+    begin();
+    IS(put_source("new", "return { f = function(tx) tx:require_level(3, 'f') end }"), 0);
+    explain("new", "f");
+    IS(told.result.code, 0);
+    end();
+}
+
 int main(void)
 {
+    TEST(a_call_is_explained_at_the_format_level_of_the_cluster);
     TEST(a_line_has_what_it_and_its_c_functions_took);
     TEST(calls_and_event_functions_have_lines_of_their_own_and_nothing_counts_twice);
     TEST(one_that_goes_over_its_budget_is_told_as_far_as_it_came);

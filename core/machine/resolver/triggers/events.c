@@ -262,7 +262,7 @@ int events_run(struct resolver *r, const struct asker *a)
 void script_undone(struct resolver *r, struct bytes recipe, struct bytes function)
 {
     const struct script_call call = {
-        .recipe = recipe, .function = function, .steps = r->steps
+        .recipe = recipe, .function = function, .level = r->level.number, .steps = r->steps
     };
 
     if (r->scripts->undone == NULL || is_put_off(r)) return;
