@@ -46,7 +46,10 @@ static bool expiry_fires_triggers(struct resolver *r)
 }
 
 /* One transaction of its own, so that each is found in the log by its zxid. False: it waits for a
- * recall, or must not overtake. */
+ * recall or a migration, or must not overtake.
+ *
+ * A migration ends when its deferred triggers have run. If they create nodes that expire, and these
+ * were deferred too, it would never end. */
 static bool node_expire(struct resolver *r, struct bytes path, bool overtakes)
 {
     struct node n;
@@ -57,12 +60,19 @@ static bool node_expire(struct resolver *r, struct bytes path, bool overtakes)
         node_is_container(&n) || bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED));
 
     tx_expire(&r->tx, path);
-    const bool stays = overtakes && expiry_fires_triggers(r);
+    bool stays = overtakes && expiry_fires_triggers(r);
 
+    r->finishing_began = UINT64_MAX;
     if (!overtakes) MAYBE(events_follow(r, emptied ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT(""), false));
+    stays |= n.czxid > r->finishing_began;
     txn_spend_ending(r);
-    if (!is_put_off(r) && (stays || txn_awaits_recall(r))) return false;
-    if (!is_put_off(r)) txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
+    if (is_put_off(r)) return true;
+    if (stays) return false;
+    if (txn_awaits_recall(r)) {
+        if (overtakes && r->overtaker_recalled_ms == 0) r->overtaker_recalled_ms = n.expires;
+        return false;
+    }
+    txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
     return true;
 }
 
@@ -178,6 +188,18 @@ void nodes_expire_due(struct resolver *r)
     buf_fini(&key);
     hasten_containers(r);
     tell_time(r);
+}
+
+void nodes_resume(struct resolver *r)
+{
+    uint8_t room[KV_ID_KEY_BYTES];
+
+    buf_clear(&r->expiry_skipped);
+    buf_clear(&r->expiry_hastened);
+    if (r->overtaker_recalled_ms == 0) return;
+    buf_clear(&r->expiry_overtaken);
+    buf_put_bytes_raw(&r->expiry_overtaken, kv_id_key(room, 't', r->overtaker_recalled_ms));
+    r->overtaker_recalled_ms = 0;
 }
 
 void nodes_overtake(struct resolver *r)

@@ -36,6 +36,7 @@ int rules_keep(struct resolver *r, const struct want *w);
 
 /* expiring.c */
 void nodes_expire_due(struct resolver *r);
+void nodes_resume(struct resolver *r);   /* after a recall */
 void nodes_overtake(struct resolver *r); /* expires only nodes that fire no triggers */
 
 /* upgrade.c */

@@ -29,8 +29,7 @@ static void on_committed(struct resolver *r, const struct txn *t)
 static void on_recalled(struct resolver *r)
 {
     list_splice(&r->calls->ripe, &r->calls->ripe_recalling);
-    buf_clear(&r->expiry_skipped);
-    buf_clear(&r->expiry_hastened);
+    nodes_resume(r);
     cleanups_add(r, &r->calls->cleanups_recalling);
     endings_resume(r);
     timers_resume(r);
@@ -168,7 +167,7 @@ void resolver_stop(struct resolver *r)
     buf_clear(&r->expiry_overtaken);
     buf_clear(&r->expiry_hastened);
     buf_clear(&r->expiry_skipped);
-    r->expiry_retry_ms = r->background.count = 0;
+    r->expiry_retry_ms = r->overtaker_recalled_ms = r->background.count = 0;
     CHECK(r->calls->count == 0 && r->calls->helds_count == 0 && r->calls->kept_bytes == 0); /* V4 */
     CHECK(r->calls->watch_paths.count == 0 && r->calls->deadlines.count == 0);
     subtree_prefetches_clear(&r->prefetches);

@@ -2,6 +2,7 @@
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/inspect.h"
+#include "core/machine/resolver/mirror_recalls.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
 #include "tests/lib/recipes/trial_reads.h"
@@ -413,7 +414,21 @@ static uint64_t emptied_at(const char *path)
     return n.pzxid;
 }
 
-static void a_node_without_triggers_expires_ahead_of_expensive_ones(void)
+static void lease_mirror(const char *path)
+{
+    const struct mirror_subtrees *all = &t.resolver->mirrors->subtrees;
+    struct buf node = { 0 };
+
+    mirror_subtree_node(&node, bytes_str(path));
+    buf_put_u8(&node, 0);
+    create((const char *) node.ptr, "1000");
+    trial_advance(&t, 990);
+    OK(recalls_grant(t.resolver, 2, all->fingerprint,
+                     mirror_subtrees_containing(all, bytes_str(path)), t.now.now_ms) != 0);
+    buf_fini(&node);
+}
+
+static void expire_behind_expensive_nodes(bool is_mirrored)
 {
     begin();
     IS(put_source("p",
@@ -425,9 +440,22 @@ static void a_node_without_triggers_expires_ahead_of_expensive_ones(void)
                   "    tx:create('/timely/x', '', { ttl = 1000 }) end }"),
        0);
     IS(answer(start_call(session, "p", "f"))->code, 0);
+    if (is_mirrored) {
+        lease_mirror("/timely");
+        t.rounds_max = 1;
+        for (int i = 0; i < 12; i++) trial_advance(&t, 1);
+        STR(data("/timely/x"), "");
+        recalls_finish(t.resolver, t.now.now_ms + 2000); /* the lease is over */
+    }
     trial_advance(&t, 5000);
     OK(emptied_at("/timely") + 10 < emptied_at("/slow"));
     end();
+}
+
+static void a_node_without_triggers_expires_ahead_of_expensive_ones(void)
+{
+    expire_behind_expensive_nodes(false);
+    expire_behind_expensive_nodes(true);
 }
 
 /* --- work that is put off --- */

@@ -281,6 +281,25 @@ static void slow_cancel_functions_do_not_hold_a_lock(void)
     end();
 }
 
+static void very_slow_cancel_functions_hold_no_node_that_a_call_waits_for(void)
+{
+    begin_guarded();
+    g.scripts.run = run_with_slow_cancel;
+    rig_call(&g, id(a, ++seq), "lock.acquire", "/waited");
+    own("/place", 1);
+    for (int i = 0; i < 400; i++) rig_call(&g, id(a, ++seq), "any.read", "/x");
+    g.ack = 0;
+    const uint64_t waiter = rig_call(&g, id(b, 1), "lock.acquire", "/waited");
+
+    rig_settle(&g);
+    pass(SESSION_MS);
+    for (int i = 0; i < 1000 && g.answers[waiter].count == 0; i++) pass(10);
+    IS(code(waiter), 0);
+    OK(rig_exists(&g, "/place/00000"));
+    OK(goes("/place/00000"));
+    end();
+}
+
 /* --- reads in a write --- */
 
 static void the_stats_of_a_multi_pay_for_the_nodes_that_they_load(void)
@@ -432,6 +451,7 @@ int main(void)
     TEST(a_large_session_releases_its_locks_first);
     TEST(a_new_leader_does_not_resume_behind_the_locks);
     TEST(slow_cancel_functions_do_not_hold_a_lock);
+    TEST(very_slow_cancel_functions_hold_no_node_that_a_call_waits_for);
     TEST(the_stats_of_a_multi_pay_for_the_nodes_that_they_load);
     TEST(a_transaction_that_does_not_fit_is_an_error);
     TEST(a_quarantined_expiry_is_skipped_reported_and_retried);

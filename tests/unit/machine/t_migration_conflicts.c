@@ -160,6 +160,32 @@ static void a_deferred_trigger_that_fills_its_transaction_lets_the_migration_end
     end();
 }
 
+static void deferred_triggers_that_create_expiring_nodes_let_the_migration_end(void)
+{
+    begin();
+    run("tx:create('/t') for i = 1, 5 do tx:create('/t/' .. i, '', { ephemeral = true }) "
+        "end");
+    t.rounds_max = 1;
+    IS(put_source("r", OLD), 0);
+    IS(put_source(
+           "r",
+           STAGED("", "") " m.on[#m.on + 1] = { path = '/t/*', react = 'again' }\n"
+                          "function m.again(tx, e) if e.kind ~= 'delete' then return end\n"
+                          "  for _ = 1, 2 do tx:create('/t/', '', { sequential = true, ttl "
+                          "= 1 }) end\n"
+                          "  while tx:fuel() > 400000 do end end return m"),
+       0);
+    trial_end(&t, session);
+    create("/end", "");
+    for (int i = 0; i < 200 && migrates("r"); i++) trial_advance(&t, 2);
+    OK(!migrates("r"));
+    const uint64_t created = node_at("/t").created;
+
+    trial_advance(&t, 10);
+    OK(node_at("/t").created > created); /* the nodes that waited have expired */
+    end();
+}
+
 static void a_deferred_cancel_runs_once_and_logs_no_failure(void)
 {
 #define WAITS                                                                              \
@@ -417,6 +443,7 @@ int main(void)
     TEST(a_node_is_restored_although_a_client_emptied_its_container);
     TEST(any_sequence_of_writes_is_undone);
     TEST(a_deferred_trigger_that_fills_its_transaction_lets_the_migration_end);
+    TEST(deferred_triggers_that_create_expiring_nodes_let_the_migration_end);
     TEST(a_deferred_cancel_runs_once_and_logs_no_failure);
     TEST(a_timer_that_is_due_during_a_migration_waits_and_does_not_fail);
     TEST(each_library_of_a_dependent_is_checked_at_every_put);

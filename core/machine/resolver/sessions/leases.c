@@ -19,6 +19,7 @@ enum {
     CLOSE_AGAIN_MS = 500,
     REST_MS_MAX = 50,
     CANCELS_FUEL_MAX = SCRIPT_FUEL_MAX, /* of a session, before its held locks are released */
+    CANCELS_PATIENCE_FUEL = 50 * SCRIPT_FUEL_MAX, /* and before all its locks are */
     CANCEL_FUEL = 500,                  /* for each, beside its function */
     SESSION_NAME_BYTES = 24,
     OVERDUE_MS = 250,
@@ -387,11 +388,12 @@ static bool endings_rest(struct resolver *r)
     return p->zxid > r->machine->zxid || r->now_ms < p->until_ms;
 }
 
-/* A `cancel` function may look for its call's nodes, so only the locks that are held overtake it. */
+/* A `cancel` function may look for its call's nodes, so at first only held locks overtake it. */
 static void search_locks_if_slow(struct ending *e)
 {
     const bool cancels = !list_empty(&e->orphans);
-    const enum lock_kinds kinds = cancels ? LOCKS_HELD : LOCKS_ALL;
+    const enum lock_kinds kinds =
+        cancels && e->cancels_fuel < CANCELS_PATIENCE_FUEL ? LOCKS_HELD : LOCKS_ALL;
 
     if (cancels ? e->cancels_fuel < CANCELS_FUEL_MAX : !e->is_large) return;
     if (e->locks.kinds < kinds && lock_search_found(&e->locks).len == 0)

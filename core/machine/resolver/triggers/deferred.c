@@ -12,13 +12,16 @@ static bool enqueue(struct resolver *r, struct tx *t, struct bytes entry)
 {
     struct reader paths = reader_of(buf_bytes(&r->out.paths));
     const struct bytes member = path_name(read_bytes(&paths, PATH_BYTES_MAX));
-    struct migration_state s;
+    struct migration_state s, of_lead;
     struct buf path = { 0 };
     struct node lead;
 
     if (entry.len > REQUEST_BYTES_MAX || !migration_state_read(&t->over.view, member, &s)) {
         return false;
     }
+    if (migration_state_read(&t->over.view, s.lead, &of_lead) &&
+        of_lead.phase == MIGRATION_FINISHING && of_lead.began < r->finishing_began)
+        r->finishing_began = of_lead.began;
     migration_path(&path, s.lead, "");
     const bool exists = node_read(&t->over.view, buf_bytes(&path), &lead);
 

@@ -146,9 +146,13 @@ struct resolver {
 
     bool awaits_recall;        /* the current request or call is put off for a recall */
     struct buf expiry_skipped; /* the 't' key of the last expired node that was skipped */
-    uint64_t expiry_retry_ms;  /* when to go back to those that failed; 0: none did */
+    uint64_t
+        finishing_began; /* of the oldest finishing migration that an expiry has queued for */
+    uint64_t expiry_retry_ms; /* when to go back to those that failed; 0: none did */
     /* The 't' key of the last expired node that was looked at ahead of its turn. */
     struct buf expiry_overtaken;
+    uint64_t
+        overtaker_recalled_ms; /* the expiry time of the first that awaits a recall, or 0 */
     uint32_t container_delay_ms;
     struct buf expiry_hastened; /* the last 't' key that was checked for that delay */
 
