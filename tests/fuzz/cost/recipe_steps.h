@@ -10,12 +10,12 @@ extern const struct recipe_shipped COST_RECIPES[]; /* load.lua and neighbour.lua
 /* Only recipes create transient and attached nodes. The first member is the transient one. */
 void populate_by_recipe(struct client *c);
 void recipe_calls(struct client *c);
+/* Seconds of slow runs, in one of the leader's queues. */
+void slow_backlog(struct client *c);
 /* The timers are due together, and each changes a parent many times. */
-void slow_backlog(
-    struct client *c); /* seconds of slow runs, in one of the leader's queues */
 void busy_timers(struct client *c);
-/* The same call on all of the user's connections, which then compete for its turn. */
 void disorder_at_the_limit(struct client *c);
+/* The same call on all of the user's connections, which then compete for its turn. */
 void rebuild_everywhere(struct client *c);
 /* Calls that wait for the same long name, and the listings that show them. */
 void wait_for_long_name(struct client *c);

@@ -6,6 +6,7 @@
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 #include "tests/fuzz/cost/many_recipes.h"
+#include "tests/fuzz/cost/migrations.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/recipe_steps.h"
 #include "tests/fuzz/cost/shape.h"
@@ -320,6 +321,7 @@ const struct step STEPS[] = {
     { "recipe churn", recipe_churn, 0, 3 },
     { "trigger fan", trigger_fan, 0, 2 },
     { "disorder at the limit", disorder_at_the_limit, 4, 1 },
+    { "migration", migration, 8, 2 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 
