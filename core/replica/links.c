@@ -97,7 +97,9 @@ bool links_hold_requests(const struct replica *r)
 {
     const nodes_set congested = links_congested(r);
 
-    if (congested == 0 || resolver_lifts_marks(r->resolver)) return false;
+    if (resolver_lifts_marks(r->resolver)) return false;
+    if (!paxos_can_propose(r->paxos)) return true;
+    if (congested == 0) return false;
     return !nodes_quorum(paxos_quorum_heard(r->paxos) & ~congested,
                          paxos_members(r->paxos)->voters);
 }

@@ -35,8 +35,9 @@ void links_before_step(struct replica *r, struct paxos_input *in);
  * large report every time. So each repeated PREPARE gets the next part, once the last has arrived. */
 bool links_omits(struct replica *r, const struct paxos_send *s);
 
-/* True while the links of the leader cannot take more: further requests then wait in the
- * fair queue, where a small request does not have to wait for all large ones. */
+/* True while the leader's links or its Paxos window cannot take more: further requests then wait in
+ * the fair queue, where a small request does not have to wait for all large ones. If they refilled
+ * the open batch instead, ticks would find no room in it, and read rounds could wait for ever. */
 bool links_hold_requests(const struct replica *r);
 
 #endif

@@ -233,7 +233,7 @@ static bool resolves(const struct replica *r)
 
 /* What is due has a share of its own: requests alone may use up every turn. But it must not
  * prolong what requests wait for: a membership change needs a moment without open slots, and
- * congested links get only one tick for each turn in which requests could go. */
+ * congested links or a full window get only one tick for each turn in which requests could go. */
 static void tick_resolver(struct replica *r)
 {
     resolver_turn(r->resolver);
@@ -461,7 +461,7 @@ void replica_turn(struct replica *r, struct replica_time time)
         do {
             do {
                 if (links_hold_requests(r)) continue;
-                r->requests_had_turn = true;
+                r->requests_had_turn = r->requests_had_turn || resolver_room(r->resolver);
                 writes_resolve(r);
             } while (propose_next(r));
         } while (resolves(r) && membership_turn(r));

@@ -111,7 +111,8 @@ static void a_renewal_begins_no_round_while_the_expiry_has_no_slot(void)
         trio_mark(t, 1);
         trio_settle(t);
     }
-    trio_pass(t, 50);
+    trio_tick(t, 1, 50); /* a full window allows one tick */
+    trio_settle(t);
     hold_all(HEARTBEAT_OK);
     early = trio_read(t, 1, 0);
     trio_settle(t);

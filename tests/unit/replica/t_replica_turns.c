@@ -300,8 +300,115 @@ static void nodes_expire_while_requests_congest_the_links_before_every_tick(void
     end();
 }
 
+/* --- a full window --- */
+
+static void submit_large_write(void)
+{
+    static const char data[BATCH_BYTES_AIM];
+    const struct want w = { .kind = WANT_SET,
+                            .path = BYTES_LIT("/large"),
+                            .data = bytes_of(data, sizeof data),
+                            .version = -1 };
+    struct request q = { .kind = REQUEST_WRITE, .wants_count = 1 };
+    struct buf wants = { 0 };
+
+    want_encode(&wants, &w);
+    q.wants = buf_bytes(&wants);
+    trio_submit(t, 1, &q);
+    buf_fini(&wants);
+}
+
+/* Large writes refill the window as fast as one slot in each tick is chosen. */
+static void pass_with_full_window(uint32_t ticks)
+{
+    hold_all(ACCEPTED);
+    for (uint32_t i = 0; i < ticks; i++) {
+        while (trio_replica(t, 1)->writes.queue.count < 3) {
+            submit_large_write();
+            trio_settle(t);
+        }
+        const uint64_t chosen = trio_status(t, 1).chosen;
+
+        while (trio_status(t, 1).chosen == chosen && trio_deliver(t, 2, 1, ACCEPTED))
+            continue;
+        trio_turn(t, 1);
+        trio_pass(t, TICK_MS);
+    }
+}
+
+static void begin_with_full_window(void)
+{
+    begin(2);
+    trio_write(t, 1, "/large", BYTES_LIT(""));
+    create_with_ttl("/brief", 5 * TICK_MS);
+    pass_with_full_window(1);
+}
+
+static void nodes_expire_while_requests_keep_the_window_full(void)
+{
+    begin_with_full_window();
+    pass_with_full_window(WINDOW_MAX + 20);
+    OK(!trio_exists(t, 1, "/brief"));
+    end();
+}
+
+static void the_renewal_of_a_dead_session_stops_no_reads_while_the_window_is_full(void)
+{
+    begin_with_full_window();
+    trio_read(t, 1, 12345);
+    const uint64_t read = trio_read(t, 1, 0);
+
+    pass_with_full_window(WINDOW_MAX + 20);
+    IS(count(read), 1);
+    end();
+}
+
+static void (*run_of_rig)(struct scripts *, const struct script_call *, struct tx *,
+                          struct script_result *);
+
+static void run_with_large_result(struct scripts *s, const struct script_call *call,
+                                  struct tx *tx, struct script_result *out)
+{
+    static const char filler[BATCH_BYTES_AIM];
+
+    run_of_rig(s, call, tx, out);
+    if (out->outcome != SCRIPT_WAIT) buf_put(&out->value, filler, sizeof filler);
+}
+
+static void a_request_gets_a_slot_while_woken_calls_keep_the_window_full(void)
+{
+    begin(2);
+    run_of_rig = t->scripts.run;
+    t->scripts.run = run_with_large_result;
+    const uint64_t session = trio_open(t, 1, 60000);
+
+    for (uint64_t seq = 1; seq <= 20; seq++) trio_call(t, 1, session, seq, "/x");
+    trio_settle(t);
+    hold_all(ACCEPTED);
+    for (uint32_t i = 1; i < WINDOW_MAX; i++) {
+        trio_mark(t, 1);
+        trio_settle(t);
+    }
+    trio_create(t, 1, "/x");
+    trio_settle(t);
+    uint64_t tag = 0;
+
+    for (int i = 0; i < 8; i++) {
+        if (i == 0 || i == 3) tag = trio_mark(t, 1); /* after the first, calls are ahead */
+        OK(trio_deliver(t, 2, 1, ACCEPTED));
+        trio_turn(t, 1);
+        trio_pass(t, TICK_MS);
+    }
+    IS(trio_replica(t, 1)->writes.queue.count, 0);
+    release();
+    IS(code(tag), 0);
+    end();
+}
+
 int main(void)
 {
+    TEST(nodes_expire_while_requests_keep_the_window_full);
+    TEST(the_renewal_of_a_dead_session_stops_no_reads_while_the_window_is_full);
     TEST(who_changes_large_nodes_waits_for_the_flush_and_others_do_not);
     TEST(expensive_requests_wait_until_earlier_ones_are_applied);
     TEST(a_former_leader_no_longer_waits_for_its_expensive_requests);
@@ -313,5 +420,6 @@ int main(void)
     TEST(a_leader_that_stops_drops_its_paused_requests);
     TEST(congested_links_get_one_tick_for_each_turn_in_which_requests_could_go);
     TEST(nodes_expire_while_requests_congest_the_links_before_every_tick);
+    TEST(a_request_gets_a_slot_while_woken_calls_keep_the_window_full);
     return tap_done();
 }
