@@ -174,6 +174,8 @@ void reign_hand_over(struct paxos *p, struct paxos_output *out)
     const uint64_t chosen = p->acceptor.chosen;
 
     if (!p->transfer.on) return;
+    /* A full window can take longer than the transfer itself. No new slots open meanwhile. */
+    if (out->chosen_count > 0) p->transfer.deadline_ms = p->now_ms + p->transfer.patience_ms;
     if (p->now_ms >= p->transfer.deadline_ms) {
         transfer_stop(&p->transfer);
         return;

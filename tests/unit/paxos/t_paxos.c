@@ -323,6 +323,21 @@ static void a_leader_leads_when_all_it_recovered_is_chosen(void)
     IS(sent(PAXOS_ACCEPT)->message.vote.proposal.reign_first, 3);
 }
 
+static void a_candidate_waits_while_a_report_makes_progress(void)
+{
+    fresh(THREE);
+    become_preparing();
+    for (uint32_t page = 0; page < 4; page++) {
+        tick(ELECTION_MIN_MS);
+        IS(paxos_role(p), PAXOS_PREPARING);
+        promise(2, 5, page, vote_of(page + 1, 1, 2, 1));
+    }
+    tick(ELECTION_MIN_MS);
+    promise(2, 5, 0, vote_of(1, 1, 2, 1)); /* a repetition is no progress */
+    tick(ELECTION_MAX_MS - ELECTION_MIN_MS);
+    IS(paxos_role(p), PAXOS_FOLLOWER);
+}
+
 int main(void)
 {
     rig_begin();
@@ -345,5 +360,6 @@ int main(void)
     TEST(a_recovering_leader_takes_the_highest_ballot_and_fills_holes);
     TEST(a_report_counts_when_all_of_it_came);
     TEST(a_leader_leads_when_all_it_recovered_is_chosen);
+    TEST(a_candidate_waits_while_a_report_makes_progress);
     return rig_end();
 }

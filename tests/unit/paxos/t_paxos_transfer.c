@@ -186,6 +186,21 @@ static void only_a_leader_hands_over_and_only_to_another_voter(void)
     OK(!paxos_transferring(p));
 }
 
+static void a_hand_over_lasts_while_its_open_slots_are_being_chosen(void)
+{
+    fresh(THREE);
+    become_leading();
+    for (int i = 1; i <= 4; i++) propose(i, 0);
+    durable();
+    transfer(0);
+    for (uint64_t slot = 1; slot <= 4; slot++) {
+        tick(ELECTION_MIN_MS);
+        accepted(2, slot);
+    }
+    knows(2, 4);
+    IS(sent(PAXOS_TAKE_OVER) != NULL, true);
+}
+
 int main(void)
 {
     rig_begin();
@@ -200,5 +215,6 @@ int main(void)
     TEST(a_hand_over_that_comes_to_nothing_is_given_up);
     TEST(a_higher_ballot_ends_the_hand_over);
     TEST(only_a_leader_hands_over_and_only_to_another_voter);
+    TEST(a_hand_over_lasts_while_its_open_slots_are_being_chosen);
     return rig_end();
 }
