@@ -90,6 +90,7 @@ struct log {
 
     /* Shared by both threads, under `spare_lock`, which is taken before `lock`. */
     pthread_mutex_t spare_lock;
+    atomic_bool spare_is_awaited; /* the writer thread waits for that lock */
     struct log_spare spare;
 
     pthread_t thread, spare_thread;

@@ -90,7 +90,10 @@ static void fill_slice(struct log *l)
         err = log_spare_begin(&l->spare, &l->files, l->config.segment_bytes);
         if (err == 0) l->bytes += l->spare.bytes;
     }
-    if (err == 0) err = log_spare_fill(&l->spare, &l->files, LOG_SLICE_BYTES);
+    /* A mutex is not fair, so the writer would otherwise wait for the syncs of all slices. */
+    const uint64_t bytes = atomic_load(&l->spare_is_awaited) ? UINT64_MAX : LOG_SLICE_BYTES;
+
+    if (err == 0) err = log_spare_fill(&l->spare, &l->files, bytes);
     if (err != 0 && err != ERR_DISK_FULL)
         log_stop_process(l, "cannot prepare the next log segment file", err);
     log_set_nearly_full(l, err != 0);

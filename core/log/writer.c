@@ -58,7 +58,9 @@ static bool make_room(struct log *l, uint64_t bytes)
     int err;
 
     if (log_tail_has_room(&l->tail, bytes)) return true;
+    atomic_store(&l->spare_is_awaited, true);
     log_spare_lock(l);
+    atomic_store(&l->spare_is_awaited, false);
     do {
         err = log_tail_make_room(l, bytes);
         if (err != 0 && err != ERR_DISK_FULL) {

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "core/base/errors.h"
+#include "core/log/inside.h"
 #include "tests/lib/storage/log_rig.h"
 #include "tests/lib/scratch.h"
 #include "tests/lib/tap.h"
@@ -21,7 +22,8 @@
 /* Stands before the system's own in this program: a sync can be held up or made to fail. */
 static atomic_bool sync_held, sync_fails, write_fails, disk_full, dies_recycling;
 static atomic_bool spare_sync_held, spare_sync_waits;
-static atomic_uint files_made, segment_syncs;
+static atomic_uint files_made, segment_syncs, awaited_syncs;
+static atomic_bool *_Atomic spare_is_awaited;
 
 static bool is_named(int fd, const char *part)
 {
@@ -34,6 +36,7 @@ static bool is_named(int fd, const char *part)
 int fdatasync(int fd)
 {
     segment_syncs += !is_named(fd, "/spare.");
+    awaited_syncs += spare_is_awaited != NULL && *spare_is_awaited;
     while (atomic_load(&spare_sync_held) && is_named(fd, "/spare.tmp")) {
         atomic_store(&spare_sync_waits, true);
         usleep(100);
@@ -352,6 +355,31 @@ static void nothing_durable_is_lost_by_a_kill(void)
     OK(slot_told > 12);
 }
 
+static void a_vote_that_needs_the_spare_does_not_wait_for_each_of_its_slices(void)
+{
+    enum { SLICES = 32, VOTE_BYTES = 1 << 20 };
+
+    log_rig_fresh();
+    log_close(rig.log);
+    rig.config.segment_bytes = SLICES * LOG_SLICE_BYTES;
+    log_rig_reopen();
+    spare_is_awaited = &rig.log->spare_is_awaited;
+    atomic_store(&spare_sync_waits, false);
+    atomic_store(&spare_sync_held, true);
+    for (uint64_t slot = 1; slot <= 3 * rig.config.segment_bytes / VOTE_BYTES; slot++)
+        log_rig_vote(slot, VOTE_BYTES);
+    log_submit(rig.log);
+    while (!atomic_load(&spare_sync_waits))
+        usleep(100);
+    for (int ms = 0; ms < 2000 && !*spare_is_awaited; ms++)
+        usleep(1000); /* unless the writer has the lock itself */
+    atomic_store(&spare_sync_held, false);
+    log_rig_settle();
+    OK(awaited_syncs < SLICES / 2);
+    log_close(rig.log);
+    spare_is_awaited = NULL;
+}
+
 int main(void)
 {
     if (!log_rig_begin(20260303)) return 1;
@@ -366,6 +394,7 @@ int main(void)
     TEST(a_failed_write_or_sync_ends_the_process);
     TEST(nothing_durable_is_lost_by_a_kill);
     TEST(a_crash_in_the_middle_of_recycling_leaves_a_sound_log);
+    TEST(a_vote_that_needs_the_spare_does_not_wait_for_each_of_its_slices);
     log_rig_end();
     return tap_done();
 }
