@@ -33,6 +33,7 @@ static void on_installed(void *ctx)
 {
     struct driver *d = ctx;
 
+    d->has_installed = true;
     d->config.clients.installed(d->config.clients.ctx);
 }
 

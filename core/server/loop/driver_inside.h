@@ -28,6 +28,7 @@ struct driver {
     uint64_t submitted_ms; /* the loop's time when a write last read the clocks */
     struct gather gather;            /* of writes and calls */
     bool gathers;                    /* what is ready to leave waits for more */
+    bool has_installed; /* a snapshot, in this loop iteration */
     bool is_long;      /* the last turn did all that one may, and left some to this one */
     uint64_t behind_iterations; /* in a row that left frames of peers for the next */
     struct waker wake; /* from the log's and the state's threads */

@@ -94,8 +94,8 @@ static void io_applied(void *ctx, uint64_t slot, const struct proposal *p, bool 
     (void)p;
     (void)counted; /* the transactions were told of one by one */
     d->config.clients.applied(d->config.clients.ctx, slot);
-    /* The replay at startup has no loop iterations, and a small slot can load much. */
-    if (d->replica == NULL) state_trim(d->state);
+    /* A replay has no loop iterations, and a small slot can load much. */
+    if (d->replica == NULL || d->has_installed) state_trim(d->state);
 }
 
 /* Connections are made and left at the end of the turn: not within the replica. */

@@ -211,6 +211,7 @@ static void on_prepare(uv_prepare_t *prepare)
     gather_answered(&d->gather, clock_us());
     plan_wake(d);
     state_turn(d->state, machine_slot(replica_machine(d->replica)));
+    d->has_installed = false;
     if (d->members_changed) follow_members(d);
     if (d->level_changed) follow_level(d);
     if (d->removed) follow_removal(d);
