@@ -126,10 +126,30 @@ static void long_names_do_not_leave_short_ones_in_blocks_of_their_own(void)
     check_proportions();
 }
 
+static void long_names_share_their_blocks(void)
+{
+    enum { COUNT = 3200 };
+    struct zk_names names = { 0 };
+    char name[600] = "";
+
+    for (int i = 0; i < COUNT; i++) {
+        snprintf(name, sizeof name, "%04d", i);
+        zk_names_append(&names, bytes_of(name, sizeof name));
+    }
+    OK(names.blocks_count <= COUNT / 16);
+    for (int i = 0; i < COUNT; i++) {
+        snprintf(name, sizeof name, "%04d", i);
+        if (i % 16 != 0) zk_names_take_out(&names, bytes_of(name, sizeof name));
+    }
+    OK(names.blocks_count <= (size_t) names.count / 4);
+    zk_names_fini(&names);
+}
+
 int main(void)
 {
     TEST(long_names_do_not_leave_short_ones_in_blocks_of_their_own);
     TEST(the_set_has_exactly_the_names_that_were_added_and_not_removed);
     TEST(blocks_are_small_and_never_empty);
+    TEST(long_names_share_their_blocks);
     return tap_done();
 }

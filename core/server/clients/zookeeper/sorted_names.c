@@ -5,7 +5,9 @@
 enum {
     /* Blocks are small, because each change in a multi searches one block. */
     BLOCK_BYTES = 1 << 10,
+    /* With a block for each long name, every deletion would move the array of all blocks. */
     SPLIT_NAMES_MIN = 32,
+    MERGED_NAMES_MAX = SPLIT_NAMES_MIN / 4,
     BEHIND_BYTES = 128, /* spare space for the rest of a reply */
 };
 
@@ -80,8 +82,14 @@ static void block_remove(struct zk_names *n, size_t at)
 
 static void merge_if_small(struct zk_names *n, size_t at)
 {
+    size_t first, second;
+
     if (at + 1 >= n->blocks_count) return;
-    if (n->blocks[at].len + n->blocks[at + 1].len > BLOCK_BYTES / 2) return;
+    (void) offset_of(&n->blocks[at], MERGED_NAMES_MAX, &first);
+    (void) offset_of(&n->blocks[at + 1], MERGED_NAMES_MAX, &second);
+    if (n->blocks[at].len + n->blocks[at + 1].len > BLOCK_BYTES / 2 &&
+        first + second > MERGED_NAMES_MAX)
+        return;
     buf_put_bytes_raw(&n->blocks[at], buf_bytes(&n->blocks[at + 1]));
     block_remove(n, at + 1);
 }
@@ -160,7 +168,8 @@ void zk_names_append(struct zk_names *n, struct bytes name)
 {
     struct buf *block = n->blocks_count == 0 ? NULL : &n->blocks[n->blocks_count - 1];
 
-    if (block == NULL || block->len > BLOCK_BYTES / 2)
+    if (block == NULL ||
+        (block->len > BLOCK_BYTES / 2 && n->count % (SPLIT_NAMES_MIN / 2) == 0))
         block = block_add(n, n->blocks_count);
     jute_put_bytes(block, name);
     n->bytes += name.len + 4;
