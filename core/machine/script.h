@@ -134,6 +134,7 @@ struct script_call {
     uint64_t fuel_max; /* 0: the normal budget */
     struct script_steps *steps; /* NULL: nobody asks */
     struct bytes migration; /* the lead of the migration that this run is part of; else null */
+    bool cannot_wait; /* the run would be deferred if it were held, so a finishing migration lets it pass */
     struct buf *sources; /* gets the names of the other recipes that it uses, each once and as
                           * buf_put_bytes(); may be NULL */
     bool describes; /* return the declaration of `function`, or all for SCRIPT_ABOUT, instead */

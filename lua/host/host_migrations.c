@@ -10,16 +10,17 @@
 #include "core/machine/recipe_stamp.h"
 #include "lua/host/host_inside.h"
 
-/* Returns true if a migration blocks the recipe `name` from running. `running` identifies the
- * migration that makes the call, and is null for an ordinary call. A migration may call the
- * recipes that it migrates, and the recipes of any migration that is finishing. */
-static bool is_held(struct kv_view *v, struct bytes name, struct bytes running)
+/* Returns true if a migration blocks the recipe `name` from running. A migration may call the
+ * recipes that it migrates, and the recipes of any migration that is finishing. So may work that
+ * cannot wait: if it were still deferred, the queue might never become empty. */
+static bool is_held(struct kv_view *v, struct bytes name, const struct script_call *call)
 {
+    const struct bytes running = call->migration;
     struct migration_state s;
 
     if (!migration_state_read(v, name, &s)) return false;
-    if (running.ptr == NULL) return true;
-    if (bytes_equal(s.lead, running)) return false;
+    if (running.ptr == NULL && !call->cannot_wait) return true;
+    if (running.ptr != NULL && bytes_equal(s.lead, running)) return false;
     return !migration_state_read(v, s.lead, &s) || s.phase != MIGRATION_FINISHING;
 }
 
@@ -33,7 +34,7 @@ bool host_is_held(struct lua_host *h, const struct recipe_state *s,
     if (!node_find(&t->over.view, BYTES_LIT(SCRIPT_MIGRATIONS), &n) || n.children == 0) {
         return false;
     }
-    while (!is_held(&t->over.view, name, call->migration)) {
+    while (!is_held(&t->over.view, name, call)) {
         if (reader_left(&libraries) == 0) return false;
         name = read_bytes(&libraries, SIZE_MAX);
         (void) read_bytes(&libraries, SIZE_MAX);

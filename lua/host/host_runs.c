@@ -481,12 +481,14 @@ static void find_state(lua_State *L, struct lua_host *h, struct host_frame *f)
     }
     sandbox_charge(L, f->state->load_fuel + pages_fuel(f->state));
     f->state->load_fuel = 0;
-    if (!source.shipped && host_is_held(h, f->state, &f->call, f->run.tx)) {
-        fault_raise(L, ERR_BUSY, "%s: " HOST_MIGRATES, lua_tostring(L, 2));
-    }
     if (host_enter(f, &source, &f->out) != OWNER_RUNS) {
         lua_pushnil(L);
         fault_raise_again(L, f->out.code, buf_bytes(&f->out.message));
+    }
+    /* Only a caller with permission may be held, because that can add to the migration's queue. */
+    if (!source.shipped && host_is_held(h, f->state, &f->call, f->run.tx)) {
+        host_leave(f, &f->out);
+        fault_raise(L, ERR_BUSY, "%s: " HOST_MIGRATES, lua_tostring(L, 2));
     }
 }
 

@@ -46,10 +46,7 @@ static bool expiry_fires_triggers(struct resolver *r)
 }
 
 /* One transaction of its own, so that each is found in the log by its zxid. False: it waits for a
- * recall or a migration, or must not overtake.
- *
- * A migration ends when its deferred triggers have run. If they create nodes that expire, and these
- * were deferred too, it would never end. */
+ * recall, or must not overtake. */
 static bool node_expire(struct resolver *r, struct bytes path, bool overtakes)
 {
     struct node n;
@@ -60,11 +57,9 @@ static bool node_expire(struct resolver *r, struct bytes path, bool overtakes)
         node_is_container(&n) || bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED));
 
     tx_expire(&r->tx, path);
-    bool stays = overtakes && expiry_fires_triggers(r);
+    const bool stays = overtakes && expiry_fires_triggers(r);
 
-    r->finishing_began = UINT64_MAX;
     if (!overtakes) MAYBE(events_follow(r, emptied ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT(""), false));
-    stays |= n.czxid > r->finishing_began;
     txn_spend_ending(r);
     if (is_put_off(r)) return true;
     if (stays) return false;

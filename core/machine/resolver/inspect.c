@@ -209,7 +209,7 @@ static void run(struct resolver *r, const struct query *query)
                                 .args = query->args,
                                 .session = r->tx.session,
                                 .seq = 1,
-                                .level = r->level.number,
+                                .level = r->tx.level,
                                 .steps = r->steps };
     const struct asker asker = { .session = call.session,
                                  .seq = call.seq,

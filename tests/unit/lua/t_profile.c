@@ -1,6 +1,7 @@
 /* t_profile.c -- a profile reports how often each line ran and what it cost.
  *
  * Method: calls are explained on an in-memory server, so they write nothing. */
+#include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/inspect.h"
 #include "tests/lib/recipes/trial_one.h"
 
@@ -122,6 +123,10 @@ static void a_call_is_explained_at_the_format_level_of_the_cluster(void)
 {
     begin();
     IS(put_source("new", "return { f = function(tx) tx:require_level(3, 'f') end }"), 0);
+    explain("new", "f");
+    IS(told.result.code, 0);
+    resolver_stop(t.resolver); /* like a follower that has never led */
+    t.resolver->level.number = 0;
     explain("new", "f");
     IS(told.result.code, 0);
     end();

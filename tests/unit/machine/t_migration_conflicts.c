@@ -428,6 +428,31 @@ static void any_sequence_of_writes_is_undone(void)
     }
 }
 
+static void other_recipes_add_only_a_limited_amount_to_the_queue_of_a_migration(void)
+{
+    begin();
+    IS(put_source("r", OLD), 0);
+    IS(put_source(
+           "other",
+           "return { on = { { path = '/t', react = '_f' } },\n"
+           "  _f = function(tx, e) if e.kind == 'delete' then tx:call('r.f') end end,\n"
+           "  f = function(tx) tx:create('/t', ('x'):rep(1000):rep(900), { ttl = 1 }) end "
+           "}"),
+       0);
+    t.rounds_max = 1;
+    IS(put_source("r", STAGED("", "") " function m.f() end return m"), 0);
+    for (int i = 0; i < 60; i++) {
+        start_call(0, "other", "f");
+        for (int k = 0; k < 4; k++) trial_advance(&t, 2);
+    }
+    const uint64_t queued = node_at(SCRIPT_MIGRATIONS "/r").children;
+
+    OK(queued > 30 && queued < 45);
+    OK(logged("_f", "the queue is full") > 0);
+    finish_migration("r", "/end");
+    end();
+}
+
 int main(void)
 {
     TEST(a_validator_discards_the_writes_of_a_trigger_whether_deferred_or_not);
@@ -448,5 +473,6 @@ int main(void)
     TEST(a_timer_that_is_due_during_a_migration_waits_and_does_not_fail);
     TEST(each_library_of_a_dependent_is_checked_at_every_put);
     TEST(the_cursor_of_a_migration_may_have_exactly_the_largest_size);
+    TEST(other_recipes_add_only_a_limited_amount_to_the_queue_of_a_migration);
     return tap_done();
 }

@@ -313,6 +313,24 @@ static void a_teams_slow_triggers_do_not_delay_the_expiry_of_other_users_session
     expire_beside_slow_triggers(false, true);
 }
 
+static void a_call_without_permission_is_denied_instead_of_held_by_a_migration(void)
+{
+    begin_with_team("allow own pay_* /pay",
+                    "return { f = function(tx) tx:call('r.f') end }");
+    const uint64_t web = trial_open_as(&t, 10000, trial_add_user(&t, BYTES_LIT("web")));
+
+    IS(write_node(WANT_SET, ACCESS_USERS "/web", "allow own r /web"), 0);
+    IS(send_as(web,
+               want(WANT_CREATE, SCRIPT_DIRECTORY "/r", "return { f = function() end }")),
+       0);
+    IS(call_as(pay), ERR_NOT_PERMITTED);
+    t.rounds_max = 1;
+    IS(send_as(web, want(WANT_SET, SCRIPT_DIRECTORY "/r", ENDLESS("version = 2, migrate"))),
+       0);
+    IS(call_as(pay), ERR_NOT_PERMITTED);
+    end();
+}
+
 int main(void)
 {
     TEST(neither_a_timer_nor_an_administrators_call_leaves_the_owners_paths);
@@ -325,5 +343,6 @@ int main(void)
     TEST(a_teams_expiring_sessions_do_not_starve_its_ending_ones);
     TEST(a_teams_migration_yields_to_other_users_but_does_not_starve);
     TEST(a_teams_slow_triggers_do_not_delay_the_expiry_of_other_users_sessions);
+    TEST(a_call_without_permission_is_denied_instead_of_held_by_a_migration);
     return tap_done();
 }

@@ -292,6 +292,7 @@ static void run_script(struct resolver *r, const struct parked_call *c, const st
                                 .steps = r->steps,
                                 .level = r->level.number,
                                 .migration = r->migrating,
+                                .cannot_wait = cancel,
                                 .sources = sources,
                                 .cancel = cancel };
     const uint64_t slow_fuel = slow_script_fuel(r);

@@ -298,9 +298,7 @@ static bool run_finish(struct resolver *r, const struct migration *m)
         released = release_members(r, m);
     }
     if (!commit(r)) return false;
-    if (!released) return true;
-    wake_calls(r, m);
-    buf_clear(&r->expiry_skipped); /* some may have waited for this (expiring.c) */
+    if (released) wake_calls(r, m);
     return true;
 }
 

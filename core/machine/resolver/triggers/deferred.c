@@ -7,26 +7,37 @@
 #include "core/machine/resolver/txn/bookkeeping.h"
 #include "core/tree/path.h"
 
-/* Appends to the queue of the migration that held the last run. */
-static bool enqueue(struct resolver *r, struct tx *t, struct bytes entry)
+enum { INDIRECT_BYTES = 32 << 20, INDIRECT_BYTES_MIN = 4096 };
+
+/* A migrating recipe gets no new calls or nodes, so its own deferred work is finite. Other recipes
+ * can add to the queue for as long as they run, and no quota covers it. The longer the queue is,
+ * the smaller their entries must be. That bounds them at 8,192 entries and 200 MiB. */
+static bool has_room_for_indirect(const struct node *lead, struct bytes entry)
+{
+    const size_t bytes = entry.len > INDIRECT_BYTES_MIN ? entry.len : INDIRECT_BYTES_MIN;
+
+    return lead->children < INDIRECT_BYTES / bytes;
+}
+
+/* Appends to the queue of the migration that held the last run, which was one of `recipe`. */
+static bool enqueue(struct resolver *r, struct tx *t, struct bytes recipe,
+                    struct bytes entry)
 {
     struct reader paths = reader_of(buf_bytes(&r->out.paths));
     const struct bytes member = path_name(read_bytes(&paths, PATH_BYTES_MAX));
-    struct migration_state s, of_lead;
+    struct migration_state s;
     struct buf path = { 0 };
     struct node lead;
 
     if (entry.len > REQUEST_BYTES_MAX || !migration_state_read(&t->over.view, member, &s)) {
         return false;
     }
-    if (migration_state_read(&t->over.view, s.lead, &of_lead) &&
-        of_lead.phase == MIGRATION_FINISHING && of_lead.began < r->finishing_began)
-        r->finishing_began = of_lead.began;
     migration_path(&path, s.lead, "");
-    const bool exists = node_read(&t->over.view, buf_bytes(&path), &lead);
+    const bool fits = node_read(&t->over.view, buf_bytes(&path), &lead) &&
+                      (bytes_equal(member, recipe) || has_room_for_indirect(&lead, entry));
 
-    if (exists) buf_printf(&path, "/" DEFERRED_PREFIX "%020" PRIu64, lead.created);
-    const bool queued = exists && bookkeeping_put(t, buf_bytes(&path), entry);
+    if (fits) buf_printf(&path, "/" DEFERRED_PREFIX "%020" PRIu64, lead.created);
+    const bool queued = fits && bookkeeping_put(t, buf_bytes(&path), entry);
 
     buf_fini(&path);
     return queued;
@@ -37,7 +48,7 @@ static void report_lost(struct resolver *r, struct bytes recipe, struct bytes fu
     buf_clear(&r->out.message);
     buf_put_text(&r->out.message,
                  "the trigger was skipped: events are queued during a data migration, "
-                 "but this event is too large to queue");
+                 "but this event is too large to queue, or the queue is full");
     script_undone(r, recipe, function);
 }
 
@@ -64,7 +75,8 @@ void migration_defer_trigger(struct resolver *r, struct tx *t, const struct bind
     buf_put_bytes(&entry, event->path);
     buf_put_bytes(&entry, event->data);
     buf_put_bytes(&entry, event->before);
-    if (!enqueue(r, t, buf_bytes(&entry))) report_lost(r, b->recipe, b->b.function);
+    if (!enqueue(r, t, b->recipe, buf_bytes(&entry)))
+        report_lost(r, b->recipe, b->b.function);
     buf_fini(&entry);
 }
 
@@ -81,6 +93,7 @@ void migration_defer_cancel(struct resolver *r, const struct asker *a, struct by
     buf_put_uint(&entry, a->began);
     buf_put_bytes(&entry, request);
     buf_put_u8(&entry, a->is_proven);
-    if (!enqueue(r, &r->tx, buf_bytes(&entry))) report_lost(r, q.recipe, q.function);
+    if (!enqueue(r, &r->tx, q.recipe, buf_bytes(&entry)))
+        report_lost(r, q.recipe, q.function);
     buf_fini(&entry);
 }

@@ -73,9 +73,10 @@ static int run_function(struct events *e, struct tx *t, const struct binding *b,
                                       .session = e->session,
                                       .seq = e->seq,
                                       .user = e->user,
-                                      .level = r->level.number,
+                                      .level = t->level,
                                       .event = event,
                                       .migration = r->migrating,
+                                      .cannot_wait = e->cannot_wait,
                                       .steps = r->steps,
                                       .fuel_max = e->fuel };
 
@@ -262,7 +263,7 @@ int events_run(struct resolver *r, const struct asker *a)
 void script_undone(struct resolver *r, struct bytes recipe, struct bytes function)
 {
     const struct script_call call = {
-        .recipe = recipe, .function = function, .level = r->level.number, .steps = r->steps
+        .recipe = recipe, .function = function, .level = r->tx.level, .steps = r->steps
     };
 
     if (r->scripts->undone == NULL || is_put_off(r)) return;

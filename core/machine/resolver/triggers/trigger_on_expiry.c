@@ -202,7 +202,8 @@ static bool follow(struct following *f, const struct binding *b,
     struct chain c = { .events = { .user = f->user,
                                    .r = f->r,
                                    .fuel = SCRIPT_FUEL_MAX,
-                                   .hears = HEARS_FOLLOWERS } };
+                                   .hears = HEARS_FOLLOWERS,
+                                   .cannot_wait = true } };
     const uint64_t work = f->r->work;
     const size_t ops_len = f->r->tx.ops.len;
     bool fits;

@@ -75,6 +75,7 @@ struct events {
     unsigned runs;
     uint32_t began_cpu_ms;    /* of the first run */
     enum event_hearing hears; /* which functions are told */
+    bool cannot_wait;         /* as in struct script_call */
 };
 bool event_is_told(const struct op *op);
 struct op event_op_at(const struct buf *ops, size_t *at);

@@ -146,9 +146,7 @@ struct resolver {
 
     bool awaits_recall;        /* the current request or call is put off for a recall */
     struct buf expiry_skipped; /* the 't' key of the last expired node that was skipped */
-    uint64_t
-        finishing_began; /* of the oldest finishing migration that an expiry has queued for */
-    uint64_t expiry_retry_ms; /* when to go back to those that failed; 0: none did */
+    uint64_t expiry_retry_ms;  /* when to go back to those that failed; 0: none did */
     /* The 't' key of the last expired node that was looked at ahead of its turn. */
     struct buf expiry_overtaken;
     uint64_t
