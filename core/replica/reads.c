@@ -100,15 +100,19 @@ int replica_read(struct replica *r, struct replica_time time, uint64_t tag,
 
 /* --- asking --- */
 
+/* False: the round must wait for all that is resolved, and so must all its other reads. */
+static bool renew(struct replica *r, uint64_t session)
+{
+    return resolver_renew(r->resolver, session, r->time.now_ms) ||
+           resolver_session_is_gone(r->resolver, session);
+}
+
 static void renew_own(struct replica *r, const struct read_group *g)
 {
     for (uint32_t i = 0; i < g->count; i++) {
         uint64_t session = g->reads[i].session;
 
-        if (session == 0) continue;
-        if (!resolver_renew(r->resolver, session, r->time.now_ms)) {
-            r->reads.renewal_waits = true;
-        }
+        if (session != 0 && !renew(r, session)) r->reads.renewal_waits = true;
     }
 }
 
@@ -204,7 +208,7 @@ void reads_ask_came(struct replica *r, uint32_t from, const struct frame *f)
     for (uint32_t i = 0; i < f->count; i++) {
         uint64_t session = frame_next_session(&items);
 
-        if (!resolver_renew(r->resolver, session, r->time.now_ms)) renewal_waits = true;
+        if (!renew(r, session)) renewal_waits = true;
     }
     asked.leases_granted =
         recalls_grant(r->resolver, from, f->fingerprint, f->subtrees, r->time.now_ms);
@@ -230,8 +234,8 @@ static bool want_round(const struct replica *r)
     return false;
 }
 
-/* Which slot shows what these reads must see. A session that is over, or whose end is
- * resolved, must be seen gone, and a mark lifted: then everything proposed so far counts. */
+/* Which slot shows what these reads must see. A session whose end is
+ * resolved must be seen gone, and a mark lifted: then everything proposed so far counts. */
 static uint64_t round_index(const struct replica *r)
 {
     uint64_t proposed = paxos_slot_next(r->paxos) - 1;

@@ -129,6 +129,8 @@ void resolver_tick(struct resolver *r, struct resolver_time time);
  * has to be lifted (idle_sessions.h). The answer must then wait until resolver_lifts_marks() is false,
  * and all that is resolved by then is applied. */
 bool resolver_renew(struct resolver *r, uint64_t session, uint64_t now_ms);
+/* True if the session has never existed, or its end is applied. Its renewal need not wait then. */
+bool resolver_session_is_gone(struct resolver *r, uint64_t session);
 void resolver_lift_marks(struct resolver *r); /* as far as there is room */
 bool resolver_lifts_marks(const struct resolver *r);
 void resolver_stalled(struct resolver *r, uint64_t lost_ms);

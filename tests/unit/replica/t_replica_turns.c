@@ -2,6 +2,7 @@
  * leader.
  *
  * Method: tests/lib/replica/replica_rig.h, with script costs that the test sets. */
+#include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
 #include "core/server/loop/flow.h"
 #include "core/tree/tx_meter.h"
@@ -336,12 +337,16 @@ static void pass_with_full_window(uint32_t ticks)
     }
 }
 
-static void begin_with_full_window(void)
+/* Returns a session. */
+static uint64_t begin_with_full_window(void)
 {
     begin(2);
+    const uint64_t session = trio_open(t, 1, 60000);
+
     trio_write(t, 1, "/large", BYTES_LIT(""));
     create_with_ttl("/brief", 5 * TICK_MS);
     pass_with_full_window(1);
+    return session;
 }
 
 static void nodes_expire_while_requests_keep_the_window_full(void)
@@ -352,10 +357,24 @@ static void nodes_expire_while_requests_keep_the_window_full(void)
     end();
 }
 
-static void the_renewal_of_a_dead_session_stops_no_reads_while_the_window_is_full(void)
+static void the_renewal_of_an_unknown_session_waits_for_no_open_slot(void)
 {
     begin_with_full_window();
-    trio_read(t, 1, 12345);
+    const uint64_t past = trio_read(t, 1, 1), future = trio_read(t, 1, UINT64_MAX);
+
+    trio_settle(t);
+    IS(code(past), ERR_SESSION_EXPIRED);
+    IS(code(future), ERR_SESSION_EXPIRED);
+    end();
+}
+
+static void the_renewal_of_an_ending_session_stops_no_reads_while_the_window_is_full(void)
+{
+    const uint64_t session = begin_with_full_window();
+
+    trio_close(t, 1, session);
+    pass_with_full_window(6);
+    trio_read(t, 1, session);
     const uint64_t read = trio_read(t, 1, 0);
 
     pass_with_full_window(WINDOW_MAX + 20);
@@ -408,7 +427,8 @@ static void a_request_gets_a_slot_while_woken_calls_keep_the_window_full(void)
 int main(void)
 {
     TEST(nodes_expire_while_requests_keep_the_window_full);
-    TEST(the_renewal_of_a_dead_session_stops_no_reads_while_the_window_is_full);
+    TEST(the_renewal_of_an_unknown_session_waits_for_no_open_slot);
+    TEST(the_renewal_of_an_ending_session_stops_no_reads_while_the_window_is_full);
     TEST(who_changes_large_nodes_waits_for_the_flush_and_others_do_not);
     TEST(expensive_requests_wait_until_earlier_ones_are_applied);
     TEST(a_former_leader_no_longer_waits_for_its_expensive_requests);

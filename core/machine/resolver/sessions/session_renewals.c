@@ -73,6 +73,16 @@ bool resolver_lifts_marks(const struct resolver *r)
     return r->sessions->renewals.to_lift.len > 0;
 }
 
+/* A session's ID is the zxid that opened it. A follower may apply that before this server does. */
+bool resolver_session_is_gone(struct resolver *r, uint64_t session)
+{
+    struct session s;
+
+    if (session > r->zxid) return true;
+    return session <= r->machine->zxid &&
+           !session_read(&r->machine->applied->view, session, &s);
+}
+
 /* --- a new leader --- */
 
 /* Sets the deadline of a session inherited from the previous leader. Also queues an idle
