@@ -91,13 +91,11 @@ bool links_omits(struct replica *r, const struct paxos_send *s)
     return false;
 }
 
-/* A minority of slow links does not hold back the others. Lifting a session's idle marker
- * cannot wait, because all read rounds wait for it. */
+/* A minority of slow links does not hold back the others. */
 bool links_hold_requests(const struct replica *r)
 {
     const nodes_set congested = links_congested(r);
 
-    if (resolver_lifts_marks(r->resolver)) return false;
     if (!paxos_can_propose(r->paxos)) return true;
     if (congested == 0) return false;
     return !nodes_quorum(paxos_quorum_heard(r->paxos) & ~congested,

@@ -460,6 +460,8 @@ void replica_turn(struct replica *r, struct replica_time time)
         writes_prefetch_subtrees(r);
         do {
             do {
+                /* This is never held, because all read rounds wait for it. */
+                if (!membership_is_next(r)) resolver_lift_marks(r->resolver);
                 if (links_hold_requests(r)) continue;
                 r->requests_had_turn = r->requests_had_turn || resolver_room(r->resolver);
                 writes_resolve(r);

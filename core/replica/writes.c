@@ -668,7 +668,6 @@ bool writes_resolve(struct replica *r)
     struct writes *w = &r->writes;
     bool some = false;
 
-    if (may_resolve(r)) resolver_lift_marks(r->resolver);
     for (; fair_first(&w->queue) != NULL && may_resolve(r); some = true) {
         if (resolver_awaits_apply(r->resolver)) break;
         struct resolver_request q = request_first(r);
