@@ -448,8 +448,74 @@ static void other_recipes_add_only_a_limited_amount_to_the_queue_of_a_migration(
     const uint64_t queued = node_at(SCRIPT_MIGRATIONS "/r").children;
 
     OK(queued > 30 && queued < 45);
-    OK(logged("_f", "the queue is full") > 0);
+    OK(logged("_f", "the disk is full") > 0);
     finish_migration("r", "/end");
+    end();
+}
+
+static void other_recipes_get_a_limited_time_at_the_end_of_a_migration(void)
+{
+    begin();
+    create("/ran", "");
+    IS(put_source("r", OLD), 0);
+    IS(put_source(
+           "other",
+           "return { on = { { path = '/t/*', react = '_f' } },\n"
+           "  _f = function(tx, e) if e.kind ~= 'delete' then return end\n"
+           "    tx:call('r.f') tx:create('/ran/', '', { sequential = true })\n"
+           "    local s = ('x'):rep(1000) while tx:fuel() > 100000 do s:rep(500) end end,\n"
+           "  f = function(tx) for i = 1, 400 do\n"
+           "    tx:create('/t/' .. i, '', { ttl = 100, parents = true }) end end }"),
+       0);
+    IS(answer(start_call(session, "other", "f"))->code, 0);
+    t.rounds_max = 1;
+    IS(put_source("r", STAGED("", "") " function m.f() end return m"), 0);
+    for (int i = 0; i < 100 && node_at("/t").children > 0; i++) trial_advance(&t, 20);
+    IS(node_at("/ran").children, 0);
+    create("/end", "");
+    for (int i = 0; i < 1000 && migrates("r"); i++) trial_advance(&t, 1);
+    OK(!migrates("r"));
+    OK(node_at("/ran").children >= 100 && node_at("/ran").children < 200);
+    end();
+}
+
+static void nothing_is_deferred_beyond_the_limit_of_the_tree(void)
+{
+    begin_with_ephemeral_node();
+    IS(put_source("r", OLD), 0);
+    IS(put_source("r", STAGED("", "") ON_DELETE("note", "tx:delete('/log')")), 0);
+    t.resolver->limits.bytes = 1;
+    end_session();
+    t.resolver->limits.bytes = 0;
+    IS(logged("note", "the disk is full"), 1);
+    finish_migration("r", "/end");
+    STR(data("/log"), "");
+    end();
+}
+
+static void a_finishing_migration_defers_no_cancel_for_the_triggers_that_it_fires(void)
+{
+    begin();
+    run("for i = 1, 20 do tx:create('/t/' .. i, '', { ephemeral = true, parents = true }) "
+        "end");
+    IS(put_source("other", "return { wait = function(tx) return tx:wait('/never') end,\n"
+                           "  cancel = function(tx) tx:create('/t/cancelled', '') end }"),
+       0);
+    const size_t call = start_call(trial_open(&t, 10000), "other", "wait");
+
+    t.rounds_max = 1;
+    IS(put_source("r", OLD), 0);
+    IS(put_source("r",
+                  STAGED("", "") " m.on[2] = { path = '/t/*', react = 'slow' }\n"
+                                 "function m.slow() for _ = 1, 600000 do end end return m"),
+       0);
+    trial_end(&t, session);
+    create("/end", "");
+    for (int i = 0; i < 6; i++) trial_advance(&t, 1);
+    trial_cancel(&t, call);
+    trial_advance(&t, 1);
+    OK(migrates("r"));
+    STR(data("/t/cancelled"), "");
     end();
 }
 
@@ -474,5 +540,8 @@ int main(void)
     TEST(each_library_of_a_dependent_is_checked_at_every_put);
     TEST(the_cursor_of_a_migration_may_have_exactly_the_largest_size);
     TEST(other_recipes_add_only_a_limited_amount_to_the_queue_of_a_migration);
+    TEST(other_recipes_get_a_limited_time_at_the_end_of_a_migration);
+    TEST(nothing_is_deferred_beyond_the_limit_of_the_tree);
+    TEST(a_finishing_migration_defers_no_cancel_for_the_triggers_that_it_fires);
     return tap_done();
 }

@@ -377,8 +377,10 @@ static bool run_cancel(struct resolver *r, const struct parked_call *c, const st
     if (!quarantine_enter(r->quarantine, &work)) return false;
     if (!c->asker.is_proven && !is_built_in(r, q)) txn_ask(r, &c->asker, q->recipe);
     run_script(r, c, q, NULL, true);
+    r->cancelling = true;
     const bool passes = call_passes(r, c, q);
 
+    r->cancelling = false;
     quarantine_leave(r->quarantine, &work);
     if (passes || !r->out.held) return passes;
     txn_begin(r, c->asker.session, CALL_OPS_MAX);

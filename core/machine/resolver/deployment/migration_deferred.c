@@ -4,7 +4,29 @@
 #include "core/machine/resolver/triggers/deferred.h"
 #include "core/tree/path.h"
 
-enum { DEFERRED_FUEL = 500 };
+enum { DEFERRED_FUEL = 500, INDIRECT_FUEL_MAX = 100 * SCRIPT_FUEL_MAX };
+
+/* The members stay blocked until the queue is empty, so other recipes get only a limited time. */
+static bool may_run(struct resolver *r, const struct migration *m, struct bytes recipe,
+                    struct bytes function)
+{
+    if (*m->indirect_fuel < INDIRECT_FUEL_MAX ||
+        script_names_have(buf_bytes(&m->members), recipe))
+        return true;
+    buf_clear(&r->out.message);
+    buf_put_text(&r->out.message,
+                 "the function was skipped: it waited for the data migration of "
+                 "another recipe, and such functions had used up their time");
+    script_undone(r, recipe, function);
+    return false;
+}
+
+static void charge(struct resolver *r, const struct migration *m, struct bytes recipe,
+                   uint64_t fuel_before)
+{
+    if (!script_names_have(buf_bytes(&m->members), recipe))
+        *m->indirect_fuel += resolver_fuel(r) - fuel_before;
+}
 
 static bool event_decode(struct reader *entry, struct script_event *event)
 {
@@ -30,6 +52,9 @@ static void run_trigger(struct resolver *r, const struct migration *m, struct re
     int code = 0;
 
     if (!event_decode(entry, &event) || (restored && !is_first)) return;
+    if (!may_run(r, m, recipe, function)) return;
+    const uint64_t fuel = resolver_fuel(r);
+
     while (code == 0 && (b = trigger_next(r, b, recipe, event.path)) != NULL) {
         if (!restored && (first != NULL || !bytes_equal(b->b.function, function))) continue;
         if (first == NULL) first = b;
@@ -38,12 +63,13 @@ static void run_trigger(struct resolver *r, const struct migration *m, struct re
     if (first == NULL) return;
     if (code == 0 && (code = events_hear(&e, &r->tx)) != 0)
         script_undone(r, recipe, function);
+    charge(r, m, recipe, fuel);
     if (code == 0) return;
     txn_begin(r, 0, 0);
     if (r->out.held) migration_defer_trigger(r, &r->tx, first, &event);
 }
 
-static void run_cancel(struct resolver *r, struct reader *entry)
+static void run_cancel(struct resolver *r, const struct migration *m, struct reader *entry)
 {
     struct asker a = { .session = read_uint(entry) };
     struct request q;
@@ -55,7 +81,11 @@ static void run_cancel(struct resolver *r, struct reader *entry)
 
     a.is_proven = reader_left(entry) == 0 || read_u8(entry) != 0; /* 0.3.0 stored no flag */
     if (entry->bad || request_decode(request, &q) != 0 || q.kind != REQUEST_CALL) return;
+    if (!may_run(r, m, q.recipe, q.function)) return;
+    const uint64_t fuel = resolver_fuel(r);
+
     call_run_deferred_cancel(r, &a, request);
+    charge(r, m, q.recipe, fuel);
 }
 
 bool migration_run_deferred(struct resolver *r, const struct migration *m)
@@ -80,7 +110,7 @@ bool migration_run_deferred(struct resolver *r, const struct migration *m)
 
         txn_begin(r, 0, CALL_OPS_MAX);
         if (read_u8(&entry) == DEFERRED_TRIGGER) run_trigger(r, m, &entry);
-        else run_cancel(r, &entry);
+        else run_cancel(r, m, &entry);
         tx_finish(&r->tx);
         if (!txn_fits(r, MIGRATION_RECORDS_BYTES)) txn_begin(r, 0, 0);
         bookkeeping_delete(&r->tx, buf_bytes(&path));

@@ -27,6 +27,7 @@ struct migration {
     struct buf name, data;
     struct buf members;       /* of a lead: each name as buf_put_bytes() */
     struct undo_steps *steps; /* of a lead, while it has its turn */
+    uint64_t *indirect_fuel;  /* likewise */
 };
 
 struct migration_step {

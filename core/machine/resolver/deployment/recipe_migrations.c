@@ -305,7 +305,7 @@ static bool run_finish(struct resolver *r, const struct migration *m)
 /* --- scheduling --- */
 
 /* Runs one transaction of the migration. Returns false if it cannot proceed. */
-static bool run_one(struct resolver *r, struct migration *m, struct undo_steps *steps)
+static bool run_one(struct resolver *r, struct migration *m, struct lead *lead)
 {
     struct guarded_work work = background_work("migration", m->s.lead);
     bool ran;
@@ -313,9 +313,12 @@ static bool run_one(struct resolver *r, struct migration *m, struct undo_steps *
     if (background_enter(r, &work) != 0) return false;
     r->migrating = m->s.lead;
     r->fuel += STEP_FUEL;
-    m->steps = steps;
+    if (lead->began != m->s.began) lead->indirect_fuel = 0;
+    lead->began = m->s.began;
+    m->indirect_fuel = &lead->indirect_fuel;
+    m->steps = &lead->steps;
     if (m->s.phase == MIGRATION_FINISHING) ran = run_finish(r, m);
-    else if (!undo_load_steps(r, &m->s, steps)) ran = true;
+    else if (!undo_load_steps(r, &m->s, m->steps)) ran = true;
     else if (m->s.phase == MIGRATION_RUNNING) ran = run_forward(r, m);
     else ran = run_undo(r, m);
     r->migrating = (struct bytes){ 0 };
@@ -336,7 +339,7 @@ static bool visit(struct resolver *r, struct lead *lead)
 
     if (pacing_pauses(r, &work)) return false;
     if (migration_load(r, name, &m) && bytes_equal(m.s.lead, name))
-        changed = run_one(r, &m, &lead->steps);
+        changed = run_one(r, &m, lead);
     else leads_remove(&r->deployments->leads, lead);
     migration_fini(&m);
     pacing_charge(r, &work, 0);

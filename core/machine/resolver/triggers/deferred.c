@@ -19,6 +19,13 @@ static bool has_room_for_indirect(const struct node *lead, struct bytes entry)
     return lead->children < INDIRECT_BYTES / bytes;
 }
 
+/* Each trigger gets its own copy of an event. Its writes would fail at these limits too. */
+static bool tree_has_room(const struct tx *t, struct bytes entry)
+{
+    return !t->full &&
+           (t->limits.bytes == 0 || t->tally.bytes + entry.len <= t->limits.bytes);
+}
+
 /* Appends to the queue of the migration that held the last run, which was one of `recipe`. */
 static bool enqueue(struct resolver *r, struct tx *t, struct bytes recipe,
                     struct bytes entry)
@@ -33,7 +40,8 @@ static bool enqueue(struct resolver *r, struct tx *t, struct bytes recipe,
         return false;
     }
     migration_path(&path, s.lead, "");
-    const bool fits = node_read(&t->over.view, buf_bytes(&path), &lead) &&
+    const bool fits = tree_has_room(t, entry) &&
+                      node_read(&t->over.view, buf_bytes(&path), &lead) &&
                       (bytes_equal(member, recipe) || has_room_for_indirect(&lead, entry));
 
     if (fits) buf_printf(&path, "/" DEFERRED_PREFIX "%020" PRIu64, lead.created);
@@ -48,7 +56,7 @@ static void report_lost(struct resolver *r, struct bytes recipe, struct bytes fu
     buf_clear(&r->out.message);
     buf_put_text(&r->out.message,
                  "the trigger was skipped: events are queued during a data migration, "
-                 "but this event is too large to queue, or the queue is full");
+                 "but this event is too large to queue, or the queue or the disk is full");
     script_undone(r, recipe, function);
 }
 

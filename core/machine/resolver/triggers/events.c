@@ -251,9 +251,11 @@ int events_hear(struct events *e, struct tx *t)
 
 int events_run(struct resolver *r, const struct asker *a)
 {
-    struct events e = {
-        .r = r, .session = a->session, .seq = a->seq, .fuel = SCRIPT_FUEL_MAX
-    };
+    struct events e = { .r = r,
+                        .session = a->session,
+                        .seq = a->seq,
+                        .fuel = SCRIPT_FUEL_MAX,
+                        .cannot_wait = r->cancelling };
 
     if (r->triggers->bindings_count == 0) return 0;
     e.user = usage_name(principal_usage(r, a));

@@ -143,6 +143,7 @@ struct resolver {
     int64_t triggers_added;   /* by the transaction at hand; negative if it removes more */
     bool has_counted_recipes; /* it has: see deployments.counted */
     struct bytes migrating;   /* the lead of the migration whose transaction is at hand */
+    bool cancelling;          /* the triggers of a `cancel` function are running */
 
     bool awaits_recall;        /* the current request or call is put off for a recall */
     struct buf expiry_skipped; /* the 't' key of the last expired node that was skipped */
