@@ -58,11 +58,22 @@ static bool needs_smaller_state(const struct driver *d)
     return live + OPEN_BYTES < state_free_bytes(d->state);
 }
 
+/* Large results fill the log but change little, so the state would not flush by itself. */
+static bool log_awaits_flush(const struct driver *d)
+{
+    enum { BYTES_MIN = 32 << 20 };
+    const uint64_t keep_bytes = d->config.config->log_keep_bytes;
+
+    if (log_full(d->log)) return false; /* state_reclaim() flushes then */
+    return log_slot_within(d->log, keep_bytes > BYTES_MIN ? keep_bytes : BYTES_MIN) >
+           state_flushed(d->state) + 1;
+}
+
 static void flush_when_due(struct driver *d, uint64_t now_ms)
 {
     uint64_t applied = machine_slot(replica_machine(d->replica));
 
-    if (now_ms < d->flush_due_ms) return;
+    if (now_ms < d->flush_due_ms && !log_awaits_flush(d)) return;
     d->flush_due_ms = now_ms + FLUSH_EVERY_MS;
     if (applied > state_flushed(d->state)) state_flush(d->state, applied);
 }

@@ -1,22 +1,23 @@
-"""replay_memory.py -- a server that replays its log at startup keeps its cache within its limit."""
+"""small_changes.py -- slots that change little state still keep the cache and the log bounded."""
 import os
 import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from lua_process import sanitizer  # noqa: E402
-from tidelock import Connection, Server, Skip, begin, free_port, make_folder, rule, run  # noqa: E402
+from tidelock import (Connection, Server, Skip, begin, free_port, make_folder,  # noqa: E402
+                      rule, run)
 
 NODES, MIB = 200, 1 << 20
 
 begin(120)
 address = "127.0.0.1:%d" % free_port()
-FLAGS = ("--id", "1", "--data", make_folder(), "--client", address, "--admin", "off",
-         "--cache-bytes", str(MIB))
+FLAGS = ("--id", "1", "--client", address, "--admin", "off", "--cache-bytes", str(MIB))
+data = make_folder()
 
 
-def start():
-    server = Server(*FLAGS)
+def start(*flags):
+    server = Server(*FLAGS, *(flags or ("--data", data)))
     server.wait_serving(address)
     return server
 
@@ -42,6 +43,22 @@ def replayed_deletes_of_large_nodes_do_not_pile_up_in_memory():
     assert peak_mib < NODES * 2 // 3
     with Connection(address) as c:
         c.call("delete", "/large")  # which fails unless it is empty
+    server.end()
+
+
+@rule
+def large_results_do_not_pile_up_in_the_log():
+    folder, most = make_folder(), 0
+    server = start("--data", folder, "--log-segment-bytes", str(8 * MIB),
+                   "--log-keep-bytes", str(8 * MIB))
+    with Connection(address) as c:
+        c.call("create", "/tidelock/recipes/large",
+               b"return { f = function() return ('x'):rep(1000):rep(1000) end }", parents=True)
+        for _ in range(NODES):
+            c.call("call", "large.f", None)
+            most = max(most, len(os.listdir(folder + "/log")))
+    print("# at most %d files" % most)
+    assert 8 * most < NODES * 2 // 3
     server.end()
 
 
