@@ -479,9 +479,10 @@ static void other_recipes_get_a_limited_time_at_the_end_of_a_migration(void)
     end();
 }
 
-static void nothing_is_deferred_beyond_the_limit_of_the_tree(void)
+static void no_large_event_is_deferred_beyond_the_limit_of_the_tree(void)
 {
     begin_with_ephemeral_node();
+    run("tx:set('/e', ('x'):rep(5000))");
     IS(put_source("r", OLD), 0);
     IS(put_source("r", STAGED("", "") ON_DELETE("note", "tx:delete('/log')")), 0);
     t.resolver->limits.bytes = 1;
@@ -519,6 +520,34 @@ static void a_finishing_migration_defers_no_cancel_for_the_triggers_that_it_fire
     end();
 }
 
+static void a_waiter_leaves_its_queue_although_its_cancel_cannot_be_deferred(void)
+{
+    static uint8_t args[5000] = "\x82\xa4path\xa2/l\xa5value\xc5\x10\x00";
+    struct request campaign = { .kind = REQUEST_CALL,
+                                .recipe = BYTES_LIT("election"),
+                                .function = BYTES_LIT("campaign"),
+                                .args = bytes_of(args, 18 + 0x1000) };
+
+    begin();
+    run("tx:call('election.campaign', { path = '/l' })");
+    const size_t call = trial_send(&t, trial_open(&t, 10000), &campaign);
+
+    IS(node_at("/l/queue").children, 1);
+    t.rounds_max = 1;
+    IS(put_source("r", OLD), 0);
+    IS(put_source("r", STAGED("", "") " m.on[2] = { path = '/l/queue/*', react = 'f' }\n"
+                                      "function m.f() end return m"),
+       0);
+    t.resolver->limits.bytes = 1;
+    trial_cancel(&t, call);
+    trial_advance(&t, 1);
+    IS(logged("campaign", "the disk is full"), 1);
+    IS(node_at("/l/queue").children, 0);
+    t.resolver->limits.bytes = 0;
+    finish_migration("r", "/end");
+    end();
+}
+
 int main(void)
 {
     TEST(a_validator_discards_the_writes_of_a_trigger_whether_deferred_or_not);
@@ -541,7 +570,8 @@ int main(void)
     TEST(the_cursor_of_a_migration_may_have_exactly_the_largest_size);
     TEST(other_recipes_add_only_a_limited_amount_to_the_queue_of_a_migration);
     TEST(other_recipes_get_a_limited_time_at_the_end_of_a_migration);
-    TEST(nothing_is_deferred_beyond_the_limit_of_the_tree);
+    TEST(no_large_event_is_deferred_beyond_the_limit_of_the_tree);
     TEST(a_finishing_migration_defers_no_cancel_for_the_triggers_that_it_fires);
+    TEST(a_waiter_leaves_its_queue_although_its_cancel_cannot_be_deferred);
     return tap_done();
 }

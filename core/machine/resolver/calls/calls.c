@@ -362,6 +362,14 @@ static bool call_passes(struct resolver *r, const struct parked_call *c, const s
     return code == 0;
 }
 
+void call_cancel_bare(struct resolver *r, const struct asker *a, const struct request *q)
+{
+    if (!is_built_in(r, q)) return;
+    txn_begin(r, a->session, CALL_OPS_MAX);
+    run_script(r, &(struct parked_call){ .asker = *a }, q, NULL, true);
+    if (r->out.outcome == SCRIPT_ERROR) txn_begin(r, a->session, 0);
+}
+
 /* Runs the recipe's `cancel` function. False: what it wrote must be dropped.
  *
  * A new leader knows that a seq has waited, but the client may resend any call with that seq. Such a
@@ -384,7 +392,7 @@ static bool run_cancel(struct resolver *r, const struct parked_call *c, const st
     quarantine_leave(r->quarantine, &work);
     if (passes || !r->out.held) return passes;
     txn_begin(r, c->asker.session, CALL_OPS_MAX);
-    migration_defer_cancel(r, &c->asker, c->request);
+    if (!migration_defer_cancel(r, &c->asker, c->request)) call_cancel_bare(r, &c->asker, q);
     return true;
 }
 

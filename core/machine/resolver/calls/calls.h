@@ -127,6 +127,9 @@ bool call_attach(struct resolver *r, const struct asker *a);
 void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq);
 /* Withdraws the waiting call that has the asker's seq. */
 void call_abandon(struct resolver *r, const struct asker *a);
+/* For a `cancel` that a migration skips. That of a built-in recipe begins a transaction, without
+ * triggers, because its place in a wait queue would block others. */
+void call_cancel_bare(struct resolver *r, const struct asker *a, const struct request *q);
 /* Begins a transaction with the `cancel` of a call that was withdrawn during a migration. */
 void call_run_deferred_cancel(struct resolver *r, const struct asker *a,
                               struct bytes request);

@@ -81,7 +81,10 @@ static void run_cancel(struct resolver *r, const struct migration *m, struct rea
 
     a.is_proven = reader_left(entry) == 0 || read_u8(entry) != 0; /* 0.3.0 stored no flag */
     if (entry->bad || request_decode(request, &q) != 0 || q.kind != REQUEST_CALL) return;
-    if (!may_run(r, m, q.recipe, q.function)) return;
+    if (!may_run(r, m, q.recipe, q.function)) {
+        call_cancel_bare(r, &a, &q);
+        return;
+    }
     const uint64_t fuel = resolver_fuel(r);
 
     call_run_deferred_cancel(r, &a, request);

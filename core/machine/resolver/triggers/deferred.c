@@ -19,9 +19,10 @@ static bool has_room_for_indirect(const struct node *lead, struct bytes entry)
     return lead->children < INDIRECT_BYTES / bytes;
 }
 
-/* Each trigger gets its own copy of an event. Its writes would fail at these limits too. */
+/* Each trigger gets its own copy of an event. Small entries pass, because they often clean up. */
 static bool tree_has_room(const struct tx *t, struct bytes entry)
 {
+    if (entry.len <= INDIRECT_BYTES_MIN) return true;
     return !t->full &&
            (t->limits.bytes == 0 || t->tally.bytes + entry.len <= t->limits.bytes);
 }
@@ -88,7 +89,7 @@ void migration_defer_trigger(struct resolver *r, struct tx *t, const struct bind
     buf_fini(&entry);
 }
 
-void migration_defer_cancel(struct resolver *r, const struct asker *a, struct bytes request)
+bool migration_defer_cancel(struct resolver *r, const struct asker *a, struct bytes request)
 {
     struct buf entry = { 0 };
     struct request q;
@@ -101,7 +102,9 @@ void migration_defer_cancel(struct resolver *r, const struct asker *a, struct by
     buf_put_uint(&entry, a->began);
     buf_put_bytes(&entry, request);
     buf_put_u8(&entry, a->is_proven);
-    if (!enqueue(r, &r->tx, q.recipe, buf_bytes(&entry)))
-        report_lost(r, q.recipe, q.function);
+    const bool queued = enqueue(r, &r->tx, q.recipe, buf_bytes(&entry));
+
+    if (!queued) report_lost(r, q.recipe, q.function);
     buf_fini(&entry);
+    return queued;
 }

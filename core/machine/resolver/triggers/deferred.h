@@ -19,7 +19,8 @@ enum { DEFERRED_TRIGGER = 1, DEFERRED_CANCEL };
 /* For a run that ended as `held`, whose result is still in r->out. Queues the function in `t`. */
 void migration_defer_trigger(struct resolver *r, struct tx *t, const struct binding *b,
                              const struct script_event *event);
-void migration_defer_cancel(struct resolver *r, const struct asker *a,
+/* False: the queue has no room. */
+bool migration_defer_cancel(struct resolver *r, const struct asker *a,
                             struct bytes request);
 
 /* The reacting trigger of the recipe after `b`, or the first. */
