@@ -44,7 +44,8 @@ local LOOKED_MAX <const> = 1000 -- members that one call looks at
 local CHANGES_MAX <const> = 1000 -- that are kept
 local GONE_MAX <const> = 100 -- members whose going one call records
 local SHARES <const> = 64
-local SHARE_BYTES_MAX <const> = 380000 -- so that one call can read all shares
+-- One call must be able to read all shares. Only in a small group may some of them be larger.
+local SHARE_BYTES_MAX <const>, SMALL_GROUP_MAX <const> = 380000, 2000
 local UNRECORDED_MAX <const>, UNRECORDED_BYTES_MAX <const> = 2000, 50000 -- IDs that a follower's call looks at
 local JOINS_MASK <const> = 0x7fffffff -- a node's cversion has 32 bits
 local TIMEOUT_MS_MIN <const>, TIMEOUT_MS_MAX <const> = 100, 24 * 3600000
@@ -223,7 +224,7 @@ local function add(tx, path, id, text)
   local share <const> = share_of(path, id)
   record_left(tx, path, share, id) -- if an earlier member's departure is not recorded yet
   local count <const>, ids <const> = read_share(tx, share)
-  if #ids + #id > SHARE_BYTES_MAX then
+  if #ids + #id > SHARE_BYTES_MAX and (tx:count(path .. "/members") or 0) > SMALL_GROUP_MAX then
     tx:fail("the IDs of a registry's members are limited to about 20 MB: use shorter IDs or several registries",
             { code = "bad_argument", argument = "id" })
   end

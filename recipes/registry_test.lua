@@ -434,6 +434,7 @@ test("a registry whose IDs are at their limit rejects a join, and members can st
   local s <const>, other <const> = t:session(), t:session()
   join(s, "?") -- in the last share
   join(other, "x")
+  for i = 1, 2000 do t:create("/g/members/" .. i, "up ") end
   local filler <const> = ("x"):rep(379990) .. "/"
   for i = 0, 62 do
     local share <const> = ("/g/.known/%02d"):format(i)
@@ -443,6 +444,5 @@ test("a registry whose IDs are at their limit rejects a join, and members can st
   t:refused(s:start("registry.join", { path = "/g", id = "a longer name" }), "limited to about 20 MB")
   t:equal(s:call("registry.leave", { path = "/g", id = "?" }), { left = true })
   other:close()
-  join(s, "?")
-  t:equal(ids(t), { "?" })
+  t:equal(join(s, "?").path, "/g/members/?")
 end)
