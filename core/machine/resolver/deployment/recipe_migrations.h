@@ -18,7 +18,7 @@
  *   M1  While a member's node exists, only the migration runs that member's code. The Lua
  *       host stops any other run and reports it as `held` (script.h). A held call waits. A
  *       write whose trigger is held fails with ERR_BUSY. Work that cannot be rejected is
- *       deferred.
+ *       deferred, or runs at once if the migration is finishing.
  *   M2  A failure or an abort restores the data, and the sources, bindings and histories of all
  *       members. A node that a client wrote during the migration keeps the client's value.
  *   M3  Until the migration ends, no client changes a member, or a library that the
