@@ -21,7 +21,7 @@ enum {
     PACE_READ_US = 4,          /* the work of a small read */
     PACE_WRITE_US = 8,         /* of a small write, with its replication */
     PACE_DOUBLE_US = 2000,     /* a request of this length costs twice its work */
-    PACE_LONG_MS = 30,         /* three ticks of the CPU clock */
+    PACE_LONG_MS = 20,         /* two ticks of the CPU clock */
     PACE_PRICE_US_MAX = 75000, /* bounds a pause: 150 ms at 50 percent */
 };
 

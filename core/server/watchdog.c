@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "core/access/principal.h"
+#include "core/access/user_pace.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
@@ -18,13 +19,15 @@
 
 enum {
     TICK_MS_CPU = 10,
-    /* The clock's thread may be late. One tick counts for at most this much, so that earlier work
-     * is not blamed on the current request. */
-    TICK_MS_MAX = 2 * TICK_MS_CPU,
+    /* The clock's thread may be late, and then reports earlier work during a cheap request. That
+     * one tick must not make the request count as slow. Two ticks are at least TICK_MS_CPU apart. */
+    TICK_MS_MAX = 2 * TICK_MS_CPU - 1,
     /* The first two ticks during a request can include time from before it. */
     ERROR_MS_MAX = 2 * TICK_MS_MAX,
     LOG_EVERY_MS = 10000,
 };
+static_assert(+TICK_MS_MAX < +PACE_LONG_MS && +TICK_MS_MAX < +WORK_SLOW_MS,
+              "one tick is not slow");
 
 static struct {
     struct work_clock clock;

@@ -159,7 +159,8 @@ static bool cpu_spent(struct sandbox *s)
 
 uint64_t sandbox_fuel_left(struct sandbox *s)
 {
-    const uint64_t limit_us = s->budget.cpu_ms_max * 1000;
+    /* Code that asks can continue in another step, so it is told to end well before its limit. */
+    const uint64_t limit_us = s->budget.cpu_ms_max * 600;
 
     if (limit_us == 0) return s->fuel;
     const uint64_t tick_ns = os_ns(CLOCK_MONOTONIC_COARSE);
@@ -171,7 +172,7 @@ uint64_t sandbox_fuel_left(struct sandbox *s)
     const uint64_t lasts =
         spent_us < limit_us ? s->budget.fuel_max * (limit_us - spent_us) / limit_us : 0;
 
-    if (spent_us < limit_us / 5) return s->fuel; /* so that ordinary runs repeat exactly */
+    if (spent_us < limit_us / 3) return s->fuel; /* so that ordinary runs repeat exactly */
     return lasts < s->fuel ? lasts : s->fuel;
 }
 

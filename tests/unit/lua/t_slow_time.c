@@ -117,6 +117,26 @@ static void a_loop_over_keys_ends_after_a_signal(void)
     }
 }
 
+static int spin_while_fuel_is_left(lua_State *L)
+{
+    uint64_t *longest_us = lua_touserdata(L, 1);
+
+    while (sandbox_fuel_left(&s) > 0) *longest_us = (s.cpu_last_ns - s.cpu_first_ns) / 1000;
+    return 0;
+}
+
+static void a_run_that_asks_is_told_to_end_well_before_its_time_limit(void)
+{
+    uint64_t longest_us = 0;
+
+    begin(50);
+    sandbox_refill(&s);
+    IS(sandbox_call(&s, spin_while_fuel_is_left, &longest_us), LUA_OK);
+    OK(longest_us < 30000);
+    OK(s.cpu_last_ns - s.cpu_first_ns >= 30000000);
+    sandbox_close(&s);
+}
+
 int main(void)
 {
     TEST(many_short_slow_runs_use_up_one_budget);
@@ -124,5 +144,6 @@ int main(void)
     TEST(without_a_time_limit_fuel_is_exact);
     TEST(a_run_with_the_rest_of_a_budget_stalls_sooner);
     TEST(a_loop_over_keys_ends_after_a_signal);
+    TEST(a_run_that_asks_is_told_to_end_well_before_its_time_limit);
     return tap_done();
 }

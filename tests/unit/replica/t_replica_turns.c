@@ -272,18 +272,21 @@ static void congested_links_get_one_tick_for_each_turn_in_which_requests_could_g
     end();
 }
 
-static void create_with_ttl(const char *path, uint64_t ttl_ms)
+static void submit_want(const struct want *w)
 {
-    const struct want w = { .kind = WANT_CREATE_AS,
-                            .path = bytes_str(path),
-                            .ttl_ms = ttl_ms };
     struct request q = { .kind = REQUEST_WRITE, .wants_count = 1 };
     struct buf wants = { 0 };
 
-    want_encode(&wants, &w);
+    want_encode(&wants, w);
     q.wants = buf_bytes(&wants);
     trio_submit(t, 1, &q);
     buf_fini(&wants);
+}
+
+static void create_with_ttl(const char *path, uint64_t ttl_ms)
+{
+    submit_want(&(struct want){
+        .kind = WANT_CREATE_AS, .path = bytes_str(path), .ttl_ms = ttl_ms });
     trio_settle(t);
 }
 
@@ -310,13 +313,8 @@ static void submit_large_write(void)
                             .path = BYTES_LIT("/large"),
                             .data = bytes_of(data, sizeof data),
                             .version = -1 };
-    struct request q = { .kind = REQUEST_WRITE, .wants_count = 1 };
-    struct buf wants = { 0 };
 
-    want_encode(&wants, &w);
-    q.wants = buf_bytes(&wants);
-    trio_submit(t, 1, &q);
-    buf_fini(&wants);
+    submit_want(&w);
 }
 
 /* Large writes refill the window as fast as one slot in each tick is chosen. */
