@@ -22,27 +22,22 @@ static bool first_expiring(struct resolver *r, struct buf *key, uint64_t *expire
     return true;
 }
 
-static bool fires_triggers(struct resolver *r, struct bytes path)
+/* Overtaking is not paced, so an expiry whose paths are expensive to match keeps its place. */
+static bool may_fire_triggers(struct resolver *r, struct bytes path)
 {
-    r->match_steps = 0;
-    return binding_next(r, NULL, path) != NULL;
+    return binding_next(r, NULL, path) != NULL || r->match_steps > MATCH_STEPS_SLOW;
 }
 
 /* An expiry also deletes the containers that it empties, and attached nodes. */
-static bool expiry_fires_triggers(struct resolver *r)
+static bool expiry_may_fire_triggers(struct resolver *r)
 {
-    bool fires = false;
-
     tx_finish(&r->tx);
-    for (size_t at = 0; !fires && at < r->tx.ops.len;) {
+    for (size_t at = 0; at < r->tx.ops.len;) {
         const struct op op = event_op_at(&r->tx.ops, &at);
 
-        if (!event_is_told(&op)) continue;
-        fires = fires_triggers(r, op.path);
-        r->fuel += r->match_steps;
+        if (event_is_told(&op) && may_fire_triggers(r, op.path)) return true;
     }
-    r->match_steps = 0;
-    return fires;
+    return false;
 }
 
 /* One transaction of its own, so that each is found in the log by its zxid. False: it waits for a
@@ -57,7 +52,7 @@ static bool node_expire(struct resolver *r, struct bytes path, bool overtakes)
         node_is_container(&n) || bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED));
 
     tx_expire(&r->tx, path);
-    const bool stays = overtakes && expiry_fires_triggers(r);
+    const bool stays = overtakes && expiry_may_fire_triggers(r);
 
     if (!overtakes) MAYBE(events_follow(r, emptied ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT(""), false));
     txn_spend_ending(r);
@@ -103,13 +98,14 @@ static void overtake(struct resolver *r, struct bytes behind)
     const size_t bytes_max = r->txns.len + BATCH_BYTES_AIM / 2;
     struct buf *at = &r->expiry_overtaken, key = { 0 };
 
-    for (;; r->fuel += OVERTAKEN_NODE_FUEL + r->match_steps) {
+    for (;; r->fuel += OVERTAKEN_NODE_FUEL) {
         const struct bytes from = bytes_cmp(buf_bytes(at), behind) > 0 ? buf_bytes(at) : behind;
 
         if (resolver_fuel(r) >= fuel_max || r->txns.len >= bytes_max || !batch_has_room(r)) break;
         if (!kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, &key)) break;
         if (get_u64_be(key.ptr + 1) > r->clock_ms) break;
-        if (!fires_triggers(r, node_expiry_key_path(buf_bytes(&key))) &&
+        r->match_steps = 0;
+        if (!may_fire_triggers(r, node_expiry_key_path(buf_bytes(&key))) &&
             !node_try(r, buf_bytes(&key), at, true)) break;
         buf_clear(at);
         buf_put_bytes_raw(at, buf_bytes(&key));

@@ -400,6 +400,38 @@ static void waiting_calls_do_not_use_up_the_loading_budget_of_a_deployment(void)
     end();
 }
 
+static void an_expiry_whose_paths_are_expensive_to_match_does_not_overtake(void)
+{
+    enum { DEPTH = 300 };
+    char path[8 + 2 * DEPTH] = "/pay";
+
+    begin();
+    create("/pay", "");
+    IS(put_source(
+           "chain",
+           "return { f = function(tx) for i = 1, 299 do\n"
+           "tx:create('/pay' .. ('/a'):rep(i), nil, { container = true }) end end }"),
+       0);
+    IS(answer(start_call(open_team("pay"), "chain", "f"))->code, 0);
+    for (int i = 0; i < DEPTH; i++) strcat(path, "/a");
+    create_with_ttl(path, 1000);
+    IS(put_source(
+           "patterns",
+           "local m = { on = {}, _f = function() end } for i = 1, 16 do\n"
+           "m.on[i] = { path = '/pay' .. ('/*'):rep(400), react = '_f' } end return m"),
+       0);
+    t.resolver->now_ms = t.now.now_ms += 2000;
+    nodes_overtake(t.resolver);
+    OK(!resolver_has_batch(t.resolver));
+    OK(t.resolver->match_steps < 2 * MATCH_STEPS_SLOW);
+    const uint64_t runs = t.resolver->runs;
+
+    trial_advance(&t, 1000);
+    OK(t.resolver->runs > runs); /* so the next one is paced */
+    IS(children_at("/pay"), 0);
+    end();
+}
+
 int main(void)
 {
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
@@ -415,5 +447,6 @@ int main(void)
     TEST(a_quarantined_registry_timer_stops_only_its_own_user_and_is_retried);
     TEST(a_team_with_many_recipes_does_not_evict_those_of_another);
     TEST(waiting_calls_do_not_use_up_the_loading_budget_of_a_deployment);
+    TEST(an_expiry_whose_paths_are_expensive_to_match_does_not_overtake);
     return tap_done();
 }

@@ -109,6 +109,7 @@ static const struct binding *first_that_fits(struct resolver *r, const struct bi
     if (r->match_steps > MATCH_STEPS_MAX) return NULL;
     while (b != NULL && !pattern_fits(b, path, &steps))
         b = b->next;
+    r->runs += r->match_steps <= MATCH_STEPS_SLOW && r->match_steps + steps > MATCH_STEPS_SLOW;
     r->match_steps += steps;
     r->fuel += steps / STEPS_OF_A_FUEL;
     return b;

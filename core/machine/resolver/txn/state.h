@@ -34,6 +34,8 @@ enum {
     CALL_VISIT_FUEL = 2, /* for each waiting call that a search passes */
     /* Comparisons of paths with the patterns of triggers, for one transaction: near 40 ms. */
     MATCH_STEPS_MAX = 12000000,
+    /* More count as a run of a script, so that the expiry of such nodes is paced like a trigger. */
+    MATCH_STEPS_SLOW = MATCH_STEPS_MAX / 16,
 };
 
 /* Whom a transaction answers, and where its result is kept. */
