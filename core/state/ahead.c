@@ -1,5 +1,6 @@
 #include "core/state/ahead.h"
 
+#include <stdlib.h>
 #include <sys/resource.h>
 
 #include "core/base/check.h"
@@ -13,7 +14,7 @@ enum {
     WINDOW_BLOCKS_MAX = 64,
     COLD_MS = 1000, /* since somebody waited last */
     DOUBTS = 100,
-    SLICE_BYTES = 1 << 20,     /* then an ask goes to the end of the queue, behind other users' */
+    SLICE_BYTES = 1 << 20,     /* then an ask goes to the end of its queue */
     ASK_BYTES_MAX = 128 << 20, /* no transaction may load more */
     SLOW_US = 25, /* no disk answers sooner, and to ask the system costs a microsecond */
 };
@@ -30,6 +31,85 @@ static uint64_t blocks_waited_for(void)
 static void turn_cold(struct ahead *a)
 {
     atomic_store(&a->cold_until_ms, os_ms(CLOCK_MONOTONIC_COARSE) + COLD_MS);
+}
+
+/* --- the order --- */
+
+/* Serves its two lists in turn. */
+struct lane_queue {
+    struct list asks[2]; /* by `first` */
+    unsigned turn;
+};
+
+/* One user's asks. It exists while one of them is queued or being read. */
+struct ahead_lane {
+    struct list member;
+    uint64_t user;
+    struct lane_queue cells, walks;
+    size_t count;
+    bool is_walking;
+};
+
+static struct ahead_lane *lane_of(struct ahead *a, uint64_t user)
+{
+    LIST_EACH(at, &a->lanes)
+    {
+        struct ahead_lane *lane = CONTAINER_OF(at, struct ahead_lane, member);
+
+        if (lane->user == user) return lane;
+    }
+    struct ahead_lane *lane = mem_zalloc(sizeof *lane);
+
+    lane->user = user;
+    for (int i = 0; i < 2; i++) {
+        list_init(&lane->cells.asks[i]);
+        list_init(&lane->walks.asks[i]);
+    }
+    list_push(&a->lanes, &lane->member);
+    return lane;
+}
+
+static void lane_push(struct state_ahead *ask)
+{
+    struct lane_queue *q = ask->read != NULL ? &ask->lane->walks : &ask->lane->cells;
+
+    list_push(&q->asks[ask->first], &ask->link);
+}
+
+static void lane_finish(struct ahead *a, struct state_ahead *ask)
+{
+    list_push(&a->done, &ask->link);
+    if (--ask->lane->count > 0) return;
+    list_remove(&ask->lane->member);
+    free(ask->lane);
+}
+
+static struct state_ahead *queue_take(struct lane_queue *q)
+{
+    if (!list_empty(&q->asks[1 - q->turn])) q->turn = 1 - q->turn;
+    if (list_empty(&q->asks[q->turn])) return NULL;
+    struct state_ahead *ask = LIST_FIRST(&q->asks[q->turn], struct state_ahead, link);
+
+    list_remove(&ask->link);
+    return ask;
+}
+
+/* The next to be read, taken out; NULL: there is none. */
+static struct state_ahead *next(struct ahead *a)
+{
+    LIST_EACH(at, &a->lanes)
+    {
+        struct ahead_lane *lane = CONTAINER_OF(at, struct ahead_lane, member);
+        const bool may_walk = !lane->is_walking && a->walking < AHEAD_WALKING_MAX;
+        struct state_ahead *ask = may_walk ? queue_take(&lane->walks) : NULL;
+
+        if (ask == NULL) ask = queue_take(&lane->cells);
+        if (ask == NULL) continue;
+        list_remove(at);
+        list_push(&a->lanes, at);
+        return ask;
+    }
+    return NULL;
 }
 
 /* --- the threads --- */
@@ -65,43 +145,31 @@ static void read_otherwise(const struct rocks *r, struct state_ahead *ask)
     disk_view_fini(&disk);
 }
 
-/* The next to be read, taken out; NULL: there is none. */
-static struct state_ahead *next(struct ahead *a)
-{
-    struct list *queue = &a->walks;
-
-    if (list_empty(queue) || a->walking == AHEAD_WALKING_MAX) {
-        a->turn = 1 - a->turn;
-        if (list_empty(&a->asked[a->turn])) a->turn = 1 - a->turn;
-        queue = &a->asked[a->turn];
-    }
-    if (list_empty(queue)) return NULL;
-    struct state_ahead *ask = LIST_FIRST(queue, struct state_ahead, link);
-
-    list_remove(&ask->link);
-    return ask;
-}
-
 /* Under the lock, which it gives back meanwhile. */
 static void read_ask(struct ahead *a, struct state_ahead *ask, uint64_t *waited)
 {
-    a->busy++;
-    a->walking += ask->read != NULL;
-    pthread_mutex_unlock(&a->lock);
-    const bool is_done = read_cells(a->rocks, ask);
+    const bool walks = ask->read != NULL;
 
-    if (is_done && ask->read != NULL) read_otherwise(a->rocks, ask);
+    a->busy++;
+    a->walking += walks;
+    ask->lane->is_walking |= walks;
+    pthread_mutex_unlock(&a->lock);
+    const bool is_done = atomic_load(&ask->is_abandoned) || read_cells(a->rocks, ask);
+
+    if (is_done && walks && !atomic_load(&ask->is_abandoned)) read_otherwise(a->rocks, ask);
     const uint64_t now = blocks_waited_for();
     if (now != *waited) {
         turn_cold(a);
-    } else if (atomic_load(&a->doubts) > 0) {
+    } else if (atomic_load(&a->doubts) > 0 && !atomic_load(&ask->is_abandoned)) {
         atomic_fetch_sub(&a->doubts, 1); /* may end below 0 */
     }
     *waited = now;
     pthread_mutex_lock(&a->lock);
     a->busy--;
-    a->walking -= ask->read != NULL;
-    list_push(is_done ? &a->done : ask->read != NULL ? &a->walks : &a->asked[ask->first], &ask->link);
+    a->walking -= walks;
+    if (walks) ask->lane->is_walking = false;
+    if (is_done) lane_finish(a, ask);
+    else lane_push(ask);
     if (a->busy == 0) pthread_cond_signal(&a->idle);
 }
 
@@ -142,9 +210,7 @@ void ahead_init(struct ahead *a, struct rocks *rocks)
     *a = (struct ahead){ .rocks = rocks,
                          .waited = blocks_waited_for(),
                          .doubts = is_new(rocks) ? 0 : DOUBTS };
-    list_init(&a->asked[0]);
-    list_init(&a->asked[1]);
-    list_init(&a->walks);
+    list_init(&a->lanes);
     list_init(&a->done);
     CHECK(pthread_mutex_init(&a->lock, NULL) == 0);
     CHECK(pthread_cond_init(&a->wake, NULL) == 0);
@@ -160,9 +226,7 @@ void ahead_fini(struct ahead *a)
     for (int i = 0; a->started && i < AHEAD_THREADS; i++) {
         CHECK(pthread_join(a->threads[i], NULL) == 0);
     }
-    list_splice(&a->done, &a->asked[0]);
-    list_splice(&a->done, &a->asked[1]);
-    list_splice(&a->done, &a->walks);
+    for (struct state_ahead *ask; (ask = next(a)) != NULL;) lane_finish(a, ask);
     ahead_turn(a);
     pthread_cond_destroy(&a->idle);
     pthread_cond_destroy(&a->wake);
@@ -244,7 +308,9 @@ void ahead_ask(struct ahead *a, struct state_ahead *ask)
         return;
     }
     pthread_mutex_lock(&a->lock);
-    list_push(ask->read != NULL ? &a->walks : &a->asked[ask->first], &ask->link);
+    ask->lane = lane_of(a, ask->user);
+    ask->lane->count++;
+    lane_push(ask);
     pthread_cond_signal(&a->wake);
     pthread_mutex_unlock(&a->lock);
 }

@@ -11,6 +11,8 @@
  * cold from the start, until these threads have read some things without a wait, or some requests
  * had nothing to read; but not where there was nothing on it.
  *
+ * Users take turns, and each has at most one thread for its walks.
+ *
  * The threads are there from the first ask on. All calls come from the loop. */
 #ifndef CORE_STATE_AHEAD_H
 #define CORE_STATE_AHEAD_H
@@ -42,10 +44,8 @@ struct ahead {
     pthread_mutex_t lock;
     pthread_cond_t wake; /* of the threads */
     pthread_cond_t idle; /* of the loop, in ahead_pause() */
-    struct list asked[2];    /* of struct state_ahead: [1] are firsts; under `lock`, as all below */
-    struct list walks;       /* those with `read` */
+    struct list lanes;   /* of the users with unfinished asks; under `lock`, as all below */
     struct list done;
-    unsigned turn;           /* of the two */
     uint32_t busy, walking;  /* threads that read; those of them that took a walk */
     bool paused, stopping;
 };

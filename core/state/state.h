@@ -86,12 +86,15 @@ bool state_is_cold(struct state *s);
 
 struct state_ahead {
     struct list link;      /* internal */
+    struct ahead_lane *lane; /* internal */
     size_t at, read_bytes; /* internal: the progress in `cells`, and the size of what was read */
     struct buf cells; /* what to read, by the two functions below; the caller frees it */
     /* Or NULL: reads what cells cannot name, on a thread; `disk` lacks what is new. */
     void (*read)(struct state_ahead *ahead, struct kv_view *disk);
     bool first; /* of its asker nothing else is being read: it has every second turn, so that
                    it does not wait for all of those who ask for much */
+    uint64_t user; /* users take turns; 0 for all who have no limits */
+    _Atomic bool is_abandoned; /* nobody needs it any more; may be set at any time */
     bool is_brief; /* others wait behind it, so it ends after about a megabyte */
     /* It is yours again. Within state_ahead_turn(), or at last within state_close(). */
     void (*done)(struct state_ahead *ahead);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "core/base/check.h"
+#include "core/state/state.h"
 
 enum { CHUNK = 64, KEEP_BYTES = 1024 }; /* of a spare job's body */
 
@@ -104,6 +105,7 @@ void job_free(struct jobs *t, struct job *j)
     CHECK(t->bytes >= j->held);
     t->bytes -= j->held;
     j->conn = NULL;
+    if (j->ahead == JOB_ASKED_AHEAD) j->prefetch->is_abandoned = true;
     explicit_bzero(j->drawn, sizeof j->drawn);
     free(j->refusal);
     j->refusal = NULL;

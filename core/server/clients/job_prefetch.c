@@ -78,7 +78,9 @@ static void ask(struct job *j)
     struct service *s = j->conn->service;
     struct read_ahead *a = mem_alloc(sizeof *a);
 
-    *a = (struct read_ahead){ .ahead = { .first = j->conn->aheads == 0, .done = on_done },
+    *a = (struct read_ahead){ .ahead = { .first = j->conn->aheads == 0,
+                                         .user = (uintptr_t) j->conn->load.user,
+                                         .done = on_done },
                               .service = s,
                               .tag = j->tag,
                               .wire = j->conn->wire };
@@ -89,6 +91,7 @@ static void ask(struct job *j)
         s->prefetch_bytes += a->bytes;
         j->conn->aheads++;
         j->ahead = JOB_ASKED_AHEAD;
+        j->prefetch = &a->ahead;
         return;
     }
     j->ahead = JOB_READ_AHEAD;

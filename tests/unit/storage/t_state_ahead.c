@@ -91,7 +91,7 @@ static void walks_leave_threads_for_other_reads(void)
 {
     cold();
     for (int i = 1; i < ASKS; i++) {
-        asks[i] = (struct state_ahead){ .first = true, .read = endless_walk, .done = on_done };
+        asks[i] = (struct state_ahead){ .first = true, .user = (uint64_t) i, .read = endless_walk, .done = on_done };
         state_ahead(s, &asks[i]);
     }
     ask(0);
@@ -219,6 +219,32 @@ static void a_state_may_be_replaced_while_it_is_read(void)
     state_close(s);
 }
 
+static atomic_int walks_begun;
+
+static void counted_walk(struct state_ahead *ahead, struct kv_view *disk)
+{
+    walks_begun++;
+    if (ahead->user == 1) endless_walk(ahead, disk);
+}
+
+static void one_users_walks_delay_no_other_user_and_end_when_abandoned(void)
+{
+    cold();
+    atomic_store(&walks_may_end, false);
+    for (int i = ASKS - 1; i >= 0; i--) {
+        asks[i] = (struct state_ahead){ .user = i > 0, .read = counted_walk, .done = on_done };
+        state_ahead(s, &asks[i]);
+    }
+    for (const time_t until = time(NULL) + 60; done[0] == 0 && time(NULL) < until; sched_yield())
+        state_ahead_turn(s);
+    IS(done_count(), 1);
+    for (int i = 1; i < ASKS; i++) asks[i].is_abandoned = true;
+    atomic_store(&walks_may_end, true);
+    for (; done_count() < ASKS; sched_yield()) state_ahead_turn(s);
+    OK(walks_begun <= 2);
+    state_close(s);
+}
+
 int main(void)
 {
     if (!rig_begin("t_state_ahead")) return 1;
@@ -229,6 +255,7 @@ int main(void)
     TEST(a_disk_that_nobody_needs_is_not_cold);
     TEST(a_state_that_closes_gives_back_all);
     TEST(a_state_may_be_replaced_while_it_is_read);
+    TEST(one_users_walks_delay_no_other_user_and_end_when_abandoned);
     rig_end();
     return tap_done();
 }
