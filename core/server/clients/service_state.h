@@ -186,8 +186,9 @@ struct user_loads {
     struct table orphans;      /* by tag */
     struct list orphans_all;
     uint64_t orphan_bytes;
-    uint64_t now_ms;     /* of this iteration, by the replica's clock */
-    uint64_t writers[2]; /* the last two keys that wrote in this iteration; 0: none */
+    uint64_t output_bytes; /* of all users */
+    uint64_t now_ms;       /* of this iteration, by the replica's clock */
+    uint64_t writers[2];   /* the last two keys that wrote in this iteration; 0: none */
     uint64_t logged_hits[SHARE_KINDS], logged_ms[SHARE_KINDS];
 };
 

@@ -80,6 +80,7 @@ void load_update(struct conn *c)
                                      .output_bytes = c->out_counted };
 
     charge_change(c->load.user, &c->load.charged, &now);
+    c->service->loads.output_bytes += now.output_bytes - c->load.charged.output_bytes;
     c->load.charged = now;
 }
 
@@ -93,7 +94,10 @@ void load_assign(struct conn *c, struct user_load *user)
 {
     const struct load_charge nothing = { 0 };
 
-    if (c->load.user != NULL) charge_change(c->load.user, &c->load.charged, &nothing);
+    if (c->load.user != NULL) {
+        charge_change(c->load.user, &c->load.charged, &nothing);
+        c->service->loads.output_bytes -= c->load.charged.output_bytes;
+    }
     for (int i = 0; c->load.paused != NULL && i < PAUSES; i++) unpause(&c->load.paused[i]);
     free(c->load.paused);
     c->load = (struct conn_load){ .user = user };
@@ -288,11 +292,20 @@ static bool keeps_or_ends_session(const struct job *j)
     return j->renew != 0 || j->kind == JOB_CLOSES || j->is_heartbeat;
 }
 
+bool load_outruns_flush(const struct conn *c, size_t total_max)
+{
+    const struct service *s = c->service;
+
+    if (!s->is_flush_behind || s->out_bytes <= total_max) return false;
+    if (c->load.user == NULL)
+        return s->out_bytes > s->loads.output_bytes + LOAD_LITTLE_OUTPUT_BYTES;
+    return c->load.user->usage.used[SHARE_OUTPUT_BYTES] > LOAD_LITTLE_OUTPUT_BYTES;
+}
+
 /* Without a user's limit, reads wait while they outrun the flush. */
 static bool flush_keeps_up(struct conn *c)
 {
-    if (c->service->out_bytes <= SERVICE_OUT_MAX / 2 || !c->service->is_flush_behind)
-        return true;
+    if (!load_outruns_flush(c, SERVICE_OUT_MAX / 2)) return true;
     conn_wake(c);
     return false;
 }

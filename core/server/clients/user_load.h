@@ -28,7 +28,8 @@ enum {
     LOAD_REQUESTS_MIN = 2,       /* one slow request and a renewal */
     LOAD_SMALL_BYTES = 1024,     /* a message that is taken even at the limit of bytes */
     LOAD_LARGE_BYTES = 32 << 10, /* a smaller message is decoded within a millisecond */
-    LOAD_EARLY_CONNS = 4,        /* of a user in one iteration */
+    LOAD_LITTLE_OUTPUT_BYTES = 1 << 20,
+    LOAD_EARLY_CONNS = 4, /* of a user in one iteration */
 };
 
 void user_loads_init(struct service *s);
@@ -80,6 +81,9 @@ bool load_has_slot(const struct conn *c);
 /* False: the user's calls in flight exceed what may wait plus what may be in transit. */
 bool load_has_call_room(const struct job *j);
 bool load_output_is_full(const struct conn *c);
+/* The server is behind with sending more than `total_max` bytes, and more than a little of that is
+ * for this user. Connections without a user count as one. */
+bool load_outruns_flush(const struct conn *c, size_t total_max);
 bool load_may_output(
     struct conn *c); /* False: the connection is resumed when there is room. */
 bool load_is_modest(const struct conn *c);    /* share_of_user_is_modest() */

@@ -372,7 +372,7 @@ static bool on_waits(void *ctx, uint64_t owner)
     const struct service *s = ctx;
     struct conn *c = conn_of(owner);
     const bool had_page = c->page_turn == s->shares.turn;
-    const bool outruns_flush = s->is_flush_behind && s->out_bytes > SERVICE_BULK_MAX;
+    const bool outruns_flush = load_outruns_flush(c, SERVICE_BULK_MAX);
 
     if (outruns_flush) (void) out_buf(&c->out); /* its flush wakes the feed */
     c->feed_waits = outruns_flush || !load_may_output(c) || !load_may_replay(c) || c->out.busy ||

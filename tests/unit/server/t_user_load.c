@@ -214,6 +214,22 @@ static void only_repeated_replays_pause_a_user_and_reports_do_not_pause_them(voi
     end();
 }
 
+static void only_those_who_hold_output_wait_for_a_late_flush(void)
+{
+    begin();
+    load_assign(&greedy[1], NULL);
+    service.is_flush_behind = true;
+    service.out_bytes = greedy[0].out_counted = SERVICE_BULK_MAX + 1;
+    load_update(&greedy[0]);
+    OK(load_outruns_flush(&greedy[2], SERVICE_BULK_MAX));
+    OK(!load_outruns_flush(&modest, SERVICE_BULK_MAX));
+    OK(!load_outruns_flush(&greedy[1], SERVICE_BULK_MAX));
+    load_assign(&greedy[0], NULL);
+    OK(!load_outruns_flush(&greedy[2], SERVICE_BULK_MAX));
+    OK(load_outruns_flush(&greedy[1], SERVICE_BULK_MAX));
+    end();
+}
+
 int main(void)
 {
     TEST(small_requests_that_expand_leave_room_for_other_users);
@@ -226,5 +242,6 @@ int main(void)
     TEST(a_users_events_end_by_the_clock_if_steps_miss_their_cost);
     TEST(a_modest_user_is_served_after_three_busy_ones_have_spent_the_turn);
     TEST(only_repeated_replays_pause_a_user_and_reports_do_not_pause_them);
+    TEST(only_those_who_hold_output_wait_for_a_late_flush);
     return tap_done();
 }
