@@ -64,19 +64,27 @@ void conn_reject(struct conn *c, const char *why)
     conn_close(c);
 }
 
+/* Before the end of a TLS handshake, output cannot be sent at all. */
+void conn_shut_down_if_flushed(struct conn *c)
+{
+    if (c->closing || c->parting_ms == 0 || c->parting != NULL) return;
+    if (out_unflushed(&c->out) > 0 && (!c->out.holds || c->out.tls_conn != NULL)) return;
+    c->parting = mem_zalloc(sizeof *c->parting);
+    if (uv_shutdown(c->parting, &c->stream, NULL) != 0) conn_close(c);
+}
+
 /* The rest that comes in is read and dropped: closing on unread bytes would make the kernel
- * throw away what was said last. */
+ * throw away what was said last. Thousands of connections can end together, so large output is
+ * left to the regular flush, which has a budget. */
 void conn_part(struct conn *c)
 {
     if (c->closing || c->parting_ms != 0) return;
     c->parting_ms = uv_now(c->service->loop);
-    if (c->parting == NULL) c->parting = mem_zalloc(sizeof *c->parting);
-    conn_spend(c, out_queued(&c->out)); /* thousands can end together */
-    if (out_flush(&c->out) != 0 || uv_shutdown(c->parting, &c->stream, NULL) != 0) {
-        conn_close(c);
-    } else if (out_queued(&c->out) > 0) {
-        (void) out_buf(&c->out); /* the next flush holds what is left against the output limits */
-    }
+    conn_spend(c, out_queued(&c->out));
+    if (out_unflushed(&c->out) <= OUT_SMALL_BYTES && out_flush(&c->out) != 0) conn_close(c);
+    conn_shut_down_if_flushed(c);
+    /* The next flush also holds what is left against the output limits. */
+    if (!c->closing && out_queued(&c->out) > 0) (void) out_buf(&c->out);
 }
 
 void conn_send_close_reason(struct conn *c, const char *why)

@@ -9,6 +9,7 @@ void conn_close(struct conn *c); /* ends its jobs; the conn frees itself */
 void conn_reject(struct conn *c, const char *why);
 /* Says its last and waits for the client to close. */
 void conn_part(struct conn *c);
+void conn_shut_down_if_flushed(struct conn *c); /* to be called after each flush */
 /* The same, with these last words, if its wire has any. */
 void conn_send_close_reason(struct conn *c, const char *why);
 

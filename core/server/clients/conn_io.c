@@ -427,6 +427,7 @@ void conn_flushed(struct conn *c)
     counters.sent_bytes += c->out.written - c->sent_counted;
     c->sent_counted = c->out.written;
     conn_count_output(c);
+    if (c->parting_ms != 0) conn_shut_down_if_flushed(c);
     if (s->conns_count > CONNS_KEEPING_BUFFERS) release_buffers(c);
     if (s->out_bytes > SERVICE_OUT_MAX) close_fullest(s);
 }

@@ -284,7 +284,7 @@ struct conn {
     char name[64];              /* chosen by the client; usually program@host:pid */
     uint64_t work;              /* in total, in units of share.h */
     uint64_t parting_ms;        /* since when it is only drained; 0 = not parting */
-    uv_shutdown_t *parting;     /* NULL: not parting */
+    uv_shutdown_t *parting; /* NULL: its output is not flushed yet, or it is not parting */
     struct list queued, started, confirmed, answered; /* of jobs: J1 */
     struct list queries;                              /* those in query_queue.h */
     uint64_t asked_count, answered_count;             /* totals */

@@ -7,10 +7,9 @@
 #include <sys/ioctl.h>
 
 #include "core/base/check.h"
+#include "core/server/net/counters.h"
 
 enum { KEEP_BYTES = 64 << 10 }; /* of an idle connection's buffers */
-enum { SMALL_BYTES = 16 << 10 };
-enum { LARGE_BYTES = 256 << 10 }; /* take as long to copy and encrypt as many small flushes */
 enum { PIECE_BYTES = 4 << 20 };   /* of a backlog are encrypted in one iteration */
 
 struct out_shared {
@@ -19,13 +18,25 @@ struct out_shared {
     size_t at; /* the length of `pending` when it was appended */
 };
 
+struct blob *out_shared_new(struct bytes content)
+{
+    counters.shared_bytes += content.len;
+    return blob_new(content);
+}
+
+void out_shared_release(struct blob *blob)
+{
+    if (blob != NULL && blob->refs == 1) counters.shared_bytes -= blob->len;
+    blob_unref(blob);
+}
+
 static void shared_pop(struct out *o)
 {
     struct out_shared *newest = o->shared;
 
     o->shared = newest->older;
     o->shared_bytes -= newest->blob->len;
-    blob_unref(newest->blob);
+    out_shared_release(newest->blob);
     free(newest);
 }
 
@@ -221,7 +232,7 @@ static bool tls_pending(struct out *o, size_t bytes_max)
     return works;
 }
 
-static size_t unflushed(const struct out *o)
+size_t out_unflushed(const struct out *o)
 {
     return o->pending.len + o->shared_bytes + o->backlog.len - o->backlog_at;
 }
@@ -243,7 +254,7 @@ static int flush(struct out *o, size_t encrypted_max)
     o->written += (size_t)done;
     if ((size_t)done < ready->len) return write_rest(o, ready, (size_t)done);
     forget(ready);
-    if (o->tls_conn != NULL && unflushed(o) > 0) become_dirty(o);
+    if (o->tls_conn != NULL && out_unflushed(o) > 0) become_dirty(o);
     return 0;
 }
 
@@ -270,7 +281,7 @@ void out_defer(struct out *o, struct list *deferred)
 static void flush_within(struct out *o, struct time_budget *budget,
                          void (*each)(struct out *o, int code))
 {
-    if (unflushed(o) > LARGE_BYTES) time_budget_end_batch(budget);
+    if (out_unflushed(o) > OUT_LARGE_BYTES) time_budget_end_batch(budget);
     each(o, flush(o, PIECE_BYTES));
 }
 
@@ -311,7 +322,7 @@ static void flush_list(struct list *all, size_t offset, struct time_budget *budg
         struct list *link = all->next;
         struct out *o = out_at(link, offset);
 
-        if (unflushed(o) > SMALL_BYTES) {
+        if (out_unflushed(o) > OUT_SMALL_BYTES) {
             list_remove(link);
             list_push(&large, link);
         } else if (time_budget_take(budget)) {

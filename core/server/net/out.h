@@ -28,6 +28,11 @@
 #include "core/server/net/time_budget.h"
 #include "core/tls/tls.h"
 
+enum {
+    OUT_SMALL_BYTES = 16 << 10,
+    OUT_LARGE_BYTES = 256 << 10, /* take as long to copy and encrypt as many small flushes */
+};
+
 struct out {
     uv_stream_t *stream;  /* borrowed */
     struct list *dirties; /* the owner's list */
@@ -54,6 +59,9 @@ void out_fini(struct out *o);
 
 /* To append to; the out becomes dirty. */
 struct buf *out_buf(struct out *o);
+/* A value for out_put_shared(). It counts in `counters.shared_bytes` until its last release. */
+struct blob *out_shared_new(struct bytes content);
+void out_shared_release(struct blob *blob); /* NULL is fine */
 /* Appends the blob's bytes by reference. They count in out_queued(), but not in the length of
  * out_buf(). */
 void out_put_shared(struct out *o, struct blob *blob);
@@ -61,6 +69,7 @@ void out_put_shared(struct out *o, struct blob *blob);
  * A large cut also frees its memory. */
 void out_truncate(struct out *o, size_t len);
 size_t out_queued(const struct out *o);
+size_t out_unflushed(const struct out *o); /* the part that a flush has still to encrypt or write */
 /* 0 if no write is waiting. Otherwise the bytes of that write and of the kernel's buffer, which
  * a slow reader drains long before the kernel accepts more. */
 size_t out_unacknowledged(const struct out *o);

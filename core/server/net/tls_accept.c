@@ -29,13 +29,16 @@ void tls_accept_drop(struct handshake *s)
     step_free(CONTAINER_OF(s, struct step, shake));
 }
 
-/* Pending responses are sent before the close_notify alert (RFC 8446, section 6.1). */
+/* Pending responses are sent before the close_notify alert (RFC 8446, section 6.1), unless they are
+ * large: this flush has no budget. */
 static void answer_close_notify(struct tls_accept *g)
 {
     if (g->state != TLS_ACCEPT_OPEN || !tls_is_closed(g->tls_conn)) return;
-    (void) out_flush(g->out);
-    tls_close(g->tls_conn, out_wire(g->out));
-    (void) out_flush(g->out);
+    if (out_unflushed(g->out) <= OUT_LARGE_BYTES) {
+        (void) out_flush(g->out);
+        tls_close(g->tls_conn, out_wire(g->out));
+        (void) out_flush(g->out);
+    }
     g->owner->failed(g->ctx, "the other side has closed the connection");
 }
 

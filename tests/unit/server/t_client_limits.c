@@ -352,6 +352,22 @@ static void a_renewal_passes_although_its_user_has_overdrawn(void)
     end();
 }
 
+static void an_ending_connection_leaves_large_output_to_the_regular_flush(void)
+{
+    enum { BYTES = 2 * OUT_SMALL_BYTES };
+    struct conn *c = begin_with_one();
+    const uint64_t written = c->out.written;
+
+    queue_line(c, BYTES);
+    conn_part(c);
+    OK(c->out.written == written && c->parting == NULL);
+    const struct service *s = c->service;
+
+    IS(strlen(hear(&one, 1)), BYTES);
+    OK(s->conns_count == 0 || c->parting != NULL);
+    end();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -368,5 +384,6 @@ int main(void)
     TEST(an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn);
     TEST(the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once);
     TEST(a_renewal_passes_although_its_user_has_overdrawn);
+    TEST(an_ending_connection_leaves_large_output_to_the_regular_flush);
     return tap_done();
 }

@@ -8,6 +8,7 @@
 #include "core/base/hash.h"
 #include "core/server/clients/address_table.h"
 #include "core/server/clients/msgpack/event_values.h"
+#include "core/server/net/counters.h"
 #include "core/server/clients/open_queue.h"
 #include "core/server/net/out.h"
 #include "core/server/net/read_budget.h"
@@ -285,10 +286,10 @@ static void an_idle_connection_keeps_no_output_buffer(void)
 
 static void put_shared(struct out *o, const char *text)
 {
-    struct blob *blob = blob_new(bytes_str(text));
+    struct blob *blob = out_shared_new(bytes_str(text));
 
     out_put_shared(o, blob);
-    blob_unref(blob);
+    out_shared_release(blob);
 }
 
 static void shared_bytes_are_sent_in_their_place_unless_truncated(void)
@@ -466,6 +467,25 @@ static void the_address_table_agrees_with_a_scan_of_all_connections(void)
     address_table_fini(&t);
 }
 
+static void shared_values_that_await_their_flush_have_a_limit(void)
+{
+    static const char data[1 << 20];
+    struct event_values values = { 0 };
+    struct out *o = &clients[0].out;
+
+    clients_open();
+    for (uint64_t zxid = 1; zxid <= EVENT_VALUES_BYTES_MAX / sizeof data + 2; zxid++) {
+        for (int i = 0; i <= EVENT_VALUE_COPIES; i++) event_values_begin(&values, zxid);
+        event_values_put(&values, o, 0, bytes_of(data, sizeof data));
+    }
+    event_values_clear(&values);
+    IS(counters.shared_bytes, o->shared_bytes);
+    OK(o->shared_bytes > 0 && o->shared_bytes < EVENT_VALUES_BYTES_MAX + sizeof data);
+    out_drop(o);
+    IS(counters.shared_bytes, 0);
+    clients_close();
+}
+
 int main(void)
 {
     TEST(a_budget_ends_one_batch_after_its_time_and_stays_exhausted);
@@ -486,5 +506,6 @@ int main(void)
     TEST(users_take_turns_at_opens);
     TEST(opens_yield_to_attaches_and_keep_their_order);
     TEST(the_address_table_agrees_with_a_scan_of_all_connections);
+    TEST(shared_values_that_await_their_flush_have_a_limit);
     return tap_done();
 }

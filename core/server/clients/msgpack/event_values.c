@@ -1,6 +1,7 @@
 #include "core/server/clients/msgpack/event_values.h"
 
 #include "core/rpc/rpc.h"
+#include "core/server/net/counters.h"
 
 static struct blob **blob_at(const struct event_values *v, size_t event)
 {
@@ -14,7 +15,7 @@ static size_t blobs_count(const struct event_values *v)
 
 void event_values_clear(struct event_values *v)
 {
-    for (size_t i = 0; i < blobs_count(v); i++) blob_unref(*blob_at(v, i));
+    for (size_t i = 0; i < blobs_count(v); i++) out_shared_release(*blob_at(v, i));
     buf_fini(&v->blobs);
     *v = (struct event_values){ 0 };
 }
@@ -31,7 +32,7 @@ static struct blob *encode(struct bytes data)
     struct buf packed = { 0 };
 
     pack_bin(&packed, data);
-    struct blob *blob = blob_new(buf_bytes(&packed));
+    struct blob *blob = out_shared_new(buf_bytes(&packed));
 
     buf_fini(&packed);
     return blob;
@@ -42,7 +43,8 @@ void event_values_put(struct event_values *v, struct out *out, uint32_t event,
 {
     const struct blob *none = NULL;
 
-    if (data.len < EVENT_VALUE_SHARED_BYTES_MIN || v->receivers <= EVENT_VALUE_COPIES) {
+    if (data.len < EVENT_VALUE_SHARED_BYTES_MIN || v->receivers <= EVENT_VALUE_COPIES ||
+        counters.shared_bytes > EVENT_VALUES_BYTES_MAX) {
         pack_bin(out_buf(out), data);
         return;
     }

@@ -13,6 +13,8 @@ enum {
         128, /* a reference would save little on a smaller value */
     EVENT_VALUE_COPIES =
         4, /* connections that get their own copy, which is cheaper for a few */
+    /* No user's limit counts shared values. Beyond this total they are copied, and copies count. */
+    EVENT_VALUES_BYTES_MAX = 32 << 20,
 };
 
 struct event_values { /* of one transaction; initially zero */
