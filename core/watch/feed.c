@@ -540,34 +540,32 @@ static void slot_end(struct feed *f, bool kept, uint64_t passed, uint64_t *steps
     }
 }
 
-/* Moves all replays of the first one's user to the end, so that users take turns. */
-static void replays_rotate(struct feed *f)
+/* Moves the replays and the loaders of all users but the first to the two lists. */
+static void set_others_aside(struct feed *f, struct list *replays, struct list *loaders)
 {
     if (list_empty(&f->replays)) return;
     const struct user_turns *user = LIST_FIRST(&f->replays, struct replay, all)->loader->turns;
-    struct list moved;
 
-    list_init(&moved);
     LIST_EACH_SAFE(at, after, &f->replays) {
-        if (CONTAINER_OF(at, struct replay, all)->loader->turns != user) continue;
+        if (CONTAINER_OF(at, struct replay, all)->loader->turns == user) continue;
         list_remove(at);
-        list_push(&moved, at);
+        list_push(replays, at);
     }
-    list_splice(&f->replays, &moved);
+    LIST_EACH_SAFE(at, after, &f->awake) {
+        if (CONTAINER_OF(at, struct loader, awake)->turns == user) continue;
+        list_remove(at);
+        list_push(loaders, at);
+    }
 }
 
-static void replays_turn(struct feed *f)
+static void replay_slots(struct feed *f)
 {
-    size_t visits = 0;
+    size_t visits = 0, loaders = 0;
     uint64_t steps = 0;
 
-    if (f->paused_turns > 0) {
-        f->paused_turns--;
-        return;
-    }
     LIST_EACH(at, &f->replays) visits++;
-    if (visits == 0) return;
-    if (visits < f->loaders.count) visits = f->loaders.count;
+    LIST_EACH(at, &f->awake) loaders++;
+    if (visits < loaders) visits = loaders;
     for (size_t i = 0; i < FEED_SLOTS_A_TURN && i * visits < FEED_REPLAY_VISITS_A_TURN &&
                        steps < FEED_REPLAY_STEPS_A_TURN; i++) {
         const struct replay *next = replay_next(f);
@@ -583,8 +581,30 @@ static void replays_turn(struct feed *f)
             f->io.replayed(f->io.ctx, next->loader->owner, f->replayed_zxid, steps - before);
         slot_end(f, kept, passed, &steps);
     }
-    if (f->turns++ % 2 == 0) replays_rotate(f);
     f->paused_turns = steps / (4 * FEED_REPLAY_STEPS_A_TURN);
+}
+
+/* Every second turn belongs to the first user in the list, because other users' replays would
+ * shorten it: each slot visits them. The turn between moves that user to the end. */
+static void replays_turn(struct feed *f)
+{
+    const bool is_shared = f->turns % 2 == 0;
+    struct list others, loaders;
+
+    if (f->paused_turns > 0) {
+        f->paused_turns--;
+        return;
+    }
+    if (list_empty(&f->replays)) return;
+    list_init(&others);
+    list_init(&loaders);
+    if (is_shared) replay_slots(f);
+    set_others_aside(f, &others, &loaders);
+    if (is_shared) list_splice(&others, &f->replays);
+    else replay_slots(f);
+    list_splice(&f->replays, &others);
+    list_splice(&f->awake, &loaders);
+    f->turns++;
 }
 
 /* --- snapshots --- */

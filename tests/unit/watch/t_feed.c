@@ -639,6 +639,20 @@ static void every_client_hears_of_every_change_once_in_a_storm(void)
     end();
 }
 
+static void the_many_replays_of_one_user_do_not_shorten_the_turn_of_another(void)
+{
+    enum { REPLAYS = 8 * FEED_REPLAY_VISITS_A_TURN / FEED_SLOTS_A_TURN };
+
+    begin();
+    feed.io.turns = on_turns;
+    for (int i = 0; i < REPLAYS + 4 * FEED_SLOTS_A_TURN; i++) set("/b");
+    for (uint64_t i = 1; i <= REPLAYS; i++) IS(arm_since(1, i, "/a", REPLAYS + 1 - i), FEED_LATER);
+    IS(arm_since(OWNERS, 2, "/a", zxid - FEED_SLOTS_A_TURN / 2), FEED_LATER);
+    for (int i = 0; i < 4; i++) turn();
+    STR(told(), "tag 2 0; ");
+    end();
+}
+
 int main(void)
 {
     TEST(an_armed_watch_hears_of_what_comes);
@@ -660,5 +674,6 @@ int main(void)
     TEST(an_id_stands_once_and_a_bad_path_not_at_all);
     TEST(what_is_forgotten_is_told_nothing_and_ends_no_tag);
     TEST(every_client_hears_of_every_change_once_in_a_storm);
+    TEST(the_many_replays_of_one_user_do_not_shorten_the_turn_of_another);
     return tap_done();
 }
