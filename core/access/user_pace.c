@@ -50,6 +50,39 @@ void pace_charge(struct user_shares *s, const struct user_usage *u, struct user_
     pace_charge_price(s, u, pace, price_of(work_us), now_ms);
 }
 
+/* Takes the user's own entry, or else the one that ends first. */
+static void pause_all_queues(struct user_shares *s, uint64_t user, uint64_t until_ms)
+{
+    struct slow_user *entry = s->slow;
+
+    for (size_t i = 1; i < sizeof s->slow / sizeof *s->slow && entry->user != user; i++) {
+        if (s->slow[i].user == user || s->slow[i].until_ms < entry->until_ms)
+            entry = &s->slow[i];
+    }
+    *entry = (struct slow_user){ user, until_ms };
+    if (until_ms > s->slow_until_ms) s->slow_until_ms = until_ms;
+}
+
+/* A queue that lately had long work stays paused a little longer, so the others get their turn. */
+static bool all_queues_are_paused(const struct user_shares *s, uint64_t user,
+                                  const struct user_pace *pace, uint64_t now_ms)
+{
+    enum { EXTRA_MS_MAX = 100, AGE_MS_OF_AN_EXTRA_MS = 20 };
+
+    if (s->slow_until_ms == 0 || now_ms >= s->slow_until_ms + EXTRA_MS_MAX) return false;
+    const uint64_t age_ms = now_ms > pace->long_ms ? now_ms - pace->long_ms : 0;
+    const uint64_t extra_ms =
+        pace->long_ms == 0
+            ? 0
+            : EXTRA_MS_MAX - at_most(age_ms / AGE_MS_OF_AN_EXTRA_MS, EXTRA_MS_MAX);
+
+    for (size_t i = 0; i < sizeof s->slow / sizeof *s->slow; i++) {
+        if (s->slow[i].user == user)
+            return user != 0 && now_ms < s->slow[i].until_ms + extra_ms;
+    }
+    return false;
+}
+
 void pace_charge_timed(struct user_shares *s, const struct user_usage *u,
                        struct user_pace *pace, uint64_t work_us, uint32_t cpu_ms,
                        uint64_t now_ms)
@@ -58,10 +91,17 @@ void pace_charge_timed(struct user_shares *s, const struct user_usage *u,
 
     pace_charge(s, u, pace, work_us > 1000 * long_ms ? work_us : 1000 * long_ms,
                 now_ms + long_ms);
+    if (long_ms == 0 || u == NULL || !pace_is_limited(s, u, now_ms)) return;
+    pace->long_ms = now_ms + long_ms;
+    pause_all_queues(
+        s, id_of(u),
+        now_ms + at_most(long_ms * 100 / s->max[SHARE_WORK], long_ms + PACE_ACTIVE_MS));
 }
 
 bool pace_must_wait(const struct user_shares *s, const struct user_usage *u,
                     const struct user_pace *pace, uint64_t now_ms)
 {
-    return pace->paid_us > 1000 * now_ms + PACE_BURST_US && pace_is_limited(s, u, now_ms);
+    return (pace->paid_us > 1000 * now_ms + PACE_BURST_US ||
+            all_queues_are_paused(s, id_of(u), pace, now_ms)) &&
+           pace_is_limited(s, u, now_ms);
 }

@@ -9,7 +9,8 @@
  * a request, so the delay that it causes for others grows with the square of its length. Its price does too.
  *
  * Each queue of work has its own `struct user_pace` per user. With a common one, the queue that
- * is served first would starve the others. Pure. */
+ * is served first would starve the others. Long work also pauses the user's other queues, or their
+ * long pieces would follow each other without a gap. Pure. */
 #ifndef CORE_ACCESS_USER_PACE_H
 #define CORE_ACCESS_USER_PACE_H
 

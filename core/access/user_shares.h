@@ -54,7 +54,11 @@ struct user_shares {
     } hits[SHARE_KINDS];
     struct active_user {
         uint64_t user, until_ms;
-    } active[2];  /* the two users who were active last, the latest first (user_pace.h) */
+    } active[2]; /* the two users who were active last, the latest first (user_pace.h) */
+    struct slow_user {
+        uint64_t user, until_ms;
+    } slow[8]; /* users whose long work has paused all their queues (user_pace.h) */
+    uint64_t slow_until_ms; /* the latest of them */
     bool pausing; /* paused work waits for time to pass; the event loop clears it */
 };
 
@@ -67,6 +71,7 @@ struct unflushed {
 struct user_pace { /* user_pace.h */
     struct unflushed unflushed;
     uint64_t paid_us; /* the time at which the work so far is paid off */
+    uint64_t long_ms; /* when its latest long work ended; 0: it had none */
     bool paused;      /* the current pause is counted as a hit */
 };
 

@@ -91,7 +91,7 @@ static void long_work_pauses_from_its_end_even_if_its_estimate_is_low(void)
     pace_charge_timed(&shares, busy, &busy->pace, 10, PACE_LONG_MS - 1, now_ms);
     OK(!waits(busy));
     pace_charge_timed(&shares, busy, &busy->pace, 10, 300, now_ms);
-    now_ms += 400;
+    now_ms += 600;
     OK(waits(busy));
     now_ms += 100;
     OK(!waits(busy));
@@ -104,6 +104,29 @@ static void zero_removes_the_limit(void)
     IS(work_in_a_second(10), 10000);
 }
 
+static void long_work_in_several_queues_leaves_gaps_and_starves_no_queue(void)
+{
+    enum { QUEUES = 5, PIECE_MS = 130, TOTAL_MS = 60000 };
+    struct user_pace paces[QUEUES] = { 0 };
+    uint64_t runs[QUEUES] = { 0 }, ended_ms = 0, short_gaps = 0;
+
+    begin(50);
+    for (const uint64_t end_ms = now_ms + TOTAL_MS; now_ms < end_ms; now_ms++) {
+        pace_note_active(&shares, other, now_ms);
+        for (int i = 0; i < QUEUES; i++) {
+            if (pace_must_wait(&shares, busy, &paces[i], now_ms)) continue;
+            short_gaps += now_ms < ended_ms + PIECE_MS;
+            pace_charge_timed(&shares, busy, &paces[i], 10, PIECE_MS, now_ms);
+            ended_ms = now_ms += PIECE_MS;
+            runs[i]++;
+        }
+        if (waits(other)) break;
+    }
+    OK(!waits(other));
+    IS(short_gaps, 0);
+    for (int i = 0; i < QUEUES; i++) OK(runs[i] > TOTAL_MS / (3 * PIECE_MS * QUEUES));
+}
+
 int main(void)
 {
     user_ledger_init(&ledger, sizeof(struct user_usage));
@@ -114,6 +137,7 @@ int main(void)
     TEST(a_pause_is_bounded_and_affects_one_user);
     TEST(long_work_pauses_from_its_end_even_if_its_estimate_is_low);
     TEST(zero_removes_the_limit);
+    TEST(long_work_in_several_queues_leaves_gaps_and_starves_no_queue);
     user_ledger_clear(&ledger);
     return tap_done();
 }
