@@ -439,6 +439,21 @@ static void removing_a_name_from_an_empty_listing_changes_nothing(void)
     OK(names.count == 0 && names.blocks_count == 0);
 }
 
+static void another_user_continues_a_listing_at_once(void)
+{
+    static struct user_load user;
+
+    begin();
+    create_children("/p", MANY);
+    script.budget_bytes = 64 * 10;
+    OK(waits(c, "/p"));
+    script.budget_bytes = 1 << 30;
+    other->load.user = &user;
+    OK(!waits(other, "/p"));
+    other->load.user = NULL;
+    end();
+}
+
 int main(void)
 {
     TEST(a_cached_listing_is_dropped_after_a_transaction_with_thousands_of_changes);
@@ -461,5 +476,6 @@ int main(void)
     TEST(an_unfinished_count_has_no_result_and_serves_no_later_request);
     TEST(exactly_the_internal_children_are_hidden);
     TEST(removing_a_name_from_an_empty_listing_changes_nothing);
+    TEST(another_user_continues_a_listing_at_once);
     return tap_done();
 }

@@ -37,6 +37,7 @@ struct zk_listing {
     uint64_t zxid, used_ms;
     uint64_t read_ms;   /* when names were last collected */
     const void *reader; /* the connection that did so; it may be gone */
+    const struct user_load *reading_user;
 };
 
 static struct zk_all *all_of(const struct conn *c)
@@ -125,6 +126,7 @@ static struct zk_listing *begin(struct conn *c, struct bytes path)
     struct zk_listing *l = mem_zalloc(sizeof *l);
 
     l->reader = l->owner = c;
+    l->reading_user = c->load.user;
     l->watch = zk_watch_id(c, path, ZK_WATCH_LISTING);
     buf_put_bytes_raw(&l->path, path);
     list_init(&l->member);
@@ -187,6 +189,7 @@ static bool waits_for_disk(struct conn *c, const struct will_read *reads)
     if (has_read || !driver_is_cold(d)) return false;
     struct zk_ahead *a = mem_zalloc(sizeof *a);
     a->ahead.first = true;
+    a->ahead.user = (uintptr_t) c->load.user;
     a->ahead.done = on_ahead;
     if (driver_read_ahead(d, reads, &a->ahead)) {
         a->conn = c;
@@ -232,9 +235,12 @@ static bool gather(struct conn *c, struct zk_listing *l)
                                      .limit = NAMES_AHEAD };
 
     l->used_ms = now_ms(c);
-    /* A connection whose client has stopped reading gets no turn, so another one takes over. */
-    if (!l->whole && (l->reader == c || l->used_ms - l->read_ms > TAKEOVER_MS)) {
+    /* A connection whose client has stopped reading gets no turn, so another one takes over. Another
+     * user does so at once, because the reader's user may have little time left. */
+    if (!l->whole && (l->reader == c || l->reading_user != c->load.user ||
+                      l->used_ms - l->read_ms > TAKEOVER_MS)) {
         l->reader = c;
+        l->reading_user = c->load.user;
         l->read_ms = l->used_ms;
         if (waits_for_disk(c, &names)) return false;
         read_some(l, c);
