@@ -105,7 +105,8 @@ bool subtree_prefetches_can_help(struct subtree_prefetches *all, struct bytes to
 }
 
 /* At the limit, a request waits, but only if a prefetch is still running. If all have finished, the
- * limit may be exceeded, so that a transaction that needs more prefetches does not wait forever. */
+ * limit may be exceeded, so that a transaction that needs more prefetches does not wait forever.
+ * Except for counts, a user waits only while one of its own is running. */
 static bool has_slot(const struct subtree_prefetches *all, bool counts)
 {
     uint32_t taken = 0;
@@ -117,7 +118,7 @@ static bool has_slot(const struct subtree_prefetches *all, bool counts)
 
         if ((s->kind == SUBTREE_PREFETCH_COUNT) != counts) continue;
         taken++;
-        is_running = is_running || !s->done;
+        is_running = is_running || (!s->done && (counts || s->user == all->user));
     }
     return !is_running || taken < (counts ? COUNTS_MAX : SUBTREE_PREFETCHES_MAX);
 }
@@ -140,6 +141,7 @@ int subtree_prefetches_request(struct subtree_prefetches *all, struct bytes top,
     if (kind == SUBTREE_PREFETCH_COUNT && all->counts == COUNTS_MAX) free_oldest_count(all);
     struct subtree_prefetch *s = mem_zalloc(sizeof *s);
     s->kind = kind;
+    s->user = all->user;
     s->zxid = zxid;
     buf_put_bytes_raw(&s->top, top);
     put_prefixes(s, top);

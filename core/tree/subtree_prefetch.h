@@ -35,6 +35,7 @@ struct subtree_prefetch {
     struct list link;
     enum subtree_prefetch_kind kind;
     struct buf top;
+    uint64_t user; /* who asked for it first */
     uint64_t zxid; /* the newest zxid when the prefetch began */
     /* `paths` holds the paths, each encoded with buf_put_bytes(). `places` holds the offset of
      * each path as a u32. */
@@ -63,6 +64,7 @@ struct subtree_prefetches {
     /* The current transaction is waiting for a prefetch or for the disk. It will be aborted
      * and retried. */
     bool wanted;
+    uint64_t user;   /* of the current transaction; the caller sets it. 0: none */
     uint32_t tries;  /* earlier attempts at the current transaction */
     uint64_t now_ms; /* the caller sets it before each step; 0: there is no clock */
 };

@@ -378,6 +378,24 @@ static void a_copy_skips_a_limited_number_of_ephemeral_nodes(void)
     OK(is_too_large_to_copy());
 }
 
+static void one_user_cannot_take_the_last_slot_from_another(void)
+{
+    struct tx_deleted deleted;
+
+    fresh_tree(2 * STEP_NODES_MAX);
+    for (char top[] = "/A"; top[1] <= 'Z'; top[1]++)
+        (void) subtree_prefetches_request(&prefetches, bytes_str(top),
+                                          SUBTREE_PREFETCH_COPY, 1);
+    const uint32_t taken = prefetches.open;
+
+    OK(taken < 'Z' - 'A');
+    prefetches.user = 1;
+    IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), ERR_PENDING);
+    IS(prefetches.open, taken + 1);
+    prefetches.user = 0;
+    drop();
+}
+
 int main(void)
 {
     seed = tap_seed(1);
@@ -397,6 +415,7 @@ int main(void)
     TEST(the_whole_tree_can_be_counted);
     TEST(an_unused_prefetch_outlasts_a_pause_however_fast_the_loop_turns);
     TEST(a_few_are_under_way_at_a_time_and_forgotten_ones_go);
+    TEST(one_user_cannot_take_the_last_slot_from_another);
     subtree_prefetches_clear(&prefetches);
     end();
     buf_fini(&created);

@@ -14,6 +14,7 @@ enum {
 static struct paced_work begin(struct resolver *r, struct user_usage *u,
                                struct user_pace *pace)
 {
+    r->prefetches.user = (uintptr_t) u;
     return (struct paced_work){ .user = u,
                                 .pace = pace,
                                 .unflushed = &pace->unflushed,
@@ -44,6 +45,7 @@ static struct paced_work begin_step(struct resolver *r, struct user_usage *u,
 
 struct paced_work pacing_of_nobody(struct resolver *r, enum unpaced_kind kind)
 {
+    r->prefetches.user = 0;
     return (struct paced_work){ .unflushed = &r->unflushed_of[kind],
                                 .pending_bytes = r->pending.bytes };
 }
