@@ -89,28 +89,81 @@ static bool node_try(struct resolver *r, struct bytes key, struct buf *skipped, 
 
 enum { OVERTAKEN_NODE_FUEL = 50 }; /* to find a node and match its path */
 
-/* Triggers have used up the turn, or were put off, at the node `behind`. Later nodes that fire none
- * go ahead, with a budget of their own, so that one team's triggers do not hold up everyone's lock
- * delays and leases. What this passes over stays due, and expires in its order. */
-static void overtake(struct resolver *r, struct bytes behind)
+enum {
+    BYPASS_LATE_MS = 200,
+    BYPASS_WINDOW_MS = 1000,
+    BYPASS_LEVELS = 3,
+    /* For each window below a top-level directory. Each further level has a quarter of it. */
+    BYPASS_FUEL_MAX = 8 * TURN_FUEL_MAX,
+};
+
+/* Adds `fuel` to the first ancestors of `path`. Returns false if one has used up its part. */
+static bool bypass_spend(struct resolver *r, struct bytes path, uint64_t fuel)
+{
+    enum { PLACES = sizeof r->bypass.fuel / sizeof *r->bypass.fuel };
+    const uint8_t *slash = path.ptr, *const end = path.ptr + path.len;
+    bool has_fuel = true;
+
+    for (int level = 0; level < BYPASS_LEVELS; level++) {
+        slash = memchr(slash + 1, '/', (size_t) (end - slash - 1));
+        if (slash == NULL && level > 0) break;
+        const size_t len = slash == NULL ? 0 : (size_t) (slash - path.ptr);
+        uint32_t *spent = &r->bypass.fuel[hash_bytes(bytes_of(path.ptr, len), r->seed) % PLACES];
+
+        *spent += (uint32_t) (fuel < BYPASS_FUEL_MAX ? fuel : BYPASS_FUEL_MAX);
+        has_fuel = has_fuel && *spent < (uint32_t) BYPASS_FUEL_MAX >> 2 * level;
+        if (slash == NULL) break;
+    }
+    return has_fuel;
+}
+
+/* False: it was put off. */
+static bool node_overtake(struct resolver *r, struct bytes key, struct buf *at)
+{
+    const struct bytes path = node_expiry_key_path(key);
+    const bool bypasses = at == &r->bypass.at;
+    const uint64_t fuel = resolver_fuel(r);
+
+    if (bypasses && !bypass_spend(r, path, 0)) return true;
+    r->match_steps = 0;
+    const bool is_done = may_fire_triggers(r, path) || node_try(r, key, at, true);
+
+    if (bypasses) (void) bypass_spend(r, path, resolver_fuel(r) - fuel + OVERTAKEN_NODE_FUEL);
+    return is_done;
+}
+
+/* Nodes after `behind` and `at` that fire no triggers go ahead, with a budget of their own. What this
+ * passes over stays due, and expires in its order. */
+static void overtake(struct resolver *r, struct bytes behind, struct buf *at)
 {
     const uint64_t fuel_max = resolver_fuel(r) + TURN_FUEL_MAX / 2;
     const size_t bytes_max = r->txns.len + BATCH_BYTES_AIM / 2;
-    struct buf *at = &r->expiry_overtaken, key = { 0 };
+    struct buf key = { 0 };
 
     for (;; r->fuel += OVERTAKEN_NODE_FUEL) {
         const struct bytes from = bytes_cmp(buf_bytes(at), behind) > 0 ? buf_bytes(at) : behind;
 
         if (resolver_fuel(r) >= fuel_max || r->txns.len >= bytes_max || !batch_has_room(r)) break;
         if (!kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, &key)) break;
-        if (get_u64_be(key.ptr + 1) > r->clock_ms) break;
-        r->match_steps = 0;
-        if (!may_fire_triggers(r, node_expiry_key_path(buf_bytes(&key))) &&
-            !node_try(r, buf_bytes(&key), at, true)) break;
+        if (get_u64_be(key.ptr + 1) > r->clock_ms || !node_overtake(r, buf_bytes(&key), at)) break;
         buf_clear(at);
         buf_put_bytes_raw(at, buf_bytes(&key));
     }
     buf_fini(&key);
+}
+
+/* The queue is late. A node has no user, so directories stand for teams: a search passes those with
+ * much to expire, so that they do not hold up everyone's lock delays and leases. */
+static void bypass_busy_directories(struct resolver *r, struct bytes behind)
+{
+    const uint64_t due_ms = get_u64_be(behind.ptr + 1);
+
+    if (due_ms > r->clock_ms || r->clock_ms - due_ms < BYPASS_LATE_MS) return;
+    if (r->now_ms >= r->bypass.until_ms) {
+        memset(r->bypass.fuel, 0, sizeof r->bypass.fuel);
+        r->bypass.until_ms = r->now_ms + BYPASS_WINDOW_MS;
+    }
+    overtake(r, behind, &r->bypass.at);
 }
 
 enum { HASTENING_NODES_MAX = 64 }; /* that one tick looks at */
@@ -175,7 +228,10 @@ void nodes_expire_due(struct resolver *r)
         if (expires > r->clock_ms) break;
         is_stuck = !node_try(r, buf_bytes(&key), &r->expiry_skipped, false);
     }
-    if (r->runs > runs && (is_stuck || !resolver_room(r))) overtake(r, buf_bytes(&key));
+    if (key.len > 0 && (is_stuck || !resolver_room(r))) {
+        if (r->runs > runs) overtake(r, buf_bytes(&key), &r->expiry_overtaken);
+        bypass_busy_directories(r, buf_bytes(&key));
+    }
     buf_fini(&key);
     hasten_containers(r);
     tell_time(r);
@@ -190,6 +246,10 @@ void nodes_resume(struct resolver *r)
     if (r->overtaker_recalled_ms == 0) return;
     buf_clear(&r->expiry_overtaken);
     buf_put_bytes_raw(&r->expiry_overtaken, kv_id_key(room, 't', r->overtaker_recalled_ms));
+    if (bytes_cmp(buf_bytes(&r->bypass.at), buf_bytes(&r->expiry_overtaken)) > 0) {
+        buf_clear(&r->bypass.at);
+        buf_put_bytes_raw(&r->bypass.at, buf_bytes(&r->expiry_overtaken));
+    }
     r->overtaker_recalled_ms = 0;
 }
 
@@ -199,5 +259,8 @@ void nodes_overtake(struct resolver *r)
 
     if (r->triggers->bindings_count == 0 || r->triggers->loader.phase != LOADING_DONE) return;
     if (r->txns_count == 0) batch_times_set(r);
-    overtake(r, kv_id_key(room, 't', r->tally.expires_first));
+    const struct bytes first = kv_id_key(room, 't', r->tally.expires_first);
+
+    overtake(r, first, &r->expiry_overtaken);
+    bypass_busy_directories(r, first);
 }

@@ -124,6 +124,7 @@ void resolver_free(struct resolver *r)
     buf_fini(&r->kept_source);
     buf_fini(&r->expiry_skipped);
     buf_fini(&r->expiry_overtaken);
+    buf_fini(&r->bypass.at);
     buf_fini(&r->expiry_hastened);
     free(r);
 }
@@ -165,6 +166,7 @@ void resolver_stop(struct resolver *r)
     cleanups_clear(r);
     recalls_stop(r);
     buf_clear(&r->expiry_overtaken);
+    buf_clear(&r->bypass.at);
     buf_clear(&r->expiry_hastened);
     buf_clear(&r->expiry_skipped);
     r->expiry_retry_ms = r->overtaker_recalled_ms = r->background.count = 0;

@@ -432,6 +432,27 @@ static void an_expiry_whose_paths_are_expensive_to_match_does_not_overtake(void)
     end();
 }
 
+static void a_node_of_a_quiet_directory_passes_a_backlog_of_expensive_expiries(void)
+{
+    enum { NODES = 4000 };
+    static char large[1000000];
+
+    begin();
+    create("/teams", "");
+    create("/teams/pay", "");
+    create("/teams/shop", "");
+    for (int i = 0; i < NODES; i++) create_with_ttl(formatted("/teams/pay/%d", i), 1);
+    create_with_ttl("/teams/shop/lease", 2);
+    memset(large, 'x', sizeof large - 1);
+    IS(write_node(WANT_SET, "/teams/pay", large), 0);
+    t.now.now_ms += 1000;
+    t.rounds_max = 1;
+    for (int i = 0; i < 100 && children_at("/teams/shop") > 0; i++) trial_advance(&t, 1);
+    IS(children_at("/teams/shop"), 0);
+    OK(children_at("/teams/pay") > NODES / 2);
+    end();
+}
+
 int main(void)
 {
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
@@ -448,5 +469,6 @@ int main(void)
     TEST(a_team_with_many_recipes_does_not_evict_those_of_another);
     TEST(waiting_calls_do_not_use_up_the_loading_budget_of_a_deployment);
     TEST(an_expiry_whose_paths_are_expensive_to_match_does_not_overtake);
+    TEST(a_node_of_a_quiet_directory_passes_a_backlog_of_expensive_expiries);
     return tap_done();
 }
