@@ -7,7 +7,7 @@
  * files that consist mostly of tombstones. It compacts their key range if both conditions
  * hold:
  *
- *     the range has at least COMPACTOR_TOMBSTONES_MIN tombstones
+ *     the range, or all such files together, have at least COMPACTOR_TOMBSTONES_MIN tombstones
  *     at least one in COMPACTOR_SHARE of its entries is a tombstone
  *
  * The second condition limits how many entries are rewritten per tombstone. The compaction

@@ -6,7 +6,7 @@
 #include "core/state/rocks.h"
 
 /* BOTTOMMOST_TOO is RocksDB's kForceOptimized. */
-enum { FILE_MARKS_MIN = 50, BOTTOMMOST_TOO = 3 };
+enum { FILE_MARKS_MIN = 50, BOTTOMMOST_TOO = 3, BYTES_OF_A_MARK = 256 };
 
 struct marks_stretch {
     struct bytes first, last; /* borrowed from the list of files */
@@ -71,6 +71,23 @@ static void merge(struct rocks *r, const struct marks_stretch *s)
     rocksdb_compactoptions_destroy(how);
 }
 
+/* A seek can pass the tombstones of many files, and long ones take more time and memory. */
+static uint64_t dense_marks(const struct rocks *r)
+{
+    const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
+    uint64_t total = 0;
+
+    for (int i = 0; i < rocksdb_livefiles_count(files); i++) {
+        const struct marks_stretch f = file_at(files, i);
+        const uint64_t by_size = rocksdb_livefiles_size(files, i) / BYTES_OF_A_MARK;
+
+        if (is_mostly_marks(&f))
+            total += f.marks == f.cells && by_size > f.marks ? by_size : f.marks;
+    }
+    rocksdb_livefiles_destroy(files);
+    return total;
+}
+
 /* Compacts one range that has enough tombstones. Returns false if there is none. */
 static bool compact_one(struct rocks *r, uint64_t marks_min, uint64_t share)
 {
@@ -96,6 +113,7 @@ void rocks_compactor(struct rocks *r, uint64_t marks_min, uint64_t share)
 {
     uint64_t before = UINT64_MAX, now = rocks_marks(r);
 
+    if (dense_marks(r) >= marks_min) marks_min = 0;
     while (now < before && !atomic_load(&r->compactor_stops) && !rocks_is_short(r) &&
            atomic_load(&r->phase) == ROCKS_SOUND && compact_one(r, marks_min, share)) {
         before = now;

@@ -7,6 +7,7 @@
 
 #include "core/base/rng.h"
 #include "core/state/cache.h"
+#include "core/state/compactor.h"
 #include "core/tree/walk.h"
 #include "tests/lib/storage/state_rig.h"
 
@@ -598,6 +599,27 @@ static void a_random_run_reads_like_the_model(void)
     kv_overlay_fini(&model);
 }
 
+static void tombstones_are_compacted_even_if_each_file_has_few(void)
+{
+    enum { PART = 1000, PARTS = COMPACTOR_TOMBSTONES_MIN / PART + 1 };
+
+    fresh();
+    for (int first = 0; first < PARTS * PART; first += PART) {
+        for (int i = 0; i < PART; i++) kv_put_new(state_applied(s), child(first + i), BYTES_LIT("v"), slot + 1);
+        slot++;
+        flush();
+        for (int i = 0; i < PART; i++) kv_delete(state_applied(s), child(first + i), slot + 1);
+        slot++;
+        flush();
+    }
+    for (int i = 0; state_marks(s) >= COMPACTOR_TOMBSTONES_MIN && i < 20000; i++) {
+        state_turn(s, slot);
+        usleep(500);
+    }
+    OK(state_marks(s) < COMPACTOR_TOMBSTONES_MIN);
+    state_close(s);
+}
+
 int main(void)
 {
     rng_init(&rng, tap_seed(20260303));
@@ -624,6 +646,7 @@ int main(void)
     TEST(values_stay_until_the_turn_ends);
     TEST(the_cache_keeps_its_bound_and_what_is_asked_for);
     TEST(a_random_run_reads_like_the_model);
+    TEST(tombstones_are_compacted_even_if_each_file_has_few);
     rig_end();
     return tap_done();
 }
