@@ -592,7 +592,7 @@ static void the_pause_for_a_long_call_begins_at_its_end(void)
     g.resolver->quarantine = &quarantine;
     g.scripts.run = run_for_200_ms;
     rig_call(&g, (struct rig_id){ 0 }, "any.echo", "1");
-    rig_pass(&g, 300);
+    rig_pass(&g, 440);
     OK(is_paused(PRINCIPAL_ANYBODY));
     rig_pass(&g, 60);
     OK(!is_paused(PRINCIPAL_ANYBODY));
