@@ -59,7 +59,7 @@ static const char *first_missing(void)
     for (size_t i = 0; i < COUNT_OF(RESULTS); i++) {
         if (!has_result(RESULTS[i])) return RESULTS[i];
     }
-    return NULL;
+    return has_result("brief") ? "expiry" : NULL;
 }
 
 void neighbour_check(void)

@@ -22,6 +22,7 @@ end
 function neighbour.start(tx)
   mark(tx, "call")
   tx:later(100, "_timer")
+  tx:create("/n/brief", "", { ttl = 100 })
   tx:call("registry.join", { path = "/n/group", id = "m", health_timeout = 100 })
 end
 
