@@ -154,7 +154,7 @@ void behind_settle(struct behind *b, struct cache *cache, size_t bytes_max)
         }
         bytes += CELL_WORK_BYTES;
         absent_drop(&cache->absent, change.hash); /* N1: the layer has hidden it */
-        quota_filter_note(&cache->quota_filter, change.key, change.hash); /* F1 */
+        quota_filter_note(&cache->quota_filter, &change); /* F1 */
         if (change.is_new) continue; /* the cache has none that RocksDB had not */
         cache_renew(cache, change.key, change.hash, change.value); /* B1 */
         bytes += change.key.len + change.value.len;

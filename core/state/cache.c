@@ -35,6 +35,7 @@ void cache_fini(struct cache *c)
     LIST_EACH_SAFE(at, after, &c->clock) free(CONTAINER_OF(at, struct cache_cell, clock));
     free(c->table);
     absent_fini(&c->absent);
+    quota_filter_fini(&c->quota_filter);
     *c = (struct cache){ 0 };
 }
 

@@ -7,9 +7,10 @@ static bool is_rare(struct bytes key)
     return key.len > 0 && key.ptr[0] == 'q';
 }
 
-static void mark(struct quota_filter *r, uint64_t hash)
+void quota_filter_fini(struct quota_filter *r)
 {
-    r->marks[hash % QUOTA_FILTER_BITS / 8] |= (uint8_t) (1u << hash % 8);
+    if (r->loaded) kv_overlay_fini(&r->keys);
+    r->loaded = false;
 }
 
 static void load(struct quota_filter *r, struct rocks *rocks, uint64_t seed)
@@ -17,9 +18,10 @@ static void load(struct quota_filter *r, struct rocks *rocks, uint64_t seed)
     const struct bytes prefix = BYTES_LIT("q");
     struct buf at = { 0 }, next = { 0 };
 
+    kv_overlay_init(&r->keys, NULL, seed);
     buf_put_bytes_raw(&at, prefix);
     while (rocks_seek(rocks, prefix, buf_bytes(&at), KV_FORWARD, &next)) {
-        mark(r, kv_hash(buf_bytes(&next), seed));
+        kv_put(&r->keys, buf_bytes(&next), BYTES_LIT(""), 0);
         buf_clear(&at);
         buf_put_bytes_raw(&at, buf_bytes(&next));
     }
@@ -33,10 +35,12 @@ bool quota_filter_may_have(struct quota_filter *r, struct rocks *rocks, struct b
 {
     if (!is_rare(key)) return true;
     if (!r->loaded) load(r, rocks, seed);
-    return (r->marks[hash % QUOTA_FILTER_BITS / 8] >> hash % 8 & 1) != 0;
+    return kv_overlay_changes(&r->keys, key, hash);
 }
 
-void quota_filter_note(struct quota_filter *r, struct bytes key, uint64_t hash)
+void quota_filter_note(struct quota_filter *r, const struct kv_change *change)
 {
-    if (is_rare(key)) mark(r, hash);
+    if (!r->loaded || !is_rare(change->key)) return;
+    if (change->value.ptr == NULL) kv_delete(&r->keys, change->key, 0);
+    else kv_put(&r->keys, change->key, BYTES_LIT(""), 0);
 }

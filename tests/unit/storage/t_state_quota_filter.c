@@ -25,7 +25,12 @@ static void what_is_not_there_is_not_looked_for(void)
     OK(holds("q/a", "1"));
     const uint64_t before = view()->far->reads;
     for (unsigned i = 0; i < 1000; i++) OK(!has(key_of(i)));
-    OK(view()->far->reads - before <= 10); /* allows for the filter's false positives */
+    IS(view()->far->reads, before);
+    kv_delete(state_applied(s), BYTES_LIT("q/a"), ++slot);
+    flush();
+    settle();
+    OK(!has("q/a"));
+    IS(view()->far->reads, before);
     state_close(s);
 }
 
