@@ -25,7 +25,11 @@ static bool first_expiring(struct resolver *r, struct buf *key, uint64_t *expire
 /* Overtaking is not paced, so an expiry whose paths are expensive to match keeps its place. */
 static bool may_fire_triggers(struct resolver *r, struct bytes path)
 {
-    return binding_next(r, NULL, path) != NULL || r->match_steps > MATCH_STEPS_SLOW;
+    const struct binding *b = NULL;
+
+    do b = binding_next(r, b, path);
+    while (b != NULL && b->b.validates); /* an expiry is not validated */
+    return b != NULL || r->match_steps > MATCH_STEPS_SLOW;
 }
 
 /* An expiry also deletes the containers that it empties, and attached nodes. */
@@ -93,7 +97,7 @@ enum {
     BYPASS_LATE_MS = 200,
     BYPASS_WINDOW_MS = 1000,
     BYPASS_LEVELS = 3,
-    /* For each window below a top-level directory. Each further level has a quarter of it. */
+    /* For each window below a top-level directory. Each further level has half as much. */
     BYPASS_FUEL_MAX = 8 * TURN_FUEL_MAX,
 };
 
@@ -111,7 +115,7 @@ static bool bypass_spend(struct resolver *r, struct bytes path, uint64_t fuel)
         uint32_t *spent = &r->bypass.fuel[hash_bytes(bytes_of(path.ptr, len), r->seed) % PLACES];
 
         *spent += (uint32_t) (fuel < BYPASS_FUEL_MAX ? fuel : BYPASS_FUEL_MAX);
-        has_fuel = has_fuel && *spent < (uint32_t) BYPASS_FUEL_MAX >> 2 * level;
+        has_fuel = has_fuel && *spent < (uint32_t) BYPASS_FUEL_MAX >> level;
         if (slash == NULL) break;
     }
     return has_fuel;

@@ -443,6 +443,9 @@ static void a_node_of_a_quiet_directory_passes_a_backlog_of_expensive_expiries(v
     create("/teams/shop", "");
     for (int i = 0; i < NODES; i++) create_with_ttl(formatted("/teams/pay/%d", i), 1);
     create_with_ttl("/teams/shop/lease", 2);
+    IS(put_source("check", "return { on = { { path = '/teams/shop/*', validate = '_f' } }, "
+                           "_f = function() end }"),
+       0);
     memset(large, 'x', sizeof large - 1);
     IS(write_node(WANT_SET, "/teams/pay", large), 0);
     t.now.now_ms += 1000;
