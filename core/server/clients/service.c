@@ -472,7 +472,6 @@ void service_fini(struct service *s)
     CHECK(s->conns_count == 0);
     jobs_fini(&s->jobs);
     feed_fini(&s->feed);
-    user_loads_fini(s);
     admission_fini(&s->admission);
     for (uint32_t i = 0; i < ENTRANCES_MAX && s->protocol_listeners[i].wire != NULL; i++) {
         const struct protocol_listener *protocol_listener = &s->protocol_listeners[i];
@@ -480,6 +479,7 @@ void service_fini(struct service *s)
         free(protocol_listener->all);
         free(protocol_listener->answers);
     }
+    user_loads_fini(s); /* the protocols' shared values count in it */
     buf_fini(&s->page);
     buf_fini(&s->chosen);
     buf_fini(&s->early);

@@ -178,6 +178,7 @@ struct user_load {
     uint64_t rate_ms;               /* when the credit was last raised */
     struct list paused[PAUSES];
     struct list member; /* of user_loads.pausing */
+    size_t value_bytes; /* of the shared values of its events (msgpack/event_values.h) */
 };
 
 struct user_loads {
@@ -187,6 +188,7 @@ struct user_loads {
     struct list orphans_all;
     uint64_t orphan_bytes;
     uint64_t output_bytes; /* of all users */
+    size_t value_bytes;    /* as in struct user_load, for connections without a user */
     uint64_t now_ms;       /* of this iteration, by the replica's clock */
     uint64_t writers[2];   /* the last two keys that wrote in this iteration; 0: none */
     uint64_t logged_hits[SHARE_KINDS], logged_ms[SHARE_KINDS];

@@ -45,7 +45,6 @@ struct counters {
     uint64_t conns_ended;
     /* Client traffic. sent_bytes counts only connections that have closed. */
     uint64_t received_bytes, sent_bytes;
-    size_t shared_bytes; /* of the values that connections share now (out.h) */
     /* When the oldest unarchived data began to wait, in uv_now() time. 0 if no data is
      * waiting. */
     uint64_t archive_since_ms;

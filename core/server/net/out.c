@@ -7,27 +7,38 @@
 #include <sys/ioctl.h>
 
 #include "core/base/check.h"
-#include "core/server/net/counters.h"
 
 enum { KEEP_BYTES = 64 << 10 }; /* of an idle connection's buffers */
 enum { PIECE_BYTES = 4 << 20 };   /* of a backlog are encrypted in one iteration */
 
+struct out_value {
+    size_t refs, len;
+    size_t *account;
+    uint8_t data[];
+};
+
 struct out_shared {
     struct out_shared *older;
-    struct blob *blob;
+    struct out_value *value;
     size_t at; /* the length of `pending` when it was appended */
 };
 
-struct blob *out_shared_new(struct bytes content)
+struct out_value *out_value_new(struct bytes content, size_t *account)
 {
-    counters.shared_bytes += content.len;
-    return blob_new(content);
+    struct out_value *v = mem_alloc(sizeof *v + content.len);
+
+    CHECK(content.len > 0);
+    *v = (struct out_value){ .refs = 1, .len = content.len, .account = account };
+    memcpy(v->data, content.ptr, content.len);
+    *account += content.len;
+    return v;
 }
 
-void out_shared_release(struct blob *blob)
+void out_value_release(struct out_value *v)
 {
-    if (blob != NULL && blob->refs == 1) counters.shared_bytes -= blob->len;
-    blob_unref(blob);
+    if (v == NULL || --v->refs > 0) return;
+    *v->account -= v->len;
+    free(v);
 }
 
 static void shared_pop(struct out *o)
@@ -35,8 +46,8 @@ static void shared_pop(struct out *o)
     struct out_shared *newest = o->shared;
 
     o->shared = newest->older;
-    o->shared_bytes -= newest->blob->len;
-    out_shared_release(newest->blob);
+    o->shared_bytes -= newest->value->len;
+    out_value_release(newest->value);
     free(newest);
 }
 
@@ -48,11 +59,11 @@ static void shared_insert(struct out *o)
     buf_reserve(&o->pending, o->shared_bytes);
     o->pending.len += o->shared_bytes;
     for (; o->shared != NULL; shared_pop(o)) {
-        const struct blob *blob = o->shared->blob;
+        const struct out_value *v = o->shared->value;
         uint8_t *at = o->pending.ptr + o->shared->at;
 
         memmove(at + o->shared_bytes, at, end - o->shared->at);
-        memcpy(at + o->shared_bytes - blob->len, blob->data, blob->len);
+        memcpy(at + o->shared_bytes - v->len, v->data, v->len);
         end = o->shared->at;
     }
 }
@@ -89,14 +100,14 @@ struct buf *out_buf(struct out *o)
     return &o->pending;
 }
 
-void out_put_shared(struct out *o, struct blob *blob)
+void out_put_shared(struct out *o, struct out_value *v)
 {
     struct out_shared *newest = mem_alloc(sizeof *newest);
 
-    CHECK(blob->len > 0);
-    *newest = (struct out_shared){ o->shared, blob_ref(blob), out_buf(o)->len };
+    v->refs++;
+    *newest = (struct out_shared){ o->shared, v, out_buf(o)->len };
     o->shared = newest;
-    o->shared_bytes += blob->len;
+    o->shared_bytes += v->len;
 }
 
 void out_truncate(struct out *o, size_t len)

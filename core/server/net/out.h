@@ -22,7 +22,6 @@
 
 #include <uv.h>
 
-#include "core/base/blob.h"
 #include "core/base/bytes.h"
 #include "core/base/list.h"
 #include "core/server/net/time_budget.h"
@@ -59,13 +58,13 @@ void out_fini(struct out *o);
 
 /* To append to; the out becomes dirty. */
 struct buf *out_buf(struct out *o);
-/* A value for out_put_shared(). It counts in `counters.shared_bytes` until its last release. */
-struct blob *out_shared_new(struct bytes content);
-void out_shared_release(struct blob *blob); /* NULL is fine */
-/* Appends the blob's bytes by reference. They count in out_queued(), but not in the length of
+/* A value for out_put_shared(). Its size counts in `*account` until its last release. */
+struct out_value *out_value_new(struct bytes content, size_t *account);
+void out_value_release(struct out_value *v); /* NULL is fine */
+/* Appends the value's bytes by reference. They count in out_queued(), but not in the length of
  * out_buf(). */
-void out_put_shared(struct out *o, struct blob *blob);
-/* Cuts out_buf() back to `len`, and removes the blobs that were appended at a greater length.
+void out_put_shared(struct out *o, struct out_value *v);
+/* Cuts out_buf() back to `len`, and removes the values that were appended at a greater length.
  * A large cut also frees its memory. */
 void out_truncate(struct out *o, size_t len);
 size_t out_queued(const struct out *o);

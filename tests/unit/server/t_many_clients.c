@@ -8,7 +8,6 @@
 #include "core/base/hash.h"
 #include "core/server/clients/address_table.h"
 #include "core/server/clients/msgpack/event_values.h"
-#include "core/server/net/counters.h"
 #include "core/server/clients/open_queue.h"
 #include "core/server/net/out.h"
 #include "core/server/net/read_budget.h"
@@ -284,12 +283,14 @@ static void an_idle_connection_keeps_no_output_buffer(void)
 
 /* --- shared values --- */
 
+static size_t account;
+
 static void put_shared(struct out *o, const char *text)
 {
-    struct blob *blob = out_shared_new(bytes_str(text));
+    struct out_value *value = out_value_new(bytes_str(text), &account);
 
-    out_put_shared(o, blob);
-    out_shared_release(blob);
+    out_put_shared(o, value);
+    out_value_release(value);
 }
 
 static void shared_bytes_are_sent_in_their_place_unless_truncated(void)
@@ -325,7 +326,7 @@ static void send_values_to_all(struct event_values *values, uint64_t zxid, char 
         for (uint32_t event = 0; event < 2; event++) {
             memset(data, letter + (int) event, sizeof data);
             event_values_put(values, &clients[i].out, 3 * event,
-                             bytes_of(data, sizeof data));
+                             bytes_of(data, sizeof data), &account);
         }
     }
 }
@@ -467,22 +468,26 @@ static void the_address_table_agrees_with_a_scan_of_all_connections(void)
     address_table_fini(&t);
 }
 
-static void shared_values_that_await_their_flush_have_a_limit(void)
+static void shared_values_that_await_their_flush_have_a_limit_per_user(void)
 {
     static const char data[1 << 20];
+    size_t of_other = 0;
     struct event_values values = { 0 };
     struct out *o = &clients[0].out;
 
     clients_open();
     for (uint64_t zxid = 1; zxid <= EVENT_VALUES_BYTES_MAX / sizeof data + 2; zxid++) {
         for (int i = 0; i <= EVENT_VALUE_COPIES; i++) event_values_begin(&values, zxid);
-        event_values_put(&values, o, 0, bytes_of(data, sizeof data));
+        event_values_put(&values, o, 0, bytes_of(data, sizeof data), &account);
     }
+    event_values_put(&values, &clients[1].out, 0, bytes_of(data, sizeof data), &of_other);
+    IS(clients[1].out.pending.len, 0);
+    out_drop(&clients[1].out);
     event_values_clear(&values);
-    IS(counters.shared_bytes, o->shared_bytes);
+    IS(account, o->shared_bytes);
     OK(o->shared_bytes > 0 && o->shared_bytes < EVENT_VALUES_BYTES_MAX + sizeof data);
     out_drop(o);
-    IS(counters.shared_bytes, 0);
+    IS(account, 0);
     clients_close();
 }
 
@@ -506,6 +511,6 @@ int main(void)
     TEST(users_take_turns_at_opens);
     TEST(opens_yield_to_attaches_and_keep_their_order);
     TEST(the_address_table_agrees_with_a_scan_of_all_connections);
-    TEST(shared_values_that_await_their_flush_have_a_limit);
+    TEST(shared_values_that_await_their_flush_have_a_limit_per_user);
     return tap_done();
 }

@@ -1,22 +1,21 @@
 #include "core/server/clients/msgpack/event_values.h"
 
 #include "core/rpc/rpc.h"
-#include "core/server/net/counters.h"
 
-static struct blob **blob_at(const struct event_values *v, size_t event)
+static struct out_value **value_at(const struct event_values *v, size_t event)
 {
-    return (struct blob **) (void *) v->blobs.ptr + event;
+    return (struct out_value **) (void *) v->values.ptr + event;
 }
 
-static size_t blobs_count(const struct event_values *v)
+static size_t values_count(const struct event_values *v)
 {
-    return v->blobs.len / sizeof(struct blob *);
+    return v->values.len / sizeof(struct out_value *);
 }
 
 void event_values_clear(struct event_values *v)
 {
-    for (size_t i = 0; i < blobs_count(v); i++) out_shared_release(*blob_at(v, i));
-    buf_fini(&v->blobs);
+    for (size_t i = 0; i < values_count(v); i++) out_value_release(*value_at(v, i));
+    buf_fini(&v->values);
     *v = (struct event_values){ 0 };
 }
 
@@ -27,28 +26,36 @@ void event_values_begin(struct event_values *v, uint64_t zxid)
     v->receivers++;
 }
 
-static struct blob *encode(struct bytes data)
+static struct out_value *encode(struct bytes data, size_t *account)
 {
     struct buf packed = { 0 };
 
     pack_bin(&packed, data);
-    struct blob *blob = out_shared_new(buf_bytes(&packed));
+    struct out_value *value = out_value_new(buf_bytes(&packed), account);
 
     buf_fini(&packed);
-    return blob;
+    return value;
+}
+
+/* NULL: the connection gets its own copy. */
+static struct out_value *shared_value(struct event_values *v, uint32_t event,
+                                      struct bytes data, size_t *account)
+{
+    const struct out_value *none = NULL;
+
+    if (data.len < EVENT_VALUE_SHARED_BYTES_MIN || v->receivers <= EVENT_VALUE_COPIES)
+        return NULL;
+    while (values_count(v) <= event) buf_put(&v->values, &none, sizeof(struct out_value *));
+    if (*value_at(v, event) == NULL && *account <= EVENT_VALUES_BYTES_MAX)
+        *value_at(v, event) = encode(data, account);
+    return *value_at(v, event);
 }
 
 void event_values_put(struct event_values *v, struct out *out, uint32_t event,
-                      struct bytes data)
+                      struct bytes data, size_t *account)
 {
-    const struct blob *none = NULL;
+    struct out_value *value = shared_value(v, event, data, account);
 
-    if (data.len < EVENT_VALUE_SHARED_BYTES_MIN || v->receivers <= EVENT_VALUE_COPIES ||
-        counters.shared_bytes > EVENT_VALUES_BYTES_MAX) {
-        pack_bin(out_buf(out), data);
-        return;
-    }
-    while (blobs_count(v) <= event) buf_put(&v->blobs, &none, sizeof(struct blob *));
-    if (*blob_at(v, event) == NULL) *blob_at(v, event) = encode(data);
-    out_put_shared(out, *blob_at(v, event));
+    if (value == NULL) pack_bin(out_buf(out), data);
+    else out_put_shared(out, value);
 }

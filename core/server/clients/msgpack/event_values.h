@@ -13,7 +13,7 @@ enum {
         128, /* a reference would save little on a smaller value */
     EVENT_VALUE_COPIES =
         4, /* connections that get their own copy, which is cheaper for a few */
-    /* No user's limit counts shared values. Beyond this total they are copied, and copies count. */
+    /* Of one account. Further values are copied, and copies count toward the limits on output. */
     EVENT_VALUES_BYTES_MAX = 32 << 20,
 };
 
@@ -21,14 +21,15 @@ struct event_values { /* of one transaction; initially zero */
     uint64_t zxid;
     size_t receivers;
     struct buf
-        blobs; /* a struct blob pointer for each event index; NULL: not encoded yet */
+        values; /* a struct out_value pointer for each event index; NULL: not encoded yet */
 };
 
 /* Call for each connection, before its events of the transaction `zxid`. */
 void event_values_begin(struct event_values *v, uint64_t zxid);
-/* Appends `data`, which belongs to the event with this index, as a MessagePack bin. */
+/* Appends `data`, which belongs to the event with this index, as a MessagePack bin.
+ * `account` belongs to the connection's user, and counts the values that are encoded for it. */
 void event_values_put(struct event_values *v, struct out *out, uint32_t event,
-                      struct bytes data);
+                      struct bytes data, size_t *account);
 /* Frees all memory. The connections keep their references. */
 void event_values_clear(struct event_values *v);
 

@@ -39,6 +39,12 @@ static struct event_values *event_values_of(const struct conn *c)
     return &((struct msgpack_all *) c->all)->event_values;
 }
 
+static size_t *account_of(const struct conn *c)
+{
+    return c->load.user == NULL ? &c->service->loads.value_bytes
+                                : &c->load.user->value_bytes;
+}
+
 /* Encodes [watch, kind, path, data]. `watch` is an array if the event fires several watches. */
 static void put_event(struct conn *c, const struct changes *changes,
                       const struct same_event *same, bool value)
@@ -56,7 +62,8 @@ static void put_event(struct conn *c, const struct changes *changes,
     }
     pack_cstr(out, event_name(e->kind));
     pack_str(out, e->path);
-    if (data) event_values_put(event_values_of(c), &c->out, f->event, e->data);
+    if (data)
+        event_values_put(event_values_of(c), &c->out, f->event, e->data, account_of(c));
 }
 
 void notify_events(struct conn *c, uint64_t zxid, const struct changes *changes,
