@@ -36,6 +36,7 @@ struct tls_conn {
     uint64_t records; /* received */
     uint64_t
         unpaid_bytes; /* of data that must follow the key updates that a server received */
+    size_t hello_bytes; /* of the ClientHello that a server received */
     bool renegotiates;
     bool has_begun, was_heard, is_ready, rests, is_server, failed, closed;
     char why[TLS_WHY_MAX];
@@ -48,6 +49,8 @@ struct tls_conn {
  * disables the cleanup at exit. */
 bool tls_library_ready(void);
 #define TLS_LIBRARY_GONE "OpenSSL is not available because the process is exiting"
+/* The callback for SSL_CTX_set_client_hello_cb(). */
+int judge_hello(SSL *ssl, int *alert, void *unused);
 
 /* --- verify.c: the other side's identity, and certificate errors --- */
 

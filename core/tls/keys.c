@@ -195,6 +195,7 @@ static SSL_CTX *context_new(struct load *l)
     SSL_CTX_set_session_cache_mode(c, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_mode(c, SSL_MODE_NO_AUTO_CHAIN);
     SSL_CTX_set_read_ahead(c, 1); /* reads all available input at once */
+    SSL_CTX_set_client_hello_cb(c, judge_hello, NULL);
     SSL_CTX_set_cert_verify_callback(c, judge_certificate, NULL);
     CHECK(X509_STORE_up_ref(l->trusted) == 1);
     SSL_CTX_set_cert_store(c, l->trusted);

@@ -11,6 +11,8 @@ enum {
     /* A key update costs as much as many kilobytes of data, and no limit on requests sees it. */
     KEY_UPDATES_FREE = 16,
     BYTES_OF_A_KEY_UPDATE = 4096,
+    /* OpenSSL keeps the parsed lists of a ClientHello, which take up to ten times their size. */
+    HELLO_BYTES_MAX = 8 << 10,
 };
 
 static bool updates_too_often(const struct tls_conn *s)
@@ -33,12 +35,41 @@ static void on_message(int is_sent, int version, int type, const void *message, 
     if (is_sent || len == 0) return;
     const uint8_t first = *(const uint8_t *) message;
 
+    if (type == SSL3_RT_HANDSHAKE && first == SSL3_MT_CLIENT_HELLO) s->hello_bytes = len;
     if (type == SSL3_RT_HANDSHAKE && first == SSL3_MT_KEY_UPDATE)
         s->unpaid_bytes += BYTES_OF_A_KEY_UPDATE;
     /* OpenSSL would decline each of the thousands of requests that fit into a TLS 1.2 record. */
     s->renegotiates |= s->is_ready && type == SSL3_RT_HEADER && first == SSL3_RT_HANDSHAKE;
     if (s->renegotiates || updates_too_often(s))
         SSL_set_shutdown(ssl, SSL_RECEIVED_SHUTDOWN); /* ends the read */
+}
+
+/* A client may list all the CAs that it trusts. That list does not count, because it is not kept. */
+int judge_hello(SSL *ssl, int *alert, void *unused)
+{
+    struct tls_conn *s = SSL_get_app_data(ssl);
+    const unsigned char *names;
+    size_t names_bytes = 0;
+
+    (void) unused;
+    (void) SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_certificate_authorities, &names,
+                                     &names_bytes);
+    if (s->hello_bytes <= HELLO_BYTES_MAX + names_bytes) return SSL_CLIENT_HELLO_SUCCESS;
+    snprintf(s->why, sizeof s->why,
+             "%s sent a ClientHello of more than %d KiB: offer fewer algorithms",
+             words_of_other(s->kind), HELLO_BYTES_MAX >> 10);
+    *alert = SSL_AD_HANDSHAKE_FAILURE;
+    return SSL_CLIENT_HELLO_ERROR;
+}
+
+/* Parsed names can take 700 KB, and the step that received them has already used them. */
+static void forget_peer_lists(struct tls_conn *s)
+{
+    STACK_OF(X509_NAME) *names = (STACK_OF(X509_NAME) *) SSL_get0_peer_CA_list(s->ssl);
+    STACK_OF(X509) *issuers = SSL_get_peer_cert_chain(s->ssl);
+
+    while (sk_X509_NAME_num(names) > 0) X509_NAME_free(sk_X509_NAME_pop(names));
+    while (sk_X509_num(issuers) > 0) X509_free(sk_X509_pop(issuers));
 }
 
 /* --- OpenSSL's BIO, which reads the current input and appends to a buffer --- */
@@ -201,6 +232,7 @@ static bool shake(struct tls_conn *s)
     const int done = SSL_do_handshake(s->ssl);
 
     s->is_ready = done == 1;
+    if (accepts(s->kind)) forget_peer_lists(s);
     return done == 1 || SSL_get_error(s->ssl, done) == SSL_ERROR_WANT_READ || fail(s);
 }
 

@@ -237,6 +237,38 @@ static void buffers_are_released_only_between_records_and_again_after_each_use(v
     buf_fini(&wire);
 }
 
+static void a_server_keeps_no_names_or_issuers_that_a_client_has_sent(void)
+{
+    struct tls_keys *client = load(with_key(ISSUE(.names = "DNS:c"), root), CLIENT),
+                    *server = load(with_key(ISSUE(.names = "DNS:a"), root), SERVER);
+    X509 *any = SSL_CTX_get0_certificate(server->context);
+    struct tls_rig_pair p;
+
+    for (int i = 0; i < 1000; i++) OK(SSL_CTX_add1_to_CA_list(client->context, any) == 1);
+    OK(SSL_CTX_add1_chain_cert(client->context, any) == 1);
+    tls_rig_pair_make(&p, client, server, TLS_CLIENT, "a");
+    tls_rig_run(&p, SIZE_MAX);
+    const struct tls_conn *s = p.accepts.tls_conn;
+
+    OK(tls_is_ready(s) && tls_has_certificate(s) && s->hello_bytes > 8 << 10);
+    IS(sk_X509_NAME_num(SSL_get0_peer_CA_list(s->ssl)), 0);
+    IS(sk_X509_num(SSL_get_peer_cert_chain(s->ssl)), 0);
+    tls_rig_pair_free(&p);
+    tls_keys_drop(client);
+    tls_keys_drop(server);
+}
+
+static void a_client_hello_with_other_long_lists_is_rejected(void)
+{
+    static uint8_t protocols[8 << 10];
+    struct tls_keys *client = load(root, CLIENT);
+
+    memset(protocols, 127, sizeof protocols); /* a length, and a name of that length */
+    IS(SSL_CTX_set_alpn_protos(client->context, protocols, sizeof protocols), 0);
+    HAS(handshake(client, load(with_key(ISSUE(.names = "DNS:a"), root), SERVER), "a"),
+        "the client sent a ClientHello of more than 8 KiB");
+}
+
 int main(void)
 {
     issuer_begin();
@@ -247,6 +279,8 @@ int main(void)
     TEST(key_updates_must_be_rare_compared_with_data);
     TEST(empty_input_changes_nothing_and_a_failed_connection_stays_failed);
     TEST(buffers_are_released_only_between_records_and_again_after_each_use);
+    TEST(a_server_keeps_no_names_or_issuers_that_a_client_has_sent);
+    TEST(a_client_hello_with_other_long_lists_is_rejected);
     issuer_end();
     return tap_done();
 }
