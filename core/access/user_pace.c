@@ -50,8 +50,14 @@ void pace_charge(struct user_shares *s, const struct user_usage *u, struct user_
     pace_charge_price(s, u, pace, price_of(work_us), now_ms);
 }
 
+enum {
+    SLOW_MS = 2000, /* a user or a queue counts as slow for this long after long work */
+    EXTRA_MS_MAX = 100,
+};
+
 /* Takes the user's own entry, or else the one that ends first. */
-static void pause_all_queues(struct user_shares *s, uint64_t user, uint64_t until_ms)
+static void pause_all_queues(struct user_shares *s, uint64_t user, uint64_t ended_ms,
+                             uint64_t until_ms)
 {
     struct slow_user *entry = s->slow;
 
@@ -59,26 +65,32 @@ static void pause_all_queues(struct user_shares *s, uint64_t user, uint64_t unti
         if (s->slow[i].user == user || s->slow[i].until_ms < entry->until_ms)
             entry = &s->slow[i];
     }
-    *entry = (struct slow_user){ user, until_ms };
-    if (until_ms > s->slow_until_ms) s->slow_until_ms = until_ms;
+    *entry = (struct slow_user){ user, ended_ms, until_ms };
 }
 
-/* A queue that lately had long work stays paused a little longer, so the others get their turn. */
+/* Work of no user may be a slow user's trigger, so it extends the pauses of those who lately were slow. */
+static void extend_pauses(struct user_shares *s, uint64_t until_ms, uint64_t now_ms)
+{
+    for (size_t i = 0; i < sizeof s->slow / sizeof *s->slow; i++) {
+        if (s->slow[i].ended_ms != 0 && now_ms < s->slow[i].ended_ms + SLOW_MS &&
+            until_ms > s->slow[i].until_ms)
+            s->slow[i].until_ms = until_ms;
+    }
+}
+
+/* A queue that lately had long work stays paused a little longer, so the others get their turn. If it
+ * has no user, it waits for every user's pause. */
 static bool all_queues_are_paused(const struct user_shares *s, uint64_t user,
                                   const struct user_pace *pace, uint64_t now_ms)
 {
-    enum { EXTRA_MS_MAX = 100, AGE_MS_OF_AN_EXTRA_MS = 20 };
-
     if (s->slow_until_ms == 0 || now_ms >= s->slow_until_ms + EXTRA_MS_MAX) return false;
     const uint64_t age_ms = now_ms > pace->long_ms ? now_ms - pace->long_ms : 0;
-    const uint64_t extra_ms =
-        pace->long_ms == 0
-            ? 0
-            : EXTRA_MS_MAX - at_most(age_ms / AGE_MS_OF_AN_EXTRA_MS, EXTRA_MS_MAX);
+    const bool is_slow = pace->long_ms != 0 && age_ms < SLOW_MS;
+    const uint64_t extra_ms = is_slow ? EXTRA_MS_MAX - age_ms * EXTRA_MS_MAX / SLOW_MS : 0;
 
+    if (user == 0) return is_slow && now_ms < s->slow_until_ms + extra_ms;
     for (size_t i = 0; i < sizeof s->slow / sizeof *s->slow; i++) {
-        if (s->slow[i].user == user)
-            return user != 0 && now_ms < s->slow[i].until_ms + extra_ms;
+        if (s->slow[i].user == user) return now_ms < s->slow[i].until_ms + extra_ms;
     }
     return false;
 }
@@ -91,11 +103,14 @@ void pace_charge_timed(struct user_shares *s, const struct user_usage *u,
 
     pace_charge(s, u, pace, work_us > 1000 * long_ms ? work_us : 1000 * long_ms,
                 now_ms + long_ms);
-    if (long_ms == 0 || u == NULL || !pace_is_limited(s, u, now_ms)) return;
+    if (long_ms == 0 || !pace_is_limited(s, u, now_ms)) return;
+    const uint64_t until_ms =
+        now_ms + at_most(long_ms * 100 / s->max[SHARE_WORK], long_ms + PACE_ACTIVE_MS);
+
     pace->long_ms = now_ms + long_ms;
-    pause_all_queues(
-        s, id_of(u),
-        now_ms + at_most(long_ms * 100 / s->max[SHARE_WORK], long_ms + PACE_ACTIVE_MS));
+    if (u == NULL) extend_pauses(s, until_ms, now_ms);
+    else pause_all_queues(s, id_of(u), pace->long_ms, until_ms);
+    if (until_ms > s->slow_until_ms) s->slow_until_ms = until_ms;
 }
 
 bool pace_must_wait(const struct user_shares *s, const struct user_usage *u,

@@ -56,7 +56,7 @@ struct user_shares {
         uint64_t user, until_ms;
     } active[2]; /* the two users who were active last, the latest first (user_pace.h) */
     struct slow_user {
-        uint64_t user, until_ms;
+        uint64_t user, ended_ms, until_ms;
     } slow[8]; /* users whose long work has paused all their queues (user_pace.h) */
     uint64_t slow_until_ms; /* the latest of them */
     bool pausing; /* paused work waits for time to pass; the event loop clears it */

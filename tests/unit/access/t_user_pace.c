@@ -114,9 +114,12 @@ static void long_work_in_several_queues_leaves_gaps_and_starves_no_queue(void)
     for (const uint64_t end_ms = now_ms + TOTAL_MS; now_ms < end_ms; now_ms++) {
         pace_note_active(&shares, other, now_ms);
         for (int i = 0; i < QUEUES; i++) {
-            if (pace_must_wait(&shares, busy, &paces[i], now_ms)) continue;
-            short_gaps += now_ms < ended_ms + PIECE_MS;
-            pace_charge_timed(&shares, busy, &paces[i], 10, PIECE_MS, now_ms);
+            const struct user_usage *u = i == 1 ? NULL : busy;
+
+            if (pace_must_wait(&shares, u, &paces[i], now_ms)) continue;
+            /* A queue without a user is known to be slow only after its first piece. */
+            short_gaps += now_ms < ended_ms + PIECE_MS && (u != NULL || runs[i] > 0);
+            pace_charge_timed(&shares, u, &paces[i], 10, PIECE_MS, now_ms);
             ended_ms = now_ms += PIECE_MS;
             runs[i]++;
         }
