@@ -152,7 +152,7 @@ static void read_ask(struct ahead *a, struct state_ahead *ask, uint64_t *waited)
 
     a->busy++;
     a->walking += walks;
-    ask->lane->is_walking |= walks;
+    ask->lane->is_walking |= walks && ask->user != 0;
     pthread_mutex_unlock(&a->lock);
     const bool is_done = atomic_load(&ask->is_abandoned) || read_cells(a->rocks, ask);
 
