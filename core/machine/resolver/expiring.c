@@ -136,6 +136,19 @@ static bool node_overtake(struct resolver *r, struct bytes key, struct buf *at)
     return is_done;
 }
 
+/* A seek that finds nothing due may have passed many outdated times, and the next one would pass them
+ * again. The search then rests for twenty times as long. */
+static bool next_due(struct resolver *r, struct bytes from, struct buf *key)
+{
+    const uint64_t began_us = kv_took_us(&r->pending.view);
+
+    if (kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, key) &&
+        get_u64_be(key->ptr + 1) <= r->clock_ms)
+        return true;
+    r->overtaking_rests_ms = r->now_ms + (kv_took_us(&r->pending.view) - began_us) / 1000 * 20;
+    return false;
+}
+
 /* Nodes after `behind` and `at` that fire no triggers go ahead, with a budget of their own. What this
  * passes over stays due, and expires in its order. */
 static void overtake(struct resolver *r, struct bytes behind, struct buf *at)
@@ -144,12 +157,12 @@ static void overtake(struct resolver *r, struct bytes behind, struct buf *at)
     const size_t bytes_max = r->txns.len + BATCH_BYTES_AIM / 2;
     struct buf key = { 0 };
 
+    if (r->now_ms < r->overtaking_rests_ms) return;
     for (;; r->fuel += OVERTAKEN_NODE_FUEL) {
         const struct bytes from = bytes_cmp(buf_bytes(at), behind) > 0 ? buf_bytes(at) : behind;
 
         if (resolver_fuel(r) >= fuel_max || r->txns.len >= bytes_max || !batch_has_room(r)) break;
-        if (!kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, &key)) break;
-        if (get_u64_be(key.ptr + 1) > r->clock_ms || !node_overtake(r, buf_bytes(&key), at)) break;
+        if (!next_due(r, from, &key) || !node_overtake(r, buf_bytes(&key), at)) break;
         buf_clear(at);
         buf_put_bytes_raw(at, buf_bytes(&key));
     }

@@ -152,10 +152,11 @@ struct resolver {
     uint64_t expiry_retry_ms;  /* when to go back to those that failed; 0: none did */
     /* The 't' key of the last expired node that was looked at ahead of its turn. */
     struct buf expiry_overtaken;
-    struct expiry_bypass {  /* expiring.c */
-        struct buf at;      /* likewise, for the nodes of quiet directories */
-        uint64_t until_ms;  /* when `fuel` starts again */
-        uint32_t fuel[256]; /* spent below a directory, by the hash of its path */
+    uint64_t overtaking_rests_ms; /* until then, after a slow search */
+    struct expiry_bypass {        /* expiring.c */
+        struct buf at;            /* likewise, for the nodes of quiet directories */
+        uint64_t until_ms;        /* when `fuel` starts again */
+        uint32_t fuel[256];       /* spent below a directory, by the hash of its path */
     } bypass;
     uint64_t
         overtaker_recalled_ms; /* the expiry time of the first that awaits a recall, or 0 */
