@@ -51,19 +51,21 @@ static size_t token_end(struct bytes s, size_t at)
     return at;
 }
 
-size_t field_chains_longest(struct bytes source)
+size_t field_chains_longest(struct bytes source, size_t *tokens)
 {
     struct chain_level levels[DEPTH_MAX] = { { 0 } };
     size_t depth = 0;
     bool follows_dot = false;
 
+    *tokens = 0;
     for (size_t at = 0, end; at < source.len; at = end) {
         end = token_end(source, at);
         const int c = end == at + 1 ? source.ptr[at] : 0;
 
         if (isspace(c) || (c == 0 && source.ptr[at] == '-')) continue;
+        ++*tokens;
         if (c == '(' || c == '[') {
-            if (++depth == DEPTH_MAX) return source.len;
+            if (++depth == DEPTH_MAX) return *tokens = source.len;
             levels[depth] = (struct chain_level){ 0 };
         } else if ((c == ')' || c == ']') && depth > 0) {
             depth--;

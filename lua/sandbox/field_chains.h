@@ -7,10 +7,11 @@
 
 #include "core/base/bytes.h"
 
-/* The limit on a chain's accesses times the bytes of its source: about 60 ms for one name. */
-enum { FIELD_CHAINS_WORK_MAX = 32 << 20 };
+/* The limit on a chain's accesses times the tokens of its source. A token can compile to several
+ * instructions, and one name then takes about 100 ms. */
+enum { FIELD_CHAINS_WORK_MAX = 2 << 20 };
 
-/* Returns an upper bound on the accesses in one chain. The source must compile. */
-size_t field_chains_longest(struct bytes source);
+/* Returns an upper bound on the accesses in one chain, and counts `*tokens`. The source must compile. */
+size_t field_chains_longest(struct bytes source, size_t *tokens);
 
 #endif

@@ -535,16 +535,17 @@ static void push_compiled(lua_State *L, const char *name, struct bytes source,
     const int status = compile_text(L, title, source, cpu_ms_max, &s->compiled);
 
     sandbox_set_preemptible(s, was);
-    const uint64_t chain = status == LUA_OK ? field_chains_longest(source) : 0;
+    size_t tokens = 0;
+    const uint64_t chain = status == LUA_OK ? field_chains_longest(source, &tokens) : 0;
 
     slow_time_explain(os_ns(CLOCK_MONOTONIC) - began_ns);
     if (status == COMPILE_TOO_SLOW) end_run(L, SANDBOX_COMPILE_TIME);
     sandbox_after_pcall(L, status);
     if (status != LUA_OK) lua_error(L);
-    if (chain * source.len > FIELD_CHAINS_WORK_MAX) {
+    if (chain * tokens > FIELD_CHAINS_WORK_MAX) {
         luaL_error(L, "%s: a source of this size may chain at most %d field accesses, as in "
                       "a.b[c]: split the expression with local variables",
-                   name, (int) (FIELD_CHAINS_WORK_MAX / source.len));
+                   name, (int) (FIELD_CHAINS_WORK_MAX / tokens));
     }
     lua_remove(L, -2);
 }

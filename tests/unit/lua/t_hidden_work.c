@@ -24,6 +24,10 @@ static void a_long_chain_of_field_accesses_is_rejected(void)
     OK(has(run_repeated("a = a", "[(a.a.a or a).a]", 1000), "field accesses"));
     OK(has(run_repeated("a = a", " --\r. --[=[ ]] ]=] a", 5000), "field accesses"));
     OK(has(run_repeated("_ = '\\'--' a = a", ".a", 5000), "field accesses"));
+    OK(has(run_repeated(
+               "_ = a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a _ = a",
+               "<a", 40000),
+           "field accesses"));
     STR(run_repeated("a = a", ".a", 1000), "1");
     STR(run_repeated("", "a.a = a[a].a ", 5000), "1");
     honest();
@@ -47,10 +51,10 @@ static void random_text_between_field_accesses_hides_none_of_them(void)
         buf_put_text(&source, "x = a");
         for (size_t k = 0; k < count; k++)
             buf_put_text(&source, parts[rng_below(&rng, sizeof parts / sizeof *parts)]);
-        IS(field_chains_longest(buf_bytes(&source)), count);
+        IS(field_chains_longest(buf_bytes(&source), &(size_t){ 0 }), count);
         source.ptr[rng_below(&rng, source.len)] = (uint8_t) rng_next(&rng);
         source.len = rng_below(&rng, source.len);
-        OK(field_chains_longest(buf_bytes(&source)) <= source.len);
+        OK(field_chains_longest(buf_bytes(&source), &(size_t){ 0 }) <= source.len);
         buf_fini(&source);
     }
 }
