@@ -106,6 +106,7 @@ static bool name_exists(struct resolver *r, struct rules_request *request,
                         struct bytes name)
 {
     const uint64_t work_first = r->work;
+    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
     struct bytes recipe, function;
 
     recipe_word_split(name, &recipe, &function);
@@ -117,6 +118,8 @@ static bool name_exists(struct resolver *r, struct rules_request *request,
     request->lookup_work += work == 0              ? LOOKUP_WORK
                             : work < LOAD_WORK_MIN ? LOAD_WORK_MIN
                                                    : work;
+    if (quarantine_cpu_ms(r->quarantine) - began_cpu_ms >= WORK_SLOW_MS)
+        request->lookup_work = LOOKUPS_WORK_MAX;
     return found;
 }
 

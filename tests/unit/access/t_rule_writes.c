@@ -4,6 +4,7 @@
 #include "core/access/principal.h"
 #include "core/access/rule.h"
 #include "core/base/errors.h"
+#include "core/machine/resolver/inside.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/machine/resolver_one.h"
 
@@ -111,11 +112,40 @@ static void deleting_a_user_parses_only_the_rules_that_may_inherit_from_it(void)
     end();
 }
 
+static struct work_clock slow_clock;
+
+static bool has_slowly(struct scripts *s, struct tx *tx, uint32_t level, struct bytes name)
+{
+    if (memchr(name.ptr, '.', name.len) != NULL) slow_clock.cpu_ms += WORK_SLOW_MS;
+    return has(s, tx, level, name);
+}
+
+static void ignore_slow(struct work_clock *clock, const struct guarded_work *w,
+                        uint32_t cpu_ms)
+{
+    (void) clock, (void) w, (void) cpu_ms;
+}
+
+static void one_slow_load_ends_the_checks_of_function_names(void)
+{
+    static struct quarantine quarantine = { .clock = &slow_clock };
+
+    begin();
+    recipes_loaded = 0;
+    slow_clock.slow = ignore_slow;
+    g.resolver->quarantine = &quarantine;
+    g.scripts.has = has_slowly;
+    IS(code(write_users(WANT_CREATE, "u", 1, "allow r0.f r1.f r2.f /")), 0);
+    IS(recipes_loaded, 1);
+    end();
+}
+
 int main(void)
 {
     TEST(a_request_inherits_a_limited_amount_of_text);
     TEST(a_request_loads_few_recipes_to_check_function_names);
     TEST(a_request_looks_for_heirs_once_however_many_users_it_deletes);
     TEST(deleting_a_user_parses_only_the_rules_that_may_inherit_from_it);
+    TEST(one_slow_load_ends_the_checks_of_function_names);
     return tap_done();
 }
