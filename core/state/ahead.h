@@ -11,7 +11,7 @@
  * cold from the start, until these threads have read some things without a wait, or some requests
  * had nothing to read; but not where there was nothing on it.
  *
- * Users take turns, and each has at most one thread for its walks.
+ * Users take turns, and each has at most one thread for its walks. All asks without a user share one turn.
  *
  * The threads are there from the first ask on. All calls come from the loop. */
 #ifndef CORE_STATE_AHEAD_H
