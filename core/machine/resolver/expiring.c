@@ -96,27 +96,31 @@ enum { OVERTAKEN_NODE_FUEL = 50 }; /* to find a node and match its path */
 enum {
     BYPASS_LATE_MS = 200,
     BYPASS_WINDOW_MS = 1000,
-    BYPASS_LEVELS = 3,
     /* For each window below a top-level directory. Each further level has half as much. */
     BYPASS_FUEL_MAX = 8 * TURN_FUEL_MAX,
 };
 
+/* Adds `fuel` to a directory, and returns its total. A directory whose place is taken stays uncounted. */
+static uint64_t directory_spend(struct resolver *r, int level, struct bytes directory, uint64_t fuel)
+{
+    const uint64_t hash = hash_bytes(directory, r->seed);
+    struct bypass_directory *d = &r->bypass.directories[level][hash % BYPASS_PLACES];
+
+    if (d->fuel == 0) d->hash = hash;
+    return d->hash == hash ? d->fuel += fuel : 0;
+}
+
 /* Adds `fuel` to the first ancestors of `path`. Returns false if one has used up its part. */
 static bool bypass_spend(struct resolver *r, struct bytes path, uint64_t fuel)
 {
-    enum { PLACES = sizeof r->bypass.fuel / sizeof *r->bypass.fuel };
-    const uint8_t *slash = path.ptr, *const end = path.ptr + path.len;
+    const struct bytes parent = path_parent(path);
     bool has_fuel = true;
+    size_t len = 0;
 
-    for (int level = 0; level < BYPASS_LEVELS; level++) {
-        slash = memchr(slash + 1, '/', (size_t) (end - slash - 1));
-        if (slash == NULL && level > 0) break;
-        const size_t len = slash == NULL ? 0 : (size_t) (slash - path.ptr);
-        uint32_t *spent = &r->bypass.fuel[hash_bytes(bytes_of(path.ptr, len), r->seed) % PLACES];
-
-        *spent += (uint32_t) (fuel < BYPASS_FUEL_MAX ? fuel : BYPASS_FUEL_MAX);
-        has_fuel = has_fuel && *spent < (uint32_t) BYPASS_FUEL_MAX >> level;
-        if (slash == NULL) break;
+    for (int level = 0; level < BYPASS_LEVELS && len < parent.len; level++) {
+        do len++;
+        while (len < parent.len && parent.ptr[len] != '/');
+        has_fuel &= directory_spend(r, level, bytes_of(parent.ptr, len), fuel) < (uint64_t) BYPASS_FUEL_MAX >> level;
     }
     return has_fuel;
 }
@@ -137,15 +141,18 @@ static bool node_overtake(struct resolver *r, struct bytes key, struct buf *at)
 }
 
 /* A seek that finds nothing due may have passed many outdated times, and the next one would pass them
- * again. The search then rests for twenty times as long. */
+ * again. The search then rests for a while. */
 static bool next_due(struct resolver *r, struct bytes from, struct buf *key)
 {
+    enum { REST_MS_MAX = 400 };
     const uint64_t began_us = kv_took_us(&r->pending.view);
 
     if (kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, key) &&
         get_u64_be(key->ptr + 1) <= r->clock_ms)
         return true;
-    r->overtaking_rests_ms = r->now_ms + (kv_took_us(&r->pending.view) - began_us) / 1000 * 20;
+    const uint64_t rest_ms = (kv_took_us(&r->pending.view) - began_us) / 1000 * 20;
+
+    r->overtaking_rests_ms = r->now_ms + (rest_ms < REST_MS_MAX ? rest_ms : REST_MS_MAX);
     return false;
 }
 
@@ -177,7 +184,7 @@ static void bypass_busy_directories(struct resolver *r, struct bytes behind)
 
     if (due_ms > r->clock_ms || r->clock_ms - due_ms < BYPASS_LATE_MS) return;
     if (r->now_ms >= r->bypass.until_ms) {
-        memset(r->bypass.fuel, 0, sizeof r->bypass.fuel);
+        memset(r->bypass.directories, 0, sizeof r->bypass.directories);
         r->bypass.until_ms = r->now_ms + BYPASS_WINDOW_MS;
     }
     overtake(r, behind, &r->bypass.at);

@@ -36,6 +36,8 @@ enum {
     MATCH_STEPS_MAX = 12000000,
     /* More count as a run of a script, so that the expiry of such nodes is paced like a trigger. */
     MATCH_STEPS_SLOW = MATCH_STEPS_MAX / 16,
+    BYPASS_LEVELS = 3,
+    BYPASS_PLACES = 256,
 };
 
 /* Whom a transaction answers, and where its result is kept. */
@@ -155,8 +157,10 @@ struct resolver {
     uint64_t overtaking_rests_ms; /* until then, after a slow search */
     struct expiry_bypass {        /* expiring.c */
         struct buf at;            /* likewise, for the nodes of quiet directories */
-        uint64_t until_ms;        /* when `fuel` starts again */
-        uint32_t fuel[256];       /* spent below a directory, by the hash of its path */
+        uint64_t until_ms;        /* when `directories` start again */
+        struct bypass_directory {
+            uint64_t hash, fuel; /* of its path; spent below it */
+        } directories[BYPASS_LEVELS][BYPASS_PLACES];
     } bypass;
     uint64_t
         overtaker_recalled_ms; /* the expiry time of the first that awaits a recall, or 0 */
