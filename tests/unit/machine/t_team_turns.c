@@ -443,9 +443,10 @@ static void a_node_of_a_quiet_directory_passes_a_backlog_of_expensive_expiries(v
     create("/teams/shop", "");
     for (int i = 0; i < NODES; i++) create_with_ttl(formatted("/teams/pay/%d", i), 1);
     create_with_ttl("/teams/shop/lease", 2);
-    for (int i = 0; i < 2 * BYPASS_PLACES; i++) { /* some have the place of a busy one */
+    for (int i = 0; i < 6 * BYPASS_PLACES; i++) { /* some have the place of a busy one */
         create(formatted("/d%d", i), "");
-        create_with_ttl(formatted("/d%d/lease", i), 2);
+        create(formatted("/d%d/x", i), "");
+        create_with_ttl(formatted("/d%d/x/lease", i), 2);
     }
     IS(put_source("check", "return { on = { { path = '/teams/shop/*', validate = '_f' } }, "
                            "_f = function() end }"),
@@ -455,7 +456,7 @@ static void a_node_of_a_quiet_directory_passes_a_backlog_of_expensive_expiries(v
     t.now.now_ms += 1000;
     t.rounds_max = 1;
     for (int i = 0; i < 100 && children_at("/teams/shop") > 0; i++) trial_advance(&t, 1);
-    for (int i = 0; i < 2 * BYPASS_PLACES; i++) IS(children_at(formatted("/d%d", i)), 0);
+    for (int i = 0; i < 6 * BYPASS_PLACES; i++) IS(children_at(formatted("/d%d/x", i)), 0);
     IS(children_at("/teams/shop"), 0);
     OK(children_at("/teams/pay") > NODES / 2);
     end();
