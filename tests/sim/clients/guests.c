@@ -9,6 +9,10 @@
 #include "tests/sim/server/sockets.h"
 #include "tests/sim/checks/tenure.h"
 
+/* A narrow window is a fault that must heal too. On a slow link it passes only 100 KB per second,
+ * and a snapshot of some megabytes would take longer than the check for progress waits. */
+enum { HEALED_WINDOW_BYTES = 60000 };
+
 enum {
     DEPTH = 4, /* requests under way */
     SECRET_BYTES = 16,
@@ -86,6 +90,7 @@ static void dial(struct guest *g)
     world_stats(g->world)->rearmed += guest_ears_armed(g);
     world_stats(g->world)->attached += client_core_session(g->core) != 0;
     g->wire = wire_open(g->world, g->server, &owner);
+    if (g->all->stopping) wire_set_window(g->wire, HEALED_WINDOW_BYTES);
     request_order_begin(&g->turns);
     client_core_connected(g->core, guest_now_ms(g));
     flush(g);
@@ -385,7 +390,12 @@ void guests_heal(struct world *w)
 
 void guests_stop(struct world *w)
 {
-    (*world_guests(w))->stopping = true;
+    struct guests *all = *world_guests(w);
+
+    all->stopping = true;
+    for (uint32_t i = 0; i < all->count; i++) {
+        if (all->at[i].wire != NULL) wire_set_window(all->at[i].wire, HEALED_WINDOW_BYTES);
+    }
 }
 
 static bool is_idle(struct guest *g)
