@@ -538,6 +538,7 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
     if (!r->started || tick_awaits_apply(r)) return;
     set_time(r, time);
     r->is_ticking = true;
+    r->tick_began_us = kv_waited_us(&r->pending.view);
     r->due_put_off = false;
     cleanups_run(r);
     background_tick(r);

@@ -599,6 +599,38 @@ static void the_pause_for_a_long_call_begins_at_its_end(void)
     end();
 }
 
+/* Sessions are overdue if their user has had its allowance, or if the leader was busy. */
+static void expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick(void)
+{
+    enum { COUNT = 400, READ_US = 500, WAIT_US_MAX = 20000 };
+
+    for (int is_overdue = 0; is_overdue < 2; is_overdue++) {
+        uint64_t longest_us = 0;
+
+        begin();
+        shares.max[SHARE_SESSIONS] = 0;
+        for (int i = 0; i < COUNT; i++) open_ask();
+        rig_settle(&g);
+        if (is_overdue) {
+            user_ledger_entry(&g.resolver->usage, BYTES_LIT("anybody"))->expiry_allowance =
+                (struct user_allowance){ g.now.now_ms + 7000, TURN_FUEL_MAX };
+        }
+        rig_chill(&g, READ_US);
+        g.now.now_ms += is_overdue ? 6000 : 5000;
+        for (int i = 0; i < COUNT; i++) {
+            const uint64_t before_us = g.disk.far.waited_us;
+
+            rig_pass(&g, 10);
+            if (g.disk.far.waited_us - before_us > longest_us)
+                longest_us = g.disk.far.waited_us - before_us;
+            rig_settle(&g);
+        }
+        OK(longest_us > 0 && longest_us <= WAIT_US_MAX);
+        IS(user_ledger_entry(&g.resolver->usage, BYTES_LIT("anybody"))->used[SHARE_SESSIONS], 0);
+        end();
+    }
+}
+
 int main(void)
 {
     TEST(a_session_counts_until_it_is_closed_or_expires);
@@ -626,5 +658,6 @@ int main(void)
     TEST(the_end_of_a_session_with_many_results_uses_up_the_turn);
     TEST(an_administrator_pauses_between_costly_ends_but_not_for_their_owner);
     TEST(the_pause_for_a_long_call_begins_at_its_end);
+    TEST(expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick);
     return tap_done();
 }

@@ -23,7 +23,7 @@ enum {
     CANCEL_FUEL = 500,                  /* for each, beside its function */
     SESSION_NAME_BYTES = 24,
     OVERDUE_MS = 250,
-    POSTPONED_MAX = 4096, /* in one tick; each takes about a microsecond */
+    POSTPONED_MAX = 4096, /* in one tick; each takes a microsecond if it is cached */
 };
 
 #define AFTER_RECALL UINT64_MAX /* for ending.from_ms */
@@ -539,7 +539,7 @@ static void lease_expire(struct resolver *r, const struct asker *a)
 static void postpone_overdue(struct resolver *r, int *left)
 {
     if (r->now_ms < OVERDUE_MS) return;
-    for (; *left > 0; --*left) {
+    for (; *left > 0 && !tick_has_waited_long(r); --*left) {
         const uint64_t id = expiry_first_due(r->sessions->expiry, r->now_ms - OVERDUE_MS);
         struct user_usage *u = id == 0 ? NULL : session_usage(r, id);
 

@@ -27,7 +27,13 @@ bool resolver_room(const struct resolver *r)
 
 bool resolver_is_tired(const struct resolver *r)
 {
-    return resolver_fuel(r) >= TURN_FUEL_MAX || r->cpu_ms >= TURN_CPU_MS_MAX;
+    return resolver_fuel(r) >= TURN_FUEL_MAX || r->cpu_ms >= TURN_CPU_MS_MAX ||
+           tick_has_waited_long(r);
+}
+
+bool tick_has_waited_long(const struct resolver *r)
+{
+    return r->is_ticking && kv_waited_us(&r->pending.view) - r->tick_began_us >= TICK_WAIT_US_MAX;
 }
 
 uint64_t resolver_fuel(const struct resolver *r)

@@ -174,6 +174,7 @@ struct resolver {
     uint32_t cpu_ms;        /* of the requests in this turn, as sampled by a coarse clock */
     uint64_t work;          /* nodes of whole subtrees that were read or changed in it */
     bool is_ticking;        /* inside resolver_tick() */
+    uint64_t tick_began_us; /* measured by kv_waited_us() */
     bool has_plain_backlog; /* see resolver_stats */
     /* The cost of the transactions that are not applied yet, by zxid: of requests, and of ticks. */
     struct backlog unapplied, unapplied_own;
@@ -199,6 +200,7 @@ void txn_begin_try(struct resolver *r, uint64_t session, uint32_t ops_max);
 bool txn_fits(const struct resolver *r, size_t result_len);
 struct bytes txn_why_too_large(const struct resolver *r);
 bool batch_has_room(const struct resolver *r); /* for any transaction */
+bool tick_has_waited_long(const struct resolver *r); /* for the disk; it has no room then */
 /* The transaction at hand ends something, and whole crowds end at once: its ops count as work
  * of the turn, so that others get theirs done between them. */
 void txn_spend_ending(struct resolver *r);
