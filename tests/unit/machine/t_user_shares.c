@@ -626,7 +626,9 @@ static void expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick(voi
             rig_settle(&g);
         }
         OK(longest_us > 0 && longest_us <= WAIT_US_MAX);
-        IS(user_ledger_entry(&g.resolver->usage, BYTES_LIT("anybody"))->used[SHARE_SESSIONS], 0);
+        IS(user_ledger_entry(&g.resolver->usage, BYTES_LIT("anybody"))
+               ->used[SHARE_SESSIONS],
+           0);
         end();
     }
 }

@@ -199,7 +199,7 @@ bool try_end_due(struct resolver *r); /* of a tick, begun with r->due_tries */
 void txn_begin_try(struct resolver *r, uint64_t session, uint32_t ops_max);
 bool txn_fits(const struct resolver *r, size_t result_len);
 struct bytes txn_why_too_large(const struct resolver *r);
-bool batch_has_room(const struct resolver *r); /* for any transaction */
+bool batch_has_room(const struct resolver *r);       /* for any transaction */
 bool tick_has_waited_long(const struct resolver *r); /* for the disk; it has no room then */
 /* The transaction at hand ends something, and whole crowds end at once: its ops count as work
  * of the turn, so that others get theirs done between them. */

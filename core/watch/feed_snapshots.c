@@ -1,0 +1,128 @@
+#include <stdlib.h>
+
+#include "core/access/user_shares.h"
+#include "core/base/check.h"
+#include "core/tree/node.h"
+#include "core/watch/feed_inside.h"
+
+void feed_snapshot_begin(struct feed *f, struct watch_spec spec)
+{
+    struct snapshot *s = mem_zalloc(sizeof *s);
+
+    s->loader = loader_take(f, spec.owner);
+    s->id = spec.id;
+    s->value = spec.value;
+    s->number = ++f->snapshots_ever;
+    walk_init(&s->walk, spec.path, spec.what == WATCH_TREE);
+    s->run = spec.run = watch_run_new();
+    s->run->live = true;
+    s->run->walk = &s->walk;
+    CHECK(watch_add(&f->watches, &spec));
+    list_push(&s->loader->snapshots, &s->of_loader);
+    list_push(&s->loader->ready, &s->queue);
+    loader_settle(f, s->loader);
+}
+
+void feed_snapshot_free(struct feed *f, struct snapshot *s)
+{
+    list_remove(&s->queue);
+    list_remove(&s->of_loader);
+    loader_settle(f, s->loader);
+    watch_run_let_go(s->run);
+    walk_fini(&s->walk);
+    free(s);
+}
+
+/* False: it was the last one. */
+static bool page_tell(struct feed *f, struct snapshot *s, struct kv_view *view,
+                      uint64_t zxid)
+{
+    const uint64_t began_us = kv_took_us(view);
+    size_t bytes = 0;
+    bool more = true;
+    struct node n;
+
+    for (int i = 0; i < f->page_nodes && bytes < FEED_PAGE_BYTES; i++) {
+        const enum walk_step step = walk_next(&s->walk, view, &n);
+        const struct bytes path = buf_bytes(&s->walk.passed);
+
+        more = step != WALK_END;
+        if (step != WALK_NODE) break;
+        f->io.node(f->io.ctx, s->loader->owner, path, n.mzxid, s->value, n.data);
+        bytes += path.len + (s->value ? n.data.len : n.data.len / 16); /* it was loaded */
+        if (kv_took_us(view) - began_us >= FEED_PAGES_US) break;
+    }
+    f->io.page(f->io.ctx, s->loader->owner, s->id, zxid, more);
+    return more;
+}
+
+static bool page_waits(struct feed *f, struct snapshot *s)
+{
+    const bool asked = !s->read && f->io.ahead != NULL &&
+                       f->io.ahead(f->io.ctx, s->number, &s->walk, f->page_nodes);
+
+    s->read = false;
+    return asked;
+}
+
+/* Only an owner's first few snapshots take turns, because each one that has begun holds a path. */
+static void snapshot_requeue(struct snapshot *s)
+{
+    enum { BEGUN_MAX = 8 };
+    struct list *ready = &s->loader->ready, *before = ready->next;
+
+    for (int i = 1; i < BEGUN_MAX && before != ready; i++) before = before->next;
+    list_push(s->walk.passed.len > 0 ? before : ready, &s->queue);
+}
+
+/* The disk answers about in order, so the search is short. */
+void feed_page_is_read(struct feed *f, uint64_t snapshot)
+{
+    LIST_EACH(at, &f->asked)
+    {
+        struct snapshot *s = CONTAINER_OF(at, struct snapshot, queue);
+
+        if (s->number != snapshot) continue;
+        s->read = true;
+        list_remove(&s->queue);
+        snapshot_requeue(s);
+        loader_settle(f, s->loader);
+        return;
+    }
+}
+
+/* Users take turns, and so do each user's owners and each owner's snapshots. */
+static void loader_page(struct feed *f, struct loader *l, struct kv_view *view,
+                        uint64_t zxid)
+{
+    struct snapshot *s = LIST_FIRST(&l->ready, struct snapshot, queue);
+    const bool waits = page_waits(f, s);
+
+    user_turns_remove(l->turns, &f->paging, &l->paging);
+    list_remove(&s->queue);
+    list_push(waits ? &f->asked : &l->ready, &s->queue);
+    if (!waits && !page_tell(f, s, view, zxid)) {
+        feed_snapshot_free(f, s);
+        return;
+    }
+    if (!waits) {
+        list_remove(&s->queue);
+        snapshot_requeue(s);
+    }
+    loader_settle(f, l);
+}
+
+void feed_snapshots_turn(struct feed *f, struct kv_view *view, uint64_t zxid)
+{
+    if (list_empty(&f->paging)) return;
+    const uint64_t began_us = kv_took_us(view);
+
+    for (int pages = 0; pages < FEED_PAGES_A_TURN && !list_empty(&f->paging);) {
+        struct loader *l = LIST_FIRST(&f->paging, struct loader, paging);
+
+        if (loader_waits(f, l)) continue;
+        loader_page(f, l, view, zxid);
+        if (kv_took_us(view) - began_us >= FEED_PAGES_US) return;
+        pages++;
+    }
+}
