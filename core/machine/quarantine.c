@@ -50,7 +50,8 @@ void quarantine_leave(struct quarantine *q, const struct guarded_work *w)
     const uint32_t took_ms = cpu_ms(q) - w->began_cpu_ms;
 
     *innermost(q, w) = w->outer;
-    if (took_ms >= WORK_SLOW_MS) q->clock->slow(q->clock, w, took_ms);
+    if (took_ms >= WORK_SLOW_MS && q->clock->slow != NULL)
+        q->clock->slow(q->clock, w, took_ms);
 }
 
 bool quarantine_is_stalling(const struct quarantine *q)

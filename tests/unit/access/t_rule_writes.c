@@ -120,19 +120,12 @@ static bool has_slowly(struct scripts *s, struct tx *tx, uint32_t level, struct 
     return has(s, tx, level, name);
 }
 
-static void ignore_slow(struct work_clock *clock, const struct guarded_work *w,
-                        uint32_t cpu_ms)
-{
-    (void) clock, (void) w, (void) cpu_ms;
-}
-
 static void one_slow_load_ends_the_checks_of_function_names(void)
 {
     static struct quarantine quarantine = { .clock = &slow_clock };
 
     begin();
     recipes_loaded = 0;
-    slow_clock.slow = ignore_slow;
     g.resolver->quarantine = &quarantine;
     g.scripts.has = has_slowly;
     IS(code(write_users(WANT_CREATE, "u", 1, "allow r0.f r1.f r2.f /")), 0);

@@ -147,12 +147,6 @@ static void run_for_10_ms(struct scripts *s, const struct script_call *call, str
     run_script(s, call, tx, out);
 }
 
-static void ignore_slow(struct work_clock *clock, const struct guarded_work *w,
-                        uint32_t cpu_ms)
-{
-    (void) clock, (void) w, (void) cpu_ms;
-}
-
 static void triggers_end_by_the_clock_if_fuel_misses_their_cost(void)
 {
     static struct quarantine quarantine = { .clock = &work_clock };
@@ -167,7 +161,6 @@ static void triggers_end_by_the_clock_if_fuel_misses_their_cost(void)
     const uint64_t owner = trial_open(&t, 10000);
 
     IS(answer(start_call(owner, "p", "f"))->code, 0);
-    work_clock.slow = ignore_slow;
     t.resolver->quarantine = &quarantine;
     run_script = t.resolver->scripts->run;
     t.resolver->scripts->run = run_for_10_ms;
@@ -199,7 +192,6 @@ static void check_that_slow_expiries_yield(const char *create)
         create);
     IS(put_source("p", source), 0);
     IS(answer(start_call(session, "p", "f"))->code, 0);
-    work_clock.slow = ignore_slow;
     t.resolver->quarantine = &quarantine;
     t.resolver->shares = &shares;
     run_script = t.resolver->scripts->run;

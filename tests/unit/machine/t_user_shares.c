@@ -576,19 +576,12 @@ static void run_for_200_ms(struct scripts *s, const struct script_call *call, st
     rig_run_script(s, call, tx, out);
 }
 
-static void ignore_slow(struct work_clock *clock, const struct guarded_work *w,
-                        uint32_t cpu_ms)
-{
-    (void) clock, (void) w, (void) cpu_ms;
-}
-
 static void the_pause_for_a_long_call_begins_at_its_end(void)
 {
     static struct quarantine quarantine = { .clock = &long_clock };
 
     begin_paced();
     OK(!is_paused(OTHER));
-    long_clock.slow = ignore_slow;
     g.resolver->quarantine = &quarantine;
     g.scripts.run = run_for_200_ms;
     rig_call(&g, (struct rig_id){ 0 }, "any.echo", "1");
@@ -599,23 +592,31 @@ static void the_pause_for_a_long_call_begins_at_its_end(void)
     end();
 }
 
+/* The other reads of an expiry cost fuel, which would end the tick anyway. */
+static void chill_only_sessions(const uint64_t *sessions, int count, uint32_t read_us)
+{
+    rig_chill(&g, read_us);
+    for (int i = 0; i < count; i++) (void) session_user(&g.disk.view, sessions[i]);
+    for (int i = 0; i < COLD_DISK_BLOCKS / 64; i++) g.disk.warm[i] = ~g.disk.warm[i];
+}
+
 /* Sessions are overdue if their user has had its allowance, or if the leader was busy. */
 static void expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick(void)
 {
     enum { COUNT = 400, READ_US = 500, WAIT_US_MAX = 20000 };
 
     for (int is_overdue = 0; is_overdue < 2; is_overdue++) {
-        uint64_t longest_us = 0;
+        uint64_t sessions[COUNT], longest_us = 0;
 
         begin();
         shares.max[SHARE_SESSIONS] = 0;
-        for (int i = 0; i < COUNT; i++) open_ask();
+        for (int i = 0; i < COUNT; i++) sessions[i] = rig_open(&g);
         rig_settle(&g);
         if (is_overdue) {
             user_ledger_entry(&g.resolver->usage, BYTES_LIT("anybody"))->expiry_allowance =
                 (struct user_allowance){ g.now.now_ms + 7000, TURN_FUEL_MAX };
         }
-        rig_chill(&g, READ_US);
+        chill_only_sessions(sessions, COUNT, READ_US);
         g.now.now_ms += is_overdue ? 6000 : 5000;
         for (int i = 0; i < COUNT; i++) {
             const uint64_t before_us = g.disk.far.waited_us;

@@ -275,6 +275,21 @@ static void a_closed_connection_has_no_identity(void)
     end();
 }
 
+static void close_notify_does_not_flush_large_responses(void)
+{
+    static const uint8_t large[OUT_LARGE_BYTES + 1];
+
+    begin(TLS_SERVICE, ca);
+    for (int i = 0; i < 2; i++) STR(exchange(), "pause;read;");
+    buf_put(out_buf(&out), large, sizeof large);
+    tls_close(client.tls_conn, &client.wire);
+    buf_clear(&told);
+    send_to_server();
+    STR(as_text(buf_bytes(&told)), "failed the other side has closed the connection;");
+    IS(read(ends[1], &(uint8_t){ 0 }, 1), -1);
+    end();
+}
+
 int main(void)
 {
     struct tls_rig_ca made;
@@ -300,6 +315,7 @@ int main(void)
     TEST(only_a_server_with_keys_detects_tls_and_only_some_ports_accept_version_1_2);
     TEST(the_steps_of_one_address_share_a_queue_and_later_steps_are_marked);
     TEST(a_closed_connection_has_no_identity);
+    TEST(close_notify_does_not_flush_large_responses);
     tls_keys_drop(keyring.keys);
     tls_keys_drop(ca);
     buf_fini(&keyring.room);

@@ -428,15 +428,7 @@ static void a_count_that_is_slow_to_read_takes_a_turn_for_each_node(void)
     end();
 }
 
-static void ignore_slow_work(struct work_clock *clock, const struct guarded_work *w,
-                             uint32_t ms)
-{
-    (void) clock;
-    (void) w;
-    (void) ms;
-}
-
-static struct work_clock cpu = { .slow = ignore_slow_work };
+static struct work_clock cpu;
 
 /* Each read is just fast enough to be an ordinary one. */
 static bool steady_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
