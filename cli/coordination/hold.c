@@ -274,8 +274,8 @@ static void give_back(struct holding *h)
     code = remote_ask(&h->remote, &request, GIVE_BACK_MS_MAX, take_release, h);
     if (code != 0 && !client_core_session_gone(h->remote.connection.core)) {
         stderr_queue_put(h->o->command,
-                  "%s: %s could not be released; it becomes free when the session expires",
-                  error_name(code), h->kind->name);
+                  "%s: %s could not be released, and becomes free when the session ends: %s",
+                  error_name(code), h->kind->name, h->remote.message);
     }
     buf_fini(&params);
 }

@@ -56,6 +56,13 @@ static bool has_obsolete_server(void)
     return false;
 }
 
+/* `otherwise` is the advice if the server rejects the client's credentials. */
+static const char *rejection_advice(const struct probe *p, const char *otherwise)
+{
+    if (p->rejection != ERR_BUSY) return otherwise;
+    return "close some connections, or run `tidelock doctor` as an administrator";
+}
+
 static void check_quorum(struct findings *f)
 {
     if (has_quorum()) {
@@ -67,7 +74,10 @@ static void check_quorum(struct findings *f)
                      "server %u is the leader, but no majority responds to it",
                      (unsigned) probes[statuses.leader].node);
     } else if (probe_find_rejecting_leader(probes, &servers) >= 0) {
-        findings_add(f, FINDING_WARN, "quorum", PROBE_CREDENTIALS_ADVICE,
+        const struct probe *leader = &probes[probe_find_rejecting_leader(probes, &servers)];
+
+        findings_add(f, FINDING_WARN, "quorum",
+                     rejection_advice(leader, PROBE_CREDENTIALS_ADVICE),
                      "the leader, server %u, rejects this client, so the quorum was not "
                      "checked",
                      (unsigned) followed_leader());
@@ -336,8 +346,10 @@ static void check_address(struct findings *f, const struct options *o, size_t i)
         report_obsolete(f, o, address);
     } else if (probes[i].rejection != 0) {
         findings_add(f, FINDING_WARN, "connection",
-                     "pass an access file that this server accepts (--access FILE), or run "
-                     "`tidelock doctor` as root on a server's machine",
+                     rejection_advice(
+                         &probes[i],
+                         "pass an access file that this server accepts (--access FILE), "
+                         "or run `tidelock doctor` as root on a server's machine"),
                      "%s is running, but rejects this client and was not checked: %s",
                      address, probes[i].why);
     } else if (probes[i].node == 0) {
