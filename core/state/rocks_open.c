@@ -115,6 +115,9 @@ static void set_options(struct rocks *r)
     rocksdb_options_set_level0_file_num_compaction_trigger(o, L0_FILES_COMPACT);
     rocksdb_options_set_level0_slowdown_writes_trigger(o, L0_FILES_SLOW);
     rocksdb_options_set_level0_stop_writes_trigger(o, L0_FILES_STOP);
+    /* Each file has one version of a key at most. Stepping over them is cheaper than the seek in
+     * all files that RocksDB would do after the eighth. */
+    rocksdb_options_set_max_sequential_skip_in_iterations(o, 2 * L0_FILES_STOP);
     limit_compactions(o);
     /* The default of this option changed in RocksDB 8.4. Setting it explicitly keeps a
      * RocksDB upgrade from moving files to other levels. */

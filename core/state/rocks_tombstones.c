@@ -33,7 +33,8 @@ static bool is_mostly_marks(const struct marks_stretch *f)
     return f->marks >= FILE_MARKS_MIN && 2 * f->marks >= f->cells;
 }
 
-/* Adds up the entries and tombstones of all files that overlap this key range. */
+/* Adds up the entries and tombstones of all files that overlap this key range. The entries of level 0
+ * do not count: they may be many old versions of the deleted keys, and need a compaction anyway. */
 static struct marks_stretch stretch_of(const rocksdb_livefiles_t *files,
                                        struct marks_stretch of)
 {
@@ -42,7 +43,7 @@ static struct marks_stretch stretch_of(const rocksdb_livefiles_t *files,
         const struct marks_stretch f = file_at(files, i);
 
         if (!overlap(&of, &f)) continue;
-        of.cells += f.cells;
+        if (rocksdb_livefiles_level(files, i) > 0) of.cells += f.cells;
         of.marks += f.marks;
     }
     return of;

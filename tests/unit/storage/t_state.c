@@ -620,6 +620,27 @@ static void tombstones_are_compacted_even_if_each_file_has_few(void)
     state_close(s);
 }
 
+static void tombstones_are_compacted_even_if_they_hide_many_versions(void)
+{
+    enum { VERSIONS = COMPACTOR_SHARE + 4 };
+
+    fresh();
+    for (int version = 0; version <= VERSIONS; version++) {
+        for (int i = 0; i < COMPACTOR_TOMBSTONES_MIN; i++) {
+            if (version < VERSIONS) kv_put(state_applied(s), child(i), BYTES_LIT("v"), slot + 1);
+            else kv_delete(state_applied(s), child(i), slot + 1);
+        }
+        slot++;
+        flush();
+    }
+    for (int i = 0; state_marks(s) > 0 && i < 20000; i++) {
+        state_turn(s, slot);
+        usleep(500);
+    }
+    IS(state_marks(s), 0);
+    state_close(s);
+}
+
 int main(void)
 {
     rng_init(&rng, tap_seed(20260303));
@@ -647,6 +668,7 @@ int main(void)
     TEST(the_cache_keeps_its_bound_and_what_is_asked_for);
     TEST(a_random_run_reads_like_the_model);
     TEST(tombstones_are_compacted_even_if_each_file_has_few);
+    TEST(tombstones_are_compacted_even_if_they_hide_many_versions);
     rig_end();
     return tap_done();
 }
