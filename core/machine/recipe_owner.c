@@ -79,6 +79,7 @@ uint64_t owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
                                                  const struct skipped_trigger *t),
                                     void *ctx)
 {
+    enum { PATTERN_BYTES_OF_A_VISIT = 256 };
     const struct bytes directory = smaller_directory(p->state);
     struct buf name = { 0 }, bindings = { 0 };
     uint64_t visited = 0;
@@ -97,6 +98,7 @@ uint64_t owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
 
         for (struct reader r = reader_of(buf_bytes(&bindings));
              script_binding_next(&r, &b);) {
+            visited += 1 + b.pattern.len / PATTERN_BYTES_OF_A_VISIT;
             if (path_check(b.pattern) != 0 ||
                 owner_covers_pattern(rules, recipe, b.pattern))
                 continue;

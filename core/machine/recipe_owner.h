@@ -43,7 +43,7 @@ struct skipped_trigger {
     const char *owner;
 };
 /* Reports each trigger whose owner's rules do not cover its pattern. `changed` is that of
- * permissions_check(). Returns the number of recipes that it has examined. */
+ * permissions_check(). Returns its work, in units of one examined recipe. */
 uint64_t owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
                                     void (*each)(void *ctx,
                                                  const struct skipped_trigger *t),

@@ -37,10 +37,28 @@ static bool may_take(struct conn *c, struct bytes in)
 static bool protocol_waits(struct conn *c, struct bytes message)
 {
     if (c->wire->must_wait == NULL) return false;
-    c->service->meter.steps = 0;
-    if (!c->wire->must_wait(c, message)) return false;
-    conn_spend(c, meter_steps(c->service));
-    return true;
+    meter_begin(c->service);
+    const bool waits = c->wire->must_wait(c, message);
+    const uint64_t steps = meter_steps(c->service);
+
+    if (waits || steps >= SHARE_UNIT_BYTES) conn_spend(c, steps);
+    return waits;
+}
+
+/* Ends the user's turn even if its messages were not metered. The time of all its connections adds
+ * up, because each may take less than a tick of the clock. */
+static void spend_cpu_time(struct conn *c, uint32_t *since_ms)
+{
+    struct service *s = c->service;
+    const uint32_t ms = meter_cpu_ms(&s->meter) - *since_ms;
+
+    if (ms == 0) return;
+    struct share *cpu =
+        c->load.user != NULL ? &c->load.user->input_cpu : &s->meter.input_cpu;
+
+    *since_ms += ms;
+    share_overdraw(&s->shares, cpu, ms);
+    if (cpu->spent >= METER_SLICE_CPU_MS) conn_spend(c, SHARE_TURN_COST * SHARE_UNIT_BYTES);
 }
 
 /* Finds the next message, if it is complete and may be taken now. Cutting can scan a million
@@ -65,7 +83,7 @@ static size_t messages_take(struct conn *c, struct bytes in)
     size_t used = 0, len = 0;
 
     meter_begin(c->service);
-    const uint32_t began_ms = c->service->meter.began_cpu_ms;
+    uint32_t cpu_ms = c->service->meter.began_cpu_ms;
     struct user_load *tired = load_is_tired(c) ? c->load.user : NULL;
     const uint64_t work = c->work;
 
@@ -82,9 +100,9 @@ static size_t messages_take(struct conn *c, struct bytes in)
         }
         if (conn_awaits_key_check(c) || c->load.defers_report) break; /* it comes again */
         used += len;
-        if (meter_cpu_ms(&c->service->meter) - began_ms >= METER_SLICE_CPU_MS)
-            conn_spend(c, SHARE_SLICE_COST * SHARE_UNIT_BYTES);
+        spend_cpu_time(c, &cpu_ms);
     }
+    spend_cpu_time(c, &cpu_ms);
     /* Small messages are free, so that any number of renewals can pass. */
     if (tired != NULL && c->work - work > SHARE_SMALL_BYTES / SHARE_UNIT_BYTES)
         share_overdraw(&c->service->shares, &tired->overdraft, (uint32_t) (c->work - work));

@@ -27,7 +27,7 @@ enum {
     METER_DATA_BYTES = 128,     /* of a node that is loaded count as one step */
     METER_NAME_BYTES = 16,      /* of the path of a child that is found, likewise */
     METER_ORDINARY_READ_US = 100,
-    /* Ends a connection's slice even if its requests were not metered: two ticks of the CPU clock. */
+    /* Ends a user's turn even if its requests were not metered: two ticks of the CPU clock. */
     METER_SLICE_CPU_MS = 20,
     METER_REVIEWS_CPU_MS =
         50, /* in one iteration, for checking watches against new rules */

@@ -110,6 +110,7 @@ struct meter {
     struct event_pool common; /* of the connections that have no limited user */
     struct share reviews;     /* CPU milliseconds for checking watches against new rules */
     struct share feed;        /* likewise, for replays and snapshots */
+    struct share input_cpu; /* as in struct user_load, of the connections without a user */
 };
 
 /* --- owned by slow_log.h --- */
@@ -165,6 +166,7 @@ struct user_load {
     struct user_usage usage;
     struct share turn;          /* its work in the current loop iteration */
     struct share overdraft;     /* the messages that were taken although `turn` was spent */
+    struct share input_cpu;     /* the milliseconds that its messages took */
     struct share early_reads;   /* those that passed the read budget */
     struct share early_events;  /* the connections whose events were not deferred */
     struct user_pace bulk_pace; /* load_charge_bulk() */

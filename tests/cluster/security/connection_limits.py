@@ -74,6 +74,8 @@ def a_user_has_half_of_the_connections_from_all_addresses_together() -> None:
     same(cluster.hits("user-connections-max"), 1)
     said = cluster.cli("get", "/", user="a")[1]
     assert "limit user-connections-max reached" in said and "unreachable" not in said, said
+    said = cluster.cli("doctor", user="a")[1]
+    assert "close some connections" in said and "access file" not in said, said
     same(cluster.cli("get", "/", user="b")[0], 0)
     held.pop().close()
     wait_for(lambda: cluster.cli("get", "/", user="a")[0] == 0, "the slot is free again")
@@ -87,6 +89,22 @@ def a_second_hello_counts_against_the_connections_of_its_user() -> None:
     same(refusal(other, "hello", 1, key=cluster.keys["a"]), "busy")
     held[0].call("hello", 1, key=cluster.keys["b"])
     close(held, [other, cluster.connect("a")])
+
+
+@rule
+def ended_sessions_count_toward_a_page_of_the_session_list() -> None:
+    clients = [cluster.connect("a"), cluster.connect("a")]
+    for _ in range(1000):
+        clients[0].send("session.open", timeout_ms=1000)
+    clients[0].call("session.open", timeout_ms=1000)
+    live = clients[1].call("session.open", timeout_ms=600000)["id"]
+    with cluster.root() as root:
+        wait_for(lambda: root.call("status")["sessions"] == 1, "the others have expired")
+        page = root.call("session.list")
+        same(page["sessions"], [])
+        same([s["id"] for s in root.call("session.list", after=page["next"])["sessions"]], [live])
+    clients[1].call("session.close", live)
+    close(clients)
 
 
 @rule

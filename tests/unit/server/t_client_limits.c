@@ -129,14 +129,19 @@ static struct checks {
     bool may_pass;
 } checks;
 
+static void count_check(const struct conn *c)
+{
+    if (checks.turn != c->service->shares.turn) checks.in_turn = 0;
+    checks.turn = c->service->shares.turn;
+    if (++checks.in_turn > checks.in_turn_max) checks.in_turn_max = checks.in_turn;
+}
+
 /* Behaves like a ZooKeeper connection that checks a long ACL and then waits for a listing. */
 static bool check_and_wait(struct conn *c, struct bytes message)
 {
     (void) message;
     if (checks.may_pass) return false;
-    if (checks.turn != c->service->shares.turn) checks.in_turn = 0;
-    checks.turn = c->service->shares.turn;
-    if (++checks.in_turn > checks.in_turn_max) checks.in_turn_max = checks.in_turn;
+    count_check(c);
     meter_add(c, SHARE_TURN_COST * SHARE_UNIT_BYTES / CHECKS_THAT_FIT);
     conn_wake(c);
     return true;
@@ -161,30 +166,71 @@ static void the_checks_of_waiting_messages_count_against_the_iteration(void)
 
 static bool take_expensively(struct conn *c, struct bytes message)
 {
-    if (checks.turn != c->service->shares.turn) checks.in_turn = 0;
-    checks.turn = c->service->shares.turn;
-    if (++checks.in_turn > checks.in_turn_max) checks.in_turn_max = checks.in_turn;
+    count_check(c);
     conn_spend(c, SHARE_USER_COST * SHARE_UNIT_BYTES);
     return LINE_PROTOCOL.take(c, message);
 }
 
-static void many_connections_of_one_user_take_few_expensive_messages_in_one_iteration(void)
+/* Returns the most messages that one iteration has taken, if each connection sends one. */
+static int most_taken_at_once(struct service *s, const struct client_protocol *wire)
 {
-    struct service *s = begin_with_crowd();
-    struct client_protocol expensive = LINE_PROTOCOL;
-
-    expensive.take = take_expensively;
     checks = (struct checks){ 0 };
     LIST_EACH(at, &s->conns)
     {
         struct conn *c = CONTAINER_OF(at, struct conn, member);
 
-        c->wire = &expensive;
+        c->wire = wire;
         load_assign(c, user_load_of(s, BYTES_LIT("greedy")));
         tls_accept_take(&c->tls_accept, BYTES_LIT("get /a\n"));
     }
     for (int i = 0; i < CROWD; i++) STR(hear(&crowd[i], 1), "no no_node\n");
-    IS(checks.in_turn_max, 2);
+    return checks.in_turn_max;
+}
+
+static void many_connections_of_one_user_take_few_expensive_messages_in_one_iteration(void)
+{
+    struct client_protocol expensive = LINE_PROTOCOL;
+
+    expensive.take = take_expensively;
+    IS(most_taken_at_once(begin_with_crowd(), &expensive), 2);
+    end_with_crowd();
+}
+
+static bool check_expensively(struct conn *c, struct bytes message)
+{
+    (void) message;
+    count_check(c);
+    meter_add(c, SHARE_USER_COST * SHARE_UNIT_BYTES);
+    return false;
+}
+
+static void the_check_of_a_message_counts_even_if_the_message_need_not_wait(void)
+{
+    struct client_protocol expensive = LINE_PROTOCOL;
+
+    expensive.must_wait = check_expensively;
+    IS(most_taken_at_once(begin_with_crowd(), &expensive), 2);
+    end_with_crowd();
+}
+
+static struct work_clock cpu;
+
+static bool take_unmetered(struct conn *c, struct bytes message)
+{
+    count_check(c);
+    cpu.cpu_ms += METER_SLICE_CPU_MS / 2;
+    return LINE_PROTOCOL.take(c, message);
+}
+
+static void the_cpu_time_of_a_users_connections_adds_up(void)
+{
+    struct service *s = begin_with_crowd();
+    struct client_protocol slow = LINE_PROTOCOL;
+
+    slow.take = take_unmetered;
+    driver_quarantine(s->driver)->clock = &cpu;
+    IS(most_taken_at_once(s, &slow), 3);
+    driver_quarantine(s->driver)->clock = NULL;
     end_with_crowd();
 }
 
@@ -376,6 +422,8 @@ int main(void)
     TEST(connections_that_end_together_flush_over_several_iterations);
     TEST(the_checks_of_waiting_messages_count_against_the_iteration);
     TEST(many_connections_of_one_user_take_few_expensive_messages_in_one_iteration);
+    TEST(the_check_of_a_message_counts_even_if_the_message_need_not_wait);
+    TEST(the_cpu_time_of_a_users_connections_adds_up);
     TEST(a_user_with_many_snapshots_gets_no_more_pages_than_a_user_with_one);
     TEST(the_input_limit_closes_as_many_slow_connections_as_it_takes);
     TEST(the_input_limit_spares_connections_that_hold_too_little_to_help);

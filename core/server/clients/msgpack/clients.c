@@ -152,13 +152,14 @@ static void put_attached_sessions(struct service *s, uint32_t msgid, uint64_t af
     struct list_out list = { 0 };
     uint64_t last = 0;
 
-    for (; at != NULL && list.count < PAGE_SESSIONS; at = following(at)) {
+    for (uint32_t seen = 0; at != NULL && seen < PAGE_SESSIONS; at = following(at)) {
         last = at->number;
         LIST_EACH(link, &at->sessions)
         {
             const uint64_t id = CONTAINER_OF(link, struct attachment, by_conn)->session;
             struct session session;
 
+            seen++;
             /* Skip sessions that have ended. They stay attached until the client notices. */
             if (id <= driver_zxid(s->driver) &&
                 !session_read(driver_view(s->driver), id, &session))
