@@ -100,7 +100,7 @@ struct user_usage {
      * in the backlog and moves up as places become free. */
     uint32_t queued;
     struct list backlog;
-    struct user_turns endings, cleanups, migrations;         /* on the leader */
+    struct user_turns endings, cleanups, migrations, calls;  /* on the leader */
     struct user_allowance expiry_allowance, timer_allowance; /* on the leader */
     uint64_t
         yielding_timers;   /* on the leader: its timers up to this order let others pass */

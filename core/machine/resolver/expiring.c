@@ -1,7 +1,9 @@
 /* Nodes that expire: the 't' cells are their order, and expires_first of the tally says when to
  * look, so that a leader keeps nothing of them in memory and looks for none in vain. */
 #include "core/base/check.h"
+#include "core/machine/resolver/calls/calls.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/txn/pacing.h"
 #include "core/tree/containers.h"
 #include "core/tree/path.h"
 #include "core/tree/transient.h"
@@ -130,13 +132,15 @@ static bool node_overtake(struct resolver *r, struct bytes key, struct buf *at)
 {
     const struct bytes path = node_expiry_key_path(key);
     const bool bypasses = at == &r->bypass.at;
-    const uint64_t fuel = resolver_fuel(r);
+    const uint64_t used = pacing_turn_used(r);
 
     if (bypasses && !bypass_spend(r, path, 0)) return true;
     r->match_steps = 0;
     const bool is_done = may_fire_triggers(r, path) || node_try(r, key, at, true);
 
-    if (bypasses) (void) bypass_spend(r, path, resolver_fuel(r) - fuel + OVERTAKEN_NODE_FUEL);
+    const uint64_t used_now = pacing_turn_used(r);
+
+    if (bypasses) (void) bypass_spend(r, path, (used_now > used ? used_now - used : 0) + OVERTAKEN_NODE_FUEL);
     return is_done;
 }
 
@@ -157,37 +161,38 @@ static bool next_due(struct resolver *r, struct bytes from, struct buf *key)
 }
 
 /* Nodes after `behind` and `at` that fire no triggers go ahead, with a budget of their own. What this
- * passes over stays due, and expires in its order. */
-static void overtake(struct resolver *r, struct bytes behind, struct buf *at)
+ * passes over stays due, and expires in its order. Returns true if it has reached the present. */
+static bool overtake(struct resolver *r, struct bytes behind, struct buf *at)
 {
-    const uint64_t fuel_max = resolver_fuel(r) + TURN_FUEL_MAX / 2;
-    const size_t bytes_max = r->txns.len + BATCH_BYTES_AIM / 2;
+    const uint64_t used_max = pacing_turn_used(r) + TURN_FUEL_MAX / 2;
     struct buf key = { 0 };
+    bool is_due = true;
 
-    if (r->now_ms < r->overtaking_rests_ms) return;
-    for (;; r->fuel += OVERTAKEN_NODE_FUEL) {
-        const struct bytes from = bytes_cmp(buf_bytes(at), behind) > 0 ? buf_bytes(at) : behind;
-
-        if (resolver_fuel(r) >= fuel_max || r->txns.len >= bytes_max || !batch_has_room(r)) break;
-        if (!next_due(r, from, &key) || !node_overtake(r, buf_bytes(&key), at)) break;
+    if (r->now_ms < r->overtaking_rests_ms) return false;
+    for (; pacing_turn_used(r) < used_max && batch_has_room(r); r->fuel += OVERTAKEN_NODE_FUEL) {
+        is_due = next_due(r, bytes_cmp(buf_bytes(at), behind) > 0 ? buf_bytes(at) : behind, &key);
+        if (!is_due || !node_overtake(r, buf_bytes(&key), at)) break;
         buf_clear(at);
         buf_put_bytes_raw(at, buf_bytes(&key));
     }
     buf_fini(&key);
+    return !is_due;
+}
+
+static bool is_late(const struct resolver *r, uint64_t due_ms)
+{
+    return due_ms <= r->clock_ms && r->clock_ms - due_ms >= BYPASS_LATE_MS;
 }
 
 /* The queue is late. A node has no user, so directories stand for teams: a search passes those with
  * much to expire, so that they do not hold up everyone's lock delays and leases. */
 static void bypass_busy_directories(struct resolver *r, struct bytes behind)
 {
-    const uint64_t due_ms = get_u64_be(behind.ptr + 1);
-
-    if (due_ms > r->clock_ms || r->clock_ms - due_ms < BYPASS_LATE_MS) return;
-    if (r->now_ms >= r->bypass.until_ms) {
-        memset(r->bypass.directories, 0, sizeof r->bypass.directories);
-        r->bypass.until_ms = r->now_ms + BYPASS_WINDOW_MS;
-    }
-    overtake(r, behind, &r->bypass.at);
+    if (!is_late(r, get_u64_be(behind.ptr + 1))) return;
+    /* A new window before that could spend every search on the busy directories. */
+    if (!overtake(r, behind, &r->bypass.at) || r->now_ms < r->bypass.until_ms) return;
+    memset(r->bypass.directories, 0, sizeof r->bypass.directories);
+    r->bypass.until_ms = r->now_ms + BYPASS_WINDOW_MS;
 }
 
 enum { HASTENING_NODES_MAX = 64 }; /* that one tick looks at */
@@ -253,7 +258,7 @@ void nodes_expire_due(struct resolver *r)
         is_stuck = !node_try(r, buf_bytes(&key), &r->expiry_skipped, false);
     }
     if (key.len > 0 && (is_stuck || !resolver_room(r))) {
-        if (r->runs > runs) overtake(r, buf_bytes(&key), &r->expiry_overtaken);
+        if (r->runs > runs) (void) overtake(r, buf_bytes(&key), &r->expiry_overtaken);
         bypass_busy_directories(r, buf_bytes(&key));
     }
     buf_fini(&key);
@@ -281,10 +286,54 @@ void nodes_overtake(struct resolver *r)
 {
     uint8_t room[KV_ID_KEY_BYTES];
 
-    if (r->triggers->bindings_count == 0 || r->triggers->loader.phase != LOADING_DONE) return;
+    if (r->triggers->loader.phase != LOADING_DONE) return;
     if (r->txns_count == 0) batch_times_set(r);
     const struct bytes first = kv_id_key(room, 't', r->tally.expires_first);
 
-    overtake(r, first, &r->expiry_overtaken);
+    if (r->triggers->bindings_count > 0) (void) overtake(r, first, &r->expiry_overtaken);
     bypass_busy_directories(r, first);
+}
+
+/* Finds a due node among the first few that the call waits for. */
+static bool awaited_due(struct resolver *r, const struct parked_call *c, struct buf *key)
+{
+    enum { PATHS_MAX = 4 };
+    const uint64_t began_us = kv_took_us(&r->pending.view);
+    struct buf paths = { 0 };
+    bool is_due = false;
+    struct node n;
+
+    watches_list_first(c, PATHS_MAX, &paths);
+    for (struct reader left = reader_of(buf_bytes(&paths)); !is_due && reader_left(&left) > 0;) {
+        const struct bytes path = read_bytes(&left, SIZE_MAX);
+
+        r->fuel += OVERTAKEN_NODE_FUEL;
+        is_due = node_read(&r->pending.view, path, &n) && n.expires != 0 && n.expires <= r->clock_ms;
+        if (is_due) node_expiry_key(key, n.expires, path);
+    }
+    buf_fini(&paths);
+    r->fuel += OVERTAKEN_NODE_FUEL + (kv_took_us(&r->pending.view) - began_us) * FUEL_OF_A_US;
+    return is_due;
+}
+
+void nodes_expire_awaited(struct resolver *r)
+{
+    const uint64_t fuel_max = resolver_fuel(r) + TURN_FUEL_MAX / 2;
+    struct buf key = { 0 }, skipped = { 0 };
+
+    if (r->calls->count == 0 || !resolver_room(r)) return;
+    if (r->txns_count == 0) batch_times_set(r);
+    if (!is_late(r, r->tally.expires_first)) return;
+    for (uint64_t i = 0; i < r->calls->count && resolver_room(r) && resolver_fuel(r) < fuel_max; i++) {
+        const struct parked_call *c = calls_take_turn(r);
+
+        if (!awaited_due(r, c, &key)) continue;
+        const struct paced_work work = pacing_of_woken(r, c->usage);
+
+        if (pacing_pauses(r, &work)) continue;
+        (void) node_try(r, buf_bytes(&key), &skipped, false);
+        pacing_charge(r, &work, 0);
+    }
+    buf_fini(&key);
+    buf_fini(&skipped);
 }

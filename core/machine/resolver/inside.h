@@ -38,6 +38,9 @@ int rules_keep(struct resolver *r, const struct want *w);
 void nodes_expire_due(struct resolver *r);
 void nodes_resume(struct resolver *r);   /* after a recall */
 void nodes_overtake(struct resolver *r); /* expires only nodes that fire no triggers */
+/* While expiries are late, a node that a call waits for expires as the work of that call's user. So
+ * another user's expiries cannot delay the hand-over of a lock. */
+void nodes_expire_awaited(struct resolver *r);
 
 /* upgrade.c */
 void level_resolve(struct resolver *r, const struct asker *a, const struct request *q);

@@ -527,7 +527,7 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
         void (*run)(struct resolver *);
         bool can_be_suspended; /* as a whole */
     } kinds[] = { { expire_sessions, false }, { end_sessions, false }, { expire_nodes, true },
-                  { migrations_run, true }, { timers_run_due, true },
+                  { nodes_expire_awaited, true }, { migrations_run, true }, { timers_run_due, true },
                   { calls_time_out, false },    { helds_time_out, false },
                   { run_put_off, false } };
     enum { KINDS = sizeof kinds / sizeof *kinds };

@@ -5,6 +5,7 @@
 #include "core/machine/later_share.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/inside.h"
+#include "core/rpc/rpc.h"
 #include "tests/lib/recipes/trial_teams.h"
 
 static void slow_registry_timers_do_not_delay_those_of_another_user(void)
@@ -462,6 +463,59 @@ static void a_node_of_a_quiet_directory_passes_a_backlog_of_expensive_expiries(v
     end();
 }
 
+static size_t wait_for_node(uint64_t team, const char *path)
+{
+    struct request q = { .kind = REQUEST_CALL,
+                         .recipe = BYTES_LIT("slow"),
+                         .function = BYTES_LIT("wait") };
+    struct buf args = { 0 };
+
+    pack_cstr(&args, path);
+    q.args = buf_bytes(&args);
+    const size_t call = trial_send(&t, team, &q);
+
+    buf_fini(&args);
+    return call;
+}
+
+/* The nodes share a directory and all fire a trigger, so only the waiting call sets one apart. */
+static void a_node_that_a_call_waits_for_passes_any_backlog_of_expiries(void)
+{
+    enum { NODES = 300 };
+    struct user_shares shares = { .max = { [SHARE_WORK] = 50 } };
+
+    begin();
+    const uint64_t pay = open_team("pay"), shop = open_team("shop");
+
+    t.resolver->shares = &shares;
+    create("/all", "");
+    for (int i = 0; i < NODES; i++) create_with_ttl(formatted("/all/%d", i), 1000);
+    create_with_ttl("/all/lease", 1001);
+    create_with_ttl("/all/later", 100000);
+    IS(put_source("slow", "return { on = { { path = '/all/*', react = '_f' } },"
+                          "_f = function(tx) " SLOW "end, wait = function(tx, path)"
+                          "  if tx:exists(path) then return tx:wait('/all/later', path) "
+                          "end return 'gone' end }"),
+       0);
+    for (int i = 0; i < 2; i++)
+        IS(write_node(WANT_SET, i ? ACCESS_USERS "/pay" : ACCESS_USERS "/shop",
+                      "allow read /all"),
+           0);
+    for (int i = 0; i < NODES; i++) wait_for_node(pay, formatted("/all/%d", i));
+    const size_t call = wait_for_node(shop, "/all/lease");
+
+    STR(outcome(call), "waits");
+    t.now.now_ms += 2000;
+    t.rounds_max = 1;
+    for (int i = 0; i < 40; i++) trial_advance(&t, 1);
+    STR(outcome(call), "gone");
+    OK(children_at("/all") > NODES / 2);
+    trial_advance(&t, 5000);
+    STR(data("/all/later"), "");
+    t.resolver->shares = NULL;
+    end();
+}
+
 int main(void)
 {
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
@@ -479,5 +533,6 @@ int main(void)
     TEST(waiting_calls_do_not_use_up_the_loading_budget_of_a_deployment);
     TEST(an_expiry_whose_paths_are_expensive_to_match_does_not_overtake);
     TEST(a_node_of_a_quiet_directory_passes_a_backlog_of_expensive_expiries);
+    TEST(a_node_that_a_call_waits_for_passes_any_backlog_of_expiries);
     return tap_done();
 }

@@ -253,7 +253,8 @@ static void expiries_that_have_changed_much_wait_for_the_flush(void)
     }
     g.resolver->unflushed_bytes_max = 1;
     for (int i = 0; i < 15; i++) (void) children_of_large_parents();
-    IS(children_of_large_parents(), LARGE_PARENTS - 2);
+    /* The queue and the search for quiet directories each get two. */
+    IS(children_of_large_parents(), LARGE_PARENTS - 4);
     g.resolver->unflushed_bytes_max = SIZE_MAX;
     IS(children_of_large_parents(), 0);
     end();
@@ -634,6 +635,25 @@ static void expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick(voi
     }
 }
 
+static void long_work_yields_to_a_user_who_only_has_a_session(void)
+{
+    static struct quarantine quarantine = { .clock = &long_clock };
+
+    for (int has_session = 0; has_session < 2; has_session++) {
+        begin_paced();
+        g.by = has_session ? OTHER : PRINCIPAL_ANYBODY;
+        rig_open(&g);
+        g.by = PRINCIPAL_ANYBODY;
+        rig_pass(&g, 2000);
+        g.resolver->quarantine = &quarantine;
+        g.scripts.run = run_for_200_ms;
+        OK(!is_paused(PRINCIPAL_ANYBODY));
+        rig_pass(&g, 200);
+        IS(is_paused(PRINCIPAL_ANYBODY), has_session);
+        end();
+    }
+}
+
 int main(void)
 {
     TEST(a_session_counts_until_it_is_closed_or_expires);
@@ -662,5 +682,6 @@ int main(void)
     TEST(an_administrator_pauses_between_costly_ends_but_not_for_their_owner);
     TEST(the_pause_for_a_long_call_begins_at_its_end);
     TEST(expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick);
+    TEST(long_work_yields_to_a_user_who_only_has_a_session);
     return tap_done();
 }

@@ -43,11 +43,26 @@ static uint64_t hash_of(const struct resolver *r, uint64_t session, uint64_t seq
     return hash_u64(seq, hash_u64(session, r->seed));
 }
 
+static struct user_turns *turns_of(const struct parked_call *c)
+{
+    return c->usage == NULL ? NULL : &c->usage->calls;
+}
+
+const struct parked_call *calls_take_turn(struct resolver *r)
+{
+    struct parked_call *c = LIST_FIRST(&r->calls->turns, struct parked_call, by_turn);
+
+    user_turns_remove(turns_of(c), &r->calls->turns, &c->by_turn);
+    user_turns_push(turns_of(c), &r->calls->turns, &c->by_turn);
+    return c;
+}
+
 /* The call leaves its lane, which may be empty then. */
 static void leave_lane(struct resolver *r, struct parked_call *c)
 {
     table_remove(&r->calls->by_seq, &c->link);
     list_remove(&c->by_lane);
+    user_turns_remove(turns_of(c), &r->calls->turns, &c->by_turn);
     lane_find(r, c->asker.session)->calls_count--;
     r->calls->count--;
     call_uncharge(r, c);
@@ -149,6 +164,7 @@ static void call_register(struct resolver *r, struct parked_call *c)
     c->order = ++r->calls->begun;
     c->since_ms = r->time_ms;
     list_push(&lane->calls, &c->by_lane);
+    user_turns_push(turns_of(c), &r->calls->turns, &c->by_turn);
     table_add(&r->calls->by_seq, &c->link, hash_of(r, c->asker.session, c->asker.seq));
     lane->calls_count++;
     r->calls->count++;

@@ -41,7 +41,7 @@ struct parked_call {
     struct buf sources; /* as in struct script_call */
     bool is_queued;     /* it counts in usage->queued */
     uint32_t tries;     /* that were put off since it was woken */
-    struct list by_lane, by_ready;
+    struct list by_lane, by_ready, by_turn;
     struct list watches;
     struct user_usage *usage; /* charged while it waits; may be NULL */
     size_t watch_bytes;  /* of its watches, and of the paths whose first waiter it is */
@@ -76,6 +76,7 @@ struct calls {
     struct table lanes, watch_paths;
     struct table by_seq; /* the calls that wait, by session and seq */
     struct list lanes_all;
+    struct list turns; /* the calls that wait, for calls_take_turn() */
     struct list ready; /* calls that were woken, in the order to run them */
     struct list
         resting; /* ... and were put off: until resolver_prefetch_subtree() is true */
@@ -137,6 +138,8 @@ void call_run_deferred_cancel(struct resolver *r, const struct asker *a,
 struct parked_call *call_repark(struct resolver *r, const struct parked_call *saved,
                                 struct bytes request);
 void call_run_first(struct resolver *r);
+/* Returns each waiting call in rotation, with users taking turns. At least one call must wait. */
+const struct parked_call *calls_take_turn(struct resolver *r);
 void calls_time_out(struct resolver *r);
 /* Takes it out of everything and frees it; its lane may be empty then. */
 void call_drop(struct resolver *r, struct parked_call *c);

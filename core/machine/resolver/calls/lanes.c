@@ -15,6 +15,7 @@ struct calls *calls_new(void)
     struct calls *all = mem_zalloc(sizeof *all);
 
     list_init(&all->lanes_all);
+    list_init(&all->turns);
     list_init(&all->ready);
     list_init(&all->resting);
     list_init(&all->paused);

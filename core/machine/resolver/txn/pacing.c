@@ -124,10 +124,27 @@ bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u,
     return u != NULL && must_wait(r, u, &u->ending_paces[stage]);
 }
 
+/* A standby sends only renewals, but its hand-over needs several turns. Long work in each of them
+ * would delay it by seconds, so such work also yields to a user who only has a session. */
+static void charge_timed(struct resolver *r, const struct user_usage *u,
+                         struct user_pace *pace, uint64_t work_us, uint32_t cpu_ms)
+{
+    if (cpu_ms >= PACE_LONG_MS) {
+        LIST_EACH(at, &r->usage.all)
+        {
+            const struct user_usage *other = CONTAINER_OF(at, struct user_usage, member);
+
+            if (other == u || other->used[SHARE_SESSIONS] == 0) continue;
+            pace_note_active(r->shares, other, r->now_ms + cpu_ms);
+            break;
+        }
+    }
+    pace_charge_timed(r->shares, u, pace, work_us, cpu_ms, r->now_ms);
+}
+
 void pacing_charge_expiries(struct resolver *r, uint32_t cpu_ms)
 {
-    if (r->shares != NULL)
-        pace_charge_timed(r->shares, NULL, &r->expiries_pace, 0, cpu_ms, r->now_ms);
+    if (r->shares != NULL) charge_timed(r, NULL, &r->expiries_pace, 0, cpu_ms);
 }
 
 bool pacing_pauses_expiries(struct resolver *r)
@@ -208,5 +225,5 @@ void pacing_charge(struct resolver *r, const struct paced_work *w, size_t reques
     if (w->is_step && cpu_ms < PACE_LONG_MS)
         pace_charge_price(r->shares, w->user, w->pace, counted_us,
                           r->now_ms + counted_us / 1000);
-    else pace_charge_timed(r->shares, w->user, w->pace, counted_us, cpu_ms, r->now_ms);
+    else charge_timed(r, w->user, w->pace, counted_us, cpu_ms);
 }

@@ -134,7 +134,7 @@ struct resolver {
     struct io_budget io_budget;           /* of that try */
     bool gave_way; /* some try did since resolver_prefetch_subtree() */
     /* For each kind of a tick's work: attempts in a row that were put off. */
-    uint32_t tries_of[9];
+    uint32_t tries_of[10];
     uint32_t due_tries;              /* of the kind that is running */
     bool due_put_off;                /* some work was put off in this tick */
     struct script_result out, spare; /* while event functions run: the call's own result */
