@@ -21,6 +21,8 @@ enum {
     LOOK_MS = 20,
     /* The minimum time between the linearizable reads that health probes start. */
     ASK_MS = 100,
+    SLICE_NS = ADMIN_SLICE_MS * 1000000,
+    DEBT_NS_MAX = 20 * SLICE_NS,
 };
 
 /* --- responses --- */
@@ -95,7 +97,18 @@ bool admin_is_busy(const struct admin *a, const struct http_request *r, bool was
     const bool is_probe =
         is_path(r, "/livez") || is_path(r, "/readyz") || is_path(r, "/leader");
 
-    return (was_served || !is_probe) && a->spent_ns >= ADMIN_SLICE_MS * UINT64_C(1000000);
+    return (was_served || !is_probe) && a->spent_ns >= SLICE_NS;
+}
+
+/* Probes are served regardless, so they must not add to a debt. A paused process must not either. */
+void admin_spend(struct admin *a, uint64_t ns)
+{
+    if (a->spent_ns < SLICE_NS) a->spent_ns += ns < DEBT_NS_MAX ? ns : DEBT_NS_MAX;
+}
+
+void admin_pay_slice(struct admin *a)
+{
+    a->spent_ns -= a->spent_ns < SLICE_NS ? a->spent_ns : SLICE_NS;
 }
 
 static void start_lookup(struct http_conn *v, const struct http_request *r)
@@ -261,6 +274,13 @@ static void on_tick(uv_timer_t *timer)
     list_push(&a->http_conns, first);
 }
 
+/* Only here is time paid off, so waiting requests go before new ones, and clients get the rest. */
+static void on_timer(uv_timer_t *timer)
+{
+    admin_pay_slice(timer->data);
+    on_tick(timer);
+}
+
 static void on_connection(uv_stream_t *listener, int status)
 {
     struct admin *a = listener->data;
@@ -270,14 +290,13 @@ static void on_connection(uv_stream_t *listener, int status)
     if (status != 0 || !accept_budget_take(accepts, listener)) return;
     http_conn_accept(a, listener);
     if (!uv_is_active((uv_handle_t *) &a->timer))
-        uv_timer_start(&a->timer, on_tick, LOOK_MS, LOOK_MS);
+        uv_timer_start(&a->timer, on_timer, LOOK_MS, LOOK_MS);
 }
 
 static void on_sleeps(uv_prepare_t *prepare)
 {
     struct admin *a = prepare->data;
 
-    a->spent_ns = 0;
     a->iteration++;
     accept_budget_renew(&a->accepts, on_connection);
     accept_budget_renew(&a->path_accepts, on_connection);

@@ -37,7 +37,7 @@ struct admin {
     uv_prepare_t sleeps;
     bool listening, path_listening, stopping;
     struct list http_conns, dirties;
-    uint64_t spent_ns; /* the time spent on requests in this loop iteration */
+    uint64_t spent_ns; /* the time spent on requests; each tick pays off one slice */
     uint64_t asked_ms; /* when a probe last started a linearizable read */
     struct system_look system;
     bool looked; /* a refresh of `system` was started for a metrics request */

@@ -129,7 +129,7 @@ static void take(struct http_conn *v, uint64_t now_ms)
         const uint64_t began_ns = uv_hrtime();
 
         more = take_one(v, now_ms);
-        v->admin->spent_ns += uv_hrtime() - began_ns;
+        admin_spend(v->admin, uv_hrtime() - began_ns);
     }
 }
 

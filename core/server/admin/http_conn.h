@@ -47,10 +47,12 @@ void http_conn_tick(struct http_conn *v, uint64_t now_ms);
 /* Call before the loop sleeps. Sends the output of TLS handshakes. */
 void http_conn_flush_all(struct admin *a);
 
-/* True if the request must wait, because the admin port has used up its time budget in this loop
- * iteration. `was_served` says that the connection already got a response in this iteration.
+/* True if the request must wait, because the admin port has used up its time
+ * budget. `was_served` says that the connection already got a response in this iteration.
  * Otherwise a health probe is always answered. */
 bool admin_is_busy(const struct admin *a, const struct http_request *r, bool was_served);
+void admin_spend(struct admin *a, uint64_t ns);
+void admin_pay_slice(struct admin *a);
 /* True if the request can be answered now. Otherwise starts fetching the data that it
  * needs. */
 bool admin_answers(struct http_conn *v, const struct http_request *r);

@@ -130,6 +130,28 @@ static void each_connection_in_turn_is_the_first_to_use_the_time_budget(void)
     IS(uv_loop_close(&loop), 0);
 }
 
+static int ticks_after(int first_ms, int probes_ms)
+{
+    const struct http_request metrics = { .path = BYTES_LIT("/metrics") };
+    struct admin a = { 0 };
+    int ticks = 0;
+
+    admin_spend(&a, (uint64_t) first_ms * 1000000);
+    for (; admin_is_busy(&a, &metrics, false) && ticks < 100; ticks++) {
+        admin_spend(&a, (uint64_t) probes_ms * 1000000);
+        admin_pay_slice(&a);
+    }
+    return ticks;
+}
+
+static void a_long_request_delays_the_next_by_a_bounded_number_of_ticks(void)
+{
+    IS(ticks_after(ADMIN_SLICE_MS - 1, 0), 0);
+    IS(ticks_after(5 * ADMIN_SLICE_MS, 0), 5);
+    IS(ticks_after(5 * ADMIN_SLICE_MS, 2 * ADMIN_SLICE_MS), 5);
+    IS(ticks_after(60000, 0), 20);
+}
+
 int main(void)
 {
     TEST(the_oldest_connection_of_the_busiest_address_makes_room);
@@ -140,5 +162,6 @@ int main(void)
     TEST(a_name_that_is_none_of_the_servers_is_turned_away_everywhere);
     TEST(host_names_ignore_case_and_a_final_dot);
     TEST(a_closed_server_takes_no_key_unencrypted_from_another_machine);
+    TEST(a_long_request_delays_the_next_by_a_bounded_number_of_ticks);
     return tap_done();
 }
