@@ -112,6 +112,8 @@ static void start(void)
     const uint32_t servers = one_in(6) ? 3 : 1;
 
     has_user_limits = !one_in(3);
+    if (input_prints_steps)
+        fprintf(stderr, "%u servers, %s per-user limits\n", servers, has_user_limits ? "with" : "without");
     oracles_set_activity("start", "");
     recipes_focus(choose(256));
     shape_choose();

@@ -17,8 +17,8 @@ enum { PATIENCE_MS = 3000 };
 static const int64_t PATIENCE_WORK = 3 * (int64_t) STEP_WORK;
 
 /* The nodes below /n that neighbour.lua creates. */
-static const char *const RESULTS[] = { "call", "woken call", "timeout", "timer",
-                                       "health timeout" };
+static const char *const RESULTS[] = { "call",  "woken call",     "timeout",
+                                       "timer", "health timeout", "hand-over" };
 
 void neighbour_prepare(void)
 {
@@ -74,6 +74,7 @@ void neighbour_check(void)
     traffic_begin(c);
     traffic_allow(PATIENCE_WORK);
     call(c, "bob_probe.wait", 0);
+    call(c, "bob_probe.standby", 0);
     call(c, "bob_probe.never", 100);
     call(c, "bob_probe.start", 0);
     cluster_turns_take_time = true;

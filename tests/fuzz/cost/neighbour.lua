@@ -11,6 +11,12 @@ function neighbour.wait(tx)
   mark(tx, "woken call")
 end
 
+function neighbour.standby(tx)
+  if not tx:exists("/n/call") then return tx:wait() end
+  if tx:exists("/n/lease") then return tx:wait("/n/lease") end
+  mark(tx, "hand-over")
+end
+
 function neighbour.never(tx)
   return tx:wait("/n/never")
 end
@@ -23,6 +29,7 @@ function neighbour.start(tx)
   mark(tx, "call")
   tx:later(100, "_timer")
   tx:create("/n/brief", "", { ttl = 100 })
+  tx:create("/n/lease", "", { ttl = 100 })
   tx:call("registry.join", { path = "/n/group", id = "m", health_timeout = 100 })
 end
 
@@ -34,6 +41,9 @@ function neighbour._changed(tx, event)
   if event.data and event.data:find("^down") then mark(tx, "health timeout") end
 end
 
-neighbour.on = { { path = "/n/group/members/m", react = "_changed" } }
+neighbour.on = {
+  { path = "/n/group/members/m", react = "_changed" },
+  { path = "/n/lease", react = "_changed" }, -- so only the waiting call lets it pass a late queue
+}
 
 return neighbour

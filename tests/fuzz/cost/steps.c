@@ -5,6 +5,7 @@
 #include "core/rpc/spec.h"
 #include "core/tree/node.h"
 #include "core/tree/path.h"
+#include "tests/fuzz/cost/crowd.h"
 #include "tests/fuzz/cost/expiries.h"
 #include "tests/fuzz/cost/many_recipes.h"
 #include "tests/fuzz/cost/migrations.h"
@@ -324,6 +325,7 @@ const struct step STEPS[] = {
     { "disorder at the limit", disorder_at_the_limit, 4, 1 },
     { "migration", migration, 8, 2 },
     { "expiry backlog", expiry_backlog, 0, 3 },
+    { "crowd", crowd_requests, 10, 3 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

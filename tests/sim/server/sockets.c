@@ -139,7 +139,7 @@ static void write_ends(struct wire *c, int status)
     uv_write_t *request = c->write;
 
     c->write = NULL;
-    buf_clear(&c->rest);
+    buf_fini(&c->rest);
     if (request != NULL) c->written(request, status);
 }
 
@@ -161,12 +161,18 @@ static void pump(struct world *w, void *ctx)
 
 /* --- up: to the server --- */
 
+static void read_later(struct world *w, void *ctx);
+
 static void read_some(struct wire *c)
 {
     uv_buf_t room_for;
 
     while (c->stream != NULL && c->reading && c->up.len > 0) {
         c->stream->alloc_cb((uv_handle_t *)c->stream, PIECE_MAX, &room_for);
+        if (room_for.len == 0) { /* the socket stays readable */
+            fly(c, true, (struct bytes){ 0 }, read_later);
+            return;
+        }
         size_t len = c->up.len < room_for.len ? c->up.len : room_for.len;
         memcpy(room_for.base, c->up.ptr, len);
         buf_drop(&c->up, len);

@@ -1,0 +1,72 @@
+#include "tests/fuzz/cost/crowd.h"
+
+#include "core/rpc/spec.h"
+#include "tests/fuzz/cost/oracles.h"
+#include "tests/fuzz/cost/shape.h"
+#include "tests/fuzz/cost/traffic.h"
+#include "tests/fuzz/requests/choices.h"
+
+enum {
+    CROWD_MAX = 1000,
+    ROUNDS = 24,
+    COPIES_MAX = 8,
+    REQUEST_BYTES_SMALL = 4096,
+    STALL_FOR_MS = 5
+};
+
+static struct client crowd[CROWD_MAX];
+
+/* The responses are not checked, because all connections use the same message IDs. */
+static size_t discard(struct client *c, struct bytes in)
+{
+    (void) c;
+    return in.len;
+}
+
+/* Returns a generated request, which `c` does not send itself. */
+static struct bytes generate(struct client *c)
+{
+    buf_clear(c->batch);
+    value_amplifier = &SHAPE_AMPLIFIER;
+    c->protocol->send(c);
+    value_amplifier = NULL;
+    values_end_step();
+    return buf_bytes(c->batch);
+}
+
+void crowd_requests(struct client *c)
+{
+    const uint32_t count = one_in(2) ? CROWD_MAX : shape_amount(CROWD_MAX);
+    struct client author = { 0 };
+    struct protocol deaf;
+    struct buf request = { 0 };
+
+    if (one_in(2)) c = &clients[CLIENT_ZOOKEEPER];
+    deaf = *c->protocol;
+    deaf.receive = discard;
+    for (uint32_t i = 0; i < count; i++) {
+        crowd[i] = (struct client){ .protocol = &deaf,
+                                    .identity = c->identity,
+                                    .server = c->server };
+        client_connect(&crowd[i], true);
+    }
+    traffic_wait(200);
+    author = (struct client){
+        .protocol = c->protocol, .identity = c->identity, .greeted = true, .batch = &request
+    };
+    for (int round = 0; round < ROUNDS && traffic_has_budget(); round++) {
+        const struct bytes message = generate(&author);
+        const uint32_t copies =
+            message.len > REQUEST_BYTES_SMALL ? 0 : shape_amount(COPIES_MAX);
+
+        oracles_set_activity("crowd",
+                             author.last_request == NULL ? "" : author.last_request);
+        for (uint32_t i = 0; i < count && copies > 0; i++) {
+            if (crowd[i].wire != NULL) wire_stall(crowd[i].wire, STALL_FOR_MS);
+            for (uint32_t k = 0; k < copies; k++) client_send(&crowd[i], message);
+        }
+        traffic_wait(40);
+    }
+    for (uint32_t i = 0; i < count; i++) client_close(&crowd[i]);
+    buf_fini(&request);
+}
