@@ -1,8 +1,9 @@
 #include "tests/fuzz/cost/crowd.h"
 
-#include "core/rpc/spec.h"
+#include "tests/fuzz/cost/input.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/shape.h"
+#include "tests/fuzz/cost/steps.h"
 #include "tests/fuzz/cost/traffic.h"
 #include "tests/fuzz/requests/choices.h"
 
@@ -50,6 +51,7 @@ void crowd_requests(struct client *c)
                                     .server = c->server };
         client_connect(&crowd[i], true);
     }
+    oracles_allow_server_output = !input_has_user_limits;
     traffic_wait(200);
     author = (struct client){
         .protocol = c->protocol, .identity = c->identity, .greeted = true, .batch = &request
@@ -69,4 +71,7 @@ void crowd_requests(struct client *c)
     }
     for (uint32_t i = 0; i < count; i++) client_close(&crowd[i]);
     buf_fini(&request);
+    traffic_allow(STEP_WORK / 4);
+    traffic_wait(200);
+    oracles_allow_server_output = false;
 }

@@ -23,10 +23,9 @@ enum {
     SESSION_GRACE_MS = 120000,
 };
 
-bool input_prints_steps;
+bool input_prints_steps, input_has_user_limits;
 
 static struct rng rng;
-static bool has_user_limits;
 
 /* Each step has its own decisions, so that one that ends early does not change the others. */
 static void begin_choices(void)
@@ -111,16 +110,17 @@ static void start(void)
 {
     const uint32_t servers = one_in(6) ? 3 : 1;
 
-    has_user_limits = !one_in(3);
+    input_has_user_limits = !one_in(3);
     if (input_prints_steps)
-        fprintf(stderr, "%u servers, %s per-user limits\n", servers, has_user_limits ? "with" : "without");
+        fprintf(stderr, "%u servers, %s per-user limits\n", servers,
+                input_has_user_limits ? "with" : "without");
     oracles_set_activity("start", "");
     recipes_focus(choose(256));
     shape_choose();
     cluster_start(&(struct cluster_options){ .servers = servers,
                                              .access = ACCESS_CLOSED,
                                              .level_newest = LEVEL_NEWEST,
-                                             .default_shares = has_user_limits,
+                                             .default_shares = input_has_user_limits,
                                              .observer = &ORACLES });
     traffic_start(servers);
     traffic_allow(STEP_WORK);
@@ -150,7 +150,7 @@ void input_run(uint64_t seed)
 
         take_step(choose_step(), family);
     }
-    if (has_user_limits) neighbour_check();
+    if (input_has_user_limits) neighbour_check();
     if (!steps_can_write())
         oracles_report("starved write", "an administrator's write is not applied");
     expire_everything();

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-extern bool input_prints_steps;
+extern bool input_prints_steps, input_has_user_limits;
 
 void input_run(uint64_t seed); /* once in a process */
 

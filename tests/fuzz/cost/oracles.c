@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "core/base/limits.h"
+#include "core/server/clients/service_state.h"
 #include "tests/fuzz/cost/counters.h"
 #include "tests/fuzz/cost/stacks.h"
 
@@ -30,6 +31,8 @@ static const struct {
     [COUNTER_HEAP] = { "allocation", "MiB", 128 * MIB, MIB },
     [COUNTER_LIBRARY_NS] = { "library time", "ms", 200000000, 1000000 },
 };
+
+bool oracles_allow_server_output;
 
 static int findings_fd;
 static uint32_t limits_percent;
@@ -165,7 +168,8 @@ void oracles_check_memory(uint32_t servers, int64_t retained, bool is_idle)
 {
     const int64_t limit =
         is_idle ? (int64_t) servers * IDLE_SERVER_BYTES
-                : (int64_t) servers * SERVER_ACCOUNTS_BYTES + LEADER_ACCOUNTS_BYTES;
+                : (int64_t) servers * SERVER_ACCOUNTS_BYTES + LEADER_ACCOUNTS_BYTES +
+                      (oracles_allow_server_output ? 2 * (int64_t) SERVICE_OUT_MAX : 0);
     char details[80];
 
     if (retained <= scaled(limit)) return;
