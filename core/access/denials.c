@@ -34,8 +34,7 @@ static struct denial_row *row_find(const struct denials *r, uint64_t hash)
 static struct denial_row *row_new(uint64_t by, const char *right, struct bytes path)
 {
     struct denial_row *row = mem_zalloc(sizeof *row);
-    const bool cuts =
-        path.len > DENIAL_INVALID_PATH_BYTES_MAX && path_check_long(path) != 0;
+    const bool cuts = path.len > DENIAL_INVALID_PATH_BYTES_MAX && path_check(path) != 0;
 
     row->by = by;
     snprintf(row->right, sizeof row->right, "%s", right);

@@ -13,7 +13,7 @@
 #include "core/base/table.h"
 
 enum { DENIALS_MAX = LIMIT(1024, 16), DENIAL_WORD_MAX = 32 };
-/* An invalid path can be as long as a request. A row keeps this much of it, followed by "...". */
+/* An invalid path can be as long as a request, and one of ZooKeeper has up to 4 KiB. A row keeps this much of either, followed by "...". */
 enum { DENIAL_INVALID_PATH_BYTES_MAX = 256 };
 
 struct denial_row {

@@ -15,6 +15,7 @@ enum {
     COLD_MS = 1000, /* since somebody waited last */
     DOUBTS = 100,
     SLICE_BYTES = 1 << 20,     /* then an ask goes to the end of its queue */
+    SLICE_READS = 256,         /* likewise: each may wait for the disk, however small its cell is */
     ASK_BYTES_MAX = 128 << 20, /* no transaction may load more */
     SLOW_US = 25, /* no disk answers sooner, and to ask the system costs a microsecond */
 };
@@ -121,7 +122,7 @@ static bool read_cells(struct rocks *r, struct state_ahead *ask)
     const size_t slice_end = ask->read_bytes + SLICE_BYTES;
 
     if (ask->at > 0) from = reader_of(bytes_of(ask->cells.ptr + ask->at, ask->cells.len - ask->at));
-    while (reader_left(&from) > 0 && ask->read_bytes < slice_end) {
+    for (int i = 0; i < SLICE_READS && reader_left(&from) > 0 && ask->read_bytes < slice_end; i++) {
         const uint64_t count = read_uint(&from), prefix = read_uint(&from);
         const struct bytes key = read_bytes(&from, SIZE_MAX);
 

@@ -463,9 +463,12 @@ static bool load_watched_node(struct job *j)
         watches_unarm(j->conn, args.id);
         return false;
     }
+    const uint64_t waited_us = kv_waited_us(driver_view(s->driver));
+
     meter_begin(s);
     if (node_read(driver_view(s->driver), args.path, &n) && meter_has_read_database(&s->meter))
         meter_add(j->conn, METER_NODE_STEPS + n.data.len / WATCH_STEP_BYTES);
+    meter_add(j->conn, (kv_waited_us(driver_view(s->driver)) - waited_us) * SHARE_UNIT_BYTES);
     meter_events_end(j->conn, 0);
     return true;
 }

@@ -245,6 +245,19 @@ static void one_users_walks_delay_no_other_user_and_end_when_abandoned(void)
     state_close(s);
 }
 
+static void a_brief_ask_for_many_absent_cells_ends_early(void)
+{
+    cold();
+    asks[0] = (struct state_ahead){ .is_brief = true, .done = on_done };
+    for (int n = 0; n < 10000; n++) state_ahead_get(s, &asks[0].cells, BYTES_LIT("n/none"));
+    const size_t len = asks[0].cells.len;
+
+    state_ahead(s, &asks[0]);
+    for (; done_count() < 1; sched_yield()) state_ahead_turn(s);
+    OK(asks[0].at > 0 && asks[0].at < len / 10);
+    state_close(s);
+}
+
 int main(void)
 {
     if (!rig_begin("t_state_ahead")) return 1;
@@ -256,6 +269,7 @@ int main(void)
     TEST(a_state_that_closes_gives_back_all);
     TEST(a_state_may_be_replaced_while_it_is_read);
     TEST(one_users_walks_delay_no_other_user_and_end_when_abandoned);
+    TEST(a_brief_ask_for_many_absent_cells_ends_early);
     rig_end();
     return tap_done();
 }
