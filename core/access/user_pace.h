@@ -23,6 +23,7 @@ enum {
     PACE_WRITE_US = 8,         /* of a small write, with its replication */
     PACE_DOUBLE_US = 2000,     /* a request of this length costs twice its work */
     PACE_LONG_MS = 20,         /* two ticks of the CPU clock */
+    PACE_VERY_LONG_MS = 60,    /* more than a recipe may take */
     PACE_PRICE_US_MAX = 75000, /* bounds a queue's own pause: 150 ms at 50 percent */
 };
 

@@ -102,6 +102,8 @@ struct user_usage {
     struct list backlog;
     struct user_turns endings, cleanups, migrations, calls;  /* on the leader */
     struct user_allowance expiry_allowance, timer_allowance; /* on the leader */
+    struct user_allowance
+        awaited_allowance; /* on the leader, to find what its calls wait for */
     uint64_t
         yielding_timers;   /* on the leader: its timers up to this order let others pass */
     struct user_pace pace; /* of its requests */

@@ -14,12 +14,29 @@ uint64_t work_fingerprint(const struct guarded_work *w)
     return hash_bytes(w->content, hash);
 }
 
+static uint64_t for_stall(uint64_t fingerprint, const struct guarded_work *w)
+{
+    return hash_bytes(bytes_str(w->stage), w->by) << 32 | (uint32_t) fingerprint;
+}
+
+uint64_t work_stall_fingerprint(const struct guarded_work *w)
+{
+    return for_stall(work_fingerprint(w), w);
+}
+
 static struct quarantined *find(struct quarantine *q, uint64_t fingerprint)
 {
     for (uint32_t i = 0; i < q->count; i++) {
         if (q->entries[i].fingerprint == fingerprint) return &q->entries[i];
     }
     return NULL;
+}
+
+static bool is_quarantined(struct quarantine *q, const struct guarded_work *w)
+{
+    const uint64_t fingerprint = work_fingerprint(w);
+
+    return find(q, fingerprint) != NULL || find(q, for_stall(fingerprint, w)) != NULL;
 }
 
 static const struct guarded_work **innermost(struct quarantine *q,
@@ -37,7 +54,7 @@ static uint32_t cpu_ms(const struct quarantine *q)
 bool quarantine_enter(struct quarantine *q, struct guarded_work *w)
 {
     if (q == NULL) return true;
-    if (q->count > 0 && find(q, work_fingerprint(w)) != NULL) return false;
+    if (q->count > 0 && is_quarantined(q, w)) return false;
     w->outer = *innermost(q, w);
     w->began_cpu_ms = cpu_ms(q);
     *innermost(q, w) = w;
@@ -59,6 +76,15 @@ bool quarantine_is_stalling(const struct quarantine *q)
     if (q == NULL || q->clock == NULL || q->clock->stall_ms == 0 || q->current == NULL)
         return false;
     return q->clock->cpu_ms - q->current->began_cpu_ms >= q->clock->stall_ms;
+}
+
+bool quarantine_is_late(const struct quarantine *q)
+{
+    const struct guarded_work *w = q->current;
+
+    if (w == NULL || q->clock == NULL || q->clock->stall_ms == 0) return false;
+    while (w->outer != NULL) w = w->outer;
+    return cpu_ms(q) - w->began_cpu_ms >= q->clock->stall_ms / 4 * 3;
 }
 
 const struct guarded_work *quarantine_suspect(const struct quarantine *q)

@@ -30,7 +30,7 @@ struct guarded_work {
     struct bytes content;
 
     struct bytes path;                /* for the log; may be empty */
-    uint64_t session, seq, by;        /* for the log; 0: none */
+    uint64_t session, seq, by;        /* for the log, and `by` for a stall; 0: none */
     bool is_background;               /* the leader started it, and not a client */
     const struct guarded_work *outer; /* set by quarantine_enter() */
     uint32_t began_cpu_ms;            /* likewise */
@@ -65,6 +65,9 @@ static inline uint32_t quarantine_cpu_ms(const struct quarantine *q)
 }
 
 uint64_t work_fingerprint(const struct guarded_work *w);
+/* A user can stall a server on purpose, with content that has any chosen fingerprint. So half of this
+ * one depends only on the stage and the key, and it matches no work of other users. */
+uint64_t work_stall_fingerprint(const struct guarded_work *w);
 
 /* False: the work is quarantined and must not be executed. Otherwise the caller executes it
  * and calls quarantine_leave(). Both functions accept NULL for `q`. */
@@ -74,6 +77,10 @@ void quarantine_leave(struct quarantine *q, const struct guarded_work *w);
 /* True if the innermost work has reached the clock's `stall_ms`. Work that can still fail
  * without effect should do so: the meters have missed a cost. Accepts NULL. */
 bool quarantine_is_stalling(const struct quarantine *q);
+
+/* True if the outermost work has used three quarters of `stall_ms`. Its loads and runs of recipes each
+ * have a time limit, but must end together before the watchdog's. Safe in a signal handler. */
+bool quarantine_is_late(const struct quarantine *q);
 
 /* What a crash is blamed on, or NULL. A trigger comes before the expiry that fired it, so that the
  * expiry can proceed without the trigger. */

@@ -212,6 +212,7 @@ struct replica {
     uint64_t ticked_ms;
     bool requests_had_turn; /* since the resolver's last tick */
     uint64_t stalled_until_ms; /* the end of the latest stall: see discount_stall() */
+    uint32_t ticked_cpu_ms; /* the work clock at ticked_ms */
     uint64_t leaderless_ms;  /* since when no leader is known; 0 = one is */
     bool stopped;            /* io.stop was called: nothing happens any more */
     struct buf frame, batch; /* work space */

@@ -198,14 +198,17 @@ bool replica_hopeless(const struct replica *r)
 
 /* E2: a leader that did not run received no renewals, so that time must not count against
  * sessions or TTLs. The first input after a stall is not always a tick, and a batch that is built
- * before the correction would log a service time that includes the stall. */
+ * before the correction would log a service time that includes the stall. Up to STALL_MS of the
+ * loop's own work do count, or a series of slow requests would stop the clock. */
 static void discount_stall(struct replica *r)
 {
     const uint64_t now_ms = r->time.now_ms;
-    const uint64_t from_ms =
-        r->stalled_until_ms > r->ticked_ms ? r->stalled_until_ms : r->ticked_ms;
 
     if (now_ms - r->ticked_ms <= STALL_MS) return;
+    const uint32_t cpu_ms = quarantine_cpu_ms(&r->quarantine) - r->ticked_cpu_ms;
+    const uint64_t began_ms = r->ticked_ms + (cpu_ms < STALL_MS ? cpu_ms : STALL_MS);
+    const uint64_t from_ms = r->stalled_until_ms > began_ms ? r->stalled_until_ms : began_ms;
+
     r->stalled_until_ms = now_ms;
     if (r->reign.round != 0) resolver_stalled(r->resolver, now_ms - from_ms);
 }
@@ -262,6 +265,7 @@ void replica_tick(struct replica *r, struct replica_time time)
 {
     if (!enter(r, time)) return;
     r->ticked_ms = time.now_ms;
+    r->ticked_cpu_ms = quarantine_cpu_ms(&r->quarantine);
     service_clock_step(&r->machine.clock, r->machine.clock_ms, time.now_ms, time.wall_ms,
                paxos_leader(r->paxos) != 0);
     tick_paxos(r);

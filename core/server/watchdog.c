@@ -75,11 +75,17 @@ static void on_slow(struct work_clock *clock, const struct guarded_work *work,
     (void) principal_find(driver_view(w->driver), work->by, &who);
     w->slowest.cpu_ms = cpu_ms;
     w->slowest.began_cpu_ms = work->began_cpu_ms;
-    w->slowest.fingerprint = work_fingerprint(work);
+    w->slowest.fingerprint = work_stall_fingerprint(work);
     const size_t len = (size_t) snprintf(w->slowest.text, sizeof w->slowest.text,
                                          "user=\"%s\" ", work->by == 0 ? "" : who.name);
 
     work_describe(work, w->slowest.text + len, sizeof w->slowest.text - len);
+}
+
+static bool request_is_late(void)
+{
+    return cpu.watchdog->driver != NULL &&
+           quarantine_is_late(driver_quarantine(cpu.watchdog->driver));
 }
 
 static void clock_start(struct watchdog *w)
@@ -93,6 +99,7 @@ static void clock_start(struct watchdog *w)
     cpu.clock.slow = on_slow;
     cpu.clock.slow_script_us = slow_time_total_us;
     preempt_enable();
+    preempt_set_deadline(request_is_late);
     CHECK(pthread_getcpuclockid(pthread_self(), &cpu.id) == 0);
     CHECK(pthread_create(&thread, NULL, clock_run, NULL) == 0);
     CHECK(pthread_detach(thread) == 0);

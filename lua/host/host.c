@@ -11,6 +11,7 @@
 #include "lua/sandbox/fault.h"
 #include "lua/host/host_inside.h"
 #include "lua/host/shipped.h"
+#include "lua/sandbox/preempt.h"
 
 /* --- names --- */
 
@@ -153,6 +154,7 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
     run->tx = tx;
     run->call = call;
     run->out = out;
+    preempt_apply_deadline(true); /* not for a check, whose failure would say that a recipe is broken */
     if (!host_find_source(h, tx, call, &run->name, &source)) {
         end_with_name(out, ERR_NO_RECIPE, call->recipe);
     } else if (call->describes) {
@@ -163,6 +165,7 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
     } else {
         run_source(h, &source, call, out);
     }
+    preempt_apply_deadline(false);
     out->fuel += HOST_RUN_FUEL;
     if (!out->held) host_note(h, call, tx, out);
     host_hide_trigger_error(call, tx, out);

@@ -16,6 +16,8 @@ static _Thread_local struct thread_calls {
     struct preempt_frame *volatile innermost;
     /* Counts the starts and ends of outermost calls, so it is odd during one. */
     atomic_uint edges;
+    bool (*deadline_has_passed)(void); /* may be NULL */
+    volatile bool has_deadline;
 } calls;
 
 static struct {
@@ -77,6 +79,22 @@ void preempt_enable(void)
     CHECK(sigaction(PREEMPT_SIGNAL, &action, NULL) == 0);
     CHECK(sigemptyset(&set) == 0 && sigaddset(&set, PREEMPT_SIGNAL) == 0);
     CHECK(pthread_sigmask(SIG_UNBLOCK, &set, NULL) == 0);
+}
+
+void preempt_set_deadline(bool (*has_passed)(void))
+{
+    calls.deadline_has_passed = has_passed;
+}
+
+void preempt_apply_deadline(bool applies)
+{
+    calls.has_deadline = applies;
+}
+
+bool preempt_is_past_deadline(void)
+{
+    return calls.has_deadline && calls.deadline_has_passed != NULL &&
+           calls.deadline_has_passed();
 }
 
 uint32_t preempt_delay_ns(void)

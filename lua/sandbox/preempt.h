@@ -34,6 +34,11 @@ void preempt_enable(void);
  * outermost call as at the previous poll, so short calls and other code get no signal.
  * `interval_ns`: the CPU time that the target has used since that poll, at least. */
 void preempt_poll(uint32_t interval_ns);
+/* `has_passed` tells whether the current request has had its time. It runs in the signal handler. */
+void preempt_set_deadline(bool (*has_passed)(void));
+/* The deadline applies only between a call with true and one with false. */
+void preempt_apply_deadline(bool applies);
+bool preempt_is_past_deadline(void);
 /* How long a call has already run when it gets its first signal, at least. */
 uint32_t preempt_delay_ns(void);
 

@@ -83,7 +83,8 @@ static bool has_run_for(struct sandbox *s, uint64_t limit_ns)
 /* The limit is lower after a signal, because the signals start late and are milliseconds apart. */
 static bool is_stalling(struct sandbox *s)
 {
-    return has_run_for(s, s->is_check_due ? s->stall_ns_max / 3 * 2 : s->stall_ns_max);
+    if (!s->is_check_due) return has_run_for(s, s->stall_ns_max);
+    return has_run_for(s, s->stall_ns_max / 3 * 2) || preempt_is_past_deadline();
 }
 
 static void *reallocate(struct sandbox *s, void *ptr, size_t old, size_t size)
@@ -387,7 +388,7 @@ static bool must_leave(struct preemptible_call *call)
     s->is_check_due = true;
     if (!s->is_preemptible) return false;
     if (s->compiled.piece_began_us != 0)
-        return compile_is_stalling(&s->compiled, s->budget.cpu_ms_max);
+        return compile_is_stalling(&s->compiled, s->budget.cpu_ms_max) || preempt_is_past_deadline();
     if (s->is_overdue) return true;
     s->is_overdue = is_stalling(s);
     if (s->is_overdue) lua_sethook(s->lua, hook, LUA_MASKCOUNT, 1);
@@ -418,7 +419,8 @@ static int call_preemptibly(struct sandbox *s, int arguments)
     CHECK(open_state(s));
     lua_settop(s->lua, 2);
     s->fuel = 0;
-    s->over = s->compiled.piece_began_us != 0 ? SANDBOX_COMPILE_TIME : SANDBOX_TIME;
+    s->over = s->compiled.piece_began_us != 0 && !preempt_is_past_deadline() ? SANDBOX_COMPILE_TIME
+                                                                             : SANDBOX_TIME;
     s->compiled.piece_began_us = 0;
     return LUA_ERRRUN;
 }

@@ -46,9 +46,15 @@ static bool expiry_may_fire_triggers(struct resolver *r)
     return false;
 }
 
+enum expiry_place {
+    IN_TURN,
+    OVERTAKES, /* only if it fires no triggers */
+    BYPASSES,  /* its directory pays for its triggers */
+};
+
 /* One transaction of its own, so that each is found in the log by its zxid. False: it waits for a
  * recall, or must not overtake. */
-static bool node_expire(struct resolver *r, struct bytes path, bool overtakes)
+static bool node_expire(struct resolver *r, struct bytes path, enum expiry_place place)
 {
     struct node n;
 
@@ -58,14 +64,14 @@ static bool node_expire(struct resolver *r, struct bytes path, bool overtakes)
         node_is_container(&n) || bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED));
 
     tx_expire(&r->tx, path);
-    const bool stays = overtakes && expiry_may_fire_triggers(r);
+    const bool stays = place == OVERTAKES && expiry_may_fire_triggers(r);
 
-    if (!overtakes) MAYBE(events_follow(r, emptied ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT(""), false));
+    if (place != OVERTAKES) MAYBE(events_follow(r, emptied ? SCRIPT_EMPTIED : SCRIPT_TTL, BYTES_LIT(""), false));
     txn_spend_ending(r);
     if (is_put_off(r)) return true;
     if (stays) return false;
     if (txn_awaits_recall(r)) {
-        if (overtakes && r->overtaker_recalled_ms == 0) r->overtaker_recalled_ms = n.expires;
+        if (place != IN_TURN && r->overtaker_recalled_ms == 0) r->overtaker_recalled_ms = n.expires;
         return false;
     }
     txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
@@ -74,7 +80,7 @@ static bool node_expire(struct resolver *r, struct bytes path, bool overtakes)
 
 /* False: it was put off. A node that fails or waits for a recall is skipped, so that it delays no
  * other node: its key goes to `skipped`. */
-static bool node_try(struct resolver *r, struct bytes key, struct buf *skipped, bool overtakes)
+static bool node_try(struct resolver *r, struct bytes key, struct buf *skipped, enum expiry_place place)
 {
     struct guarded_work work = background_work("expiry", node_expiry_key_path(key));
     int code = background_enter(r, &work);
@@ -82,7 +88,7 @@ static bool node_try(struct resolver *r, struct bytes key, struct buf *skipped, 
 
     try_begin(r, r->due_tries);
     if (code == 0) {
-        awaits_recall = !node_expire(r, work.path, overtakes);
+        awaits_recall = !node_expire(r, work.path, place);
         code = background_leave(r, &work);
     }
     if (code != 0 || awaits_recall) {
@@ -127,21 +133,33 @@ static bool bypass_spend(struct resolver *r, struct bytes path, uint64_t fuel)
     return has_fuel;
 }
 
-/* False: it was put off. */
-static bool node_overtake(struct resolver *r, struct bytes key, struct buf *at)
+/* False: it was put off, or its triggers must wait for the end of the queue's pause. One node takes at most half of the fuel, so it cannot close a top-level
+ * directory to other teams. The search rests after slow triggers. */
+static bool node_bypass(struct resolver *r, struct bytes key, enum expiry_place place)
 {
     const struct bytes path = node_expiry_key_path(key);
-    const bool bypasses = at == &r->bypass.at;
     const uint64_t used = pacing_turn_used(r);
+    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
 
-    if (bypasses && !bypass_spend(r, path, 0)) return true;
+    if (!bypass_spend(r, path, 0)) return true;
     r->match_steps = 0;
-    const bool is_done = may_fire_triggers(r, path) || node_try(r, key, at, true);
+    if (place == OVERTAKES && may_fire_triggers(r, path)) return false;
+    const bool is_done = node_try(r, key, &r->bypass.at, place);
+    const uint64_t fuel = pacing_turn_used(r) > used ? pacing_turn_used(r) - used : 0;
+    const uint64_t cpu_ms = (uint32_t) (quarantine_cpu_ms(r->quarantine) - began_cpu_ms);
+    const bool is_slow = cpu_ms >= WORK_SLOW_MS;
 
-    const uint64_t used_now = pacing_turn_used(r);
-
-    if (bypasses) (void) bypass_spend(r, path, (used_now > used ? used_now - used : 0) + OVERTAKEN_NODE_FUEL);
+    (void) bypass_spend(r, path, is_slow || fuel > BYPASS_FUEL_MAX / 2 ? BYPASS_FUEL_MAX / 2 : fuel);
+    if (is_slow) r->overtaking_rests_ms = r->now_ms + 3 * cpu_ms;
     return is_done;
+}
+
+/* False: it was put off. */
+static bool node_overtake(struct resolver *r, struct bytes key, struct buf *at, enum expiry_place place)
+{
+    if (at == &r->bypass.at) return node_bypass(r, key, place);
+    r->match_steps = 0;
+    return may_fire_triggers(r, node_expiry_key_path(key)) || node_try(r, key, at, OVERTAKES);
 }
 
 /* A seek that finds nothing due may have passed many outdated times, and the next one would pass them
@@ -160,18 +178,19 @@ static bool next_due(struct resolver *r, struct bytes from, struct buf *key)
     return false;
 }
 
-/* Nodes after `behind` and `at` that fire no triggers go ahead, with a budget of their own. What this
+/* Nodes after `behind` and `at` go ahead, with a budget of their own. What this
  * passes over stays due, and expires in its order. Returns true if it has reached the present. */
-static bool overtake(struct resolver *r, struct bytes behind, struct buf *at)
+static bool overtake(struct resolver *r, struct bytes behind, struct buf *at, enum expiry_place place)
 {
     const uint64_t used_max = pacing_turn_used(r) + TURN_FUEL_MAX / 2;
+    const uint64_t until_us = kv_took_us(&r->pending.view) + TICK_WAIT_US_MAX;
     struct buf key = { 0 };
     bool is_due = true;
 
-    if (r->now_ms < r->overtaking_rests_ms) return false;
     for (; pacing_turn_used(r) < used_max && batch_has_room(r); r->fuel += OVERTAKEN_NODE_FUEL) {
+        if (r->now_ms < r->overtaking_rests_ms || kv_took_us(&r->pending.view) > until_us) break;
         is_due = next_due(r, bytes_cmp(buf_bytes(at), behind) > 0 ? buf_bytes(at) : behind, &key);
-        if (!is_due || !node_overtake(r, buf_bytes(&key), at)) break;
+        if (!is_due || !node_overtake(r, buf_bytes(&key), at, place)) break;
         buf_clear(at);
         buf_put_bytes_raw(at, buf_bytes(&key));
     }
@@ -186,11 +205,11 @@ static bool is_late(const struct resolver *r, uint64_t due_ms)
 
 /* The queue is late. A node has no user, so directories stand for teams: a search passes those with
  * much to expire, so that they do not hold up everyone's lock delays and leases. */
-static void bypass_busy_directories(struct resolver *r, struct bytes behind)
+static void bypass_busy_directories(struct resolver *r, struct bytes behind, enum expiry_place place)
 {
     if (!is_late(r, get_u64_be(behind.ptr + 1))) return;
     /* A new window before that could spend every search on the busy directories. */
-    if (!overtake(r, behind, &r->bypass.at) || r->now_ms < r->bypass.until_ms) return;
+    if (!overtake(r, behind, &r->bypass.at, place) || r->now_ms < r->bypass.until_ms) return;
     memset(r->bypass.directories, 0, sizeof r->bypass.directories);
     r->bypass.until_ms = r->now_ms + BYPASS_WINDOW_MS;
 }
@@ -215,7 +234,7 @@ static void hasten_containers(struct resolver *r)
         if (!kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, &key)) break;
         if (get_u64_be(key.ptr + 1) > horizon_ms) break;
         CHECK(node_find(&r->pending.view, node_expiry_key_path(buf_bytes(&key)), &n)); /* T5 */
-        if (n.life == NODE_GRACE_CONTAINER && !node_try(r, buf_bytes(&key), at, false)) break;
+        if (n.life == NODE_GRACE_CONTAINER && !node_try(r, buf_bytes(&key), at, IN_TURN)) break;
         buf_clear(at);
         buf_put_bytes_raw(at, buf_bytes(&key));
     }
@@ -255,11 +274,11 @@ void nodes_expire_due(struct resolver *r)
         if (!first_expiring(r, &key, &expires)) expires = UINT64_MAX;
         if (r->expiry_skipped.len == 0) r->tally.expires_first = expires;
         if (expires > r->clock_ms) break;
-        is_stuck = !node_try(r, buf_bytes(&key), &r->expiry_skipped, false);
+        is_stuck = !node_try(r, buf_bytes(&key), &r->expiry_skipped, IN_TURN);
     }
     if (key.len > 0 && (is_stuck || !resolver_room(r))) {
-        if (r->runs > runs) (void) overtake(r, buf_bytes(&key), &r->expiry_overtaken);
-        bypass_busy_directories(r, buf_bytes(&key));
+        if (r->runs > runs) (void) overtake(r, buf_bytes(&key), &r->expiry_overtaken, OVERTAKES);
+        bypass_busy_directories(r, buf_bytes(&key), BYPASSES);
     }
     buf_fini(&key);
     hasten_containers(r);
@@ -290,19 +309,22 @@ void nodes_overtake(struct resolver *r)
     if (r->txns_count == 0) batch_times_set(r);
     const struct bytes first = kv_id_key(room, 't', r->tally.expires_first);
 
-    if (r->triggers->bindings_count > 0) (void) overtake(r, first, &r->expiry_overtaken);
-    bypass_busy_directories(r, first);
+    if (r->triggers->bindings_count > 0) (void) overtake(r, first, &r->expiry_overtaken, OVERTAKES);
+    bypass_busy_directories(r, first, OVERTAKES);
 }
 
 /* Finds a due node among the first few that the call waits for. */
 static bool awaited_due(struct resolver *r, const struct parked_call *c, struct buf *key)
 {
     enum { PATHS_MAX = 4 };
-    const uint64_t began_us = kv_took_us(&r->pending.view);
+    const uint64_t began_us = kv_took_us(&r->pending.view), used = pacing_turn_used(r);
+    struct user_allowance *allowance = c->usage == NULL ? NULL : &c->usage->awaited_allowance;
     struct buf paths = { 0 };
     bool is_due = false;
     struct node n;
 
+    r->fuel += OVERTAKEN_NODE_FUEL;
+    if (allowance != NULL && !pacing_has_allowance(r, allowance)) return false;
     watches_list_first(c, PATHS_MAX, &paths);
     for (struct reader left = reader_of(buf_bytes(&paths)); !is_due && reader_left(&left) > 0;) {
         const struct bytes path = read_bytes(&left, SIZE_MAX);
@@ -312,7 +334,8 @@ static bool awaited_due(struct resolver *r, const struct parked_call *c, struct 
         if (is_due) node_expiry_key(key, n.expires, path);
     }
     buf_fini(&paths);
-    r->fuel += OVERTAKEN_NODE_FUEL + (kv_took_us(&r->pending.view) - began_us) * FUEL_OF_A_US;
+    r->fuel += (kv_took_us(&r->pending.view) - began_us) * FUEL_OF_A_US;
+    if (allowance != NULL) pacing_spend_allowance(r, allowance, used);
     return is_due;
 }
 
@@ -331,7 +354,7 @@ void nodes_expire_awaited(struct resolver *r)
         const struct paced_work work = pacing_of_woken(r, c->usage);
 
         if (pacing_pauses(r, &work)) continue;
-        (void) node_try(r, buf_bytes(&key), &skipped, false);
+        (void) node_try(r, buf_bytes(&key), &skipped, IN_TURN);
         pacing_charge(r, &work, 0);
     }
     buf_fini(&key);

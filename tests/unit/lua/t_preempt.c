@@ -184,6 +184,39 @@ static void signals_at_random_moments_corrupt_nothing(void)
     IS(timer_delete(timer), 0);
 }
 
+static bool is_late;
+
+static bool has_passed(void)
+{
+    return is_late;
+}
+
+#define COMPARES                                                                           \
+    "local s = ('\\0'):rep(1000):rep(16) for _ = 1, 1500 do if s < s then error() end "    \
+    "end "
+
+static void the_deadline_of_a_request_ends_a_slow_run_but_no_check(void)
+{
+    struct script_result checked = { 0 };
+
+    begin(60000);
+    preempt_set_deadline(has_passed);
+    bench_recipe_put(&b, "h",
+                     bytes_str("return { f = function() " COMPARES "return 1 end }"));
+    STR(bench_text(&b, bench_call(&b, 1, "h.f", "{}")), "1");
+    is_late = true;
+    OK(has(bench_text(&b, bench_call(&b, 1, "h.f", "{}")), "over_budget: time"));
+    host_scripts(b.host)->check(host_scripts(b.host), NULL, BYTES_LIT("g"),
+                                BYTES_LIT(COMPARES "return { f = function() end }"),
+                                &checked);
+    IS(checked.outcome, SCRIPT_DONE);
+    buf_fini(&checked.value);
+    buf_fini(&checked.message);
+    buf_fini(&checked.paths);
+    preempt_set_deadline(NULL);
+    bench_fini(&b);
+}
+
 int main(void)
 {
     TEST(only_a_call_that_spans_two_polls_gets_a_signal);
@@ -193,5 +226,6 @@ int main(void)
     TEST(a_recipe_that_was_left_works_again_and_has_written_nothing);
     TEST(a_slow_loop_of_the_host_ends_by_the_clock);
     TEST(signals_at_random_moments_corrupt_nothing);
+    TEST(the_deadline_of_a_request_ends_a_slow_run_but_no_check);
     return tap_done();
 }

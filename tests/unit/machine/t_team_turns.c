@@ -516,6 +516,29 @@ static void a_node_that_a_call_waits_for_passes_any_backlog_of_expiries(void)
     end();
 }
 
+static void a_node_of_a_quiet_directory_fires_its_trigger_ahead_of_slow_ones(void)
+{
+    enum { NODES = 300 };
+
+    begin();
+    create("/teams", "");
+    create("/teams/pay", "");
+    create("/teams/shop", "");
+    for (int i = 0; i < NODES; i++) create_with_ttl(formatted("/teams/pay/%d", i), 1000);
+    create_with_ttl("/teams/shop/lease", 1001);
+    IS(put_source("r", "return { on = { { path = '/teams/pay/*', react = '_slow' },"
+                       "{ path = '/teams/shop/*', react = '_note' } },"
+                       "_slow = function(tx) " SLOW "end,"
+                       "_note = function(tx) tx:create('/gone', 'yes') end }"),
+       0);
+    t.now.now_ms += 2000;
+    t.rounds_max = 1;
+    for (int i = 0; i < 40; i++) trial_advance(&t, 1);
+    STR(data("/gone"), "yes");
+    OK(children_at("/teams/pay") > NODES / 2);
+    end();
+}
+
 int main(void)
 {
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
@@ -534,5 +557,6 @@ int main(void)
     TEST(an_expiry_whose_paths_are_expensive_to_match_does_not_overtake);
     TEST(a_node_of_a_quiet_directory_passes_a_backlog_of_expensive_expiries);
     TEST(a_node_that_a_call_waits_for_passes_any_backlog_of_expiries);
+    TEST(a_node_of_a_quiet_directory_fires_its_trigger_ahead_of_slow_ones);
     return tap_done();
 }

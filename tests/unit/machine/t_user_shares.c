@@ -570,10 +570,12 @@ static void an_administrator_pauses_between_costly_ends_but_not_for_their_owner(
 
 static struct work_clock long_clock;
 
-static void run_for_200_ms(struct scripts *s, const struct script_call *call, struct tx *tx,
-                           struct script_result *out)
+static uint32_t run_ms;
+
+static void run_long(struct scripts *s, const struct script_call *call, struct tx *tx,
+                     struct script_result *out)
 {
-    long_clock.cpu_ms += 200;
+    long_clock.cpu_ms += run_ms;
     rig_run_script(s, call, tx, out);
 }
 
@@ -584,7 +586,8 @@ static void the_pause_for_a_long_call_begins_at_its_end(void)
     begin_paced();
     OK(!is_paused(OTHER));
     g.resolver->quarantine = &quarantine;
-    g.scripts.run = run_for_200_ms;
+    g.scripts.run = run_long;
+    run_ms = 200;
     rig_call(&g, (struct rig_id){ 0 }, "any.echo", "1");
     rig_pass(&g, 440);
     OK(is_paused(PRINCIPAL_ANYBODY));
@@ -635,23 +638,31 @@ static void expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick(voi
     }
 }
 
-static void long_work_yields_to_a_user_who_only_has_a_session(void)
+static bool pauses_after(uint32_t ms, uint64_t session_of)
 {
     static struct quarantine quarantine = { .clock = &long_clock };
 
-    for (int has_session = 0; has_session < 2; has_session++) {
-        begin_paced();
-        g.by = has_session ? OTHER : PRINCIPAL_ANYBODY;
-        rig_open(&g);
-        g.by = PRINCIPAL_ANYBODY;
-        rig_pass(&g, 2000);
-        g.resolver->quarantine = &quarantine;
-        g.scripts.run = run_for_200_ms;
-        OK(!is_paused(PRINCIPAL_ANYBODY));
-        rig_pass(&g, 200);
-        IS(is_paused(PRINCIPAL_ANYBODY), has_session);
-        end();
-    }
+    begin_paced();
+    g.by = session_of;
+    rig_open(&g);
+    g.by = PRINCIPAL_ANYBODY;
+    rig_pass(&g, 2000);
+    g.resolver->quarantine = &quarantine;
+    g.scripts.run = run_long;
+    run_ms = ms;
+    OK(!is_paused(PRINCIPAL_ANYBODY));
+    rig_pass(&g, ms);
+    const bool pauses = is_paused(PRINCIPAL_ANYBODY);
+
+    end();
+    return pauses;
+}
+
+static void long_work_yields_to_a_user_who_only_has_a_session(void)
+{
+    OK(pauses_after(40, OTHER));
+    OK(!pauses_after(40, PRINCIPAL_ANYBODY));
+    OK(pauses_after(60, PRINCIPAL_ANYBODY)); /* a follower cannot tell who has a session */
 }
 
 int main(void)

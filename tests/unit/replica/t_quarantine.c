@@ -73,10 +73,46 @@ static void a_full_quarantine_forgets_the_entry_that_expires_first(void)
     OK(quarantine_enter(&q, &work));
 }
 
+static void a_stall_rejects_only_the_work_of_the_same_key_and_stage(void)
+{
+    struct guarded_work slow = { .stage = "call", .content = BYTES_LIT("x"), .by = 7 },
+                        other = slow;
+    struct quarantine q = { 0 };
+
+    other.by = 8;
+    quarantine_add(&q, work_stall_fingerprint(&slow), 100);
+    OK(!quarantine_enter(&q, &slow));
+    OK(quarantine_enter(&q, &other));
+    quarantine_leave(&q, &other);
+    other = slow;
+    other.content = BYTES_LIT("y");
+    OK(quarantine_enter(&q, &other));
+    quarantine_leave(&q, &other);
+    IS(work_stall_fingerprint(&other) >> 32, work_stall_fingerprint(&slow) >> 32);
+}
+
+static void a_request_is_late_by_the_time_of_its_outermost_work(void)
+{
+    struct guarded_work call = { .stage = "call" }, trigger = { .stage = "trigger" };
+    struct work_clock clock = { .stall_ms = 300 };
+    struct quarantine q = { .clock = &clock };
+
+    OK(quarantine_enter(&q, &call));
+    clock.cpu_ms = 200;
+    OK(quarantine_enter(&q, &trigger) && !quarantine_is_late(&q));
+    clock.cpu_ms = 230;
+    OK(quarantine_is_late(&q));
+    quarantine_leave(&q, &trigger);
+    quarantine_leave(&q, &call);
+    OK(!quarantine_is_late(&q));
+}
+
 int main(void)
 {
     TEST(the_next_leader_rejects_the_request_until_its_entry_expires);
     TEST(a_server_that_missed_the_entry_gets_it_when_it_reconnects);
     TEST(a_full_quarantine_forgets_the_entry_that_expires_first);
+    TEST(a_stall_rejects_only_the_work_of_the_same_key_and_stage);
+    TEST(a_request_is_late_by_the_time_of_its_outermost_work);
     return tap_done();
 }

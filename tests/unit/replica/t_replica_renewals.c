@@ -189,6 +189,28 @@ static void a_write_before_the_first_tick_does_not_add_a_stall_to_the_service_cl
     end();
 }
 
+static void slow_iterations_do_not_stop_the_service_clock(void)
+{
+    enum { ITERATIONS = 4, ITERATION_MS = STALL_MS + 50 };
+    static struct work_clock cpu;
+
+    begin(1);
+    const struct machine *m = replica_machine(trio_replica(t, 1));
+
+    replica_quarantine(trio_replica(t, 1))->clock = &cpu;
+    trio_pass(t, 500);
+    trio_write(t, 1, "/before", BYTES_LIT(""));
+    const uint64_t before_ms = m->clock_ms;
+
+    for (int i = 0; i < ITERATIONS; i++) {
+        cpu.cpu_ms += ITERATION_MS;
+        trio_tick(t, 1, ITERATION_MS);
+    }
+    trio_write(t, 1, "/after", BYTES_LIT(""));
+    IS(m->clock_ms, before_ms + (uint64_t) ITERATIONS * STALL_MS);
+    end();
+}
+
 int main(void)
 {
     TEST(a_renewal_extends_a_live_session);
@@ -200,5 +222,6 @@ int main(void)
     TEST(a_lost_expiry_is_no_expiry);
     TEST(a_leader_that_stood_still_expires_nobody_for_it);
     TEST(a_write_before_the_first_tick_does_not_add_a_stall_to_the_service_clock);
+    TEST(slow_iterations_do_not_stop_the_service_clock);
     return tap_done();
 }
