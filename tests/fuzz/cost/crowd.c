@@ -3,7 +3,6 @@
 #include "tests/fuzz/cost/input.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/shape.h"
-#include "tests/fuzz/cost/steps.h"
 #include "tests/fuzz/cost/traffic.h"
 #include "tests/fuzz/requests/choices.h"
 
@@ -71,7 +70,4 @@ void crowd_requests(struct client *c)
     }
     for (uint32_t i = 0; i < count; i++) client_close(&crowd[i]);
     buf_fini(&request);
-    traffic_allow(STEP_WORK / 4);
-    traffic_wait(200);
-    oracles_allow_server_output = false;
 }
