@@ -78,13 +78,16 @@ bool quarantine_is_stalling(const struct quarantine *q)
     return q->clock->cpu_ms - q->current->began_cpu_ms >= q->clock->stall_ms;
 }
 
+static bool is_late(const struct quarantine *q, const struct guarded_work *w)
+{
+    while (w != NULL && w->outer != NULL) w = w->outer;
+    return w != NULL && cpu_ms(q) - w->began_cpu_ms >= q->clock->stall_ms / 4 * 3;
+}
+
 bool quarantine_is_late(const struct quarantine *q)
 {
-    const struct guarded_work *w = q->current;
-
-    if (w == NULL || q->clock == NULL || q->clock->stall_ms == 0) return false;
-    while (w->outer != NULL) w = w->outer;
-    return cpu_ms(q) - w->began_cpu_ms >= q->clock->stall_ms / 4 * 3;
+    if (q->clock == NULL || q->clock->stall_ms == 0) return false;
+    return is_late(q, q->current) || is_late(q, q->background);
 }
 
 const struct guarded_work *quarantine_suspect(const struct quarantine *q)

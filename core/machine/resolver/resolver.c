@@ -123,8 +123,7 @@ void resolver_free(struct resolver *r)
     buf_fini(&r->kept);
     buf_fini(&r->kept_source);
     buf_fini(&r->expiry_skipped);
-    buf_fini(&r->expiry_overtaken);
-    buf_fini(&r->bypass.at);
+    for (int i = 0; i < SEARCH_KINDS; i++) buf_fini(&r->searches[i].at);
     buf_fini(&r->expiry_hastened);
     free(r);
 }
@@ -165,8 +164,7 @@ void resolver_stop(struct resolver *r)
     leases_clear(r);
     cleanups_clear(r);
     recalls_stop(r);
-    buf_clear(&r->expiry_overtaken);
-    buf_clear(&r->bypass.at);
+    for (int i = 0; i < SEARCH_KINDS; i++) buf_clear(&r->searches[i].at);
     buf_clear(&r->expiry_hastened);
     buf_clear(&r->expiry_skipped);
     r->expiry_retry_ms = r->overtaker_recalled_ms = r->background.count = 0;
@@ -500,7 +498,16 @@ static void expire_nodes(struct resolver *r)
 
     if (pacing_pauses_expiries(r) || !run_unless_paused(r, UNPACED_EXPIRIES, nodes_expire_due))
         run_unless_paused(r, UNPACED_OVERTAKING, nodes_overtake);
-    if (r->runs > runs) pacing_charge_expiries(r, quarantine_cpu_ms(r->quarantine) - began_cpu_ms);
+    if (r->runs == runs) return;
+    const uint32_t cpu_ms = quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
+
+    pacing_charge_expiries(r, cpu_ms);
+    if (cpu_ms >= WORK_SLOW_MS && pacing_pauses_expiries(r)) nodes_rest_after(r, cpu_ms);
+}
+
+static void expire_with_triggers(struct resolver *r)
+{
+    run_unless_paused(r, UNPACED_BYPASSING, nodes_bypass_with_triggers);
 }
 
 /* A kind that had no room or only paused has made no attempt, so it keeps its count. Otherwise other
@@ -527,7 +534,7 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
         void (*run)(struct resolver *);
         bool can_be_suspended; /* as a whole */
     } kinds[] = { { expire_sessions, false }, { end_sessions, false }, { expire_nodes, true },
-                  { nodes_expire_awaited, true }, { migrations_run, true }, { timers_run_due, true },
+                  { nodes_expire_awaited, true }, { expire_with_triggers, true }, { migrations_run, true }, { timers_run_due, true },
                   { calls_time_out, false },    { helds_time_out, false },
                   { run_put_off, false } };
     enum { KINDS = sizeof kinds / sizeof *kinds };

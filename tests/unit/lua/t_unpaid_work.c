@@ -216,6 +216,45 @@ static void slow_expiries_yield_to_active_users_but_plain_ones_go_on(void)
                                    "tx:create('/e/child', '', { ttl = 1 })");
 }
 
+/* The queue and the search for quiet directories both find these nodes. */
+static void slow_expiries_of_a_late_queue_never_follow_each_other_at_once(void)
+{
+    enum { NODES = 12, TRIGGERS = 4 };
+    static struct quarantine quarantine = { .clock = &work_clock };
+    struct user_shares shares = { .max = { [SHARE_WORK] = 50 } };
+    const struct user_usage other = { .link.hash = 1 };
+
+    begin();
+    IS(put_source("p", "local m = { on = {}, _f = function() end }\n"
+                       "for i = 1, 4 do m.on[i] = { path = '/*/e', react = '_f' } end\n"
+                       "function m.f(tx) for i = 1, 12 do\n"
+                       "tx:create('/d' .. i .. '/e', '', { ttl = 100, parents = true }) "
+                       "end end return m"),
+       0);
+    IS(answer(start_call(session, "p", "f"))->code, 0);
+    t.resolver->quarantine = &quarantine;
+    t.resolver->shares = &shares;
+    run_script = t.resolver->scripts->run;
+    t.resolver->scripts->run = run_for_10_ms;
+    t.now.now_ms += 1000;
+    t.rounds_max = 1;
+    const uint64_t first = t.resolver->runs;
+    int idle_ms = 10;
+
+    for (int ms = 0; ms < 3000; ms++) {
+        const uint64_t runs = t.resolver->runs;
+
+        pace_note_active(&shares, &other, t.now.now_ms);
+        trial_advance(&t, 1);
+        if (t.resolver->runs > runs)
+            OK(t.resolver->runs - runs <= TRIGGERS && idle_ms >= 10);
+        idle_ms = t.resolver->runs > runs ? 0 : idle_ms + 1;
+    }
+    IS(t.resolver->runs - first, (uint64_t) NODES * TRIGGERS);
+    t.resolver->shares = NULL;
+    end();
+}
+
 int main(void)
 {
     TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);
@@ -226,5 +265,6 @@ int main(void)
     TEST(a_chain_of_triggers_ends_although_none_of_them_can_run);
     TEST(triggers_end_by_the_clock_if_fuel_misses_their_cost);
     TEST(slow_expiries_yield_to_active_users_but_plain_ones_go_on);
+    TEST(slow_expiries_of_a_late_queue_never_follow_each_other_at_once);
     return tap_done();
 }

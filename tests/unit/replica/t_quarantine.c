@@ -91,20 +91,23 @@ static void a_stall_rejects_only_the_work_of_the_same_key_and_stage(void)
     IS(work_stall_fingerprint(&other) >> 32, work_stall_fingerprint(&slow) >> 32);
 }
 
-static void a_request_is_late_by_the_time_of_its_outermost_work(void)
+static void work_is_late_by_the_time_of_the_work_around_it(void)
 {
-    struct guarded_work call = { .stage = "call" }, trigger = { .stage = "trigger" };
-    struct work_clock clock = { .stall_ms = 300 };
-    struct quarantine q = { .clock = &clock };
+    for (int is_background = 0; is_background < 2; is_background++) {
+        struct guarded_work outer = { .stage = "any", .is_background = is_background };
+        struct guarded_work trigger = { .stage = "trigger" };
+        struct work_clock clock = { .stall_ms = 300 };
+        struct quarantine q = { .clock = &clock };
 
-    OK(quarantine_enter(&q, &call));
-    clock.cpu_ms = 200;
-    OK(quarantine_enter(&q, &trigger) && !quarantine_is_late(&q));
-    clock.cpu_ms = 230;
-    OK(quarantine_is_late(&q));
-    quarantine_leave(&q, &trigger);
-    quarantine_leave(&q, &call);
-    OK(!quarantine_is_late(&q));
+        OK(quarantine_enter(&q, &outer));
+        clock.cpu_ms = 200;
+        OK(quarantine_enter(&q, &trigger) && !quarantine_is_late(&q));
+        clock.cpu_ms = 230;
+        OK(quarantine_is_late(&q));
+        quarantine_leave(&q, &trigger);
+        quarantine_leave(&q, &outer);
+        OK(!quarantine_is_late(&q));
+    }
 }
 
 int main(void)
@@ -113,6 +116,6 @@ int main(void)
     TEST(a_server_that_missed_the_entry_gets_it_when_it_reconnects);
     TEST(a_full_quarantine_forgets_the_entry_that_expires_first);
     TEST(a_stall_rejects_only_the_work_of_the_same_key_and_stage);
-    TEST(a_request_is_late_by_the_time_of_its_outermost_work);
+    TEST(work_is_late_by_the_time_of_the_work_around_it);
     return tap_done();
 }

@@ -73,8 +73,26 @@ enum unpaced_kind {
     UNPACED_SESSION_ENDS,
     UNPACED_EXPIRIES,
     UNPACED_OVERTAKING, /* expiries without triggers, while the others are paused */
+    UNPACED_BYPASSING,  /* expiries with triggers, ahead of their turn */
     UNPACED_MIGRATIONS,
     UNPACED_KINDS,
+};
+
+/* The searches for nodes that may expire ahead of their turn: expiring_ahead.c. */
+enum search_kind {
+    SEARCH_PLAIN,          /* any that fire no triggers */
+    SEARCH_QUIET,          /* those of them in quiet directories */
+    SEARCH_QUIET_TRIGGERS, /* the other nodes in quiet directories */
+    SEARCH_KINDS,
+};
+
+struct expiry_search {
+    struct buf at;           /* the last 't' key that it has looked at */
+    uint64_t rests_ms;       /* until then, after slow work */
+    uint64_t window_ends_ms; /* when `directories` start again */
+    struct bypass_directory {
+        uint64_t hash, fuel; /* of its path; spent below it */
+    } directories[BYPASS_LEVELS][BYPASS_PLACES];
 };
 
 struct resolver {
@@ -134,7 +152,7 @@ struct resolver {
     struct io_budget io_budget;           /* of that try */
     bool gave_way; /* some try did since resolver_prefetch_subtree() */
     /* For each kind of a tick's work: attempts in a row that were put off. */
-    uint32_t tries_of[10];
+    uint32_t tries_of[11];
     uint32_t due_tries;              /* of the kind that is running */
     bool due_put_off;                /* some work was put off in this tick */
     struct script_result out, spare; /* while event functions run: the call's own result */
@@ -152,16 +170,7 @@ struct resolver {
     bool awaits_recall;        /* the current request or call is put off for a recall */
     struct buf expiry_skipped; /* the 't' key of the last expired node that was skipped */
     uint64_t expiry_retry_ms;  /* when to go back to those that failed; 0: none did */
-    /* The 't' key of the last expired node that was looked at ahead of its turn. */
-    struct buf expiry_overtaken;
-    uint64_t overtaking_rests_ms; /* until then, after a slow search */
-    struct expiry_bypass {        /* expiring.c */
-        struct buf at;            /* likewise, for the nodes of quiet directories */
-        uint64_t until_ms;        /* when `directories` start again */
-        struct bypass_directory {
-            uint64_t hash, fuel; /* of its path; spent below it */
-        } directories[BYPASS_LEVELS][BYPASS_PLACES];
-    } bypass;
+    struct expiry_search searches[SEARCH_KINDS];
     uint64_t
         overtaker_recalled_ms; /* the expiry time of the first that awaits a recall, or 0 */
     uint32_t container_delay_ms;

@@ -1,0 +1,23 @@
+/* expiring.h -- what expiring.c and expiring_ahead.c share. */
+#ifndef CORE_MACHINE_RESOLVER_EXPIRING_H
+#define CORE_MACHINE_RESOLVER_EXPIRING_H
+
+#include "core/machine/resolver/txn/state.h"
+
+enum expiry_place {
+    IN_TURN,
+    OVERTAKES, /* only if it fires no triggers */
+    BYPASSES,  /* its directory pays for its triggers */
+};
+
+bool node_may_fire_triggers(struct resolver *r, struct bytes path);
+/* False: it was put off. A node that fails or waits for a recall is skipped, so that it delays no
+ * other node: its key goes to `skipped`. */
+bool node_try(struct resolver *r, struct bytes key, struct buf *skipped,
+              enum expiry_place place);
+
+/* Lets nodes without triggers pass the key `behind`. `has_triggers`: triggers slow down the queue. */
+void searches_run(struct resolver *r, struct bytes behind, bool has_triggers);
+void searches_resume(struct resolver *r); /* after a recall */
+
+#endif
