@@ -218,8 +218,13 @@ static uint64_t last_zxid(const struct audit_files *f, uint64_t number)
     if (got > 0) {
         tail[got] = '\0';
         if (tail[got - 1] != '\n' && write(fd, "\n", 1) != 1) zxid = 0;
-        for (const char *at = tail; (at = strstr(at, " zxid=")) != NULL; at += 6) {
-            if (strchr(at, '\n') != NULL) zxid = strtoull(at + 6, NULL, 10);
+        for (char *line = tail, *next; (next = strchr(line, '\n')) != NULL;
+             line = next + 1) {
+            *next = '\0';
+            line[strcspn(line, "\"")] = '\0'; /* a user's text may look like a field */
+            const char *at = strstr(line, " zxid=");
+
+            if (at != NULL && (line > tail || from == 0)) zxid = strtoull(at + 6, NULL, 10);
         }
     }
     (void) close(fd);

@@ -115,10 +115,27 @@ static void where_no_file_can_be_nobody_waits(void)
     folder_remove();
 }
 
+static void quoted_text_is_never_taken_for_a_zxid(void)
+{
+    uint64_t zxid;
+
+    folder_make();
+    struct audit_files *f = audit_files_open(folder, &zxid);
+
+    audit_files_put(f, BYTES_LIT("time=1 missing from=3 to=6 zxid=6\n"));
+    audit_files_put(f, BYTES_LIT("time=1 zxid=7 do=set path=\"/a zxid=900\"\n"));
+    audit_files_put(f, BYTES_LIT("time=1 do=read path=\"/a zxid=901\"\n"));
+    audit_files_close(f);
+    audit_files_close(audit_files_open(folder, &zxid));
+    IS(zxid, 7);
+    folder_remove();
+}
+
 int main(void)
 {
     TEST(a_next_start_goes_on_behind_the_last_whole_line);
     TEST(the_files_are_for_the_owner_alone);
     TEST(where_no_file_can_be_nobody_waits);
+    TEST(quoted_text_is_never_taken_for_a_zxid);
     return tap_done();
 }
