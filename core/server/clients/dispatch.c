@@ -84,6 +84,7 @@ static int start_read(struct job *j)
     if (j->kind == JOB_LEASES) leases_ask(j);
     int code = driver_read(c->service->driver, j->tag, j->renew);
     if (code == 0) c->reads++;
+    j->awaits_confirmation = code == 0;
     return code;
 }
 
@@ -323,7 +324,7 @@ void dispatch_abandon(struct conn *c)
     {
         const struct job *j = CONTAINER_OF(at, struct job, member);
 
-        if (job_is_logged(j)) load_orphan_add(j);
+        if (job_is_logged(j) || j->awaits_confirmation) load_orphan_add(j);
     }
     list_splice(&c->started, &c->queued);
     list_splice(&c->started, &c->confirmed);
@@ -409,8 +410,13 @@ void dispatch_ready(struct service *s, uint64_t tag, int code)
 {
     struct job *j = job_find(&s->jobs, tag);
 
-    if (j == NULL) return;
+    if (j == NULL) {
+        load_orphan_answered(s, tag);
+        return;
+    }
     struct conn *c = j->conn;
+
+    j->awaits_confirmation = false;
     if (code == 0 && must_wait(j)) {
         list_remove(&j->member);
         list_push(&c->confirmed, &j->member);

@@ -69,6 +69,7 @@ struct job {
                    */
     bool is_heartbeat;   /* its client leaves if it waits: no limit of its user delays it */
     bool auxiliary;      /* ATTACHES: the session stays on its connection (attached.h) */
+    bool awaits_confirmation; /* the replica holds its read */
     bool unfinished;     /* set by the wire: read again in a later iteration, with */
     uint32_t items_done; /* this many items of its request done */
     bool is_queued;      /* QUERIES: it has its user's place in the service's queue */

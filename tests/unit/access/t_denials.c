@@ -55,10 +55,21 @@ static void nobody_has_to_want_them(void)
     OK(denials_next(&r, NULL) == NULL);
 }
 
+static void a_path_that_only_zookeeper_allows_is_shortened(void)
+{
+    static char path[2000] = "/";
+
+    memset(path + 1, 'x', sizeof path - 2);
+    denials_add(&r, 7, "read", bytes_str(path));
+    IS(denials_next(&r, NULL)->path.len, DENIAL_INVALID_PATH_BYTES_MAX + strlen("..."));
+    denials_fini(&r);
+}
+
 int main(void)
 {
     TEST(equal_ones_are_one_row_with_a_count);
     TEST(a_new_one_takes_the_place_of_the_oldest);
     TEST(nobody_has_to_want_them);
+    TEST(a_path_that_only_zookeeper_allows_is_shortened);
     return tap_done();
 }

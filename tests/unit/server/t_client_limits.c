@@ -414,6 +414,22 @@ static void an_ending_connection_leaves_large_output_to_the_regular_flush(void)
     end();
 }
 
+static void the_read_of_a_closed_connection_counts_until_it_is_confirmed(void)
+{
+    struct service *s = begin_with_crowd();
+    struct user_load *u = user_load_of(s, BYTES_LIT("greedy"));
+    struct conn *c = LIST_FIRST(&s->conns, struct conn, member);
+
+    load_assign(c, u);
+    tls_accept_take(&c->tls_accept, BYTES_LIT("sure /a\n"));
+    conn_close(c);
+    IS(s->loads.orphans.count, 1);
+    scene_run(world, 200);
+    IS(s->loads.orphans.count, 0);
+    IS(u->usage.used[SHARE_REQUESTS], 0);
+    end_with_crowd();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -433,5 +449,6 @@ int main(void)
     TEST(the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once);
     TEST(a_renewal_passes_although_its_user_has_overdrawn);
     TEST(an_ending_connection_leaves_large_output_to_the_regular_flush);
+    TEST(the_read_of_a_closed_connection_counts_until_it_is_confirmed);
     return tap_done();
 }
