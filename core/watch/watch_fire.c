@@ -157,12 +157,26 @@ static const struct watch_path *tree_hit(struct matching *m, struct bytes path, 
 /* The root, then each path on the way down to that of the event, which is the last. */
 static void trees_hit(struct matching *m, struct bytes path, uint32_t event)
 {
+    enum { PARTS_AT_ONCE = 32 };
     uint64_t hash = m->t->seed;
     const struct watch_path *above = tree_hit(m, bytes_of(path.ptr, 1), hash, NULL, event);
 
-    for (size_t at = 1; at < path.len; at++, m->steps++) {
-        hash = watch_hash_part(path, &at, hash);
-        above = tree_hit(m, bytes_of(path.ptr, at), hash, above, event);
+    for (size_t at = 1; at < path.len;) {
+        struct {
+            uint64_t hash;
+            size_t len;
+        } parts[PARTS_AT_ONCE];
+        int count = 0;
+
+        for (; count < PARTS_AT_ONCE && at < path.len; count++, at++, m->steps++) {
+            parts[count].hash = hash = watch_hash_part(path, &at, hash);
+            parts[count].len = at;
+        }
+        /* In a large table each lookup misses the processor's cache. This lets the misses overlap. */
+        for (int i = 0; count == PARTS_AT_ONCE && i < count; i++)
+            __builtin_prefetch(table_chain(&m->t->paths, parts[i].hash));
+        for (int i = 0; i < count; i++)
+            above = tree_hit(m, bytes_of(path.ptr, parts[i].len), parts[i].hash, above, event);
     }
 }
 

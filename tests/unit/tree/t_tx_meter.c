@@ -299,7 +299,7 @@ static uint64_t cost_of_create_beside_quotas(size_t spacing)
     }
     keep_tx();
     IS(tx_create(&t, child(path, 0), BYTES_LIT(""), 0, &created), 0);
-    return t.cost;
+    return t.cost - cost_of_depth(bytes_str(path));
 }
 
 static void only_quotas_that_are_far_apart_take_more_than_one_seek(void)
@@ -521,6 +521,19 @@ static void a_walk_ends_early_if_its_seeks_are_slow(void)
     t.over.view.far = NULL;
 }
 
+static void each_change_pays_for_a_deep_path_but_a_full_multi_still_fits(void)
+{
+    static char path[1024];
+
+    fresh();
+    for (size_t len = 2; len <= 1000; len += 2) {
+        strcpy(path + len - 2, "/a");
+        plant(path, 0, 0);
+    }
+    IS(create_until_rejected(path), MULTI_OPS_MAX);
+    OK(t.cost > TX_COST_MAX / 8);
+}
+
 int main(void)
 {
     for (size_t i = 0; i < sizeof large; i++) large[i] = (uint8_t) (i % 251);
@@ -552,6 +565,7 @@ int main(void)
     TEST(passing_over_large_hidden_children_ends_in_a_denial_early);
     TEST(a_transaction_that_passes_too_many_deleted_nodes_is_rejected);
     TEST(a_walk_ends_early_if_its_seeks_are_slow);
+    TEST(each_change_pays_for_a_deep_path_but_a_full_multi_still_fits);
     end();
     buf_fini(&created);
     return tap_done();
