@@ -4,7 +4,8 @@
  * it has been silent (core/machine/idle_sessions.h).
  * What is due is only a proposal: a session ends when its close is applied from the log.
  * Pure: time comes in. Invariants: E1 a renewed session's deadline never moves back. E2 a
- * leader that was not run for STALL_MS gives the lost time back to all (expiry_stalled). */
+ * leader that was not run for STALL_MS gives the lost time back to all (expiry_stalled), except for up to
+ * STALL_MS of its own work. */
 #ifndef CORE_SESSION_EXPIRY_H
 #define CORE_SESSION_EXPIRY_H
 

@@ -297,7 +297,7 @@ void tree_apply(struct kv_overlay *o, const struct tree_context *c, const struct
     change_begin(&change, o, c);
     if (c->tally != NULL) note_change(c->tally, op->path, c->zxid);
     CHECK(op_is_of_tree(op->kind)); /* session_apply() and roster_apply() have the others */
-    if (op->path.len > DEPTH_FREE_BYTES) charge(&change, cost_of_depth(op->path));
+    charge(&change, cost_of_depth(op->path));
     switch (op->kind) {
     case OP_CREATE:
         apply_create(&change, op);

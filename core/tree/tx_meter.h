@@ -33,7 +33,6 @@ enum {
     COST_OF_WALKED_NODE = 9 << 10,
     COST_OF_HIDDEN_NODE = 72 << 10, /* a seek and a permission check */
     COST_OF_REPEATED_BYTE = 256,    /* of a stored result that is encoded and sent again */
-    DEPTH_FREE_BYTES = 64, /* a shorter path has too few levels for cost_of_depth() */
     COST_OF_QUOTA = 8 << 10,
     COST_OF_QUOTA_PATH_BYTE = 16,
     QUOTAS_UNMETERED = 4, /* the limits on operations allow for this many above each node */
@@ -65,9 +64,10 @@ static inline uint64_t cost_of_cells(uint64_t count)
  * the watches of the others. Depth alone never makes a transaction too expensive. */
 static inline uint64_t cost_of_depth(struct bytes path)
 {
-    enum { LEVELS_FREE = DEPTH_FREE_BYTES / 2, COST_OF_LEVEL = 512 };
+    enum { LEVELS_FREE = 32, COST_OF_LEVEL = 512 };
     uint64_t levels = 0;
 
+    if (path.len / 2 <= LEVELS_FREE) return 0;
     for (size_t i = 0; i < path.len; i++) levels += path.ptr[i] == '/';
     return levels <= LEVELS_FREE ? 0 : (levels - LEVELS_FREE) * COST_OF_LEVEL;
 }

@@ -105,7 +105,7 @@ static int ask_to_delete(struct tx *t, struct bytes path, struct estimate *e)
     CHECK(node_find(&t->over.view, path, &n));
     e->cost += cost_of_load(&n);
     estimate_parent(t, e, path);
-    e->cost += tx_estimate_quotas(t, path);
+    e->cost += tx_estimate_quotas(t, path) + cost_of_depth(path);
     return t->who == NULL ? 0 : tx_ask_owner(t, path, &n);
 }
 
@@ -392,7 +392,7 @@ static int copy_measure(struct subtree_copy *c, const struct node *n)
         return too_large(c->t, "the copy is too large");
     }
     estimate_parent(c->t, &c->estimate, c->nodes == 1 ? c->to : c->source);
-    c->estimate.cost += tx_estimate_quotas(c->t, buf_bytes(&c->path));
+    c->estimate.cost += tx_estimate_quotas(c->t, buf_bytes(&c->path)) + cost_of_depth(buf_bytes(&c->path));
     if (err == 0) err = tx_check_cost(c->t, c->estimate.cost);
     if (err == 0) err = tx_ask(c->t, PERMISSION_CREATE, buf_bytes(&c->path));
     if (err == 0 && c->t->level < LEVEL_0_3) err = check_name_below_counter(c);

@@ -66,7 +66,8 @@ static bool node_pass(struct resolver *r, enum search_kind kind, struct bytes ke
         (void) bypass_spend(
             r, s, path, is_slow || fuel > BYPASS_FUEL_MAX / 2 ? BYPASS_FUEL_MAX / 2 : fuel);
     if (is_slow) s->rests_ms = r->now_ms + 3 * cpu_ms;
-    if (is_slow && wants_triggers) pacing_charge_expiries(r, (uint32_t) cpu_ms);
+    if (is_slow && wants_triggers)
+        r->slow_expiries_rest_ms = r->now_ms + cpu_ms + WORK_SLOW_MS;
     return is_done;
 }
 
@@ -148,20 +149,14 @@ void nodes_overtake(struct resolver *r)
                  r->triggers->bindings_count > 0);
 }
 
-void nodes_rest_after(struct resolver *r, uint32_t cpu_ms)
-{
-    uint64_t *rests_ms = &r->searches[SEARCH_QUIET_TRIGGERS].rests_ms;
-
-    if (*rests_ms < r->now_ms + cpu_ms + WORK_SLOW_MS)
-        *rests_ms = r->now_ms + cpu_ms + WORK_SLOW_MS;
-}
-
 /* Triggers can be slow, so this needs room in the tick, unlike the other searches. */
 void nodes_bypass_with_triggers(struct resolver *r)
 {
     uint8_t room[KV_ID_KEY_BYTES];
 
-    if (r->triggers->bindings_count == 0 || !resolver_room(r)) return;
+    if (r->triggers->bindings_count == 0 || !resolver_room(r) ||
+        r->now_ms < r->slow_expiries_rest_ms)
+        return;
     if (r->txns_count == 0) batch_times_set(r);
     if (is_late(r, r->tally.expires_first))
         search(r, SEARCH_QUIET_TRIGGERS, kv_id_key(room, 't', r->tally.expires_first));

@@ -40,8 +40,6 @@ void nodes_resume(struct resolver *r);   /* after a recall */
 
 /* expiring_ahead.c */
 void nodes_bypass_with_triggers(struct resolver *r);
-/* The queue has run slow triggers and pauses. Clients are served before the next may run. */
-void nodes_rest_after(struct resolver *r, uint32_t cpu_ms);
 void nodes_overtake(struct resolver *r); /* expires only nodes that fire no triggers */
 /* While expiries are late, a node that a call waits for expires as the work of that call's user. So
  * another user's expiries cannot delay the hand-over of a lock. */

@@ -255,6 +255,38 @@ static void slow_expiries_of_a_late_queue_never_follow_each_other_at_once(void)
     end();
 }
 
+static void slow_expiries_of_quiet_directories_do_not_starve_the_queue(void)
+{
+    static struct quarantine quarantine = { .clock = &work_clock };
+    struct user_shares shares = { .max = { [SHARE_WORK] = 50 } };
+    const struct user_usage other = { .link.hash = 1 };
+
+    begin();
+    IS(put_source("p", "local m = { on = {}, _f = function() end }\n"
+                       "for i = 1, 3 do m.on[i] = { path = '/*/*', react = '_f' } end\n"
+                       "function m.f(tx)\n"
+                       "for i = 10, 15 do tx:create('/busy/' .. i, 'x', { ttl = 100, "
+                       "parents = true }) end\n"
+                       "for i = 1, 100 do tx:create('/d' .. i .. '/e', '', { ttl = 101, "
+                       "parents = true }) end\n"
+                       "end return m"),
+       0);
+    IS(answer(start_call(session, "p", "f"))->code, 0);
+    t.resolver->quarantine = &quarantine;
+    t.resolver->shares = &shares;
+    run_script = t.resolver->scripts->run;
+    t.resolver->scripts->run = run_for_10_ms;
+    t.now.now_ms += 1000;
+    t.rounds_max = 1;
+    for (int ms = 0; ms < 3000; ms += 10) {
+        pace_note_active(&shares, &other, t.now.now_ms);
+        trial_advance(&t, 10);
+    }
+    STR(data("/busy/15"), "none");
+    t.resolver->shares = NULL;
+    end();
+}
+
 int main(void)
 {
     TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);
@@ -266,5 +298,6 @@ int main(void)
     TEST(triggers_end_by_the_clock_if_fuel_misses_their_cost);
     TEST(slow_expiries_yield_to_active_users_but_plain_ones_go_on);
     TEST(slow_expiries_of_a_late_queue_never_follow_each_other_at_once);
+    TEST(slow_expiries_of_quiet_directories_do_not_starve_the_queue);
     return tap_done();
 }

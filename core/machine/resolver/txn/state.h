@@ -171,6 +171,8 @@ struct resolver {
     struct buf expiry_skipped; /* the 't' key of the last expired node that was skipped */
     uint64_t expiry_retry_ms;  /* when to go back to those that failed; 0: none did */
     struct expiry_search searches[SEARCH_KINDS];
+    /* After slow triggers of the queue or of a search, neither fires more until then. */
+    uint64_t slow_expiries_rest_ms;
     uint64_t
         overtaker_recalled_ms; /* the expiry time of the first that awaits a recall, or 0 */
     uint32_t container_delay_ms;
