@@ -94,12 +94,12 @@ def a_second_hello_counts_against_the_connections_of_its_user() -> None:
 @rule
 def ended_sessions_count_toward_a_page_of_the_session_list() -> None:
     clients = [cluster.connect("a"), cluster.connect("a")]
-    for _ in range(1000):
-        clients[0].send("session.open", timeout_ms=1000)
-    clients[0].call("session.open", timeout_ms=1000)
+    for asked in [clients[0].send("session.open", timeout_ms=1000) for _ in range(1001)]:
+        clients[0].answer(asked)
     live = clients[1].call("session.open", timeout_ms=600000)["id"]
     with cluster.root() as root:
-        wait_for(lambda: root.call("status")["sessions"] == 1, "the others have expired")
+        wait_for(lambda: len(root.call("session.list", all=True)["sessions"]) == 1,
+                 "the others have expired")
         page = root.call("session.list")
         same(page["sessions"], [])
         same([s["id"] for s in root.call("session.list", after=page["next"])["sessions"]], [live])

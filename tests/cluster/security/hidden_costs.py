@@ -121,11 +121,11 @@ def denied_zookeeper_listings_do_not_take_the_slots_of_others():
 
 
 @rule
-def a_denial_keeps_a_valid_path_but_only_the_start_of_an_invalid_one():
+def a_denial_keeps_only_the_start_of_a_path_of_over_1024_bytes():
     c = zookeeper()
-    for length in 4095, 1000000:
+    for length in 1023, 4095, 1000000:
         same(c.do(zk.EXISTS, zk.seen("/" + "y" * length))[0], zk.NO_AUTH)
-    same([len(row["path"]) for row in root.call("user.refused")["refused"][:2]], [259, 4096])
+    same([len(row["path"]) for row in root.call("user.refused")["refused"][:3]], [259, 259, 1024])
 
 
 @rule

@@ -8,8 +8,8 @@ import struct
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (Connection, Server, begin, free_port, make_folder, refusal,  # noqa: E402
-                      rule, run, same)
+from tidelock import (SECURITY, Connection, Server, begin, free_port, make_folder,  # noqa: E402
+                      refusal, rule, run, same)
 import zk_client as zk  # noqa: E402
 
 begin(180)
@@ -54,7 +54,8 @@ def a_snapshot_has_each_node_once():
 
 @rule
 def a_zookeeper_count_has_each_node_once():
-    same(zk.Client([port], 40000).do(COUNT, zk.text(b"/c")),
+    tls = SECURITY.context if SECURITY.enabled else None
+    same(zk.Client([port], 40000, tls).do(COUNT, zk.text(b"/c")),
          (zk.OK, struct.pack(">i", LEVELS - 1 + len(SIBLINGS))))
 
 
