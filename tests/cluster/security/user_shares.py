@@ -247,7 +247,7 @@ def connections_that_do_not_read_are_closed_at_the_limit_of_unread_output() -> N
 @rule
 def a_snapshot_pauses_at_the_limit_of_unread_output_and_then_continues() -> None:
     before = cluster.hits("user-output-bytes-max")
-    clients = [cluster.connect("a", 2) for _ in range(12)]
+    clients = [cluster.connect("a", 2) for _ in range(WATCHES - 1)]  # `late` needs the last one
     root.call("create", "/work/pages", b"")
     for i in range(8):
         root.call("create", "/work/pages/%d" % i, bytes(900000))
