@@ -216,11 +216,24 @@ static void slow_expiries_yield_to_active_users_but_plain_ones_go_on(void)
                                    "tx:create('/e/child', '', { ttl = 1 })");
 }
 
+/* Calls p.f to create the nodes, and lets a second pass. Each trigger then takes 10 ms. */
+static void begin_late_expiries(struct user_shares *shares)
+{
+    static struct quarantine quarantine = { .clock = &work_clock };
+
+    IS(answer(start_call(session, "p", "f"))->code, 0);
+    t.resolver->quarantine = &quarantine;
+    t.resolver->shares = shares;
+    run_script = t.resolver->scripts->run;
+    t.resolver->scripts->run = run_for_10_ms;
+    t.now.now_ms += 1000;
+    t.rounds_max = 1;
+}
+
 /* The queue and the search for quiet directories both find these nodes. */
 static void slow_expiries_of_a_late_queue_never_follow_each_other_at_once(void)
 {
     enum { NODES = 12, TRIGGERS = 4 };
-    static struct quarantine quarantine = { .clock = &work_clock };
     struct user_shares shares = { .max = { [SHARE_WORK] = 50 } };
     const struct user_usage other = { .link.hash = 1 };
 
@@ -231,13 +244,7 @@ static void slow_expiries_of_a_late_queue_never_follow_each_other_at_once(void)
                        "tx:create('/d' .. i .. '/e', '', { ttl = 100, parents = true }) "
                        "end end return m"),
        0);
-    IS(answer(start_call(session, "p", "f"))->code, 0);
-    t.resolver->quarantine = &quarantine;
-    t.resolver->shares = &shares;
-    run_script = t.resolver->scripts->run;
-    t.resolver->scripts->run = run_for_10_ms;
-    t.now.now_ms += 1000;
-    t.rounds_max = 1;
+    begin_late_expiries(&shares);
     const uint64_t first = t.resolver->runs;
     int idle_ms = 10;
 
@@ -257,7 +264,6 @@ static void slow_expiries_of_a_late_queue_never_follow_each_other_at_once(void)
 
 static void slow_expiries_of_quiet_directories_do_not_starve_the_queue(void)
 {
-    static struct quarantine quarantine = { .clock = &work_clock };
     struct user_shares shares = { .max = { [SHARE_WORK] = 50 } };
     const struct user_usage other = { .link.hash = 1 };
 
@@ -271,13 +277,7 @@ static void slow_expiries_of_quiet_directories_do_not_starve_the_queue(void)
                        "parents = true }) end\n"
                        "end return m"),
        0);
-    IS(answer(start_call(session, "p", "f"))->code, 0);
-    t.resolver->quarantine = &quarantine;
-    t.resolver->shares = &shares;
-    run_script = t.resolver->scripts->run;
-    t.resolver->scripts->run = run_for_10_ms;
-    t.now.now_ms += 1000;
-    t.rounds_max = 1;
+    begin_late_expiries(&shares);
     for (int ms = 0; ms < 3000; ms += 10) {
         pace_note_active(&shares, &other, t.now.now_ms);
         trial_advance(&t, 10);
