@@ -4,7 +4,8 @@
 
 #include "core/base/check.h"
 
-enum { FAMILIES_MAX = 4096, FRONT = 0, BACK, RECENT, GAPS_COUNT };
+enum { FAMILIES_MAX = 4096, KEPT_MAX = 64 };
+enum { FRONT = 0, BACK, RECENT, GAPS_COUNT };
 /* Clients choose the keys, of up to 8 KB. Families with long ones are forgotten from time to time. */
 enum { LONG_KEY_BYTES = 128, LONG_KEYS_BYTES_MAX = 4 << 20 };
 
@@ -12,6 +13,11 @@ struct family {
     struct buf name, end;
     struct kv_gap gaps[GAPS_COUNT];
     size_t longest_key; /* that this place has had: its buffers never shrink */
+};
+
+struct kept_gap {
+    struct kv_gap gap;
+    size_t place; /* of its family */
 };
 
 struct kv_gaps {
@@ -22,6 +28,8 @@ struct kv_gaps {
     uint64_t settled[FAMILIES_MAX / 64];
     size_t count; /* of them; while it is 0 nothing is looked up */
     size_t long_keys_bytes; /* the sum of the families' long `longest_key`, times their buffers */
+    struct kept_gap kept[KEPT_MAX];
+    size_t kept_count, kept_next;
 };
 
 struct kv_gaps *gaps_new(uint64_t seed)
@@ -32,14 +40,17 @@ struct kv_gaps *gaps_new(uint64_t seed)
     return g;
 }
 
+static void gap_fini(struct kv_gap *gap)
+{
+    buf_fini(&gap->low.key);
+    buf_fini(&gap->high.key);
+}
+
 static void family_free(struct family *f)
 {
     buf_fini(&f->name);
     buf_fini(&f->end);
-    for (size_t i = 0; i < GAPS_COUNT; i++) {
-        buf_fini(&f->gaps[i].low.key);
-        buf_fini(&f->gaps[i].high.key);
-    }
+    for (size_t i = 0; i < GAPS_COUNT; i++) gap_fini(&f->gaps[i]);
     free(f);
 }
 
@@ -49,13 +60,14 @@ void gaps_free(struct kv_gaps *g)
     for (size_t i = 0; i < FAMILIES_MAX; i++) {
         if (g->families[i] != NULL) family_free(g->families[i]);
     }
+    for (size_t i = 0; i < KEPT_MAX; i++) gap_fini(&g->kept[i].gap);
     free(g);
 }
 
 void gaps_clear(struct kv_gaps *g)
 {
     if (g->count > 0) memset(g->settled, 0, sizeof g->settled);
-    g->count = 0;
+    g->count = g->kept_count = g->kept_next = 0;
 }
 
 size_t gaps_family(struct bytes key)
@@ -94,6 +106,20 @@ static inline struct family *family_of(const struct kv_gaps *g, struct bytes key
     return name.len > 0 && is_settled(g, place) ? g->families[place] : NULL;
 }
 
+/* The kept gaps that may hold `key`, one after the other. `*at` begins at 0. */
+static struct kv_gap *kept_next(struct kv_gaps *g, struct bytes key, size_t *at)
+{
+    if (*at == g->kept_count) return NULL;
+    const size_t place = place_of(g, name_of(key));
+
+    while (*at < g->kept_count) {
+        struct kept_gap *k = &g->kept[(*at)++];
+
+        if (k->place == place) return &k->gap;
+    }
+    return NULL;
+}
+
 /* Both directions begin strictly beyond `from`, so that may be the end that they leave. */
 static bool begins_in(const struct kv_gap *gap, struct bytes from,
                       enum kv_direction direction)
@@ -112,7 +138,12 @@ struct kv_gap *gaps_find(struct kv_gaps *g, struct bytes prefix, struct bytes fr
     for (size_t i = 0; f != NULL && i < GAPS_COUNT; i++) {
         if (begins_in(&f->gaps[i], from, direction)) return &f->gaps[i];
     }
-    return NULL;
+    struct kv_gap *gap;
+
+    for (size_t at = 0; (gap = kept_next(g, prefix, &at)) != NULL;) {
+        if (begins_in(gap, from, direction)) break;
+    }
+    return gap;
 }
 
 static void end_set(struct kv_end *end, struct bytes key, enum kv_end_kind kind)
@@ -173,6 +204,13 @@ static inline void count_key(struct kv_gaps *g, struct family *f, struct bytes k
     if (g->long_keys_bytes > LONG_KEYS_BYTES_MAX) forget_long_keys(g, f);
 }
 
+static void gap_set(struct kv_gap *gap, const struct kv_gap_range *range)
+{
+    end_set(&gap->low, range->low, range->low_kind);
+    end_set(&gap->high, range->high, range->high_kind);
+    gap->known = true;
+}
+
 void gaps_learn(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range)
 {
     struct family *f = settle(g, name_of(prefix));
@@ -181,10 +219,27 @@ void gaps_learn(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_rang
     CHECK(bytes_cmp(range->low, range->high) < 0);
     if (bytes_equal(range->high, buf_bytes(&f->end))) gap = &f->gaps[BACK];
     if (bytes_equal(range->low, buf_bytes(&f->name))) gap = &f->gaps[FRONT];
-    end_set(&gap->low, range->low, range->low_kind);
-    end_set(&gap->high, range->high, range->high_kind);
-    gap->known = true;
+    gap_set(gap, range);
     count_key(g, f, range->low.len > range->high.len ? range->low : range->high);
+}
+
+void gaps_keep(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range)
+{
+    struct kv_gap *gap;
+
+    for (size_t at = 0; (gap = kept_next(g, prefix, &at)) != NULL;) {
+        if (bytes_cmp(range->low, buf_bytes(&gap->low.key)) <= 0 &&
+            bytes_cmp(buf_bytes(&gap->high.key), range->high) <= 0)
+            break;
+    }
+    if (gap == NULL) {
+        struct kept_gap *k = &g->kept[g->kept_next++ % KEPT_MAX];
+
+        if (g->kept_count < KEPT_MAX) g->kept_count++;
+        k->place = place_of(g, name_of(prefix));
+        gap = &k->gap;
+    }
+    gap_set(gap, range);
 }
 
 /* At the back the gap behind the key is left, elsewhere the one before it. */
@@ -207,11 +262,15 @@ void gaps_put(struct kv_gaps *g, struct bytes key)
         if (f->gaps[i].known) gap_put(&f->gaps[i], i == BACK, key);
     }
     if (f != NULL) count_key(g, f, key);
+    struct kv_gap *gap;
+
+    for (size_t at = 0; (gap = kept_next(g, key, &at)) != NULL;) gap_put(gap, false, key);
 }
 
-static void end_deleted(struct kv_end *end, struct bytes key)
+static void gap_deleted(struct kv_gap *gap, struct bytes key) /* G2 */
 {
-    if (bytes_equal(buf_bytes(&end->key), key)) end->kind = KV_END_FREE; /* G2 */
+    if (bytes_equal(buf_bytes(&gap->low.key), key)) gap->low.kind = KV_END_FREE;
+    if (bytes_equal(buf_bytes(&gap->high.key), key)) gap->high.kind = KV_END_FREE;
 }
 
 void gaps_deleted(struct kv_gaps *g, struct bytes key)
@@ -219,10 +278,11 @@ void gaps_deleted(struct kv_gaps *g, struct bytes key)
     struct family *f = family_of(g, key);
 
     for (size_t i = 0; f != NULL && i < GAPS_COUNT; i++) {
-        if (!f->gaps[i].known) continue;
-        end_deleted(&f->gaps[i].low, key);
-        end_deleted(&f->gaps[i].high, key);
+        if (f->gaps[i].known) gap_deleted(&f->gaps[i], key);
     }
+    struct kv_gap *gap;
+
+    for (size_t at = 0; (gap = kept_next(g, key, &at)) != NULL;) gap_deleted(gap, key);
 }
 
 void gaps_each(const struct kv_gaps *g, gaps_each_fn each, void *ctx)
@@ -234,4 +294,5 @@ void gaps_each(const struct kv_gaps *g, gaps_each_fn each, void *ctx)
             if (f->gaps[k].known) each(ctx, &f->gaps[k]);
         }
     }
+    for (size_t i = 0; i < g->kept_count; i++) each(ctx, &g->kept[i].gap);
 }

@@ -15,6 +15,8 @@
  *
  * A FAMILY is what is asked for together: the children of one node, or all cells of another
  * kind (kv.h). It has three gaps: at its front, at its back, and the most recent elsewhere.
+ * The gaps of the latest paused seeks (pause.h) are kept apart, where ordinary seeks cannot
+ * displace them.
  *
  * Invariants: G1 no key lies strictly between the ends of a gap. G2 an end is a key itself,
  * or is free, or nobody has looked. G3 a gap does not reach beyond its family. Families
@@ -59,6 +61,8 @@ struct kv_gap_range {
     enum kv_end_kind low_kind, high_kind;
 };
 void gaps_learn(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range);
+/* The same for a paused seek. It replaces a kept gap that it covers, or else the oldest. */
+void gaps_keep(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range);
 
 /* The key is there from now on; it is there no more. */
 void gaps_put(struct kv_gaps *g, struct bytes key);

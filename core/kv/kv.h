@@ -35,6 +35,15 @@
 
 enum kv_direction { KV_FORWARD = 1, KV_BACKWARD };
 
+/* A seek is slow from this time on. It counts for a limited time, because the machine may be busy. */
+enum { KV_SLOW_SEEK_US = 40, KV_SLOW_SEEK_US_MAX = 20000 };
+
+/* Of the running seek, if it may pause (pause.h). */
+struct kv_pause {
+    uint64_t began_us, after_us; /* by kv_far.took_us; after 0: it does not pause */
+    bool is_reached;             /* the key that a layer has just returned is where it paused */
+};
+
 /* What memory did not answer, as the lowest layer counts it. */
 struct kv_far {
     uint64_t reads;
@@ -43,6 +52,8 @@ struct kv_far {
     uint64_t waited_us; /* ... of that, for a disk */
     /* CPU time of slow seeks. No count shows the files, tombstones and large neighbors that they pass. */
     uint64_t slow_seeks_us;
+    uint64_t slice_us; /* a setting of the lowest layer (pause.h); 0: no seek pauses */
+    struct kv_pause pause;
 };
 
 struct kv_view {
@@ -144,6 +155,7 @@ struct kv_overlay {
     struct kv_gaps *gaps;  /* kv_overlay_remember() */
     /* Set it for a long-lived overlay that remembers. A seek then copies the view's 'q' keys once. */
     bool indexes_quotas;
+    bool pauses; /* a seek may pause among its deletions; only if it outlives a retry, and remembers */
     struct kv_overlay *quota_keys;
 };
 

@@ -45,7 +45,30 @@ static struct kv_entry *own_next(struct kv_overlay *o, struct bytes prefix,
     return e != NULL && bytes_begin_with(entry_key(e), prefix) ? e : NULL;
 }
 
-enum merge_end { MERGE_FOUND = 1, MERGE_NONE, MERGE_NONE_WITHIN /* up to and with the limit */ };
+enum merge_end {
+    MERGE_FOUND = 1,
+    MERGE_PAUSED, /* at the key */
+    MERGE_NONE,
+    MERGE_NONE_WITHIN, /* up to and with the limit */
+};
+
+static bool is_paused(const struct kv_overlay *o)
+{
+    return o->view.far != NULL && o->view.far->pause.is_reached;
+}
+
+/* Counts a deletion that a seek has passed. Returns true if the seek must pause there. The slice
+ * begins again in a layer whose deletions a retry would pass once more. */
+static bool pass_mark(struct kv_overlay *o)
+{
+    struct kv_far *far = o->view.far;
+
+    o->marks_passed++;
+    if (far == NULL) return false;
+    if (o->marks_passed % MARKS_OF_A_US == 0) far->took_us++;
+    if (!o->pauses) far->pause.began_us = far->took_us;
+    return far->pause.after_us > 0 && far->took_us - far->pause.began_us >= far->pause.after_us;
+}
 
 static bool is_beyond(struct bytes key, struct bytes limit, enum kv_direction direction)
 {
@@ -71,7 +94,10 @@ static enum merge_end below_seek(struct kv_overlay *o, struct bytes prefix, stru
     if (o->below == NULL) return MERGE_NONE;
     if (o->below->seek == overlay_seek && !is_remembered(lower, prefix))
         return merge(lower, prefix, from, limit, direction, key);
-    return kv_seek(o->below, prefix, from, direction, key) ? MERGE_FOUND : MERGE_NONE;
+    if (!kv_seek(o->below, prefix, from, direction, key)) return MERGE_NONE;
+    if (!is_paused(o)) return MERGE_FOUND;
+    o->view.far->pause.is_reached = false; /* this layer may have a nearer key */
+    return MERGE_PAUSED;
 }
 
 /* `key` holds the nearest key from below until an own one turns out to be nearer. The layers below
@@ -90,14 +116,15 @@ static enum merge_end merge(struct kv_overlay *o, struct bytes prefix, struct by
 
         if (below == MERGE_NONE_WITHIN)
             below = below_seek(o, prefix, from, is_near ? entry_key(own) : limit, direction, key);
+        const bool has_key = below == MERGE_FOUND || below == MERGE_PAUSED;
+
         if (own == NULL) return below;
-        if (below == MERGE_FOUND && is_beyond(entry_key(own), buf_bytes(key), direction)) return below;
+        if (has_key && is_beyond(entry_key(own), buf_bytes(key), direction)) return below;
         if (!is_near && (below == MERGE_NONE_WITHIN || own->deleted)) return MERGE_NONE_WITHIN;
-        if (!own->deleted) {
+        if (!own->deleted || pass_mark(o)) {
             buf_set(key, entry_key(own));
-            return MERGE_FOUND;
+            return own->deleted ? MERGE_PAUSED : MERGE_FOUND;
         }
-        if (++o->marks_passed % MARKS_OF_A_US == 0 && o->view.far != NULL) o->view.far->took_us++;
         from = entry_key(own);
         if (below == MERGE_FOUND && bytes_equal(from, buf_bytes(key))) below = MERGE_NONE_WITHIN;
     }
@@ -106,7 +133,10 @@ static enum merge_end merge(struct kv_overlay *o, struct bytes prefix, struct by
 static bool merged_seek(struct kv_overlay *o, struct bytes prefix, struct bytes from,
                         enum kv_direction direction, struct buf *key)
 {
-    return merge(o, prefix, from, (struct bytes){ 0 }, direction, key) == MERGE_FOUND;
+    const enum merge_end end = merge(o, prefix, from, (struct bytes){ 0 }, direction, key);
+
+    if (end == MERGE_PAUSED) o->view.far->pause.is_reached = true;
+    return end == MERGE_FOUND || end == MERGE_PAUSED;
 }
 
 /* -- Remembering ---------------------------------------------------------------------- */
@@ -175,13 +205,28 @@ static enum seek_verdict pass_gaps(struct kv_search *s)
     return verdict;
 }
 
+/* The lowest layer sees many short seeks where this one passes deletions, and none of them is slow. */
+static bool metered_seek(struct kv_search *s, struct buf *key)
+{
+    struct kv_far none = { 0 }, *far = s->o->pauses && s->o->view.far != NULL ? s->o->view.far : &none;
+    const uint64_t marks = s->o->marks_passed, slow_us = far->slow_seeks_us;
+    const uint64_t began_us = far->took_us - far->waited_us;
+    const bool found = merged_seek(s->o, s->prefix, buf_bytes(&s->at), s->direction, key);
+    uint64_t us = far->took_us - far->waited_us - began_us;
+
+    if (us > KV_SLOW_SEEK_US_MAX) us = KV_SLOW_SEEK_US_MAX;
+    if (s->o->marks_passed > marks && us >= KV_SLOW_SEEK_US && slow_us + us > far->slow_seeks_us)
+        far->slow_seeks_us = slow_us + us;
+    return found;
+}
+
 /* On through what nobody has passed since. */
 static bool pass_unknown(struct kv_search *s, struct buf *key)
 {
-    bool found = merged_seek(s->o, s->prefix, buf_bytes(&s->at), s->direction, key);
+    bool found = metered_seek(s, key);
 
     if (found) {
-        stand_at(s, buf_bytes(key), KV_END_KEY);
+        stand_at(s, buf_bytes(key), is_paused(s->o) ? KV_END_UNKNOWN : KV_END_KEY);
     } else if (s->direction == KV_FORWARD) {
         kv_prefix_end(s->prefix, &s->at);
         s->at_kind = KV_END_UNKNOWN;
@@ -201,6 +246,7 @@ static void learn(const struct kv_search *s)
         range = (struct kv_gap_range){ at, start, s->at_kind, s->start_kind };
     }
     gaps_learn(s->o->gaps, s->prefix, &range);
+    if (s->o->pauses && is_paused(s->o)) gaps_keep(s->o->gaps, s->prefix, &range);
 }
 
 /* `gap`, or NULL, is the one in which it begins. */

@@ -83,7 +83,7 @@ int machine_init(struct machine *m, struct kv_overlay *applied)
     idle_sessions_init(&m->idle_sessions);
     applied->settled = true; /* nobody but apply changes it, or what it is written to */
     kv_overlay_remember(applied);
-    applied->indexes_quotas = true;
+    applied->indexes_quotas = applied->pauses = true;
     const int code = format_version_read(&applied->view, &m->level);
     if (code != 0) return code;
     if (kv_get(&applied->view, applied_key, &cell)) return read_place(m, cell);
@@ -199,11 +199,14 @@ static void pass_marks(struct machine *m, struct bytes deleted)
     struct kv_view *v = &m->applied->view;
     const struct bytes parent = path_parent(deleted);
     const uint64_t began_us = kv_took_us(v);
+    struct kv_pausable pausable;
+    bool is_paused = false;
     struct node n;
 
     m->marks_debt_us -= m->marks_debt_us < PAID_US ? m->marks_debt_us : PAID_US;
     if (m->marks_debt_us > 0 || !node_find(v, parent, &n) || n.children == 0) return;
-    (void) node_child_next(v, parent, BYTES_LIT(""), KV_FORWARD, &m->scratch);
+    (void) node_child_next(kv_pausable_init(&pausable, v, 0, &is_paused), parent, BYTES_LIT(""),
+                           KV_FORWARD, &m->scratch);
     m->marks_debt_us = kv_took_us(v) - began_us;
 }
 

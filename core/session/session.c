@@ -236,7 +236,7 @@ static bool end_ephemerals(struct tx *t, uint64_t id, bool expired, uint64_t nod
 
     node_owner_prefix(&prefix, id);
     if (last->len > 0) node_owner_key(&key, id, buf_bytes(last));
-    while ((more = kv_next(&t->over.view, buf_bytes(&prefix), &key)) &&
+    while ((more = kv_next(tx_seek_view(t), buf_bytes(&prefix), &key)) &&
            takes_more(t, work, nodes_max)) {
         const struct bytes path = node_owner_key_path(buf_bytes(&key));
 
@@ -246,7 +246,7 @@ static bool end_ephemerals(struct tx *t, uint64_t id, bool expired, uint64_t nod
     }
     buf_fini(&prefix);
     buf_fini(&key);
-    return !more;
+    return !more && !tx_is_put_off(t);
 }
 
 size_t session_release(struct tx *t, uint64_t id, bool expired, uint64_t nodes_max,

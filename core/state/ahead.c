@@ -258,17 +258,16 @@ void ahead_note_read(struct ahead *a, uint64_t began_us)
  * since the previous slow seek, and never for very long. */
 void ahead_note_seek(struct ahead *a, uint64_t began_us)
 {
-    enum { SLOW_SEEK_US = 40, COUNTED_US_MAX = 20000 };
     const uint64_t before_us = a->far.took_us - a->far.waited_us;
 
     ahead_note_read(a, began_us);
     uint64_t us = a->far.took_us - a->far.waited_us - before_us;
 
-    if (us < SLOW_SEEK_US) return;
+    if (us < KV_SLOW_SEEK_US) return;
     const uint64_t cpu_us = os_us(CLOCK_THREAD_CPUTIME_ID);
 
     if (us > cpu_us - a->seek_cpu_us) us = cpu_us - a->seek_cpu_us;
-    a->far.slow_seeks_us += us < COUNTED_US_MAX ? us : COUNTED_US_MAX;
+    a->far.slow_seeks_us += us < KV_SLOW_SEEK_US_MAX ? us : KV_SLOW_SEEK_US_MAX;
     a->seek_cpu_us = cpu_us;
 }
 

@@ -96,6 +96,7 @@ void behind_init(struct behind *b, struct rocks *rocks, struct kv_view *below, u
     atomic_init(&b->phase, BEHIND_EMPTY);
     kv_overlay_init(&b->frozen, below, seed);
     kv_overlay_remember(&b->frozen); /* what leaves it is below by then */
+    b->frozen.pauses = true;
     kv_overlay_init(&b->spent, NULL, seed);
     CHECK(pthread_mutex_init(&b->lock, NULL) == 0);
     os_cond_init(&b->wake);

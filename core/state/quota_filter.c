@@ -20,7 +20,8 @@ static void load(struct quota_filter *r, struct rocks *rocks, uint64_t seed)
 
     kv_overlay_init(&r->keys, NULL, seed);
     buf_put_bytes_raw(&at, prefix);
-    while (rocks_seek(rocks, prefix, buf_bytes(&at), KV_FORWARD, &next)) {
+    while (rocks_seek(rocks, prefix, buf_bytes(&at), KV_FORWARD, UINT64_MAX, &next) ==
+           KV_FOUND) {
         kv_put(&r->keys, buf_bytes(&next), BYTES_LIT(""), 0);
         buf_clear(&at);
         buf_put_bytes_raw(&at, buf_bytes(&next));

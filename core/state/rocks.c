@@ -72,99 +72,6 @@ rocksdb_pinnableslice_t *rocks_get(struct rocks *r, struct bytes key, struct byt
     return slice;
 }
 
-static bool iterator_key(const struct rocks *r, struct bytes *key)
-{
-    if (!rocksdb_iter_valid(r->iterator)) {
-        char *error = NULL;
-        rocksdb_iter_get_error(r->iterator, &error);
-        rocks_stop_if_failed(r->dir_fd, "cannot iterate over the state database", error);
-        return false;
-    }
-    key->ptr = (const uint8_t *) rocksdb_iter_key(r->iterator, &key->len);
-    return true;
-}
-
-/* Moves to the nearest key beyond `from`. A listing asks on from the key it was given last,
- * and there the iterator still stands: one step is far cheaper than a seek. */
-static bool iterator_move(struct rocks *r, struct bytes from, enum kv_direction direction,
-                          struct bytes *key)
-{
-    rocksdb_iterator_t *it = r->iterator;
-
-    if (!rocksdb_iter_valid(it) || !iterator_key(r, key) || !bytes_equal(*key, from)) {
-        if (direction == KV_FORWARD) {
-            rocksdb_iter_seek(it, (const char *) from.ptr, from.len);
-        } else {
-            rocksdb_iter_seek_for_prev(it, (const char *) from.ptr, from.len);
-        }
-        if (!iterator_key(r, key)) return false;
-        if (!bytes_equal(*key, from)) return true;
-    }
-    if (direction == KV_FORWARD) {
-        rocksdb_iter_next(it);
-    } else {
-        rocksdb_iter_prev(it);
-    }
-    return iterator_key(r, key);
-}
-
-/* A listing seeks once for each child, even for those that are only in memory. Each of these
- * seeks would pass the same tombstones again, and load the same neighbors, which can be large. */
-static bool iterator_is_next(const struct rocks *r, struct bytes from,
-                             enum kv_direction direction)
-{
-    const int sign = direction == KV_FORWARD ? 1 : -1;
-    struct bytes at;
-
-    if (r->sought_direction != direction || sign * bytes_cmp(from, buf_bytes(&r->sought)) < 0)
-        return false;
-    return !iterator_key(r, &at) || sign * bytes_cmp(from, at) < 0;
-}
-
-static void iterator_drop(struct rocks *r)
-{
-    r->sought_direction = 0;
-    if (r->iterator == NULL) return;
-    rocksdb_iter_destroy(r->iterator);
-    r->iterator = NULL;
-}
-
-/* Bounded by its prefix: without that, a seek behind the last key of a prefix would walk
- * over the marks of everything that was deleted in the prefixes after it. */
-static void iterator_make(struct rocks *r, struct bytes prefix)
-{
-    iterator_drop(r);
-    buf_clear(&r->prefix);
-    buf_put_bytes_raw(&r->prefix, prefix);
-    kv_prefix_end(prefix, &r->prefix_end);
-    rocksdb_readoptions_set_iterate_lower_bound(r->listing, (const char *) r->prefix.ptr,
-                                                r->prefix.len);
-    rocksdb_readoptions_set_iterate_upper_bound(
-        r->listing, (const char *) r->prefix_end.ptr, r->prefix_end.len);
-    r->iterator = rocksdb_create_iterator(r->db, r->listing);
-}
-
-bool rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
-                enum kv_direction direction, struct buf *key)
-{
-    struct bytes at = { 0 };
-
-    if (r->iterator == NULL || !bytes_equal(buf_bytes(&r->prefix), prefix)) {
-        iterator_make(r, prefix);
-    }
-    buf_clear(key);
-    if (iterator_is_next(r, from, direction)) {
-        if (!iterator_key(r, &at)) return false;
-    } else {
-        r->sought_direction = direction;
-        buf_clear(&r->sought);
-        buf_put_bytes_raw(&r->sought, from);
-        if (!iterator_move(r, from, direction, &at)) return false;
-    }
-    buf_put_bytes_raw(key, at);
-    return true;
-}
-
 size_t rocks_touch(struct rocks *r, struct bytes key)
 {
     rocksdb_pinnableslice_t *slice = get(r, key);
@@ -196,9 +103,4 @@ void rocks_touch_next(struct rocks *r, struct bytes prefix, struct bytes from,
     rocksdb_iter_destroy(it); /* what it could not read, the loop will meet */
     rocksdb_readoptions_destroy(reading);
     buf_fini(&end);
-}
-
-void rocks_refresh(struct rocks *r)
-{
-    iterator_drop(r);
 }

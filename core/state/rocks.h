@@ -39,7 +39,7 @@
 #include <rocksdb/c.h>
 #include <stdatomic.h>
 
-#include "core/kv/kv.h"
+#include "core/kv/pause.h"
 #include "core/state/scrub.h"
 #include "core/state/reclaim.h"
 #include "core/state/reserve.h"
@@ -93,9 +93,10 @@ void rocks_close(struct rocks *r);
 
 /* The value is pinned: release it with rocksdb_pinnableslice_destroy(). NULL: none. */
 rocksdb_pinnableslice_t *rocks_get(struct rocks *r, struct bytes key, struct bytes *value);
-/* As in kv.h. Sees what was written before the last rocks_refresh() at least. */
-bool rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
-                enum kv_direction direction, struct buf *key);
+/* As in pause.h; it may pause from `until_us` on, by CLOCK_MONOTONIC. Sees what was written before
+ * the last rocks_refresh() at least. */
+enum kv_step rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
+                        enum kv_direction direction, uint64_t until_us, struct buf *key);
 /* For threads beside the one that reads: reads a cell, or up to `count` behind `from` that
  * start with `prefix`, and forgets them. They are in memory then, for a while. The first
  * returns the cell's size. */

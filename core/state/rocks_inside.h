@@ -2,6 +2,8 @@
  *
  *     rocks_open.c        options, opening, reopening, closing
  *     rocks.c             reading
+ *     rocks_seek.c        the event loop's iterator
+ *     rocks_stopped_key.c where an iterator gave up
  *     rocks_write.c       background flushes, filling a new state
  *     rocks_free_space.c  free disk space
  *     rocks_scrub.c       the checksum scrub
@@ -28,6 +30,10 @@ void rocks_stop_if_failed(int dir_fd, const char *what, const char *error);
  * frees it with rocksdb_free(). The file keeps a restarted server from serving clients from a
  * corrupt state. */
 char *rocks_damage_told(int dir_fd);
+
+/* The key at which an iterator gave up after max_skippable_internal_keys. Returns false if this
+ * build of RocksDB cannot tell, and a seek then never pauses among its tombstones. */
+bool rocks_stopped_key(rocksdb_iterator_t *iterator, struct buf *key);
 
 /* Deletes the partial files that a crash or a failed write left. Returns 0, or an error
  * code if some remain. */

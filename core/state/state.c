@@ -33,6 +33,7 @@ enum {
     UNSORTED_CELLS_MAX = 32768,
     /* Deletion marks have few bytes, and one seek may pass all that a layer holds. */
     DIRTY_CELLS_MAX = 2 * UNSORTED_CELLS_MAX,
+    SEEK_SLICE_US = 10000, /* core/kv/pause.h */
     AUDIT_MS = 24 * 3600 * 1000,
     /* While a write waits for room on the disk, so much may gather before all must be refused. */
     DIRTY_FULL = 4,
@@ -90,11 +91,13 @@ static bool clean_seek(struct kv_view *v, struct bytes prefix, struct bytes from
                        enum kv_direction direction, struct buf *key)
 {
     struct state *s = CONTAINER_OF(v, struct state, clean);
-    const uint64_t began_us = os_us(CLOCK_MONOTONIC);
-    const bool found = rocks_seek(&s->rocks, prefix, from, direction, key);
+    const uint64_t began_us = os_us(CLOCK_MONOTONIC), after_us = v->far->pause.after_us;
+    const enum kv_step step = rocks_seek(&s->rocks, prefix, from, direction,
+                                         after_us == 0 ? UINT64_MAX : began_us + after_us, key);
 
     ahead_note_seek(&s->ahead, began_us);
-    return found;
+    v->far->pause.is_reached = step == KV_PAUSED;
+    return step != KV_NONE;
 }
 
 static int make_dir(const char *dir, char *why, size_t why_size)
@@ -173,6 +176,7 @@ int state_open(const struct state_config *config, struct state **state, char *wh
     kv_overlay_init(&s->dirty, &s->behind.frozen.view, config->seed);
     ahead_init(&s->ahead, &s->rocks);
     s->ahead.always = config->cold;
+    s->ahead.far.slice_us = SEEK_SLICE_US;
     s->ahead.on_done = config->on_flushed;
     s->ahead.ctx = config->ctx;
     snapshot_reader_init(&s->snapshot_reader);

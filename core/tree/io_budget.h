@@ -25,7 +25,8 @@ struct io_budget {
     const struct kv_view *view;
     uint64_t began_us, max_us; /* measured by kv_waited_us() */
     uint64_t took_before_us;   /* measured by kv_took_us() */
-    bool gave_way;
+    uint32_t tries;
+    bool gave_way; /* also after a paused seek (tx_seek_view()) */
 };
 
 /* `tries` is the number of earlier attempts that were aborted. */
@@ -34,6 +35,7 @@ static inline struct io_budget io_budget_of(const struct kv_view *v, uint32_t tr
     return (struct io_budget){ .view = v,
                                .began_us = kv_waited_us(v),
                                .took_before_us = kv_took_us(v),
+                               .tries = tries,
                                .max_us =
                                    IO_BUDGET_US + (uint64_t) tries * IO_BUDGET_MORE_US };
 }

@@ -45,7 +45,7 @@ int tx_check_sorts_last(struct tx *t, struct bytes path, size_t digits)
     struct buf next = { 0 }, sibling = { 0 };
     struct node n;
 
-    if (!node_child_next(&t->over.view, path_parent(path), name, KV_FORWARD, &next)) {
+    if (!node_child_next(tx_seek_view(t), path_parent(path), name, KV_FORWARD, &next)) {
         buf_fini(&next);
         return 0;
     }

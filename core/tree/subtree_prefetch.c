@@ -4,6 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/kv/pause.h"
 #include "core/tree/path.h"
 #include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
@@ -199,12 +200,13 @@ static uint64_t read_node(struct subtree_prefetch *s, struct kv_view *v, struct 
 {
     struct node n;
 
-    if (!node_find(v, path, &n)) return 1; /* the subtree's root does not exist */
+    if (!node_find(v, path, &n))
+        return STEP_NODES_MAX; /* a seek paused here, or the root is missing */
     note(s, path, &n);
     return 1 + n.data.len / WALK_WORK_BYTES;
 }
 
-/* Advances s->at to the next key. Returns false at the end. */
+/* Advances s->at to the next key, or to where the seek paused. Returns false at the end. */
 static bool next_key(struct subtree_prefetch *s, struct kv_view *v)
 {
     struct buf key = { 0 };
@@ -213,7 +215,8 @@ static bool next_key(struct subtree_prefetch *s, struct kv_view *v)
         const struct bytes prefix = buf_bytes(&s->prefix[s->part]);
         const struct bytes from = s->at.len > 0 ? buf_bytes(&s->at) : prefix;
 
-        if (prefix.len > 0 && kv_seek(v, prefix, from, KV_FORWARD, &key)) {
+        if (prefix.len > 0 &&
+            kv_seek_step(v, prefix, from, KV_FORWARD, 0, &key) != KV_NONE) {
             buf_fini(&s->at);
             s->at = key;
             return true;
@@ -235,11 +238,16 @@ static uint64_t read_next(struct subtree_prefetch *s, struct kv_view *v, struct 
 /* Moves s->at one level down. */
 static uint64_t descend(struct subtree_prefetch *s, struct kv_view *v, struct buf *name)
 {
+    struct kv_pausable pausable;
+    bool is_paused = false;
     struct node n = { 0 };
 
+    v = kv_pausable_init(&pausable, v, 0, &is_paused);
     if (s->at.len == 0) buf_put_bytes_raw(&s->at, buf_bytes(&s->top));
     s->done = !node_find(v, buf_bytes(&s->at), &n) || n.children == 0 ||
               !node_child_next(v, buf_bytes(&s->at), BYTES_LIT(""), KV_FORWARD, name);
+    s->done = s->done && !is_paused;
+    if (is_paused) return STEP_NODES_MAX;
     if (!s->done) {
         buf_put_u8(&s->at, '/');
         buf_put_bytes_raw(&s->at, buf_bytes(name));
@@ -251,12 +259,12 @@ static void subtree_prefetch_run(struct subtree_prefetch *s, struct kv_view *v,
                                  uint64_t work_max)
 {
     struct buf path = { 0 };
-    const uint64_t until_us = walk_delay_us(v) + work_max * WALK_WORK_US;
+    const uint64_t until_us = kv_took_us(v) + work_max * WALK_WORK_US;
     uint64_t work = 0;
 
     if (!s->begun) work += read_node(s, v, buf_bytes(&s->top));
     s->begun = true;
-    while (work < work_max && walk_delay_us(v) < until_us && !s->too_large && !s->done) {
+    while (work < work_max && kv_took_us(v) < until_us && !s->too_large && !s->done) {
         work += (s->kind == SUBTREE_PREFETCH_LEAF ? descend : read_next)(s, v, &path);
     }
     s->done = s->done || s->too_large;

@@ -38,7 +38,7 @@ static bool list_below(struct tx *t, struct bytes top,
     uint64_t cost = 0;
     bool all = true;
 
-    tree_walk_init(&w, &t->over.view, top, BYTES_LIT(""));
+    tree_walk_init(&w, tx_seek_view(t), top, BYTES_LIT(""));
     for (size_t count = 0; all && tree_walk_up(&w) && w.path.len > top.len; count++) {
         CHECK(node_find(&t->over.view, buf_bytes(&w.path), &n));
         buf_put_bytes(paths, buf_bytes(&w.path));
@@ -52,7 +52,7 @@ static bool list_below(struct tx *t, struct bytes top,
     }
     if (!all && t->work != NULL) *t->work += w.nodes; /* deletes are charged later */
     tree_walk_fini(&w);
-    return all && !w.is_too_deep;
+    return all && !w.is_too_deep && !tx_is_put_off(t);
 }
 
 static bool delete_subtree(struct tx *t, struct bytes top,

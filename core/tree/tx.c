@@ -84,6 +84,14 @@ bool tx_gives_way(struct tx *t)
     return tx_is_put_off(t);
 }
 
+struct kv_view *tx_seek_view(struct tx *t)
+{
+    struct io_budget *p = t->io_budget;
+
+    if (p == NULL) return &t->over.view;
+    return kv_pausable_init(&t->pausable, &t->over.view, p->tries, &p->gave_way);
+}
+
 /* -- Reading -------------------------------------------------------------------------- */
 
 static void note_read(struct tx *t, struct bytes path)
@@ -141,7 +149,7 @@ static bool seen_child_next(struct tx *t, struct bytes parent, struct bytes name
     do {
         const uint64_t began_us = kv_took_us(&t->over.view);
 
-        found = node_child_next(&t->over.view, parent, buf_bytes(&from), direction, out);
+        found = node_child_next(tx_seek_view(t), parent, buf_bytes(&from), direction, out);
         seek_us = kv_took_us(&t->over.view) - began_us;
         path_join(&path, parent, buf_bytes(out));
         hidden = found && !t->who->only_notes && t->who->hides(t->who, buf_bytes(&path));
@@ -166,7 +174,7 @@ bool tx_child_next(struct tx *t, struct bytes parent, struct bytes name,
     /* Who takes the first child again and again passes all that it took before. */
     if (t->over.count >= REMEMBER_MIN) kv_overlay_remember(&t->over);
     if (t->who != NULL) return seen_child_next(t, parent, name, direction, out);
-    return node_child_next(&t->over.view, parent, name, direction, out);
+    return node_child_next(tx_seek_view(t), parent, name, direction, out);
 }
 
 bool tx_owned_next(struct tx *t, uint64_t session, struct bytes top, struct bytes after,
@@ -185,7 +193,7 @@ bool tx_owned_next(struct tx *t, uint64_t session, struct bytes top, struct byte
         buf_put_bytes_raw(&from, buf_bytes(&prefix));
     }
     found = path_is_within(after.len == 0 ? top : after, top) &&
-            kv_seek(&t->over.view, buf_bytes(&prefix), buf_bytes(&from), KV_FORWARD, &key);
+            kv_seek(tx_seek_view(t), buf_bytes(&prefix), buf_bytes(&from), KV_FORWARD, &key);
     buf_clear(out);
     if (found) buf_put_bytes_raw(out, node_owner_key_path(buf_bytes(&key)));
     buf_fini(&prefix);
@@ -347,9 +355,9 @@ static int count_used(struct tx *t, struct op *op)
         op->bytes = s->bytes;
         return 0;
     }
-    if (tree_count(&t->over.view, op->path, prefetches != NULL ? STEP_NODES_MAX : QUOTA_COUNT_MAX,
+    if (tree_count(tx_seek_view(t), op->path, prefetches != NULL ? STEP_NODES_MAX : QUOTA_COUNT_MAX,
                    &op->nodes, &op->bytes)) {
-        return 0;
+        return tx_is_put_off(t) ? ERR_PENDING : 0;
     }
     if (prefetches != NULL) return subtree_prefetches_request(prefetches, op->path, SUBTREE_PREFETCH_COUNT, t->zxid - 1);
     tx_why(

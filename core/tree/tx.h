@@ -19,6 +19,7 @@
 #define CORE_TREE_TX_H
 
 #include "core/kv/kv.h"
+#include "core/kv/pause.h"
 #include "core/tree/node.h"
 #include "core/tree/op.h"
 #include "core/tree/io_budget.h"
@@ -78,6 +79,7 @@ struct tx {
     struct buf why;     /* of a refusal: what its code does not tell; else empty */
     struct subtree_prefetches *prefetches; /* of what it stands on; NULL: it reads what it needs at once */
     struct io_budget *io_budget; /* NULL: it waits for the disk however long that takes */
+    struct kv_pausable pausable; /* of tx_seek_view() */
     uint64_t session; /* the caller's, 0 = none */
     bool reserved_allowed; /* may change /tidelock */
     bool long_paths;       /* may name long paths (path.h) */
@@ -124,6 +126,9 @@ void tx_reset(struct tx *t);
 bool tx_is_put_off(const struct tx *t);
 /* The same, to be asked before it reads on: here it gives way. */
 bool tx_gives_way(struct tx *t);
+/* The transaction's view for seeks among users' keys. A seek that pauses finds nothing, and puts
+ * the transaction off. */
+struct kv_view *tx_seek_view(struct tx *t);
 
 /* How many ops it may still have, those of whole subtrees aside. */
 uint32_t tx_ops_left(const struct tx *t);

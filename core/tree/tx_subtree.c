@@ -30,12 +30,13 @@ static int too_large(struct tx *t, const char *what)
     return ERR_TOO_LARGE;
 }
 
-/* What was read counts, whatever comes of it. */
-static void walk_end(struct tx *t, struct tree_walk *w)
+/* What was read counts, whatever comes of it. A walk that paused has missed nodes. */
+static int walk_end(struct tx *t, struct tree_walk *w, int err)
 {
     if (t->work != NULL) *t->work += w->nodes;
     t->cost += w->nodes * COST_OF_WALKED_NODE;
     tree_walk_fini(w);
+    return t->io_budget != NULL && t->io_budget->gave_way ? ERR_PENDING : err;
 }
 
 /* What the ops that are being gathered will cost: the meter charges them once they are appended. */
@@ -129,7 +130,7 @@ static int gather_up(struct tx *t, struct bytes top, uint64_t work_max, bool par
     uint64_t bytes = 0;
     int err = 0;
 
-    tree_walk_init(&w, &t->over.view, top, BYTES_LIT(""));
+    tree_walk_init(&w, tx_seek_view(t), top, BYTES_LIT(""));
     while (err == 0 && !deleted->more && tree_walk_up(&w)) {
         const bool step_is_full = partly && e.cost >= TX_STEP_COST_MAX;
 
@@ -147,9 +148,8 @@ static int gather_up(struct tx *t, struct bytes top, uint64_t work_max, bool par
         buf_put_bytes(paths, buf_bytes(&w.path));
     }
     deleted->more |= w.is_too_deep;
-    walk_end(t, &w);
     buf_fini(&e.parent);
-    return err;
+    return walk_end(t, &w, err);
 }
 
 static void delete_gathered(struct tx *t, struct bytes paths)
@@ -310,7 +310,7 @@ static int copy_each(struct subtree_copy *c, copy_each_fn each)
     int err = 0;
 
     if (c->prefetch != NULL) return copy_each_listed(c, each);
-    tree_walk_init(&w, &c->t->over.view, c->from, BYTES_LIT(""));
+    tree_walk_init(&w, tx_seek_view(c->t), c->from, BYTES_LIT(""));
     while (err == 0 && tree_walk_down(&w, true, &n)) {
         const bool prefetches = c->work_max != UINT64_MAX;
 
@@ -322,8 +322,7 @@ static int copy_each(struct subtree_copy *c, copy_each_fn each)
         put_target(c, buf_bytes(&w.path));
         err = each(c, &n);
     }
-    walk_end(c->t, &w);
-    return err;
+    return walk_end(c->t, &w, err);
 }
 
 /* The same for the nodes that copy_measure() has seen, without reading them again. */

@@ -1,5 +1,6 @@
 #include "core/watch/walk.h"
 
+#include "core/kv/pause.h"
 #include "core/tree/path.h"
 
 void walk_init(struct walk *w, struct bytes top, bool deep)
@@ -38,16 +39,21 @@ bool walk_has_passed(const struct walk *w, struct bytes path)
 
 enum walk_step walk_next(struct walk *w, struct kv_view *view, struct node *n)
 {
+    struct kv_pausable pausable;
+    bool is_paused = false;
     struct tree_walk tree;
 
     if (w->passed.len > 0 && !w->deep) return WALK_END;
-    tree_walk_init(&tree, view, buf_bytes(&w->top), buf_bytes(&w->passed));
+    tree_walk_init(&tree, kv_pausable_init(&pausable, view, 0, &is_paused), buf_bytes(&w->top),
+                   buf_bytes(&w->passed));
     tree.has_left = w->has_left;
     const enum walk_step step = tree_walk_step(&tree, true, n);
 
-    buf_clear(&w->passed);
-    buf_put_bytes_raw(&w->passed, buf_bytes(&tree.path));
-    w->has_left = tree.has_left;
+    if (!is_paused) {
+        buf_clear(&w->passed);
+        buf_put_bytes_raw(&w->passed, buf_bytes(&tree.path));
+        w->has_left = tree.has_left;
+    }
     tree_walk_fini(&tree);
-    return step;
+    return is_paused ? WALK_CLIMBED : step;
 }

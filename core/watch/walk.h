@@ -19,7 +19,8 @@ struct walk {
 void walk_init(struct walk *w, struct bytes top, bool deep);
 void walk_fini(struct walk *w);
 
-/* One tree_walk_step(). At WALK_NODE, `n` is the node at w->passed. */
+/* One tree_walk_step(). At WALK_NODE, `n` is the node at w->passed. A seek that pauses
+ * (core/kv/pause.h) gives WALK_CLIMBED too. */
 enum walk_step walk_next(struct walk *w, struct kv_view *view, struct node *n);
 
 /* True: the walk has passed where that path stands, or would stand. */

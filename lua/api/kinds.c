@@ -158,7 +158,7 @@ static bool find_numbered(const struct subject *s, const char *directory,
         const struct bytes after =
             i == 0 ? BYTES_LIT("") : path_name(buf_bytes(&run->other));
 
-        if (!node_child_next(&run->tx->over.view, buf_bytes(&parent), after, KV_FORWARD,
+        if (!node_child_next(tx_seek_view(run->tx), buf_bytes(&parent), after, KV_FORWARD,
                              &run->name))
             break;
         if (run->name.ptr[0] > '9') break;
@@ -361,7 +361,7 @@ static void check_zookeeper_lock(lua_State *L, const struct subject *s,
         (own == ELECTION && has_child(s, "leader")))
         return;
     if (!has_foreign_children(s, own)) return;
-    const bool found = zookeeper_lock_is_at(&s->run->tx->over.view, s->path, &reads);
+    const bool found = zookeeper_lock_is_at(tx_seek_view(s->run->tx), s->path, &reads);
 
     tx_charge_read(L, s->run, reads * TX_READ_FUEL);
     if (!found) return;

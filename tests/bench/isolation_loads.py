@@ -36,6 +36,9 @@ function m.wait(tx, args)
   for i = 1, args.paths do tx:exists(prefix .. i) end
   return tx:wait()
 end
+function m.change(tx, args)
+  for i = args.first, args.first + 999 do tx[args.op](tx, "/greedy/d/n" .. i) end
+end
 function m.sum(tx, n) local s = 0 for i = 1, n do s = s + i end return s end
 return m
 """
@@ -323,6 +326,16 @@ def touch_large_nodes(g: Greedy) -> None:
     g.multi(["touch", path] for path in paths)
 
 
+def deleted_neighbors(g: Greedy) -> None:
+    """Each server lists a directory whose children were rewritten in many flushes, and deleted."""
+    g.create(["/greedy/d/z"])
+    for op in ["create"] + ["set"] * 16 + ["delete"]:
+        for first in range(0, g.scaled(70000), 1000):
+            g.ask("call", "greedy_load.change", {"op": op, "first": first})
+    for server in SERVERS:
+        g.ask("children", "/greedy/d", on=g.connect(server))
+
+
 def nested_quotas(g: Greedy) -> None:
     deep = "/greedy" + "/a" * 500
     g.create([deep])
@@ -376,5 +389,6 @@ LOADS: Dict[str, Callable[[Greedy], None]] = {
         idle_directory, ttl_chain, resent_calls, watch_fan_out, value_watches, unread_snapshots,
         waiting_paths, recipe_compile, slow_calls, slow_triggers, slow_queries, endless_migration,
         mirror_under_load, large_parent, large_parent_multi, large_parent_session,
-        touch_large_nodes, nested_quotas, repeated_acks, many_values, zookeeper_acl)},
+        touch_large_nodes, deleted_neighbors, nested_quotas, repeated_acks, many_values,
+        zookeeper_acl)},
 }

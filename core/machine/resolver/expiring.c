@@ -9,18 +9,25 @@
 
 static const struct asker nobody = { 0 };
 
+enum kv_step expiring_next(struct resolver *r, struct bytes from, struct buf *key)
+{
+    const enum kv_step step =
+        kv_seek_step(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, 0, key);
+
+    if (step == KV_PAUSED) r->fuel += TURN_FUEL_MAX;
+    return step;
+}
+
 /* The one that expires first. What expired up to expires_first is gone: to begin behind it
  * spares a walk over what was deleted. */
-static bool first_expiring(struct resolver *r, struct buf *key, uint64_t *expires)
+static enum kv_step first_expiring(struct resolver *r, struct buf *key)
 {
     uint8_t room[KV_ID_KEY_BYTES];
     const struct bytes from = r->expiry_skipped.len > 0
                                   ? buf_bytes(&r->expiry_skipped)
                                   : kv_id_key(room, 't', r->tally.expires_first);
 
-    if (!kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, key)) return false;
-    *expires = get_u64_be(key->ptr + 1);
-    return true;
+    return expiring_next(r, from, key);
 }
 
 /* Overtaking is not paced, so an expiry whose paths are expensive to match keeps its place. */
@@ -107,7 +114,7 @@ static void hasten_containers(struct resolver *r)
         const struct bytes first = kv_id_key(room, 't', r->tally.expires_first);
         const struct bytes from = bytes_cmp(buf_bytes(at), first) > 0 ? buf_bytes(at) : first;
 
-        if (!kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, &key)) break;
+        if (expiring_next(r, from, &key) != KV_FOUND) break;
         if (get_u64_be(key.ptr + 1) > horizon_ms) break;
         CHECK(node_find(&r->pending.view, node_expiry_key_path(buf_bytes(&key)), &n)); /* T5 */
         if (n.life == NODE_GRACE_CONTAINER && !node_try(r, buf_bytes(&key), at, IN_TURN)) break;
@@ -138,7 +145,6 @@ void nodes_expire_due(struct resolver *r)
 {
     struct buf key = { 0 };
     const uint64_t runs = r->runs;
-    uint64_t expires = 0;
     bool is_stuck = false;
 
     if (r->txns_count == 0) batch_times_set(r);
@@ -147,9 +153,12 @@ void nodes_expire_due(struct resolver *r)
         r->expiry_retry_ms = 0;
     }
     while (!is_stuck && resolver_room(r) && r->tally.expires_first <= r->clock_ms) {
-        if (!first_expiring(r, &key, &expires)) expires = UINT64_MAX;
+        const enum kv_step step = first_expiring(r, &key);
+        const uint64_t expires = step == KV_NONE ? UINT64_MAX : get_u64_be(key.ptr + 1);
+
         if (r->expiry_skipped.len == 0) r->tally.expires_first = expires;
-        if (expires > r->clock_ms) break;
+        if (step == KV_PAUSED) buf_clear(&key);
+        if (expires > r->clock_ms || step == KV_PAUSED) break;
         is_stuck = !node_try(r, buf_bytes(&key), &r->expiry_skipped, IN_TURN);
     }
     if (key.len > 0 && (is_stuck || !resolver_room(r))) searches_run(r, buf_bytes(&key), r->runs > runs);

@@ -10,6 +10,8 @@ enum expiry_place {
     BYPASSES,  /* its directory pays for its triggers */
 };
 
+/* Seeks the next key of an expiring node. A pause ends the turn. */
+enum kv_step expiring_next(struct resolver *r, struct bytes from, struct buf *key);
 bool node_may_fire_triggers(struct resolver *r, struct bytes path);
 /* False: it was put off. A node that fails or waits for a recall is skipped, so that it delays no
  * other node: its key goes to `skipped`. */

@@ -81,8 +81,7 @@ static bool next_due(struct resolver *r, struct expiry_search *s, struct bytes b
         bytes_cmp(buf_bytes(&s->at), behind) > 0 ? buf_bytes(&s->at) : behind;
     const uint64_t began_us = kv_took_us(&r->pending.view);
 
-    if (kv_seek(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, key) &&
-        get_u64_be(key->ptr + 1) <= r->clock_ms)
+    if (expiring_next(r, from, key) == KV_FOUND && get_u64_be(key->ptr + 1) <= r->clock_ms)
         return true;
     const uint64_t rest_ms = (kv_took_us(&r->pending.view) - began_us) / 1000 * 20;
 

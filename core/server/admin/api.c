@@ -1,6 +1,7 @@
 #include "core/server/admin/api.h"
 
 #include "core/machine/script.h"
+#include "core/kv/pause.h"
 #include "core/server/admin/api_fields.h"
 #include "core/server/admin/api_maintenance.h"
 #include "core/server/admin/api_sessions.h"
@@ -163,12 +164,15 @@ static void put_node(struct buf *out, struct kv_view *v, struct bytes path,
 }
 
 /* Appends one page of the children that the user may read. After skipping
- * CHILDREN_SKIPPED_MAX unreadable children, the function stops and reports "truncated". The
+ * CHILDREN_SKIPPED_MAX unreadable children, or if a seek pauses, it reports "truncated". The
  * page then has no cursor, because the cursor would be an unreadable child's name. */
 static void put_children(struct buf *out, const struct api_request *q, struct bytes path,
                          struct bytes after)
 {
-    struct kv_view *v = driver_view(q->admin->driver);
+    struct kv_pausable pausable;
+    bool is_paused = false;
+    struct kv_view *v =
+        kv_pausable_init(&pausable, driver_view(q->admin->driver), 0, &is_paused);
     struct buf name = { 0 }, next = { 0 }, child = { 0 };
     struct node n;
     int count = 0, skipped = 0;
@@ -204,7 +208,7 @@ static void put_children(struct buf *out, const struct api_request *q, struct by
     buf_put_u8(out, ']');
     if (count == CHILDREN_PAGE || bytes >= PAGE_READ_BYTES_MAX)
         api_cursor_put(out, buf_bytes(&name));
-    if (skipped >= CHILDREN_SKIPPED_MAX) json_bool(out, "truncated", true);
+    if (skipped >= CHILDREN_SKIPPED_MAX || is_paused) json_bool(out, "truncated", true);
     buf_fini(&name);
     buf_fini(&next);
     buf_fini(&child);

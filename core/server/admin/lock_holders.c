@@ -1,5 +1,6 @@
 #include "core/server/admin/lock_holders.h"
 
+#include "core/kv/pause.h"
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 
@@ -73,13 +74,19 @@ static uint64_t count_waiting(struct kv_view *v, struct bytes of, size_t *bytes)
 
 bool lock_holders_each(struct kv_view *v, struct buf *after, lock_holder_fn each, void *ctx)
 {
+    enum kv_step step = KV_FOUND;
+    struct buf next = { 0 };
     struct node n;
     struct lock_hold h;
     size_t bytes = 0;
 
+    if (after->len == 0) buf_put_u8(after, 'e');
     for (int looked = 0; looked < LOCK_HOLDERS_SCAN_MAX && bytes < PAGE_READ_BYTES_MAX;
          looked++) {
-        if (!kv_next(v, BYTES_LIT("e"), after)) return false;
+        step = kv_seek_step(v, BYTES_LIT("e"), buf_bytes(after), KV_FORWARD, 0, &next);
+        if (step != KV_FOUND) break;
+        buf_clear(after);
+        buf_put_bytes_raw(after, buf_bytes(&next));
         const struct bytes path = node_owner_key_path(buf_bytes(after));
         h.kind = kind_of(path, &h.path);
         if (h.kind == NULL || !node_read(v, path, &n)) continue;
@@ -91,5 +98,6 @@ bool lock_holders_each(struct kv_view *v, struct buf *after, lock_holder_fn each
         h.waiting = count_waiting(v, h.path, &bytes);
         each(ctx, &h);
     }
-    return true;
+    buf_fini(&next);
+    return step != KV_NONE;
 }

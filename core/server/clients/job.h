@@ -84,7 +84,7 @@ struct job {
     uint64_t renew;       /* READ: the session that it renews; 0 = none */
     enum job_ahead ahead; /* job_prefetch.h */
     struct state_ahead *prefetch; /* while it is JOB_ASKED_AHEAD */
-    uint32_t tries;       /* QUERIES: that gave way */
+    uint32_t tries;       /* that gave way, or were unfinished */
     uint32_t guards;      /* how many wants before the request's own are its guards */
     uint64_t timeout_ms;  /* OPENS; of the session, when ATTACHES or RENEWS is answered: */
     uint64_t last;        /* ... and its highest seq resolved */

@@ -70,11 +70,18 @@ static bool read_unguarded(struct job *j)
     if (code == 0) code = c->wire->read(out, j);
     j->code = code;
     charge(j, out->len - before);
+    j->tries += j->unfinished;
     if (j->unfinished) return false;
     if (code != 0 || j->kind != JOB_ATTACHES) return true;
     if (j->auxiliary) attached_add_auxiliary(c, j->renew);
     else attach(c, j->renew);
     return true;
+}
+
+struct kv_view *job_seek_view(struct job *j, struct kv_pausable *pausable)
+{
+    return kv_pausable_init(pausable, driver_view(j->conn->service->driver), j->tries,
+                            &j->unfinished);
 }
 
 /* Answers from the applied state, now. False: a watch that has to catch up first, or

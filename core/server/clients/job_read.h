@@ -2,8 +2,11 @@
 #ifndef CORE_SERVER_CLIENTS_JOB_READ_H
 #define CORE_SERVER_CLIENTS_JOB_READ_H
 
+#include "core/kv/pause.h"
 #include "core/server/clients/conn.h"
 
+/* The applied state. A seek that pauses sets job.unfinished, and the response must then be dropped. */
+struct kv_view *job_seek_view(struct job *j, struct kv_pausable *pausable);
 /* Writes the response. False: the job is a watch that must catch up first, and watches.h
  * ends it later. */
 bool job_read_now(struct job *j);

@@ -246,6 +246,26 @@ static void the_marks_of_removed_quotas_are_passed_once_and_counted(void)
     STR(before("q", "r"), "qa");
 }
 
+static void a_seek_past_many_applied_deletions_counts_as_slow(void)
+{
+    struct kv_far far = { 0 };
+    char key[16];
+
+    fresh();
+    kv_overlay_remember(&high);
+    high.pauses = true;
+    high.view.far = &far;
+    put(&low, "pz", "");
+    for (int i = 0; i < 1000; i++) {
+        snprintf(key, sizeof key, "pm%03d", i);
+        drop(&high, key);
+    }
+    STR(after("p", "pm990"), "pz");
+    IS(far.slow_seeks_us, 0);
+    STR(after("p", "p"), "pz");
+    OK(far.slow_seeks_us >= 250);
+}
+
 int main(void)
 {
     seed = tap_seed(1);
@@ -262,6 +282,7 @@ int main(void)
     TEST(the_order_is_right_after_each_kind_of_change);
     TEST(many_keys_come_and_go);
     TEST(the_marks_of_removed_quotas_are_passed_once_and_counted);
+    TEST(a_seek_past_many_applied_deletions_counts_as_slow);
     end();
     buf_fini(&found);
     return tap_done();

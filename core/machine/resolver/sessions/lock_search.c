@@ -36,13 +36,21 @@ static bool is_lock(struct resolver *r, enum lock_kinds kinds, struct bytes path
 void lock_search_step(struct resolver *r, struct lock_search *s, uint64_t session)
 {
     const struct io_budget io_budget = io_budget_of(&r->pending.view, 0);
-    struct buf prefix = { 0 };
+    struct buf prefix = { 0 }, next = { 0 };
 
     node_owner_prefix(&prefix, session);
     buf_clear(&s->found);
     s->taken = 0;
     for (int i = 0; i < SEARCH_NODES_MAX && s->found.len < FOUND_BYTES_AIM; i++) {
-        s->is_running = kv_next(&r->pending.view, buf_bytes(&prefix), &s->key);
+        const struct buf from = s->key;
+        const enum kv_step step =
+            kv_seek_step(&r->pending.view, buf_bytes(&prefix),
+                         buf_bytes(from.len > 0 ? &from : &prefix), KV_FORWARD, 0, &next);
+
+        if (step == KV_PAUSED) break;
+        s->key = next;
+        next = from;
+        s->is_running = step == KV_FOUND;
         if (!s->is_running) break;
         const struct bytes path = node_owner_key_path(buf_bytes(&s->key));
 
@@ -52,6 +60,7 @@ void lock_search_step(struct resolver *r, struct lock_search *s, uint64_t sessio
     }
     r->fuel += io_budget_cost_us(&io_budget) * FUEL_OF_A_US;
     buf_fini(&prefix);
+    buf_fini(&next);
 }
 
 struct bytes lock_search_found(const struct lock_search *s)

@@ -30,15 +30,17 @@ struct queued_timer {
 
 /* Nodes that are not timers are skipped and left alone. */
 static bool entry_read_first(struct resolver *r, const struct timer *t,
-                             struct queued_timer *e)
+                             struct queued_timer *e, bool *is_paused)
 {
     struct buf directory = { 0 }, after = { 0 }, name = { 0 };
+    struct kv_pausable pausable;
+    struct kv_view *v = kv_pausable_init(&pausable, &r->pending.view, 0, is_paused);
     bool found = false;
     struct node n;
 
     later_directory(&directory, bytes_str(t->recipe), t->kind == TIMER_RETRY_QUEUE);
-    while (!found && node_child_next(&r->pending.view, buf_bytes(&directory),
-                                     buf_bytes(&after), KV_FORWARD, &name)) {
+    while (!found && node_child_next(v, buf_bytes(&directory), buf_bytes(&after),
+                                     KV_FORWARD, &name)) {
         buf_clear(&after);
         buf_put_bytes_raw(&after, buf_bytes(&name));
         path_join(&e->path, buf_bytes(&directory), buf_bytes(&name));
@@ -194,11 +196,12 @@ static bool entry_step(struct resolver *r, struct timer *t, struct queued_timer 
 void timer_queue_step(struct resolver *r, struct timer *t)
 {
     struct queued_timer e = { 0 };
-    bool goes_on = true;
+    bool goes_on = true, is_paused = false;
 
-    while (goes_on && entry_read_first(r, t, &e))
+    while (goes_on && entry_read_first(r, t, &e, &is_paused))
         goes_on = entry_step(r, t, &e) && resolver_room(r);
-    if (goes_on) timer_free(r, t);
+    if (is_paused) timer_wake_at(r, t, (uint64_t) r->time_ms + 1);
+    else if (goes_on) timer_free(r, t);
     buf_fini(&e.path);
     buf_fini(&e.data);
 }

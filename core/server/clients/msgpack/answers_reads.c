@@ -1,5 +1,6 @@
 /* answers_reads.c -- serves reads from the applied state. See answers.h. */
 #include "core/base/check.h"
+#include "core/server/clients/job_read.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/msgpack/answers.h"
@@ -115,7 +116,7 @@ static struct names_page children_page(struct kv_view *view, const struct read_a
     return page;
 }
 
-static int answer_children(struct buf *out, const struct job *j, struct kv_view *view,
+static int answer_children(struct buf *out, struct job *j, struct kv_view *view,
                            const struct read_args *args, const struct node *n,
                            uint64_t zxid, struct buf *scratch)
 {
@@ -123,6 +124,7 @@ static int answer_children(struct buf *out, const struct job *j, struct kv_view 
     const struct names_page page = children_page(view, args, j->conn, scratch);
     const bool partial = page.filter.hidden.count > 0;
 
+    if (j->unfinished) return 0;
     if (page.filter.hidden.count > HIDDEN_MAX) return answer_too_hidden(out, j);
     rpc_response_begin(out, j->id);
     pack_map(out, 4u + (j->class == JOB_LOCAL) + partial);
@@ -151,6 +153,7 @@ static void answer_session(struct buf *out, const struct job *j, uint64_t zxid)
 static int answer_node_read(struct buf *out, struct job *j, struct kv_view *view,
                             uint64_t zxid, struct buf *scratch)
 {
+    struct kv_pausable pausable;
     struct node n;
 
     const struct read_args args = read_args_of(j);
@@ -174,9 +177,10 @@ static int answer_node_read(struct buf *out, struct job *j, struct kv_view *view
         if (args.after.len > 0 && !path_is_within(args.after, args.path)) {
             return fail(out, j, ERR_BAD_PATH);
         }
-        return answer_tree(out, j, view, zxid, scratch);
+        return answer_tree(out, j, job_seek_view(j, &pausable), zxid, scratch);
     } else if (j->method == METHOD_CHILDREN) {
-        return answer_children(out, j, view, &args, &n, zxid, scratch);
+        return answer_children(out, j, job_seek_view(j, &pausable), &args, &n, zxid,
+                               scratch);
     } else {
         answer_get(out, j, &n, zxid);
     }

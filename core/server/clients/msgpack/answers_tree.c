@@ -139,6 +139,7 @@ int answer_tree(struct buf *out, struct job *j, struct kv_view *view, uint64_t z
     const bool partial = page.hidden.count > 0;
 
     meter_add(j->conn, page.steps);
+    if (j->unfinished) return 0;
     j->items_done = (uint32_t) page.climbed_len;
     j->unfinished = page.climbed_len > 0;
     if (j->unfinished) return 0;

@@ -139,17 +139,23 @@ static struct zk_listing *begin(struct conn *c, struct bytes path)
 
 static void read_some(struct zk_listing *l, struct conn *c)
 {
-    struct kv_view *v = driver_view(c->service->driver);
+    struct kv_pausable pausable;
+    bool is_paused = false;
+    struct kv_view *v =
+        kv_pausable_init(&pausable, driver_view(c->service->driver), 0, &is_paused);
     const struct bytes path = buf_bytes(&l->path);
 
     while (!l->whole && !conn_is_tired(c, false)) {
         meter_begin(c->service);
-        l->whole = !node_child_next(v, path, buf_bytes(&l->last), KV_FORWARD, &l->next);
+        const bool found =
+            node_child_next(v, path, buf_bytes(&l->last), KV_FORWARD, &l->next);
         const struct buf swap = l->last;
-        if (l->whole) break;
+
+        conn_spend(c, NAME_COST_BYTES + meter_steps(c->service));
+        l->whole = !found && !is_paused;
+        if (!found) break;
         l->last = l->next;
         l->next = swap;
-        conn_spend(c, NAME_COST_BYTES + meter_steps(c->service));
         if (!zk_child_is_hidden(path, buf_bytes(&l->last)))
             zk_names_append(&l->names, buf_bytes(&l->last));
         if (l->names.bytes > ZK_LISTING_BYTES_MAX) l->whole = l->too_large = true;

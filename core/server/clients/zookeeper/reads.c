@@ -1,5 +1,6 @@
 #include "core/server/clients/zookeeper/reads.h"
 
+#include "core/server/clients/job_read.h"
 #include "core/server/clients/buf_trim.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
@@ -101,8 +102,9 @@ static int32_t read_names(struct buf *out, struct job *j, struct bytes path,
     const bool may_gather =
         j->method != JUTE_MULTI_READ && j->items_done == 0 && path.len > 0;
     const uint64_t steps = may_gather ? METER_PAGE_STEPS : METER_ATOMIC_STEPS;
-    const int32_t count = are_too_many ? -1 : zk_children_put(out, j->conn, path, steps);
+    const int32_t count = are_too_many ? -1 : zk_children_put(out, j, path, steps);
 
+    if (j->unfinished) return ZK_NOT_GATHERED;
     if (count >= 0) return count;
     j->unfinished = may_gather;
     j->items_done = may_gather;
@@ -213,9 +215,10 @@ static int exists(struct buf *out, struct job *j, const struct jute_ask *ask)
 
 /* Lists the session's ephemeral nodes. The limits use counts and sizes instead of time, so that
  * the result does not depend on the machine's speed. */
-static int ephemerals(struct buf *out, const struct job *j, const struct jute_ask *ask)
+static int ephemerals(struct buf *out, struct job *j, const struct jute_ask *ask)
 {
-    struct kv_view *v = driver_view(j->conn->service->driver);
+    struct kv_pausable pausable;
+    struct kv_view *v = job_seek_view(j, &pausable);
     const size_t at = out->len, end = at + ZK_NAMES_BYTES_MAX;
     struct buf key = { 0 }, prefix = { 0 };
     int32_t count = 0;
@@ -280,7 +283,7 @@ static int read_many(struct buf *out, struct job *j)
     struct reader r = reader_of(buf_bytes(&j->body));
     struct jute_head h = jute_head_read(&r);
 
-    for (; !h.done && !r.bad; h = jute_head_read(&r)) {
+    for (; !h.done && !r.bad && !j->unfinished; h = jute_head_read(&r)) {
         if (meter_cpu_steps(j->conn->service) > METER_ATOMIC_STEPS)
             return JUTE_SYSTEM_ERROR;
         if (!read_one(out, j, &r, h.type) || out->len > CONN_OUT_MAX / 2)

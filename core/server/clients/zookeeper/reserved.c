@@ -1,5 +1,6 @@
 #include "core/server/clients/zookeeper/reserved.h"
 
+#include "core/server/clients/job_read.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/zookeeper/acl_check.h"
 #include "core/tree/path.h"
@@ -122,10 +123,12 @@ bool zk_child_is_hidden(struct bytes path, struct bytes name)
             bytes_equal(name, BYTES_LIT(".super")));
 }
 
-int32_t zk_children_put(struct buf *out, struct conn *c, struct bytes path,
+int32_t zk_children_put(struct buf *out, struct job *j, struct bytes path,
                         uint64_t steps_max)
 {
-    struct kv_view *v = driver_view(c->service->driver);
+    struct conn *c = j->conn;
+    struct kv_pausable pausable;
+    struct kv_view *v = job_seek_view(j, &pausable);
     /* With METER_ATOMIC_STEPS, the request fails if the listing exceeds `steps_max`. Only
      * CPU work counts in that case, so that a slow disk cannot cause the failure. */
     uint64_t (*const steps)(const struct service *) =

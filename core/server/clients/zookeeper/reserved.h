@@ -17,8 +17,8 @@ struct zk_node {
 /* Reads the node as a ZooKeeper client sees it. "" is the root. */
 bool zk_node_read(struct conn *c, struct bytes path, struct zk_node *n);
 /* Appends the children's names in Jute encoding. Returns their number, or -1 if there are
- * too many or if the current task exceeds `steps_max` (meter.h). */
-int32_t zk_children_put(struct buf *out, struct conn *c, struct bytes path,
+ * too many or if the current task exceeds `steps_max` (meter.h). May set job.unfinished. */
+int32_t zk_children_put(struct buf *out, struct job *j, struct bytes path,
                         uint64_t steps_max);
 /* Like zk_children_put(), but appends only the special children that are not stored yet. */
 int32_t zk_missing_put(struct buf *out, struct kv_view *v, struct bytes path);

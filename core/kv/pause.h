@@ -1,0 +1,35 @@
+/* pause.h -- seeks that stop among deleted keys, and continue in a later loop iteration.
+ *
+ * A seek passes every deleted key before the next live one. Until a compaction, there is no limit
+ * on their number or on the size of their old values. So a seek on behalf of a client pauses after
+ * `kv_far.slice_us`. The applied overlay remembers how far it came (gaps.h), and the same seek
+ * continues there. Pure: the lowest layer measures the time. */
+#ifndef CORE_KV_PAUSE_H
+#define CORE_KV_PAUSE_H
+
+#include "core/kv/kv.h"
+
+enum kv_step {
+    KV_NONE = 0,
+    KV_FOUND,
+    KV_PAUSED, /* no key lies between `from` and `key`, which may itself be deleted */
+};
+
+/* As kv_seek(). `tries` counts the earlier attempts of the caller's work. The slice grows with them,
+ * so that work ends even if it needs more gaps than are remembered. */
+enum kv_step kv_seek_step(struct kv_view *v, struct bytes prefix, struct bytes from,
+                          enum kv_direction direction, uint32_t tries, struct buf *key);
+
+/* A view for work that can be discarded and repeated. A seek that pauses sets `*is_paused`. While
+ * that is set, seeks find nothing, so nothing that was computed from this view may be kept. */
+struct kv_pausable {
+    struct kv_view view;
+    struct kv_view *below;
+    uint32_t tries;
+    bool *is_paused;
+};
+
+struct kv_view *kv_pausable_init(struct kv_pausable *p, struct kv_view *below,
+                                 uint32_t tries, bool *is_paused);
+
+#endif

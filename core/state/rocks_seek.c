@@ -1,0 +1,139 @@
+/* rocks_seek.c -- the event loop's iterator.
+ *
+ * RocksDB passes all tombstones and outdated values in one call, unless it is told to give up after
+ * a number of them. The seek then continues at the key where RocksDB stopped. */
+#include "core/state/rocks_inside.h"
+
+#include "core/base/os_time.h"
+
+enum { SKIPPED_MAX = 128 }; /* each entry may have 1 MB */
+
+static struct bytes iterator_key(const struct rocks *r)
+{
+    struct bytes key;
+
+    key.ptr = (const uint8_t *) rocksdb_iter_key(r->iterator, &key.len);
+    return key;
+}
+
+static enum kv_step iterator_step(const struct rocks *r)
+{
+    char *error = NULL;
+
+    if (rocksdb_iter_valid(r->iterator)) return KV_FOUND;
+    rocksdb_iter_get_error(r->iterator, &error);
+    if (error == NULL) return KV_NONE;
+    if (!bytes_begin_with(bytes_str(error), BYTES_LIT("Result incomplete")))
+        rocks_stop_if_failed(r->dir_fd, "cannot iterate over the state database", error);
+    rocksdb_free(error);
+    return KV_PAUSED;
+}
+
+static bool iterator_is_at(const struct rocks *r, struct bytes key)
+{
+    return rocksdb_iter_valid(r->iterator) && bytes_equal(iterator_key(r), key);
+}
+
+/* Moves to the nearest key that is at or beyond `at`, and is not `from`. A listing continues from
+ * the key where the iterator still stands, and one step is far cheaper than a seek. */
+static enum kv_step iterator_move(struct rocks *r, struct bytes from, struct bytes at,
+                                  enum kv_direction direction)
+{
+    const bool is_forward = direction == KV_FORWARD;
+
+    if (!iterator_is_at(r, from)) {
+        (is_forward ? rocksdb_iter_seek : rocksdb_iter_seek_for_prev)(
+            r->iterator, (const char *) at.ptr, at.len);
+        if (!iterator_is_at(r, from)) return iterator_step(r);
+    }
+    (is_forward ? rocksdb_iter_next : rocksdb_iter_prev)(r->iterator);
+    return iterator_step(r);
+}
+
+static bool is_beyond(struct bytes key, struct bytes from, enum kv_direction direction)
+{
+    return direction == KV_FORWARD ? bytes_cmp(key, from) > 0 : bytes_cmp(key, from) < 0;
+}
+
+/* A listing seeks once for each child, even for those that are only in memory. Each of these
+ * seeks would pass the same tombstones again, and load the same neighbors, which can be large. */
+static bool iterator_is_next(const struct rocks *r, struct bytes from,
+                             enum kv_direction direction)
+{
+    if (r->sought_direction != direction ||
+        is_beyond(buf_bytes(&r->sought), from, direction))
+        return false;
+    return !rocksdb_iter_valid(r->iterator) || is_beyond(iterator_key(r), from, direction);
+}
+
+void rocks_refresh(struct rocks *r)
+{
+    r->sought_direction = 0;
+    if (r->iterator == NULL) return;
+    rocksdb_iter_destroy(r->iterator);
+    r->iterator = NULL;
+}
+
+static void buf_set(struct buf *b, struct bytes s)
+{
+    buf_clear(b);
+    buf_put_bytes_raw(b, s);
+}
+
+/* Bounded by its prefix: without that, a seek behind the last key of a prefix would walk
+ * over the marks of everything that was deleted in the prefixes after it. */
+static void iterator_make(struct rocks *r, struct bytes prefix, uint64_t skipped_max)
+{
+    rocks_refresh(r);
+    buf_set(&r->prefix, prefix);
+    kv_prefix_end(prefix, &r->prefix_end);
+    rocksdb_readoptions_set_iterate_lower_bound(r->listing, (const char *) r->prefix.ptr,
+                                                r->prefix.len);
+    rocksdb_readoptions_set_iterate_upper_bound(
+        r->listing, (const char *) r->prefix_end.ptr, r->prefix_end.len);
+    rocksdb_readoptions_set_max_skippable_internal_keys(r->listing, skipped_max);
+    r->iterator = rocksdb_create_iterator(r->db, r->listing);
+}
+
+/* `at` follows the iterator's stops. */
+static enum kv_step iterator_search(struct rocks *r, struct bytes prefix, struct bytes from,
+                                    enum kv_direction direction, uint64_t until_us,
+                                    struct buf *at)
+{
+    enum kv_step step = iterator_move(r, from, from, direction);
+    struct buf stop = { 0 };
+
+    if (step != KV_PAUSED) return step;
+    buf_set(at, from);
+    for (uint64_t skipped_max = SKIPPED_MAX; step == KV_PAUSED;) {
+        if (rocks_stopped_key(r->iterator, &stop) &&
+            is_beyond(buf_bytes(&stop), buf_bytes(at), direction)) {
+            buf_set(at, buf_bytes(&stop));
+            if (os_us(CLOCK_MONOTONIC) >= until_us) break;
+        } else {
+            iterator_make(r, prefix,
+                          skipped_max *= 2); /* as for a key with many versions */
+        }
+        step = iterator_move(r, from, buf_bytes(at), direction);
+    }
+    buf_fini(&stop);
+    return step;
+}
+
+enum kv_step rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
+                        enum kv_direction direction, uint64_t until_us, struct buf *key)
+{
+    if (r->iterator == NULL || !bytes_equal(buf_bytes(&r->prefix), prefix))
+        iterator_make(r, prefix, SKIPPED_MAX);
+    if (!iterator_is_next(r, from, direction)) {
+        r->sought_direction = 0;
+        if (iterator_search(r, prefix, from, direction, until_us, key) == KV_PAUSED)
+            return KV_PAUSED;
+        r->sought_direction = direction;
+        buf_set(&r->sought, from);
+    }
+    buf_clear(key);
+    if (!rocksdb_iter_valid(r->iterator)) return KV_NONE;
+    buf_put_bytes_raw(key, iterator_key(r));
+    return KV_FOUND;
+}

@@ -1,0 +1,189 @@
+/* t_paused_seeks.c -- the leader passes many deleted keys in slices, with the same results.
+ *
+ * Method: each piece of work runs twice behind 1,000 deletions that no seek has passed yet. In the
+ * second run, seeks pause after about 40 deletions. */
+#include "core/base/errors.h"
+#include "core/machine/resolver/inside.h"
+#include "lua/host/host.h"
+#include "tests/lib/machine/resolver_rig.h"
+#include "tests/lib/tap.h"
+
+enum { DEAD = 1000, SLICE_US = 10, STEPS = 300, MARKS_MAX = DEAD / 3 };
+
+static const char source[] =
+    "local function each(f) for i = 1, 1000 do f(('/d/m%%04d'):format(i)) end end "
+    "return { "
+    "fill = function(tx) each(function(path) %s end) tx:create('/d/z', 'x', %s) end, "
+    "clear = function(tx) each(function(path) tx:delete(path) end) end, "
+    "f = function(tx) %s end }";
+
+struct work {
+    const char *options; /* of all nodes */
+    const char *body;    /* of a call, or else */
+    struct want want;    /* a write, or else */
+    bool closes;         /* the end of the session; or else time passes */
+    const char *gone;    /* afterwards */
+};
+
+static struct rig rig;
+static uint64_t session, seq, marks_max;
+
+static void note_marks(void)
+{
+    if (rig.store.marks_passed > marks_max) marks_max = rig.store.marks_passed;
+    rig.store.marks_passed = 0;
+}
+
+static void step(void)
+{
+    (void) resolver_prefetch_subtree(rig.resolver);
+    note_marks();
+    rig_pass(&rig, 10);
+    note_marks();
+    while (rig_take(&rig)) rig_apply(&rig);
+    note_marks();
+}
+
+static const struct result *insist(const struct request *q)
+{
+    uint64_t tag;
+
+    rig.patient = true;
+    rig.tries = 0;
+    do {
+        resolver_turn(rig.resolver);
+        tag = rig_submit(&rig, q);
+        note_marks();
+        step();
+    } while (rig.code == ERR_PENDING && ++rig.tries < STEPS);
+    return rig_answer(&rig, tag);
+}
+
+static const struct result *call(const char *function)
+{
+    return insist(&(struct request){ .kind = REQUEST_CALL,
+                                     .session = session,
+                                     .seq = ++seq,
+                                     .recipe = BYTES_LIT("r"),
+                                     .function = bytes_str(function),
+                                     .args = BYTES_LIT("\xc0") });
+}
+
+static const struct result *write_one(const struct want *w)
+{
+    struct buf wants = { 0 };
+
+    want_encode(&wants, w);
+    const struct result *result = insist(&(struct request){
+        .kind = REQUEST_WRITE, .wants_count = 1, .wants = buf_bytes(&wants) });
+    buf_fini(&wants);
+    return result;
+}
+
+static void prepare(const struct work *w)
+{
+    const char *options = w->options != NULL ? w->options : "{ parents = true }";
+    char create[100], text[800];
+
+    snprintf(create, sizeof create, "tx:create(path, '', %s)", options);
+    snprintf(text, sizeof text, source, create, options, w->body != NULL ? w->body : "");
+    session = rig_open(&rig);
+    seq = 0;
+    IS(write_one(&(struct want){ .kind = WANT_CREATE,
+                                 .flags = TX_PARENTS,
+                                 .path = BYTES_LIT("/tidelock/recipes/r"),
+                                 .data = bytes_str(text) })
+           ->code,
+       0);
+    IS(call("fill")->code, 0);
+    rig_chill(&rig, 0);
+    IS(call("clear")->code, 0);
+    rig_new_reign(&rig, 0);
+    kv_overlay_stop_remembering(&rig.store);
+    kv_overlay_remember(&rig.store);
+}
+
+/* Describes the outcome in `out`. */
+static void run(const struct work *w, uint64_t slice_us, struct buf *out)
+{
+    struct lua_host *host =
+        host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 0 });
+    const struct result *result = &(struct result){ 0 };
+
+    rig_init_with(&rig, 1, host_scripts(host));
+    prepare(w);
+    rig.disk.far.slice_us = slice_us;
+    rig.store.marks_passed = marks_max = 0;
+    if (w->body != NULL) result = call("f");
+    if (w->want.kind != 0) result = write_one(&w->want);
+    if (w->closes)
+        result =
+            insist(&(struct request){ .kind = REQUEST_SESSION_CLOSE, .session = session });
+    for (int i = 0; i < STEPS; i++) step();
+    IS(result->code, 0);
+    OK(w->gone == NULL || !rig_exists(&rig, w->gone));
+    buf_printf(out, "%" PRIu64 " %" PRIu64 " ", rig.machine.tally.nodes,
+               rig.machine.tally.bytes);
+    buf_put_bytes_raw(out, result->value);
+    machine_check(&rig.machine);
+    rig_fini(&rig);
+    host_free(host);
+}
+
+static void compare(const struct work *w)
+{
+    struct buf at_once = { 0 }, in_slices = { 0 };
+
+    run(w, 0, &at_once);
+    OK(marks_max >= DEAD);
+    run(w, SLICE_US, &in_slices);
+    OK(marks_max <= MARKS_MAX);
+    OK(bytes_equal(buf_bytes(&at_once), buf_bytes(&in_slices)));
+    buf_fini(&at_once);
+    buf_fini(&in_slices);
+}
+
+#define EPHEMERAL "{ parents = true, ephemeral = true }"
+
+static void a_recipe_sees_the_children_behind_deleted_ones(void)
+{
+    compare(&(struct work){ .body = "return tx:children('/d')" });
+    compare(&(struct work){ .body = "return tx:first('/d')" });
+    compare(&(struct work){
+        .body = "tx:create('/d/a') tx:delete('/d/z') return tx:last('/d')" });
+    compare(&(struct work){ .body = "for name in tx:each('/d') do return name end" });
+    compare(&(struct work){ .body = "return tx:owned('/d')", .options = EPHEMERAL });
+}
+
+static void a_subtree_is_deleted_copied_and_counted_whole(void)
+{
+    const struct bytes d = BYTES_LIT("/d");
+
+    compare(
+        &(struct work){ .want = { .kind = WANT_DELETE_TREE, .path = d }, .gone = "/d" });
+    compare(&(struct work){ .want = { .kind = WANT_DELETE_TREE, .path = d, .partly = true },
+                            .gone = "/d" });
+    compare(
+        &(struct work){ .want = { .kind = WANT_COPY, .path = d, .to = BYTES_LIT("/e") } });
+    compare(&(struct work){ .want = { .kind = WANT_QUOTA, .path = d, .nodes_max = 10 } });
+    compare(&(struct work){ .body = "tx:delete_tree('/d')", .gone = "/d" });
+}
+
+static void a_session_ends_with_all_its_nodes(void)
+{
+    compare(&(struct work){ .options = EPHEMERAL, .closes = true, .gone = "/d/z" });
+}
+
+static void a_node_expires_behind_outdated_times(void)
+{
+    compare(&(struct work){ .options = "{ parents = true, ttl = 2000 }", .gone = "/d/z" });
+}
+
+int main(void)
+{
+    TEST(a_recipe_sees_the_children_behind_deleted_ones);
+    TEST(a_subtree_is_deleted_copied_and_counted_whole);
+    TEST(a_session_ends_with_all_its_nodes);
+    TEST(a_node_expires_behind_outdated_times);
+    return tap_done();
+}
