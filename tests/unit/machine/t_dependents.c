@@ -482,6 +482,22 @@ static void a_dependent_that_is_replaced_between_two_attempts_is_loaded_again(vo
     end();
 }
 
+static void a_slow_dependent_that_breaks_is_loaded_once_in_each_attempt(void)
+{
+    const struct want put = want(WANT_SET, RECIPES "lib", "return { n = 1 }");
+
+    prepare();
+    IS(put_source("user", slow_source(USER)), 0);
+    check_source = t.resolver->scripts->check;
+    t.resolver->scripts->check = count_check;
+    checks = 0;
+    IS(send_within(&put, 1, UINT64_MAX), 2);
+    IS(checks, 4); /* the library in both attempts, and "user" with each version of it */
+    t.resolver->scripts->check = check_source;
+    HAS(data(RECIPES "lib"), "limits");
+    end();
+}
+
 int main(void)
 {
     TEST(a_library_in_use_cannot_be_removed_in_any_way);
@@ -504,5 +520,6 @@ int main(void)
     TEST(a_rollback_of_many_recipes_examines_their_migration_once);
     TEST(a_put_that_arrived_out_of_order_does_not_load_all_dependents_at_once);
     TEST(a_dependent_that_is_replaced_between_two_attempts_is_loaded_again);
+    TEST(a_slow_dependent_that_breaks_is_loaded_once_in_each_attempt);
     return tap_done();
 }

@@ -61,9 +61,10 @@ static const struct result *insist(const struct request *q)
 
 static const struct result *call(const char *function)
 {
+    seq++;
     return insist(&(struct request){ .kind = REQUEST_CALL,
                                      .session = session,
-                                     .seq = ++seq,
+                                     .seq = seq,
                                      .recipe = BYTES_LIT("r"),
                                      .function = bytes_str(function),
                                      .args = BYTES_LIT("\xc0") });

@@ -53,10 +53,14 @@ struct update {
     struct buf *why;
 };
 
+/* How the recipe loaded before the transaction. It matters only if it fails now. */
+enum earlier_load { EARLIER_LOADED, EARLIER_FAILED, EARLIER_UNKNOWN };
+
 /* A recipe as it loads within the transaction. Borrowed from d->results. */
 struct loaded {
     uint64_t fingerprint;
-    bool fails, failed_before;
+    bool fails;
+    enum earlier_load earlier;
     struct bytes value; /* the bindings, or the error message */
     struct bytes libraries;
 };
@@ -339,7 +343,7 @@ static bool result_read(struct update *u, struct bytes key, struct loaded *l)
     l->fails = read_u8(&reader) != 0;
     l->value = read_bytes(&reader, SIZE_MAX);
     l->libraries = read_bytes(&reader, SIZE_MAX);
-    l->failed_before = read_u8(&reader) != 0;
+    l->earlier = (enum earlier_load) read_u8(&reader);
     return true;
 }
 
@@ -350,10 +354,19 @@ static bool result_find(struct update *u, struct bytes key, struct bytes name,
            l->fingerprint == fingerprint_of(u->r, name, l->libraries);
 }
 
+static uint8_t load_earlier(struct resolver *r, struct bytes name)
+{
+    return load_before(r, name) ? EARLIER_LOADED : EARLIER_FAILED;
+}
+
 static void result_compute(struct update *u, struct bytes key, struct bytes name)
 {
     struct resolver *r = u->r;
+    const uint64_t work_first = r->work;
+    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
     const bool fails = !load(r, &r->tx, name);
+    const bool is_slow = r->work - work_first >= SLOW_CHECK_WORK ||
+                         quarantine_cpu_ms(r->quarantine) - began_cpu_ms >= WORK_SLOW_MS;
     struct buf value = { 0 };
 
     if (pairs_is_present(&u->d->index, name))
@@ -362,9 +375,27 @@ static void result_compute(struct update *u, struct bytes key, struct bytes name
     buf_put_u8(&value, fails);
     buf_put_bytes(&value, buf_bytes(fails ? &r->out.message : &r->out.value));
     buf_put_bytes(&value, buf_bytes(&r->out.paths));
-    buf_put_u8(&value, fails && !is_changed(u, name) && !load_before(r, name));
+    if (!fails || is_changed(u, name)) buf_put_u8(&value, EARLIER_LOADED);
+    else buf_put_u8(&value, is_slow ? EARLIER_UNKNOWN : load_earlier(r, name));
     kv_put(&u->d->results, key, buf_bytes(&value), 0);
     buf_fini(&value);
+}
+
+/* Either load can take most of an election timeout, so the request may be put off between them. */
+static bool result_complete(struct update *u, struct bytes key, struct bytes name,
+                            struct loaded *l)
+{
+    struct buf value = { 0 };
+    struct bytes stored;
+
+    if (l->earlier != EARLIER_UNKNOWN) return true;
+    if (is_out_of_time(u->r)) return false;
+    CHECK(kv_get(&u->d->results.view, key, &stored));
+    buf_put(&value, stored.ptr, stored.len - 1);
+    buf_put_u8(&value, load_earlier(u->r, name));
+    kv_put(&u->d->results, key, buf_bytes(&value), 0);
+    buf_fini(&value);
+    return result_read(u, key, l);
 }
 
 void dependents_end(struct resolver *r)
@@ -579,9 +610,10 @@ static int candidate_update(struct update *u, struct bytes name, struct buf *key
         result_compute(u, buf_bytes(key), name);
         CHECK(result_find(u, buf_bytes(key), name, &l));
     }
+    if (!result_complete(u, buf_bytes(key), name, &l)) return ERR_PENDING;
     /* Only now, because a sweep between two attempts would delete them. */
     if (!pairs_is_present(&u->d->index, name)) pairs_add(&u->d->index, name, l.libraries);
-    if (l.failed_before || !is_affected(u, name, l.libraries)) return 0;
+    if (l.earlier == EARLIER_FAILED || !is_affected(u, name, l.libraries)) return 0;
     const int code = check_not_migrating(u, name, l.libraries);
 
     if (code != 0) return code;
@@ -598,14 +630,17 @@ static bool candidates_load(struct update *u, struct kv_overlay *candidates)
     struct loaded l = { 0 };
     bool in_time = true;
 
-    while (in_time && (!l.fails || l.failed_before) &&
+    while (in_time && (!l.fails || l.earlier == EARLIER_FAILED) &&
            kv_next(&candidates->view, BYTES_LIT(""), &name)) {
         result_key(&key, u->d, buf_bytes(&name));
-        if (result_read(u, buf_bytes(&key), &l) || !is_stored(u, buf_bytes(&name)))
-            continue;
-        in_time = !is_out_of_time(u->r);
-        if (in_time) result_compute(u, buf_bytes(&key), buf_bytes(&name));
-        MAYBE(result_read(u, buf_bytes(&key), &l));
+        if (!result_read(u, buf_bytes(&key), &l)) {
+            if (!is_stored(u, buf_bytes(&name))) continue;
+            in_time = !is_out_of_time(u->r);
+            if (!in_time) break;
+            result_compute(u, buf_bytes(&key), buf_bytes(&name));
+            CHECK(result_read(u, buf_bytes(&key), &l));
+        }
+        in_time = result_complete(u, buf_bytes(&key), buf_bytes(&name), &l);
     }
     buf_fini(&name);
     buf_fini(&key);
