@@ -314,6 +314,10 @@ void sandbox_describe_over(const struct sandbox *s, struct buf *out)
                        s->budget.memory_max);
         break;
     case SANDBOX_TIME:
+        if (preempt_is_past_deadline()) {
+            len = snprintf(text, sizeof(text), "time: the recipes of this request together took too long");
+            break;
+        }
         len = snprintf(text, sizeof(text),
                        "time: the call exceeded its CPU time limit of %llu ms",
                        (unsigned long long) s->budget.cpu_ms_max);

@@ -205,7 +205,8 @@ static void the_deadline_of_a_request_ends_a_slow_run_but_no_check(void)
                      bytes_str("return { f = function() " COMPARES "return 1 end }"));
     STR(bench_text(&b, bench_call(&b, 1, "h.f", "{}")), "1");
     is_late = true;
-    OK(has(bench_text(&b, bench_call(&b, 1, "h.f", "{}")), "over_budget: time"));
+    OK(has(bench_text(&b, bench_call(&b, 1, "h.f", "{}")),
+           "over_budget: time: the recipes of this request"));
     host_scripts(b.host)->check(host_scripts(b.host), NULL, BYTES_LIT("g"),
                                 BYTES_LIT(COMPARES "return { f = function() end }"),
                                 &checked);
