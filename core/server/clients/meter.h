@@ -32,7 +32,7 @@ enum {
     METER_REVIEWS_CPU_MS =
         50, /* in one iteration, for checking watches against new rules */
     METER_OVERDUE_CPU_MS = 110, /* of one read; more than METER_ATOMIC_STEPS stand for */
-    METER_PAGE_NAMES_MIN = 32,  /* the meter never shortens a page below this */
+    METER_PAGE_NAMES_MIN = 32,  /* of a page, unless they take METER_ATOMIC_STEPS */
     METER_PIECE_STEPS = 1 << 18,
     METER_PAGE_STEPS = 1 << 20,
     METER_EVENTS_STEPS = 1 << 21,

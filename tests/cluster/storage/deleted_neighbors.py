@@ -89,7 +89,8 @@ def zookeeper_clients_see_all_children():
     end = struct.pack(">i?i", -1, True, -1)
     same(ask_zookeeper(zk.CHILDREN, zk.seen("/d")), names)
     same(ask_zookeeper(COUNT, zk.text(b"/d")), struct.pack(">i", 2))
-    same(ask_zookeeper(MULTI_READ, (struct.pack(">i?i", zk.CHILDREN, False, -1) + zk.seen("/d")) * 2 + end),
+    listing = struct.pack(">i?i", zk.CHILDREN, False, -1) + zk.seen("/d")
+    same(ask_zookeeper(MULTI_READ, listing * 2 + end),
          (struct.pack(">i?i", zk.CHILDREN, False, 0) + names) * 2 + end)
 
 

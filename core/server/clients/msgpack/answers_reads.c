@@ -96,7 +96,7 @@ static struct names_page children_page(struct kv_view *view, const struct read_a
         page.more = page.count == limit || names->len >= CHILDREN_BYTES_AIM ||
                     (page.count >= METER_PAGE_NAMES_MIN &&
                      meter_cpu_steps(c->service) > METER_PAGE_STEPS);
-        if (!page.more && page.filter.hidden.count > 0 &&
+        if (!page.more && (page.count > 0 || page.filter.hidden.count > 0) &&
             meter_cpu_steps(c->service) > METER_ATOMIC_STEPS) {
             if (page.count > 0) page.more = true;
             else page.filter.hidden.count = HIDDEN_MAX + 1;
