@@ -11,18 +11,22 @@
 enum { DEAD = 1000, SLICE_US = 10, STEPS = 300, MARKS_MAX = DEAD / 3 };
 
 static const char source[] =
-    "local function each(f) for i = 1, 1000 do f(('/d/m%%04d'):format(i)) end end "
-    "return { "
-    "fill = function(tx) each(function(path) %s end) tx:create('/d/z', 'x', %s) end, "
-    "clear = function(tx) each(function(path) tx:delete(path) end) end, "
-    "f = function(tx) %s end }";
+    "local options = %s "
+    "local function create(tx, name, count) for i = 1, count do "
+    "tx:create(('/d/%%s%%04d'):format(name, i), '', options) end end "
+    "local function delete(tx) for i = 1, 1000 do tx:delete(('/d/m%%04d'):format(i)) end "
+    "end "
+    "return { _nothing = function() end, _last = function(tx) tx:delete('/d/z') end, "
+    "fill = function(tx) tx:create('/d/z', 'x', options) %s end, "
+    "clear = function(tx) %s end, f = function(tx) %s end }";
 
 struct work {
-    const char *options; /* of all nodes */
-    const char *body;    /* of a call, or else */
-    struct want want;    /* a write, or else */
-    bool closes;         /* the end of the session; or else time passes */
-    const char *gone;    /* afterwards */
+    const char *options;      /* of all nodes */
+    const char *fill, *clear; /* replace the creation and deletion of the 1,000 nodes */
+    const char *body;         /* of a call, or else */
+    struct want want;         /* a write, or else */
+    bool closes;              /* the end of the session; or else time passes */
+    const char *gone;         /* afterwards */
 };
 
 static struct rig rig;
@@ -44,7 +48,7 @@ static void step(void)
     note_marks();
 }
 
-static const struct result *insist(const struct request *q)
+static uint64_t insist(const struct request *q)
 {
     uint64_t tag;
 
@@ -56,10 +60,15 @@ static const struct result *insist(const struct request *q)
         note_marks();
         step();
     } while (rig.code == ERR_PENDING && ++rig.tries < STEPS);
-    return rig_answer(&rig, tag);
+    return tag;
 }
 
-static const struct result *call(const char *function)
+static int code_of(uint64_t tag)
+{
+    return rig_answer(&rig, tag)->code;
+}
+
+static uint64_t call(const char *function)
 {
     seq++;
     return insist(&(struct request){ .kind = REQUEST_CALL,
@@ -70,35 +79,40 @@ static const struct result *call(const char *function)
                                      .args = BYTES_LIT("\xc0") });
 }
 
-static const struct result *write_one(const struct want *w)
+static uint64_t write_one(const struct want *w)
 {
     struct buf wants = { 0 };
 
     want_encode(&wants, w);
-    const struct result *result = insist(&(struct request){
+    const uint64_t tag = insist(&(struct request){
         .kind = REQUEST_WRITE, .wants_count = 1, .wants = buf_bytes(&wants) });
     buf_fini(&wants);
-    return result;
+    return tag;
+}
+
+static const char *or_else(const char *text, const char *otherwise)
+{
+    return text != NULL ? text : otherwise;
 }
 
 static void prepare(const struct work *w)
 {
-    const char *options = w->options != NULL ? w->options : "{ parents = true }";
-    char create[100], text[800];
+    char text[1000];
 
-    snprintf(create, sizeof create, "tx:create(path, '', %s)", options);
-    snprintf(text, sizeof text, source, create, options, w->body != NULL ? w->body : "");
+    snprintf(text, sizeof text, source, or_else(w->options, "{ parents = true }"),
+             or_else(w->fill, "create(tx, 'm', 1000)"), or_else(w->clear, "delete(tx)"),
+             or_else(w->body, ""));
     session = rig_open(&rig);
     seq = 0;
-    IS(write_one(&(struct want){ .kind = WANT_CREATE,
-                                 .flags = TX_PARENTS,
-                                 .path = BYTES_LIT("/tidelock/recipes/r"),
-                                 .data = bytes_str(text) })
-           ->code,
+    IS(code_of(write_one(&(struct want){ .kind = WANT_CREATE,
+                                         .flags = TX_PARENTS,
+                                         .path = BYTES_LIT("/tidelock/recipes/r"),
+                                         .data = bytes_str(text) })),
        0);
-    IS(call("fill")->code, 0);
+    IS(code_of(call("fill")), 0);
     rig_chill(&rig, 0);
-    IS(call("clear")->code, 0);
+    IS(code_of(call("clear")), 0);
+    for (int i = 0; w->clear != NULL && i < STEPS / 2; i++) step();
     rig_new_reign(&rig, 0);
     kv_overlay_stop_remembering(&rig.store);
     kv_overlay_remember(&rig.store);
@@ -109,23 +123,23 @@ static void run(const struct work *w, uint64_t slice_us, struct buf *out)
 {
     struct lua_host *host =
         host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 0 });
-    const struct result *result = &(struct result){ 0 };
+    uint64_t tag = 0;
 
     rig_init_with(&rig, 1, host_scripts(host));
     prepare(w);
     rig.disk.far.slice_us = slice_us;
     rig.store.marks_passed = marks_max = 0;
-    if (w->body != NULL) result = call("f");
-    if (w->want.kind != 0) result = write_one(&w->want);
+    if (w->body != NULL) tag = call("f");
+    if (w->want.kind != 0) tag = write_one(&w->want);
     if (w->closes)
-        result =
+        tag =
             insist(&(struct request){ .kind = REQUEST_SESSION_CLOSE, .session = session });
     for (int i = 0; i < STEPS; i++) step();
-    IS(result->code, 0);
+    OK(tag == 0 || code_of(tag) == 0);
     OK(w->gone == NULL || !rig_exists(&rig, w->gone));
     buf_printf(out, "%" PRIu64 " %" PRIu64 " ", rig.machine.tally.nodes,
                rig.machine.tally.bytes);
-    buf_put_bytes_raw(out, result->value);
+    if (tag != 0) buf_put_bytes_raw(out, rig_answer(&rig, tag)->value);
     machine_check(&rig.machine);
     rig_fini(&rig);
     host_free(host);
@@ -180,11 +194,58 @@ static void a_node_expires_behind_outdated_times(void)
     compare(&(struct work){ .options = "{ parents = true, ttl = 2000 }", .gone = "/d/z" });
 }
 
+/* The search takes many short slices in one turn, because only their time ends it. */
+static void a_large_session_searches_its_locks_behind_deleted_nodes(void)
+{
+    struct buf out = { 0 };
+
+    run(&(struct work){ .options = EPHEMERAL,
+                        .body = "create(tx, 'a', 1200)",
+                        .closes = true,
+                        .gone = "/d/z" },
+        SLICE_US, &out);
+    buf_fini(&out);
+}
+
+static void a_timer_runs_behind_those_that_have_run(void)
+{
+    compare(&(struct work){
+        .fill = "for _ = 1, 1000 do tx:later(50, '_nothing') end tx:later(2500, '_last')",
+        .clear = "",
+        .gone = "/d/z" });
+}
+
+static void an_unused_directory_is_reclaimed_whole(void)
+{
+    compare(&(struct work){ .options = "{ parents = true, transient = true }",
+                            .fill = "create(tx, 'a', 1) create(tx, 'm', 1000)",
+                            .body = "tx:reserve('/', 'd')",
+                            .gone = "/d" });
+}
+
+static void a_transaction_is_not_put_off_for_its_own_deletions(void)
+{
+    struct buf out = { 0 };
+
+    run(&(struct work){ .clear =
+                            "for i = 1, 1000, 2 do tx:delete(('/d/m%04d'):format(i)) end",
+                        .body =
+                            "for i = 2, 1000, 2 do tx:delete(('/d/m%04d'):format(i)) end "
+                            "return tx:first('/d')" },
+        SLICE_US, &out);
+    IS(rig.tries, 0);
+    buf_fini(&out);
+}
+
 int main(void)
 {
     TEST(a_recipe_sees_the_children_behind_deleted_ones);
     TEST(a_subtree_is_deleted_copied_and_counted_whole);
     TEST(a_session_ends_with_all_its_nodes);
     TEST(a_node_expires_behind_outdated_times);
+    TEST(a_large_session_searches_its_locks_behind_deleted_nodes);
+    TEST(a_timer_runs_behind_those_that_have_run);
+    TEST(an_unused_directory_is_reclaimed_whole);
+    TEST(a_transaction_is_not_put_off_for_its_own_deletions);
     return tap_done();
 }
