@@ -539,6 +539,47 @@ static void a_node_of_a_quiet_directory_fires_its_trigger_ahead_of_slow_ones(voi
     end();
 }
 
+/* Returns how many of a user's awaited nodes pass a backlog in 100 ms, while another user is active. */
+static uint64_t awaited_nodes_that_pass(struct user_shares *shares)
+{
+    enum { NODES = 300, AWAITED = 100 };
+
+    begin();
+    const uint64_t pay = open_team("pay"), shop = open_team("shop");
+
+    t.resolver->shares = shares;
+    create("/all", "");
+    for (int i = 0; i < NODES; i++) create_with_ttl(formatted("/all/%d", i), 1000);
+    for (int i = 0; i < AWAITED; i++)
+        create_with_ttl(formatted("/all/awaited-%d", i), 1001);
+    IS(put_source("slow", "return { on = { { path = '/all/*', react = '_f' } },"
+                          "_f = function(tx) " SLOW "end, wait = function(tx, path)"
+                          "  if tx:exists(path) then return tx:wait(path) end end }"),
+       0);
+    IS(write_node(WANT_SET, ACCESS_USERS "/pay", "allow read /all"), 0);
+    for (int i = 0; i < AWAITED; i++) wait_for_node(pay, formatted("/all/awaited-%d", i));
+    t.now.now_ms += 2000;
+    t.rounds_max = 1;
+    wait_for_node(shop, "/other");
+    for (int i = 0; i < 100; i++) trial_advance(&t, 1);
+    uint64_t passed = 0;
+    struct node n;
+
+    for (int i = 0; i < AWAITED; i++)
+        passed +=
+            !node_read(trial_view(&t), bytes_str(formatted("/all/awaited-%d", i)), &n);
+    t.resolver->shares = NULL;
+    end();
+    return passed;
+}
+
+static void awaited_expiries_count_against_the_share_of_the_waiting_user(void)
+{
+    struct user_shares none = { 0 }, half = { .max = { [SHARE_WORK] = 50 } };
+
+    OK(awaited_nodes_that_pass(&half) * 4 < awaited_nodes_that_pass(&none));
+}
+
 int main(void)
 {
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
@@ -558,5 +599,6 @@ int main(void)
     TEST(a_node_of_a_quiet_directory_passes_a_backlog_of_expensive_expiries);
     TEST(a_node_that_a_call_waits_for_passes_any_backlog_of_expiries);
     TEST(a_node_of_a_quiet_directory_fires_its_trigger_ahead_of_slow_ones);
+    TEST(awaited_expiries_count_against_the_share_of_the_waiting_user);
     return tap_done();
 }
