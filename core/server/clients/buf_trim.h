@@ -10,11 +10,11 @@
 /* Output buffers are also freed after each write if there are many connections. */
 enum { BUF_TRIM_OUTPUT_BYTES = 64 << 10, BUF_TRIM_INPUT_BYTES = 8 << 10 };
 
-/* Afterwards, the capacity is at most `kept_bytes` or about four times the length. The
+/* Afterwards, the capacity is at most `kept_bytes` or twice the length. The
  * contents may move. */
 static inline void buf_trim(struct buf *b, size_t kept_bytes)
 {
-    if (b->cap <= kept_bytes || b->len >= b->cap / 4) return;
+    if (b->cap <= kept_bytes || b->len >= b->cap / 2) return;
     struct buf trimmed = { 0 };
 
     buf_put_bytes_raw(&trimmed, buf_bytes(b));
