@@ -52,6 +52,7 @@ static void *shelf_cut(struct heap *h, size_t size)
                           MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 
         if (base == MAP_FAILED) return NULL;
+        (void) madvise(base, HEAP_SHELF_BYTES, MADV_NOHUGEPAGE); /* one would take 2 MiB uncounted */
         s->base = base;
     }
     if (room > HEAP_SHELF_BYTES - s->used) return NULL;
