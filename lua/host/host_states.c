@@ -307,7 +307,7 @@ bool recipe_state_open(struct lua_host *h, struct recipe_state *s, struct bytes 
 
     charge_turn(h, s, LOAD_WORK);
     if (loaded) {
-        keep(s);
+        if (!s->keeps_about) keep(s); /* such a state is closed after one use */
         return true;
     }
     h->failed_load_fuel = s->load_fuel + s->sandbox.compiled.cpu_us * FUEL_OF_US;

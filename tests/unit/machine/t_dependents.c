@@ -498,6 +498,51 @@ static void a_slow_dependent_that_breaks_is_loaded_once_in_each_attempt(void)
     end();
 }
 
+static struct work_clock cpu;
+
+static void slow_check(struct scripts *s, struct tx *tx, struct bytes name,
+                       struct bytes source, struct script_result *out)
+{
+    cpu.cpu_ms += 50;
+    count_check(s, tx, name, source, out);
+}
+
+static void a_source_that_is_slow_to_run_is_loaded_once_in_each_attempt(void)
+{
+    const struct want put = want(WANT_SET, RECIPES "user", USER);
+    struct quarantine quarantine = { .clock = &cpu };
+
+    prepare();
+    t.resolver->quarantine = &quarantine;
+    check_source = t.resolver->scripts->check;
+    t.resolver->scripts->check = slow_check;
+    checks = 0;
+    IS(send_within(&put, 1, UINT64_MAX), 2);
+    IS(checks, 2);
+    t.resolver->scripts->check = check_source;
+    t.resolver->quarantine = NULL;
+    end();
+}
+
+/* The source does not name `require`, so only its kept check shows that it has a library. */
+static void a_kept_check_does_not_vouch_for_the_permission_to_require(void)
+{
+    const struct want put =
+        want(WANT_SET, RECIPES "user",
+             slow_source("return { n = _ENV['requ' .. 'ire']('lib').path }"));
+
+    prepare();
+    (void) send_within(&put, 1, UINT64_MAX);
+    HAS(data(RECIPES "user"), "_ENV");
+    check_source = t.resolver->scripts->check;
+    t.resolver->scripts->check = count_check;
+    checks = 0;
+    (void) send_within(&put, 1, UINT64_MAX);
+    IS(checks, 1);
+    t.resolver->scripts->check = check_source;
+    end();
+}
+
 int main(void)
 {
     TEST(a_library_in_use_cannot_be_removed_in_any_way);
@@ -521,5 +566,7 @@ int main(void)
     TEST(a_put_that_arrived_out_of_order_does_not_load_all_dependents_at_once);
     TEST(a_dependent_that_is_replaced_between_two_attempts_is_loaded_again);
     TEST(a_slow_dependent_that_breaks_is_loaded_once_in_each_attempt);
+    TEST(a_source_that_is_slow_to_run_is_loaded_once_in_each_attempt);
+    TEST(a_kept_check_does_not_vouch_for_the_permission_to_require);
     return tap_done();
 }

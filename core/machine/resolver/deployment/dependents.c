@@ -17,10 +17,11 @@
 enum {
     SCAN_FUEL = 200, /* for each source that is searched for `require` */
     SCAN_BYTES_PER_FUEL = 16,
-    PAIR_FUEL = 5,               /* to visit a pair of the index */
-    OWNERS_FUEL = 100,           /* to compare the owners of a pair */
-    LOAD_FUEL = 10000,           /* for the Lua state in which a source is loaded */
-    ATTEMPT_WORK_MAX = 2000,     /* in the units of tx->work: 40 ms of compiling */
+    PAIR_FUEL = 5,           /* to visit a pair of the index */
+    OWNERS_FUEL = 100,       /* to compare the owners of a pair */
+    LOAD_FUEL = 10000,       /* for the Lua state in which a source is loaded */
+    ATTEMPT_WORK_MAX = 2000, /* in the units of tx->work: 40 ms of compiling */
+    ATTEMPT_CPU_MS_MAX = 40,
     SLOW_CHECK_WORK = 100,       /* the result of a faster check is not worth keeping */
     STALE_BYTES_MAX = 16u << 20, /* growth after which the index is built again */
     BROKEN_NAMES_MAX = 10,       /* in one error message */
@@ -36,9 +37,13 @@ struct dependents {
     size_t complete_bytes;
     uint64_t checks_fuel,
         checks_work; /* of slow checks since the last dependents_update() */
+    uint32_t checks_cpu_ms;
+    bool
+        hides_require; /* one of their sources has libraries, although it does not name `require` */
     /* The current attempt at a request, from dependents_update() to dependents_end(). */
     uint64_t hash;                   /* of the changed sources */
     uint64_t fuel_first, work_first; /* r->fuel and r->work at its start */
+    uint32_t cpu_first_ms;
 };
 
 /* One attempt at dependents_update(). */
@@ -180,6 +185,12 @@ static bool load(struct resolver *r, struct tx *t, struct bytes name)
     return r->out.outcome != SCRIPT_ERROR;
 }
 
+static bool was_slow(const struct resolver *r, uint64_t work_first, uint32_t began_cpu_ms)
+{
+    return r->work - work_first >= SLOW_CHECK_WORK ||
+           quarantine_cpu_ms(r->quarantine) != began_cpu_ms;
+}
+
 /* The same without the changes of the current transaction. */
 static bool load_before(struct resolver *r, struct bytes name)
 {
@@ -211,7 +222,9 @@ static bool is_out_of_time(struct resolver *r)
     const uint64_t fuel =
         r->fuel - d->fuel_first; /* 0: the attempt has made no progress yet */
     const bool spent = fuel >= SCRIPT_FUEL_MAX ||
-                       (fuel > 0 && r->work - d->work_first >= ATTEMPT_WORK_MAX);
+                       (fuel > 0 && (r->work - d->work_first >= ATTEMPT_WORK_MAX ||
+                                     quarantine_cpu_ms(r->quarantine) - d->cpu_first_ms >=
+                                         ATTEMPT_CPU_MS_MAX));
 
     if (r->tx.io_budget == NULL) return spent && r->calls->runs_held;
     if (spent) r->tx.io_budget->gave_way = true;
@@ -365,8 +378,7 @@ static void result_compute(struct update *u, struct bytes key, struct bytes name
     const uint64_t work_first = r->work;
     const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
     const bool fails = !load(r, &r->tx, name);
-    const bool is_slow = r->work - work_first >= SLOW_CHECK_WORK ||
-                         quarantine_cpu_ms(r->quarantine) - began_cpu_ms >= WORK_SLOW_MS;
+    const bool is_slow = was_slow(r, work_first, began_cpu_ms);
     struct buf value = { 0 };
 
     if (pairs_is_present(&u->d->index, name))
@@ -428,7 +440,7 @@ static uint64_t libraries_hash(struct resolver *r, struct bytes libraries)
     return hash;
 }
 
-static bool check_find(struct resolver *r, struct bytes key)
+static bool check_find(struct resolver *r, struct bytes key, struct bytes source)
 {
     struct bytes value;
 
@@ -437,6 +449,8 @@ static bool check_find(struct resolver *r, struct bytes key)
     const struct bytes libraries = read_bytes(&reader, SIZE_MAX);
 
     if (read_u64(&reader) != libraries_hash(r, libraries)) return false;
+    r->deployments->dependents->hides_require |=
+        libraries.len > 0 && !mentions_require(source);
     r->out.outcome = SCRIPT_DONE;
     buf_put_bytes_raw(&r->out.value, read_bytes(&reader, SIZE_MAX));
     return true;
@@ -454,7 +468,7 @@ static void check_keep(struct resolver *r, struct bytes key)
 }
 
 /* The owner's permission to require a library is not part of a kept result. It is checked again
- * for a source that names `require`: see candidates_find(). */
+ * when the source is loaded as a candidate: see candidates_find(). */
 void dependents_check(struct resolver *r, struct bytes name, struct bytes source)
 {
     struct dependents *d = dependents_of(r);
@@ -463,14 +477,16 @@ void dependents_check(struct resolver *r, struct bytes name, struct bytes source
     const struct bytes key =
         kv_id_key(room, 'c', hash_bytes(source, hash_bytes(name, r->seed)));
 
-    if (check_find(r, key)) return;
+    if (check_find(r, key, source)) return;
+    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
+
     r->scripts->check(r->scripts, &r->tx, name, source, &r->out);
     r->fuel += r->out.fuel;
-    if (r->out.outcome == SCRIPT_ERROR || r->work - work_first < SLOW_CHECK_WORK) return;
-    if (r->out.paths.len > 0 && !mentions_require(source)) return;
+    if (r->out.outcome == SCRIPT_ERROR || !was_slow(r, work_first, began_cpu_ms)) return;
     check_keep(r, key);
     d->checks_fuel += r->out.fuel + 1; /* even without fuel, it is progress */
     d->checks_work += r->work - work_first;
+    d->checks_cpu_ms += quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
 }
 
 /* --- the libraries of replaced sources --- */
@@ -681,7 +697,10 @@ int dependents_update(struct resolver *r, struct buf *names, struct kv_overlay *
     u.d->hash = r->seed;
     u.d->fuel_first = r->fuel - u.d->checks_fuel;
     u.d->work_first = r->work - u.d->checks_work;
-    u.d->checks_fuel = u.d->checks_work = 0;
+    u.d->cpu_first_ms = quarantine_cpu_ms(r->quarantine) - u.d->checks_cpu_ms;
+    unchecked |= u.d->hides_require;
+    u.d->checks_fuel = u.d->checks_work = u.d->checks_cpu_ms = 0;
+    u.d->hides_require = false;
     if (!index_build(&u)) return ERR_PENDING;
     struct kv_view *migrations =
         r->deployments->leads.by_name.count > 0 ? &r->pending.view : NULL;
