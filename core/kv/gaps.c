@@ -18,6 +18,7 @@ struct family {
 struct kept_gap {
     struct kv_gap gap;
     size_t place; /* of its family */
+    bool is_forward; /* a new key leaves the part that the seek passed last */
 };
 
 struct kv_gaps {
@@ -223,7 +224,13 @@ void gaps_learn(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_rang
     count_key(g, f, range->low.len > range->high.len ? range->low : range->high);
 }
 
-void gaps_keep(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range)
+static struct kept_gap *kept_of(struct kv_gap *gap)
+{
+    return CONTAINER_OF(gap, struct kept_gap, gap);
+}
+
+void gaps_keep(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range,
+               enum kv_direction direction)
 {
     struct kv_gap *gap;
 
@@ -239,6 +246,7 @@ void gaps_keep(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range
         k->place = place_of(g, name_of(prefix));
         gap = &k->gap;
     }
+    kept_of(gap)->is_forward = direction == KV_FORWARD;
     gap_set(gap, range);
 }
 
@@ -264,7 +272,7 @@ void gaps_put(struct kv_gaps *g, struct bytes key)
     if (f != NULL) count_key(g, f, key);
     struct kv_gap *gap;
 
-    for (size_t at = 0; (gap = kept_next(g, key, &at)) != NULL;) gap_put(gap, false, key);
+    for (size_t at = 0; (gap = kept_next(g, key, &at)) != NULL;) gap_put(gap, kept_of(gap)->is_forward, key);
 }
 
 static void gap_deleted(struct kv_gap *gap, struct bytes key) /* G2 */

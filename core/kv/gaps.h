@@ -62,7 +62,8 @@ struct kv_gap_range {
 };
 void gaps_learn(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range);
 /* The same for a paused seek. It replaces a kept gap that it covers, or else the oldest. */
-void gaps_keep(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range);
+void gaps_keep(struct kv_gaps *g, struct bytes prefix, const struct kv_gap_range *range,
+               enum kv_direction direction);
 
 /* The key is there from now on; it is there no more. */
 void gaps_put(struct kv_gaps *g, struct bytes key);

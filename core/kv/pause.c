@@ -29,11 +29,15 @@ static bool pausable_seek(struct kv_view *v, struct bytes prefix, struct bytes f
                           enum kv_direction direction, struct buf *key)
 {
     const struct kv_pausable *p = (struct kv_pausable *) v;
-    const enum kv_step step =
-        *p->is_paused ? KV_PAUSED
-                      : kv_seek_step(p->below, prefix, from, direction, p->tries, key);
 
-    if (step != KV_PAUSED) return step == KV_FOUND;
+    if (!*p->is_paused &&
+        (p->slow_until_us == 0 || kv_slow_seeks_us(v) <= p->slow_until_us)) {
+        if (v->far != NULL) v->far->pause.slow_until_us = p->slow_until_us;
+        const enum kv_step step =
+            kv_seek_step(p->below, prefix, from, direction, p->tries, key);
+
+        if (step != KV_PAUSED) return step == KV_FOUND;
+    }
     *p->is_paused = true;
     buf_clear(key);
     return false;
@@ -46,5 +50,6 @@ struct kv_view *kv_pausable_init(struct kv_pausable *p, struct kv_view *below,
     p->below = below;
     p->tries = tries;
     p->is_paused = is_paused;
+    p->slow_until_us = 0;
     return &p->view;
 }

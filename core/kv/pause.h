@@ -27,6 +27,9 @@ struct kv_pausable {
     struct kv_view *below;
     uint32_t tries;
     bool *is_paused;
+    /* Optional. Seeks also pause above this kv_slow_seeks_us(). Short seeks keep no progress, so the
+     * work must then fail or end early. */
+    uint64_t slow_until_us;
 };
 
 struct kv_view *kv_pausable_init(struct kv_pausable *p, struct kv_view *below,

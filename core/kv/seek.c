@@ -58,7 +58,7 @@ static bool is_paused(const struct kv_overlay *o)
 }
 
 /* Counts a deletion that a seek has passed. Returns true if the seek must pause there. The slice
- * begins again in a layer whose deletions a retry would pass once more. */
+ * begins again in a layer whose deletions a retry would pass once more. Those count as slow instead. */
 static bool pass_mark(struct kv_overlay *o)
 {
     struct kv_far *far = o->view.far;
@@ -66,8 +66,13 @@ static bool pass_mark(struct kv_overlay *o)
     o->marks_passed++;
     if (far == NULL) return false;
     if (o->marks_passed % MARKS_OF_A_US == 0) far->took_us++;
-    if (!o->pauses) far->pause.began_us = far->took_us;
-    return far->pause.after_us > 0 && far->took_us - far->pause.began_us >= far->pause.after_us;
+    if (far->pause.after_us == 0) return false;
+    const uint64_t us = far->took_us - far->pause.began_us;
+
+    if (o->pauses) return us >= far->pause.after_us;
+    if (us < KV_SLOW_SEEK_US) far->slow_seeks_us += us; /* longer ones are counted already */
+    far->pause.began_us = far->took_us;
+    return far->pause.slow_until_us != 0 && far->slow_seeks_us > far->pause.slow_until_us;
 }
 
 static bool is_beyond(struct bytes key, struct bytes limit, enum kv_direction direction)
@@ -205,15 +210,16 @@ static enum seek_verdict pass_gaps(struct kv_search *s)
     return verdict;
 }
 
-/* The lowest layer sees many short seeks where this one passes deletions, and none of them is slow. */
+/* The lowest layer sees many short seeks where this one passes deletions. They count as one. */
 static bool metered_seek(struct kv_search *s, struct buf *key)
 {
     struct kv_far none = { 0 }, *far = s->o->pauses && s->o->view.far != NULL ? s->o->view.far : &none;
-    const uint64_t marks = s->o->marks_passed, slow_us = far->slow_seeks_us;
+    const uint64_t marks = s->o->marks_passed, slow_us = far->slow_seeks_us, reads = far->reads;
     const uint64_t began_us = far->took_us - far->waited_us;
     const bool found = merged_seek(s->o, s->prefix, buf_bytes(&s->at), s->direction, key);
     uint64_t us = far->took_us - far->waited_us - began_us;
 
+    if (far->reads > reads) far->reads = reads + 1;
     if (us > KV_SLOW_SEEK_US_MAX) us = KV_SLOW_SEEK_US_MAX;
     if (s->o->marks_passed > marks && us >= KV_SLOW_SEEK_US && slow_us + us > far->slow_seeks_us)
         far->slow_seeks_us = slow_us + us;
@@ -246,7 +252,7 @@ static void learn(const struct kv_search *s)
         range = (struct kv_gap_range){ at, start, s->at_kind, s->start_kind };
     }
     gaps_learn(s->o->gaps, s->prefix, &range);
-    if (s->o->pauses && is_paused(s->o)) gaps_keep(s->o->gaps, s->prefix, &range);
+    if (s->o->pauses && is_paused(s->o)) gaps_keep(s->o->gaps, s->prefix, &range, s->direction);
 }
 
 /* `gap`, or NULL, is the one in which it begins. */

@@ -242,11 +242,12 @@ static uint64_t descend(struct subtree_prefetch *s, struct kv_view *v, struct bu
     bool is_paused = false;
     struct node n = { 0 };
 
-    v = kv_pausable_init(&pausable, v, 0, &is_paused);
+    v = kv_pausable_init(&pausable, v, s->pauses, &is_paused);
     if (s->at.len == 0) buf_put_bytes_raw(&s->at, buf_bytes(&s->top));
     s->done = !node_find(v, buf_bytes(&s->at), &n) || n.children == 0 ||
               !node_child_next(v, buf_bytes(&s->at), BYTES_LIT(""), KV_FORWARD, name);
     s->done = s->done && !is_paused;
+    s->pauses = is_paused ? s->pauses + 1 : 0;
     if (is_paused) return STEP_NODES_MAX;
     if (!s->done) {
         buf_put_u8(&s->at, '/');

@@ -53,6 +53,7 @@ struct subtree_prefetch {
     struct buf prefix[2];
     /* The last key that was read under the current prefix, or empty if none was read yet. */
     struct buf at;
+    uint32_t pauses; /* of the seek for the next level */
 };
 
 struct subtree_prefetches {

@@ -89,7 +89,18 @@ struct kv_view *tx_seek_view(struct tx *t)
     struct io_budget *p = t->io_budget;
 
     if (p == NULL) return &t->over.view;
-    return kv_pausable_init(&t->pausable, &t->over.view, p->tries, &p->gave_way);
+    struct kv_view *v = kv_pausable_init(&t->pausable, &t->over.view, p->tries, &p->gave_way);
+
+    t->pausable.slow_until_us = t->seeks_before_us + TX_SLOW_SEEKS_US_MAX;
+    return v;
+}
+
+int tx_check_seeks(struct tx *t)
+{
+    if (t->io_budget == NULL || !t->io_budget->gave_way || tx_slow_seeks_us(t) <= TX_SLOW_SEEKS_US_MAX)
+        return 0;
+    t->io_budget->gave_way = false;
+    return tx_check_cost(t, 0);
 }
 
 /* -- Reading -------------------------------------------------------------------------- */

@@ -106,11 +106,13 @@ bool tree_walk_down(struct tree_walk *w, bool into, struct node *n)
 /* False: there is no node here, or the leaf is too deep. */
 static bool to_leaf(struct tree_walk *w)
 {
+    const uint64_t until_us = kv_slow_seeks_us(w->view) + WALK_DESCENT_US_MAX;
     struct node n;
 
-    for (size_t bytes = 0; read_here(w, &n); bytes += cost_of_rewrite(&n)) {
+    for (size_t bytes = 0, levels = 0; read_here(w, &n); bytes += cost_of_rewrite(&n), levels++) {
         if (n.children == 0) return true;
-        w->is_too_deep = bytes > WALK_DESCENT_BYTES_MAX;
+        w->is_too_deep = bytes > WALK_DESCENT_BYTES_MAX ||
+                         (levels >= WALK_DESCENT_LEVELS_MIN && kv_slow_seeks_us(w->view) > until_us);
         if (w->is_too_deep) break;
         if (!to_first_child(w)) return true;
     }

@@ -15,6 +15,8 @@ enum {
     WALK_WORK_US = 20,          /* and so does a delay of this length (walk_delay_us()) */
     WALK_CLIMB_LEVELS_MAX = LIMIT(8, 1),
     WALK_DESCENT_BYTES_MAX = 8 << 20, /* of the nodes on the way to one leaf */
+    WALK_DESCENT_US_MAX = 30000,      /* of slow seeks on that way, */
+    WALK_DESCENT_LEVELS_MIN = 8,      /* ... once it has this many levels */
 };
 
 enum walk_step { WALK_END, WALK_NODE, WALK_CLIMBED };
@@ -56,7 +58,7 @@ bool tree_walk_down(struct tree_walk *w, bool into, struct node *n);
 enum walk_step tree_walk_step(struct tree_walk *w, bool into, struct node *n);
 
 /* A node after its children, `top` last. Nothing may be deleted meanwhile. Also false if the way
- * to the next leaf exceeds WALK_DESCENT_BYTES_MAX. */
+ * to the next leaf exceeds WALK_DESCENT_BYTES_MAX or WALK_DESCENT_US_MAX. */
 bool tree_walk_up(struct tree_walk *w);
 
 /* How many nodes the subtree has and how many bytes of data, itself included; false when

@@ -44,11 +44,12 @@ enum walk_step walk_next(struct walk *w, struct kv_view *view, struct node *n)
     struct tree_walk tree;
 
     if (w->passed.len > 0 && !w->deep) return WALK_END;
-    tree_walk_init(&tree, kv_pausable_init(&pausable, view, 0, &is_paused), buf_bytes(&w->top),
+    tree_walk_init(&tree, kv_pausable_init(&pausable, view, w->pauses, &is_paused), buf_bytes(&w->top),
                    buf_bytes(&w->passed));
     tree.has_left = w->has_left;
     const enum walk_step step = tree_walk_step(&tree, true, n);
 
+    w->pauses = is_paused ? w->pauses + 1 : 0;
     if (!is_paused) {
         buf_clear(&w->passed);
         buf_put_bytes_raw(&w->passed, buf_bytes(&tree.path));

@@ -14,6 +14,7 @@ struct walk {
     struct buf passed; /* the path passed last; empty: none yet */
     bool has_left;     /* everything below `passed` is passed too */
     bool deep;         /* all below `top` too */
+    uint32_t pauses;   /* of the current step */
 };
 
 void walk_init(struct walk *w, struct bytes top, bool deep);

@@ -166,6 +166,13 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
         run_source(h, &source, call, out);
     }
     preempt_apply_deadline(false);
+    if (tx_check_seeks(tx) != 0) {
+        const uint64_t fuel = out->fuel;
+
+        script_result_clear(out);
+        end_with(out, ERR_TOO_LARGE, buf_bytes(&tx->why));
+        out->fuel = fuel;
+    }
     out->fuel += HOST_RUN_FUEL;
     if (!out->held) host_note(h, call, tx, out);
     host_hide_trigger_error(call, tx, out);

@@ -20,6 +20,7 @@ enum {
     /* A page of results ends once it has loaded this many bytes of node data. The last child
      * can exceed the limit, because its size is unknown until it is loaded. */
     PAGE_READ_BYTES_MAX = 16 << 20,
+    PAGE_SLOW_SEEKS_US_MAX = 50000,
     SKIPPED_CHILD_BYTES = 16 << 10, /* of a skipped child's data count as one more child */
 };
 
@@ -178,6 +179,7 @@ static void put_children(struct buf *out, const struct api_request *q, struct by
     int count = 0, skipped = 0;
     size_t bytes = 0;
 
+    pausable.slow_until_us = kv_slow_seeks_us(v) + PAGE_SLOW_SEEKS_US_MAX;
     buf_put_bytes_raw(&name, after);
     json_key(out, "list");
     buf_put_u8(out, '[');

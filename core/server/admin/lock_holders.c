@@ -5,7 +5,7 @@
 #include "core/tree/path.h"
 
 /* The maximum number of bytes of node data that one page of results loads. */
-enum { PAGE_READ_BYTES_MAX = 16 << 20 };
+enum { PAGE_READ_BYTES_MAX = 16 << 20, PAGE_SLOW_SEEKS_US_MAX = 50000 };
 
 /* The names of the nodes that represent holders in the built-in recipes. Each recipe's source
  * file describes its nodes. A name that ends in a slash is a directory of holders. */
@@ -74,6 +74,7 @@ static uint64_t count_waiting(struct kv_view *v, struct bytes of, size_t *bytes)
 
 bool lock_holders_each(struct kv_view *v, struct buf *after, lock_holder_fn each, void *ctx)
 {
+    const uint64_t until_us = kv_slow_seeks_us(v) + PAGE_SLOW_SEEKS_US_MAX;
     enum kv_step step = KV_FOUND;
     struct buf next = { 0 };
     struct node n;
@@ -83,6 +84,7 @@ bool lock_holders_each(struct kv_view *v, struct buf *after, lock_holder_fn each
     if (after->len == 0) buf_put_u8(after, 'e');
     for (int looked = 0; looked < LOCK_HOLDERS_SCAN_MAX && bytes < PAGE_READ_BYTES_MAX;
          looked++) {
+        if (kv_slow_seeks_us(v) > until_us) break;
         step = kv_seek_step(v, BYTES_LIT("e"), buf_bytes(after), KV_FORWARD, 0, &next);
         if (step != KV_FOUND) break;
         buf_clear(after);

@@ -4,6 +4,7 @@
  * second run, seeks pause after about 40 deletions. */
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
+#include "core/tree/tx_meter.h"
 #include "lua/host/host.h"
 #include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
@@ -26,16 +27,22 @@ struct work {
     const char *body;         /* of a call, or else */
     struct want want;         /* a write, or else */
     bool closes;              /* the end of the session; or else time passes */
-    const char *gone;         /* afterwards */
+    uint32_t deletes;         /* before `want` */
+    int code;
+    uint64_t seek_us; /* each seek on the disk is this slow */
+    const char *gone; /* afterwards */
 };
 
 static struct rig rig;
-static uint64_t session, seq, marks_max;
+static uint64_t session, seq, marks_max, slow_us_max, slow_us_before;
 
 static void note_marks(void)
 {
     if (rig.store.marks_passed > marks_max) marks_max = rig.store.marks_passed;
     rig.store.marks_passed = 0;
+    if (rig.disk.far.slow_seeks_us - slow_us_before > slow_us_max)
+        slow_us_max = rig.disk.far.slow_seeks_us - slow_us_before;
+    slow_us_before = rig.disk.far.slow_seeks_us;
 }
 
 static void step(void)
@@ -79,13 +86,21 @@ static uint64_t call(const char *function)
                                      .args = BYTES_LIT("\xc0") });
 }
 
-static uint64_t write_one(const struct want *w)
+/* Deletes `deletes` of the nodes first. */
+static uint64_t write_one(const struct want *w, uint32_t deletes)
 {
     struct buf wants = { 0 };
+    char path[16];
 
+    for (uint32_t i = 1; i <= deletes; i++) {
+        snprintf(path, sizeof path, "/d/m%04u", i % 10000);
+        want_encode(
+            &wants,
+            &(struct want){ .kind = WANT_DELETE, .path = bytes_str(path), .version = -1 });
+    }
     want_encode(&wants, w);
     const uint64_t tag = insist(&(struct request){
-        .kind = REQUEST_WRITE, .wants_count = 1, .wants = buf_bytes(&wants) });
+        .kind = REQUEST_WRITE, .wants_count = deletes + 1, .wants = buf_bytes(&wants) });
     buf_fini(&wants);
     return tag;
 }
@@ -107,7 +122,8 @@ static void prepare(const struct work *w)
     IS(code_of(write_one(&(struct want){ .kind = WANT_CREATE,
                                          .flags = TX_PARENTS,
                                          .path = BYTES_LIT("/tidelock/recipes/r"),
-                                         .data = bytes_str(text) })),
+                                         .data = bytes_str(text) },
+                         0)),
        0);
     IS(code_of(call("fill")), 0);
     rig_chill(&rig, 0);
@@ -116,6 +132,17 @@ static void prepare(const struct work *w)
     rig_new_reign(&rig, 0);
     kv_overlay_stop_remembering(&rig.store);
     kv_overlay_remember(&rig.store);
+}
+
+static struct kv_view fast_disk;
+static uint64_t seek_us;
+
+static bool slow_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
+                      enum kv_direction direction, struct buf *key)
+{
+    v->far->took_us += seek_us;
+    v->far->slow_seeks_us += seek_us;
+    return fast_disk.seek(v, prefix, from, direction, key);
 }
 
 /* Describes the outcome in `out`. */
@@ -128,18 +155,23 @@ static void run(const struct work *w, uint64_t slice_us, struct buf *out)
     rig_init_with(&rig, 1, host_scripts(host));
     prepare(w);
     rig.disk.far.slice_us = slice_us;
+    fast_disk = rig.disk.view;
+    rig.disk.view.seek = slow_seek;
+    seek_us = w->seek_us;
+    slow_us_max = slow_us_before = 0;
     rig.store.marks_passed = marks_max = 0;
     if (w->body != NULL) tag = call("f");
-    if (w->want.kind != 0) tag = write_one(&w->want);
+    if (w->want.kind != 0) tag = write_one(&w->want, w->deletes);
     if (w->closes)
         tag =
             insist(&(struct request){ .kind = REQUEST_SESSION_CLOSE, .session = session });
     for (int i = 0; i < STEPS; i++) step();
-    OK(tag == 0 || code_of(tag) == 0);
+    OK(tag == 0 || code_of(tag) == w->code);
     OK(w->gone == NULL || !rig_exists(&rig, w->gone));
     buf_printf(out, "%" PRIu64 " %" PRIu64 " ", rig.machine.tally.nodes,
                rig.machine.tally.bytes);
     if (tag != 0) buf_put_bytes_raw(out, rig_answer(&rig, tag)->value);
+    rig.disk.view = fast_disk;
     machine_check(&rig.machine);
     rig_fini(&rig);
     host_free(host);
@@ -237,6 +269,40 @@ static void a_transaction_is_not_put_off_for_its_own_deletions(void)
     buf_fini(&out);
 }
 
+/* Each seek is shorter than a slice, and all of them take a second. */
+static void run_with_short_seeks(struct work w)
+{
+    struct buf out = { 0 };
+
+    w.seek_us = 1000;
+    w.clear = "";
+    run(&w, 10 * w.seek_us, &out);
+    OK(slow_us_max <= TX_SLOW_SEEKS_US_MAX + 20 * w.seek_us);
+    buf_fini(&out);
+}
+
+static void many_short_seeks_fail_their_transaction(void)
+{
+    const struct want copy = { .kind = WANT_COPY,
+                               .path = BYTES_LIT("/d"),
+                               .to = BYTES_LIT("/e") };
+
+    run_with_short_seeks(
+        (struct work){ .want = copy, .deletes = DEAD, .code = ERR_TOO_LARGE });
+    run_with_short_seeks(
+        (struct work){ .body = "delete(tx) return tx:first('/d')", .code = ERR_TOO_LARGE });
+    run_with_short_seeks(
+        (struct work){ .body = "return #tx:children('/d')", .code = ERR_TOO_LARGE });
+}
+
+static void a_deep_tree_with_slow_seeks_is_deleted_in_steps(void)
+{
+    run_with_short_seeks(
+        (struct work){ .fill = "tx:create(('/d'):rep(200), '', options)",
+                       .want = { .kind = WANT_DELETE_TREE, .path = BYTES_LIT("/d") },
+                       .gone = "/d" });
+}
+
 int main(void)
 {
     TEST(a_recipe_sees_the_children_behind_deleted_ones);
@@ -247,5 +313,7 @@ int main(void)
     TEST(a_timer_runs_behind_those_that_have_run);
     TEST(an_unused_directory_is_reclaimed_whole);
     TEST(a_transaction_is_not_put_off_for_its_own_deletions);
+    TEST(many_short_seeks_fail_their_transaction);
+    TEST(a_deep_tree_with_slow_seeks_is_deleted_in_steps);
     return tap_done();
 }

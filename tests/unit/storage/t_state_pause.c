@@ -173,6 +173,21 @@ static void random_seeks_agree_with_the_model(void)
     state_close(s);
 }
 
+static void
+a_key_that_comes_and_goes_in_front_of_a_paused_seek_does_not_undo_its_progress(void)
+{
+    int tries = 0;
+
+    begin();
+    change(1, KEYS - 2, false);
+    for (; step_from(0, 1) == KV_PAUSED && tries < 2 * KEYS; tries++) {
+        change(1, 1, true);
+        change(1, 1, false);
+    }
+    IS(index_of(buf_bytes(&found)), KEYS - 1);
+    state_close(s);
+}
+
 int main(void)
 {
     rng_init(&rng, tap_seed(1));
@@ -181,6 +196,7 @@ int main(void)
     TEST(a_seek_pauses_among_deletions_in_memory);
     TEST(work_that_starts_again_after_each_pause_ends);
     TEST(random_seeks_agree_with_the_model);
+    TEST(a_key_that_comes_and_goes_in_front_of_a_paused_seek_does_not_undo_its_progress);
     buf_fini(&found);
     rig_end();
     return tap_done();

@@ -56,6 +56,7 @@ void lock_search_step(struct resolver *r, struct lock_search *s, uint64_t sessio
 
         if (is_lock(r, s->kinds, path)) buf_put_bytes(&s->found, path);
         r->fuel += SEARCH_FUEL;
+        if (io_budget_cost_us(&io_budget) >= TICK_WAIT_US_MAX) break;
         if (io_budget_is_exhausted(&io_budget) || resolver_is_tired(r)) break;
     }
     r->fuel += io_budget_cost_us(&io_budget) * FUEL_OF_A_US;

@@ -38,6 +38,7 @@ struct zk_listing {
     uint64_t read_ms;   /* when names were last collected */
     const void *reader; /* the connection that did so; it may be gone */
     const struct user_load *reading_user;
+    uint32_t pauses; /* of the seek for the next name */
 };
 
 static struct zk_all *all_of(const struct conn *c)
@@ -142,7 +143,7 @@ static void read_some(struct zk_listing *l, struct conn *c)
     struct kv_pausable pausable;
     bool is_paused = false;
     struct kv_view *v =
-        kv_pausable_init(&pausable, driver_view(c->service->driver), 0, &is_paused);
+        kv_pausable_init(&pausable, driver_view(c->service->driver), l->pauses, &is_paused);
     const struct bytes path = buf_bytes(&l->path);
 
     while (!l->whole && !conn_is_tired(c, false)) {
@@ -153,6 +154,7 @@ static void read_some(struct zk_listing *l, struct conn *c)
 
         conn_spend(c, NAME_COST_BYTES + meter_steps(c->service));
         l->whole = !found && !is_paused;
+        l->pauses = is_paused ? l->pauses + 1 : 0;
         if (!found) break;
         l->last = l->next;
         l->next = swap;

@@ -213,8 +213,8 @@ static int exists(struct buf *out, struct job *j, const struct jute_ask *ask)
     return JUTE_OK;
 }
 
-/* Lists the session's ephemeral nodes. The limits use counts and sizes instead of time, so that
- * the result does not depend on the machine's speed. */
+/* Lists the session's ephemeral nodes. Counts and sizes limit the result, whatever the machine's
+ * speed. Time limits only slow searches in the database. */
 static int ephemerals(struct buf *out, struct job *j, const struct jute_ask *ask)
 {
     struct kv_pausable pausable;
@@ -237,7 +237,8 @@ static int ephemerals(struct buf *out, struct job *j, const struct jute_ask *ask
             count++;
         }
         fits = count <= ZK_NAMES_MAX && out->len <= end &&
-               j->conn->service->meter.steps <= METER_ATOMIC_STEPS;
+               j->conn->service->meter.steps <= METER_ATOMIC_STEPS &&
+               !meter_is_overdue(&j->conn->service->meter);
     }
     buf_fini(&key);
     buf_fini(&prefix);
