@@ -42,6 +42,7 @@ enum { KV_SLOW_SEEK_US = 40, KV_SLOW_SEEK_US_MAX = 20000 };
 struct kv_pause {
     uint64_t began_us, after_us; /* by kv_far.took_us; after 0: it does not pause */
     uint64_t slow_until_us;      /* it also pauses at this kv_far.slow_seeks_us, unless 0 */
+    bool is_second; /* slice */
     bool is_reached;             /* the key that a layer has just returned is where it paused */
 };
 

@@ -255,6 +255,21 @@ static void learn(const struct kv_search *s)
     if (s->o->pauses && is_paused(s->o)) gaps_keep(s->o->gaps, s->prefix, &range, s->direction);
 }
 
+/* A seek that pauses inside a known gap has made no progress. That happens after a key has come and
+ * gone in front of a kept gap, which may happen before each retry. */
+static bool takes_second_slice(struct kv_search *s)
+{
+    struct kv_far *far = s->o->view.far;
+
+    if (!s->o->pauses || far->pause.is_second ||
+        gaps_find(s->o->gaps, s->prefix, buf_bytes(&s->at), s->direction) == NULL)
+        return false;
+    far->pause.is_second = true;
+    far->pause.is_reached = false;
+    far->pause.began_us = far->took_us;
+    return true;
+}
+
 /* `gap`, or NULL, is the one in which it begins. */
 static bool search_on(struct kv_search *s, struct bytes from, struct kv_gap *gap,
                       struct buf *key)
@@ -266,12 +281,14 @@ static bool search_on(struct kv_search *s, struct bytes from, struct kv_gap *gap
         start_at(s, buf_bytes(&end_behind(s, gap)->key), end_behind(s, gap)->kind);
         stand_at(s, buf_bytes(&end_ahead(s, gap)->key), end_ahead(s, gap)->kind);
     }
-    enum seek_verdict verdict = pass_gaps(s);
-    bool found = verdict == FOUND;
-    if (verdict == GO_ON)
-        found = pass_unknown(s, key);
-    else if (found)
-        buf_set(key, buf_bytes(&s->at));
+    bool found;
+
+    do {
+        const enum seek_verdict verdict = pass_gaps(s);
+
+        found = verdict == GO_ON ? pass_unknown(s, key) : verdict == FOUND;
+        if (verdict == FOUND) buf_set(key, buf_bytes(&s->at));
+    } while (is_paused(s->o) && takes_second_slice(s));
     learn(s);
     buf_fini(&s->start);
     buf_fini(&s->at);

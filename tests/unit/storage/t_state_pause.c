@@ -179,10 +179,16 @@ a_key_that_comes_and_goes_in_front_of_a_paused_seek_does_not_undo_its_progress(v
     int tries = 0;
 
     begin();
+    state_applied(s)->settled = true; /* so those keys leave no deletions */
     change(1, KEYS - 2, false);
     for (; step_from(0, 1) == KV_PAUSED && tries < 2 * KEYS; tries++) {
-        change(1, 1, true);
-        change(1, 1, false);
+        for (int i = 0; i < 2; i++) {
+            char key[32];
+
+            snprintf(key, sizeof key, "t00000-%05d-%d", tries, i);
+            kv_put_new(state_applied(s), bytes_str(key), BYTES_LIT(""), slot);
+            kv_delete(state_applied(s), bytes_str(key), slot);
+        }
     }
     IS(index_of(buf_bytes(&found)), KEYS - 1);
     state_close(s);
