@@ -79,6 +79,7 @@ static void lane_push(struct state_ahead *ask)
 
 static void lane_finish(struct ahead *a, struct state_ahead *ask)
 {
+    buf_fini(&ask->list_stop);
     list_push(&a->done, &ask->link);
     if (--ask->lane->count > 0) return;
     list_remove(&ask->lane->member);
@@ -115,6 +116,19 @@ static struct state_ahead *next(struct ahead *a)
 
 /* --- the threads --- */
 
+/* False: it stopped among deleted keys, and continues there in the next slice. */
+static bool read_list(struct rocks *r, struct state_ahead *ask, struct bytes key, size_t prefix_len,
+                      uint64_t count)
+{
+    struct buf from = ask->list_stop;
+
+    ask->list_stop = (struct buf){ 0 };
+    ask->list_left = rocks_touch_next(r, bytes_of(key.ptr, prefix_len), ask->list_left > 0 ? buf_bytes(&from) : key,
+                                      ask->list_left > 0 ? ask->list_left : count, &ask->list_stop);
+    buf_fini(&from);
+    return ask->list_left == 0;
+}
+
 /* Reads the next slice. False: cells are left. */
 static bool read_cells(struct rocks *r, struct state_ahead *ask)
 {
@@ -127,13 +141,10 @@ static bool read_cells(struct rocks *r, struct state_ahead *ask)
         const struct bytes key = read_bytes(&from, SIZE_MAX);
 
         CHECK(!from.bad && prefix <= key.len);
-        if (count == 0) {
-            ask->read_bytes += rocks_touch(r, key);
-        } else {
-            rocks_touch_next(r, bytes_of(key.ptr, (size_t) prefix), key, count);
-        }
+        if (count == 0) ask->read_bytes += rocks_touch(r, key);
+        else if (!read_list(r, ask, key, (size_t) prefix, count)) break;
+        ask->at = ask->cells.len - reader_left(&from);
     }
-    ask->at = ask->cells.len - reader_left(&from);
     return ask->at == ask->cells.len || ask->is_brief || ask->read_bytes >= ASK_BYTES_MAX;
 }
 
@@ -302,7 +313,8 @@ static void ask_for_nothing(struct ahead *a, struct state_ahead *ask)
 void ahead_ask(struct ahead *a, struct state_ahead *ask)
 {
     start(a);
-    ask->at = ask->read_bytes = 0;
+    ask->at = ask->read_bytes = ask->list_left = 0;
+    ask->list_stop = (struct buf){ 0 };
     if (ask->cells.len == 0 && ask->read == NULL) {
         ask_for_nothing(a, ask);
         return;

@@ -83,24 +83,31 @@ size_t rocks_touch(struct rocks *r, struct bytes key)
     return len;
 }
 
-void rocks_touch_next(struct rocks *r, struct bytes prefix, struct bytes from,
-                      uint64_t count)
+uint64_t rocks_touch_next(struct rocks *r, struct bytes prefix, struct bytes from,
+                          uint64_t count, struct buf *stop)
 {
-    enum { TOUCHED_BYTES_MAX = 2 << 20 }; /* all users share the threads that prefetch */
+    enum { TOUCHED_BYTES_MAX = 2 << 20, SKIPPED_MAX = 64 }; /* all users share the threads that prefetch */
+    char *error = NULL;
     rocksdb_readoptions_t *reading = rocksdb_readoptions_create();
     struct buf end = { 0 };
     rocksdb_iterator_t *it;
 
     kv_prefix_end(prefix, &end);
     rocksdb_readoptions_set_iterate_upper_bound(reading, (const char *) end.ptr, end.len);
+    rocksdb_readoptions_set_max_skippable_internal_keys(reading, SKIPPED_MAX);
     it = rocksdb_create_iterator(r->db, reading);
     rocksdb_iter_seek(it, (const char *) from.ptr, from.len);
-    for (size_t bytes = 0, len; count-- > 0 && bytes < TOUCHED_BYTES_MAX && rocksdb_iter_valid(it);
-         bytes += len) {
+    for (size_t bytes = 0, len; count > 0 && bytes < TOUCHED_BYTES_MAX && rocksdb_iter_valid(it);
+         bytes += len, count--) {
         (void) rocksdb_iter_value(it, &len);
         rocksdb_iter_next(it);
     }
-    rocksdb_iter_destroy(it); /* what it could not read, the loop will meet */
+    rocksdb_iter_get_error(it, &error);
+    if (!rocks_is_incomplete(error) || !rocks_stopped_key(it, stop) || bytes_cmp(buf_bytes(stop), from) <= 0)
+        count = 0; /* what it could not read, the loop will meet */
+    if (error != NULL) rocksdb_free(error);
+    rocksdb_iter_destroy(it);
     rocksdb_readoptions_destroy(reading);
     buf_fini(&end);
+    return count;
 }

@@ -99,10 +99,11 @@ enum kv_step rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
                         enum kv_direction direction, uint64_t until_us, struct buf *key);
 /* For threads beside the one that reads: reads a cell, or up to `count` behind `from` that
  * start with `prefix`, and forgets them. They are in memory then, for a while. The first
- * returns the cell's size. */
+ * returns the cell's size. The second may stop among deleted keys, at `stop`, and then returns
+ * how many cells are left. */
 size_t rocks_touch(struct rocks *r, struct bytes key);
-void rocks_touch_next(struct rocks *r, struct bytes prefix, struct bytes from,
-                      uint64_t count);
+uint64_t rocks_touch_next(struct rocks *r, struct bytes prefix, struct bytes from,
+                          uint64_t count, struct buf *stop);
 /* Seeks see all writes again, and what old ones pinned in memory is let go. */
 void rocks_refresh(struct rocks *r);
 

@@ -31,6 +31,12 @@ void rocks_stop_if_failed(int dir_fd, const char *what, const char *error);
  * corrupt state. */
 char *rocks_damage_told(int dir_fd);
 
+static inline bool rocks_is_incomplete(const char *error)
+{
+    return error != NULL &&
+           bytes_begin_with(bytes_str(error), BYTES_LIT("Result incomplete"));
+}
+
 /* The key at which an iterator gave up after max_skippable_internal_keys. Returns false if this
  * build of RocksDB cannot tell, and a seek then never pauses among its tombstones. */
 bool rocks_stopped_key(rocksdb_iterator_t *iterator, struct buf *key);

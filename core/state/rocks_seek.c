@@ -23,7 +23,7 @@ static enum kv_step iterator_step(const struct rocks *r)
     if (rocksdb_iter_valid(r->iterator)) return KV_FOUND;
     rocksdb_iter_get_error(r->iterator, &error);
     if (error == NULL) return KV_NONE;
-    if (!bytes_begin_with(bytes_str(error), BYTES_LIT("Result incomplete")))
+    if (!rocks_is_incomplete(error))
         rocks_stop_if_failed(r->dir_fd, "cannot iterate over the state database", error);
     rocksdb_free(error);
     return KV_PAUSED;

@@ -88,6 +88,8 @@ struct state_ahead {
     struct list link;      /* internal */
     struct ahead_lane *lane; /* internal */
     size_t at, read_bytes; /* internal: the progress in `cells`, and the size of what was read */
+    struct buf list_stop;  /* internal: where a list continues, */
+    uint64_t list_left;    /* ... and with how many cells */
     struct buf cells; /* what to read, by the two functions below; the caller frees it */
     /* Or NULL: reads what cells cannot name, on a thread; `disk` lacks what is new. */
     void (*read)(struct state_ahead *ahead, struct kv_view *disk);

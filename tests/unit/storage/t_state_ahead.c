@@ -258,6 +258,28 @@ static void a_brief_ask_for_many_absent_cells_ends_early(void)
     state_close(s);
 }
 
+static void count_slice(void *ctx)
+{
+    (void) ctx;
+    atomic_fetch_add(&slices, 1);
+}
+
+static void a_list_behind_deleted_cells_is_read_in_slices(void)
+{
+    cold();
+    for (int i = 0; i < CELLS - 1; i++) kv_delete(state_applied(s), bytes_str(key_of(i)), slot);
+    state_close(s);
+    config.on_flushed = count_slice;
+    reopen();
+    atomic_store(&slices, 0);
+    asks[0] = (struct state_ahead){ .done = on_done };
+    state_ahead_list(&asks[0].cells, BYTES_LIT("n"), BYTES_LIT("n"), 10);
+    state_ahead(s, &asks[0]);
+    for (; done_count() < 1; sched_yield()) state_ahead_turn(s);
+    state_close(s);
+    OK(atomic_load(&slices) >= CELLS / 100);
+}
+
 int main(void)
 {
     if (!rig_begin("t_state_ahead")) return 1;
@@ -270,6 +292,7 @@ int main(void)
     TEST(a_state_may_be_replaced_while_it_is_read);
     TEST(one_users_walks_delay_no_other_user_and_end_when_abandoned);
     TEST(a_brief_ask_for_many_absent_cells_ends_early);
+    TEST(a_list_behind_deleted_cells_is_read_in_slices);
     rig_end();
     return tap_done();
 }
