@@ -38,6 +38,22 @@ struct bytes legacy_acl_path(char room[LEGACY_ACL_PATH_BYTES], uint64_t number)
 
 /* --- the index --- */
 
+/* A record whose name is not a plain sequence number can be found again by each refresh. */
+static bool is_known(const struct legacy_acls *l, const struct legacy_acl *e)
+{
+    if (l->by_czxid.count == 0) return false;
+    const struct table_link *at = table_chain(&l->by_czxid, hash_u64(e->czxid, l->seed));
+
+    for (; at != NULL; at = at->next) {
+        const struct legacy_acl *other = CONTAINER_OF(at, struct legacy_acl, by_czxid);
+
+        if (other->czxid == e->czxid && other->number == e->number &&
+            other->len == e->len && memcmp(other->bytes, e->bytes, e->len) == 0)
+            return true;
+    }
+    return false;
+}
+
 static void add(struct legacy_acls *l, const struct node *n, uint64_t number)
 {
     struct legacy_acl *e = mem_zalloc(sizeof *e + n->data.len);
@@ -49,6 +65,11 @@ static void add(struct legacy_acls *l, const struct node *n, uint64_t number)
     }
     e->czxid = e->record.later ? e->record.czxid : n->czxid;
     e->number = number;
+    e->len = n->data.len;
+    if (l->root_created > 0 && is_known(l, e)) {
+        free(e);
+        return;
+    }
     list_init(&e->member);
     list_push(&l->all, &e->member);
     table_add(&l->by_czxid, &e->by_czxid, hash_u64(e->czxid, l->seed));

@@ -22,6 +22,7 @@ struct legacy_acl {
     uint64_t czxid;                /* of the protected node */
     uint64_t number;               /* the name of the record */
     struct jute_stored_acl record; /* borrows from `bytes` */
+    size_t len;
     uint8_t bytes[];
 };
 

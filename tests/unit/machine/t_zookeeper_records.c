@@ -630,6 +630,24 @@ static void a_pass_writes_only_what_changes_and_counts_each_node_as_work(void)
     end();
 }
 
+static void a_record_that_sorts_after_all_numbers_is_indexed_once(void)
+{
+    begin_at(LEVEL_0_2);
+    legacy_acls_init(&records, 1);
+    add_record("/n", 5, 1, BYTES_LIT("acl"));
+    rig_want(&g, id(0, 0),
+             &(struct want){ .kind = WANT_COPY,
+                             .path = BYTES_LIT(STORED_ACL_ROOT "/0000000000"),
+                             .to = BYTES_LIT(STORED_ACL_ROOT "/x0000000001") });
+    for (int i = 0; i < 3; i++) {
+        rig_create(&g, id(0, 0), STORED_ACL_ROOT "/", TX_SEQUENTIAL);
+        rig_settle(&g);
+        IS(refresh(), 2);
+    }
+    legacy_acls_clear(&records);
+    end();
+}
+
 int main(void)
 {
     TEST(a_network_contains_exactly_the_addresses_of_its_prefix);
@@ -654,5 +672,6 @@ int main(void)
     TEST(a_rejected_acl_or_restore_is_explained);
     TEST(a_record_has_the_number_in_its_name_and_other_names_are_no_records);
     TEST(a_pass_writes_only_what_changes_and_counts_each_node_as_work);
+    TEST(a_record_that_sorts_after_all_numbers_is_indexed_once);
     return tap_done();
 }
