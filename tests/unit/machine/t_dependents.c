@@ -543,6 +543,25 @@ static void a_kept_check_does_not_vouch_for_the_permission_to_require(void)
     end();
 }
 
+static void a_request_whose_checks_replace_each_other_ends(void)
+{
+    const struct want put[] = {
+        want(WANT_SET, RECIPES "lib", "return { limits = {}, path = '/b/*' }"),
+        want(WANT_SET, RECIPES "user", USER), want(WANT_SET, RECIPES "lib", LIB),
+        want(WANT_SET, RECIPES "user", USER)
+    };
+    struct quarantine quarantine = { .clock = &cpu };
+
+    prepare();
+    t.resolver->quarantine = &quarantine;
+    check_source = t.resolver->scripts->check;
+    t.resolver->scripts->check = slow_check;
+    OK(send_within(put, 4, UINT64_MAX) < 20);
+    t.resolver->scripts->check = check_source;
+    t.resolver->quarantine = NULL;
+    end();
+}
+
 int main(void)
 {
     TEST(a_library_in_use_cannot_be_removed_in_any_way);
@@ -568,5 +587,6 @@ int main(void)
     TEST(a_slow_dependent_that_breaks_is_loaded_once_in_each_attempt);
     TEST(a_source_that_is_slow_to_run_is_loaded_once_in_each_attempt);
     TEST(a_kept_check_does_not_vouch_for_the_permission_to_require);
+    TEST(a_request_whose_checks_replace_each_other_ends);
     return tap_done();
 }

@@ -467,6 +467,16 @@ static void check_keep(struct resolver *r, struct bytes key)
     buf_fini(&value);
 }
 
+/* Checks with different libraries replace each other's result, so they could be put off for ever. */
+static bool is_evicted_again(struct resolver *r, struct bytes key)
+{
+    enum { TRIES_MAX = 16 };
+    struct bytes kept;
+
+    return r->tx.io_budget != NULL && r->tx.io_budget->tries >= TRIES_MAX &&
+           kv_get(&r->deployments->dependents->results.view, key, &kept);
+}
+
 /* The owner's permission to require a library is not part of a kept result. It is checked again
  * when the source is loaded as a candidate: see candidates_find(). */
 void dependents_check(struct resolver *r, struct bytes name, struct bytes source)
@@ -483,6 +493,16 @@ void dependents_check(struct resolver *r, struct bytes name, struct bytes source
     r->scripts->check(r->scripts, &r->tx, name, source, &r->out);
     r->fuel += r->out.fuel;
     if (r->out.outcome == SCRIPT_ERROR || !was_slow(r, work_first, began_cpu_ms)) return;
+    if (is_evicted_again(r, key)) {
+        script_result_clear(&r->out);
+        r->out.outcome = SCRIPT_ERROR;
+        r->out.code = ERR_OVER_BUDGET;
+        buf_put_text(&r->out.message,
+                     "this recipe is slow to load, and its libraries keep changing: store "
+                     "each recipe "
+                     "once, and do not run several deployments of it at the same time");
+        return;
+    }
     check_keep(r, key);
     d->checks_fuel += r->out.fuel + 1; /* even without fuel, it is progress */
     d->checks_work += r->work - work_first;
