@@ -55,6 +55,7 @@ struct kv_far {
     /* CPU time of slow seeks. No count shows the files, tombstones and large neighbors that they pass. */
     uint64_t slow_seeks_us;
     uint64_t slice_us; /* a setting of the lowest layer (pause.h); 0: no seek pauses */
+    uint64_t pauses;   /* that a layer has got from below */
     struct kv_pause pause;
 };
 

@@ -1,14 +1,13 @@
 #include "core/kv/pause.h"
 
-enum { TRIES_OF_A_SLICE = 64 };
-
 enum kv_step kv_seek_step(struct kv_view *v, struct bytes prefix, struct bytes from,
                           enum kv_direction direction, uint32_t tries, struct buf *key)
 {
     struct kv_far *far = v->far;
 
     if (far == NULL) return kv_seek(v, prefix, from, direction, key) ? KV_FOUND : KV_NONE;
-    far->pause.after_us = far->slice_us * (1 + tries / TRIES_OF_A_SLICE);
+    if (tries > KV_TRIES_OF_LONGEST_SLICE) tries = KV_TRIES_OF_LONGEST_SLICE;
+    far->pause.after_us = far->slice_us * (1 + tries / KV_TRIES_OF_A_SLICE);
     far->pause.began_us = far->took_us;
     const bool found = kv_seek(v, prefix, from, direction, key);
     const bool is_paused = far->pause.is_reached;
@@ -32,11 +31,15 @@ static bool pausable_seek(struct kv_view *v, struct bytes prefix, struct bytes f
 
     if (!*p->is_paused &&
         (p->slow_until_us == 0 || kv_slow_seeks_us(v) <= p->slow_until_us)) {
-        if (v->far != NULL) v->far->pause.slow_until_us = p->slow_until_us;
+        struct kv_far none = { 0 }, *far = v->far != NULL ? v->far : &none;
+        const uint64_t pauses = far->pauses;
+
+        far->pause.slow_until_us = p->slow_until_us;
         const enum kv_step step =
             kv_seek_step(p->below, prefix, from, direction, p->tries, key);
 
-        if (step != KV_PAUSED) return step == KV_FOUND;
+        /* A nearer key in memory may hide a pause, and each such key would take another slice. */
+        if (step != KV_PAUSED && far->pauses == pauses) return step == KV_FOUND;
     }
     *p->is_paused = true;
     buf_clear(key);

@@ -9,6 +9,8 @@
 
 #include "core/kv/kv.h"
 
+enum { KV_TRIES_OF_A_SLICE = 64, KV_TRIES_OF_LONGEST_SLICE = 14 * KV_TRIES_OF_A_SLICE };
+
 enum kv_step {
     KV_NONE = 0,
     KV_FOUND,

@@ -102,6 +102,7 @@ static enum merge_end below_seek(struct kv_overlay *o, struct bytes prefix, stru
     if (!kv_seek(o->below, prefix, from, direction, key)) return MERGE_NONE;
     if (!is_paused(o)) return MERGE_FOUND;
     o->view.far->pause.is_reached = false; /* this layer may have a nearer key */
+    o->view.far->pauses++;
     return MERGE_PAUSED;
 }
 

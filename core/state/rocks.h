@@ -64,6 +64,8 @@ struct rocks {
     struct buf prefix, prefix_end;
     /* No key lies between `sought` and the iterator's position, in that direction. 0: none yet. */
     struct buf sought;
+    struct buf reached; /* takes the place of that position if the seek has paused */
+    bool is_paused;
     enum kv_direction sought_direction;
     struct sorted gathered; /* the writer's */
     bool failed; /* the writer's: the last write found no space, whatever the disk says */

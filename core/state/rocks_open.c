@@ -147,6 +147,7 @@ static void destroy_options(struct rocks *r)
     buf_fini(&r->prefix);
     buf_fini(&r->prefix_end);
     buf_fini(&r->sought);
+    buf_fini(&r->reached);
     sorted_fini(&r->gathered);
     scrub_fini(&r->audit);
     free(r->dir);

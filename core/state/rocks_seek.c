@@ -55,14 +55,26 @@ static bool is_beyond(struct bytes key, struct bytes from, enum kv_direction dir
     return direction == KV_FORWARD ? bytes_cmp(key, from) > 0 : bytes_cmp(key, from) < 0;
 }
 
+static bool follows_sought(const struct rocks *r, struct bytes from,
+                           enum kv_direction direction)
+{
+    return r->sought_direction == direction &&
+           !is_beyond(buf_bytes(&r->sought), from, direction);
+}
+
+static bool is_within_pause(const struct rocks *r, struct bytes from,
+                            enum kv_direction direction)
+{
+    return r->is_paused && follows_sought(r, from, direction) &&
+           is_beyond(buf_bytes(&r->reached), from, direction);
+}
+
 /* A listing seeks once for each child, even for those that are only in memory. Each of these
  * seeks would pass the same tombstones again, and load the same neighbors, which can be large. */
 static bool iterator_is_next(const struct rocks *r, struct bytes from,
                              enum kv_direction direction)
 {
-    if (r->sought_direction != direction ||
-        is_beyond(buf_bytes(&r->sought), from, direction))
-        return false;
+    if (r->is_paused || !follows_sought(r, from, direction)) return false;
     return !rocksdb_iter_valid(r->iterator) || is_beyond(iterator_key(r), from, direction);
 }
 
@@ -95,16 +107,14 @@ static void iterator_make(struct rocks *r, struct bytes prefix, uint64_t skipped
     r->iterator = rocksdb_create_iterator(r->db, r->listing);
 }
 
-/* `at` follows the iterator's stops. */
+/* `at` is where it begins, at or beyond `from`, and follows the iterator's stops. */
 static enum kv_step iterator_search(struct rocks *r, struct bytes prefix, struct bytes from,
                                     enum kv_direction direction, uint64_t until_us,
                                     struct buf *at)
 {
-    enum kv_step step = iterator_move(r, from, from, direction);
+    enum kv_step step = iterator_move(r, from, buf_bytes(at), direction);
     struct buf stop = { 0 };
 
-    if (step != KV_PAUSED) return step;
-    buf_set(at, from);
     for (uint64_t skipped_max = SKIPPED_MAX; step == KV_PAUSED;) {
         if (rocks_stopped_key(r->iterator, &stop) &&
             is_beyond(buf_bytes(&stop), buf_bytes(at), direction)) {
@@ -126,11 +136,15 @@ enum kv_step rocks_seek(struct rocks *r, struct bytes prefix, struct bytes from,
     if (r->iterator == NULL || !bytes_equal(buf_bytes(&r->prefix), prefix))
         iterator_make(r, prefix, SKIPPED_MAX);
     if (!iterator_is_next(r, from, direction)) {
-        r->sought_direction = 0;
-        if (iterator_search(r, prefix, from, direction, until_us, key) == KV_PAUSED)
-            return KV_PAUSED;
+        if (!is_within_pause(r, from, direction)) buf_set(&r->reached, from);
+        r->is_paused =
+            iterator_search(r, prefix, from, direction, until_us, &r->reached) == KV_PAUSED;
         r->sought_direction = direction;
         buf_set(&r->sought, from);
+    }
+    if (r->is_paused) {
+        buf_set(key, buf_bytes(&r->reached));
+        return KV_PAUSED;
     }
     buf_clear(key);
     if (!rocksdb_iter_valid(r->iterator)) return KV_NONE;

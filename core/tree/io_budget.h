@@ -26,6 +26,7 @@ struct io_budget {
     uint64_t began_us, max_us; /* measured by kv_waited_us() */
     uint64_t took_before_us;   /* measured by kv_took_us() */
     uint32_t tries;
+    bool is_final; /* of tx_seeks_begin() */
     bool gave_way; /* also after a paused seek (tx_seek_view()) */
 };
 

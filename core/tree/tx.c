@@ -95,12 +95,23 @@ struct kv_view *tx_seek_view(struct tx *t)
     return v;
 }
 
-int tx_check_seeks(struct tx *t)
+void tx_seeks_begin(struct tx *t, struct io_budget *spare)
 {
-    if (t->io_budget == NULL || !t->io_budget->gave_way || tx_slow_seeks_us(t) <= TX_SLOW_SEEKS_US_MAX)
-        return 0;
-    t->io_budget->gave_way = false;
-    return tx_check_cost(t, 0);
+    if (t->io_budget != NULL) return;
+    *spare = io_budget_of(&t->over.view, KV_TRIES_OF_LONGEST_SLICE);
+    spare->max_us = UINT64_MAX;
+    spare->is_final = true;
+    t->io_budget = spare;
+}
+
+int tx_seeks_end(struct tx *t)
+{
+    struct io_budget *p = t->io_budget;
+
+    if (p->is_final) t->io_budget = NULL;
+    if (!p->gave_way || (!p->is_final && tx_slow_seeks_us(t) <= TX_SLOW_SEEKS_US_MAX)) return 0;
+    p->gave_way = false;
+    return tx_reject_slow_seeks(t);
 }
 
 /* -- Reading -------------------------------------------------------------------------- */

@@ -129,9 +129,10 @@ bool tx_gives_way(struct tx *t);
 /* The transaction's view for seeks among users' keys. A seek that pauses finds nothing, and puts
  * the transaction off. */
 struct kv_view *tx_seek_view(struct tx *t);
-/* Call it after work that can fail as a whole. ERR_TOO_LARGE: its seeks have used up their time, as
- * they would in a retry. The work must then fail, and the transaction is no longer put off for it. */
-int tx_check_seeks(struct tx *t);
+/* These enclose work that can fail as a whole, and do not nest. It must fail with the result of the second
+ * if its seeks have used up their time, as they would in a retry, or if one has paused and it cannot be put off. */
+void tx_seeks_begin(struct tx *t, struct io_budget *spare);
+int tx_seeks_end(struct tx *t);
 
 /* How many ops it may still have, those of whole subtrees aside. */
 uint32_t tx_ops_left(const struct tx *t);

@@ -27,6 +27,13 @@ uint64_t tx_slow_seeks_us(const struct tx *t)
     return kv_slow_seeks_us(&t->over.view) - t->seeks_before_us;
 }
 
+int tx_reject_slow_seeks(struct tx *t)
+{
+    tx_why(t, "the transaction's searches in the database take too long: use several "
+              "transactions");
+    return ERR_TOO_LARGE;
+}
+
 int tx_check_cost(struct tx *t, uint64_t cost)
 {
     if (t->over.bytes > TX_HELD_BYTES_MAX) {
@@ -41,11 +48,7 @@ int tx_check_cost(struct tx *t, uint64_t cost)
                   "several transactions");
         return ERR_TOO_LARGE;
     }
-    if (tx_slow_seeks_us(t) > TX_SLOW_SEEKS_US_MAX) {
-        tx_why(t, "the transaction's searches in the database take too long: "
-                  "use several transactions");
-        return ERR_TOO_LARGE;
-    }
+    if (tx_slow_seeks_us(t) > TX_SLOW_SEEKS_US_MAX) return tx_reject_slow_seeks(t);
     if (t->cost + cost <= TX_COST_MAX) return 0;
     tx_why(t,
            "the transaction would process more than %d MiB of stored data, where a parent "

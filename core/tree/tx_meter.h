@@ -84,6 +84,7 @@ void tx_charge(struct tx *t, uint64_t cost);
 /* What the quotas will add to the cost of a change at `path`. Charges for the lookup. */
 uint64_t tx_estimate_quotas(struct tx *t, struct bytes path);
 uint64_t tx_slow_seeks_us(const struct tx *t);
+int tx_reject_slow_seeks(struct tx *t);
 /* 0, or ERR_TOO_LARGE if the transaction cannot afford `cost` more, or holds too much already. */
 int tx_check_cost(struct tx *t, uint64_t cost);
 /* Resumable work adds no more to the transaction, and continues in another one. */

@@ -145,6 +145,7 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
     struct tx_run *run = &h->frames[0].run;
     struct recipe_source source;
     struct script_call resumed;
+    struct io_budget spare;
 
     if (call->began != 0) {
         resumed = *call;
@@ -154,6 +155,7 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
     run->tx = tx;
     run->call = call;
     run->out = out;
+    tx_seeks_begin(tx, &spare);
     preempt_apply_deadline(true); /* not for a check, whose failure would say that a recipe is broken */
     if (!host_find_source(h, tx, call, &run->name, &source)) {
         end_with_name(out, ERR_NO_RECIPE, call->recipe);
@@ -166,7 +168,7 @@ static void host_run(struct scripts *scripts, const struct script_call *call, st
         run_source(h, &source, call, out);
     }
     preempt_apply_deadline(false);
-    if (tx_check_seeks(tx) != 0) {
+    if (tx_seeks_end(tx) != 0) {
         const uint64_t fuel = out->fuel;
 
         script_result_clear(out);

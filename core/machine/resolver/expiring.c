@@ -11,10 +11,11 @@ static const struct asker nobody = { 0 };
 
 enum kv_step expiring_next(struct resolver *r, struct bytes from, struct buf *key)
 {
+    const uint64_t slow_us = kv_slow_seeks_us(&r->pending.view);
     const enum kv_step step =
         kv_seek_step(&r->pending.view, BYTES_LIT("t"), from, KV_FORWARD, 0, key);
 
-    if (step == KV_PAUSED) r->fuel += TURN_FUEL_MAX;
+    r->fuel += step == KV_PAUSED ? TURN_FUEL_MAX : (kv_slow_seeks_us(&r->pending.view) - slow_us) * FUEL_OF_A_US;
     return step;
 }
 

@@ -377,8 +377,11 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
         if (reserved && code == 0) code = rules_keep(r, &w);
         if (code == 0) code = zookeeper_want_admit(r, &w);
         if (reserved && code == 0) code = mirror_entry_check(r, &w);
+        struct io_budget spare;
+
+        tx_seeks_begin(&r->tx, &spare);
         if (code == 0) code = want_resolve_any_path(r, q, &w, &done);
-        if (tx_check_seeks(&r->tx) != 0) code = ERR_TOO_LARGE;
+        if (tx_seeks_end(&r->tx) != 0) code = ERR_TOO_LARGE;
         if (is_put_off(r)) return false;
         if (code == ERR_NOT_PERMITTED && txn_allowed(r) != 0) {
             txn_refuse(r, a, code, buf_bytes(&r->out.message), i);

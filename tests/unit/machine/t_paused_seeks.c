@@ -34,6 +34,7 @@ struct work {
 };
 
 static struct rig rig;
+static bool is_final; /* requests cannot be put off */
 static uint64_t session, seq, marks_max, slow_us_max, slow_us_before;
 
 static void note_marks(void)
@@ -59,7 +60,7 @@ static uint64_t insist(const struct request *q)
 {
     uint64_t tag;
 
-    rig.patient = true;
+    rig.patient = !is_final;
     rig.tries = 0;
     do {
         resolver_turn(rig.resolver);
@@ -303,6 +304,25 @@ static void a_deep_tree_with_slow_seeks_is_deleted_in_steps(void)
                        .gone = "/d" });
 }
 
+static void work_that_cannot_be_put_off_fails_instead_of_passing_all_deletions(void)
+{
+    const struct want copy = { .kind = WANT_COPY,
+                               .path = BYTES_LIT("/d"),
+                               .to = BYTES_LIT("/e") };
+    struct buf out = { 0 };
+
+    is_final = true;
+    run(&(struct work){ .body = "return tx:first('/d')", .code = ERR_TOO_LARGE }, SLICE_US,
+        &out);
+    OK(marks_max < DEAD);
+    run(&(struct work){ .want = copy, .code = ERR_TOO_LARGE, .gone = "/e" }, SLICE_US,
+        &out);
+    run(&(struct work){ .body = "return tx:first('/d')" }, 2 * SLICE_US,
+        &out); /* its one slice is long */
+    is_final = false;
+    buf_fini(&out);
+}
+
 int main(void)
 {
     TEST(a_recipe_sees_the_children_behind_deleted_ones);
@@ -315,5 +335,6 @@ int main(void)
     TEST(a_transaction_is_not_put_off_for_its_own_deletions);
     TEST(many_short_seeks_fail_their_transaction);
     TEST(a_deep_tree_with_slow_seeks_is_deleted_in_steps);
+    TEST(work_that_cannot_be_put_off_fails_instead_of_passing_all_deletions);
     return tap_done();
 }

@@ -194,6 +194,27 @@ a_key_that_comes_and_goes_in_front_of_a_paused_seek_does_not_undo_its_progress(v
     state_close(s);
 }
 
+static void a_nearer_key_in_memory_does_not_hide_a_pause_or_its_progress(void)
+{
+    struct kv_pausable pausable;
+    bool is_paused = true;
+    int tries = 0;
+
+    begin();
+    slot++;
+    change(0, KEYS, false);
+    restart();
+    change(1, 1, true);
+    for (; is_paused && tries < KEYS; tries++) { /* the empty prefix has no gaps */
+        is_paused = false;
+        (void) kv_seek(kv_pausable_init(&pausable, view(), 0, &is_paused), BYTES_LIT(""),
+                       key_of(0), KV_FORWARD, &found);
+    }
+    OK(!is_paused && tries > 10 && tries < 64);
+    IS(index_of(buf_bytes(&found)), 1);
+    state_close(s);
+}
+
 int main(void)
 {
     rng_init(&rng, tap_seed(1));
@@ -203,6 +224,7 @@ int main(void)
     TEST(work_that_starts_again_after_each_pause_ends);
     TEST(random_seeks_agree_with_the_model);
     TEST(a_key_that_comes_and_goes_in_front_of_a_paused_seek_does_not_undo_its_progress);
+    TEST(a_nearer_key_in_memory_does_not_hide_a_pause_or_its_progress);
     buf_fini(&found);
     rig_end();
     return tap_done();
