@@ -24,6 +24,7 @@ enum {
     ATTEMPT_CPU_MS_MAX = 40,
     SLOW_CHECK_WORK = 100,       /* the result of a faster check is not worth keeping */
     STALE_BYTES_MAX = 16u << 20, /* growth after which the index is built again */
+    EVICTIONS_MAX = 8,           /* of one kept check */
     BROKEN_NAMES_MAX = 10,       /* in one error message */
 };
 
@@ -456,25 +457,28 @@ static bool check_find(struct resolver *r, struct bytes key, struct bytes source
     return true;
 }
 
-static void check_keep(struct resolver *r, struct bytes key)
+static void check_keep(struct resolver *r, struct bytes key, uint8_t evictions)
 {
     struct buf value = { 0 };
 
     buf_put_bytes(&value, buf_bytes(&r->out.paths));
     buf_put_u64(&value, libraries_hash(r, buf_bytes(&r->out.paths)));
     buf_put_bytes(&value, buf_bytes(&r->out.value));
+    buf_put_u8(&value, evictions);
     kv_put(&r->deployments->dependents->results, key, buf_bytes(&value), 0);
     buf_fini(&value);
 }
 
-/* Checks with different libraries replace each other's result, so they could be put off for ever. */
-static bool is_evicted_again(struct resolver *r, struct bytes key)
+/* Checks with different libraries replace each other's result, so they could be put off for ever.
+ * Returns how often retries have done so in a row, including this one. */
+static uint8_t evictions_of(struct resolver *r, struct bytes key)
 {
-    enum { TRIES_MAX = 16 };
     struct bytes kept;
 
-    return r->tx.io_budget != NULL && r->tx.io_budget->tries >= TRIES_MAX &&
-           kv_get(&r->deployments->dependents->results.view, key, &kept);
+    if (r->tx.io_budget == NULL || r->tx.io_budget->tries == 0 ||
+        !kv_get(&r->deployments->dependents->results.view, key, &kept))
+        return 0;
+    return (uint8_t) (kept.ptr[kept.len - 1] + 1);
 }
 
 /* The owner's permission to require a library is not part of a kept result. It is checked again
@@ -493,7 +497,9 @@ void dependents_check(struct resolver *r, struct bytes name, struct bytes source
     r->scripts->check(r->scripts, &r->tx, name, source, &r->out);
     r->fuel += r->out.fuel;
     if (r->out.outcome == SCRIPT_ERROR || !was_slow(r, work_first, began_cpu_ms)) return;
-    if (is_evicted_again(r, key)) {
+    const uint8_t evictions = evictions_of(r, key);
+
+    if (evictions > EVICTIONS_MAX) {
         script_result_clear(&r->out);
         r->out.outcome = SCRIPT_ERROR;
         r->out.code = ERR_OVER_BUDGET;
@@ -503,7 +509,7 @@ void dependents_check(struct resolver *r, struct bytes name, struct bytes source
                      "once, and do not run several deployments of it at the same time");
         return;
     }
-    check_keep(r, key);
+    check_keep(r, key, evictions);
     d->checks_fuel += r->out.fuel + 1; /* even without fuel, it is progress */
     d->checks_work += r->work - work_first;
     d->checks_cpu_ms += quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
