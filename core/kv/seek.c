@@ -257,13 +257,16 @@ static void learn(const struct kv_search *s)
 }
 
 /* A seek that pauses inside a known gap has made no progress. That happens after a key has come and
- * gone in front of a kept gap, which may happen before each retry. */
+ * gone in front of a kept gap, which may happen before each retry. The key at which it paused may
+ * be live, and must not be passed then. */
 static bool takes_second_slice(struct kv_search *s)
 {
     struct kv_far *far = s->o->view.far;
+    struct bytes value;
 
     if (!s->o->pauses || far->pause.is_second ||
-        gaps_find(s->o->gaps, s->prefix, buf_bytes(&s->at), s->direction) == NULL)
+        gaps_find(s->o->gaps, s->prefix, buf_bytes(&s->at), s->direction) == NULL ||
+        kv_get(&s->o->view, buf_bytes(&s->at), &value))
         return false;
     far->pause.is_second = true;
     far->pause.is_reached = false;

@@ -30,6 +30,9 @@ static bool cold_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
 
     if (found && hash_bytes(buf_bytes(key), 1) % COLD_DISK_LISTED == 0)
         touch(d, buf_bytes(key));
+    if (found && d->pause_every > 0 && d->far.slice_us > 0 &&
+        d->far.pause.after_us == d->far.slice_us)
+        d->far.pause.is_reached = hash_u64(++d->pausable_seeks, 2) % d->pause_every == 0;
     return found;
 }
 

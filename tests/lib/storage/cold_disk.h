@@ -19,6 +19,9 @@ struct cold_disk {
     struct kv_far far;
     uint32_t read_us; /* 0: all is in memory */
     bool is_ahead;    /* the current reads were prefetched, and cost no wait */
+    uint32_t
+        pause_every; /* one in so many seeks pauses on the key that it finds; 0: none */
+    uint64_t pausable_seeks;
     uint64_t warm[COLD_DISK_BLOCKS / 64];
 };
 

@@ -382,6 +382,7 @@ void node_init(struct server *n, struct world *w, uint32_t id)
     cold_disk_init(&n->cold, &n->flushed.view);
     n->cold.is_ahead = true;
     n->cold.far.slice_us = (uint64_t) n->wall_offset_ms % 3; /* seeks pause after a few deletions */
+    n->cold.pause_every = 16;
     kv_overlay_init(&n->applied, &n->cold.view, 2);
     sim_store_init(n);
 }

@@ -1,4 +1,7 @@
 /* t_kv_seek.c -- keys are found in byte order over all layers, within a prefix. */
+#include "core/base/rng.h"
+#include "core/kv/pause.h"
+#include "tests/lib/storage/cold_disk.h"
 #include "tests/lib/storage/kv_rig.h"
 
 static struct buf found;
@@ -266,6 +269,50 @@ static void a_seek_past_many_applied_deletions_counts_as_slow(void)
     OK(far.slow_seeks_us >= 250);
 }
 
+/* Random seeks and changes on three layers, where the disk pauses on every second key that it finds. */
+static void a_seek_that_pauses_on_a_live_key_does_not_pass_it(void)
+{
+    enum { KEYS = 26, STEPS = 20000 };
+    static struct cold_disk disk;
+    struct kv_overlay applied, pending;
+    struct kv_overlay model;
+    struct buf expected = { 0 };
+    struct rng rng;
+    int wrong = 0;
+
+    fresh();
+    rng_init(&rng, seed);
+    cold_disk_init(&disk, &low.view);
+    disk.far.slice_us = 1;
+    disk.pause_every = 2;
+    kv_overlay_init(&applied, &disk.view, seed);
+    kv_overlay_init(&pending, &applied.view, seed);
+    kv_overlay_init(&model, NULL, seed);
+    kv_overlay_remember(&applied);
+    kv_overlay_remember(&pending);
+    applied.pauses = true;
+    for (int i = 0; i < STEPS; i++) {
+        const char key[] = { 'p', (char) ('a' + rng_below(&rng, KEYS)), 0 };
+        const enum kv_direction way = rng_below(&rng, 2) == 0 ? KV_FORWARD : KV_BACKWARD;
+        enum kv_step step;
+
+        do step = kv_seek_step(&pending.view, BYTES_LIT("p"), bytes_str(key), way, 0, &found);
+        while (step == KV_PAUSED);
+        const bool exists = kv_seek(&model.view, BYTES_LIT("p"), bytes_str(key), way, &expected);
+
+        wrong += exists != (step == KV_FOUND) || (exists && !bytes_equal(buf_bytes(&found), buf_bytes(&expected)));
+        if (i % 7 == 0) put(&pending, key, ""), put(&model, key, "");
+        if (i % 7 == 3) drop(&pending, key), drop(&model, key);
+        if (i % 20 == 0) kv_overlay_move(&pending, &applied, 0);
+        if (i % 100 == 0) kv_overlay_move(&applied, &low, 0);
+    }
+    IS(wrong, 0);
+    kv_overlay_fini(&pending);
+    kv_overlay_fini(&applied);
+    kv_overlay_fini(&model);
+    buf_fini(&expected);
+}
+
 int main(void)
 {
     seed = tap_seed(1);
@@ -283,6 +330,7 @@ int main(void)
     TEST(many_keys_come_and_go);
     TEST(the_marks_of_removed_quotas_are_passed_once_and_counted);
     TEST(a_seek_past_many_applied_deletions_counts_as_slow);
+    TEST(a_seek_that_pauses_on_a_live_key_does_not_pass_it);
     end();
     buf_fini(&found);
     return tap_done();
