@@ -6,8 +6,9 @@ enum kv_step kv_seek_step(struct kv_view *v, struct bytes prefix, struct bytes f
     struct kv_far *far = v->far;
 
     if (far == NULL) return kv_seek(v, prefix, from, direction, key) ? KV_FOUND : KV_NONE;
-    if (tries > KV_TRIES_OF_LONGEST_SLICE) tries = KV_TRIES_OF_LONGEST_SLICE;
     far->pause.after_us = far->slice_us * (1 + tries / KV_TRIES_OF_A_SLICE);
+    if (far->slice_us > 0 && tries >= KV_TRIES_OF_LONGEST_SLICE)
+        far->pause.after_us = KV_LONGEST_SLICE_US;
     far->pause.began_us = far->took_us;
     const bool found = kv_seek(v, prefix, from, direction, key);
     const bool is_paused = far->pause.is_reached;

@@ -9,7 +9,11 @@
 
 #include "core/kv/kv.h"
 
-enum { KV_TRIES_OF_A_SLICE = 64, KV_TRIES_OF_LONGEST_SLICE = 14 * KV_TRIES_OF_A_SLICE };
+enum {
+    KV_TRIES_OF_A_SLICE = 64,
+    KV_TRIES_OF_LONGEST_SLICE = 14 * KV_TRIES_OF_A_SLICE,
+    KV_LONGEST_SLICE_US = 150000
+};
 
 enum kv_step {
     KV_NONE = 0,

@@ -246,7 +246,7 @@ static bool end_ephemerals(struct tx *t, uint64_t id, bool expired, uint64_t nod
     }
     buf_fini(&prefix);
     buf_fini(&key);
-    return !more;
+    return !more && !tx_is_put_off(t);
 }
 
 size_t session_release(struct tx *t, uint64_t id, bool expired, uint64_t nodes_max,

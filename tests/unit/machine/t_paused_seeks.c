@@ -312,12 +312,17 @@ static void work_that_cannot_be_put_off_fails_instead_of_passing_all_deletions(v
     struct buf out = { 0 };
 
     is_final = true;
-    run(&(struct work){ .body = "return tx:first('/d')", .code = ERR_TOO_LARGE }, SLICE_US,
-        &out);
-    OK(marks_max < DEAD);
-    run(&(struct work){ .want = copy, .code = ERR_TOO_LARGE, .gone = "/e" }, SLICE_US,
-        &out);
-    run(&(struct work){ .body = "return tx:first('/d')" }, 2 * SLICE_US,
+    run(&(struct work){ .body = "return tx:first('/d')",
+                        .seek_us = 1000,
+                        .code = ERR_TOO_LARGE },
+        SLICE_US, &out);
+    OK(marks_max <= MARKS_MAX);
+    run(
+        &(struct work){
+            .want = copy, .seek_us = 1000, .code = ERR_TOO_LARGE, .gone = "/e" },
+        SLICE_US, &out);
+    OK(marks_max <= MARKS_MAX);
+    run(&(struct work){ .body = "return tx:first('/d')", .seek_us = 10 }, SLICE_US,
         &out); /* its one slice is long */
     is_final = false;
     buf_fini(&out);
