@@ -11,6 +11,7 @@
 #include <sys/file.h>
 #include <sys/random.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "core/base/check.h"
@@ -161,6 +162,21 @@ static int bind_port(unsigned port)
     return -1;
 }
 
+/* A port is free from when it is picked until its server listens. A socket name that lasts as long as
+ * this process keeps another `tidelock dev` from picking it meanwhile. */
+static bool claim_port(unsigned port)
+{
+    struct sockaddr_un name = { .sun_family = AF_UNIX };
+    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    snprintf(name.sun_path + 1, sizeof name.sun_path - 1, "tidelock-dev-port-%u", port);
+    if (fd < 0 || bind(fd, (const struct sockaddr *) &name, sizeof name) == 0) return true;
+    const bool is_claimed = errno == EADDRINUSE;
+
+    close(fd);
+    return !is_claimed;
+}
+
 static bool is_taken(const struct dev_state *s, unsigned port)
 {
     for (unsigned i = 0; i < s->nodes_count; i++) {
@@ -191,6 +207,10 @@ int dev_state_pick_ports(struct dev_state *s)
 
         fds[picked] = is_taken(s, port) ? -1 : bind_port(port);
         if (fds[picked] < 0) continue;
+        if (!claim_port(port)) {
+            close(fds[picked]);
+            continue;
+        }
         *missing = (uint16_t) port;
         missing = next_missing(s);
         picked++;
