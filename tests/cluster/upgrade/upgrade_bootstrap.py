@@ -7,7 +7,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from mixed import NEW, Mixed, Node, released  # noqa: E402
 from tidelock import (Closed, Cluster, Connection, Refused, Server, begin,  # noqa: E402
-                      free_port, make_folder, refusal, rule, run, same, wait_for)
+                      free_port, make_folder, refusal, rule, run, same, wait_for, wait_reads)
 
 begin(300)
 V1, V2 = released("0.1.0"), released("0.2.0")
@@ -34,7 +34,9 @@ def the_oldest_initial_member_decides_the_level() -> None:
 
 @rule
 def dev_start_and_found_or_join_start_at_level_3() -> None:
-    same([status["level"] for status in Cluster(1).wait_equal()], [3], "levels of dev start")
+    dev = Cluster(1)
+    wait_reads(*dev.addresses)  # until the first transaction is applied, the status shows level 1
+    same([status["level"] for status in dev.wait_equal()], [3], "levels of dev start")
     cluster = Mixed([NEW] * 3, "--found-or-join")
     same(cluster.levels(), [3] * 3, "levels of found-or-join")
     cluster.close()
