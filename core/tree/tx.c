@@ -84,36 +84,6 @@ bool tx_gives_way(struct tx *t)
     return tx_is_put_off(t);
 }
 
-struct kv_view *tx_seek_view(struct tx *t)
-{
-    struct io_budget *p = t->io_budget;
-
-    if (p == NULL) return &t->over.view;
-    struct kv_view *v = kv_pausable_init(&t->pausable, &t->over.view, p->tries, &p->gave_way);
-
-    t->pausable.slow_until_us = t->seeks_before_us + TX_SLOW_SEEKS_US_MAX;
-    return v;
-}
-
-void tx_seeks_begin(struct tx *t, struct io_budget *spare)
-{
-    if (t->io_budget != NULL) return;
-    *spare = io_budget_of(&t->over.view, KV_TRIES_OF_LONGEST_SLICE);
-    spare->max_us = UINT64_MAX;
-    spare->is_final = true;
-    t->io_budget = spare;
-}
-
-int tx_seeks_end(struct tx *t)
-{
-    struct io_budget *p = t->io_budget;
-
-    if (p->is_final) t->io_budget = NULL;
-    if (!p->gave_way || (!p->is_final && tx_slow_seeks_us(t) <= TX_SLOW_SEEKS_US_MAX)) return 0;
-    p->gave_way = false;
-    return tx_reject_slow_seeks(t);
-}
-
 /* -- Reading -------------------------------------------------------------------------- */
 
 static void note_read(struct tx *t, struct bytes path)
