@@ -129,8 +129,9 @@ bool tx_gives_way(struct tx *t);
 /* The transaction's view for seeks among users' keys. A seek that pauses finds nothing, and puts
  * the transaction off. */
 struct kv_view *tx_seek_view(struct tx *t);
-/* These enclose work that can fail as a whole, and do not nest. It must fail with the result of the second
- * if its seeks have used up their time, as they would in a retry, or if one has paused and it cannot be put off. */
+/* Call these before and after work that can fail as a whole; pairs do not nest. `spare` is the budget of a
+ * transaction that has none. tx_seeks_end() returns ERR_TOO_LARGE if a seek has paused and a retry is
+ * impossible, or would run out of time again. The caller must then discard the work. */
 void tx_seeks_begin(struct tx *t, struct io_budget *spare);
 int tx_seeks_end(struct tx *t);
 
