@@ -32,7 +32,8 @@ enum {
     METER_REVIEWS_CPU_MS =
         50, /* in one iteration, for checking watches against new rules */
     METER_OVERDUE_CPU_MS = 110, /* of one read; more than METER_ATOMIC_STEPS stand for */
-    METER_PAGE_NAMES_MIN = 32,  /* of a page, unless they take METER_ATOMIC_STEPS */
+    METER_LISTED_BYTES_OF_A_MS = 128 << 10, /* a list of long names may take longer */
+    METER_PAGE_NAMES_MIN = 32, /* of a page, unless they take METER_ATOMIC_STEPS */
     METER_PIECE_STEPS = 1 << 18,
     METER_PAGE_STEPS = 1 << 20,
     METER_EVENTS_STEPS = 1 << 21,
@@ -74,11 +75,13 @@ static inline bool meter_has_read_database(const struct meter *m)
                                    m->database->took_us != m->before.took_us);
 }
 
-/* Copying what the database returns is in no step count and in no database time. */
-static inline bool meter_is_overdue(const struct meter *m)
+/* Copying what the database returns is in no step count and in no database time. The limit grows
+ * with the `listed` bytes, or a slow machine would fail a list that is within its size limit. */
+static inline bool meter_is_overdue(const struct meter *m, size_t listed)
 {
     return meter_has_read_database(m) &&
-           meter_cpu_ms(m) - m->began_cpu_ms >= METER_OVERDUE_CPU_MS;
+           meter_cpu_ms(m) - m->began_cpu_ms >=
+               METER_OVERDUE_CPU_MS + listed / METER_LISTED_BYTES_OF_A_MS;
 }
 
 /* The task's steps so far, apart from its output, with the database time that the CPU clock confirms.
@@ -91,7 +94,7 @@ static inline uint64_t meter_cpu_steps(const struct service *s)
     const uint64_t took_us = m->database->took_us - m->before.took_us;
     const uint64_t cpu_us = UINT64_C(1000) * (uint32_t) (meter_cpu_ms(m) - m->began_cpu_ms);
     const uint64_t confirmed =
-        (took_us < cpu_us && !meter_is_overdue(m) ? took_us : cpu_us) * SHARE_UNIT_BYTES;
+        (took_us < cpu_us && !meter_is_overdue(m, 0) ? took_us : cpu_us) * SHARE_UNIT_BYTES;
 
     return m->steps > confirmed ? m->steps : confirmed;
 }

@@ -213,8 +213,8 @@ static int exists(struct buf *out, struct job *j, const struct jute_ask *ask)
     return JUTE_OK;
 }
 
-/* Lists the session's ephemeral nodes. Counts and sizes limit the result, whatever the machine's
- * speed. Time limits only slow searches in the database. */
+/* Lists the session's ephemeral nodes. Counts and sizes limit the result. Time limits only slow
+ * searches in the database. */
 static int ephemerals(struct buf *out, struct job *j, const struct jute_ask *ask)
 {
     struct kv_pausable pausable;
@@ -238,7 +238,7 @@ static int ephemerals(struct buf *out, struct job *j, const struct jute_ask *ask
         }
         fits = count <= ZK_NAMES_MAX && out->len <= end &&
                j->conn->service->meter.steps <= METER_ATOMIC_STEPS &&
-               !meter_is_overdue(&j->conn->service->meter);
+               !meter_is_overdue(&j->conn->service->meter, out->len - at);
     }
     buf_fini(&key);
     buf_fini(&prefix);

@@ -137,7 +137,7 @@ int32_t zk_children_put(struct buf *out, struct job *j, struct bytes path,
     struct buf name = { 0 }, next = { 0 };
 
     path = or_root(path);
-    const size_t end = out->len + ZK_NAMES_BYTES_MAX;
+    const size_t at = out->len, end = at + ZK_NAMES_BYTES_MAX;
     int32_t count = zk_missing_put(out, v, path);
     while (!stops && node_child_next(v, path, buf_bytes(&name), KV_FORWARD, &next)) {
         const struct buf swap = name;
@@ -151,7 +151,7 @@ int32_t zk_children_put(struct buf *out, struct job *j, struct bytes path,
          * length. Otherwise a listing could fail although it fits in ZK_NAMES_BYTES_MAX. */
         if (steps == meter_cpu_steps) steps_max += name.len / 2;
         stops = ++count > ZK_NAMES_MAX || out->len > end || steps(c->service) > steps_max ||
-                meter_is_overdue(&c->service->meter);
+                meter_is_overdue(&c->service->meter, out->len - at);
     }
     buf_fini(&name);
     buf_fini(&next);
