@@ -226,27 +226,29 @@ static bool takes_more(struct tx *t, uint64_t work, uint64_t nodes_max)
     return work < nodes_max && t->ops.len < CLOSE_BYTES_AIM && !is_full && !tx_gives_way(t);
 }
 
-/* True when none is left. */
+/* True when none is left. A small step ends at a paused seek, and keeps the nodes before it. */
 static bool end_ephemerals(struct tx *t, uint64_t id, bool expired, uint64_t nodes_max,
                            struct buf *last)
 {
     struct buf prefix = { 0 }, key = { 0 };
+    struct kv_view *v = tx_seek_view(t);
+    struct kv_pausable step;
     uint64_t work = 0;
-    bool more;
+    bool more, is_paused = false;
 
     node_owner_prefix(&prefix, id);
     if (last->len > 0) node_owner_key(&key, id, buf_bytes(last));
-    while ((more = kv_next(tx_seek_view(t), buf_bytes(&prefix), &key)) &&
-           takes_more(t, work, nodes_max)) {
+    while ((more = kv_next(v, buf_bytes(&prefix), &key)) && takes_more(t, work, nodes_max)) {
         const struct bytes path = node_owner_key_path(buf_bytes(&key));
 
         work += end_ephemeral(t, path, expired);
         buf_clear(last);
         buf_put_bytes_raw(last, path);
+        if (nodes_max <= END_STEP_NODES_MAX) v = kv_pausable_init(&step, &t->over.view, 0, &is_paused);
     }
     buf_fini(&prefix);
     buf_fini(&key);
-    return !more && !tx_is_put_off(t);
+    return !more && !is_paused && !tx_is_put_off(t);
 }
 
 size_t session_release(struct tx *t, uint64_t id, bool expired, uint64_t nodes_max,

@@ -114,11 +114,8 @@ static void close_session(struct world *w, struct owner *o)
 
 static void chill(struct world *w)
 {
-    for (uint32_t id = 1; id <= w->options.nodes; id++) {
+    for (uint32_t id = 1; id <= w->options.nodes; id++)
         node_chill(scene_node(w, id), READ_US);
-        /* Each random pause repeats a whole step, and these scenarios seek many thousand live keys. */
-        scene_node(w, id)->cold.pause_every = 0;
-    }
 }
 
 /* Crashes and restarts the leader. If the leader is `spared`, it transfers leadership instead. */
