@@ -12,6 +12,7 @@
 #include "core/machine/resolver/deployment/library_pairs.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/deployment/recipe_ownership.h"
+#include "core/machine/resolver/deployment/slow_checks.h"
 #include "core/tree/tx_meter.h"
 
 enum {
@@ -22,9 +23,7 @@ enum {
     LOAD_FUEL = 10000,       /* for the Lua state in which a source is loaded */
     ATTEMPT_WORK_MAX = 2000, /* in the units of tx->work: 40 ms of compiling */
     ATTEMPT_CPU_MS_MAX = 40,
-    SLOW_CHECK_WORK = 100,       /* the result of a faster check is not worth keeping */
     STALE_BYTES_MAX = 16u << 20, /* growth after which the index is built again */
-    EVICTIONS_MAX = 8,           /* of one kept check */
     BROKEN_NAMES_MAX = 10,       /* in one error message */
 };
 
@@ -36,11 +35,7 @@ struct dependents {
     uint64_t first_zxid;       /* the newest transaction when the index was begun */
     bool complete;
     size_t complete_bytes;
-    uint64_t checks_fuel,
-        checks_work; /* of slow checks since the last dependents_update() */
-    uint32_t checks_cpu_ms;
-    bool
-        hides_require; /* one of their sources has libraries, although it does not name `require` */
+    struct slow_checks checks; /* since the last dependents_update() */
     /* The current attempt at a request, from dependents_update() to dependents_end(). */
     uint64_t hash;                   /* of the changed sources */
     uint64_t fuel_first, work_first; /* r->fuel and r->work at its start */
@@ -165,17 +160,6 @@ static bool can_depend(struct resolver *r, struct bytes name, struct bytes libra
 
 /* --- loading --- */
 
-static bool mentions_require(struct bytes source)
-{
-    const struct bytes word = BYTES_LIT("require");
-
-    for (size_t i = 0; i + word.len <= source.len; i++) {
-        if (source.ptr[i] == 'r' && memcmp(source.ptr + i, word.ptr, word.len) == 0)
-            return true;
-    }
-    return false;
-}
-
 /* Loads the source that `t` has. The result is in r->out. */
 static bool load(struct resolver *r, struct tx *t, struct bytes name)
 {
@@ -184,12 +168,6 @@ static bool load(struct resolver *r, struct tx *t, struct bytes name)
                       script_node_data(&t->over.view, SCRIPT_DIRECTORY, name), &r->out);
     r->fuel += r->out.fuel + LOAD_FUEL;
     return r->out.outcome != SCRIPT_ERROR;
-}
-
-static bool was_slow(const struct resolver *r, uint64_t work_first, uint32_t began_cpu_ms)
-{
-    return r->work - work_first >= SLOW_CHECK_WORK ||
-           quarantine_cpu_ms(r->quarantine) != began_cpu_ms;
 }
 
 /* The same without the changes of the current transaction. */
@@ -210,7 +188,7 @@ static bool requires_before(struct resolver *r, struct bytes name)
     const struct bytes source = script_node_data(&r->pending.view, SCRIPT_DIRECTORY, name);
 
     r->fuel += SCAN_FUEL + source.len / SCAN_BYTES_PER_FUEL;
-    if (!mentions_require(source)) return false;
+    if (!source_mentions_require(source)) return false;
     MAYBE(load_before(r, name));
     return true;
 }
@@ -286,7 +264,7 @@ static void candidates_find(struct update *u, bool unchecked, struct kv_overlay 
 
         u->d->hash =
             hash_bytes(source, hash_bytes(name, u->d->hash + (source.ptr == NULL)));
-        if (unchecked || mentions_require(source))
+        if (unchecked || source_mentions_require(source))
             kv_put(candidates, name, BYTES_LIT(""), 0);
         for (struct bytes dependent; pairs_next(&u->d->index, name, &key, &dependent);)
             candidate_add(u, dependent, name, candidates);
@@ -379,7 +357,7 @@ static void result_compute(struct update *u, struct bytes key, struct bytes name
     const uint64_t work_first = r->work;
     const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
     const bool fails = !load(r, &r->tx, name);
-    const bool is_slow = was_slow(r, work_first, began_cpu_ms);
+    const bool is_slow = load_was_slow(r, work_first, began_cpu_ms);
     struct buf value = { 0 };
 
     if (pairs_is_present(&u->d->index, name))
@@ -424,95 +402,11 @@ void dependents_end(struct resolver *r)
     buf_fini(&key);
 }
 
-/* --- slow checks --- */
-
-/* Of the sources as the transaction has them, which may have changed them too. */
-static uint64_t libraries_hash(struct resolver *r, struct bytes libraries)
-{
-    uint64_t hash = r->seed;
-
-    for (struct reader l = reader_of(libraries); reader_left(&l) > 0;) {
-        const struct bytes source =
-            script_node_data(&r->tx.over.view, SCRIPT_DIRECTORY, read_bytes(&l, SIZE_MAX));
-
-        tx_charge(&r->tx, source.len);
-        hash = hash_bytes(source, hash + (source.ptr == NULL));
-    }
-    return hash;
-}
-
-static bool check_find(struct resolver *r, struct bytes key, struct bytes source)
-{
-    struct bytes value;
-
-    if (!kv_get(&r->deployments->dependents->results.view, key, &value)) return false;
-    struct reader reader = reader_of(value);
-    const struct bytes libraries = read_bytes(&reader, SIZE_MAX);
-
-    if (read_u64(&reader) != libraries_hash(r, libraries)) return false;
-    r->deployments->dependents->hides_require |=
-        libraries.len > 0 && !mentions_require(source);
-    r->out.outcome = SCRIPT_DONE;
-    buf_put_bytes_raw(&r->out.value, read_bytes(&reader, SIZE_MAX));
-    return true;
-}
-
-static void check_keep(struct resolver *r, struct bytes key, uint8_t evictions)
-{
-    struct buf value = { 0 };
-
-    buf_put_bytes(&value, buf_bytes(&r->out.paths));
-    buf_put_u64(&value, libraries_hash(r, buf_bytes(&r->out.paths)));
-    buf_put_bytes(&value, buf_bytes(&r->out.value));
-    buf_put_u8(&value, evictions);
-    kv_put(&r->deployments->dependents->results, key, buf_bytes(&value), 0);
-    buf_fini(&value);
-}
-
-/* Checks with different libraries replace each other's result, so they could be put off for ever.
- * Returns how often retries have done so in a row, including this one. */
-static uint8_t evictions_of(struct resolver *r, struct bytes key)
-{
-    struct bytes kept;
-
-    if (r->tx.io_budget == NULL || r->tx.io_budget->tries == 0 ||
-        !kv_get(&r->deployments->dependents->results.view, key, &kept))
-        return 0;
-    return (uint8_t) (kept.ptr[kept.len - 1] + 1);
-}
-
-/* The owner's permission to require a library is not part of a kept result. It is checked again
- * when the source is loaded as a candidate: see candidates_find(). */
 void dependents_check(struct resolver *r, struct bytes name, struct bytes source)
 {
     struct dependents *d = dependents_of(r);
-    const uint64_t work_first = r->work;
-    uint8_t room[KV_ID_KEY_BYTES];
-    const struct bytes key =
-        kv_id_key(room, 'c', hash_bytes(source, hash_bytes(name, r->seed)));
 
-    if (check_find(r, key, source)) return;
-    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
-
-    r->scripts->check(r->scripts, &r->tx, name, source, &r->out);
-    r->fuel += r->out.fuel;
-    if (r->out.outcome == SCRIPT_ERROR || !was_slow(r, work_first, began_cpu_ms)) return;
-    const uint8_t evictions = evictions_of(r, key);
-
-    if (evictions > EVICTIONS_MAX) {
-        script_result_clear(&r->out);
-        r->out.outcome = SCRIPT_ERROR;
-        r->out.code = ERR_OVER_BUDGET;
-        buf_put_text(&r->out.message,
-                     "this recipe is slow to load, and its libraries keep changing: store "
-                     "each recipe "
-                     "once, and do not run several deployments of it at the same time");
-        return;
-    }
-    check_keep(r, key, evictions);
-    d->checks_fuel += r->out.fuel + 1; /* even without fuel, it is progress */
-    d->checks_work += r->work - work_first;
-    d->checks_cpu_ms += quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
+    slow_checks_load(r, &d->results, &d->checks, name, source);
 }
 
 /* --- the libraries of replaced sources --- */
@@ -721,12 +615,11 @@ int dependents_update(struct resolver *r, struct buf *names, struct kv_overlay *
     struct kv_overlay candidates;
 
     u.d->hash = r->seed;
-    u.d->fuel_first = r->fuel - u.d->checks_fuel;
-    u.d->work_first = r->work - u.d->checks_work;
-    u.d->cpu_first_ms = quarantine_cpu_ms(r->quarantine) - u.d->checks_cpu_ms;
-    unchecked |= u.d->hides_require;
-    u.d->checks_fuel = u.d->checks_work = u.d->checks_cpu_ms = 0;
-    u.d->hides_require = false;
+    u.d->fuel_first = r->fuel - u.d->checks.fuel;
+    u.d->work_first = r->work - u.d->checks.work;
+    u.d->cpu_first_ms = quarantine_cpu_ms(r->quarantine) - u.d->checks.cpu_ms;
+    unchecked |= u.d->checks.hides_require;
+    u.d->checks = (struct slow_checks){ 0 };
     if (!index_build(&u)) return ERR_PENDING;
     struct kv_view *migrations =
         r->deployments->leads.by_name.count > 0 ? &r->pending.view : NULL;

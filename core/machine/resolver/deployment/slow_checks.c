@@ -1,0 +1,119 @@
+#include "core/machine/resolver/deployment/slow_checks.h"
+
+#include "core/base/errors.h"
+#include "core/base/hash.h"
+#include "core/machine/resolver/txn/state.h"
+#include "core/tree/tx_meter.h"
+
+enum {
+    SLOW_CHECK_WORK = 100, /* the result of a faster check is not worth keeping */
+    EVICTIONS_MAX = 8,     /* of one kept check */
+};
+
+bool source_mentions_require(struct bytes source)
+{
+    const struct bytes word = BYTES_LIT("require");
+
+    for (size_t i = 0; i + word.len <= source.len; i++) {
+        if (source.ptr[i] == 'r' && memcmp(source.ptr + i, word.ptr, word.len) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool load_was_slow(const struct resolver *r, uint64_t work_first, uint32_t began_cpu_ms)
+{
+    return r->work - work_first >= SLOW_CHECK_WORK ||
+           quarantine_cpu_ms(r->quarantine) != began_cpu_ms;
+}
+
+/* Of the sources as the transaction has them, which may have changed them too. */
+static uint64_t libraries_hash(struct resolver *r, struct bytes libraries)
+{
+    uint64_t hash = r->seed;
+
+    for (struct reader l = reader_of(libraries); reader_left(&l) > 0;) {
+        const struct bytes source =
+            script_node_data(&r->tx.over.view, SCRIPT_DIRECTORY, read_bytes(&l, SIZE_MAX));
+
+        tx_charge(&r->tx, source.len);
+        hash = hash_bytes(source, hash + (source.ptr == NULL));
+    }
+    return hash;
+}
+
+static bool check_find(struct resolver *r, struct kv_overlay *kept,
+                       struct slow_checks *spent, struct bytes key, struct bytes source)
+{
+    struct bytes value;
+
+    if (!kv_get(&kept->view, key, &value)) return false;
+    struct reader reader = reader_of(value);
+    const struct bytes libraries = read_bytes(&reader, SIZE_MAX);
+
+    if (read_u64(&reader) != libraries_hash(r, libraries)) return false;
+    spent->hides_require |= libraries.len > 0 && !source_mentions_require(source);
+    r->out.outcome = SCRIPT_DONE;
+    buf_put_bytes_raw(&r->out.value, read_bytes(&reader, SIZE_MAX));
+    return true;
+}
+
+static void check_keep(struct resolver *r, struct kv_overlay *kept, struct bytes key,
+                       uint8_t evictions)
+{
+    struct buf value = { 0 };
+
+    buf_put_bytes(&value, buf_bytes(&r->out.paths));
+    buf_put_u64(&value, libraries_hash(r, buf_bytes(&r->out.paths)));
+    buf_put_bytes(&value, buf_bytes(&r->out.value));
+    buf_put_u8(&value, evictions);
+    kv_put(kept, key, buf_bytes(&value), 0);
+    buf_fini(&value);
+}
+
+/* Checks with different libraries replace each other's result, so they could be put off for ever.
+ * Returns how often retries have done so in a row, including this one. */
+static uint8_t evictions_of(struct resolver *r, struct kv_overlay *kept, struct bytes key)
+{
+    struct bytes value;
+
+    if (r->tx.io_budget == NULL || r->tx.io_budget->tries == 0 ||
+        !kv_get(&kept->view, key, &value))
+        return 0;
+    return (uint8_t) (value.ptr[value.len - 1] + 1);
+}
+
+/* The owner's permission to require a library is not part of a kept result. It is checked again
+ * when the source is loaded as a candidate: see candidates_find() in dependents.c. */
+void slow_checks_load(struct resolver *r, struct kv_overlay *kept,
+                      struct slow_checks *spent, struct bytes name, struct bytes source)
+{
+    const uint64_t work_first = r->work;
+    uint8_t room[KV_ID_KEY_BYTES];
+    const struct bytes key =
+        kv_id_key(room, 'c', hash_bytes(source, hash_bytes(name, r->seed)));
+
+    if (check_find(r, kept, spent, key, source)) return;
+    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
+
+    r->scripts->check(r->scripts, &r->tx, name, source, &r->out);
+    r->fuel += r->out.fuel;
+    if (r->out.outcome == SCRIPT_ERROR || !load_was_slow(r, work_first, began_cpu_ms))
+        return;
+    const uint8_t evictions = evictions_of(r, kept, key);
+
+    if (evictions > EVICTIONS_MAX) {
+        script_result_clear(&r->out);
+        r->out.outcome = SCRIPT_ERROR;
+        r->out.code = ERR_OVER_BUDGET;
+        buf_put_text(
+            &r->out.message,
+            "this recipe is slow to load, and its libraries keep changing: store "
+            "each recipe once, and do not run several deployments of it at the same time");
+        return;
+    }
+    check_keep(r, kept, key, evictions);
+    spent->fuel += r->out.fuel + 1; /* even without fuel, it is progress */
+    spent->work += r->work - work_first;
+    spent->cpu_ms += quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
+}
