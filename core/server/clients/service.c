@@ -175,18 +175,19 @@ static bool on_listens(void *ctx)
     return feed_listens(&s->feed);
 }
 
-/* Written output makes room for what waited for it. */
+/* Written output makes room for what waited for it. Jobs need no room for input, which may be
+ * waiting for them. */
 static void on_flushed(struct out *o, int code)
 {
     struct conn *c = CONTAINER_OF(o, struct conn, out);
+    const bool has_jobs = !list_empty(&c->confirmed) || !list_empty(&c->queued);
 
     pulse_check(&c->service->pulse);
     conn_flushed(c);
     watches_written(c);
     if (code != 0) {
         conn_close(c);
-    } else if (conn_has_room(c) &&
-               (!c->reading || !list_empty(&c->confirmed) || !list_empty(&c->queued))) {
+    } else if ((has_jobs && out_queued(o) < CONN_OUT_AIM) || (!c->reading && conn_has_room(c))) {
         conn_wake(c);
     }
 }

@@ -16,7 +16,7 @@ from tidelock import (Connection, Server, begin, free_port, make_folder, rule, r
 import zk_client as zk  # noqa: E402
 
 begin(120)
-CHILDREN2, CHECK, MULTI_READ, SET_WATCHES2, ADD_WATCH = 12, 13, 22, 105, 106
+CHILDREN2, CHECK, MULTI_READ, COUNT, SET_WATCHES2, ADD_WATCH = 12, 13, 22, 104, 105, 106
 SYSTEM_ERROR, BAD_BYTES, UNIMPLEMENTED, BAD_ARGUMENTS = -1, -5, -6, -8
 CREATED, DELETED, CHANGED, CHILDREN_CHANGED = 1, 2, 3, 4
 NAMES_AT_ONCE, LISTINGS_MAX, WATCHES_MAX = 2000, 4, 6
@@ -321,6 +321,18 @@ def pipelined_ephemeral_creates_and_multis_each_get_their_own_result():
                                  for xid, (kind, body) in enumerate(requests, 100)))
     same([client.answer(100 + i) for i in range(len(requests))], expected)
     same(client.do(zk.CLOSE)[0], zk.OK)
+
+
+@rule
+def a_request_that_waits_for_earlier_ones_follows_their_large_replies():
+    """The reads wait for the write, and then fill the output before the client reads it."""
+    client = connect()
+    native.call("create", "/wide/large", bytes(900000), parents=True)
+    requests = [(zk.SET, zk.text(b"/wide") + zk.at(""))] + [(zk.GET, zk.seen("/wide/large"))] * 20
+    requests.append((COUNT, zk.text(b"/wide")))
+    client.sock.sendall(b"".join(zk.text(struct.pack(">ii", xid, kind) + body)
+                                 for xid, (kind, body) in enumerate(requests, 100)))
+    same([client.answer(100 + i)[0] for i in range(len(requests))], [zk.OK] * len(requests))
 
 
 @rule
