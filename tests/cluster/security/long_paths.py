@@ -134,6 +134,8 @@ def a_list_of_long_names_is_limited_to_32_mib():
     same(counts(), [SYSTEM_ERROR, 8200, MARSHALLING_ERROR])  # the headers of a multi count too
     create([8200])  # while the server caches the list
     same(counts(), [SYSTEM_ERROR] * 3)
+    root.call("delete", long("/l/0", 4091))
+    same(count(zk.CHILDREN, zk.seen("/l")), 8200)
 
 
 run(cluster.log_tails)

@@ -302,6 +302,7 @@ int32_t zk_listing_put(struct buf *out, struct conn *c, struct bytes path)
     struct zk_listing *l = find(c, path);
 
     if (l == NULL || !l->whole) return ZK_NOT_GATHERED;
+    l->lost = l->too_large; /* it follows no changes, so the next request starts again */
     if (l->too_large) return ZK_TOO_LARGE;
     l->used_ms = now_ms(c);
     l->awaited = false;
