@@ -2,7 +2,7 @@
 
 #include "core/base/limits.h"
 
-enum { VERSION = 1, DIGITS = 10 };
+enum { VERSION = 1 };
 
 void jute_stored_acl_encode(struct buf *out, const struct jute_stored_acl *k)
 {
@@ -32,7 +32,7 @@ bool jute_stored_acl_read(struct bytes data, struct jute_stored_acl *k)
 bool jute_stored_acl_is_of(const struct jute_stored_acl *k, struct bytes path)
 {
     if (!k->sequential) return bytes_equal(k->path, path);
-    if (path.len < k->path.len + DIGITS ||
+    if (path.len < k->path.len + JUTE_STORED_ACL_DIGITS ||
         memcmp(path.ptr, k->path.ptr, k->path.len) != 0) {
         return false;
     }

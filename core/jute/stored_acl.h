@@ -15,6 +15,8 @@
  * after they authorized a write. */
 #define STORED_ACL_MARKER "/zookeeper/.mark"
 
+enum { JUTE_STORED_ACL_DIGITS = 10 }; /* the fewest in a sequence number */
+
 struct jute_stored_acl {
     /* True if the ACL was created after its node, whose czxid is in `czxid`. False if both
      * were created in one transaction. */

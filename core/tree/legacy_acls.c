@@ -17,16 +17,18 @@ void legacy_acls_init(struct legacy_acls *l, uint64_t seed)
     list_init(&l->all);
 }
 
+static void entry_free(struct legacy_acls *l, struct legacy_acl *e)
+{
+    table_remove(&l->by_node, &e->by_node);
+    list_remove(&e->member);
+    free(e);
+}
+
 void legacy_acls_clear(struct legacy_acls *l)
 {
-    while (!list_empty(&l->all)) {
-        struct legacy_acl *e = LIST_FIRST(&l->all, struct legacy_acl, member);
-
-        table_remove(&l->by_czxid, &e->by_czxid);
-        list_remove(&e->member);
-        free(e);
-    }
-    table_fini(&l->by_czxid);
+    while (!list_empty(&l->all))
+        entry_free(l, LIST_FIRST(&l->all, struct legacy_acl, member));
+    table_fini(&l->by_node);
     legacy_acls_init(l, l->seed);
 }
 
@@ -38,41 +40,46 @@ struct bytes legacy_acl_path(char room[LEGACY_ACL_PATH_BYTES], uint64_t number)
 
 /* --- the index --- */
 
-/* A record whose name is not a plain sequence number can be found again by each refresh. */
-static bool is_known(const struct legacy_acls *l, const struct legacy_acl *e)
+static uint64_t hash_of(const struct legacy_acls *l, uint64_t czxid, struct bytes path)
 {
-    if (l->by_czxid.count == 0) return false;
-    const struct table_link *at = table_chain(&l->by_czxid, hash_u64(e->czxid, l->seed));
-
-    for (; at != NULL; at = at->next) {
-        const struct legacy_acl *other = CONTAINER_OF(at, struct legacy_acl, by_czxid);
-
-        if (other->czxid == e->czxid && other->number == e->number &&
-            other->len == e->len && memcmp(other->bytes, e->bytes, e->len) == 0)
-            return true;
-    }
-    return false;
+    return hash_bytes(path, hash_u64(czxid, l->seed));
 }
 
+static struct legacy_acl *entry_find(const struct legacy_acls *l, uint64_t czxid,
+                                     struct bytes path, bool sequential)
+{
+    if (l->by_node.count == 0) return NULL;
+    struct table_link *at = table_chain(&l->by_node, hash_of(l, czxid, path));
+
+    for (; at != NULL; at = at->next) {
+        struct legacy_acl *e = CONTAINER_OF(at, struct legacy_acl, by_node);
+
+        if (e->czxid == czxid && e->record.sequential == sequential &&
+            bytes_equal(e->record.path, path))
+            return e;
+    }
+    return NULL;
+}
+
+/* Only the newest record of a node is kept, so that no records can make a lookup slow. */
 static void add(struct legacy_acls *l, const struct node *n, uint64_t number)
 {
-    struct legacy_acl *e = mem_zalloc(sizeof *e + n->data.len);
+    struct jute_stored_acl record;
 
-    if (n->data.len > 0) memcpy(e->bytes, n->data.ptr, n->data.len);
-    if (!jute_stored_acl_read(bytes_of(e->bytes, n->data.len), &e->record)) {
-        free(e);
-        return;
-    }
-    e->czxid = e->record.later ? e->record.czxid : n->czxid;
+    if (!jute_stored_acl_read(n->data, &record)) return;
+    const uint64_t czxid = record.later ? record.czxid : n->czxid;
+    struct legacy_acl *e = entry_find(l, czxid, record.path, record.sequential);
+
+    if (e != NULL && e->number >= number) return;
+    if (e != NULL) entry_free(l, e);
+    e = mem_zalloc(sizeof *e + n->data.len);
+    memcpy(e->bytes, n->data.ptr, n->data.len);
+    CHECK(jute_stored_acl_read(bytes_of(e->bytes, n->data.len), &e->record));
+    e->czxid = czxid;
     e->number = number;
-    e->len = n->data.len;
-    if (l->root_created > 0 && is_known(l, e)) {
-        free(e);
-        return;
-    }
     list_init(&e->member);
     list_push(&l->all, &e->member);
-    table_add(&l->by_czxid, &e->by_czxid, hash_u64(e->czxid, l->seed));
+    table_add(&l->by_node, &e->by_node, hash_of(l, czxid, record.path));
 }
 
 static void add_new(struct legacy_acls *l, struct kv_view *v)
@@ -100,7 +107,7 @@ void legacy_acls_refresh(struct legacy_acls *l, struct kv_view *v, uint64_t zxid
     if (zxid == l->zxid) return;
     MAYBE(node_find(v, BYTES_LIT(STORED_ACL_ROOT), &root));
     if (root.czxid != l->root_czxid || root.created < l->root_created ||
-        l->by_czxid.count > 2 * root.children + STALE_MIN) {
+        l->by_node.count > 2 * root.children + STALE_MIN) {
         legacy_acls_clear(l);
     }
     if (root.created > l->root_created) add_new(l, v);
@@ -114,15 +121,16 @@ void legacy_acls_refresh(struct legacy_acls *l, struct kv_view *v, uint64_t zxid
 const struct legacy_acl *legacy_acls_find(const struct legacy_acls *l, struct bytes path,
                                           uint64_t czxid)
 {
-    const struct legacy_acl *newest = NULL;
+    if (l->by_node.count == 0) return NULL;
+    const struct legacy_acl *newest = entry_find(l, czxid, path, false);
+    size_t len = path.len;
 
-    if (l->by_czxid.count == 0) return NULL;
-    const struct table_link *at = table_chain(&l->by_czxid, hash_u64(czxid, l->seed));
-    for (; at != NULL; at = at->next) {
-        const struct legacy_acl *e = CONTAINER_OF(at, struct legacy_acl, by_czxid);
+    /* The record of a sequential node lacks its number, which may follow other digits. */
+    while (len > 0 && path.ptr[len - 1] >= '0' && path.ptr[len - 1] <= '9') len--;
+    for (; len + JUTE_STORED_ACL_DIGITS <= path.len && len <= PATH_BYTES_MAX; len++) {
+        const struct legacy_acl *e = entry_find(l, czxid, bytes_of(path.ptr, len), true);
 
-        if (e->czxid != czxid || !jute_stored_acl_is_of(&e->record, path)) continue;
-        if (newest == NULL || e->number > newest->number) newest = e;
+        if (e != NULL && (newest == NULL || e->number > newest->number)) newest = e;
     }
     return newest;
 }

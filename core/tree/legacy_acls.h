@@ -17,19 +17,18 @@
 #include "core/tree/node.h"
 
 struct legacy_acl {
-    struct table_link by_czxid;
+    struct table_link by_node;
     struct list member;
     uint64_t czxid;                /* of the protected node */
     uint64_t number;               /* the name of the record */
     struct jute_stored_acl record; /* borrows from `bytes` */
-    size_t len;
     uint8_t bytes[];
 };
 
 /* An entry outlives its record, so that the deletion event of its node can be authorized. */
 struct legacy_acls {
     uint64_t seed;
-    struct table by_czxid;
+    struct table by_node;
     struct list all;
     uint64_t root_czxid, root_created; /* of STORED_ACL_ROOT when it was last read */
     uint64_t zxid;                     /* of the state in which it was last read */

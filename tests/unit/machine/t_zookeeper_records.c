@@ -176,6 +176,8 @@ static void begin_at(uint32_t level)
     a = rig_open(&g);
 }
 
+static bool is_sequential;
+
 static void add_record(const char *path, uint64_t czxid, int32_t aversion, struct bytes acl)
 {
     struct buf data = { 0 };
@@ -183,6 +185,7 @@ static void add_record(const char *path, uint64_t czxid, int32_t aversion, struc
     jute_stored_acl_encode(&data, &(struct jute_stored_acl){ .later = true,
                                                              .czxid = czxid,
                                                              .aversion = aversion,
+                                                             .sequential = is_sequential,
                                                              .path = bytes_str(path),
                                                              .acl = acl });
     rig_want(&g, id(0, 0),
@@ -206,7 +209,7 @@ static void delete_record(uint64_t number)
 static size_t refresh(void)
 {
     legacy_acls_refresh(&records, &g.store.view, g.machine.zxid);
-    return records.by_czxid.count;
+    return records.by_node.count;
 }
 
 static const char *acl_for(const char *path, struct node n)
@@ -227,7 +230,7 @@ static void the_newest_record_applies_unless_the_node_has_a_later_acl(void)
     rig_create(&g, id(0, 0), STORED_ACL_ROOT "/", TX_SEQUENTIAL);
     rig_create(&g, id(0, 0), STORED_ACL_ROOT "/stray", 0);
     rig_settle(&g);
-    IS(refresh(), 3);
+    IS(refresh(), 2);
     STR(acl_for("/n", (struct node){ .czxid = 5 }), "new 2");
     STR(acl_for("/m", (struct node){ .czxid = 5 }), "other 0");
     STR(acl_for("/m", (struct node){ .czxid = 5, .acl = BYTES_LIT("own") }), "own 0");
@@ -236,9 +239,44 @@ static void the_newest_record_applies_unless_the_node_has_a_later_acl(void)
     STR(acl_for("/n", (struct node){ .czxid = 5, .aversion = 2 }), " 2");
     add_record("/k", 5, 0, BYTES_LIT("unseen"));
     legacy_acls_refresh(&records, &g.store.view, g.machine.zxid - 1);
-    IS(records.by_czxid.count, 3);
+    IS(records.by_node.count, 2);
     legacy_acls_clear(&records);
     end();
+}
+
+static void the_record_of_a_sequential_node_is_found_behind_any_digits(void)
+{
+    begin_at(LEVEL_0_2);
+    legacy_acls_init(&records, 1);
+    add_record("/n70000000001", 5, 0, BYTES_LIT("plain"));
+    is_sequential = true;
+    add_record("/n7", 5, 0, BYTES_LIT("seven"));
+    add_record("/m", 5, 0, BYTES_LIT("m"));
+    is_sequential = false;
+    add_record("/n70000000002", 5, 1, BYTES_LIT("later"));
+    IS(refresh(), 4);
+    STR(acl_for("/n70000000001", (struct node){ .czxid = 5 }), "seven 0");
+    STR(acl_for("/n70000000002", (struct node){ .czxid = 5 }), "later 1");
+    STR(acl_for("/m00000000001", (struct node){ .czxid = 5 }), "m 0");
+    STR(acl_for("/m000000001", (struct node){ .czxid = 5 }), " 0");
+    STR(acl_for("/m", (struct node){ .czxid = 5 }), " 0");
+    legacy_acls_clear(&records);
+    end();
+}
+
+static size_t longest_chain(void)
+{
+    size_t longest = 0;
+
+    for (size_t i = 0; i < records.by_node.size; i++) {
+        size_t len = 0;
+
+        for (const struct table_link *at = records.by_node.chains[i]; at != NULL;
+             at = at->next)
+            len++;
+        if (len > longest) longest = len;
+    }
+    return longest;
 }
 
 static void the_index_is_rebuilt_when_it_is_mostly_stale_or_its_root_was_replaced(void)
@@ -247,8 +285,10 @@ static void the_index_is_rebuilt_when_it_is_mostly_stale_or_its_root_was_replace
 
     begin_at(LEVEL_0_2);
     legacy_acls_init(&records, 1);
-    for (int i = 0; i < COUNT + 1; i++) add_record("/n", 5, i, BYTES_LIT("acl"));
+    for (int i = 0; i < COUNT + 1; i++)
+        add_record(formatted("/n%d", i), 5, i, BYTES_LIT("acl"));
     IS(refresh(), COUNT + 1);
+    OK(longest_chain() < 20); /* although all have one czxid */
     for (int i = 0; i < COUNT - 2; i++) delete_record((uint64_t) i);
     IS(refresh(), COUNT + 1);
     delete_record(COUNT - 2);
@@ -596,14 +636,14 @@ static void a_record_has_the_number_in_its_name_and_other_names_are_no_records(v
 
     begin_at(LEVEL_0_2);
     legacy_acls_init(&records, 1);
-    for (int i = 0; i < 3; i++) add_record("/n", 5, i, BYTES_LIT("acl"));
+    for (int i = 0; i < 3; i++) add_record("/n", 3 + (uint64_t) i, i, BYTES_LIT("acl"));
     buf_put_bytes_raw(&data, node_at(STORED_ACL_ROOT "/0000000000").data);
     rig_want(&g, id(0, 0),
              &(struct want){ .kind = WANT_CREATE,
                              .path = BYTES_LIT(STORED_ACL_ROOT "/copy"),
                              .data = buf_bytes(&data) });
-    rig_settle(&g);
-    IS(refresh(), 3);
+    delete_record(0);
+    IS(refresh(), 2);
     IS(legacy_acls_find(&records, BYTES_LIT("/n"), 5)->number, 2);
     legacy_acls_clear(&records);
     buf_fini(&data);
@@ -642,7 +682,8 @@ static void a_record_that_sorts_after_all_numbers_is_indexed_once(void)
     for (int i = 0; i < 3; i++) {
         rig_create(&g, id(0, 0), STORED_ACL_ROOT "/", TX_SEQUENTIAL);
         rig_settle(&g);
-        IS(refresh(), 2);
+        IS(refresh(), 1);
+        IS(legacy_acls_find(&records, BYTES_LIT("/n"), 5)->number, 1);
     }
     legacy_acls_clear(&records);
     end();
@@ -658,6 +699,7 @@ int main(void)
     TEST(only_minus_one_is_a_null_string_and_no_list_contains_it);
     TEST(a_sequential_record_belongs_to_its_prefix_and_ten_digits_or_more);
     TEST(the_newest_record_applies_unless_the_node_has_a_later_acl);
+    TEST(the_record_of_a_sequential_node_is_found_behind_any_digits);
     TEST(the_index_is_rebuilt_when_it_is_mostly_stale_or_its_root_was_replaced);
     TEST(a_contender_is_ephemeral_and_named_as_a_client_library_names_it);
     TEST(sixteen_children_are_examined_and_sixteen_more_from_curators_prefix);
