@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "core/base/errors.h"
+#include "core/base/utf8.h"
 #include "core/machine/recipe_viewer.h"
 #include "lua/sandbox/fault.h"
 #include "lua/host/host_inside.h"
@@ -19,8 +20,15 @@ static int append(void *ctx, const char *ptr, size_t len)
 
 static void pack_text(msgpack_packer *pk, struct bytes text)
 {
+    struct buf valid = { 0 };
+
+    if (!utf8_is_text(text)) {
+        value_put_text(&valid, text, SIZE_MAX);
+        text = buf_bytes(&valid);
+    }
     msgpack_pack_str(pk, text.len);
     msgpack_pack_str_body(pk, text.ptr, text.len);
+    buf_fini(&valid);
 }
 
 static void pack_number(msgpack_packer *pk, const char *name, uint64_t number)
@@ -129,7 +137,7 @@ static void pack_args(msgpack_packer *pk, const struct script_call *call, struct
         pack_text(pk, BYTES_LIT("its new version"));
     else if (call->event != NULL) pack_text(pk, call->event->path);
     else if (call->args.len == 0 || call->args.len > HOST_ARGS_BYTES_MAX ||
-             !value_fits_depth(call->args))
+             !value_can_be_echoed(call->args))
         msgpack_pack_nil(pk);
     else buf_put_bytes_raw(out, call->args);
 }

@@ -60,8 +60,8 @@ void value_put_text(struct buf *out, struct bytes text, size_t len_max);
 void value_push_null(lua_State *L);
 bool value_is_null(lua_State *L, int index);
 
-/* Whether a packed value is nested VALUE_DEPTH_MAX deep at most. A request can carry deeper
- * arguments, and a response that repeats them would exceed the protocol's limit. */
-bool value_fits_depth(struct bytes packed);
+/* Whether a packed value is nested VALUE_DEPTH_MAX deep at most, and each str is UTF-8. A request can
+ * carry other arguments, but clients could not decode a response that repeats them. */
+bool value_can_be_echoed(struct bytes packed);
 
 #endif

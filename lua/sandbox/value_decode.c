@@ -3,6 +3,7 @@
 #include <math.h>
 
 #include "core/base/limits.h"
+#include "core/base/utf8.h"
 #include "lua/sandbox/fault.h"
 #include "lua/sandbox/sandbox.h"
 #include "lua/sandbox/value.h"
@@ -280,8 +281,10 @@ static bool skip_value(struct value_decoder *d, unsigned levels)
         const uint64_t len = content_len(d, tag);
 
         if (d->in.bad || len > reader_left(&d->in)) return false;
+        const bool is_str = (tag >= 0xa0 && tag < 0xc0) || (tag >= 0xd9 && tag <= 0xdb);
+
         d->in.at += len;
-        return true;
+        return !is_str || utf8_is_text(bytes_of(d->in.at - len, len));
     }
     if (d->in.bad || levels == 0) return false;
     while (count-- > 0) {
@@ -290,7 +293,7 @@ static bool skip_value(struct value_decoder *d, unsigned levels)
     return true;
 }
 
-bool value_fits_depth(struct bytes packed)
+bool value_can_be_echoed(struct bytes packed)
 {
     struct value_decoder d = { .in = reader_of(packed) };
 

@@ -13,7 +13,8 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import TIDELOCK, TIDELOCKD, Refused, begin, rule, run, same, wait_for  # noqa: E402
+from tidelock import (TIDELOCK, TIDELOCKD, Refused, begin, refusal, rule, run, same,  # noqa: E402
+                      wait_for)
 
 TEXT = "MARK\x1b]0;title\x07\x9b2J\u202e\x7f\rover\nFORGED"
 PATH = "/t/MARK\u202e"  # a path cannot contain the other characters
@@ -107,6 +108,16 @@ def reports_are_escaped_in_a_pipe_too_and_have_no_forged_line() -> None:
         shown = cluster.cli(*words)[1]
         is_harmless(shown, words)
         assert "\nFORGED" not in shown, (words, shown)
+
+
+@rule
+def reports_are_utf8_whatever_a_user_has_sent() -> None:
+    with cluster.connect("eve") as eve:
+        same(refusal(eve, "watch", b"/other\xff", 1), "not_permitted")
+        assert refusal(eve, "call", b"r.unknown\xff", {}) != "ok"
+    with cluster.root() as root:  # its decoder is strict
+        assert "/other" in repr(root.call("user.refused"))
+        assert "r.unknown" in repr(root.call("recipe.log"))
 
 
 @rule

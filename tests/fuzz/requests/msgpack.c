@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "core/base/check.h"
+#include "core/base/utf8.h"
 #include "core/jute/jute.h"
 #include "core/jute/stored_acl.h"
 #include "core/machine/script.h"
@@ -488,6 +489,19 @@ static void use_error(struct client *c, const msgpack_object *error)
 }
 
 /* Whatever the request was, the server must send valid messages. */
+/* Many MessagePack libraries reject a whole message if one str is not UTF-8. */
+static void check_text(const msgpack_object *o)
+{
+    if (o->type == MSGPACK_OBJECT_STR)
+        CHECK(utf8_is_text(bytes_of(o->via.str.ptr, o->via.str.size)));
+    for (uint32_t i = 0; o->type == MSGPACK_OBJECT_ARRAY && i < o->via.array.size; i++)
+        check_text(&o->via.array.ptr[i]);
+    for (uint32_t i = 0; o->type == MSGPACK_OBJECT_MAP && i < o->via.map.size; i++) {
+        check_text(&o->via.map.ptr[i].key);
+        check_text(&o->via.map.ptr[i].val);
+    }
+}
+
 static size_t receive(struct client *c, struct bytes in)
 {
     struct rpc_scan scan;
@@ -503,6 +517,7 @@ static size_t receive(struct client *c, struct bytes in)
     CHECK(verdict == RPC_SCAN_WHOLE);
     CHECK(msgpack_zone_init(&zone, 1024));
     CHECK(rpc_decode(bytes_of(in.ptr, len), &zone, &m) == 0);
+    if (m.type == 1) check_text(m.error->type != MSGPACK_OBJECT_NIL ? m.error : m.result);
     if (m.type == 1 && !c->is_garbled) {
         if (m.error->type != MSGPACK_OBJECT_NIL) use_error(c, m.error);
         else use_result(c, m.msgid % OPERATIONS_MAX, m.result);

@@ -238,13 +238,15 @@ static void the_depth_check_skips_every_type_and_rejects_incomplete_values(void)
         "\xd3........\xd5\x05..\xda\x00\x01z\x81\x01\xde\x00\x01\x02\x90");
     uint8_t nested[VALUE_DEPTH_MAX + 1];
 
-    OK(value_fits_depth(all));
-    for (size_t len = 0; len < all.len; len++) OK(!value_fits_depth(bytes_of(all.ptr, len)));
-    OK(!value_fits_depth(BYTES_LIT("\xdd\xff\xff\xff\xff")));
+    OK(value_can_be_echoed(all));
+    for (size_t len = 0; len < all.len; len++) OK(!value_can_be_echoed(bytes_of(all.ptr, len)));
+    OK(value_can_be_echoed(BYTES_LIT("\x91\xc4\x01\xff")));
+    OK(!value_can_be_echoed(BYTES_LIT("\x91\xa1\xff")));
+    OK(!value_can_be_echoed(BYTES_LIT("\xdd\xff\xff\xff\xff")));
     memset(nested, 0x91, sizeof nested);
     nested[VALUE_DEPTH_MAX] = 0x90;
-    OK(!value_fits_depth(bytes_of(nested, sizeof nested)));
-    OK(value_fits_depth(bytes_of(nested + 1, sizeof nested - 1)));
+    OK(!value_can_be_echoed(bytes_of(nested, sizeof nested)));
+    OK(value_can_be_echoed(bytes_of(nested + 1, sizeof nested - 1)));
 }
 
 int main(void)

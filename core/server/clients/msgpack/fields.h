@@ -25,7 +25,7 @@ static inline void put_bool(struct buf *out, const char *name, bool value)
 static inline void put_str(struct buf *out, const char *name, const char *value)
 {
     pack_cstr(out, name);
-    pack_cstr(out, value);
+    pack_message(out, bytes_str(value));
 }
 
 struct list_out { /* a list whose length is not known in advance */

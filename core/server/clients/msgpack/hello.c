@@ -246,9 +246,9 @@ static void put_function(const struct host_stats *f, struct buf *out)
 {
     pack_map(out, 12);
     pack_cstr(out, "name");
-    pack_str(out, f->name);
+    pack_message(out, f->name);
     pack_cstr(out, "last_error");
-    pack_str(out, f->last_error);
+    pack_message(out, f->last_error);
     put_uint(out, "calls", f->calls);
     put_uint(out, "runs", f->runs);
     put_uint(out, "waits", f->waits);

@@ -26,7 +26,7 @@ static void put_strings(struct buf *out, const char *name, const struct buf *fro
     struct list_out list = { 0 };
 
     while (reader_left(&r) > 0 && list.count < max) {
-        pack_str(&list.items, read_bytes(&r, SIZE_MAX));
+        pack_message(&list.items, read_bytes(&r, SIZE_MAX));
         list.count++;
     }
     put_list(out, name, &list);
@@ -63,7 +63,7 @@ static void put_result(struct buf *out, const struct result *r)
     else pack_nil(out);
     if (!failed) return;
     pack_cstr(out, "message");
-    pack_str(out, r->message);
+    pack_message(out, r->message);
 }
 
 /* Encodes each profiled line as ["source:line", execution count, fuel, ns]. */
@@ -129,11 +129,11 @@ static void put_waiting(void *ctx, const struct waiting_call *w)
     buf_put_bytes_raw(&name, w->function);
     pack_map(out, 8);
     pack_cstr(out, "function");
-    pack_str(out, buf_bytes(&name));
+    pack_message(out, buf_bytes(&name));
     pack_cstr(out, "args");
     /* Send nil if the arguments are malformed or nested too deeply. A call that is waiting for
      * a migration has not decoded its arguments yet. */
-    if (value_fits_depth(w->args)) buf_put_bytes_raw(out, w->args);
+    if (value_can_be_echoed(w->args)) buf_put_bytes_raw(out, w->args);
     else pack_nil(out);
     put_uint(out, "session", w->session);
     put_uint(out, "seq", w->seq);

@@ -355,7 +355,7 @@ static void put_needed(struct buf *out, const struct denial_row *row, bool helps
     if (is_denied_call(row)) buf_put_text(&rule, "PATH");
     else rule_put_path(&rule, buf_bytes(&row->path));
     pack_cstr(out, "needs");
-    pack_str(out, helps ? buf_bytes(&rule) : BYTES_LIT(""));
+    pack_message(out, helps ? buf_bytes(&rule) : BYTES_LIT(""));
     buf_fini(&rule);
 }
 
@@ -392,7 +392,7 @@ void users_refused(struct conn *c, uint32_t msgid, const struct rpc_values *v,
         put_str(&rows, "user", who.name);
         put_str(&rows, "do", row->right);
         pack_cstr(&rows, "path");
-        pack_str(&rows, buf_bytes(&row->path));
+        pack_message(&rows, buf_bytes(&row->path));
         put_uint(&rows, "count", row->count);
         put_needed(&rows, row, exists && !blocked);
         count++;
