@@ -85,7 +85,7 @@ bool node_try(struct resolver *r, struct bytes key, struct buf *skipped, enum ex
     int code = background_enter(r, &work);
     bool awaits_recall = false;
 
-    try_begin(r, r->due_tries);
+    try_begin_due(r, place == OVERTAKES ? DUE_OVERTAKING : DUE_EXPIRY, key);
     if (code == 0) {
         awaits_recall = !node_expire(r, work.path, place);
         code = background_leave(r, &work);

@@ -512,19 +512,13 @@ static void expire_with_triggers(struct resolver *r)
     run_unless_paused(r, UNPACED_BYPASSING, nodes_bypass_with_triggers);
 }
 
-/* A kind that had no room or only paused has made no attempt, so it keeps its count. Otherwise other
- * work could reset the count for ever, and an item that is put off would never get a larger budget. */
-static void run_due(struct resolver *r, void (*run)(struct resolver *), uint32_t *tries)
+static void run_due(struct resolver *r, void (*run)(struct resolver *))
 {
-    const bool was_put_off = r->due_put_off, had_room = resolver_room(r);
-    const uint64_t zxid = r->zxid, runs = r->runs;
+    const bool was_put_off = r->due_put_off;
 
-    r->due_tries = *tries;
     r->due_put_off = r->was_paced = false;
     run(r);
     if (r->was_paced) recalls_note_pause(r);
-    if (r->due_put_off) ++*tries;
-    else if (had_room && (!r->was_paced || (r->zxid > zxid && r->runs > runs))) *tries = 0;
     r->due_put_off = r->due_put_off || was_put_off;
 }
 
@@ -540,7 +534,6 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
                   { calls_time_out, false },    { helds_time_out, false },
                   { run_put_off, false } };
     enum { KINDS = sizeof kinds / sizeof *kinds };
-    static_assert(KINDS + 1 == sizeof r->tries_of / sizeof *r->tries_of, "one for each kind");
     const bool suspended = resolver_is_suspended(r);
     const uint64_t runs = r->runs;
 
@@ -555,11 +548,10 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
         const unsigned kind = (first + i) % KINDS;
 
         if (resolver_room(r)) r->first_kind = kind + 1;
-        if (!suspended || !kinds[kind].can_be_suspended)
-            run_due(r, kinds[kind].run, &r->tries_of[kind]);
+        if (!suspended || !kinds[kind].can_be_suspended) run_due(r, kinds[kind].run);
     }
     if (resolver_room(r)) r->first_kind = 0;
-    if (!suspended) run_due(r, acl_upgrade_run, &r->tries_of[KINDS]);
+    if (!suspended) run_due(r, acl_upgrade_run);
     run_put_off(r); /* what they have woken */
     /* A tick with triggers can be long, so clients keep the time until the next regular one. */
     r->has_plain_backlog = !resolver_room(r) && r->runs == runs;

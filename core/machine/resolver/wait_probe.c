@@ -157,7 +157,7 @@ void wait_probe_rewind(struct resolver *r)
     resolver_set_access(r, ACCESS_OPEN);
     r->runs = r->sessions->expiries = 0;
     r->first_kind = 0;
-    memset(r->tries_of, 0, sizeof r->tries_of);
+    memset(r->due_tries, 0, sizeof r->due_tries);
 }
 
 struct saved_counters {

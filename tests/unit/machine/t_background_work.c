@@ -2,6 +2,7 @@
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
 #include "core/tree/containers.h"
+#include "core/tree/transient.h"
 #include "core/tree/tx_meter.h"
 #include "tests/lib/machine/resolver_one.h"
 
@@ -378,6 +379,44 @@ static void a_quarantined_expiry_is_skipped_reported_and_retried(void)
     end();
 }
 
+static void run_with_directory(struct scripts *s, const struct script_call *call,
+                               struct tx *tx, struct script_result *out)
+{
+    const struct bytes empty = BYTES_LIT("");
+    struct buf created = { 0 };
+
+    rig_run_script(s, call, tx, out);
+    IS(tx_create(tx, BYTES_LIT("/dir/used"), empty, TX_TRANSIENT | TX_PARENTS, &created),
+       0);
+    IS(tx_create(tx, BYTES_LIT("/dir/log"), empty, TX_ATTACHED, &created), 0);
+    for (int i = 0; i < 20; i++) {
+        IS(tx_create(tx, BYTES_LIT("/dir/log/"), empty, TX_ATTACHED | TX_SEQUENTIAL,
+                     &created),
+           0);
+    }
+    buf_fini(&created);
+}
+
+/* No try finds anything cached, so the expiry ends only if its budget grows. */
+static void an_expiry_keeps_its_tries_while_expiries_rest(void)
+{
+    begin_guarded();
+    g.scripts.run = run_with_directory;
+    const uint64_t tag = rig_call(&g, id(a, ++seq), "any.echo", "x");
+    rig_settle(&g);
+    IS(code(tag), 0);
+    rig_chill(&g, 400);
+    pass(TRANSIENT_CHECK_MS);
+    OK(rig_exists(&g, "/dir/used"));
+    for (int i = 0; i < 1000 && rig_exists(&g, "/dir/used"); i++) {
+        rig_chill(&g, 400);
+        g.resolver->slow_expiries_rest_ms = i % 2 == 0 ? UINT64_MAX : 0;
+        pass(10);
+    }
+    OK(!rig_exists(&g, "/dir/used") && !rig_exists(&g, "/dir/log"));
+    end();
+}
+
 static void a_deleted_item_is_no_longer_reported(void)
 {
     begin_guarded();
@@ -455,6 +494,7 @@ int main(void)
     TEST(the_stats_of_a_multi_pay_for_the_nodes_that_they_load);
     TEST(a_transaction_that_does_not_fit_is_an_error);
     TEST(a_quarantined_expiry_is_skipped_reported_and_retried);
+    TEST(an_expiry_keeps_its_tries_while_expiries_rest);
     TEST(a_deleted_item_is_no_longer_reported);
     TEST(a_quarantined_session_delays_no_other);
     TEST(suspended_work_stays_due);

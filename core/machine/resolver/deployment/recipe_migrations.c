@@ -98,7 +98,7 @@ static int step_run(struct resolver *r, const struct migration_step *step, struc
                                      .recipe = step->recipe };
     struct events e = { .r = r, .fuel = SCRIPT_FUEL_MAX };
 
-    try_begin(r, r->due_tries);
+    try_begin_due(r, DUE_MIGRATION, step->recipe);
     txn_begin_try(r, 0, CALL_OPS_MAX);
     int code = event_run(&e, &r->tx, &binding, &event);
 

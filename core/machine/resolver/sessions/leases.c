@@ -416,10 +416,17 @@ static void commit_nothing(struct resolver *r)
     (void) txn_commit(r, &(struct asker){ 0 }, TXN_FINAL, (struct bytes){ 0 });
 }
 
+static void try_begin_end(struct resolver *r, uint64_t id)
+{
+    uint8_t room[KV_ID_KEY_BYTES];
+
+    try_begin_due(r, DUE_SESSION_END, kv_id_key(room, 's', id));
+}
+
 /* False: it was put off. */
 static bool delete_next(struct resolver *r, struct ending *e)
 {
-    try_begin(r, r->due_tries);
+    try_begin_end(r, e->asker.session);
     const int code = close_some(r, e, END_STEP_NODES_MAX);
 
     if (try_end_due(r)) return false;
@@ -518,7 +525,7 @@ static void lease_expire(struct resolver *r, const struct asker *a)
 {
     struct session s;
 
-    try_begin(r, r->due_tries);
+    try_begin_end(r, a->session);
     const bool skipped = !lease_end(r, a, true);
     const bool awaits_recall = r->awaits_recall;
 

@@ -95,6 +95,16 @@ struct expiry_search {
     } directories[BYPASS_LEVELS][BYPASS_PLACES];
 };
 
+enum due_kind { DUE_EXPIRY, DUE_OVERTAKING, DUE_SESSION_END, DUE_MIGRATION };
+enum { DUE_TRIES_PLACES = 64, DUE_TRIES_SHARED_MS = 5000 };
+
+/* How often an item of a tick's work was put off in a row. Its budget grows with that count, so only
+ * the item itself may reset it. Items that have one place at the same time share the count. */
+struct due_tries {
+    uint64_t item, at_ms; /* of the last try that was put off */
+    uint32_t count;
+};
+
 struct resolver {
     struct mirror_recalls *mirrors;
     struct triggers *triggers;
@@ -151,9 +161,8 @@ struct resolver {
     bool trying;                          /* between try_begin() and try_end() */
     struct io_budget io_budget;           /* of that try */
     bool gave_way; /* some try did since resolver_prefetch_subtree() */
-    /* For each kind of a tick's work: attempts in a row that were put off. */
-    uint32_t tries_of[11];
-    uint32_t due_tries;              /* of the kind that is running */
+    struct due_tries due_tries[DUE_TRIES_PLACES];
+    uint64_t due_item;               /* of try_begin_due(), or 0 */
     bool due_put_off;                /* some work was put off in this tick */
     struct script_result out, spare; /* while event functions run: the call's own result */
     struct buf result, parts, created, message;
@@ -205,7 +214,9 @@ void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max);
  * true when it was put off. */
 void try_begin(struct resolver *r, uint32_t tries);
 bool try_end(struct resolver *r);
-bool try_end_due(struct resolver *r); /* of a tick, begun with r->due_tries */
+/* The same for the work of a tick. The resolver counts the tries of the item with this name and kind. */
+void try_begin_due(struct resolver *r, enum due_kind kind, struct bytes name);
+bool try_end_due(struct resolver *r); /* may also follow try_begin() */
 /* As txn_begin(), for a caller that looks at is_put_off() before it commits. */
 void txn_begin_try(struct resolver *r, uint64_t session, uint32_t ops_max);
 bool txn_fits(const struct resolver *r, size_t result_len);
