@@ -347,8 +347,8 @@ static int count_used(struct tx *t, struct op *op)
         op->bytes = s->bytes;
         return 0;
     }
-    if (tree_count(tx_seek_view(t), op->path, prefetches != NULL ? STEP_NODES_MAX : QUOTA_COUNT_MAX,
-                   &op->nodes, &op->bytes)) {
+    if (tx_count_subtree(t, op->path, prefetches != NULL ? STEP_NODES_MAX : QUOTA_COUNT_MAX,
+                         &op->nodes, &op->bytes)) {
         return tx_is_put_off(t) ? ERR_PENDING : 0;
     }
     if (prefetches != NULL) return subtree_prefetches_request(prefetches, op->path, SUBTREE_PREFETCH_COUNT, t->zxid - 1);

@@ -3,6 +3,7 @@
 #include "core/base/errors.h"
 #include "core/tree/quota.h"
 #include "core/tree/tx_inside.h"
+#include "core/tree/walk.h"
 
 /* The remainder outlives the transaction, so that many small charges add up too. */
 void tx_charge(struct tx *t, uint64_t cost)
@@ -11,6 +12,16 @@ void tx_charge(struct tx *t, uint64_t cost)
     t->cost_remainder += cost;
     if (t->work != NULL) *t->work += t->cost_remainder / COST_OF_TURN_WORK;
     t->cost_remainder %= COST_OF_TURN_WORK;
+}
+
+bool tx_count_subtree(struct tx *t, struct bytes top, uint64_t work_max, uint64_t *nodes,
+                      uint64_t *bytes)
+{
+    const bool is_whole = tree_count(tx_seek_view(t), top, work_max, nodes, bytes);
+
+    if (t->work != NULL)
+        *t->work += is_whole ? *nodes + *bytes / WALK_WORK_BYTES : work_max;
+    return is_whole;
 }
 
 uint64_t tx_estimate_quotas(struct tx *t, struct bytes path)

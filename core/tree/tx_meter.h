@@ -81,6 +81,9 @@ static inline uint64_t cost_of_quotas(uint64_t count, struct bytes path)
 }
 
 void tx_charge(struct tx *t, uint64_t cost);
+/* tree_count(), charged to `tx.work`. */
+bool tx_count_subtree(struct tx *t, struct bytes top, uint64_t work_max, uint64_t *nodes,
+                      uint64_t *bytes);
 /* What the quotas will add to the cost of a change at `path`. Charges for the lookup. */
 uint64_t tx_estimate_quotas(struct tx *t, struct bytes path);
 uint64_t tx_slow_seeks_us(const struct tx *t);

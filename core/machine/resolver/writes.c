@@ -12,7 +12,6 @@
 #include "core/tree/sequence.h"
 #include "core/tree/tx_acl.h"
 #include "core/tree/tx_meter.h"
-#include "core/tree/walk.h"
 
 /* A create may bring its missing parents, each an op of its own, and event functions write
  * as recipes do. */
@@ -196,7 +195,7 @@ static int quota_resolve(struct resolver *r, const struct want *w)
 
     if (r->calls->runs_held && path_check(w->path) == 0 &&
         permission_holds(t->who, PERMISSION_ADMIN, w->path) &&
-        !tree_count(&t->over.view, w->path, STEP_NODES_MAX, &nodes, &bytes)) {
+        !tx_count_subtree(t, w->path, STEP_NODES_MAX, &nodes, &bytes)) {
         buf_printf(&t->why, "this request arrived out of order: send it again");
         return ERR_BUSY;
     }

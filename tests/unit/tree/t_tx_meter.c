@@ -253,6 +253,20 @@ static int create_until_rejected(const char *parent)
     return count;
 }
 
+static void counting_the_nodes_of_a_new_quota_is_work_of_the_iteration(void)
+{
+    uint64_t work = 0, nodes, bytes;
+
+    fresh();
+    plant("/p", 200, 0);
+    t.work = &work;
+    OK(!tx_count_subtree(&t, BYTES_LIT("/p"), 50, &nodes, &bytes));
+    IS(work, 50);
+    IS(tx_quota(&t, BYTES_LIT("/p"), 1000, 0), 0);
+    IS(work, 50 + 201);
+    t.work = NULL;
+}
+
 static void each_change_pays_for_deeply_nested_quotas(void)
 {
     IS(create_until_rejected(plant_below_quotas(QUOTAS_UNMETERED, 0)), MULTI_OPS_MAX);
@@ -551,6 +565,7 @@ int main(void)
     TEST(an_expensive_subtree_is_rejected_before_anything_changes);
     TEST(an_expensive_subtree_is_deleted_in_steps);
     TEST(many_cheap_transactions_add_up_to_work_of_the_iteration);
+    TEST(counting_the_nodes_of_a_new_quota_is_work_of_the_iteration);
     TEST(each_change_pays_for_deeply_nested_quotas);
     TEST(each_change_pays_for_the_quotas_that_its_search_passes);
     TEST(only_quotas_that_are_far_apart_take_more_than_one_seek);
