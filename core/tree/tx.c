@@ -17,7 +17,6 @@
 #include "core/tree/transient.h"
 #include "core/tree/tx_inside.h"
 #include "core/tree/tx_meter.h"
-#include "core/tree/walk.h"
 
 enum { REMEMBER_MIN = 24 }; /* changes from which on a table of gaps costs less */
 
