@@ -10,6 +10,7 @@
 
 /* So many entries without a record are tolerated before the index is rebuilt. */
 enum { STALE_MIN = 1000 };
+enum { DIGITS_MAX = 20 }; /* of a sequence number */
 
 void legacy_acls_init(struct legacy_acls *l, uint64_t seed)
 {
@@ -126,8 +127,10 @@ const struct legacy_acl *legacy_acls_find(const struct legacy_acls *l, struct by
     size_t len = path.len;
 
     /* The record of a sequential node lacks its number, which may follow other digits. */
-    while (len > 0 && path.ptr[len - 1] >= '0' && path.ptr[len - 1] <= '9') len--;
-    for (; len + JUTE_STORED_ACL_DIGITS <= path.len && len <= PATH_BYTES_MAX; len++) {
+    while (len > 0 && path.len - len < DIGITS_MAX && path.ptr[len - 1] >= '0' &&
+           path.ptr[len - 1] <= '9')
+        len--;
+    for (; len + JUTE_STORED_ACL_DIGITS <= path.len; len++) {
         const struct legacy_acl *e = entry_find(l, czxid, bytes_of(path.ptr, len), true);
 
         if (e != NULL && (newest == NULL || e->number > newest->number)) newest = e;

@@ -258,6 +258,8 @@ static void the_record_of_a_sequential_node_is_found_behind_any_digits(void)
     STR(acl_for("/n70000000001", (struct node){ .czxid = 5 }), "seven 0");
     STR(acl_for("/n70000000002", (struct node){ .czxid = 5 }), "later 1");
     STR(acl_for("/m00000000001", (struct node){ .czxid = 5 }), "m 0");
+    STR(acl_for("/m12345678901234567890", (struct node){ .czxid = 5 }), "m 0");
+    STR(acl_for("/m123456789012345678901", (struct node){ .czxid = 5 }), " 0");
     STR(acl_for("/m000000001", (struct node){ .czxid = 5 }), " 0");
     STR(acl_for("/m", (struct node){ .czxid = 5 }), " 0");
     legacy_acls_clear(&records);
