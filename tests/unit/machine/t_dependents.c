@@ -562,6 +562,57 @@ static void a_request_whose_checks_replace_each_other_ends(void)
     end();
 }
 
+/* False: it is put off. The library gives each dependent 16 KB of triggers. */
+static bool try_large_library(int version, uint32_t tries)
+{
+    const struct want put =
+        want(WANT_SET, RECIPES "lib",
+             formatted("local on = {} for i = 1, 16 do on[i] = { path = '/%d/' .. "
+                       "('x'):rep(1000) .. i, react = 'f' } end "
+                       "return { on = on, f = function() end }",
+                       version));
+    struct buf wants = { 0 }, request = { 0 };
+
+    want_encode(&wants, &put);
+    request_encode(&request, &(struct request){ .kind = REQUEST_WRITE,
+                                                .wants_count = 1,
+                                                .wants = buf_bytes(&wants) });
+    resolver_turn(t.resolver);
+    const int code =
+        resolver_try(t.resolver,
+                     &(struct resolver_request){
+                         .origin = 1, .request = buf_bytes(&request), .tries = tries },
+                     t.now);
+
+    buf_fini(&wants);
+    buf_fini(&request);
+    return code != ERR_PENDING;
+}
+
+static void requests_whose_results_do_not_fit_together_end(void)
+{
+    enum { PUTS = 12 };
+    bool has_ended[PUTS] = { false };
+    int left = PUTS;
+
+    begin();
+    IS(put_source("lib", "return { n = 1 }"), 0);
+    for (int i = 0; i < 250; i++)
+        IS(put_source(formatted("d%d", i),
+                      "return { on = require('lib').on, f = function() end }"),
+           0);
+    for (uint32_t tries = 0; tries < 30 && left > 0; tries++) {
+        for (int i = 0; i < PUTS; i++) {
+            if (has_ended[i] || !try_large_library(i, tries)) continue;
+            has_ended[i] = true;
+            left--;
+        }
+        trial_advance(&t, 1);
+    }
+    IS(left, 0);
+    end();
+}
+
 int main(void)
 {
     TEST(a_library_in_use_cannot_be_removed_in_any_way);
@@ -588,5 +639,6 @@ int main(void)
     TEST(a_source_that_is_slow_to_run_is_loaded_once_in_each_attempt);
     TEST(a_kept_check_does_not_vouch_for_the_permission_to_require);
     TEST(a_request_whose_checks_replace_each_other_ends);
+    TEST(requests_whose_results_do_not_fit_together_end);
     return tap_done();
 }

@@ -24,7 +24,8 @@ enum {
     ATTEMPT_WORK_MAX = 2000, /* in the units of tx->work: 40 ms of compiling */
     ATTEMPT_CPU_MS_MAX = 40,
     STALE_BYTES_MAX = 16u << 20, /* growth after which the index is built again */
-    BROKEN_NAMES_MAX = 10,       /* in one error message */
+    RESULTS_BYTES_AIM = STALE_BYTES_MAX / 4 * 3,
+    BROKEN_NAMES_MAX = 10, /* in one error message */
 };
 
 struct dependents {
@@ -37,6 +38,7 @@ struct dependents {
     size_t complete_bytes;
     struct slow_checks checks; /* since the last dependents_update() */
     /* The current attempt at a request, from dependents_update() to dependents_end(). */
+    uint64_t by;                     /* its sender */
     uint64_t hash;                   /* of the changed sources */
     uint64_t fuel_first, work_first; /* r->fuel and r->work at its start */
     uint32_t cpu_first_ms;
@@ -275,8 +277,10 @@ static void candidates_find(struct update *u, bool unchecked, struct kv_overlay 
 
 static void result_key(struct buf *key, const struct dependents *d, struct bytes name)
 {
+    uint8_t room[KV_ID_KEY_BYTES];
+
     buf_clear(key);
-    buf_put_u8(key, 'r');
+    buf_put_bytes_raw(key, kv_id_key(room, 'r', d->by));
     buf_put_u64(key, d->hash);
     buf_put_bytes_raw(key, name);
 }
@@ -389,17 +393,56 @@ static bool result_complete(struct update *u, struct bytes key, struct bytes nam
     return result_read(u, key, l);
 }
 
+static void results_drop(struct dependents *d, struct bytes prefix)
+{
+    struct buf key = { 0 };
+
+    while (kv_next(&d->results.view, prefix, &key))
+        kv_delete(&d->results, buf_bytes(&key), 0);
+    buf_fini(&key);
+}
+
 void dependents_end(struct resolver *r)
 {
     struct dependents *d = r->deployments->dependents;
-    struct buf prefix = { 0 }, key = { 0 };
+    struct buf prefix = { 0 };
 
     result_key(&prefix, d, BYTES_LIT(""));
-    while (kv_next(&d->results.view, buf_bytes(&prefix), &key)) {
-        kv_delete(&d->results, buf_bytes(&key), 0);
-    }
+    results_drop(d, buf_bytes(&prefix));
     buf_fini(&prefix);
+}
+
+static size_t results_bytes(struct dependents *d, struct bytes prefix)
+{
+    struct buf key = { 0 };
+    struct bytes value;
+    size_t bytes = 0;
+
+    while (kv_next(&d->results.view, prefix, &key)) {
+        CHECK(kv_get(&d->results.view, buf_bytes(&key), &value));
+        bytes += key.len + value.len;
+    }
     buf_fini(&key);
+    return bytes;
+}
+
+/* Clearing all results again and again would keep every request from ending. So before that, a
+ * sender that has many loses its own, and one of its requests fails. */
+static int put_off_or_fail(struct update *u)
+{
+    uint8_t room[KV_ID_KEY_BYTES];
+    const struct bytes own = kv_id_key(room, 'r', u->d->by);
+
+    if (dependents_results_bytes(u->d) <= RESULTS_BYTES_AIM ||
+        results_bytes(u->d, own) < RESULTS_BYTES_AIM / 4)
+        return ERR_PENDING;
+    results_drop(u->d, own);
+    if (u->r->tx.io_budget != NULL) u->r->tx.io_budget->gave_way = false;
+    buf_put_text(
+        u->why,
+        "the deployments in progress need too much memory: deploy one change at a time, "
+        "or change fewer recipes at once");
+    return ERR_TOO_LARGE;
 }
 
 void dependents_check(struct resolver *r, struct bytes name, struct bytes source)
@@ -614,6 +657,7 @@ int dependents_update(struct resolver *r, struct buf *names, struct kv_overlay *
                         .why = why };
     struct kv_overlay candidates;
 
+    u.d->by = r->tx.by;
     u.d->hash = r->seed;
     u.d->fuel_first = r->fuel - u.d->checks.fuel;
     u.d->work_first = r->work - u.d->checks.work;
@@ -635,5 +679,5 @@ int dependents_update(struct resolver *r, struct buf *names, struct kv_overlay *
     buf_fini(&u.rebound);
     buf_fini(&u.broken);
     buf_fini(&u.first_error);
-    return code;
+    return code == ERR_PENDING ? put_off_or_fail(&u) : code;
 }
