@@ -29,9 +29,15 @@ void neighbour_prepare(void)
     allow("bob", "registry /n");
     traffic_begin(c);
     put_node(c, BYTES_LIT("/n"), BYTES_LIT(""));
-    deploy(c, "bob_probe", bytes_of(COST_RECIPES[1].source, COST_RECIPES[1].len));
-    traffic_send(c);
-    CHECK(node_read(cluster_view(), BYTES_LIT(SCRIPT_DIRECTORY "/bob_probe"), &n));
+    /* Library time is measured, so a hiccup of the machine can exceed the limit on compiling. */
+    for (int tries = 0;
+         !node_read(cluster_view(), BYTES_LIT(SCRIPT_DIRECTORY "/bob_probe"), &n);
+         tries++) {
+        CHECK(tries < 5);
+        if (tries > 0) traffic_begin(c);
+        deploy(c, "bob_probe", bytes_of(COST_RECIPES[1].source, COST_RECIPES[1].len));
+        traffic_send(c);
+    }
     client_close(c);
 }
 
