@@ -4,7 +4,9 @@
 #include "core/tree/tx_meter.h"
 
 enum {
-    ORDINARY_STEPS = 24, /* of a delivery, which WATCH_DELIVERY_STEPS has paid for */
+    ORDINARY_STEPS = 4, /* of a delivery, which WATCH_DELIVERY_STEPS has paid for */
+    FIRST_STEPS =
+        24, /* likewise for a connection's first deliveries, so that they reach everyone */
     BILL_US = 1000, /* less work for events in an iteration does not make a user active */
     /* Deliveries to thousands of connections miss the processor's caches, which no step counts. */
     POOL_CPU_MS_MAX = 225,
@@ -64,10 +66,12 @@ void meter_events_begin(struct conn *c, size_t room)
 void meter_events_end(struct conn *c, size_t bytes)
 {
     const uint64_t steps = c->service->meter.steps + bytes / WATCH_STEP_BYTES;
+    const uint64_t paid =
+        c->event_share.spent < 3 * WATCH_DELIVERY_STEPS ? FIRST_STEPS : ORDINARY_STEPS;
 
-    if (steps <= ORDINARY_STEPS) return;
+    if (steps <= paid) return;
     struct event_pool *pool = pool_of(c);
 
-    event_pool_charge(pool, &c->event_share, steps - ORDINARY_STEPS);
+    event_pool_charge(pool, &c->event_share, steps - paid);
     bill(c, pool);
 }
