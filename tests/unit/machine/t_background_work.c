@@ -417,6 +417,28 @@ static void an_expiry_keeps_its_tries_while_expiries_rest(void)
     end();
 }
 
+/* Returns the tries that the item had. */
+static uint32_t try_item(uint64_t item, bool is_put_off)
+{
+    try_begin_due(g.resolver, DUE_EXPIRY, bytes_of(&item, sizeof item));
+    g.resolver->io_budget.gave_way = is_put_off;
+    MAYBE(try_end_due(g.resolver));
+    return g.resolver->io_budget.tries;
+}
+
+static void only_an_item_itself_resets_its_tries(void)
+{
+    begin();
+    for (uint32_t i = 0; i < 10; i++) IS(try_item(0, true), i);
+    for (uint64_t other = 1; other < 20 * DUE_TRIES_PLACES; other++) {
+        (void) try_item(other, true);
+        (void) try_item(other, false);
+    }
+    OK(try_item(0, false) >= 10);
+    IS(try_item(0, false), 0);
+    end();
+}
+
 static void a_deleted_item_is_no_longer_reported(void)
 {
     begin_guarded();
@@ -495,6 +517,7 @@ int main(void)
     TEST(a_transaction_that_does_not_fit_is_an_error);
     TEST(a_quarantined_expiry_is_skipped_reported_and_retried);
     TEST(an_expiry_keeps_its_tries_while_expiries_rest);
+    TEST(only_an_item_itself_resets_its_tries);
     TEST(a_deleted_item_is_no_longer_reported);
     TEST(a_quarantined_session_delays_no_other);
     TEST(suspended_work_stays_due);

@@ -112,12 +112,17 @@ bool try_end(struct resolver *r)
     return put_off || awaits_recall;
 }
 
+static bool is_held(const struct resolver *r, const struct due_tries *t)
+{
+    return t->count > 0 && r->now_ms < t->at_ms + DUE_TRIES_SHARED_MS;
+}
+
 void try_begin_due(struct resolver *r, enum due_kind kind, struct bytes name)
 {
     r->due_item = hash_bytes(name, r->seed + kind);
     const struct due_tries *t = &r->due_tries[r->due_item % DUE_TRIES_PLACES];
 
-    try_begin(r, t->item == r->due_item || r->now_ms < t->at_ms + DUE_TRIES_SHARED_MS ? t->count : 0);
+    try_begin(r, t->item == r->due_item || is_held(r, t) ? t->count : 0);
 }
 
 bool try_end_due(struct resolver *r)
@@ -125,7 +130,8 @@ bool try_end_due(struct resolver *r)
     struct due_tries *t = &r->due_tries[r->due_item % DUE_TRIES_PLACES];
     const bool put_off = try_end(r);
 
-    if (put_off && r->due_item != 0) *t = (struct due_tries){ r->due_item, r->now_ms, r->io_budget.tries + 1 };
+    if (t->item != r->due_item && is_held(r, t)) t->count += put_off && r->due_item != 0;
+    else if (put_off && r->due_item != 0) *t = (struct due_tries){ r->due_item, r->now_ms, r->io_budget.tries + 1 };
     else if (t->item == r->due_item) t->count = 0;
     r->due_item = 0;
     r->due_put_off = r->due_put_off || put_off;

@@ -98,8 +98,8 @@ struct expiry_search {
 enum due_kind { DUE_EXPIRY, DUE_OVERTAKING, DUE_SESSION_END, DUE_MIGRATION };
 enum { DUE_TRIES_PLACES = 64, DUE_TRIES_SHARED_MS = 5000 };
 
-/* How often an item of a tick's work was put off in a row. Its budget grows with that count, so work
- * that was not put off must not reset it. Items that have one place at the same time share the count. */
+/* How often an item of a tick's work was put off in a row. Its budget grows with that count, so other
+ * items must not reset it. Items that have one place at the same time share the first one's count. */
 struct due_tries {
     uint64_t item, at_ms; /* of the last try that was put off */
     uint32_t count;
