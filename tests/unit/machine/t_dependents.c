@@ -563,7 +563,7 @@ static void a_request_whose_checks_replace_each_other_ends(void)
 }
 
 /* False: it is put off. The library gives each dependent 16 KB of triggers. */
-static bool try_large_library(int version, uint32_t tries)
+static bool try_large_library(int version, uint64_t by, uint32_t tries)
 {
     const struct want put =
         want(WANT_SET, RECIPES "lib",
@@ -575,6 +575,7 @@ static bool try_large_library(int version, uint32_t tries)
 
     want_encode(&wants, &put);
     request_encode(&request, &(struct request){ .kind = REQUEST_WRITE,
+                                                .by = by,
                                                 .wants_count = 1,
                                                 .wants = buf_bytes(&wants) });
     resolver_turn(t.resolver);
@@ -589,7 +590,7 @@ static bool try_large_library(int version, uint32_t tries)
     return code != ERR_PENDING;
 }
 
-static void requests_whose_results_do_not_fit_together_end(void)
+static void put_large_libraries(uint64_t keys)
 {
     enum { PUTS = 12 };
     bool has_ended[PUTS] = { false };
@@ -603,7 +604,8 @@ static void requests_whose_results_do_not_fit_together_end(void)
            0);
     for (uint32_t tries = 0; tries < 30 && left > 0; tries++) {
         for (int i = 0; i < PUTS; i++) {
-            if (has_ended[i] || !try_large_library(i, tries)) continue;
+            if (has_ended[i] || !try_large_library(i, 1000 + (uint64_t) i % keys, tries))
+                continue;
             has_ended[i] = true;
             left--;
         }
@@ -611,6 +613,12 @@ static void requests_whose_results_do_not_fit_together_end(void)
     }
     IS(left, 0);
     end();
+}
+
+static void requests_whose_results_do_not_fit_together_end(void)
+{
+    put_large_libraries(1);
+    put_large_libraries(12);
 }
 
 int main(void)

@@ -25,6 +25,7 @@ enum {
     ATTEMPT_CPU_MS_MAX = 40,
     STALE_BYTES_MAX = 16u << 20, /* growth after which the index is built again */
     RESULTS_BYTES_AIM = STALE_BYTES_MAX / 4 * 3,
+    RESULTS_BYTES_FEW = 256 << 10,
     BROKEN_NAMES_MAX = 10, /* in one error message */
 };
 
@@ -427,16 +428,19 @@ static size_t results_bytes(struct dependents *d, struct bytes prefix)
 }
 
 /* Clearing all results again and again would keep every request from ending. So before that, a
- * sender that has many loses its own, and one of its requests fails. */
+ * sender that has many loses its own, and one of its requests fails. The results of others may be
+ * abandoned, and must not fail the retry too. */
 static int put_off_or_fail(struct update *u)
 {
     uint8_t room[KV_ID_KEY_BYTES];
-    const struct bytes own = kv_id_key(room, 'r', u->d->by);
+    const struct bytes own = kv_id_key(room, 'r', u->d->by), all = BYTES_LIT("r");
 
     if (dependents_results_bytes(u->d) <= RESULTS_BYTES_AIM ||
-        results_bytes(u->d, own) < RESULTS_BYTES_AIM / 4)
+        results_bytes(u->d, own) < RESULTS_BYTES_FEW ||
+        results_bytes(u->d, all) <= RESULTS_BYTES_AIM)
         return ERR_PENDING;
     results_drop(u->d, own);
+    if (results_bytes(u->d, all) > RESULTS_BYTES_AIM / 2) results_drop(u->d, all);
     if (u->r->tx.io_budget != NULL) u->r->tx.io_budget->gave_way = false;
     buf_put_text(
         u->why,
