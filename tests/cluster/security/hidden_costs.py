@@ -206,7 +206,7 @@ def a_waiting_call_does_not_load_a_version_for_each_migration_that_it_missed():
     skip_with_sanitizer("a sanitizer makes loads slow")
     count = 100
     library = 'return { _up = function() end, on = { { version = %d, migrate = "_up" } } }'
-    recipe = """require "ann_lib%d" for i = 1, 8e5 do local x = i // 3 end
+    recipe = """require "ann_lib%d" for i = 1, 3e5 do local x = i // 3 end
         return { f = function(tx) return tx:exists("/app/go") and %d or tx:wait() end }"""
     with cluster.connect("ann") as c:
         c.call("create", "/tidelock/recipes/ann_lib0", library % 2, parents=True)
