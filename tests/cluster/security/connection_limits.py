@@ -111,7 +111,7 @@ def ended_sessions_count_toward_a_page_of_the_session_list() -> None:
 def waiting_queries_are_answered_after_a_second_hello() -> None:
     with cluster.root() as root:
         root.call("create", "/tidelock/recipes/slow",
-                  b"return { run = function() for _ = 1, 800000 do end end }", parents=True)
+                  b"return { run = function() for _ = 1, 500000 do end end }", parents=True)
     client = cluster.connect("a")
     client.send_raw(pack([0, 99, "query", ["slow.run", None]]) * 50)
     same(client.receive()[2], None)

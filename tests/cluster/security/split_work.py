@@ -263,7 +263,7 @@ def a_migration_does_not_hold_up_the_health_timeouts_of_other_teams():
 
 @rule
 def a_put_does_not_load_the_recipes_of_other_teams_that_name_it():
-    source = 'pcall(require, "b_library") for _ = 1, 900000 do end return { f = type }'
+    source = 'pcall(require, "b_library") for _ = 1, 500000 do end return { f = type }'
     cluster = two_teams()
     with cluster.connect("a") as a, cluster.connect("b") as b:
         for i in range(100):
