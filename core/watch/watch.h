@@ -44,7 +44,7 @@ enum {
     WATCH_UNREAD_UNIT = 64,
     WATCH_UNREAD_MAX = LIMIT(1 << 20, 16 << 10), /* bytes; a single event may be more */
     WATCH_STEP_BYTES = 32,     /* of a path or a message that count as one step */
-    WATCH_DELIVERY_STEPS = 14, /* for each owner and transaction */
+    WATCH_DELIVERY_STEPS = 8,  /* for each owner and transaction */
     /* Of one owner in one transaction. It bounds the memory for firings. */
     WATCH_OWNER_STEPS_MAX = 1 << 20,
 };

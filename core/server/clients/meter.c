@@ -6,7 +6,7 @@
 enum {
     ORDINARY_STEPS = 4, /* of a delivery, which WATCH_DELIVERY_STEPS has paid for */
     FIRST_STEPS =
-        24, /* likewise for a connection's first deliveries, so that they reach everyone */
+        24, /* likewise while the pool is nearly full, so that one change reaches everyone */
     BILL_US = 1000, /* less work for events in an iteration does not make a user active */
     /* Deliveries to thousands of connections miss the processor's caches, which no step counts. */
     POOL_CPU_MS_MAX = 225,
@@ -49,9 +49,11 @@ static void bill(struct conn *c, struct event_pool *pool)
 bool meter_afford(struct conn *c, uint64_t steps, size_t watches)
 {
     struct event_pool *pool = pool_of(c);
-    const uint64_t free_steps = 2 * (watches + WATCH_DELIVERY_STEPS);
+    /* The events of several watches must be merged. */
+    const uint64_t delivery_steps = (watches > 1 ? 2u : 1u) * WATCH_DELIVERY_STEPS;
+    const uint64_t free_steps = 2 * (watches + delivery_steps);
 
-    if (!event_pool_take(pool, &c->event_share, steps + WATCH_DELIVERY_STEPS, free_steps))
+    if (!event_pool_take(pool, &c->event_share, steps + delivery_steps, free_steps))
         return false;
     bill(c, pool);
     return true;
@@ -66,12 +68,12 @@ void meter_events_begin(struct conn *c, size_t room)
 void meter_events_end(struct conn *c, size_t bytes)
 {
     const uint64_t steps = c->service->meter.steps + bytes / WATCH_STEP_BYTES;
-    const uint64_t paid =
-        c->event_share.spent < 3 * WATCH_DELIVERY_STEPS ? FIRST_STEPS : ORDINARY_STEPS;
+
+    if (steps <= ORDINARY_STEPS) return;
+    struct event_pool *pool = pool_of(c);
+    const uint64_t paid = pool->used < EVENT_POOL_STEPS_MIN ? FIRST_STEPS : ORDINARY_STEPS;
 
     if (steps <= paid) return;
-    struct event_pool *pool = pool_of(c);
-
     event_pool_charge(pool, &c->event_share, steps - paid);
     bill(c, pool);
 }

@@ -141,15 +141,15 @@ static void a_pool_in_debt_refuses_free_events_and_refills_slowly_beside_other_u
     IS(pool.size - pool.used, EVENT_POOL_STEPS);
 }
 
-static void an_expensive_transaction_leaves_an_eighth_of_the_pool_and_all_free_events(void)
+static void an_expensive_transaction_leaves_a_part_of_the_pool_and_all_free_events(void)
 {
     struct event_pool pool = { 0 };
     struct share one = { 0 }, other = { 0 };
 
     event_pool_refill(&pool, 1, false);
     event_pool_shrink(&pool, TX_COST_MAX / 2);
-    OK(!event_pool_take(&pool, &one, EVENT_POOL_STEPS / 16 + 1, 0));
-    OK(event_pool_take(&pool, &one, EVENT_POOL_STEPS / 16, 0));
+    OK(!event_pool_take(&pool, &one, EVENT_POOL_STEPS_MIN / 2 + 1, 0));
+    OK(event_pool_take(&pool, &one, EVENT_POOL_STEPS_MIN / 2, 0));
     event_pool_refill(&pool, 2, false);
     event_pool_shrink(&pool, 0);
     OK(event_pool_take(&pool, &one, EVENT_POOL_STEPS / 2, 0));
@@ -169,6 +169,6 @@ int main(void)
     TEST(free_events_reach_any_number_of_connections);
     TEST(the_connection_that_took_most_events_is_refused_first);
     TEST(a_pool_in_debt_refuses_free_events_and_refills_slowly_beside_other_users);
-    TEST(an_expensive_transaction_leaves_an_eighth_of_the_pool_and_all_free_events);
+    TEST(an_expensive_transaction_leaves_a_part_of_the_pool_and_all_free_events);
     return tap_done();
 }

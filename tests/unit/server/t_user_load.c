@@ -163,20 +163,26 @@ static void expensive_input_delays_only_large_messages_and_reports_of_its_user(v
     end();
 }
 
-static void only_the_first_events_of_a_connection_get_long_paths_for_free(void)
+static uint32_t steps_of_delivery(size_t watches, size_t bytes)
 {
     struct conn *c = &greedy[0];
+    const uint32_t before = c->event_share.spent;
 
+    OK(meter_afford(c, watches, watches));
+    service.meter.steps = 0;
+    meter_events_end(c, bytes);
+    return c->event_share.spent - before;
+}
+
+static void a_delivery_costs_more_for_several_watches_and_in_a_long_burst(void)
+{
     begin();
     shares_next_turn(&service.shares);
-    for (int i = 0; i < 10; i++) {
-        OK(meter_afford(c, 1, 1));
-        const uint32_t before = c->event_share.spent;
-
-        service.meter.steps = 0;
-        meter_events_end(c, 700);
-        IS(c->event_share.spent > before, i >= 2);
-    }
+    IS(steps_of_delivery(1, 640), 9);
+    IS(steps_of_delivery(2, 640), 18);
+    OK(meter_afford(&greedy[1], EVENT_POOL_STEPS_MIN, 1));
+    IS(steps_of_delivery(1, 128), 9);
+    IS(steps_of_delivery(1, 640), 9 + 16);
     end();
 }
 
@@ -256,7 +262,7 @@ int main(void)
     TEST(each_user_may_pass_the_read_budget_a_few_times_per_iteration);
     TEST(the_events_of_a_few_connections_of_each_user_are_not_deferred);
     TEST(expensive_input_delays_only_large_messages_and_reports_of_its_user);
-    TEST(only_the_first_events_of_a_connection_get_long_paths_for_free);
+    TEST(a_delivery_costs_more_for_several_watches_and_in_a_long_burst);
     TEST(a_users_events_end_by_the_clock_if_steps_miss_their_cost);
     TEST(a_modest_user_is_served_after_three_busy_ones_have_spent_the_turn);
     TEST(only_repeated_replays_pause_a_user_and_reports_do_not_pause_them);
