@@ -115,7 +115,7 @@ def allowed_by_cpu(results, row, cores):
     there: no more is possible, whatever it is that a busy machine measures."""
     spent = [figure(results, row, "tidelock", name)
              for name in ("server_cpu_us", "client_cpu_us")]
-    return None if None in spent else cores * 1e6 / sum(spent)
+    return None if None in spent or not any(spent) else cores * 1e6 / sum(spent)
 
 
 def judgement(results, cores):

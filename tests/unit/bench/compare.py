@@ -45,6 +45,12 @@ def a_round_without_a_completed_request_does_not_lower_the_latency():
 
 
 @rule
+def a_load_that_took_no_tick_of_cpu_time_implies_no_rate():
+    found = {RATE.key: {"tidelock": [{"server_cpu_us": 0.0, "client_cpu_us": 0.0}]}}
+    same(figures.allowed_by_cpu(found, RATE, 2), None)
+
+
+@rule
 def a_ratio_is_taken_within_each_round():
     found = results(RATE, "ops_per_s", tidelock=[100, 10, 50], etcd=[10, 1, 10])
     same(figures.ratio(found, RATE, "etcd"), 10)
