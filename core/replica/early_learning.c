@@ -16,5 +16,7 @@ nodes_set early_learning_allowed(const struct replica *r)
     /* Reads must keep working while writes cannot be stored. */
     if (full_nodes(r) != 0 || replica_sending(r) != 0) return 0;
     if (serves_leased_reads(r)) return 0;
+    /* A follower would apply the slot before its vote has left. */
+    if (resolver_apply_is_slow(r->resolver)) return 0;
     return ~(links_congested(r) | r->catch_up.active);
 }

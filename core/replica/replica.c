@@ -155,6 +155,8 @@ void replica_step(struct replica *r, const struct paxos_input *in)
         r->io.write(r->io.ctx, &r->out.writes[i]);
     }
     send_all(r);
+    if (r->out.chosen_count > 0 && r->io.flush != NULL && resolver_apply_is_slow(r->resolver))
+        r->io.flush(r->io.ctx);
     for (uint32_t i = 0; i < r->out.chosen_count; i++) {
         apply(r, r->out.chosen[i].slot, &r->out.chosen[i].proposal);
     }
@@ -420,7 +422,9 @@ bool replica_propose(struct replica *r, const struct members *members)
 
     if (!paxos_can_propose(r->paxos)) return false;
     if (!resolver_take(r->resolver, &r->batch, &origins)) return false;
-    if (r->reads.renewal_waits) origins = members_all(paxos_members(r->paxos)); /* for this slot */
+    /* All servers apply a slow batch at the same time, or a request would wait for each in turn. */
+    if (r->reads.renewal_waits || resolver_apply_is_slow(r->resolver))
+        origins = members_all(paxos_members(r->paxos));
 
     struct blob *batch = blob_new(buf_bytes(&r->batch));
 

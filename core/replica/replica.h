@@ -105,6 +105,8 @@ struct replica_io {
      * carry in a round trip. replica_turn() follows when a link has room again. Both may be NULL. */
     struct link_delay (*link_delay)(void *ctx, uint32_t node);
     nodes_set (*congested)(void *ctx);
+    /* What was sent leaves now instead of at the end of the turn. May be NULL. */
+    void (*flush)(void *ctx);
 };
 
 struct replica_config {

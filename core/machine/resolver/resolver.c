@@ -184,6 +184,7 @@ void resolver_stop(struct resolver *r)
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
     r->unapplied = r->unapplied_own = (struct backlog){ 0 };
+    r->batch_cost = r->slow_zxid = 0;
     r->fuel = r->work = r->calls_visited = r->cpu_ms = 0;
     r->has_plain_backlog = false;
     r->started = r->gave_way = r->due_put_off = false;
@@ -432,6 +433,11 @@ bool resolver_awaits_apply(const struct resolver *r)
     return backlog_size(&r->unapplied) >= UNAPPLIED_COST_MAX;
 }
 
+bool resolver_apply_is_slow(const struct resolver *r)
+{
+    return r->slow_zxid > r->machine->zxid;
+}
+
 static bool tick_awaits_apply(const struct resolver *r)
 {
     return backlog_size(&r->unapplied_own) >= UNAPPLIED_COST_MAX;
@@ -598,6 +604,7 @@ bool resolver_take(struct resolver *r, struct buf *out, uint32_t *origins)
     buf_clear(&r->txns);
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
+    r->batch_cost = 0;
     r->level_open = r->level.number;
     return true;
 }

@@ -112,6 +112,8 @@ bool resolver_room(const struct resolver *r);
 /* True while further requests must wait until expensive ones are applied. The work of
  * resolver_tick() has the same limit but a separate count, so that neither can starve the other. */
 bool resolver_awaits_apply(const struct resolver *r);
+/* True until this server has applied the last batch that takes several milliseconds to apply. */
+bool resolver_apply_is_slow(const struct resolver *r);
 /* A turn begins. Between turns the server hears its peers and clients, so that scripts,
  * however many are asked for, cost no leader its reign. */
 void resolver_turn(struct resolver *r);

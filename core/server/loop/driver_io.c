@@ -15,6 +15,13 @@ static void io_send(void *ctx, nodes_set to, uint64_t after, struct bytes frame)
     peers_send(d->peers, to, after, frame);
 }
 
+static void io_flush(void *ctx)
+{
+    struct driver *d = ctx;
+
+    peers_flush(d->peers);
+}
+
 static enum log_record_kind record_kind(enum paxos_write_kind kind)
 {
     switch (kind) {
@@ -195,5 +202,6 @@ struct replica_io driver_io(struct driver *d)
                                 .stop = io_stop,
                                 .disk_us = io_disk_us,
                                 .link_delay = io_link_delay,
-                                .congested = io_congested };
+                                .congested = io_congested,
+                                .flush = io_flush };
 }

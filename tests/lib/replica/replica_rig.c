@@ -50,6 +50,13 @@ static void io_send(void *ctx, nodes_set to, uint64_t after, struct bytes bytes)
     }
 }
 
+static void io_flush(void *ctx)
+{
+    struct trio_node *n = ctx;
+
+    n->flushed_at_zxid = n->replica->machine.zxid;
+}
+
 static bool matches(const struct trio_frame *f, uint32_t from, uint32_t to, unsigned kind)
 {
     return (from == 0 || f->from == from) && f->to == to && f->kind == kind;
@@ -384,7 +391,7 @@ bool trio_restart(struct trio *t, uint32_t id)
         .incarnation = n->incarnation,
         .io = { n, io_send, io_write, io_read_log, io_txn, io_answer, io_ready, io_more,
                 io_role, io_applied, io_recalled, io_attached, io_members, io_removed,
-                io_level, io_stop, NULL, NULL, NULL },
+                io_level, io_stop, NULL, NULL, NULL, io_flush },
         .store = memory_store_hooks(&n->store),
         .scripts = &t->scripts,
         .applied = &n->applied,

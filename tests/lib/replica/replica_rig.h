@@ -59,6 +59,7 @@ struct trio_node {
     uint64_t recalled, recalled_last, recalled_zxid; /* slots, told of at the last start */
     uint64_t attached_session, attached_zxid;        /* as another told it last */
     uint64_t zxid_told; /* of the last transaction told of; 0 = none yet */
+    uint64_t flushed_at_zxid; /* what was applied at the last io.flush */
     uint32_t level_recorded; /* what io.level said last; 0 = nothing yet */
     int stops;
     uint64_t stop_slot; /* that the last one named */

@@ -230,6 +230,6 @@ struct replica_io effects_of(struct server *n)
     return (struct replica_io){
         n,       io_send, io_write,   io_read_log, io_txn,      io_answer,  io_ready,
         io_more, io_role, io_applied, io_recalled, io_attached, io_members, io_removed,
-        io_level, io_stop, NULL, streams_delay, streams_congested
+        io_level, io_stop, NULL, streams_delay, streams_congested, NULL
     };
 }

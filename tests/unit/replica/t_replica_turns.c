@@ -175,6 +175,40 @@ static void expensive_requests_wait_until_earlier_ones_are_applied(void)
     end();
 }
 
+static void all_servers_apply_a_slow_batch_at_once_and_a_quick_one_when_they_need_it(void)
+{
+    static const char data[PARENT_BYTES];
+    const uint32_t children = TX_STEP_COST_MAX / PARENT_BYTES;
+    const struct want child = { .kind = WANT_CREATE,
+                                .path = BYTES_LIT("/marks/m-"),
+                                .flags = TX_SEQUENTIAL,
+                                .version = -1 };
+    struct buf wants = { 0 };
+
+    begin(3);
+    trio_write(t, 1, "/marks", bytes_of(data, sizeof data));
+    const uint64_t zxid = trio_replica(t, 1)->machine.zxid;
+    const uint64_t announced = t->sent[TRIO_PAXOS + PAXOS_VOTED];
+
+    for (uint32_t i = 0; i < children; i++) want_encode(&wants, &child);
+    trio_submit(t, 1,
+                &(struct request){ .kind = REQUEST_WRITE,
+                                   .wants_count = children,
+                                   .wants = buf_bytes(&wants) });
+    buf_fini(&wants);
+    trio_settle(t);
+    for (uint32_t id = 1; id <= 3; id++) IS(trio_marks(t, id), children);
+    IS(t->nodes[0].flushed_at_zxid, zxid);
+    IS(t->sent[TRIO_PAXOS + PAXOS_VOTED], announced);
+
+    trio_mark(t, 1);
+    trio_settle(t);
+    IS(trio_marks(t, 1), children + 1);
+    IS(trio_marks(t, 2) + trio_marks(t, 3), 2 * children);
+    IS(t->nodes[0].flushed_at_zxid, zxid);
+    end();
+}
+
 static void a_former_leader_no_longer_waits_for_its_expensive_requests(void)
 {
     pile_up_expensive_requests();
@@ -429,6 +463,7 @@ int main(void)
     TEST(the_renewal_of_an_ending_session_stops_no_reads_while_the_window_is_full);
     TEST(who_changes_large_nodes_waits_for_the_flush_and_others_do_not);
     TEST(expensive_requests_wait_until_earlier_ones_are_applied);
+    TEST(all_servers_apply_a_slow_batch_at_once_and_a_quick_one_when_they_need_it);
     TEST(a_former_leader_no_longer_waits_for_its_expensive_requests);
     TEST(dear_calls_share_out_turns);
     TEST(sessions_end_in_time_while_calls_use_up_every_turn);

@@ -185,9 +185,7 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     CHECK(r->tx.zxid == r->zxid + 1); /* V1: computed on the one before */
     put_into_batch(r, &t);
     r->zxid++;
-    /* A tick's steps are small, and far apart unless there is a backlog. */
-    const uint64_t cells_cost =
-        r->is_ticking && !r->has_plain_backlog ? 0 : cost_of_cells(r->tx.over.count);
+    const uint64_t cells_cost = cost_of_cells(r->tx.over.count);
 
     subtree_prefetches_follow(&r->prefetches, &r->tx.over);
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
@@ -195,8 +193,11 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     const uint64_t drops_cost = machine_record(&r->pending, &t, r->zxid, true);
 
     if (drops_cost > 0) tx_charge(&r->tx, drops_cost);
+    /* A tick's steps are small, and far apart unless there is a backlog. */
     backlog_add(r->is_ticking ? &r->unapplied_own : &r->unapplied, r->zxid,
-                r->tx.cost + cells_cost);
+                r->tx.cost + (r->is_ticking && !r->has_plain_backlog ? 0 : cells_cost));
+    r->batch_cost += r->tx.cost + cells_cost;
+    if (r->batch_cost >= TX_STEP_COST_MAX) r->slow_zxid = r->zxid;
     r->hooks->committed(r, &t);
     return 0;
 }

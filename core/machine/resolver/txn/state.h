@@ -198,6 +198,8 @@ struct resolver {
     bool has_plain_backlog; /* see resolver_stats */
     /* The cost of the transactions that are not applied yet, by zxid: of requests, and of ticks. */
     struct backlog unapplied, unapplied_own;
+    uint64_t batch_cost; /* of applying the open batch */
+    uint64_t slow_zxid;  /* see resolver_apply_is_slow() */
 };
 
 /* The current transaction needs a prefetch, has yielded or waits for a recall: nothing of it is
