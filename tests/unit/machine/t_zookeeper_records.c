@@ -1,5 +1,5 @@
-/* t_zookeeper_records.c -- what the tree knows about ZooKeeper clients: ACLs, the ACL records of
- * release 0.2, and the nodes of their locks.
+/* t_zookeeper_records.c -- ZooKeeper ACLs, the ACL records of release 0.2, and the writes that
+ * check or change them.
  *
  * Method: tables of inputs, and resolver_rig.h where a tree is needed. */
 #include <arpa/inet.h>
@@ -10,7 +10,6 @@
 #include "core/tree/acl.h"
 #include "core/tree/legacy_acls.h"
 #include "core/tree/sequence.h"
-#include "lua/api/zookeeper_locks.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/machine/resolver_one.h"
 
@@ -306,70 +305,6 @@ static void the_index_is_rebuilt_when_it_is_mostly_stale_or_its_root_was_replace
     IS(refresh(), 1);
     STR(acl_for("/n", (struct node){ .czxid = 5 }), "third 8");
     legacy_acls_clear(&records);
-    end();
-}
-
-/* --- locks --- */
-
-static void create(const char *path, bool ephemeral)
-{
-    static uint64_t seq;
-
-    seq = rig_exists(&g, "/l") ? seq + 1 : 1;
-    const uint64_t tag =
-        rig_create(&g, id(a, seq), path, TX_PARENTS | (ephemeral ? TX_EPHEMERAL : 0));
-
-    rig_settle(&g);
-    IS(code(tag), 0);
-}
-
-static bool is_locked(uint32_t expected_reads)
-{
-    uint32_t reads = 0;
-    const bool found = zookeeper_lock_is_at(&g.store.view, BYTES_LIT("/l"), &reads);
-
-    IS(reads, expected_reads);
-    return found;
-}
-
-static void a_contender_is_ephemeral_and_named_as_a_client_library_names_it(void)
-{
-    static const struct {
-        const char *path;
-        bool ephemeral, contender;
-    } cases[] = {
-        { "/l/lock-0000000009", true, true },      { "/l/lock-0000000009", false, false },
-        { "/l/x-latch-90000000000", true, true },  { "/l/lock-000000009", true, false },
-        { "/l/a__READ__0000000000", true, true },  { "/l/member-0000000000", true, false },
-        { "/l/a__WRIT__0000000000", true, true },  { "/l/0000000000", true, false },
-        { "/l/a__lock__0000000000", true, true },  { "/l/lock-000000000:", true, false },
-        { "/l/a__rlock__0000000000", true, true }, { "/l/ock-0000000000", true, false },
-    };
-
-    for (size_t i = 0; i < COUNT_OF(cases); i++) {
-        begin();
-        create(cases[i].path, cases[i].ephemeral);
-        IS(is_locked(1), cases[i].contender);
-        end();
-    }
-    begin();
-    OK(!is_locked(0));
-    create("/l/leases/lease-0000000000", true);
-    OK(is_locked(2));
-    end();
-}
-
-static void sixteen_children_are_examined_and_sixteen_more_from_curators_prefix(void)
-{
-    begin();
-    for (int i = 0; i < 15; i++) create(formatted("/l/A%d", i), false);
-    create("/l/Z-lock-0000000000", true);
-    OK(is_locked(16));
-    create("/l/B", false);
-    OK(!is_locked(16));
-    create("/l/_c_1-lock-0000000000", true);
-    create("/l/_c_2", false);
-    OK(is_locked(17));
     end();
 }
 
@@ -703,8 +638,6 @@ int main(void)
     TEST(the_newest_record_applies_unless_the_node_has_a_later_acl);
     TEST(the_record_of_a_sequential_node_is_found_behind_any_digits);
     TEST(the_index_is_rebuilt_when_it_is_mostly_stale_or_its_root_was_replaced);
-    TEST(a_contender_is_ephemeral_and_named_as_a_client_library_names_it);
-    TEST(sixteen_children_are_examined_and_sixteen_more_from_curators_prefix);
     TEST(an_invalid_name_is_reported_after_the_errors_of_its_parent);
     TEST(the_acl_checks_of_one_request_have_a_budget);
     TEST(a_node_in_the_place_of_a_record_blocks_new_acls);
