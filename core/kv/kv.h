@@ -35,8 +35,9 @@
 
 enum kv_direction { KV_FORWARD = 1, KV_BACKWARD };
 
-/* A seek is slow from this time on. It counts for a limited time, because the machine may be busy. */
-enum { KV_SLOW_SEEK_US = 40, KV_SLOW_SEEK_US_MAX = 20000 };
+/* A seek is slow from this time on: only a step to the adjacent key is quicker. It counts for a
+ * limited time, because the machine may be busy. */
+enum { KV_SLOW_SEEK_US = 5, KV_SLOW_SEEK_US_MAX = 20000 };
 
 /* Of the running seek, if it may pause (pause.h). */
 struct kv_pause {

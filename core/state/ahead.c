@@ -18,6 +18,7 @@ enum {
     SLICE_READS = 256,         /* likewise: each may wait for the disk, however small its cell is */
     ASK_BYTES_MAX = 128 << 20, /* no transaction may load more */
     SLOW_US = 25, /* no disk answers sooner, and to ask the system costs a microsecond */
+    CONFIRMED_SEEK_US = 40, /* a shorter seek is not worth reading the CPU clock */
 };
 
 /* What this thread has had read from a disk so far. A system that does not count says 0. */
@@ -265,8 +266,8 @@ void ahead_note_read(struct ahead *a, uint64_t began_us)
     if (a->window_blocks > WINDOW_BLOCKS_MAX) turn_cold(a);
 }
 
-/* A busy machine or a frozen process also makes a seek slow, so it counts for at most the CPU time
- * since the previous slow seek, and never for very long. */
+/* A busy machine or a frozen process also makes a seek slow, so a long one counts for at most the CPU
+ * time since the previous long one, and never for very long. */
 void ahead_note_seek(struct ahead *a, uint64_t began_us)
 {
     const uint64_t before_us = a->far.took_us - a->far.waited_us;
@@ -274,7 +275,10 @@ void ahead_note_seek(struct ahead *a, uint64_t began_us)
     ahead_note_read(a, began_us);
     uint64_t us = a->far.took_us - a->far.waited_us - before_us;
 
-    if (us < KV_SLOW_SEEK_US) return;
+    if (us < CONFIRMED_SEEK_US) {
+        if (us >= KV_SLOW_SEEK_US) a->far.slow_seeks_us += us;
+        return;
+    }
     const uint64_t cpu_us = os_us(CLOCK_THREAD_CPUTIME_ID);
 
     if (us > cpu_us - a->seek_cpu_us) us = cpu_us - a->seek_cpu_us;

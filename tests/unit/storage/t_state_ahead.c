@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <time.h>
 
+#include "core/base/os_time.h"
 #include "core/state/ahead.h"
 #include "tests/lib/storage/state_rig.h"
 
@@ -280,6 +281,16 @@ static void a_list_behind_deleted_cells_is_read_in_slices(void)
     OK(atomic_load(&slices) >= CELLS / 100);
 }
 
+/* Tens of thousands of them fit into one transaction. */
+static void a_seek_of_a_few_microseconds_counts_as_slow(void)
+{
+    enum { SEEKS = 100, SEEK_US = 10 };
+    struct ahead a = { 0 };
+
+    for (int i = 0; i < SEEKS; i++) ahead_note_seek(&a, os_us(CLOCK_MONOTONIC) - SEEK_US);
+    OK(a.far.slow_seeks_us >= SEEKS * SEEK_US / 2);
+}
+
 int main(void)
 {
     if (!rig_begin("t_state_ahead")) return 1;
@@ -293,6 +304,7 @@ int main(void)
     TEST(one_users_walks_delay_no_other_user_and_end_when_abandoned);
     TEST(a_brief_ask_for_many_absent_cells_ends_early);
     TEST(a_list_behind_deleted_cells_is_read_in_slices);
+    TEST(a_seek_of_a_few_microseconds_counts_as_slow);
     rig_end();
     return tap_done();
 }
