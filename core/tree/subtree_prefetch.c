@@ -37,6 +37,24 @@ static bool starts_with(struct bytes key, struct bytes prefix)
            bytes_equal(bytes_of(key.ptr, prefix.len), prefix);
 }
 
+void subtree_prefetch_init(struct subtree_prefetch *s, struct bytes top,
+                           enum subtree_prefetch_kind kind, uint64_t zxid)
+{
+    *s = (struct subtree_prefetch){ .kind = kind, .zxid = zxid };
+    buf_put_bytes_raw(&s->top, top);
+    put_prefixes(s, top);
+}
+
+void subtree_prefetch_fini(struct subtree_prefetch *s)
+{
+    buf_fini(&s->top);
+    buf_fini(&s->paths);
+    buf_fini(&s->places);
+    buf_fini(&s->prefix[0]);
+    buf_fini(&s->prefix[1]);
+    buf_fini(&s->at);
+}
+
 static void subtree_prefetch_free(struct subtree_prefetches *all,
                                   struct subtree_prefetch *s)
 {
@@ -44,12 +62,7 @@ static void subtree_prefetch_free(struct subtree_prefetches *all,
     all->counts -= s->kind == SUBTREE_PREFETCH_COUNT;
     all->open -= !s->done;
     list_remove(&s->link);
-    buf_fini(&s->top);
-    buf_fini(&s->paths);
-    buf_fini(&s->places);
-    buf_fini(&s->prefix[0]);
-    buf_fini(&s->prefix[1]);
-    buf_fini(&s->at);
+    subtree_prefetch_fini(s);
     free(s);
 }
 
@@ -140,12 +153,10 @@ int subtree_prefetches_request(struct subtree_prefetches *all, struct bytes top,
     if (find(all, top, kind) != NULL || !has_slot(all, kind == SUBTREE_PREFETCH_COUNT))
         return ERR_PENDING;
     if (kind == SUBTREE_PREFETCH_COUNT && all->counts == COUNTS_MAX) free_oldest_count(all);
-    struct subtree_prefetch *s = mem_zalloc(sizeof *s);
-    s->kind = kind;
+    struct subtree_prefetch *s = mem_alloc(sizeof *s);
+
+    subtree_prefetch_init(s, top, kind, zxid);
     s->user = all->user;
-    s->zxid = zxid;
-    buf_put_bytes_raw(&s->top, top);
-    put_prefixes(s, top);
     list_push(&all->all, &s->link);
     all->counts += kind == SUBTREE_PREFETCH_COUNT;
     all->open++;
@@ -182,6 +193,7 @@ static void note(struct subtree_prefetch *s, struct bytes path, const struct nod
 
     if (s->kind == SUBTREE_PREFETCH_COPY && n->owner != 0) {
         s->too_large = ++s->skipped > SKIPPED_NODES_MAX;
+        s->skipped_cost += cost_of_skip(path, n);
         return;
     }
     s->nodes++;
@@ -256,8 +268,8 @@ static uint64_t descend(struct subtree_prefetch *s, struct kv_view *v, struct bu
     return 1 + n.data.len / WALK_WORK_BYTES;
 }
 
-static void subtree_prefetch_run(struct subtree_prefetch *s, struct kv_view *v,
-                                 uint64_t work_max)
+uint64_t subtree_prefetch_run(struct subtree_prefetch *s, struct kv_view *v,
+                              uint64_t work_max)
 {
     struct buf path = { 0 };
     const uint64_t until_us = kv_took_us(v) + work_max * WALK_WORK_US;
@@ -270,6 +282,7 @@ static void subtree_prefetch_run(struct subtree_prefetch *s, struct kv_view *v,
     }
     s->done = s->done || s->too_large;
     buf_fini(&path);
+    return work;
 }
 
 static bool is_unused(const struct subtree_prefetches *all, struct subtree_prefetch *s)

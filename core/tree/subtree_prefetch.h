@@ -8,14 +8,15 @@
  *
  * The subtree may change during a prefetch. A prefetched list of paths stays valid if all
  * its nodes still exist and none has gained or lost a child (invariant T1 in tree.h). If
- * the list is no longer valid, the transaction walks the subtree itself. Prefetched counts
+ * the list is no longer valid, the transaction lists the subtree itself. Prefetched counts
  * of nodes and bytes stay exact, because each change to an already counted node adjusts
  * them.
  *
  * A recipe can ask for another subtree in each attempt. After SUBTREE_PREFETCH_TRIES_MAX
- * attempts, a delete or a copy therefore starts no further prefetch, and walks under the meter.
+ * attempts, a delete or a copy therefore starts no further prefetch, and lists under the meter.
  *
- * Nodes are read in key order, in which parents precede their children. Pure. */
+ * Nodes are read in key order, in which parents precede their children. Unlike a walk, this needs
+ * no new search for each directory. Pure. */
 #ifndef CORE_TREE_SUBTREE_PREFETCH_H
 #define CORE_TREE_SUBTREE_PREFETCH_H
 
@@ -42,7 +43,7 @@ struct subtree_prefetch {
     struct buf paths, places;
     /* The number of nodes listed or counted, and the number of data bytes counted. */
     uint64_t nodes, bytes;
-    uint64_t skipped; /* ephemeral nodes that a copy leaves out */
+    uint64_t skipped, skipped_cost; /* of the ephemeral nodes that a copy leaves out */
     bool begun, done;
     /* The subtree is too large for one transaction, so the prefetch stopped. */
     bool too_large;
@@ -95,6 +96,14 @@ bool subtree_prefetches_step(struct subtree_prefetches *s, uint64_t nodes);
 /* Adjusts the prefetched counts for `changes`. Call it before applying them to the view. */
 void subtree_prefetches_follow(struct subtree_prefetches *s,
                                const struct kv_overlay *changes);
+
+/* For a transaction that lists a subtree itself. A run does about `work_max` nodes of work, and
+ * returns how much it did. */
+void subtree_prefetch_init(struct subtree_prefetch *s, struct bytes top,
+                           enum subtree_prefetch_kind kind, uint64_t zxid);
+uint64_t subtree_prefetch_run(struct subtree_prefetch *s, struct kv_view *v,
+                              uint64_t work_max);
+void subtree_prefetch_fini(struct subtree_prefetch *s);
 
 /* Returns the path at index `i` of the list. */
 struct bytes subtree_prefetch_path(const struct subtree_prefetch *s, uint64_t i);

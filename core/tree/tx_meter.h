@@ -51,6 +51,12 @@ static inline uint64_t cost_of_load(const struct node *n)
     return COST_OF_LOADED_BYTE * cost_of_rewrite(n);
 }
 
+/* Of an ephemeral node that a copy leaves out. No limit on operations counts it. */
+static inline uint64_t cost_of_skip(struct bytes path, const struct node *n)
+{
+    return cost_of_load(n) + COST_OF_HIDDEN_NODE + COST_OF_QUOTA_PATH_BYTE * path.len;
+}
+
 /* Only the leader prefetches, so a follower may read each changed cell from its database. This
  * counts toward UNAPPLIED_COST_MAX only. Ordinary pipelined writes stay free. */
 static inline uint64_t cost_of_cells(uint64_t count)

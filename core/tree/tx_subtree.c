@@ -78,21 +78,41 @@ static bool subtree_prefetch_holds(struct tx *t, const struct subtree_prefetch *
         if (tx_gives_way(t)) return false;
         if (!node_find(&t->over.view, subtree_prefetch_path(s, i), &n) || n.pzxid > s->zxid) return false;
         if (n.mzxid > s->zxid) grown += n.data.len;
-        if (grown > TX_HELD_BYTES_MAX) return false; /* a metered walk decides */
+        if (grown > TX_HELD_BYTES_MAX) return false; /* a metered read decides */
         if (found != NULL) buf_put(found, &n, sizeof n);
     }
     if (t->work != NULL) *t->work += s->nodes;
     return true;
 }
 
-/* How much may be read at once: what is not in memory yet is surveyed first. */
-static uint64_t work_max_of(struct tx *t, struct bytes top, enum subtree_prefetch_kind kind)
+static bool can_prefetch(struct tx *t, struct bytes top, enum subtree_prefetch_kind kind)
 {
     struct node n;
 
-    if (!subtree_prefetches_can_help(t->prefetches, top, kind)) return UINT64_MAX;
     /* A subtree that this transaction has created is in memory already. */
-    return node_find(t->prefetches->view, top, &n) && n.children > 0 ? STEP_NODES_MAX : UINT64_MAX;
+    return subtree_prefetches_can_help(t->prefetches, top, kind) &&
+           node_find(t->prefetches->view, top, &n) && n.children > 0;
+}
+
+/* For a subtree that is too large for a walk: requests a prefetch, or else fills `s` at once. */
+static int list_subtree(struct tx *t, struct subtree_prefetch *s)
+{
+    enum { PIECE_NODES = 8 };
+    const struct bytes top = buf_bytes(&s->top);
+    uint64_t nodes = 0;
+    int err = 0;
+
+    if (can_prefetch(t, top, s->kind))
+        return subtree_prefetches_request(t->prefetches, top, s->kind, t->zxid - 1);
+    while (err == 0 && !s->done) {
+        nodes += subtree_prefetch_run(s, tx_seek_view(t), PIECE_NODES);
+        err = tx_gives_way(t) ? ERR_PENDING
+                              : tx_check_cost(t, nodes * COST_OF_WALKED_NODE + s->skipped_cost);
+    }
+    if (t->work != NULL) *t->work += nodes;
+    t->cost += nodes * COST_OF_WALKED_NODE;
+    tx_charge(t, s->skipped_cost);
+    return err;
 }
 
 /* -- Delete --------------------------------------------------------------------------- */
@@ -127,6 +147,7 @@ static int gather_up(struct tx *t, struct bytes top, uint64_t work_max, bool par
 {
     struct estimate e = { 0 };
     struct tree_walk w;
+    const bool gives_way = !partly && !can_prefetch(t, top, SUBTREE_PREFETCH_DELETE);
     uint64_t bytes = 0;
     int err = 0;
 
@@ -135,7 +156,7 @@ static int gather_up(struct tx *t, struct bytes top, uint64_t work_max, bool par
         const bool step_is_full = partly && e.cost >= TX_STEP_COST_MAX;
 
         err = ask_to_delete(t, buf_bytes(&w.path), &e);
-        if (work_max == UINT64_MAX && tx_gives_way(t)) err = ERR_PENDING;
+        if (gives_way && tx_gives_way(t)) err = ERR_PENDING;
         bytes += w.path.len + OP_HEAD_BYTES_MAX;
         deleted->more = deleted->nodes == ops_left(t) || bytes > bytes_left(t) ||
                         (tree_walk_work(&w) > work_max && deleted->nodes > 0) || step_is_full;
@@ -204,7 +225,8 @@ static int delete_listed(struct tx *t, const struct subtree_prefetch *s, struct 
     struct estimate e = { 0 };
     int err = 0;
 
-    if (s->nodes > ops_left(t) || bytes > bytes_left(t)) {
+    if (s->bytes > TX_LOADED_BYTES_MAX) return tx_check_cost(t, TX_COST_MAX + 1);
+    if (s->too_large || s->nodes > ops_left(t) || bytes > bytes_left(t)) {
         return too_large(t, "the subtree must be deleted in smaller parts");
     }
     for (uint64_t i = 0; i < s->nodes && err == 0; i++) {
@@ -218,27 +240,33 @@ static int delete_listed(struct tx *t, const struct subtree_prefetch *s, struct 
     return 0;
 }
 
+static int delete_large(struct tx *t, struct bytes path, struct tx_deleted *deleted)
+{
+    struct subtree_prefetch own;
+
+    subtree_prefetch_init(&own, path, SUBTREE_PREFETCH_DELETE, UINT64_MAX);
+    int err = list_subtree(t, &own);
+
+    if (err == 0) err = delete_listed(t, &own, deleted);
+    subtree_prefetch_fini(&own);
+    return err;
+}
+
 static int delete_whole(struct tx *t, struct bytes path, struct tx_deleted *deleted)
 {
     const struct subtree_prefetch *s = subtree_prefetch_for(t, path, SUBTREE_PREFETCH_DELETE);
+    struct tx_deleted gathered = { 0 };
     struct buf paths = { 0 };
-    int err = 0;
 
-    if (s != NULL && s->bytes > TX_LOADED_BYTES_MAX) return tx_check_cost(t, TX_COST_MAX + 1);
-    if (s != NULL && s->too_large)
-        return too_large(t, "the subtree must be deleted in smaller parts");
-    if (s != NULL && subtree_prefetch_holds(t, s, NULL)) return delete_listed(t, s, deleted);
-    const uint64_t work_max = work_max_of(t, path, SUBTREE_PREFETCH_DELETE);
+    if (s != NULL && (s->too_large || subtree_prefetch_holds(t, s, NULL)))
+        return delete_listed(t, s, deleted);
+    int err = gather_up(t, path, STEP_NODES_MAX, false, &paths, &gathered);
 
-    err = gather_up(t, path, work_max, false, &paths, deleted);
-    if (err != 0) {
-        *deleted = (struct tx_deleted){ 0 };
-    } else if (!deleted->more) {
+    if (err == 0 && gathered.more) {
+        err = delete_large(t, path, deleted);
+    } else if (err == 0) {
         delete_gathered(t, buf_bytes(&paths));
-    } else if (work_max != UINT64_MAX) {
-        err = subtree_prefetches_request(t->prefetches, path, SUBTREE_PREFETCH_DELETE, t->zxid - 1);
-    } else {
-        err = too_large(t, "the subtree must be deleted in smaller parts");
+        *deleted = gathered;
     }
     buf_fini(&paths);
     return err;
@@ -262,7 +290,7 @@ struct subtree_copy {
     struct tx *t;
     struct bytes from, to;
     const struct subtree_prefetch *prefetch; /* whose list holds; or NULL, and a walk finds the nodes */
-    uint64_t work_max;
+    bool is_large; /* for a walk */
     struct buf found;    /* what its nodes hold, as struct node: each is read once */
     struct bytes source; /* path of the node at hand; borrowed */
     struct buf path;     /* ... where it goes */
@@ -310,13 +338,13 @@ static int copy_each(struct subtree_copy *c, copy_each_fn each)
     int err = 0;
 
     if (c->prefetch != NULL) return copy_each_listed(c, each);
+    const bool gives_way = !can_prefetch(c->t, c->from, SUBTREE_PREFETCH_COPY);
+
     tree_walk_init(&w, tx_seek_view(c->t), c->from, BYTES_LIT(""));
     while (err == 0 && tree_walk_down(&w, true, &n)) {
-        const bool prefetches = c->work_max != UINT64_MAX;
-
-        if (prefetches ? tree_walk_work(&w) > c->work_max : tx_gives_way(c->t)) err = ERR_PENDING;
-        if (n.owner != 0) /* ops_left() does not limit the nodes that are skipped */
-            tx_charge(c->t, cost_of_load(&n) + COST_OF_HIDDEN_NODE + COST_OF_QUOTA_PATH_BYTE * w.path.len);
+        c->is_large = tree_walk_work(&w) > STEP_NODES_MAX;
+        if (c->is_large || (gives_way && tx_gives_way(c->t))) err = ERR_PENDING;
+        if (n.owner != 0) tx_charge(c->t, cost_of_skip(buf_bytes(&w.path), &n));
         if (err == 0) err = tx_check_cost(c->t, w.nodes * COST_OF_WALKED_NODE);
         if (err != 0 || n.owner != 0) continue;
         put_target(c, buf_bytes(&w.path));
@@ -482,33 +510,53 @@ static int check_ends(struct tx *t, struct bytes from, struct bytes to)
     return n.owner != 0 ? ERR_EPHEMERAL_PARENT : 0;
 }
 
+/* Frees the buffers of `c`. */
+static int copy_run(struct subtree_copy *c)
+{
+    int err = copy_each(c, copy_measure);
+
+    if (err == 0) err = tx_check_quotas(c->t, c->to, c->nodes, c->data);
+    if (err == 0) err = check_quotas_below(c);
+    if (err == 0) copy_each_measured(c, copy_node);
+    if (err == 0) copy_counters(c);
+    buf_fini(&c->path);
+    buf_fini(&c->found);
+    buf_fini(&c->measured);
+    buf_fini(&c->counters);
+    buf_fini(&c->estimate.parent);
+    return err;
+}
+
+/* Walks the source if `s` is NULL or outdated. */
+static int copy_with(struct subtree_copy *c, const struct subtree_prefetch *s)
+{
+    *c = (struct subtree_copy){ .t = c->t, .from = c->from, .to = c->to };
+    if (s != NULL && s->too_large) return too_large(c->t, "the copy is too large");
+    if (s != NULL && subtree_prefetch_holds(c->t, s, &c->found)) c->prefetch = s;
+    return copy_run(c);
+}
+
+static int copy_large(struct subtree_copy *c)
+{
+    struct subtree_prefetch own;
+
+    subtree_prefetch_init(&own, c->from, SUBTREE_PREFETCH_COPY, UINT64_MAX);
+    int err = list_subtree(c->t, &own);
+
+    if (err == 0) err = copy_with(c, &own);
+    subtree_prefetch_fini(&own);
+    return err;
+}
+
 int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes)
 {
     struct subtree_copy c = { .t = t, .from = from, .to = to };
     struct node parent;
     int err = check_ends(t, from, to);
 
-    *nodes = 0;
-    if (err != 0) return err;
-    c.prefetch = subtree_prefetch_for(t, from, SUBTREE_PREFETCH_COPY);
-    c.work_max = work_max_of(t, from, SUBTREE_PREFETCH_COPY);
-    if (c.prefetch != NULL && c.prefetch->too_large)
-        return too_large(t, "the copy is too large");
-    if (c.prefetch != NULL && !subtree_prefetch_holds(t, c.prefetch, &c.found)) c.prefetch = NULL;
-    err = copy_each(&c, copy_measure);
-    if (err == ERR_PENDING && c.work_max != UINT64_MAX) {
-        err = subtree_prefetches_request(t->prefetches, from, SUBTREE_PREFETCH_COPY, t->zxid - 1);
-    }
-    if (err == 0) err = tx_check_quotas(t, to, c.nodes, c.data);
-    if (err == 0) err = check_quotas_below(&c);
-    if (err == 0) copy_each_measured(&c, copy_node);
-    if (err == 0) copy_counters(&c);
-    if (err == 0) *nodes = c.nodes;
+    if (err == 0) err = copy_with(&c, subtree_prefetch_for(t, from, SUBTREE_PREFETCH_COPY));
+    if (c.is_large) err = copy_large(&c);
+    *nodes = err == 0 ? c.nodes : 0;
     if (err == 0 && tx_find(t, path_parent(to), &parent)) tx_keep(t, path_parent(to), &parent);
-    buf_fini(&c.path);
-    buf_fini(&c.found);
-    buf_fini(&c.measured);
-    buf_fini(&c.counters);
-    buf_fini(&c.estimate.parent);
     return err;
 }

@@ -83,6 +83,46 @@ static void a_large_delete_is_put_off_until_it_was_read_in_steps(void)
     OK(list_empty(&prefetches.all));
 }
 
+static bool (*seek_in_memory)(struct kv_view *, struct bytes, struct bytes,
+                              enum kv_direction, struct buf *);
+static struct buf sought_prefix;
+static uint32_t searches;
+
+/* The database needs a new iterator for each new prefix. */
+static bool count_searches(struct kv_view *v, struct bytes prefix, struct bytes from,
+                           enum kv_direction direction, struct buf *key)
+{
+    searches += !bytes_equal(prefix, buf_bytes(&sought_prefix));
+    buf_clear(&sought_prefix);
+    buf_put_bytes_raw(&sought_prefix, prefix);
+    return seek_in_memory(v, prefix, from, direction, key);
+}
+
+static void a_large_subtree_without_a_prefetch_needs_no_search_for_each_directory(void)
+{
+    enum { NODES = 9 * STEP_NODES_MAX, SEARCHES_MAX = STEP_NODES_MAX / 2 };
+    struct tx_deleted deleted;
+    uint64_t copied;
+
+    fresh_tree(NODES);
+    seek_in_memory = state.view.seek;
+    state.view.seek = count_searches;
+    t.prefetches = NULL;
+    IS(tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &copied), 0);
+    IS(copied, NODES + 1);
+    OK(searches > 0 && searches < SEARCHES_MAX);
+    drop();
+    searches = 0;
+    t.prefetches = NULL;
+    IS(create("/big/new", 0), 0);
+    IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), 0);
+    IS(deleted.nodes, NODES + 2);
+    OK(searches > 0 && searches < SEARCHES_MAX);
+    state.view.seek = seek_in_memory;
+    buf_fini(&sought_prefix);
+    keep();
+}
+
 static void a_small_one_is_not_put_off(void)
 {
     struct tx_deleted deleted;
@@ -402,6 +442,7 @@ int main(void)
     begin();
     subtree_prefetches_init(&prefetches, &state.view);
     TEST(a_large_delete_is_put_off_until_it_was_read_in_steps);
+    TEST(a_large_subtree_without_a_prefetch_needs_no_search_for_each_directory);
     TEST(a_small_one_is_not_put_off);
     TEST(counts_are_few_and_leave_the_slots_to_deletes);
     TEST(finished_lists_that_nobody_uses_take_bounded_memory);
