@@ -22,7 +22,6 @@ static void on_closed(uv_handle_t *handle)
     c->service->conns_count--;
     counters.sent_bytes += c->out.written - c->sent_counted;
     c->service->in_bytes -= c->in_counted;
-    c->service->out_bytes -= c->out_counted;
     if (c->wire->conn_close != NULL) c->wire->conn_close(c);
     tls_accept_fini(&c->tls_accept);
     out_fini(&c->out);
@@ -41,6 +40,8 @@ void conn_close(struct conn *c)
     c->service->in_bytes -= c->in_counted;
     c->in_counted = 0;
     c->service->on_conn_close(c);
+    c->service->out_bytes -= c->out_counted; /* or another connection might be closed for it */
+    c->out_counted = 0;
     tls_accept_close(&c->tls_accept);
     uv_close((uv_handle_t *) &c->stream, on_closed);
 }
@@ -143,7 +144,7 @@ void conn_spend(struct conn *c, size_t bytes)
 void conn_count_output(struct conn *c)
 {
     const size_t uncounted = c->out.busy ? 0 : c->out.shared_bytes;
-    const size_t bytes = c->doomed ? 0 : out_queued(&c->out) - uncounted;
+    const size_t bytes = c->doomed || c->closing ? 0 : out_queued(&c->out) - uncounted;
 
     c->service->out_bytes += bytes - c->out_counted;
     c->out_counted = bytes;

@@ -332,7 +332,7 @@ static void responses_count_against_their_user_before_they_are_flushed(void)
     end();
 }
 
-static void the_unread_output_of_an_ending_connection_counts(void)
+static void the_unread_output_of_an_ending_connection_counts_until_it_closes(void)
 {
     enum { WINDOW_BYTES = 1000, UNREAD_BYTES = 100000 };
     struct conn *c = begin_with_one();
@@ -344,6 +344,8 @@ static void the_unread_output_of_an_ending_connection_counts(void)
     conn_part(c);
     scene_run(world, 100);
     OK(s->out_bytes >= UNREAD_BYTES);
+    conn_close(c);
+    IS(s->out_bytes, 0);
     end();
 }
 
@@ -444,7 +446,7 @@ int main(void)
     TEST(the_input_limit_closes_as_many_slow_connections_as_it_takes);
     TEST(the_input_limit_spares_connections_that_hold_too_little_to_help);
     TEST(responses_count_against_their_user_before_they_are_flushed);
-    TEST(the_unread_output_of_an_ending_connection_counts);
+    TEST(the_unread_output_of_an_ending_connection_counts_until_it_closes);
     TEST(an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn);
     TEST(the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once);
     TEST(a_renewal_passes_although_its_user_has_overdrawn);
