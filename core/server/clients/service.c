@@ -229,6 +229,7 @@ static void on_installed(void *ctx)
 {
     struct service *s = ctx;
 
+    s->installs++;
     LIST_EACH_SAFE(at, after, &s->conns)
     {
         conn_close(CONTAINER_OF(at, struct conn, member));

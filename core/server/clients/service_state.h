@@ -341,7 +341,8 @@ struct service {
     struct user_loads loads;
     struct audit_log audit_log;
     bool stopping;
-    bool installing; /* a peer's snapshot is about to replace the state */
+    uint64_t installs; /* of snapshots; each changes the state without transactions */
+    bool installing;   /* a peer's snapshot is about to replace the state */
     struct list conns, wakes, dirties;
     uint32_t conns_count, conns_max;
     struct admission admission;

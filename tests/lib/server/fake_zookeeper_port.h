@@ -1,6 +1,6 @@
 /* fake_zookeeper_port.h -- the ZooKeeper port with two connections, on top of fake_service.h.
  *
- * It also replaces the dispatcher, the watches and the disk. Include it once in a program. */
+ * It also replaces the dispatcher and the disk. Include it once in a program. */
 #ifndef TESTS_LIB_FAKE_ZOOKEEPER_PORT_H
 #define TESTS_LIB_FAKE_ZOOKEEPER_PORT_H
 
@@ -42,9 +42,8 @@ static struct buf out;
 static struct port_script {
     bool has_no_job, is_quarantined, is_anonymous, is_foreign, is_closing, is_cold,
         is_cached;
-    bool has_no_watch;
     int hello_code, read_code;
-    size_t budget_bytes, queued_bytes;
+    size_t budget_bytes;
     struct state_ahead *ahead;
     struct roster roster;
     uint64_t chosen[NODES_MAX + 1];
@@ -135,22 +134,6 @@ void driver_ahead(struct driver *d, struct state_ahead *ahead)
 {
     ahead->done(ahead);
 }
-bool zk_watch_listing(struct conn *conn, struct bytes path)
-{
-    return !script.has_no_watch;
-}
-void watches_unarm(struct conn *conn, uint64_t id)
-{
-    buf_put_text(&trace, "unarm;");
-}
-size_t out_queued(const struct out *o)
-{
-    return script.queued_bytes;
-}
-void feed_read(struct feed *f, uint64_t owner)
-{
-    buf_put_text(&trace, "acknowledge;");
-}
 const struct roster *driver_roster(const struct driver *d)
 {
     return &script.roster;
@@ -188,8 +171,8 @@ static inline void end(void)
 {
     port->conn_close(c);
     port->conn_close(other);
-    OK(all.listings_count == 0 && list_empty(&all.listings) && list_empty(&all.counts));
     port->close(&all);
+    OK(all.listings_count == 0 && list_empty(&all.listings) && list_empty(&all.counts));
     buf_fini(&dispatched.body);
     buf_fini(&job.body);
     buf_fini(&out);

@@ -35,38 +35,28 @@ static bool is_kept(const char *path)
     return zk_listing_is_whole(c, bytes_str(path));
 }
 
-static uint64_t id_of(const char *path)
+static void follow(enum op_kind kind, const char *path)
 {
-    return zk_watch_id(c, bytes_str(path), ZK_WATCH_LISTING);
-}
+    struct buf ops = { 0 };
 
-static bool notify(struct conn *conn, uint64_t zxid, enum event_kind kind, const char *path)
-{
-    struct changes changes;
-
-    changes_init(&changes, 1);
-    changes_add(&changes, &(struct event){ .kind = kind, .path = bytes_str(path) });
-    const bool is_listing = zk_listing_on_event(conn, id_of("/p"), zxid, &changes);
-
-    changes_fini(&changes);
-    return is_listing;
+    op_encode(&ops, &(struct op){ .kind = kind, .path = bytes_str(path) });
+    port->txn(&service, &all, &(struct txn){ .ops = buf_bytes(&ops) });
+    buf_fini(&ops);
 }
 
 static void a_cached_listing_is_dropped_after_a_transaction_with_thousands_of_changes(void)
 {
-    struct changes changes;
+    struct buf ops = { 0 };
 
     begin();
     create_children("/p", MANY);
     OK(!waits(c, "/p"));
     IS(listed("/p"), MANY);
-    changes_init(&changes, 1);
     for (int i = 0; i < 3000; i++)
-        changes_add(&changes,
-                    &(struct event){ .kind = i % 2 ? EVENT_DELETED : EVENT_CREATED,
-                                     .path = BYTES_LIT("/p/x") });
-    OK(zk_listing_on_event(c, id_of("/p"), 1, &changes));
-    changes_fini(&changes);
+        op_encode(&ops, &(struct op){ .kind = i % 2 ? OP_DELETE : OP_CREATE,
+                                      .path = BYTES_LIT("/p/x") });
+    port->txn(&service, &all, &(struct txn){ .ops = buf_bytes(&ops) });
+    buf_fini(&ops);
     OK(!is_kept("/p"));
     OK(!waits(c, "/p"));
     IS(listed("/p"), MANY);
@@ -75,10 +65,9 @@ static void a_cached_listing_is_dropped_after_a_transaction_with_thousands_of_ch
 
 static void watches_of_different_kinds_on_similar_short_paths_have_different_ids(void)
 {
-    enum { PATHS = 20, KINDS = 5 };
+    enum { PATHS = 20, KINDS = 4 };
     static const enum zk_watch kinds[KINDS] = { ZK_WATCH_CHILDREN, ZK_WATCH_DATA,
-                                                ZK_WATCH_PERSISTENT, ZK_WATCH_RECURSIVE,
-                                                ZK_WATCH_LISTING };
+                                                ZK_WATCH_PERSISTENT, ZK_WATCH_RECURSIVE };
     uint64_t ids[PATHS * KINDS];
     int collisions = 0;
 
@@ -115,15 +104,17 @@ static void only_a_node_with_many_children_is_listed_in_steps_after_earlier_requ
     OK(waits(other, "/p")); /* only one connection reads */
     STR(calls(), "wake;wake;");
     script.is_cold = false;
-    OK(notify(c, 1, EVENT_CREATED, "/p/0008a") && notify(c, 2, EVENT_CREATED, "/p/0009a"));
-    OK(notify(c, 3, EVENT_DELETED, "/p/0009") && notify(c, 4, EVENT_CREATED, "/p/0009"));
+    follow(OP_CREATE, "/p/0008a");
+    follow(OP_CREATE, "/p/0009a");
+    follow(OP_DELETE, "/p/0009");
+    follow(OP_CREATE, "/p/0009");
     OK(!waits(c, "/p") && is_kept("/p"));
     IS(listed("/p"), MANY + 1);
     STR(calls(), "");
     end();
 }
 
-static void another_connection_finishes_a_listing_whose_owner_has_paused(void)
+static void another_connection_finishes_a_listing_whose_reader_has_paused(void)
 {
     begin();
     create_children("/p", MANY);
@@ -213,18 +204,17 @@ static void a_user_with_one_listing_keeps_its_place(void)
         create_children(numbered(i), MANY);
         IS(waits(conns[i], numbered(i)), i == ZK_LISTINGS_MAX);
     }
-    for (int i = 0; i <= ZK_LISTINGS_MAX; i++) zk_listings_forget(conns[i]);
     end();
 }
 
-static void a_read_collects_the_names_again_if_their_owner_has_left(void)
+static void a_read_collects_the_names_again_if_their_listing_is_gone(void)
 {
     const struct bytes message = message_of(JUTE_GET_CHILDREN, "/p");
 
     begin();
     create_children("/p", ZK_NAMES_MAX + 1);
     OK(!waits(other, "/p") && !waits(c, "/p"));
-    zk_listings_forget(other);
+    zk_listings_clear(&all);
     zk_read_ask(&job, JUTE_GET_CHILDREN, bytes_of(message.ptr + 8, message.len - 8));
     IS(zk_read(&out, &job), 0);
     OK(job.unfinished && !job.ends);
@@ -233,20 +223,17 @@ static void a_read_collects_the_names_again_if_their_owner_has_left(void)
     end();
 }
 
-static void a_kept_listing_follows_each_transaction_once_and_only_its_own_children(void)
+static void a_kept_listing_follows_only_its_own_children(void)
 {
     begin();
     create_children("/p", MANY);
-    OK(!waits(c, "/p") && !notify(other, 1, EVENT_CREATED, "/p/a"));
-    OK(notify(c, 1, EVENT_CREATED, "/p/a") && notify(c, 1, EVENT_CREATED, "/p/b"));
-    OK(notify(c, 2, EVENT_CHANGED, "/p/c") && notify(c, 3, EVENT_CREATED, "/q/d"));
-    OK(notify(c, 4, EVENT_DELETED, "/"));
+    OK(!waits(c, "/p"));
+    follow(OP_CREATE, "/p/a");
+    follow(OP_SET, "/p/c");
+    follow(OP_CREATE, "/q/d");
+    follow(OP_CREATE, "/p/a/e");
+    follow(OP_DELETE, "/q/0001");
     IS(listed("/p"), MANY + 1);
-    for (int turn = 0; turn < 3; turn++) {
-        script.queued_bytes = turn == 0;
-        port->turn(&service, &all);
-        STR(calls(), turn == 1 ? "acknowledge;" : "");
-    }
     end();
 }
 
@@ -263,34 +250,42 @@ static void a_listing_is_kept_three_seconds_after_its_use_or_a_minute_until_then
         OK(is_kept("/p"));
         fake.now_ms++;
         port->turn(&service, &all);
-        STR(calls(), "unarm;");
+        IS(all.listings_count, 0);
     }
     end();
 }
 
-static void a_listing_is_dropped_if_it_misses_events_or_its_owner_leaves(void)
+static void a_listing_outlasts_the_connection_that_started_it_by_a_minute(void)
 {
     begin();
     create_children("/p", MANY);
-    const uint64_t ids[] = { id_of("/p"), id_of("/q") };
-
-    for (size_t count = 1; count <= 2; count++) {
-        OK(!waits(c, "/p"));
-        port->lagged(c, 0, ids, count);
-        STR(calls(), count == 1 ? "" : "end;");
-        if (count == 1) port->turn(&service, &all);
-        else OK(!is_kept("/p"));
-        STR(calls(), "unarm;");
-    }
-    OK(!waits(other, "/p"));
-    zk_listings_forget(c);
-    OK(is_kept("/p"));
+    script.budget_bytes = 64 * 10;
+    OK(waits(other, "/p"));
     other->closing = true;
+    zk_listings_forget(other);
+    follow(OP_CREATE, "/p/0000a"); /* a new listing would not find it */
+    fake.now_ms += 60000;
+    port->turn(&service, &all);
+    script.budget_bytes = 1 << 30;
+    OK(!waits(c, "/p"));
+    IS(listed("/p"), MANY + 1);
+
+    create_children("/q", MANY);
+    script.budget_bytes = 64 * 10;
+    OK(waits(c, "/q"));
+    fake.now_ms += 60001;
+    port->turn(&service, &all);
+    IS(all.listings_count, 0);
+    end();
+}
+
+static void a_listing_is_dropped_when_a_snapshot_replaces_the_state(void)
+{
+    begin();
+    create_children("/p", MANY);
+    OK(!waits(c, "/p") && is_kept("/p"));
+    service.installs++;
     OK(!is_kept("/p"));
-    STR(calls(), "");
-    script.has_no_watch = true;
-    OK(!waits(c, "/p") && all.listings_count == 0);
-    STR(calls(), "unarm;");
     end();
 }
 
@@ -459,16 +454,17 @@ int main(void)
     TEST(a_cached_listing_is_dropped_after_a_transaction_with_thousands_of_changes);
     TEST(watches_of_different_kinds_on_similar_short_paths_have_different_ids);
     TEST(only_a_node_with_many_children_is_listed_in_steps_after_earlier_requests);
-    TEST(another_connection_finishes_a_listing_whose_owner_has_paused);
+    TEST(another_connection_finishes_a_listing_whose_reader_has_paused);
     TEST(a_waiting_connection_checks_the_acl_only_when_the_listing_is_whole);
     TEST(abandoned_listings_give_up_their_places);
     TEST(asking_for_a_listing_again_does_not_keep_its_place);
     TEST(a_user_without_a_listing_takes_one_place_from_a_user_with_several);
     TEST(a_user_with_one_listing_keeps_its_place);
-    TEST(a_read_collects_the_names_again_if_their_owner_has_left);
-    TEST(a_kept_listing_follows_each_transaction_once_and_only_its_own_children);
+    TEST(a_read_collects_the_names_again_if_their_listing_is_gone);
+    TEST(a_kept_listing_follows_only_its_own_children);
     TEST(a_listing_is_kept_three_seconds_after_its_use_or_a_minute_until_then);
-    TEST(a_listing_is_dropped_if_it_misses_events_or_its_owner_leaves);
+    TEST(a_listing_outlasts_the_connection_that_started_it_by_a_minute);
+    TEST(a_listing_is_dropped_when_a_snapshot_replaces_the_state);
     TEST(a_fifth_listing_replaces_the_one_that_has_been_idle_longest);
     TEST(on_a_cold_disk_each_step_of_a_listing_waits_for_one_read);
     TEST(a_read_prefetches_children_only_if_it_lists_them_from_the_tree);

@@ -292,7 +292,6 @@ static void begin_with_two_clients(void)
     join(&other, 1);
 }
 
-/* Gathering names in steps needs a watch. */
 static void join_without_room_for_a_watch(struct zk_sim_client *g)
 {
     scene_node(world, 1)->front->config.zookeeper_watches_max = 1;
@@ -308,16 +307,14 @@ static void reads_that_take_one_step_have_a_limit_of_names(void)
     begin_with_two_clients();
     add_children("/p", ZK_NAMES_MAX, JUTE_EPHEMERAL_SEQUENTIAL);
     IS(list_in_multi("/p"), ZK_NAMES_MAX);
-    join_without_room_for_a_watch(&limited);
-    IS(list(&limited, "/p"), ZK_NAMES_MAX);
     zk_ask(&other, JUTE_GET_EPHEMERALS, "s", "/p");
     IS(names_received(&other), ZK_NAMES_MAX);
     add_children("/p", 1, JUTE_EPHEMERAL_SEQUENTIAL);
     IS(list_in_multi("/p"), JUTE_SYSTEM_ERROR);
     zk_ask(&other, JUTE_GET_EPHEMERALS, "s", "/p");
     IS(names_received(&other), JUTE_SYSTEM_ERROR);
-    IS(list(&limited, "/p"), NO_REPLY);
-    OK(limited.ended);
+    join_without_room_for_a_watch(&limited);
+    IS(list(&limited, "/p"), ZK_NAMES_MAX + 1);
     zk_forget(&limited);
     IS(list(&one, "/p"), ZK_NAMES_MAX + 1);
     IS(list_in_multi("/p"), ZK_NAMES_MAX + 1); /* the gathered names are still there */
@@ -400,7 +397,7 @@ static void a_short_list_that_is_slow_to_read_is_gathered_in_steps(void)
 
     IS(jute_strings(&r).count, NAMES);
     OK(s->shares.turn - turn >= NAMES);
-    IS(watch_count(&s->feed.watches), 1); /* of the listing */
+    OK(zk_listing_is_whole(LIST_FIRST(&s->conns, struct conn, member), BYTES_LIT("/many")));
     *view = fast_view;
     end();
 }

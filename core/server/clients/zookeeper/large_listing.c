@@ -6,18 +6,17 @@
 #include "core/server/clients/conn.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
-#include "core/server/clients/watches.h"
-#include "core/server/clients/zookeeper/watches.h"
 #include "core/server/clients/zookeeper/sorted_names.h"
 #include "core/server/clients/zookeeper/reserved.h"
 #include "core/server/clients/zookeeper/acl_check.h"
+#include "core/tree/op.h"
 #include "core/tree/path.h"
 
 enum {
     /* The cost of reading one name (a few microseconds), in the unit of conn_spend(). */
     NAME_COST_BYTES = 64,
     KEPT_MS = 3000,     /* how long an unused listing is kept */
-    AWAITED_MS = 60000, /* how long a listing is kept while a request waits to read it */
+    AWAITED_MS = 60000, /* how long a listing is kept that is unfinished, or not read yet */
     STALLED_MS = 2000,  /* after its last names, any listing may be evicted for another */
     TAKEOVER_MS = 100,  /* how long the connection that collects the names may pause */
     NAMES_AHEAD = 1000, /* the number of names that are prefetched together */
@@ -25,16 +24,15 @@ enum {
 
 struct zk_listing {
     struct list member; /* in the server's list of listings */
-    struct conn *owner;
-    uint64_t watch; /* the ID of the owner's watch that keeps the listing current */
+    const struct user_load
+        *user;                   /* who started it; only compared, because it may be gone */
+    uint64_t installs;           /* see struct service */
     struct buf path, last, next; /* `last` is the last name that was read. */
     struct zk_names names;
     bool whole, too_large;
     bool awaited; /* a request is about to read this listing */
-    /* `heard` is true once the listing's watch has fired. `lost` is true if the listing is
-     * stale. */
-    bool heard, lost;
-    uint64_t zxid, used_ms;
+    bool lost;    /* it is no longer updated */
+    uint64_t used_ms;
     uint64_t read_ms;   /* when names were last collected */
     const void *reader; /* the connection that did so; it may be gone */
     const struct user_load *reading_user;
@@ -53,13 +51,10 @@ static uint64_t now_ms(const struct conn *c)
 
 /* --- one listing --- */
 
-static void listing_free(struct zk_listing *l)
+static void listing_free(struct zk_all *all, struct zk_listing *l)
 {
-    const struct conn *c = l->owner;
-
-    if (!c->closing) watches_unarm(l->owner, l->watch);
     list_remove(&l->member);
-    all_of(c)->listings_count--;
+    all->listings_count--;
     zk_names_fini(&l->names);
     buf_fini(&l->path);
     buf_fini(&l->last);
@@ -67,15 +62,19 @@ static void listing_free(struct zk_listing *l)
     free(l);
 }
 
-/* Finds the listing for `path`. It also frees the listings whose watch or connection is
- * gone, because they are no longer updated. */
+static bool is_stale(const struct service *s, const struct zk_listing *l)
+{
+    return l->lost || l->installs != s->installs;
+}
+
+/* Finds the listing for `path`, and frees stale ones. */
 static struct zk_listing *find(const struct conn *c, struct bytes path)
 {
     LIST_EACH_SAFE(at, after, &all_of(c)->listings)
     {
         struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
-        if (!conn_hears(l->owner) || l->lost) {
-            listing_free(l);
+        if (is_stale(c->service, l)) {
+            listing_free(all_of(c), l);
         } else if (bytes_equal(buf_bytes(&l->path), path)) {
             return l;
         }
@@ -85,7 +84,7 @@ static struct zk_listing *find(const struct conn *c, struct bytes path)
 
 static bool is_idle(const struct zk_listing *l, uint64_t now)
 {
-    return l->whole && now - l->used_ms > (l->awaited ? AWAITED_MS : 0u);
+    return now - l->used_ms > (l->awaited || !l->whole ? AWAITED_MS : 0u);
 }
 
 static unsigned listings_of(const struct zk_all *all, const struct user_load *user)
@@ -94,7 +93,7 @@ static unsigned listings_of(const struct zk_all *all, const struct user_load *us
 
     LIST_EACH(at, &all->listings)
     {
-        count += CONTAINER_OF(at, struct zk_listing, member)->owner->load.user == user;
+        count += CONTAINER_OF(at, struct zk_listing, member)->user == user;
     }
     return count;
 }
@@ -104,7 +103,7 @@ static bool may_evict(const struct conn *c, const struct zk_listing *l)
 {
     return is_idle(l, now_ms(c)) || now_ms(c) - l->read_ms > STALLED_MS ||
            (listings_of(all_of(c), c->load.user) == 0 &&
-            listings_of(all_of(c), l->owner->load.user) > 1);
+            listings_of(all_of(c), l->user) > 1);
 }
 
 /* Makes room by evicting the least recently used listing. */
@@ -118,7 +117,7 @@ static bool has_room(const struct conn *c)
         struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
         if (may_evict(c, l) && (oldest == NULL || l->used_ms < oldest->used_ms)) oldest = l;
     }
-    if (oldest != NULL) listing_free(oldest);
+    if (oldest != NULL) listing_free(all_of(c), oldest);
     return oldest != NULL;
 }
 
@@ -126,16 +125,14 @@ static struct zk_listing *begin(struct conn *c, struct bytes path)
 {
     struct zk_listing *l = mem_zalloc(sizeof *l);
 
-    l->reader = l->owner = c;
-    l->reading_user = c->load.user;
-    l->watch = zk_watch_id(c, path, ZK_WATCH_LISTING);
+    l->reader = c;
+    l->user = l->reading_user = c->load.user;
+    l->installs = c->service->installs;
     buf_put_bytes_raw(&l->path, path);
     list_init(&l->member);
     list_push(&all_of(c)->listings, &l->member);
     all_of(c)->listings_count++;
-    if (zk_watch_listing(c, path)) return l;
-    listing_free(l);
-    return NULL;
+    return l;
 }
 
 static void read_some(struct zk_listing *l, struct conn *c)
@@ -222,18 +219,6 @@ static bool needs_listing(struct conn *c, struct bytes path, bool exists)
             permission_holds(conn_authorize(c), PERMISSION_READ, path));
 }
 
-/* Finds or starts a listing for this connection. Returns NULL if there is no room yet, and also
- * sets `*fails` if waiting would not help. */
-static struct zk_listing *listing_for(struct conn *c, struct bytes path, bool *fails)
-{
-    struct zk_listing *l = find(c, path);
-
-    if (l != NULL || !has_room(c)) return l;
-    l = begin(c, path);
-    *fails = l == NULL;
-    return l;
-}
-
 /* Returns true once all names are collected. */
 static bool gather(struct conn *c, struct zk_listing *l)
 {
@@ -260,12 +245,11 @@ static bool gather(struct conn *c, struct zk_listing *l)
 
 bool zk_listing_gathers(struct conn *c, struct bytes path)
 {
-    bool fails = false;
-    struct zk_listing *l = listing_for(c, path, &fails);
+    struct zk_listing *l = find(c, path);
 
-    if (l != NULL) return !gather(c, l);
-    if (!fails) conn_wake(c);
-    return !fails;
+    if (l == NULL && has_room(c)) l = begin(c, path);
+    if (l == NULL) conn_wake(c);
+    return l == NULL || !gather(c, l);
 }
 
 bool zk_listing_waits(struct conn *c, struct bytes message)
@@ -314,25 +298,15 @@ int32_t zk_listing_put(struct buf *out, struct conn *c, struct bytes path)
 
 enum { CACHED_CHANGES_MAX = 2048 }; /* in one transaction */
 
-static struct zk_listing *find_id(const struct conn *c, uint64_t id)
-{
-    LIST_EACH(at, &all_of(c)->listings)
-    {
-        struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
-        if (l->owner == c && l->watch == id) return l;
-    }
-    return NULL;
-}
-
-/* False: the event does not change the listing. */
-static bool take_in(struct zk_listing *l, const struct event *e)
+/* False: the op does not change the listing. */
+static bool take_in(struct zk_listing *l, const struct op *op)
 {
     const struct bytes path = buf_bytes(&l->path);
 
-    if (e->kind != EVENT_CREATED && e->kind != EVENT_DELETED) return false;
-    if (e->path.len <= 1 || !bytes_equal(path_parent(e->path), path)) return false;
-    const struct bytes name = path_name(e->path);
-    if (e->kind == EVENT_DELETED) {
+    if (op->kind != OP_CREATE && op->kind != OP_DELETE) return false;
+    if (!bytes_equal(path_parent(op->path), path)) return false;
+    const struct bytes name = path_name(op->path);
+    if (op->kind == OP_DELETE) {
         zk_names_take_out(&l->names, name);
     } else if ((l->whole || bytes_cmp(name, buf_bytes(&l->last)) <= 0) &&
                !zk_child_is_hidden(path, name)) {
@@ -342,38 +316,30 @@ static bool take_in(struct zk_listing *l, const struct event *e)
     return true;
 }
 
-bool zk_listing_on_event(struct conn *c, uint64_t id, uint64_t zxid,
-                         const struct changes *changes)
+static void follow(struct zk_listing *l, struct bytes ops)
 {
-    struct zk_listing *l = find_id(c, id);
+    struct reader r = reader_of(ops);
+    struct op op;
 
-    if (l == NULL) return false;
-    l->heard = true;
-    /* A transaction can fire several events. The first event applies all of the
-     * transaction's changes, so skip the others. */
-    if (l->zxid == zxid || l->too_large) return true;
-    l->zxid = zxid;
-    for (size_t i = 0, taken = 0; i < changes_count(changes) && !l->lost; i++) {
-        taken += take_in(l, changes_at(changes, i));
+    for (size_t taken = 0; reader_left(&r) > 0 && !l->lost;) {
+        CHECK(op_decode_valid(&r, &op) == 0);
+        taken += take_in(l, &op);
         /* The writer does not pay for this work, but the next reader pays for a new listing. */
         l->lost = taken > CACHED_CHANGES_MAX && l->whole && !l->awaited;
     }
     /* A listing that exceeds the size limit is dropped. The next request reads the names
      * again, and fails if they still exceed the limit. */
     l->lost |= l->names.bytes > ZK_LISTING_BYTES_MAX;
-    return true;
 }
 
-bool zk_listing_lagged(struct conn *c, const uint64_t *ids, size_t count)
+void zk_listings_follow(struct zk_all *all, struct bytes ops)
 {
-    size_t ours = 0;
+    LIST_EACH(at, &all->listings)
+    {
+        struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
 
-    for (size_t i = 0; i < count; i++) {
-        struct zk_listing *l = find_id(c, ids[i]);
-        ours += l != NULL;
-        if (l != NULL) l->lost = true;
+        if (!l->too_large) follow(l, ops);
     }
-    return ours == count;
 }
 
 /* --- expiry --- */
@@ -386,21 +352,18 @@ void zk_listings_turn(struct service *s, struct zk_all *all)
     {
         struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
 
-        if (l->lost || (is_idle(l, now) && now - l->used_ms > KEPT_MS)) {
-            listing_free(l);
-        } else if (l->heard && out_queued(&l->owner->out) == 0) {
-            feed_read(&s->feed, (uint64_t) (uintptr_t) l->owner);
-            l->heard = false;
-        }
+        if (is_stale(s, l) || (is_idle(l, now) && now - l->used_ms > KEPT_MS))
+            listing_free(all, l);
     }
 }
 
 void zk_listings_forget(struct conn *c)
 {
     if (zk_conn_of(c)->ahead != NULL) zk_conn_of(c)->ahead->conn = NULL;
-    LIST_EACH_SAFE(at, after, &all_of(c)->listings)
-    {
-        struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
-        if (l->owner == c) listing_free(l);
-    }
+}
+
+void zk_listings_clear(struct zk_all *all)
+{
+    while (!list_empty(&all->listings))
+        listing_free(all, LIST_FIRST(&all->listings, struct zk_listing, member));
 }

@@ -2,11 +2,11 @@
  * reply.
  *
  * The request waits in its connection's input while each loop iteration reads some
- * names. A watch reports concurrent changes, which are applied to the list. The finished
+ * names. Concurrent creates and deletes are applied to the list. The finished
  * list therefore reflects one point in time, and stays current. It is cached briefly,
  * because such requests are often repeated.
  *
- * A listing belongs to the connection that started it and holds its watch. At most
+ * A listing belongs to the server, so no connection takes it away from the others by closing. At most
  * ZK_LISTINGS_MAX listings exist at a time, and further requests wait. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_LARGE_LISTING_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_LARGE_LISTING_H
@@ -33,15 +33,10 @@ bool zk_listing_is_whole(const struct conn *c, struct bytes path);
 enum { ZK_NOT_GATHERED = -1, ZK_TOO_LARGE = -2 };
 int32_t zk_listing_put(struct buf *out, struct conn *c, struct bytes path);
 
-/* Applies a watch event to the listing that owns watch `id`. Returns false if no listing owns
- * that watch. */
-bool zk_listing_on_event(struct conn *c, uint64_t id, uint64_t zxid,
-                         const struct changes *changes);
-/* Handles dropped watches by marking their listings as stale. Returns true if all of `ids`
- * belonged to listings, so that the client lost none of its own watches. */
-bool zk_listing_lagged(struct conn *c, const uint64_t *ids, size_t count);
-
+/* Call with the ops of every applied transaction. */
+void zk_listings_follow(struct zk_all *all, struct bytes ops);
 void zk_listings_turn(struct service *s, struct zk_all *all);
 void zk_listings_forget(struct conn *c);
+void zk_listings_clear(struct zk_all *all);
 
 #endif

@@ -36,6 +36,7 @@ static void open_all(struct service *s, void *own)
 
 static void close_all(void *own)
 {
+    zk_listings_clear(own);
     legacy_acls_clear(&((struct zk_all *) own)->legacy_acls);
     buf_fini(&((struct zk_all *) own)->identities);
     sasl_users_fini(&((struct zk_all *) own)->sasl.users);
@@ -220,13 +221,15 @@ static void follow_txn(struct service *s, void *all, const struct txn *t)
 {
     zk_fence_repeated(s, all, t);
     zk_counts_follow(all, t->ops);
+    zk_listings_follow(all, t->ops);
 }
 
 static void lagged(struct conn *c, uint64_t zxid, const uint64_t *ids, size_t count)
 {
     (void) zxid;
-    if (!zk_listing_lagged(c, ids, count))
-        conn_end(c); /* the client reconnects and sets its watches again */
+    (void) ids;
+    (void) count;
+    conn_end(c); /* the client reconnects and sets its watches again */
 }
 
 static void moved(struct conn *c, uint64_t session)

@@ -113,7 +113,7 @@ static int32_t read_names(struct buf *out, struct job *j, struct bytes path,
 
 /* Appends the names of a node's children. A long list must be collected in advance
  * (large_listing.h). Returns ZK_NOT_GATHERED if that has not happened yet, for example
- * because the list has only just become long, or its owner has disconnected. */
+ * because the list has only just become long, or its listing was evicted. */
 static int32_t put_names(struct buf *out, struct job *j, struct bytes path, uint64_t count)
 {
     struct kv_view *v = driver_view(j->conn->service->driver);

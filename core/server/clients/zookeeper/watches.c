@@ -4,7 +4,6 @@
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/watches.h"
-#include "core/server/clients/zookeeper/large_listing.h"
 #include "core/server/clients/zookeeper/reserved.h"
 #include "core/server/clients/zookeeper/acl_check.h"
 #include "core/tree/path.h"
@@ -28,7 +27,6 @@ static uint64_t owner_of(const struct conn *c)
 static unsigned what_of(enum zk_watch kind)
 {
     switch (kind) {
-    case ZK_WATCH_LISTING:
     case ZK_WATCH_CHILDREN:
         return WATCH_CHILDREN;
     case ZK_WATCH_DATA:
@@ -87,11 +85,6 @@ int zk_watch(struct job *j, struct bytes path, enum zk_watch kind)
     (void) zk_legacy_acls(j->conn);
     if (!arm(j->conn, path, kind)) j->ends = true;
     return JUTE_OK;
-}
-
-bool zk_watch_listing(struct conn *c, struct bytes path)
-{
-    return arm(c, path, ZK_WATCH_LISTING);
 }
 
 int zk_add_watch(struct job *j, const struct jute_ask *ask)
@@ -215,7 +208,6 @@ void zk_events(struct conn *c, uint64_t zxid, const struct changes *changes,
         const struct event *e = changes_at(changes, firings[i].event);
         const bool stores = e->kind == EVENT_CREATED && zk_path_is_special(e->path);
 
-        if (zk_listing_on_event(c, firings[i].id, zxid, changes)) continue;
         if (firings[i].event == last) continue;
         if (stores && !storing_is_a_change(c, e, firings[i].id)) continue;
         last = firings[i].event;

@@ -10,8 +10,7 @@
 #include "core/server/clients/zookeeper/conn_state.h"
 
 enum zk_watch {
-    ZK_WATCH_LISTING, /* The server sets this watch for its own use (large_listing.h). */
-    ZK_WATCH_CHILDREN,
+    ZK_WATCH_CHILDREN = 1, /* the first two are numbered as in checkWatches */
     ZK_WATCH_DATA,
     ZK_WATCH_PERSISTENT, /* the node and its children; fires repeatedly */
     ZK_WATCH_RECURSIVE,  /* the node and all below it */
@@ -21,8 +20,6 @@ enum zk_watch {
  * If the connection or the server has too many watches, the connection closes. */
 int zk_watch(struct job *j, struct bytes path, enum zk_watch kind);
 
-/* Sets the watch of a large listing, which reports every change to the children. */
-bool zk_watch_listing(struct conn *c, struct bytes path);
 uint64_t zk_watch_id(const struct conn *c, struct bytes path, enum zk_watch kind);
 
 /* These functions handle addWatch, checkWatches and removeWatches, and decode their numeric
