@@ -94,21 +94,28 @@ static bool can_prefetch(struct tx *t, struct bytes top, enum subtree_prefetch_k
            node_find(t->prefetches->view, top, &n) && n.children > 0;
 }
 
-/* For a subtree that is too large for a walk: requests a prefetch, or else fills `s` at once. */
+/* For a subtree that is too large for a short walk: requests a prefetch, or else fills `s` at once.
+ * If `s` is not done then, only a long walk helps. The list passes the keys of deleted directories,
+ * and unlike a walk, it would pause at the same ones in every attempt. */
 static int list_subtree(struct tx *t, struct subtree_prefetch *s)
 {
     enum { PIECE_NODES = 8 };
     const struct bytes top = buf_bytes(&s->top);
+    struct kv_pausable pausable;
+    bool is_paused = false;
+    struct kv_view *v = kv_pausable_init(&pausable, &t->over.view, 0, &is_paused);
     uint64_t nodes = 0;
     int err = 0;
 
     if (can_prefetch(t, top, s->kind))
         return subtree_prefetches_request(t->prefetches, top, s->kind, t->zxid - 1);
+    pausable.slow_until_us = t->seeks_before_us + TX_SLOW_SEEKS_US_MAX;
     while (err == 0 && !s->done) {
-        nodes += subtree_prefetch_run(s, tx_seek_view(t), PIECE_NODES);
+        nodes += subtree_prefetch_run(s, v, PIECE_NODES);
         err = tx_gives_way(t) ? ERR_PENDING
                               : tx_check_cost(t, nodes * COST_OF_WALKED_NODE + s->skipped_cost);
     }
+    s->done = s->done && !is_paused;
     if (t->work != NULL) *t->work += nodes;
     t->cost += nodes * COST_OF_WALKED_NODE;
     tx_charge(t, s->skipped_cost);
@@ -240,36 +247,42 @@ static int delete_listed(struct tx *t, const struct subtree_prefetch *s, struct 
     return 0;
 }
 
+/* Deletes nothing if it sets `deleted->more`. */
+static int delete_walked(struct tx *t, struct bytes path, uint64_t work_max,
+                         struct tx_deleted *deleted)
+{
+    struct buf paths = { 0 };
+    const int err = gather_up(t, path, work_max, false, &paths, deleted);
+
+    if (err == 0 && !deleted->more) delete_gathered(t, buf_bytes(&paths));
+    else *deleted = (struct tx_deleted){ .more = err == 0 };
+    buf_fini(&paths);
+    return err;
+}
+
 static int delete_large(struct tx *t, struct bytes path, struct tx_deleted *deleted)
 {
     struct subtree_prefetch own;
 
+    deleted->more = false;
     subtree_prefetch_init(&own, path, SUBTREE_PREFETCH_DELETE, UINT64_MAX);
     int err = list_subtree(t, &own);
 
-    if (err == 0) err = delete_listed(t, &own, deleted);
+    if (err == 0)
+        err = own.done ? delete_listed(t, &own, deleted) : delete_walked(t, path, UINT64_MAX, deleted);
     subtree_prefetch_fini(&own);
-    return err;
+    return deleted->more ? too_large(t, "the subtree must be deleted in smaller parts") : err;
 }
 
 static int delete_whole(struct tx *t, struct bytes path, struct tx_deleted *deleted)
 {
     const struct subtree_prefetch *s = subtree_prefetch_for(t, path, SUBTREE_PREFETCH_DELETE);
-    struct tx_deleted gathered = { 0 };
-    struct buf paths = { 0 };
 
     if (s != NULL && (s->too_large || subtree_prefetch_holds(t, s, NULL)))
         return delete_listed(t, s, deleted);
-    int err = gather_up(t, path, STEP_NODES_MAX, false, &paths, &gathered);
+    const int err = delete_walked(t, path, STEP_NODES_MAX, deleted);
 
-    if (err == 0 && gathered.more) {
-        err = delete_large(t, path, deleted);
-    } else if (err == 0) {
-        delete_gathered(t, buf_bytes(&paths));
-        *deleted = gathered;
-    }
-    buf_fini(&paths);
-    return err;
+    return deleted->more ? delete_large(t, path, deleted) : err;
 }
 
 int tx_delete_tree(struct tx *t, struct bytes path, bool partly, struct tx_deleted *deleted)
@@ -290,7 +303,8 @@ struct subtree_copy {
     struct tx *t;
     struct bytes from, to;
     const struct subtree_prefetch *prefetch; /* whose list holds; or NULL, and a walk finds the nodes */
-    bool is_large; /* for a walk */
+    uint64_t work_max; /* of a walk */
+    bool is_large;     /* the walk has exceeded it */
     struct buf found;    /* what its nodes hold, as struct node: each is read once */
     struct bytes source; /* path of the node at hand; borrowed */
     struct buf path;     /* ... where it goes */
@@ -342,7 +356,7 @@ static int copy_each(struct subtree_copy *c, copy_each_fn each)
 
     tree_walk_init(&w, tx_seek_view(c->t), c->from, BYTES_LIT(""));
     while (err == 0 && tree_walk_down(&w, true, &n)) {
-        c->is_large = tree_walk_work(&w) > STEP_NODES_MAX;
+        c->is_large = tree_walk_work(&w) > c->work_max;
         if (c->is_large || (gives_way && tx_gives_way(c->t))) err = ERR_PENDING;
         if (n.owner != 0) tx_charge(c->t, cost_of_skip(buf_bytes(&w.path), &n));
         if (err == 0) err = tx_check_cost(c->t, w.nodes * COST_OF_WALKED_NODE);
@@ -528,9 +542,9 @@ static int copy_run(struct subtree_copy *c)
 }
 
 /* Walks the source if `s` is NULL or outdated. */
-static int copy_with(struct subtree_copy *c, const struct subtree_prefetch *s)
+static int copy_with(struct subtree_copy *c, const struct subtree_prefetch *s, uint64_t work_max)
 {
-    *c = (struct subtree_copy){ .t = c->t, .from = c->from, .to = c->to };
+    *c = (struct subtree_copy){ .t = c->t, .from = c->from, .to = c->to, .work_max = work_max };
     if (s != NULL && s->too_large) return too_large(c->t, "the copy is too large");
     if (s != NULL && subtree_prefetch_holds(c->t, s, &c->found)) c->prefetch = s;
     return copy_run(c);
@@ -543,7 +557,7 @@ static int copy_large(struct subtree_copy *c)
     subtree_prefetch_init(&own, c->from, SUBTREE_PREFETCH_COPY, UINT64_MAX);
     int err = list_subtree(c->t, &own);
 
-    if (err == 0) err = copy_with(c, &own);
+    if (err == 0) err = copy_with(c, own.done ? &own : NULL, UINT64_MAX);
     subtree_prefetch_fini(&own);
     return err;
 }
@@ -554,7 +568,7 @@ int tx_copy(struct tx *t, struct bytes from, struct bytes to, uint64_t *nodes)
     struct node parent;
     int err = check_ends(t, from, to);
 
-    if (err == 0) err = copy_with(&c, subtree_prefetch_for(t, from, SUBTREE_PREFETCH_COPY));
+    if (err == 0) err = copy_with(&c, subtree_prefetch_for(t, from, SUBTREE_PREFETCH_COPY), STEP_NODES_MAX);
     if (c.is_large) err = copy_large(&c);
     *nodes = err == 0 ? c.nodes : 0;
     if (err == 0 && tx_find(t, path_parent(to), &parent)) tx_keep(t, path_parent(to), &parent);

@@ -217,6 +217,23 @@ static void a_subtree_is_deleted_copied_and_counted_whole(void)
     compare(&(struct work){ .body = "tx:delete_tree('/d')", .gone = "/d" });
 }
 
+/* A list in key order passes these deletions in every attempt, but a walk never does. */
+static void a_changed_subtree_with_a_deleted_directory_is_deleted_and_copied(void)
+{
+    struct work w = {
+        .fill = "create(tx, 'm', 400) create(tx, 'old/', 1000)",
+        .clear = "for i = 1, 1000 do tx:delete(('/d/old/%04d'):format(i)) end "
+                 "tx:delete('/d/old')",
+        .want = { .kind = WANT_COPY, .path = BYTES_LIT("/d"), .to = BYTES_LIT("/e") },
+        .deletes = 1
+    };
+
+    compare(&w);
+    w.want = (struct want){ .kind = WANT_DELETE_TREE, .path = BYTES_LIT("/d") };
+    w.gone = "/d";
+    compare(&w);
+}
+
 static void a_session_ends_with_all_its_nodes(void)
 {
     compare(&(struct work){ .options = EPHEMERAL, .closes = true, .gone = "/d/z" });
@@ -332,6 +349,7 @@ int main(void)
 {
     TEST(a_recipe_sees_the_children_behind_deleted_ones);
     TEST(a_subtree_is_deleted_copied_and_counted_whole);
+    TEST(a_changed_subtree_with_a_deleted_directory_is_deleted_and_copied);
     TEST(a_session_ends_with_all_its_nodes);
     TEST(a_node_expires_behind_outdated_times);
     TEST(a_large_session_searches_its_locks_behind_deleted_nodes);
