@@ -111,10 +111,6 @@ def children_of(client, path):
     return error, struct.unpack_from(">i", body)[0] if body else None
 
 
-def watch_count():
-    return int(first_bytes(b"wchs", USERS["server"]).split(b":")[-1])
-
-
 @rule
 def a_denied_child_is_missing_from_listings_also_at_the_root():
     for path in ("/apps/some", "/apps/some/a", "/apps/some/b", "/apps/some/c", "/private"):
@@ -129,7 +125,7 @@ def a_denied_child_is_missing_from_listings_also_at_the_root():
 
 
 @rule
-def losing_the_permission_drops_a_large_listing_but_keeps_the_connection():
+def losing_the_permission_denies_a_cached_listing_but_keeps_the_connection():
     for client in (ann, bob):
         client.sock.settimeout(30)
     root.call("create", "/apps/many", b"")
@@ -137,7 +133,6 @@ def losing_the_permission_drops_a_large_listing_but_keeps_the_connection():
         root.call("multi", [["create", "/apps/many/%d" % (first + i), b""] for i in range(700)])
     same(children_of(ann, "/apps/many"), (zk.OK, 2100))
     root.call("user.deny", "ann", "read /apps/many")
-    wait_for(lambda: watch_count() == 0, "the listing's watch to end")
     root.call("create", "/apps/many/new", b"")
     same(children_of(bob, "/apps/many"), (zk.OK, 2101))
     same(children_of(ann, "/apps/many"), (zk.NO_AUTH, None))
@@ -166,6 +161,21 @@ def adding_a_user_does_not_close_a_connection_with_a_recursive_watch():
     root.call("set", "/apps/tree", b"new")
     same(kept.get("/apps/tree"), b"new")
     same([path for _, path in kept.events], ["/apps/tree"])
+
+
+@rule
+def events_that_a_watcher_may_not_see_never_count_as_unread():
+    root.call("create", "/apps/mixed/secret", b"", parents=True)
+    root.call("user.deny", "bob", "read /apps/mixed/secret")
+    client = zk.Client(cluster.zookeeper[:], 30000, USERS["bob"])
+    client.sock.settimeout(30)
+    same(client.do(ADD_WATCH, pack("/apps/mixed", RECURSIVE))[0], zk.OK)
+    for first in range(0, 20000, 1000):
+        root.call("multi", [["create", "/apps/mixed/secret/%d" % (first + i), b""]
+                            for i in range(1000)])
+    root.call("set", "/apps/mixed", b"new")
+    same(client.get("/apps/mixed"), b"new")
+    same([path for _, path in client.events], ["/apps/mixed"])
 
 
 run(cluster.log_tails)
