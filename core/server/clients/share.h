@@ -40,7 +40,7 @@ enum {
     SHARE_PART = 4,     /* of what is free: one such part */
     SHARE_JOBS_MIN = 8, /* in any case */
     SHARE_REPEATED_BYTES_MAX = 4 << 20, /* of stored results that one turn sends again */
-    EVENT_POOL_STEPS = 11 << 18, /* about 90 ms */
+    EVENT_POOL_STEPS = 10 << 18, /* about 90 ms */
     /* While other users are active, the pool is smaller and takes several turns to fill. */
     EVENT_POOL_CONTENDED_STEPS = 1 << 21,
     EVENT_POOL_REFILL_STEPS = 1 << 19,
