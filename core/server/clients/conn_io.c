@@ -42,6 +42,7 @@ static bool protocol_waits(struct conn *c, struct bytes message)
     const uint64_t steps = meter_steps(c->service);
 
     if (waits || steps >= SHARE_UNIT_BYTES) conn_spend(c, steps);
+    if (waits) load_note_active(c);
     return waits;
 }
 

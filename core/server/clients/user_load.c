@@ -277,6 +277,14 @@ bool load_may_notify_early(const struct conn *c)
     return c->load.user != NULL && is_early(c, &c->load.user->early_events);
 }
 
+void load_note_active(const struct conn *c)
+{
+    struct service *s = c->service;
+
+    if (c->load.user != NULL)
+        pace_note_active(&s->user_shares, &c->load.user->usage, s->loads.now_ms);
+}
+
 void load_charge_bulk(const struct conn *c, uint64_t steps)
 {
     struct service *s = c->service;

@@ -67,6 +67,8 @@ bool load_may_notify_early(const struct conn *c);
 /* Charges decoding or a report, in steps (meter.h). Only such work then waits,
  * and reads do not delay it. */
 void load_charge_bulk(const struct conn *c, uint64_t steps);
+/* For a read that takes many iterations: other users' work keeps yielding to it. */
+void load_note_active(const struct conn *c);
 /* A user's first replay of a transaction is free, because other users can make it expensive. */
 void load_charge_replay(const struct conn *c, uint64_t zxid, uint64_t steps);
 /* Charges a read or a query to its user's share of the server's time. */

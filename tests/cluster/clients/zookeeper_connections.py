@@ -249,7 +249,7 @@ def a_reserved_node_is_never_reported_as_created():
 
 
 @rule
-def only_the_newest_large_listings_are_kept_and_they_follow_changes():
+def large_listings_take_no_watches_and_follow_changes():
     writer, reader = connect(), connect()
     parents = ["/l%d" % i for i in range(LISTINGS_MAX + 1)]
     children = ["%04d" % i for i in range(NAMES_AT_ONCE + 1)]
@@ -261,7 +261,7 @@ def only_the_newest_large_listings_are_kept_and_they_follow_changes():
     watches = metric("watch_count")
     for parent in parents:
         same(names(reader.do(CHILDREN2, zk.seen(parent))[1]), children)
-    assert watches < metric("watch_count") <= watches + LISTINGS_MAX
+    assert metric("watch_count") <= watches
     writer.do(zk.CREATE, zk.create("/l4/new"))
     writer.do(zk.CREATE, zk.create("/l4/new/deeper"))
     writer.do(zk.DELETE, zk.at("/l4/0000"))
@@ -272,7 +272,6 @@ def only_the_newest_large_listings_are_kept_and_they_follow_changes():
     xids = [reader.ask(zk.DELETE, zk.at("/l0/0000")), reader.ask(zk.CREATE, zk.create("/l0/new")),
             reader.ask(zk.CHILDREN, zk.seen("/l0"))]
     same(names([reader.answer(xid) for xid in xids][-1][1]), children[1:] + ["new"])
-    wait_for(lambda: metric("watch_count") <= watches, "the unused listings to be dropped")
     same(names(reader.do(zk.CHILDREN, zk.seen("/l1"))[1]), children)
     reader.drop()
     writer.do(zk.CREATE, zk.create("/l1/new"))

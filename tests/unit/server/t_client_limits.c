@@ -1,5 +1,6 @@
 /* t_client_limits.c -- the limits on the work of one loop iteration and on buffers, whatever the
  * client protocol. */
+#include "core/access/user_pace.h"
 #include "core/server/clients/msgpack/protocol.h"
 #include "tests/lib/server/line_clients.h"
 
@@ -161,6 +162,26 @@ static void the_checks_of_waiting_messages_count_against_the_iteration(void)
     IS(checks.in_turn_max, CHECKS_THAT_FIT);
     checks.may_pass = true;
     for (int i = 0; i < CROWD; i++) STR(hear(&crowd[i], 1), "no no_node\n");
+    end_with_crowd();
+}
+
+static void a_user_stays_active_while_its_message_waits(void)
+{
+    struct service *s = begin_with_crowd();
+    struct conn *c = LIST_FIRST(&s->conns, struct conn, member);
+    struct client_protocol waiting = LINE_PROTOCOL;
+    const struct user_usage bob = { 0 };
+
+    checks.may_pass = false;
+    waiting.must_wait = check_and_wait;
+    c->wire = &waiting;
+    s->user_shares.max[SHARE_WORK] = USER_WORK_PERCENT;
+    load_assign(c, user_load_of(s, BYTES_LIT("ann")));
+    say(&crowd[0], "get /a\n");
+    scene_run(world, PACE_ACTIVE_MS + 100);
+    OK(pace_is_limited(&s->user_shares, &bob, s->loads.now_ms));
+    checks.may_pass = true;
+    STR(hear(&crowd[0], 1), "no no_node\n");
     end_with_crowd();
 }
 
@@ -439,6 +460,7 @@ int main(void)
     TEST(a_paused_snapshot_continues_when_another_connection_makes_room);
     TEST(connections_that_end_together_flush_over_several_iterations);
     TEST(the_checks_of_waiting_messages_count_against_the_iteration);
+    TEST(a_user_stays_active_while_its_message_waits);
     TEST(many_connections_of_one_user_take_few_expensive_messages_in_one_iteration);
     TEST(the_check_of_a_message_counts_even_if_the_message_need_not_wait);
     TEST(the_cpu_time_of_a_users_connections_adds_up);

@@ -162,6 +162,44 @@ static void abandoned_listings_give_up_their_places(void)
     end();
 }
 
+static void a_listing_that_nobody_continues_gives_up_its_place_soon(void)
+{
+    begin();
+    create_children("/p", MANY);
+    for (int i = 0; i < ZK_LISTINGS_MAX; i++) {
+        create_children(numbered(i), MANY);
+        script.budget_bytes = 64 * 10;
+        OK(waits(c, numbered(i)));
+    }
+    script.budget_bytes = 1 << 30;
+    zk_listings_forget(c);
+    OK(waits(other, "/p"));
+    fake.now_ms += 101;
+    OK(!waits(other, "/p"));
+    end();
+}
+
+static void a_listing_is_dropped_if_one_iteration_moves_too_many_long_names(void)
+{
+    static char path[4000];
+
+    begin();
+    create_children("/p", MANY);
+    OK(!waits(c, "/p"));
+    for (int i = 0; i < 15; i++) {
+        snprintf(path, sizeof path, "/p/z%03990d", i);
+        follow(OP_CREATE, path);
+    }
+    for (int i = 0; i < 2000; i++) {
+        follow(i % 2 ? OP_DELETE : OP_CREATE, "/p/z1");
+        if (i % 100 == 0) port->turn(&service, &all);
+    }
+    OK(is_kept("/p"));
+    for (int i = 0; i < 2000; i++) follow(i % 2 ? OP_DELETE : OP_CREATE, "/p/z1");
+    OK(!is_kept("/p"));
+    end();
+}
+
 /* A request that fails or is paused after the names are collected never reads them. */
 static void asking_for_a_listing_again_does_not_keep_its_place(void)
 {
@@ -457,6 +495,8 @@ int main(void)
     TEST(another_connection_finishes_a_listing_whose_reader_has_paused);
     TEST(a_waiting_connection_checks_the_acl_only_when_the_listing_is_whole);
     TEST(abandoned_listings_give_up_their_places);
+    TEST(a_listing_that_nobody_continues_gives_up_its_place_soon);
+    TEST(a_listing_is_dropped_if_one_iteration_moves_too_many_long_names);
     TEST(asking_for_a_listing_again_does_not_keep_its_place);
     TEST(a_user_without_a_listing_takes_one_place_from_a_user_with_several);
     TEST(a_user_with_one_listing_keeps_its_place);

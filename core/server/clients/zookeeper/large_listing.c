@@ -34,7 +34,7 @@ struct zk_listing {
     bool lost;    /* it is no longer updated */
     uint64_t used_ms;
     uint64_t read_ms;   /* when names were last collected */
-    const void *reader; /* the connection that did so; it may be gone */
+    const void *reader; /* the connection that did so, or NULL if it has closed */
     const struct user_load *reading_user;
     uint32_t pauses; /* of the seek for the next name */
 };
@@ -102,6 +102,7 @@ static unsigned listings_of(const struct zk_all *all, const struct user_load *us
 static bool may_evict(const struct conn *c, const struct zk_listing *l)
 {
     return is_idle(l, now_ms(c)) || now_ms(c) - l->read_ms > STALLED_MS ||
+           (l->reader == NULL && now_ms(c) - l->used_ms > TAKEOVER_MS) ||
            (listings_of(all_of(c), c->load.user) == 0 &&
             listings_of(all_of(c), l->user) > 1);
 }
@@ -238,7 +239,7 @@ static bool gather(struct conn *c, struct zk_listing *l)
         if (waits_for_disk(c, &names)) return false;
         read_some(l, c);
     }
-    l->awaited = l->whole;
+    l->awaited = l->whole && !l->too_large; /* that result is soon outdated */
     if (!l->whole) conn_wake(c);
     return l->whole;
 }
@@ -296,7 +297,10 @@ int32_t zk_listing_put(struct buf *out, struct conn *c, struct bytes path)
 
 /* --- concurrent changes --- */
 
-enum { CACHED_CHANGES_MAX = 2048 }; /* in one transaction */
+enum {
+    CACHED_CHANGES_MAX = 2048,  /* in one transaction */
+    MOVED_BYTES_MAX = 32 << 20, /* in one loop iteration */
+};
 
 /* False: the op does not change the listing. */
 static bool take_in(struct zk_listing *l, const struct op *op)
@@ -325,7 +329,8 @@ static void follow(struct zk_listing *l, struct bytes ops)
         CHECK(op_decode_valid(&r, &op) == 0);
         taken += take_in(l, &op);
         /* The writer does not pay for this work, but the next reader pays for a new listing. */
-        l->lost = taken > CACHED_CHANGES_MAX && l->whole && !l->awaited;
+        l->lost = (taken > CACHED_CHANGES_MAX && l->whole && !l->awaited) ||
+                  l->names.moved_bytes > MOVED_BYTES_MAX;
     }
     /* A listing that exceeds the size limit is dropped. The next request reads the names
      * again, and fails if they still exceed the limit. */
@@ -352,6 +357,7 @@ void zk_listings_turn(struct service *s, struct zk_all *all)
     {
         struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
 
+        l->names.moved_bytes = 0;
         if (is_stale(s, l) || (is_idle(l, now) && now - l->used_ms > KEPT_MS))
             listing_free(all, l);
     }
@@ -360,6 +366,12 @@ void zk_listings_turn(struct service *s, struct zk_all *all)
 void zk_listings_forget(struct conn *c)
 {
     if (zk_conn_of(c)->ahead != NULL) zk_conn_of(c)->ahead->conn = NULL;
+    LIST_EACH(at, &all_of(c)->listings)
+    {
+        struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
+
+        if (l->reader == c) l->reader = NULL;
+    }
 }
 
 void zk_listings_clear(struct zk_all *all)

@@ -8,6 +8,7 @@ enum {
     /* With a block for each long name, every deletion would move the array of all blocks. */
     SPLIT_NAMES_MIN = 32,
     MERGED_NAMES_MAX = SPLIT_NAMES_MIN / 4,
+    LARGE_BLOCK_BYTES = 8 << 10,
     BEHIND_BYTES = 128, /* spare space for the rest of a reply */
 };
 
@@ -137,6 +138,7 @@ void zk_names_put(struct zk_names *n, struct bytes name)
     const size_t place = place_of(block, name, &there);
 
     if (there) return;
+    if (block->len > LARGE_BLOCK_BYTES) n->moved_bytes += block->len;
     const size_t behind = block->len - place;
     /* This only grows the block. The name is written to its position below. */
     jute_put_bytes(block, name);
@@ -157,6 +159,7 @@ void zk_names_take_out(struct zk_names *n, struct bytes name)
     struct buf *block = &n->blocks[at];
     const size_t place = place_of(block, name, &there);
     if (!there) return;
+    if (block->len > LARGE_BLOCK_BYTES) n->moved_bytes += block->len;
     memmove(block->ptr + place, block->ptr + place + size, block->len - place - size);
     block->len -= size;
     n->bytes -= size;

@@ -1,5 +1,5 @@
 /* sorted_names.h -- a large set of names in byte order, stored in Jute encoding. An
- * insertion or removal moves only a few kilobytes, and the whole set can be copied into
+ * insertion or removal moves only a few dozen names, and the whole set can be copied into
  * a reply. Pure. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_SORTED_NAMES_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_SORTED_NAMES_H
@@ -10,6 +10,7 @@ struct zk_names { /* a zeroed struct is an empty set */
     struct buf *blocks;
     size_t blocks_count, blocks_size, bytes;
     int32_t count;
+    size_t moved_bytes; /* by changes among long names; the caller may reset it */
 };
 
 void zk_names_fini(struct zk_names *n); /* leaves the set empty and usable */
