@@ -221,7 +221,7 @@ static void a_subtree_is_deleted_copied_and_counted_whole(void)
 static void a_changed_subtree_with_a_deleted_directory_is_deleted_and_copied(void)
 {
     struct work w = {
-        .fill = "create(tx, 'm', 400) create(tx, 'old/', 1000)",
+        .fill = "create(tx, 'm', 400) create(tx, 'old/', 1000) create(tx, 'p/', 1)",
         .clear = "for i = 1, 1000 do tx:delete(('/d/old/%04d'):format(i)) end "
                  "tx:delete('/d/old')",
         .want = { .kind = WANT_COPY, .path = BYTES_LIT("/d"), .to = BYTES_LIT("/e") },

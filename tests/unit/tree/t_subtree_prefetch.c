@@ -7,6 +7,7 @@
 #include "core/base/errors.h"
 #include "core/base/rng.h"
 #include "core/tree/quota.h"
+#include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
 #include "tests/lib/machine/tx_rig.h"
 
@@ -418,6 +419,46 @@ static void a_copy_skips_a_limited_number_of_ephemeral_nodes(void)
     OK(is_too_large_to_copy());
 }
 
+static void a_copy_without_a_prefetch_pays_for_each_skipped_node_as_it_goes(void)
+{
+    uint64_t nodes;
+
+    fresh_tree(0);
+    create_ephemerals(0, 2 * (TX_COST_MAX / COST_OF_HIDDEN_NODE));
+    t.prefetches = NULL;
+    IS(tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &nodes), ERR_TOO_LARGE);
+    OK(t.cost < TX_COST_MAX + TX_STEP_COST_MAX);
+    drop();
+}
+
+static bool wait_for_disk(struct kv_view *v, struct bytes prefix, struct bytes from,
+                          enum kv_direction direction, struct buf *key)
+{
+    if (++searches > 2 * STEP_NODES_MAX) v->far->waited_us += IO_BUDGET_US;
+    return seek_in_memory(v, prefix, from, direction, key);
+}
+
+static void a_list_without_a_prefetch_gives_way_when_it_waits_for_the_disk(void)
+{
+    struct kv_far far = { 0 };
+    struct tx_deleted deleted;
+
+    fresh_tree(9 * STEP_NODES_MAX);
+    seek_in_memory = t.over.view.seek;
+    t.over.view.seek = wait_for_disk;
+    t.over.view.far = &far;
+    struct io_budget budget = io_budget_of(&t.over.view, 0);
+
+    searches = 0;
+    t.prefetches = NULL;
+    t.io_budget = &budget;
+    IS(tx_delete_tree(&t, BYTES_LIT("/big"), false, &deleted), ERR_PENDING);
+    OK(budget.gave_way && searches < 3 * STEP_NODES_MAX);
+    t.io_budget = NULL;
+    t.over.view.seek = seek_in_memory;
+    t.over.view.far = NULL;
+}
+
 static void one_user_cannot_take_the_last_slot_from_another(void)
 {
     struct tx_deleted deleted;
@@ -443,6 +484,8 @@ int main(void)
     subtree_prefetches_init(&prefetches, &state.view);
     TEST(a_large_delete_is_put_off_until_it_was_read_in_steps);
     TEST(a_large_subtree_without_a_prefetch_needs_no_search_for_each_directory);
+    TEST(a_copy_without_a_prefetch_pays_for_each_skipped_node_as_it_goes);
+    TEST(a_list_without_a_prefetch_gives_way_when_it_waits_for_the_disk);
     TEST(a_small_one_is_not_put_off);
     TEST(counts_are_few_and_leave_the_slots_to_deletes);
     TEST(finished_lists_that_nobody_uses_take_bounded_memory);
