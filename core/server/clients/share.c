@@ -61,7 +61,7 @@ void event_pool_refill(struct event_pool *p, uint64_t turn, bool contended)
 {
     const int64_t refill = (int64_t) (turn - p->turn) * EVENT_POOL_REFILL_STEPS;
 
-    p->size = contended ? EVENT_POOL_CONTENDED_STEPS : EVENT_POOL_STEPS;
+    p->size = EVENT_POOL_STEPS;
     if (p->used > p->size) p->used = p->size;
     p->used = contended && p->used > refill ? p->used - refill : 0;
     p->turn = turn;

@@ -40,9 +40,8 @@ enum {
     SHARE_PART = 4,     /* of what is free: one such part */
     SHARE_JOBS_MIN = 8, /* in any case */
     SHARE_REPEATED_BYTES_MAX = 4 << 20, /* of stored results that one turn sends again */
-    EVENT_POOL_STEPS = 10 << 18, /* about 90 ms */
-    /* While other users are active, the pool is smaller and takes several turns to fill. */
-    EVENT_POOL_CONTENDED_STEPS = 1 << 21,
+    EVENT_POOL_STEPS = 1 << 21, /* up to about 95 ms */
+    /* While other users are active, the pool takes several turns to fill. */
     EVENT_POOL_REFILL_STEPS = 1 << 19,
     EVENT_POOL_STEPS_MIN = 1 << 19,  /* is left after expensive transactions */
     EVENT_POOL_DEBT_STEPS = 1 << 20, /* with this much debt, not even free events are sent */

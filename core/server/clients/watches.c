@@ -238,9 +238,11 @@ static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
         out_truncate(&c->out, before);
         return false;
     }
-    c->event_bytes += out_queued(&c->out) - queued;
+    const size_t after = out_queued(&c->out);
+
+    c->event_bytes += after - queued;
     if (c->event_bytes == 0) feed_read(&s->feed, owner); /* the events were hidden from it */
-    if (out_queued(&c->out) > CONN_EVENT_BYTES_MIN) conn_count_output(c);
+    if (after > c->out_counted + CONN_EVENT_BYTES_MIN) conn_count_output(c);
     if (defers && !load_may_notify_early(c)) out_defer(&c->out, &s->deferred);
     return true;
 }

@@ -133,7 +133,7 @@ static void a_pool_in_debt_refuses_free_events_and_refills_slowly_beside_other_u
 
     fresh();
     event_pool_refill(&pool, 1, true);
-    event_pool_charge(&pool, &greedy, EVENT_POOL_CONTENDED_STEPS + EVENT_POOL_DEBT_STEPS);
+    event_pool_charge(&pool, &greedy, EVENT_POOL_STEPS + EVENT_POOL_DEBT_STEPS);
     OK(!event_pool_take(&pool, &modest, 1, 18));
     event_pool_refill(&pool, 2, true);
     IS(pool.size - pool.used, EVENT_POOL_REFILL_STEPS);
