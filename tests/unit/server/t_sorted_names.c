@@ -15,11 +15,14 @@ static bool present[NAMES];
 /* Names sort by their number and differ in length. Valid until the next call. */
 static struct bytes name_of(uint64_t number)
 {
-    static char text[64];
+    static char text[ZK_SHORT_NAME_BYTES_MAX + 32];
+    const size_t len =
+        4 + number % 29 + (number % 7 < 2 ? ZK_SHORT_NAME_BYTES_MAX - 10 : 0);
 
-    snprintf(text, sizeof text, "%04u%.*s", (unsigned) number, (int) (number % 29),
-             "-----------------------------");
-    return bytes_str(text);
+    memset(text, '-', sizeof text);
+    snprintf(text, sizeof text, "%04u", (unsigned) number);
+    text[4] = '-';
+    return bytes_of(text, len);
 }
 
 static void check_set(void)
@@ -73,8 +76,24 @@ static void the_set_has_exactly_the_names_that_were_added_and_not_removed(void)
     check_set();
 }
 
+static void check_blocks(const struct zk_name_blocks *n, size_t len_min, size_t len_max)
+{
+    OK(n->blocks_count > 0);
+    for (size_t i = 0; i < n->blocks_count; i++) {
+        struct reader r = reader_of(buf_bytes(&n->blocks[i]));
+        size_t count = 0;
+
+        for (; reader_left(&r) > 0; count++) {
+            const size_t len = jute_bytes(&r).len;
+
+            OK(len >= len_min && len <= len_max);
+        }
+        OK(count >= 1 && count <= 512);
+    }
+}
+
 /* Every change searches one block from its start, so a block must hold few names. */
-static void blocks_are_small_and_never_empty(void)
+static void blocks_are_small_never_empty_and_have_short_or_long_names(void)
 {
     static char text[4096];
 
@@ -86,13 +105,8 @@ static void blocks_are_small_and_never_empty(void)
         zk_names_put(&set, bytes_of(text, number % 1000 < 3 ? sizeof text : 4));
     }
     IS(set.count, NAMES);
-    for (size_t i = 0; i < set.blocks_count; i++) {
-        struct reader r = reader_of(buf_bytes(&set.blocks[i]));
-        size_t count = 0;
-
-        for (; reader_left(&r) > 0; count++) (void) jute_bytes(&r);
-        OK(count >= 1 && count <= 512);
-    }
+    check_blocks(&set.short_names, 0, ZK_SHORT_NAME_BYTES_MAX);
+    check_blocks(&set.long_names, ZK_SHORT_NAME_BYTES_MAX + 1, sizeof text);
     zk_names_fini(&set);
 }
 
@@ -107,10 +121,12 @@ static struct bytes padded_name(unsigned number, size_t len)
 
 static void check_proportions(void)
 {
+    const struct zk_name_blocks *shorts = &set.short_names, *longs = &set.long_names;
     size_t memory = 0;
 
-    for (size_t i = 0; i < set.blocks_count; i++) memory += set.blocks[i].cap;
-    OK(set.blocks_count <= 2 + set.bytes / 256);
+    for (size_t i = 0; i < shorts->blocks_count; i++) memory += shorts->blocks[i].cap;
+    for (size_t i = 0; i < longs->blocks_count; i++) memory += longs->blocks[i].cap;
+    OK(shorts->blocks_count + longs->blocks_count <= 2 + set.bytes / 256);
     OK(memory <= 4 * set.bytes + 8192);
     zk_names_fini(&set);
 }
@@ -136,12 +152,12 @@ static void long_names_share_their_blocks(void)
         snprintf(name, sizeof name, "%04d", i);
         zk_names_append(&names, bytes_of(name, sizeof name));
     }
-    OK(names.blocks_count <= COUNT / 16);
+    OK(names.long_names.blocks_count <= COUNT / 16);
     for (int i = 0; i < COUNT; i++) {
         snprintf(name, sizeof name, "%04d", i);
         if (i % 16 != 0) zk_names_take_out(&names, bytes_of(name, sizeof name));
     }
-    OK(names.blocks_count <= (size_t) names.count / 4);
+    OK(names.long_names.blocks_count <= (size_t) names.count / 4);
     zk_names_fini(&names);
 }
 
@@ -149,7 +165,7 @@ int main(void)
 {
     TEST(long_names_do_not_leave_short_ones_in_blocks_of_their_own);
     TEST(the_set_has_exactly_the_names_that_were_added_and_not_removed);
-    TEST(blocks_are_small_and_never_empty);
+    TEST(blocks_are_small_never_empty_and_have_short_or_long_names);
     TEST(long_names_share_their_blocks);
     return tap_done();
 }

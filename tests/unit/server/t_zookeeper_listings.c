@@ -179,27 +179,6 @@ static void a_listing_that_nobody_continues_gives_up_its_place_soon(void)
     end();
 }
 
-static void a_listing_is_dropped_if_one_iteration_moves_too_many_long_names(void)
-{
-    static char path[4000];
-
-    begin();
-    create_children("/p", MANY);
-    OK(!waits(c, "/p"));
-    for (int i = 0; i < 15; i++) {
-        snprintf(path, sizeof path, "/p/z%03990d", i);
-        follow(OP_CREATE, path);
-    }
-    for (int i = 0; i < 2000; i++) {
-        follow(i % 2 ? OP_DELETE : OP_CREATE, "/p/z1");
-        if (i % 100 == 0) port->turn(&service, &all);
-    }
-    OK(is_kept("/p"));
-    for (int i = 0; i < 2000; i++) follow(i % 2 ? OP_DELETE : OP_CREATE, "/p/z1");
-    OK(!is_kept("/p"));
-    end();
-}
-
 /* A request that fails or is paused after the names are collected never reads them. */
 static void asking_for_a_listing_again_does_not_keep_its_place(void)
 {
@@ -216,7 +195,7 @@ static void asking_for_a_listing_again_does_not_keep_its_place(void)
     end();
 }
 
-static void a_user_without_a_listing_takes_one_place_from_a_user_with_several(void)
+static void a_user_leaves_one_place_to_others_and_loses_no_listing_in_use(void)
 {
     static struct user_load ann, bob;
 
@@ -224,9 +203,17 @@ static void a_user_without_a_listing_takes_one_place_from_a_user_with_several(vo
     c->load.user = &ann;
     other->load.user = &bob;
     for (int i = 0; i < ZK_LISTINGS_MAX + 2; i++) create_children(numbered(i), MANY);
-    for (int i = 0; i < ZK_LISTINGS_MAX; i++) OK(!waits(c, numbered(i)));
+    for (int i = 0; i < ZK_LISTINGS_MAX; i++)
+        IS(waits(c, numbered(i)), i == ZK_LISTINGS_MAX - 1);
     OK(!waits(other, numbered(ZK_LISTINGS_MAX)));
     OK(waits(other, numbered(ZK_LISTINGS_MAX + 1)));
+    IS(listed(numbered(ZK_LISTINGS_MAX)), MANY);
+    fake.now_ms++;
+    OK(waits(c, numbered(ZK_LISTINGS_MAX - 1)));
+    IS(listed(numbered(0)), MANY);
+    fake.now_ms++;
+    OK(!waits(c, numbered(ZK_LISTINGS_MAX - 1)));
+    OK(is_kept(numbered(ZK_LISTINGS_MAX)) && !is_kept(numbered(0)));
     end();
 }
 
@@ -469,7 +456,7 @@ static void removing_a_name_from_an_empty_listing_changes_nothing(void)
     struct zk_names names = { 0 };
 
     zk_names_take_out(&names, BYTES_LIT("a"));
-    OK(names.count == 0 && names.blocks_count == 0);
+    OK(names.count == 0 && names.short_names.blocks_count == 0);
 }
 
 static void another_user_continues_a_listing_at_once(void)
@@ -496,9 +483,8 @@ int main(void)
     TEST(a_waiting_connection_checks_the_acl_only_when_the_listing_is_whole);
     TEST(abandoned_listings_give_up_their_places);
     TEST(a_listing_that_nobody_continues_gives_up_its_place_soon);
-    TEST(a_listing_is_dropped_if_one_iteration_moves_too_many_long_names);
     TEST(asking_for_a_listing_again_does_not_keep_its_place);
-    TEST(a_user_without_a_listing_takes_one_place_from_a_user_with_several);
+    TEST(a_user_leaves_one_place_to_others_and_loses_no_listing_in_use);
     TEST(a_user_with_one_listing_keeps_its_place);
     TEST(a_read_collects_the_names_again_if_their_listing_is_gone);
     TEST(a_kept_listing_follows_only_its_own_children);

@@ -98,25 +98,28 @@ static unsigned listings_of(const struct zk_all *all, const struct user_load *us
     return count;
 }
 
-/* A user without a listing may take one from a user who has several. */
-static bool may_evict(const struct conn *c, const struct zk_listing *l)
+/* A listing that is in use stays, or those who compete for its place would restart each other. */
+static bool may_evict(const struct zk_listing *l, uint64_t now)
 {
-    return is_idle(l, now_ms(c)) || now_ms(c) - l->read_ms > STALLED_MS ||
-           (l->reader == NULL && now_ms(c) - l->used_ms > TAKEOVER_MS) ||
-           (listings_of(all_of(c), c->load.user) == 0 &&
-            listings_of(all_of(c), l->user) > 1);
+    return is_idle(l, now) || now - l->read_ms > STALLED_MS ||
+           (l->reader == NULL && now - l->used_ms > TAKEOVER_MS);
 }
 
-/* Makes room by evicting the least recently used listing. */
+/* Makes room by evicting the least recently used listing. A user leaves one place to others. */
 static bool has_room(const struct conn *c)
 {
+    const struct user_load *user = c->load.user;
+    const bool has_its_share =
+        user != NULL && listings_of(all_of(c), user) >= ZK_LISTINGS_MAX - 1;
     struct zk_listing *oldest = NULL;
 
-    if (all_of(c)->listings_count < ZK_LISTINGS_MAX) return true;
+    if (!has_its_share && all_of(c)->listings_count < ZK_LISTINGS_MAX) return true;
     LIST_EACH(at, &all_of(c)->listings)
     {
         struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
-        if (may_evict(c, l) && (oldest == NULL || l->used_ms < oldest->used_ms)) oldest = l;
+        if (has_its_share && l->user != user) continue;
+        if (may_evict(l, now_ms(c)) && (oldest == NULL || l->used_ms < oldest->used_ms))
+            oldest = l;
     }
     if (oldest != NULL) listing_free(all_of(c), oldest);
     return oldest != NULL;
@@ -297,10 +300,7 @@ int32_t zk_listing_put(struct buf *out, struct conn *c, struct bytes path)
 
 /* --- concurrent changes --- */
 
-enum {
-    CACHED_CHANGES_MAX = 2048,  /* in one transaction */
-    MOVED_BYTES_MAX = 32 << 20, /* in one loop iteration */
-};
+enum { CACHED_CHANGES_MAX = 2048 }; /* in one transaction */
 
 /* False: the op does not change the listing. */
 static bool take_in(struct zk_listing *l, const struct op *op)
@@ -329,8 +329,7 @@ static void follow(struct zk_listing *l, struct bytes ops)
         CHECK(op_decode_valid(&r, &op) == 0);
         taken += take_in(l, &op);
         /* The writer does not pay for this work, but the next reader pays for a new listing. */
-        l->lost = (taken > CACHED_CHANGES_MAX && l->whole && !l->awaited) ||
-                  l->names.moved_bytes > MOVED_BYTES_MAX;
+        l->lost = taken > CACHED_CHANGES_MAX && l->whole && !l->awaited;
     }
     /* A listing that exceeds the size limit is dropped. The next request reads the names
      * again, and fails if they still exceed the limit. */
@@ -357,7 +356,6 @@ void zk_listings_turn(struct service *s, struct zk_all *all)
     {
         struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
 
-        l->names.moved_bytes = 0;
         if (is_stale(s, l) || (is_idle(l, now) && now - l->used_ms > KEPT_MS))
             listing_free(all, l);
     }

@@ -8,18 +8,28 @@ enum {
     /* With a block for each long name, every deletion would move the array of all blocks. */
     SPLIT_NAMES_MIN = 32,
     MERGED_NAMES_MAX = SPLIT_NAMES_MIN / 4,
-    LARGE_BLOCK_BYTES = 8 << 10,
     BEHIND_BYTES = 128, /* spare space for the rest of a reply */
 };
 
-void zk_names_fini(struct zk_names *n)
+static void blocks_fini(struct zk_name_blocks *n)
 {
     for (size_t i = 0; i < n->blocks_count; i++) buf_fini(&n->blocks[i]);
     free(n->blocks);
-    *n = (struct zk_names){ 0 };
 }
 
-static struct buf *block_add(struct zk_names *n, size_t at)
+void zk_names_fini(struct zk_names *set)
+{
+    blocks_fini(&set->short_names);
+    blocks_fini(&set->long_names);
+    *set = (struct zk_names){ 0 };
+}
+
+static struct zk_name_blocks *blocks_for(struct zk_names *set, struct bytes name)
+{
+    return name.len <= ZK_SHORT_NAME_BYTES_MAX ? &set->short_names : &set->long_names;
+}
+
+static struct buf *block_add(struct zk_name_blocks *n, size_t at)
 {
     if (n->blocks_count == n->blocks_size) {
         n->blocks_size = 2 * n->blocks_size + 8;
@@ -33,7 +43,7 @@ static struct buf *block_add(struct zk_names *n, size_t at)
 
 /* Returns the block in which `name` belongs: the last block whose first name is <= `name`, or
  * the first block if there is none. */
-static size_t block_of(const struct zk_names *n, struct bytes name)
+static size_t block_of(const struct zk_name_blocks *n, struct bytes name)
 {
     size_t low = 0, high = n->blocks_count;
 
@@ -74,14 +84,14 @@ static size_t offset_of(const struct buf *block, size_t index, size_t *passed)
     return block->len - reader_left(&r);
 }
 
-static void block_remove(struct zk_names *n, size_t at)
+static void block_remove(struct zk_name_blocks *n, size_t at)
 {
     buf_fini(&n->blocks[at]);
     n->blocks_count--;
     memmove(n->blocks + at, n->blocks + at + 1, (n->blocks_count - at) * sizeof *n->blocks);
 }
 
-static void merge_if_small(struct zk_names *n, size_t at)
+static void merge_if_small(struct zk_name_blocks *n, size_t at)
 {
     size_t first, second;
 
@@ -97,7 +107,7 @@ static void merge_if_small(struct zk_names *n, size_t at)
 
 /* For a block that has lost names. It keeps the number of blocks and their memory in proportion
  * to the bytes of the names. */
-static void tidy(struct zk_names *n, size_t at)
+static void tidy(struct zk_name_blocks *n, size_t at)
 {
     struct buf *block = &n->blocks[at];
 
@@ -114,7 +124,7 @@ static void tidy(struct zk_names *n, size_t at)
 }
 
 /* One long name exceeds BLOCK_BYTES, and must not cause a split for each name that joins it. */
-static void split(struct zk_names *n, size_t at)
+static void split(struct zk_name_blocks *n, size_t at)
 {
     size_t count;
 
@@ -129,8 +139,10 @@ static void split(struct zk_names *n, size_t at)
     tidy(n, at);
 }
 
-void zk_names_put(struct zk_names *n, struct bytes name)
+void zk_names_put(struct zk_names *set, struct bytes name)
 {
+    struct zk_name_blocks *n = blocks_for(set, name);
+
     if (n->blocks_count == 0) (void) block_add(n, 0);
     const size_t at = block_of(n, name), size = name.len + 4;
     struct buf *block = &n->blocks[at];
@@ -138,20 +150,20 @@ void zk_names_put(struct zk_names *n, struct bytes name)
     const size_t place = place_of(block, name, &there);
 
     if (there) return;
-    if (block->len > LARGE_BLOCK_BYTES) n->moved_bytes += block->len;
     const size_t behind = block->len - place;
     /* This only grows the block. The name is written to its position below. */
     jute_put_bytes(block, name);
     memmove(block->ptr + place + size, block->ptr + place, behind);
     struct buf one = { .ptr = block->ptr + place, .cap = size };
     jute_put_bytes(&one, name);
-    n->bytes += size;
-    n->count++;
+    set->bytes += size;
+    set->count++;
     if (block->len > BLOCK_BYTES) split(n, at);
 }
 
-void zk_names_take_out(struct zk_names *n, struct bytes name)
+void zk_names_take_out(struct zk_names *set, struct bytes name)
 {
+    struct zk_name_blocks *n = blocks_for(set, name);
     bool there = false;
 
     if (n->blocks_count == 0) return;
@@ -159,30 +171,68 @@ void zk_names_take_out(struct zk_names *n, struct bytes name)
     struct buf *block = &n->blocks[at];
     const size_t place = place_of(block, name, &there);
     if (!there) return;
-    if (block->len > LARGE_BLOCK_BYTES) n->moved_bytes += block->len;
     memmove(block->ptr + place, block->ptr + place + size, block->len - place - size);
     block->len -= size;
-    n->bytes -= size;
-    n->count--;
+    set->bytes -= size;
+    set->count--;
     tidy(n, at);
 }
 
-void zk_names_append(struct zk_names *n, struct bytes name)
+void zk_names_append(struct zk_names *set, struct bytes name)
 {
+    struct zk_name_blocks *n = blocks_for(set, name);
     struct buf *block = n->blocks_count == 0 ? NULL : &n->blocks[n->blocks_count - 1];
 
     if (block == NULL ||
-        (block->len > BLOCK_BYTES / 2 && n->count % (SPLIT_NAMES_MIN / 2) == 0))
+        (block->len > BLOCK_BYTES / 2 && n->appended % (SPLIT_NAMES_MIN / 2) == 0))
         block = block_add(n, n->blocks_count);
     jute_put_bytes(block, name);
-    n->bytes += name.len + 4;
-    n->count++;
+    n->appended++;
+    set->bytes += name.len + 4;
+    set->count++;
 }
 
-void zk_names_copy(const struct zk_names *n, struct buf *out)
+struct position {
+    size_t block, offset;
+};
+
+/* Copies the names from `*at` up to `end`, and moves `*at` there. */
+static void copy_until(const struct zk_name_blocks *n, struct position *at,
+                       struct position end, struct buf *out)
 {
-    buf_reserve(out, n->bytes + BEHIND_BYTES);
-    for (size_t i = 0; i < n->blocks_count; i++) {
-        buf_put_bytes_raw(out, buf_bytes(&n->blocks[i]));
+    for (size_t i = at->block; i <= end.block && i < n->blocks_count; i++) {
+        const size_t from = i == at->block ? at->offset : 0;
+
+        buf_put(out, n->blocks[i].ptr + from,
+                (i == end.block ? end.offset : n->blocks[i].len) - from);
     }
+    *at = end;
+}
+
+static struct position position_of(const struct zk_name_blocks *n, struct bytes name)
+{
+    const size_t block = block_of(n, name);
+    bool there;
+
+    return (struct position){ block, n->blocks_count == 0
+                                         ? 0
+                                         : place_of(&n->blocks[block], name, &there) };
+}
+
+void zk_names_copy(const struct zk_names *set, struct buf *out)
+{
+    const struct zk_name_blocks *shorts = &set->short_names;
+    struct position at = { 0 };
+
+    buf_reserve(out, set->bytes + BEHIND_BYTES);
+    for (size_t i = 0; i < set->long_names.blocks_count; i++) {
+        for (struct reader r = reader_of(buf_bytes(&set->long_names.blocks[i]));
+             reader_left(&r) > 0;) {
+            const struct bytes name = jute_bytes(&r);
+
+            copy_until(shorts, &at, position_of(shorts, name), out);
+            jute_put_bytes(out, name);
+        }
+    }
+    copy_until(shorts, &at, (struct position){ .block = shorts->blocks_count }, out);
 }

@@ -1,25 +1,32 @@
 /* sorted_names.h -- a large set of names in byte order, stored in Jute encoding. An
- * insertion or removal moves only a few dozen names, and the whole set can be copied into
+ * insertion or removal moves only a few dozen names of similar length, and the whole set can be copied into
  * a reply. Pure. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_SORTED_NAMES_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_SORTED_NAMES_H
 
 #include "core/jute/jute.h"
 
-struct zk_names { /* a zeroed struct is an empty set */
+enum { ZK_SHORT_NAME_BYTES_MAX = 256 };
+
+struct zk_name_blocks {
     struct buf *blocks;
-    size_t blocks_count, blocks_size, bytes;
-    int32_t count;
-    size_t moved_bytes; /* by changes among long names; the caller may reset it */
+    size_t blocks_count, blocks_size, appended;
 };
 
-void zk_names_fini(struct zk_names *n); /* leaves the set empty and usable */
+struct zk_names { /* a zeroed struct is an empty set */
+    /* They are apart, or a cheap change of a short name would move many long ones. */
+    struct zk_name_blocks short_names, long_names;
+    size_t bytes;
+    int32_t count;
+};
+
+void zk_names_fini(struct zk_names *set); /* leaves the set empty and usable */
 /* Adds a name that sorts after all names in the set. */
-void zk_names_append(struct zk_names *n, struct bytes name);
+void zk_names_append(struct zk_names *set, struct bytes name);
 /* Adds a name unless the set already has it. */
-void zk_names_put(struct zk_names *n, struct bytes name);
+void zk_names_put(struct zk_names *set, struct bytes name);
 /* Removes a name if the set has it. */
-void zk_names_take_out(struct zk_names *n, struct bytes name);
-void zk_names_copy(const struct zk_names *n, struct buf *out);
+void zk_names_take_out(struct zk_names *set, struct bytes name);
+void zk_names_copy(const struct zk_names *set, struct buf *out);
 
 #endif
