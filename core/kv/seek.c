@@ -90,6 +90,25 @@ static bool is_remembered(const struct kv_overlay *o, struct bytes prefix)
 static enum merge_end merge(struct kv_overlay *o, struct bytes prefix, struct bytes from,
                             struct bytes limit, enum kv_direction direction, struct buf *key);
 
+/* The lowest layer sees many short seeks where this one passes deletions. They count as one. */
+static enum merge_end metered_merge(struct kv_overlay *o, struct bytes prefix, struct bytes from,
+                                    struct bytes limit, enum kv_direction direction, struct buf *key)
+{
+    struct kv_far *far = o->view.far;
+
+    if (!o->pauses || far == NULL) return merge(o, prefix, from, limit, direction, key);
+    const uint64_t marks = o->marks_passed, slow_us = far->slow_seeks_us, reads = far->reads;
+    const uint64_t began_us = far->took_us - far->waited_us;
+    const enum merge_end end = merge(o, prefix, from, limit, direction, key);
+    uint64_t us = far->took_us - far->waited_us - began_us;
+
+    if (far->reads > reads) far->reads = reads + 1;
+    if (us > KV_SLOW_SEEK_US_MAX) us = KV_SLOW_SEEK_US_MAX;
+    if (o->marks_passed > marks && us >= KV_SLOW_SEEK_US && slow_us + us > far->slow_seeks_us)
+        far->slow_seeks_us = slow_us + us;
+    return end;
+}
+
 static enum merge_end below_seek(struct kv_overlay *o, struct bytes prefix, struct bytes from,
                                  struct bytes limit, enum kv_direction direction, struct buf *key)
 {
@@ -98,7 +117,7 @@ static enum merge_end below_seek(struct kv_overlay *o, struct bytes prefix, stru
     buf_clear(key);
     if (o->below == NULL) return MERGE_NONE;
     if (o->below->seek == overlay_seek && !is_remembered(lower, prefix))
-        return merge(lower, prefix, from, limit, direction, key);
+        return metered_merge(lower, prefix, from, limit, direction, key);
     if (!kv_seek(o->below, prefix, from, direction, key)) return MERGE_NONE;
     if (!is_paused(o)) return MERGE_FOUND;
     o->view.far->pause.is_reached = false; /* this layer may have a nearer key */
@@ -139,7 +158,7 @@ static enum merge_end merge(struct kv_overlay *o, struct bytes prefix, struct by
 static bool merged_seek(struct kv_overlay *o, struct bytes prefix, struct bytes from,
                         enum kv_direction direction, struct buf *key)
 {
-    const enum merge_end end = merge(o, prefix, from, (struct bytes){ 0 }, direction, key);
+    const enum merge_end end = metered_merge(o, prefix, from, (struct bytes){ 0 }, direction, key);
 
     if (end == MERGE_PAUSED) o->view.far->pause.is_reached = true;
     return end == MERGE_FOUND || end == MERGE_PAUSED;
@@ -211,26 +230,10 @@ static enum seek_verdict pass_gaps(struct kv_search *s)
     return verdict;
 }
 
-/* The lowest layer sees many short seeks where this one passes deletions. They count as one. */
-static bool metered_seek(struct kv_search *s, struct buf *key)
-{
-    struct kv_far none = { 0 }, *far = s->o->pauses && s->o->view.far != NULL ? s->o->view.far : &none;
-    const uint64_t marks = s->o->marks_passed, slow_us = far->slow_seeks_us, reads = far->reads;
-    const uint64_t began_us = far->took_us - far->waited_us;
-    const bool found = merged_seek(s->o, s->prefix, buf_bytes(&s->at), s->direction, key);
-    uint64_t us = far->took_us - far->waited_us - began_us;
-
-    if (far->reads > reads) far->reads = reads + 1;
-    if (us > KV_SLOW_SEEK_US_MAX) us = KV_SLOW_SEEK_US_MAX;
-    if (s->o->marks_passed > marks && us >= KV_SLOW_SEEK_US && slow_us + us > far->slow_seeks_us)
-        far->slow_seeks_us = slow_us + us;
-    return found;
-}
-
 /* On through what nobody has passed since. */
 static bool pass_unknown(struct kv_search *s, struct buf *key)
 {
-    bool found = metered_seek(s, key);
+    bool found = merged_seek(s->o, s->prefix, buf_bytes(&s->at), s->direction, key);
 
     if (found) {
         stand_at(s, buf_bytes(key), is_paused(s->o) ? KV_END_UNKNOWN : KV_END_KEY);

@@ -267,6 +267,24 @@ static void a_seek_past_many_applied_deletions_counts_as_slow(void)
     IS(far.slow_seeks_us, 0);
     STR(after("p", "p"), "pz");
     OK(far.slow_seeks_us >= 250);
+
+    /* A prefix of many directories is not remembered, so each seek pays again. */
+    for (int i = 0; i < 1000; i++) {
+        snprintf(key, sizeof key, "n/a/%03d", i);
+        drop(&high, key);
+    }
+    put(&low, "n/a/z", "");
+    struct kv_overlay top;
+    struct buf next = { 0 };
+
+    kv_overlay_init(&top, &high.view, high.view.seed);
+    for (int round = 0; round < 2; round++) {
+        far.slow_seeks_us = 0;
+        OK(kv_first(round == 0 ? &high.view : &top.view, BYTES_LIT("n/a/"), &next));
+        OK(far.slow_seeks_us >= 250);
+    }
+    buf_fini(&next);
+    kv_overlay_fini(&top);
 }
 
 /* Random seeks and changes on three layers, where the disk pauses on every second key that it finds. */
