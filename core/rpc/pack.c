@@ -37,7 +37,8 @@ void pack_int(struct buf *b, int64_t v)
 
 void pack_array(struct buf *b, uint32_t count)
 {
-    msgpack_pack_array(PACKER(b), count);
+    if (count < 16) buf_put_u8(b, (uint8_t) (0x90 | count));
+    else msgpack_pack_array(PACKER(b), count);
 }
 
 void pack_map(struct buf *b, uint32_t count)
@@ -48,7 +49,8 @@ void pack_map(struct buf *b, uint32_t count)
 void pack_str(struct buf *b, struct bytes s)
 {
     CHECK(s.len <= UINT32_MAX);
-    msgpack_pack_str(PACKER(b), s.len);
+    if (s.len < 32) buf_put_u8(b, (uint8_t) (0xa0 | s.len));
+    else msgpack_pack_str(PACKER(b), s.len);
     buf_put_bytes_raw(b, s);
 }
 
