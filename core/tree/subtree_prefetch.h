@@ -41,7 +41,7 @@ struct subtree_prefetch {
     /* `paths` holds the paths, each encoded with buf_put_bytes(). `places` holds the offset of
      * each path as a u32. */
     struct buf paths, places;
-    /* The number of nodes listed or counted, and the number of data bytes counted. */
+    /* The number of nodes listed or counted, and their data bytes. A list includes ACLs. */
     uint64_t nodes, bytes;
     uint64_t skipped, skipped_cost; /* of the ephemeral nodes that a copy leaves out */
     bool begun, done;

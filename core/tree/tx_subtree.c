@@ -70,15 +70,15 @@ static const struct subtree_prefetch *subtree_prefetch_for(struct tx *t, struct 
  * is made, so the data stays where it is. */
 static bool subtree_prefetch_holds(struct tx *t, const struct subtree_prefetch *s, struct buf *found)
 {
-    uint64_t grown = 0; /* the bytes of the nodes that were written since */
+    uint64_t bytes = 0; /* nodes may have grown since */
     struct node n;
 
     if (s->nodes == 0) return false; /* the top was created later, perhaps by this transaction */
     for (uint64_t i = 0; i < s->nodes; i++) {
         if (tx_gives_way(t)) return false;
         if (!node_find(&t->over.view, subtree_prefetch_path(s, i), &n) || n.pzxid > s->zxid) return false;
-        if (n.mzxid > s->zxid) grown += n.data.len;
-        if (grown > TX_HELD_BYTES_MAX) return false; /* a metered read decides */
+        bytes += cost_of_rewrite(&n);
+        if (bytes > s->bytes + TX_HELD_BYTES_MAX) return false; /* a metered read decides */
         if (found != NULL) buf_put(found, &n, sizeof n);
     }
     if (t->work != NULL) *t->work += s->nodes;

@@ -20,7 +20,7 @@ static bool read_node(struct tree_walk *w, struct bytes path, struct node *n)
 {
     w->nodes++;
     if (!node_read(w->view, path, n)) return false;
-    w->nodes += n->data.len / WALK_WORK_BYTES;
+    w->nodes += cost_of_rewrite(n) / WALK_WORK_BYTES;
     return true;
 }
 

@@ -5,8 +5,10 @@
  * with a full walk. */
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/level.h"
 #include "core/base/rng.h"
 #include "core/tree/quota.h"
+#include "core/tree/tx_acl.h"
 #include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
 #include "tests/lib/machine/tx_rig.h"
@@ -216,6 +218,43 @@ static void one_that_is_too_large_is_refused_without_reading_it_all(void)
     IS(tx_copy(&t, BYTES_LIT("/big"), BYTES_LIT("/copy"), &nodes), ERR_TOO_LARGE);
     IS(t.over.count, 0);
     OK(work <= 1);
+}
+
+static void set_large_acls(uint32_t count)
+{
+    static const char list[16000]; /* nothing here reads it */
+    char path[32];
+
+    for (uint32_t i = 0; i < count; i++) {
+        const int len = snprintf(path, sizeof path, "/big/%05u", i / 10);
+
+        if (i % 10 > 0) snprintf(path + len, sizeof path - (size_t) len, "/%u", i % 10);
+        t.level = LEVEL_0_3;
+        OK(tx_append_acl(&t, bytes_str(path),
+                         (struct node_acl){ .list = bytes_of(list, sizeof list) }));
+        if (i % 100 == 99) keep();
+    }
+    keep();
+}
+
+static void acls_count_like_data_also_if_they_are_set_after_the_prefetch(void)
+{
+    enum { NODES = 9000 };
+    const struct bytes big = BYTES_LIT("/big");
+    struct tx_deleted deleted;
+
+    fresh_tree(NODES);
+    IS(tx_delete_tree(&t, big, false, &deleted), ERR_PENDING);
+    drop();
+    prefetch();
+    set_large_acls(NODES);
+    IS(tx_delete_tree(&t, big, false, &deleted), ERR_TOO_LARGE);
+    OK(work < NODES); /* the outdated list was not read to its end */
+    drop();
+    IS(tx_delete_tree(&t, big, false, &deleted), ERR_PENDING);
+    drop();
+    while (prefetches.open > 0) prefetch();
+    OK(subtree_prefetches_find(&prefetches, big, SUBTREE_PREFETCH_DELETE)->too_large);
 }
 
 static void a_copy_leaves_out_what_is_ephemeral(void)
@@ -494,6 +533,7 @@ int main(void)
     TEST(what_changes_meanwhile_goes_too);
     TEST(what_comes_meanwhile_is_no_less_a_part_of_it);
     TEST(one_that_is_too_large_is_refused_without_reading_it_all);
+    TEST(acls_count_like_data_also_if_they_are_set_after_the_prefetch);
     TEST(a_copy_leaves_out_what_is_ephemeral);
     TEST(a_count_stays_true_while_the_tree_changes);
     TEST(the_whole_tree_can_be_counted);
