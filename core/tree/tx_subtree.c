@@ -109,7 +109,7 @@ static int list_subtree(struct tx *t, struct subtree_prefetch *s)
 
     if (can_prefetch(t, top, s->kind))
         return subtree_prefetches_request(t->prefetches, top, s->kind, t->zxid - 1);
-    pausable.slow_until_us = t->seeks_before_us + TX_SLOW_SEEKS_US_MAX;
+    pausable.slow_until_us = kv_slow_seeks_us(v) + TX_SLOW_SEEKS_US_MAX / 3;
     while (err == 0 && !s->done) {
         nodes += subtree_prefetch_run(s, v, PIECE_NODES);
         err = tx_gives_way(t) ? ERR_PENDING
@@ -118,7 +118,7 @@ static int list_subtree(struct tx *t, struct subtree_prefetch *s)
     s->done = s->done && !is_paused;
     if (t->work != NULL) *t->work += nodes;
     t->cost += nodes * COST_OF_WALKED_NODE;
-    tx_charge(t, s->skipped_cost);
+    if (!is_paused) tx_charge(t, s->skipped_cost); /* or else the walk pays for them */
     return err;
 }
 

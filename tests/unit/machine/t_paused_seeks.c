@@ -234,6 +234,22 @@ static void a_changed_subtree_with_a_deleted_directory_is_deleted_and_copied(voi
     compare(&w);
 }
 
+static void a_subtree_is_walked_if_its_list_passes_many_short_runs_of_deletions(void)
+{
+    struct buf out = { 0 };
+
+    run(&(struct work){ .fill = "create(tx, 'm', 300) for i = 1, 10 do create(tx, 'k' .. i "
+                                ".. '/', 1) create(tx, 'k' .. i .. '/old/', 100) end",
+                        .clear =
+                            "for i = 1, 10 do tx:delete_tree('/d/k' .. i .. '/old') end",
+                        .want = { .kind = WANT_DELETE_TREE, .path = BYTES_LIT("/d") },
+                        .deletes = 1,
+                        .seek_us = 200,
+                        .gone = "/d" },
+        0, &out);
+    buf_fini(&out);
+}
+
 static void a_session_ends_with_all_its_nodes(void)
 {
     compare(&(struct work){ .options = EPHEMERAL, .closes = true, .gone = "/d/z" });
@@ -350,6 +366,7 @@ int main(void)
     TEST(a_recipe_sees_the_children_behind_deleted_ones);
     TEST(a_subtree_is_deleted_copied_and_counted_whole);
     TEST(a_changed_subtree_with_a_deleted_directory_is_deleted_and_copied);
+    TEST(a_subtree_is_walked_if_its_list_passes_many_short_runs_of_deletions);
     TEST(a_session_ends_with_all_its_nodes);
     TEST(a_node_expires_behind_outdated_times);
     TEST(a_large_session_searches_its_locks_behind_deleted_nodes);
