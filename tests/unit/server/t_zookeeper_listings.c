@@ -213,7 +213,8 @@ static void a_user_leaves_one_place_to_others_and_loses_no_listing_in_use(void)
     IS(listed(numbered(0)), MANY);
     fake.now_ms++;
     OK(!waits(c, numbered(ZK_LISTINGS_MAX - 1)));
-    OK(is_kept(numbered(ZK_LISTINGS_MAX)) && !is_kept(numbered(0)));
+    for (int i = 0; i <= ZK_LISTINGS_MAX; i++)
+        IS(is_kept(numbered(i)), i < ZK_LISTINGS_MAX);
     end();
 }
 

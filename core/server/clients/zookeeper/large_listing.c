@@ -87,13 +87,16 @@ static bool is_idle(const struct zk_listing *l, uint64_t now)
     return now - l->used_ms > (l->awaited || !l->whole ? AWAITED_MS : 0u);
 }
 
-static unsigned listings_of(const struct zk_all *all, const struct user_load *user)
+static unsigned listings_in_use(const struct zk_all *all, const struct user_load *user,
+                                uint64_t now)
 {
     unsigned count = 0;
 
     LIST_EACH(at, &all->listings)
     {
-        count += CONTAINER_OF(at, struct zk_listing, member)->user == user;
+        const struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
+
+        count += l->user == user && !is_idle(l, now);
     }
     return count;
 }
@@ -110,7 +113,7 @@ static bool has_room(const struct conn *c)
 {
     const struct user_load *user = c->load.user;
     const bool has_its_share =
-        user != NULL && listings_of(all_of(c), user) >= ZK_LISTINGS_MAX - 1;
+        user != NULL && listings_in_use(all_of(c), user, now_ms(c)) >= ZK_LISTINGS_MAX - 1;
     struct zk_listing *oldest = NULL;
 
     if (!has_its_share && all_of(c)->listings_count < ZK_LISTINGS_MAX) return true;

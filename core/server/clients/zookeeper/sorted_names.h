@@ -1,5 +1,5 @@
 /* sorted_names.h -- a large set of names in byte order, stored in Jute encoding. An
- * insertion or removal moves only a few dozen names of similar length, and the whole set can be copied into
+ * insertion or removal moves only a few dozen names, and the whole set can be copied into
  * a reply. Pure. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_SORTED_NAMES_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_SORTED_NAMES_H
