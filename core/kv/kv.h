@@ -53,7 +53,7 @@ struct kv_far {
     uint64_t took_us;   /* by those reads, plus an estimate for passing deletions in memory */
     uint64_t bytes;     /* of the values that those reads have loaded */
     uint64_t waited_us; /* ... of that, for a disk */
-    /* CPU time of slow seeks. No count shows the files, tombstones and large neighbors that they pass. */
+    /* Of slow seeks, without disk waits. No count shows the files, tombstones and large neighbors that they pass. */
     uint64_t slow_seeks_us;
     uint64_t slice_us; /* a setting of the lowest layer (pause.h); 0: no seek pauses */
     uint64_t pauses;   /* that a layer has got from below */
