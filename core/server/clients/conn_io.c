@@ -394,16 +394,17 @@ void conn_accept(struct entrance *e)
     read_on(c);
 }
 
-/* Nothing of what is under way was read since it was looked at last. */
-static bool is_unread(struct conn *c, uint64_t now_ms)
+/* At its user's output limit, a client must read something between two sweeps. */
+static bool has_stopped_reading(struct conn *c, uint64_t now_ms)
 {
     const size_t left = out_unacknowledged(&c->out);
-    const bool stands = left > 0 && left == c->unread && c->out.written == c->written;
 
+    if (left > 0 && left == c->unread && c->out.written == c->written)
+        return now_ms - c->moved_ms > CONN_UNREAD_MS || load_output_is_full(c);
     c->unread = left;
     c->written = c->out.written;
     c->moved_ms = now_ms;
-    return stands;
+    return false;
 }
 
 /* Connections of one user count together. */
@@ -467,8 +468,7 @@ void conn_sweep(struct conn *c, uint64_t now_ms)
         conn_reject(c, "the client stopped sending in the middle of a message");
     } else if (c->reading && c->in.len > 0 && now_ms - c->message_ms > CONN_MESSAGE_MS) {
         conn_reject(c, "the client took too long to send a message");
-    } else if ((now_ms - c->moved_ms > CONN_UNREAD_MS || load_output_is_full(c)) &&
-               is_unread(c, now_ms)) {
+    } else if (has_stopped_reading(c, now_ms)) {
         conn_reject(c, "the client stopped reading");
     }
 }

@@ -280,7 +280,9 @@ static void one_that_reads_nothing_is_let_go(void)
     (void) hear(&one, 2);
     one.asleep = true;
     for (uint32_t i = 0; i < MANY; i++) say(&one, "get /a\n");
-    scene_run(world, 2 * CONN_UNREAD_MS + 5000);
+    scene_run(world, CONN_UNREAD_MS - 5000);
+    OK(!list_empty(&scene_node(world, 1)->front->service.conns));
+    scene_run(world, 10000);
     OK(list_empty(&scene_node(world, 1)->front->service.conns));
     one.asleep = false;
     end();
