@@ -210,7 +210,7 @@ static uint64_t end_ephemeral(struct tx *t, struct bytes path, bool expired)
     struct node n;
 
     CHECK(node_read(&t->over.view, path, &n)); /* T2 */
-    const uint64_t work = 1 + n.data.len / WALK_WORK_BYTES;
+    const uint64_t work = 1 + node_bytes(&n) / WALK_WORK_BYTES;
     tx_append_delete(t, path);
     if (expired) tx_append_placeholder(t, path, node_linger_ms(n.life, n.life_ms));
     return work;

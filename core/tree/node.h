@@ -83,6 +83,12 @@ struct node_history {
     uint64_t created;
 };
 
+/* What loading or rewriting the node copies. Meters count this, and quotas only the data. */
+static inline size_t node_bytes(const struct node *n)
+{
+    return n->data.len + n->acl.len;
+}
+
 bool node_is_container(const struct node *n); /* of either kind */
 /* -1 in a request means any version, so no node is ever at it. */
 int32_t node_version_after(int32_t version);

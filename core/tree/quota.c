@@ -185,7 +185,7 @@ void quotas_check(struct kv_view *v)
         struct quota q;
 
         CHECK(quota_read(v, buf_bytes(&path), &q));
-        CHECK(tree_count(v, buf_bytes(&path), UINT64_MAX, &nodes, &bytes));
+        tree_count(v, buf_bytes(&path), UINT64_MAX, &nodes, &bytes);
         CHECK(q.nodes == nodes); /* T6 */
         CHECK(q.bytes == bytes);
     }

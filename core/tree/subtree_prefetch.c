@@ -197,7 +197,7 @@ static void note(struct subtree_prefetch *s, struct bytes path, const struct nod
         return;
     }
     s->nodes++;
-    s->bytes += s->kind == SUBTREE_PREFETCH_COUNT ? n->data.len : cost_of_rewrite(n);
+    s->bytes += s->kind == SUBTREE_PREFETCH_COUNT ? n->data.len : node_bytes(n);
     if (s->kind == SUBTREE_PREFETCH_COUNT) return;
     buf_put(&s->places, &place, sizeof place);
     buf_put_bytes(&s->paths, path);
@@ -215,7 +215,7 @@ static uint64_t read_node(struct subtree_prefetch *s, struct kv_view *v, struct 
     if (!node_find(v, path, &n))
         return STEP_NODES_MAX; /* a seek paused here, or the root is missing */
     note(s, path, &n);
-    return 1 + cost_of_rewrite(&n) / WALK_WORK_BYTES;
+    return 1 + node_bytes(&n) / WALK_WORK_BYTES;
 }
 
 /* Advances s->at to the next key, or to where the seek paused. Returns false at the end. */
@@ -265,7 +265,7 @@ static uint64_t descend(struct subtree_prefetch *s, struct kv_view *v, struct bu
         buf_put_u8(&s->at, '/');
         buf_put_bytes_raw(&s->at, buf_bytes(name));
     }
-    return 1 + cost_of_rewrite(&n) / WALK_WORK_BYTES;
+    return 1 + node_bytes(&n) / WALK_WORK_BYTES;
 }
 
 uint64_t subtree_prefetch_run(struct subtree_prefetch *s, struct kv_view *v,

@@ -45,7 +45,7 @@ static bool list_below(struct tx *t, struct bytes top,
         all = may_delete(&n);
         cost += cost_of_load(&n) + tx_estimate_quotas(t, buf_bytes(&w.path));
         CHECK(node_find(&t->over.view, path_parent(buf_bytes(&w.path)), &parent));
-        cost += cost_of_rewrite(&parent) + cost_of_depth(buf_bytes(&w.path));
+        cost += node_bytes(&parent) + cost_of_depth(buf_bytes(&w.path));
         all = all && count < TRANSIENT_TREE_NODES_MAX && t->cost + cost < TX_COST_MAX &&
               tx_slow_seeks_us(t) < TX_SLOW_SEEKS_US_MAX / 2 &&
               t->ops.len + paths->len < TX_BYTES_MAX / 2 && !tx_gives_way(t);

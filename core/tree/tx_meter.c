@@ -17,11 +17,10 @@ void tx_charge(struct tx *t, uint64_t cost)
 bool tx_count_subtree(struct tx *t, struct bytes top, uint64_t work_max, uint64_t *nodes,
                       uint64_t *bytes)
 {
-    const bool is_whole = tree_count(tx_seek_view(t), top, work_max, nodes, bytes);
+    const uint64_t work = tree_count(tx_seek_view(t), top, work_max, nodes, bytes);
 
-    if (t->work != NULL)
-        *t->work += is_whole ? *nodes + *bytes / WALK_WORK_BYTES : work_max;
-    return is_whole;
+    if (t->work != NULL) *t->work += work < work_max ? work : work_max;
+    return work <= work_max;
 }
 
 uint64_t tx_estimate_quotas(struct tx *t, struct bytes path)

@@ -40,15 +40,10 @@ enum {
         128 << 10, /* one unit of `tx.work`, 20 us with the leader's copies */
 };
 
-static inline uint64_t cost_of_rewrite(const struct node *n)
-{
-    return n->data.len + n->acl.len;
-}
-
 /* A server that does not have the node in its cache reads it from the database. */
 static inline uint64_t cost_of_load(const struct node *n)
 {
-    return COST_OF_LOADED_BYTE * cost_of_rewrite(n);
+    return COST_OF_LOADED_BYTE * node_bytes(n);
 }
 
 /* Of an ephemeral node that a copy leaves out. No limit on operations counts it. */

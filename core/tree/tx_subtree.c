@@ -54,7 +54,7 @@ static void estimate_parent(struct tx *t, struct estimate *e, struct bytes path)
     if (!bytes_equal(buf_bytes(&e->parent), parent)) {
         buf_clear(&e->parent);
         buf_put_bytes_raw(&e->parent, parent);
-        e->parent_cost = node_find(&t->over.view, parent, &n) ? cost_of_rewrite(&n) : 0;
+        e->parent_cost = node_find(&t->over.view, parent, &n) ? node_bytes(&n) : 0;
     }
     e->cost += e->parent_cost;
 }
@@ -77,7 +77,7 @@ static bool subtree_prefetch_holds(struct tx *t, const struct subtree_prefetch *
     for (uint64_t i = 0; i < s->nodes; i++) {
         if (tx_gives_way(t)) return false;
         if (!node_find(&t->over.view, subtree_prefetch_path(s, i), &n) || n.pzxid > s->zxid) return false;
-        bytes += cost_of_rewrite(&n);
+        bytes += node_bytes(&n);
         if (bytes > s->bytes + TX_HELD_BYTES_MAX) return false; /* a metered read decides */
         if (found != NULL) buf_put(found, &n, sizeof n);
     }

@@ -20,7 +20,7 @@ static bool read_node(struct tree_walk *w, struct bytes path, struct node *n)
 {
     w->nodes++;
     if (!node_read(w->view, path, n)) return false;
-    w->nodes += cost_of_rewrite(n) / WALK_WORK_BYTES;
+    w->nodes += node_bytes(n) / WALK_WORK_BYTES;
     return true;
 }
 
@@ -109,7 +109,7 @@ static bool to_leaf(struct tree_walk *w)
     const uint64_t until_us = kv_slow_seeks_us(w->view) + WALK_DESCENT_US_MAX;
     struct node n;
 
-    for (size_t bytes = 0, levels = 0; read_here(w, &n); bytes += cost_of_rewrite(&n), levels++) {
+    for (size_t bytes = 0, levels = 0; read_here(w, &n); bytes += node_bytes(&n), levels++) {
         if (n.children == 0) return true;
         w->is_too_deep = bytes > WALK_DESCENT_BYTES_MAX ||
                          (levels >= WALK_DESCENT_LEVELS_MIN && kv_slow_seeks_us(w->view) > until_us);
@@ -131,19 +131,20 @@ bool tree_walk_up(struct tree_walk *w)
     return true;
 }
 
-bool tree_count(struct kv_view *v, struct bytes top, uint64_t work_max, uint64_t *nodes,
-                uint64_t *bytes)
+uint64_t tree_count(struct kv_view *v, struct bytes top, uint64_t work_max, uint64_t *nodes,
+                    uint64_t *bytes)
 {
     struct tree_walk w;
     struct node n;
-    bool more;
 
     *nodes = *bytes = 0;
     tree_walk_init(&w, v, top, BYTES_LIT(""));
-    while ((more = tree_walk_down(&w, true, &n)) && tree_walk_work(&w) <= work_max) {
+    while (tree_walk_down(&w, true, &n) && tree_walk_work(&w) <= work_max) {
         *nodes += 1;
         *bytes += n.data.len;
     }
+    const uint64_t work = tree_walk_work(&w);
+
     tree_walk_fini(&w);
-    return !more;
+    return work;
 }

@@ -61,9 +61,9 @@ enum walk_step tree_walk_step(struct tree_walk *w, bool into, struct node *n);
  * to the next leaf exceeds WALK_DESCENT_BYTES_MAX or WALK_DESCENT_US_MAX. */
 bool tree_walk_up(struct tree_walk *w);
 
-/* How many nodes the subtree has and how many bytes of data, itself included; false when
- * that takes more than work_max, and the counts are of a part. 0 when there is no such node. */
-bool tree_count(struct kv_view *v, struct bytes top, uint64_t work_max, uint64_t *nodes,
-                uint64_t *bytes);
+/* How many nodes the subtree has and how many bytes of data, itself included; 0 when there is no
+ * such node. Returns the work. If that exceeds work_max, the counts are of a part. */
+uint64_t tree_count(struct kv_view *v, struct bytes top, uint64_t work_max, uint64_t *nodes,
+                    uint64_t *bytes);
 
 #endif

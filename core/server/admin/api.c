@@ -197,8 +197,7 @@ static void put_children(struct buf *out, const struct api_request *q, struct by
 
         if (!exists || !login_may_read(q->admin, q->login, buf_bytes(&child))) {
             /* The seek has loaded its data too. */
-            skipped +=
-                1 + (exists ? (int) ((n.data.len + n.acl.len) / SKIPPED_CHILD_BYTES) : 0);
+            skipped += 1 + (exists ? (int) (node_bytes(&n) / SKIPPED_CHILD_BYTES) : 0);
             continue;
         }
         count++;

@@ -470,7 +470,7 @@ static bool load_watched_node(struct job *j)
 
     meter_begin(s);
     if (node_read(driver_view(s->driver), args.path, &n) && meter_has_read_database(&s->meter))
-        meter_add(j->conn, METER_NODE_STEPS + (n.data.len + n.acl.len) / WATCH_STEP_BYTES);
+        meter_add(j->conn, METER_NODE_STEPS + node_bytes(&n) / WATCH_STEP_BYTES);
     meter_add(j->conn, (kv_waited_us(driver_view(s->driver)) - waited_us) * SHARE_UNIT_BYTES);
     meter_events_end(j->conn, 0);
     return true;

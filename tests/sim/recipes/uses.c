@@ -224,7 +224,7 @@ static uint64_t count_all_below(struct kv_view *v, const char *path)
 {
     uint64_t nodes, bytes;
 
-    CHECK(tree_count(v, bytes_str(path), UINT64_MAX, &nodes, &bytes));
+    tree_count(v, bytes_str(path), UINT64_MAX, &nodes, &bytes);
     return nodes == 0 ? 0 : nodes - 1;
 }
 

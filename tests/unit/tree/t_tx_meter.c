@@ -6,6 +6,7 @@
 #include "core/kv/place.h"
 #include "core/tree/sequence.h"
 #include "core/tree/transient.h"
+#include "core/tree/tx_acl.h"
 #include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
 #include "core/tree/containers.h"
@@ -238,7 +239,7 @@ static const char *plant_below_quotas(int depth, int children)
                          .path = bytes_of(path, len),
                          .nodes_max = 1000000 };
 
-        OK(tree_count(&t.over.view, op.path, UINT64_MAX, &op.nodes, &op.bytes));
+        tree_count(&t.over.view, op.path, UINT64_MAX, &op.nodes, &op.bytes);
         tx_append(&t, &op);
     }
     keep_tx();
@@ -264,6 +265,24 @@ static void counting_the_nodes_of_a_new_quota_is_work_of_the_iteration(void)
     IS(work, 50);
     IS(tx_quota(&t, BYTES_LIT("/p"), 1000, 0), 0);
     IS(work, 50 + 201);
+    t.work = NULL;
+}
+
+static void counting_pays_for_acls_although_a_quota_ignores_them(void)
+{
+    const struct node_acl acl = { .list = bytes_of(large, WALK_WORK_BYTES) };
+    uint64_t work = 0, nodes, bytes;
+
+    fresh();
+    plant("/p", 0, 0);
+    enlarge("/p", 7);
+    t.level = LEVEL_0_3;
+    OK(tx_append_acl(&t, BYTES_LIT("/p"), acl));
+    keep_tx();
+    t.work = &work;
+    OK(tx_count_subtree(&t, BYTES_LIT("/p"), 50, &nodes, &bytes));
+    IS(bytes, 7);
+    IS(work, 2);
     t.work = NULL;
 }
 
@@ -566,6 +585,7 @@ int main(void)
     TEST(an_expensive_subtree_is_deleted_in_steps);
     TEST(many_cheap_transactions_add_up_to_work_of_the_iteration);
     TEST(counting_the_nodes_of_a_new_quota_is_work_of_the_iteration);
+    TEST(counting_pays_for_acls_although_a_quota_ignores_them);
     TEST(each_change_pays_for_deeply_nested_quotas);
     TEST(each_change_pays_for_the_quotas_that_its_search_passes);
     TEST(only_quotas_that_are_far_apart_take_more_than_one_seek);

@@ -96,7 +96,7 @@ static struct bytes first_there(struct resolver *r, const struct parked_call *c,
 
         *reads += 1;
         if (!node_read(&r->pending.view, path, &n)) continue;
-        *reads += (n.data.len + n.acl.len) / READ_BYTES;
+        *reads += node_bytes(&n) / READ_BYTES;
         return path;
     }
     return (struct bytes){ 0 };

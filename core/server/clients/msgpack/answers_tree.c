@@ -94,7 +94,7 @@ static struct nodes_page tree_page(struct kv_view *view, const struct read_args 
             if (climb_ends_page(&page, &w, began_us)) break;
             continue;
         }
-        page.steps += METER_NODE_STEPS + METER_NAME_STEPS + w.path.len / 4 + (n.data.len + n.acl.len) / METER_DATA_BYTES;
+        page.steps += METER_NODE_STEPS + METER_NAME_STEPS + w.path.len / 4 + node_bytes(&n) / METER_DATA_BYTES;
         /* Half of the measured time, so that a slow machine rarely shortens an ordinary page. */
         const uint64_t measured = c == NULL ? 0 : meter_cpu_steps(c->service) / 2;
         const uint64_t steps = measured > page.steps ? measured : page.steps;

@@ -34,7 +34,7 @@ static int answer(struct conn *c, uint32_t msgid, struct grant g, struct buf *ou
         return fail(out, msgid, ERR_NOT_ATTACHED, NULL);
     const bool found = node_find(driver_view(c->service->driver), g.path, &n);
 
-    if (found) meter_add(c, (n.data.len + n.acl.len) / METER_DATA_BYTES);
+    if (found) meter_add(c, node_bytes(&n) / METER_DATA_BYTES);
     rpc_response_begin(out, msgid);
     pack_map(out, 1);
     put_bool(out, "held", found && n.owner == g.session && n.czxid == g.token);

@@ -44,7 +44,7 @@ static uint64_t walk_one(struct zk_count *n, struct kv_view *view)
     if (step != WALK_NODE) return 1;
     n->nodes += is_counted(n, path);
     n->walk.has_left = zk_path_is_hidden(path); /* skips its subtree */
-    return 1 + (node.data.len + node.acl.len) / WALK_WORK_BYTES;
+    return 1 + node_bytes(&node) / WALK_WORK_BYTES;
 }
 
 static void walk_some(struct zk_count *n, struct conn *c)

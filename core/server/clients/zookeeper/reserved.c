@@ -88,7 +88,7 @@ bool zk_node_read(struct conn *c, struct bytes path, struct zk_node *n)
         const struct node_acl acl =
             zk_acl_of(c, driver_zxid(c->service->driver), path, &node);
 
-        meter_add(c, (node.data.len + node.acl.len) / METER_DATA_BYTES);
+        meter_add(c, node_bytes(&node) / METER_DATA_BYTES);
         n->stat = node_stat(&node);
         if (!n->given || node.data.ptr != NULL) n->data = node.data;
         n->acl = acl.list;
