@@ -9,6 +9,7 @@
 #include "core/server/clients/service_state.h"
 #include "tests/fuzz/cost/counters.h"
 #include "tests/fuzz/cost/stacks.h"
+#include "tests/fuzz/cost/traffic.h"
 
 enum {
     MIB = 1 << 20,
@@ -160,7 +161,8 @@ uint64_t uv_hrtime(void)
     return cpu_ns();
 }
 
-const struct cluster_observer ORACLES = { event_begins, event_ended, cpu_ns };
+const struct cluster_observer ORACLES = { event_begins, event_ended, cpu_ns,
+                                          traffic_is_overdrawn };
 
 /* --- retained memory --- */
 
@@ -175,8 +177,7 @@ void oracles_check_memory(uint32_t servers, int64_t retained, bool is_idle)
     if (retained <= scaled(limit)) return;
     snprintf(details, sizeof details, "%" PRId64 " MiB on %u servers", retained / MIB,
              servers);
-    report(is_idle ? "idle memory" : "retained memory",
-           is_idle ? NULL : &stacks[COUNTER_HEAP], details);
+    report(is_idle ? "idle memory" : "retained memory", &stacks[COUNTER_HEAP], details);
     _exit(0);
 }
 

@@ -14,6 +14,7 @@ enum {
     QUIET_MS = 160,      /* longer than a user is delayed for a long request */
     PATIENCE_MS = 3000,
     CHEAP_WORK = 25000000,
+    OVERDRAFT_WORK = 2000000000,
     WORK_PER_RETAINED_BYTE = 4,
 };
 
@@ -64,6 +65,11 @@ bool traffic_is_promising(void)
 bool traffic_has_budget(void)
 {
     return counters_cpu_ns() < until_ns && cluster_disk_bytes() < TRAFFIC_DISK_BYTES_MAX;
+}
+
+bool traffic_is_overdrawn(void)
+{
+    return counters_cpu_ns() > until_ns + OVERDRAFT_WORK;
 }
 
 bool traffic_has_room(const struct client *c)

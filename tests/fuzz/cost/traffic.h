@@ -23,6 +23,7 @@ void traffic_start(uint32_t servers);
  * traffic_has_budget() is false and nothing is sent. */
 void traffic_allow(int64_t work);
 bool traffic_has_budget(void);
+bool traffic_is_overdrawn(void); /* by seconds of work */
 /* Whether a repetition should go on: it has been cheap so far, or memory grows with it. */
 bool traffic_is_promising(void);
 bool traffic_has_room(const struct client *c); /* for another request in this batch */

@@ -475,24 +475,25 @@ void cluster_stop(void)
 
 /* --- steps --- */
 
-static void on_deadline(struct world *w, void *reached)
+static uintptr_t runs_begun, run_at_deadline;
+
+static void on_deadline(struct world *w, void *run)
 {
     (void) w;
-    *(bool *) reached = true;
+    run_at_deadline = (uintptr_t) run;
 }
 
 void cluster_run(uint64_t us)
 {
-    bool reached = false;
-
-    world_at(&world, us, on_deadline, &reached);
-    while (!reached) {
+    world_at(&world, us, on_deadline, (void *) ++runs_begun);
+    while (run_at_deadline != runs_begun) {
         working = 0;
         ends_iteration = false;
         if (options.observer != NULL) options.observer->event_begins();
         CHECK(events_run_next(&world));
-        if (options.observer != NULL)
-            options.observer->event_ended(working, ends_iteration);
+        if (options.observer == NULL) continue;
+        options.observer->event_ended(working, ends_iteration);
+        if (ends_iteration && options.observer->must_pause()) return;
     }
 }
 

@@ -18,6 +18,8 @@ struct cluster_observer {
     /* `server` is the id of the server that worked, or 0. */
     void (*event_ended)(uint32_t server, bool ends_iteration);
     uint64_t (*cpu_ns)(void);
+    /* Ends cluster_run() early. Work takes no simulated time, so a millisecond can hold minutes. */
+    bool (*must_pause)(void);
 };
 
 struct cluster_options {
