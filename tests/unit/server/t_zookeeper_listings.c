@@ -218,6 +218,23 @@ static void a_user_leaves_one_place_to_others_and_loses_no_listing_in_use(void)
     end();
 }
 
+static void a_cached_listing_does_not_give_its_user_the_last_place(void)
+{
+    static struct user_load ann, bob;
+
+    begin();
+    c->load.user = &ann;
+    other->load.user = &bob;
+    for (int i = 0; i < ZK_LISTINGS_MAX + 2; i++) create_children(numbered(i), MANY);
+    OK(!waits(c, numbered(0)));
+    IS(listed(numbered(0)), MANY);
+    fake.now_ms++;
+    for (int i = 1; i <= ZK_LISTINGS_MAX; i++)
+        IS(waits(c, numbered(i)), i == ZK_LISTINGS_MAX);
+    OK(!waits(other, numbered(ZK_LISTINGS_MAX + 1)));
+    end();
+}
+
 static void a_user_with_one_listing_keeps_its_place(void)
 {
     static struct user_load users[ZK_LISTINGS_MAX + 1];
@@ -486,6 +503,7 @@ int main(void)
     TEST(a_listing_that_nobody_continues_gives_up_its_place_soon);
     TEST(asking_for_a_listing_again_does_not_keep_its_place);
     TEST(a_user_leaves_one_place_to_others_and_loses_no_listing_in_use);
+    TEST(a_cached_listing_does_not_give_its_user_the_last_place);
     TEST(a_user_with_one_listing_keeps_its_place);
     TEST(a_read_collects_the_names_again_if_their_listing_is_gone);
     TEST(a_kept_listing_follows_only_its_own_children);

@@ -120,7 +120,7 @@ static bool has_room(const struct conn *c)
     LIST_EACH(at, &all_of(c)->listings)
     {
         struct zk_listing *l = CONTAINER_OF(at, struct zk_listing, member);
-        if (has_its_share && l->user != user) continue;
+        if (has_its_share && (l->user != user || is_idle(l, now_ms(c)))) continue;
         if (may_evict(l, now_ms(c)) && (oldest == NULL || l->used_ms < oldest->used_ms))
             oldest = l;
     }
