@@ -349,13 +349,13 @@ static void session_follow(struct conn *c, const struct job *j, const struct res
     (void) attached_add(c, r->first.id, r->zxid);
 }
 
-/* A result from before the current batch is a repetition, which takes no room in the log. A follower
- * can apply thousands of them at once. The result stays stored, so the client's retry gets it. */
-static bool repeat_is_rejected(const struct job *j, const struct result *r, size_t bytes)
+/* A repetition takes no room in the log, so a server can apply thousands of them at once. The result
+ * stays stored, and the client's retry gets it. */
+static bool repeat_is_rejected(const struct job *j, size_t bytes)
 {
     struct service *s = j->conn->service;
 
-    if (bytes <= SHARE_SMALL_BYTES || r->zxid > driver_zxid(s->driver)) return false;
+    if (bytes <= SHARE_SMALL_BYTES || !s->shares.is_repeating) return false;
     if (j->conn->wire->in_order) return false; /* ZooKeeper clients do not resend */
     if (s->shares.repeated_bytes >= SHARE_REPEATED_BYTES_MAX) return true;
     s->shares.repeated_bytes += bytes;
@@ -382,7 +382,7 @@ void dispatch_answer(struct service *s, uint64_t tag, int code, struct bytes byt
         job_refuse(j, result.code, NULL);
         return;
     }
-    if (repeat_is_rejected(j, &result, bytes.len)) {
+    if (repeat_is_rejected(j, bytes.len)) {
         job_refuse(j, ERR_BUSY,
                    "the server is sending too many stored results at once: send this request "
                    "again with the same seq");

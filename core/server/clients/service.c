@@ -42,6 +42,7 @@ static void on_txn(void *ctx, const struct txn *t, uint64_t zxid)
 
     if (feed_listens(&s->feed)) /* no watch exists yet while the log is replayed */
         s->shares.applied_cost += driver_queries(s->driver)->machine->cost;
+    s->shares.is_repeating = (t->flags & TXN_REPEATED) != 0;
     attached_txn(s, t);
     for (uint32_t i = 0; i < ENTRANCES_MAX && s->protocol_listeners[i].wire != NULL; i++) {
         const struct protocol_listener *listener = &s->protocol_listeners[i];

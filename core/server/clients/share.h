@@ -51,6 +51,7 @@ struct shares { /* of all */
     uint64_t turn;
     uint32_t spent;
     size_t repeated_bytes;
+    bool is_repeating; /* the transaction that is being applied returns a stored result */
     uint64_t applied_cost; /* of the turn's transactions (core/tree/tx_meter.h) */
 };
 

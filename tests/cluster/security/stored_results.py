@@ -19,6 +19,10 @@ with cluster.root() as root:
 cluster.add_user("hoarder", "read /large", "lock /locks")
 cluster.add_user("other", "read /large")
 FOLLOWER = (cluster.leader() + 1) % 3
+LATE = b"""return { read = function(tx)
+  if not tx:exists("/go") then return tx:wait() end
+  return ("x"):rep(1000):rep(900)
+end }"""
 
 
 class Reader:
@@ -39,6 +43,14 @@ class Reader:
             assert "user-result-bytes-max" in e.message and e.details["persistent"], e
             return str(e.name)
         return "ok"
+
+
+def outcome_of(c, msgid: int) -> str:
+    try:
+        c.answer(msgid)
+    except Refused as e:
+        return str(e.name)
+    return "ok"
 
 
 first, second = Reader("hoarder"), Reader("hoarder")
@@ -86,6 +98,21 @@ def a_follower_that_applies_many_repetitions_at_once_lets_the_client_retry() -> 
             rejected += 1
     assert rejected > 0
     assert reader.c.call(*request, **options) == result
+
+
+@rule
+def the_copies_of_a_waiting_call_count_as_repetitions() -> None:
+    with cluster.root() as root:
+        root.call("create", "/tidelock/recipes/late", LATE, parents=True)
+        c, copies = cluster.root(FOLLOWER), 16
+        options = {"session": c.call("session.open", timeout_ms=600000)["id"], "seq": 1}
+        ids = [c.send("call", "late.read", {}, **options) for _ in range(copies)]
+        c.call("create", "/before", b"")  # the leader now has all copies
+        c.call("create", "/go", b"")
+    outcomes = [outcome_of(c, msgid) for msgid in ids]
+    same(outcomes[0], "ok")
+    assert "busy" in outcomes, outcomes
+    same(len(c.call("call", "late.read", {}, **options)["value"]), 900000)
 
 
 @rule
