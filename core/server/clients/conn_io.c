@@ -43,6 +43,7 @@ static bool protocol_waits(struct conn *c, struct bytes message)
 
     if (waits || steps >= SHARE_UNIT_BYTES) conn_spend(c, steps);
     if (waits) load_note_active(c);
+    c->is_held = waits;
     return waits;
 }
 
@@ -290,12 +291,13 @@ static void tls_accept_open(struct conn *c)
     tls_accept_init(&c->tls_accept);
 }
 
-/* Reads while there is room. */
+/* Reads while there is room. A held message uses up every turn, and renewals must get past it. */
 static void read_on(struct conn *c)
 {
     if (c->closing) return;
+    const size_t unlimited_bytes = c->is_held ? SERVICE_READ_LITTLE_BYTES : 0;
     bool room = !c->shaking && conn_has_room(c) && load_may_take(c, c->in.len) &&
-                (c->in.len == 0 || !conn_is_tired(c, false));
+                (c->in.len <= unlimited_bytes || !conn_is_tired(c, false));
     if (room && !c->reading) {
         c->reading = uv_read_start(&c->stream, on_buffer, on_read) == 0;
         c->heard_ms = c->message_ms = uv_now(c->service->loop);
@@ -454,6 +456,8 @@ void conn_flushed(struct conn *c)
 
 void conn_sweep(struct conn *c, uint64_t now_ms)
 {
+    const bool awaits_rest = c->reading && c->in.len > 0 && !c->is_held;
+
     auth_sweep(c, now_ms);
     if (now_ms - c->heard_ms > CONN_RESTS_MS) release_buffers(c);
     if (c->parting_ms != 0) {
@@ -464,9 +468,9 @@ void conn_sweep(struct conn *c, uint64_t now_ms)
     } else if (!c->admission.admitted &&
                now_ms - tls_accept_since_ms(&c->tls_accept, c->opened_ms) > CONN_HELLO_MS) {
         conn_send_close_reason(c, auth_why_unauthenticated(c));
-    } else if (c->reading && c->in.len > 0 && now_ms - c->heard_ms > CONN_SILENT_MS) {
+    } else if (awaits_rest && now_ms - c->heard_ms > CONN_SILENT_MS) {
         conn_reject(c, "the client stopped sending in the middle of a message");
-    } else if (c->reading && c->in.len > 0 && now_ms - c->message_ms > CONN_MESSAGE_MS) {
+    } else if (awaits_rest && now_ms - c->message_ms > CONN_MESSAGE_MS) {
         conn_reject(c, "the client took too long to send a message");
     } else if (has_stopped_reading(c, now_ms)) {
         conn_reject(c, "the client stopped reading");

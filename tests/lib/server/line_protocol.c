@@ -54,6 +54,15 @@ static void keep(struct conn *c, struct buf *in)
     buf_put_bytes_raw(in, BYTES_LIT("nonsense\n"));
 }
 
+/* Takes all of its connection's turns until more input follows it. */
+static bool must_wait(struct conn *c, struct bytes message)
+{
+    if (!bytes_equal(message, BYTES_LIT("hold\n")) || c->in.len > message.len) return false;
+    conn_spend(c, SHARE_TURN_COST * SHARE_UNIT_BYTES);
+    conn_wake(c);
+    return true;
+}
+
 static void write_one(struct job *j, const struct want *w)
 {
     struct buf wants = { 0 };
@@ -265,6 +274,7 @@ const struct client_protocol LINE_PROTOCOL = {
     .greet_first = "open a session first",
     .conn_bytes = sizeof(struct line_conn),
     .cut = cut,
+    .must_wait = must_wait,
     .take = take,
     .keep = keep,
     .refuse = refuse,

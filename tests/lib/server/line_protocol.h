@@ -15,6 +15,7 @@
  *     watch PATH         value DATA          and at the next change: changed PATH
  *     tree PATH          value DATA          and for each node of a snapshot: node PATH
  *     long N, N bytes    no bad_params       the bytes are skipped
+ *     hold               no bad_params       only after more input has arrived
  *     nonsense           no bad_params
  *     fail               no busy             and closes the connection
  *     end                ok                  closes the session and the connection

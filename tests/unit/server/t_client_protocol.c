@@ -288,6 +288,19 @@ static void one_that_reads_nothing_is_let_go(void)
     end();
 }
 
+static void input_is_still_read_behind_a_message_that_takes_every_turn(void)
+{
+    begin(1);
+    open_session(&one, 1);
+    say(&one, "hold\n");
+    scene_run(world, 20);
+    IS(lines_of(&one), 0);
+    say(&one, "get /none\n");
+    scene_run(world, 20);
+    IS(lines_of(&one), 2);
+    end();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -306,5 +319,6 @@ int main(void)
     TEST(each_answer_is_counted_by_what_was_asked_and_came_of_it);
     TEST(one_that_asks_for_much_keeps_nobody_waiting);
     TEST(one_that_reads_nothing_is_let_go);
+    TEST(input_is_still_read_behind_a_message_that_takes_every_turn);
     return tap_done();
 }

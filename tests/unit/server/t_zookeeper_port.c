@@ -196,6 +196,44 @@ static void a_session_is_renewed_once_after_its_client_spoke(void)
     end();
 }
 
+static void put_ping(struct buf *in)
+{
+    jute_put_int(in, ZK_HEAD_BYTES);
+    jute_put_int(in, -2);
+    jute_put_int(in, JUTE_PING);
+}
+
+static void pings_overtake_a_held_request_and_only_new_input_renews_the_session(void)
+{
+    enum { REPLY_BYTES = 20 };
+
+    begin();
+    own->session = SESSION;
+    c->is_held = true;
+    jute_put_bytes(&c->in, message_of(JUTE_COUNT_CHILDREN, "/"));
+    buf_put_bytes_raw(&out, buf_bytes(&c->in));
+    put_ping(&c->in);
+    zk_look_after(c);
+    IS(c->out.pending.len, 0);
+    jute_put_bytes(&c->in, message_of(JUTE_EXISTS, "/a"));
+    jute_put_bytes(&out, message_of(JUTE_EXISTS, "/a"));
+    put_ping(&c->in);
+    jute_put_int(&c->in, ZK_HEAD_BYTES); /* the start of a third ping */
+    jute_put_int(&out, ZK_HEAD_BYTES);
+    zk_look_after(c);
+    STR(calls(), "renew;renew;");
+    OK(bytes_equal(buf_bytes(&c->in), buf_bytes(&out)));
+    IS(c->out.pending.len, 2 * REPLY_BYTES);
+    struct reader reply = reader_of(buf_bytes(&c->out.pending));
+    IS(jute_int(&reply), REPLY_BYTES - 4);
+    IS(jute_int(&reply), -2);
+    zk_look_after(c);
+    STR(calls(), "");
+    IS(c->out.pending.len, 2 * REPLY_BYTES);
+    buf_fini(&c->in);
+    end();
+}
+
 /* --- requests and replies --- */
 
 static bool take(int32_t type)
@@ -386,6 +424,7 @@ int main(void)
     TEST(below_level_3_ephemeral_creates_continue_the_sequence_of_the_session);
     TEST(a_repeated_transaction_ends_only_a_live_connection_of_this_port);
     TEST(a_session_is_renewed_once_after_its_client_spoke);
+    TEST(pings_overtake_a_held_request_and_only_new_input_renews_the_session);
     TEST(a_request_needs_a_job_and_must_not_be_quarantined);
     TEST(an_error_that_zookeeper_cannot_express_closes_the_connection);
     TEST(the_result_of_another_request_closes_the_connection);

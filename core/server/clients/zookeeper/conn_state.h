@@ -39,7 +39,9 @@ struct zk_conn {
     bool tells_read_only; /* the connect response includes the read-only flag */
     bool read_only;       /* the connection is in read-only mode (read_only.h) */
     bool spoke;           /* the client has sent a message since the last renewal */
-    struct buf logins;    /* the client's authenticated identities (core/tree/acl.h) */
+    size_t
+        held_len; /* of the input at the last sweep, if the same request was held; else 0 */
+    struct buf logins; /* the client's authenticated identities (core/tree/acl.h) */
     uint32_t ids_count;
     bool sends_identities; /* every later write includes `logins` (writes.h) */
     bool is_super;         /* the client is the superuser */
@@ -120,6 +122,8 @@ size_t zk_reply_begin(struct buf *out, const struct job *j, uint64_t zxid, int e
 void zk_reply_end(struct buf *out, size_t begun);
 /* Appends a reply without a body. */
 void zk_reply(struct buf *out, const struct job *j, uint64_t zxid, int error);
+/* Answers a ping that has no job. */
+void zk_reply_to_ping(struct conn *c);
 /* Maps a Tidelock error code to a ZooKeeper error code. Returns 0 if the connection must be
  * closed instead. */
 int zk_error_of(int code);

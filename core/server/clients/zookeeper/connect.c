@@ -253,6 +253,43 @@ int zk_connect_attached(struct buf *out, struct job *j)
 
 /* --- renewals --- */
 
+/* Removes the pings from the connection's input, and answers them. Clients match these replies by
+ * their xid, and not by their order. */
+static void answer_pings(struct conn *c)
+{
+    struct reader r = reader_of(buf_bytes(&c->in));
+    size_t kept = 0, used = 0;
+
+    for (struct bytes m = jute_bytes(&r); !r.bad && m.len >= ZK_HEAD_BYTES;
+         m = jute_bytes(&r)) {
+        struct reader type = reader_of(bytes_of(m.ptr + 4, 4));
+        const size_t len = 4 + m.len;
+
+        if (m.len == ZK_HEAD_BYTES && jute_int(&type) == JUTE_PING) {
+            zk_conn_of(c)->received++;
+            ((struct zk_all *) c->all)->received++;
+            zk_reply_to_ping(c);
+        } else {
+            if (kept < used) memmove(c->in.ptr + kept, c->in.ptr + used, len);
+            kept += len;
+        }
+        used += len;
+    }
+    if (kept < used) memmove(c->in.ptr + kept, c->in.ptr + used, c->in.len - used);
+    c->in.len -= used - kept;
+}
+
+/* A listing or a count can take longer than a session's timeout. Only new input shows that the client
+ * is alive. Replies keep their order for the first second. */
+static void look_behind_held_request(struct conn *c)
+{
+    struct zk_conn *own = zk_conn_of(c);
+
+    own->spoke |= c->in.len != own->held_len;
+    if (own->held_len > 0 && c->jobs == 0) answer_pings(c);
+    own->held_len = c->in.len;
+}
+
 /* Does not wait for the result of a renewal. If the session has expired, a later call finds
  * it missing from the applied state and closes the connection. */
 void zk_look_after(struct conn *c)
@@ -270,7 +307,8 @@ void zk_look_after(struct conn *c)
         /* If the client is closing the session, keep the connection for the response, which
          * is sent only after the last ephemeral node is deleted. */
         if (!attached_is_closing(c, own->session)) conn_end(c);
-    } else if (own->spoke) {
-        own->spoke = driver_read(d, 0, own->session) != 0;
+    } else {
+        if (c->is_held) look_behind_held_request(c);
+        if (own->spoke) own->spoke = driver_read(d, 0, own->session) != 0;
     }
 }

@@ -86,6 +86,13 @@ void zk_reply(struct buf *out, const struct job *j, uint64_t zxid, int error)
     zk_reply_end(out, zk_reply_begin(out, j, zxid, error));
 }
 
+void zk_reply_to_ping(struct conn *c)
+{
+    const struct job ping = { .conn = c, .method = JUTE_PING };
+
+    zk_reply(out_buf(&c->out), &ping, zk_conn_of(c)->zxid, JUTE_OK);
+}
+
 /* Clients know only ZooKeeper's error codes. A temporary error (no leader, overload, shutdown)
  * closes the connection instead. The client then tries another server, and treats the outcome
  * as unknown. */
