@@ -218,6 +218,7 @@ static void apply_acl(struct change *c, const struct op *op)
     need_node(c, op->path, &n);
     n.acl = op->acl.list;
     n.aversion = op->acl.version;
+    charge(c, cost_of_load(&n)); /* the data moves, so it is copied twice */
     rewrite_node(c, &n);
 }
 

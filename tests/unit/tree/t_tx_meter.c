@@ -286,6 +286,17 @@ static void counting_pays_for_acls_although_a_quota_ignores_them(void)
     t.work = NULL;
 }
 
+static void a_new_acl_costs_more_than_a_change_in_place(void)
+{
+    fresh();
+    plant("/p", 0, 0);
+    enlarge("/p", MIB);
+    t.level = LEVEL_0_3;
+    OK(tx_append_acl(&t, BYTES_LIT("/p"),
+                     (struct node_acl){ .list = bytes_of(large, 10) }));
+    OK(t.cost >= COST_OF_LOADED_BYTE * MIB);
+}
+
 static void each_change_pays_for_deeply_nested_quotas(void)
 {
     IS(create_until_rejected(plant_below_quotas(QUOTAS_UNMETERED, 0)), MULTI_OPS_MAX);
@@ -586,6 +597,7 @@ int main(void)
     TEST(many_cheap_transactions_add_up_to_work_of_the_iteration);
     TEST(counting_the_nodes_of_a_new_quota_is_work_of_the_iteration);
     TEST(counting_pays_for_acls_although_a_quota_ignores_them);
+    TEST(a_new_acl_costs_more_than_a_change_in_place);
     TEST(each_change_pays_for_deeply_nested_quotas);
     TEST(each_change_pays_for_the_quotas_that_its_search_passes);
     TEST(only_quotas_that_are_far_apart_take_more_than_one_seek);
