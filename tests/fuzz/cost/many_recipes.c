@@ -2,7 +2,10 @@
 
 #include <stdio.h>
 
+#include "core/machine/later.h"
+#include "core/machine/resolver/deployment/recipe_ownership.h"
 #include "core/machine/script.h"
+#include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/recipe_steps.h"
 #include "tests/fuzz/cost/shape.h"
 #include "tests/fuzz/cost/steps.h"
@@ -11,6 +14,7 @@
 #include "tests/fuzz/requests/choices.h"
 
 enum { GROUP = 60, ROUNDS_MAX = 400, LISTENERS_MAX = 14, FAN_WRITES_MAX = 3000 };
+enum { TIMERS_MAX = 50, QUEUES_MAX = 2 * OWNER_RECIPES_MAX + GROUP };
 
 /* What a recipe does while it loads. */
 static const char *const LOADS[] = {
@@ -82,6 +86,48 @@ void recipe_churn(struct client *c)
     change_group(c, "app_l", BYTES_LIT("return { n = 1 }"));
     change_group(c, "app_l", BYTES_LIT(""));
     flush(c);
+}
+
+static void call_group(struct client *c, const char *prefix)
+{
+    char name[64];
+
+    for (unsigned i = 0; i < GROUP; i++) {
+        struct buf params = { 0 };
+
+        snprintf(name, sizeof name, "%s%u.run", prefix, i);
+        pack_array(&params, 3);
+        pack_cstr(&params, name);
+        pack_cstr(&params, prefix);
+        send_write(c, METHOD_CALL, &params);
+    }
+}
+
+void removed_recipes(struct client *c)
+{
+    const bool wakes_after_removal = one_in(2);
+    char source[256], prefix[32], path[64];
+    struct node queues;
+
+    snprintf(source, sizeof source,
+             "return { run = function(tx, name)\n"
+             "  if not tx:exists('" SHAPE_ROOT "/' .. name) then return tx:wait() end\n"
+             "  for _ = 1, %u do tx:later(1000000000, 'run', name) end end }",
+             shape_amount(TIMERS_MAX));
+    for (uint32_t i = shape_amount(ROUNDS_MAX); i > 0 && traffic_has_budget(); i--) {
+        snprintf(prefix, sizeof prefix, "app_r%x_", i);
+        snprintf(path, sizeof path, SHAPE_ROOT "/%s", prefix);
+        change_group(c, prefix, bytes_str(source));
+        if (!wakes_after_removal) put_node(c, bytes_str(path), BYTES_LIT(""));
+        call_group(c, prefix);
+        change_group(c, prefix, BYTES_LIT(""));
+        put_node(c, bytes_str(path), BYTES_LIT(""));
+        flush(c);
+    }
+    if (node_read(cluster_view(), BYTES_LIT(LATER_DIRECTORY), &queues) &&
+        queues.children > QUEUES_MAX)
+        oracles_report("retained queues",
+                       "more timer queues than the users' recipes can have");
 }
 
 void trigger_fan(struct client *c)

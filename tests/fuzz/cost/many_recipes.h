@@ -6,6 +6,8 @@
 
 /* Puts, uses and removes recipes with ever new names, to show what the servers keep of them. */
 void recipe_churn(struct client *c);
+/* Recipes with ever new names set timers, before or after their removal. */
+void removed_recipes(struct client *c);
 /* The trigger of an automatic deletion writes a node that many triggers are bound to. */
 void trigger_fan(struct client *c);
 
