@@ -91,7 +91,14 @@ uint64_t later_recipe_czxid(struct kv_view *v, struct bytes recipe)
     return stamp.source_czxid == n.czxid ? stamp.first_czxid : n.czxid;
 }
 
-static uint64_t timers_count(struct kv_view *v, struct bytes recipe)
+bool later_recipe_was_removed(struct kv_view *v, struct bytes recipe, uint64_t version)
+{
+    const uint64_t czxid = later_recipe_czxid(v, recipe);
+
+    return czxid == 0 || czxid > version;
+}
+
+uint64_t later_count(struct kv_view *v, struct bytes recipe)
 {
     struct buf path = { 0 };
     uint64_t count = 0;
@@ -131,7 +138,7 @@ static int admit(struct tx *t, struct bytes recipe, const struct later *l)
                    LATER_ARGS_BYTES_MAX);
         return ERR_TOO_LARGE;
     }
-    if (has_recipe_limit(t, l) && timers_count(&t->over.view, recipe) >= LATER_TIMERS_MAX) {
+    if (has_recipe_limit(t, l) && later_count(&t->over.view, recipe) >= LATER_TIMERS_MAX) {
         buf_printf(&t->why,
                    "this recipe has reached the limit of %d pending timers: retry after "
                    "some of the timers have run",

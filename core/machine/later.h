@@ -52,8 +52,12 @@ void later_encode(struct buf *out, const struct later *l);
 bool later_decode(struct bytes name, const struct node *n, struct later *l,
                   int64_t *time_ms);
 
+uint64_t later_count(struct kv_view *v, struct bytes recipe); /* including retries */
+
 /* Identifies the recipe across puts, but not across a removal, unless a failed migration has
  * undone it. 0 if it is not in the tree. */
 uint64_t later_recipe_czxid(struct kv_view *v, struct bytes recipe);
+/* Whether the recipe has been removed since transaction `version` stored one of its sources. */
+bool later_recipe_was_removed(struct kv_view *v, struct bytes recipe, uint64_t version);
 
 #endif

@@ -138,6 +138,7 @@ struct tx_run {
     const char *via;          /* tx.caller if that is not tx.user; else "" */
     const char *owner;        /* of the running recipe; "": none */
     bool is_built_in;         /* likewise */
+    uint64_t old_version;     /* likewise: its zxid if it has been replaced or removed; else 0 */
     struct later_payer payer; /* of the run's timers */
     struct lua_host *host;
 };

@@ -75,6 +75,10 @@ static int add_timer(struct tx_run *run, struct bytes function, struct bytes arg
     struct buf path = { 0 };
     int code = 0;
 
+    /* A waiting call outlives its recipe, but a timer does not. */
+    if (run->old_version != 0 &&
+        later_recipe_was_removed(&run->tx->over.view, charge.recipe, run->old_version))
+        return 0;
     if (is_charged && !replaces_own_timer(run, args))
         code = later_share_admit(run->tx, &run->payer, &charge);
     if (code == 0) code = later_add(run->tx, &timer, &path);

@@ -244,6 +244,24 @@ static void a_put_that_cannot_exceed_the_quota_reads_no_other_recipe_of_its_owne
     end();
 }
 
+static void a_removed_recipe_counts_until_its_timers_are_discarded(void)
+{
+    const struct want swap[] = { want(WANT_DELETE, SCRIPT_DIRECTORY "/pay_a", NULL),
+                                 want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_b", OLD) };
+    const uint64_t team = begin_with_team();
+
+    STR(as_user(team, want(WANT_SET, SCRIPT_DIRECTORY "/pay_a",
+                           "return { f = function(tx) tx:later(60000, 'f') end }")),
+        "");
+    STR(put_bundle(team, WANT_CREATE, OLD), "");
+    STR(message(start_call(session, "pay_a", "f")), "");
+    HAS(all_as_user(team, swap, 2), "limit of 256");
+    STR(as_user(team, swap[0]), "");
+    trial_advance(&t, 1);
+    STR(as_user(team, swap[1]), "");
+    end();
+}
+
 static void a_request_may_count_an_owners_triggers_about_once_for_each_recipe(void)
 {
     static struct want put[3 * OWNER_RECIPES_MAX];
@@ -459,6 +477,7 @@ int main(void)
     TEST(an_owners_triggers_count_together_and_may_always_shrink);
     TEST(a_put_that_cannot_exceed_the_quota_reads_no_other_recipe_of_its_owner);
     TEST(a_bundle_counts_its_owners_recipes_once_and_keeps_to_the_limit);
+    TEST(a_removed_recipe_counts_until_its_timers_are_discarded);
     TEST(a_request_may_count_an_owners_triggers_about_once_for_each_recipe);
     TEST(what_a_failed_migration_would_restore_counts_for_the_owner);
     TEST(what_a_failed_migration_would_restore_counts_for_the_cluster);

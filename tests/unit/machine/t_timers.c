@@ -4,6 +4,7 @@
 #include "core/machine/later.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/timer_failures.h"
+#include "core/machine/resolver/triggers/timers.h"
 #include "tests/lib/recipes/trial_one.h"
 
 static int put_timer(const char *name, const char *body)
@@ -258,6 +259,62 @@ static void each_recipe_has_its_own_share_of_one_shot_timers(void)
     trial_fini(&t);
 }
 
+static void a_waiting_call_sets_timers_only_if_its_recipe_was_never_removed(void)
+{
+    enum { REPLACED, REMOVED, REMOVED_AND_PUT };
+    static const char successor[] = "return { _f = function(tx) tx:create('/ran/1') end }";
+
+    for (int fate = REPLACED; fate <= REMOVED_AND_PUT; fate++) {
+        begin();
+        IS(write_node(WANT_CREATE, "/ran", ""), 0);
+        IS(put_source("r",
+                      "return { _f = type, f = function(tx) if not tx:exists('/go') then "
+                      "return tx:wait() end tx:later(1000, '_f') end }"),
+           0);
+        const size_t waiting = trial_send(&t, session,
+                                          &(struct request){ .kind = REQUEST_CALL,
+                                                             .recipe = BYTES_LIT("r"),
+                                                             .function = BYTES_LIT("f"),
+                                                             .args = BYTES_LIT("\xc0") });
+
+        if (fate != REPLACED) IS(write_node(WANT_DELETE, "/tidelock/recipes/r", NULL), 0);
+        if (fate != REMOVED) IS(put_source("r", successor), 0);
+        const uint64_t zxid = t.resolver->zxid;
+
+        IS(write_node(WANT_CREATE, "/go", ""), 0);
+        trial_advance(&t, 1);
+        IS(answer(waiting)->code, 0);
+        IS(t.resolver->zxid - zxid, 2); /* no timer was stored and then discarded */
+        IS(children(LATER_DIRECTORY), fate == REPLACED);
+        trial_advance(&t, 1000);
+        IS(children("/ran"), fate == REPLACED);
+        end();
+    }
+}
+
+/* Release 0.3.0 stored it like the timer of a built-in recipe. */
+static void a_stored_timer_that_was_set_after_the_removal_is_discarded(void)
+{
+    struct buf data = { 0 };
+    struct node directory;
+
+    begin();
+    later_encode(&data,
+                 &(struct later){ .function = BYTES_LIT("f"), .args = BYTES_LIT("\xc0") });
+    IS(write_node(WANT_CREATE, LATER_DIRECTORY "/r", ""), 0);
+    txn_begin(t.resolver, 0, CALL_OPS_MAX);
+    OK(timer_store(t.resolver, BYTES_LIT(LATER_DIRECTORY "/r/9000000000000000-1"),
+                   buf_bytes(&data), NODE_CONTAINER));
+    tx_finish(&t.resolver->tx);
+    txn_commit(t.resolver, &(struct asker){ 0 }, TXN_FINAL, (struct bytes){ 0 });
+    trial_advance(&t, 1);
+    OK(node_read(trial_view(&t), BYTES_LIT(LATER_DIRECTORY "/r"), &directory));
+    IS(directory.created, 1);
+    IS(directory.children, 0);
+    buf_fini(&data);
+    end();
+}
+
 static void one_shot_timers_need_level_3(void)
 {
     begin();
@@ -352,6 +409,8 @@ int main(void)
     TEST(a_second_put_before_the_first_step_keeps_the_run_that_is_due);
     TEST(a_put_runs_and_examines_no_other_timer);
     TEST(each_recipe_has_its_own_share_of_one_shot_timers);
+    TEST(a_waiting_call_sets_timers_only_if_its_recipe_was_never_removed);
+    TEST(a_stored_timer_that_was_set_after_the_removal_is_discarded);
     TEST(one_shot_timers_need_level_3);
     TEST(a_timer_that_a_called_recipe_sets_needs_no_permission);
     TEST(the_put_that_exceeds_the_limit_on_triggers_is_rejected);

@@ -222,15 +222,16 @@ static uint64_t stored_bindings_count(struct resolver *r, struct bytes recipe)
 }
 
 /* Only reading a whole source shows that it exists. After SOURCE_BYTES_MAX, the remaining recipes
- * count even if a recursive delete has removed their sources. */
-static bool is_stored_and_owned(struct resolver *r, struct bytes recipe, const char *user,
-                                size_t *bytes_read)
+ * count even if a recursive delete has removed their sources. A removed recipe counts until its
+ * timers are discarded, or an owner could add timers and their queues faster than they go. */
+static bool counts_for_user(struct resolver *r, struct bytes recipe, const char *user,
+                            size_t *bytes_read)
 {
     enum { SOURCE_BYTES_MAX = 16 << 20 };
     struct recipe_owner owner;
     struct node n;
 
-    if (*bytes_read < SOURCE_BYTES_MAX) {
+    if (*bytes_read < SOURCE_BYTES_MAX && later_count(&r->tx.over.view, recipe) == 0) {
         if (!read_child(r, SCRIPT_DIRECTORY, recipe, &n) || n.data.ptr == NULL)
             return false;
         *bytes_read += n.data.len;
@@ -259,7 +260,7 @@ static int count_others(struct resolver *r, const struct buf *index, const char 
     while (code == 0 && next_child(r, index, &name)) {
         if (bytes_equal(buf_bytes(&name), except)) continue;
         tx_charge(&r->tx, COST_OF_COUNTED_RECIPE);
-        if (is_stored_and_owned(r, buf_bytes(&name), user, &bytes_read) ||
+        if (counts_for_user(r, buf_bytes(&name), user, &bytes_read) ||
             may_be_restored(r, buf_bytes(&name))) {
             held->recipes++;
             held->bindings += stored_bindings_count(r, buf_bytes(&name));

@@ -60,8 +60,12 @@ static bool entry_read_first(struct resolver *r, const struct timer *t,
 static bool recipe_was_removed(struct resolver *r, const struct timer *t,
                                const struct later *l)
 {
-    return l->recipe_czxid != 0 &&
-           l->recipe_czxid != later_recipe_czxid(&r->pending.view, bytes_str(t->recipe));
+    const struct bytes recipe = bytes_str(t->recipe);
+
+    /* Release 0.3.0 also stored 0 if a waiting call set the timer after the removal. */
+    if (l->recipe_czxid == 0)
+        return r->scripts->is_built_in != NULL && !r->scripts->is_built_in(recipe);
+    return l->recipe_czxid != later_recipe_czxid(&r->pending.view, recipe);
 }
 
 static int64_t retry_delay_ms(uint64_t failures)

@@ -15,6 +15,7 @@
 
 enum {
     STEP_FUEL = 1000, /* for reading and writing a timer's records */
+    VISIT_FUEL = 100, /* for finding a timer's owner, even if the timer then waits */
     POSTPONE_MS = 50, /* while a migration is in progress */
     PAUSE_MS = 10,    /* while the recipe's owner has used up its share of the time */
     STORE_RETRY_MS = 1000,
@@ -128,6 +129,7 @@ static void step(struct resolver *r, struct timer *t)
     const struct paced_work work =
         pacing_of_timer(r, bytes_str(t->recipe), t->kind == TIMER_RETRY_QUEUE);
 
+    r->fuel += VISIT_FUEL;
     if (work.user != NULL && t->due.order <= work.user->yielding_timers) {
         timer_wake_at(r, t, 0);
         return;
