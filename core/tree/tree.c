@@ -216,10 +216,10 @@ static void apply_acl(struct change *c, const struct op *op)
     struct node n;
 
     need_node(c, op->path, &n);
+    charge(c, cost_of_load(&n)); /* the data moves, so this costs as much as replacing it */
     n.acl = op->acl.list;
     n.aversion = op->acl.version;
-    charge(c, cost_of_load(&n)); /* the data moves, so it is copied twice */
-    rewrite_node(c, &n);
+    put_node(c, &n);
 }
 
 static void apply_restore(struct change *c, const struct op *op)
