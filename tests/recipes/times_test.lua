@@ -197,3 +197,13 @@ test("a failed step ends the run, and the next run starts without a cursor", fun
   leap(t, 60000)
   t:equal(notes(t), { "nil", "1", "nil", "1" })
 end)
+
+test("a recipe from a neighboring file can set a timer", function(t)
+  t:call("later.set", { ms = 1000, value = "neighbor" })
+  t:advance(1000)
+  local found = 0
+  for _, name in ipairs(t:children("/ran")) do
+    if t:get("/ran/" .. name):find("neighbor", 1, true) then found = found + 1 end
+  end
+  t:equal(found, 1)
+end)

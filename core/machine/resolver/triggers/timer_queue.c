@@ -61,11 +61,15 @@ static bool recipe_was_removed(struct resolver *r, const struct timer *t,
                                const struct later *l)
 {
     const struct bytes recipe = bytes_str(t->recipe);
+    struct scripts *s = r->scripts;
 
-    /* Release 0.3.0 also stored 0 if a waiting call set the timer after the removal. */
-    if (l->recipe_czxid == 0)
-        return r->scripts->is_built_in != NULL && !r->scripts->is_built_in(recipe);
-    return l->recipe_czxid != later_recipe_czxid(&r->pending.view, recipe);
+    if (l->recipe_czxid == 0 && (s->is_built_in == NULL || s->is_built_in(recipe)))
+        return false;
+    if (l->recipe_czxid != later_recipe_czxid(&r->pending.view, recipe)) return true;
+    if (l->recipe_czxid != 0 || s->has == NULL) return false;
+    /* Either a test provides the recipe, or release 0.3.0 stored the timer after the removal. */
+    txn_begin(r, 0, CALL_OPS_MAX);
+    return !s->has(s, &r->tx, r->tx.level, recipe);
 }
 
 static int64_t retry_delay_ms(uint64_t failures)
