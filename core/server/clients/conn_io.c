@@ -295,7 +295,7 @@ static void tls_accept_open(struct conn *c)
 static void read_on(struct conn *c)
 {
     if (c->closing) return;
-    const size_t unlimited_bytes = c->is_held ? SERVICE_READ_LITTLE_BYTES : 0;
+    const size_t unlimited_bytes = c->is_held ? CONN_HELD_BYTES_MAX : 0;
     bool room = !c->shaking && conn_has_room(c) && load_may_take(c, c->in.len) &&
                 (c->in.len <= unlimited_bytes || !conn_is_tired(c, false));
     if (room && !c->reading) {

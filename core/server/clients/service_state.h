@@ -40,12 +40,13 @@ enum {
     CONN_OUT_AIM = LIMIT(1 << 20, 4096), /* unread output: then stop reading */
     CONN_OUT_MAX = 64 << 20,             /* unread output: then close */
     CONN_SESSIONS_MAX = LIMIT(1024, 8),
-    CONN_HELLO_MS = 10000,   /* to complete the handshake */
-    CONN_SILENT_MS = 30000,  /* within a message */
-    CONN_MESSAGE_MS = 60000, /* from its first byte to its last, while it is read */
-    CONN_UNREAD_MS = 60000,  /* without any output being read */
-    CONN_RESTS_MS = 5000,    /* idle time after which spare memory is released */
-    CONN_PARTING_MS = 3000,  /* for the client to notice our shutdown */
+    CONN_HELLO_MS = 10000,          /* to complete the handshake */
+    CONN_SILENT_MS = 30000,         /* within a message */
+    CONN_MESSAGE_MS = 60000,        /* from its first byte to its last, while it is read */
+    CONN_HELD_BYTES_MAX = 16 << 10, /* of input in which renewals pass a held message */
+    CONN_UNREAD_MS = 60000,         /* without any output being read */
+    CONN_RESTS_MS = 5000,           /* idle time after which spare memory is released */
+    CONN_PARTING_MS = 3000,         /* for the client to notice our shutdown */
 };
 
 /* The time for each kind of per-connection work in one loop iteration. Together they stay

@@ -230,6 +230,10 @@ static void pings_overtake_a_held_request_and_only_new_input_renews_the_session(
     zk_look_after(c);
     STR(calls(), "");
     IS(c->out.pending.len, 2 * REPLY_BYTES);
+    c->in.len -= 4;
+    while (c->in.len <= CONN_HELD_BYTES_MAX) put_ping(&c->in);
+    zk_look_after(c);
+    IS(c->out.pending.len, 2 * REPLY_BYTES);
     buf_fini(&c->in);
     end();
 }

@@ -286,7 +286,8 @@ static void look_behind_held_request(struct conn *c)
     struct zk_conn *own = zk_conn_of(c);
 
     own->spoke |= c->in.len != own->held_len;
-    if (own->held_len > 0 && c->jobs == 0) answer_pings(c);
+    if (own->held_len > 0 && c->jobs == 0 && c->in.len <= CONN_HELD_BYTES_MAX)
+        answer_pings(c);
     own->held_len = c->in.len;
 }
 
@@ -299,6 +300,7 @@ void zk_look_after(struct conn *c)
     struct session s;
 
     if (own->session == 0) return;
+    if (c->is_held) look_behind_held_request(c);
     if (own->read_only) {
         zk_read_only_sweep(c);
     } else if (zk_is_leaderless(c->service)) {
@@ -307,8 +309,7 @@ void zk_look_after(struct conn *c)
         /* If the client is closing the session, keep the connection for the response, which
          * is sent only after the last ephemeral node is deleted. */
         if (!attached_is_closing(c, own->session)) conn_end(c);
-    } else {
-        if (c->is_held) look_behind_held_request(c);
-        if (own->spoke) own->spoke = driver_read(d, 0, own->session) != 0;
+    } else if (own->spoke) {
+        own->spoke = driver_read(d, 0, own->session) != 0;
     }
 }
