@@ -198,12 +198,10 @@ test("a failed step ends the run, and the next run starts without a cursor", fun
   t:equal(notes(t), { "nil", "1", "nil", "1" })
 end)
 
-test("a recipe from a neighboring file can set a timer", function(t)
+test("a recipe from a neighboring file keeps its timer, also across a put", function(t)
   t:call("later.set", { ms = 1000, value = "neighbor" })
-  t:advance(1000)
-  local found = 0
-  for _, name in ipairs(t:children("/ran")) do
-    if t:get("/ran/" .. name):find("neighbor", 1, true) then found = found + 1 end
-  end
-  t:equal(found, 1)
+  t:advance(500)
+  t:put("later", "return { _note = function(tx, value) tx:create('/new', value) end }")
+  t:advance(500)
+  t:equal(t:get("/new"), "neighbor")
 end)

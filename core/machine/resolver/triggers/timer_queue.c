@@ -63,10 +63,9 @@ static bool recipe_was_removed(struct resolver *r, const struct timer *t,
     const struct bytes recipe = bytes_str(t->recipe);
     struct scripts *s = r->scripts;
 
-    if (l->recipe_czxid == 0 && (s->is_built_in == NULL || s->is_built_in(recipe)))
-        return false;
-    if (l->recipe_czxid != later_recipe_czxid(&r->pending.view, recipe)) return true;
-    if (l->recipe_czxid != 0 || s->has == NULL) return false;
+    if (l->recipe_czxid != 0)
+        return l->recipe_czxid != later_recipe_czxid(&r->pending.view, recipe);
+    if (s->has == NULL || (s->is_built_in != NULL && s->is_built_in(recipe))) return false;
     /* Either a test provides the recipe, or release 0.3.0 stored the timer after the removal. */
     txn_begin(r, 0, CALL_OPS_MAX);
     return !s->has(s, &r->tx, r->tx.level, recipe);
