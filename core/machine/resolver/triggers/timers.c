@@ -15,7 +15,7 @@
 
 enum {
     STEP_FUEL = 1000, /* for reading and writing a timer's records */
-    VISIT_FUEL = 100, /* for finding a timer's owner, even if the timer then waits */
+    VISIT_FUEL = 100, /* for finding the owner of a timer that must wait */
     POSTPONE_MS = 50, /* while a migration is in progress */
     PAUSE_MS = 10,    /* while the recipe's owner has used up its share of the time */
     STORE_RETRY_MS = 1000,
@@ -128,14 +128,11 @@ static void step(struct resolver *r, struct timer *t)
     const uint64_t took_us = kv_took_us(&r->pending.view);
     const struct paced_work work =
         pacing_of_timer(r, bytes_str(t->recipe), t->kind == TIMER_RETRY_QUEUE);
+    const bool yields = work.user != NULL && t->due.order <= work.user->yielding_timers;
 
-    r->fuel += VISIT_FUEL;
-    if (work.user != NULL && t->due.order <= work.user->yielding_timers) {
-        timer_wake_at(r, t, 0);
-        return;
-    }
-    if (pacing_pauses(r, &work)) {
-        timer_wake_at(r, t, (uint64_t) r->time_ms + PAUSE_MS);
+    if (yields || pacing_pauses(r, &work)) {
+        r->fuel += VISIT_FUEL;
+        timer_wake_at(r, t, yields ? 0 : (uint64_t) r->time_ms + PAUSE_MS);
         return;
     }
     if (migration_is_on(&r->pending.view, bytes_str(t->recipe))) {
