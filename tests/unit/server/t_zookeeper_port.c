@@ -235,6 +235,7 @@ static void pings_overtake_a_held_request_and_only_new_input_renews_the_session(
     zk_look_after(c);
     IS(c->out.pending.len, 2 * REPLY_BYTES);
     buf_fini(&c->in);
+    buf_fini(&c->out.pending);
     end();
 }
 
