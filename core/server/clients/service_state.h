@@ -262,8 +262,7 @@ struct conn {
     uint64_t skips; /* bytes of future input to discard */
     bool greeted, reading, shaking, doomed, ending, closing;
     bool one_by_one; /* set by the handler: take no message while a job is unanswered */
-    bool
-        is_held; /* the first message of `in` is complete, and the protocol's must_wait() holds it */
+    bool is_held;    /* must_wait() holds back the first message of `in` */
     uint64_t opened_ms, heard_ms;
     uint64_t message_ms;            /* when the incomplete message began */
     uint64_t moved_ms;              /* when the client was last seen to read output */

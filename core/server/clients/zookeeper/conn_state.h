@@ -39,8 +39,8 @@ struct zk_conn {
     bool tells_read_only; /* the connect response includes the read-only flag */
     bool read_only;       /* the connection is in read-only mode (read_only.h) */
     bool spoke;           /* the client has sent a message since the last renewal */
-    size_t
-        held_len; /* of the input at the last sweep, if the same request was held; else 0 */
+    /* The input's length at the last sweep, if the same request was held then; else 0. */
+    size_t held_len;
     struct buf logins; /* the client's authenticated identities (core/tree/acl.h) */
     uint32_t ids_count;
     bool sends_identities; /* every later write includes `logins` (writes.h) */
