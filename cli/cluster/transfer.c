@@ -3,6 +3,7 @@
  * Only the leader can hand over, and it may change while we look: whoever turns out not to
  * lead is left for the one that does, until the wanted server leads or time is up. */
 #include <stdio.h>
+#include <unistd.h>
 
 #include "cli/common/ask.h"
 #include "cli/common/clock.h"
@@ -10,6 +11,10 @@
 #include "cli/common/probe.h"
 #include "cli/common/report.h"
 #include "core/base/errors.h"
+
+/* A leader waits only one election timeout for its successor, which one slow disk sync can
+ * exceed. Writes wait meanwhile, so there are few attempts, with pauses between them. */
+enum { ATTEMPTS_MAX = 3, PAUSE_MS = 500 };
 
 struct transferring {
     bool none_answered;
@@ -88,12 +93,19 @@ static int transfer_once(struct transferring *t)
 
 static int transfer_run(struct transferring *t)
 {
-    int code;
+    unsigned timeouts = 0;
 
-    do {
-        code = transfer_once(t);
-    } while (code == ERR_NOT_LEADER && time_left(t) > 0);
-    return code;
+    for (;;) {
+        const uint64_t began_ms = clock_now_ms();
+        const int code = transfer_once(t);
+        const bool has_time = time_left(t) > 2 * (clock_now_ms() - began_ms + PAUSE_MS);
+
+        if (code == ERR_TIMEOUT && ++timeouts < ATTEMPTS_MAX && has_time) {
+            usleep(PAUSE_MS * 1000);
+        } else if (code != ERR_NOT_LEADER || time_left(t) == 0) {
+            return code;
+        }
+    }
 }
 
 static int print_leader(const struct options *o, uint32_t leader)

@@ -132,6 +132,24 @@ def only_the_leader_hands_over_and_only_to_another_server():
 
 
 @rule
+def the_command_tries_again_if_the_successor_was_slow():
+    leader, follower = cluster.leader(), cluster.follower()
+    with cluster.connect(leader) as c:
+        cluster.dev("pause", "--node", str(follower))
+        try:
+            command = subprocess.Popen([TIDELOCK, "transfer", "--servers", cluster.nodes[leader],
+                                        "--node", str(follower), "--timeout", "30000"],
+                                       stdout=subprocess.PIPE, text=True)
+            wait_for(lambda: refusal(c, "transfer", node=9) == "busy", "the first attempt begins")
+            wait_for(lambda: refusal(c, "transfer", node=9) != "busy", "the leader gives up")
+        finally:
+            cluster.dev("resume", "--node", str(follower))
+    same(command.communicate(timeout=40)[0], "server %d leads\n" % follower)
+    get_on(writers, STEPS)
+    forget_stall()
+
+
+@rule
 def a_hand_over_to_a_server_that_hangs_is_given_up():
     leader, follower = cluster.leader(), cluster.follower()
     cluster.dev("pause", "--node", str(follower))
