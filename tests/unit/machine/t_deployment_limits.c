@@ -87,6 +87,56 @@ static void a_put_that_starts_a_migration_replaces_at_most_one_and_a_half_mib(vo
     }
 }
 
+static void the_sources_of_a_migration_are_limited_with_those_of_its_dependents(void)
+{
+    static char large[1000000];
+    static const char head[] =
+        "return { on = { { path = require('lib').p, react = 'f' } }, f = type }";
+    static const char migrating[] =
+        "return { p = '/c', on = { { version = 2, migrate = 'f' } }, f = function() end }";
+
+    memset(large, ' ', sizeof large - 1);
+    memcpy(large, head, strlen(head));
+    begin();
+    IS(put_source("lib", "return { p = '/a' }"), 0);
+    for (int i = 0; i < 34; i++) IS(put_source(formatted("d%d", i), large), 0);
+    HAS(replace("lib", migrating), "limited to 32 MiB of source code");
+    STR(replace("lib", "return { p = '/b' }"), "");
+    STR(replace("d0", NULL), "");
+    STR(replace("lib", migrating), "");
+    end();
+}
+
+/* Each of `count` endless migrations returns positions of `bytes`. */
+static int migrations_left_running(int count, int bytes)
+{
+    int running = 0;
+
+    begin();
+    t.rounds_max = 1;
+    for (int i = 0; i < count; i++) IS(put_source(formatted("r%d", i), OLD), 0);
+    for (int i = 0; i < count; i++) {
+        IS(put_source(
+               formatted("r%d", i),
+               migration(formatted("return (e.at and e.at:byte() == 97 and 'b' or 'a') .. "
+                                   "('x'):rep(1000):rep(%d)",
+                                   bytes / 1000))),
+           0);
+    }
+    for (int i = 0; i < 2 * count; i++) trial_advance(&t, 1);
+    for (int i = 0; i < count; i++)
+        running += node_at(formatted(SCRIPT_MIGRATIONS "/r%d.failed", i)).czxid == 0;
+    end();
+    return running;
+}
+
+static void running_migrations_share_the_room_for_their_positions(void)
+{
+    IS(migrations_left_running(8, 1000000), 8);
+    OK(migrations_left_running(12, 1000000) <= 8);
+    IS(migrations_left_running(12, 600000), 12);
+}
+
 /* --- owners --- */
 
 static const char *all_as_user(uint64_t user, const struct want *list, uint32_t count)
@@ -471,6 +521,8 @@ int main(void)
     TEST(a_library_cannot_give_its_dependent_too_many_triggers);
     TEST(a_source_must_match_the_version_of_its_data);
     TEST(a_put_that_starts_a_migration_replaces_at_most_one_and_a_half_mib);
+    TEST(the_sources_of_a_migration_are_limited_with_those_of_its_dependents);
+    TEST(running_migrations_share_the_room_for_their_positions);
     TEST(an_owner_reads_writes_and_deletes_its_source_in_plain_ways_only);
     TEST(a_permissive_server_records_owners_but_enforces_nothing);
     TEST(an_administrator_keeps_a_former_owner_only_for_a_rollback);

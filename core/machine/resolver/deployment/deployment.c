@@ -101,7 +101,7 @@ static int deploy(struct resolver *r, const struct request *q, struct deployment
 {
     int code = ops_scan(r, d);
 
-    wants_scan(r, q, d);
+    if (code == 0) wants_scan(r, q, d);
     if (code == 0 && d->changed.len > 0) code = sources_change(r, d);
     for (struct reader names = reader_of(buf_bytes(&d->aborted));
          code == 0 && reader_left(&names) > 0 && txn_fits(r, 0);) {

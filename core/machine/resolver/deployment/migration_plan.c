@@ -15,6 +15,8 @@
 
 enum {
     MEMBERS_MAX = 1024, /* so that one transaction can restore them all */
+    SOURCES_BYTES_MAX =
+        32 << 20, /* the put and its rollback each load the members' sources */
     MEMBER_FUEL = 100,
 };
 
@@ -422,6 +424,16 @@ static int begin_if_needed(struct resolver *r, struct bytes names, struct bytes 
     return ERR_TOO_LARGE;
 }
 
+static bool sources_fit(struct kv_view *v, struct bytes names)
+{
+    struct reader each = reader_of(names);
+    size_t bytes = 0;
+
+    while (reader_left(&each) > 0 && bytes <= SOURCES_BYTES_MAX)
+        bytes += script_node_data(v, SCRIPT_DIRECTORY, read_bytes(&each, SIZE_MAX)).len;
+    return bytes <= SOURCES_BYTES_MAX;
+}
+
 /* The search for libraries can take many attempts. It comes first, because the rest reads every
  * member's source. */
 int migration_begin(struct resolver *r, struct bytes names, struct buf *why)
@@ -431,10 +443,15 @@ int migration_begin(struct resolver *r, struct bytes names, struct buf *why)
 
     for (struct reader each = reader_of(names); !may_migrate && reader_left(&each) > 0;)
         may_migrate = changes_version(&r->tx.over.view, read_bytes(&each, SIZE_MAX));
-    const int code = may_migrate && !pinned_find(r, names, &pinned)
-                         ? ERR_PENDING
-                         : begin_if_needed(r, names, buf_bytes(&pinned), why);
+    int code = may_migrate && !pinned_find(r, names, &pinned) ? ERR_PENDING : 0;
 
+    if (code == 0 && may_migrate && !sources_fit(&r->pending.view, names)) {
+        buf_put_text(
+            why, "the recipes of a data migration, with those whose triggers it changes, "
+                 "are limited to 32 MiB of source code: change the triggers separately");
+        code = ERR_TOO_LARGE;
+    }
+    if (code == 0) code = begin_if_needed(r, names, buf_bytes(&pinned), why);
     buf_fini(&pinned);
     return code;
 }

@@ -56,6 +56,15 @@ static int check_progress(struct resolver *r, struct migration_state *s, bool sa
                   "processed");
 }
 
+/* A position is part of its migration's record, and one request can read all records. So the
+ * running migrations share the room for positions. */
+static bool position_fits(const struct resolver *r, size_t len)
+{
+    enum { BYTES_FREE = 16 << 10, BYTES_SHARED = 8 << 20 };
+
+    return len <= BYTES_FREE || len * r->deployments->leads.by_name.count <= BYTES_SHARED;
+}
+
 /* Stores a step's undo records and progress. `at` is the position that the migration
  * function returned. `member` is the state of the recipe that ran the step, and may be the
  * same pointer as `lead`. */
@@ -76,6 +85,12 @@ static int step_record(struct resolver *r, const struct undo_steps *steps,
     if (at.len > MIGRATION_AT_BYTES_MAX || !txn_fits(r, at.len + MIGRATION_RECORDS_BYTES)) {
         return reject(r, ERR_TOO_LARGE,
                       "one migration step writes too much: process fewer nodes per step");
+    }
+    if (!position_fits(r, at.len)) {
+        return reject(
+            r, ERR_TOO_LARGE,
+            "a step returned too large a position while many migrations run: return "
+            "at most 16 KiB, and keep other state in nodes");
     }
     lead->steps++;
     lead->writes += summary.writes;
