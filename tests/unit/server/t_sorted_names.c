@@ -7,7 +7,7 @@
 #include "core/server/clients/zookeeper/sorted_names.h"
 #include "tests/lib/tap.h"
 
-enum { NAMES = 3000, STEPS = 12000 };
+enum { NAMES = 60000, STEPS = 120000 };
 
 static struct zk_names set;
 static bool present[NAMES];
@@ -17,11 +17,11 @@ static struct bytes name_of(uint64_t number)
 {
     static char text[ZK_SHORT_NAME_BYTES_MAX + 32];
     const size_t len =
-        4 + number % 29 + (number % 7 < 2 ? ZK_SHORT_NAME_BYTES_MAX - 10 : 0);
+        5 + number % 29 + (number % 7 < 2 ? ZK_SHORT_NAME_BYTES_MAX - 10 : 0);
 
     memset(text, '-', sizeof text);
-    snprintf(text, sizeof text, "%04u", (unsigned) number);
-    text[4] = '-';
+    snprintf(text, sizeof text, "%05u", (unsigned) number);
+    text[5] = '-';
     return bytes_of(text, len);
 }
 
@@ -60,12 +60,12 @@ static void the_set_has_exactly_the_names_that_were_added_and_not_removed(void)
         for (uint64_t step = 0; step < STEPS; step++) {
             const uint64_t random = hash_u64(round * STEPS + step, seed);
 
-            if (step % 500 == 0) check_set();
+            if (step % 5000 == 0) check_set();
             change(random % NAMES, (random >> 32) % 4 != 0);
         }
         for (uint64_t i = 0; i < NAMES; i++) {
             change((i + NAMES / 2) % NAMES, false);
-            if (i % 500 == 0) check_set();
+            if (i % 5000 == 0) check_set();
         }
         change(0, false);
         check_set();
@@ -78,7 +78,7 @@ static void the_set_has_exactly_the_names_that_were_added_and_not_removed(void)
 
 static void check_blocks(const struct zk_name_blocks *n, size_t len_min, size_t len_max)
 {
-    OK(n->blocks_count > 0);
+    OK(n->blocks_count > 0 && n->blocks_count <= ZK_RUN_BLOCKS_MAX);
     for (size_t i = 0; i < n->blocks_count; i++) {
         struct reader r = reader_of(buf_bytes(&n->blocks[i]));
         size_t count = 0;
@@ -92,6 +92,25 @@ static void check_blocks(const struct zk_name_blocks *n, size_t len_min, size_t 
     }
 }
 
+static void check_runs(void)
+{
+    for (size_t i = 0; i < set.short_names.runs_count; i++)
+        check_blocks(&set.short_names.runs[i], 0, ZK_SHORT_NAME_BYTES_MAX);
+    for (size_t i = 0; i < set.long_names.runs_count; i++)
+        check_blocks(&set.long_names.runs[i], ZK_SHORT_NAME_BYTES_MAX + 1, SIZE_MAX);
+}
+
+static size_t count_blocks(const struct zk_name_runs *all, size_t *memory)
+{
+    size_t count = 0;
+
+    for (size_t run = 0; run < all->runs_count; run++) {
+        for (size_t i = 0; i < all->runs[run].blocks_count; i++, count++)
+            *memory += all->runs[run].blocks[i].cap;
+    }
+    return count;
+}
+
 /* Every change searches one block from its start, so a block must hold few names. */
 static void blocks_are_small_never_empty_and_have_short_or_long_names(void)
 {
@@ -101,13 +120,32 @@ static void blocks_are_small_never_empty_and_have_short_or_long_names(void)
     for (unsigned i = 0; i < NAMES; i++) {
         const unsigned number = i * 7 % NAMES;
 
-        memcpy(text, name_of(number).ptr, 4);
-        zk_names_put(&set, bytes_of(text, number % 1000 < 3 ? sizeof text : 4));
+        memcpy(text, name_of(number).ptr, 5);
+        zk_names_put(&set, bytes_of(text, number % 1000 < 3 ? sizeof text : 5));
     }
     IS(set.count, NAMES);
-    check_blocks(&set.short_names, 0, ZK_SHORT_NAME_BYTES_MAX);
-    check_blocks(&set.long_names, ZK_SHORT_NAME_BYTES_MAX + 1, sizeof text);
+    OK(set.short_names.runs_count > 0 && set.long_names.runs_count > 0);
+    check_runs();
     zk_names_fini(&set);
+}
+
+/* Adding or removing a block moves the other blocks of its run. */
+static void runs_stay_short_however_the_set_grows(void)
+{
+    for (int appends = 0; appends <= 1; appends++) {
+        for (uint64_t i = 0; i < NAMES; i++) {
+            (appends ? zk_names_append
+                     : zk_names_put)(&set, name_of(appends ? i : NAMES - 1 - i));
+            present[i] = true;
+        }
+        OK(set.short_names.runs_count > 2 && set.long_names.runs_count > 2);
+        check_runs();
+        check_set();
+        for (uint64_t i = 0; i < NAMES; i++) change(i, i % 10000 == 0);
+        check_runs();
+        check_set();
+        zk_names_fini(&set);
+    }
 }
 
 static struct bytes padded_name(unsigned number, size_t len)
@@ -115,18 +153,16 @@ static struct bytes padded_name(unsigned number, size_t len)
     static char text[4096];
 
     memset(text, '-', len);
-    memcpy(text, name_of(number).ptr, 4);
+    memcpy(text, name_of(number).ptr, 5);
     return bytes_of(text, len);
 }
 
 static void check_proportions(void)
 {
-    const struct zk_name_blocks *shorts = &set.short_names, *longs = &set.long_names;
     size_t memory = 0;
 
-    for (size_t i = 0; i < shorts->blocks_count; i++) memory += shorts->blocks[i].cap;
-    for (size_t i = 0; i < longs->blocks_count; i++) memory += longs->blocks[i].cap;
-    OK(shorts->blocks_count + longs->blocks_count <= 2 + set.bytes / 256);
+    OK(count_blocks(&set.short_names, &memory) + count_blocks(&set.long_names, &memory) <=
+       2 + set.bytes / 256);
     OK(memory <= 4 * set.bytes + 8192);
     zk_names_fini(&set);
 }
@@ -134,10 +170,10 @@ static void check_proportions(void)
 static void long_names_do_not_leave_short_ones_in_blocks_of_their_own(void)
 {
     zk_names_put(&set, padded_name(0, 4090));
-    for (unsigned i = NAMES; i > 0; i--) zk_names_put(&set, padded_name(i, 4));
+    for (unsigned i = NAMES; i > 0; i--) zk_names_put(&set, padded_name(i, 5));
     check_proportions();
     for (unsigned i = 0; i < NAMES; i++)
-        zk_names_put(&set, padded_name(i, i % 16 == 0 ? 4 : 4090));
+        zk_names_put(&set, padded_name(i, i % 16 == 0 ? 5 : 4090));
     for (unsigned i = 0; i < NAMES; i++) zk_names_take_out(&set, padded_name(i, 4090));
     check_proportions();
 }
@@ -147,17 +183,18 @@ static void long_names_share_their_blocks(void)
     enum { COUNT = 3200 };
     struct zk_names names = { 0 };
     char name[600] = "";
+    size_t memory = 0;
 
     for (int i = 0; i < COUNT; i++) {
         snprintf(name, sizeof name, "%04d", i);
         zk_names_append(&names, bytes_of(name, sizeof name));
     }
-    OK(names.long_names.blocks_count <= COUNT / 16);
+    OK(count_blocks(&names.long_names, &memory) <= COUNT / 16);
     for (int i = 0; i < COUNT; i++) {
         snprintf(name, sizeof name, "%04d", i);
         if (i % 16 != 0) zk_names_take_out(&names, bytes_of(name, sizeof name));
     }
-    OK(names.long_names.blocks_count <= (size_t) names.count / 4);
+    OK(count_blocks(&names.long_names, &memory) <= (size_t) names.count / 4);
     zk_names_fini(&names);
 }
 
@@ -166,6 +203,7 @@ int main(void)
     TEST(long_names_do_not_leave_short_ones_in_blocks_of_their_own);
     TEST(the_set_has_exactly_the_names_that_were_added_and_not_removed);
     TEST(blocks_are_small_never_empty_and_have_short_or_long_names);
+    TEST(runs_stay_short_however_the_set_grows);
     TEST(long_names_share_their_blocks);
     return tap_done();
 }

@@ -474,7 +474,7 @@ static void removing_a_name_from_an_empty_listing_changes_nothing(void)
     struct zk_names names = { 0 };
 
     zk_names_take_out(&names, BYTES_LIT("a"));
-    OK(names.count == 0 && names.short_names.blocks_count == 0);
+    OK(names.count == 0 && names.short_names.runs_count == 0);
 }
 
 static void another_user_continues_a_listing_at_once(void)

@@ -249,6 +249,27 @@ static bool take(int32_t type)
     return port->take(c, buf_bytes(&out));
 }
 
+static void a_message_renews_its_session_if_the_sweep_is_late(void)
+{
+    begin();
+    own->session = SESSION;
+    zk_look_after(c);
+    for (int i = 0; i < 3; i++) {
+        fake.now_ms += 1000;
+        OK(take(JUTE_PING));
+        STR(calls(), i == 1 ? "renew;leave;dispatch ok;" : "leave;dispatch ok;");
+    }
+    zk_look_after(c);
+    STR(calls(), "renew;");
+    fake.now_ms += 1000;
+    OK(take(JUTE_PING));
+    own->read_only = true;
+    fake.now_ms += 1000;
+    OK(take(JUTE_PING));
+    STR(calls(), repeated("leave;dispatch ok;", 2));
+    end();
+}
+
 static void a_request_needs_a_job_and_must_not_be_quarantined(void)
 {
     begin();
@@ -430,6 +451,7 @@ int main(void)
     TEST(a_repeated_transaction_ends_only_a_live_connection_of_this_port);
     TEST(a_session_is_renewed_once_after_its_client_spoke);
     TEST(pings_overtake_a_held_request_and_only_new_input_renews_the_session);
+    TEST(a_message_renews_its_session_if_the_sweep_is_late);
     TEST(a_request_needs_a_job_and_must_not_be_quarantined);
     TEST(an_error_that_zookeeper_cannot_express_closes_the_connection);
     TEST(the_result_of_another_request_closes_the_connection);

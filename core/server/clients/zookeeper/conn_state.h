@@ -39,6 +39,7 @@ struct zk_conn {
     bool tells_read_only; /* the connect response includes the read-only flag */
     bool read_only;       /* the connection is in read-only mode (read_only.h) */
     bool spoke;           /* the client has sent a message since the last renewal */
+    uint64_t looked_ms;   /* when a renewal was last considered */
     /* The input's length at the last sweep, if the same request was held then; else 0. */
     size_t held_len;
     struct buf logins; /* the client's authenticated identities (core/tree/acl.h) */

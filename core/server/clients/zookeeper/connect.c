@@ -300,6 +300,7 @@ void zk_look_after(struct conn *c)
     struct session s;
 
     if (own->session == 0) return;
+    own->looked_ms = uv_now(c->service->loop);
     if (c->is_held) look_behind_held_request(c);
     if (own->read_only) {
         zk_read_only_sweep(c);
@@ -312,4 +313,19 @@ void zk_look_after(struct conn *c)
     } else if (own->spoke) {
         own->spoke = driver_read(d, 0, own->session) != 0;
     }
+}
+
+/* The sweep normally renews the sessions together. It is late if a busy server has many connections. */
+void zk_note_message(struct conn *c)
+{
+    enum { SWEEP_LATE_MS = 1250 };
+    struct zk_conn *own = zk_conn_of(c);
+    const uint64_t now_ms = uv_now(c->service->loop);
+
+    own->spoke = true;
+    own->held_len = 0;
+    if (now_ms - own->looked_ms < SWEEP_LATE_MS || own->session == 0 || own->read_only)
+        return;
+    own->looked_ms = now_ms;
+    own->spoke = driver_read(c->service->driver, 0, own->session) != 0;
 }

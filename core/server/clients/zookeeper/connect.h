@@ -38,5 +38,7 @@ void zk_fence_repeated(struct service *s, const struct zk_all *all, const struct
 /* For client_protocol.sweep: renews the session, or disconnects a client that this server
  * cannot serve. */
 void zk_look_after(struct conn *c);
+/* Call for each message of a connection that has been greeted. */
+void zk_note_message(struct conn *c);
 
 #endif

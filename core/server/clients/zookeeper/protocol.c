@@ -143,8 +143,7 @@ static bool take(struct conn *c, struct bytes message)
     own->received++;
     ((struct zk_all *) c->all)->received++;
     if (!c->greeted) return zk_connect_request(c, bytes_of(r.at, reader_left(&r)));
-    own->spoke = true;
-    own->held_len = 0;
+    zk_note_message(c);
     struct job *j = dispatch_job(c);
     if (j == NULL) return false;
     j->id = (uint32_t) jute_int(&r);

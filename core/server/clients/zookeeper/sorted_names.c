@@ -11,20 +11,24 @@ enum {
     BEHIND_BYTES = 128, /* spare space for the rest of a reply */
 };
 
-static void blocks_fini(struct zk_name_blocks *n)
+static void runs_fini(struct zk_name_runs *all)
 {
-    for (size_t i = 0; i < n->blocks_count; i++) buf_fini(&n->blocks[i]);
-    free(n->blocks);
+    for (size_t run = 0; run < all->runs_count; run++) {
+        for (size_t i = 0; i < all->runs[run].blocks_count; i++)
+            buf_fini(&all->runs[run].blocks[i]);
+        free(all->runs[run].blocks);
+    }
+    free(all->runs);
 }
 
 void zk_names_fini(struct zk_names *set)
 {
-    blocks_fini(&set->short_names);
-    blocks_fini(&set->long_names);
+    runs_fini(&set->short_names);
+    runs_fini(&set->long_names);
     *set = (struct zk_names){ 0 };
 }
 
-static struct zk_name_blocks *blocks_for(struct zk_names *set, struct bytes name)
+static struct zk_name_runs *runs_for(struct zk_names *set, struct bytes name)
 {
     return name.len <= ZK_SHORT_NAME_BYTES_MAX ? &set->short_names : &set->long_names;
 }
@@ -41,6 +45,13 @@ static struct buf *block_add(struct zk_name_blocks *n, size_t at)
     return &n->blocks[at];
 }
 
+static bool starts_after(const struct buf *block, struct bytes name)
+{
+    struct reader r = reader_of(buf_bytes(block));
+
+    return bytes_cmp(jute_bytes(&r), name) > 0;
+}
+
 /* Returns the block in which `name` belongs: the last block whose first name is <= `name`, or
  * the first block if there is none. */
 static size_t block_of(const struct zk_name_blocks *n, struct bytes name)
@@ -49,14 +60,49 @@ static size_t block_of(const struct zk_name_blocks *n, struct bytes name)
 
     while (high - low > 1) {
         const size_t middle = low + (high - low) / 2;
-        struct reader r = reader_of(buf_bytes(&n->blocks[middle]));
-        if (bytes_cmp(jute_bytes(&r), name) <= 0) {
-            low = middle;
-        } else {
-            high = middle;
-        }
+
+        *(starts_after(&n->blocks[middle], name) ? &high : &low) = middle;
     }
     return low;
+}
+
+/* The same for runs. */
+static size_t run_of(const struct zk_name_runs *all, struct bytes name)
+{
+    size_t low = 0, high = all->runs_count;
+
+    while (high - low > 1) {
+        const size_t middle = low + (high - low) / 2;
+
+        *(starts_after(all->runs[middle].blocks, name) ? &high : &low) = middle;
+    }
+    return low;
+}
+
+static struct zk_name_blocks *run_add(struct zk_name_runs *all, size_t at)
+{
+    all->runs = mem_grow(all->runs, ++all->runs_count * sizeof *all->runs);
+    memmove(all->runs + at + 1, all->runs + at,
+            (all->runs_count - 1 - at) * sizeof *all->runs);
+    all->runs[at] = (struct zk_name_blocks){ 0 };
+    return &all->runs[at];
+}
+
+/* For a run that has changed: removes it if it is empty, and halves it if it is too long. */
+static void run_tidy(struct zk_name_runs *all, size_t at)
+{
+    if (all->runs[at].blocks_count == 0) {
+        free(all->runs[at].blocks);
+        all->runs_count--;
+        memmove(all->runs + at, all->runs + at + 1,
+                (all->runs_count - at) * sizeof *all->runs);
+    } else if (all->runs[at].blocks_count > ZK_RUN_BLOCKS_MAX) {
+        struct zk_name_blocks *after = run_add(all, at + 1), *run = &all->runs[at];
+
+        for (size_t i = ZK_RUN_BLOCKS_MAX / 2; i < run->blocks_count; i++)
+            *block_add(after, after->blocks_count) = run->blocks[i];
+        run->blocks_count = ZK_RUN_BLOCKS_MAX / 2;
+    }
 }
 
 /* Returns the name's offset in the block, or the offset at which to insert it. */
@@ -141,9 +187,11 @@ static void split(struct zk_name_blocks *n, size_t at)
 
 void zk_names_put(struct zk_names *set, struct bytes name)
 {
-    struct zk_name_blocks *n = blocks_for(set, name);
+    struct zk_name_runs *all = runs_for(set, name);
 
-    if (n->blocks_count == 0) (void) block_add(n, 0);
+    if (all->runs_count == 0) (void) block_add(run_add(all, 0), 0);
+    const size_t run = run_of(all, name);
+    struct zk_name_blocks *n = &all->runs[run];
     const size_t at = block_of(n, name), size = name.len + 4;
     struct buf *block = &n->blocks[at];
     bool there;
@@ -159,14 +207,17 @@ void zk_names_put(struct zk_names *set, struct bytes name)
     set->bytes += size;
     set->count++;
     if (block->len > BLOCK_BYTES) split(n, at);
+    run_tidy(all, run);
 }
 
 void zk_names_take_out(struct zk_names *set, struct bytes name)
 {
-    struct zk_name_blocks *n = blocks_for(set, name);
+    struct zk_name_runs *all = runs_for(set, name);
     bool there = false;
 
-    if (n->blocks_count == 0) return;
+    if (all->runs_count == 0) return;
+    const size_t run = run_of(all, name);
+    struct zk_name_blocks *n = &all->runs[run];
     const size_t at = block_of(n, name), size = name.len + 4;
     struct buf *block = &n->blocks[at];
     const size_t place = place_of(block, name, &there);
@@ -176,63 +227,75 @@ void zk_names_take_out(struct zk_names *set, struct bytes name)
     set->bytes -= size;
     set->count--;
     tidy(n, at);
+    run_tidy(all, run);
 }
 
 void zk_names_append(struct zk_names *set, struct bytes name)
 {
-    struct zk_name_blocks *n = blocks_for(set, name);
+    struct zk_name_runs *all = runs_for(set, name);
+    struct zk_name_blocks *n =
+        all->runs_count == 0 ? run_add(all, 0) : &all->runs[all->runs_count - 1];
     struct buf *block = n->blocks_count == 0 ? NULL : &n->blocks[n->blocks_count - 1];
 
     if (block == NULL ||
-        (block->len > BLOCK_BYTES / 2 && n->appended % (SPLIT_NAMES_MIN / 2) == 0))
+        (block->len > BLOCK_BYTES / 2 && all->appended % (SPLIT_NAMES_MIN / 2) == 0))
         block = block_add(n, n->blocks_count);
     jute_put_bytes(block, name);
-    n->appended++;
+    run_tidy(all, all->runs_count - 1);
+    all->appended++;
     set->bytes += name.len + 4;
     set->count++;
 }
 
 struct position {
-    size_t block, offset;
+    size_t run, block, offset;
 };
 
 /* Copies the names from `*at` up to `end`, and moves `*at` there. */
-static void copy_until(const struct zk_name_blocks *n, struct position *at,
+static void copy_until(const struct zk_name_runs *all, struct position *at,
                        struct position end, struct buf *out)
 {
-    for (size_t i = at->block; i <= end.block && i < n->blocks_count; i++) {
-        const size_t from = i == at->block ? at->offset : 0;
+    while (at->run < all->runs_count) {
+        const struct buf *block = &all->runs[at->run].blocks[at->block];
+        const bool is_last = at->run == end.run && at->block == end.block;
 
-        buf_put(out, n->blocks[i].ptr + from,
-                (i == end.block ? end.offset : n->blocks[i].len) - from);
+        buf_put(out, block->ptr + at->offset,
+                (is_last ? end.offset : block->len) - at->offset);
+        if (is_last) break;
+        at->offset = 0;
+        if (++at->block == all->runs[at->run].blocks_count)
+            *at = (struct position){ .run = at->run + 1 };
     }
     *at = end;
 }
 
-static struct position position_of(const struct zk_name_blocks *n, struct bytes name)
+static struct position position_of(const struct zk_name_runs *all, struct bytes name)
 {
-    const size_t block = block_of(n, name);
+    struct position at = { .run = run_of(all, name) };
     bool there;
 
-    return (struct position){ block, n->blocks_count == 0
-                                         ? 0
-                                         : place_of(&n->blocks[block], name, &there) };
+    if (all->runs_count == 0) return at;
+    at.block = block_of(&all->runs[at.run], name);
+    at.offset = place_of(&all->runs[at.run].blocks[at.block], name, &there);
+    return at;
 }
 
 void zk_names_copy(const struct zk_names *set, struct buf *out)
 {
-    const struct zk_name_blocks *shorts = &set->short_names;
+    const struct zk_name_runs *shorts = &set->short_names, *longs = &set->long_names;
     struct position at = { 0 };
 
     buf_reserve(out, set->bytes + BEHIND_BYTES);
-    for (size_t i = 0; i < set->long_names.blocks_count; i++) {
-        for (struct reader r = reader_of(buf_bytes(&set->long_names.blocks[i]));
-             reader_left(&r) > 0;) {
-            const struct bytes name = jute_bytes(&r);
+    for (size_t run = 0; run < longs->runs_count; run++) {
+        for (size_t i = 0; i < longs->runs[run].blocks_count; i++) {
+            for (struct reader r = reader_of(buf_bytes(&longs->runs[run].blocks[i]));
+                 reader_left(&r) > 0;) {
+                const struct bytes name = jute_bytes(&r);
 
-            copy_until(shorts, &at, position_of(shorts, name), out);
-            jute_put_bytes(out, name);
+                copy_until(shorts, &at, position_of(shorts, name), out);
+                jute_put_bytes(out, name);
+            }
         }
     }
-    copy_until(shorts, &at, (struct position){ .block = shorts->blocks_count }, out);
+    copy_until(shorts, &at, (struct position){ .run = shorts->runs_count }, out);
 }

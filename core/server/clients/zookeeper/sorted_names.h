@@ -6,16 +6,22 @@
 
 #include "core/jute/jute.h"
 
-enum { ZK_SHORT_NAME_BYTES_MAX = 256 };
+enum { ZK_SHORT_NAME_BYTES_MAX = 256, ZK_RUN_BLOCKS_MAX = 256 };
 
+/* A run of consecutive blocks. It is short, because adding or removing a block moves the others. */
 struct zk_name_blocks {
     struct buf *blocks;
-    size_t blocks_count, blocks_size, appended;
+    size_t blocks_count, blocks_size;
+};
+
+struct zk_name_runs {
+    struct zk_name_blocks *runs; /* no run or block is empty */
+    size_t runs_count, appended;
 };
 
 struct zk_names { /* a zeroed struct is an empty set */
     /* They are apart, or a cheap change of a short name would move many long ones. */
-    struct zk_name_blocks short_names, long_names;
+    struct zk_name_runs short_names, long_names;
     size_t bytes;
     int32_t count;
 };
