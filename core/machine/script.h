@@ -29,6 +29,7 @@ enum {
     SCRIPT_NAME_BYTES_MAX = 64, /* of a recipe and of a function */
     SCRIPT_BINDINGS_MAX = 16,   /* of one recipe */
 };
+enum { SCRIPT_SOURCE_BYTES_PER_FUEL = 16 }; /* for a library that is read, but not run */
 
 /* The progress of scheduled functions, and the pattern of a schedule among the bindings:
  * resolver/triggers/trigger_schedule.c. */

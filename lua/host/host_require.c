@@ -65,7 +65,7 @@ static void load(lua_State *L, struct recipe_state *s, struct bytes source)
 
     buf_put_bytes(&s->libraries, name);
     buf_put_bytes(&s->libraries, source);
-    sandbox_charge(L, source.len);
+    sandbox_charge(L, source.len - source.len / SCRIPT_SOURCE_BYTES_PER_FUEL);
     host_push_compiled(L, lua_tostring(L, 1), source);
     host_push_environment(L);
     lua_setupvalue(L, -2, 1);
@@ -132,6 +132,8 @@ static int require(lua_State *L)
             "require: there is no recipe %s; upload it first with `tidelock recipe put`",
             lua_tostring(L, 1));
     }
+    /* Reading it costs fuel even if it is then rejected. load() charges the rest. */
+    sandbox_charge(L, source.len / SCRIPT_SOURCE_BYTES_PER_FUEL);
     if (!owner_may_require(s->host->from.tx, bytes_str(s->name),
                            bytes_str(lua_tostring(L, 1)))) {
         fault_raise(

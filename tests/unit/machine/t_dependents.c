@@ -299,8 +299,26 @@ static void a_kept_check_pays_for_the_libraries_that_it_hashes(void)
                       "for i = 0, 19 do pcall(require, 'l' .. i) end return { n = 1 }");
     }
     IS(put_source("user", LIB), 0);
-    IS(answer(send_wants(put, 10))->code, 0);
-    IS(answer(send_wants(put, MULTI_OPS_MAX))->code, ERR_TOO_LARGE);
+    IS(answer(send_wants(put, 3))->code, 0);
+    IS(answer(send_wants(put, MULTI_OPS_MAX))->code, ERR_OVER_BUDGET);
+    end();
+}
+
+static void a_library_that_is_read_and_rejected_costs_fuel(void)
+{
+    static char large[1000000];
+    static const char user[] =
+        "for i = 0, 35 do pcall(require, 'l' .. i) end return { n = 1 }";
+
+    memset(large, ' ', sizeof large - 1);
+    memcpy(large, LIB, strlen(LIB));
+    begin();
+    for (int i = 0; i < 36; i++)
+        IS(put_source(formatted("l%d", i), i < 16 ? LIB : large), 0);
+    IS(put_source("user", user), ERR_OVER_BUDGET);
+    for (int i = 20; i < 36; i++)
+        IS(write_node(WANT_DELETE, formatted(RECIPES "l%d", i), NULL), 0);
+    IS(put_source("user", user), 0);
     end();
 }
 
@@ -635,6 +653,7 @@ int main(void)
     TEST(a_source_that_is_slow_to_compile_is_loaded_once_in_each_attempt);
     TEST(a_failed_migration_discards_the_index_only_if_it_lacks_the_restored_sources);
     TEST(a_kept_check_pays_for_the_libraries_that_it_hashes);
+    TEST(a_library_that_is_read_and_rejected_costs_fuel);
     TEST(the_leader_does_not_remember_every_name_that_was_ever_written);
     TEST(the_index_forgets_removed_dependents);
     TEST(the_index_keeps_dependents_that_are_being_put_or_may_be_restored);

@@ -1,6 +1,7 @@
 /* The limits and the messages of deployments, and of the owners of recipes. */
 #include "tests/lib/recipes/trial_messages.h"
 #include "tests/lib/recipes/trial_reads.h"
+#include "tests/lib/recipes/trial_teams.h"
 
 /* --- deployments --- */
 
@@ -107,34 +108,43 @@ static void the_sources_of_a_migration_are_limited_with_those_of_its_dependents(
     end();
 }
 
-/* Each of `count` endless migrations returns positions of `bytes`. */
-static int migrations_left_running(int count, int bytes)
+/* Twelve endless migrations return positions of this size. The second team owns the last ones. */
+static int migrations_left_running(int kilobytes, int of_first_team)
 {
+    enum { COUNT = 12 };
+    static struct user_shares unlimited;
+    char source[300], names[COUNT][8];
     int running = 0;
 
+    snprintf(source, sizeof source, "%s",
+             migration(formatted("return (e.at and e.at:byte() == 97 and 'b' or 'a') .. "
+                                 "('x'):rep(1000):rep(%d)",
+                                 kilobytes)));
     begin();
     t.rounds_max = 1;
-    for (int i = 0; i < count; i++) IS(put_source(formatted("r%d", i), OLD), 0);
-    for (int i = 0; i < count; i++) {
-        IS(put_source(
-               formatted("r%d", i),
-               migration(formatted("return (e.at and e.at:byte() == 97 and 'b' or 'a') .. "
-                                   "('x'):rep(1000):rep(%d)",
-                                   bytes / 1000))),
-           0);
+    t.resolver->shares = &unlimited;
+    const uint64_t teams[] = { open_team("a"), open_team("b") };
+
+    for (int i = 0; i < COUNT; i++) {
+        snprintf(names[i], sizeof names[i], "%c_%c", i < of_first_team ? 'a' : 'b',
+                 'a' + i);
+        put_as(teams[i >= of_first_team], names[i], OLD);
     }
-    for (int i = 0; i < 2 * count; i++) trial_advance(&t, 1);
-    for (int i = 0; i < count; i++)
-        running += node_at(formatted(SCRIPT_MIGRATIONS "/r%d.failed", i)).czxid == 0;
+    for (int i = 0; i < COUNT; i++)
+        write_recipe_as(teams[i >= of_first_team], WANT_SET, names[i], source);
+    for (int i = 0; i < 20 * COUNT; i++) trial_advance(&t, 1);
+    for (int i = 0; i < COUNT; i++)
+        running += node_at(formatted(SCRIPT_MIGRATIONS "/%s", names[i])).data.len >
+                   1000u * (size_t) kilobytes;
     end();
     return running;
 }
 
-static void running_migrations_share_the_room_for_their_positions(void)
+static void the_migrations_of_an_owner_share_the_room_for_their_positions(void)
 {
-    IS(migrations_left_running(8, 1000000), 8);
-    OK(migrations_left_running(12, 1000000) <= 8);
-    IS(migrations_left_running(12, 600000), 12);
+    IS(migrations_left_running(1000, 8), 12);
+    OK(migrations_left_running(1000, 12) <= 8);
+    IS(migrations_left_running(600, 12), 12);
 }
 
 /* --- owners --- */
@@ -522,7 +532,7 @@ int main(void)
     TEST(a_source_must_match_the_version_of_its_data);
     TEST(a_put_that_starts_a_migration_replaces_at_most_one_and_a_half_mib);
     TEST(the_sources_of_a_migration_are_limited_with_those_of_its_dependents);
-    TEST(running_migrations_share_the_room_for_their_positions);
+    TEST(the_migrations_of_an_owner_share_the_room_for_their_positions);
     TEST(an_owner_reads_writes_and_deletes_its_source_in_plain_ways_only);
     TEST(a_permissive_server_records_owners_but_enforces_nothing);
     TEST(an_administrator_keeps_a_former_owner_only_for_a_rollback);

@@ -10,7 +10,7 @@ enum { DEFERRED_FUEL = 500, INDIRECT_FUEL_MAX = 100 * SCRIPT_FUEL_MAX };
 static bool may_run(struct resolver *r, const struct migration *m, struct bytes recipe,
                     struct bytes function)
 {
-    if (*m->indirect_fuel < INDIRECT_FUEL_MAX ||
+    if (m->turn->indirect_fuel < INDIRECT_FUEL_MAX ||
         script_names_have(buf_bytes(&m->members), recipe))
         return true;
     buf_clear(&r->out.message);
@@ -25,7 +25,7 @@ static void charge(struct resolver *r, const struct migration *m, struct bytes r
                    uint64_t fuel_before)
 {
     if (!script_names_have(buf_bytes(&m->members), recipe))
-        *m->indirect_fuel += resolver_fuel(r) - fuel_before;
+        m->turn->indirect_fuel += resolver_fuel(r) - fuel_before;
 }
 
 static bool event_decode(struct reader *entry, struct script_event *event)

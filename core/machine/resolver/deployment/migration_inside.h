@@ -25,9 +25,8 @@ enum { MIGRATION_RECORDS_BYTES = 2 * TXN_SMALL_BYTES_MAX };
 struct migration {
     struct migration_state s;
     struct buf name, data;
-    struct buf members;       /* of a lead: each name as buf_put_bytes() */
-    struct undo_steps *steps; /* of a lead, while it has its turn */
-    uint64_t *indirect_fuel;  /* likewise */
+    struct buf members; /* of a lead: each name as buf_put_bytes() */
+    struct lead *turn;  /* of a lead, while it has its turn */
 };
 
 struct migration_step {

@@ -57,18 +57,24 @@ static int check_progress(struct resolver *r, struct migration_state *s, bool sa
 }
 
 /* A position is part of its migration's record, and one request can read all records. So the
- * running migrations share the room for positions. */
-static bool position_fits(const struct resolver *r, size_t len)
+ * running migrations of an owner share the room for positions. */
+static bool position_fits(struct resolver *r, const struct lead *lead, size_t len)
 {
     enum { BYTES_FREE = 16 << 10, BYTES_SHARED = 8 << 20 };
+    size_t count = 0;
 
-    return len <= BYTES_FREE || len * r->deployments->leads.by_name.count <= BYTES_SHARED;
+    if (len <= BYTES_FREE) return true;
+    LIST_EACH(at, &r->deployments->leads.by_age)
+    {
+        count += CONTAINER_OF(at, struct lead, by_age)->turns == lead->turns;
+    }
+    return len * count <= BYTES_SHARED;
 }
 
 /* Stores a step's undo records and progress. `at` is the position that the migration
  * function returned. `member` is the state of the recipe that ran the step, and may be the
  * same pointer as `lead`. */
-static int step_record(struct resolver *r, const struct undo_steps *steps,
+static int step_record(struct resolver *r, const struct lead *turn,
                        struct migration_state *lead, struct migration_state *member,
                        struct bytes at)
 {
@@ -76,7 +82,7 @@ static int step_record(struct resolver *r, const struct undo_steps *steps,
     struct undo_summary summary;
 
     buf_clear(&r->tx.why);
-    int code = undo_record_step(r, lead, steps, &summary);
+    int code = undo_record_step(r, lead, &turn->steps, &summary);
 
     if (code == 0) {
         code = check_progress(r, lead, !reached && bytes_equal(at, member->at), &summary);
@@ -86,7 +92,7 @@ static int step_record(struct resolver *r, const struct undo_steps *steps,
         return reject(r, ERR_TOO_LARGE,
                       "one migration step writes too much: process fewer nodes per step");
     }
-    if (!position_fits(r, at.len)) {
+    if (!position_fits(r, turn, at.len)) {
         return reject(
             r, ERR_TOO_LARGE,
             "a step returned too large a position while many migrations run: return "
@@ -167,7 +173,7 @@ static bool step_forward(struct resolver *r, struct migration *m,
     const bool later = r->due_put_off || (code == ERR_BUSY && waits_for_newer(r, m));
 
     if (code == 0) {
-        code = step_record(r, m->steps, &next, is_lead ? &next : &member.s, buf_bytes(&at));
+        code = step_record(r, m->turn, &next, is_lead ? &next : &member.s, buf_bytes(&at));
         buf_clear(&r->out.message);
         buf_put_bytes_raw(&r->out.message, r->tx.why.len > 0 ? buf_bytes(&r->tx.why)
                                                              : bytes_str(error_text(code)));
@@ -215,7 +221,7 @@ static bool run_undo(struct resolver *r, struct migration *m)
     txn_begin(r, 0, CALL_OPS_MAX);
     r->tx.reserved_allowed = true;
     if (m->s.slices > 0) {
-        undo_some(r, &m->s, m->steps);
+        undo_some(r, &m->s, &m->turn->steps);
         migration_store(&r->tx, m->s.lead, &m->s);
     } else {
         migration_restore_sources(r, m);
@@ -330,10 +336,9 @@ static bool run_one(struct resolver *r, struct migration *m, struct lead *lead)
     r->fuel += STEP_FUEL;
     if (lead->began != m->s.began) lead->indirect_fuel = 0;
     lead->began = m->s.began;
-    m->indirect_fuel = &lead->indirect_fuel;
-    m->steps = &lead->steps;
+    m->turn = lead;
     if (m->s.phase == MIGRATION_FINISHING) ran = run_finish(r, m);
-    else if (!undo_load_steps(r, &m->s, m->steps)) ran = true;
+    else if (!undo_load_steps(r, &m->s, &m->turn->steps)) ran = true;
     else if (m->s.phase == MIGRATION_RUNNING) ran = run_forward(r, m);
     else ran = run_undo(r, m);
     r->migrating = (struct bytes){ 0 };

@@ -3,7 +3,6 @@
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/machine/resolver/txn/state.h"
-#include "core/tree/tx_meter.h"
 
 enum {
     SLOW_CHECK_WORK = 100, /* the result of a faster check is not worth keeping */
@@ -27,16 +26,18 @@ bool load_was_slow(const struct resolver *r, uint64_t work_first, uint32_t began
            quarantine_cpu_ms(r->quarantine) != began_cpu_ms;
 }
 
-/* Of the sources as the transaction has them, which may have changed them too. */
-static uint64_t libraries_hash(struct resolver *r, struct bytes libraries)
+/* Of the sources as the transaction has them, which may have changed them too. Adds the price of
+ * reading them to `fuel`, which starts at 0. It stops at more than a load can have paid. */
+static uint64_t libraries_hash(struct resolver *r, struct bytes libraries, uint64_t *fuel)
 {
     uint64_t hash = r->seed;
 
-    for (struct reader l = reader_of(libraries); reader_left(&l) > 0;) {
+    for (struct reader l = reader_of(libraries);
+         reader_left(&l) > 0 && *fuel <= SCRIPT_FUEL_MAX;) {
         const struct bytes source =
             script_node_data(&r->tx.over.view, SCRIPT_DIRECTORY, read_bytes(&l, SIZE_MAX));
 
-        tx_charge(&r->tx, source.len);
+        *fuel += source.len / SCRIPT_SOURCE_BYTES_PER_FUEL;
         hash = hash_bytes(source, hash + (source.ptr == NULL));
     }
     return hash;
@@ -50,8 +51,11 @@ static bool check_find(struct resolver *r, struct kv_overlay *kept,
     if (!kv_get(&kept->view, key, &value)) return false;
     struct reader reader = reader_of(value);
     const struct bytes libraries = read_bytes(&reader, SIZE_MAX);
+    uint64_t fuel = 0;
+    const bool holds = read_u64(&reader) == libraries_hash(r, libraries, &fuel);
 
-    if (read_u64(&reader) != libraries_hash(r, libraries)) return false;
+    r->fuel += fuel;
+    if (!holds) return false;
     spent->hides_require |= libraries.len > 0 && !source_mentions_require(source);
     r->out.outcome = SCRIPT_DONE;
     buf_put_bytes_raw(&r->out.value, read_bytes(&reader, SIZE_MAX));
@@ -62,9 +66,10 @@ static void check_keep(struct resolver *r, struct kv_overlay *kept, struct bytes
                        uint8_t evictions)
 {
     struct buf value = { 0 };
+    uint64_t fuel = 0; /* the load has paid it */
 
     buf_put_bytes(&value, buf_bytes(&r->out.paths));
-    buf_put_u64(&value, libraries_hash(r, buf_bytes(&r->out.paths)));
+    buf_put_u64(&value, libraries_hash(r, buf_bytes(&r->out.paths), &fuel));
     buf_put_bytes(&value, buf_bytes(&r->out.value));
     buf_put_u8(&value, evictions);
     kv_put(kept, key, buf_bytes(&value), 0);
