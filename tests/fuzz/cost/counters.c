@@ -7,6 +7,7 @@
 #include <ucontext.h>
 
 #include "core/base/hash.h"
+#include "core/tree/node.h"
 #include "lua/sandbox/preempt.h"
 
 enum { SHORT_HASH_BYTES = 128 }; /* the fixed cost of a hash */
@@ -149,6 +150,45 @@ void free(void *block)
     counts[COUNTER_HEAP] -= (int64_t) malloc_usable_size(block);
     if (counters_is_allocated(block)) *slot_of(block) = NULL;
     __libc_free(block);
+}
+
+/* --- large nodes --- */
+
+bool __real_node_read(struct kv_view *v, struct bytes path, struct node *n);
+bool __real_node_find(struct kv_view *v, struct bytes path, struct node *n);
+
+static const void *loaded[8192];
+static size_t loaded_count;
+
+void counters_forget_loaded(void)
+{
+    loaded_count = 0;
+}
+
+static bool count_node(bool exists, const struct node *n)
+{
+    enum { LARGE_BYTES = 32 << 10 };
+
+    if (!exists || n->data.len < LARGE_BYTES ||
+        loaded_count == sizeof loaded / sizeof *loaded)
+        return exists;
+    for (size_t i = loaded_count; i > 0; i--) {
+        if (loaded[i - 1] == n->data.ptr) return true;
+    }
+    loaded[loaded_count++] = n->data.ptr;
+    counts[COUNTER_LOADED] += (int64_t) n->data.len;
+    if (loaded_count % 16 == 0) sample(COUNTER_LOADED);
+    return true;
+}
+
+bool __wrap_node_read(struct kv_view *v, struct bytes path, struct node *n)
+{
+    return count_node(__real_node_read(v, path, n), n);
+}
+
+bool __wrap_node_find(struct kv_view *v, struct bytes path, struct node *n)
+{
+    return count_node(__real_node_find(v, path, n), n);
 }
 
 /* --- libraries --- */

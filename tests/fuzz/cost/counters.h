@@ -15,6 +15,9 @@ enum counter {
     COUNTER_WORK,
     COUNTER_HEAP,       /* bytes that are allocated and not freed */
     COUNTER_LIBRARY_NS, /* the only counter that differs between runs */
+    /* Bytes of the different large nodes that are read. Here they are in memory, but a real server
+     * may have to load each from its database, even for its stat. */
+    COUNTER_LOADED,
     COUNTER_COUNT,
 };
 
@@ -30,6 +33,7 @@ static inline int64_t counters_cpu_ns(void)
 /* `on_sample` is called at regular steps of each counter, from the code that advances it. */
 void counters_start(void (*on_sample)(enum counter counter));
 void counters_stop(void);
+void counters_forget_loaded(void); /* the next read of each node counts again */
 
 extern const void *sampled_block; /* the allocation that caused the latest heap sample */
 bool counters_is_allocated(const void *sampled);

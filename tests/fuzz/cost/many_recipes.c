@@ -130,6 +130,109 @@ void removed_recipes(struct client *c)
                        "more timer queues than the users' recipes can have");
 }
 
+static void put_each(struct client *c, enum method method, uint32_t count,
+                     struct bytes source)
+{
+    char path[64];
+
+    for (uint32_t i = 0; i < count && traffic_has_budget(); i++) {
+        struct buf params = { 0 };
+
+        snprintf(path, sizeof path, SCRIPT_DIRECTORY "/app_h%u", i);
+        pack_array(&params, 2);
+        pack_cstr(&params, path);
+        pack_bin(&params, source);
+        msgpack_send(c, method, &params);
+        if (i % 16 == 15 && source.len > 1000) flush(c);
+    }
+    flush(c);
+}
+
+/* One `multi` that sets the recipes from `first` on, or removes them if there is no source. */
+static void change_all(struct client *c, uint32_t first, uint32_t count, const char *source)
+{
+    struct buf params = { 0 };
+    char path[64];
+
+    pack_array(&params, 2);
+    pack_array(&params, count);
+    for (uint32_t i = first; i < first + count; i++) {
+        snprintf(path, sizeof path, SCRIPT_DIRECTORY "/app_h%u", i);
+        pack_array(&params, source != NULL ? 3 : 2);
+        pack_cstr(&params, source != NULL ? "set" : "delete");
+        pack_cstr(&params, path);
+        if (source != NULL) pack_bin(&params, bytes_str(source));
+    }
+    send_write(c, METHOD_MULTI, &params);
+}
+
+static void put_heavy_source(struct buf *out, bool migrates)
+{
+    const uint32_t kilobytes = one_in(4) ? shape_amount(1000) : 1000;
+
+    buf_put_text(
+        out, "local m = { on = { { path = require('app_heavy').path, react = 'run' } } }\n"
+             "function m.run() end\n");
+    if (migrates) {
+        buf_printf(
+            out,
+            "m.on[2] = { version = 2, migrate = '_step' }\n"
+            "function m._step(tx, e) return (e.at and e.at:byte() == 97 and 'b' or 'a')\n"
+            "  .. ('x'):rep(1000):rep(%u) end\n",
+            kilobytes);
+    }
+    buf_put_text(out, "return m --");
+    if (!migrates) shape_put_repeated(out, "0123456789", 100 * (size_t) kilobytes);
+}
+
+static bool has_large_record(uint32_t number)
+{
+    char path[64];
+    struct node n;
+
+    snprintf(path, sizeof path, SCRIPT_MIGRATIONS "/app_h%u", number);
+    return node_read(cluster_view(), bytes_str(path), &n) && n.data.len > 1000;
+}
+
+void heavy_recipes(struct client *c)
+{
+    static const char *const LIBRARIES[] = {
+        "return { path = '" SHAPE_ROOT "/heavier' }",
+        "return { path = '" SHAPE_ROOT
+        "/heaviest', on = { { version = 2, migrate = '_f' } },\n"
+        "  _f = function(tx) tx:fail('undo it') end }",
+    };
+    static const char *const SOURCES[] = {
+        "return { run = function() end }",
+        "for i = 0, 239 do pcall(require, 'app_h' .. (i + 224) % 240) end return { n = 1 }",
+    };
+    const uint32_t count = one_in(4) ? shape_amount(4 * GROUP) : 4 * GROUP;
+    const bool migrates = one_in(2);
+    struct buf source = { 0 };
+
+    traffic_allow(12 * (int64_t) STEP_WORK);
+    deploy(c, "app_heavy", BYTES_LIT("return { path = '" SHAPE_ROOT "/heavy' }"));
+    if (migrates) put_each(c, METHOD_CREATE, count, bytes_str(SOURCES[0]));
+    put_heavy_source(&source, migrates);
+    put_each(c, migrates ? METHOD_SET : METHOD_CREATE, count, buf_bytes(&source));
+    buf_fini(&source);
+    for (int i = 0; i < 100 && migrates && !has_large_record(count - 1); i++)
+        traffic_wait(200);
+    traffic_allow(4 * (int64_t) STEP_WORK);
+    for (uint32_t i = 0, start = choose(5); i < 5; i++) {
+        const uint32_t choice = (start + i) % 5;
+
+        if (choice == 0) put_node(c, BYTES_LIT(SHAPE_ROOT "/heavy"), BYTES_LIT(""));
+        else if (choice == 1) deploy(c, "app_heavy", bytes_str(LIBRARIES[!one_in(4)]));
+        else if (choice == 2) change_all(c, count - count / 15, count / 15, SOURCES[1]);
+        else if (choice == 3) change_all(c, 0, count, SOURCES[0]);
+        else if (one_in(2)) change_all(c, 0, count, NULL);
+        traffic_deliver(c);
+        traffic_wait(migrates ? 100 : 2000); /* a put loads all dependents first */
+    }
+    flush(c);
+}
+
 void trigger_fan(struct client *c)
 {
     struct buf source = { 0 }, params = { 0 };

@@ -8,6 +8,8 @@
 void recipe_churn(struct client *c);
 /* Recipes with ever new names set timers, before or after their removal. */
 void removed_recipes(struct client *c);
+/* Many recipes have large sources, histories or migration records, and one request concerns all. */
+void heavy_recipes(struct client *c);
 /* The trigger of an automatic deletion writes a node that many triggers are bound to. */
 void trigger_fan(struct client *c);
 

@@ -31,6 +31,7 @@ static const struct {
     [COUNTER_WORK] = { "work", "million units", 100000000, 1000000 },
     [COUNTER_HEAP] = { "allocation", "MiB", 128 * MIB, MIB },
     [COUNTER_LIBRARY_NS] = { "library time", "ms", 200000000, 1000000 },
+    [COUNTER_LOADED] = { "loaded data", "MiB", 192 * MIB, MIB },
 };
 
 bool oracles_allow_server_output;
@@ -137,6 +138,7 @@ static void event_ended(uint32_t server, bool ends_iteration)
 
     is_in_event = false;
     if (server == 0) return;
+    if (ends_iteration) counters_forget_loaded();
     const int64_t peak = sums[COUNTER_HEAP] + heap_peak - event_start[COUNTER_HEAP];
 
     for (int i = 0; i < COUNTER_COUNT; i++)

@@ -322,6 +322,7 @@ const struct step STEPS[] = {
     { "wait for long name", wait_for_long_name, 0, 2 },
     { "recipe churn", recipe_churn, 0, 3 },
     { "removed recipes", removed_recipes, 0, 3 },
+    { "heavy recipes", heavy_recipes, 0, 2 },
     { "trigger fan", trigger_fan, 0, 2 },
     { "disorder at the limit", disorder_at_the_limit, 4, 1 },
     { "migration", migration, 8, 2 },
