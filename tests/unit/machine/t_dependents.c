@@ -304,6 +304,23 @@ static void a_kept_check_pays_for_the_libraries_that_it_hashes(void)
     end();
 }
 
+static void a_kept_check_does_not_read_all_libraries_that_were_stored_after_it(void)
+{
+    static const char user[] =
+        "for i = 0, 39 do pcall(require, 'l' .. i) end return { n = 1 }";
+    const struct want put[] = { want(WANT_CREATE, RECIPES "user", slow_source(user)),
+                                want(WANT_DELETE, "/missing", NULL) };
+
+    begin();
+    IS(answer(send_wants(put, 2))->code, ERR_NO_NODE);
+    for (int i = 0; i < 40; i++) IS(put_source(formatted("l%d", i), slow_source(LIB)), 0);
+    (void) slow_source(user);
+    reads_begin(SCRIPT_DIRECTORY, "l");
+    IS(answer(send_wants(put, 1))->code, ERR_OVER_BUDGET);
+    OK(reads_end() > 10 && reads.count < 25);
+    end();
+}
+
 static void a_library_that_is_read_and_rejected_costs_fuel(void)
 {
     static char large[1000000];
@@ -653,6 +670,7 @@ int main(void)
     TEST(a_source_that_is_slow_to_compile_is_loaded_once_in_each_attempt);
     TEST(a_failed_migration_discards_the_index_only_if_it_lacks_the_restored_sources);
     TEST(a_kept_check_pays_for_the_libraries_that_it_hashes);
+    TEST(a_kept_check_does_not_read_all_libraries_that_were_stored_after_it);
     TEST(a_library_that_is_read_and_rejected_costs_fuel);
     TEST(the_leader_does_not_remember_every_name_that_was_ever_written);
     TEST(the_index_forgets_removed_dependents);

@@ -301,6 +301,18 @@ static void input_is_still_read_behind_a_message_that_takes_every_turn(void)
     end();
 }
 
+static void a_held_message_is_not_taken_for_an_incomplete_one(void)
+{
+    begin(1);
+    open_session(&one, 1);
+    say(&one, "hold\n");
+    scene_run(world, CONN_MESSAGE_MS + 3000);
+    say(&one, "get /none\n");
+    scene_run(world, 20);
+    IS(lines_of(&one), 2);
+    end();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -320,5 +332,6 @@ int main(void)
     TEST(one_that_asks_for_much_keeps_nobody_waiting);
     TEST(one_that_reads_nothing_is_let_go);
     TEST(input_is_still_read_behind_a_message_that_takes_every_turn);
+    TEST(a_held_message_is_not_taken_for_an_incomplete_one);
     return tap_done();
 }

@@ -15,8 +15,8 @@
 
 enum {
     MEMBERS_MAX = 1024, /* so that one transaction can restore them all */
-    SOURCES_BYTES_MAX =
-        32 << 20, /* the put and its rollback each load the members' sources */
+    /* The put and its rollback each load the members' sources. */
+    SOURCES_BYTES_MAX = 32 << 20,
     MEMBER_FUEL = 100,
 };
 
