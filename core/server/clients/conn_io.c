@@ -296,7 +296,10 @@ static void read_on(struct conn *c)
 {
     if (c->closing) return;
     const size_t unlimited_bytes = c->is_held ? CONN_HELD_BYTES_MAX : 0;
-    bool room = !c->shaking && conn_has_room(c) && load_may_take(c, c->in.len) &&
+    const bool is_backed_up =
+        c->is_held && c->in.len > REQUEST_BYTES_MAX; /* each resume may move it */
+    bool room = !c->shaking && !is_backed_up && conn_has_room(c) &&
+                load_may_take(c, c->in.len) &&
                 (c->in.len <= unlimited_bytes || !conn_is_tired(c, false));
     if (room && !c->reading) {
         c->reading = uv_read_start(&c->stream, on_buffer, on_read) == 0;

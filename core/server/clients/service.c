@@ -271,11 +271,14 @@ static void on_connection(uv_stream_t *listener, int status)
     }
 }
 
+/* The sweep renews sessions, so it gets a quarter of a long iteration's time. */
 static void sweep_continue(struct service *s)
 {
-    struct time_budget budget = budget_of(BUDGET_SWEEP_US);
-    const uint64_t now_ms = uv_now(s->loop);
+    const uint64_t now_ms = uv_now(s->loop), share_us = (now_ms - s->swept_ms) * 1000 / 4;
+    struct time_budget budget =
+        budget_of(BUDGET_SWEEP_US + (share_us < BUDGET_LATE_SWEEP_US ? share_us : BUDGET_LATE_SWEEP_US));
 
+    s->swept_ms = now_ms;
     while (s->sweep_next != &s->conns && !watches_reviews_are_spent(s) &&
            time_budget_take(&budget)) {
         struct conn *c = CONTAINER_OF(s->sweep_next, struct conn, member);
@@ -307,7 +310,10 @@ static void on_sweep(uv_timer_t *timer)
 {
     struct service *s = timer->data;
 
-    if (s->sweep_next == &s->conns) s->sweep_next = s->conns.next;
+    if (s->sweep_next == &s->conns) {
+        s->sweep_next = s->conns.next;
+        s->swept_ms = uv_now(s->loop);
+    }
     sweep_continue(s);
     if (s->sweep_next != &s->conns) backlog_wake(s);
     user_loads_sweep(s);

@@ -57,6 +57,7 @@ enum {
     BUDGET_RESPONSES_US = 10000,
     BUDGET_NOTIFICATIONS_US = 3000,
     BUDGET_SWEEP_US = 1000,
+    BUDGET_LATE_SWEEP_US = 20000, /* in addition, after a long iteration */
 };
 
 /* --- owned by admission.h --- */
@@ -321,8 +322,9 @@ struct service {
     struct protocol_listener protocol_listeners[ENTRANCES_MAX];
     uint32_t entrances_count; /* open */
     uv_timer_t sweep;
-    struct list
-        *sweep_next;   /* in `conns`; the head of that list: no sweep is in progress */
+    /* In `conns`; the head of that list: no sweep is in progress. */
+    struct list *sweep_next;
+    uint64_t swept_ms; /* when the sweep last continued */
     uv_idle_t backlog; /* keeps the loop awake while work waits for a budget */
     struct read_budget reads;
     size_t prefetch_bytes;    /* job_prefetch.c */

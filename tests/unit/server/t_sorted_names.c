@@ -198,6 +198,31 @@ static void long_names_share_their_blocks(void)
     zk_names_fini(&names);
 }
 
+static size_t comparisons;
+
+int __real_memcmp(const void *a, const void *b, size_t len);
+
+int __wrap_memcmp(const void *a, const void *b, size_t len)
+{
+    comparisons++;
+    return __real_memcmp(a, b, len);
+}
+
+static void a_copy_compares_each_name_only_a_few_times(void)
+{
+    enum { SHORT = 50, LONG = 2000 };
+    struct buf got = { 0 };
+
+    for (unsigned i = 0; i < SHORT + LONG; i++)
+        zk_names_append(&set, padded_name(i, i < SHORT ? 5 : 300));
+    comparisons = 0;
+    zk_names_copy(&set, &got);
+    IS(got.len, set.bytes);
+    OK(comparisons > 0 && comparisons <= 3 * (SHORT + LONG));
+    buf_fini(&got);
+    zk_names_fini(&set);
+}
+
 int main(void)
 {
     TEST(long_names_do_not_leave_short_ones_in_blocks_of_their_own);
@@ -205,5 +230,6 @@ int main(void)
     TEST(blocks_are_small_never_empty_and_have_short_or_long_names);
     TEST(runs_stay_short_however_the_set_grows);
     TEST(long_names_share_their_blocks);
+    TEST(a_copy_compares_each_name_only_a_few_times);
     return tap_done();
 }

@@ -251,33 +251,37 @@ struct position {
     size_t run, block, offset;
 };
 
-/* Copies the names from `*at` up to `end`, and moves `*at` there. */
-static void copy_until(const struct zk_name_runs *all, struct position *at,
-                       struct position end, struct buf *out)
+/* NULL after the last block. */
+static const struct buf *block_at(const struct zk_name_runs *all, struct position at)
 {
-    while (at->run < all->runs_count) {
-        const struct buf *block = &all->runs[at->run].blocks[at->block];
-        const bool is_last = at->run == end.run && at->block == end.block;
-
-        buf_put(out, block->ptr + at->offset,
-                (is_last ? end.offset : block->len) - at->offset);
-        if (is_last) break;
-        at->offset = 0;
-        if (++at->block == all->runs[at->run].blocks_count)
-            *at = (struct position){ .run = at->run + 1 };
-    }
-    *at = end;
+    return at.run < all->runs_count ? &all->runs[at.run].blocks[at.block] : NULL;
 }
 
-static struct position position_of(const struct zk_name_runs *all, struct bytes name)
+/* Copies the names from `*at` on that sort before `name`, or all if it is null, and moves `*at`
+ * past them. It scans only the last of their blocks, and no name of it twice. */
+static void copy_before(const struct zk_name_runs *all, struct position *at,
+                        struct bytes name, struct buf *out)
 {
-    struct position at = { .run = run_of(all, name) };
-    bool there;
+    for (const struct buf *block; (block = block_at(all, *at)) != NULL;) {
+        const struct buf rest = { .ptr = block->ptr + at->offset,
+                                  .len = block->len - at->offset };
+        struct position next = { .run = at->run, .block = at->block + 1 };
+        bool there;
 
-    if (all->runs_count == 0) return at;
-    at.block = block_of(&all->runs[at.run], name);
-    at.offset = place_of(&all->runs[at.run].blocks[at.block], name, &there);
-    return at;
+        if (next.block == all->runs[next.run].blocks_count)
+            next = (struct position){ .run = next.run + 1 };
+        const struct buf *after = block_at(all, next);
+
+        if (name.ptr != NULL && (after == NULL || starts_after(after, name))) {
+            const size_t len = place_of(&rest, name, &there);
+
+            buf_put(out, rest.ptr, len);
+            at->offset += len;
+            return;
+        }
+        buf_put(out, rest.ptr, rest.len);
+        *at = next;
+    }
 }
 
 void zk_names_copy(const struct zk_names *set, struct buf *out)
@@ -292,10 +296,10 @@ void zk_names_copy(const struct zk_names *set, struct buf *out)
                  reader_left(&r) > 0;) {
                 const struct bytes name = jute_bytes(&r);
 
-                copy_until(shorts, &at, position_of(shorts, name), out);
+                copy_before(shorts, &at, name, out);
                 jute_put_bytes(out, name);
             }
         }
     }
-    copy_until(shorts, &at, (struct position){ .run = shorts->runs_count }, out);
+    copy_before(shorts, &at, (struct bytes){ 0 }, out);
 }
