@@ -132,8 +132,6 @@ static int require(lua_State *L)
             "require: there is no recipe %s; upload it first with `tidelock recipe put`",
             lua_tostring(L, 1));
     }
-    /* Reading it costs fuel even if it is then rejected. load() charges the rest. */
-    sandbox_charge(L, source.len / SCRIPT_SOURCE_BYTES_PER_FUEL);
     if (!owner_may_require(s->host->from.tx, bytes_str(s->name),
                            bytes_str(lua_tostring(L, 1)))) {
         fault_raise(
@@ -143,6 +141,8 @@ static int require(lua_State *L)
             "require()",
             lua_tostring(L, 1), s->name);
     }
+    /* load() charges the rest. Another owner's source is free, or it could break this recipe. */
+    sandbox_charge(L, source.len / SCRIPT_SOURCE_BYTES_PER_FUEL);
     if (lua_rawlen(L, 2) == LIBRARIES_MAX) {
         fault_raise(L, ERR_SCRIPT_FAILED,
                     "require: a recipe cannot load more than %d libraries", LIBRARIES_MAX);

@@ -494,6 +494,26 @@ static void a_failed_require_does_not_block_another_teams_deployment(void)
     end();
 }
 
+/* The source of pay_a is large, so that its check is kept. */
+static void a_failed_require_does_not_pay_for_another_teams_source(void)
+{
+    static const char probe[] = "for i = 1, 20 do pcall(require, 'ops_' .. i) end " OLD;
+    static char large[1000000];
+    const uint64_t team = begin_with_team(), other = open_other_team();
+
+    memset(large, ' ', sizeof large - 1);
+    memcpy(large, OLD, strlen(OLD));
+    for (int i = 1; i <= 20; i++)
+        STR(as_user(other, want(WANT_CREATE, path_of(formatted("ops_%d", i)), large)), "");
+    memcpy(large, probe, strlen(probe));
+    const struct want put[] = { want(WANT_SET, SCRIPT_DIRECTORY "/pay_a", large),
+                                want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_b", probe) };
+
+    STR(as_user(team, put[0]), "");
+    STR(all_as_user(team, put, 2), "");
+    end();
+}
+
 static void a_library_cannot_be_taken_from_its_owners_dependents(void)
 {
     const uint64_t team = begin_with_team(), other = open_other_team();
@@ -547,6 +567,7 @@ int main(void)
     TEST(a_migration_pays_nothing_for_the_triggers_that_its_source_lacks);
     TEST(a_write_does_not_look_for_the_source_of_a_removed_member);
     TEST(a_failed_require_does_not_block_another_teams_deployment);
+    TEST(a_failed_require_does_not_pay_for_another_teams_source);
     TEST(a_library_cannot_be_taken_from_its_owners_dependents);
     TEST(a_migration_pins_no_recipe_of_another_team);
     return tap_done();

@@ -494,6 +494,59 @@ static void no_large_event_is_deferred_beyond_the_limit_of_the_tree(void)
     end();
 }
 
+/* Starts an endless migration with positions of this size, and with 15 triggers below /t. */
+static void migrate_with_many_triggers(int position_kilobytes)
+{
+    t.rounds_max = 1;
+    IS(put_source("r", OLD), 0);
+    IS(put_source(
+           "r",
+           formatted("local m = { on = { { version = 2, migrate = '_m' } }, f = type }\n"
+                     "for i = 2, 16 do m.on[i] = { path = '/t/**', react = 'f' } end\n"
+                     "function m._m(tx, e) return { e.at and e.at[1] + 1 or 0,\n"
+                     "  ('x'):rep(1000):rep(%d) } end return m",
+                     position_kilobytes)),
+       0);
+    trial_advance(&t, 1);
+}
+
+static void small_events_exceed_the_limit_of_the_tree_only_while_the_queue_is_short(void)
+{
+    for (uint64_t limit = 0; limit <= 1; limit++) {
+        begin();
+        run("tx:create('/t', '') for i = 1, 200 do tx:create('/t/' .. i, ('x'):rep(3900), "
+            "{ ttl = 1000 }) end");
+        run("for i = 201, 400 do tx:create('/t/' .. i, ('x'):rep(3900), { ttl = 1000 }) "
+            "end");
+        migrate_with_many_triggers(0);
+        t.resolver->limits.bytes = limit;
+        for (int i = 0; i < 1000 && node_at("/t").children > 0; i++) trial_advance(&t, 20);
+        const uint64_t queued = node_at(SCRIPT_MIGRATIONS "/r").children;
+
+        OK(limit == 0 ? queued >= 400 * 15 : queued > 4000 && queued < 4400);
+        end();
+    }
+}
+
+/* Each entry rewrites the record that holds the position. */
+static void an_expiry_pays_for_deferring_triggers_below_a_large_position(void)
+{
+    for (int kilobytes = 0; kilobytes <= 1000; kilobytes += 1000) {
+        begin();
+        run("tx:create('/t', '') for i = 1, 50 do tx:create('/t' .. ('/c'):rep(i), '', { "
+            "container = true }) end "
+            "tx:create('/t' .. ('/c'):rep(51), '', { ttl = 1000 })");
+        migrate_with_many_triggers(kilobytes);
+        trial_advance(&t, 1000);
+        for (int i = 0; i < 10 && node_at("/t").children > 0; i++) trial_advance(&t, 20);
+        const uint64_t queued = node_at(SCRIPT_MIGRATIONS "/r").children;
+
+        IS(node_at("/t").children, 0);
+        OK(kilobytes == 0 ? queued >= 51 * 15 : queued >= 15 && queued < 300);
+        end();
+    }
+}
+
 static void a_finishing_migration_defers_no_cancel_for_the_triggers_that_it_fires(void)
 {
     begin();
@@ -571,6 +624,8 @@ int main(void)
     TEST(other_recipes_add_only_a_limited_amount_to_the_queue_of_a_migration);
     TEST(other_recipes_get_a_limited_time_at_the_end_of_a_migration);
     TEST(no_large_event_is_deferred_beyond_the_limit_of_the_tree);
+    TEST(small_events_exceed_the_limit_of_the_tree_only_while_the_queue_is_short);
+    TEST(an_expiry_pays_for_deferring_triggers_below_a_large_position);
     TEST(a_finishing_migration_defers_no_cancel_for_the_triggers_that_it_fires);
     TEST(a_waiter_leaves_its_queue_although_its_cancel_cannot_be_deferred);
     return tap_done();

@@ -1,5 +1,6 @@
 #include "core/machine/resolver/deployment/slow_checks.h"
 
+#include "core/machine/recipe_owner.h"
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/machine/resolver/txn/state.h"
@@ -28,14 +29,21 @@ bool load_was_slow(const struct resolver *r, uint64_t work_first, uint32_t began
 
 /* Of the sources as the transaction has them, which may have changed them too. Adds the price of
  * reading them to `fuel`, which starts at 0. It stops at more than a load can have paid. */
-static uint64_t libraries_hash(struct resolver *r, struct bytes libraries, uint64_t *fuel)
+static uint64_t libraries_hash(struct resolver *r, struct bytes name,
+                               struct bytes libraries, uint64_t *fuel)
 {
     uint64_t hash = r->seed;
 
     for (struct reader l = reader_of(libraries);
          reader_left(&l) > 0 && *fuel <= SCRIPT_FUEL_MAX;) {
+        const struct bytes library = read_bytes(&l, SIZE_MAX);
+
+        if (!owner_may_require(&r->tx, name, library)) {
+            hash = hash_u64(0, hash);
+            continue;
+        }
         const struct bytes source =
-            script_node_data(&r->tx.over.view, SCRIPT_DIRECTORY, read_bytes(&l, SIZE_MAX));
+            script_node_data(&r->tx.over.view, SCRIPT_DIRECTORY, library);
 
         *fuel += source.len / SCRIPT_SOURCE_BYTES_PER_FUEL;
         hash = hash_bytes(source, hash + (source.ptr == NULL));
@@ -44,7 +52,8 @@ static uint64_t libraries_hash(struct resolver *r, struct bytes libraries, uint6
 }
 
 static bool check_find(struct resolver *r, struct kv_overlay *kept,
-                       struct slow_checks *spent, struct bytes key, struct bytes source)
+                       struct slow_checks *spent, struct bytes key, struct bytes name,
+                       struct bytes source)
 {
     struct bytes value;
 
@@ -52,7 +61,7 @@ static bool check_find(struct resolver *r, struct kv_overlay *kept,
     struct reader reader = reader_of(value);
     const struct bytes libraries = read_bytes(&reader, SIZE_MAX);
     uint64_t fuel = 0;
-    const bool holds = read_u64(&reader) == libraries_hash(r, libraries, &fuel);
+    const bool holds = read_u64(&reader) == libraries_hash(r, name, libraries, &fuel);
 
     r->fuel += fuel;
     if (!holds) return false;
@@ -63,13 +72,13 @@ static bool check_find(struct resolver *r, struct kv_overlay *kept,
 }
 
 static void check_keep(struct resolver *r, struct kv_overlay *kept, struct bytes key,
-                       uint8_t evictions)
+                       struct bytes name, uint8_t evictions)
 {
     struct buf value = { 0 };
     uint64_t fuel = 0; /* the load has paid it */
 
     buf_put_bytes(&value, buf_bytes(&r->out.paths));
-    buf_put_u64(&value, libraries_hash(r, buf_bytes(&r->out.paths), &fuel));
+    buf_put_u64(&value, libraries_hash(r, name, buf_bytes(&r->out.paths), &fuel));
     buf_put_bytes(&value, buf_bytes(&r->out.value));
     buf_put_u8(&value, evictions);
     kv_put(kept, key, buf_bytes(&value), 0);
@@ -88,8 +97,7 @@ static uint8_t evictions_of(struct resolver *r, struct kv_overlay *kept, struct 
     return (uint8_t) (value.ptr[value.len - 1] + 1);
 }
 
-/* The owner's permission to require a library is not part of a kept result. It is checked again
- * when the source is loaded as a candidate: see candidates_find() in dependents.c. */
+/* A source with libraries is also loaded as a candidate: see candidates_find() in dependents.c. */
 void slow_checks_load(struct resolver *r, struct kv_overlay *kept,
                       struct slow_checks *spent, struct bytes name, struct bytes source)
 {
@@ -98,7 +106,7 @@ void slow_checks_load(struct resolver *r, struct kv_overlay *kept,
     const struct bytes key =
         kv_id_key(room, 'c', hash_bytes(source, hash_bytes(name, r->seed)));
 
-    if (check_find(r, kept, spent, key, source)) return;
+    if (check_find(r, kept, spent, key, name, source)) return;
     const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
 
     r->scripts->check(r->scripts, &r->tx, name, source, &r->out);
@@ -117,7 +125,7 @@ void slow_checks_load(struct resolver *r, struct kv_overlay *kept,
             "each recipe once, and do not run several deployments of it at the same time");
         return;
     }
-    check_keep(r, kept, key, evictions);
+    check_keep(r, kept, key, name, evictions);
     spent->fuel += r->out.fuel + 1; /* even without fuel, it is progress */
     spent->work += r->work - work_first;
     spent->cpu_ms += quarantine_cpu_ms(r->quarantine) - began_cpu_ms;

@@ -8,6 +8,7 @@
 #include "core/tree/path.h"
 
 enum { INDIRECT_BYTES = 32 << 20, INDIRECT_BYTES_MIN = 4096 };
+enum { OVERDRAFT_BYTES = 16 << 20, OVERDRAFT_BYTES_MIN = 128 };
 
 /* A migrating recipe gets no new calls or nodes, so its own deferred work is finite. Other recipes
  * can add to the queue for as long as they run, and no quota covers it. The longer the queue is,
@@ -19,10 +20,14 @@ static bool has_room_for_indirect(const struct node *lead, struct bytes entry)
     return lead->children < INDIRECT_BYTES / bytes;
 }
 
-/* Each trigger gets its own copy of an event. Small entries pass, because they often clean up. */
-static bool tree_has_room(const struct tx *t, struct bytes entry)
+/* Each trigger gets its own copy of an event. Small entries often clean up, so they may exceed the
+ * tree's limit while the queue is short. */
+static bool tree_has_room(const struct tx *t, const struct node *lead, struct bytes entry)
 {
-    if (entry.len <= INDIRECT_BYTES_MIN) return true;
+    const size_t bytes = entry.len > OVERDRAFT_BYTES_MIN ? entry.len : OVERDRAFT_BYTES_MIN;
+
+    if (entry.len <= INDIRECT_BYTES_MIN && lead->children < OVERDRAFT_BYTES / bytes)
+        return true;
     return !t->full &&
            (t->limits.bytes == 0 || t->tally.bytes + entry.len <= t->limits.bytes);
 }
@@ -41,8 +46,8 @@ static bool enqueue(struct resolver *r, struct tx *t, struct bytes recipe,
         return false;
     }
     migration_path(&path, s.lead, "");
-    const bool fits = tree_has_room(t, entry) &&
-                      node_read(&t->over.view, buf_bytes(&path), &lead) &&
+    const bool fits = node_read(&t->over.view, buf_bytes(&path), &lead) &&
+                      tree_has_room(t, &lead, entry) &&
                       (bytes_equal(member, recipe) || has_room_for_indirect(&lead, entry));
 
     if (fits) buf_printf(&path, "/" DEFERRED_PREFIX "%020" PRIu64, lead.created);

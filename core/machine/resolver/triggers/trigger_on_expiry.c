@@ -217,6 +217,7 @@ static bool follow(struct following *f, const struct binding *b,
         tx_fini(&c.tx);
         tx_begin_inside(&c.tx, &f->r->tx);
         migration_defer_trigger(f->r, &c.tx, b, event);
+        f->fuel += (f->r->work - work) * ENDING_FUEL; /* the queue's parent can be large */
     }
     const uint64_t fixed_fuel = CHAIN_FUEL + LINK_FUEL * (uint64_t) (c.triggers - 1);
 
