@@ -126,20 +126,39 @@ static bool is_slower(const struct conn *c, const struct conn *other)
     return c->message_ms < other->message_ms;
 }
 
-/* Room is made by the one that took longest: the others may be whole soon. */
+static void close_for_room(struct conn *c)
+{
+    conn_reject(c, "the server is buffering too many incomplete messages, so it "
+                   "closed the slowest connection");
+}
+
+/* Room is made by the one that took longest: the others may be whole soon. A user who holds more
+ * than a share goes first, even if each of its connections holds less than `bytes_min`. */
 static void close_slowest(struct service *s, size_t bytes_min)
 {
-    struct conn *slowest = NULL;
+    struct conn *slowest = NULL, *greediest = NULL;
 
     LIST_EACH(at, &s->conns)
     {
         struct conn *c = CONTAINER_OF(at, struct conn, member);
-        if (c->closing || c->in_counted < bytes_min) continue;
-        if (slowest == NULL || is_slower(c, slowest)) slowest = c;
+        if (c->closing) continue;
+        if (greediest == NULL || input_excess(c) > input_excess(greediest)) greediest = c;
+        if (c->in_counted >= bytes_min && (slowest == NULL || is_slower(c, slowest)))
+            slowest = c;
     }
-    if (slowest != NULL)
-        conn_reject(slowest, "the server is buffering too many incomplete messages, so it "
-                             "closed the slowest connection");
+    if (slowest == NULL) return;
+    if (input_excess(slowest) == input_excess(greediest)) {
+        close_for_room(slowest);
+        return;
+    }
+    const struct user_load *user = greediest->load.user;
+
+    LIST_EACH_SAFE(at, after, &s->conns)
+    {
+        struct conn *c = CONTAINER_OF(at, struct conn, member);
+        if (s->in_bytes <= SERVICE_IN_MAX) break;
+        if (!c->closing && c->in_counted > 0 && c->load.user == user) close_for_room(c);
+    }
 }
 
 /* Each search visits all connections, so it passes over those that hold too little to help. */
@@ -296,8 +315,8 @@ static void read_on(struct conn *c)
 {
     if (c->closing) return;
     const size_t unlimited_bytes = c->is_held ? CONN_HELD_BYTES_MAX : 0;
-    const bool is_backed_up =
-        c->is_held && c->in.len > REQUEST_BYTES_MAX; /* each resume may move it */
+    /* Each resume may move all of the input. */
+    const bool is_backed_up = c->is_held && c->in.len > REQUEST_BYTES_MAX;
     bool room = !c->shaking && !is_backed_up && conn_has_room(c) &&
                 load_may_take(c, c->in.len) &&
                 (c->in.len <= unlimited_bytes || !conn_is_tired(c, false));

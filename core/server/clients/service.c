@@ -275,8 +275,8 @@ static void on_connection(uv_stream_t *listener, int status)
 static void sweep_continue(struct service *s)
 {
     const uint64_t now_ms = uv_now(s->loop), share_us = (now_ms - s->swept_ms) * 1000 / 4;
-    struct time_budget budget =
-        budget_of(BUDGET_SWEEP_US + (share_us < BUDGET_LATE_SWEEP_US ? share_us : BUDGET_LATE_SWEEP_US));
+    const uint64_t more_us = share_us < BUDGET_LATE_SWEEP_US ? share_us : BUDGET_LATE_SWEEP_US;
+    struct time_budget budget = budget_of(BUDGET_SWEEP_US + more_us);
 
     s->swept_ms = now_ms;
     while (s->sweep_next != &s->conns && !watches_reviews_are_spent(s) &&

@@ -316,6 +316,19 @@ static void the_input_limit_spares_connections_that_hold_too_little_to_help(void
     end_with_crowd();
 }
 
+static void the_input_limit_spares_no_connection_of_a_user_who_exceeds_a_share(void)
+{
+    struct service *s = begin_with_crowd();
+    struct user_load *ann = user_load_of(s, BYTES_LIT("ann"));
+
+    LIST_EACH(at, &s->conns) load_assign(CONTAINER_OF(at, struct conn, member), ann);
+    ann->input_bytes += SERVICE_IN_MAX / 2;
+    exceed_input_limit(s, 1, 1000);
+    ann->input_bytes -= SERVICE_IN_MAX / 2;
+    IS(ended_in_crowd(), CROWD);
+    end_with_crowd();
+}
+
 static struct conn *begin_with_one(void)
 {
     begin(1);
@@ -466,6 +479,7 @@ int main(void)
     TEST(the_cpu_time_of_a_users_connections_adds_up);
     TEST(a_user_with_many_snapshots_gets_no_more_pages_than_a_user_with_one);
     TEST(the_input_limit_closes_as_many_slow_connections_as_it_takes);
+    TEST(the_input_limit_spares_no_connection_of_a_user_who_exceeds_a_share);
     TEST(the_input_limit_spares_connections_that_hold_too_little_to_help);
     TEST(responses_count_against_their_user_before_they_are_flushed);
     TEST(the_unread_output_of_an_ending_connection_counts_until_it_closes);
