@@ -141,7 +141,7 @@ static int require(lua_State *L)
             "require()",
             lua_tostring(L, 1), s->name);
     }
-    /* load() charges the rest. Another owner's source is free, or it could break this recipe. */
+    /* load() charges the rest. Another owner's source costs no fuel: that owner sets its size. */
     sandbox_charge(L, source.len / SCRIPT_SOURCE_BYTES_PER_FUEL);
     if (lua_rawlen(L, 2) == LIBRARIES_MAX) {
         fault_raise(L, ERR_SCRIPT_FAILED,

@@ -100,8 +100,8 @@ static void the_sources_of_a_migration_are_limited_with_those_of_its_dependents(
     memcpy(large, head, strlen(head));
     begin();
     IS(put_source("lib", "return { p = '/a' }"), 0);
-    for (int i = 0; i < 34; i++) IS(put_source(formatted("d%d", i), large), 0);
-    HAS(replace("lib", migrating), "limited to 32 MiB of source code");
+    for (int i = 0; i < 51; i++) IS(put_source(formatted("d%d", i), large), 0);
+    HAS(replace("lib", migrating), "limited to 48 MiB of source code");
     STR(replace("lib", "return { p = '/b' }"), "");
     STR(replace("d0", NULL), "");
     STR(replace("lib", migrating), "");

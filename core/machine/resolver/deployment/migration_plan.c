@@ -16,7 +16,7 @@
 enum {
     MEMBERS_MAX = 1024, /* so that one transaction can restore them all */
     /* The put and its rollback each load the members' sources. */
-    SOURCES_BYTES_MAX = 32 << 20,
+    SOURCES_BYTES_MAX = 48 << 20,
     MEMBER_FUEL = 100,
 };
 
@@ -448,7 +448,7 @@ int migration_begin(struct resolver *r, struct bytes names, struct buf *why)
     if (code == 0 && may_migrate && !sources_fit(&r->pending.view, names)) {
         buf_put_text(
             why, "the recipes of a data migration, with those whose triggers it changes, "
-                 "are limited to 32 MiB of source code: change the triggers separately");
+                 "are limited to 48 MiB of source code: change the triggers separately");
         code = ERR_TOO_LARGE;
     }
     if (code == 0) code = begin_if_needed(r, names, buf_bytes(&pinned), why);

@@ -216,8 +216,11 @@ static bool follow(struct following *f, const struct binding *b,
     if (c.held) {
         tx_fini(&c.tx);
         tx_begin_inside(&c.tx, &f->r->tx);
+        const uint64_t work_of_chain = f->r->work;
+
         migration_defer_trigger(f->r, &c.tx, b, event);
-        f->fuel += (f->r->work - work) * ENDING_FUEL; /* the queue's parent can be large */
+        /* Each entry rewrites the queue's parent, which can be large. */
+        f->fuel += (f->r->work - work_of_chain) * ENDING_FUEL;
     }
     const uint64_t fixed_fuel = CHAIN_FUEL + LINK_FUEL * (uint64_t) (c.triggers - 1);
 
