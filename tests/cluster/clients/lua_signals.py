@@ -110,11 +110,12 @@ def a_signal_that_comes_twice_is_one() -> None:
 
 @rule
 def a_program_that_catches_the_error_ends_all_the_same() -> None:
+    """It sends the close, but does not wait for the response. An expiry would take over 6 s."""
     process = waiting('while true do pcall(c.call, c, "queue.take", { path = "/queue" }) end')
     process.send_signal(signal.SIGTERM)
     process.communicate(timeout=20)
     same(process.returncode, -signal.SIGTERM, "its end")
-    same(holder(), None, "the holder")
+    wait_for(lambda: holder() is None, "the lock is released", 5)
 
 
 @rule
