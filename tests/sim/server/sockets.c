@@ -425,7 +425,8 @@ int uv_write(uv_write_t *request, uv_stream_t *stream, const uv_buf_t *bufs, uns
     CHECK(count == 1 && c->write == NULL);
     c->write = request;
     c->written = done;
-    buf_clear(&c->rest);
+    /* A real socket makes no copy. The cost fuzzer allows for one, without spare capacity. */
+    c->rest = (struct buf){ .ptr = mem_grow(c->rest.ptr, bufs->len), .cap = bufs->len };
     buf_put(&c->rest, bufs->base, bufs->len);
     return 0;
 }
