@@ -61,7 +61,8 @@ static size_t block_of(const struct zk_name_blocks *n, struct bytes name)
     while (high - low > 1) {
         const size_t middle = low + (high - low) / 2;
 
-        *(starts_after(&n->blocks[middle], name) ? &high : &low) = middle;
+        if (starts_after(&n->blocks[middle], name)) high = middle;
+        else low = middle;
     }
     return low;
 }
@@ -74,7 +75,8 @@ static size_t run_of(const struct zk_name_runs *all, struct bytes name)
     while (high - low > 1) {
         const size_t middle = low + (high - low) / 2;
 
-        *(starts_after(all->runs[middle].blocks, name) ? &high : &low) = middle;
+        if (starts_after(all->runs[middle].blocks, name)) high = middle;
+        else low = middle;
     }
     return low;
 }
