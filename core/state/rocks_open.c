@@ -11,12 +11,12 @@
 
 #include "core/base/check.h"
 #include "core/base/log.h"
+#include "core/base/os_descriptors.h"
 
 enum {
     BLOCK_CACHE_BYTES = 4 << 20,  /* small, because Tidelock has its own cache */
     WRITE_BUFFER_BYTES = 8 << 20, /* used only to fill a new state */
     WRITE_BUFFERS_MAX = 3,
-    OPEN_FILES_MAX = 512, /* an open file keeps its index and its filter in memory */
     /* Bloom filter bits per key. With 14, 0.1% of the lookups of absent keys read a
      * block. */
     BLOOM_BITS = 14,
@@ -114,7 +114,7 @@ static void set_options(struct rocks *r)
     rocksdb_options_set_compression(o, rocksdb_no_compression);
     rocksdb_options_set_write_buffer_size(o, WRITE_BUFFER_BYTES);
     rocksdb_options_set_max_write_buffer_number(o, WRITE_BUFFERS_MAX);
-    rocksdb_options_set_max_open_files(o, OPEN_FILES_MAX);
+    rocksdb_options_set_max_open_files(o, (int) os_descriptor_shares().database_files);
     /* With several shards, a full one closes files although fewer are open in total. */
     rocksdb_options_set_table_cache_numshardbits(o, 0);
     rocksdb_options_set_max_background_jobs(o, 2);
@@ -259,6 +259,30 @@ static rocksdb_t *open_earlier(const struct rocks *r, bool writes, char **error)
     return db;
 }
 
+/* RocksDB opens a file at its first use, and reads its whole index then. One transaction could
+ * meet hundreds of them. An error is left to the reader that needs the file. */
+static void open_files(const struct rocks *r)
+{
+    const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
+    const int count = rocksdb_livefiles_count(files);
+    const int count_max = (int) os_descriptor_shares().database_files;
+    rocksdb_readoptions_t *reading = rocksdb_readoptions_create();
+
+    rocksdb_readoptions_set_fill_cache(reading, 0);
+    rocksdb_readoptions_set_max_skippable_internal_keys(reading, 1);
+    rocksdb_iterator_t *it = rocksdb_create_iterator(r->db, reading);
+
+    for (int i = 0; i < count && i < count_max; i++) {
+        size_t len;
+        const char *key = rocksdb_livefiles_smallestkey(files, i, &len);
+
+        rocksdb_iter_seek(it, key, len);
+    }
+    rocksdb_iter_destroy(it);
+    rocksdb_readoptions_destroy(reading);
+    rocksdb_livefiles_destroy(files);
+}
+
 /* Opens the database, read-only if the disk is full. Returns false and sets *error on
  * failure.
  *
@@ -281,6 +305,7 @@ static bool open_somehow(struct rocks *r, bool sure, bool *is_writable, char **e
     }
     if (db == NULL) return false;
     r->db = db;
+    open_files(r);
     *is_writable = writes;
     return true;
 }

@@ -38,7 +38,7 @@ def now_us() -> int:
 def connections_per_process() -> int:
     """Nine tenths of a server's limit, because reconnecting clients do not spread evenly."""
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    return min(max(files - FILES_KEPT, files // 2) * 9 // 10, 100000)
+    return min(max(files - max(FILES_KEPT, files // 16), files // 2) * 9 // 10, 100000)
 
 
 class Open(Secured):

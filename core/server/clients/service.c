@@ -2,10 +2,10 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 
 #include "core/base/check.h"
 #include "core/base/log.h"
+#include "core/base/os_descriptors.h"
 #include "core/server/clients/admission.h"
 #include "core/server/clients/attached.h"
 #include "core/server/clients/audit_log.h"
@@ -387,17 +387,6 @@ void service_open_admin(struct service *s, const struct client_protocol *wire, c
 
 /* --- start and end --- */
 
-/* Without a descriptor the log and the state could not go on. */
-static uint32_t conns_that_fit(void)
-{
-    struct rlimit files;
-
-    if (getrlimit(RLIMIT_NOFILE, &files) != 0) return CONNS_MAX;
-    uint64_t fit = files.rlim_cur / 2;
-    if (files.rlim_cur > 2 * CONNS_FILES_KEPT) fit = files.rlim_cur - CONNS_FILES_KEPT;
-    return fit < CONNS_MAX ? (uint32_t) fit : CONNS_MAX;
-}
-
 static void on_conn_close(struct conn *c)
 {
     dispatch_abandon(c);
@@ -410,7 +399,8 @@ static void on_conn_close(struct conn *c)
 
 void service_init(struct service *s, uv_loop_t *loop, const struct config *config)
 {
-    *s = (struct service){ .loop = loop, .config = config, .conns_max = conns_that_fit() };
+    *s = (struct service){ .loop = loop, .config = config,
+                           .conns_max = os_descriptor_shares().connections };
     s->on_conn_close = on_conn_close;
     s->pulse.now_us = budget_now_us;
     s->shares.turn = 1; /* a zeroed share or pool belongs to no turn */

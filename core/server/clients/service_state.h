@@ -23,11 +23,8 @@
 enum {
     SERVICE_READ_BYTES = 256 << 10,
     SERVICE_READ_LITTLE_BYTES = 16 << 10, /* from a user who is at a limit */
-    CONNS_MAX = 1000000, /* even if the file descriptor limit allows more */
-    CONNS_FILES_KEPT =
-        1024, /* descriptors for the log, the state and peers; or half of all */
-    CONNS_ADMIN_MORE = 64,        /* beyond all others, for administrators */
-    CONNS_ADDRESS_PERCENT = 75,   /* of all connections, for one address */
+    CONNS_ADMIN_MORE = 64,                /* beyond all others, for administrators */
+    CONNS_ADDRESS_PERCENT = 75,           /* of all connections, for one address */
     CONNS_PENDING_PERCENT = 25,   /* ... for those that have not authenticated yet, */
     CONNS_PENDING_MIN = 64,       /* and this many even on a full server */
     CONNS_PENDING_MAX = 2500,     /* each may hold the buffers of a TLS handshake */

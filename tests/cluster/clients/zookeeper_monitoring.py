@@ -99,7 +99,8 @@ def mntr_has_a_value_for_each_key_that_monitors_read():
 def conf_and_envi_describe_the_configuration_and_the_machine():
     got = fields(command("conf"), "=")
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    same(int(got.pop("maxClientCnxns")), min(max(files - 1024, files // 2), 1000000) * 75 // 100)
+    fit = max(files - max(1024, files // 16), files // 2)
+    same(int(got.pop("maxClientCnxns")), min(fit, 1000000) * 75 // 100)
     assert 0 < int(got.pop("minSessionTimeout")) < int(got.pop("maxSessionTimeout"))
     same(got, {"clientPort": str(port), "secureClientPort": "-1", "dataDir": data,
                "dataLogDir": data, "tickTime": "2000", "serverId": "1"})

@@ -1,6 +1,9 @@
 /* t_rocks_costs.c -- the names that users choose cannot multiply the work of RocksDB.
  *
  * Method: RocksDB's own counters for the calling thread, which here reads and writes. */
+#include <sys/resource.h>
+
+#include "core/base/os_descriptors.h"
 #include "core/state/rocks.h"
 #include "tests/lib/storage/state_rig.h"
 
@@ -71,14 +74,40 @@ static void the_shortest_tombstone_shares_no_block_with_a_large_value(void)
     rocks_close(&rocks);
 }
 
-/* Opening a file reads its whole index, which long paths make as large as its data. */
-static void a_lookup_opens_none_of_several_hundred_files(void)
+static void set_descriptor_limit(rlim_t count)
 {
-    enum { WRITES = 30, DIRECTORIES = 14, CHILDREN = SORTED_STRETCH_MIN };
+    struct rlimit limit;
+
+    IS(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    limit.rlim_cur = count < limit.rlim_max ? count : limit.rlim_max;
+    IS(setrlimit(RLIMIT_NOFILE, &limit), 0);
+}
+
+static uint64_t blocks_read_for_last_children(int directories)
+{
     struct bytes value;
 
+    rocksdb_perfcontext_reset(counters);
+    for (int i = 0; i < directories; i++) {
+        snprintf(keys[0], sizeof keys[0], "n/%03d%c499", i, '\0');
+        rocksdb_pinnableslice_destroy(rocks_get(&rocks, bytes_of(keys[0], 9), &value));
+        OK(value.ptr != NULL);
+    }
+    return rocksdb_perfcontext_metric(counters, rocksdb_block_read_count);
+}
+
+/* Opening a file reads its whole index, which long paths make as large as its data. Each directory
+ * here has its own file. */
+static void a_lookup_opens_no_file_even_after_a_restart(void)
+{
+    enum { DIRECTORIES = 14, CHILDREN = SORTED_STRETCH_MIN };
+
+    set_descriptor_limit(20000);
+    const int writes = ((int) os_descriptor_shares().database_files - 30) / DIRECTORIES;
+
+    printf("# %d files\n", writes * DIRECTORIES);
     begin();
-    for (int write = 0; write < WRITES; write++) {
+    for (int write = 0; write < writes; write++) {
         for (int i = 0; i < DIRECTORIES * CHILDREN; i++) {
             snprintf(keys[i], sizeof keys[i], "n/%03d%c%03d",
                      write * DIRECTORIES + i / CHILDREN, '\0', i % CHILDREN);
@@ -88,15 +117,21 @@ static void a_lookup_opens_none_of_several_hundred_files(void)
         }
         OK(rocks_write(&rocks));
     }
-    rocksdb_perfcontext_reset(counters);
-    for (int i = 0; i < WRITES * DIRECTORIES; i++) {
-        snprintf(keys[0], sizeof keys[0], "n/%03d%c499", i, '\0');
-        rocksdb_pinnableslice_destroy(rocks_get(&rocks, bytes_of(keys[0], 9), &value));
-        OK(value.ptr != NULL);
-    }
-    IS(rocksdb_perfcontext_metric(counters, rocksdb_block_read_count),
-       WRITES * DIRECTORIES);
+    IS(blocks_read_for_last_children(writes * DIRECTORIES), writes * DIRECTORIES);
     rocks_close(&rocks);
+    IS(rocks_open(&rocks, dir, why, sizeof why), 0);
+    IS(blocks_read_for_last_children(writes * DIRECTORIES), writes * DIRECTORIES);
+    rocks_close(&rocks);
+}
+
+static void the_database_and_the_connections_never_take_all_descriptors(void)
+{
+    for (uint32_t limit = 256; limit <= 4096; limit++) {
+        set_descriptor_limit(limit);
+        const struct descriptor_shares shares = os_descriptor_shares();
+
+        OK(shares.connections + shares.database_files + 64 <= limit);
+    }
 }
 
 int main(void)
@@ -106,7 +141,8 @@ int main(void)
     counters = rocksdb_perfcontext_create();
     TEST(a_write_does_not_pass_old_tombstones_for_each_of_its_deletions);
     TEST(the_shortest_tombstone_shares_no_block_with_a_large_value);
-    TEST(a_lookup_opens_none_of_several_hundred_files);
+    TEST(a_lookup_opens_no_file_even_after_a_restart);
+    TEST(the_database_and_the_connections_never_take_all_descriptors);
     rocksdb_perfcontext_destroy(counters);
     rig_end();
     return tap_done();
