@@ -103,7 +103,7 @@ static void time_newest_piece(struct pacer *p, uint64_t now_ms, uint64_t request
 
 static bool has_room(const struct pacer *p)
 {
-    return p->sent - p->confirmed < window_bytes(p); /* B2 */
+    return p->sent - p->confirmed < window_bytes(p) || p->sent < p->granted; /* B2 */
 }
 
 bool pacer_is_congested(const struct pacer *p)
@@ -234,6 +234,16 @@ static void write_queue(struct pacer *p, struct buf *out)
     }
 }
 
+/* B5. Other frames alone can keep the window full. */
+static void count_overtaking(struct pacer *p, size_t len, struct buf *out)
+{
+    p->overtaking_bytes += len;
+    if (p->overtaking_bytes < PACER_PIECE_BYTES) return;
+    p->overtaking_bytes = 0;
+    p->granted = p->sent + PACER_PIECE_BYTES;
+    write_queue(p, out);
+}
+
 void pacer_send(struct pacer *p, uint64_t now_ms, struct bytes frame, struct buf *out)
 {
     struct queued_frame f = { .queued_ms = now_ms, .rest = frame };
@@ -242,6 +252,7 @@ void pacer_send(struct pacer *p, uint64_t now_ms, struct bytes frame, struct buf
 
     if (!frame_is_bulk(frame)) {
         write_whole(p, now_ms, frame, !is_first, out);
+        if (!is_first) count_overtaking(p, frame.len, out);
     } else if (!is_first || !write_bulk(p, &f, out)) { /* B1 */
         if (p->queue_bytes <= PACER_QUEUE_BYTES_MAX) enqueue(p, &f);
     }

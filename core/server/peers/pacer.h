@@ -17,9 +17,10 @@
  *
  * Invariants:
  *   B1  Bulk frames arrive in the order in which they were sent, or are dropped whole.
- *   B2  Any other frame waits for at most a window and one piece.
+ *   B2  Any other frame waits for at most a window and one piece, and the pieces of B5.
  *   B3  A frame that overtakes a bulk frame is flagged (FRAME_OVERTOOK).
- *   B4  The reported backlog covers every large frame until it is confirmed. */
+ *   B4  The reported backlog covers every large frame until it is confirmed.
+ *   B5  After other frames of the size of a piece have overtaken the queue, it writes a piece. */
 #ifndef CORE_SERVER_PEERS_PACER_H
 #define CORE_SERVER_PEERS_PACER_H
 
@@ -43,6 +44,8 @@ struct pacer {
 
     /* Positions in the stream: confirmed <= requested <= sent. */
     uint64_t sent, requested, confirmed;
+    uint64_t granted;        /* the queue may write up to here, whatever the window */
+    size_t overtaking_bytes; /* since the last grant */
 
     uint64_t window_bytes; /* as measured; a minimum applies */
     struct timed_piece {

@@ -122,6 +122,17 @@ static void a_heartbeat_overtakes_values_and_values_keep_their_order(void)
     OK(arrived[2].slot == 2 && arrived[2].batch_len == 1);
 }
 
+/* No receipt arrives, as if the small frames alone kept the window full. */
+static void small_frames_share_a_full_window_equally_with_values(void)
+{
+    begin();
+    send_accept(1, LARGE);
+    const size_t queued = pacer.queue_bytes, written = wire.len;
+
+    while (wire.len - written < LARGE / 2) send_heartbeat();
+    OK(queued - pacer.queue_bytes > LARGE / 8 && queued - pacer.queue_bytes < LARGE / 3);
+}
+
 static void small_frames_on_an_idle_link_cost_no_receipt(void)
 {
     begin();
@@ -250,6 +261,7 @@ int main(void)
 {
     pacer_init(&pacer);
     TEST(a_heartbeat_overtakes_values_and_values_keep_their_order);
+    TEST(small_frames_share_a_full_window_equally_with_values);
     TEST(small_frames_on_an_idle_link_cost_no_receipt);
     TEST(frames_around_the_size_of_a_piece_arrive_whole);
     TEST(the_window_opens_on_a_fast_distant_link);
