@@ -8,14 +8,16 @@ void open_queue_init(struct open_queue *q)
 
 void open_queue_note_attach(struct open_queue *q)
 {
-    q->attaches = true;
+    q->attaches++;
 }
 
 static bool has_room(const struct open_queue *q)
 {
-    const bool yields = q->attaches || q->attaches_before;
+    const uint32_t attaches = q->attaches + q->attaches_before;
 
-    return q->started < (yields ? OPENS_DURING_ATTACHES : OPENS_PER_ITERATION);
+    if (q->started >= OPENS_PER_ITERATION) return false;
+    return attaches == 0 ||
+           q->started < OPENS_DURING_ATTACHES + attaches / ATTACHES_PER_OPEN;
 }
 
 bool open_queue_admit(struct open_queue *q, struct open_waiter *waiter,
@@ -50,6 +52,6 @@ struct open_waiter *open_queue_release(struct open_queue *q)
 void open_queue_next_iteration(struct open_queue *q)
 {
     q->attaches_before = q->attaches;
-    q->attaches = false;
+    q->attaches = 0;
     q->started = 0;
 }

@@ -2,8 +2,9 @@
  *
  * A client that attaches has a session to lose, and a client that opens one has not. An open
  * is also a write, which costs every server more than an attach does. Each loop iteration
- * therefore starts a limited number of opens, and far fewer while attaches arrive. The other
- * opens wait in order of arrival, and users take turns. None is rejected. Pure. */
+ * therefore starts a limited number of opens, and far fewer while attaches arrive. Many attaches
+ * make an iteration long, so they raise that number again. The other opens wait in order of
+ * arrival, and users take turns. None is rejected. Pure. */
 #ifndef CORE_SERVER_CLIENTS_OPEN_QUEUE_H
 #define CORE_SERVER_CLIENTS_OPEN_QUEUE_H
 
@@ -11,7 +12,7 @@
 
 #include "core/access/user_shares.h"
 
-enum { OPENS_PER_ITERATION = 256, OPENS_DURING_ATTACHES = 8 };
+enum { OPENS_PER_ITERATION = 256, OPENS_DURING_ATTACHES = 8, ATTACHES_PER_OPEN = 16 };
 
 struct open_waiter {
     struct list link;
@@ -22,7 +23,7 @@ struct open_queue {
     struct list waiting;
     const struct open_waiter *released; /* the waiter that may pass the others */
     uint32_t started;                   /* in this iteration */
-    bool attaches, attaches_before;     /* in this iteration, and in the previous one */
+    uint32_t attaches, attaches_before; /* in this iteration, and in the previous one */
 };
 
 void open_queue_init(struct open_queue *q);

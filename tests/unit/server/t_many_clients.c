@@ -391,6 +391,20 @@ static void opens_yield_to_attaches_and_keep_their_order(void)
     OK(list_empty(&q.waiting));
 }
 
+static void a_flood_of_attaches_leaves_opens_their_share(void)
+{
+    enum { SHARE = OPENS_DURING_ATTACHES + 100 };
+    static struct open_waiter waiters[SHARE + 1];
+    struct open_queue q;
+
+    open_queue_init(&q);
+    for (int i = 0; i < 100 * ATTACHES_PER_OPEN; i++) open_queue_note_attach(&q);
+    for (int i = 0; i <= SHARE; i++) {
+        list_init(&waiters[i].link);
+        IS(open_queue_admit(&q, &waiters[i], NULL), i < SHARE);
+    }
+}
+
 static void users_take_turns_at_opens(void)
 {
     enum { OPENS = 2 * OPENS_PER_ITERATION };
@@ -508,6 +522,7 @@ int main(void)
     TEST(an_idle_connection_keeps_no_output_buffer);
     TEST(shared_bytes_are_sent_in_their_place_unless_truncated);
     TEST(a_large_value_is_not_copied_for_each_watcher_before_the_flush);
+    TEST(a_flood_of_attaches_leaves_opens_their_share);
     TEST(users_take_turns_at_opens);
     TEST(opens_yield_to_attaches_and_keep_their_order);
     TEST(the_address_table_agrees_with_a_scan_of_all_connections);
