@@ -24,7 +24,7 @@ quick_tests() {
 
 # These are long, only compute and have no deadlines. In the whole suite they run at a low priority
 # beside the others, in the time in which the tests of processes wait.
-computing='^tests/sim/|/(find_library|guide|explore_built_in|t_exhaust|t_migration_undo|t_paxos_storm)\.'
+computing='^tests/sim/|/(find_library|guide|explore_built_in|t_exhaust|t_paxos_storm)\.'
 
 run_tests() { # JOBS FILES
     jobs=$1 list=$2

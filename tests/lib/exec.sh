@@ -9,6 +9,7 @@ python=/usr/bin/python3 # Debian's has the packages that .ci/packages installs
 # On a busy machine a loopback server can look distant, and tests count connections. The tests of
 # the nearest server remove this variable.
 export TIDELOCK_IGNORE_DISTANCE=1
+export TIDELOCK_TEST_SEGMENT_BYTES=8388608 # see with_small_log() in tidelock.py
 [ -z "${TIDELOCK_TEST_LAG:-}" ] || export LD_PRELOAD="$TIDELOCK_BUILD/tests/liblagging_server.so"
 test=$1
 case "$test" in

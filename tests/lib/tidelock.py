@@ -400,6 +400,13 @@ def wait_reads(*addresses):
         wait_for(lambda a=address: reads(a), address + " serves reads")
 
 
+def with_small_log(flags):
+    """A new server fills two log segments with zeros, which takes most of its start."""
+    size = os.environ.get("TIDELOCK_TEST_SEGMENT_BYTES")
+    is_given = any(str(flag).startswith(("--log-", "--config")) for flag in flags)
+    return flags if is_given or not size else (*flags, "--log-segment-bytes", size)
+
+
 class Server:
     """One tidelockd that the test starts by itself, with the flags given."""
 
@@ -410,7 +417,7 @@ class Server:
                 resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
         self.log = log or os.path.join(make_folder(), "log")
         with open(self.log, "ab") as out:
-            self.process = subprocess.Popen([program, *SECURITY.secure(flags)],
+            self.process = subprocess.Popen([program, *SECURITY.secure(with_small_log(flags))],
                                             stdin=subprocess.DEVNULL, stdout=out, stderr=out,
                                             preexec_fn=limit)
         self.pid = self.process.pid
@@ -444,7 +451,7 @@ class Cluster:
     def __init__(self, nodes=3, *flags):
         self.dir = os.path.join(make_folder(), "dev")
         _clusters.append(self)
-        self.dev("start", "--nodes", str(nodes), "--", *SECURITY.secure(flags))
+        self.dev("start", "--nodes", str(nodes), "--", *SECURITY.secure(with_small_log(flags)))
         self.look()
 
     def look(self):

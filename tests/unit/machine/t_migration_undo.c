@@ -136,7 +136,13 @@ static void so_is_a_container_whose_grace_period_ends_during_the_migration(void)
     create("/box/x", "x");
     IS(put_source("r", STAGED("tx:delete('/box/x')", "") "return m"), 0);
     STR(data("/box"), "lid");
-    for (int i = 0; i < 10; i++) trial_advance(&t, i == 0 ? CONTAINER_GRACE_MS : 1);
+    for (int ms = 0; ms < CONTAINER_GRACE_MS; ms += 1000) {
+        t.now.now_ms += 1000; /* trial_advance() would run a step every few milliseconds */
+        t.now.wall_ms += 1000;
+        trial_advance(&t, 1);
+    }
+    for (int i = 0; i < 10; i++) trial_advance(&t, 1);
+    STR(data("/box"), "none");
     check_restored_as_created();
     STR(data("/box/x"), "x");
     end();

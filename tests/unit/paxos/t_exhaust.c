@@ -1,5 +1,7 @@
 /* t_exhaust.c -- no slot has two values, whatever happens in whatever order: every
  * interleaving of a small cluster (tests/lib/paxos/exhaust.h). */
+#include <stdlib.h>
+
 #include "tests/lib/paxos/exhaust.h"
 #include "tests/lib/tap.h"
 
@@ -48,14 +50,12 @@ static void two_slots_that_are_learned_early_are_chosen(void)
     search_within((struct exhaust_bounds){ .slots = 2, .quiet = true, .early = true });
 }
 
-/* Under the address sanitizer it takes minutes, and finds nothing more. */
-#ifndef __SANITIZE_ADDRESS__
+/* It takes over a minute, so it needs EXHAUST=all, which .ci/nightly sets. */
 static void two_slots_have_one_value_each_whoever_crashes(void)
 {
     for (uint32_t id = 1; id <= EXHAUST_SERVERS; id++)
         search_all(2, id, true);
 }
-#endif
 
 int main(void)
 {
@@ -65,8 +65,6 @@ int main(void)
     TEST(two_slots_have_one_value_each);
     TEST(a_slot_that_is_learned_early_is_chosen_whoever_crashes);
     TEST(two_slots_that_are_learned_early_are_chosen);
-#ifndef __SANITIZE_ADDRESS__
-    TEST(two_slots_have_one_value_each_whoever_crashes);
-#endif
+    if (getenv("EXHAUST") != NULL) TEST(two_slots_have_one_value_each_whoever_crashes);
     return tap_done();
 }
