@@ -362,8 +362,8 @@ static void a_bundle_counts_its_owners_recipes_once_and_keeps_to_the_limit(void)
 /* One deployment makes `change` and starts a migration of pay_a, which runs until /fail or /end. */
 static void migrate_with(uint64_t team, const struct want *change, uint32_t count)
 {
-    struct want put[3] = { want(WANT_SET, SCRIPT_DIRECTORY "/pay_a",
-                                STAGED("", "") "return m") };
+    struct want put[101] = { want(WANT_SET, SCRIPT_DIRECTORY "/pay_a",
+                                  STAGED("", "") "return m") };
 
     t.rounds_max = 1;
     IS(write_node(WANT_SET, ACCESS_USERS "/pay", "allow own pay_* /"), 0);
@@ -398,6 +398,56 @@ static void what_a_failed_migration_would_restore_counts_for_the_owner(void)
         t.resolver->shares = NULL;
         end();
     }
+}
+
+static void failed_migrations_leave_a_limited_number_of_reasons(void)
+{
+    enum { ADDED = 100 };
+    static char paths[ADDED][40];
+    const uint64_t team = begin_with_team();
+    struct want added[ADDED];
+
+    for (int round = 0; round < 6; round++) {
+        for (int i = 0; i < ADDED; i++) {
+            snprintf(paths[i], sizeof paths[i], SCRIPT_DIRECTORY "/pay_%d_%d", round, i);
+            added[i] = want(WANT_CREATE, paths[i], OLD);
+        }
+        migrate_with(team, added, ADDED);
+        finish_migration("pay_a", "/fail");
+        HAS(data(formatted(SCRIPT_MIGRATIONS "/pay_%d_0.failed", round)), "planned");
+    }
+    OK(children_at(SCRIPT_MIGRATIONS) <= OWNER_RECIPES_MAX);
+    end();
+}
+
+/* Returns how many of the calls ran again. */
+static uint64_t migrate_beside_calls_with_many_libraries(int calls)
+{
+    begin();
+    for (int i = 0; i < 16; i++)
+        IS(put_source(formatted("library%d", i), "return { n = 1 }"), 0);
+    IS(put_source("r", OLD) +
+           put_source("waiter", "for i = 0, 15 do require('library' .. i) end\n"
+                                "return { f = function(tx) return tx:wait('/x') end }"),
+       0);
+    for (int i = 0; i < calls; i++)
+        (void) start_call(trial_open_as(&t, 600000, 0), "waiter", "f");
+    const uint64_t runs = trial_runs(&t);
+
+    IS(put_source("r", migration("")), 0);
+    await_migration("r");
+    const uint64_t reruns = trial_runs(&t) - runs;
+
+    end();
+    return reruns;
+}
+
+static void the_end_of_a_migration_wakes_calls_instead_of_searching_without_limit(void)
+{
+    const uint64_t own = migrate_beside_calls_with_many_libraries(0);
+
+    IS(migrate_beside_calls_with_many_libraries(1000), own);
+    OK(migrate_beside_calls_with_many_libraries(7000) > own + 100);
 }
 
 static void what_a_failed_migration_would_restore_counts_for_the_cluster(void)
@@ -633,6 +683,8 @@ int main(void)
     TEST(a_removed_recipe_counts_until_its_timers_are_discarded);
     TEST(a_request_may_count_an_owners_triggers_about_once_for_each_recipe);
     TEST(what_a_failed_migration_would_restore_counts_for_the_owner);
+    TEST(failed_migrations_leave_a_limited_number_of_reasons);
+    TEST(the_end_of_a_migration_wakes_calls_instead_of_searching_without_limit);
     TEST(what_a_failed_migration_would_restore_counts_for_the_cluster);
     TEST(the_data_of_a_validated_node_counts_even_if_the_trigger_is_skipped);
     TEST(a_migration_pays_nothing_for_the_triggers_that_its_source_lacks);

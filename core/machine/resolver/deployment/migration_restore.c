@@ -6,6 +6,7 @@
 #include "core/machine/recipe_stamp.h"
 #include "core/machine/resolver/deployment/dependents.h"
 #include "core/machine/resolver/deployment/migration_inside.h"
+#include "core/machine/resolver/deployment/recipe_ownership.h"
 #include "core/machine/resolver/deployment/undo.h"
 #include "core/tree/path.h"
 
@@ -248,5 +249,6 @@ void migration_restore_sources(struct resolver *r, const struct migration *m)
         if (migration_state_read(&r->pending.view, name, &s))
             member_restore(&r->tx, name, &s);
         dependents_restore(r, name);
+        ownership_reserve(r, name); /* the reason for the failure goes with that entry */
     }
 }
