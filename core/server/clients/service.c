@@ -187,7 +187,7 @@ static void on_flushed(struct out *o, int code)
     conn_flushed(c);
     watches_written(c);
     if (code != 0) {
-        conn_close(c);
+        watches_close_in_turn(c);
     } else if ((has_jobs && out_queued(o) < CONN_OUT_AIM) || (!c->reading && conn_has_room(c))) {
         conn_wake(c);
     }
