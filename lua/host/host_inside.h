@@ -48,6 +48,7 @@ struct recipe_state {
     struct buf source; /* H3 */
     const uint8_t *built_in; /* the original of `source` if that is constant, else NULL */
     struct buf libraries; /* what it required: name, source, each as buf_put_bytes() */
+    struct buf missing;   /* the names for which `require` failed, each as buf_put_bytes() */
     struct lua_host *host;
     struct schema schema;         /* its declarations, and those of its libraries */
     struct schema_range declared; /* its own functions in `schema` */

@@ -48,7 +48,27 @@ bool libraries_hold(struct lua_host *h, const struct recipe_state *s)
         if (!bytes_equal(find(h, name), source)) return false;
         if (!owner_may_require(h->from.tx, bytes_str(s->name), name)) return false;
     }
+    for (r = reader_of(buf_bytes(&s->missing)); reader_left(&r) > 0;) {
+        const struct bytes name = read_bytes(&r, SIZE_MAX);
+
+        if (owner_may_require(h->from.tx, bytes_str(s->name), name) &&
+            find(h, name).ptr != NULL)
+            return false;
+    }
     return true;
+}
+
+/* The recipe may catch the error. It is then loaded again once the library is available. Each run
+ * looks for these names, so their number is limited. */
+static void note_missing(struct recipe_state *s, struct bytes name)
+{
+    size_t count = 0;
+
+    for (struct reader r = reader_of(buf_bytes(&s->missing)); reader_left(&r) > 0;
+         count++) {
+        if (bytes_equal(read_bytes(&r, SIZE_MAX), name)) return;
+    }
+    if (count < LIBRARIES_MAX && host_name_is_legal(name)) buf_put_bytes(&s->missing, name);
 }
 
 static void push_loaded(lua_State *L)
@@ -129,6 +149,7 @@ static int require(lua_State *L)
     note_required(s->host, bytes_str(lua_tostring(L, 1)));
     source = find(s->host, bytes_str(lua_tostring(L, 1)));
     if (source.ptr == NULL) {
+        note_missing(s, bytes_str(lua_tostring(L, 1)));
         fault_raise(
             L, ERR_NO_RECIPE,
             "require: there is no recipe %s; upload it first with `tidelock recipe put`",
@@ -136,6 +157,7 @@ static int require(lua_State *L)
     }
     if (!owner_may_require(s->host->from.tx, bytes_str(s->name),
                            bytes_str(lua_tostring(L, 1)))) {
+        note_missing(s, bytes_str(lua_tostring(L, 1)));
         fault_raise(
             L, ERR_NOT_PERMITTED,
             "require: cannot load the library %s into the recipe %s, because they have "

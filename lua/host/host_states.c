@@ -29,6 +29,7 @@ void recipe_state_close(struct recipe_state *s)
     sandbox_close(&s->sandbox);
     buf_fini(&s->source);
     buf_fini(&s->libraries);
+    buf_fini(&s->missing);
     schema_fini(&s->schema);
     s->used = 0;
 }
@@ -281,6 +282,7 @@ static bool recipe_state_load(struct lua_host *h, struct recipe_state *s, struct
     buf_put_bytes_raw(&s->source, source);
     s->built_in = is_built_in(source) ? source.ptr : NULL;
     buf_clear(&s->libraries);
+    buf_clear(&s->missing);
     schema_clear(&s->schema);
     buf_clear(&h->required);
     s->host = h;

@@ -39,6 +39,20 @@ static void a_library_that_breaks_a_dependent_is_accepted_only_together_with_it(
     end();
 }
 
+static void a_cached_recipe_notices_that_its_optional_library_comes_and_goes(void)
+{
+    begin();
+    IS(put_source("user", "local has = pcall(require, 'lib')\n"
+                          "return { f = function() return tostring(has) end }"),
+       0);
+    STR(outcome(start_call(session, "user", "f")), "false");
+    IS(put_source("lib", LIB), 0);
+    STR(outcome(start_call(session, "user", "f")), "true");
+    IS(write_node(WANT_DELETE, RECIPES "lib", NULL), 0);
+    STR(outcome(start_call(session, "user", "f")), "false");
+    end();
+}
+
 static void the_triggers_of_dependents_follow_the_library(void)
 {
     prepare();
@@ -87,6 +101,7 @@ int main(void)
     TEST(a_library_in_use_cannot_be_removed_in_any_way);
     TEST(a_library_can_be_removed_when_nothing_requires_it_any_more);
     TEST(a_library_that_breaks_a_dependent_is_accepted_only_together_with_it);
+    TEST(a_cached_recipe_notices_that_its_optional_library_comes_and_goes);
     TEST(the_triggers_of_dependents_follow_the_library);
     TEST(a_data_version_from_a_library_starts_the_migration_of_its_dependent);
     TEST(a_copied_source_is_checked_and_bound);

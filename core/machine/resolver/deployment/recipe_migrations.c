@@ -51,8 +51,8 @@ static int check_progress(struct resolver *r, struct migration_state *s, bool sa
     if (!same_at || (summary->changes_data && s->repeats <= REPEATS_MAX)) return 0;
     return reject(r, ERR_REFUSED,
                   "the migration would never finish, because a step returned the "
-                  "position at which it started (`event.at`). Each step must advance: "
-                  "iterate with tx:each(path, event.at), and return the last position "
+                  "cursor at which it started (`event.at`). Each step must advance: "
+                  "iterate with tx:each(path, event.at), and return the last name "
                   "processed");
 }
 
@@ -95,7 +95,7 @@ static int step_record(struct resolver *r, const struct lead *turn,
     if (!position_fits(r, turn, at.len)) {
         return reject(
             r, ERR_TOO_LARGE,
-            "a step returned too large a position while many migrations run: return "
+            "a step returned too large a cursor while many migrations run: return "
             "at most 16 KiB, and keep other state in nodes");
     }
     lead->steps++;

@@ -373,7 +373,7 @@ static int cursor_check(struct resolver *r, const struct timer *t,
     if (r->tx.ops.len == 0 && bytes_equal(cursor, buf_bytes(&p->cursor))) {
         return timer_reject(r, t, ERR_SCRIPT_FAILED,
                             "the scheduled function made no progress: it wrote nothing "
-                            "and returned `event.at` unchanged. Return a new position to "
+                            "and returned `event.at` unchanged. Return a new cursor to "
                             "continue from, or nil when the work is done");
     }
     if (p->steps + 1 >= TIMER_STEPS_MAX) {
