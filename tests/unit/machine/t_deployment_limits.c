@@ -362,8 +362,8 @@ static void a_bundle_counts_its_owners_recipes_once_and_keeps_to_the_limit(void)
 /* One deployment makes `change` and starts a migration of pay_a, which runs until /fail or /end. */
 static void migrate_with(uint64_t team, const struct want *change, uint32_t count)
 {
-    struct want put[101] = { want(WANT_SET, SCRIPT_DIRECTORY "/pay_a",
-                                  STAGED("", "") "return m") };
+    struct want put[3] = { want(WANT_SET, SCRIPT_DIRECTORY "/pay_a",
+                                STAGED("", "") "return m") };
 
     t.rounds_max = 1;
     IS(write_node(WANT_SET, ACCESS_USERS "/pay", "allow own pay_* /"), 0);
@@ -400,23 +400,17 @@ static void what_a_failed_migration_would_restore_counts_for_the_owner(void)
     }
 }
 
-static void failed_migrations_leave_a_limited_number_of_reasons(void)
+static void the_reason_for_a_failed_migration_expires_if_its_recipe_was_new(void)
 {
-    enum { ADDED = 100 };
-    static char paths[ADDED][40];
-    const uint64_t team = begin_with_team();
-    struct want added[ADDED];
+    const struct want added = want(WANT_CREATE, SCRIPT_DIRECTORY "/pay_b", OLD);
 
-    for (int round = 0; round < 6; round++) {
-        for (int i = 0; i < ADDED; i++) {
-            snprintf(paths[i], sizeof paths[i], SCRIPT_DIRECTORY "/pay_%d_%d", round, i);
-            added[i] = want(WANT_CREATE, paths[i], OLD);
-        }
-        migrate_with(team, added, ADDED);
-        finish_migration("pay_a", "/fail");
-        HAS(data(formatted(SCRIPT_MIGRATIONS "/pay_%d_0.failed", round)), "planned");
-    }
-    OK(children_at(SCRIPT_MIGRATIONS) <= OWNER_RECIPES_MAX);
+    migrate_with(begin_with_team(), &added, 1);
+    finish_migration("pay_a", "/fail");
+    HAS(data(SCRIPT_MIGRATIONS "/pay_b.failed"), "planned");
+    t.rounds_max = 0;
+    trial_advance(&t, 3601000);
+    STR(data(SCRIPT_MIGRATIONS "/pay_b.failed"), "none");
+    HAS(data(SCRIPT_MIGRATIONS "/pay_a.failed"), "planned");
     end();
 }
 
@@ -442,12 +436,10 @@ static uint64_t migrate_beside_calls_with_many_libraries(int calls)
     return reruns;
 }
 
-static void the_end_of_a_migration_wakes_calls_instead_of_searching_without_limit(void)
+static void the_end_of_a_migration_wakes_no_call_that_does_not_use_it(void)
 {
-    const uint64_t own = migrate_beside_calls_with_many_libraries(0);
-
-    IS(migrate_beside_calls_with_many_libraries(1000), own);
-    OK(migrate_beside_calls_with_many_libraries(7000) > own + 100);
+    IS(migrate_beside_calls_with_many_libraries(7000),
+       migrate_beside_calls_with_many_libraries(0));
 }
 
 static void what_a_failed_migration_would_restore_counts_for_the_cluster(void)
@@ -683,8 +675,8 @@ int main(void)
     TEST(a_removed_recipe_counts_until_its_timers_are_discarded);
     TEST(a_request_may_count_an_owners_triggers_about_once_for_each_recipe);
     TEST(what_a_failed_migration_would_restore_counts_for_the_owner);
-    TEST(failed_migrations_leave_a_limited_number_of_reasons);
-    TEST(the_end_of_a_migration_wakes_calls_instead_of_searching_without_limit);
+    TEST(the_reason_for_a_failed_migration_expires_if_its_recipe_was_new);
+    TEST(the_end_of_a_migration_wakes_no_call_that_does_not_use_it);
     TEST(what_a_failed_migration_would_restore_counts_for_the_cluster);
     TEST(the_data_of_a_validated_node_counts_even_if_the_trigger_is_skipped);
     TEST(a_migration_pays_nothing_for_the_triggers_that_its_source_lacks);

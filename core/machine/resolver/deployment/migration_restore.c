@@ -6,12 +6,22 @@
 #include "core/machine/recipe_stamp.h"
 #include "core/machine/resolver/deployment/dependents.h"
 #include "core/machine/resolver/deployment/migration_inside.h"
-#include "core/machine/resolver/deployment/recipe_ownership.h"
 #include "core/machine/resolver/deployment/undo.h"
 #include "core/tree/path.h"
 
 /* The members that did not fail themselves get a shortened reason. */
 enum { REASON_BYTES_MAX = 8192, SHORT_REASON_BYTES_MAX = 400 };
+
+enum { ORPHAN_REASON_TTL_MS = 3600000 };
+
+/* The next deployment of a recipe deletes its reason, but a new recipe may never have one. */
+static bool is_new_recipe(struct tx *t, struct bytes member)
+{
+    struct migration_state s;
+
+    return migration_state_read(&t->over.view, member, &s) && !s.legacy &&
+           s.before.source_zxid == 0;
+}
 
 static void reason_put(struct tx *t, struct bytes member, struct bytes culprit,
                        struct bytes why)
@@ -19,11 +29,20 @@ static void reason_put(struct tx *t, struct bytes member, struct bytes culprit,
     const bool own = bytes_equal(member, culprit);
     const size_t len_max = own ? REASON_BYTES_MAX : SHORT_REASON_BYTES_MAX;
     struct buf path = { 0 }, text = { 0 };
+    struct node n;
 
     if (!own) buf_printf(&text, "%.*s: ", (int) culprit.len, (const char *) culprit.ptr);
     buf_put(&text, why.ptr, why.len < len_max ? why.len : len_max);
     migration_path(&path, member, SCRIPT_MIGRATION_FAILED);
-    MAYBE(bookkeeping_put(t, buf_bytes(&path), buf_bytes(&text)));
+    if (is_new_recipe(t, member) && !node_find(&t->over.view, buf_bytes(&path), &n)) {
+        tx_append(t, &(struct op){ .kind = OP_CREATE,
+                                   .path = buf_bytes(&path),
+                                   .data = buf_bytes(&text),
+                                   .life = NODE_TTL,
+                                   .life_ms = ORPHAN_REASON_TTL_MS });
+    } else {
+        MAYBE(bookkeeping_put(t, buf_bytes(&path), buf_bytes(&text)));
+    }
     buf_fini(&path);
     buf_fini(&text);
 }
@@ -249,6 +268,5 @@ void migration_restore_sources(struct resolver *r, const struct migration *m)
         if (migration_state_read(&r->pending.view, name, &s))
             member_restore(&r->tx, name, &s);
         dependents_restore(r, name);
-        ownership_reserve(r, name); /* the reason for the failure goes with that entry */
     }
 }

@@ -276,18 +276,14 @@ static bool release_members(struct resolver *r, const struct migration *m)
     return true;
 }
 
-/* A needless run is harmless, and counts toward its user's share. So once `*lookups` is large, a
- * long list is not searched. */
-static bool may_use_one_of(struct kv_view *names, const struct parked_call *c,
-                           uint64_t *lookups)
+static bool uses_one_of(struct resolver *r, struct kv_view *names,
+                        const struct parked_call *c)
 {
-    enum { LOOKUPS_MAX = 100000, SHORT_LIST_BYTES = 64 };
     struct reader sources = reader_of(buf_bytes(&c->sources));
     struct bytes name = c->recipe, unused;
 
-    if (*lookups > LOOKUPS_MAX && c->sources.len > SHORT_LIST_BYTES) return true;
     while (!kv_get(names, name, &unused)) {
-        ++*lookups;
+        r->fuel++;
         if (reader_left(&sources) == 0) return false;
         name = read_bytes(&sources, SIZE_MAX);
     }
@@ -299,7 +295,6 @@ static bool may_use_one_of(struct kv_view *names, const struct parked_call *c,
 static void wake_calls(struct resolver *r, const struct migration *m)
 {
     struct kv_overlay members;
-    uint64_t lookups = 0;
 
     kv_overlay_init(&members, NULL, r->seed);
     for (struct reader names = reader_of(buf_bytes(&m->members)); reader_left(&names) > 0;)
@@ -311,11 +306,10 @@ static void wake_calls(struct resolver *r, const struct migration *m)
             struct parked_call *c = CONTAINER_OF(call, struct parked_call, by_lane);
 
             r->fuel += CALL_VISIT_FUEL;
-            if (list_empty(&c->by_ready) && may_use_one_of(&members.view, c, &lookups))
+            if (list_empty(&c->by_ready) && uses_one_of(r, &members.view, c))
                 call_ready(r, c);
         }
     }
-    r->fuel += lookups;
     kv_overlay_fini(&members);
 }
 

@@ -4,7 +4,6 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/later.h"
-#include "core/machine/migration_state.h"
 #include "core/machine/recipe_owner.h"
 #include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/txn/bookkeeping.h"
@@ -250,19 +249,6 @@ static bool may_be_restored(struct resolver *r, struct bytes recipe)
     return true;
 }
 
-/* Otherwise an owner could leave any number of reasons for failed migrations, under new names. */
-static int forget_stale(struct resolver *r, const struct buf *index, struct bytes recipe)
-{
-    struct node n;
-
-    migration_path(&r->kept, recipe, SCRIPT_MIGRATION_FAILED);
-    if (node_find(&r->tx.over.view, buf_bytes(&r->kept), &n) &&
-        !script_node_read(&r->tx.over.view, SCRIPT_DIRECTORY, recipe, &n))
-        bookkeeping_delete(&r->tx, buf_bytes(&r->kept));
-    path_join(&r->kept, buf_bytes(index), recipe);
-    return tx_delete(&r->tx, buf_bytes(&r->kept), -1);
-}
-
 /* Counts the user's recipes other than `except`, and deletes stale entries of the index. */
 static int count_others(struct resolver *r, const struct buf *index, const char *user,
                         struct bytes except, struct holdings *held)
@@ -280,7 +266,8 @@ static int count_others(struct resolver *r, const struct buf *index, const char 
             held->bindings += stored_bindings_count(r, buf_bytes(&name));
             code = tx_check_cost(&r->tx, 0);
         } else {
-            code = forget_stale(r, index, buf_bytes(&name));
+            path_join(&r->kept, buf_bytes(index), buf_bytes(&name));
+            code = tx_delete(&r->tx, buf_bytes(&r->kept), -1);
         }
     }
     buf_fini(&name);

@@ -32,9 +32,8 @@ int ownership_assign(struct resolver *r, const struct want *w);
  * Returns 0, or an error code with the message in r->tx.why. */
 int ownership_admit(struct resolver *r, struct bytes recipe, struct bytes bindings);
 
-/* Keeps the recipe in the index of its previous owner. Call for each member when a put starts a
- * migration: it then counts for that owner until the migration ends, even if the put has removed it or
- * has given it another owner. Call again when a failure restores the members. */
+/* Call for each member when a put starts a migration. The recipe then counts for its previous owner
+ * until the migration ends, even if the put has removed it or has given it another owner. */
 void ownership_reserve(struct resolver *r, struct bytes recipe);
 
 #endif
