@@ -305,7 +305,6 @@ static bool open_somehow(struct rocks *r, bool sure, bool *is_writable, char **e
     }
     if (db == NULL) return false;
     r->db = db;
-    open_files(r);
     *is_writable = writes;
     return true;
 }
@@ -355,6 +354,7 @@ static int open_dir(struct rocks *r, const char *dir, bool is_stage, char *why,
         return refuse_open(r, error, why, why_size);
     atomic_store(&r->phase, writes ? ROCKS_SOUND : ROCKS_BROKEN);
     make_tools(r);
+    open_files(r);
     rocks_scrub_open(r);
     return 0;
 }
