@@ -629,21 +629,21 @@ size_t watches_count(const struct conn *c)
     return feed_count_of(&c->service->feed, owner_of(c));
 }
 
-static bool has_many_watches(const struct conn *c)
+bool watches_are_many(const struct conn *c)
 {
     return watches_count(c) > SHARE_MODEST_COST;
 }
 
 void watches_close_in_turn(struct conn *c)
 {
-    if (has_many_watches(c)) conn_doom(c);
+    if (watches_are_many(c)) conn_doom(c);
     else conn_close(c);
 }
 
 /* Each watch takes about as long as a request. */
 void watches_forget(struct conn *c)
 {
-    if (has_many_watches(c)) {
+    if (watches_are_many(c)) {
         conn_spend(c, watches_count(c) * SHARE_UNIT_BYTES);
         conn_note_slow_input(c);
     }

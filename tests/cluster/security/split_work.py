@@ -45,13 +45,14 @@ def a_follower_serves_its_clients_while_it_applies_expensive_batches():
         assert seen & set(range(1, 11)), seen
 
 
-@rule
-def connections_with_many_watches_that_fail_together_are_closed_in_turns():
+def fail_together(user, at_once_max):
     """Their output is unread, so the server notices the failures only when it writes."""
     cluster = Secured(1)
     cluster.add_user("observer")
-    observer, clients = cluster.connect("observer"), [cluster.root() for _ in range(20)]
-    clients[0].call("create", "/large", bytes(500000))
+    cluster.add_user("greedy", "read /")
+    cluster.root().call("create", "/large", bytes(500000))
+    observer = cluster.connect("observer")
+    clients = [cluster.connect(user) if user else cluster.root() for _ in range(20)]
     for c in clients:
         for first in range(1, 4000, 1000):
             c.call("watch.many", [[first + i, "/w"] for i in range(1000)])
@@ -69,9 +70,15 @@ def connections_with_many_watches_that_fail_together_are_closed_in_turns():
     finally:
         os.kill(cluster.servers[0].pid, signal.SIGCONT)
     replies = [observer.receive() for _ in range(600)]
-    seen = {before - reply[3]["connections"] for reply in replies if reply[1] == 9}
+    seen = sorted({before - reply[3]["connections"] for reply in replies if reply[1] == 9})
     wait_for(lambda: observer.call("status")["connections"] == before - 20, "all are closed")
-    assert len(seen - {0, 20}) >= 2, seen
+    assert len(seen) > 2 and all(b - a <= at_once_max for a, b in zip(seen, seen[1:])), seen
+
+
+@rule
+def connections_with_many_watches_that_fail_together_are_closed_in_turns():
+    fail_together(None, 10)
+    fail_together("greedy", 4)
 
 
 @rule
