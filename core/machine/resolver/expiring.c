@@ -71,10 +71,8 @@ static bool node_expire(struct resolver *r, struct bytes path, enum expiry_place
     txn_spend_ending(r);
     if (is_put_off(r)) return true;
     if (stays) return false;
-    if (txn_awaits_recall(r)) {
-        if (place != IN_TURN && r->overtaker_recalled_ms == 0) r->overtaker_recalled_ms = n.expires;
-        return false;
-    }
+    r->expiry_awaits_recall = txn_awaits_recall(r);
+    if (r->expiry_awaits_recall) return false;
     txn_commit(r, &nobody, TXN_FINAL, (struct bytes){ 0 });
     return true;
 }

@@ -21,5 +21,6 @@ bool node_try(struct resolver *r, struct bytes key, struct buf *skipped,
 /* Lets nodes without triggers pass the key `behind`. `has_triggers`: triggers slow down the queue. */
 void searches_run(struct resolver *r, struct bytes behind, bool has_triggers);
 void searches_resume(struct resolver *r); /* after a recall */
+void searches_forget(struct resolver *r);
 
 #endif

@@ -14,6 +14,8 @@ enum {
     BYPASS_WINDOW_MS = 1000,
     /* For each window below a top-level directory. Each further level has half as much. */
     BYPASS_FUEL_MAX = 8 * TURN_FUEL_MAX,
+    /* Of the keys that one search retries after a recall. Further nodes expire in their order. */
+    RECALLED_BYTES_MAX = 256 << 10,
 };
 
 /* Adds `fuel` to a directory, and returns its total. A directory whose place is taken stays uncounted. */
@@ -53,15 +55,20 @@ static bool node_pass(struct resolver *r, enum search_kind kind, struct bytes ke
     const bool wants_triggers = kind == SEARCH_QUIET_TRIGGERS;
     const uint64_t used = pacing_turn_used(r);
     const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
+    struct buf skipped = { 0 };
 
     if (kind != SEARCH_PLAIN && !bypass_spend(r, s, path, 0)) return true;
     r->match_steps = 0;
+    r->expiry_awaits_recall = false;
     const bool is_done = node_may_fire_triggers(r, path) != wants_triggers ||
-                         node_try(r, key, &s->at, wants_triggers ? BYPASSES : OVERTAKES);
+                         node_try(r, key, &skipped, wants_triggers ? BYPASSES : OVERTAKES);
     const uint64_t fuel = pacing_turn_used(r) > used ? pacing_turn_used(r) - used : 0;
     const uint64_t cpu_ms = (uint32_t) (quarantine_cpu_ms(r->quarantine) - began_cpu_ms);
     const bool is_slow = cpu_ms >= WORK_SLOW_MS;
 
+    buf_fini(&skipped);
+    if (r->expiry_awaits_recall && s->recalled.len + s->resumed.len < RECALLED_BYTES_MAX)
+        buf_put_bytes(&s->recalled, key);
     if (kind != SEARCH_PLAIN)
         (void) bypass_spend(
             r, s, path, is_slow || fuel > BYPASS_FUEL_MAX / 2 ? BYPASS_FUEL_MAX / 2 : fuel);
@@ -89,6 +96,24 @@ static bool next_due(struct resolver *r, struct expiry_search *s, struct bytes b
     return false;
 }
 
+/* Tries the first node whose recall has ended, if it is still due. False: it was put off. */
+static bool retry_resumed(struct resolver *r, enum search_kind kind, struct buf *key)
+{
+    struct expiry_search *s = &r->searches[kind];
+    struct reader keys = reader_of(buf_bytes(&s->resumed));
+    struct bytes unused;
+
+    buf_clear(key);
+    buf_put_bytes_raw(key, read_bytes(&keys, SIZE_MAX));
+    const size_t taken = s->resumed.len - reader_left(&keys);
+
+    if (kv_get(&r->pending.view, buf_bytes(key), &unused) &&
+        !node_pass(r, kind, buf_bytes(key)))
+        return false;
+    buf_drop(&s->resumed, taken);
+    return true;
+}
+
 /* Continues a search after the key `behind`, with a budget of its own. A new window begins only when
  * it has reached the present, or the busy directories could take every step. */
 static void search(struct resolver *r, enum search_kind kind, struct bytes behind)
@@ -102,7 +127,13 @@ static void search(struct resolver *r, enum search_kind kind, struct bytes behin
     for (; pacing_turn_used(r) < used_max && batch_has_room(r);
          r->fuel += OVERTAKEN_NODE_FUEL) {
         if (r->now_ms < s->rests_ms || kv_took_us(&r->pending.view) > until_us) break;
-        is_due = next_due(r, s, behind, &key);
+        s->is_retrying = s->resumed.len > 0 && (!s->is_retrying || !is_due);
+        if (s->is_retrying) {
+            if (!retry_resumed(r, kind, &key)) break;
+            continue;
+        }
+        is_due = is_due && next_due(r, s, behind, &key);
+        if (!is_due && s->resumed.len > 0) continue;
         if (!is_due || !node_pass(r, kind, buf_bytes(&key))) break;
         buf_clear(&s->at);
         buf_put_bytes_raw(&s->at, buf_bytes(&key));
@@ -124,18 +155,22 @@ void searches_run(struct resolver *r, struct bytes behind, bool has_triggers)
     if (is_late(r, get_u64_be(behind.ptr + 1))) search(r, SEARCH_QUIET, behind);
 }
 
+/* A search never moves back, or one user's recalls could keep it from reaching the nodes of others. */
 void searches_resume(struct resolver *r)
 {
-    uint8_t room[KV_ID_KEY_BYTES];
-    const struct bytes first = kv_id_key(room, 't', r->overtaker_recalled_ms);
-
-    if (r->overtaker_recalled_ms == 0) return;
     for (struct expiry_search *s = r->searches; s < r->searches + SEARCH_KINDS; s++) {
-        if (bytes_cmp(buf_bytes(&s->at), first) <= 0) continue;
-        buf_clear(&s->at);
-        buf_put_bytes_raw(&s->at, first);
+        buf_put_bytes_raw(&s->resumed, buf_bytes(&s->recalled));
+        buf_clear(&s->recalled);
     }
-    r->overtaker_recalled_ms = 0;
+}
+
+void searches_forget(struct resolver *r)
+{
+    for (struct expiry_search *s = r->searches; s < r->searches + SEARCH_KINDS; s++) {
+        buf_fini(&s->at);
+        buf_fini(&s->recalled);
+        buf_fini(&s->resumed);
+    }
 }
 
 void nodes_overtake(struct resolver *r)

@@ -7,6 +7,7 @@
 #include "core/machine/resolver/calls/account.h"
 #include "core/machine/resolver/deployment/dependents.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
+#include "core/machine/resolver/expiring.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/rejected_request.h"
 #include "core/machine/resolver/txn/pacing.h"
@@ -123,7 +124,7 @@ void resolver_free(struct resolver *r)
     buf_fini(&r->kept);
     buf_fini(&r->kept_source);
     buf_fini(&r->expiry_skipped);
-    for (int i = 0; i < SEARCH_KINDS; i++) buf_fini(&r->searches[i].at);
+    searches_forget(r);
     buf_fini(&r->expiry_hastened);
     free(r);
 }
@@ -164,10 +165,10 @@ void resolver_stop(struct resolver *r)
     leases_clear(r);
     cleanups_clear(r);
     recalls_stop(r);
-    for (int i = 0; i < SEARCH_KINDS; i++) buf_clear(&r->searches[i].at);
+    searches_forget(r);
     buf_clear(&r->expiry_hastened);
     buf_clear(&r->expiry_skipped);
-    r->expiry_retry_ms = r->overtaker_recalled_ms = r->background.count = 0;
+    r->expiry_retry_ms = r->background.count = 0;
     CHECK(r->calls->count == 0 && r->calls->helds_count == 0 && r->calls->kept_bytes == 0); /* V4 */
     CHECK(r->calls->watch_paths.count == 0 && r->calls->deadlines.count == 0);
     subtree_prefetches_clear(&r->prefetches);

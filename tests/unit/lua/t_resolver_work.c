@@ -445,7 +445,11 @@ static void expire_behind_expensive_nodes(bool is_mirrored)
         t.rounds_max = 1;
         for (int i = 0; i < 12; i++) trial_advance(&t, 1);
         STR(data("/timely/x"), "");
+        const struct buf *at = &t.resolver->searches[SEARCH_PLAIN].at;
+        const size_t reached_len = at->len;
+
         recalls_finish(t.resolver, t.now.now_ms + 2000); /* the lease is over */
+        OK(reached_len > 0 && at->len == reached_len); /* the search does not start again */
     }
     trial_advance(&t, 5000);
     OK(emptied_at("/timely") + 10 < emptied_at("/slow"));

@@ -87,7 +87,11 @@ enum search_kind {
 };
 
 struct expiry_search {
-    struct buf at;           /* the last 't' key that it has looked at */
+    struct buf at; /* the last 't' key that it has looked at */
+    struct buf
+        recalled; /* keys before `at` that wait for a recall, each as buf_put_bytes() */
+    struct buf resumed;      /* the same, after the recall */
+    bool is_retrying;        /* `resumed` and new keys take turns */
     uint64_t rests_ms;       /* until then, after slow work */
     uint64_t window_ends_ms; /* when `directories` start again */
     struct bypass_directory {
@@ -182,8 +186,7 @@ struct resolver {
     struct expiry_search searches[SEARCH_KINDS];
     /* After slow triggers of the queue or of a search, neither fires more until then. */
     uint64_t slow_expiries_rest_ms;
-    uint64_t
-        overtaker_recalled_ms; /* the expiry time of the first that awaits a recall, or 0 */
+    bool expiry_awaits_recall; /* the last one that was tried */
     uint32_t container_delay_ms;
     struct buf expiry_hastened; /* the last 't' key that was checked for that delay */
 
