@@ -436,7 +436,7 @@ static void expire_behind_expensive_nodes(bool is_mirrored)
                   "  _burn = function(tx, e) if not tx:exists(e.path) then\n"
                   "    for _ = 1, 1000000 do end end end,\n"
                   "  f = function(tx) tx:create('/slow') tx:create('/timely')\n"
-                  "    for i = 1, 20 do tx:create('/slow/' .. i, '', { ttl = 1000 }) end\n"
+                  "    for i = 1, 40 do tx:create('/slow/' .. i, '', { ttl = 1000 }) end\n"
                   "    tx:create('/timely/x', '', { ttl = 1000 }) end }"),
        0);
     IS(answer(start_call(session, "p", "f"))->code, 0);
@@ -444,6 +444,9 @@ static void expire_behind_expensive_nodes(bool is_mirrored)
         lease_mirror("/timely");
         t.rounds_max = 1;
         for (int i = 0; i < 12; i++) trial_advance(&t, 1);
+        t.now.now_ms += 250; /* the search for a late queue meets the node too */
+        t.now.wall_ms += 250;
+        for (int i = 0; i < 3; i++) trial_advance(&t, 1);
         STR(data("/timely/x"), "");
         const struct buf *at = &t.resolver->searches[SEARCH_PLAIN].at;
         const size_t reached_len = at->len;
