@@ -540,6 +540,8 @@ static int check_create(struct tx *t, const struct op *op, unsigned flags,
     }
     err = tx_check_room(t, missing->count + 1,
                         missing->bytes + op->path.len + op->data.len);
+    if (err == 0 && missing->count > 1)
+        err = tx_check_cost(t, missing->count * tx_estimate_quotas(t, op->path));
     if (err != 0) return err;
     return tx_check_quotas(t, op->path, missing->count + 1, op->data.len);
 }

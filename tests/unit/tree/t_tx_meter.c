@@ -307,6 +307,16 @@ static void each_change_pays_for_deeply_nested_quotas(void)
     OK(count > 100 && count < 200);
 }
 
+static void missing_parents_pay_for_nested_quotas_before_they_are_created(void)
+{
+    static char path[PATH_BYTES_MAX];
+
+    strcpy(path, plant_below_quotas(250, 0));
+    while (strlen(path) < 1020) strcat(path, "/b");
+    IS(tx_create(&t, bytes_str(path), BYTES_LIT(""), TX_PARENTS, &created), ERR_TOO_LARGE);
+    IS(tx_create(&t, bytes_of(path, 600), BYTES_LIT(""), TX_PARENTS, &created), 0);
+}
+
 static void each_change_pays_for_the_quotas_that_its_search_passes(void)
 {
     static char path[1024];
@@ -599,6 +609,7 @@ int main(void)
     TEST(counting_pays_for_acls_although_a_quota_ignores_them);
     TEST(a_new_acl_costs_more_than_a_change_in_place);
     TEST(each_change_pays_for_deeply_nested_quotas);
+    TEST(missing_parents_pay_for_nested_quotas_before_they_are_created);
     TEST(each_change_pays_for_the_quotas_that_its_search_passes);
     TEST(only_quotas_that_are_far_apart_take_more_than_one_seek);
     TEST(a_subtree_below_deeply_nested_quotas_changes_only_in_steps);
