@@ -91,13 +91,14 @@ function barrier.enter(tx, args)
   local mine <const> = math.tointeger(tonumber(tx:get(member) or "")) -- an earlier run's
 
   if not mine then
-    if round_full(tx, path) >= round then
-      local obstacle <const> = find_obstacle(tx, path)
-      if obstacle then return tx:wait(path, obstacle) end
+    local is_complete <const> = round_full(tx, path) >= round
+    local obstacle <const> = is_complete and find_obstacle(tx, path)
+    if obstacle then return tx:wait(path, obstacle) end
+    tx:leave(path) -- first, because it lets a waiting call exceed a quota
+    if is_complete then
       end_round(tx, path, round)
       round = round + 1
     end
-    tx:leave(path)
     tx:create(member, tostring(round), EPHEMERAL)
     if tx:count(path .. "/members") == args.count then
       tx:set(path .. "/full", tostring(round), TRANSIENT)

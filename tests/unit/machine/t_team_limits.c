@@ -118,6 +118,10 @@ static const struct finishing {
     { "keep(c('barrier.enter', { count = 1 })) tx:set('/app/x', '1 9') "
       "tx:set('/app/x/full', '9')",
       NULL, "local k = kept() k.round = 9 c('barrier.leave', k)", NULL },
+    { "keep(c('barrier.enter', { count = 1 })) tx:set('/app/x', '1 9') "
+      "tx:set('/app/x/full', '9')",
+      "assert(c('barrier.enter', { count = 1 }).round == 10)",
+      "tx:delete(tx:first('/app/x/members'))", NULL },
     { "c('registry.join', { id = 'a' }) c('registry.join', { id = 'b', health_timeout = "
       "500 })",
       NULL,
