@@ -51,6 +51,8 @@ class Plain:
         """Returns the response's raw error and result."""
         self.send(0, 7, method, params)
         message = self.receive()
+        while message[:2] == [2, "progress"]:  # a connection with a watch can get one at any time
+            message = self.receive()
         same(message[:2], [1, 7], "the head of an answer")
         return message[2:]
 
