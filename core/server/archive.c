@@ -11,7 +11,7 @@
 
 enum {
     LOOK_MS = 1000,
-    AGAIN_MS = 10,          /* the delay between log reads while there is a backlog */
+    AGAIN_MS = 2,           /* the delay between log reads while there is a backlog */
     LOOK_BYTES = 256 << 10, /* the number of bytes to read from the log at once */
     LOOK_SLOTS = 512,
     FILE_BYTES = 16 << 20,
@@ -182,6 +182,8 @@ static void take_survey(struct archive *a)
     if (a->file.first == 0) counters.archive_since_ms = 0;
 }
 
+static void on_look(uv_timer_t *timer);
+
 static void on_worked(uv_work_t *work, int status)
 {
     struct archive *a = work->data;
@@ -192,6 +194,9 @@ static void on_worked(uv_work_t *work, int status)
     report_error(a, a->job.error);
     if (a->job.error == 0) take_survey(a);
     else if (counters.archive_since_ms == 0) counters.archive_since_ms = a->checked_ms;
+    /* A pause after each file would let the log outrun the archive. */
+    if (a->job.error == 0 && a->job.file != NULL)
+        uv_timer_start(&a->timer, on_look, AGAIN_MS, 0);
 }
 
 static bool has_state(const struct archive *a)
