@@ -31,6 +31,7 @@ enum {
     GIVE_UP_TRIPS = 4, /* round trips of such an election, which come on top */
     /* After so long without a sign of receipt a forward or an ask is sent again. */
     RESEND_MS = 100,
+    SLOW_LINK_RESEND_MS = 1000, /* of an ask that may still be on its way */
     FORWARD_BYTES_AIM = 256 << 10, /* one frame of forwarded requests, one at least */
     FORWARDS_MAX = LIMIT(1024, 16), /* requests on their way that the leader has not taken */
     /* Requests resolved in one turn. Their batch then leaves, and the followers and the disks

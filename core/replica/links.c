@@ -37,6 +37,19 @@ nodes_set links_congested(const struct replica *r)
     return r->io.congested == NULL ? 0 : r->io.congested(r->io.ctx);
 }
 
+nodes_set links_backed_up(const struct replica *r)
+{
+    enum { BACKLOG_MS_MAX = 200 };
+    nodes_set slow = 0;
+
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        const struct link_delay *d = &r->links.delays[id - 1];
+
+        if (d->backlog_ms > BACKLOG_MS_MAX + 4 * d->rtt_ms) slow |= node_bit(id);
+    }
+    return slow;
+}
+
 void links_before_step(struct replica *r, struct paxos_input *in)
 {
     if (in->kind == PAXOS_IN_DURABLE) r->links.durable = in->seq;

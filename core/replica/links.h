@@ -28,6 +28,8 @@ struct link_delay links_delay(const struct replica *r, uint32_t node);
 bool links_in_flight(const struct replica *r, uint32_t node, uint64_t sent_ms);
 uint32_t links_rtt_ms_max(const struct replica *r);
 nodes_set links_congested(const struct replica *r);
+/* The links whose backlog was well above their round trip at the last tick. */
+nodes_set links_backed_up(const struct replica *r);
 
 /* Completes the input of a Paxos step. */
 void links_before_step(struct replica *r, struct paxos_input *in);

@@ -80,21 +80,24 @@ void reads_fini(struct reads *s)
     free(s->asks);
 }
 
-int replica_read(struct replica *r, struct replica_time time, uint64_t tag,
-                 uint64_t session)
+static void group_add(struct reads *s, struct read_group *g, struct read read)
 {
-    struct read_group *g = r->reads.open;
-
-    CHECK(time.now_ms >= r->time.now_ms);
-    r->time = time;
-    if (r->stopped || replica_hopeless(r)) return ERR_NO_QUORUM;
-    if (r->reads.count >= PENDING_COUNT_MAX) return ERR_BUSY;
     if (g->count == g->cap) {
         g->cap = g->cap == 0 ? 64 : 2 * g->cap;
         g->reads = mem_grow(g->reads, g->cap * sizeof g->reads[0]);
     }
-    g->reads[g->count++] = (struct read){ tag, session };
-    r->reads.count++;
+    g->reads[g->count++] = read;
+    s->count++;
+}
+
+int replica_read(struct replica *r, struct replica_time time, uint64_t tag,
+                 uint64_t session)
+{
+    CHECK(time.now_ms >= r->time.now_ms);
+    r->time = time;
+    if (r->stopped || replica_hopeless(r)) return ERR_NO_QUORUM;
+    if (r->reads.count >= PENDING_COUNT_MAX) return ERR_BUSY;
+    group_add(&r->reads, r->reads.open, (struct read){ tag, session });
     return 0;
 }
 
@@ -153,19 +156,50 @@ static void ask(struct replica *r, struct read_group *g, uint32_t leader)
 
 /* A new leader is asked again, also for what was confirmed but is not applied here: its slot
  * may never be filled. */
-static bool ask_is_stale(const struct replica *r, const struct read_group *g)
+static bool ask_is_stale(const struct replica *r, const struct read_group *g,
+                         uint32_t leader)
 {
+    const uint64_t age_ms = r->time.now_ms - g->asked_ms;
+
     if (ballot_cmp(g->asked, paxos_ballot(r->paxos)) != 0) return true;
     if (g->confirmed || g->round != 0) return false;
     /* The response takes a round trip to the leader, and the leader's round takes another. */
-    return r->time.now_ms - g->asked_ms >= RESEND_MS + 2 * links_rtt_ms_max(r);
+    if (age_ms < RESEND_MS + 2 * links_rtt_ms_max(r)) return false;
+    /* A link's backlog may consist of values that the ask has overtaken. */
+    return age_ms >= SLOW_LINK_RESEND_MS || leader == r->self ||
+           !links_in_flight(r, leader, g->asked_ms);
+}
+
+/* Confirmed groups wait for as long as this server lags. They must not take all places, or no
+ * renewal would reach the leader. So the newest two become one, which waits for the later slot.
+ * The second group's mirror leases count as not granted. */
+static void merge_confirmed(struct reads *s)
+{
+    struct read_group *second = NULL;
+
+    for (struct list *at = s->groups.prev; at != &s->groups; at = at->prev) {
+        struct read_group *g = group_of(at);
+
+        if (!g->confirmed) continue;
+        if (second == NULL || ballot_cmp(g->asked, second->asked) != 0) {
+            second = g;
+            continue;
+        }
+        for (uint32_t i = 0; i < second->count; i++) group_add(s, g, second->reads[i]);
+        if (second->index > g->index) g->index = second->index;
+        if (second->begun_ms > g->begun_ms) g->begun_ms = second->begun_ms;
+        group_retire(s, second);
+        return;
+    }
 }
 
 static void close_open_group(struct replica *r)
 {
     struct reads *s = &r->reads;
 
-    if (s->open->count == 0 || s->groups_count >= READ_GROUPS_MAX) return;
+    if (s->open->count == 0) return;
+    if (s->groups_count >= READ_GROUPS_MAX) merge_confirmed(s);
+    if (s->groups_count >= READ_GROUPS_MAX) return;
     s->open->leases = holders_take_request(&r->mirrors.holders);
     list_push(&s->groups, &s->open->link);
     s->groups_count++;
@@ -353,6 +387,18 @@ void reads_leader_lost(struct replica *r)
 
 /* --- the end of a read --- */
 
+/* Nobody waits for a read without a tag. On a lagging server, these renewals would pile up. */
+static void drop_untagged(struct reads *s, struct read_group *g)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < g->count; i++) {
+        if (g->reads[i].tag != 0) g->reads[kept++] = g->reads[i];
+    }
+    s->count -= g->count - kept;
+    g->count = kept;
+}
+
 void reads_ok_came(struct replica *r, const struct frame *f)
 {
     if (f->boot != r->config.boot) return;
@@ -364,6 +410,7 @@ void reads_ok_came(struct replica *r, const struct frame *f)
         g->confirmed = true;
         g->index = f->index;
         g->leases_granted = f->subtrees;
+        drop_untagged(&r->reads, g);
         return;
     }
 }
@@ -427,7 +474,7 @@ void reads_turn(struct replica *r)
     if (leader == 0) return;
     LIST_EACH(at, &r->reads.groups)
     {
-        if (ask_is_stale(r, group_of(at))) ask(r, group_of(at), leader);
+        if (ask_is_stale(r, group_of(at), leader)) ask(r, group_of(at), leader);
     }
     if (leader != r->self || !want_round(r)) return;
     /* What stands in the open batch has no slot yet, so no read could wait for it: the round

@@ -360,7 +360,8 @@ void replica_attached(struct replica *r, struct replica_time time, uint64_t sess
     if (!enter(r, time)) return;
     buf_clear(&r->frame);
     frame_encode(&r->frame, &f);
-    replica_send(r, (m->voters | m->learners) & ~node_bit(r->self), 0);
+    /* The notice may be lost. Nothing else limits how many of them queue up on one slow link. */
+    replica_send(r, (m->voters | m->learners) & ~node_bit(r->self) & ~links_backed_up(r), 0);
 }
 
 void replica_durable(struct replica *r, struct replica_time time, uint64_t seq)

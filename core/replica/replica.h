@@ -214,7 +214,8 @@ bool replica_again(const struct replica *r);
 int replica_submit(struct replica *r, struct replica_time time, uint64_t tag, uint64_t flow,
                    struct bytes request);
 /* A strong read. `session` != 0 renews that session too: then ERR_SESSION_EXPIRED may be the
- * answer, and success means that a confirmed leader extended it after the call. */
+ * answer, and success means that a confirmed leader extended it after the call. A read with
+ * the tag 0 may get no answer. */
 int replica_read(struct replica *r, struct replica_time time, uint64_t tag,
                  uint64_t session);
 /* What is applied here shows all that was chosen at this time (of struct replica_time): the

@@ -24,6 +24,71 @@ static void a_renewal_extends_a_live_session(void)
     end();
 }
 
+/* Server 3 learns no write, so each of its confirmed reads waits. */
+static void a_lagging_follower_sends_renewals_however_many_reads_wait(void)
+{
+    enum { READS = 2 * READ_GROUPS_MAX };
+    uint64_t reads[READS];
+
+    begin(3);
+    const uint64_t session = trio_open(t, 3, 1000);
+
+    hold(1, LEARN);
+    hold(2, LEARN);
+    for (int i = 0; i < READS; i++) {
+        if (i % (READS - 10) == 0) { /* the last reads need a later slot */
+            t->cut = node_bit(3);
+            trio_create(t, 1, i == 0 ? "/first" : "/second");
+            trio_settle(t);
+            t->cut = 0;
+        }
+        reads[i] = trio_read(t, 3, 0);
+        trio_settle(t);
+    }
+    for (int i = 0; i < 4; i++) {
+        IS(replica_read(trio_replica(t, 3), trio_now(t), 0, session), 0);
+        trio_settle(t);
+        trio_pass(t, 600);
+    }
+    IS(trio_status(t, 1).sessions_leased, 1);
+    IS(trio_status(t, 3).pending_reads, READS);
+    const struct read_group *merged = NULL;
+
+    LIST_EACH(at, &trio_replica(t, 3)->reads.groups)
+    {
+        const struct read_group *g = CONTAINER_OF(at, struct read_group, link);
+
+        if (g->count > 0) merged = g;
+    }
+    OK(merged->count > 1 && merged->index >= trio_status(t, 1).applied);
+    release();
+    trio_pass(t, 300);
+    for (int i = 0; i < READS; i++) OK(count(reads[i]) == 1 && code(reads[i]) == 0);
+    end();
+}
+
+static struct link_delay slow_between_1_and_3(void *ctx, uint32_t node)
+{
+    const bool is_slow = ((struct trio_node *) ctx)->id + node == 4;
+
+    return (struct link_delay){ .backlog_ms = is_slow ? 5000 : 0 };
+}
+
+static void a_backed_up_link_gets_no_notices_of_attaches_and_few_repeated_asks(void)
+{
+    begin(3);
+    trio_replica(t, 3)->io.link_delay = slow_between_1_and_3;
+    trio_pass(t, TICK_MS);
+    replica_attached(trio_replica(t, 3), trio_now(t), 77, 1);
+    trio_settle(t);
+    OK(t->nodes[0].attached_session == 0 && t->nodes[1].attached_session == 77);
+    hold(3, FRAME_READ_ASK);
+    trio_read(t, 3, 0);
+    trio_pass(t, SLOW_LINK_RESEND_MS * 3 / 2);
+    IS(t->sent[FRAME_READ_ASK], 2);
+    end();
+}
+
 static void a_read_without_a_session_extends_none(void)
 {
     uint64_t session, tag;
@@ -214,6 +279,8 @@ static void slow_iterations_do_not_stop_the_service_clock(void)
 int main(void)
 {
     TEST(a_renewal_extends_a_live_session);
+    TEST(a_lagging_follower_sends_renewals_however_many_reads_wait);
+    TEST(a_backed_up_link_gets_no_notices_of_attaches_and_few_repeated_asks);
     TEST(a_read_without_a_session_extends_none);
     TEST(the_renewal_of_a_session_that_never_was_fails);
     TEST(a_renewal_after_an_expiry_in_the_open_batch_waits_for_it);
