@@ -14,6 +14,7 @@ enum {
     /* The search behind a bad group hashes every group that it might find, but no more than
      * so many times the segment: bytes made up of headers must not stop a start. */
     SEARCH_BUDGET = 8,
+    SMALL_GROUP_BYTES = 256, /* these are always hashed; a MARK is one */
 };
 
 static uint64_t header_sum(const uint8_t *at, uint64_t generation)
@@ -303,40 +304,52 @@ static bool group_is_sound(const struct log_scan *s, size_t at,
     return group_sum(bytes_of(s->segment.ptr + at, g->len), s->header.generation) == g->sum;
 }
 
-enum search { SEARCH_NONE = 1, SEARCH_FOUND, SEARCH_GAVE_UP };
+/* Whether the header at s->at, which may be damaged in part, points to this group. */
+static bool follows_bad_group(const struct log_scan *s, size_t at,
+                              const struct group_header *g)
+{
+    struct group_header bad;
+
+    return group_header_at(s, s->at, &bad) &&
+           (at - s->at == bad.len || g->sum_before == bad.sum);
+}
 
 /* The first sound group of this generation, of number `number_min` or more, that stands at
- * `from` or anywhere behind it. Groups of an older use have lower numbers than this segment
- * begins with, so nearly all of them cost no hashing. */
-static enum search search_sound(const struct log_scan *s, size_t from, uint64_t number_min,
-                                size_t *found)
+ * s->at or anywhere behind it. Groups of an older use have lower numbers than this segment
+ * begins with, so nearly all of them cost no hashing.
+ *
+ * Users' values can imitate any number of headers, so a spent budget is no sign of damage. Small
+ * groups need no budget, and the successor of the bad group has its own. */
+static bool search_sound(const struct log_scan *s, uint64_t number_min, size_t *found)
 {
-    size_t budget = SEARCH_BUDGET * s->segment.len;
+    size_t of_any = SEARCH_BUDGET * s->segment.len, of_successors = of_any;
     uint64_t number_max = s->number + s->segment.len / LOG_GROUP_HEADER;
     struct group_header g;
 
-    for (size_t at = from; at < s->segment.len; at += LOG_ALIGN) {
+    for (size_t at = s->at; at < s->segment.len; at += LOG_ALIGN) {
         if (!group_header_at(s, at, &g) || !group_len_fits(s, at, &g)) continue;
         if (g.number < number_min || g.number > number_max) continue;
-        if (g.len > budget) return SEARCH_GAVE_UP;
-        budget -= g.len;
+        if (g.len > SMALL_GROUP_BYTES) {
+            size_t *budget = follows_bad_group(s, at, &g) ? &of_successors : &of_any;
+
+            if (g.len > *budget) continue;
+            *budget -= g.len;
+        }
         *found = at;
-        if (group_is_sound(s, at, &g)) return SEARCH_FOUND;
+        if (group_is_sound(s, at, &g)) return true;
     }
-    return SEARCH_NONE;
+    return false;
 }
 
 /* The rule in record.h for a group at s->at that is not the next good one. A sound group of
  * this use, whatever its number, shows that a write was lost or went astray: then nothing
- * is cut, and neither is it when the search has to give up. */
+ * is cut. */
 static enum log_verdict judge(const struct log_scan *s)
 {
     struct group_header g;
     size_t found;
 
-    if (search_sound(s, s->at, s->header.group_first, &found) != SEARCH_NONE) {
-        return LOG_BAD;
-    }
+    if (search_sound(s, s->header.group_first, &found)) return LOG_BAD;
     bool headed = group_header_at(s, s->at, &g);
     return headed && g.number == s->number + 1 ? LOG_TEAR : LOG_END;
 }
@@ -385,7 +398,7 @@ bool log_scan_skip(struct log_scan *s)
     size_t found;
 
     if (s->records.bad) return false; /* sound bytes that are no record are not skipped */
-    if (search_sound(s, s->at, s->number + 1, &found) != SEARCH_FOUND) return false;
+    if (!search_sound(s, s->number + 1, &found)) return false;
     if (!group_header_at(s, found, &g) || g.number == s->number + 1) return false;
     s->at = found;
     s->number = g.number - 1;

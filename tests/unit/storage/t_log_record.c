@@ -348,22 +348,72 @@ static void random_bytes_end_a_scan_and_harm_nothing(void)
     free(bytes);
 }
 
-/* The search behind a bad group is bounded, and when in doubt nothing is cut. */
+enum { LARGE = 4 << 20 };
+
+/* What a user's values can leave in a segment. Hashing all of it would take minutes. */
+static void put_imitated_headers(size_t from, size_t end, size_t len_max)
+{
+    for (size_t at = from; at + 16 <= end; at += 16) {
+        memcpy(segment.ptr + at, "GRUP", 4);
+        put_u32(segment.ptr + at + 4, (uint32_t) (LARGE - at < len_max ? LARGE - at : len_max));
+        put_u64(segment.ptr + at + 8, 1000);
+    }
+}
+
 static void bytes_made_up_of_headers_stop_no_start(void)
 {
-    enum { LARGE = 4 << 20 };
+    const size_t lens[] = { LARGE, 1024, 256 };
     uint64_t groups;
 
-    build(7);
-    buf_reserve(&segment, LARGE);
-    segment.ptr[group_at[0] + 8] ^= 1;
-    for (size_t i = group_at[1]; i < LARGE - 16; i += 16) {
-        memcpy(segment.ptr + i, "GRUP", 4);
-        put_u32(segment.ptr + i + 4, (uint32_t) (LARGE - i) & ~7u);
-        put_u64(segment.ptr + i + 8, 22);
+    for (size_t i = 0; i < sizeof lens / sizeof *lens; i++) {
+        build(7);
+        buf_reserve(&segment, LARGE);
+        put_imitated_headers(group_at[GROUPS], LARGE, lens[i]);
+        IS(scan_all(bytes_of(segment.ptr, LARGE), &groups), LOG_END);
+        IS(groups, GROUPS);
     }
-    IS(scan_all(bytes_of(segment.ptr, LARGE), &groups), LOG_BAD);
-    IS(groups, 0);
+}
+
+/* Appends a group with a batch of this size. Returns its checksum. */
+static uint64_t put_group_of(size_t len, uint64_t number, uint64_t sum_before)
+{
+    static const uint8_t zeros[LARGE / 4];
+    struct log_group g = { .generation = 7, .number = number, .sum_before = sum_before };
+    struct blob *batch = blob_new(bytes_of(zeros, len));
+    const struct log_record vote = vote_of(40 + number, batch);
+
+    log_group_begin(&g, &segment);
+    log_group_put(&g, &vote);
+    blob_unref(batch);
+    return log_group_end(&g);
+}
+
+/* The imitations are in the damaged group. `lost` is the offset of a wrong byte in its header. */
+static enum log_verdict damage_before(size_t next_len, size_t lost)
+{
+    uint64_t groups;
+
+    header_put(7, 21, 555);
+    const uint64_t sum = put_group_of(LARGE / 4, 21, 555);
+    const size_t next_at = segment.len;
+
+    (void) put_group_of(next_len, 22, sum);
+    buf_reserve(&segment, LARGE);
+    memset(segment.ptr + segment.len, 0, LARGE - segment.len);
+    put_imitated_headers(256, 4096, LARGE);
+    put_imitated_headers(4096, next_at, 264);
+    put_imitated_headers(next_at - 1024, next_at, LOG_GROUP_HEADER);
+    segment.ptr[LOG_SEGMENT_HEADER + lost] ^= 0x40;
+    return scan_all(bytes_of(segment.ptr, LARGE), &groups);
+}
+
+static void imitated_headers_do_not_hide_damage(void)
+{
+    enum { MAGIC_AT = 0, LEN_AT = 4, SUM_AT = 24 };
+
+    IS(damage_before(10000, LEN_AT), LOG_BAD);
+    IS(damage_before(10000, SUM_AT), LOG_BAD);
+    IS(damage_before(10, MAGIC_AT), LOG_BAD);
 }
 
 int main(void)
@@ -383,6 +433,7 @@ int main(void)
     TEST(a_sound_group_without_sense_is_damage);
     TEST(random_bytes_end_a_scan_and_harm_nothing);
     TEST(bytes_made_up_of_headers_stop_no_start);
+    TEST(imitated_headers_do_not_hide_damage);
     buf_fini(&segment);
     return tap_done();
 }
