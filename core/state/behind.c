@@ -169,6 +169,18 @@ void behind_wake(struct behind *b)
     pthread_mutex_unlock(&b->lock);
 }
 
+bool behind_wait_unless_full(struct behind *b)
+{
+    pthread_mutex_lock(&b->lock);
+    while (behind_phase(b) == BEHIND_WRITING && !atomic_load(&b->rocks->full)) {
+        const struct timespec due = os_after_ms(CLOCK_MONOTONIC, ROCKS_LOOK_MS);
+
+        pthread_cond_timedwait(&b->wake, &b->lock, &due);
+    }
+    pthread_mutex_unlock(&b->lock);
+    return behind_phase(b) != BEHIND_WRITING;
+}
+
 void behind_wait(struct behind *b)
 {
     pthread_mutex_lock(&b->lock);

@@ -68,5 +68,7 @@ void behind_wake(struct behind *b);
 /* Returns when the writing thread has nothing in its hands: then behind_settle() can
  * take all at once. The way out when changes come faster than the disk takes them. */
 void behind_wait(struct behind *b);
+/* Waits for the write at hand. Returns false as soon as that write waits for disk space. */
+bool behind_wait_unless_full(struct behind *b);
 
 #endif

@@ -213,7 +213,10 @@ static void empty_behind(struct state *s)
 
 static void write_behind_when_due(struct state *s)
 {
-    if (s->dirty.bytes >= DIRTY_GROWTH_MAX * s->config.dirty_bytes) empty_behind(s);
+    /* A full disk may stay full. state_spent() then stops further changes. */
+    if (s->dirty.bytes >= DIRTY_GROWTH_MAX * s->config.dirty_bytes &&
+        behind_wait_unless_full(&s->behind))
+        empty_behind(s);
     if (s->dirty.bytes >= s->config.dirty_bytes || s->dirty.count >= DIRTY_CELLS_MAX ||
         s->flush_wanted) {
         if (freeze(s)) s->flush_wanted = false;

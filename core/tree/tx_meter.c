@@ -53,6 +53,13 @@ int tx_check_cost(struct tx *t, uint64_t cost)
                TX_HELD_BYTES_MAX >> 20);
         return ERR_TOO_LARGE;
     }
+    if (t->full && t->over.bytes > TX_HELD_BYTES_FULL_MAX) {
+        tx_why(t,
+               "until disk space is freed, the nodes that one transaction changes are "
+               "limited to %d MiB: use several transactions",
+               TX_HELD_BYTES_FULL_MAX >> 20);
+        return ERR_TOO_LARGE;
+    }
     if (t->over.marks_passed > TX_MARKS_MAX) {
         tx_why(t, "the transaction searches too often among nodes that it has deleted: use "
                   "several transactions");

@@ -27,7 +27,9 @@ enum {
     TX_LOADED_BYTES_MAX = 128 << 20, /* of deleted, replaced or checked nodes: as much */
     TX_STEP_COST_MAX = 72 << 20,     /* of one step of resumable work */
     TX_HELD_BYTES_MAX = 32 << 20, /* changed cells; every server holds them until a flush */
-    TX_MARKS_MAX = 150000,        /* its own deletions that its seeks pass */
+    TX_HELD_BYTES_FULL_MAX = 12
+                             << 20, /* on a full disk, whose reserve must take the flush */
+    TX_MARKS_MAX = 150000,          /* its own deletions that its seeks pass */
     TX_SLOW_SEEKS_US_MAX = 150000,
     COST_OF_LOADED_BYTE = TX_COST_MAX / TX_LOADED_BYTES_MAX,
     COST_OF_WALKED_NODE = 9 << 10,

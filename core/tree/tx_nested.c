@@ -50,7 +50,9 @@ int tx_join(struct tx *around, struct tx *t)
 {
     if (tx_bytes(around) + tx_bytes(t) > TX_BYTES_MAX) return ERR_TOO_LARGE;
     /* Each has checked only its own cells, and they may be the same ones. */
-    if (t->ops.len > 0 && around->over.bytes + t->over.bytes > 2 * (size_t) TX_HELD_BYTES_MAX)
+    const size_t held_max = t->full ? TX_HELD_BYTES_FULL_MAX : TX_HELD_BYTES_MAX;
+
+    if (t->ops.len > 0 && around->over.bytes + t->over.bytes > 2 * held_max)
         return ERR_TOO_LARGE;
     for (struct reader unasked = reader_of(buf_bytes(&t->unasked)); reader_left(&unasked) > 0;) {
         buf_put_uint(&around->unasked, around->ops.len + read_uint(&unasked));

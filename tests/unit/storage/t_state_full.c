@@ -69,6 +69,31 @@ static void each_word_for_no_room_makes_a_write_wait(void)
     OK(waits_for_room(CALL_OPEN, EDQUOT));
 }
 
+static void a_turn_does_not_wait_for_a_write_that_waits_for_room(void)
+{
+    static char value[100000];
+    char key[32];
+
+    memset(value, 'x', sizeof value - 1);
+    fresh();
+    put_many("old");
+    fail_from_now_on(CALL_WRITE, ENOSPC);
+    state_flush(s, slot);
+    OK(turn_until_full(true));
+    slot++;
+    for (int i = 0; i < 700; i++) { /* more than any state holds while it writes */
+        snprintf(key, sizeof key, "n/large%03d", i);
+        put(key, value);
+    }
+    alarm(60); /* ends the test if the turn hangs */
+    state_turn(s, slot);
+    alarm(0);
+    OK(state_spent(s) && holds("n/100", "old"));
+    atomic_store(&failing.kind, CALL_NONE);
+    flush();
+    state_close(s);
+}
+
 /* Reopening is slow, and the writer must not use the database meanwhile. */
 static void a_database_that_is_opened_anew_is_used_by_nobody(void)
 {
@@ -171,6 +196,7 @@ int main(int argc, char **argv)
     }
     if (!rig_begin("t_state_full")) return 1;
     TEST(each_word_for_no_room_makes_a_write_wait);
+    TEST(a_turn_does_not_wait_for_a_write_that_waits_for_room);
     TEST(a_database_that_is_opened_anew_is_used_by_nobody);
     TEST(a_state_is_closed_and_opened_without_room);
     TEST(a_limit_on_the_size_of_files_is_a_full_disk);

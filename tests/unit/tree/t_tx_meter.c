@@ -145,6 +145,10 @@ static void touching_large_nodes_is_limited_by_the_memory_that_they_take(void)
     plant("/p", 40, MIB);
     while (tx_touch(&t, child("/p", count)) == 0) count++;
     IS(count, TX_HELD_BYTES_MAX / MIB);
+    begin_tx(t.zxid);
+    t.full = true;
+    for (count = 0; tx_touch(&t, child("/p", count)) == 0;) count++;
+    IS(count, TX_HELD_BYTES_FULL_MAX / MIB);
 }
 
 static void nested_transactions_are_limited_together(void)
