@@ -37,7 +37,7 @@ enum {
     /* Requests resolved in one turn. Their batch then leaves, and the followers and the disks
      * work on it while the leader resolves the next. */
     RESOLVE_MAX = LIMIT(600, 64),
-    READ_GROUPS_MAX = 256,
+    READ_GROUPS_MAX = 256, /* unconfirmed ones; about as many again can be confirmed */
     ASKS_MAX = 64 * NODES_MAX,
 };
 
@@ -116,6 +116,7 @@ struct read_group { /* reads that share one confirmation */
     uint64_t begun_ms;    /* when it was first asked for under this id */
     uint64_t round;       /* own round, when this replica leads */
     bool confirmed;
+    bool is_early;        /* asked before this replica had applied the start of the term */
     uint64_t index;       /* when confirmed: release once this slot is applied */
     struct lease_request leases;
     uint64_t leases_granted; /* valid when confirmed */

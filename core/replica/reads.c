@@ -133,6 +133,7 @@ static void ask(struct replica *r, struct read_group *g, uint32_t leader)
     g->asked_ms = r->time.now_ms;
     g->confirmed = false;
     g->round = 0;
+    g->is_early = replica_serving(r) == 0;
     if (leader == r->self) {
         renew_own(r, g);
         g->leases_granted = recalls_grant(r->resolver, r->self, g->leases.fingerprint,
@@ -147,7 +148,7 @@ static void ask(struct replica *r, struct read_group *g, uint32_t leader)
     }
     if (levels_in_effect(r) >= LEVEL_0_3) {
         frame_put_promise(&r->frame, paxos_promised(r->paxos));
-        if (g->leases.subtrees != 0) {
+        if (g->leases.subtrees != 0 && !g->is_early) {
             frame_put_lease_request(&r->frame, g->leases.subtrees, g->leases.fingerprint);
         }
     }
@@ -163,6 +164,7 @@ static bool ask_is_stale(const struct replica *r, const struct read_group *g,
 
     if (ballot_cmp(g->asked, paxos_ballot(r->paxos)) != 0) return true;
     if (g->confirmed || g->round != 0) return false;
+    if (g->is_early && replica_serving(r) != 0) return true; /* the leader may have ignored it */
     /* The response takes a round trip to the leader, and the leader's round takes another. */
     if (age_ms < RESEND_MS + 2 * links_rtt_ms_max(r)) return false;
     /* A link's backlog may consist of values that the ask has overtaken. */
@@ -170,9 +172,8 @@ static bool ask_is_stale(const struct replica *r, const struct read_group *g,
            !links_in_flight(r, leader, g->asked_ms);
 }
 
-/* Confirmed groups wait for as long as this server lags. They must not take all places, or no
- * renewal would reach the leader. So the newest two become one, which waits for the later slot.
- * The second group's mirror leases count as not granted. */
+/* Confirmed groups wait for as long as this server lags. At their limit, the newest two become one,
+ * which waits for the later slot. The second group's mirror leases count as not granted. */
 static void merge_confirmed(struct reads *s)
 {
     struct read_group *second = NULL;
@@ -198,8 +199,16 @@ static void close_open_group(struct replica *r)
     struct reads *s = &r->reads;
 
     if (s->open->count == 0) return;
-    if (s->groups_count >= READ_GROUPS_MAX) merge_confirmed(s);
-    if (s->groups_count >= READ_GROUPS_MAX) return;
+    if (s->groups_count >= READ_GROUPS_MAX) {
+        uint32_t confirmed = 0;
+
+        LIST_EACH(at, &s->groups)
+        {
+            confirmed += group_of(at)->confirmed;
+        }
+        if (s->groups_count - confirmed >= READ_GROUPS_MAX) return;
+        if (confirmed >= READ_GROUPS_MAX) merge_confirmed(s);
+    }
     s->open->leases = holders_take_request(&r->mirrors.holders);
     list_push(&s->groups, &s->open->link);
     s->groups_count++;
@@ -468,10 +477,11 @@ void reads_abandon(struct replica *r)
 
 void reads_turn(struct replica *r)
 {
-    uint32_t leader = replica_serving(r);
+    const uint32_t leader = paxos_leader(r->paxos);
 
     close_open_group(r);
-    if (leader == 0) return;
+    /* A follower that has not applied the start of the term yet must still send its renewals. */
+    if (leader == 0 || (leader == r->self && replica_serving(r) == 0)) return;
     LIST_EACH(at, &r->reads.groups)
     {
         if (ask_is_stale(r, group_of(at), leader)) ask(r, group_of(at), leader);

@@ -61,9 +61,41 @@ static void a_lagging_follower_sends_renewals_however_many_reads_wait(void)
         if (g->count > 0) merged = g;
     }
     OK(merged->count > 1 && merged->index >= trio_status(t, 1).applied);
+    hold(3, FRAME_READ_ASK); /* unconfirmed groups must not delay the oldest reads */
+    for (int i = 0; i < READS; i++) {
+        trio_read(t, 3, 0);
+        trio_turn(t, 3);
+    }
+    IS(LIST_FIRST(&trio_replica(t, 3)->reads.groups, struct read_group, link)->count, 1);
     release();
     trio_pass(t, 300);
     for (int i = 0; i < READS; i++) OK(count(reads[i]) == 1 && code(reads[i]) == 0);
+    end();
+}
+
+static void a_follower_sends_renewals_before_it_has_applied_the_start_of_the_term(void)
+{
+    begin(3);
+    const uint64_t session = trio_open(t, 3, 1000);
+
+    hold_all(LEARN);
+    t->cut = node_bit(3);
+    trio_create(t, 1, "/missed");
+    trio_settle(t);
+    t->cut = 0;
+    IS(replica_transfer(trio_replica(t, 1), trio_now(t), 2), 0);
+    trio_settle(t);
+    uint64_t renewal = 0;
+
+    for (int i = 0; i < 4; i++) {
+        renewal = trio_read(t, 3, session);
+        trio_pass(t, 600);
+    }
+    OK(replica_serving(trio_replica(t, 2)) == 2 && replica_serving(trio_replica(t, 3)) == 0);
+    OK(trio_status(t, 2).sessions_leased == 1 && count(renewal) == 0);
+    release();
+    trio_pass(t, 300);
+    IS(code(renewal), 0);
     end();
 }
 
@@ -280,6 +312,7 @@ int main(void)
 {
     TEST(a_renewal_extends_a_live_session);
     TEST(a_lagging_follower_sends_renewals_however_many_reads_wait);
+    TEST(a_follower_sends_renewals_before_it_has_applied_the_start_of_the_term);
     TEST(a_backed_up_link_gets_no_notices_of_attaches_and_few_repeated_asks);
     TEST(a_read_without_a_session_extends_none);
     TEST(the_renewal_of_a_session_that_never_was_fails);
