@@ -13,6 +13,7 @@ set(TIDELOCK_LUA_INCLUDE "" CACHE PATH "Without programs: the Lua module, for th
 option(TIDELOCK_TLS "Without programs: link TLS into the client library, which needs OpenSSL" ON)
 option(TIDELOCK_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
 option(TIDELOCK_SANITIZE "Build with AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
+set(TIDELOCK_SANITIZE_EXCEPT "" CACHE STRING "With sanitizers: the checks to leave out, separated by commas")
 option(TIDELOCK_SMALL_LIMITS "Shrink every limit, so that tests reach each of them" OFF)
 option(TIDELOCK_LTO "For releases: optimize the target static-objects at link time (GCC)" OFF)
 option(TIDELOCK_PGO "For releases: optimize tidelockd at link time and with a profile (GCC)" OFF)
@@ -42,6 +43,9 @@ add_compile_definitions(_GNU_SOURCE)
 if(TIDELOCK_SANITIZE)
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all
                       -fno-omit-frame-pointer)
+  if(TIDELOCK_SANITIZE_EXCEPT)
+    add_compile_options(-fno-sanitize=${TIDELOCK_SANITIZE_EXCEPT})
+  endif()
   # AddressSanitizer calls dlopen() from its own library, which ignores the program's RUNPATH.
   # The older RPATH applies to every caller.
   add_link_options(-fsanitize=address,undefined LINKER:--disable-new-dtags)
