@@ -195,7 +195,8 @@ static void on_worked(uv_work_t *work, int status)
     if (a->job.error == 0) take_survey(a);
     else if (counters.archive_since_ms == 0) counters.archive_since_ms = a->checked_ms;
     /* A pause after each file would let the log outrun the archive. */
-    if (a->job.error == 0 && a->job.file != NULL)
+    if (a->job.error == 0 && a->job.file != NULL &&
+        a->next <= driver_status(a->driver).applied)
         uv_timer_start(&a->timer, on_look, AGAIN_MS, 0);
 }
 

@@ -270,9 +270,9 @@ static void one_look_reads_512_slots_or_256_kib_and_the_next_follows_soon(void)
         fake.batch_bytes = large ? 100000 : 1;
         (void) pass(1000);
         IS(fake.reads, step);
-        (void) pass(10);
+        (void) pass(2);
         IS(fake.reads, 2 * step);
-        (void) pass(10);
+        (void) pass(2);
         IS(fake.reads, 2 * step + 1);
         IS(fake.due_ms, fake.now_ms + 1000);
         (void) stop();
@@ -285,13 +285,23 @@ static void a_full_file_is_written_at_once_and_a_stop_does_not_wait_for_it(void)
     fake.batch_bytes = 4 << 20;
     (void) pass(0);
     fake.holds_work = true;
-    (void) pass(1030);
+    (void) pass(1006);
     OK(fake.work != NULL && fake.due_ms == fake.now_ms + 1000);
     (void) pass(100000);
     IS(fake.reads, 4);
     fake.batch_bytes = 1;
     (void) stop();
     STR(files(), "1-4 5-5 ");
+}
+
+static void a_backlog_of_several_files_is_written_without_a_pause(void)
+{
+    start(1, 9);
+    fake.batch_bytes = 4 << 20;
+    (void) pass(1020);
+    STR(files(), "1-4 5-8 ");
+    fake.batch_bytes = 1;
+    (void) stop();
 }
 
 static void slots_that_the_log_has_lost_leave_a_gap_that_is_logged_once(void)
@@ -450,6 +460,7 @@ int main(void)
     TEST(slots_that_another_server_has_written_are_skipped);
     TEST(one_look_reads_512_slots_or_256_kib_and_the_next_follows_soon);
     TEST(a_full_file_is_written_at_once_and_a_stop_does_not_wait_for_it);
+    TEST(a_backlog_of_several_files_is_written_without_a_pause);
     TEST(slots_that_the_log_has_lost_leave_a_gap_that_is_logged_once);
     TEST(a_gap_counts_only_after_the_last_scheduled_backup);
     TEST(an_unwritable_directory_is_logged_once_and_retried_every_five_seconds);
