@@ -116,7 +116,7 @@ struct read_group { /* reads that share one confirmation */
     uint64_t begun_ms;    /* when it was first asked for under this id */
     uint64_t round;       /* own round, when this replica leads */
     bool confirmed;
-    bool is_early;        /* asked before this replica had applied the start of the term */
+    bool is_early;        /* asked before the term's first slot was applied, so without leases */
     uint64_t index;       /* when confirmed: release once this slot is applied */
     struct lease_request leases;
     uint64_t leases_granted; /* valid when confirmed */

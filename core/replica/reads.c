@@ -162,6 +162,9 @@ static bool ask_is_stale(const struct replica *r, const struct read_group *g,
 {
     const uint64_t age_ms = r->time.now_ms - g->asked_ms;
 
+    /* While this server catches up with the new term, it may yet reach the confirmed slot. */
+    if (g->confirmed && (replica_serving(r) == 0 || g->index <= machine_slot(&r->machine)))
+        return false;
     if (ballot_cmp(g->asked, paxos_ballot(r->paxos)) != 0) return true;
     if (g->confirmed || g->round != 0) return false;
     if (g->is_early && replica_serving(r) != 0) return true; /* the leader may have ignored it */

@@ -83,6 +83,12 @@ static void a_follower_sends_renewals_before_it_has_applied_the_start_of_the_ter
     trio_create(t, 1, "/missed");
     trio_settle(t);
     t->cut = 0;
+    trio_read(t, 3, 0);
+    trio_settle(t);
+    const struct read_group *confirmed =
+        LIST_FIRST(&trio_replica(t, 3)->reads.groups, struct read_group, link);
+    const uint64_t index = confirmed->index;
+
     IS(replica_transfer(trio_replica(t, 1), trio_now(t), 2), 0);
     trio_settle(t);
     uint64_t renewal = 0;
@@ -93,6 +99,7 @@ static void a_follower_sends_renewals_before_it_has_applied_the_start_of_the_ter
     }
     OK(replica_serving(trio_replica(t, 2)) == 2 && replica_serving(trio_replica(t, 3)) == 0);
     OK(trio_status(t, 2).sessions_leased == 1 && count(renewal) == 0);
+    OK(confirmed->confirmed && confirmed->index == index); /* it waits for no later slot */
     release();
     trio_pass(t, 300);
     IS(code(renewal), 0);
