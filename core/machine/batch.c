@@ -167,6 +167,7 @@ static void text_path(struct text *t, struct bytes path)
     for (size_t i = 0; i < path.len; i++) {
         one[0] = (char)path.ptr[i];
         if (path.ptr[i] < 0x20 || path.ptr[i] == 0x7f) one[0] = '.';
+        if (one[0] == '|') text_put(t, "\\"); /* it separates operations */
         text_put(t, one);
     }
 }

@@ -134,6 +134,21 @@ static void keep_line(void *ctx, const char *text)
     snprintf(lines[lines_count++ % 4], sizeof lines[0], "%s", text);
 }
 
+static void a_path_cannot_imitate_a_second_operation(void)
+{
+    struct buf one = { 0 };
+
+    op_encode(&one, &(struct op){ .kind = OP_DELETE, .path = BYTES_LIT("/a | delete /b") });
+    struct txn t = a_write();
+
+    t.ops = buf_bytes(&one);
+    build(&t, 1);
+    lines_count = 0;
+    batch_print(buf_bytes(&bytes), keep_line, NULL);
+    STR(lines[0], "zxid=100 origin=3 session=5 seq=6 ok | delete /a \\| delete /b");
+    buf_fini(&one);
+}
+
 static void history_names_paths_and_never_data(void)
 {
     struct txn txns[3] = { a_write(),
@@ -159,6 +174,7 @@ int main(void)
     TEST(an_empty_batch_is_a_batch);
     TEST(no_shorter_and_no_longer_batch_is_a_batch);
     TEST(an_op_that_is_none_spoils_the_batch);
+    TEST(a_path_cannot_imitate_a_second_operation);
     TEST(history_names_paths_and_never_data);
     buf_fini(&bytes);
     buf_fini(&ops);
