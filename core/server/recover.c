@@ -128,7 +128,7 @@ static void applied(void *ctx, uint64_t slot)
 {
     const struct recovery *r = ctx;
 
-    state_turn(r->state, slot);
+    state_turn_blocking(r->state, slot);
 }
 
 static int apply_all(struct recovery *r)

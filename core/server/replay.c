@@ -11,7 +11,7 @@ enum { LOOK_US = 1000 };
 
 static int turn(void *state, uint64_t slot)
 {
-    state_turn(state, slot);
+    state_turn_blocking(state, slot);
     return 0;
 }
 

@@ -268,6 +268,11 @@ void state_turn(struct state *s, uint64_t slot)
     cache_trim(&s->cache);
 }
 
+void state_turn_blocking(struct state *s, uint64_t slot)
+{
+    for (state_turn(s, slot); state_spent(s); state_turn(s, slot)) usleep(ROCKS_LOOK_MS * 1000);
+}
+
 /* An open copy keeps the input files of a compaction on the disk, so a reclaim waits for it.
  * The reader's iterator would keep them too. */
 bool state_reclaim(struct state *s, bool log_is_full)

@@ -10,7 +10,7 @@
  * A thread of its own writes (behind.h); the loop reads through what is dirty, what is
  * being written, the cache and RocksDB, in this order, and waits for nothing. Only
  * when the disk has fallen so far behind that 16 times `dirty_bytes` are dirty does a turn
- * wait for the write at hand: memory is bounded always.
+ * wait for the write at hand. On a full disk it does not, and the caller must heed state_spent().
  *
  * A failed read or write stops the process with one line that says why: a server that
  * cannot read its state must not answer. Only on a full disk a write waits for space, and
@@ -52,6 +52,8 @@ struct kv_overlay *state_applied(struct state *s);
  * due, keeps the cache true and in its bound. To be called now and then also while nothing is
  * applied, or what was begun is not ended. `slot` is the applied slot. */
 void state_turn(struct state *s, uint64_t slot);
+/* For offline commands, which cannot reject changes: it also waits while state_spent(). */
+void state_turn_blocking(struct state *s, uint64_t slot);
 /* Only the part of it that keeps the cache in its bound. */
 void state_trim(struct state *s);
 

@@ -2,6 +2,7 @@
  * until there is space. Any other write error terminates the process.
  *
  * Method: libc calls fail (failing_calls.h), or the process's file size limit is lowered. */
+#include <pthread.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 
@@ -69,6 +70,13 @@ static void each_word_for_no_room_makes_a_write_wait(void)
     OK(waits_for_room(CALL_OPEN, EDQUOT));
 }
 
+static void *make_room_soon(void *unused)
+{
+    usleep(100000);
+    atomic_store(&failing.kind, CALL_NONE);
+    return unused;
+}
+
 static void a_turn_does_not_wait_for_a_write_that_waits_for_room(void)
 {
     static char value[100000];
@@ -89,7 +97,12 @@ static void a_turn_does_not_wait_for_a_write_that_waits_for_room(void)
     state_turn(s, slot);
     alarm(0);
     OK(state_spent(s) && holds("n/100", "old"));
-    atomic_store(&failing.kind, CALL_NONE);
+    pthread_t thread;
+
+    IS(pthread_create(&thread, NULL, make_room_soon, NULL), 0);
+    state_turn_blocking(s, slot);
+    OK(!state_spent(s));
+    IS(pthread_join(thread, NULL), 0);
     flush();
     state_close(s);
 }
