@@ -38,6 +38,11 @@ void state_turn(struct state *s, uint64_t slot)
     if (flush_wanted != 0) flushed = slot;
 }
 
+void state_turn_blocking(struct state *s, uint64_t slot)
+{
+    state_turn(s, slot);
+}
+
 void state_flush(struct state *s, uint64_t slot)
 {
     (void) s;
