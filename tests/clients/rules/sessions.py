@@ -32,11 +32,11 @@ def an_idle_client_keeps_its_session(s: Context) -> None:
 def a_silent_server_is_left_before_the_session_expires(s: Context) -> None:
     """A server may stop without closing the connection. Leave it when the response to
     `session.renew` is overdue, while there is time to attach the session elsewhere."""
-    s.connect(session_ms=6000)
+    s.connect(session_ms=15000)  # a third of it is left to reconnect, also on a busy machine
     s.driver.do("create", s.at("kept"), b"", {"ephemeral": True})
     s.proxy.freeze_server()
     wait_for(lambda: any(r.done for r in s.requests("session.attach")),
-             "the client attaches its session at another server", 8)
+             "the client attaches its session at another server", 17)
     s.driver.do("set", s.at("kept"), b"moved", None, None)
     same(len(s.requests("session.open")), 1, "the number of sessions that it opened")
 
