@@ -151,13 +151,14 @@ static void touching_large_nodes_is_limited_by_the_memory_that_they_take(void)
     IS(count, TX_HELD_BYTES_FULL_MAX / MIB);
 }
 
-static void nested_transactions_are_limited_together(void)
+static int touch_nested_until_rejected(bool is_full)
 {
     int count = 0, err = 0;
     struct tx inner;
 
     fresh();
     plant("/p", 70, MIB);
+    t.full = is_full;
     for (; err == 0 && count < 70; count++) {
         tx_begin_inside(&inner, &t);
         IS(tx_touch(&inner, child("/p", count)), 0);
@@ -165,7 +166,13 @@ static void nested_transactions_are_limited_together(void)
         tx_fini(&inner);
     }
     IS(err, ERR_TOO_LARGE);
-    IS(count, 2 * TX_HELD_BYTES_MAX / MIB);
+    return count;
+}
+
+static void nested_transactions_are_limited_together(void)
+{
+    IS(touch_nested_until_rejected(false), 2 * TX_HELD_BYTES_MAX / MIB);
+    IS(touch_nested_until_rejected(true), 2 * TX_HELD_BYTES_FULL_MAX / MIB);
 }
 
 static void conditions_pay_for_the_nodes_that_they_load(void)
