@@ -106,6 +106,8 @@ struct writes {
 
 struct read {
     uint64_t tag, session;
+    uint64_t came_ms;
+    uint64_t timeout_ms; /* of the session; 0: not looked up yet */
 };
 
 struct read_group { /* reads that share one confirmation */
@@ -321,6 +323,7 @@ void writes_check(const struct replica *r);
 void reads_init(struct reads *s);
 void reads_fini(struct reads *s);
 void reads_turn(struct replica *r);
+void reads_tick(struct replica *r);
 void reads_refuse(struct replica *r);
 void reads_abandon(struct replica *r);
 void reads_confirmed(struct replica *r, uint64_t round);

@@ -97,7 +97,7 @@ int replica_read(struct replica *r, struct replica_time time, uint64_t tag,
     r->time = time;
     if (r->stopped || replica_hopeless(r)) return ERR_NO_QUORUM;
     if (r->reads.count >= PENDING_COUNT_MAX) return ERR_BUSY;
-    group_add(&r->reads, r->reads.open, (struct read){ tag, session });
+    group_add(&r->reads, r->reads.open, (struct read){ .tag = tag, .session = session, .came_ms = time.now_ms });
     return 0;
 }
 
@@ -155,6 +155,24 @@ static void ask(struct replica *r, struct read_group *g, uint32_t leader)
     replica_send(r, node_bit(leader), 0);
 }
 
+static bool has_renewals(const struct read_group *g)
+{
+    for (uint32_t i = 0; i < g->count; i++) {
+        if (g->reads[i].session != 0) return true;
+    }
+    return false;
+}
+
+/* A renewal's slot may hold a proposal that clears the session's idle marker. If another term
+ * has filled that slot, the marker stays, and the session would expire before its client expects it. */
+static bool may_release(const struct replica *r, const struct read_group *g)
+{
+    const struct run *run = &r->machine.run;
+
+    if (!g->confirmed || g->index > run->slot) return false;
+    return (run->valid && ballot_cmp(run->reign, g->asked) == 0) || !has_renewals(g);
+}
+
 /* A new leader is asked again, also for what was confirmed but is not applied here: its slot
  * may never be filled. */
 static bool ask_is_stale(const struct replica *r, const struct read_group *g,
@@ -163,8 +181,7 @@ static bool ask_is_stale(const struct replica *r, const struct read_group *g,
     const uint64_t age_ms = r->time.now_ms - g->asked_ms;
 
     /* While this server catches up with the new term, it may yet reach the confirmed slot. */
-    if (g->confirmed && (replica_serving(r) == 0 || g->index <= machine_slot(&r->machine)))
-        return false;
+    if (g->confirmed && (replica_serving(r) == 0 || may_release(r, g))) return false;
     if (ballot_cmp(g->asked, paxos_ballot(r->paxos)) != 0) return true;
     if (g->confirmed || g->round != 0) return false;
     if (g->is_early && replica_serving(r) != 0) return true; /* the leader may have ignored it */
@@ -438,19 +455,59 @@ static int read_outcome(struct replica *r, const struct read *read)
 
 void reads_release(struct replica *r)
 {
-    uint64_t applied = machine_slot(&r->machine);
-
     LIST_EACH_SAFE(at, after, &r->reads.groups)
     {
         struct read_group *g = group_of(at);
 
-        if (!g->confirmed || g->index > applied) continue;
+        if (!may_release(r, g)) continue;
         if (g->begun_ms > r->reads.fresh_ms) r->reads.fresh_ms = g->begun_ms;
         holders_granted(&r->mirrors.holders, &g->leases, g->leases_granted);
         for (uint32_t i = 0; i < g->count; i++) {
             r->io.ready(r->io.ctx, g->reads[i].tag, read_outcome(r, &g->reads[i]));
         }
         group_retire(&r->reads, g);
+    }
+}
+
+/* A client renews after a third of the timeout, so it then has a third left to change servers.
+ * If an election has taken that time, this server still gets some to catch up. */
+static bool renewal_is_late(const struct replica *r, const struct read_group *g, struct read *read)
+{
+    struct session s;
+
+    if (read->session == 0 || read->tag == 0) return false;
+    if (read->timeout_ms == 0) {
+        const bool is_known = session_read(&r->machine.applied->view, read->session, &s);
+
+        read->timeout_ms = is_known ? s.timeout_ms : UINT64_MAX;
+    }
+    return r->time.now_ms - read->came_ms >= read->timeout_ms / 3 &&
+           r->time.now_ms - g->asked_ms >= read->timeout_ms / 6;
+}
+
+static void reject_late_renewals(struct replica *r, struct read_group *g)
+{
+    for (uint32_t i = 0; i < g->count; i++) {
+        if (!renewal_is_late(r, g, &g->reads[i])) continue;
+        r->io.ready(r->io.ctx, g->reads[i].tag, ERR_CLOSED);
+        g->reads[i].tag = 0;
+    }
+    drop_untagged(&r->reads, g);
+}
+
+/* A lagging follower still answers pings and sends events, so its clients would stay until they
+ * lose their locks. It cannot confirm their renewals early, because it may not know of a lost lock. */
+void reads_tick(struct replica *r)
+{
+    enum { LAG_MS_MIN = 100 };
+
+    if (paxos_leader(r->paxos) == r->self) return;
+    LIST_EACH(at, &r->reads.groups)
+    {
+        struct read_group *g = group_of(at);
+
+        if (g->confirmed && r->time.now_ms - g->asked_ms >= LAG_MS_MIN && !may_release(r, g))
+            reject_late_renewals(r, g);
     }
 }
 

@@ -277,6 +277,7 @@ void replica_tick(struct replica *r, struct replica_time time)
         reads_refuse(r);
     }
     quarantine_expire(&r->quarantine, time.now_ms);
+    reads_tick(r);
     digests_tick(r);
     full_tick(r);
     placement_tick(r);

@@ -215,7 +215,7 @@ int replica_submit(struct replica *r, struct replica_time time, uint64_t tag, ui
                    struct bytes request);
 /* A strong read. `session` != 0 renews that session too: then ERR_SESSION_EXPIRED may be the
  * answer, and success means that a confirmed leader extended it after the call. A read with
- * the tag 0 may get no answer. */
+ * the tag 0 may get no answer. ERR_CLOSED: the client should use another server. */
 int replica_read(struct replica *r, struct replica_time time, uint64_t tag,
                  uint64_t session);
 /* What is applied here shows all that was chosen at this time (of struct replica_time): the

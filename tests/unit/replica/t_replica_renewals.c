@@ -94,8 +94,9 @@ static void a_follower_sends_renewals_before_it_has_applied_the_start_of_the_ter
     uint64_t renewal = 0;
 
     for (int i = 0; i < 4; i++) {
+        trio_pass(t, 400);
         renewal = trio_read(t, 3, session);
-        trio_pass(t, 600);
+        trio_pass(t, 200);
     }
     OK(replica_serving(trio_replica(t, 2)) == 2 && replica_serving(trio_replica(t, 3)) == 0);
     OK(trio_status(t, 2).sessions_leased == 1 && count(renewal) == 0);
@@ -104,6 +105,56 @@ static void a_follower_sends_renewals_before_it_has_applied_the_start_of_the_ter
     trio_pass(t, 300);
     IS(code(renewal), 0);
     end();
+}
+
+static void a_lagging_follower_sends_a_client_away_while_it_can_keep_its_session(void)
+{
+    begin(3);
+    const uint64_t brief = trio_open(t, 3, 3000), patient = trio_open(t, 3, 60000);
+
+    hold_all(LEARN);
+    t->cut = node_bit(3);
+    trio_create(t, 1, "/missed");
+    trio_settle(t);
+    t->cut = 0;
+    const uint64_t late = trio_read(t, 3, brief), early = trio_read(t, 3, patient);
+    const uint64_t read = trio_read(t, 3, 0);
+
+    trio_pass(t, 900);
+    IS(count(late), 0);
+    trio_pass(t, 200);
+    IS(code(late), ERR_CLOSED);
+    IS(count(early) + count(read), 0);
+    release();
+    trio_pass(t, 300);
+    OK(count(late) == 1 && count(early) == 1 && count(read) == 1);
+    OK(code(early) == 0 && code(read) == 0);
+    end();
+}
+
+static void a_renewal_holds_although_the_clearing_of_its_idle_marker_was_lost(void)
+{
+    for (uint32_t successor = 1; successor <= 3; successor += 2) {
+        begin(3);
+        const uint64_t session = trio_open(t, 3, 10000);
+
+        /* After such a short term, server 2 marks idle sessions. */
+        IS(replica_transfer(trio_replica(t, 1), trio_now(t), 2), 0);
+        trio_pass(t, 6000);
+        trio_write(t, 2, "/clock", BYTES_LIT(""));
+        hold(2, ACCEPT);
+        const uint64_t sent_ms = t->now_ms, renewal = trio_read(t, 3, session);
+
+        trio_settle(t);
+        IS(count(renewal), 0);
+        t->cut = node_bit(2);
+        trio_lead(t, successor);
+        trio_settle(t);
+        OK(count(renewal) == 1 && code(renewal) == 0);
+        trio_pass(t, sent_ms + 9900 - t->now_ms);
+        IS(trio_status(t, successor).sessions_leased, 1);
+        end();
+    }
 }
 
 static struct link_delay slow_between_1_and_3(void *ctx, uint32_t node)
@@ -320,6 +371,8 @@ int main(void)
     TEST(a_renewal_extends_a_live_session);
     TEST(a_lagging_follower_sends_renewals_however_many_reads_wait);
     TEST(a_follower_sends_renewals_before_it_has_applied_the_start_of_the_term);
+    TEST(a_lagging_follower_sends_a_client_away_while_it_can_keep_its_session);
+    TEST(a_renewal_holds_although_the_clearing_of_its_idle_marker_was_lost);
     TEST(a_backed_up_link_gets_no_notices_of_attaches_and_few_repeated_asks);
     TEST(a_read_without_a_session_extends_none);
     TEST(the_renewal_of_a_session_that_never_was_fails);
