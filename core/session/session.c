@@ -219,7 +219,7 @@ static uint64_t end_ephemeral(struct tx *t, struct bytes path, bool expired)
 /* A session ends in one transaction as long as the servers can afford it, and else in small steps. */
 static bool takes_more(struct tx *t, uint64_t work, uint64_t nodes_max)
 {
-    const bool is_large = t->cost >= TX_COST_MAX / 4 || t->over.bytes >= TX_HELD_BYTES_MAX / 2 ||
+    const bool is_large = t->cost >= TX_COST_MAX / 4 || t->over.bytes >= tx_held_bytes_max(t) / 2 ||
                           (work > 0 && tx_slow_seeks_us(t) >= TX_SLOW_SEEKS_US_MAX / 4);
     const bool is_full = nodes_max > END_STEP_NODES_MAX ? is_large : tx_step_is_full(t);
 

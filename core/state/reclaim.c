@@ -45,6 +45,14 @@ void reclaim_request(struct reclaim *c)
     }
 }
 
+bool reclaim_goes_first(const struct reclaim *c, uint64_t flush_bytes)
+{
+    if (flush_bytes <= atomic_load(&c->spare_bytes) || atomic_load(&c->retry_ms) != 0)
+        return false;
+    return atomic_load(&c->garbage_bytes) >= GARBAGE_BYTES_MIN ||
+           reclaim_phase(c) != RECLAIM_IDLE;
+}
+
 /* Levels 0 and 1 are compacted together, however large they have grown. */
 uint64_t reclaim_room_bytes(const struct rocks *r)
 {
@@ -58,6 +66,16 @@ uint64_t reclaim_room_bytes(const struct rocks *r)
     rocksdb_livefiles_destroy(files);
     if (top > STEP_BYTES_MAX) return top;
     return all < STEP_BYTES_MAX ? all : STEP_BYTES_MAX;
+}
+
+void reclaim_measure(struct rocks *r)
+{
+    const uint64_t needed = reclaim_room_bytes(r) + 2 * SPACE_BYTES_MIN;
+    uint64_t space;
+
+    if (__builtin_add_overflow(rocks_space(r), r->reserve.bytes, &space))
+        space = UINT64_MAX;
+    atomic_store(&r->reclaim.spare_bytes, space > needed ? space - needed : 0);
 }
 
 /* What remains is for the writes that continue during the compaction. */

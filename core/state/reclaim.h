@@ -6,6 +6,9 @@
  * releases that space, compacts every level into the last one, and allocates the space
  * again. Files that overlap no other file are moved, not rewritten.
  *
+ * If flushes took that space, no compaction could ever free it again. A flush that does not fit
+ * beside the compaction therefore waits until the garbage is gone (reclaim_goes_first).
+ *
  * IDLE -> REQUESTED           reclaim_request  loop: the disk is full and has garbage
  * REQUESTED -> RUNNING        reclaim_step     writer: it has released the space
  * RUNNING -> DONE or FAILED   reclaim_run      compactor thread (compactor.h)
@@ -30,6 +33,9 @@ enum {
     RECLAIM_COMPACTION_BYTES = 48 << 20, /* max_compaction_bytes */
 };
 
+/* So many changed bytes may wait for a reclaim. The reserve has room to flush them. */
+enum { RECLAIM_FLUSH_BYTES = 24 << 20 };
+
 enum reclaim_phase {
     RECLAIM_IDLE = 0,
     RECLAIM_REQUESTED,
@@ -43,8 +49,9 @@ struct reclaim {
     _Atomic enum reclaim_phase phase;
     _Atomic uint64_t garbage_bytes; /* an upper estimate, since the last reclaim began */
     _Atomic uint64_t retry_ms; /* when a failed reclaim is repeated; 0: none has failed */
-    uint64_t refill_bytes;     /* the writer's: the reserve's size before the release */
-    bool retried;              /* the writer's */
+    _Atomic uint64_t spare_bytes; /* reserved or free space that no compaction needs */
+    uint64_t refill_bytes;        /* the writer's: the reserve's size before the release */
+    bool retried;                 /* the writer's */
 };
 
 struct rocks;
@@ -60,6 +67,8 @@ static inline enum reclaim_phase reclaim_phase(const struct reclaim *c)
 
 /* Starts a reclaim if none is in progress and there is enough garbage. */
 void reclaim_request(struct reclaim *c);
+/* True: on a full disk, a flush of this size must wait. It never waits for a failed reclaim. */
+bool reclaim_goes_first(const struct reclaim *c, uint64_t flush_bytes);
 
 /* --- the writer --- */
 
@@ -67,6 +76,8 @@ void reclaim_count_garbage(struct reclaim *c, uint64_t bytes);
 void reclaim_count_write(struct reclaim *c);
 /* The room that the largest compaction of the current files needs. */
 uint64_t reclaim_room_bytes(const struct rocks *r);
+/* Updates `spare_bytes`. */
+void reclaim_measure(struct rocks *r);
 /* Never blocks for lack of space. `may_write`: the database is open for writing, and there
  * is room for a small write. */
 void reclaim_step(struct rocks *r, bool may_write);

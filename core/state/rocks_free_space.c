@@ -107,11 +107,14 @@ bool rocks_wait_for_room(struct rocks *r)
     return !atomic_load(&r->gave_up);
 }
 
-/* Returns the target size of the reserve: twice the largest write so far, plus the space
- * that RocksDB needs to open and to compact. */
+/* Returns the target size of the reserve: room for a flush, plus the space that RocksDB
+ * needs to open and to compact. A flush on a full disk rewrites only what is stored. */
 static uint64_t reserve_due(const struct rocks *r)
 {
-    const uint64_t due = 2 * SPACE_BYTES_MIN + 2 * r->largest + reclaim_room_bytes(r);
+    const uint64_t room = reclaim_room_bytes(r);
+    const uint64_t rewritten = room < RECLAIM_FLUSH_BYTES ? room : RECLAIM_FLUSH_BYTES;
+    const uint64_t flush = rewritten > 2 * r->largest ? rewritten : 2 * r->largest;
+    const uint64_t due = 2 * SPACE_BYTES_MIN + flush + room;
 
     return due + RESERVE_STEP - due % RESERVE_STEP;
 }
@@ -158,6 +161,7 @@ void rocks_look(struct rocks *r)
     if (room) room = keep_reserve(r);
     if (settled) reclaim_finish(&r->reclaim);
     set_nearly_full(r, !room || rocks_space(r) < SPACE_BYTES_MIN);
+    if (rocks_is_short(r)) reclaim_measure(r);
 }
 
 bool rocks_is_short(const struct rocks *r)

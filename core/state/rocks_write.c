@@ -162,6 +162,7 @@ bool rocks_write(struct rocks *r)
     if (written && r->gathered.count > 0) {
         scrub_end(&r->audit);
         reclaim_count_write(&r->reclaim);
+        atomic_store(&r->reclaim.spare_bytes, 0); /* until rocks_look() has measured it */
     }
     if (r->gathered.bytes > r->largest) r->largest = r->gathered.bytes;
     sorted_fini(&r->gathered);

@@ -194,11 +194,18 @@ struct kv_overlay *state_applied(struct state *s)
     return &s->dirty;
 }
 
+/* Without room for any write, no reclaim can begin. */
+static bool awaits_reclaim(const struct state *s)
+{
+    return s->config.reclaims && atomic_load(&s->rocks.nearly_full) && !atomic_load(&s->rocks.full) &&
+           reclaim_goes_first(&s->rocks.reclaim, s->dirty.bytes);
+}
+
 /* All that is dirty is frozen, if it may be now; R1. */
 static bool freeze(struct state *s)
 {
     if (s->dirty.count == 0) return true;
-    if (behind_phase(&s->behind) != BEHIND_EMPTY) return false;
+    if (behind_phase(&s->behind) != BEHIND_EMPTY || awaits_reclaim(s)) return false;
     behind_freeze(&s->behind, &s->dirty, s->slot);
     return true;
 }
@@ -309,6 +316,7 @@ uint64_t state_free_bytes(const struct state *s)
 
 bool state_spent(const struct state *s)
 {
+    if (s->dirty.bytes >= RECLAIM_FLUSH_BYTES && awaits_reclaim(s)) return true;
     return atomic_load(&s->rocks.full) &&
            s->dirty.bytes >= DIRTY_FULL * s->config.dirty_bytes;
 }

@@ -34,6 +34,7 @@ struct state_config {
     size_t cache_bytes;  /* bound of the clean cache; RocksDB's own block cache is small */
     size_t dirty_bytes;  /* write behind when the overlay holds so much, 16 times at most */
     uint64_t seed;
+    bool reclaims; /* the caller calls state_reclaim(), and its log keeps what is not flushed */
     bool cold; /* for tests: takes the disk for cold always */
     uint64_t audit_ms; /* the state at rest is read once in this time; 0 = a day, UINT64_MAX = never */
     void (*on_flushed)(void *ctx); /* on a thread, after a write: wake the loop only */

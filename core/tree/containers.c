@@ -98,7 +98,7 @@ static bool has_room(const struct tx *t, const struct cleanup *c, struct bytes p
 
     if (t->resumes_cleanup && c->examined > 0 && step_is_full(t, c)) return false;
     return c->deleted < CONTAINERS_MAX && c->deleted_path_bytes < CONTAINER_PATHS_BYTES &&
-           t->cost < TX_COST_MAX / 4 && t->over.bytes < TX_HELD_BYTES_MAX &&
+           t->cost < TX_COST_MAX / 4 && t->over.bytes < tx_held_bytes_max(t) &&
            t->ops.len + reserved + 2 * (path.len + OP_HEAD_BYTES_MAX) <= TX_BYTES_MAX;
 }
 

@@ -56,7 +56,7 @@ void tx_reset(struct tx *t)
     t->time_ms = 0;
     t->tally = (struct tree_tally){ 0 };
     t->limits = (struct tx_limits){ 0 };
-    t->full = t->resumes_cleanup = false;
+    t->full = t->flush_is_behind = t->resumes_cleanup = false;
     t->rewritten_bytes = 0;
     t->loaded_before = kv_loaded_bytes(&t->over.view);
     t->seeks_before_us = kv_slow_seeks_us(&t->over.view);

@@ -65,6 +65,7 @@ struct tx {
     struct tree_tally tally; /* of the tree as the transaction leaves it */
     struct tx_limits limits;
     bool full; /* the disks have no room for more than there is: ERR_DISK_FULL */
+    bool flush_is_behind; /* if `full`: large changes already await the state's flush */
     size_t rewritten_bytes; /* counted only while `full` */
     uint64_t loaded_before; /* kv_loaded_bytes() at its start */
     uint64_t seeks_before_us; /* likewise kv_slow_seeks_us() */

@@ -44,20 +44,20 @@ int tx_reject_slow_seeks(struct tx *t)
     return ERR_TOO_LARGE;
 }
 
+size_t tx_held_bytes_max(const struct tx *t)
+{
+    if (!t->full) return TX_HELD_BYTES_MAX;
+    return t->flush_is_behind ? TX_HELD_BYTES_BEHIND_MAX : TX_HELD_BYTES_FULL_MAX;
+}
+
 int tx_check_cost(struct tx *t, uint64_t cost)
 {
-    if (t->over.bytes > TX_HELD_BYTES_MAX) {
-        tx_why(t,
-               "the nodes that one transaction changes, with their parents, are limited to "
-               "%d MiB: use several transactions",
-               TX_HELD_BYTES_MAX >> 20);
-        return ERR_TOO_LARGE;
-    }
-    if (t->full && t->over.bytes > TX_HELD_BYTES_FULL_MAX) {
-        tx_why(t,
-               "until disk space is freed, the nodes that one transaction changes are "
-               "limited to %d MiB: use several transactions",
-               TX_HELD_BYTES_FULL_MAX >> 20);
+    if (t->over.bytes > tx_held_bytes_max(t)) {
+        tx_why(
+            t,
+            "%sthe nodes that one transaction changes, with their parents, are limited to "
+            "%zu MiB: use several transactions",
+            t->full ? "because the disk is full, " : "", tx_held_bytes_max(t) >> 20);
         return ERR_TOO_LARGE;
     }
     if (t->over.marks_passed > TX_MARKS_MAX) {
@@ -79,7 +79,7 @@ int tx_check_cost(struct tx *t, uint64_t cost)
  * A slow seek can repeat in every step, so it ends only a step that has made progress. */
 bool tx_step_is_full(const struct tx *t)
 {
-    return t->cost >= TX_STEP_COST_MAX || t->over.bytes >= TX_HELD_BYTES_MAX / 4 ||
+    return t->cost >= TX_STEP_COST_MAX || t->over.bytes >= tx_held_bytes_max(t) / 4 ||
            kv_loaded_bytes(&t->over.view) - t->loaded_before >= TX_HELD_BYTES_MAX ||
            (t->ops.len > 0 && tx_slow_seeks_us(t) >= TX_SLOW_SEEKS_US_MAX / 16);
 }

@@ -27,9 +27,10 @@ enum {
     TX_LOADED_BYTES_MAX = 128 << 20, /* of deleted, replaced or checked nodes: as much */
     TX_STEP_COST_MAX = 72 << 20,     /* of one step of resumable work */
     TX_HELD_BYTES_MAX = 32 << 20, /* changed cells; every server holds them until a flush */
-    TX_HELD_BYTES_FULL_MAX = 12
-                             << 20, /* on a full disk, whose reserve must take the flush */
-    TX_MARKS_MAX = 150000,          /* its own deletions that its seeks pass */
+    /* The reserve of a full disk must take the flush, so only one large change may await it. */
+    TX_HELD_BYTES_FULL_MAX = 12 << 20,
+    TX_HELD_BYTES_BEHIND_MAX = 2 << 20,
+    TX_MARKS_MAX = 150000, /* its own deletions that its seeks pass */
     TX_SLOW_SEEKS_US_MAX = 150000,
     COST_OF_LOADED_BYTE = TX_COST_MAX / TX_LOADED_BYTES_MAX,
     COST_OF_WALKED_NODE = 9 << 10,
@@ -91,6 +92,7 @@ bool tx_count_subtree(struct tx *t, struct bytes top, uint64_t work_max, uint64_
 uint64_t tx_estimate_quotas(struct tx *t, struct bytes path);
 uint64_t tx_slow_seeks_us(const struct tx *t);
 int tx_reject_slow_seeks(struct tx *t);
+size_t tx_held_bytes_max(const struct tx *t);
 /* 0, or ERR_TOO_LARGE if the transaction cannot afford `cost` more, or holds too much already. */
 int tx_check_cost(struct tx *t, uint64_t cost);
 /* Resumable work adds no more to the transaction, and continues in another one. */

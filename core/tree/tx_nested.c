@@ -26,6 +26,7 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->tally = around->tally;
     t->limits = around->limits;
     t->full = around->full;
+    t->flush_is_behind = around->flush_is_behind;
     t->rewritten_bytes = around->rewritten_bytes;
     t->overdraft = around->overdraft;
     t->nodes_before = around->nodes_before;
@@ -50,9 +51,9 @@ int tx_join(struct tx *around, struct tx *t)
 {
     if (tx_bytes(around) + tx_bytes(t) > TX_BYTES_MAX) return ERR_TOO_LARGE;
     /* Each has checked only its own cells, and they may be the same ones. */
-    const size_t held_max = t->full ? TX_HELD_BYTES_FULL_MAX : TX_HELD_BYTES_MAX;
+    const size_t overlap = t->full ? TX_HELD_BYTES_BEHIND_MAX : TX_HELD_BYTES_MAX;
 
-    if (t->ops.len > 0 && around->over.bytes + t->over.bytes > 2 * held_max)
+    if (t->ops.len > 0 && around->over.bytes + t->over.bytes > tx_held_bytes_max(t) + overlap)
         return ERR_TOO_LARGE;
     for (struct reader unasked = reader_of(buf_bytes(&t->unasked)); reader_left(&unasked) > 0;) {
         buf_put_uint(&around->unasked, around->ops.len + read_uint(&unasked));

@@ -34,8 +34,9 @@ class Client(Connection):
 class Secured:
     """The servers are numbered from 0. `files` limits the descriptors of each."""
 
-    def __init__(self, count: int, *flags: str, files: Optional[int] = None) -> None:
-        self.folder = make_folder()
+    def __init__(self, count: int, *flags: str, files: Optional[int] = None,
+                 folder: Optional[str] = None) -> None:
+        self.folder = folder or make_folder()
         subprocess.run([TIDELOCK, "cert", "new", "prod"], cwd=self.folder, check=True,
                        stdout=subprocess.DEVNULL)
         self.tls = ssl.create_default_context(cafile=os.path.join(self.folder, "ca.pem"))

@@ -77,6 +77,7 @@ static int open_state(struct driver *d, char *why, size_t why_size)
     const struct state_config config = { .dir = d->config.datadir->state,
                                          .cache_bytes = d->config.config->cache_bytes,
                                          .dirty_bytes = DIRTY_BYTES,
+                                         .reclaims = true,
                                          .seed = os_random(),
                                          .audit_ms = driver_audit_ms(d->config.config),
                                          .on_flushed = wake_loop,

@@ -149,6 +149,10 @@ static void touching_large_nodes_is_limited_by_the_memory_that_they_take(void)
     t.full = true;
     for (count = 0; tx_touch(&t, child("/p", count)) == 0;) count++;
     IS(count, TX_HELD_BYTES_FULL_MAX / MIB);
+    begin_tx(t.zxid);
+    t.full = t.flush_is_behind = true;
+    for (count = 0; tx_touch(&t, child("/p", count)) == 0;) count++;
+    IS(count, TX_HELD_BYTES_BEHIND_MAX / MIB);
 }
 
 static int touch_nested_until_rejected(bool is_full)
@@ -172,7 +176,8 @@ static int touch_nested_until_rejected(bool is_full)
 static void nested_transactions_are_limited_together(void)
 {
     IS(touch_nested_until_rejected(false), 2 * TX_HELD_BYTES_MAX / MIB);
-    IS(touch_nested_until_rejected(true), 2 * TX_HELD_BYTES_FULL_MAX / MIB);
+    IS(touch_nested_until_rejected(true),
+       (TX_HELD_BYTES_FULL_MAX + TX_HELD_BYTES_BEHIND_MAX) / MIB);
 }
 
 static void conditions_pay_for_the_nodes_that_they_load(void)

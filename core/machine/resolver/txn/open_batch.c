@@ -1,6 +1,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/rejected_request.h"
+#include "core/machine/resolver/txn/pacing.h"
 #include "core/machine/resolver/txn/state.h"
 #include "core/session/session.h"
 #include "core/tree/tx_meter.h"
@@ -67,6 +68,7 @@ void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
     r->tx.tally = r->tally;
     r->tx.limits = r->limits;
     r->tx.full = r->full;
+    r->tx.flush_is_behind = r->full && pacing_flush_is_behind(r);
     r->tx.nodes_before = r->tally.nodes;
     r->tx.bytes_before = r->tally.bytes;
     r->tx.work = &r->work;

@@ -7,6 +7,8 @@ enum {
     BYTES_OF_A_US = 128, /* to copy, encrypt, send, log and apply them */
     SLOW_RETRY_US = 2000,
     UNFLUSHED_FREE_BYTES = 1 << 20,
+    FULL_DISK_DIVISOR =
+        6, /* of `unflushed_bytes_max`, so that the reserve can take a flush */
     CHANGED_BYTES_PER_FUEL = 4, /* so that a pause for the flush counts as a turn or more */
     ALLOWANCE_WINDOW_MS = 250,  /* for each turn's fuel */
 };
@@ -174,9 +176,17 @@ void pacing_spend_allowance(const struct resolver *r, struct user_allowance *a,
     a->fuel += fuel;
 }
 
+bool pacing_flush_is_behind(const struct resolver *r)
+{
+    const size_t bytes_max =
+        r->full ? r->unflushed_bytes_max / FULL_DISK_DIVISOR : r->unflushed_bytes_max;
+
+    return r->machine->applied->bytes + r->pending.bytes >= bytes_max;
+}
+
 static bool awaits_flush(struct resolver *r, const struct unflushed *added)
 {
-    if (r->machine->applied->bytes + r->pending.bytes < r->unflushed_bytes_max) {
+    if (!pacing_flush_is_behind(r)) {
         r->unflushed_round++;
         return false;
     }

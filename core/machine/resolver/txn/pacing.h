@@ -49,6 +49,7 @@ bool pacing_has_allowance(const struct resolver *r, const struct user_allowance 
 uint64_t pacing_turn_used(const struct resolver *r);
 void pacing_spend_allowance(const struct resolver *r, struct user_allowance *a,
                             uint64_t used_before);
+bool pacing_flush_is_behind(const struct resolver *r);
 /* True: the work must not begin yet. */
 bool pacing_pauses(struct resolver *r, const struct paced_work *w);
 /* After the work, and before the open batch is taken. */

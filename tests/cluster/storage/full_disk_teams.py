@@ -1,0 +1,117 @@
+"""full_disk_teams.py -- on a full disk, one team's changes leave the reserve to the others.
+
+Method: one secured server on a tmpfs, which only root can mount. Users touch large nodes, which
+adds no data but writes them again, while another user deletes nodes.
+"""
+import concurrent.futures
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+from secured import Secured  # noqa: E402
+from tidelock import Server, begin, make_folder, refusal, rule, run, same, wait_for  # noqa: E402
+
+VALUE = bytes(1000000)
+TEAMS = ("a", "b", "c")
+NODES = 12  # of each team, and the most that one transaction may change
+DISK_MB = 240
+
+if os.geteuid() != 0:
+    print("1..0 # SKIP only root can mount a file system")
+    sys.exit(0)
+begin(240)
+
+
+def restart(cluster, signo):
+    server = cluster.servers[0]
+    server.end(signo)
+    cluster.servers[0] = Server(*server.process.args[1:], log=server.log)
+    cluster.wait_current()
+
+
+def fill(cluster):
+    with open(cluster.folder + "/filler", "ab", 0) as file, contextlib.suppress(OSError):
+        for _ in range(DISK_MB + 1):
+            file.write(bytes(1 << 20))
+
+
+def is_full(cluster):
+    fill(cluster)
+    with cluster.root() as root:
+        return refusal(root, "create", "/probe-", bytes(100000), sequential=True) == "disk_full"
+
+
+@contextlib.contextmanager
+def full_cluster():
+    path = make_folder()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%dm" % DISK_MB, "none", path], check=True)
+    try:
+        cluster = Secured(1, "--log-segment-bytes", "8388608", "--log-keep-bytes", "8388608",
+                          folder=path)
+        for team in TEAMS + ("other",):
+            cluster.add_user(team, "admin /" + team)
+        with cluster.root() as root:
+            for team in TEAMS:
+                for i in range(NODES):
+                    root.call("create", "/%s/%d" % (team, i), VALUE, parents=True)
+            root.call("multi", [["create", "/other/%d" % i, b"", {"parents": True}]
+                                for i in range(1000)])
+        restart(cluster, signal.SIGTERM)  # the reserve forgets that burst
+        wait_for(lambda: is_full(cluster), "creates fail with disk_full")
+        try:
+            yield cluster
+        except Exception:
+            cluster.log_tails()
+            raise
+        same(cluster.servers[0].end(), 0, "the exit status")
+    finally:
+        subprocess.run(["umount", "-l", path], check=False)
+
+
+def touch_all(cluster, team, times):
+    """If the transaction is too large beside those of other teams, it touches single nodes."""
+    touches = [["touch", "/%s/%d" % (team, i)] for i in range(NODES)]
+    with cluster.connect(team) as c:
+        for _ in range(times):
+            result = refusal(c, "multi", touches)
+            assert result in ("ok", "too_large"), result
+            for touch in touches if result != "ok" else []:
+                c.call(*touch)
+
+
+def frees_space_by_deleting(cluster):
+    with cluster.root() as root:
+        for team in TEAMS[1:]:
+            root.call("delete_tree", "/" + team)
+        wait_for(lambda: refusal(root, "create", "/again", VALUE) == "ok", "a create succeeds", 60)
+        same(root.call("get", "/a/0")["data"], VALUE, "a touched node")
+
+
+@rule
+def teams_that_keep_touching_large_nodes_do_not_stop_deletes():
+    with full_cluster() as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        loads = [pool.submit(touch_all, cluster, team, 4) for team in TEAMS]
+        with cluster.connect("other") as other:
+            for i in range(1000):
+                other.call("delete", "/other/%d" % i)
+                if not concurrent.futures.wait(loads, 0.1).not_done:
+                    break
+        for load in loads:
+            load.result()
+        frees_space_by_deleting(cluster)
+
+
+@rule
+def restarts_between_the_changes_do_not_use_up_the_reserve():
+    with full_cluster() as cluster:
+        for signo in (signal.SIGKILL, signal.SIGTERM) * 2:
+            for team in TEAMS[:2]:
+                touch_all(cluster, team, 1)
+            restart(cluster, signo)
+        frees_space_by_deleting(cluster)
+
+
+run()
