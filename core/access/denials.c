@@ -11,6 +11,7 @@ static void drop_oldest(struct denials *r)
 {
     struct denial_row *row = LIST_FIRST(&r->by_age, struct denial_row, member);
 
+    r->has_dropped_untold |= row->told < row->count;
     list_remove(&row->member);
     table_remove(&r->rows, &row->link);
     buf_fini(&row->path);

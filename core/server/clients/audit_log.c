@@ -272,6 +272,8 @@ static void tell_denials(struct service *s)
 {
     struct denial_row *row = NULL;
 
+    s->audit_log.lost |= s->denials.has_dropped_untold;
+    s->denials.has_dropped_untold = false;
     while ((row = denials_next(&s->denials, row)) != NULL) {
         struct buf *out = &s->audit_log.lines;
 

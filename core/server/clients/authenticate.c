@@ -129,6 +129,10 @@ int auth_hello(struct conn *c, struct bytes key, const char **why)
 
     if (key.ptr != NULL && number == PRINCIPAL_ANYBODY) return doubt(c, why);
     if (number == PRINCIPAL_ANYBODY) number = nameless(c);
+    const bool is_repeated = c->greeted && number == c->who.key;
+
+    c->has_changed_key |= c->greeted && !is_repeated;
+    c->checked_access_zxid = 0;
     if (!principal_find(view, number, &c->who))
         (void) principal_find(view, nameless(c), &c->who);
     const int code = auth_is_unauthenticated(c) ? 0 : admission_decide(c, why);
@@ -136,12 +140,29 @@ int auth_hello(struct conn *c, struct bytes key, const char **why)
     if (code != 0) return reject(c, code, *why);
     c->protocol_listener->clients += !c->greeted && !c->closing;
     c->greeted = true;
-    audit_log_login(c, "ok");
+    if (!is_repeated) audit_log_login(c, "ok");
     return 0;
+}
+
+/* A former administrator gets a user's limits, and `anybody` may have been removed. */
+static void admit_again(struct conn *c)
+{
+    const uint64_t zxid = driver_tally(c->service->driver)->access_zxid;
+    const char *why;
+
+    if (c->checked_access_zxid == zxid + 1) return;
+    c->checked_access_zxid = zxid + 1;
+    if (auth_is_unauthenticated(c)) conn_send_close_reason(c, auth_why_unauthenticated(c));
+    else if (admission_decide(c, &why) != 0) conn_send_close_reason(c, why);
 }
 
 void auth_sweep(struct conn *c, uint64_t now_ms)
 {
+    const struct service *s = c->service;
+
+    if (s->config->access == ACCESS_CLOSED && s->driver != NULL && c->admission.admitted &&
+        conn_hears(c))
+        admit_again(c);
     if (c->doubted_ms == 0 || now_ms - c->doubted_ms < AUTH_RECHECK_MS) return;
     c->doubted_ms = 0;
     conn_wake(c);
@@ -168,6 +189,15 @@ bool auth_owns(const struct conn *c, uint64_t session)
     const struct bytes user = session_user(driver_view(c->service->driver), session);
 
     return user.len == 0 || bytes_equal(user, bytes_str(c->who.name));
+}
+
+bool auth_session_is_revoked(const struct conn *c, uint64_t session)
+{
+    struct kv_view *view = driver_view(c->service->driver);
+    struct access_principal who;
+
+    return !auth_owns(c, session) &&
+           !principal_find(view, session_key(view, session), &who);
 }
 
 bool auth_is_unauthenticated(const struct conn *c)

@@ -53,6 +53,8 @@ uint64_t auth_flow(const struct conn *c);
 /* True if the connection may attach the session. A session opened by an authenticated user is
  * reserved for that user. */
 bool auth_owns(const struct conn *c, uint64_t session);
+/* True if the session is another user's, and the key that opened it was deleted. */
+bool auth_session_is_revoked(const struct conn *c, uint64_t session);
 /* True if authentication is required, the connection has no user, and `anybody` has no
  * permissions. Such a connection may send little more than hello and ping. */
 bool auth_is_unauthenticated(const struct conn *c);

@@ -123,7 +123,7 @@ static int call_admit(struct job *j)
         early_error_make(j, ERR_BUSY,
                          "this user has too many unfinished recipe calls: retry after some "
                          "have returned. The server settings user-requests-max and "
-                         "user-request-bytes-max set the limits");
+                         "user-request-bytes-max set the limits, unless the server is full");
     } else {
         call_refuse(j);
     }
@@ -164,7 +164,9 @@ static void continue_later(struct job *j, struct list *queue)
 
 static bool may_use_session(const struct job *j)
 {
-    if (j->session == 0 || attached_has(j->conn, j->session)) return true;
+    if (j->session == 0) return true;
+    if (j->conn->has_changed_key && auth_session_is_revoked(j->conn, j->session)) return false;
+    if (attached_has(j->conn, j->session)) return true;
     return j->kind == JOB_RENEWS && attached_is_auxiliary(j->conn, j->session);
 }
 

@@ -259,6 +259,7 @@ struct conn {
     struct buf in;
     uint64_t skips; /* bytes of future input to discard */
     bool greeted, reading, shaking, doomed, ending, closing;
+    bool has_changed_key; /* with a second hello, so its sessions may be another user's */
     bool one_by_one; /* set by the handler: take no message while a job is unanswered */
     bool is_held;    /* must_wait() holds back the first message of `in` */
     uint64_t opened_ms, heard_ms;
@@ -276,7 +277,9 @@ struct conn {
     size_t job_bytes;            /* of its jobs, as counted in jobs.bytes */
     uint64_t number;             /* from 1: its flow (core/replica/fair.h) */
     struct access_principal who; /* authenticate.h */
-    uint64_t doubted_ms;         /* when its key was found to be unknown; 0: it was not */
+    uint64_t
+        checked_access_zxid; /* 1 + the rules' zxid when its admission was last checked */
+    uint64_t doubted_ms;     /* when its key was found to be unknown; 0: it was not */
     bool was_doubted;
     /* Its watches were checked against all changes of permissions up to this zxid. */
     uint64_t reviewed_zxid;

@@ -14,6 +14,9 @@ enum {
     BURST_MS = 1000,       /* unused credit accumulates for this long */
     ADMIN_PART =
         16, /* of the request slots and their bytes, users cannot take one such part */
+    LAST_PART = 16,
+    REQUESTS_FRACTION = 4,
+    CALLS_FRACTION = 16, /* calls may keep their slots for hours */
     /* The last large request may exceed a user's limit, which must not stop its renewals. */
     OVERSHOOT_BYTES = 4 * REQUEST_BYTES_MAX,
     LOG_EVERY_MS = 10000,
@@ -369,15 +372,32 @@ void load_started(const struct job *j)
     u->rate_credit -= REQUEST_CREDIT;
 }
 
+/* The shares of several users can exceed the server's `total`. Of its last part, each user
+ * therefore gets only a fraction of what is still free. */
+static bool leaves_room(uint64_t total, uint64_t used, uint64_t own, uint64_t fraction)
+{
+    const uint64_t usable = total - total / ADMIN_PART;
+
+    if (used >= usable) return false;
+    return usable - used > total / LAST_PART || own <= (usable - used) / fraction;
+}
+
+static bool server_has_room(const struct service *s, uint64_t own_count, uint64_t own_bytes,
+                            uint64_t fraction)
+{
+    return leaves_room(PENDING_COUNT_MAX, s->jobs.count + s->loads.orphans.count, own_count,
+                       fraction) &&
+           leaves_room(PENDING_BYTES_MAX, s->jobs.bytes + s->loads.orphan_bytes, own_bytes,
+                       fraction);
+}
+
 bool load_has_slot(const struct conn *c)
 {
-    const struct service *s = c->service;
-
     if (c->load.user == NULL) return true;
-    return s->jobs.count + s->loads.orphans.count <
-               PENDING_COUNT_MAX - PENDING_COUNT_MAX / ADMIN_PART &&
-           s->jobs.bytes + s->loads.orphan_bytes <
-               PENDING_BYTES_MAX - PENDING_BYTES_MAX / ADMIN_PART;
+    const uint64_t *used = c->load.user->usage.used;
+
+    return server_has_room(c->service, used[SHARE_REQUESTS], used[SHARE_REQUEST_BYTES],
+                           REQUESTS_FRACTION);
 }
 
 static bool calls_fit(const struct conn *c, enum share_kind waiting,
@@ -396,8 +416,13 @@ bool load_has_call_room(const struct job *j)
 {
     const struct conn *c = j->conn;
 
-    return c->load.user == NULL || (calls_fit(c, SHARE_WAITING_CALLS, SHARE_REQUESTS) &&
-                                    calls_fit(c, SHARE_WAITING_BYTES, SHARE_REQUEST_BYTES));
+    if (c->load.user == NULL) return true;
+    const uint64_t *used = c->load.user->usage.used;
+
+    return calls_fit(c, SHARE_WAITING_CALLS, SHARE_REQUESTS) &&
+           calls_fit(c, SHARE_WAITING_BYTES, SHARE_REQUEST_BYTES) &&
+           server_has_room(c->service, used[SHARE_WAITING_CALLS],
+                           used[SHARE_WAITING_BYTES] + j->held, CALLS_FRACTION);
 }
 
 bool load_output_is_full(const struct conn *c)

@@ -74,6 +74,42 @@ static void small_requests_that_expand_leave_room_for_other_users(void)
     end();
 }
 
+static bool may_call(struct conn *c, size_t bytes)
+{
+    return load_has_slot(c) &&
+           load_has_call_room(&(struct job){ .conn = c, .held = bytes });
+}
+
+static void fill_server_as_twenty_users(size_t call_bytes)
+{
+    for (int i = 0; i < 20; i++) {
+        struct conn *c = &greedy[i];
+
+        load_assign(c, user_load_of(&service, bytes_of(&(char){ (char) ('a' + i) }, 1)));
+        while (may_call(c, call_bytes)) {
+            c->calls++;
+            c->call_bytes += call_bytes;
+            hold_request(c, call_bytes);
+        }
+    }
+}
+
+static void users_who_fill_the_server_together_leave_room_for_renewals_and_other_users(void)
+{
+    for (size_t bytes = 100; bytes <= 1000000; bytes *= 100) {
+        begin();
+        fill_server_as_twenty_users(bytes);
+        OK(service.jobs.count >= PENDING_COUNT_MAX / 8 * 7 ||
+           service.jobs.bytes >= PENDING_BYTES_MAX / 8 * 7);
+        for (int i = 0; i < 5; i++) {
+            while (load_has_slot(&greedy[i])) hold_request(&greedy[i], 1000);
+        }
+        OK(load_has_slot(&greedy[5]));
+        OK(may_call(&modest, 100));
+        end();
+    }
+}
+
 static void a_second_hello_cannot_move_requests_to_a_user_without_room(void)
 {
     const char *why;
@@ -256,6 +292,7 @@ static void only_those_who_hold_output_wait_for_a_late_flush(void)
 int main(void)
 {
     TEST(small_requests_that_expand_leave_room_for_other_users);
+    TEST(users_who_fill_the_server_together_leave_room_for_renewals_and_other_users);
     TEST(a_second_hello_cannot_move_requests_to_a_user_without_room);
     TEST(a_user_at_its_limit_can_still_log_in);
     TEST(without_a_user_reads_wait_while_much_output_awaits_its_flush);
