@@ -35,6 +35,9 @@ struct permissions {
     uint32_t count, size;
     struct compiled_users known_users; /* owns the rules of `known` */
     uint64_t compilations;
+    /* While a migration's step runs: its recipe's owner, or NULL. */
+    const char *migrating_owner;
+    bool step_used_function_rule; /* for a write that this owner may not make directly */
     struct permissions_checker {
         /* This field must be first, because its callbacks cast its address to the enclosing
          * struct. */

@@ -143,7 +143,10 @@ static bool may(const struct permission_request *ask, unsigned right, struct byt
     const enum permission one = (enum permission)(right & ~(unsigned) PERMISSION_ALONE);
 
     if ((right & PERMISSION_ALONE) != 0) return code_may(s->rules, 0, 0, one, path);
-    return code_may(s->rules, s->own_words, s->called_words, one, path);
+    if (!code_may(s->rules, s->own_words, s->called_words, one, path)) return false;
+    if (s->used_function_rule != NULL && s->called_words != 0 && one != PERMISSION_READ)
+        *s->used_function_rule |= !code_may(s->rules, 0, 0, one, path);
+    return true;
 }
 
 static bool hides(const struct permission_request *ask, struct bytes path)
@@ -156,6 +159,11 @@ static bool hides(const struct permission_request *ask, struct bytes path)
 
 static void confine(struct owner_scope *s, struct tx *t, const struct script_call *call)
 {
+    const char *migrating = t->permissions->migrating_owner;
+
+    s->used_function_rule = NULL;
+    if (migrating != NULL && strcmp(migrating, s->owner.name) == 0)
+        s->used_function_rule = &t->permissions->step_used_function_rule;
     s->own_words = s->rules == NULL ? 0 : rules_recipe(s->rules, call->recipe);
     s->ask.name = t->who != NULL ? t->who->name : s->owner.name;
     s->ask.owner = s->owner.name;

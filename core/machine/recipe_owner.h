@@ -61,6 +61,7 @@ struct owner_scope {
     const struct script_call *call;
     uint64_t own_words;          /* rules_recipe() of this run, which can only deny (O5) */
     uint64_t called_words;       /* rules_function() of the runs that it is calling */
+    bool *used_function_rule;    /* permissions.step_used_function_rule, or NULL */
     struct owner_scope *around;  /* the run that called it, or NULL */
     struct owner_scope *calling; /* the nearest enclosing run that has an owner, or NULL */
     bool caller_was_denied;      /* before this run, or in a run that it called */

@@ -42,7 +42,8 @@ static bool list_below(struct tx *t, struct bytes top,
     for (size_t count = 0; all && tree_walk_up(&w) && w.path.len > top.len; count++) {
         CHECK(node_find(&t->over.view, buf_bytes(&w.path), &n));
         buf_put_bytes(paths, buf_bytes(&w.path));
-        all = may_delete(&n);
+        all = may_delete(&n) &&
+              permission_holds(t->who, PERMISSION_DELETE, buf_bytes(&w.path));
         cost += cost_of_load(&n) + tx_estimate_quotas(t, buf_bytes(&w.path));
         CHECK(node_find(&t->over.view, path_parent(buf_bytes(&w.path)), &parent));
         cost += node_bytes(&parent) + cost_of_depth(buf_bytes(&w.path));

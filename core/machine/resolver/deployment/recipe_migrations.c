@@ -2,6 +2,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/recipe_owner.h"
 #include "core/machine/resolver/deployment/migration_inside.h"
 #include "core/machine/resolver/deployment/undo.h"
 #include "core/machine/resolver/txn/pacing.h"
@@ -118,13 +119,18 @@ static int step_run(struct resolver *r, const struct migration_step *step, struc
     const struct binding binding = { .b = { .function = buf_bytes(&step->function) },
                                      .recipe = step->recipe };
     struct events e = { .r = r, .fuel = SCRIPT_FUEL_MAX };
+    struct recipe_owner owner;
 
     try_begin_due(r, DUE_MIGRATION, step->recipe);
     txn_begin_try(r, 0, CALL_OPS_MAX);
+    r->permissions.step_used_function_rule = false;
+    if (r->permissions.mode == ACCESS_CLOSED && owner_find(&r->tx, step->recipe, &owner))
+        r->permissions.migrating_owner = owner.name;
     int code = event_run(&e, &r->tx, &binding, &event);
 
     buf_put_bytes_raw(returned, buf_bytes(&r->out.value));
     if (code == 0) code = events_hear(&e, &r->tx);
+    r->permissions.migrating_owner = NULL;
     return try_end_due(r) ? ERR_PENDING : code;
 }
 

@@ -80,6 +80,13 @@ static bool bypasses_owner(const struct want *w)
            path_is_within(w->path, sources);
 }
 
+/* No quota would cover such nodes, and one transaction undoes a whole deployment. */
+static bool creates_below_source(const struct want *w)
+{
+    return is_create(w) && path_check_long(w->path) == 0 &&
+           script_name_of(SCRIPT_DIRECTORY, path_parent(w->path)).ptr != NULL;
+}
+
 static int require_administrator(struct resolver *r, const char *message)
 {
     if (r->permissions.mode != ACCESS_CLOSED) {
@@ -159,6 +166,12 @@ int ownership_assign(struct resolver *r, const struct want *w)
         return require_administrator(
             r, "creating a recipe with a node copy or a sequential create requires the "
                "`admin` permission on /: use `tidelock recipe put` instead");
+    }
+    if (!administers && creates_below_source(w)) {
+        return require_administrator(
+            r,
+            "creating a node below a recipe's source requires the `admin` permission on /: "
+            "store the recipe's data outside /tidelock");
     }
     if (recipe.ptr == NULL || !is_write(w) || path_check(w->path) != 0) return 0;
     if (!administers && is_built_in(r, recipe)) {

@@ -7,6 +7,7 @@
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/machine/resolver/deployment/deployments.h"
+#include "core/machine/resolver/deployment/undo_scope.h"
 #include "core/machine/resolver/txn/bookkeeping.h"
 #include "core/tree/path.h"
 #include "core/tree/sequence.h"
@@ -202,19 +203,6 @@ static void change_encode(struct buf *out, const struct undo_change *c)
     if (c->acl.len > 0) record_put(out, UNDO_ACL, BYTES_LIT(""), c->acl, 0);
 }
 
-/* True if `path` is in one of the directories that change when a recipe is stored. */
-static bool describes_recipes(struct bytes path)
-{
-    static const char *const directories[] = { "recipes", "history", "events", "versions",
-                                               "times",   "later",   "owners", "owned" };
-    const struct bytes name = script_name_of("/tidelock", path);
-
-    for (size_t i = 0; i < sizeof directories / sizeof *directories; i++) {
-        if (bytes_equal(name, bytes_str(directories[i]))) return true;
-    }
-    return false;
-}
-
 /* Records the attributes of a deleted node in `c`. Returns false for an ephemeral or TTL
  * node, which the undo cannot recreate. */
 static bool describe_deletion(struct undo_log *log, struct undo_change *c)
@@ -293,6 +281,7 @@ static bool record_all(struct undo_log *log, struct buf *out, struct undo_summar
     struct kv_overlay written;
     struct before before;
     struct buf directory = { 0 };
+    const struct rules *limits = log->is_put ? NULL : undo_step_limits(log->tx, log->s);
     bool good = true;
 
     *summary = (struct undo_summary){ 0 };
@@ -304,7 +293,12 @@ static bool record_all(struct undo_log *log, struct buf *out, struct undo_summar
         const struct op op = event_op_at(&log->tx->ops, &at);
 
         if (op.kind != OP_CREATE && op.kind != OP_SET && op.kind != OP_DELETE) continue;
-        if (log->is_put && !describes_recipes(op.path)) continue;
+        if (log->is_put && !undo_covers_put(log->tx, op.path)) continue;
+        if (limits != NULL && !undo_covers_write(log->tx, limits, &op)) {
+            summary->writes++;
+            summary->changes_data = summary->reaches_nodes = true;
+            continue;
+        }
         follow_directory(log, &op, &directory, out);
         good = record_op(log, &op, before_write(&before, here, op.path), &written, out,
                          summary);
@@ -480,6 +474,14 @@ static bool create_again(struct undo_log *log, const struct undo_change *c)
     return true;
 }
 
+/* A source with children cannot be deleted, but it must not outlive the record of its owner. */
+static void undo_create(struct undo_log *log, struct bytes path, const struct node *n)
+{
+    if (n->children > 0 && bytes_equal(path_parent(path), BYTES_LIT(SCRIPT_DIRECTORY)))
+        MAYBE(bookkeeping_put(log->tx, path, (struct bytes){ 0 }));
+    else bookkeeping_delete(log->tx, path);
+}
+
 /* Undoes one change, unless a client has written the node after the change. If the current
  * transaction has already restored the node, the change is undone only if `intermediate` is
  * true. Returns false if the transaction is full, in which case the caller must retry the
@@ -499,7 +501,7 @@ static bool change_undo(struct undo_log *log, const struct undo_change *c,
     if (c->expires) return true;
     if (n.mzxid == log->tx->zxid ? !intermediate : !is_own(log, n.mzxid)) return true;
     if (c->kind != OP_CREATE) MAYBE(bookkeeping_put(log->tx, c->path, c->before));
-    else if (!path_is_root(c->path)) bookkeeping_delete(log->tx, c->path);
+    else if (!path_is_root(c->path)) undo_create(log, c->path, &n);
     return true;
 }
 

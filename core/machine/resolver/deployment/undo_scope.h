@@ -1,0 +1,21 @@
+/* undo_scope.h -- which writes go into a migration's undo log.
+ *
+ * The undo checks no permissions, and the recipe's owner decides when it runs. It must therefore
+ * not revert what that user could not revert alone. The writes of triggers are an exception:
+ * they follow the migrated nodes, whose undo fires no trigger. */
+#ifndef CORE_MACHINE_RESOLVER_UNDO_SCOPE_H
+#define CORE_MACHINE_RESOLVER_UNDO_SCOPE_H
+
+#include "core/access/rules.h"
+#include "core/machine/migration_state.h"
+#include "core/tree/tx.h"
+
+/* For the transaction that starts the migration, after it has stored the members' states. */
+bool undo_covers_put(struct tx *t, struct bytes path);
+
+/* For the step that has just run. Returns its owner's rules if it has called a function that wrote
+ * beyond them. NULL: all its writes are recorded. */
+const struct rules *undo_step_limits(struct tx *t, const struct migration_state *s);
+bool undo_covers_write(struct tx *t, const struct rules *limits, const struct op *op);
+
+#endif
