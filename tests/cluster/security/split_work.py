@@ -56,6 +56,7 @@ def fail_together(user, at_once_max):
     for c in clients:
         for first in range(1, 4000, 1000):
             c.call("watch.many", [[first + i, "/w"] for i in range(1000)])
+    for c in clients:  # these exceed user-requests-max, which would pause a later watch.many
         c.send_raw(pack([0, 9, "get", ["/large"]]) * 5000)
     for c in clients:
         c.socket.recv(1)
