@@ -105,8 +105,9 @@ struct user_usage {
     struct user_allowance
         awaited_allowance; /* on the leader, to find what its calls wait for */
     uint64_t
-        yielding_timers;   /* on the leader: its timers up to this order let others pass */
-    struct user_pace pace; /* of its requests */
+        yielding_timers; /* on the leader: its timers up to this order let others pass */
+    uint64_t full_growth_bytes;  /* on the leader: what it has added to a full disk */
+    struct user_pace pace;       /* of its requests */
     struct user_pace woken_pace; /* of its woken calls, on the leader */
     struct user_pace timer_pace; /* of the timers of its recipes, on the leader */
     /* Likewise of its migrations, its due sessions, and its sessions that end in steps. */

@@ -13,6 +13,7 @@ enum {
      * an automatic compaction, which cannot use the reserve and would fail. */
     WRITES_MAX = 16,
     RETRY_MS = 30000,
+    FILE_BYTES_PER_BYTE_MAX = 3, /* a long key is also in the index, twice */
     /* A file at each end of a compacted range can overlap RECLAIM_COMPACTION_BYTES of the
      * next level, plus some partly covered files. */
     STEP_BYTES_MAX = 2 * RECLAIM_COMPACTION_BYTES + 4 * (2 * RECLAIM_FILE_BYTES),
@@ -47,7 +48,8 @@ void reclaim_request(struct reclaim *c)
 
 bool reclaim_goes_first(const struct reclaim *c, uint64_t flush_bytes)
 {
-    if (flush_bytes <= atomic_load(&c->spare_bytes) || atomic_load(&c->retry_ms) != 0)
+    if (FILE_BYTES_PER_BYTE_MAX * flush_bytes <= atomic_load(&c->spare_bytes) ||
+        atomic_load(&c->retry_ms) != 0)
         return false;
     return atomic_load(&c->garbage_bytes) >= GARBAGE_BYTES_MIN ||
            reclaim_phase(c) != RECLAIM_IDLE;

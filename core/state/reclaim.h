@@ -63,6 +63,11 @@ static inline enum reclaim_phase reclaim_phase(const struct reclaim *c)
     return atomic_load(&c->phase);
 }
 
+static inline bool reclaim_has_begun(const struct reclaim *c)
+{
+    return reclaim_phase(c) > RECLAIM_REQUESTED;
+}
+
 /* --- the loop --- */
 
 /* Starts a reclaim if none is in progress and there is enough garbage. */

@@ -13,6 +13,8 @@
 enum {
     /* The reserve's target size is rounded up to a multiple of this size. */
     RESERVE_STEP = 1 << 20,
+    YIELD_MARGIN =
+        128 << 10, /* for partly used blocks, and for what other threads write meanwhile */
 };
 
 void rocks_set_full(struct rocks *r, bool full)
@@ -49,7 +51,7 @@ bool rocks_make_room(struct rocks *r, uint64_t bytes)
     const uint64_t space = rocks_space(r);
 
     if (space >= bytes) return true;
-    reserve_yield(&r->reserve, bytes - space);
+    reserve_yield(&r->reserve, bytes - space + YIELD_MARGIN);
     return rocks_space(r) >= bytes;
 }
 

@@ -100,6 +100,8 @@ static bool judge_write(struct rocks *r, char *error)
     rocks_set_full(r, true);
     rocksdb_free(error);
     (void) rocks_remove_parts(r);
+    /* With long keys, the files need more room than has_room() has made for them. */
+    reserve_yield(&r->reserve, SPACE_BYTES_MIN + r->gathered.bytes);
     return false;
 }
 

@@ -194,11 +194,14 @@ struct kv_overlay *state_applied(struct state *s)
     return &s->dirty;
 }
 
-/* Without room for any write, no reclaim can begin. */
+/* Without room for any write, no reclaim can begin. A running one may take all room for a moment. */
 static bool awaits_reclaim(const struct state *s)
 {
-    return s->config.reclaims && atomic_load(&s->rocks.nearly_full) && !atomic_load(&s->rocks.full) &&
-           reclaim_goes_first(&s->rocks.reclaim, s->dirty.bytes);
+    const struct rocks *r = &s->rocks;
+
+    if (!s->config.reclaims || !rocks_is_short(r)) return false;
+    if (atomic_load(&r->full) && !reclaim_has_begun(&r->reclaim)) return false;
+    return reclaim_goes_first(&r->reclaim, s->dirty.bytes);
 }
 
 /* All that is dirty is frozen, if it may be now; R1. */
@@ -316,7 +319,7 @@ uint64_t state_free_bytes(const struct state *s)
 
 bool state_spent(const struct state *s)
 {
-    if (s->dirty.bytes >= RECLAIM_FLUSH_BYTES && awaits_reclaim(s)) return true;
+    if (awaits_reclaim(s)) return s->dirty.bytes >= RECLAIM_FLUSH_BYTES;
     return atomic_load(&s->rocks.full) &&
            s->dirty.bytes >= DIRTY_FULL * s->config.dirty_bytes;
 }

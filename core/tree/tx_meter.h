@@ -28,7 +28,7 @@ enum {
     TX_STEP_COST_MAX = 72 << 20,     /* of one step of resumable work */
     TX_HELD_BYTES_MAX = 32 << 20, /* changed cells; every server holds them until a flush */
     /* The reserve of a full disk must take the flush, so only one large change may await it. */
-    TX_HELD_BYTES_FULL_MAX = 12 << 20,
+    TX_HELD_BYTES_FULL_MAX = 4 << 20,
     TX_HELD_BYTES_BEHIND_MAX = 2 << 20,
     TX_MARKS_MAX = 150000, /* its own deletions that its seeks pass */
     TX_SLOW_SEEKS_US_MAX = 150000,

@@ -10,6 +10,7 @@
 #include "core/machine/resolver/expiring.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/rejected_request.h"
+#include "core/machine/resolver/txn/full_growth.h"
 #include "core/machine/resolver/txn/pacing.h"
 #include "core/session/session.h"
 #include "core/tree/tx_meter.h"
@@ -94,6 +95,7 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
 
 void resolver_full(struct resolver *r, bool full)
 {
+    if (r->full && !full) full_growth_forget(r);
     r->full = full;
 }
 
@@ -490,12 +492,7 @@ static bool run_unless_paused(struct resolver *r, enum unpaced_kind kind,
 static void expire_sessions(struct resolver *r)
 {
     renewals_tick(r);
-    run_unless_paused(r, UNPACED_SESSION_ENDS, leases_expire_due);
-}
-
-static void end_sessions(struct resolver *r)
-{
-    run_unless_paused(r, UNPACED_SESSION_ENDS, endings_go_on);
+    leases_expire_due(r);
 }
 
 static void expire_nodes(struct resolver *r)
@@ -536,7 +533,7 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
     static const struct {
         void (*run)(struct resolver *);
         bool can_be_suspended; /* as a whole */
-    } kinds[] = { { expire_sessions, false }, { end_sessions, false }, { expire_nodes, true },
+    } kinds[] = { { expire_sessions, false }, { endings_go_on, false }, { expire_nodes, true },
                   { nodes_expire_awaited, true }, { expire_with_triggers, true }, { migrations_run, true }, { timers_run_due, true },
                   { calls_time_out, false },    { helds_time_out, false },
                   { run_put_off, false } };

@@ -12,8 +12,8 @@ import time
 from collections.abc import Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
-from tidelock import (Connection, Server, begin, free_port, make_folder, refusal,  # noqa: E402
-                      rule, run, same, wait_for)
+from tidelock import (TIDELOCK, Connection, Server, begin, free_port, make_folder,  # noqa: E402
+                      refusal, rule, run, same, wait_for)
 
 DISK_MB = int(os.environ.get("DISK_MB", "120"))
 SEED = int(os.environ.get("SEED", "1"))
@@ -23,7 +23,7 @@ SEGMENT_BYTES = 8 << 20
 if os.geteuid() != 0:
     print("1..0 # SKIP only root can mount a file system")
     sys.exit(0)
-begin(120 + DISK_MB // 10)
+begin(600 + DISK_MB // 10)
 print("# seed %d" % SEED)
 rng = random.Random(SEED)
 
@@ -86,9 +86,9 @@ def create_large(c: Connection, count: int) -> list[str]:
     return paths
 
 
-def wait_until_writable(c: Connection) -> None:
+def wait_until_writable(c: Connection, seconds: int = 40) -> None:
     began = time.monotonic()
-    wait_for(lambda: refusal(c, "create", "/again", VALUE) == "ok", "a create succeeds", 40)
+    wait_for(lambda: refusal(c, "create", "/again", VALUE) == "ok", "a create succeeds", seconds)
     print("# writable after %.1f s" % (time.monotonic() - began))
 
 
@@ -115,6 +115,23 @@ def a_compaction_of_mostly_live_data_fits_into_the_reserve() -> None:
             for path in rng.sample(paths, 6):
                 c.call("delete", path)
             wait_until_writable(c)
+
+
+@rule
+def a_tree_that_consists_of_long_paths_can_be_deleted() -> None:
+    with mounted_disk() as disk, Connection(disk.address) as c:
+        def creates() -> list[list[object]]:
+            return [["create", "/long/" + rng.randbytes(490).hex(), None] for _ in range(500)]
+        c.call("create", "/long", None)
+        wait_for(lambda: refusal(c, "multi", creates()) == "disk_full", "the disk is full", 60)
+        command = [TIDELOCK, "delete", "--recursive", "/long", "--servers", disk.address]
+
+        def is_deleted() -> bool:
+            """The small log can be full for as long as a compaction takes."""
+            subprocess.run(command, stdout=subprocess.DEVNULL, check=False)
+            return refusal(c, "stat", "/long") == "no_node"
+        wait_for(is_deleted, "the tree is deleted", 300)
+        wait_until_writable(c, 200)  # some compactions run at the lowest priority
 
 
 @rule

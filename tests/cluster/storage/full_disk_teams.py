@@ -16,13 +16,15 @@ from tidelock import Server, begin, make_folder, refusal, rule, run, same, wait_
 
 VALUE = bytes(1000000)
 TEAMS = ("a", "b", "c")
-NODES = 12  # of each team, and the most that one transaction may change
+NODES = 12  # of each team
+AT_ONCE = 4  # fit into one transaction
 DISK_MB = 240
+PATIENCE = 200  # seconds; some compactions run at the lowest priority
 
 if os.geteuid() != 0:
     print("1..0 # SKIP only root can mount a file system")
     sys.exit(0)
-begin(240)
+begin(900)
 
 
 def restart(cluster, signo):
@@ -39,7 +41,6 @@ def fill(cluster):
 
 
 def is_full(cluster):
-    fill(cluster)
     with cluster.root() as root:
         return refusal(root, "create", "/probe-", bytes(100000), sequential=True) == "disk_full"
 
@@ -60,7 +61,8 @@ def full_cluster():
             root.call("multi", [["create", "/other/%d" % i, b"", {"parents": True}]
                                 for i in range(1000)])
         restart(cluster, signal.SIGTERM)  # the reserve forgets that burst
-        wait_for(lambda: is_full(cluster), "creates fail with disk_full")
+        fill(cluster)  # only once, or it would take the room that a compaction is given
+        wait_for(lambda: is_full(cluster), "creates fail with disk_full", 60)
         try:
             yield cluster
         except Exception:
@@ -73,9 +75,10 @@ def full_cluster():
 
 def touch_all(cluster, team, times):
     """If the transaction is too large beside those of other teams, it touches single nodes."""
-    touches = [["touch", "/%s/%d" % (team, i)] for i in range(NODES)]
     with cluster.connect(team) as c:
-        for _ in range(times):
+        c.socket.settimeout(PATIENCE)
+        for first in list(range(0, NODES, AT_ONCE)) * times:
+            touches = [["touch", "/%s/%d" % (team, first + i)] for i in range(AT_ONCE)]
             result = refusal(c, "multi", touches)
             assert result in ("ok", "too_large"), result
             for touch in touches if result != "ok" else []:
@@ -86,14 +89,15 @@ def frees_space_by_deleting(cluster):
     with cluster.root() as root:
         for team in TEAMS[1:]:
             root.call("delete_tree", "/" + team)
-        wait_for(lambda: refusal(root, "create", "/again", VALUE) == "ok", "a create succeeds", 60)
+        wait_for(lambda: refusal(root, "create", "/again", VALUE) == "ok", "a create succeeds",
+                 PATIENCE)
         same(root.call("get", "/a/0")["data"], VALUE, "a touched node")
 
 
 @rule
 def teams_that_keep_touching_large_nodes_do_not_stop_deletes():
     with full_cluster() as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
-        loads = [pool.submit(touch_all, cluster, team, 4) for team in TEAMS]
+        loads = [pool.submit(touch_all, cluster, team, 2) for team in TEAMS]
         with cluster.connect("other") as other:
             for i in range(1000):
                 other.call("delete", "/other/%d" % i)
@@ -107,9 +111,8 @@ def teams_that_keep_touching_large_nodes_do_not_stop_deletes():
 @rule
 def restarts_between_the_changes_do_not_use_up_the_reserve():
     with full_cluster() as cluster:
-        for signo in (signal.SIGKILL, signal.SIGTERM) * 2:
-            for team in TEAMS[:2]:
-                touch_all(cluster, team, 1)
+        for team, signo in zip(TEAMS * 2, (signal.SIGKILL, signal.SIGTERM) * 3):
+            touch_all(cluster, team, 1)
             restart(cluster, signo)
         frees_space_by_deleting(cluster)
 

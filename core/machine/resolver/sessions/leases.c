@@ -477,7 +477,8 @@ void endings_go_on(struct resolver *r)
             goes_on = ending_step(r, e);
             code = background_leave(r, &work);
         }
-        if (r->runs > runs && paced.pace != NULL) pacing_charge(r, &paced, 0);
+        if (r->runs > runs) pacing_charge(r, &paced, 0);
+        else pacing_count_unflushed(r, &paced);
         if (code != 0 && (e = ending_find(r, work.session)) != NULL)
             e->from_ms = r->now_ms + BACKGROUND_RETRY_MS;
     }
@@ -575,7 +576,8 @@ void leases_expire_due(struct resolver *r)
         const uint64_t used = pacing_turn_used(r), runs = r->runs;
 
         lease_expire(r, &a);
-        if (r->runs > runs && paced.pace != NULL) pacing_charge(r, &paced, 0);
+        if (r->runs > runs) pacing_charge(r, &paced, 0);
+        else pacing_count_unflushed(r, &paced);
         if (u != NULL) pacing_spend_allowance(r, &u->expiry_allowance, used);
     }
 }

@@ -1,6 +1,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/rejected_request.h"
+#include "core/machine/resolver/txn/full_growth.h"
 #include "core/machine/resolver/txn/pacing.h"
 #include "core/machine/resolver/txn/state.h"
 #include "core/session/session.h"
@@ -188,12 +189,14 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     put_into_batch(r, &t);
     r->zxid++;
     const uint64_t cells_cost = cost_of_cells(r->tx.over.count);
+    const struct full_growth growth = r->full ? full_growth_begin(r, a) : (struct full_growth){ 0 };
 
     subtree_prefetches_follow(&r->prefetches, &r->tx.over);
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
     r->tally = r->tx.tally;
     const uint64_t drops_cost = machine_record(&r->pending, &t, r->zxid, true);
 
+    if (growth.user != NULL) full_growth_end(r, a, growth);
     if (drops_cost > 0) tx_charge(&r->tx, drops_cost);
     /* A tick's steps are small, and far apart unless there is a backlog. */
     backlog_add(r->is_ticking ? &r->unapplied_own : &r->unapplied, r->zxid,

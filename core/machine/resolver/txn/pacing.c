@@ -7,8 +7,9 @@ enum {
     BYTES_OF_A_US = 128, /* to copy, encrypt, send, log and apply them */
     SLOW_RETRY_US = 2000,
     UNFLUSHED_FREE_BYTES = 1 << 20,
-    FULL_DISK_DIVISOR =
-        6, /* of `unflushed_bytes_max`, so that the reserve can take a flush */
+    /* Of `unflushed_bytes_max`, so that the reserve can take a flush. What remains must still
+     * make the state begin one. */
+    FULL_DISK_DIVISOR = 6,
     CHANGED_BYTES_PER_FUEL = 4, /* so that a pause for the flush counts as a turn or more */
     ALLOWANCE_WINDOW_MS = 250,  /* for each turn's fuel */
 };
@@ -120,12 +121,6 @@ static bool must_wait(struct resolver *r, const struct user_usage *u,
     return waits;
 }
 
-bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u,
-                          enum ending_stage stage)
-{
-    return u != NULL && must_wait(r, u, &u->ending_paces[stage]);
-}
-
 /* A standby sends only renewals, but its hand-over needs several turns. Long work in each of them
  * would delay it by seconds, so such work also yields to a user who only has a session. */
 static void charge_timed(struct resolver *r, const struct user_usage *u,
@@ -193,7 +188,7 @@ static bool awaits_flush(struct resolver *r, const struct unflushed *added)
     return added->round == r->unflushed_round && added->bytes >= UNFLUSHED_FREE_BYTES;
 }
 
-static void count_unflushed(const struct resolver *r, const struct paced_work *w)
+void pacing_count_unflushed(const struct resolver *r, const struct paced_work *w)
 {
     struct unflushed *added = w->unflushed;
 
@@ -201,6 +196,19 @@ static void count_unflushed(const struct resolver *r, const struct paced_work *w
         *added = (struct unflushed){ r->unflushed_round, 0 };
     if (r->pending.bytes > w->pending_bytes)
         added->bytes += r->pending.bytes - w->pending_bytes;
+}
+
+bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u,
+                          enum ending_stage stage)
+{
+    const struct user_pace *pace =
+        u == NULL || r->shares == NULL ? NULL : &u->ending_paces[stage];
+
+    if (!awaits_flush(r, pace == NULL ? &r->unflushed_of[UNPACED_SESSION_ENDS]
+                                      : &pace->unflushed))
+        return pace != NULL && must_wait(r, u, pace);
+    if (r->shares != NULL) r->shares->pausing = true;
+    return true;
 }
 
 bool pacing_pauses(struct resolver *r, const struct paced_work *w)
@@ -221,7 +229,7 @@ bool pacing_pauses(struct resolver *r, const struct paced_work *w)
 
 void pacing_charge(struct resolver *r, const struct paced_work *w, size_t request_bytes)
 {
-    count_unflushed(r, w);
+    pacing_count_unflushed(r, w);
     if (w->pace == NULL) return;
     const size_t logged_bytes = r->txns.len - w->batch_bytes;
     const size_t bytes = logged_bytes > request_bytes ? logged_bytes : request_bytes;

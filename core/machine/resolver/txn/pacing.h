@@ -54,5 +54,7 @@ bool pacing_flush_is_behind(const struct resolver *r);
 bool pacing_pauses(struct resolver *r, const struct paced_work *w);
 /* After the work, and before the open batch is taken. */
 void pacing_charge(struct resolver *r, const struct paced_work *w, size_t request_bytes);
+/* Instead of that, for work that counts toward no time share. */
+void pacing_count_unflushed(const struct resolver *r, const struct paced_work *w);
 
 #endif

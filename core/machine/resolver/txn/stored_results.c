@@ -1,6 +1,7 @@
 /* stored_results.c -- the leader's decisions about stored results: whether a session may
  * store one more, and selective acknowledgements. */
 #include "core/base/errors.h"
+#include "core/machine/resolver/txn/full_growth.h"
 #include "core/machine/resolver/txn/shares.h"
 #include "core/machine/resolver/txn/state.h"
 #include "core/session/session.h"
@@ -48,6 +49,11 @@ int result_admit(struct resolver *r, const struct asker *a, size_t len,
     const uint64_t cost = session_result_cost(len);
     struct session s;
 
+    if (r->full && !full_growth_allows(r, a, len)) {
+        strcpy(why, "this user has used its share of the disk's reserve: delete nodes, or "
+                    "close sessions");
+        return ERR_DISK_FULL;
+    }
     if (a->seq == 0 || (!r->full && r->permissions.mode != ACCESS_CLOSED)) return 0;
     if (!session_read(&r->pending.view, a->session, &s) || !s.counted) return 0;
     if (session_excess(s.result_bytes + cost) == 0) return 0;

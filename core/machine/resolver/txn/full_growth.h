@@ -1,0 +1,26 @@
+/* full_growth.h -- limits what one user adds to a full disk.
+ *
+ * Stored results and the overdraft of built-in recipes may grow there, so that work can be finished.
+ * They take space from the reserve that no compaction gives back. The leader therefore sums up each
+ * user's net growth. Beyond a budget, only small additions pass. A new leader counts from zero. */
+#ifndef CORE_MACHINE_RESOLVER_TXN_FULL_GROWTH_H
+#define CORE_MACHINE_RESOLVER_TXN_FULL_GROWTH_H
+
+#include "core/machine/resolver/txn/state.h"
+
+enum { FULL_GROWTH_BYTES_MAX = 2 << 20 };
+
+struct full_growth {
+    struct user_usage *user; /* NULL: nothing is counted */
+    uint64_t bytes_before;
+};
+
+/* Before and after a commit. */
+struct full_growth full_growth_begin(struct resolver *r, const struct asker *a);
+void full_growth_end(struct resolver *r, const struct asker *a, struct full_growth growth);
+
+/* Whether the transaction at hand may be committed with a result of this size. */
+bool full_growth_allows(struct resolver *r, const struct asker *a, size_t result_bytes);
+void full_growth_forget(struct resolver *r);
+
+#endif
