@@ -69,6 +69,8 @@
  * largest request would not, so bytes are bounded too. */
 #define PENDING_COUNT_MAX LIMIT(65536u, 256u)
 #define PENDING_BYTES_MAX (64u << 20)
+/* Of those, for the waiting calls of limited users. The calls that wake them need slots too. */
+#define ORIGIN_WAITING_PERCENT 88u
 #define WAITING_CALLS_MAX LIMIT(65536u, 256u) /* recipe calls waiting on the leader */
 
 /* Watches: near 80 bytes each, and 40 with its length for each path. */

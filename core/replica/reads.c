@@ -479,7 +479,7 @@ static bool renewal_is_late(const struct replica *r, const struct read_group *g,
     if (read->timeout_ms == 0) {
         const bool is_known = session_read(&r->machine.applied->view, read->session, &s);
 
-        read->timeout_ms = is_known ? s.timeout_ms : UINT64_MAX;
+        read->timeout_ms = is_known ? s.timeout_ms : SESSION_TIMEOUT_DEFAULT_MS;
     }
     return r->time.now_ms - read->came_ms >= read->timeout_ms / 3 &&
            r->time.now_ms - g->asked_ms >= read->timeout_ms / 6;

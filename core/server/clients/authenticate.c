@@ -10,6 +10,7 @@
 #include "core/server/clients/audit_log.h"
 #include "core/tls/digest.h"
 #include "core/server/clients/conn.h"
+#include "core/server/clients/read_auth.h"
 #include "core/server/loop/flow.h"
 #include "core/server/net/local_peer.h"
 #include "core/session/session.h"
@@ -144,16 +145,17 @@ int auth_hello(struct conn *c, struct bytes key, const char **why)
     return 0;
 }
 
-/* A former administrator gets a user's limits, and `anybody` may have been removed. */
-static void admit_again(struct conn *c)
+/* `anybody` may have been removed, and a former administrator must connect again to get a user's
+ * limits. The rules of other users are not looked at, because compiling all of them takes long. */
+static void check_admission(struct conn *c)
 {
     const uint64_t zxid = driver_tally(c->service->driver)->access_zxid;
-    const char *why;
 
     if (c->checked_access_zxid == zxid + 1) return;
     c->checked_access_zxid = zxid + 1;
     if (auth_is_unauthenticated(c)) conn_send_close_reason(c, auth_why_unauthenticated(c));
-    else if (admission_decide(c, &why) != 0) conn_send_close_reason(c, why);
+    else if (c->load.user == NULL && conn_limited_user(c).len > 0)
+        conn_send_close_reason(c, "the user is no longer an administrator: connect again");
 }
 
 void auth_sweep(struct conn *c, uint64_t now_ms)
@@ -162,7 +164,7 @@ void auth_sweep(struct conn *c, uint64_t now_ms)
 
     if (s->config->access == ACCESS_CLOSED && s->driver != NULL && c->admission.admitted &&
         conn_hears(c))
-        admit_again(c);
+        check_admission(c);
     if (c->doubted_ms == 0 || now_ms - c->doubted_ms < AUTH_RECHECK_MS) return;
     c->doubted_ms = 0;
     conn_wake(c);

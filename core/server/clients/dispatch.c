@@ -308,6 +308,10 @@ void dispatch_request(struct job *j, int code, const char *why)
         code = ERR_NOT_PERMITTED;
         why = auth_why_unauthenticated(c);
     }
+    if (code == 0 && !load_may_keep_slot(j)) {
+        code = ERR_BUSY;
+        why = NULL;
+    }
     if (code != 0) {
         job_refuse(j, code, why);
     } else if (passes_others(j) || (job_may_start(j) && list_empty(&c->queued) &&

@@ -14,7 +14,7 @@ enum {
     BURST_MS = 1000,       /* unused credit accumulates for this long */
     ADMIN_PART =
         16, /* of the request slots and their bytes, users cannot take one such part */
-    LAST_PART = 16,
+    LAST_PART = 32, /* waiting calls do not reach it: ORIGIN_WAITING_PERCENT */
     REQUESTS_FRACTION = 4,
     CALLS_FRACTION = 16, /* calls may keep their slots for hours */
     /* The last large request may exceed a user's limit, which must not stop its renewals. */
@@ -393,9 +393,18 @@ static bool server_has_room(const struct service *s, uint64_t own_count, uint64_
 
 bool load_has_slot(const struct conn *c)
 {
+    return c->load.user == NULL || server_has_room(c->service, 0, 0, 1);
+}
+
+bool load_may_keep_slot(const struct job *j)
+{
+    const struct conn *c = j->conn;
+
     if (c->load.user == NULL) return true;
     const uint64_t *used = c->load.user->usage.used;
 
+    if (keeps_or_ends_session(j))
+        return server_has_room(c->service, c->jobs - c->calls, 0, 1);
     return server_has_room(c->service, used[SHARE_REQUESTS], used[SHARE_REQUEST_BYTES],
                            REQUESTS_FRACTION);
 }

@@ -80,6 +80,8 @@ void user_loads_note_write(struct service *s, uint64_t by);
 
 /* False: the server's remaining request slots are reserved for administrators. */
 bool load_has_slot(const struct conn *c);
+/* Once the request is known and counted. False: it takes too much of a nearly full server. */
+bool load_may_keep_slot(const struct job *j);
 /* False: the user's calls in flight exceed what may wait plus what may be in transit. */
 bool load_has_call_room(const struct job *j);
 bool load_output_is_full(const struct conn *c);

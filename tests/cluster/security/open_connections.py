@@ -40,14 +40,26 @@ def a_second_hello_does_not_save_the_session_of_a_removed_user():
 
 
 @rule
-def a_former_administrator_gets_the_limits_of_a_user():
+def a_former_administrator_must_connect_again():
     cluster.add_user("former", "admin /", "read /public")
     clients = [cluster.connect("former") for _ in range(4)]
     wait_connections(4)
     cluster.cli("user", "allow", "former", "admin", "/", "--remove", check=True)
-    wait_connections(2)
+    wait_connections(0)
     for client in clients:
         client.close()
+
+
+@rule
+def the_waiting_queries_of_a_new_administrator_are_answered():
+    with cluster.root() as root:
+        root.call("create", "/tidelock/recipes/slow",
+                  b"return { run = function() for _ = 1, 500000 do end end }", parents=True)
+    cluster.add_user("promoted", "read /public")
+    with cluster.connect("promoted") as c:
+        c.send_raw(pack([0, 99, "query", ["slow.run", None]]) * 400)
+        cluster.cli("user", "allow", "promoted", "admin", "/", check=True)
+        same([c.receive()[2] for _ in range(400)], [None] * 400)
 
 
 @rule

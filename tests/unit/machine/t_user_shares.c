@@ -4,6 +4,7 @@
  * test ends by counting everything again (shares_check()). */
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/txn/full_growth.h"
 #include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
@@ -276,6 +277,75 @@ static void session_ends_that_have_changed_much_wait_for_the_flush(void)
     IS(children_of_large_parents(), LARGE_PARENTS - 2);
     g.resolver->unflushed_bytes_max = SIZE_MAX;
     IS(children_of_large_parents(), 0);
+    end();
+}
+
+static void other_users_sessions_expire_while_a_users_ends_wait_for_the_flush(void)
+{
+    begin();
+    shares.max[SHARE_SESSIONS] = 0;
+    put_large_parents();
+    for (int i = 0; i < LARGE_PARENTS; i++) {
+        IS(code_of(rig_create(&g, (struct rig_id){ rig_open(&g), 1 }, child_of(i),
+                              TX_EPHEMERAL)),
+           0);
+        rig_pass(&g, 100);
+    }
+    g.by = OTHER;
+    IS(code_of(rig_create(&g, (struct rig_id){ rig_open(&g), 1 }, "/held", TX_EPHEMERAL)),
+       0);
+    g.resolver->unflushed_bytes_max = 1;
+    for (int i = 0; i < 70; i++) (void) children_of_large_parents();
+    OK(children_of_large_parents() > 0 && !rig_exists(&g, "/held"));
+    end();
+}
+
+static int read_in_session(uint64_t session)
+{
+    const struct want get = { .kind = WANT_GET, .path = BYTES_LIT("/value") };
+
+    return code_of(rig_want(&g, (struct rig_id){ session, 1 }, &get));
+}
+
+static void the_small_results_of_many_sessions_do_not_use_up_a_full_disk(void)
+{
+    enum { BYTES = 15000, FITTING = FULL_GROWTH_BYTES_MAX / BYTES };
+    static char value[BYTES];
+    int count = 0;
+
+    begin();
+    shares.max[SHARE_SESSIONS] = 0;
+    put("/value", memset(value, 'x', BYTES - 1));
+    put("/small", "");
+    resolver_full(g.resolver, true);
+    while (count < 2 * FITTING && read_in_session(rig_open(&g)) == 0) count++;
+    OK(count > FITTING - 5 && count <= FITTING + 1);
+    IS(read_in_session(rig_open(&g)), ERR_DISK_FULL);
+    IS(code_of(rig_delete(&g, (struct rig_id){ rig_open(&g), 1 }, "/small")), 0);
+    g.by = OTHER;
+    IS(read_in_session(rig_open(&g)), 0);
+    g.by = PRINCIPAL_ANYBODY;
+    for (int i = 0; i < 100; i++) rig_pass(&g, 100); /* all sessions expire */
+    IS(read_in_session(rig_open(&g)), 0);
+    end();
+}
+
+static void waiting_calls_leave_request_slots_free_on_their_server(void)
+{
+    begin();
+    shares.max[SHARE_WAITING_CALLS] = 0;
+    const uint64_t session = rig_open(&g);
+    uint64_t seq = 0;
+
+    for (uint32_t i = 0; i <= NODES_MAX; i++)
+        g.resolver->calls->by_origin[i].count =
+            PENDING_COUNT_MAX * ORIGIN_WAITING_PERCENT / 100 - 20;
+    while (seq < 20) wait_for(session, ++seq, "/never");
+    OK(is_rejected(wait_for(session, ++seq, "/never"), "busy: too many calls are waiting"));
+    g.by = OTHER;
+    wait_for(rig_open(&g), 1, "/never");
+    rig_settle(&g);
+    IS(g.resolver->calls->count, 21);
     end();
 }
 
@@ -678,6 +748,9 @@ int main(void)
     TEST(held_requests_wait_for_the_flush_too);
     TEST(expiries_that_have_changed_much_wait_for_the_flush);
     TEST(session_ends_that_have_changed_much_wait_for_the_flush);
+    TEST(other_users_sessions_expire_while_a_users_ends_wait_for_the_flush);
+    TEST(the_small_results_of_many_sessions_do_not_use_up_a_full_disk);
+    TEST(waiting_calls_leave_request_slots_free_on_their_server);
     TEST(a_call_resent_too_often_answers_its_oldest_copy);
     TEST(a_mass_wake_up_does_not_delay_another_users_call);
     TEST(held_requests_do_not_starve_woken_calls);

@@ -87,7 +87,7 @@ static void a_connection_is_counted_once_and_its_secret_is_wiped(void)
     c->closing = c->greeted = false;
     for (int i = 0; i < 2; i++) IS(hello(buf_bytes(&key)), 0);
     IS(c->protocol_listener->clients, 1);
-    STR(calls(), repeated("audit ok;", 3));
+    STR(calls(), repeated("audit ok;", 2));
     fake.must_encrypt = true;
     OK(hello(buf_bytes(&key)) == ERR_TLS_REQUIRED && why == NULL);
     end();

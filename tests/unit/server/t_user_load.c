@@ -74,6 +74,20 @@ static void small_requests_that_expand_leave_room_for_other_users(void)
     end();
 }
 
+/* Counts the request unless the server rejects it. */
+static bool takes(struct conn *c, size_t bytes, uint64_t renewed)
+{
+    if (!load_has_slot(c)) return false;
+    hold_request(c, bytes);
+    if (load_may_keep_slot(&(struct job){ .conn = c, .renew = renewed })) return true;
+    c->jobs--;
+    c->job_bytes -= bytes;
+    service.jobs.count--;
+    service.jobs.bytes -= bytes;
+    load_update(c);
+    return false;
+}
+
 static bool may_call(struct conn *c, size_t bytes)
 {
     return load_has_slot(c) &&
@@ -102,9 +116,10 @@ static void users_who_fill_the_server_together_leave_room_for_renewals_and_other
         OK(service.jobs.count >= PENDING_COUNT_MAX / 8 * 7 ||
            service.jobs.bytes >= PENDING_BYTES_MAX / 8 * 7);
         for (int i = 0; i < 5; i++) {
-            while (load_has_slot(&greedy[i])) hold_request(&greedy[i], 1000);
+            while (takes(&greedy[i], bytes, 0)) continue;
+            OK(takes(&greedy[i], 20, 1));
         }
-        OK(load_has_slot(&greedy[5]));
+        OK(takes(&modest, 100, 0));
         OK(may_call(&modest, 100));
         end();
     }

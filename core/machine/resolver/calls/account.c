@@ -43,16 +43,34 @@ size_t call_kept_bytes(const struct parked_call *c, size_t more)
     return c->request.len + (bytes > CALL_FREE_BYTES ? bytes - CALL_FREE_BYTES : 0);
 }
 
+bool call_fits_origin(const struct resolver *r, const struct parked_call *c)
+{
+    enum { FEW_CALLS = 16, SMALL_BYTES = 1024 };
+    const struct origin_calls *o = &r->calls->by_origin[c->asker.origin];
+
+    if (c->usage == NULL) return true;
+    if (c->usage->used[SHARE_WAITING_CALLS] < FEW_CALLS && c->request.len <= SMALL_BYTES)
+        return true;
+    return o->count < PENDING_COUNT_MAX * ORIGIN_WAITING_PERCENT / 100 &&
+           o->request_bytes + c->request.len <=
+               PENDING_BYTES_MAX / 100 * ORIGIN_WAITING_PERCENT;
+}
+
 void call_charge(struct resolver *r, struct parked_call *c)
 {
     c->charged = call_kept_bytes(c, 0);
     kept_add(r, c->usage, 1, c->charged);
+    c->charged_origin = &r->calls->by_origin[c->asker.origin];
+    c->charged_origin->count++;
+    c->charged_origin->request_bytes += c->request.len;
 }
 
 void call_uncharge(struct resolver *r, struct parked_call *c)
 {
     kept_remove(r, c->usage, 1, c->charged);
     c->charged = 0;
+    c->charged_origin->count--;
+    c->charged_origin->request_bytes -= c->request.len;
 }
 
 void call_recharge(struct resolver *r, struct parked_call *c)

@@ -31,4 +31,8 @@ void call_recharge(struct resolver *r, struct parked_call *c);
 void ready_push(struct resolver *r, struct parked_call *c);
 void ready_remove(struct resolver *r, struct parked_call *c); /* it may be in no list */
 
+/* A waiting call keeps a request slot on its client's server, which cannot tell it from the release
+ * that would wake it. So the leader keeps slots free there. */
+bool call_fits_origin(const struct resolver *r, const struct parked_call *c);
+
 #endif

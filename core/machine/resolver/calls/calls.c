@@ -203,6 +203,9 @@ static const char *call_limit(const struct resolver *r, const struct parked_call
     if (r->calls->count >= WAITING_CALLS_MAX) {
         return "the cluster has reached the limit of 65536 waiting calls: retry later";
     }
+    if (!call_fits_origin(r, c)) {
+        return "too many calls are waiting through this server: retry later, or use another server";
+    }
     return NULL;
 }
 

@@ -44,7 +44,8 @@ struct parked_call {
     struct list by_lane, by_ready, by_turn;
     struct list watches;
     struct user_usage *usage; /* charged while it waits; may be NULL */
-    size_t watch_bytes;  /* of its watches, and of the paths whose first waiter it is */
+    size_t watch_bytes; /* of its watches, and of the paths whose first waiter it is */
+    struct origin_calls *charged_origin;
     size_t charged;      /* to r->calls->kept_bytes and `usage`; 0 until it waits */
     struct bytes recipe; /* within `request`, while it waits */
     struct buf
@@ -95,8 +96,11 @@ struct calls {
     size_t woken_count, woken_cap;
     uint64_t wakes; /* numbers the calls of watches_wake() */
     struct deadlines deadlines;
-    uint64_t begun;    /* the next call's `order` */
-    size_t kept_bytes; /* of waiting calls and held requests: account.h */
+    uint64_t begun; /* the next call's `order` */
+    struct origin_calls {
+        size_t count, request_bytes;
+    } by_origin[NODES_MAX + 1]; /* the waiting calls */
+    size_t kept_bytes;          /* of waiting calls and held requests: account.h */
     uint64_t count, helds_count;
 };
 
