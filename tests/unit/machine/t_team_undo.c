@@ -130,6 +130,46 @@ static void a_rollback_keeps_what_only_another_teams_function_may_write(void)
     end();
 }
 
+static void begin_with_bank(void)
+{
+    begin_with_rules("allow own pay_* /pay");
+    put_as(open_team("bank"), "bank_a",
+           "return { f = function(tx) tx:set('/bank', 'paid') end,"
+           "soon = function(tx) tx:later(60000, 'f') end }");
+    IS(write_node(WANT_SET, ACCESS_USERS "/pay",
+                  "allow own pay_* /pay\nallow bank_a /bank\nallow read /"),
+       0);
+    create("/bank", "due");
+    put_as(pay, "pay_x", PLAIN);
+}
+
+static void a_rollback_keeps_the_timers_of_another_team(void)
+{
+    begin_with_bank();
+    write_recipe_as(pay, WANT_SET, "pay_x", migrating("tx:call('bank_a.soon')"));
+    trial_advance(&t, 3);
+    roll_back("pay_x", PLAIN);
+    IS(children_at(LATER_DIRECTORY "/bank_a"), 1);
+    end();
+}
+
+static void an_older_record_does_not_revert_a_kept_write(void)
+{
+    begin_with_bank();
+    IS(put_source("index", "return { on = { { path = '/pay', react = '_f' } },"
+                           "_f = function(tx) tx:set('/bank', 'noted') end }"),
+       0);
+    write_recipe_as(pay, WANT_SET, "pay_x",
+                    STAGED("tx:set('/pay', 'new')", "tx:call('bank_a.f')") "return m");
+    trial_advance(&t, 3);
+    OK(strcmp(data("/bank"), "noted") == 0);
+    create("/second", "");
+    trial_advance(&t, 3);
+    roll_back("pay_x", PLAIN);
+    OK(strcmp(data("/pay"), "old") == 0 && strcmp(data("/bank"), "paid") == 0);
+    end();
+}
+
 static void a_rollback_reverts_the_triggers_of_the_migrated_nodes(void)
 {
     begin_with_rules("allow own pay_* /pay");
@@ -169,6 +209,8 @@ int main(void)
     TEST(a_rollback_removes_a_new_recipe_although_its_node_must_stay);
     TEST(a_second_rollback_does_not_give_a_teams_timer_to_the_previous_owner);
     TEST(a_rollback_keeps_what_only_another_teams_function_may_write);
+    TEST(a_rollback_keeps_the_timers_of_another_team);
+    TEST(an_older_record_does_not_revert_a_kept_write);
     TEST(a_rollback_reverts_the_triggers_of_the_migrated_nodes);
     TEST(a_timer_reclaims_no_node_that_its_owner_may_not_delete);
     return tap_done();

@@ -19,6 +19,7 @@ enum {
     UNDO_NOTE = 0x80,
     UNDO_ACL,
     UNDO_CONTAINER,
+    UNDO_KEPT,
     SLICE_BYTES_MAX = REQUEST_BYTES_MAX - 1024,
     /* The size limit for the undo records of a put, the transaction that stores the
      * recipes. The limit is needed because a single transaction must undo the whole put. */
@@ -45,6 +46,7 @@ struct undo_change {
     /* A deleted node's counter for the names of sequential children. */
     uint64_t sequence;
     bool intermediate;
+    bool is_kept;
     /* The node is a container that still exists, but may expire before the undo runs. */
     bool expires;
     bool parent_expires; /* the parent may be deleted automatically once it is empty */
@@ -297,6 +299,7 @@ static bool record_all(struct undo_log *log, struct buf *out, struct undo_summar
         if (limits != NULL && !undo_covers_write(log->tx, limits, &op)) {
             summary->writes++;
             summary->changes_data = summary->reaches_nodes = true;
+            record_put(out, UNDO_KEPT, op.path, (struct bytes){ 0 }, 0);
             continue;
         }
         follow_directory(log, &op, &directory, out);
@@ -400,6 +403,7 @@ static size_t changes_decode(struct bytes records, struct buf *changes)
         unsigned kind = read_u8(&r);
         struct undo_change c = { .intermediate = legacy,
                                  .expires = kind == UNDO_CONTAINER,
+                                 .is_kept = kind == UNDO_KEPT,
                                  .parent_expires = legacy };
 
         c.path = read_bytes(&r, LONG_PATH_BYTES_MAX);
@@ -414,6 +418,7 @@ static size_t changes_decode(struct bytes records, struct buf *changes)
             ((struct undo_change *) (void *) changes->ptr)[count - 1].acl = c.before;
         }
         if (c.expires) kind = OP_DELETE;
+        if (c.is_kept) kind = OP_CREATE; /* which can join any transaction */
         if (r.bad || kind < OP_CREATE || kind > OP_DELETE || path_check_long(c.path) != 0)
             continue;
         c.kind = (enum op_kind) kind;
@@ -453,8 +458,6 @@ static bool create_again(struct undo_log *log, const struct undo_change *c)
     struct kv_view *v = &log->tx->over.view;
     struct node n;
 
-    if (node_read(v, gone_path(log, c->path), &n) && bytes_equal(n.data, c->path))
-        return true;
     if (!node_read(v, path_parent(c->path), &n)) {
         if (!c->parent_expires) return true;
         if (!make_some_parents(log, c->path)) return false;
@@ -491,7 +494,10 @@ static bool change_undo(struct undo_log *log, const struct undo_change *c,
 {
     struct node n;
 
-    if (!node_read(&log->tx->over.view, c->path, &n)) {
+    if (node_read(&log->tx->over.view, gone_path(log, c->path), &n) &&
+        bytes_equal(n.data, c->path))
+        return true;
+    if (c->is_kept || !node_read(&log->tx->over.view, c->path, &n)) {
         if (c->kind == OP_DELETE) return create_again(log, c);
         if (c->kind == OP_CREATE)
             MAYBE(bookkeeping_put(log->tx, gone_path(log, c->path), c->path));

@@ -16,17 +16,18 @@
  *
  *     <10 digits>   a slice: the records of one step, whose zxid is the slice's czxid
  *     own-<zxid>    marks a transaction that undid intermediate changes
- *     gone-<hash>   a path that a step created and a client deleted, so it stays deleted
+ *     gone-<hash>   a path that older records leave alone: a client has deleted what a step
+ *                   created, or the undo must keep a write (undo_scope.h)
  *     put-<n>       pieces of the records of the put itself: sources, history and bindings
  *
  *     record = kind u8 | path | previous data, or null | was a container u8
  *
- * Three kinds of records carry extra information. UNDO_NOTE describes the preceding record.
+ * Four kinds of records carry extra information. UNDO_NOTE describes the preceding record.
  * An UNDO_NOTE at the start of a slice means that release 0.3.0 or later wrote the slice.
  * Release 0.2.0 skips notes and records every write, so all changes in its slices count as
  * intermediate. UNDO_ACL follows a deletion, and holds the deleted node's ZooKeeper ACL.
  * UNDO_CONTAINER describes a container above a deleted node. That record is used only if
- * the container's grace period ends before the undo. */
+ * the container's grace period ends before the undo. UNDO_KEPT names a write that stays. */
 #ifndef CORE_MACHINE_RESOLVER_UNDO_H
 #define CORE_MACHINE_RESOLVER_UNDO_H
 

@@ -1,6 +1,7 @@
 #include "core/machine/resolver/deployment/undo_scope.h"
 
 #include "core/machine/later.h"
+#include "core/machine/later_share.h"
 #include "core/machine/recipe_owner.h"
 #include "core/tree/path.h"
 
@@ -31,7 +32,7 @@ const struct rules *undo_step_limits(struct tx *t, const struct migration_state 
 {
     struct recipe_owner owner;
 
-    if (!owner_find(t, s->recipe, &owner) || !t->permissions->step_used_function_rule)
+    if (!owner_find(t, s->recipe, &owner) || t->permissions->mode != ACCESS_CLOSED)
         return NULL;
     return owner_rules(t, bytes_str(owner.name));
 }
@@ -45,6 +46,8 @@ bool undo_covers_write(struct tx *t, const struct rules *limits, const struct op
 
         return rules_deploy(limits, recipe) || migration_is_on(&t->over.view, recipe);
     }
+    if (path_is_within(op->path, BYTES_LIT(LATER_BY_CALLER))) return false;
+    if (!t->permissions->step_used_function_rule) return true;
     if (op->kind == OP_SET) return rules_may(limits, 0, PERMISSION_WRITE, op->path);
     return rules_may(limits, 0, PERMISSION_CREATE, op->path) &&
            rules_may(limits, 0, PERMISSION_DELETE, op->path);

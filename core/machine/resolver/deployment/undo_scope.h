@@ -13,8 +13,7 @@
 /* For the transaction that starts the migration, after it has stored the members' states. */
 bool undo_covers_put(struct tx *t, struct bytes path);
 
-/* For the step that has just run. Returns its owner's rules if it has called a function that wrote
- * beyond them. NULL: all its writes are recorded. */
+/* For the step that has just run: the rules of its owner, or NULL if all its writes are recorded. */
 const struct rules *undo_step_limits(struct tx *t, const struct migration_state *s);
 bool undo_covers_write(struct tx *t, const struct rules *limits, const struct op *op);
 
