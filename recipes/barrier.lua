@@ -27,7 +27,7 @@ local function read(tx, path)
   if not text then return nil end
   local count <const>, round <const> = text:match("^(%d+) (%d+)$")
   if not count or not tx:exists(path .. "/full") then
-    tx:fail(("%s is not a barrier: the node contains %s"):format(path, text), { code = "wrong_kind" })
+    tx:fail(("%s is not a barrier: the node has other data"):format(path), { code = "wrong_kind" })
   end
   return math.tointeger(tonumber(count)), math.tointeger(tonumber(round))
 end

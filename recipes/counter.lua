@@ -12,7 +12,7 @@ local function read(tx, path)
   local text <const> = tx:get(path)
   if text == nil then return 0 end
   return math.tointeger(tonumber(text)) or
-         tx:fail(("%s is not a counter: the node contains %s"):format(path, text), { code = "wrong_kind" })
+         tx:fail(("%s is not a counter: the node has other data"):format(path), { code = "wrong_kind" })
 end
 
 local function write(tx, path, value)

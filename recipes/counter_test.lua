@@ -40,7 +40,7 @@ end)
 
 test("what is no number, or no argument, is refused with a reason", function(t)
   t:create("/text", "four")
-  t:refused(t:start("counter.add", { path = "/text" }), "/text is not a counter: the node contains four")
+  t:refused(t:start("counter.add", { path = "/text" }), "/text is not a counter: the node has other data")
   t:refused(t:start("counter.add", { path = "/c", bye = 2 }), "unknown argument bye")
   t:refused(t:start("counter.add", { path = "/c", by = "2" }), "by must be an integer")
   t:refused(t:start("counter.add", {}), "path is missing")

@@ -22,7 +22,7 @@ local function highest(tx, path)
   local text <const> = tx:get(path)
   if not text then return 0 end
   return math.tointeger(tonumber(text:match("^last (%d+)$"))) or
-         tx:fail(("%s is not an ID sequence: the node contains %s"):format(path, text), { code = "wrong_kind" })
+         tx:fail(("%s is not an ID sequence: the node has other data"):format(path), { code = "wrong_kind" })
 end
 
 id.about.next = {

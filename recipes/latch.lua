@@ -22,7 +22,7 @@ local function find(tx, path)
   if not text then return nil end
   local left <const>, count <const> = text:match("^(%d+) of (%d+)$")
   if not left then
-    tx:fail(("%s is not a latch: the node contains %s"):format(path, text), { code = "wrong_kind" })
+    tx:fail(("%s is not a latch: the node has other data"):format(path), { code = "wrong_kind" })
   end
   return math.tointeger(tonumber(left)), math.tointeger(tonumber(count))
 end

@@ -43,7 +43,7 @@ test("a latch keeps its count, and takes over nothing else", function(t)
   t:refused(t:start("latch.create", { path = "/l", count = 8 }), "the latch's count is 9, but the call passed 8")
   t:call("counter.add", { path = "/visits", by = 2 })
   t:refused(t:start("latch.create", { path = "/visits", count = 9 }),
-            "/visits is not a latch: the node contains 2")
+            "/visits is not a latch: the node has other data")
   t:refused(t:start("latch.count_down", { path = "/visits" }), "/visits is not a latch")
   t:call("latch.create", { path = "/dir/l", count = 1 })
   t:equal(t:call("latch.create", { path = "/dir", count = 1 }), { left = 1, open = false })

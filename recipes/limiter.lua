@@ -40,7 +40,7 @@ local function read(tx, path, burst)
   if not text then return burst * TOKEN, tx:clock() end
   local parts <const>, since <const> = text:match("^(%d+) at (%d+)$")
   if not parts then
-    tx:fail(("%s is not a token bucket: the node contains %s"):format(path, text), { code = "wrong_kind" })
+    tx:fail(("%s is not a token bucket: the node has other data"):format(path), { code = "wrong_kind" })
   end
   return math.tointeger(tonumber(parts)), math.tointeger(tonumber(since))
 end

@@ -42,7 +42,7 @@ local function open(tx, path)
   local kind <const> = tx:get(path)
   if kind == "rwlock" then return end
   if kind then
-    tx:fail(("%s is not a read-write lock: the node contains %s"):format(path, kind), { code = "wrong_kind" })
+    tx:fail(("%s is not a read-write lock: the node has other data"):format(path), { code = "wrong_kind" })
   end
   tx:reserve(path, "writer", "upgrade", "readers/")
   if tx:exists(path) then

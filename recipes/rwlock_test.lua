@@ -145,7 +145,7 @@ test("a path is a read-write lock or a plain one, never both", function(t)
   release(t, read(s))
   t:refused(s:start("lock.acquire", LOCK), LOCK.path .. " is a read-write lock")
   t:create("/data", "mine")
-  t:refused(t:start("rwlock.write", { path = "/data" }), "the node contains mine")
+  t:refused(t:start("rwlock.write", { path = "/data" }), "the node has other data")
 end)
 
 test("never a writer among readers, and nobody waits for nobody", function(t)

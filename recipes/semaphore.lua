@@ -31,7 +31,7 @@ local function limit_of(tx, path)
   local text <const> = tx:get(path)
   if not text then return nil end
   return math.tointeger(tonumber(text:match("^limit (%d+)$"))) or
-         tx:fail(("%s is not a semaphore: the node contains %s"):format(path, text), { code = "wrong_kind" })
+         tx:fail(("%s is not a semaphore: the node has other data"):format(path), { code = "wrong_kind" })
 end
 
 local function set_limit(tx, path, limit)

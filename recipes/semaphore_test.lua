@@ -110,7 +110,7 @@ end)
 test("a node that belongs to something else is no semaphore", function(t)
   t:call("counter.add", { path = "/visits", by = 2 })
   t:refused(t:session():start("semaphore.acquire", { path = "/visits", limit = 2 }),
-            "/visits is not a semaphore: the node contains 2")
+            "/visits is not a semaphore: the node has other data")
   t:refused(t:start("semaphore.resize", { path = "/visits", limit = 3 }), "is not a semaphore")
   local s <const> = t:session()
   s:call("lock.acquire", { path = "/plain" })

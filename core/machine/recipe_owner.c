@@ -144,7 +144,7 @@ static bool may(const struct permission_request *ask, unsigned right, struct byt
 
     if ((right & PERMISSION_ALONE) != 0) return code_may(s->rules, 0, 0, one, path);
     if (!code_may(s->rules, s->own_words, s->called_words, one, path)) return false;
-    if (s->used_function_rule != NULL && s->called_words != 0 && one != PERMISSION_READ)
+    if (s->used_function_rule != NULL && s->calls_custom_code && one != PERMISSION_READ)
         *s->used_function_rule |= !code_may(s->rules, 0, 0, one, path);
     return true;
 }
@@ -204,6 +204,11 @@ static void apply_function_rules(struct owner_scope *inner, struct tx *t)
         s->called_words = 0;
         for (const struct owner_scope *c = inner; c != s && s->rules != NULL; c = c->around)
             s->called_words |= rules_function(s->rules, c->call->recipe, c->call->function);
+        s->calls_custom_code = false;
+        for (const struct owner_scope *c = inner; s->used_function_rule != NULL && c != s;
+             c = c->around)
+            s->calls_custom_code |=
+                !c->is_built_in && strcmp(c->owner.name, s->owner.name) != 0;
         if (caller != NULL && s->around != NULL && involves_owner(s)) {
             caller->called |=
                 permissions_function(t->permissions, s->call->recipe, s->call->function);
@@ -295,6 +300,7 @@ enum owner_verdict owner_enter(struct owner_scope *s, struct owner_scope *around
     const struct permissions_checker *caller = caller_of(t);
 
     s->call = call;
+    s->is_built_in = source.built_in;
     s->around = around;
     s->caller_was_denied = caller != NULL && caller->ask.denied != 0;
     buf_clear(&s->checked_waits);

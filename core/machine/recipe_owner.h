@@ -59,8 +59,11 @@ struct owner_scope {
     struct recipe_owner owner;
     const struct rules *rules;
     const struct script_call *call;
-    uint64_t own_words;          /* rules_recipe() of this run, which can only deny (O5) */
-    uint64_t called_words;       /* rules_function() of the runs that it is calling */
+    uint64_t own_words;    /* rules_recipe() of this run, which can only deny (O5) */
+    uint64_t called_words; /* rules_function() of the runs that it is calling */
+    bool is_built_in;
+    bool
+        calls_custom_code; /* a run that it is calling is neither built in nor its owner's */
     bool *used_function_rule;    /* permissions.step_used_function_rule, or NULL */
     struct owner_scope *around;  /* the run that called it, or NULL */
     struct owner_scope *calling; /* the nearest enclosing run that has an owner, or NULL */

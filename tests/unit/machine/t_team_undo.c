@@ -170,6 +170,46 @@ static void an_older_record_does_not_revert_a_kept_write(void)
     end();
 }
 
+static void a_rollback_restores_a_moved_node_that_the_team_may_only_delete(void)
+{
+    begin_with_bank();
+    IS(write_node(WANT_SET, ACCESS_USERS "/pay",
+                  "allow own pay_* /pay\nallow bank_a /bank\nallow delete /inbox"),
+       0);
+    create("/inbox", "mail");
+    write_recipe_as(pay, WANT_SET, "pay_x",
+                    migrating("tx:call('bank_a.f') tx:delete('/inbox')"));
+    trial_advance(&t, 3);
+    roll_back("pay_x", PLAIN);
+    OK(strcmp(data("/inbox"), "mail") == 0 && strcmp(data("/bank"), "paid") == 0);
+    end();
+}
+
+static void a_rollback_reverts_the_writes_of_a_built_in_recipe(void)
+{
+    begin_with_rules("allow own pay_* /pay\nallow counter /n");
+    create("/n", "5");
+    put_as(pay, "pay_x", PLAIN);
+    write_recipe_as(pay, WANT_SET, "pay_x",
+                    migrating("tx:call('counter.add', { path = '/n' })"));
+    trial_advance(&t, 3);
+    OK(strcmp(data("/n"), "6") == 0);
+    roll_back("pay_x", PLAIN);
+    OK(strcmp(data("/n"), "5") == 0);
+    end();
+}
+
+static void a_repeated_kept_write_is_no_progress(void)
+{
+    begin_with_bank();
+    write_recipe_as(pay, WANT_SET, "pay_x",
+                    "return { on = { { version = 2, migrate = '_m' } },"
+                    "_m = function(tx) tx:call('bank_a.f') return 1 end }");
+    await_migration("pay_x");
+    OK(strstr(data(SCRIPT_MIGRATIONS "/pay_x.failed"), "would never finish") != NULL);
+    end();
+}
+
 static void a_rollback_reverts_the_triggers_of_the_migrated_nodes(void)
 {
     begin_with_rules("allow own pay_* /pay");
@@ -211,6 +251,9 @@ int main(void)
     TEST(a_rollback_keeps_what_only_another_teams_function_may_write);
     TEST(a_rollback_keeps_the_timers_of_another_team);
     TEST(an_older_record_does_not_revert_a_kept_write);
+    TEST(a_rollback_restores_a_moved_node_that_the_team_may_only_delete);
+    TEST(a_rollback_reverts_the_writes_of_a_built_in_recipe);
+    TEST(a_repeated_kept_write_is_no_progress);
     TEST(a_rollback_reverts_the_triggers_of_the_migrated_nodes);
     TEST(a_timer_reclaims_no_node_that_its_owner_may_not_delete);
     return tap_done();

@@ -60,7 +60,8 @@ struct undo_log {
     /* True when recording or undoing the put (the transaction that stored the recipes).
      * False for the migration's steps. */
     bool is_put;
-    struct buf path; /* scratch space for the path of a log node */
+    const struct rules *limits; /* while a step is recorded: undo_step_limits() */
+    struct buf path;            /* scratch space for the path of a log node */
 };
 
 /* `steps` is NULL for the put. */
@@ -235,8 +236,12 @@ static bool record_op(struct undo_log *log, const struct op *op, struct bytes be
     kv_put(written, op->path, BYTES_LIT(""), 0);
     summary->writes++;
     summary->changes_data |= op->kind != OP_SET || !bytes_equal(before, op->data);
+    summary->reaches_nodes |= op->kind != OP_SET || !own;
+    if (log->limits != NULL && !undo_covers_write(log->tx, log->limits, op)) {
+        record_put(out, UNDO_KEPT, op->path, (struct bytes){ 0 }, 0);
+        return true;
+    }
     if (op->kind == OP_SET && own) return true;
-    summary->reaches_nodes = true;
     c.intermediate = op->kind == OP_DELETE && own;
     if (op->kind == OP_DELETE && !describe_deletion(log, &c) && !log->is_put) return false;
     change_encode(out, &c);
@@ -283,7 +288,6 @@ static bool record_all(struct undo_log *log, struct buf *out, struct undo_summar
     struct kv_overlay written;
     struct before before;
     struct buf directory = { 0 };
-    const struct rules *limits = log->is_put ? NULL : undo_step_limits(log->tx, log->s);
     bool good = true;
 
     *summary = (struct undo_summary){ 0 };
@@ -296,12 +300,6 @@ static bool record_all(struct undo_log *log, struct buf *out, struct undo_summar
 
         if (op.kind != OP_CREATE && op.kind != OP_SET && op.kind != OP_DELETE) continue;
         if (log->is_put && !undo_covers_put(log->tx, op.path)) continue;
-        if (limits != NULL && !undo_covers_write(log->tx, limits, &op)) {
-            summary->writes++;
-            summary->changes_data = summary->reaches_nodes = true;
-            record_put(out, UNDO_KEPT, op.path, (struct bytes){ 0 }, 0);
-            continue;
-        }
         follow_directory(log, &op, &directory, out);
         good = record_op(log, &op, before_write(&before, here, op.path), &written, out,
                          summary);
@@ -340,6 +338,7 @@ int undo_record_step(struct resolver *r, struct migration_state *s,
     struct buf records = { 0 };
     int code = 0;
 
+    log.limits = undo_step_limits(log.tx, s);
     if (!record_all(&log, &records, summary)) {
         code = reject(r, ERR_REFUSED,
                       "a migration cannot delete ephemeral or TTL nodes, because a "

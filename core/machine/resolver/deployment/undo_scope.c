@@ -49,6 +49,6 @@ bool undo_covers_write(struct tx *t, const struct rules *limits, const struct op
     if (path_is_within(op->path, BYTES_LIT(LATER_BY_CALLER))) return false;
     if (!t->permissions->step_used_function_rule) return true;
     if (op->kind == OP_SET) return rules_may(limits, 0, PERMISSION_WRITE, op->path);
-    return rules_may(limits, 0, PERMISSION_CREATE, op->path) &&
-           rules_may(limits, 0, PERMISSION_DELETE, op->path);
+    return rules_may(
+        limits, 0, op->kind == OP_CREATE ? PERMISSION_CREATE : PERMISSION_DELETE, op->path);
 }

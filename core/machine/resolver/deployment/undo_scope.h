@@ -1,8 +1,9 @@
 /* undo_scope.h -- which writes go into a migration's undo log.
  *
  * The undo checks no permissions, and the recipe's owner decides when it runs. It must therefore
- * not revert what that user could not revert alone. The writes of triggers are an exception:
- * they follow the migrated nodes, whose undo fires no trigger. */
+ * not revert what that user could write only through another author's function, whose invariants
+ * it would break. It does revert the writes of built-in recipes, which a step may use to move its
+ * data, and those of triggers, because it fires none itself. */
 #ifndef CORE_MACHINE_RESOLVER_UNDO_SCOPE_H
 #define CORE_MACHINE_RESOLVER_UNDO_SCOPE_H
 
