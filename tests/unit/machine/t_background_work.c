@@ -199,7 +199,10 @@ static void nodes_below_a_large_parent_go_in_affordable_steps(void)
 
 static void the_answers_of_a_session_span_batches(void)
 {
-    enum { CALLS = 1150 };
+    enum {
+        CALLS = 1000,
+        SENT_ONCE = 2550
+    }; /* with more calls, a copy replaces the first */
 
     begin_guarded();
     const uint64_t first = g.tag + 1;
@@ -208,6 +211,8 @@ static void the_answers_of_a_session_span_batches(void)
         for (uint64_t call = 1; call <= CALLS; call++)
             rig_call(&g, id(a, call), "any.read", "/x");
     }
+    for (uint64_t call = 1; call <= SENT_ONCE; call++)
+        rig_call(&g, id(a, CALLS + call), "any.read", "/x");
     rig_settle(&g);
     const uint64_t close = rig_close(&g, a);
     int expired = 0;
@@ -217,7 +222,7 @@ static void the_answers_of_a_session_span_batches(void)
     for (int i = 0; i < 100 && resolver_stats(g.resolver).behind; i++) pass(10);
     for (uint64_t tag = first; tag < close; tag++)
         expired += code(tag) == ERR_SESSION_EXPIRED && g.answers[tag].count == 1;
-    IS(expired, CALLS * (CALL_ASKERS_MAX + 1));
+    IS(expired, CALLS * (CALL_ASKERS_MAX + 1) + SENT_ONCE);
     IS(code(close), 0);
     end();
 }

@@ -56,6 +56,14 @@ bool call_fits_origin(const struct resolver *r, const struct parked_call *c)
                PENDING_BYTES_MAX / 100 * ORIGIN_WAITING_PERCENT;
 }
 
+bool calls_are_many(const struct resolver *r)
+{
+    enum { PART = 4 * CALL_ASKERS_MAX };
+
+    return r->calls->count >= PENDING_COUNT_MAX / PART ||
+           r->calls->kept_bytes >= PENDING_BYTES_MAX / PART;
+}
+
 void call_charge(struct resolver *r, struct parked_call *c)
 {
     c->charged = call_kept_bytes(c, 0);

@@ -34,5 +34,7 @@ void ready_remove(struct resolver *r, struct parked_call *c); /* it may be in no
 /* A waiting call keeps a request slot on its client's server, which cannot tell it from the release
  * that would wake it. So the leader keeps slots free there. */
 bool call_fits_origin(const struct resolver *r, const struct parked_call *c);
+/* True: if each resent call kept the slots of its earlier copies, they could fill a server. */
+bool calls_are_many(const struct resolver *r);
 
 #endif

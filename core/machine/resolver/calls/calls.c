@@ -643,12 +643,26 @@ void call_run_first(struct resolver *r)
     if (code != ERR_PENDING) call_finish(r, c);
 }
 
+/* The first asker has most likely lost its connection. If not, its client sends the call again. */
+static void replace_asker(struct resolver *r, struct parked_call *c, const struct asker *a)
+{
+    txn_refuse_unstored(r, &c->asker, ERR_BUSY, (struct bytes){ 0 });
+    call_uncharge(r, c);
+    c->asker.origin = a->origin;
+    c->asker.tag = a->tag;
+    call_charge(r, c);
+}
+
 bool call_attach(struct resolver *r, const struct asker *a)
 {
     struct parked_call *c = call_find(r, a->session, a->seq);
     struct also *one;
 
     if (c == NULL) return false;
+    if (calls_are_many(r) && c->charged != 0 && a->by == c->asker.by) {
+        replace_asker(r, c, a);
+        return true;
+    }
     const size_t more = call_kept_bytes(c, sizeof *one) - call_kept_bytes(c, 0);
 
     if (c->also_count == CALL_ASKERS_MAX ||
