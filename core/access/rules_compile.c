@@ -71,7 +71,8 @@ static bool names_function(struct bytes word)
 static const char *unknown_word(struct bytes word)
 {
     if (names_function(word))
-        return "is not a function that clients can call: check its name";
+        return "is not a function that clients can call: check its name, or deploy its "
+               "recipe first";
     if (bytes_equal(word, BYTES_LIT("own")))
         return "is misplaced or has no recipe names after it: write an ownership rule as "
                "`allow own RECIPE... PATH`";

@@ -145,7 +145,7 @@ static void check_disk(struct findings *f, const struct server_facts *s)
     if (s->disk_full) {
         findings_add(f, FINDING_BAD, "disk",
                      "free some disk space on the server, or delete nodes from the tree "
-                     "(deleting still works on a full disk)",
+                     "(deleting works until the reserve is used up)",
                      "the disk of server %" PRIu32 " is full", s->node);
     }
     if (s->disk_us > CHECK_SLOW_DISK_US) {
