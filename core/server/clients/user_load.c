@@ -14,7 +14,7 @@ enum {
     BURST_MS = 1000,       /* unused credit accumulates for this long */
     ADMIN_PART =
         16, /* of the request slots and their bytes, users cannot take one such part */
-    LAST_PART = 32, /* waiting calls do not reach it: ORIGIN_WAITING_PERCENT */
+    LAST_PART = 32, /* new calls do not wait in it: ORIGIN_WAITING_PERCENT */
     REQUESTS_FRACTION = 4,
     CALLS_FRACTION = 16, /* calls may keep their slots for hours */
     /* The last large request may exceed a user's limit, which must not stop its renewals. */

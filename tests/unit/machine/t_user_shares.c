@@ -349,7 +349,7 @@ static void waiting_calls_leave_request_slots_free_on_their_server(void)
     end();
 }
 
-static void among_many_calls_a_resent_one_takes_the_place_of_its_first_copy(void)
+static void among_many_calls_a_resent_one_replaces_only_the_copy_of_its_server(void)
 {
     begin();
     shares.max[SHARE_WAITING_CALLS] = 0;
@@ -362,8 +362,13 @@ static void among_many_calls_a_resent_one_takes_the_place_of_its_first_copy(void
     const uint64_t second = wait_for(session, 1, "/soon");
 
     IS(code_of(first), ERR_BUSY);
+    g.origin = 2; /* this server's copies may be older than `second` */
+    const uint64_t third = wait_for(session, 1, "/soon"),
+                   fourth = wait_for(session, 1, "/soon");
+
+    IS(code_of(third), ERR_BUSY);
     put("/soon", "");
-    IS(code_of(second), 0);
+    OK(code_of(second) == 0 && code_of(fourth) == 0);
     end();
 }
 
@@ -769,7 +774,7 @@ int main(void)
     TEST(other_users_sessions_expire_while_a_users_ends_wait_for_the_flush);
     TEST(the_small_results_of_many_sessions_do_not_use_up_a_full_disk);
     TEST(waiting_calls_leave_request_slots_free_on_their_server);
-    TEST(among_many_calls_a_resent_one_takes_the_place_of_its_first_copy);
+    TEST(among_many_calls_a_resent_one_replaces_only_the_copy_of_its_server);
     TEST(a_call_resent_too_often_answers_its_oldest_copy);
     TEST(a_mass_wake_up_does_not_delay_another_users_call);
     TEST(held_requests_do_not_starve_woken_calls);

@@ -68,17 +68,16 @@ void call_charge(struct resolver *r, struct parked_call *c)
 {
     c->charged = call_kept_bytes(c, 0);
     kept_add(r, c->usage, 1, c->charged);
-    c->charged_origin = &r->calls->by_origin[c->asker.origin];
-    c->charged_origin->count++;
-    c->charged_origin->request_bytes += c->request.len;
+    r->calls->by_origin[c->asker.origin].count++;
+    r->calls->by_origin[c->asker.origin].request_bytes += c->request.len;
 }
 
 void call_uncharge(struct resolver *r, struct parked_call *c)
 {
     kept_remove(r, c->usage, 1, c->charged);
     c->charged = 0;
-    c->charged_origin->count--;
-    c->charged_origin->request_bytes -= c->request.len;
+    r->calls->by_origin[c->asker.origin].count--;
+    r->calls->by_origin[c->asker.origin].request_bytes -= c->request.len;
 }
 
 void call_recharge(struct resolver *r, struct parked_call *c)

@@ -643,14 +643,23 @@ void call_run_first(struct resolver *r)
     if (code != ERR_PENDING) call_finish(r, c);
 }
 
-/* The first asker has most likely lost its connection. If not, its client sends the call again. */
-static void replace_asker(struct resolver *r, struct parked_call *c, const struct asker *a)
+/* A server's tags grow, so the older copy is from a connection that has lost the session. Copies from
+ * different servers arrive in any order, and a client gives up after repeated `busy` errors. */
+static bool replace_asker(struct resolver *r, struct asker *old, const struct asker *a)
 {
-    txn_refuse_unstored(r, &c->asker, ERR_BUSY, (struct bytes){ 0 });
-    call_uncharge(r, c);
-    c->asker.origin = a->origin;
-    c->asker.tag = a->tag;
-    call_charge(r, c);
+    if (old->origin != a->origin || old->tag >= a->tag || old->by != a->by) return false;
+    txn_refuse_unstored(r, old, ERR_BUSY, (struct bytes){ 0 });
+    old->tag = a->tag;
+    return true;
+}
+
+static bool replace_older_copy(struct resolver *r, struct parked_call *c, const struct asker *a)
+{
+    LIST_EACH(at, &c->also)
+    {
+        if (replace_asker(r, &also_of(at)->asker, a)) return true;
+    }
+    return replace_asker(r, &c->asker, a);
 }
 
 bool call_attach(struct resolver *r, const struct asker *a)
@@ -659,10 +668,7 @@ bool call_attach(struct resolver *r, const struct asker *a)
     struct also *one;
 
     if (c == NULL) return false;
-    if (calls_are_many(r) && c->charged != 0 && a->by == c->asker.by) {
-        replace_asker(r, c, a);
-        return true;
-    }
+    if (calls_are_many(r) && replace_older_copy(r, c, a)) return true;
     const size_t more = call_kept_bytes(c, sizeof *one) - call_kept_bytes(c, 0);
 
     if (c->also_count == CALL_ASKERS_MAX ||

@@ -44,8 +44,7 @@ struct parked_call {
     struct list by_lane, by_ready, by_turn;
     struct list watches;
     struct user_usage *usage; /* charged while it waits; may be NULL */
-    size_t watch_bytes; /* of its watches, and of the paths whose first waiter it is */
-    struct origin_calls *charged_origin;
+    size_t watch_bytes;  /* of its watches, and of the paths whose first waiter it is */
     size_t charged;      /* to r->calls->kept_bytes and `usage`; 0 until it waits */
     struct bytes recipe; /* within `request`, while it waits */
     struct buf

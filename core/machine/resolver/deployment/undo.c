@@ -221,6 +221,11 @@ static bool describe_deletion(struct undo_log *log, struct undo_change *c)
     return n.owner == 0 && n.life != NODE_TTL;
 }
 
+static bool is_kept(const struct undo_log *log, const struct op *op)
+{
+    return log->limits != NULL && !undo_covers_write(log->tx, log->limits, op);
+}
+
 /* Appends the undo record for `op` to `out`, if it needs one. `written` holds the paths written
  * earlier in this transaction. Returns false if `op` cannot be undone. */
 static bool record_op(struct undo_log *log, const struct op *op, struct bytes before,
@@ -237,7 +242,7 @@ static bool record_op(struct undo_log *log, const struct op *op, struct bytes be
     summary->writes++;
     summary->changes_data |= op->kind != OP_SET || !bytes_equal(before, op->data);
     summary->reaches_nodes |= op->kind != OP_SET || !own;
-    if (log->limits != NULL && !undo_covers_write(log->tx, log->limits, op)) {
+    if (is_kept(log, op)) {
         record_put(out, UNDO_KEPT, op->path, (struct bytes){ 0 }, 0);
         return true;
     }
@@ -300,7 +305,7 @@ static bool record_all(struct undo_log *log, struct buf *out, struct undo_summar
 
         if (op.kind != OP_CREATE && op.kind != OP_SET && op.kind != OP_DELETE) continue;
         if (log->is_put && !undo_covers_put(log->tx, op.path)) continue;
-        follow_directory(log, &op, &directory, out);
+        if (!is_kept(log, &op)) follow_directory(log, &op, &directory, out);
         good = record_op(log, &op, before_write(&before, here, op.path), &written, out,
                          summary);
     }
