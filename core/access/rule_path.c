@@ -159,9 +159,16 @@ bool rule_path_read(struct rule_reader *r, struct bytes *rest)
 
 /* --- writing --- */
 
+/* One report can print a megabyte of paths. */
+static bool is_ordinary(uint8_t c)
+{
+    return (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z');
+}
+
 static bool needs_quotes(struct bytes path)
 {
     for (struct bytes s = path; s.len > 0; rule_skip(&s, 1)) {
+        if (is_ordinary(s.ptr[0])) continue;
         if (is_one_of(s.ptr[0], syntax_in_deny) || is_one_of(s.ptr[0], " *$") ||
             rule_lookalike(s) != 0 || (s.len == 1 && is_one_of(s.ptr[0], ".:"))) {
             return true;
@@ -182,14 +189,16 @@ static bool needs_backslash(struct bytes path, size_t at)
 
 void rule_put_path(struct buf *out, struct bytes path)
 {
-    const bool quotes = needs_quotes(path);
-
-    if (quotes) buf_put_u8(out, '"');
+    if (!needs_quotes(path)) {
+        buf_put_bytes_raw(out, path);
+        return;
+    }
+    buf_put_u8(out, '"');
     for (size_t i = 0; i < path.len; i++) {
-        if (quotes && needs_backslash(path, i)) buf_put_u8(out, '\\');
+        if (!is_ordinary(path.ptr[i]) && needs_backslash(path, i)) buf_put_u8(out, '\\');
         buf_put_u8(out, path.ptr[i]);
     }
-    if (quotes) buf_put_u8(out, '"');
+    buf_put_u8(out, '"');
 }
 
 static void put_pattern_name(struct buf *out, struct bytes name)
