@@ -45,43 +45,6 @@ def a_follower_serves_its_clients_while_it_applies_expensive_batches():
         assert seen & set(range(1, 11)), seen
 
 
-def fail_together(user, at_once_max):
-    """Their output is unread, so the server notices the failures only when it writes."""
-    cluster = Secured(1)
-    cluster.add_user("observer")
-    cluster.add_user("greedy", "read /")
-    cluster.root().call("create", "/large", bytes(500000))
-    observer = cluster.connect("observer")
-    clients = [cluster.connect(user) if user else cluster.root() for _ in range(20)]
-    for c in clients:
-        for first in range(1, 4000, 1000):
-            c.call("watch.many", [[first + i, "/w"] for i in range(1000)])
-    for c in clients:  # these exceed user-requests-max, which would pause a later watch.many
-        c.send_raw(pack([0, 9, "get", ["/large"]]) * 5000)
-    for c in clients:
-        c.socket.recv(1)
-    before = observer.call("status")["connections"]
-    os.kill(cluster.servers[0].pid, signal.SIGSTOP)
-    try:
-        os.waitid(os.P_PID, cluster.servers[0].pid, os.WSTOPPED | os.WNOWAIT)
-        for c in clients:
-            c.close()
-        observer.send_raw((pack([0, 8, "stat", ["/" + "x" * 900]]) +  # these fill its turns
-                           pack([0, 9, "status", []])) * 300)
-    finally:
-        os.kill(cluster.servers[0].pid, signal.SIGCONT)
-    replies = [observer.receive() for _ in range(600)]
-    seen = sorted({before - reply[3]["connections"] for reply in replies if reply[1] == 9})
-    wait_for(lambda: observer.call("status")["connections"] == before - 20, "all are closed")
-    assert len(seen) > 2 and all(b - a <= at_once_max for a, b in zip(seen, seen[1:])), seen
-
-
-@rule
-def connections_with_many_watches_that_fail_together_are_closed_in_turns():
-    fail_together(None, 10)
-    fail_together("greedy", 4)
-
-
 @rule
 def the_watches_of_a_large_role_lag_if_there_is_no_time_to_check_them():
     cluster = Secured(1)

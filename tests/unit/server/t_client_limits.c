@@ -2,6 +2,7 @@
  * client protocol. */
 #include "core/access/user_pace.h"
 #include "core/server/clients/msgpack/protocol.h"
+#include "core/server/clients/watches.h"
 #include "tests/lib/server/line_clients.h"
 
 static uint64_t slow_us;
@@ -120,6 +121,51 @@ static void connections_that_end_together_flush_over_several_iterations(void)
         OK(crowd[i].ended);
     }
     end_with_crowd();
+}
+
+/* The server does not read from the crowd, so it notices the failures only when it writes. */
+static size_t most_closed_at_once(const char *user, int watches)
+{
+    struct service *s = begin_with_crowd();
+    size_t most = 0;
+
+    for (int i = 0; i < CROWD; i++) {
+        struct buf lines = { 0 };
+
+        for (int n = 0; n < watches; n++) buf_put_text(&lines, "watch /\n");
+        wire_send(crowd[i].wire, buf_bytes(&lines));
+        buf_fini(&lines);
+        (void) hear(&crowd[i], (uint32_t) watches);
+    }
+    LIST_EACH(at, &s->conns)
+    {
+        struct conn *c = CONTAINER_OF(at, struct conn, member);
+
+        IS(watches_count(c), watches);
+        if (user != NULL) load_assign(c, user_load_of(s, bytes_str(user)));
+        (void) uv_read_stop(&c->stream);
+    }
+    for (int i = 0; i < CROWD; i++) hang_up(&crowd[i]);
+    scene_run(world, 100);
+    IS(s->protocol_listeners[0].clients, CROWD);
+    LIST_EACH(at, &s->conns) queue_line(CONTAINER_OF(at, struct conn, member), 1);
+    for (size_t open = CROWD; open > 0; open = s->protocol_listeners[0].clients) {
+        world_step(world);
+        const size_t closed = open - s->protocol_listeners[0].clients;
+
+        if (closed > most) most = closed;
+    }
+    end();
+    return most;
+}
+
+static void connections_with_many_watches_that_fail_together_are_closed_in_turns(void)
+{
+    enum { MANY = 2 * SHARE_MODEST_COST };
+
+    IS(most_closed_at_once(NULL, 1), CROWD);
+    IS(most_closed_at_once(NULL, MANY), SHARE_TURN_COST / MANY);
+    IS(most_closed_at_once("ann", MANY), SHARE_USER_COST / MANY);
 }
 
 enum { CHECKS_THAT_FIT = 4 };
@@ -491,6 +537,7 @@ int main(void)
     TEST(every_loop_over_connections_keeps_the_pulse);
     TEST(a_paused_snapshot_continues_when_another_connection_makes_room);
     TEST(connections_that_end_together_flush_over_several_iterations);
+    TEST(connections_with_many_watches_that_fail_together_are_closed_in_turns);
     TEST(the_checks_of_waiting_messages_count_against_the_iteration);
     TEST(a_user_stays_active_while_its_message_waits);
     TEST(many_connections_of_one_user_take_few_expensive_messages_in_one_iteration);
