@@ -121,7 +121,7 @@ void held_run_first(struct resolver *r);
 /* Those that have waited too long for the one before them are to be sent again. */
 void helds_time_out(struct resolver *r);
 
-/* calls.c */
+/* calls.c and parked.c */
 void call_due_changed(struct resolver *r,
                       struct parked_call *c); /* deadline_ms or again_ms */
 int call_start(struct resolver *r, const struct asker *a, const struct request *q,
