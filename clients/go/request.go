@@ -48,14 +48,16 @@ type request struct {
 	endsAt      int64 // the offset in that connection's output
 	waitingFrom time.Time
 
-	paused     bool      // waits before it is sent again
-	rejectedAt time.Time // the first busy or disk_full
-	inDoubt    bool      // a copy without a final response may still take effect
-	withdrawn  bool      // the caller has stopped waiting
-	settling   bool      // the caller still takes a result, although it has withdrawn the request
-	cancelOn   *link     // the connection on which call.cancel was sent
-	abandoned  error     // the rejection that ended the retries
-	finished   bool
+	paused    bool  // waits before it is sent again
+	inDoubt   bool  // a copy without a final response may still take effect
+	withdrawn bool  // the caller has stopped waiting
+	settling  bool  // the caller still takes a result, although it has withdrawn the request
+	cancelOn  *link // the connection on which call.cancel was sent
+	abandoned error // the rejection that ended the retries
+	finished  bool
+
+	rejectedAt     time.Time // the first busy or disk_full of a series
+	lastRejectedAt time.Time
 
 	cleanupArgs Map      // of a call that gives something back
 	fallback    *request // replaces that call after a rejection

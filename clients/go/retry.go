@@ -13,6 +13,9 @@ const (
 	// A rejected write is abandoned this long before its deadline, so that the caller gets the
 	// rejection and not a timeout with an unknown outcome.
 	abandonMargin = 250 * time.Millisecond
+
+	// After this long without a rejection, a call has been waiting, and its retry period restarts.
+	rejectionGap = 10 * time.Second
 )
 
 // retryLimits has the rejections that leave a write without effect, and how long they are retried.
@@ -79,15 +82,19 @@ func (r *request) shouldRetry(failure *Error) bool {
 	if r.isWrite || r.insistent {
 		return true
 	}
-	return isTemporary(failure) && (r.patient || !r.retriedTooLong(failure))
+	return isTemporary(failure) && (r.patient || !r.retriedTooLong(failure, time.Now()))
 }
 
-func (r *request) retriedTooLong(failure *Error) bool {
+func (r *request) retriedTooLong(failure *Error, now time.Time) bool {
 	limit, limited := retryLimits[failure.Name]
-	if limited && r.rejectedAt.IsZero() {
-		r.rejectedAt = time.Now()
+	if !limited {
+		return false
 	}
-	return limited && time.Since(r.rejectedAt) >= limit
+	if r.rejectedAt.IsZero() || now.Sub(r.lastRejectedAt) >= rejectionGap {
+		r.rejectedAt = now
+	}
+	r.lastRejectedAt = now
+	return now.Sub(r.rejectedAt) >= limit
 }
 
 func (r *request) canAbandon() bool {
@@ -101,7 +108,7 @@ func (r *request) shouldAbandon(failure *Error) bool {
 	case !isTemporary(failure), r.withdrawn, isNear(r.deadline), r.hasWait && isNear(r.waitUntil):
 		return true
 	}
-	return r.retriedTooLong(failure) && r.function != "election.campaign"
+	return r.retriedTooLong(failure, time.Now()) && r.function != "election.campaign"
 }
 
 func isNear(deadline time.Time) bool {

@@ -9,6 +9,8 @@ const { encodeTrusted, wireNumber } = require('./encode')
 const { now } = require('./time')
 
 const RETRY_LIMIT_MS = { busy: 10000, disk_full: 5000 }
+/** After this long without a rejection, a call has been waiting, and its retry period restarts. */
+const REJECTION_GAP_MS = 10000
 const SERVER_WAIT_MAX_MS = 86400000 // a longer wait is ended by the local timer
 const IMPOSSIBLE_GUARD = [['/', 2n ** 63n - 1n]]
 
@@ -104,6 +106,7 @@ class Write extends Request {
   /** @type {(() => void) | undefined} Is called when no further response will arrive. */
   finished = undefined
   #rejectedAt = Infinity
+  #lastRejectedAt = -Infinity
 
   constructor (method, { body, options }) {
     super(body)
@@ -136,7 +139,9 @@ class Write extends Request {
       this.unsure = true
       return false
     }
-    this.#rejectedAt = Math.min(this.#rejectedAt, now())
+    const time = now()
+    if (time - this.#lastRejectedAt >= REJECTION_GAP_MS) this.#rejectedAt = time
+    this.#lastRejectedAt = time
     if (this.abandonedFor || !this.#canAbandon(link) || !this.#shouldAbandon(error, crowded)) return false
     this.abandonedFor = error
     return true

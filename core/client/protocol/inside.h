@@ -65,6 +65,8 @@ enum {
     /* A write is abandoned when servers have rejected it for this long. */
     DISK_FULL_RETRY_MS = 5000,
     BUSY_RETRY_MS = 10000, /* only without a time limit */
+    /* After this long without a rejection, a call has been waiting, and those periods restart. */
+    REJECTION_GAP_MS = 10000,
     REOPEN_RETRY_MS = 1000, /* after a lasting rejection, such as a user's session limit */
     STAY_MS = 500, /* on a server without a quorum: elections last about as long */
 };
@@ -129,7 +131,8 @@ struct kept_request {
     bool withdrawn;     /* a waiting call whose caller has gone */
     enum client_rejected on_rejected;
     bool unsure;          /* a copy was lost with a connection, and may still take effect */
-    uint64_t rejected_ms; /* of the first ERR_BUSY or ERR_DISK_FULL; 0: there was none */
+    uint64_t rejected_ms; /* of the first ERR_BUSY or ERR_DISK_FULL of a series; 0: none */
+    uint64_t rejected_last_ms;
     int abandoned;        /* because of this error; 0: it is not */
     char *abandoned_why;  /* that error's message, until the caller gets it */
     int verdict;        /* ends with this code at the next tick; 0 = none */

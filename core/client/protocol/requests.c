@@ -594,7 +594,10 @@ static void write_retry(struct client_core *c, uint64_t now_ms, struct kept_requ
     if (code == ERR_CLOSED || code == ERR_PENDING) r->unsure = true;
     if (code != ERR_BUSY && code != ERR_DISK_FULL) return;
     if (c->end.persistent) c->wants_other = wanted_other; /* no other server would accept it */
-    if (r->rejected_ms == 0) r->rejected_ms = now_ms;
+    if (r->rejected_ms == 0 || now_ms - r->rejected_last_ms >= REJECTION_GAP_MS) {
+        r->rejected_ms = now_ms;
+    }
+    r->rejected_last_ms = now_ms;
     if (should_abandon(c, now_ms, r, code)) request_abandon(c, now_ms, r, code, message);
 }
 

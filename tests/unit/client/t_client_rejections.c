@@ -89,6 +89,42 @@ static void a_busy_server_is_retried_until_the_time_limit_and_then_reported(void
     close_core();
 }
 
+static void begin_rejected_call(void)
+{
+    begin();
+    (void) ask(0, METHOD_CALL, true, 0);
+    (void) say_error(newest(METHOD_CALL), ERR_BUSY);
+}
+
+/* Returns whether the client abandons the call. The writes keep the session alive. */
+static bool reject_call_after(uint64_t gap_ms)
+{
+    for (const uint64_t until_ms = now + gap_ms; now < until_ms;) {
+        (void) tick(500);
+        (void) set(1);
+        (void) say_zxid(newest(METHOD_SET), now);
+    }
+    (void) say_error(newest(METHOD_CALL), ERR_BUSY);
+    return ended[0].code == ERR_BUSY;
+}
+
+static void slow_rejections_do_not_extend_the_retry_period(void)
+{
+    begin_rejected_call();
+    OK(!reject_call_after(9000));
+    OK(reject_call_after(9000));
+    close_core();
+}
+
+static void a_call_that_has_waited_gets_a_new_retry_period(void)
+{
+    begin_rejected_call();
+    OK(!reject_call_after(10000));
+    OK(!reject_call_after(9000));
+    OK(reject_call_after(1000));
+    close_core();
+}
+
 static void results_behind_a_waiting_call_are_acknowledged_separately(void)
 {
     begin();
@@ -174,6 +210,8 @@ int main(void)
     TEST(a_write_with_a_lost_copy_fails_only_once_that_copy_is_fenced);
     TEST(a_lost_copy_that_took_effect_is_reported_as_success);
     TEST(a_busy_server_is_retried_until_the_time_limit_and_then_reported);
+    TEST(slow_rejections_do_not_extend_the_retry_period);
+    TEST(a_call_that_has_waited_gets_a_new_retry_period);
     TEST(results_behind_a_waiting_call_are_acknowledged_separately);
     TEST(a_notification_ends_the_session_at_once);
     TEST(a_grant_ends_only_with_its_own_node_and_is_checked_on_each_connection);

@@ -147,7 +147,8 @@ class Write(Request):
     withdrawn = False
     unsure = False  # a copy without a response may still take effect
     abandoned: Optional[Error] = None  # the rejection that ended the retries
-    rejected_at = math.inf
+    rejected_at = math.inf  # the first rejection of a series
+    last_rejected_at = -math.inf
     retry_at = 0.0
     weight = 0  # its share of the session's window of bytes
     is_filler = False

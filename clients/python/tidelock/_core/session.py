@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from .engine import Engine
 
 RETRY_S = {"busy": 10, "disk_full": 5}  # how long a write is retried after these rejections
+# After this long without a rejection, a call has been waiting, and its retry period restarts.
+REJECTION_GAP_S = 10
 NEVER_ABANDONED = (".release", ".resign", "queue.give_back", "queue.done", "registry.leave")
 MALFORMED = ("bad_params", "bad_option", "unknown_method", "bad_path", "too_large")
 # Limits for the results that no write has acknowledged. The overhead also limits their number.
@@ -166,7 +168,9 @@ def _may_be_unnumbered(error: Optional[Error], result: Any) -> bool:
 
 def _should_abandon(write: Write, error: Error) -> bool:
     now = clock()
-    write.rejected_at = min(write.rejected_at, now)
+    if now - write.last_rejected_at >= REJECTION_GAP_S:
+        write.rejected_at = now
+    write.last_rejected_at = now
     if write.abandoned or write.function.endswith(NEVER_ABANDONED) \
             or write.method.startswith("user."):  # these methods lack the option
         return False

@@ -47,7 +47,9 @@ final class Request {
     boolean unsure;
     /** Whether the caller has stopped waiting. */
     boolean withdrawn;
+    /** When the current series of rejections began, or null. */
     Long firstRejectedAt;
+    long lastRejectedAt;
     /** The rejection that ended the retries, or null. */
     TidelockException abandonedFor;
 

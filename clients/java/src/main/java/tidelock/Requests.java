@@ -23,6 +23,8 @@ import java.util.stream.Stream;
 final class Requests {
     /** How long a write is retried after these rejections. */
     private static final Map<String, Long> RETRY_MS = Map.of("busy", 10_000L, "disk_full", 5_000L);
+    /** After this long without a rejection, a call has been waiting, and its retry period restarts. */
+    private static final long REJECTION_GAP_NANOS = TimeUnit.SECONDS.toNanos(10);
     private static final long CANCEL_REPEAT_NANOS = TimeUnit.SECONDS.toNanos(1);
     /** A grant that took longer than this may have been deleted while its response was in transit. */
     private static final long FRESH_GRANT_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
@@ -306,7 +308,7 @@ final class Requests {
         rejected.add(request);
         if (!RETRY_MS.containsKey(error.name)) {
             request.unsure = true;
-        } else if (link.features.contains("abandon") && shouldAbandon(request, error)) {
+        } else if (link.features.contains("abandon") && shouldAbandon(request, error, System.nanoTime())) {
             request.abandonedFor = error;
             if (!request.unsure) { // otherwise only the final response shows what happened
                 request.outcome.completeExceptionally(error);
@@ -328,11 +330,11 @@ final class Requests {
         drain();
     }
 
-    private static boolean shouldAbandon(Request write, TidelockException error) {
-        long now = System.nanoTime();
-        if (write.firstRejectedAt == null) {
+    static boolean shouldAbandon(Request write, TidelockException error, long now) {
+        if (write.firstRejectedAt == null || now - write.lastRejectedAt >= REJECTION_GAP_NANOS) {
             write.firstRejectedAt = now;
         }
+        write.lastRejectedAt = now;
         // The user methods lack the option abandon.
         if (write.abandonedFor != null || Recipes.isRelease(write.function) || write.method.startsWith("user.")) {
             return false;
