@@ -71,15 +71,14 @@ static bool on_hello(struct inlet *i, struct bytes body)
                                      .founding = i->context->identity->founding,
                                      .joined = i->context->identity->joined,
                                      .from = i->context->self };
+    const bool is_trusted = !tls_accept_is_plain(&i->tls_accept) || peer_takes_plain(i->context);
     struct wire_hello theirs;
 
     int code = wire_hello_read(body, &theirs);
     if (code == 0) code = wire_hello_judge(&theirs, &ours);
-    if (code == 0 && tls_accept_is_plain(&i->tls_accept) && !peer_takes_plain(i->context)) {
-        code = ERR_TLS_REQUIRED;
-    }
+    if (code == 0 && !is_trusted) code = ERR_TLS_REQUIRED;
     if (code == 0) code = i->context->greeted(i->context->peers, &theirs);
-    if (code == ERR_WRONG_CLUSTER && theirs.to == i->context->self) {
+    if (code == ERR_WRONG_CLUSTER && is_trusted && theirs.to == i->context->self) {
         i->context->foreign(i->context->peers, &theirs);
     }
     if (code != 0) {

@@ -529,7 +529,7 @@ static void on_sweep(uv_timer_t *timer)
     {
         struct inlet *i = CONTAINER_OF(at, struct inlet, member);
         bool silent = i->peer.node == 0 && now_ms - i->opened_ms > GREETING_LIMIT_MS;
-        if (silent || ++count > INLETS_MAX) inlet_close(i);
+        if (silent || (i->peer.node != 0 && ++count > INLETS_MAX)) inlet_close(i);
     }
     probe_links(p);
     if (++p->sweeps % SELDOM_SWEEPS != 0) return;
