@@ -24,6 +24,13 @@ static bool read_chunk(struct rocks_copy *copy, struct bytes after, size_t bytes
     return true;
 }
 
+static void forget(struct snapshot_reader *c)
+{
+    c->there = false;
+    buf_fini(&c->after);
+    buf_fini(&c->cells);
+}
+
 /* --- the thread --- */
 
 static void *snapshot_reader_run(void *arg)
@@ -37,10 +44,16 @@ static void *snapshot_reader_run(void *arg)
             continue;
         }
         pthread_mutex_unlock(&c->lock);
-        c->last = read_chunk(&c->copy, buf_bytes(&c->after), c->bytes_aim, &c->cells);
+        c->last = read_chunk(&c->lent, buf_bytes(&c->after), c->bytes_aim, &c->cells);
         c->there = true;
         pthread_mutex_lock(&c->lock);
-        c->reading = false;
+        if (c->abandoned) {
+            pthread_mutex_unlock(&c->lock);
+            forget(c);
+            rocks_copy_close(&c->lent);
+            pthread_mutex_lock(&c->lock);
+        }
+        c->reading = c->abandoned = false;
         pthread_cond_broadcast(&c->wake);
         pthread_mutex_unlock(&c->lock);
         if (c->on_read != NULL) c->on_read(c->ctx);
@@ -59,22 +72,16 @@ void snapshot_reader_init(struct snapshot_reader *c)
     CHECK(pthread_cond_init(&c->wake, NULL) == 0);
 }
 
-static void wait_for_thread(struct snapshot_reader *c)
+void snapshot_reader_wait(struct snapshot_reader *c)
 {
     pthread_mutex_lock(&c->lock);
     while (c->reading) pthread_cond_wait(&c->wake, &c->lock);
     pthread_mutex_unlock(&c->lock);
 }
 
-static void forget(struct snapshot_reader *c)
-{
-    c->there = false;
-    buf_fini(&c->after);
-    buf_fini(&c->cells);
-}
-
 void snapshot_reader_fini(struct snapshot_reader *c)
 {
+    snapshot_reader_wait(c);
     snapshot_reader_close(c);
     if (c->started) {
         pthread_mutex_lock(&c->lock);
@@ -96,14 +103,21 @@ void snapshot_reader_open(struct snapshot_reader *c, struct rocks *rocks)
 void snapshot_reader_close(struct snapshot_reader *c)
 {
     if (!snapshot_reader_is_open(c)) return;
-    wait_for_thread(c);
-    forget(c);
-    rocks_copy_close(&c->copy);
+    pthread_mutex_lock(&c->lock);
+    const bool reading = c->reading, is_lent = reading && !c->abandoned;
+
+    c->abandoned = reading;
+    pthread_mutex_unlock(&c->lock);
+    if (!reading) forget(c);
+    if (is_lent) c->copy = (struct rocks_copy){ 0 };
+    else rocks_copy_close(&c->copy);
 }
 
 bool snapshot_reader_get(struct snapshot_reader *c, struct bytes key, struct buf *value)
 {
-    wait_for_thread(c);
+    pthread_mutex_lock(&c->lock);
+    while (c->reading && !c->abandoned) pthread_cond_wait(&c->wake, &c->lock);
+    pthread_mutex_unlock(&c->lock);
     return rocks_copy_get(&c->copy, key, value);
 }
 
@@ -113,6 +127,11 @@ static bool is_reading(struct snapshot_reader *c)
     const bool reading = c->reading;
     pthread_mutex_unlock(&c->lock);
     return reading;
+}
+
+bool snapshot_reader_uses_database(struct snapshot_reader *c)
+{
+    return snapshot_reader_is_open(c) || is_reading(c);
 }
 
 static bool has(const struct snapshot_reader *c, struct bytes after, size_t bytes_aim)
@@ -127,6 +146,7 @@ bool snapshot_reader_ready(struct snapshot_reader *c, struct bytes after, size_t
     if (is_reading(c)) return false;
     if (has(c, after, bytes_aim)) return true;
     c->there = false;
+    c->lent = c->copy;
     c->bytes_aim = bytes_aim;
     buf_clear(&c->cells);
     buf_clear(&c->after);
@@ -144,7 +164,7 @@ bool snapshot_reader_read(struct snapshot_reader *c, struct bytes after, size_t 
                           struct buf *cells)
 {
     CHECK(snapshot_reader_is_open(c));
-    wait_for_thread(c);
+    snapshot_reader_wait(c);
     if (!has(c, after, bytes_aim)) return read_chunk(&c->copy, after, bytes_aim, cells);
     buf_put_bytes_raw(cells, buf_bytes(&c->cells));
     return c->last;

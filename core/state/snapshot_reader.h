@@ -24,8 +24,10 @@ struct snapshot_reader {
     pthread_mutex_t lock;
     pthread_cond_t wake;
     bool reading, stopping; /* protected by `lock` */
+    bool abandoned; /* likewise; the thread is to close the snapshot that it reads */
     /* The following fields belong to the thread while `reading` is true, and otherwise to
      * the event loop. */
+    struct rocks_copy lent;
     bool there; /* `cells` holds the entries that follow `after` */
     bool last;
     size_t bytes_aim;
@@ -36,8 +38,12 @@ void snapshot_reader_init(struct snapshot_reader *c);
 void snapshot_reader_fini(struct snapshot_reader *c);
 
 void snapshot_reader_open(struct snapshot_reader *c, struct rocks *rocks);
-/* Does nothing if no snapshot is open. */
+/* Does nothing if no snapshot is open. It never waits for the thread, because one read can pass
+ * any number of deleted entries. */
 void snapshot_reader_close(struct snapshot_reader *c);
+/* The database may be closed only when this is false, as after a close and a wait. */
+bool snapshot_reader_uses_database(struct snapshot_reader *c);
+void snapshot_reader_wait(struct snapshot_reader *c);
 static inline bool snapshot_reader_is_open(const struct snapshot_reader *c)
 {
     return c->copy.iterator != NULL;

@@ -269,7 +269,7 @@ void state_turn(struct state *s, uint64_t slot)
 {
     CHECK(slot >= s->slot);
     s->slot = slot;
-    if (rocks_asks(&s->rocks) && !snapshot_reader_is_open(&s->snapshot_reader)) mend(s);
+    if (rocks_asks(&s->rocks) && !snapshot_reader_uses_database(&s->snapshot_reader)) mend(s);
     behind_settle(&s->behind, &s->cache,
                   (s->config.dirty_bytes + s->dirty.bytes) / SETTLE_TURNS);
     write_behind_when_due(s);
@@ -290,7 +290,7 @@ bool state_reclaim(struct state *s, bool log_is_full)
     struct reclaim *reclaim = &s->rocks.reclaim;
     const bool full = log_is_full || state_full(s);
 
-    if (full && !snapshot_reader_is_open(&s->snapshot_reader)) reclaim_request(reclaim);
+    if (full && !snapshot_reader_uses_database(&s->snapshot_reader)) reclaim_request(reclaim);
     if (full && os_ms(CLOCK_MONOTONIC) >= s->full_tick_ms) {
         s->full_tick_ms = os_ms(CLOCK_MONOTONIC) + FULL_FLUSH_MS;
         s->flush_wanted = true;
@@ -474,6 +474,7 @@ int state_staged(struct state *s, uint64_t *done, char *why, size_t why_size)
 int state_install(struct state *s, char *why, size_t why_size)
 {
     ahead_pause(&s->ahead);
+    snapshot_reader_wait(&s->snapshot_reader);
     kv_overlay_clear(&s->dirty);
     rocks_close_soon(&s->rocks); /* a write may be waiting for space that never comes */
     close_layers(s);

@@ -6,6 +6,7 @@
  * a child that installs one state after the other is killed at random times. Replay with:
  *     SEED=<n> ./t_state_copy */
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -255,6 +256,42 @@ static void what_a_thread_reads_ahead_is_the_same(void)
     state_copy_close(s); /* also while it reads */
     state_close(s);
     buf_fini(&ahead);
+    buf_fini(&cells);
+}
+
+static atomic_int held_ms; /* the next read from the beginning waits until this is 0 */
+
+void __real_rocksdb_iter_seek_to_first(void *iterator);
+void __wrap_rocksdb_iter_seek_to_first(void *iterator);
+void __wrap_rocksdb_iter_seek_to_first(void *iterator)
+{
+    for (; held_ms > 0; held_ms--) usleep(1000);
+    __real_rocksdb_iter_seek_to_first(iterator);
+}
+
+static void copies_are_closed_and_opened_during_a_slow_read(void)
+{
+    struct buf cells = { 0 };
+
+    fresh();
+    slot = 1;
+    fill(1);
+    flush();
+    OK(state_copy_lend(s));
+    slot = 2;
+    fill(2);
+    flush();
+    held_ms = 20000;
+    OK(!state_copy_ready(s, BYTES_LIT(""), 200));
+    state_copy_open(s);
+    state_copy_close(s);
+    state_copy_open(s);
+    OK(state_copy_get(s, BYTES_LIT("n/007"), &cells));
+    OK(atomic_exchange(&held_ms, 0) > 0);
+    while (!state_copy_ready(s, BYTES_LIT(""), 200)) usleep(500);
+    OK(!state_copy_read(s, BYTES_LIT(""), 200, &cells));
+    OK(memmem(cells.ptr, cells.len, "0 of 2", 6) != NULL);
+    state_close(s);
     buf_fini(&cells);
 }
 
@@ -580,6 +617,7 @@ int main(int argc, char **argv)
     TEST(a_peer_takes_the_copy_from_a_backup);
     TEST(a_copy_goes_on_anywhere);
     TEST(what_a_thread_reads_ahead_is_the_same);
+    TEST(copies_are_closed_and_opened_during_a_slow_read);
     TEST(a_chunk_of_the_usual_size_takes_little_time);
     TEST(an_installed_state_takes_the_place_of_the_old_one);
     TEST(a_state_can_be_replaced_again_and_again);
