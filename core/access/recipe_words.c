@@ -97,24 +97,12 @@ bool own_name_is_valid(struct bytes name)
     return name.len <= NAME_BYTES_MAX;
 }
 
-static bool name_matches(struct bytes name, struct bytes user, struct bytes recipe)
+struct own_name own_name_parse(struct bytes name)
 {
-    if (take_prefix(&name, BYTES_LIT("${user}")) &&
-        (user.ptr == NULL || !take_prefix(&recipe, user)))
-        return false;
-    const bool any_suffix = take_star(&name);
+    const bool has_user = take_prefix(&name, BYTES_LIT("${user}"));
+    const bool has_star = take_star(&name);
 
-    return take_prefix(&recipe, name) && (any_suffix || recipe.len == 0);
-}
-
-bool own_names_match(struct bytes names, struct bytes user, struct bytes recipe)
-{
-    struct bytes name;
-
-    while (rule_word(&names, &name)) {
-        if (name_matches(name, user, recipe)) return true;
-    }
-    return false;
+    return (struct own_name){ .text = name, .has_user = has_user, .has_star = has_star };
 }
 
 bool own_name_has_user(struct bytes name)

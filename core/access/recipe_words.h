@@ -21,9 +21,13 @@ bool recipe_word_names(struct bytes word, struct bytes recipe, struct bytes func
  * rule. `own` alone names a recipe. */
 struct bytes own_names(struct bytes words);
 bool own_name_is_valid(struct bytes name);
-/* If `user` is null, the names that begin with ${user} match nothing. */
-bool own_names_match(struct bytes names, struct bytes user, struct bytes recipe);
 
+struct own_name {
+    struct bytes text; /* between ${user} and the star */
+    bool has_user, has_star;
+};
+
+struct own_name own_name_parse(struct bytes name);
 bool own_name_has_user(struct bytes name);
 /* Appends the name with ${user} replaced. */
 void own_name_expand(struct buf *out, struct bytes name, struct bytes user);

@@ -107,6 +107,25 @@ static void set_add(struct rule_set *set, uint16_t group, uint64_t lines)
     set->lines[group] |= lines;
 }
 
+/* The names in `own` rules are indexed like components, at depths that no path has. A name that
+ * ends with a star is one deeper. */
+enum { DEPTH_OF_OWN = 0xfff0, DEPTH_OF_OWN_WITH_USER = 0xfff2, DEPTH_OF_YIELDED = 0xfff4 };
+
+static void place_names(struct rules *r, struct bytes names, uint16_t depth, uint32_t index)
+{
+    struct bytes word;
+
+    while (rule_word(&names, &word)) {
+        const struct own_name name = own_name_parse(word);
+        const int at = (name.has_user ? DEPTH_OF_OWN_WITH_USER : depth) + name.has_star;
+
+        place_make(r, (uint16_t) at, name.text, (uint16_t) (index / 64))->lines |=
+            UINT64_C(1) << index % 64;
+        if (name.has_star && name.text.len > r->own_prefix_max)
+            r->own_prefix_max = name.text.len;
+    }
+}
+
 static void place_rule(struct rules *r, uint32_t index)
 {
     const struct line *l = &r->lines[index];
@@ -124,6 +143,7 @@ static void place_rule(struct rules *r, uint32_t index)
     }
     set_add(&level_make(r, depth)->ends, group, bit);
     set_add(&r->all, group, bit);
+    place_names(r, l->owns, DEPTH_OF_OWN, index);
     r->deploys |= !l->denies && (l->owns.ptr != NULL || admits_sources(l));
 }
 
@@ -247,6 +267,7 @@ void rules_place(struct rules *r)
         denies |= r->lines[i].denies;
     }
     CHECK(at == r->paths.len);
+    place_names(r, buf_bytes(&r->yielded), DEPTH_OF_YIELDED, 0);
     if (denies) note_denials(r);
 }
 
@@ -330,15 +351,46 @@ static enum cluster_permission backup_nodes_permission(const struct rules *r, st
                                                                        : CLUSTER_ADMIN;
 }
 
+/* Returns the index of the first rule with this component, or `first` if that is lower. */
+static uint32_t first_with_part(const struct rules *r, uint32_t depth, struct bytes part,
+                                uint32_t first)
+{
+    for (uint32_t at = *entry_of(r, depth, part); at != 0; at = r->places[at].next) {
+        const struct rule_place *p = &r->places[at];
+        const uint32_t index = (uint32_t) (64 * p->group + __builtin_ctzll(p->lines));
+
+        if (index < first) first = index;
+    }
+    return first;
+}
+
+static uint32_t first_with_name(const struct rules *r, uint32_t depth, struct bytes recipe,
+                                uint32_t first)
+{
+    for (size_t len = 0; len <= recipe.len && len <= r->own_prefix_max; len++)
+        first = first_with_part(r, depth + 1, bytes_of(recipe.ptr, len), first);
+    return first_with_part(r, depth, recipe, first);
+}
+
+static struct bytes text_of_line(const struct rules *r, uint32_t index)
+{
+    return index < r->lines_count ? r->lines[index].text : (struct bytes){ 0 };
+}
+
 struct bytes rules_why_owned(const struct rules *r, struct bytes recipe)
 {
-    struct bytes user = { 0 };
+    const struct bytes user = bytes_str(r->user);
 
-    if (!own_names_match(buf_bytes(&r->yielded), user, recipe)) user = bytes_str(r->user);
-    for (uint32_t i = 0; r->deploys && i < r->lines_count; i++) {
-        if (own_names_match(r->lines[i].owns, user, recipe)) return r->lines[i].text;
+    if (recipe.ptr == NULL) recipe = BYTES_LIT("");
+    uint32_t first = first_with_name(r, DEPTH_OF_OWN, recipe, RULES_MAX);
+
+    if (bytes_begin_with(recipe, user) &&
+        first_with_name(r, DEPTH_OF_YIELDED, recipe, RULES_MAX) == RULES_MAX) {
+        const struct bytes rest = bytes_of(recipe.ptr + user.len, recipe.len - user.len);
+
+        first = first_with_name(r, DEPTH_OF_OWN_WITH_USER, rest, first);
     }
-    return (struct bytes){ 0 };
+    return text_of_line(r, first);
 }
 
 void rules_put_own_names(const struct rules *r, struct buf *out)
@@ -482,28 +534,33 @@ bool rules_may_call(const struct rules *r, struct bytes recipe, struct bytes fun
 
 /* --- explanations --- */
 
-static bool line_holds(const struct line *l, struct bytes path)
-{
-    struct bytes rule = l->path, want, part;
-
-    while (next_part(&rule, &want)) {
-        if (!next_part(&path, &part)) return false;
-        if (!part_equal(want, part) && !(want.len == 1 && want.ptr[0] == RULE_ANY))
-            return false;
-    }
-    return !l->only || path.len <= 1;
-}
-
 static struct bytes first_line(const struct rules *r, bool denies, uint64_t words,
                                struct bytes path)
 {
-    for (uint32_t i = 0; i < r->lines_count; i++) {
-        const struct line *l = &r->lines[i];
+    struct rule_set matching = r->all;
+    uint32_t first = RULES_MAX;
+    struct bytes part;
 
-        if (l->denies == denies && (l->words & words) != 0 && line_holds(l, path))
-            return l->text;
+    for (uint32_t depth = 0; matching.groups != 0; depth++) {
+        const struct rule_set *ends = &level_at(r, depth)->ends;
+
+        for (uint32_t left = matching.groups & ends->groups; left != 0; left &= left - 1) {
+            const int group = __builtin_ctz(left);
+
+            for (uint64_t lines = matching.lines[group] & ends->lines[group]; lines != 0;
+                 lines &= lines - 1) {
+                const uint32_t i = (uint32_t) (64 * group + __builtin_ctzll(lines));
+                const struct line *l = &r->lines[i];
+
+                if (i < first && l->denies == denies && (l->words & words) != 0 &&
+                    (!l->only || path.len <= 1))
+                    first = i;
+            }
+        }
+        if (!next_part(&path, &part)) break;
+        match_part(r, &matching, depth, part);
     }
-    return (struct bytes){ 0 };
+    return text_of_line(r, first);
 }
 
 static struct bytes deciding_line(const struct rules *r, uint64_t words, struct bytes path)

@@ -118,7 +118,7 @@ bool rules_hide(const struct rules *r, uint64_t recipe, struct bytes path);
 bool rules_name_part(const struct rules *r, uint32_t depth, struct bytes part);
 
 /* Returns the text of the rule that allowed or denied the action, or null bytes if no
- * rule allows it. This is slow, because it scans all rules. */
+ * rule allows it. */
 struct bytes rules_why(const struct rules *r, uint64_t recipe, enum permission right,
                        struct bytes path);
 

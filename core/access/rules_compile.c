@@ -441,8 +441,8 @@ struct rules *rules_new(struct bytes text, struct bytes user,
         rules_free(r);
         return NULL;
     }
-    rules_place(r);
     if (source->next_user != NULL) yield_to_longer_names(r, user, source);
+    rules_place(r);
     return r;
 }
 

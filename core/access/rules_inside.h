@@ -50,13 +50,14 @@ struct rules {
     struct bytes recipes[RECIPES_MAX];
     uint32_t recipes_count;
     char user[ACCESS_NAME_MAX + 1];
-    bool deploys;       /* some rule could allow storing a recipe */
-    struct buf yielded; /* expanded own names of users whose name begins with `user` */
-    struct buf paths;   /* owns the paths that lines and places borrow */
-    struct buf texts;   /* of pointers: owns the text that lines and recipes borrow */
+    size_t own_prefix_max; /* the longest text before the star of an `own` name */
+    bool deploys;          /* some rule could allow storing a recipe */
+    struct buf yielded;    /* expanded own names of users whose name begins with `user` */
+    struct buf paths;      /* owns the paths that lines and places borrow */
+    struct buf texts;      /* of pointers: owns the text that lines and recipes borrow */
 };
 
-/* Builds the index of path components, once all lines have been read. */
+/* Builds the index of path components, once all lines and yielded names have been read. */
 void rules_place(struct rules *r);
 
 #endif

@@ -59,6 +59,30 @@ static void a_rule_of_many_wildcards_adds_no_lookups_to_a_call(void)
     rules_free(r);
 }
 
+static void an_explanation_does_not_check_the_path_of_each_rule(void)
+{
+    buf_put_text(&text, repeated("deny read /a/#\n", RULES_MAX));
+    struct rules *r = compiled();
+
+    BYTES(rules_why(r, 0, PERMISSION_READ, BYTES_LIT("/a/999")), "deny read /a/999");
+    OK(comparisons < 30);
+    rules_free(r);
+}
+
+static void a_check_does_not_compare_each_owned_name(void)
+{
+    buf_printf(&text, "%sallow own * /a",
+               repeated("allow own a# b#_* ${user}#x /a\n", 999));
+    struct rules *r = compiled();
+
+    BYTES(rules_why_owned(r, BYTES_LIT("a900")), "allow own a900 b900_* ${user}900x /a");
+    BYTES(rules_why_owned(r, BYTES_LIT("b900_")), "allow own a900 b900_* ${user}900x /a");
+    BYTES(rules_why_owned(r, BYTES_LIT("web64x")), "allow own a64 b64_* ${user}64x /a");
+    BYTES(rules_why_owned(r, BYTES_LIT("web64xy")), "allow own * /a");
+    OK(comparisons < 100);
+    rules_free(r);
+}
+
 static void put_path(struct rng *rng, struct buf *out, uint64_t depth, bool stars)
 {
     for (; depth > 0; depth--)
@@ -75,7 +99,23 @@ static struct rules *random_rules(struct rng *rng, int count)
     return compiled();
 }
 
-/* rules_why() reads the rules one by one. */
+/* Reads the rules one by one. Each component has one byte. */
+static struct bytes deciding_text(const struct rules *r, struct bytes path)
+{
+    struct bytes allows = { 0 };
+
+    for (uint32_t i = 0; i < r->lines_count; i++) {
+        const struct line *l = &r->lines[i];
+        bool holds = l->only ? l->path.len == path.len : l->path.len <= path.len;
+
+        for (size_t k = 0; holds && k < l->path.len; k++)
+            holds = l->path.ptr[k] == path.ptr[k] || l->path.ptr[k] == RULE_ANY;
+        if (holds && l->denies) return l->text;
+        if (holds && allows.ptr == NULL) allows = l->text;
+    }
+    return allows;
+}
+
 static void the_index_agrees_with_the_text_for_any_number_of_rules(void)
 {
     static const int counts[] = { 0, 1, 63, 64, 65, 128, 129, 500, RULES_MAX };
@@ -94,6 +134,7 @@ static void the_index_agrees_with_the_text_for_any_number_of_rules(void)
             const bool may = rules_may(r, 0, PERMISSION_READ, buf_bytes(&path));
 
             allowed += may;
+            wrong += why.ptr != deciding_text(r, buf_bytes(&path)).ptr;
             wrong += may != bytes_begin_with(why, BYTES_LIT("allow"));
         }
         rules_free(r);
@@ -131,6 +172,8 @@ int main(void)
     TEST(wildcards_add_no_lookups_to_a_check);
     TEST(a_call_does_not_check_the_path_of_each_rule);
     TEST(a_rule_of_many_wildcards_adds_no_lookups_to_a_call);
+    TEST(an_explanation_does_not_check_the_path_of_each_rule);
+    TEST(a_check_does_not_compare_each_owned_name);
     TEST(the_index_agrees_with_the_text_for_any_number_of_rules);
     TEST(inherited_text_is_read_in_linear_time);
     buf_fini(&text);
