@@ -292,7 +292,7 @@ static const char full[] = "this session has reached the limit of 16384 unacknow
 static int resolve_waiting(struct resolver *r, const struct asker *a, const struct request *q,
                            struct bytes request)
 {
-    if (!call_attach(r, a)) return resolve_again(r, a, q, request);
+    if (!call_attach(r, a, q, request.len)) return resolve_again(r, a, q, request);
     if (request_is_abandoned(q)) call_abandon(r, a);
     return 0;
 }

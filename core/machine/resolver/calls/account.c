@@ -43,17 +43,29 @@ size_t call_kept_bytes(const struct parked_call *c, size_t more)
     return c->request.len + (bytes > CALL_FREE_BYTES ? bytes - CALL_FREE_BYTES : 0);
 }
 
-bool call_fits_origin(const struct resolver *r, const struct parked_call *c)
+bool origin_admit(const struct resolver *r, const struct user_usage *u, uint32_t origin,
+                  size_t request_len)
 {
     enum { FEW_CALLS = 16, SMALL_BYTES = 1024 };
-    const struct origin_calls *o = &r->calls->by_origin[c->asker.origin];
+    const struct origin_calls *o = &r->calls->by_origin[origin];
 
-    if (c->usage == NULL) return true;
-    if (c->usage->used[SHARE_WAITING_CALLS] < FEW_CALLS && c->request.len <= SMALL_BYTES)
-        return true;
+    if (u == NULL) return true;
+    if (u->used[SHARE_WAITING_CALLS] < FEW_CALLS && request_len <= SMALL_BYTES) return true;
     return o->count < PENDING_COUNT_MAX * ORIGIN_WAITING_PERCENT / 100 &&
-           o->request_bytes + c->request.len <=
+           o->request_bytes + request_len <=
                PENDING_BYTES_MAX / 100 * ORIGIN_WAITING_PERCENT;
+}
+
+void origin_add(struct resolver *r, uint32_t origin, size_t request_len)
+{
+    r->calls->by_origin[origin].count++;
+    r->calls->by_origin[origin].request_bytes += request_len;
+}
+
+void origin_remove(struct resolver *r, uint32_t origin, size_t request_len)
+{
+    r->calls->by_origin[origin].count--;
+    r->calls->by_origin[origin].request_bytes -= request_len;
 }
 
 bool calls_are_many(const struct resolver *r)
@@ -68,16 +80,14 @@ void call_charge(struct resolver *r, struct parked_call *c)
 {
     c->charged = call_kept_bytes(c, 0);
     kept_add(r, c->usage, 1, c->charged);
-    r->calls->by_origin[c->asker.origin].count++;
-    r->calls->by_origin[c->asker.origin].request_bytes += c->request.len;
+    origin_add(r, c->asker.origin, c->request.len);
 }
 
 void call_uncharge(struct resolver *r, struct parked_call *c)
 {
     kept_remove(r, c->usage, 1, c->charged);
     c->charged = 0;
-    r->calls->by_origin[c->asker.origin].count--;
-    r->calls->by_origin[c->asker.origin].request_bytes -= c->request.len;
+    origin_remove(r, c->asker.origin, c->request.len);
 }
 
 void call_recharge(struct resolver *r, struct parked_call *c)

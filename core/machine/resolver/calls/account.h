@@ -31,9 +31,12 @@ void call_recharge(struct resolver *r, struct parked_call *c);
 void ready_push(struct resolver *r, struct parked_call *c);
 void ready_remove(struct resolver *r, struct parked_call *c); /* it may be in no list */
 
-/* A waiting call keeps a request slot on its client's server, which cannot tell it from the release
- * that would wake it. So the leader keeps slots free there. */
-bool call_fits_origin(const struct resolver *r, const struct parked_call *c);
+/* Each copy of a waiting call keeps a request slot on the server that it came through, which cannot
+ * tell it from the release that would wake it. So the leader keeps slots free there. */
+bool origin_admit(const struct resolver *r, const struct user_usage *u, uint32_t origin,
+                  size_t request_len);
+void origin_add(struct resolver *r, uint32_t origin, size_t request_len);
+void origin_remove(struct resolver *r, uint32_t origin, size_t request_len);
 /* True: if each resent call kept the slots of its earlier copies, they could fill a server. */
 bool calls_are_many(const struct resolver *r);
 

@@ -20,6 +20,7 @@ enum {
 struct also {
     struct list link;
     struct asker asker;
+    size_t request_len;
 };
 
 struct parked_call {
@@ -98,7 +99,7 @@ struct calls {
     uint64_t begun; /* the next call's `order` */
     struct origin_calls {
         size_t count, request_bytes;
-    } by_origin[NODES_MAX + 1]; /* the waiting calls */
+    } by_origin[NODES_MAX + 1]; /* the waiting calls and their copies */
     size_t kept_bytes;          /* of waiting calls and held requests: account.h */
     uint64_t count, helds_count;
 };
@@ -126,8 +127,10 @@ void call_due_changed(struct resolver *r,
                       struct parked_call *c); /* deadline_ms or again_ms */
 int call_start(struct resolver *r, const struct asker *a, const struct request *q,
                struct bytes request);
-/* The call that waits will answer this one too. False: it does not wait here. */
-bool call_attach(struct resolver *r, const struct asker *a);
+/* The waiting call will answer this copy too, unless its server has too many. False: no call with
+ * that seq waits here. */
+bool call_attach(struct resolver *r, const struct asker *a, const struct request *q,
+                 size_t request_len);
 void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq);
 /* Withdraws the waiting call that has the asker's seq. */
 void call_abandon(struct resolver *r, const struct asker *a);

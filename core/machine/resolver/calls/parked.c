@@ -6,8 +6,12 @@
 #include "core/base/errors.h"
 #include "core/base/hash.h"
 #include "core/machine/resolver/calls/account.h"
+#include "core/machine/resolver/rejected_request.h"
 #include "core/machine/resolver/txn/shares.h"
 #include "core/session/session.h"
+
+static const char ORIGIN_IS_FULL[] =
+    "too many calls are waiting through this server: retry later, or use another server";
 
 struct parked_call *call_new(const struct asker *a, struct bytes request)
 {
@@ -28,8 +32,9 @@ static struct also *also_of(struct list *link)
     return CONTAINER_OF(link, struct also, link);
 }
 
-static void also_drop(struct also *one)
+static void also_drop(struct resolver *r, struct also *one)
 {
+    origin_remove(r, one->asker.origin, one->request_len);
     list_remove(&one->link);
     free(one);
 }
@@ -86,9 +91,9 @@ static void call_detach(struct resolver *r, struct parked_call *c)
     if (c->waits) leave_lane(r, c);
 }
 
-static void call_free(struct parked_call *c)
+static void call_free(struct resolver *r, struct parked_call *c)
 {
-    LIST_EACH_SAFE(at, after, &c->also) also_drop(also_of(at));
+    LIST_EACH_SAFE(at, after, &c->also) also_drop(r, also_of(at));
     buf_fini(&c->until_gone);
     buf_fini(&c->sources);
     free(c);
@@ -97,7 +102,7 @@ static void call_free(struct parked_call *c)
 void call_drop(struct resolver *r, struct parked_call *c)
 {
     call_detach(r, c);
-    call_free(c);
+    call_free(r, c);
 }
 
 /* Others who asked for the call hear its result, or, where none is stored, the same refusal. */
@@ -185,11 +190,8 @@ const char *call_limit(const struct resolver *r, const struct parked_call *c)
     if (r->calls->count >= WAITING_CALLS_MAX) {
         return "the cluster has reached the limit of 65536 waiting calls: retry later";
     }
-    if (!call_fits_origin(r, c)) {
-        return "too many calls are waiting through this server: retry later, or use "
-               "another server";
-    }
-    return NULL;
+    return origin_admit(r, c->usage, c->asker.origin, c->request.len) ? NULL
+                                                                      : ORIGIN_IS_FULL;
 }
 
 void call_orphan(struct resolver *r, struct parked_call *c, struct list *orphans)
@@ -205,7 +207,7 @@ void call_orphan_drop(struct resolver *r, struct list *orphans)
 
     list_remove(&c->by_lane);
     call_uncharge(r, c);
-    call_free(c);
+    call_free(r, c);
 }
 
 /* A server's tags grow, so the older copy is from a connection that has lost the session. Copies from
@@ -218,23 +220,37 @@ static bool replace_asker(struct resolver *r, struct asker *old, const struct as
     return true;
 }
 
+/* The new copy takes over the older one's charge, so only its `ack` may make it longer. */
 static bool replace_older_copy(struct resolver *r, struct parked_call *c,
-                               const struct asker *a)
+                               const struct asker *a, size_t request_len)
 {
+    enum { ACK_BYTES = 10 };
+
     LIST_EACH(at, &c->also)
     {
-        if (replace_asker(r, &also_of(at)->asker, a)) return true;
+        struct also *old = also_of(at);
+
+        if (request_len <= old->request_len + ACK_BYTES && replace_asker(r, &old->asker, a))
+            return true;
     }
-    return replace_asker(r, &c->asker, a);
+    return request_len <= c->request.len + ACK_BYTES && replace_asker(r, &c->asker, a);
 }
 
-bool call_attach(struct resolver *r, const struct asker *a)
+bool call_attach(struct resolver *r, const struct asker *a, const struct request *q,
+                 size_t request_len)
 {
     struct parked_call *c = call_find(r, a->session, a->seq);
     struct also *one;
 
     if (c == NULL) return false;
-    if (calls_are_many(r) && replace_older_copy(r, c, a)) return true;
+    const bool fits = origin_admit(r, c->usage, a->origin, request_len);
+
+    if ((!fits || calls_are_many(r)) && replace_older_copy(r, c, a, request_len))
+        return true;
+    if (!fits && !request_is_abandoned(q)) {
+        txn_refuse_unstored(r, a, ERR_BUSY, bytes_str(ORIGIN_IS_FULL));
+        return true;
+    }
     const size_t more = call_kept_bytes(c, sizeof *one) - call_kept_bytes(c, 0);
 
     if (c->also_count == CALL_ASKERS_MAX ||
@@ -242,11 +258,13 @@ bool call_attach(struct resolver *r, const struct asker *a)
         /* Its server keeps a slot for it until it has an answer. */
         txn_refuse_unstored(r, &also_of(c->also.next)->asker, ERR_BUSY,
                             (struct bytes){ 0 });
-        also_drop(also_of(c->also.next));
+        also_drop(r, also_of(c->also.next));
         c->also_count--;
     }
     one = mem_zalloc(sizeof *one);
     one->asker = *a;
+    one->request_len = request_len;
+    origin_add(r, a->origin, request_len);
     list_push(&c->also, &one->link);
     c->also_count++;
     call_recharge(r, c);
