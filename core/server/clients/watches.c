@@ -36,6 +36,8 @@ struct recheck {
     const struct conn *conn;
     uint64_t since;
     bool same_rules; /* they have already allowed every watch */
+    const struct quarantine *clock;
+    uint32_t began_cpu_ms;
 };
 
 /* Nodes of a tree may have become visible or hidden without an event. A client that resumed the
@@ -46,7 +48,8 @@ static bool may_keep(void *ctx, const struct watch_spec *w)
 
     if (resumes_watches(r->conn) && w->what == WATCH_TREE && w->since < r->since)
         return false;
-    return r->same_rules ||
+    if (r->same_rules) return true;
+    return quarantine_cpu_ms(r->clock) - r->began_cpu_ms < METER_OVERDUE_CPU_MS &&
            permission_check(conn_authorize(r->conn), PERMISSION_READ, w->path);
 }
 
@@ -63,22 +66,25 @@ bool watches_reviews_are_spent(const struct service *s)
            s->meter.reviews.spent >= METER_REVIEWS_CPU_MS;
 }
 
-/* True if a review has neither rules to compile nor paths to check. */
+/* True if may_keep() would keep every watch. This compiles the user's rules if necessary. */
 static bool is_unaffected(const struct conn *c)
 {
-    return conn_rules_are_compiled(c) && (conn_authorize(c) == NULL || watches_count(c) == 0 ||
-                                          conn_rules_compilation(c) == c->watch_rules);
+    if (conn_authorize(c) == NULL || watches_count(c) == 0) return true;
+    return c->watch_rules != 0 && conn_rules_compilation(c) == c->watch_rules &&
+           (!resumes_watches(c) || conn_permissions_since(c) <= c->reviewed_zxid);
 }
 
 /* The zxid of `lagged` is below the change, so that arm() rejects an attempt to resume. */
 static void recheck(struct conn *c, uint64_t changed)
 {
-    if (conn_authorize(c) == NULL) return;
+    if (is_unaffected(c)) return;
     const uint64_t rules = conn_rules_compilation(c);
     struct recheck r = { .conn = c,
                          .since = conn_permissions_since(c),
-                         .same_rules = rules != 0 && rules == c->watch_rules };
+                         .same_rules = rules != 0 && rules == c->watch_rules,
+                         .clock = driver_quarantine(c->service->driver) };
 
+    r.began_cpu_ms = quarantine_cpu_ms(r.clock);
     c->watch_rules = rules;
     feed_review(&c->service->feed, owner_of(c), (r.since != 0 ? r.since : changed) - 1,
                 may_keep, &r);
@@ -92,7 +98,7 @@ static bool recheck_in_time(struct conn *c, uint64_t changed)
     struct share *reviews = &s->meter.reviews;
     const uint32_t began_ms = quarantine_cpu_ms(driver_quarantine(s->driver));
 
-    if (watches_reviews_are_spent(s) && !is_unaffected(c)) {
+    if (watches_reviews_are_spent(s) && !(conn_rules_are_compiled(c) && is_unaffected(c))) {
         feed_review(&s->feed, owner_of(c), c->reviewed_zxid, keeps_none, NULL);
         return false;
     }
@@ -108,8 +114,10 @@ static bool review(struct conn *c, uint64_t zxid)
     const uint64_t changed = driver_tally(c->service->driver)->access_zxid;
 
     if (changed > c->reviewed_zxid) {
-        if (!recheck_in_time(c, changed)) return false;
+        const bool in_time = recheck_in_time(c, changed);
+
         c->reviewed_zxid = changed;
+        if (!in_time) return false;
     }
     if (zxid > c->reviewed_zxid) c->reviewed_zxid = zxid;
     return true;

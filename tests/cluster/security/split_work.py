@@ -74,8 +74,14 @@ def the_watches_of_a_large_role_lag_if_there_is_no_time_to_check_them():
     same(refusal(heirs[-1], "watch", "/w", 1, since=note(heirs[-1])[1][0]), "lagged")
     same(refusal(heirs[-1], "watch", "/w", 1), "ok")
     same((bystander.get("/w"), len(bystander.events)), (b"x", 1))
+    for c in heirs:
+        same(refusal(c, "get", "/denied"), "not_permitted")
     for c in clients:
         c.close()
+    root.call("set", USERS + "role", rules)  # a report has no time to compile them all either
+    before = loop_cpu_s(cluster.servers[0].pid)
+    same(len(root.call("user.refused")["refused"]), len(heirs))
+    assert loop_cpu_s(cluster.servers[0].pid) - before < 0.5
 
 
 @rule
@@ -133,6 +139,29 @@ def expect_short_iterations(server):
     server.end()
     slow_ms = [int(ms) for ms in re.findall(r" cpu_ms=(\d+)", server.text())]
     assert max(slow_ms, default=0) < 200, slow_ms
+
+
+@rule
+def a_change_of_rules_does_not_visit_the_watches_of_other_users():
+    cluster = Secured(1)
+    cluster.add_user("ann", "read /w")
+    with cluster.root() as root, cluster.connect("ann") as ann:
+        root.call("multi", [["create", path, b""] for path in ("/w", USERS + "role")])
+        ann.call("watch", "/w", 1)
+
+        def seconds_of_changes():
+            before = loop_cpu_s(cluster.servers[0].pid)
+            root.send_raw((pack([0, 9, "set", [USERS + "role", b""]]) +
+                           pack([0, 9, "set", ["/w", b""]])) * 2000)
+            same([root.receive()[2] for _ in range(4000)], [None] * 4000)
+            return loop_cpu_s(cluster.servers[0].pid) - before
+
+        with_one_watch = seconds_of_changes()
+        for first in range(2, 60000, 1000):
+            ann.call("watch.many", [[first + i, "/w/a"] for i in range(1000)])
+        assert seconds_of_changes() < 2 * with_one_watch + 0.3
+        ann.call("stat", "/w")
+        assert "lagged" not in {note[0] for note in ann.notes}
 
 
 @rule

@@ -8,6 +8,7 @@
 #include "core/base/check.h"
 #include "core/tls/digest.h"
 #include "core/server/clients/conn.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/requests_inside.h"
 #include "core/tree/node.h"
@@ -359,14 +360,18 @@ static void put_needed(struct buf *out, const struct denial_row *row, bool helps
     buf_fini(&rule);
 }
 
-static bool is_blocked(struct service *s, const char *user, const struct denial_row *row)
+/* The denial has compiled the rules, but one change of a role can outdate those of every row. */
+static bool is_blocked(struct service *s, const struct denial_row *row)
 {
     struct queries *q = driver_queries(s->driver);
-    const struct rules *rules = permissions_of_user(
-        &q->permissions, q->machine->tally.access_zxid, bytes_str(user));
 
-    return requirement_blocked_by(rules, bytes_str(row->right), buf_bytes(&row->path)).len >
-           0;
+    if (meter_cpu_ms(&s->meter) - s->meter.began_cpu_ms >= METER_OVERDUE_CPU_MS)
+        return false;
+    if (queries_ask(q, row->by, (struct bytes){ 0 }) == NULL) return false;
+    const struct bytes rule = requirement_blocked_by(
+        permissions_rules(&q->permissions), bytes_str(row->right), buf_bytes(&row->path));
+
+    return rule.len > 0;
 }
 
 void users_refused(struct conn *c, uint32_t msgid, const struct rpc_values *v,
@@ -383,7 +388,7 @@ void users_refused(struct conn *c, uint32_t msgid, const struct rpc_values *v,
         const bool exists = principal_find(driver_view(s->driver), row->by, &who);
 
         if (only->given && !bytes_equal(only->bytes, bytes_str(who.name))) continue;
-        const bool blocked = exists && is_blocked(s, who.name, row);
+        const bool blocked = exists && is_blocked(s, row);
 
         pack_map(&rows, 7u + blocked);
         if (blocked) put_bool(&rows, "deny_rule", true);
