@@ -49,9 +49,11 @@ static void put_configuration(struct buf *out, const struct config *config)
  * invalid JSON. */
 static void put_backup(struct buf *out, const struct admin *a)
 {
+    enum { RECORD_BYTES_MAX = 32 << 10 };
     struct node n;
 
-    if (node_read(driver_view(a->driver), BYTES_LIT("/tidelock/backup/last"), &n))
+    if (node_read(driver_view(a->driver), BYTES_LIT("/tidelock/backup/last"), &n) &&
+        n.data.len <= RECORD_BYTES_MAX)
         json_text(out, "backup", n.data);
     if (a->config->archive[0] == '\0') return;
     json_text(out, "archive", bytes_str(a->config->archive));

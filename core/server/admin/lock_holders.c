@@ -6,6 +6,8 @@
 
 /* The maximum number of bytes of node data that one page of results loads. */
 enum { PAGE_READ_BYTES_MAX = 16 << 20, PAGE_SLOW_SEEKS_US_MAX = 50000 };
+/* A path is compared in each seek, and escaped in the response. */
+enum { PATH_BYTE_WEIGHT = 32 };
 
 /* The names of the nodes that represent holders in the built-in recipes. Each recipe's source
  * file describes its nodes. A name that ends in a slash is a directory of holders. */
@@ -90,6 +92,7 @@ bool lock_holders_each(struct kv_view *v, struct buf *after, lock_holder_fn each
         buf_clear(after);
         buf_put_bytes_raw(after, buf_bytes(&next));
         const struct bytes path = node_owner_key_path(buf_bytes(after));
+        bytes += PATH_BYTE_WEIGHT * path.len;
         h.kind = kind_of(path, &h.path);
         if (h.kind == NULL || !node_read(v, path, &n)) continue;
         const struct stat_view stat = node_stat(&n);

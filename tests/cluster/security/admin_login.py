@@ -115,6 +115,22 @@ def a_denied_path_is_missing_from_the_lock_holders() -> None:
 
 
 @rule
+def long_paths_and_records_do_not_make_large_pages() -> None:
+    holders = "/" + '"' * 1000 + "/holders/"
+    with cluster.root() as root:
+        root.call("create", "/tidelock/backup/last", bytes(1000000), parents=True)
+        assert "backup" not in api("care", "ann")
+        root.call("delete", "/tidelock/backup/last")
+        session = root.call("session.open", timeout_ms=60000)["id"]
+        root.call("multi", [["create", holders + str(i), b"", {"ephemeral": True, "parents": True}]
+                            for i in range(900)], session=session, seq=1)
+        first = api("holds", "ann")
+        rest = api("holds?after=" + first["next"], "ann")
+        same(sum(h["kind"] == "semaphore" for h in first["holds"] + rest["holds"]), 900)
+        root.call("session.close", session)
+
+
+@rule
 def logins_are_in_the_audit_log() -> None:
     def audited(pattern: str) -> bool:
         text = ""
