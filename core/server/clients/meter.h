@@ -31,7 +31,8 @@ enum {
     METER_SLICE_CPU_MS = 20,
     METER_REVIEWS_CPU_MS =
         50, /* in one iteration, for checking watches against new rules */
-    METER_OVERDUE_CPU_MS = 110, /* of one read; more than METER_ATOMIC_STEPS stand for */
+    METER_REVIEWS_END_CPU_MS = 70, /* even a check that has begun ends */
+    METER_OVERDUE_CPU_MS = 110,    /* of one read; more than METER_ATOMIC_STEPS stand for */
     METER_LISTED_BYTES_OF_A_MS = 128 << 10, /* a list of long names may take longer */
     METER_PAGE_NAMES_MIN = 32, /* of a page, unless they take METER_ATOMIC_STEPS */
     METER_PIECE_STEPS = 1 << 18,

@@ -37,7 +37,7 @@ struct recheck {
     uint64_t since;
     bool same_rules; /* they have already allowed every watch */
     const struct quarantine *clock;
-    uint32_t began_cpu_ms;
+    uint32_t began_cpu_ms; /* as if the iteration's reviews had run without a pause */
 };
 
 /* Nodes of a tree may have become visible or hidden without an event. A client that resumed the
@@ -49,7 +49,7 @@ static bool may_keep(void *ctx, const struct watch_spec *w)
     if (resumes_watches(r->conn) && w->what == WATCH_TREE && w->since < r->since)
         return false;
     if (r->same_rules) return true;
-    return quarantine_cpu_ms(r->clock) - r->began_cpu_ms < METER_OVERDUE_CPU_MS &&
+    return quarantine_cpu_ms(r->clock) - r->began_cpu_ms < METER_REVIEWS_END_CPU_MS &&
            permission_check(conn_authorize(r->conn), PERMISSION_READ, w->path);
 }
 
@@ -84,7 +84,7 @@ static void recheck(struct conn *c, uint64_t changed)
                          .same_rules = rules != 0 && rules == c->watch_rules,
                          .clock = driver_quarantine(c->service->driver) };
 
-    r.began_cpu_ms = quarantine_cpu_ms(r.clock);
+    r.began_cpu_ms = quarantine_cpu_ms(r.clock) - c->service->meter.reviews.spent;
     c->watch_rules = rules;
     feed_review(&c->service->feed, owner_of(c), (r.since != 0 ? r.since : changed) - 1,
                 may_keep, &r);
@@ -102,8 +102,8 @@ static bool recheck_in_time(struct conn *c, uint64_t changed)
         feed_review(&s->feed, owner_of(c), c->reviewed_zxid, keeps_none, NULL);
         return false;
     }
-    recheck(c, changed);
     if (reviews->turn != s->shares.turn) *reviews = (struct share){ .turn = s->shares.turn };
+    recheck(c, changed);
     reviews->spent += quarantine_cpu_ms(driver_quarantine(s->driver)) - began_ms;
     return true;
 }

@@ -365,7 +365,7 @@ static bool is_blocked(struct service *s, const struct denial_row *row)
 {
     struct queries *q = driver_queries(s->driver);
 
-    if (meter_cpu_ms(&s->meter) - s->meter.began_cpu_ms >= METER_OVERDUE_CPU_MS)
+    if (meter_cpu_ms(&s->meter) - s->meter.began_cpu_ms >= METER_REVIEWS_CPU_MS)
         return false;
     if (queries_ask(q, row->by, (struct bytes){ 0 }) == NULL) return false;
     const struct bytes rule = requirement_blocked_by(
