@@ -7,6 +7,7 @@
 #include <ucontext.h>
 
 #include "core/base/hash.h"
+#include "core/machine/quarantine.h"
 #include "core/tree/node.h"
 #include "lua/sandbox/preempt.h"
 
@@ -14,6 +15,7 @@ enum { SHORT_HASH_BYTES = 128 }; /* the fixed cost of a hash */
 enum { BYTES_PER_UNIT = 16, WORK_SAMPLE = 3000017, HEAP_SAMPLE = 4 << 20, TIMER_MS = 1 };
 
 int64_t counts[COUNTER_COUNT];
+struct work_clock counters_clock;
 int64_t heap_peak;
 const void *sampled_block;
 
@@ -36,6 +38,7 @@ void __sanitizer_cov_trace_pc(void)
 {
     if (++counts[COUNTER_WORK] < next_work_sample) return;
     next_work_sample = counts[COUNTER_WORK] + WORK_SAMPLE;
+    counters_clock.cpu_ms = (uint32_t) (counts[COUNTER_WORK] / 1000000);
     sample(COUNTER_WORK);
 }
 

@@ -38,4 +38,7 @@ void counters_forget_loaded(void); /* the next read of each node counts again */
 extern const void *sampled_block; /* the allocation that caused the latest heap sample */
 bool counters_is_allocated(const void *sampled);
 
+/* Stands in for the clock of the server's watchdog. It follows the work, and quarantines nothing. */
+extern struct work_clock counters_clock;
+
 #endif

@@ -164,7 +164,7 @@ uint64_t uv_hrtime(void)
 }
 
 const struct cluster_observer ORACLES = { event_begins, event_ended, cpu_ns,
-                                          traffic_is_overdrawn };
+                                          traffic_is_overdrawn, &counters_clock };
 
 /* --- retained memory --- */
 

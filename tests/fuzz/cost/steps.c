@@ -7,6 +7,7 @@
 #include "core/tree/path.h"
 #include "tests/fuzz/cost/crowd.h"
 #include "tests/fuzz/cost/expiries.h"
+#include "tests/fuzz/cost/large_rules.h"
 #include "tests/fuzz/cost/many_recipes.h"
 #include "tests/fuzz/cost/migrations.h"
 #include "tests/fuzz/cost/oracles.h"
@@ -329,6 +330,7 @@ const struct step STEPS[] = {
     { "migration", migration, 8, 2 },
     { "expiry backlog", expiry_backlog, 0, 3 },
     { "crowd", crowd_requests, 10, 3 },
+    { "large rules", large_rules, 3, 2 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

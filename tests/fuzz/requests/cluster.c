@@ -402,6 +402,8 @@ static void start_server(struct server *n)
                                                 options.observer ? SCRIPT_CPU_MS : 0 });
     host_limit_cache(n->host, RECIPE_CACHE_BYTES);
     start_replica(n);
+    if (options.observer != NULL)
+        replica_quarantine(n->replica)->clock = options.observer->clock;
     /* Fingerprints are computed only while the quarantine has an entry. */
     if (options.observer == NULL)
         quarantine_add(replica_quarantine(n->replica), 1,

@@ -20,6 +20,7 @@ struct cluster_observer {
     uint64_t (*cpu_ns)(void);
     /* Ends cluster_run() early. Work takes no simulated time, so a millisecond can hold minutes. */
     bool (*must_pause)(void);
+    struct work_clock *clock;
 };
 
 struct cluster_options {

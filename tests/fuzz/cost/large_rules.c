@@ -1,0 +1,107 @@
+#include "tests/fuzz/cost/large_rules.h"
+
+#include "core/access/denials.h"
+#include "core/access/principal.h"
+#include "core/access/rule.h"
+#include "core/machine/script.h"
+#include "core/tree/node.h"
+#include "tests/fuzz/cost/shape.h"
+#include "tests/fuzz/cost/steps.h"
+#include "tests/fuzz/cost/traffic.h"
+#include "tests/fuzz/cost/writing.h"
+#include "tests/fuzz/requests/choices.h"
+
+#define ROLE    "large"
+#define WATCHED SCRIPT_DIRECTORY "/last"
+
+static void put_role(struct client *admin)
+{
+    static const char *const forms[] = { "deny read /x/n%u\n", "allow read /*/*/*/*/n%u\n",
+                                         "allow own a b c* ${user}d n%u /y\n" };
+    const char *form = CHOOSE_IN(forms);
+    struct buf text = { 0 };
+
+    for (uint32_t i = shape_amount(RULES_MAX - 50); i > 0; i--) buf_printf(&text, form, i);
+    buf_put_text(&text, "allow own last /y\ndeny read /x\n");
+    traffic_begin(admin);
+    put_node(admin, BYTES_LIT(ACCESS_USERS "/" ROLE), value_keep(&text));
+    flush(admin);
+}
+
+static void inherit_role(struct client *admin)
+{
+    const struct bytes path = BYTES_LIT(ACCESS_USERS "/ann");
+    struct buf text = { 0 };
+    struct node n;
+
+    if (!node_read(cluster_view(), path, &n)) return;
+    buf_put_bytes_raw(&text, n.data);
+    buf_put_text(&text, "\nlike " ROLE);
+    traffic_begin(admin);
+    put_node(admin, path, value_keep(&text));
+    flush(admin);
+}
+
+static void report_denials(struct client *c, struct client *admin)
+{
+    const uint32_t len = shape_amount(PATH_BYTES_MAX - 16);
+    struct buf params = { 0 }, path = { 0 };
+
+    traffic_begin(c);
+    for (uint32_t i = shape_amount(DENIALS_MAX); i > 0; i--) {
+        buf_printf(&path, "/x/%0*u", (int) len, i);
+        pack_array(&params, 1);
+        pack_str(&params, buf_bytes(&path));
+        msgpack_send(c, METHOD_GET, &params);
+        buf_fini(&path);
+    }
+    flush(c);
+    traffic_begin(admin);
+    pack_array(&params, 0);
+    msgpack_send(admin, METHOD_USER_REFUSED, &params);
+    flush(admin);
+}
+
+static void add_watches(struct client *c, const char *path, uint32_t count)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, 1);
+    pack_array(&params, count);
+    for (; count > 0; count--) {
+        pack_array(&params, 2);
+        pack_uint(&params, ++shape_cursor);
+        pack_cstr(&params, path);
+    }
+    msgpack_send(c, METHOD_WATCH_MANY, &params);
+}
+
+/* An event makes the server check the connection's other watches against the new rules. */
+static void change_rules(struct client *c, struct client *admin)
+{
+    const char *path = one_in(2) ? WATCHED : SHAPE_ROOT "/none";
+    const char *user = one_in(2) ? ACCESS_USERS "/" ROLE : ACCESS_USERS "/unrelated";
+
+    traffic_begin(c);
+    add_watches(c, SHAPE_ROOT, 1);
+    for (uint32_t i = shape_amount(CONN_WATCHES_MAX / WATCH_MANY_MAX / 2); i > 0; i--)
+        add_watches(c, path, WATCH_MANY_MAX);
+    flush(c);
+    traffic_allow(STEP_WORK);
+    if (one_in(2)) put_role(admin);
+    traffic_begin(admin);
+    for (uint32_t i = shape_amount(500); i > 0; i--) {
+        put_node(admin, BYTES_LIT(SHAPE_ROOT), BYTES_LIT(""));
+        put_node(admin, bytes_str(user), BYTES_LIT("allow own last /y"));
+    }
+    flush(admin);
+}
+
+void large_rules(struct client *c)
+{
+    struct client *admin = &clients[CLIENT_ADMIN];
+
+    put_role(admin);
+    inherit_role(admin);
+    (one_in(3) ? report_denials : change_rules)(c, admin);
+}
