@@ -1,4 +1,4 @@
-"""peer_strangers.py -- whoever reaches a secured peer port without a certificate changes nothing."""
+"""peer_strangers.py -- strangers on the peer port stop no server, and displace no member."""
 import os
 import socket
 import sys
@@ -6,28 +6,47 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
 from tidelock import (PATIENT, Connection, Server, begin, free_port, make_folder,  # noqa: E402
-                      rule, run, same, wait_for)
+                      rule, run, same, wait_for, wait_reads)
 
 begin(120)
 
 
-def survives_being_added(*flags):
-    cluster, address = Secured(1, *flags), "127.0.0.1:%d" % free_port()
-    other = Server("--id", "2", "--members", "2=127.0.0.1:%d" % free_port(),
-                   "--data", make_folder(), "--client", address, "--admin", "off")
-    other.wait_serving(address)
-    with cluster.root() as root, Connection(address) as mistaken:
-        mistaken.call("member.add", cluster.peer_ports[0], id=1, learner=True)
-        wait_for(lambda: "peer refused" in cluster.servers[0].text(), "the hello is rejected")
-        root.call("create", "/still-here", b"")
-    assert "this server stops" not in cluster.servers[0].text()
-    other.end()
+def plain_server(id_, members, *flags):
+    address = "127.0.0.1:%d" % free_port()
+    return Server("--id", id_, "--members", members, "--data", make_folder(), "--client", address,
+                  "--admin", "off", *flags), address
+
+
+def expect_survival(server, client):
+    wait_for(lambda: "peer refused" in server.text(), "the hello is rejected")
+    client.call("create", "/still-here", b"")
+    assert "this server stops" not in server.text()
 
 
 @rule
 def a_single_server_goes_on_when_another_cluster_adds_its_address():
-    survives_being_added()
-    survives_being_added("--bootstrap", "auto")
+    peer = "127.0.0.1:%d" % free_port()
+    single, address = plain_server("1", "1=" + peer, "--bootstrap", "auto")
+    other, other_address = plain_server("2", "2=127.0.0.1:%d" % free_port())
+    single.wait_serving(address)
+    other.wait_serving(other_address)
+    with Connection(address) as client, Connection(other_address) as mistaken:
+        mistaken.call("member.add", peer, id=1, learner=True)
+        expect_survival(single, client)
+
+
+@rule
+def a_secured_server_goes_on_when_a_plain_cluster_had_a_member_at_its_address():
+    cluster = Secured(1)
+    cluster.servers[0].end()
+    members = "1=%s,2=127.0.0.1:%d" % (cluster.peer_ports[0], free_port())
+    (former, _), (_, address) = plain_server("1", members), plain_server("2", members)
+    wait_reads(address)
+    former.end()
+    secured = Server(*cluster.servers[0].process.args[1:])
+    cluster.wait_current()
+    with cluster.root() as root:
+        expect_survival(secured, root)
 
 
 @rule
