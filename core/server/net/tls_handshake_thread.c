@@ -76,7 +76,9 @@ static void *run(void *arg)
         s->works = tls_open(s->tls_conn, buf_bytes(&s->wire), &s->said, &s->answer);
         pthread_mutex_lock(&h->lock);
         list_push(&h->done, &s->queued);
+        pthread_mutex_unlock(&h->lock); /* the woken loop may preempt this thread */
         wake_loop(h);
+        pthread_mutex_lock(&h->lock);
     }
     pthread_mutex_unlock(&h->lock);
     return NULL;
