@@ -37,6 +37,8 @@ struct named_rules {
     struct buf sources;
     bool lists_users; /* the compiler looked for names that begin with this user's name */
     uint32_t longer_names; /* how many it found */
+    uint64_t asked_at;     /* 1 + `changed` of the last permissions_are_compiled() */
+    bool was_current;      /* its answer */
     struct rules *rules;
 };
 
@@ -464,14 +466,18 @@ uint64_t permissions_compilation(struct permissions *r, uint64_t changed, uint64
     return r->mode == ACCESS_OPEN ? 0 : find(r, changed, by)->compilation;
 }
 
-bool permissions_are_compiled(struct permissions *r, uint64_t by)
+bool permissions_are_compiled(struct permissions *r, uint64_t changed, uint64_t by)
 {
     struct access_principal who;
 
     if (r->mode == ACCESS_OPEN || !principal_find(r->state, by, &who) || who.admin)
         return true;
-    return is_current(r, (struct named_rules *) user_ledger_entry(&r->known_users.users,
-                                                                  bytes_str(who.name)));
+    struct named_rules *named = (struct named_rules *) user_ledger_entry(
+        &r->known_users.users, bytes_str(who.name));
+
+    if (named->asked_at != changed + 1) named->was_current = is_current(r, named);
+    named->asked_at = changed + 1;
+    return named->was_current;
 }
 
 /* --- explanations --- */

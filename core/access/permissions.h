@@ -117,7 +117,7 @@ uint64_t permissions_since(struct permissions *r, uint64_t changed, uint64_t by)
 uint64_t permissions_compilation(struct permissions *r, uint64_t changed, uint64_t by);
 
 /* False if the next check for this principal must compile rules, which can take milliseconds. */
-bool permissions_are_compiled(struct permissions *r, uint64_t by);
+bool permissions_are_compiled(struct permissions *r, uint64_t changed, uint64_t by);
 
 /* The explanation of a decision about a named user, for display. */
 struct permissions_verdict {

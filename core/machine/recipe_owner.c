@@ -75,10 +75,11 @@ static struct bytes smaller_directory(struct kv_view *v)
     return bytes_str(owners.children < events.children ? RECIPE_OWNERS : SCRIPT_EVENTS);
 }
 
-uint64_t owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
-                                    void (*each)(void *ctx,
-                                                 const struct skipped_trigger *t),
-                                    void *ctx)
+uint64_t
+owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
+                           bool (*wants)(void *ctx, struct bytes recipe, const char *owner),
+                           void (*each)(void *ctx, const struct skipped_trigger *t),
+                           void *ctx)
 {
     enum { PATTERN_BYTES_OF_A_VISIT = 256 };
     const struct bytes directory = smaller_directory(p->state);
@@ -95,6 +96,7 @@ uint64_t owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
         buf_clear(&bindings);
         buf_put_bytes_raw(&bindings, script_node_data(p->state, SCRIPT_EVENTS, recipe));
         if (bindings.len == 0 || !owner_read(p->state, recipe, &owner)) continue;
+        if (!wants(ctx, recipe, owner.name)) continue;
         const struct rules *rules = permissions_of_user(p, changed, bytes_str(owner.name));
 
         for (struct reader r = reader_of(buf_bytes(&bindings));

@@ -43,11 +43,13 @@ struct skipped_trigger {
     const char *owner;
 };
 /* Reports each trigger whose owner's rules do not cover its pattern. `changed` is that of
- * permissions_check(). Returns its work, in units of one examined recipe. */
-uint64_t owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
-                                    void (*each)(void *ctx,
-                                                 const struct skipped_trigger *t),
-                                    void *ctx);
+ * permissions_check(). It skips the recipes that `wants` rejects, without compiling their owners' rules.
+ * Returns its work, in units of one examined recipe. */
+uint64_t
+owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
+                           bool (*wants)(void *ctx, struct bytes recipe, const char *owner),
+                           void (*each)(void *ctx, const struct skipped_trigger *t),
+                           void *ctx);
 
 bool owner_may_require(struct tx *t, struct bytes recipe, struct bytes library); /* O3 */
 /* O4: whether the recipe got its owner after the zxid `began` of a waiting call. */

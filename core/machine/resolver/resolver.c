@@ -400,8 +400,10 @@ static int submit(struct resolver *r, const struct resolver_request *request,
     a.seq = q.seq;
     a.ack = q.ack;
     a.by = who_asks(r, &q);
-    const struct paced_work work = pacing_of_request(r, &a, &q);
+    const uint32_t asked_cpu_ms = quarantine_cpu_ms(r->quarantine);
+    const struct paced_work work = pacing_of_request(r, &a, &q); /* may compile the user's rules */
 
+    r->cpu_ms += quarantine_cpu_ms(r->quarantine) - asked_cpu_ms;
     recalls_note_busy(r);
     if (patient && pacing_pauses(r, &work)) return ERR_RESTING;
     if (patient) try_begin(r, request->tries);

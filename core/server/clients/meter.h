@@ -70,6 +70,12 @@ static inline void meter_begin(struct service *s)
     if (s->meter.database != NULL) s->meter.before = *s->meter.database;
 }
 
+/* For a report about many users. Compiled rules are kept, so a repeated report gets further. */
+static inline bool meter_may_compile_rules(const struct meter *m)
+{
+    return meter_cpu_ms(m) - m->began_cpu_ms < METER_REVIEWS_END_CPU_MS;
+}
+
 static inline bool meter_has_read_database(const struct meter *m)
 {
     return m->database != NULL && (m->database->reads != m->before.reads ||

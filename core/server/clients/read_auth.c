@@ -92,7 +92,10 @@ uint64_t conn_rules_compilation(const struct conn *c)
 
 bool conn_rules_are_compiled(const struct conn *c)
 {
-    return permissions_are_compiled(&queries_of(c)->permissions, c->who.key);
+    struct queries *q = queries_of(c);
+
+    return permissions_are_compiled(&q->permissions, q->machine->tally.access_zxid,
+                                    c->who.key);
 }
 
 bool hidden_is(struct hidden *h, struct bytes path, bool name_only)

@@ -131,6 +131,19 @@ static bool ann_reads(const char *path)
     return reads(ANN, path);
 }
 
+static void compiled_rules_are_compared_with_their_sources_once_for_each_change(void)
+{
+    start("like role");
+    const uint64_t first = changed;
+
+    OK(!permissions_are_compiled(&p, first, ANN));
+    OK(!reads(ANN, "/a") && permissions_are_compiled(&p, first, ANN));
+    put(ACCESS_USERS "/role", "allow read /a");
+    OK(permissions_are_compiled(&p, first, ANN)); /* so it did not look again */
+    OK(!permissions_are_compiled(&p, changed, ANN));
+    stop();
+}
+
 static void a_change_of_other_users_compiles_nothing(void)
 {
     start("like role\nlike missing");
@@ -377,6 +390,17 @@ static void a_viewer_sees_only_its_own_recipes_and_readable_paths(void)
     stop();
 }
 
+static bool wants_all(void *ctx, struct bytes recipe, const char *owner)
+{
+    (void) ctx, (void) recipe, (void) owner;
+    return true;
+}
+
+static bool wants_none(void *ctx, struct bytes recipe, const char *owner)
+{
+    return !wants_all(ctx, recipe, owner);
+}
+
 static void list_trigger(void *ctx, const struct skipped_trigger *s)
 {
     buf_printf(ctx, "%s.%s:%s ", as_text(s->recipe), as_text(s->function), s->owner);
@@ -398,8 +422,10 @@ static void triggers_outside_their_owners_paths_are_listed(void)
         put_bytes(formatted(SCRIPT_EVENTS "/%c", *name), buf_bytes(&bindings));
         put(formatted(RECIPE_OWNERS "/%c", *name), *name == 'b' ? "" : "ann");
     }
+    owner_each_skipped_trigger(&p, changed, wants_none, list_trigger, &listed);
+    IS(p.compilations, 0);
     for (p.mode = ACCESS_OPEN; p.mode <= ACCESS_CLOSED; p.mode++)
-        owner_each_skipped_trigger(&p, changed, list_trigger, &listed);
+        owner_each_skipped_trigger(&p, changed, wants_all, list_trigger, &listed);
     BYTES(buf_bytes(&listed), "a.f1:ann a.f5:ann c.f1:ann c.f5:ann ");
     buf_fini(&bindings);
     buf_fini(&listed);
@@ -411,9 +437,9 @@ static void listing_skipped_triggers_passes_no_owners_of_removed_recipes(void)
     start("allow own * /m");
     put(SCRIPT_EVENTS "/a", "");
     for (int i = 0; i < 10; i++) put(formatted(RECIPE_OWNERS "/%d", i), "ann");
-    IS(owner_each_skipped_trigger(&p, changed, list_trigger, NULL), 1);
+    IS(owner_each_skipped_trigger(&p, changed, wants_all, list_trigger, NULL), 1);
     for (int i = 0; i < 20; i++) put(formatted(SCRIPT_EVENTS "/b%d", i), "");
-    IS(owner_each_skipped_trigger(&p, changed, list_trigger, NULL), 10);
+    IS(owner_each_skipped_trigger(&p, changed, wants_all, list_trigger, NULL), 10);
     stop();
 }
 
@@ -545,6 +571,7 @@ int main(void)
 {
     TEST(each_of_many_keys_has_the_rules_of_its_user);
     TEST(rules_are_cached_until_they_change_or_are_forgotten);
+    TEST(compiled_rules_are_compared_with_their_sources_once_for_each_change);
     TEST(a_change_of_other_users_compiles_nothing);
     TEST(a_change_of_a_role_or_key_takes_effect_at_once);
     TEST(a_user_with_a_longer_name_takes_its_recipes_at_once);

@@ -262,16 +262,25 @@ static void put_function(const struct host_stats *f, struct buf *out)
 }
 
 struct skipped_list {
+    const struct meter *meter;
     const struct recipe_viewer *viewer;
     struct list_out list;
 };
+
+/* The rules of each owner may have to be compiled first. */
+static bool wants_recipe(void *ctx, struct bytes recipe, const char *owner)
+{
+    const struct skipped_list *skipped = ctx;
+
+    return meter_may_compile_rules(skipped->meter) &&
+           viewer_sees_run(skipped->viewer, recipe, owner);
+}
 
 static void put_skipped_trigger(void *ctx, const struct skipped_trigger *t)
 {
     struct skipped_list *skipped = ctx;
     struct buf *out = &skipped->list.items;
 
-    if (!viewer_sees_run(skipped->viewer, t->recipe, t->owner)) return;
     pack_map(out, 3);
     pack_cstr(out, "recipe");
     pack_str(out, t->recipe);
@@ -285,11 +294,12 @@ static void put_skipped_triggers(const struct conn *c, const struct recipe_viewe
                                  struct buf *out)
 {
     struct queries *q = driver_queries(c->service->driver);
-    struct skipped_list skipped = { .viewer = viewer };
+    struct skipped_list skipped = { .meter = &c->service->meter, .viewer = viewer };
 
     if (viewer->sees_all || (viewer->rules != NULL && rules_deploy_some(viewer->rules))) {
         const uint64_t examined = owner_each_skipped_trigger(
-            &q->permissions, q->machine->tally.access_zxid, put_skipped_trigger, &skipped);
+            &q->permissions, q->machine->tally.access_zxid, wants_recipe, put_skipped_trigger,
+            &skipped);
 
         meter_add(c, examined * (METER_NAME_STEPS + 2 * METER_NODE_STEPS));
     }

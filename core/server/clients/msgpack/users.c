@@ -365,8 +365,7 @@ static bool is_blocked(struct service *s, const struct denial_row *row)
 {
     struct queries *q = driver_queries(s->driver);
 
-    if (meter_cpu_ms(&s->meter) - s->meter.began_cpu_ms >= METER_REVIEWS_CPU_MS)
-        return false;
+    if (!meter_may_compile_rules(&s->meter)) return false;
     if (queries_ask(q, row->by, (struct bytes){ 0 }) == NULL) return false;
     const struct bytes rule = requirement_blocked_by(
         permissions_rules(&q->permissions), bytes_str(row->right), buf_bytes(&row->path));
