@@ -232,6 +232,7 @@ struct removal {
     uint64_t number; /* of the member list */
     char peer[SERVER_TEXT_MAX]; /* "": no server has this ID */
     bool votes;
+    bool never_joined; /* its address may be that of any other server */
     unsigned voters_left;
 };
 
@@ -245,6 +246,7 @@ static void look_at_removal(void *ctx, const msgpack_object *result)
         const bool votes = strcmp(m.kind, "voter") == 0;
 
         r->voters_left += votes && m.id != r->id;
+        r->never_joined |= m.id == r->id && m.incarnation == 0;
         if (m.id != r->id || m.incarnation == 0 || m.peer.len == 0) continue;
         r->votes = votes;
         snprintf(r->peer, sizeof r->peer, "%.*s", (int) m.peer.len, (const char *) m.peer.ptr);
@@ -276,6 +278,7 @@ static int change_record(const struct options *o, struct remote *remote, enum me
 
 static void report_removal(const struct options *o, const struct removal *r, int record_code)
 {
+    if (r->never_joined) return;
     report_note(o->command,
                 "now run `systemctl disable tidelockd` on the machine of the removed server %s",
                 o->words[0]);

@@ -1,12 +1,13 @@
 """peer_strangers.py -- strangers on the peer port stop no server, and displace no member."""
 import os
 import socket
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import (PATIENT, Connection, Server, begin, free_port, make_folder,  # noqa: E402
-                      rule, run, same, wait_for, wait_reads)
+from tidelock import (PATIENT, TIDELOCK, Connection, Server, begin, free_port,  # noqa: E402
+                      make_folder, rule, run, same, wait_for, wait_reads)
 
 begin(120)
 
@@ -33,6 +34,9 @@ def a_single_server_goes_on_when_another_cluster_adds_its_address():
     with Connection(address) as client, Connection(other_address) as mistaken:
         mistaken.call("member.add", peer, id=1, learner=True)
         expect_survival(single, client)
+    said = subprocess.check_output([TIDELOCK, "--servers", other_address, "member", "remove", "1"],
+                                   stderr=subprocess.STDOUT, text=True, timeout=60)
+    assert "systemctl disable" not in said, said
 
 
 @rule
