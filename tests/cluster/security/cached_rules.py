@@ -70,6 +70,17 @@ def a_watch_ends_when_a_role_loses_the_permission():
 
 
 @rule
+def a_new_user_ends_only_the_recursive_watches_of_rules_that_depend_on_all_users():
+    add_heir("web")
+    root.call("user.allow", "web_role", "own ${user}_* /a")
+    with cluster.connect("web", cluster.leader()) as web:
+        web.call("watch", "/b", 1)
+        web.call("watch", "/b", 2, recursive=True)
+        root.call("user.add", "unrelated")
+        same(lagged(web), [2])
+
+
+@rule
 def a_snapshot_brings_the_changes_of_roles_and_keys():
     behind = (cluster.leader() + 1) % 3
     server = cluster.servers[behind]
