@@ -34,7 +34,6 @@ void peer_tcp_tune(uv_tcp_t *tcp)
 
 void peer_hello_put(const struct peer_context *c, uint32_t to, struct buf *out)
 {
-    const struct member *m = c->roster == NULL ? NULL : roster_find(c->roster, to);
     const struct wire_hello hello = { .cluster = c->cluster,
                                       .incarnation = c->identity->incarnation,
                                       .founding = c->identity->joined
@@ -42,7 +41,6 @@ void peer_hello_put(const struct peer_context *c, uint32_t to, struct buf *out)
                                                       : identity_founding(c->identity),
                                       .number = c->number,
                                       .joined = c->identity->joined,
-                                      .is_reserved = m != NULL && m->incarnation == 0,
                                       .level_newest = LEVEL_NEWEST,
                                       .from = c->self,
                                       .to = to,

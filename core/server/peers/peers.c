@@ -404,8 +404,7 @@ static void on_foreign(void *ctx, const struct wire_hello *theirs)
         p->founds_ms = uv_now(p->config.loop) + CLAIMED_MS;
         peer_complain_claimed(&p->context, theirs);
     }
-    /* A reserved place had no predecessor: its address may be a mistake in `member add`. */
-    if (lone && p->roster.number == i->number && theirs->joined && !theirs->is_reserved) {
+    if (lone && p->roster.number == i->number && theirs->joined) {
         if (p->config.config->found_or_join) bootstrap_join(i, client_text(theirs, text));
         p->config.events.refused(p->config.events.ctx, theirs->from, ERR_WRONG_CLUSTER);
     }
@@ -621,7 +620,6 @@ struct peers *peers_new(const struct peers_config *config)
                                         .identity = config->identity,
                                         .greeted = on_greeted,
                                         .agreed = on_agreed,
-                                        .roster = &p->roster,
                                         .foreign = on_foreign,
                                         .refused = on_refused,
                                         .frame = on_frame,

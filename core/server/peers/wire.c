@@ -108,7 +108,7 @@ static uint8_t joined_byte(const struct wire_hello *h)
 {
     const uint32_t above = h->level_newest > LEVEL_FIRST ? h->level_newest - LEVEL_FIRST : 0;
 
-    return h->joined ? (uint8_t)(2 * above + (above == 0 || !h->is_reserved)) : 0;
+    return h->joined ? (uint8_t)(1 + 2 * above) : 0;
 }
 
 void wire_hello_put(struct buf *out, const struct wire_hello *h)
@@ -145,7 +145,6 @@ int wire_hello_read(struct bytes body, struct wire_hello *h)
     h->number = read_u32(&r);
     const uint8_t joined = read_u8(&r);
     h->joined = joined != 0;
-    h->is_reserved = h->joined && joined % 2 == 0;
     h->level_newest = h->joined ? LEVEL_FIRST + joined / 2u : 0;
     h->claim = read_claim(&r);
     h->client = read_bytes(&r, WIRE_HELLO_BYTES_MAX);

@@ -24,8 +24,7 @@
  * and notes.h.
  *
  * `joined` is 0, or 1 + 2 * (newest level - 1): the levels that its sender speaks end there
- * (core/base/level.h). A program of level 1 sends 1, and takes anything but 0 for a yes. With
- * `is_reserved` it is one less, which releases before 0.4.0 read as the same level.
+ * (core/base/level.h). A program of level 1 sends 1, and takes anything but 0 for a yes.
  *
  * `number` is that of the newest roster (core/machine/roster.h) that its sender knows, 0 of
  * who has not joined: whoever knows the newer one is right about who belongs.
@@ -61,7 +60,6 @@ struct wire_hello {
     uint64_t incarnation, founding; /* of the sender: identity.h */
     uint32_t number;
     bool joined;
-    bool is_reserved; /* in the sender's roster, no server has joined as `to` yet */
     uint32_t level_newest; /* 0: not told, as it has not joined */
     uint32_t from, to;
     struct witness_claim claim;

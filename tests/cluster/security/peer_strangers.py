@@ -1,4 +1,4 @@
-"""peer_strangers.py -- strangers on the peer port stop no server, and displace no member."""
+"""peer_strangers.py -- strangers on the peer port stop no secured server, and displace no member."""
 import os
 import socket
 import subprocess
@@ -12,29 +12,19 @@ from tidelock import (PATIENT, TIDELOCK, Connection, Server, begin, free_port,  
 begin(120)
 
 
-def plain_server(id_, members, *flags):
+def plain_server(id_, members):
     address = "127.0.0.1:%d" % free_port()
     return Server("--id", id_, "--members", members, "--data", make_folder(), "--client", address,
-                  "--admin", "off", *flags), address
-
-
-def expect_survival(server, client):
-    wait_for(lambda: "peer refused" in server.text(), "the hello is rejected")
-    client.call("create", "/still-here", b"")
-    assert "this server stops" not in server.text()
+                  "--admin", "off"), address
 
 
 @rule
-def a_single_server_goes_on_when_another_cluster_adds_its_address():
-    peer = "127.0.0.1:%d" % free_port()
-    single, address = plain_server("1", "1=" + peer, "--bootstrap", "auto")
-    other, other_address = plain_server("2", "2=127.0.0.1:%d" % free_port())
-    single.wait_serving(address)
-    other.wait_serving(other_address)
-    with Connection(address) as client, Connection(other_address) as mistaken:
-        mistaken.call("member.add", peer, id=1, learner=True)
-        expect_survival(single, client)
-    said = subprocess.check_output([TIDELOCK, "--servers", other_address, "member", "remove", "1"],
+def removing_a_mistaken_address_does_not_advise_disabling_its_server():
+    server, address = plain_server("2", "2=127.0.0.1:%d" % free_port())
+    server.wait_serving(address)
+    with Connection(address) as mistaken:
+        mistaken.call("member.add", "127.0.0.1:%d" % free_port(), id=1, learner=True)
+    said = subprocess.check_output([TIDELOCK, "--servers", address, "member", "remove", "1"],
                                    stderr=subprocess.STDOUT, text=True, timeout=60)
     assert "systemctl disable" not in said, said
 
@@ -49,8 +39,10 @@ def a_secured_server_goes_on_when_a_plain_cluster_had_a_member_at_its_address():
     former.end()
     secured = Server(*cluster.servers[0].process.args[1:])
     cluster.wait_current()
+    wait_for(lambda: "peer refused" in secured.text(), "the hello is rejected")
     with cluster.root() as root:
-        expect_survival(secured, root)
+        root.call("create", "/still-here", b"")
+    assert "this server stops" not in secured.text()
 
 
 @rule
