@@ -110,6 +110,8 @@ struct meter {
     struct share reviews;     /* CPU milliseconds for checking watches against new rules */
     struct share feed;        /* likewise, for replays and snapshots */
     struct share input_cpu; /* as in struct user_load, of the connections without a user */
+    struct share ticks;     /* of meter_note_tick() */
+    uint32_t ticked_cpu_ms;
 };
 
 /* --- owned by slow_log.h --- */

@@ -98,14 +98,15 @@ static bool recheck_in_time(struct conn *c, uint64_t changed)
     struct share *reviews = &s->meter.reviews;
     const uint32_t began_ms = quarantine_cpu_ms(driver_quarantine(s->driver));
 
-    if (watches_reviews_are_spent(s) && !(conn_rules_are_compiled(c) && is_unaffected(c))) {
-        feed_review(&s->feed, owner_of(c), c->reviewed_zxid, keeps_none, NULL);
-        return false;
-    }
     if (reviews->turn != s->shares.turn) *reviews = (struct share){ .turn = s->shares.turn };
-    recheck(c, changed);
+    const bool in_time = !watches_reviews_are_spent(s) ||
+                         (reviews->spent < 2 * METER_REVIEWS_END_CPU_MS &&
+                          conn_rules_are_compiled(c) && is_unaffected(c));
+
+    if (in_time) recheck(c, changed);
     reviews->spent += quarantine_cpu_ms(driver_quarantine(s->driver)) - began_ms;
-    return true;
+    if (!in_time) feed_review(&s->feed, owner_of(c), c->reviewed_zxid, keeps_none, NULL);
+    return in_time;
 }
 
 /* Prepares for a message about the transaction `zxid`. */
