@@ -137,6 +137,7 @@ static bool text_of(void *ctx, struct bytes user, struct bytes *text)
     reading->named->lacks_source |= !found;
     if (!found) return false;
     if (n.mzxid > reading->named->since) reading->named->since = n.mzxid;
+    reading->r->compiled_bytes += n.data.len;
     *text = n.data;
     return true;
 }

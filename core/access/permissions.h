@@ -34,7 +34,7 @@ struct permissions {
     struct permissions_of *known;
     uint32_t count, size;
     struct compiled_users known_users; /* owns the rules of `known` */
-    uint64_t compilations;
+    uint64_t compilations, compiled_bytes;
     /* While a migration's step runs: its recipe's owner, or NULL. */
     const char *migrating_owner;
     bool step_used_function_rule; /* for a write that this owner may not make directly */

@@ -25,10 +25,15 @@ bool owner_find(struct tx *t, struct bytes recipe, struct recipe_owner *owner)
  * rules, what is cached now must not be valid after its commit. */
 const struct rules *owner_rules(struct tx *t, struct bytes user)
 {
-    const uint64_t changed = t->tally.access_zxid;
+    enum { BYTES_OF_A_BUDGET_US = 128 }; /* an attempt may compile for about 25 ms */
+    struct permissions *p = t->permissions;
+    const uint64_t changed = t->tally.access_zxid, before = p->compiled_bytes;
+    const struct rules *rules =
+        permissions_of_user(p, changed == t->zxid ? ~changed : changed, user);
 
-    return permissions_of_user(t->permissions, changed == t->zxid ? ~changed : changed,
-                               user);
+    if (t->io_budget != NULL)
+        io_budget_reduce(t->io_budget, (p->compiled_bytes - before) / BYTES_OF_A_BUDGET_US);
+    return rules;
 }
 
 /* O5: `own` can deny the access, but cannot allow it. */

@@ -56,6 +56,12 @@ static inline uint64_t io_budget_cost_us(const struct io_budget *p)
     return took_us > IO_BUDGET_FREE_US ? took_us : io_budget_spent_us(p);
 }
 
+/* For other work whose result stays cached, such as compiling permission rules. */
+static inline void io_budget_reduce(struct io_budget *p, uint64_t us)
+{
+    p->max_us -= us < p->max_us ? us : p->max_us;
+}
+
 static inline bool io_budget_is_exhausted(const struct io_budget *p)
 {
     return io_budget_spent_us(p) >= p->max_us;

@@ -144,6 +144,27 @@ static void compiled_rules_are_compared_with_their_sources_once_for_each_change(
     stop();
 }
 
+static void a_transaction_gives_way_after_compiling_the_rules_of_many_owners(void)
+{
+    enum { OWNERS = 20 };
+    int attempts = 0, reached = 0;
+
+    start(repeated("allow read /a/long/path/of/one/of/many/teams/#\n", 900));
+    for (int i = 0; i < OWNERS; i++) put(formatted(ACCESS_USERS "/u%d", i), "like ann");
+    t.permissions = &p;
+    for (; reached < OWNERS && attempts < OWNERS; attempts++) {
+        struct io_budget budget = io_budget_of(&state.view, 0);
+
+        t.io_budget = &budget;
+        for (reached = 0; reached < OWNERS && !tx_gives_way(&t); reached++)
+            OK(owner_rules(&t, bytes_str(formatted("u%d", reached))) != NULL);
+        t.io_budget = NULL;
+    }
+    IS(attempts, 3);
+    IS(p.compilations, OWNERS);
+    stop();
+}
+
 static void a_change_of_other_users_compiles_nothing(void)
 {
     start("like role\nlike missing");
@@ -572,6 +593,7 @@ int main(void)
     TEST(each_of_many_keys_has_the_rules_of_its_user);
     TEST(rules_are_cached_until_they_change_or_are_forgotten);
     TEST(compiled_rules_are_compared_with_their_sources_once_for_each_change);
+    TEST(a_transaction_gives_way_after_compiling_the_rules_of_many_owners);
     TEST(a_change_of_other_users_compiles_nothing);
     TEST(a_change_of_a_role_or_key_takes_effect_at_once);
     TEST(a_user_with_a_longer_name_takes_its_recipes_at_once);

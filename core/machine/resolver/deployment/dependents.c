@@ -66,7 +66,7 @@ static void candidate_add(struct update *u, struct bytes dependent, struct bytes
     struct bytes unused;
 
     charge_repeated(u, PAIR_FUEL);
-    if (kv_get(&candidates->view, dependent, &unused)) return;
+    if (kv_get(&candidates->view, dependent, &unused) || tx_gives_way(&u->r->tx)) return;
     charge_repeated(u, OWNERS_FUEL);
     if (can_depend(u->r, dependent, library))
         kv_put(candidates, dependent, BYTES_LIT(""), 0);
@@ -179,6 +179,7 @@ static int candidate_update(struct update *u, struct bytes name, struct buf *key
 {
     struct loaded l = { 0 };
 
+    if (tx_gives_way(&u->r->tx)) return ERR_PENDING;
     loaded_key(key, u->d, name);
     if (!loaded_find(u, buf_bytes(key), name, &l)) {
         if (!is_stored(u, name)) {
@@ -267,8 +268,8 @@ int dependents_update(struct resolver *r, struct buf *names, struct kv_overlay *
     if (!dependents_refresh(&u)) return ERR_PENDING;
     kv_overlay_init(&candidates, NULL, r->seed);
     candidates_find(&u, unchecked, &candidates);
-    const int code =
-        candidates_load(&u, &candidates) ? candidates_update(&u, &candidates) : ERR_PENDING;
+    const bool in_time = !tx_is_put_off(&r->tx) && candidates_load(&u, &candidates);
+    const int code = in_time ? candidates_update(&u, &candidates) : ERR_PENDING;
 
     buf_put_bytes_raw(names, buf_bytes(&u.rebound));
     kv_overlay_fini(&candidates);
