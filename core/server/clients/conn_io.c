@@ -64,7 +64,6 @@ static void spend_cpu_time(struct conn *c, uint32_t *since_ms)
     *since_ms += ms;
     share_overdraw(&s->shares, cpu, ms);
     if (cpu->spent >= METER_SLICE_CPU_MS) conn_spend(c, SHARE_TURN_COST * SHARE_UNIT_BYTES);
-    meter_note_tick(s);
 }
 
 /* Finds the next message, if it is complete and may be taken now. Cutting can scan a million
@@ -241,7 +240,7 @@ static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
     pulse_check(&c->service->pulse);
     if (read_budget_take(&c->service->reads, &c->read_round)) {
         *buf = uv_buf_init((char *) c->service->read_buffer, read_size(c));
-    } else if (!meter_turn_is_overdue(c->service) && load_may_read_early(c)) {
+    } else if (load_may_read_early(c)) {
         *buf = uv_buf_init((char *) c->service->read_buffer, SHARE_SMALL_BYTES);
     } else {
         *buf = uv_buf_init(NULL, 0); /* libuv then reports UV_ENOBUFS without reading */

@@ -15,6 +15,7 @@
 #include "core/server/clients/mirror_leases.h"
 #include "core/server/clients/query_queue.h"
 #include "core/server/clients/early_error.h"
+#include "core/server/clients/read_auth.h"
 #include "core/server/clients/replies.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/net/counters.h"
@@ -232,6 +233,14 @@ static void confirmed_end(struct job *j)
     }
 }
 
+static bool may_answer(const struct job *j)
+{
+    if (j->express || j->class == JOB_WRITE || j->class == JOB_CALL || !conn_waits_for_rules(j->conn))
+        return load_may_answer(j);
+    conn_wake(j->conn);
+    return false;
+}
+
 /* True: not now, but in a later turn. */
 static bool is_put_off(struct job *j)
 {
@@ -245,7 +254,7 @@ static bool is_put_off(struct job *j)
     const bool comes_last =
         j->class == JOB_LOCAL && j->conn->service->config->access != ACCESS_CLOSED;
 
-    return !j->express && (conn_is_tired(j->conn, comes_last) || !load_may_answer(j));
+    return !j->express && (conn_is_tired(j->conn, comes_last) || !may_answer(j));
 }
 
 void dispatch_resume(struct conn *c)
@@ -253,7 +262,7 @@ void dispatch_resume(struct conn *c)
     while (!list_empty(&c->confirmed) && out_queued(&c->out) < CONN_OUT_AIM) {
         if (conn_is_tired(c, false)) return;
         struct job *j = LIST_FIRST(&c->confirmed, struct job, member);
-        if (job_waits_for_disk(j) || !load_may_answer(j)) return;
+        if (job_waits_for_disk(j) || !may_answer(j)) return;
         list_remove(&j->member);
         confirmed_end(j);
     }

@@ -45,11 +45,10 @@ static void charge(struct job *j, size_t response_bytes)
 {
     const struct meter *m = &j->conn->service->meter;
     const uint64_t steps = meter_steps(j->conn->service);
-    const uint32_t cpu_ms = meter_cpu_ms(m) - m->began_cpu_ms;
 
     conn_spend(j->conn, response_bytes + steps);
-    load_charge_read(j, response_bytes, steps / SHARE_UNIT_BYTES * FUEL_OF_A_US, cpu_ms);
-    if (cpu_ms > 0) meter_note_tick(j->conn->service);
+    load_charge_read(j, response_bytes, steps / SHARE_UNIT_BYTES * FUEL_OF_A_US,
+                     meter_cpu_ms(m) - m->began_cpu_ms);
 }
 
 static bool read_unguarded(struct job *j)

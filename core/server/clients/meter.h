@@ -29,7 +29,6 @@ enum {
     METER_ORDINARY_READ_US = 100,
     /* Ends a user's turn even if its requests were not metered: two ticks of the CPU clock. */
     METER_SLICE_CPU_MS = 20,
-    METER_TURN_TICKS = 6, /* end the turn of all users, however little each has taken */
     METER_REVIEWS_CPU_MS =
         50, /* in one iteration, for checking watches against new rules */
     METER_REVIEWS_END_CPU_MS = 70, /* even a check that has begun ends */
@@ -69,23 +68,6 @@ static inline void meter_begin(struct service *s)
     s->meter.began_cpu_ms = meter_cpu_ms(&s->meter);
     s->meter.database = driver_view(s->driver)->far;
     if (s->meter.database != NULL) s->meter.before = *s->meter.database;
-}
-
-static inline bool meter_turn_is_overdue(const struct service *s)
-{
-    return s->meter.ticks.turn == s->shares.turn &&
-           s->meter.ticks.spent >= METER_TURN_TICKS;
-}
-
-/* The CPU clock has advanced during a request. One long request counts only once, so that it does
- * not take the turn from other users. */
-static inline void meter_note_tick(struct service *s)
-{
-    const uint32_t now_ms = meter_cpu_ms(&s->meter);
-
-    share_overdraw(&s->shares, &s->meter.ticks, now_ms != s->meter.ticked_cpu_ms);
-    s->meter.ticked_cpu_ms = now_ms;
-    if (meter_turn_is_overdue(s)) shares_end_turn(&s->shares);
 }
 
 /* For a report about many users. Compiled rules are kept, so a repeated report gets further. */

@@ -98,6 +98,19 @@ bool conn_rules_are_compiled(const struct conn *c)
                                     c->who.key);
 }
 
+bool conn_waits_for_rules(const struct conn *c)
+{
+    enum { TURN_BYTES = 256 << 10 }; /* about 20 ms */
+    struct service *s = c->service;
+
+    if (s->config->access == ACCESS_OPEN || s->installing) return false;
+    const uint64_t compiled = queries_of(c)->permissions.compiled_bytes;
+
+    if (s->meter.compiled_turn != s->shares.turn) s->meter.compiled_before = compiled;
+    s->meter.compiled_turn = s->shares.turn;
+    return compiled - s->meter.compiled_before >= TURN_BYTES && !conn_rules_are_compiled(c);
+}
+
 bool hidden_is(struct hidden *h, struct bytes path, bool name_only)
 {
     const struct permission_request *who = h->who;

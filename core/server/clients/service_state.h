@@ -110,8 +110,7 @@ struct meter {
     struct share reviews;     /* CPU milliseconds for checking watches against new rules */
     struct share feed;        /* likewise, for replays and snapshots */
     struct share input_cpu; /* as in struct user_load, of the connections without a user */
-    struct share ticks;     /* of meter_note_tick() */
-    uint32_t ticked_cpu_ms;
+    uint64_t compiled_turn, compiled_before; /* of conn_waits_for_rules() */
 };
 
 /* --- owned by slow_log.h --- */

@@ -10,11 +10,6 @@ void shares_next_turn(struct shares *all)
     all->applied_cost = 0;
 }
 
-void shares_end_turn(struct shares *all)
-{
-    if (all->spent < 2 * SHARE_TURN_COST) all->spent = 2 * SHARE_TURN_COST;
-}
-
 uint32_t share_spend(struct shares *all, struct share *one, size_t bytes)
 {
     const uint32_t cost = 1 + (uint32_t) (bytes / SHARE_UNIT_BYTES);

@@ -70,7 +70,6 @@ struct event_pool { /* initially zero */
 };
 
 void shares_next_turn(struct shares *all);
-void shares_end_turn(struct shares *all); /* even for modest users */
 /* A request, or its answer, of so many bytes. Returns what it cost. */
 uint32_t share_spend(struct shares *all, struct share *one, size_t bytes);
 /* After share_spend() returned `cost` for a connection of this user. */

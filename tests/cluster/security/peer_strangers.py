@@ -1,4 +1,4 @@
-"""peer_strangers.py -- strangers on the peer port stop no secured server, and displace no member."""
+"""peer_strangers.py -- what strangers on the peer port can do to a server."""
 import os
 import socket
 import subprocess

@@ -307,20 +307,32 @@ def a_put_does_not_load_the_recipes_of_other_teams_that_name_it():
 
 
 @rule
-def a_put_and_a_report_do_not_compile_the_rules_of_all_owners_at_once():
+def the_rules_of_many_users_are_not_compiled_at_once():
     source = 'pcall(require, "b_lib") return { _r = type, on = { { path = "/t", react = "_r" } } }'
     role = "allow own ${user}_* /t\n"
     large = role + "".join("allow read /%03d%s\n" % (i, "/a" * 20) for i in range(990))
     cluster = two_teams()
-    with cluster.root() as root, cluster.root() as owner, cluster.connect("b") as b:
+    owners = []
+    with cluster.root() as root, cluster.connect("b") as b:
         root.call("create", USERS + "role", role)
         for name in map("u{:03}".format, range(250)):
+            owner = cluster.root()
+            owners.append(owner)
             owner.call("hello", 1, key=root.call("user.add", name)["key"])
             root.call("set", USERS + name, "like role")
             owner.call("create", RECIPES + name + "_r", source, parents=True)
         root.call("set", USERS + "role", large)
         root.call("recipe.stats")
         b.call("create", RECIPES + "b_lib", "return { f = type }")
+        os.kill(cluster.servers[0].pid, signal.SIGSTOP)
+        try:
+            for owner in owners:
+                owner.send("get", "/t")
+        finally:
+            os.kill(cluster.servers[0].pid, signal.SIGCONT)
+        for owner in owners:
+            same(owner.receive()[2]["name"], "no_node")
+            owner.close()
     expect_short_iterations(cluster.servers[0])
 
 

@@ -301,35 +301,6 @@ static void the_cpu_time_of_a_users_connections_adds_up(void)
     end_with_crowd();
 }
 
-static int read_unmetered(struct buf *out, struct job *j)
-{
-    count_check(j->conn);
-    cpu.cpu_ms++;
-    return LINE_PROTOCOL.read(out, j);
-}
-
-static void the_cpu_time_of_many_users_adds_up(void)
-{
-    struct service *s = begin_with_crowd();
-    struct client_protocol slow = LINE_PROTOCOL;
-
-    slow.read = read_unmetered;
-    checks = (struct checks){ 0 };
-    driver_quarantine(s->driver)->clock = &cpu;
-    LIST_EACH(at, &s->conns)
-    {
-        struct conn *c = CONTAINER_OF(at, struct conn, member);
-
-        c->wire = &slow;
-        load_assign(c, user_load_of(s, bytes_str(formatted("u%d", (int) c->number))));
-        tls_accept_take(&c->tls_accept, BYTES_LIT("sure /a\n"));
-    }
-    for (int i = 0; i < CROWD; i++) STR(hear(&crowd[i], 1), "no no_node\n");
-    IS(checks.in_turn_max, METER_TURN_TICKS);
-    driver_quarantine(s->driver)->clock = NULL;
-    end_with_crowd();
-}
-
 static void a_user_with_many_snapshots_gets_no_more_pages_than_a_user_with_one(void)
 {
     enum { NODES = 200 };
@@ -572,7 +543,6 @@ int main(void)
     TEST(many_connections_of_one_user_take_few_expensive_messages_in_one_iteration);
     TEST(the_check_of_a_message_counts_even_if_the_message_need_not_wait);
     TEST(the_cpu_time_of_a_users_connections_adds_up);
-    TEST(the_cpu_time_of_many_users_adds_up);
     TEST(a_user_with_many_snapshots_gets_no_more_pages_than_a_user_with_one);
     TEST(the_input_limit_closes_as_many_slow_connections_as_it_takes);
     TEST(the_input_limit_spares_no_connection_of_a_user_who_exceeds_a_share);
