@@ -25,6 +25,11 @@ static uint64_t tag_ours(uint64_t tag)
     return tag | (uint64_t)1 << OUR_MARK;
 }
 
+bool front_is_untagged(uint64_t tag)
+{
+    return tag == UINT64_C(1) << OUR_MARK;
+}
+
 bool front_owns(uint64_t tag)
 {
     return tag >> OUR_MARK != 0;

@@ -20,6 +20,8 @@ void front_attached(struct server *n, uint64_t session, uint64_t zxid);
 void front_recalled(struct server *n, uint64_t slot, uint64_t zxid_first,
                     uint64_t zxid_last);
 bool front_owns(uint64_t tag);
+/* Any number of ZooKeeper renewals share this tag, and nobody gets their answers. */
+bool front_is_untagged(uint64_t tag);
 void front_answer(struct server *n, uint64_t tag, int code, struct bytes result);
 void front_ready(struct server *n, uint64_t tag, int code);
 void front_installed(struct server *n);

@@ -120,7 +120,7 @@ int node_strong_read(struct server *n, uint64_t tag, uint64_t session)
 {
     const int code = replica_read(n->replica, node_time(n), tag, session);
 
-    if (code == 0) checks_read_begins(n->world, n, tag);
+    if (code == 0 && !front_is_untagged(tag)) checks_read_begins(n->world, n, tag);
     return code;
 }
 
