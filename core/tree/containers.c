@@ -53,17 +53,34 @@ static void records_create(struct tx *t, struct bytes paths)
     tx_unasked_end(t, unasked);
 }
 
-/* An administrator can write anything to a record. */
-void containers_resume(struct tx *t, struct bytes path, const struct node *n)
+/* An empty first entry distinguishes its record from a list of containers. */
+void containers_defer_directory(struct tx *t, struct bytes path)
 {
-    if (!bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED))) return;
+    struct buf entries = { 0 };
+
+    buf_put_bytes(&entries, BYTES_LIT(""));
+    buf_put_bytes(&entries, path);
+    records_create(t, buf_bytes(&entries));
+    buf_fini(&entries);
+}
+
+/* An administrator can write anything to a record. */
+struct bytes containers_resume(struct tx *t, struct bytes path, const struct node *n)
+{
+    bool is_directory = false;
+
+    if (!bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED)))
+        return (struct bytes){ 0 };
     t->resumes_cleanup = true;
     for (struct reader r = reader_of(n->data); reader_left(&r) > 0 && !r.bad;) {
-        const struct bytes container = read_bytes(&r, LONG_PATH_BYTES_MAX);
+        const struct bytes entry = read_bytes(&r, LONG_PATH_BYTES_MAX);
 
-        if (!r.bad && path_check_long(container) == 0)
-            buf_put_bytes(&t->emptied, container);
+        is_directory |= entry.len == 0;
+        if (r.bad || path_check_long(entry) != 0) continue;
+        if (is_directory) return entry;
+        buf_put_bytes(&t->emptied, entry);
     }
+    return (struct bytes){ 0 };
 }
 
 /* One that went already, or got another child, or was made anew, is passed over. */

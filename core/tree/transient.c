@@ -29,9 +29,10 @@ static bool is_attached(const struct node *n)
 }
 
 /* Lists the nodes below `top` in `paths`, leaves first. Returns false if one of them does
- * not pass `may_delete`, or if they are too many for the transaction. */
+ * not pass `may_delete`, or if they are too many for the transaction or for `bytes_max`. */
 static bool list_below(struct tx *t, struct bytes top,
-                       bool (*may_delete)(const struct node *), struct buf *paths)
+                       bool (*may_delete)(const struct node *), size_t bytes_max,
+                       struct buf *paths)
 {
     struct tree_walk w;
     struct node n, parent;
@@ -49,41 +50,53 @@ static bool list_below(struct tx *t, struct bytes top,
         cost += node_bytes(&parent) + cost_of_depth(buf_bytes(&w.path));
         all = all && count < TRANSIENT_TREE_NODES_MAX && t->cost + cost < TX_COST_MAX &&
               tx_slow_seeks_us(t) < TX_SLOW_SEEKS_US_MAX / 2 &&
-              t->ops.len + paths->len < TX_BYTES_MAX / 2 && !tx_gives_way(t);
+              t->ops.len + paths->len < bytes_max && !tx_gives_way(t);
     }
-    if (!all && t->work != NULL) *t->work += w.nodes; /* deletes are charged later */
+    /* Otherwise the deletes pay for the walk. */
+    if ((!all || t->resumes_cleanup) && t->work != NULL) *t->work += w.nodes;
     tree_walk_fini(&w);
     return all && !w.is_too_deep && !tx_is_put_off(t);
 }
 
-static bool delete_subtree(struct tx *t, struct bytes top,
-                           bool (*may_delete)(const struct node *))
+/* Deletes the first of the listed nodes, until their paths add up to `bytes`. */
+static void delete_listed(struct tx *t, const struct buf *paths, size_t bytes)
 {
-    struct buf paths = { 0 };
-    const bool all = list_below(t, top, may_delete, &paths);
-    struct reader r = reader_of(buf_bytes(&paths));
-
-    while (all && reader_left(&r) > 0) {
+    for (struct reader r = reader_of(buf_bytes(paths));
+         paths->len - reader_left(&r) < bytes;) {
         const struct bytes path = read_bytes(&r, LONG_PATH_BYTES_MAX);
 
         tx_append_uncounted(t, &(struct op){ .kind = OP_DELETE, .path = path });
         if (t->work != NULL) *t->work += 1;
     }
-    if (all) tx_append_delete(t, top);
-    buf_fini(&paths);
-    return all;
+}
+
+static void delete_subtree(struct tx *t, struct bytes top, const struct buf *below)
+{
+    delete_listed(t, below, below->len);
+    tx_append_delete(t, top);
 }
 
 /* An empty parent is left to its own timer: a lock may have been released in it just now.
- */
+ * Each step checks the whole subtree, because it may be in use again. */
 static void delete_attached(struct tx *t, struct bytes parent)
 {
+    const size_t bytes_max = t->resumes_cleanup ? SIZE_MAX : ATTACHED_PATHS_BYTES;
+    struct buf paths = { 0 };
     struct node n;
 
-    CHECK(node_find(&t->over.view, parent, &n));
-    if (n.life != NODE_TRANSIENT || n.children == 0 || n.children > ATTACHED_CHILDREN_MAX)
-        return;
-    MAYBE(delete_subtree(t, parent, is_attached));
+    if (!node_read(&t->over.view, parent, &n) || n.life != NODE_TRANSIENT) return;
+    if (n.children == 0 || n.children > ATTACHED_CHILDREN_MAX) return;
+    const bool all = list_below(t, parent, is_attached, bytes_max, &paths);
+
+    if (all && paths.len < ATTACHED_PATHS_BYTES) {
+        delete_subtree(t, parent, &paths);
+    } else if (all) {
+        delete_listed(t, &paths, CONTAINER_STEP_PATHS_BYTES); /* D3 */
+        containers_defer_directory(t, parent);
+    } else if (t->ops.len + paths.len >= bytes_max) {
+        containers_defer_directory(t, parent);
+    }
+    buf_fini(&paths);
 }
 
 static bool is_in_use(const struct tx *t, const struct node *n)
@@ -100,7 +113,9 @@ void tx_expire(struct tx *t, struct bytes path)
         tx_append(t, &(struct op){ .kind = OP_TOUCH, .path = path });
         return;
     }
-    containers_resume(t, path, &n);
+    const struct bytes deferred = containers_resume(t, path, &n);
+
+    if (deferred.len > 0) delete_attached(t, deferred);
     tx_append_delete(t, path);
     tx_append_placeholder(t, path, node_linger_ms(n.life, n.life_ms)); /* E2 */
     if (n.life == NODE_TRANSIENT) delete_attached(t, path_parent(path));
@@ -113,7 +128,11 @@ int tx_reclaim(struct tx *t, struct bytes top)
 
     if (err == 0) err = tx_check_room(t, 1, top.len);
     if (err != 0 || !tx_find(t, top, &n)) return err;
-    return node_is_transient(&n) && delete_subtree(t, top, node_is_transient)
-               ? 0
-               : ERR_NOT_EMPTY;
+    struct buf paths = { 0 };
+    const bool all = node_is_transient(&n) &&
+                     list_below(t, top, node_is_transient, TX_BYTES_MAX / 2, &paths);
+
+    if (all) delete_subtree(t, top, &paths);
+    buf_fini(&paths);
+    return all ? 0 : ERR_NOT_EMPTY;
 }

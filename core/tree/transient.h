@@ -15,7 +15,10 @@
  *   D1  A transient node is deleted only without children, and not within
  *       TRANSIENT_IDLE_MS of its last use.
  *   D2  A node becomes persistent when anything but a recipe's transient write sets it,
- *       touches it or creates a child in it. */
+ *       touches it or creates a child in it.
+ *   D3  Attached nodes are deleted before their parent's transaction only while their paths
+ *       exceed ATTACHED_PATHS_BYTES, in the order of their names. A registry that is used again
+ *       meanwhile has therefore lost only its oldest changes. */
 #ifndef CORE_TREE_TRANSIENT_H
 #define CORE_TREE_TRANSIENT_H
 
@@ -30,6 +33,7 @@ enum {
     TRANSIENT_IDLE_MS = TRANSIENT_CHECK_MS / 2,
     /* Nodes that are deleted together. A registry has up to 1,066 attached nodes. */
     TRANSIENT_TREE_NODES_MAX = 2000,
+    ATTACHED_PATHS_BYTES = 512 << 10,
 };
 
 /* True for TRANSIENT and ATTACHED. */

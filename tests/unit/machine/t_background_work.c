@@ -422,6 +422,77 @@ static void an_expiry_keeps_its_tries_while_expiries_rest(void)
     end();
 }
 
+enum { LOG_NODES = 1900, LOG_CALLS = 4, LOG_PATH_BYTES = 1000 };
+
+/* The argument is the path of a transient node to create, or "x" to extend the log. */
+static void run_with_long_log(struct scripts *s, const struct script_call *call,
+                              struct tx *tx, struct script_result *out)
+{
+    const struct bytes empty = BYTES_LIT("");
+    char path[LOG_PATH_BYTES];
+    struct buf created = { 0 };
+
+    rig_run_script(s, call, tx, out);
+    snprintf(path, sizeof path, "/dir/log/%0*d", LOG_PATH_BYTES - 19, 0);
+    if (call->args.len > 1)
+        IS(tx_create(tx, call->args, empty, TX_TRANSIENT | TX_PARENTS, &created), 0);
+    else (void) tx_create(tx, BYTES_LIT("/dir/log"), empty, TX_ATTACHED, &created);
+    for (int i = 0; call->args.len == 1 && i < LOG_NODES / LOG_CALLS; i++)
+        IS(tx_create(tx, bytes_str(path), empty, TX_ATTACHED | TX_SEQUENTIAL, &created), 0);
+    buf_fini(&created);
+}
+
+static uint64_t log_nodes(void)
+{
+    struct node n;
+
+    return node_read(&g.machine.applied->view, BYTES_LIT("/dir/log"), &n) ? n.children : 0;
+}
+
+/* Returns after the first step that deletes a part of the log. */
+static void begin_long_cleanup(void)
+{
+    begin_guarded();
+    g.scripts.run = run_with_long_log;
+    for (int i = 0; i <= LOG_CALLS; i++) {
+        rig_call(&g, id(a, ++seq), "any.echo", i == 0 ? "/dir/used" : "x");
+        rig_settle(&g);
+    }
+    IS(log_nodes(), LOG_NODES);
+    pass(TRANSIENT_CHECK_MS);
+    for (int i = 0; i < 100 && log_nodes() == LOG_NODES; i++) pass(10);
+    OK(log_nodes() < LOG_NODES && log_nodes() > LOG_NODES * 9 / 10);
+}
+
+static void attached_nodes_with_long_paths_are_deleted_in_steps(void)
+{
+    uint64_t last_bytes = 0;
+
+    begin_long_cleanup();
+    rig_new_reign(&g, 0);
+    for (int i = 0; i < 1000 && rig_exists(&g, "/dir"); i++) {
+        last_bytes = log_nodes() * LOG_PATH_BYTES;
+        pass(10);
+    }
+    OK(!rig_exists(&g, "/dir") && goes(TREE_EMPTIED));
+    OK(last_bytes < ATTACHED_PATHS_BYTES && last_bytes > ATTACHED_PATHS_BYTES / 2); /* D3 */
+    end();
+}
+
+static void a_directory_that_is_used_again_keeps_its_remaining_attached_nodes(void)
+{
+    begin_long_cleanup();
+    const uint64_t left = log_nodes();
+
+    rig_call(&g, id(b, 1), "any.echo", "/dir/used");
+    rig_settle(&g);
+    OK(goes(TREE_EMPTIED));
+    IS(log_nodes(), left);
+    pass(TRANSIENT_CHECK_MS);
+    OK(goes("/dir"));
+    end();
+}
+
 /* Returns the tries that the item had. */
 static uint32_t try_item(uint64_t item, bool is_put_off)
 {
@@ -522,6 +593,8 @@ int main(void)
     TEST(a_transaction_that_does_not_fit_is_an_error);
     TEST(a_quarantined_expiry_is_skipped_reported_and_retried);
     TEST(an_expiry_keeps_its_tries_while_expiries_rest);
+    TEST(attached_nodes_with_long_paths_are_deleted_in_steps);
+    TEST(a_directory_that_is_used_again_keeps_its_remaining_attached_nodes);
     TEST(only_an_item_itself_resets_its_tries);
     TEST(a_deleted_item_is_no_longer_reported);
     TEST(a_quarantined_session_delays_no_other);
