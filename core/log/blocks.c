@@ -9,9 +9,10 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 
+/* Few sizes, so that groups of different lengths reuse the same pages. */
 enum {
     BUFFER_MIN = 64 << 10,
-    BUFFER_KEPT = 1 << 20, /* one that a large group needed is given back with the next */
+    BUFFER_KEPT = 4 << 20, /* a larger one is given back with the next group */
 };
 
 /* What the begun block holds is carried over. */
@@ -20,7 +21,7 @@ static void reserve(struct log_blocks *b, size_t cap)
     void *ptr = NULL;
 
     if (b->cap >= cap && b->cap <= BUFFER_KEPT) return;
-    if (cap < BUFFER_MIN) cap = BUFFER_MIN;
+    if (cap < BUFFER_KEPT) cap = cap <= BUFFER_MIN ? BUFFER_MIN : BUFFER_KEPT;
     CHECK(posix_memalign(&ptr, LOG_BLOCK, cap) == 0);
     if (b->kept > 0) memcpy(ptr, b->ptr, b->kept);
     free(b->ptr);
@@ -43,14 +44,20 @@ int log_blocks_begin(struct log_blocks *b, const struct log_files *f,
     return log_fd_read(s->fd, b->ptr, b->kept, at - b->kept);
 }
 
+/* An encoder reserves a few bytes more than it writes, which the additional block covers. */
+struct buf log_blocks_room(struct log_blocks *b, size_t bytes)
+{
+    reserve(b, log_whole_blocks(b->kept + bytes) + LOG_BLOCK);
+    return (struct buf){ .ptr = b->ptr + b->kept, .cap = b->cap - b->kept };
+}
+
 /* What is kept changes only by keep_last(): a write that failed can be repeated. */
 static int write_blocks(struct log_blocks *b, struct bytes group, uint64_t at)
 {
     const size_t len = b->kept + group.len, padded = log_whole_blocks(len);
 
     CHECK(at % LOG_BLOCK == b->kept);
-    reserve(b, padded);
-    memcpy(b->ptr + b->kept, group.ptr, group.len);
+    CHECK(group.ptr == b->ptr + b->kept);
     memset(b->ptr + len, 0, padded - len);
     return log_fd_write(b->fd, bytes_of(b->ptr, padded), at - b->kept);
 }

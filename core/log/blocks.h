@@ -24,6 +24,9 @@ struct log_blocks {
 /* From now on the segment `s` is written to, from `at` on. 0 or a code. */
 int log_blocks_begin(struct log_blocks *b, const struct log_files *f,
                      const struct log_segment *s, uint64_t at);
+/* The place in which the next group must be encoded, so that writing it needs no copy. The result is
+ * borrowed, and must not grow beyond `bytes`. */
+struct buf log_blocks_room(struct log_blocks *b, size_t bytes);
 /* Writes `group` behind all that was written before, which ends at `at`; durable on return.
  */
 int log_blocks_write(struct log_blocks *b, const struct log_segment *s, struct bytes group,

@@ -51,7 +51,7 @@ struct log_tail {
     struct log_base base;     /* after all that is written */
     bool marked;              /* nothing but a mark was written last */
     bool mark_is_provisional; /* an unsynced mark may be at `at` */
-    struct buf group;
+    struct buf group; /* borrowed from `blocks` */
     struct log_blocks blocks;
 };
 

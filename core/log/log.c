@@ -81,7 +81,6 @@ static void log_free(struct log *l)
     log_files_close(&l->files);
     log_index_fini(&l->index);
     buf_fini(&l->scratch);
-    buf_fini(&l->tail.group);
     log_blocks_fini(&l->tail.blocks);
     pthread_cond_destroy(&l->wake);
     pthread_cond_destroy(&l->spare_wake);

@@ -8,8 +8,6 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 
-enum { GROUP_BUFFER_KEPT = 1 << 20 }; /* more is given back after a large group */
-
 void log_queue_push(struct log_queue *q, struct log_item *item)
 {
     item->next = NULL;
@@ -162,12 +160,12 @@ static void put_item(struct log_tail *t, struct log_group *g, struct log_item *i
         log_place_of(bytes_of(t->group.ptr + start, len), t->serial, (size_t)t->at + start);
 }
 
-static void group_begin(struct log_tail *t, struct log_group *g)
+static void group_begin(struct log_tail *t, struct log_group *g, size_t records_bytes)
 {
     *g = (struct log_group){ .generation = t->segment->generation,
                              .number = t->number + 1,
                              .sum_before = t->sum };
-    buf_clear(&t->group);
+    t->group = log_blocks_room(&t->blocks, LOG_GROUP_HEADER + records_bytes + LOG_ALIGN);
     log_group_begin(g, &t->group);
 }
 
@@ -175,9 +173,12 @@ int log_tail_write(struct log *l, struct log_queue *q)
 {
     struct log_tail *t = &l->tail;
     uint64_t slot_max = 0;
+    size_t bytes = 0;
     struct log_group g;
 
-    group_begin(t, &g);
+    for (const struct log_item *item = q->first; item != NULL; item = item->next)
+        bytes += log_item_bytes_max(item);
+    group_begin(t, &g, bytes);
     for (struct log_item *item = q->first; item != NULL; item = item->next) {
         put_item(t, &g, item);
         base_advance(&t->base, &item->record);
@@ -196,7 +197,6 @@ int log_tail_write(struct log *l, struct log_queue *q)
     t->marked =
         q->first != NULL && q->first == q->last && q->first->record.kind == LOG_MARK;
     if (slot_max > t->segment->slot_max) t->segment->slot_max = slot_max;
-    if (t->group.cap > GROUP_BUFFER_KEPT) buf_fini(&t->group);
     return 0;
 }
 
@@ -216,7 +216,7 @@ int log_tail_mark_provisionally(struct log *l)
     struct log_tail *t = &l->tail;
     struct log_group g;
 
-    group_begin(t, &g);
+    group_begin(t, &g, LOG_RECORD_OVERHEAD);
     log_group_put(&g, &(struct log_record){ .kind = LOG_MARK });
     (void)log_group_end(&g);
     CHECK(log_tail_has_room(t, t->group.len));
