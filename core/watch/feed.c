@@ -49,14 +49,16 @@ void feed_unarm(struct feed *f, uint64_t owner, uint64_t id)
 
 /* --- firing --- */
 
-/* They are gone, or were armed once and have gone already. */
+/* They are gone, or were armed once and have gone already. Without `all`, only those that have
+ * too much unread. */
 static void lag(struct feed *f, uint64_t owner, uint64_t zxid,
-                const struct watch_firing *firings, size_t count)
+                const struct watch_firing *firings, size_t count, bool all)
 {
     buf_clear(&f->ids);
     for (size_t i = 0; i < count; i++) {
         const uint64_t id = firings[i].id;
 
+        if (!all && !firings[i].too_much) continue;
         if (!firings[i].once && !watch_armed(&f->watches, owner, id)) continue;
         if (!firings[i].once) feed_unarm(f, owner, id);
         buf_put(&f->ids, &id, sizeof id);
@@ -76,14 +78,7 @@ static const struct watch_firing *kept(const struct feed *f)
 static size_t too_much_lag(struct feed *f, uint64_t owner, uint64_t zxid,
                            const struct watch_firing *firings, size_t count)
 {
-    struct buf much = { 0 };
-
-    for (size_t i = 0; i < count; i++) {
-        if (firings[i].too_much) buf_put(&much, &firings[i], sizeof firings[i]);
-    }
-    lag(f, owner, zxid, (const struct watch_firing *) (const void *) much.ptr,
-        much.len / sizeof *firings);
-    buf_fini(&much);
+    lag(f, owner, zxid, firings, count, false);
     buf_clear(&f->kept);
     for (size_t i = 0; i < count; i++) {
         const bool gone = firings[i].too_much ||
@@ -114,7 +109,7 @@ static void fire_live(void *ctx, uint64_t owner, uint64_t zxid,
         firings = kept(f);
     }
     if (count > 0 && !f->io.events(f->io.ctx, owner, zxid, changes, firings, count))
-        lag(f, owner, zxid - 1, firings, count);
+        lag(f, owner, zxid - 1, firings, count, true);
     watch_space_clear(&f->kept);
 }
 

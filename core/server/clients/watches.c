@@ -178,25 +178,33 @@ static size_t firings_check(const struct watch_firing *f, size_t count, uint64_t
     return i;
 }
 
-/* What the client may be told of it, by the state of which it is told. False: it has to read
- * again. */
-static bool choose(const struct conn *c, const struct changes *changes, struct buf *chosen,
-                   const struct watch_firing *f, size_t count)
+/* Reduces the firings to those that the client may see. They are copied only if one is hidden.
+ * False: the client has to read again. */
+static bool choose(const struct conn *c, const struct changes *changes,
+                   const struct watch_firing **firings, size_t *count)
 {
     const uint64_t since = conn_permissions_since(c);
     struct permission_request *who = conn_authorize(c);
+    const struct watch_firing *f = *firings;
+    struct buf *chosen = &c->service->chosen;
+    bool hides = false;
 
     buf_clear(chosen);
-    for (size_t i = 0, same; i < count; i += same) {
+    for (size_t i = 0, same; i < *count; i += same) {
         const struct bytes path = changes_at(changes, f[i].event)->path;
         const bool may = who->only_notes || who->may(who, PERMISSION_READ, path);
 
         if (!who->only_notes)
             meter_add(c, METER_PERMISSION_STEPS + path.len / (4 * WATCH_STEP_BYTES));
-        same = firings_check(&f[i], count - i, since, may);
+        same = firings_check(&f[i], *count - i, since, may);
         if (same == 0 || meter_events_are_over(c)) return false;
-        if (may) buf_put(chosen, &f[i], same * sizeof *f);
+        if (may && hides) buf_put(chosen, &f[i], same * sizeof *f);
+        if (!may && !hides) buf_put(chosen, f, i * sizeof *f);
+        hides |= !may;
     }
+    if (!hides) return true;
+    *firings = (const struct watch_firing *) (const void *) chosen->ptr;
+    *count = chosen->len / sizeof *f;
     return true;
 }
 
@@ -215,13 +223,7 @@ static size_t event_room(struct conn *c, size_t queued)
 static bool encode(struct conn *c, uint64_t zxid, const struct changes *changes,
                    const struct watch_firing *f, size_t count)
 {
-    struct buf *chosen = &c->service->chosen;
-
-    if (conn_authorize(c) != NULL) {
-        if (!choose(c, changes, chosen, f, count)) return false;
-        f = (const struct watch_firing *) (const void *) chosen->ptr;
-        count = chosen->len / sizeof *f;
-    }
+    if (conn_authorize(c) != NULL && !choose(c, changes, &f, &count)) return false;
     if (count > 0) c->wire->events(c, zxid, changes, f, count);
     return !meter_events_are_over(c);
 }
