@@ -221,6 +221,30 @@ static void drop_deleted_users(struct permissions *r, struct compiled_users *c)
     }
 }
 
+/* The two caches promise different lifetimes, but a user's rules are compiled only once. */
+static void refresh(struct permissions *r, const struct compiled_users *c,
+                    struct named_rules *named)
+{
+    struct compiled_users *others =
+        c == &r->known_users ? &r->by_name.compiled : &r->known_users;
+    const struct named_rules *other = (const struct named_rules *) user_ledger_find(
+        &others->users, bytes_str(named->user.name));
+
+    if (other == NULL || !is_current(r, other)) {
+        compile(r, named);
+        return;
+    }
+    const struct user_usage user = named->user;
+
+    named_fini(named);
+    *named = *other;
+    named->user = user;
+    named->asked_at = 0;
+    named->rules = rules_share(other->rules);
+    named->sources = (struct buf){ 0 };
+    buf_put_bytes_raw(&named->sources, buf_bytes(&other->sources));
+}
+
 /* Compiling takes milliseconds, and one transaction can need the rules of every user. */
 static const struct named_rules *compiled_user(struct permissions *r,
                                                struct compiled_users *c, struct bytes name)
@@ -230,7 +254,7 @@ static const struct named_rules *compiled_user(struct permissions *r,
     if (named->compilation != 0 && named->epoch == c->epoch) return named;
     const bool compiles = !is_current(r, named);
 
-    if (compiles) compile(r, named);
+    if (compiles) refresh(r, c, named);
     named->epoch = c->epoch;
     if (compiles) drop_deleted_users(r, c);
     return named;
@@ -441,8 +465,15 @@ bool permissions_require(struct permissions *r, uint64_t changed, uint64_t by,
     return r->mode == ACCESS_WATCH;
 }
 
+/* Renewals ask this and cannot wait, so it must not compile the rules of a user who has a key. */
 bool permissions_known(struct permissions *r, uint64_t changed, uint64_t by)
 {
+    const bool is_cached = r->changed == changed && r->size > 0 && place_of(r, by)->there;
+    struct access_principal who;
+
+    if (by >= PRINCIPAL_KEYS_FIRST)
+        return is_cached ? place_of(r, by)->name[0] != '\0'
+                         : principal_find(r->state, by, &who);
     const struct permissions_of *of = find(r, changed, by);
 
     return of->admin ||

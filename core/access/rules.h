@@ -79,6 +79,8 @@ bool rules_inherit_from(struct bytes text, struct bytes parent);
  * permissions. `text` must be valid only until the first call of `text_of`. */
 struct rules *rules_new(struct bytes text, struct bytes user,
                         const struct rules_source *source);
+/* Returns `r`, which may be NULL. Each owner calls rules_free(). */
+struct rules *rules_share(struct rules *r);
 void rules_free(struct rules *r);
 bool rules_are_empty(const struct rules *r); /* true if no rule allows anything */
 

@@ -362,9 +362,16 @@ static void rules_fini(struct rules *r)
     free(r->lines);
 }
 
+struct rules *rules_share(struct rules *r)
+{
+    if (r != NULL) r->other_owners++;
+    return r;
+}
+
 void rules_free(struct rules *r)
 {
-    if (r != NULL) rules_fini(r);
+    if (r == NULL || r->other_owners-- > 0) return;
+    rules_fini(r);
     free(r);
 }
 

@@ -39,6 +39,7 @@ struct line {
 };
 
 struct rules {
+    uint32_t other_owners;     /* see rules_share() */
     struct rule_place *places; /* the first is unused */
     uint32_t places_count, places_cap;
     struct buf levels; /* of struct rule_level, by depth */

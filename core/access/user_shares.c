@@ -101,6 +101,11 @@ static struct user_usage *entry_find(const struct user_ledger *l, struct bytes n
     return NULL;
 }
 
+struct user_usage *user_ledger_find(const struct user_ledger *l, struct bytes name)
+{
+    return entry_find(l, name, hash_bytes(name, 0));
+}
+
 struct user_usage *user_ledger_entry(struct user_ledger *l, struct bytes name)
 {
     if (name.len == 0) return NULL;

@@ -150,6 +150,8 @@ void user_ledger_clear(struct user_ledger *l);
  * administrators create users, so clients cannot make a ledger grow. NULL for an empty
  * name. */
 struct user_usage *user_ledger_entry(struct user_ledger *l, struct bytes name);
+/* Returns NULL instead of adding an entry. */
+struct user_usage *user_ledger_find(const struct user_ledger *l, struct bytes name);
 /* Frees one entry. */
 void user_ledger_remove(struct user_ledger *l, struct user_usage *u);
 

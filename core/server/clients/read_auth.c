@@ -24,10 +24,9 @@ void read_denial_text(struct buf *out, struct bytes path)
 bool conn_is_known(const struct conn *c)
 {
     struct queries *q = queries_of(c);
-    const struct permission_request *who = queries_ask(q, c->who.key, (struct bytes){ 0 });
 
     /* In permissive mode, a client does not need to authenticate. */
-    return who == NULL || who->only_notes ||
+    return q->permissions.mode != ACCESS_CLOSED ||
            permissions_known(&q->permissions, q->machine->tally.access_zxid, c->who.key);
 }
 

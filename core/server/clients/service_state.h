@@ -110,6 +110,8 @@ struct meter {
     struct share reviews;     /* CPU milliseconds for checking watches against new rules */
     struct share feed;        /* likewise, for replays and snapshots */
     struct share input_cpu; /* as in struct user_load, of the connections without a user */
+    struct share
+        reports[2]; /* likewise, of all users: for new reports, and for deferred ones */
     uint64_t compiled_turn, compiled_before; /* of conn_waits_for_rules() */
 };
 

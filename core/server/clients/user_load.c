@@ -19,6 +19,7 @@ enum {
     CALLS_FRACTION = 16, /* calls may keep their slots for hours */
     /* The last large request may exceed a user's limit, which must not stop its renewals. */
     OVERSHOOT_BYTES = 4 * REQUEST_BYTES_MAX,
+    REPORTS_CPU_MS = 10, /* of one iteration, or one tick of the CPU clock */
     LOG_EVERY_MS = 10000,
     REQUEST_BYTES_OF_A_US = 32, /* the paths in a read are looked up */
     RESPONSE_BYTES_OF_A_US = 256,
@@ -219,12 +220,23 @@ static bool has_minimum_left(const struct conn *c)
             used[SHARE_REQUEST_BYTES] < max[SHARE_REQUEST_BYTES] + extra_bytes);
 }
 
+/* Deferred reports have their own time, because new ones are read first and would starve them. */
+static bool has_time_to_report(struct conn *c)
+{
+    const struct share *all = &c->service->meter.reports[c->load.defers_report];
+
+    if (all->turn != c->service->shares.turn || all->spent < REPORTS_CPU_MS) return true;
+    conn_wake(c);
+    return false;
+}
+
 bool load_may_take(struct conn *c, size_t message_bytes)
 {
     if (c->load.user == NULL || c->parting_ms != 0) return true;
     if ((message_bytes > LOAD_LARGE_BYTES || c->load.defers_report) &&
         !has_room_or_pause(c, PAUSE_BULK))
         return false;
+    if (c->load.defers_report && !has_time_to_report(c)) return false;
     if (message_bytes <= LOAD_SMALL_BYTES && has_minimum_left(c)) return true;
     return has_room_or_pause(c, PAUSE_REQUESTS) &&
            has_room_or_pause(c, PAUSE_REQUEST_BYTES);
@@ -232,8 +244,17 @@ bool load_may_take(struct conn *c, size_t message_bytes)
 
 bool load_may_report(struct conn *c)
 {
-    c->load.defers_report = !has_room_or_pause(c, PAUSE_BULK);
-    return !c->load.defers_report;
+    const bool may = has_room_or_pause(c, PAUSE_BULK) && has_time_to_report(c);
+
+    c->load.defers_report |= !may;
+    return may;
+}
+
+void load_reported(struct conn *c, uint32_t cpu_ms)
+{
+    share_overdraw(&c->service->shares, &c->service->meter.reports[c->load.defers_report],
+                   cpu_ms);
+    c->load.defers_report = false;
 }
 
 bool load_may_replay(struct conn *c)

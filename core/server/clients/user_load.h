@@ -55,6 +55,7 @@ void load_orphan_answered(struct service *s, uint64_t tag);
 /* When one of these returns false, the connection is paused and will be resumed. */
 bool load_may_take(struct conn *c, size_t message_bytes);
 bool load_may_report(struct conn *c); /* after false, the same message is taken again */
+void load_reported(struct conn *c, uint32_t cpu_ms); /* must follow if that was true */
 bool load_may_replay(struct conn *c);
 bool load_may_answer(const struct job *j);
 bool load_may_start(const struct job *j);

@@ -324,14 +324,19 @@ def the_rules_of_many_users_are_not_compiled_at_once():
         root.call("set", USERS + "role", large)
         root.call("recipe.stats")
         b.call("create", RECIPES + "b_lib", "return { f = type }")
-        os.kill(cluster.servers[0].pid, signal.SIGSTOP)
-        try:
+        for request, error in ((("get", "/t"), "no_node"), (("user.can", "", "read", "/t"), None),
+                               (("session.renew", 1), "not_attached"), (("status",), None),
+                               (("recipe.waiting",), None), (("user.list",), "not_permitted")):
+            root.call("set", USERS + "role", large)
+            os.kill(cluster.servers[0].pid, signal.SIGSTOP)
+            try:
+                for owner in owners:
+                    owner.send(*request)
+            finally:
+                os.kill(cluster.servers[0].pid, signal.SIGCONT)
             for owner in owners:
-                owner.send("get", "/t")
-        finally:
-            os.kill(cluster.servers[0].pid, signal.SIGCONT)
+                same((owner.receive()[2] or {}).get("name"), error)
         for owner in owners:
-            same(owner.receive()[2]["name"], "no_node")
             owner.close()
     expect_short_iterations(cluster.servers[0])
 

@@ -144,6 +144,19 @@ static void compiled_rules_are_compared_with_their_sources_once_for_each_change(
     stop();
 }
 
+static void rules_are_compiled_once_for_both_caches_and_never_to_know_a_key(void)
+{
+    start("allow read /a");
+    OK(permissions_known(&p, changed, ANN) && !permissions_known(&p, changed, DELETED));
+    IS(p.compilations, 0);
+    OK(ann_reads("/a"));
+    IS(p.compilations, 1);
+    put(ACCESS_USERS "/ann", "allow read /b");
+    OK(!reads(ANN, "/a") && ann_reads("/b"));
+    IS(p.compilations, 2);
+    stop();
+}
+
 static void a_transaction_gives_way_after_compiling_the_rules_of_many_owners(void)
 {
     enum { OWNERS = 20 };
@@ -595,6 +608,7 @@ int main(void)
     TEST(compiled_rules_are_compared_with_their_sources_once_for_each_change);
     TEST(a_transaction_gives_way_after_compiling_the_rules_of_many_owners);
     TEST(a_change_of_other_users_compiles_nothing);
+    TEST(rules_are_compiled_once_for_both_caches_and_never_to_know_a_key);
     TEST(a_change_of_a_role_or_key_takes_effect_at_once);
     TEST(a_user_with_a_longer_name_takes_its_recipes_at_once);
     TEST(deleted_users_do_not_accumulate_in_the_cache);

@@ -214,6 +214,24 @@ static void expensive_input_delays_only_large_messages_and_reports_of_its_user(v
     end();
 }
 
+static void
+the_reports_of_all_users_share_an_iteration_and_deferred_ones_do_not_starve(void)
+{
+    begin();
+    OK(load_may_report(&greedy[0]));
+    load_reported(&greedy[0], 20);
+    OK(load_may_take(&modest, 0)); /* other requests pass */
+    OK(!load_may_report(&greedy[1]) && !load_may_report(&modest));
+    OK(load_may_take(&greedy[1], 0) && load_may_report(&greedy[1]));
+    load_reported(&greedy[1], 20);
+    list_remove(&modest.wake);
+    OK(!load_may_take(&modest, 0) && !list_empty(&modest.wake));
+    shares_next_turn(&service.shares);
+    load_reported(&greedy[0], 20);
+    OK(load_may_take(&modest, 0) && load_may_report(&modest));
+    end();
+}
+
 static uint32_t steps_of_delivery(size_t watches, size_t bytes)
 {
     struct conn *c = &greedy[0];
@@ -314,6 +332,7 @@ int main(void)
     TEST(each_user_may_pass_the_read_budget_a_few_times_per_iteration);
     TEST(the_events_of_a_few_connections_of_each_user_are_not_deferred);
     TEST(expensive_input_delays_only_large_messages_and_reports_of_its_user);
+    TEST(the_reports_of_all_users_share_an_iteration_and_deferred_ones_do_not_starve);
     TEST(a_delivery_costs_more_for_several_watches_and_in_a_long_burst);
     TEST(a_users_events_end_by_the_clock_if_steps_miss_their_cost);
     TEST(a_modest_user_is_served_after_three_busy_ones_have_spent_the_turn);

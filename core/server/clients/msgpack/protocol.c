@@ -460,11 +460,34 @@ static void request_guarded(struct conn *c, struct rpc_message *m, struct bytes 
     }
 }
 
-/* A large message has waited before it was decoded, and must not be decoded twice. */
-static bool waits_to_report(struct conn *c, const struct rpc_message *m, size_t bytes)
+/* True if the request can take milliseconds before any queue could defer it: it is a report, or its
+ * permission check compiles rules. */
+static bool is_slow_at_once(const struct conn *c, enum method method)
 {
-    return is_report(m->method) && bytes <= LOAD_LARGE_BYTES &&
-           !msgpack_conn_of(c)->oversized && !load_may_report(c);
+    if (method == METHOD_NONE || method == METHOD_PING || !c->admission.admitted)
+        return false;
+    const enum method_needs needs = rpc_method_needs(method);
+
+    if (needs == NEEDS_NODES) return false;
+    if (is_report(method) || method == METHOD_CERTIFICATES || method == METHOD_HELLO)
+        return true;
+    if (needs == NEEDS_NAME && method != METHOD_STATUS) return false;
+    return c->load.defers_report ||
+           (!c->service->installing && !conn_rules_are_compiled(c));
+}
+
+/* A large message has waited before it was decoded, and must not be decoded twice. */
+static void request_in_turn(struct conn *c, struct rpc_message *m, struct bytes message)
+{
+    if (c->load.user == NULL || !is_slow_at_once(c, m->method) ||
+        message.len > LOAD_LARGE_BYTES || msgpack_conn_of(c)->oversized) {
+        request_guarded(c, m, message);
+    } else if (load_may_report(c)) {
+        const uint32_t began_ms = meter_cpu_ms(&c->service->meter);
+
+        request_guarded(c, m, message);
+        load_reported(c, meter_cpu_ms(&c->service->meter) - began_ms);
+    }
 }
 
 /* A million values take 24 MB, and page faults would be most of the time to decode them. */
@@ -504,8 +527,8 @@ static bool take(struct conn *c, struct bytes message)
 
     if (!all->is_small && own->scan.values_of_whole > LOAD_LARGE_BYTES)
         load_charge_bulk(c, own->scan.values_of_whole);
-    if (sound && m->type == 0 && !waits_to_report(c, m, message.len))
-        request_guarded(c, m, message); /* notifications are ignored */
+    if (sound && m->type == 0)
+        request_in_turn(c, m, message); /* notifications are ignored */
     own->oversized = false;
     if (!all->is_small) release_values(&all->zone);
     if (!sound) {

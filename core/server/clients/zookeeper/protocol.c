@@ -7,6 +7,7 @@
 #include "core/base/os_time.h"
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/dispatch.h"
+#include "core/server/clients/read_auth.h"
 #include "core/server/clients/zookeeper/connect.h"
 #include "core/server/clients/zookeeper/ensemble.h"
 #include "core/server/clients/zookeeper/descendant_count.h"
@@ -82,7 +83,11 @@ static bool must_wait(struct conn *c, struct bytes frame)
 {
     const struct bytes message = bytes_of(frame.ptr + 4, frame.len - 4);
 
-    return c->greeted && (zk_listing_waits(c, message) || zk_count_waits(c, message));
+    if (!c->greeted) return false;
+    if (is_renewal(frame) || !conn_waits_for_rules(c))
+        return zk_listing_waits(c, message) || zk_count_waits(c, message);
+    conn_wake(c);
+    return true;
 }
 
 static void ask(struct job *j, int32_t type, struct bytes body)
