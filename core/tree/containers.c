@@ -18,13 +18,12 @@ static bool ensure_directory(struct tx *t, struct bytes path, enum node_life lif
 }
 
 /* The directory's counter makes the name unique, unless an administrator has taken it. */
-static void record_create(struct tx *t, struct bytes paths)
+static void record_create(struct tx *t, struct bytes paths, uint64_t pause_ms)
 {
     const struct bytes directory = BYTES_LIT(TREE_EMPTIED);
-    struct op op = { .kind = OP_CREATE,
-                     .data = paths,
-                     .life = NODE_TTL,
-                     .life_ms = t->resumes_cleanup ? CONTAINER_STEP_PAUSE_MS : 1 };
+    struct op op = {
+        .kind = OP_CREATE, .data = paths, .life = NODE_TTL, .life_ms = pause_ms
+    };
     char path[sizeof TREE_EMPTIED + 48];
     struct node n;
 
@@ -38,7 +37,7 @@ static void record_create(struct tx *t, struct bytes paths)
     if (!node_find(&t->over.view, op.path, &n)) tx_append_uncounted(t, &op);
 }
 
-static void records_create(struct tx *t, struct bytes paths)
+static void records_create(struct tx *t, struct bytes paths, uint64_t pause_ms)
 {
     const struct tx_unasked unasked = tx_unasked_begin(t);
 
@@ -48,7 +47,7 @@ static void records_create(struct tx *t, struct bytes paths)
         while (reader_left(&r) > 0 && (size_t) (r.at - first) < REQUEST_BYTES_MAX / 2) {
             (void) read_bytes(&r, LONG_PATH_BYTES_MAX);
         }
-        record_create(t, bytes_of(first, (size_t) (r.at - first)));
+        record_create(t, bytes_of(first, (size_t) (r.at - first)), pause_ms);
     }
     tx_unasked_end(t, unasked);
 }
@@ -60,7 +59,7 @@ void containers_defer_directory(struct tx *t, struct bytes path)
 
     buf_put_bytes(&entries, BYTES_LIT(""));
     buf_put_bytes(&entries, path);
-    records_create(t, buf_bytes(&entries));
+    records_create(t, buf_bytes(&entries), DIRECTORY_STEP_PAUSE_MS);
     buf_fini(&entries);
 }
 
@@ -140,6 +139,8 @@ void tx_finish(struct tx *t)
         delete_chain(t, &c, read_bytes(&c.todo, LONG_PATH_BYTES_MAX));
     }
     buf_clear(&t->emptied);
-    if (c.left.len > 0) records_create(t, buf_bytes(&c.left));
+    if (c.left.len > 0)
+        records_create(t, buf_bytes(&c.left),
+                       t->resumes_cleanup ? CONTAINER_STEP_PAUSE_MS : 1);
     buf_fini(&c.left);
 }

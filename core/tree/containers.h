@@ -20,6 +20,7 @@ enum {
     CONTAINER_STEP_PATHS_BYTES = 96 << 10, /* the same, when it continues from a record */
     CONTAINER_STEP_PAUSE_MS =
         15, /* after such a step, so that no server is busy with them */
+    DIRECTORY_STEP_PAUSE_MS = 200,  /* nobody waits for an idle directory */
     CONTAINER_RECORDS_BYTES = 1024, /* what the records take besides the paths */
 };
 
