@@ -23,9 +23,10 @@ static void places_grow(struct watch_table *t)
 
     t->chunks = mem_grow(t->chunks, (chunks + 1) * sizeof t->chunks[0]);
     t->chunks[chunks] = mem_zalloc(WATCH_CHUNK * sizeof(struct watch));
-    for (uint32_t i = 0; i < WATCH_CHUNK; i++) {
-        watch_at(t, ++t->places)->chain = t->free;
-        t->free = t->places;
+    t->places += WATCH_CHUNK;
+    for (uint32_t i = 0; i < WATCH_CHUNK; i++) { /* they are taken in ascending order */
+        watch_at(t, t->places - i)->chain = t->free;
+        t->free = t->places - i;
     }
 }
 
@@ -53,10 +54,9 @@ static void list_add(struct watch_table *t, struct watch_place *list, uint32_t p
     list->last = place;
 }
 
-static void list_take(struct watch_table *t, struct watch_place *list, uint32_t place,
-                      enum list_of which)
+static inline void list_take(struct watch_table *t, struct watch_place *list,
+                             const struct watch *w, enum list_of which)
 {
-    const struct watch *w = watch_at(t, place);
     const uint32_t next = w->next[which], before = w->before[which];
 
     if (before == 0) list->first = next;
@@ -69,16 +69,16 @@ static void list_take(struct watch_table *t, struct watch_place *list, uint32_t 
 
 /* Clients number their watches consecutively. Such IDs get adjacent chains, which avoids a cache
  * miss for each watch when many of them end together. */
-static uint32_t *id_chain(const struct watch_table *t, uint64_t owner, uint64_t id)
+static uint32_t *id_chain(const struct watch_table *t, uint64_t owner_hash, uint64_t id)
 {
-    const uint64_t hash = hash_u64(id / IDS_FIRST, hash_u64(owner, t->seed)) + id % IDS_FIRST;
+    const uint64_t hash = hash_u64(id / IDS_FIRST, owner_hash) + id % IDS_FIRST;
 
     return &t->ids[hash & (t->ids_size - 1)];
 }
 
 static uint32_t watch_find(const struct watch_table *t, uint64_t owner, uint64_t id)
 {
-    uint32_t place = t->count == 0 ? 0 : *id_chain(t, owner, id);
+    uint32_t place = t->count == 0 ? 0 : *id_chain(t, hash_u64(owner, t->seed), id);
 
     while (place != 0) {
         const struct watch *w = watch_at(t, place);
@@ -92,7 +92,7 @@ static uint32_t watch_find(const struct watch_table *t, uint64_t owner, uint64_t
 static void id_add(struct watch_table *t, uint32_t place)
 {
     struct watch *w = watch_at(t, place);
-    uint32_t *chain = id_chain(t, w->owner->handle, w->id);
+    uint32_t *chain = id_chain(t, w->owner->link.hash, w->id);
 
     w->chain = *chain;
     *chain = place;
@@ -113,7 +113,7 @@ static void ids_grow(struct watch_table *t)
 static void id_take(struct watch_table *t, uint32_t place)
 {
     const struct watch *w = watch_at(t, place);
-    uint32_t *at = id_chain(t, w->owner->handle, w->id);
+    uint32_t *at = id_chain(t, w->owner->link.hash, w->id);
 
     while (*at != place) {
         CHECK(*at != 0);
@@ -298,8 +298,8 @@ void watch_release(struct watch_table *t, uint32_t place)
     const struct watch w = *watch_at(t, place);
 
     id_take(t, place);
-    list_take(t, &w.path->watches, place, OF_PATH);
-    list_take(t, &w.owner->watches, place, OF_OWNER);
+    list_take(t, &w.path->watches, &w, OF_PATH);
+    list_take(t, &w.owner->watches, &w, OF_OWNER);
     place_give(t, place);
     t->count--;
     if (w.owner->account != NULL) *w.owner->account -= watch_weight(w.path->len);

@@ -47,6 +47,8 @@ enum {
     WATCH_DELIVERY_STEPS = 8,  /* for each owner and transaction */
     /* Of one owner in one transaction. It bounds the memory for firings. */
     WATCH_OWNER_STEPS_MAX = 1 << 20,
+    /* An owner that cannot afford a transaction gets this many firings at a time. */
+    WATCH_REFUSED_MAX = 16384,
 };
 
 struct watch_run {

@@ -23,8 +23,8 @@ struct hit_path {
     size_t bytes; /* of the events' paths */
 };
 
-struct found {
-    uint32_t watch;
+struct found { /* watches of one owner and path, in adjacent places */
+    uint32_t watch, end;
     uint32_t hit;  /* the first of its path */
     uint32_t next; /* of the same group */
 };
@@ -48,6 +48,8 @@ struct matching {
     uint64_t zxid;
     bool replay;
     uint64_t steps;
+    watch_fire_fn each;
+    void *ctx;
 };
 
 #define ITEMS(buf, type) ((type *) (void *) (buf).ptr)
@@ -209,6 +211,20 @@ static uint64_t steps_of(const struct watch *w, const struct hit_path *h,
     return h->count + (walk_of(w) == NULL ? 0 : h->bytes / WATCH_STEP_BYTES);
 }
 
+static void found_add(struct watch_table *t, struct group *g, uint32_t place, uint32_t hit)
+{
+    if (g->first != 0 && found_at(t, g->last)->end == place && found_at(t, g->last)->hit == hit) {
+        found_at(t, g->last)->end++;
+        return;
+    }
+    buf_put(&t->found, &(struct found){ place, place + 1, hit, 0 }, sizeof(struct found));
+    const uint32_t link = COUNT(t->found, struct found);
+
+    if (g->first == 0) g->first = link;
+    else found_at(t, g->last)->next = link;
+    g->last = link;
+}
+
 /* A live transaction also charges for the watches that it passes over, because it cannot wait.
  * A replay can, and must not cost the owners of other watches anything. */
 static void path_group(struct matching *m, const struct hit_path *h)
@@ -224,12 +240,7 @@ static void path_group(struct matching *m, const struct hit_path *h)
         if (m->replay && !listens(w, m)) continue;
         struct group *g = group_of(t, w->owner);
 
-        buf_put(&t->found, &(struct found){ place, h->first, 0 }, sizeof(struct found));
-        const uint32_t link = COUNT(t->found, struct found);
-
-        if (g->first == 0) g->first = link;
-        else found_at(t, g->last)->next = link;
-        g->last = link;
+        found_add(t, g, place, h->first);
         g->steps += steps_of(w, h, m);
     }
 }
@@ -250,11 +261,12 @@ static inline void firing_add(struct watch_table *t, uint32_t place, uint32_t ev
                               bool too_much)
 {
     const struct watch *w = watch_at(t, place);
-    const struct watch_firing firing = {
+
+    buf_reserve(&t->firings, sizeof(struct watch_firing));
+    *(struct watch_firing *) (void *) (t->firings.ptr + t->firings.len) = (struct watch_firing){
         w->id, event, w->value, w->once, too_much, w->what == WATCH_TREE, w->since
     };
-
-    buf_put(&t->firings, &firing, sizeof firing);
+    t->firings.len += sizeof(struct watch_firing);
     if (w->once) watch_release(t, place); /* W3 */
 }
 
@@ -313,27 +325,30 @@ static void heap_sink_first(struct cursor *heap, uint32_t count)
     }
 }
 
+static void member_add(const struct matching *m, uint32_t place, uint32_t hit)
+{
+    struct watch_table *t = m->t;
+    struct watch *w = watch_at(t, place);
+    const uint32_t at = COUNT(t->members, uint32_t), cursors = COUNT(t->cursors, struct cursor);
+
+    if (w->path == NULL || !listens(w, m)) return; /* a callback may have ended it */
+    if (w->reading != w->owner->reading) w->unread = 0;
+    w->reading = w->owner->reading;
+    buf_put(&t->members, &place, sizeof place);
+    if (cursors > 0 && ITEMS(t->cursors, struct cursor)[cursors - 1].hit == hit)
+        ITEMS(t->cursors, struct cursor)[cursors - 1].end++;
+    else buf_put(&t->cursors, &(struct cursor){ hit, at, at + 1 }, sizeof(struct cursor));
+}
+
 /* The cursors come sorted by their first hit, so they form a heap. */
 static void cursors_gather(const struct matching *m, const struct group *g)
 {
-    struct watch_table *t = m->t;
-    uint32_t hit = 0;
+    buf_clear(&m->t->members);
+    buf_clear(&m->t->cursors);
+    for (uint32_t link = g->first; link != 0; link = found_at(m->t, link)->next) {
+        const struct found *f = found_at(m->t, link);
 
-    buf_clear(&t->members);
-    buf_clear(&t->cursors);
-    for (uint32_t link = g->first; link != 0; link = found_at(t, link)->next) {
-        const struct found *f = found_at(t, link);
-        struct watch *w = watch_at(t, f->watch);
-        const uint32_t at = COUNT(t->members, uint32_t);
-
-        if (w->path == NULL || !listens(w, m)) continue; /* a callback may have ended it */
-        if (w->reading != w->owner->reading) w->unread = 0;
-        w->reading = w->owner->reading;
-        if (f->hit != hit)
-            buf_put(&t->cursors, &(struct cursor){ f->hit, at, at }, sizeof(struct cursor));
-        hit = f->hit;
-        buf_put(&t->members, &f->watch, sizeof f->watch);
-        ITEMS(t->cursors, struct cursor)[COUNT(t->cursors, struct cursor) - 1].end++;
+        for (uint32_t place = f->watch; place < f->end; place++) member_add(m, place, f->hit);
     }
 }
 
@@ -349,21 +364,43 @@ static void group_fire(struct matching *m, const struct group *g)
     m->steps += g->steps;
 }
 
-/* All its watches on the hit paths end, so that they cost nothing in the next transaction. */
-static void group_refuse(struct watch_table *t, const struct group *g)
+static inline void firings_deliver(struct matching *m, const struct group *g)
 {
+    struct watch_table *t = m->t;
+
+    if (t->firings.len == 0) return;
+    m->steps += WATCH_DELIVERY_STEPS;
+    m->each(m->ctx, g->handle, m->zxid, m->changes, ITEMS(t->firings, struct watch_firing),
+            COUNT(t->firings, struct watch_firing));
+    buf_clear(&t->firings);
+}
+
+static void watch_refuse(struct watch_table *t, uint32_t place, uint32_t event)
+{
+    struct watch *w = watch_at(t, place);
+
+    if (w->path == NULL) return;
+    if (is_replaying(w)) {
+        w->run->failed = true;
+        watch_release(t, place);
+    } else {
+        /* Ending it here saves a search by ID. A snapshot is the caller's to end. */
+        if (walk_of(w) == NULL) w->once = true;
+        firing_add(t, place, event, true);
+    }
+}
+
+/* All its watches on the hit paths end, so that they cost nothing in the next transaction. */
+static void group_refuse(struct matching *m, const struct group *g)
+{
+    struct watch_table *t = m->t;
+
     for (uint32_t link = g->first; link != 0; link = found_at(t, link)->next) {
         const struct found *f = found_at(t, link);
-        struct watch *w = watch_at(t, f->watch);
 
-        if (w->path == NULL) continue;
-        if (is_replaying(w)) {
-            w->run->failed = true;
-            watch_release(t, f->watch);
-        } else {
-            /* Ending it here saves a search by ID. A snapshot is the caller's to end. */
-            if (walk_of(w) == NULL) w->once = true;
-            firing_add(t, f->watch, hit_at(t, f->hit)->event, true);
+        for (uint32_t place = f->watch; place < f->end; place++) {
+            watch_refuse(t, place, hit_at(t, f->hit)->event);
+            if (COUNT(t->firings, struct watch_firing) == WATCH_REFUSED_MAX) firings_deliver(m, g);
         }
     }
 }
@@ -374,7 +411,7 @@ static bool is_affordable(const struct watch_table *t, const struct group *g)
     return t->afford == NULL || t->afford(t->afford_ctx, g->handle, g->steps, g->watches);
 }
 
-static void groups_fire(struct matching *m, watch_fire_fn each, void *ctx)
+static void groups_fire(struct matching *m)
 {
     struct watch_table *t = m->t;
     const struct group *groups = ITEMS(t->groups, struct group);
@@ -382,27 +419,23 @@ static void groups_fire(struct matching *m, watch_fire_fn each, void *ctx)
 
     for (uint32_t i = 0; i < count; i++) groups[i].owner->group = 0;
     for (uint32_t i = 0; i < count; i++) {
-        buf_clear(&t->firings);
         if (is_affordable(t, &groups[i])) group_fire(m, &groups[i]);
-        else group_refuse(t, &groups[i]);
-        if (t->firings.len == 0) continue;
-        m->steps += WATCH_DELIVERY_STEPS;
-        each(ctx, groups[i].handle, m->zxid, m->changes, ITEMS(t->firings, struct watch_firing),
-             COUNT(t->firings, struct watch_firing));
+        else group_refuse(m, &groups[i]);
+        firings_deliver(m, &groups[i]);
     }
 }
 
 uint64_t watch_fire(struct watch_table *t, const struct changes *changes, uint64_t zxid,
                     bool replay, watch_fire_fn each, void *ctx)
 {
-    struct matching m = { t, changes, zxid, replay, 0 };
+    struct matching m = { t, changes, zxid, replay, 0, each, ctx };
 
     if (t->count == 0) return 0;
     for (uint32_t i = 0; i < changes_count(changes); i++) event_hit(&m, i);
     if (t->hits.len == 0) return m.steps;
     for (uint32_t i = 0; i < COUNT(t->hit_paths, struct hit_path); i++)
         path_group(&m, &ITEMS(t->hit_paths, struct hit_path)[i]);
-    groups_fire(&m, each, ctx);
+    groups_fire(&m);
     watch_space_clear(&t->hits);
     watch_space_clear(&t->firings);
     buf_clear(&t->hit_paths);
