@@ -1,6 +1,7 @@
 #include "tests/fuzz/cost/crowd.h"
 
 #include "tests/fuzz/cost/input.h"
+#include "tests/fuzz/cost/large_rules.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/shape.h"
 #include "tests/fuzz/cost/traffic.h"
@@ -37,25 +38,30 @@ static struct bytes generate(struct client *c)
 void crowd_requests(struct client *c)
 {
     const uint32_t count = one_in(2) ? CROWD_MAX : shape_amount(CROWD_MAX);
+    const bool has_users = one_in(3);
     struct client author = { 0 };
     struct protocol deaf;
     struct buf request = { 0 };
 
     if (one_in(2)) c = &clients[CLIENT_ZOOKEEPER];
+    if (has_users) large_rules_add_users(count);
+    if (has_users && count > oracles_users) oracles_users = count;
     deaf = *c->protocol;
     deaf.receive = discard;
     for (uint32_t i = 0; i < count; i++) {
-        crowd[i] = (struct client){ .protocol = &deaf,
-                                    .identity = c->identity,
-                                    .server = c->server };
+        crowd[i] =
+            (struct client){ .protocol = &deaf,
+                             .identity = has_users ? IDENTITY_COUNT + i : c->identity,
+                             .server = c->server };
         client_connect(&crowd[i], true);
     }
-    oracles_allow_server_output = !input_has_user_limits;
+    oracles_allow_server_output |= has_users || !input_has_user_limits;
     traffic_wait(200);
     author = (struct client){
         .protocol = c->protocol, .identity = c->identity, .greeted = true, .batch = &request
     };
     for (int round = 0; round < ROUNDS && traffic_has_budget(); round++) {
+        if (has_users && one_in(4)) large_rules_put_role();
         const struct bytes message = generate(&author);
         const uint32_t copies =
             message.len > REQUEST_BYTES_SMALL ? 0 : shape_amount(COPIES_MAX);

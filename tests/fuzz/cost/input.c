@@ -20,6 +20,7 @@ enum {
     STEPS_WORK = 600000000,
     EXPIRY_WORK = 400000000,
     IDLE_DIRECTORY_MS = 90000,
+    NEIGHBOUR_BYTES = 64 << 10,
     SESSION_GRACE_MS = 120000,
 };
 
@@ -67,6 +68,12 @@ static void take_step(const struct step *step, uint32_t family)
     values_end_step();
     if (cluster_waiting_calls(PRINCIPAL_ANYBODY_NAME) > 0)
         oracles_report("misplaced charge", "requests count against a user who sent none");
+    if (cluster_overcharges_origins())
+        oracles_report("misplaced charge", "answered calls count against their server");
+    if (input_has_user_limits &&
+        cluster_waiting_bytes() > USER_WAITING_BYTES_MAX + NEIGHBOUR_BYTES)
+        oracles_report("exceeded share",
+                       "one user takes more of the room for waiting calls");
 }
 
 static bool has_sessions(void)

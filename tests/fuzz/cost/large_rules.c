@@ -1,5 +1,7 @@
 #include "tests/fuzz/cost/large_rules.h"
 
+#include <stdio.h>
+
 #include "core/access/denials.h"
 #include "core/access/principal.h"
 #include "core/access/rule.h"
@@ -14,8 +16,9 @@
 #define ROLE    "large"
 #define WATCHED SCRIPT_DIRECTORY "/last"
 
-static void put_role(struct client *admin)
+void large_rules_put_role(void)
 {
+    struct client *admin = &clients[CLIENT_ADMIN];
     static const char *const forms[] = { "deny read /x/n%u\n", "allow read /*/*/*/*/n%u\n",
                                          "allow own a b c* ${user}d n%u /y\n" };
     const char *form = CHOOSE_IN(forms);
@@ -25,6 +28,29 @@ static void put_role(struct client *admin)
     buf_put_text(&text, "allow own last /y\ndeny read /x\n");
     traffic_begin(admin);
     put_node(admin, BYTES_LIT(ACCESS_USERS "/" ROLE), value_keep(&text));
+    flush(admin);
+}
+
+void large_rules_add_users(uint32_t count)
+{
+    struct client *admin = &clients[CLIENT_ADMIN];
+    char path[64], cert[32];
+
+    traffic_begin(admin);
+    put_node(admin, BYTES_LIT(ACCESS_USERS "/" ROLE), BYTES_LIT(""));
+    for (uint32_t i = 0; i < count; i++) {
+        struct buf params = { 0 };
+
+        snprintf(path, sizeof path, ACCESS_USERS "/u%03u", i);
+        snprintf(cert, sizeof cert, CERT_NUMBERED, i);
+        pack_array(&params, 2);
+        pack_cstr(&params, path + sizeof ACCESS_USERS);
+        pack_map(&params, 1);
+        pack_cstr(&params, "cert");
+        pack_cstr(&params, cert);
+        msgpack_send(admin, METHOD_USER_ADD, &params);
+        put_node(admin, bytes_str(path), BYTES_LIT("like ann\nlike " ROLE));
+    }
     flush(admin);
 }
 
@@ -88,7 +114,7 @@ static void change_rules(struct client *c, struct client *admin)
         add_watches(c, path, WATCH_MANY_MAX);
     flush(c);
     traffic_allow(STEP_WORK);
-    if (one_in(2)) put_role(admin);
+    if (one_in(2)) large_rules_put_role();
     traffic_begin(admin);
     for (uint32_t i = shape_amount(500); i > 0; i--) {
         put_node(admin, BYTES_LIT(SHAPE_ROOT), BYTES_LIT(""));
@@ -101,7 +127,7 @@ void large_rules(struct client *c)
 {
     struct client *admin = &clients[CLIENT_ADMIN];
 
-    put_role(admin);
+    large_rules_put_role();
     inherit_role(admin);
     (one_in(3) ? report_denials : change_rules)(c, admin);
 }

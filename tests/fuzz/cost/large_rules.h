@@ -5,5 +5,8 @@
 #include "tests/fuzz/requests/client.h"
 
 void large_rules(struct client *c);
+/* Adds the users with CERT_NUMBERED, who inherit the rules of `ann` and of the role. */
+void large_rules_add_users(uint32_t count);
+void large_rules_put_role(void);
 
 #endif

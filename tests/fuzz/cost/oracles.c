@@ -35,6 +35,7 @@ static const struct {
 };
 
 bool oracles_allow_server_output;
+uint32_t oracles_users;
 
 static int findings_fd;
 static uint32_t limits_percent;
@@ -170,13 +171,15 @@ const struct cluster_observer ORACLES = { event_begins, event_ended, cpu_ns,
 
 void oracles_check_memory(uint32_t servers, int64_t retained, bool is_idle)
 {
+    enum { RULES_BYTES = 400 << 10 };
+    const int64_t rules = (int64_t) oracles_users * (servers + 1) * RULES_BYTES;
     const int64_t limit =
         is_idle ? (int64_t) servers * IDLE_SERVER_BYTES
                 : (int64_t) servers * SERVER_ACCOUNTS_BYTES + LEADER_ACCOUNTS_BYTES +
                       (oracles_allow_server_output ? 2 * (int64_t) SERVICE_OUT_MAX : 0);
     char details[80];
 
-    if (retained <= scaled(limit)) return;
+    if (retained <= scaled(limit + rules)) return;
     snprintf(details, sizeof details, "%" PRId64 " MiB on %u servers", retained / MIB,
              servers);
     report(is_idle ? "idle memory" : "retained memory", &stacks[COUNTER_HEAP], details);

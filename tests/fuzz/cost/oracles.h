@@ -16,6 +16,8 @@ void oracles_set_activity(const char *step, const char *request);
 void oracles_report(const char *oracle, const char *details);
 /* Without per-user limits, many connections may fill the output limit of a whole server. */
 extern bool oracles_allow_server_output;
+/* Each server keeps the compiled rules of this many users, and twice while it leads. */
+extern uint32_t oracles_users;
 /* `retained` is the heap without the clients and the simulated disks.
  * `is_idle`: no connection or session is left. */
 void oracles_check_memory(uint32_t servers, int64_t retained, bool is_idle);

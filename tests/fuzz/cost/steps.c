@@ -5,6 +5,7 @@
 #include "core/rpc/spec.h"
 #include "core/tree/node.h"
 #include "core/tree/path.h"
+#include "tests/fuzz/cost/charges.h"
 #include "tests/fuzz/cost/crowd.h"
 #include "tests/fuzz/cost/expiries.h"
 #include "tests/fuzz/cost/large_rules.h"
@@ -267,7 +268,7 @@ static void watch_and_change(struct client *c)
 
 /* --- events --- */
 
-static void end_session(struct client *c)
+void end_session(struct client *c)
 {
     struct buf params = { 0 };
 
@@ -331,6 +332,7 @@ const struct step STEPS[] = {
     { "expiry backlog", expiry_backlog, 0, 3 },
     { "crowd", crowd_requests, 10, 3 },
     { "large rules", large_rules, 3, 2 },
+    { "moving charges", moving_charges, 2, 2 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

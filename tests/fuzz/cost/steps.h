@@ -21,7 +21,8 @@ void steps_prepare(void); /* the user, its permissions and load.lua */
 /* False: a small write of an administrator is not applied within seconds. */
 bool steps_can_write(void);
 
-/* Recipe steps use these two as well. */
+/* Other steps use these as well. */
+void end_session(struct client *c);
 void fill_directory(struct client *c);
 /* Every method that needs no node, as the user or as an operator who looks at the cluster. */
 void every_listing(struct client *c);

@@ -582,6 +582,31 @@ uint64_t cluster_waiting_calls(const char *user)
     return calls;
 }
 
+uint64_t cluster_waiting_bytes(void)
+{
+    uint64_t bytes = 0;
+
+    for (uint32_t i = 0; i < options.servers; i++) {
+        const uint64_t kept = replica_resolver(server_at(i)->replica)->calls->kept_bytes;
+
+        if (kept > bytes) bytes = kept;
+    }
+    return bytes;
+}
+
+bool cluster_overcharges_origins(void)
+{
+    for (uint32_t i = 0; i < options.servers; i++) {
+        const struct calls *all = replica_resolver(server_at(i)->replica)->calls;
+        uint64_t copies = 0;
+
+        for (uint32_t origin = 0; origin <= NODES_MAX; origin++)
+            copies += all->by_origin[origin].count;
+        if (copies > all->count * (1 + CALL_ASKERS_MAX)) return true;
+    }
+    return false;
+}
+
 struct kv_view *cluster_view(void)
 {
     return &replica_machine(most_advanced())->applied->view;

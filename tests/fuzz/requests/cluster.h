@@ -55,6 +55,10 @@ cluster_disk_bytes(void); /* the memory that stands in for the logs and the stat
 uint32_t cluster_level(void);
 uint64_t cluster_zxid(void);
 uint64_t cluster_held_requests(void); /* that await their session's earlier requests */
+/* The size of all waiting calls, as it counts against the cluster's limit. */
+uint64_t cluster_waiting_bytes(void);
+/* True if a leader counts more unanswered requests than its waiting calls can have. */
+bool cluster_overcharges_origins(void);
 uint64_t cluster_waiting_calls(const char *user); /* in that user's account at the leader */
 struct kv_view *cluster_view(void); /* the applied state of the most advanced server */
 

@@ -1,5 +1,7 @@
 #include "tests/fuzz/requests/identity.h"
 
+#include <stdio.h>
+
 #include "core/server/clients/service.h"
 
 enum { CONNS_TRACKED = 4096 }; /* more than one input opens at one server */
@@ -34,6 +36,13 @@ bool __wrap_tls_accept_is_server(const struct tls_accept *g)
 bool __wrap_tls_accept_names(const struct tls_accept *g,
                              bool (*each)(void *ctx, struct bytes name), void *ctx)
 {
+    if (identity_of(g) >= IDENTITY_COUNT) {
+        char name[32];
+
+        snprintf(name, sizeof name, CERT_NUMBERED,
+                 (unsigned) identity_of(g) - IDENTITY_COUNT);
+        return each(ctx, bytes_str(name));
+    }
     if (identity_of(g) == IDENTITY_ANN) return each(ctx, BYTES_LIT(CERT_ANN));
     return identity_of(g) == IDENTITY_BOB && each(ctx, BYTES_LIT(CERT_BOB));
 }

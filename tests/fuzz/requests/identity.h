@@ -8,8 +8,9 @@
 
 struct conn;
 
-#define CERT_ANN "urn:ann"
-#define CERT_BOB "urn:bob"
+#define CERT_ANN      "urn:ann"
+#define CERT_BOB      "urn:bob"
+#define CERT_NUMBERED "urn:u%03u"
 
 enum client_identity {
     IDENTITY_ADMIN,     /* the certificate of a server */
@@ -17,7 +18,7 @@ enum client_identity {
     IDENTITY_BOB,       /* CERT_BOB */
     IDENTITY_ANONYMOUS, /* TLS without a client certificate */
     IDENTITY_PLAINTEXT,
-    IDENTITY_COUNT,
+    IDENTITY_COUNT, /* this value plus N has CERT_NUMBERED with N */
 };
 
 void identity_set(const struct conn *c,
