@@ -304,6 +304,74 @@ static void the_copies_of_waiting_calls_leave_request_slots_free_too(void)
     end();
 }
 
+static void run_with_cancel(struct scripts *s, const struct script_call *call,
+                            struct tx *tx, struct script_result *out)
+{
+    rig_run_script(s, call, tx, out);
+    out->has_cancel = true;
+    if (call->cancel) out->fuel = TURN_FUEL_MAX;
+}
+
+static void answered_calls_that_await_their_cancel_take_no_request_slots(void)
+{
+    begin();
+    g.scripts.run = run_with_cancel;
+    shares.max[SHARE_WAITING_CALLS] = 0;
+    const uint64_t session = rig_open(&g);
+    const struct origin_calls *origin = &g.resolver->calls->by_origin[g.origin];
+
+    for (uint64_t i = 0; i < 20; i++) wait_for(session, 1 + i / 2, "/never");
+    IS(origin->count, 20);
+    g.patient = true;
+    rig_close(&g, session);
+    OK(g.resolver->calls->kept_bytes > 0);
+    OK(origin->count == 0 && origin->request_bytes == 0);
+    for (int i = 0; i < 100; i++) rig_pass(&g, 100);
+    IS(g.resolver->calls->kept_bytes, 0);
+    end();
+}
+
+enum { LONG_PATHS = 200, LONG_PATH_BYTES = 900 };
+
+/* The argument "one" waits for the path of its seq, and "all" for the paths of all seqs. */
+static void run_with_long_paths(struct scripts *s, const struct script_call *call,
+                                struct tx *tx, struct script_result *out)
+{
+    char path[LONG_PATH_BYTES + 1];
+
+    (void) s;
+    (void) tx;
+    out->outcome = SCRIPT_WAIT;
+    for (unsigned i = 1; i <= LONG_PATHS; i++) {
+        snprintf(path, sizeof path, "/%0*u", LONG_PATH_BYTES - 1, i);
+        if (i == call->seq || bytes_equal(call->args, BYTES_LIT("all")))
+            buf_put_bytes(&out->paths, bytes_str(path));
+    }
+    if (bytes_equal(call->args, BYTES_LIT("wake")))
+        buf_put_bytes(&out->paths, BYTES_LIT("/wake"));
+}
+
+static void inherited_paths_take_no_room_from_other_users_and_cannot_pile_up(void)
+{
+    enum { SHARE_BYTES = LONG_PATHS * LONG_PATH_BYTES / 4 };
+
+    begin();
+    g.scripts.run = run_with_long_paths;
+    shares.max[SHARE_WAITING_CALLS] = 0;
+    shares.max[SHARE_WAITING_BYTES] = SHARE_BYTES;
+    const uint64_t first = rig_open(&g), heir = rig_open(&g);
+
+    for (uint64_t seq = 1; seq <= LONG_PATHS; seq++) wait_for(first, seq, "one");
+    wait_for(heir, 1, "all");
+    const uint64_t woken = wait_for(heir, 2, "wake");
+
+    IS(code_of(rig_close(&g, first)), 0);
+    IS(g.resolver->calls->kept_bytes, SHARE_BYTES);
+    put("/wake", "");
+    OK(is_rejected(woken, "busy: limit user-waiting-bytes-max reached"));
+    end();
+}
+
 static void among_many_calls_a_resent_one_replaces_only_the_copy_of_its_server(void)
 {
     begin();
@@ -419,6 +487,8 @@ int main(void)
     TEST(the_small_results_of_many_sessions_do_not_use_up_a_full_disk);
     TEST(waiting_calls_leave_request_slots_free_on_their_server);
     TEST(the_copies_of_waiting_calls_leave_request_slots_free_too);
+    TEST(answered_calls_that_await_their_cancel_take_no_request_slots);
+    TEST(inherited_paths_take_no_room_from_other_users_and_cannot_pile_up);
     TEST(among_many_calls_a_resent_one_replaces_only_the_copy_of_its_server);
     TEST(a_call_resent_too_often_answers_its_oldest_copy);
     TEST(a_mass_wake_up_does_not_delay_another_users_call);

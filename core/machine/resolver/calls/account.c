@@ -18,21 +18,45 @@ bool kept_admit(struct resolver *r, const struct user_usage *u, unsigned calls,
     return false;
 }
 
+static uint64_t user_bytes_max(const struct resolver *r)
+{
+    const uint64_t max = r->shares == NULL ? 0 : r->shares->max[SHARE_WAITING_BYTES];
+
+    return max == 0 || max > PENDING_BYTES_MAX ? PENDING_BYTES_MAX : max;
+}
+
+bool kept_is_overdrawn(const struct resolver *r, const struct user_usage *u)
+{
+    const uint64_t max = u == NULL ? PENDING_BYTES_MAX : user_bytes_max(r);
+
+    return (u == NULL ? r->calls->kept_bytes : u->used[SHARE_WAITING_BYTES]) >
+           max + max / 8;
+}
+
+/* U3. `more` wraps for bytes that are removed. */
+static void kept_change(struct resolver *r, struct user_usage *u, uint64_t more)
+{
+    if (u != NULL) {
+        const uint64_t max = user_bytes_max(r), before = u->used[SHARE_WAITING_BYTES];
+        const uint64_t after = u->used[SHARE_WAITING_BYTES] += more;
+
+        more = (after < max ? after : max) - (before < max ? before : max);
+    }
+    r->calls->kept_bytes += more;
+}
+
 void kept_add(struct resolver *r, struct user_usage *u, unsigned calls, size_t bytes)
 {
-    r->calls->kept_bytes += bytes;
-    if (u == NULL) return;
-    u->used[SHARE_WAITING_CALLS] += calls;
-    u->used[SHARE_WAITING_BYTES] += bytes;
+    kept_change(r, u, bytes);
+    if (u != NULL) u->used[SHARE_WAITING_CALLS] += calls;
 }
 
 void kept_remove(struct resolver *r, struct user_usage *u, unsigned calls, size_t bytes)
 {
-    r->calls->kept_bytes -= bytes;
+    kept_change(r, u, -(uint64_t) bytes);
     if (u == NULL) return;
     CHECK(u->used[SHARE_WAITING_CALLS] >= calls); /* U2 */
     u->used[SHARE_WAITING_CALLS] -= calls;
-    u->used[SHARE_WAITING_BYTES] -= bytes;
 }
 
 size_t call_kept_bytes(const struct parked_call *c, size_t more)
@@ -80,14 +104,12 @@ void call_charge(struct resolver *r, struct parked_call *c)
 {
     c->charged = call_kept_bytes(c, 0);
     kept_add(r, c->usage, 1, c->charged);
-    origin_add(r, c->asker.origin, c->request.len);
 }
 
 void call_uncharge(struct resolver *r, struct parked_call *c)
 {
     kept_remove(r, c->usage, 1, c->charged);
     c->charged = 0;
-    origin_remove(r, c->asker.origin, c->request.len);
 }
 
 void call_recharge(struct resolver *r, struct parked_call *c)

@@ -1,8 +1,8 @@
 /* account.h -- what waiting calls and held requests take of their users' shares.
  *
- * Invariant: U2 a user's SHARE_WAITING_CALLS and SHARE_WAITING_BYTES cover exactly its waiting calls
- * and held requests, and calls.kept_bytes those of all users. A new leader counts them as their
- * servers resend them. */
+ * Invariants: U2 a user's SHARE_WAITING_CALLS and SHARE_WAITING_BYTES cover exactly its waiting calls
+ * and held requests. A new leader counts them as their servers resend them.
+ * U3 calls.kept_bytes covers those of all users, but at most the share of each. */
 #ifndef CORE_MACHINE_RESOLVER_CALLS_ACCOUNT_H
 #define CORE_MACHINE_RESOLVER_CALLS_ACCOUNT_H
 
@@ -10,12 +10,15 @@
 
 /* One account covers all that the leader keeps in memory for a waiting call or a held request. A
  * call pays for its request. It also pays for its paths, askers and sources, except for the first
- * CALL_FREE_BYTES, so that a call that waits for a few paths never fails when it runs again. */
+ * CALL_FREE_BYTES, so that a call that waits for a few paths does not fail at the limit when it runs again. */
 enum { CALL_FREE_BYTES = 2048 };
 
 /* Whether the user and the cluster have room for more. If not, `why`, unless NULL, has the limit. */
 bool kept_admit(struct resolver *r, const struct user_usage *u, unsigned calls,
                 size_t bytes, char why[SHARE_WHY_MAX]);
+/* A call inherits the charge for a shared path without admission. True: the limit is far exceeded,
+ * and not even the free bytes may be used, because they would supply further paths to inherit. */
+bool kept_is_overdrawn(const struct resolver *r, const struct user_usage *u);
 void kept_add(struct resolver *r, struct user_usage *u, unsigned calls, size_t bytes);
 void kept_remove(struct resolver *r, struct user_usage *u, unsigned calls, size_t bytes);
 

@@ -20,8 +20,9 @@ static struct bytes paths_of_run(const struct resolver *r)
 static bool call_admit(struct resolver *r, const struct parked_call *c, char why[SHARE_WHY_MAX])
 {
     const size_t bytes = call_kept_bytes(c, watches_bytes(r, paths_of_run(r), r->out.until_gone));
+    const size_t paid = kept_is_overdrawn(r, c->usage) ? 0 : c->charged;
 
-    return kept_admit(r, c->usage, !c->waits, bytes > c->charged ? bytes - c->charged : 0, why);
+    return kept_admit(r, c->usage, !c->waits, bytes > paid ? bytes - paid : 0, why);
 }
 
 static bool paths_are_few(struct bytes paths)

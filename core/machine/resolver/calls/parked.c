@@ -58,7 +58,7 @@ const struct parked_call *calls_take_turn(struct resolver *r)
     return c;
 }
 
-/* The call leaves its lane, which may be empty then. */
+/* The call leaves its lane, which may be empty then. Its askers need no answer any more. */
 static void leave_lane(struct resolver *r, struct parked_call *c)
 {
     table_remove(&r->calls->by_seq, &c->link);
@@ -67,6 +67,9 @@ static void leave_lane(struct resolver *r, struct parked_call *c)
     lane_find(r, c->asker.session)->calls_count--;
     r->calls->count--;
     call_uncharge(r, c);
+    origin_remove(r, c->asker.origin, c->request.len);
+    LIST_EACH_SAFE(at, after, &c->also) also_drop(r, also_of(at));
+    c->also_count = 0;
 }
 
 void call_due_changed(struct resolver *r, struct parked_call *c)
@@ -91,9 +94,8 @@ static void call_detach(struct resolver *r, struct parked_call *c)
     if (c->waits) leave_lane(r, c);
 }
 
-static void call_free(struct resolver *r, struct parked_call *c)
+static void call_free(struct parked_call *c)
 {
-    LIST_EACH_SAFE(at, after, &c->also) also_drop(r, also_of(at));
     buf_fini(&c->until_gone);
     buf_fini(&c->sources);
     free(c);
@@ -102,7 +104,7 @@ static void call_free(struct resolver *r, struct parked_call *c)
 void call_drop(struct resolver *r, struct parked_call *c)
 {
     call_detach(r, c);
-    call_free(r, c);
+    call_free(c);
 }
 
 /* Others who asked for the call hear its result, or, where none is stored, the same refusal. */
@@ -157,6 +159,7 @@ void call_register(struct resolver *r, struct parked_call *c)
     lane->calls_count++;
     r->calls->count++;
     call_charge(r, c);
+    origin_add(r, c->asker.origin, c->request.len);
     c->recipe = q.recipe;
     c->deadline_ms = ms_from_now(r, q.timeout_ms);
 }
@@ -207,7 +210,7 @@ void call_orphan_drop(struct resolver *r, struct list *orphans)
 
     list_remove(&c->by_lane);
     call_uncharge(r, c);
-    call_free(r, c);
+    call_free(c);
 }
 
 /* A server's tags grow, so the older copy is from a connection that has lost the session. Copies from
