@@ -63,23 +63,31 @@ void containers_defer_directory(struct tx *t, struct bytes path)
     buf_fini(&entries);
 }
 
-/* An administrator can write anything to a record. */
-struct bytes containers_resume(struct tx *t, struct bytes path, const struct node *n)
+struct bytes containers_deferred_directory(struct bytes path, const struct node *n)
 {
-    bool is_directory = false;
+    struct reader r = reader_of(n->data);
 
     if (!bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED)))
         return (struct bytes){ 0 };
+    const struct bytes first = read_bytes(&r, LONG_PATH_BYTES_MAX);
+    const struct bytes directory = read_bytes(&r, LONG_PATH_BYTES_MAX);
+
+    return first.len == 0 && !r.bad && path_check(directory) == 0 ? directory
+                                                                  : (struct bytes){ 0 };
+}
+
+/* An administrator can write anything to a record. */
+void containers_resume(struct tx *t, struct bytes path, const struct node *n)
+{
+    if (!bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED))) return;
     t->resumes_cleanup = true;
     for (struct reader r = reader_of(n->data); reader_left(&r) > 0 && !r.bad;) {
-        const struct bytes entry = read_bytes(&r, LONG_PATH_BYTES_MAX);
+        const struct bytes container = read_bytes(&r, LONG_PATH_BYTES_MAX);
 
-        is_directory |= entry.len == 0;
-        if (r.bad || path_check_long(entry) != 0) continue;
-        if (is_directory) return entry;
-        buf_put_bytes(&t->emptied, entry);
+        if (container.len == 0) return; /* the record of a directory */
+        if (!r.bad && path_check_long(container) == 0)
+            buf_put_bytes(&t->emptied, container);
     }
-    return (struct bytes){ 0 };
 }
 
 /* One that went already, or got another child, or was made anew, is passed over. */

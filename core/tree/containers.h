@@ -33,8 +33,9 @@ static inline size_t tx_bytes(const struct tx *t)
 
 /* Records a transient directory whose attached nodes need another transaction (transient.h). */
 void containers_defer_directory(struct tx *t, struct bytes path);
-/* Call before the expired node `n` is deleted. If it is a record of containers, tx_finish() continues
- * with them. If it is the record of a directory, the result is that path, borrowed from `n`. */
-struct bytes containers_resume(struct tx *t, struct bytes path, const struct node *n);
+/* That path, borrowed from `n`, or null bytes if `n` is no such record. */
+struct bytes containers_deferred_directory(struct bytes path, const struct node *n);
+/* Call before the expired node `n` is deleted. If it is a record, tx_finish() continues with it. */
+void containers_resume(struct tx *t, struct bytes path, const struct node *n);
 
 #endif

@@ -28,10 +28,15 @@ static bool is_attached(const struct node *n)
     return n->life == NODE_ATTACHED;
 }
 
-/* Lists the nodes below `top` in `paths`, leaves first. Returns false if one of them does
- * not pass `may_delete`, or if they are too many for the transaction or for `bytes_max`. */
-static bool list_below(struct tx *t, struct bytes top,
-                       bool (*may_delete)(const struct node *), size_t bytes_max,
+struct deletable {
+    bool (*has_life)(const struct node *);
+    uint64_t zxid_max;            /* of a node's last change */
+    uint64_t cost_max, bytes_max; /* of the transaction */
+};
+
+/* Lists the nodes below `top` in `paths`, leaves first. Returns false if one of them is not
+ * deletable, or if they are too many. */
+static bool list_below(struct tx *t, struct bytes top, const struct deletable *d,
                        struct buf *paths)
 {
     struct tree_walk w;
@@ -43,14 +48,14 @@ static bool list_below(struct tx *t, struct bytes top,
     for (size_t count = 0; all && tree_walk_up(&w) && w.path.len > top.len; count++) {
         CHECK(node_find(&t->over.view, buf_bytes(&w.path), &n));
         buf_put_bytes(paths, buf_bytes(&w.path));
-        all = may_delete(&n) &&
+        all = d->has_life(&n) && n.mzxid <= d->zxid_max &&
               permission_holds(t->who, PERMISSION_DELETE, buf_bytes(&w.path));
         cost += cost_of_load(&n) + tx_estimate_quotas(t, buf_bytes(&w.path));
         CHECK(node_find(&t->over.view, path_parent(buf_bytes(&w.path)), &parent));
         cost += node_bytes(&parent) + cost_of_depth(buf_bytes(&w.path));
-        all = all && count < TRANSIENT_TREE_NODES_MAX && t->cost + cost < TX_COST_MAX &&
+        all = all && count < TRANSIENT_TREE_NODES_MAX && t->cost + cost < d->cost_max &&
               tx_slow_seeks_us(t) < TX_SLOW_SEEKS_US_MAX / 2 &&
-              t->ops.len + paths->len < bytes_max && !tx_gives_way(t);
+              t->ops.len + paths->len < d->bytes_max && !tx_gives_way(t);
     }
     /* Otherwise the deletes pay for the walk. */
     if ((!all || t->resumes_cleanup) && t->work != NULL) *t->work += w.nodes;
@@ -77,23 +82,27 @@ static void delete_subtree(struct tx *t, struct bytes top, const struct buf *bel
 }
 
 /* An empty parent is left to its own timer: a lock may have been released in it just now.
- * Each step checks the whole subtree, because it may be in use again. */
-static void delete_attached(struct tx *t, struct bytes parent)
+ * Each step checks the whole subtree, because it may have been used after `idle_zxid`. */
+static void delete_attached(struct tx *t, struct bytes parent, uint64_t idle_zxid)
 {
-    const size_t bytes_max = t->resumes_cleanup ? SIZE_MAX : ATTACHED_PATHS_BYTES;
+    const struct deletable d = { .has_life = is_attached,
+                                 .zxid_max = idle_zxid,
+                                 .cost_max = TX_COST_MAX / 4,
+                                 .bytes_max =
+                                     t->resumes_cleanup ? SIZE_MAX : ATTACHED_PATHS_BYTES };
     struct buf paths = { 0 };
     struct node n;
 
     if (!node_read(&t->over.view, parent, &n) || n.life != NODE_TRANSIENT) return;
     if (n.children == 0 || n.children > ATTACHED_CHILDREN_MAX) return;
-    const bool all = list_below(t, parent, is_attached, bytes_max, &paths);
+    const bool all = list_below(t, parent, &d, &paths);
 
     if (all && paths.len < ATTACHED_PATHS_BYTES) {
         delete_subtree(t, parent, &paths);
     } else if (all) {
         delete_listed(t, &paths, CONTAINER_STEP_PATHS_BYTES); /* D3 */
         containers_defer_directory(t, parent);
-    } else if (t->ops.len + paths.len >= bytes_max) {
+    } else if (t->ops.len + paths.len >= d.bytes_max) {
         containers_defer_directory(t, parent);
     }
     buf_fini(&paths);
@@ -113,12 +122,13 @@ void tx_expire(struct tx *t, struct bytes path)
         tx_append(t, &(struct op){ .kind = OP_TOUCH, .path = path });
         return;
     }
-    const struct bytes deferred = containers_resume(t, path, &n);
+    const struct bytes deferred = containers_deferred_directory(path, &n);
 
-    if (deferred.len > 0) delete_attached(t, deferred);
+    containers_resume(t, path, &n);
+    if (deferred.len > 0) delete_attached(t, deferred, n.czxid);
     tx_append_delete(t, path);
     tx_append_placeholder(t, path, node_linger_ms(n.life, n.life_ms)); /* E2 */
-    if (n.life == NODE_TRANSIENT) delete_attached(t, path_parent(path));
+    if (n.life == NODE_TRANSIENT) delete_attached(t, path_parent(path), t->zxid);
 }
 
 int tx_reclaim(struct tx *t, struct bytes top)
@@ -128,9 +138,10 @@ int tx_reclaim(struct tx *t, struct bytes top)
 
     if (err == 0) err = tx_check_room(t, 1, top.len);
     if (err != 0 || !tx_find(t, top, &n)) return err;
+    const struct deletable d = { node_is_transient, UINT64_MAX, TX_COST_MAX,
+                                 TX_BYTES_MAX / 2 };
     struct buf paths = { 0 };
-    const bool all = node_is_transient(&n) &&
-                     list_below(t, top, node_is_transient, TX_BYTES_MAX / 2, &paths);
+    const bool all = node_is_transient(&n) && list_below(t, top, &d, &paths);
 
     if (all) delete_subtree(t, top, &paths);
     buf_fini(&paths);

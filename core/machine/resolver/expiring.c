@@ -61,8 +61,9 @@ static bool node_expire(struct resolver *r, struct bytes path, enum expiry_place
 
     txn_begin_try(r, 0, UINT32_MAX);
     CHECK(node_find(&r->pending.view, path, &n)); /* T5 */
+    const bool is_record = bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED));
     const bool emptied =
-        node_is_container(&n) || bytes_equal(path_parent(path), BYTES_LIT(TREE_EMPTIED));
+        is_record ? containers_deferred_directory(path, &n).len == 0 : node_is_container(&n);
 
     tx_expire(&r->tx, path);
     const bool stays = place == OVERTAKES && expiry_may_fire_triggers(r);

@@ -493,6 +493,50 @@ static void a_directory_that_is_used_again_keeps_its_remaining_attached_nodes(vo
     end();
 }
 
+/* Adds a node of 1 MiB to the log, and uses the directory if the argument is "use". */
+static void run_with_large_entry(struct scripts *s, const struct script_call *call,
+                                 struct tx *tx, struct script_result *out)
+{
+    static const uint8_t data[1 << 20];
+    struct buf created = { 0 };
+
+    if (bytes_equal(call->args, BYTES_LIT("use"))) run_with_directory(s, call, tx, out);
+    else rig_run_script(s, call, tx, out);
+    IS(tx_create(tx, BYTES_LIT("/dir/log/z"), bytes_of(data, sizeof data),
+                 TX_ATTACHED | TX_SEQUENTIAL, &created),
+       0);
+    buf_fini(&created);
+}
+
+static void a_write_of_an_attached_node_ends_the_cleanup_too(void)
+{
+    begin_long_cleanup();
+    const uint64_t left = log_nodes();
+
+    g.scripts.run = run_with_large_entry;
+    rig_call(&g, id(b, 1), "any.echo", "x");
+    rig_settle(&g);
+    OK(goes(TREE_EMPTIED));
+    IS(log_nodes(), left + 1);
+    end();
+}
+
+static void a_cleanup_loads_a_limited_amount_of_attached_data(void)
+{
+    for (int mib = 30; mib <= 34; mib += 4) {
+        begin_guarded();
+        g.scripts.run = run_with_large_entry;
+        for (int i = 0; i < mib; i++) {
+            rig_call(&g, id(a, ++seq), "any.echo", i == 0 ? "use" : "x");
+            rig_settle(&g);
+        }
+        pass(TRANSIENT_CHECK_MS);
+        OK(goes("/dir/used"));
+        IS(rig_exists(&g, "/dir"), mib > 32);
+        end();
+    }
+}
+
 /* Returns the tries that the item had. */
 static uint32_t try_item(uint64_t item, bool is_put_off)
 {
@@ -595,6 +639,8 @@ int main(void)
     TEST(an_expiry_keeps_its_tries_while_expiries_rest);
     TEST(attached_nodes_with_long_paths_are_deleted_in_steps);
     TEST(a_directory_that_is_used_again_keeps_its_remaining_attached_nodes);
+    TEST(a_write_of_an_attached_node_ends_the_cleanup_too);
+    TEST(a_cleanup_loads_a_limited_amount_of_attached_data);
     TEST(only_an_item_itself_resets_its_tries);
     TEST(a_deleted_item_is_no_longer_reported);
     TEST(a_quarantined_session_delays_no_other);
