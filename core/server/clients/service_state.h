@@ -109,9 +109,8 @@ struct meter {
     struct event_pool common; /* of the connections that have no limited user */
     struct share reviews;     /* CPU milliseconds for checking watches against new rules */
     struct share feed;        /* likewise, for replays and snapshots */
-    struct share input_cpu; /* as in struct user_load, of the connections without a user */
-    struct share
-        reports[2]; /* likewise, of all users: for new reports, and for deferred ones */
+    struct share input_cpu;  /* as in struct user_load, of the connections without a user */
+    struct share reports[2]; /* likewise, of all users: by `has_waited_for_others` */
     uint64_t compiled_turn, compiled_before; /* of conn_waits_for_rules() */
 };
 
@@ -209,6 +208,7 @@ struct conn_load {
         struct conn *conn; /* NULL: it is not paused */
     } * paused;            /* by enum load_pause; NULL until it is first paused */
     bool defers_report;    /* the first message of its input waits: load_may_report() */
+    bool has_waited_for_others; /* that report has, and not only for its user's pause */
 };
 
 /* --- connections and the service --- */

@@ -193,6 +193,7 @@ static bool has_room_or_pause(struct conn *c, enum load_pause why)
 
     if (has_room(s, u, why)) return true;
     if (pause_kinds[why] == SHARE_WORK) s->user_shares.pausing = true;
+    if (why == PAUSE_BULK) c->load.has_waited_for_others = false;
     if (c->load.paused == NULL)
         c->load.paused = mem_zalloc(PAUSES * sizeof *c->load.paused);
     struct load_paused *p = &c->load.paused[why];
@@ -220,12 +221,14 @@ static bool has_minimum_left(const struct conn *c)
             used[SHARE_REQUEST_BYTES] < max[SHARE_REQUEST_BYTES] + extra_bytes);
 }
 
-/* Deferred reports have their own time, because new ones are read first and would starve them. */
+/* Reports that have waited here have their own time, because new and unpaused ones come first in
+ * an iteration. */
 static bool has_time_to_report(struct conn *c)
 {
-    const struct share *all = &c->service->meter.reports[c->load.defers_report];
+    const struct share *all = &c->service->meter.reports[c->load.has_waited_for_others];
 
     if (all->turn != c->service->shares.turn || all->spent < REPORTS_CPU_MS) return true;
+    c->load.has_waited_for_others = true;
     conn_wake(c);
     return false;
 }
@@ -252,9 +255,11 @@ bool load_may_report(struct conn *c)
 
 void load_reported(struct conn *c, uint32_t cpu_ms)
 {
-    share_overdraw(&c->service->shares, &c->service->meter.reports[c->load.defers_report],
-                   cpu_ms);
-    c->load.defers_report = false;
+    share_overdraw(&c->service->shares,
+                   &c->service->meter.reports[c->load.has_waited_for_others], cpu_ms);
+    c->load.defers_report = c->load.has_waited_for_others = false;
+    if (cpu_ms >= PACE_LONG_MS)
+        load_charge_bulk(c, UINT64_C(1000) * cpu_ms * SHARE_UNIT_BYTES);
 }
 
 bool load_may_replay(struct conn *c)

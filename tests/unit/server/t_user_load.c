@@ -232,6 +232,22 @@ the_reports_of_all_users_share_an_iteration_and_deferred_ones_do_not_starve(void
     end();
 }
 
+static void a_slow_report_pauses_its_user_whose_next_one_then_queues_behind_others(void)
+{
+    begin();
+    service.user_shares.max[SHARE_WORK] = 50;
+    load_charge_bulk(&modest, 1);
+    load_reported(&greedy[0], 30);
+    OK(!load_may_report(&modest) && !load_may_report(&greedy[1]));
+    OK(list_empty(&greedy[1].wake));
+    shares_next_turn(&service.shares);
+    service.loads.now_ms += 200;
+    OK(load_may_report(&greedy[1]));
+    load_reported(&greedy[1], 30);
+    OK(load_may_report(&modest));
+    end();
+}
+
 static uint32_t steps_of_delivery(size_t watches, size_t bytes)
 {
     struct conn *c = &greedy[0];
@@ -332,6 +348,7 @@ int main(void)
     TEST(each_user_may_pass_the_read_budget_a_few_times_per_iteration);
     TEST(the_events_of_a_few_connections_of_each_user_are_not_deferred);
     TEST(expensive_input_delays_only_large_messages_and_reports_of_its_user);
+    TEST(a_slow_report_pauses_its_user_whose_next_one_then_queues_behind_others);
     TEST(the_reports_of_all_users_share_an_iteration_and_deferred_ones_do_not_starve);
     TEST(a_delivery_costs_more_for_several_watches_and_in_a_long_burst);
     TEST(a_users_events_end_by_the_clock_if_steps_miss_their_cost);
