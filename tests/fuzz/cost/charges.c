@@ -1,5 +1,6 @@
 #include "tests/fuzz/cost/charges.h"
 
+#include "tests/fuzz/cost/input.h"
 #include "tests/fuzz/cost/recipe_steps.h"
 #include "tests/fuzz/cost/shape.h"
 #include "tests/fuzz/cost/steps.h"
@@ -7,7 +8,7 @@
 #include "tests/fuzz/cost/writing.h"
 #include "tests/fuzz/requests/choices.h"
 
-enum { ROUNDS = 6, PATHS_OF_CALL = 500, COPIES_MAX = 14 };
+enum { ROUNDS = 6, PATHS_OF_CALL = 500, COPIES_MAX = 30 };
 
 /* The request is short, so that a call with one path stays within its free bytes. */
 static void send_wait(struct client *c, uint32_t first, uint32_t count, size_t padding)
@@ -33,11 +34,16 @@ static void share_paths(struct client *c, uint32_t first, uint32_t count)
 
 static void send_longer_copies(struct client *c)
 {
+    const bool shrinks = one_in(2);
+
     for (uint32_t i = shape_amount(COPIES_MAX); i > 0; i--) {
-        c->seq--;
+        c->seq = i - 1;
         send_wait(c, 0, 1, DATA_BYTES_MAX);
+        c->seq = i - 1;
+        if (shrinks) send_wait(c, 0, 1, 1);
     }
     flush(c);
+    input_check_charges();
 }
 
 void moving_charges(struct client *c)

@@ -21,6 +21,7 @@ enum {
     EXPIRY_WORK = 400000000,
     IDLE_DIRECTORY_MS = 90000,
     NEIGHBOUR_BYTES = 64 << 10,
+    ORIGIN_BYTES_MAX = USER_WAITING_BYTES_MAX + 4 * REQUEST_BYTES_MAX,
     SESSION_GRACE_MS = 120000,
 };
 
@@ -46,6 +47,18 @@ static const struct step *choose_step(void)
     }
 }
 
+void input_check_charges(void)
+{
+    if (cluster_waiting_calls(PRINCIPAL_ANYBODY_NAME) > 0)
+        oracles_report("misplaced charge", "requests count against a user who sent none");
+    if (cluster_overcharges_origins(input_has_user_limits ? ORIGIN_BYTES_MAX : UINT64_MAX))
+        oracles_report("misplaced charge", "answered calls count against their server");
+    if (input_has_user_limits &&
+        cluster_waiting_bytes() > USER_WAITING_BYTES_MAX + NEIGHBOUR_BYTES)
+        oracles_report("exceeded share",
+                       "one user takes more of the room for waiting calls");
+}
+
 static void take_step(const struct step *step, uint32_t family)
 {
     begin_choices();
@@ -66,14 +79,7 @@ static void take_step(const struct step *step, uint32_t family)
     oracles_set_activity(steps_current->name, "");
     steps_current->run(c);
     values_end_step();
-    if (cluster_waiting_calls(PRINCIPAL_ANYBODY_NAME) > 0)
-        oracles_report("misplaced charge", "requests count against a user who sent none");
-    if (cluster_overcharges_origins())
-        oracles_report("misplaced charge", "answered calls count against their server");
-    if (input_has_user_limits &&
-        cluster_waiting_bytes() > USER_WAITING_BYTES_MAX + NEIGHBOUR_BYTES)
-        oracles_report("exceeded share",
-                       "one user takes more of the room for waiting calls");
+    input_check_charges();
 }
 
 static bool has_sessions(void)

@@ -8,5 +8,7 @@
 extern bool input_prints_steps, input_has_user_limits;
 
 void input_run(uint64_t seed); /* once in a process */
+/* The oracles for the leader's accounts. They also run after each step. */
+void input_check_charges(void);
 
 #endif

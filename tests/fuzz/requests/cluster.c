@@ -594,14 +594,16 @@ uint64_t cluster_waiting_bytes(void)
     return bytes;
 }
 
-bool cluster_overcharges_origins(void)
+bool cluster_overcharges_origins(uint64_t bytes_max)
 {
     for (uint32_t i = 0; i < options.servers; i++) {
         const struct calls *all = replica_resolver(server_at(i)->replica)->calls;
         uint64_t copies = 0;
 
-        for (uint32_t origin = 0; origin <= NODES_MAX; origin++)
+        for (uint32_t origin = 0; origin <= NODES_MAX; origin++) {
             copies += all->by_origin[origin].count;
+            if (all->by_origin[origin].request_bytes > bytes_max) return true;
+        }
         if (copies > all->count * (1 + CALL_ASKERS_MAX)) return true;
     }
     return false;

@@ -57,8 +57,9 @@ uint64_t cluster_zxid(void);
 uint64_t cluster_held_requests(void); /* that await their session's earlier requests */
 /* The size of all waiting calls, as it counts against the cluster's limit. */
 uint64_t cluster_waiting_bytes(void);
-/* True if a leader counts more unanswered requests than its waiting calls can have. */
-bool cluster_overcharges_origins(void);
+/* True if a leader counts more unanswered requests than its waiting calls can have, or more
+ * than `bytes_max` for one server. */
+bool cluster_overcharges_origins(uint64_t bytes_max);
 uint64_t cluster_waiting_calls(const char *user); /* in that user's account at the leader */
 struct kv_view *cluster_view(void); /* the applied state of the most advanced server */
 

@@ -304,6 +304,27 @@ static void the_copies_of_waiting_calls_leave_request_slots_free_too(void)
     end();
 }
 
+static void a_shorter_copy_frees_the_charge_of_the_copy_that_it_replaces(void)
+{
+    const char *const longer = "/a/much/longer/request";
+
+    begin();
+    shares.max[SHARE_WAITING_CALLS] = 0;
+    const uint64_t session = rig_open(&g);
+    const struct origin_calls *origin = &g.resolver->calls->by_origin[g.origin];
+
+    for (uint64_t seq = 1; seq <= PENDING_COUNT_MAX / 64; seq++) {
+        wait_for(session, seq, seq == 1 ? longer : "/a");
+        rig_settle(&g);
+    }
+    wait_for(session, 2, longer);
+    const size_t before = origin->request_bytes;
+
+    for (uint64_t seq = 1; seq <= 2; seq++) wait_for(session, seq, "/a");
+    IS(before - origin->request_bytes, 2 * (strlen(longer) - strlen("/a")));
+    end();
+}
+
 static void run_with_cancel(struct scripts *s, const struct script_call *call,
                             struct tx *tx, struct script_result *out)
 {
@@ -487,6 +508,7 @@ int main(void)
     TEST(the_small_results_of_many_sessions_do_not_use_up_a_full_disk);
     TEST(waiting_calls_leave_request_slots_free_on_their_server);
     TEST(the_copies_of_waiting_calls_leave_request_slots_free_too);
+    TEST(a_shorter_copy_frees_the_charge_of_the_copy_that_it_replaces);
     TEST(answered_calls_that_await_their_cancel_take_no_request_slots);
     TEST(inherited_paths_take_no_room_from_other_users_and_cannot_pile_up);
     TEST(among_many_calls_a_resent_one_replaces_only_the_copy_of_its_server);

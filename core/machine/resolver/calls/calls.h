@@ -26,6 +26,7 @@ struct also {
 struct parked_call {
     struct table_link link; /* of resolver.calls, while it waits */
     struct asker asker;
+    size_t asker_len;     /* of that asker's copy of the request, as in struct also */
     struct list also;     /* of struct also */
     uint32_t also_count;  /* at most CALL_ASKERS_MAX; then the first is forgotten */
     uint64_t order;       /* rises with the first wait: woken calls run in this order */

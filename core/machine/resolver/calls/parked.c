@@ -67,7 +67,7 @@ static void leave_lane(struct resolver *r, struct parked_call *c)
     lane_find(r, c->asker.session)->calls_count--;
     r->calls->count--;
     call_uncharge(r, c);
-    origin_remove(r, c->asker.origin, c->request.len);
+    origin_remove(r, c->asker.origin, c->asker_len);
     LIST_EACH_SAFE(at, after, &c->also) also_drop(r, also_of(at));
     c->also_count = 0;
 }
@@ -159,7 +159,8 @@ void call_register(struct resolver *r, struct parked_call *c)
     lane->calls_count++;
     r->calls->count++;
     call_charge(r, c);
-    origin_add(r, c->asker.origin, c->request.len);
+    c->asker_len = c->request.len;
+    origin_add(r, c->asker.origin, c->asker_len);
     c->recipe = q.recipe;
     c->deadline_ms = ms_from_now(r, q.timeout_ms);
 }
@@ -215,28 +216,31 @@ void call_orphan_drop(struct resolver *r, struct list *orphans)
 
 /* A server's tags grow, so the older copy is from a connection that has lost the session. Copies from
  * different servers arrive in any order, and a client gives up after repeated `busy` errors. */
-static bool replace_asker(struct resolver *r, struct asker *old, const struct asker *a)
+static bool replace_asker(struct resolver *r, struct asker *old, size_t *charged,
+                          const struct asker *a, size_t request_len)
 {
+    enum { ACK_BYTES = 10 }; /* by which it may be longer without admission */
+
     if (old->origin != a->origin || old->tag >= a->tag || old->by != a->by) return false;
+    if (request_len > *charged + ACK_BYTES) return false;
     txn_refuse_unstored(r, old, ERR_BUSY, (struct bytes){ 0 });
     old->tag = a->tag;
+    origin_remove(r, a->origin, *charged);
+    if (request_len < *charged) *charged = request_len;
+    origin_add(r, a->origin, *charged);
     return true;
 }
 
-/* The new copy takes over the older one's charge, so only its `ack` may make it longer. */
 static bool replace_older_copy(struct resolver *r, struct parked_call *c,
                                const struct asker *a, size_t request_len)
 {
-    enum { ACK_BYTES = 10 };
-
     LIST_EACH(at, &c->also)
     {
         struct also *old = also_of(at);
 
-        if (request_len <= old->request_len + ACK_BYTES && replace_asker(r, &old->asker, a))
-            return true;
+        if (replace_asker(r, &old->asker, &old->request_len, a, request_len)) return true;
     }
-    return request_len <= c->request.len + ACK_BYTES && replace_asker(r, &c->asker, a);
+    return replace_asker(r, &c->asker, &c->asker_len, a, request_len);
 }
 
 bool call_attach(struct resolver *r, const struct asker *a, const struct request *q,
