@@ -8,11 +8,20 @@
 #include "core/base/hash.h"
 #include "core/base/table.h"
 
+/* The sessions of one user. Only administrators add users, so an empty queue is kept. */
+struct queue {
+    struct table_link link; /* its hash is the user */
+    struct deadlines turns;
+    struct deadline turn; /* in expiry.turns: the first of its own, unless it yields */
+    uint64_t yields_until;
+};
+
 /* A lease is found by its id in a table, and by its turn in a heap. A renewal moves
  * only the deadline: `turn`, by which the heap is ordered, stays at or below it, and is put
  * right when the lease comes to the top. So a renewal costs one look into the table. */
 struct session_lease {
     struct table_link link;
+    struct queue *queue;
     struct deadline turn; /* its order is the session's id */
     uint64_t deadline;    /* as are `turn`s: without expiry.shift_ms */
     uint32_t timeout_ms;  /* at most SESSION_TIMEOUT_MAX_MS */
@@ -20,8 +29,9 @@ struct session_lease {
 };
 
 struct expiry {
-    struct table table;
-    struct deadlines turns;
+    struct table table, queues;
+    struct deadlines turns; /* of all queues */
+    uint64_t order;         /* of the queue that was added or has yielded last */
     uint64_t shift_ms; /* what all deadlines have moved by: E2 */
 };
 
@@ -37,6 +47,58 @@ static struct session_lease *find(const struct expiry *e, uint64_t id)
     return NULL;
 }
 
+/* -- Queues --------------------------------------------------------------------------- */
+
+static void queue_place(struct expiry *e, struct queue *q)
+{
+    const uint64_t first = q->turns.count == 0 ? UINT64_MAX : q->turns.heap[0]->ms;
+
+    deadlines_set(&e->turns, &q->turn, first > q->yields_until ? first : q->yields_until);
+}
+
+static struct queue *queue_of(struct expiry *e, uint64_t user)
+{
+    for (struct table_link *at = table_chain(&e->queues, user); at != NULL; at = at->next) {
+        if (at->hash == user) return CONTAINER_OF(at, struct queue, link);
+    }
+    struct queue *q = mem_zalloc(sizeof *q);
+
+    q->turn.order = ++e->order;
+    table_add(&e->queues, &q->link, user);
+    return q;
+}
+
+static void enqueue(struct expiry *e, struct session_lease *l, struct queue *q)
+{
+    l->queue = q;
+    deadlines_set(&q->turns, &l->turn, l->deadline);
+    queue_place(e, q);
+}
+
+static void dequeue(struct expiry *e, struct session_lease *l)
+{
+    deadlines_remove(&l->queue->turns, &l->turn);
+    queue_place(e, l->queue);
+}
+
+void expiry_assign(struct expiry *e, uint64_t id, uint64_t user)
+{
+    struct session_lease *l = find(e, id);
+
+    dequeue(e, l);
+    enqueue(e, l, queue_of(e, user));
+}
+
+void expiry_yield(struct expiry *e, uint64_t id, uint64_t until_ms)
+{
+    struct queue *q = find(e, id)->queue;
+
+    deadlines_remove(&e->turns, &q->turn);
+    q->turn.order = ++e->order;
+    q->yields_until = until_ms - e->shift_ms;
+    queue_place(e, q);
+}
+
 /* -- Leases --------------------------------------------------------------------------- */
 
 /* E1: a clock that went back, or a shift larger than the deadline, changes nothing. */
@@ -49,7 +111,7 @@ static void extend(const struct expiry *e, struct session_lease *l, uint64_t dea
 static void take_out(struct expiry *e, struct session_lease *l)
 {
     table_remove(&e->table, &l->link);
-    deadlines_remove(&e->turns, &l->turn);
+    dequeue(e, l);
     free(l);
 }
 
@@ -61,7 +123,7 @@ static struct session_lease *put_in(struct expiry *e, uint64_t id, uint64_t dead
     l->turn.order = id;
     extend(e, l, deadline);
     table_add(&e->table, &l->link, hash_u64(id, 0));
-    deadlines_set(&e->turns, &l->turn, l->deadline);
+    enqueue(e, l, queue_of(e, 0));
     return l;
 }
 
@@ -117,25 +179,15 @@ uint64_t expiry_first_due(struct expiry *e, uint64_t now_ms)
 
     if (now_ms < e->shift_ms) return 0;
     while ((first = deadlines_due(&e->turns, now_ms - e->shift_ms)) != NULL) {
-        struct session_lease *l = CONTAINER_OF(first, struct session_lease, turn);
+        struct queue *q = CONTAINER_OF(first, struct queue, turn);
 
-        if (first->ms == l->deadline) return first->order;
-        deadlines_set(&e->turns, first, l->deadline);
+        if (q->turns.count == 0) break;
+        struct session_lease *l = CONTAINER_OF(q->turns.heap[0], struct session_lease, turn);
+
+        if (l->turn.ms == l->deadline) return l->turn.order;
+        enqueue(e, l, q);
     }
     return 0;
-}
-
-uint64_t expiry_take_due(struct expiry *e, uint64_t now_ms)
-{
-    const uint64_t id = expiry_first_due(e, now_ms);
-
-    if (id != 0) expiry_remove(e, id);
-    return id;
-}
-
-void expiry_postpone(struct expiry *e, uint64_t id, uint64_t deadline_ms)
-{
-    extend(e, find(e, id), deadline_ms);
 }
 
 uint64_t expiry_count(const struct expiry *e)
@@ -152,10 +204,19 @@ struct expiry *expiry_new(void)
 
 void expiry_clear(struct expiry *e)
 {
-    while (e->turns.count > 0) { /* from the end, where nothing has to move */
-        take_out(
-            e, CONTAINER_OF(e->turns.heap[e->turns.count - 1], struct session_lease, turn));
+    while (e->turns.count > 0) {
+        struct queue *q = CONTAINER_OF(e->turns.heap[0], struct queue, turn);
+
+        while (q->turns.count > 0) { /* from the end, where nothing has to move */
+            take_out(
+                e, CONTAINER_OF(q->turns.heap[q->turns.count - 1], struct session_lease, turn));
+        }
+        deadlines_remove(&e->turns, &q->turn);
+        table_remove(&e->queues, &q->link);
+        deadlines_fini(&q->turns);
+        free(q);
     }
+    table_fini(&e->queues);
     deadlines_fini(&e->turns);
     table_fini(&e->table);
     *e = (struct expiry){ 0 };

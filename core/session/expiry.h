@@ -34,11 +34,14 @@ enum lease_mark *expiry_mark(struct expiry *e, uint64_t id);
 enum lease_mark *expiry_renew(struct expiry *e, uint64_t id, uint64_t now_ms);
 void expiry_stalled(struct expiry *e, uint64_t lost_ms); /* every deadline moves by it */
 
-/* Takes out and returns the session whose deadline, now or earlier, is the first; 0 when
- * none is due. Ties in the order of ids. */
-uint64_t expiry_take_due(struct expiry *e, uint64_t now_ms);
-uint64_t expiry_first_due(struct expiry *e, uint64_t now_ms); /* the same, but it stays */
-void expiry_postpone(struct expiry *e, uint64_t id, uint64_t deadline_ms); /* a known one */
+/* The session whose deadline, now or earlier, is the first, apart from expiry_yield(); 0 when none
+ * is due. A user's ties are in the order of ids. */
+uint64_t expiry_first_due(struct expiry *e, uint64_t now_ms);
+/* Each user has a queue of its own, so that it can be passed over at once. `user` is a hash. A new
+ * session is in the queue 0. */
+void expiry_assign(struct expiry *e, uint64_t id, uint64_t user);
+/* The queue of this due session goes behind all that are due at `until_ms`, which is now or later. */
+void expiry_yield(struct expiry *e, uint64_t id, uint64_t until_ms);
 uint64_t expiry_count(const struct expiry *e);
 
 #endif

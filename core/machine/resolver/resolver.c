@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "core/access/user_pace.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/calls/account.h"
@@ -205,6 +206,7 @@ bool resolver_started(const struct resolver *r)
 
 void resolver_turn(struct resolver *r)
 {
+    r->had_long_turn |= r->cpu_ms >= PACE_VERY_LONG_MS;
     r->fuel = r->work = r->calls_visited = r->cpu_ms = 0;
     load_triggers(r);
     recalls_note_turn(r);
@@ -550,13 +552,16 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
     r->due_put_off = false;
     cleanups_run(r);
     background_tick(r);
+    const bool is_gap = pacing_leaves_gap(r);
+
+    if (is_gap) recalls_note_pause(r);
     for (unsigned i = 0, first = r->first_kind; i < KINDS; i++) {
         const unsigned kind = (first + i) % KINDS;
 
-        if (resolver_room(r)) r->first_kind = kind + 1;
-        if (!suspended || !kinds[kind].can_be_suspended) run_due(r, kinds[kind].run);
+        if (resolver_room(r) && !is_gap) r->first_kind = kind + 1;
+        if (!(suspended || is_gap) || !kinds[kind].can_be_suspended) run_due(r, kinds[kind].run);
     }
-    if (resolver_room(r)) r->first_kind = 0;
+    if (resolver_room(r) && !is_gap) r->first_kind = 0;
     if (!suspended) run_due(r, acl_upgrade_run);
     run_put_off(r); /* what they have woken */
     /* A tick with triggers can be long, so clients keep the time until the next regular one. */

@@ -9,6 +9,14 @@
 static uint64_t seed;
 static struct expiry *e;
 
+static uint64_t expiry_take_due(struct expiry *from, uint64_t now_ms)
+{
+    const uint64_t id = expiry_first_due(from, now_ms);
+
+    expiry_remove(from, id);
+    return id;
+}
+
 static void fresh(void)
 {
     expiry_free(e);

@@ -238,7 +238,7 @@ static void chill_only_sessions(const uint64_t *sessions, int count, uint32_t re
     for (int i = 0; i < COLD_DISK_BLOCKS / 64; i++) g.disk.warm[i] = ~g.disk.warm[i];
 }
 
-/* Sessions are overdue if their user has had its allowance, or if the leader was busy. */
+/* Sessions are overdue if the leader was busy. */
 static void expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick(void)
 {
     enum { COUNT = 400, READ_US = 500, WAIT_US_MAX = 20000 };
@@ -250,10 +250,6 @@ static void expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick(voi
         shares.max[SHARE_SESSIONS] = 0;
         for (int i = 0; i < COUNT; i++) sessions[i] = rig_open(&g);
         rig_settle(&g);
-        if (is_overdue) {
-            user_ledger_entry(&g.resolver->usage, BYTES_LIT("anybody"))->expiry_allowance =
-                (struct user_allowance){ g.now.now_ms + 7000, TURN_FUEL_MAX };
-        }
         chill_only_sessions(sessions, COUNT, READ_US);
         g.now.now_ms += is_overdue ? 6000 : 5000;
         for (int i = 0; i < COUNT; i++) {
@@ -270,6 +266,53 @@ static void expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick(voi
            0);
         end();
     }
+}
+
+static void a_session_expires_at_once_behind_a_mass_expiry_of_another_user(void)
+{
+    enum { MANY = 2500 };
+    struct session s;
+
+    for (int is_inherited = 0; is_inherited < 2; is_inherited++) {
+        begin();
+        shares.max[SHARE_SESSIONS] = 0;
+        for (int i = 0; i < MANY; i++) open_ask();
+        const uint64_t last = rig_open(&g);
+
+        g.by = OTHER;
+        const uint64_t other = rig_open(&g);
+
+        if (is_inherited) rig_new_reign(&g, 0);
+        while (!g.resolver->sessions->renewals.loaded) rig_pass(&g, 1);
+        rig_pass(&g, 5000);
+        OK(!session_read(&g.resolver->pending.view, other, &s));
+        OK(session_read(&g.resolver->pending.view, last, &s));
+        end();
+    }
+}
+
+/* Returns when a node expires that is due at once. One of the turns, or all, are very long. */
+static uint64_t expiry_ms_after_long_turns(bool all_are_long)
+{
+    uint64_t ms = 0;
+
+    begin_paced();
+    rig_want(
+        &g, (struct rig_id){ 0 },
+        &(struct want){ .kind = WANT_CREATE_AS, .path = BYTES_LIT("/brief"), .ttl_ms = 1 });
+    for (rig_settle(&g); ms < 1000 && rig_exists(&g, "/brief"); ms += 10) {
+        if (ms == 0 || all_are_long) g.resolver->cpu_ms = 100;
+        rig_pass(&g, 10);
+        rig_settle(&g);
+    }
+    end();
+    return ms;
+}
+
+static void background_work_leaves_a_gap_after_a_long_turn_but_does_not_starve(void)
+{
+    IS(expiry_ms_after_long_turns(false), 40);
+    IS(expiry_ms_after_long_turns(true), 40);
 }
 
 static bool pauses_after(uint32_t ms, uint64_t session_of)
@@ -311,6 +354,8 @@ int main(void)
     TEST(the_end_of_a_session_with_many_results_uses_up_the_turn);
     TEST(an_administrator_pauses_between_costly_ends_but_not_for_their_owner);
     TEST(the_pause_for_a_long_call_begins_at_its_end);
+    TEST(a_session_expires_at_once_behind_a_mass_expiry_of_another_user);
+    TEST(background_work_leaves_a_gap_after_a_long_turn_but_does_not_starve);
     TEST(expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick);
     TEST(long_work_yields_to_a_user_who_only_has_a_session);
     return tap_done();

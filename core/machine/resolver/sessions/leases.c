@@ -22,8 +22,6 @@ enum {
     CANCELS_PATIENCE_FUEL = 50 * SCRIPT_FUEL_MAX, /* and before all its locks are */
     CANCEL_FUEL = 500,                  /* for each, beside its function */
     SESSION_NAME_BYTES = 24,
-    OVERDUE_MS = 250,
-    POSTPONED_MAX = 4096, /* in one tick; each takes a microsecond if it is cached */
 };
 
 #define AFTER_RECALL UINT64_MAX /* for ending.from_ms */
@@ -522,7 +520,7 @@ void leases_clear(struct resolver *r)
 
 /* If it is put off, it is due again in the next tick, unless it is renewed; and it may have had a
  * mark. */
-static void lease_expire(struct resolver *r, const struct asker *a)
+static void lease_expire(struct resolver *r, const struct asker *a, const struct user_usage *u)
 {
     struct session s;
 
@@ -540,44 +538,30 @@ static void lease_expire(struct resolver *r, const struct asker *a)
     CHECK(session_read(&r->pending.view, a->session, &s));
     expiry_inherit(r->sessions->expiry, s.id, s.timeout_ms, r->now_ms + later_ms);
     *expiry_mark(r->sessions->expiry, s.id) = LEASE_MARKED;
+    if (u != NULL) expiry_assign(r->sessions->expiry, s.id, u->link.hash);
 }
 
-/* Sessions are due in one order for all users. So the overdue sessions of users who are paused or
- * have had their allowance go behind the others that are due, `*left` of them at most. */
-static void postpone_overdue(struct resolver *r, int *left)
-{
-    if (r->now_ms < OVERDUE_MS) return;
-    for (; *left > 0 && !tick_has_waited_long(r); --*left) {
-        const uint64_t id = expiry_first_due(r->sessions->expiry, r->now_ms - OVERDUE_MS);
-        struct user_usage *u = id == 0 ? NULL : session_usage(r, id);
-
-        if (u == NULL) return;
-        if (pacing_has_allowance(r, &u->expiry_allowance) &&
-            !pacing_pauses_ending(r, u, ENDING_FIRST))
-            return;
-        expiry_postpone(r->sessions->expiry, id, r->now_ms);
-    }
-}
-
+/* Users with due sessions take turns. */
 void leases_expire_due(struct resolver *r)
 {
-    int left = POSTPONED_MAX;
+    struct expiry *all = r->sessions->expiry;
 
     if (resolver_is_suspended(r)) return;
-    for (postpone_overdue(r, &left); resolver_room(r); postpone_overdue(r, &left)) {
-        const struct asker a = { .session = expiry_first_due(r->sessions->expiry, r->now_ms) };
+    while (resolver_room(r)) {
+        const struct asker a = { .session = expiry_first_due(all, r->now_ms) };
 
         if (a.session == 0) return;
         struct user_usage *u = session_usage(r, a.session);
+        const bool is_paused = pacing_pauses_ending(r, u, ENDING_FIRST);
 
-        if (pacing_pauses_ending(r, u, ENDING_FIRST)) return;
-        CHECK(expiry_take_due(r->sessions->expiry, r->now_ms) == a.session);
+        expiry_yield(all, a.session, r->now_ms + is_paused);
+        if (is_paused) continue;
         const struct paced_work paced = pacing_of_ending(r, u, ENDING_FIRST);
-        const uint64_t used = pacing_turn_used(r), runs = r->runs;
+        const uint64_t runs = r->runs;
 
-        lease_expire(r, &a);
+        expiry_remove(all, a.session);
+        lease_expire(r, &a, u);
         if (r->runs > runs) pacing_charge(r, &paced, 0);
         else pacing_count_unflushed(r, &paced);
-        if (u != NULL) pacing_spend_allowance(r, &u->expiry_allowance, used);
     }
 }

@@ -12,7 +12,9 @@ void session_count(struct resolver *r, uint64_t id)
 {
     struct user_usage *u = session_usage(r, id);
 
-    if (u != NULL && session_counted(r, id)) u->used[SHARE_SESSIONS]++;
+    if (u == NULL) return;
+    expiry_assign(r->sessions->expiry, id, u->link.hash);
+    if (session_counted(r, id)) u->used[SHARE_SESSIONS]++;
 }
 
 void session_uncount(struct resolver *r, uint64_t id)

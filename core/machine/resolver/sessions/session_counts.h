@@ -10,7 +10,7 @@
 
 /* False: a new leader has not reached this session yet, and counts it when it does. */
 bool session_counted(const struct resolver *r, uint64_t id);
-/* For a live session, when it is opened or taken over. */
+/* For a live session, when it is opened or taken over. Its deadline joins its user's queue. */
 void session_count(struct resolver *r, uint64_t id);
 /* Just before the transaction that ends the session is committed. */
 void session_uncount(struct resolver *r, uint64_t id);

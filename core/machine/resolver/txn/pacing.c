@@ -149,6 +149,20 @@ bool pacing_pauses_expiries(struct resolver *r)
     return must_wait(r, NULL, &r->expiries_pace);
 }
 
+bool pacing_leaves_gap(struct resolver *r)
+{
+    enum { GAP_MS = 30 };
+
+    if (r->had_long_turn && r->gap_until_ms == 0 && r->shares != NULL &&
+        pace_is_limited(r->shares, NULL, r->now_ms))
+        r->gap_until_ms = r->now_ms + GAP_MS;
+    if (r->now_ms < r->gap_until_ms) return true;
+    if (!resolver_room(r)) return false; /* this tick does not count */
+    r->had_long_turn = false;
+    r->gap_until_ms = 0;
+    return false;
+}
+
 uint64_t pacing_turn_used(const struct resolver *r)
 {
     return resolver_fuel(r) + r->txns.len + r->pending.bytes / CHANGED_BYTES_PER_FUEL;

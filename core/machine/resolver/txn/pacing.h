@@ -42,6 +42,10 @@ bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u,
  * fire triggers yield to active users after they have taken `cpu_ms`. */
 void pacing_charge_expiries(struct resolver *r, uint32_t cpu_ms);
 bool pacing_pauses_expiries(struct resolver *r);
+/* Queues without a user run any user's triggers, so no user's pause keeps their long runs apart.
+ * After a very long turn they therefore wait until the requests in flight can have finished. Call
+ * this once per tick. Two gaps always have a tick between them. */
+bool pacing_leaves_gap(struct resolver *r);
 /* Session expiries and the timers of built-in recipes are ordered by time for all users. False: this
  * user has lately had a turn's fuel there, so its items must make way for those of other users. */
 bool pacing_has_allowance(const struct resolver *r, const struct user_allowance *a);
