@@ -73,6 +73,27 @@ static void the_owners_permissions_do_not_replace_the_callers(void)
     end();
 }
 
+static void a_history_that_is_too_large_to_search_keeps_the_owner(void)
+{
+    static char version[1000000];
+    char path[64];
+
+    memset(version, ' ', sizeof version - 1);
+    for (int versions = 20; versions <= 40; versions += 20) {
+        begin_with_team("allow own pay_* /pay", "return { f = function() end }");
+        for (int i = 0; i < versions; i++) {
+            snprintf(path, sizeof path, SCRIPT_HISTORY "/pay_a/%020d", i);
+            IS(write_node(WANT_CREATE, path, version), 0);
+        }
+        IS(write_node(WANT_SET, ACCESS_USERS "/pay", ""), 0);
+        IS(write_node(WANT_SET, SCRIPT_DIRECTORY "/pay_a",
+                      "return { f = " WRITES_OTHER " }"),
+           0);
+        IS(call_as(0), versions == 20 ? 0 : ERR_NOT_PERMITTED);
+        end();
+    }
+}
+
 static void a_revocation_applies_although_its_transaction_ran_the_owners_trigger(void)
 {
     const struct want both[] = { want(WANT_SET, ACCESS_USERS "/pay", ""),
@@ -335,6 +356,7 @@ int main(void)
 {
     TEST(neither_a_timer_nor_an_administrators_call_leaves_the_owners_paths);
     TEST(the_owners_permissions_do_not_replace_the_callers);
+    TEST(a_history_that_is_too_large_to_search_keeps_the_owner);
     TEST(a_revocation_applies_although_its_transaction_ran_the_owners_trigger);
     TEST(a_copy_cannot_store_a_recipe_without_an_owner);
     TEST(a_teams_timer_yields_to_other_users_but_does_not_starve);

@@ -116,8 +116,11 @@ static int owner_write(struct resolver *r, struct bytes recipe, struct bytes use
     return code;
 }
 
+/* Waiting calls can keep a gigabyte of versions. In doubt, the owner's restrictions stay. */
 static bool is_rollback(struct resolver *r, struct bytes recipe, struct bytes source)
 {
+    enum { HISTORY_BYTES_MAX = 32 << 20 };
+    size_t bytes = 0;
     struct buf history = { 0 }, name = { 0 };
     struct node n;
     bool found = false;
@@ -127,8 +130,10 @@ static bool is_rollback(struct resolver *r, struct bytes recipe, struct bytes so
     path_join(&history, BYTES_LIT(SCRIPT_HISTORY), recipe);
     while (!found && next_child(r, &history, &name)) {
         path_join(&r->kept, buf_bytes(&history), buf_bytes(&name));
-        found = node_read(&r->tx.over.view, buf_bytes(&r->kept), &n) &&
-                bytes_equal(n.data, source);
+        if (!node_read(&r->tx.over.view, buf_bytes(&r->kept), &n)) continue;
+        tx_charge(&r->tx, cost_of_load(&n));
+        bytes += n.data.len;
+        found = bytes > HISTORY_BYTES_MAX || bytes_equal(n.data, source);
     }
     buf_fini(&history);
     buf_fini(&name);
