@@ -109,8 +109,7 @@ struct meter {
     struct event_pool common; /* of the connections that have no limited user */
     struct share reviews;     /* CPU milliseconds for checking watches against new rules */
     struct share feed;        /* likewise, for replays and snapshots */
-    struct share input_cpu;  /* as in struct user_load, of the connections without a user */
-    struct share reports[2]; /* likewise, of all users: by `has_waited_for_others` */
+    struct share input_cpu; /* as in struct user_load, of the connections without a user */
     uint64_t compiled_turn, compiled_before; /* of conn_waits_for_rules() */
 };
 
@@ -158,6 +157,7 @@ enum load_pause {
     PAUSE_WORK,
     PAUSE_BULK,
     PAUSE_REPLAY,
+    PAUSE_REPORTS, /* those of all users have had their time in this iteration */
     PAUSES
 };
 
@@ -187,7 +187,11 @@ struct user_load {
 struct user_loads {
     struct user_ledger ledger; /* of struct user_load */
     struct list pausing;       /* users that may have paused connections */
-    struct table orphans;      /* by tag */
+    /* The CPU milliseconds of reports, by `is_resuming`. New ones come first in an iteration, and
+     * would leave no time for paused ones. */
+    struct share reports[2];
+    bool is_resuming;
+    struct table orphans; /* by tag */
     struct list orphans_all;
     uint64_t orphan_bytes;
     uint64_t output_bytes; /* of all users */
@@ -208,7 +212,6 @@ struct conn_load {
         struct conn *conn; /* NULL: it is not paused */
     } * paused;            /* by enum load_pause; NULL until it is first paused */
     bool defers_report;    /* the first message of its input waits: load_may_report() */
-    bool has_waited_for_others; /* that report has, and not only for its user's pause */
 };
 
 /* --- connections and the service --- */

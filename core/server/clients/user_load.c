@@ -29,7 +29,7 @@ static const enum share_kind pause_kinds[PAUSES] = {
     [PAUSE_REQUESTS] = SHARE_REQUESTS,   [PAUSE_REQUEST_BYTES] = SHARE_REQUEST_BYTES,
     [PAUSE_OUTPUT] = SHARE_OUTPUT_BYTES, [PAUSE_RATE] = SHARE_RATE,
     [PAUSE_WORK] = SHARE_WORK,           [PAUSE_BULK] = SHARE_WORK,
-    [PAUSE_REPLAY] = SHARE_WORK,
+    [PAUSE_REPLAY] = SHARE_WORK,         [PAUSE_REPORTS] = SHARE_KINDS,
 };
 
 struct orphan {
@@ -174,10 +174,18 @@ static const struct user_pace *pace_of(const struct user_load *u, enum load_paus
     return why == PAUSE_BULK ? &u->bulk_pace : &u->replay_pace;
 }
 
+static bool has_time_for_reports(const struct service *s, bool is_resuming)
+{
+    const struct share *all = &s->loads.reports[is_resuming];
+
+    return all->turn != s->shares.turn || all->spent < REPORTS_CPU_MS;
+}
+
 static bool has_room(const struct service *s, const struct user_load *u,
                      enum load_pause why)
 {
     if (u == NULL) return true;
+    if (why == PAUSE_REPORTS) return has_time_for_reports(s, s->loads.is_resuming);
     if (pause_kinds[why] == SHARE_WORK)
         return !pace_must_wait(&s->user_shares, &u->usage, pace_of(u, why),
                                s->loads.now_ms);
@@ -193,7 +201,6 @@ static bool has_room_or_pause(struct conn *c, enum load_pause why)
 
     if (has_room(s, u, why)) return true;
     if (pause_kinds[why] == SHARE_WORK) s->user_shares.pausing = true;
-    if (why == PAUSE_BULK) c->load.has_waited_for_others = false;
     if (c->load.paused == NULL)
         c->load.paused = mem_zalloc(PAUSES * sizeof *c->load.paused);
     struct load_paused *p = &c->load.paused[why];
@@ -202,7 +209,7 @@ static bool has_room_or_pause(struct conn *c, enum load_pause why)
     p->conn = c;
     list_push(&u->paused[why], &p->link);
     if (list_empty(&u->member)) list_push(&s->loads.pausing, &u->member);
-    share_hit(&s->user_shares, &u->usage, pause_kinds[why], NULL);
+    if (why != PAUSE_REPORTS) share_hit(&s->user_shares, &u->usage, pause_kinds[why], NULL);
     return false;
 }
 
@@ -221,25 +228,13 @@ static bool has_minimum_left(const struct conn *c)
             used[SHARE_REQUEST_BYTES] < max[SHARE_REQUEST_BYTES] + extra_bytes);
 }
 
-/* Reports that have waited here have their own time, because new and unpaused ones come first in
- * an iteration. */
-static bool has_time_to_report(struct conn *c)
-{
-    const struct share *all = &c->service->meter.reports[c->load.has_waited_for_others];
-
-    if (all->turn != c->service->shares.turn || all->spent < REPORTS_CPU_MS) return true;
-    c->load.has_waited_for_others = true;
-    conn_wake(c);
-    return false;
-}
-
 bool load_may_take(struct conn *c, size_t message_bytes)
 {
     if (c->load.user == NULL || c->parting_ms != 0) return true;
     if ((message_bytes > LOAD_LARGE_BYTES || c->load.defers_report) &&
         !has_room_or_pause(c, PAUSE_BULK))
         return false;
-    if (c->load.defers_report && !has_time_to_report(c)) return false;
+    if (c->load.defers_report && !has_room_or_pause(c, PAUSE_REPORTS)) return false;
     if (message_bytes <= LOAD_SMALL_BYTES && has_minimum_left(c)) return true;
     return has_room_or_pause(c, PAUSE_REQUESTS) &&
            has_room_or_pause(c, PAUSE_REQUEST_BYTES);
@@ -247,7 +242,8 @@ bool load_may_take(struct conn *c, size_t message_bytes)
 
 bool load_may_report(struct conn *c)
 {
-    const bool may = has_room_or_pause(c, PAUSE_BULK) && has_time_to_report(c);
+    const bool may =
+        has_room_or_pause(c, PAUSE_BULK) && has_room_or_pause(c, PAUSE_REPORTS);
 
     c->load.defers_report |= !may;
     return may;
@@ -255,9 +251,10 @@ bool load_may_report(struct conn *c)
 
 void load_reported(struct conn *c, uint32_t cpu_ms)
 {
-    share_overdraw(&c->service->shares,
-                   &c->service->meter.reports[c->load.has_waited_for_others], cpu_ms);
-    c->load.defers_report = c->load.has_waited_for_others = false;
+    struct service *s = c->service;
+
+    share_overdraw(&s->shares, &s->loads.reports[s->loads.is_resuming], cpu_ms);
+    c->load.defers_report = false;
     if (cpu_ms >= PACE_LONG_MS)
         load_charge_bulk(c, UINT64_C(1000) * cpu_ms * SHARE_UNIT_BYTES);
 }
@@ -493,7 +490,8 @@ bool load_reads_little(const struct conn *c)
 static bool may_resume(const struct service *s, const struct user_load *u,
                        enum load_pause why)
 {
-    return !list_empty(&u->paused[why]) && has_room(s, u, why);
+    if (list_empty(&u->paused[why])) return false;
+    return why == PAUSE_REPORTS ? has_time_for_reports(s, true) : has_room(s, u, why);
 }
 
 /* False: no connection of the user is paused any more. */
@@ -518,6 +516,26 @@ static bool resume_user(struct service *s, struct user_load *u,
         if (pause_kinds[why] == SHARE_WORK) s->user_shares.pausing = true;
     }
     return paused;
+}
+
+/* The user who uses up the time for reports goes behind the others. */
+static void resume_users(struct service *s, void (*resume)(struct conn *c))
+{
+    struct list *last = NULL;
+
+    s->loads.is_resuming = true;
+    LIST_EACH_SAFE(at, after, &s->loads.pausing)
+    {
+        const bool had_time = has_time_for_reports(s, true);
+
+        if (!resume_user(s, CONTAINER_OF(at, struct user_load, member), resume))
+            list_remove(at);
+        else if (had_time && !has_time_for_reports(s, true)) last = at;
+    }
+    s->loads.is_resuming = false;
+    if (last == NULL) return;
+    list_remove(last);
+    list_push(&s->loads.pausing, last);
 }
 
 /* The user is looked up later, because the state is not consistent within a batch. */
@@ -549,11 +567,7 @@ void user_loads_turn(struct service *s, void (*resume)(struct conn *c))
         note_writer(s, &s->loads.writers[1]);
         note_writer(s, &s->loads.writers[0]);
     }
-    LIST_EACH_SAFE(at, after, &s->loads.pausing)
-    {
-        if (!resume_user(s, CONTAINER_OF(at, struct user_load, member), resume))
-            list_remove(at);
-    }
+    resume_users(s, resume);
 }
 
 bool user_loads_again(const struct service *s)

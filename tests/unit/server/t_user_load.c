@@ -214,37 +214,47 @@ static void expensive_input_delays_only_large_messages_and_reports_of_its_user(v
     end();
 }
 
-static void
-the_reports_of_all_users_share_an_iteration_and_deferred_ones_do_not_starve(void)
+static int reports_of_modest, reports_of_greedy;
+
+/* The connection has endless reports, each of which takes a tick of the CPU clock. */
+static void report_until_paused(struct conn *c)
 {
+    while (load_may_take(c, 0) && load_may_report(c)) {
+        load_reported(c, 10);
+        ++*(c == &modest ? &reports_of_modest : &reports_of_greedy);
+    }
+}
+
+static void the_reports_of_all_users_share_an_iteration_in_turns(void)
+{
+    uv_loop_t loop = { 0 };
+
     begin();
-    OK(load_may_report(&greedy[0]));
-    load_reported(&greedy[0], 20);
+    service.loop = &loop;
+    for (int i = 0; i < CONNECTIONS; i++) report_until_paused(&greedy[i]);
     OK(load_may_take(&modest, 0)); /* other requests pass */
-    OK(!load_may_report(&greedy[1]) && !load_may_report(&modest));
-    OK(load_may_take(&greedy[1], 0) && load_may_report(&greedy[1]));
-    load_reported(&greedy[1], 20);
-    list_remove(&modest.wake);
-    OK(!load_may_take(&modest, 0) && !list_empty(&modest.wake));
-    shares_next_turn(&service.shares);
-    load_reported(&greedy[0], 20);
-    OK(load_may_take(&modest, 0) && load_may_report(&modest));
+    report_until_paused(&modest);
+    OK(reports_of_greedy == 1 && reports_of_modest == 0);
+    for (int turn = 0; turn < 10; turn++) {
+        OK(user_loads_again(&service));
+        user_loads_turn(&service, report_until_paused);
+        OK(!user_loads_again(&service));
+        shares_next_turn(&service.shares);
+        report_until_paused(&greedy[0]); /* as new input */
+    }
+    IS(reports_of_modest, 5);
+    IS(reports_of_greedy, 1 + 5 + 10);
     end();
 }
 
-static void a_slow_report_pauses_its_user_whose_next_one_then_queues_behind_others(void)
+static void a_slow_report_pauses_its_user_whatever_its_size(void)
 {
     begin();
     service.user_shares.max[SHARE_WORK] = 50;
     load_charge_bulk(&modest, 1);
     load_reported(&greedy[0], 30);
-    OK(!load_may_report(&modest) && !load_may_report(&greedy[1]));
-    OK(list_empty(&greedy[1].wake));
     shares_next_turn(&service.shares);
-    service.loads.now_ms += 200;
-    OK(load_may_report(&greedy[1]));
-    load_reported(&greedy[1], 30);
-    OK(load_may_report(&modest));
+    OK(load_may_report(&modest) && !load_may_report(&greedy[1]));
     end();
 }
 
@@ -348,8 +358,8 @@ int main(void)
     TEST(each_user_may_pass_the_read_budget_a_few_times_per_iteration);
     TEST(the_events_of_a_few_connections_of_each_user_are_not_deferred);
     TEST(expensive_input_delays_only_large_messages_and_reports_of_its_user);
-    TEST(a_slow_report_pauses_its_user_whose_next_one_then_queues_behind_others);
-    TEST(the_reports_of_all_users_share_an_iteration_and_deferred_ones_do_not_starve);
+    TEST(a_slow_report_pauses_its_user_whatever_its_size);
+    TEST(the_reports_of_all_users_share_an_iteration_in_turns);
     TEST(a_delivery_costs_more_for_several_watches_and_in_a_long_burst);
     TEST(a_users_events_end_by_the_clock_if_steps_miss_their_cost);
     TEST(a_modest_user_is_served_after_three_busy_ones_have_spent_the_turn);
