@@ -31,6 +31,7 @@ struct session_lease {
 struct expiry {
     struct table table, queues;
     struct deadlines turns; /* of all queues */
+    struct queue *due;      /* of the last session that expiry_first_due() returned */
     uint64_t order;         /* of the queue that was added or has yielded last */
     uint64_t shift_ms; /* what all deadlines have moved by: E2 */
 };
@@ -89,9 +90,9 @@ void expiry_assign(struct expiry *e, uint64_t id, uint64_t user)
     enqueue(e, l, queue_of(e, user));
 }
 
-void expiry_yield(struct expiry *e, uint64_t id, uint64_t until_ms)
+void expiry_yield(struct expiry *e, uint64_t until_ms)
 {
-    struct queue *q = find(e, id)->queue;
+    struct queue *q = e->due;
 
     deadlines_remove(&e->turns, &q->turn);
     q->turn.order = ++e->order;
@@ -184,7 +185,10 @@ uint64_t expiry_first_due(struct expiry *e, uint64_t now_ms)
         if (q->turns.count == 0) break;
         struct session_lease *l = CONTAINER_OF(q->turns.heap[0], struct session_lease, turn);
 
-        if (l->turn.ms == l->deadline) return l->turn.order;
+        if (l->turn.ms == l->deadline) {
+            e->due = q;
+            return l->turn.order;
+        }
         enqueue(e, l, q);
     }
     return 0;

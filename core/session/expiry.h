@@ -40,8 +40,9 @@ uint64_t expiry_first_due(struct expiry *e, uint64_t now_ms);
 /* Each user has a queue of its own, so that it can be passed over at once. `user` is a hash. A new
  * session is in the queue 0. */
 void expiry_assign(struct expiry *e, uint64_t id, uint64_t user);
-/* The queue of this due session goes behind all that are due at `until_ms`, which is now or later. */
-void expiry_yield(struct expiry *e, uint64_t id, uint64_t until_ms);
+/* The queue of the session that was found due last goes behind all that are due at `until_ms`,
+ * which is now or later. */
+void expiry_yield(struct expiry *e, uint64_t until_ms);
 uint64_t expiry_count(const struct expiry *e);
 
 #endif

@@ -403,6 +403,14 @@ static void put_later(struct kv_overlay *o, uint64_t zxid, struct session *s, ui
 
 enum { DROPS_UNMETERED = 64 };
 
+static uint64_t exceptions_through(struct kv_view *v, const struct session *s, uint64_t ack)
+{
+    if (s->ack >= s->ack_high || ack <= s->ack) return 0;
+    const struct bytes list = exceptions_of(v, s);
+
+    return list_above(list, ack) - list_above(list, s->ack);
+}
+
 /* The order of the changes is part of the digest. A session without byte counts must keep
  * the order of earlier releases, which store its cell before the result. */
 uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
@@ -422,7 +430,8 @@ uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64
     CHECK(seq >= 1);
     CHECK(seq <= s.last + 1);
     ack = ack_after(&s, seq, ack);
-    const uint64_t dropped = ack > s.ack_high ? ack - s.ack_high : 0;
+    const uint64_t dropped =
+        (ack > s.ack_high ? ack - s.ack_high : 0) + exceptions_through(&o->view, &s, ack);
     const uint64_t bytes_read = ack > s.ack ? drop_through(o, zxid, &s, ack, layer) : 0;
 
     if (first) s.last = seq;

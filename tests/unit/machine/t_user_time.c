@@ -1,4 +1,5 @@
 /* t_user_time.c -- each user's share of the leader's time. */
+#include "core/tree/tx_meter.h"
 #include "tests/lib/machine/two_users_rig.h"
 
 enum { LONGEST_PAUSE_MS = 150 };
@@ -179,6 +180,42 @@ static void the_end_of_a_session_with_many_results_uses_up_the_turn(void)
     end();
 }
 
+static uint64_t open_with_exceptions(uint64_t count)
+{
+    struct request q = { .kind = REQUEST_ACK,
+                         .session = open_with_results(count),
+                         .target_seq = count };
+    struct buf all = { 0 };
+
+    for (uint64_t seq = 1; seq <= count; seq++) buf_put_u64(&all, seq);
+    q.except = buf_bytes(&all);
+    IS(code_of(rig_submit(&g, &q)), 0);
+    buf_fini(&all);
+    return q.session;
+}
+
+static void results_that_an_acknowledgement_has_excepted_are_charged_when_dropped(void)
+{
+    enum { RESULTS = 2000 };
+    struct session s;
+
+    begin();
+    shares = (struct user_shares){ .max = { [SHARE_WORK] = USER_WORK_PERCENT } };
+    const uint64_t first = open_with_exceptions(RESULTS),
+                   second = open_with_exceptions(RESULTS);
+    const uint64_t writer = open_with_exceptions(RESULTS);
+
+    g.ack = RESULTS;
+    rig_call(&g, (struct rig_id){ writer, RESULTS + 1 }, "any.echo", "1");
+    OK(g.resolver->tx.cost >= RESULTS * COST_OF_WALKED_NODE);
+    rig_pass(&g, 4999);
+    OK(!is_paused(OTHER));
+    for (int i = 0; i < 3; i++) rig_pass(&g, 1);
+    OK(!session_read(&g.resolver->pending.view, first, &s));
+    OK(session_read(&g.resolver->pending.view, second, &s));
+    end();
+}
+
 static bool forced_end_is_paused(uint64_t session)
 {
     rig_submit(&g, &(struct request){ .kind = REQUEST_SESSION_CLOSE,
@@ -268,7 +305,7 @@ static void expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick(voi
     }
 }
 
-static void a_session_expires_at_once_behind_a_mass_expiry_of_another_user(void)
+static void a_session_waits_only_one_turn_for_a_mass_expiry_of_another_user(void)
 {
     enum { MANY = 2500 };
     struct session s;
@@ -285,10 +322,42 @@ static void a_session_expires_at_once_behind_a_mass_expiry_of_another_user(void)
         if (is_inherited) rig_new_reign(&g, 0);
         while (!g.resolver->sessions->renewals.loaded) rig_pass(&g, 1);
         rig_pass(&g, 5000);
+        rig_pass(&g, 1);
         OK(!session_read(&g.resolver->pending.view, other, &s));
         OK(session_read(&g.resolver->pending.view, last, &s));
         end();
     }
+}
+
+/* The cleanup of a call for /slow takes a whole turn. */
+static void run_with_cancel(struct scripts *s, const struct script_call *call,
+                            struct tx *tx, struct script_result *out)
+{
+    rig_run_script(s, call, tx, out);
+    out->has_cancel = true;
+    if (call->cancel && bytes_equal(call->args, BYTES_LIT("/slow")))
+        out->fuel = TURN_FUEL_MAX;
+}
+
+static void cheap_steps_of_an_ending_session_do_not_alternate_with_expensive_ones(void)
+{
+    enum { WAITING = 40 };
+
+    begin();
+    shares.max[SHARE_WAITING_CALLS] = 0;
+    g.scripts.run = run_with_cancel;
+    for (int is_other = 0; is_other < 2; is_other++, g.by = OTHER) {
+        const uint64_t session = rig_open(&g);
+
+        for (uint64_t seq = 1; seq <= WAITING; seq++)
+            wait_for(session, seq, is_other ? "/x" : "/slow");
+    }
+    for (int i = 0; i < 4; i++) rig_pass(&g, 5000);
+    IS(user_ledger_entry(&g.resolver->usage, BYTES_LIT("other"))->used[SHARE_WAITING_CALLS],
+       0);
+    OK(g.resolver->calls->kept_bytes > 0);
+    rig_new_reign(&g, 0);
+    end();
 }
 
 /* Returns when a node expires that is due at once. One of the turns, or all, are very long. */
@@ -354,7 +423,9 @@ int main(void)
     TEST(the_end_of_a_session_with_many_results_uses_up_the_turn);
     TEST(an_administrator_pauses_between_costly_ends_but_not_for_their_owner);
     TEST(the_pause_for_a_long_call_begins_at_its_end);
-    TEST(a_session_expires_at_once_behind_a_mass_expiry_of_another_user);
+    TEST(results_that_an_acknowledgement_has_excepted_are_charged_when_dropped);
+    TEST(cheap_steps_of_an_ending_session_do_not_alternate_with_expensive_ones);
+    TEST(a_session_waits_only_one_turn_for_a_mass_expiry_of_another_user);
     TEST(background_work_leaves_a_gap_after_a_long_turn_but_does_not_starve);
     TEST(expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick);
     TEST(long_work_yields_to_a_user_who_only_has_a_session);

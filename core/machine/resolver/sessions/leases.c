@@ -237,7 +237,9 @@ static void spend_on_drops(struct resolver *r, uint64_t id)
     struct session s;
 
     CHECK(session_read(&r->pending.view, id, &s));
-    r->fuel += (s.last - s.ack_high + (lane == NULL ? 0 : lane->calls_count)) * DROP_FUEL;
+    const uint64_t results = session_results_in(&r->pending.view, &s, s.last);
+
+    r->fuel += (results + (lane == NULL ? 0 : lane->calls_count)) * DROP_FUEL;
 }
 
 /* Builds the first transaction of an end, mostly the only one: as close_some(). When that is put
@@ -458,6 +460,18 @@ static bool endings_yield(struct resolver *r)
     return s->endings_have_yielded;
 }
 
+/* A user goes on until it has used up a turn, because its steps may be far cheaper than another
+ * user's. Without users, a session does. */
+static void keep_turn(struct resolver *r, struct user_usage *u, uint64_t session)
+{
+    struct ending *e = ending_find(r, session);
+    struct list *link = u != NULL ? u->endings.queued : e != NULL ? &e->link : NULL;
+
+    if (link == NULL) return;
+    list_remove(link);
+    list_push(r->sessions->endings.next, link); /* a ring: before the first */
+}
+
 void endings_go_on(struct resolver *r)
 {
     char name[SESSION_NAME_BYTES];
@@ -479,6 +493,7 @@ void endings_go_on(struct resolver *r)
         else pacing_count_unflushed(r, &paced);
         if (code != 0 && (e = ending_find(r, work.session)) != NULL)
             e->from_ms = r->now_ms + BACKGROUND_RETRY_MS;
+        if (goes_on && resolver_room(r)) keep_turn(r, paced.user, work.session);
     }
 }
 
@@ -541,7 +556,8 @@ static void lease_expire(struct resolver *r, const struct asker *a, const struct
     if (u != NULL) expiry_assign(r->sessions->expiry, s.id, u->link.hash);
 }
 
-/* Users with due sessions take turns. */
+/* A user yields when its sessions have used up a turn, so many cheap ones do not alternate with
+ * another user's expensive ones. */
 void leases_expire_due(struct resolver *r)
 {
     struct expiry *all = r->sessions->expiry;
@@ -552,16 +568,18 @@ void leases_expire_due(struct resolver *r)
 
         if (a.session == 0) return;
         struct user_usage *u = session_usage(r, a.session);
-        const bool is_paused = pacing_pauses_ending(r, u, ENDING_FIRST);
 
-        expiry_yield(all, a.session, r->now_ms + is_paused);
-        if (is_paused) continue;
+        if (pacing_pauses_ending(r, u, ENDING_FIRST)) {
+            expiry_yield(all, r->now_ms + 1);
+            continue;
+        }
         const struct paced_work paced = pacing_of_ending(r, u, ENDING_FIRST);
         const uint64_t runs = r->runs;
 
         expiry_remove(all, a.session);
         lease_expire(r, &a, u);
-        if (r->runs > runs) pacing_charge(r, &paced, 0);
+        if (r->runs > runs || resolver_fuel(r) - paced.fuel >= TURN_FUEL_MAX) pacing_charge(r, &paced, 0);
         else pacing_count_unflushed(r, &paced);
+        if (!resolver_room(r)) expiry_yield(all, r->now_ms);
     }
 }
