@@ -196,7 +196,7 @@ static uint64_t open_with_exceptions(uint64_t count)
 
 static void results_that_an_acknowledgement_has_excepted_are_charged_when_dropped(void)
 {
-    enum { RESULTS = 2000 };
+    enum { RESULTS = TURN_FUEL_MAX / DROP_FUEL };
     struct session s;
 
     begin();
@@ -360,6 +360,37 @@ static void cheap_steps_of_an_ending_session_do_not_alternate_with_expensive_one
     end();
 }
 
+static void run_slowly_for_anybody(struct scripts *s, const struct script_call *call,
+                                   struct tx *tx, struct script_result *out)
+{
+    rig_run_script(s, call, tx, out);
+    if (out->outcome == SCRIPT_DONE && bytes_equal(call->user, BYTES_LIT("anybody")))
+        out->fuel = TURN_FUEL_MAX;
+}
+
+static void cheap_woken_calls_do_not_alternate_with_expensive_ones(void)
+{
+    enum { WAITING = 3 * USER_READY_CALLS_MAX };
+    uint64_t tags[2][WAITING];
+
+    begin();
+    shares.max[SHARE_WAITING_CALLS] = 0;
+    g.scripts.run = run_slowly_for_anybody;
+    for (int is_other = 0; is_other < 2; is_other++, g.by = OTHER) {
+        const uint64_t session = rig_open(&g);
+
+        for (uint64_t i = 0; i < WAITING; i++)
+            tags[is_other][i] = wait_for(session, 1 + i, "/x");
+    }
+    put("/x", "");
+    for (int i = 0; i < WAITING; i++) rig_pass(&g, 1);
+    OK(code_of(tags[0][WAITING - 1]) == 0 && code_of(tags[1][WAITING - 1]) == 0);
+    OK(g.answers[tags[1][WAITING - 1]].zxid < g.answers[tags[0][1]].zxid);
+    for (int i = 1; i < WAITING; i++)
+        OK(g.answers[tags[0][i - 1]].zxid < g.answers[tags[0][i]].zxid);
+    end();
+}
+
 /* Returns when a node expires that is due at once. One of the turns, or all, are very long. */
 static uint64_t expiry_ms_after_long_turns(bool all_are_long)
 {
@@ -423,6 +454,7 @@ int main(void)
     TEST(the_end_of_a_session_with_many_results_uses_up_the_turn);
     TEST(an_administrator_pauses_between_costly_ends_but_not_for_their_owner);
     TEST(the_pause_for_a_long_call_begins_at_its_end);
+    TEST(cheap_woken_calls_do_not_alternate_with_expensive_ones);
     TEST(results_that_an_acknowledgement_has_excepted_are_charged_when_dropped);
     TEST(cheap_steps_of_an_ending_session_do_not_alternate_with_expensive_ones);
     TEST(a_session_waits_only_one_turn_for_a_mass_expiry_of_another_user);

@@ -121,6 +121,20 @@ void call_recharge(struct resolver *r, struct parked_call *c)
 
 /* --- woken calls --- */
 
+/* The first of the other users' calls that have yielded to the end of the queue. Calls without
+ * a user never yield, so they pass nobody. */
+static struct list *first_yielded(struct list *ready, const struct user_usage *u)
+{
+    struct list *at = ready;
+
+    for (; u != NULL && at->prev != ready; at = at->prev) {
+        const struct parked_call *c = CONTAINER_OF(at->prev, struct parked_call, by_ready);
+
+        if (!c->has_yielded || c->usage == u) break;
+    }
+    return at;
+}
+
 void ready_push(struct resolver *r, struct parked_call *c)
 {
     struct user_usage *u = c->usage;
@@ -129,7 +143,8 @@ void ready_push(struct resolver *r, struct parked_call *c)
         list_push(&u->backlog, &c->by_ready);
         return;
     }
-    list_push(&r->calls->ready, &c->by_ready);
+    list_push(first_yielded(&r->calls->ready, u), &c->by_ready);
+    c->has_yielded = false;
     c->is_queued = u != NULL;
     if (c->is_queued) u->queued++;
 }
@@ -147,4 +162,25 @@ void ready_remove(struct resolver *r, struct parked_call *c)
 
     list_remove(&next->by_ready);
     ready_push(r, next);
+}
+
+void ready_yield(struct resolver *r)
+{
+    const struct user_usage *u = r->calls->ran_last;
+    uint32_t left = u == NULL ? 0 : u->queued;
+    struct list own;
+
+    list_init(&own);
+    LIST_EACH_SAFE(at, after, &r->calls->ready)
+    {
+        struct parked_call *c = CONTAINER_OF(at, struct parked_call, by_ready);
+
+        if (left == 0) break;
+        if (c->usage != u) continue;
+        c->has_yielded = true;
+        list_remove(at);
+        list_push(&own, at);
+        left--;
+    }
+    list_splice(&r->calls->ready, &own);
 }

@@ -409,6 +409,7 @@ void call_run_first(struct resolver *r)
         list_push(&r->calls->paused, &c->by_ready);
         return;
     }
+    r->calls->ran_last = c->usage;
     if (c->withdrawn != 0) {
         call_withdraw_soon(r, c, c->withdrawn);
         pacing_charge(r, &work, 0);

@@ -229,17 +229,21 @@ static void commit_some(struct resolver *r, struct ending *e, int code)
     e->next = last;
 }
 
+static uint64_t results_of(struct resolver *r, uint64_t id)
+{
+    struct session s;
+
+    CHECK(session_read(&r->pending.view, id, &s));
+    return session_results_in(&r->pending.view, &s, s.last);
+}
+
 /* A single op drops all results of a session, on every replica. Uncounted, many such ends would
  * fit into one batch, and applying it would take longer than an election timeout. */
 static void spend_on_drops(struct resolver *r, uint64_t id)
 {
     const struct lane *lane = lane_find(r, id);
-    struct session s;
 
-    CHECK(session_read(&r->pending.view, id, &s));
-    const uint64_t results = session_results_in(&r->pending.view, &s, s.last);
-
-    r->fuel += (results + (lane == NULL ? 0 : lane->calls_count)) * DROP_FUEL;
+    r->fuel += (results_of(r, id) + (lane == NULL ? 0 : lane->calls_count)) * DROP_FUEL;
 }
 
 /* Builds the first transaction of an end, mostly the only one: as close_some(). When that is put
@@ -461,15 +465,12 @@ static bool endings_yield(struct resolver *r)
 }
 
 /* A user goes on until it has used up a turn, because its steps may be far cheaper than another
- * user's. Without users, a session does. */
-static void keep_turn(struct resolver *r, struct user_usage *u, uint64_t session)
+ * user's. */
+static void keep_turn(struct resolver *r, const struct user_usage *u)
 {
-    struct ending *e = ending_find(r, session);
-    struct list *link = u != NULL ? u->endings.queued : e != NULL ? &e->link : NULL;
-
-    if (link == NULL) return;
-    list_remove(link);
-    list_push(r->sessions->endings.next, link); /* a ring: before the first */
+    if (u == NULL || u->endings.queued == NULL) return;
+    list_remove(u->endings.queued);
+    list_push(r->sessions->endings.next, u->endings.queued); /* a ring: before the first */
 }
 
 void endings_go_on(struct resolver *r)
@@ -493,7 +494,7 @@ void endings_go_on(struct resolver *r)
         else pacing_count_unflushed(r, &paced);
         if (code != 0 && (e = ending_find(r, work.session)) != NULL)
             e->from_ms = r->now_ms + BACKGROUND_RETRY_MS;
-        if (goes_on && resolver_room(r)) keep_turn(r, paced.user, work.session);
+        if (goes_on && resolver_room(r)) keep_turn(r, paced.user);
     }
 }
 
@@ -575,10 +576,12 @@ void leases_expire_due(struct resolver *r)
         }
         const struct paced_work paced = pacing_of_ending(r, u, ENDING_FIRST);
         const uint64_t runs = r->runs;
+        /* Plain nodes are not paced, because others may wait for the user's locks. */
+        const bool has_many_results = results_of(r, a.session) * DROP_FUEL >= TURN_FUEL_MAX;
 
         expiry_remove(all, a.session);
         lease_expire(r, &a, u);
-        if (r->runs > runs || resolver_fuel(r) - paced.fuel >= TURN_FUEL_MAX) pacing_charge(r, &paced, 0);
+        if (r->runs > runs || has_many_results) pacing_charge(r, &paced, 0);
         else pacing_count_unflushed(r, &paced);
         if (!resolver_room(r)) expiry_yield(all, r->now_ms);
     }
