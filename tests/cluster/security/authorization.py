@@ -192,6 +192,21 @@ def a_watch_tells_nothing_that_is_hidden() -> None:
 
 
 @rule
+def a_watch_gets_exactly_the_visible_events_of_a_transaction() -> None:
+    with user("mixed", "allow read /mixed\ndeny read /mixed/no") as ears:
+        root.call("multi", [["create", "/mixed" + name, b""] for name in ("", "/yes", "/no")])
+        ears.call("watch", "/mixed", 7, recursive=True)
+        for mask in range(16):
+            paths = ["/mixed/%s/%d-%d" % (("no", "yes")[mask >> i & 1], mask, i) for i in range(4)]
+            root.call("multi", [["create", path, b""] for path in paths])
+            ears.call("stat", "/mixed")
+            same([event[2] for name, params in ears.notes if name == "events"
+                  for event in params[1]], [path for path in paths if "yes" in path])
+            ears.notes.clear()
+        root.call("delete_tree", "/mixed")
+
+
+@rule
 def a_watch_ends_with_its_right() -> None:
     with user("ears2", "allow read /apps\nallow read /hidden") as ears:
         ears.call("watch", "/hidden", 1, data=True, value=True)

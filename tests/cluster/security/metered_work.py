@@ -55,7 +55,8 @@ def watches_times_operations_lag_early_and_only_for_their_user():
     with watcher("greedy", 20000, "/app") as greedy, watcher("modest", 1, "/app") as modest:
         before = peak_mib()
         zxid = root.call("multi", [["set", path, b"x"] for path in NODES])["zxid"]
-        same(notes_of(greedy), [["lagged", [zxid - 1, list(range(1, 20001))]]])
+        same(notes_of(greedy), [["lagged", [zxid - 1, list(ids)]]
+                                for ids in (range(1, 16385), range(16385, 20001))])
         same([len(note[1][1]) for note in notes_of(modest)], [1000])
         assert peak_mib() - before < 64
 
