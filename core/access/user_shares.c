@@ -120,6 +120,7 @@ struct user_usage *user_ledger_entry(struct user_ledger *l, struct bytes name)
     list_init(&u->endings.backlog);
     list_init(&u->cleanups.backlog);
     list_init(&u->calls.backlog);
+    list_init(&u->helds.backlog);
     list_init(&u->migrations.backlog);
     list_push(&l->all, &u->member);
     table_add(&l->by_name, &u->link, hash);

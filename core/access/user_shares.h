@@ -100,8 +100,10 @@ struct user_usage {
      * in the backlog and moves up as places become free. */
     uint32_t queued;
     struct list backlog;
-    struct user_turns endings, cleanups, migrations, calls; /* on the leader */
-    struct user_allowance timer_allowance;                  /* on the leader */
+    uint64_t woken_yield,
+        woken_fuel; /* when it last yielded in that queue, and its work since */
+    struct user_turns endings, cleanups, migrations, calls, helds; /* on the leader */
+    struct user_allowance timer_allowance;                         /* on the leader */
     struct user_allowance
         awaited_allowance; /* on the leader, to find what its calls wait for */
     uint64_t

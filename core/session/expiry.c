@@ -90,13 +90,14 @@ void expiry_assign(struct expiry *e, uint64_t id, uint64_t user)
     enqueue(e, l, queue_of(e, user));
 }
 
-void expiry_yield(struct expiry *e, uint64_t until_ms)
+void expiry_yield(struct expiry *e, uint64_t until_ms, uint64_t contended_ms)
 {
     struct queue *q = e->due;
 
     deadlines_remove(&e->turns, &q->turn);
     q->turn.order = ++e->order;
     q->yields_until = until_ms - e->shift_ms;
+    if (expiry_first_due(e, until_ms) != 0) q->yields_until += contended_ms;
     queue_place(e, q);
 }
 

@@ -366,12 +366,10 @@ static void run_put_off(struct resolver *r)
     if (list_empty(&c->ripe) && list_empty(&c->ready) && list_empty(&c->unanswered) &&
         list_empty(&c->user_cleanups))
         return;
-    c->ran_last = NULL;
     for (int i = 0; i < ROUND_RUNS_MAX && resolver_room(r); i++) {
         c->first_queue = run_one_put_off(r, first) + 1;
         if (c->first_queue == 0) return;
     }
-    ready_yield(r);
 }
 
 static void set_time(struct resolver *r, struct resolver_time time)

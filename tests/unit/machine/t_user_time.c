@@ -391,6 +391,60 @@ static void cheap_woken_calls_do_not_alternate_with_expensive_ones(void)
     end();
 }
 
+/* `anybody` polls with almost a turn's fuel. Other calls end with a tenth. */
+static void run_polling(struct scripts *s, const struct script_call *call, struct tx *tx,
+                        struct script_result *out)
+{
+    rig_run_script(s, call, tx, out);
+    if (out->outcome == SCRIPT_DONE) out->fuel = TURN_FUEL_MAX / 10;
+    if (!bytes_equal(call->user, BYTES_LIT("anybody"))) return;
+    out->fuel = TURN_FUEL_MAX / 20 * 19;
+    out->within_ms = 1;
+}
+
+static void a_user_who_polls_does_not_keep_passing_another_users_backlog(void)
+{
+    enum { WAITING = 60 };
+
+    begin();
+    shares.max[SHARE_WAITING_CALLS] = 0;
+    g.scripts.run = run_polling;
+    wait_for(rig_open(&g), 1, "/never");
+    g.by = OTHER;
+    const uint64_t session = rig_open(&g);
+
+    for (uint64_t seq = 1; seq <= WAITING; seq++) wait_for(session, seq, "/x");
+    put("/x", "");
+    for (int i = 0; i < WAITING / 4; i++) rig_pass(&g, 10);
+    IS(g.resolver->calls->count, 1);
+    end();
+}
+
+static void a_user_has_one_place_among_the_held_requests_that_can_run(void)
+{
+    enum { MANY = 20 };
+    uint64_t sessions[MANY + 1];
+
+    begin_paced();
+    for (int i = 0; i <= MANY; i++) {
+        if (i == MANY) g.by = OTHER;
+        sessions[i] = rig_open(&g);
+    }
+    g.by = PRINCIPAL_ANYBODY;
+    g.patient = false;
+    for (int i = 0; i < MANY; i++) {
+        rig_call(&g, (struct rig_id){ sessions[i], 2 }, "any.dear", "1");
+        rig_call(&g, (struct rig_id){ sessions[i], 1 }, "any.echo", "1");
+    }
+    resolver_turn(g.resolver);
+    const struct list *ripe = &g.resolver->calls->ripe;
+
+    OK(g.resolver->calls->helds_count > 2 && !list_empty(ripe) && ripe->next == ripe->prev);
+    for (int i = 0; i < MANY; i++) rig_pass(&g, LONGEST_PAUSE_MS);
+    IS(g.resolver->calls->helds_count, 0);
+    end();
+}
+
 /* Returns when a node expires that is due at once. One of the turns, or all, are very long. */
 static uint64_t expiry_ms_after_long_turns(bool all_are_long)
 {
@@ -454,6 +508,8 @@ int main(void)
     TEST(the_end_of_a_session_with_many_results_uses_up_the_turn);
     TEST(an_administrator_pauses_between_costly_ends_but_not_for_their_owner);
     TEST(the_pause_for_a_long_call_begins_at_its_end);
+    TEST(a_user_who_polls_does_not_keep_passing_another_users_backlog);
+    TEST(a_user_has_one_place_among_the_held_requests_that_can_run);
     TEST(cheap_woken_calls_do_not_alternate_with_expensive_ones);
     TEST(results_that_an_acknowledgement_has_excepted_are_charged_when_dropped);
     TEST(cheap_steps_of_an_ending_session_do_not_alternate_with_expensive_ones);

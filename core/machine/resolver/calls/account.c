@@ -121,16 +121,22 @@ void call_recharge(struct resolver *r, struct parked_call *c)
 
 /* --- woken calls --- */
 
-/* The first of the other users' calls that have yielded to the end of the queue. Calls without
+enum { RUN_FUEL = 250 }; /* so that even empty runs add up to a turn */
+
+/* The first of the calls at the end of the queue whose users have yielded since `u` has. Calls without
  * a user never yield, so they pass nobody. */
-static struct list *first_yielded(struct list *ready, const struct user_usage *u)
+static struct list *first_passed(struct calls *all, const struct user_usage *u)
 {
-    struct list *at = ready;
+    struct list *at = &all->ready;
 
-    for (; u != NULL && at->prev != ready; at = at->prev) {
-        const struct parked_call *c = CONTAINER_OF(at->prev, struct parked_call, by_ready);
+    if (list_empty(at)) all->yields_forgotten = all->yields;
+    for (; u != NULL && at->prev != &all->ready; at = at->prev) {
+        const struct user_usage *other =
+            CONTAINER_OF(at->prev, struct parked_call, by_ready)->usage;
 
-        if (!c->has_yielded || c->usage == u) break;
+        if (other == NULL || other->woken_yield <= u->woken_yield ||
+            other->woken_yield <= all->yields_forgotten)
+            break;
     }
     return at;
 }
@@ -143,8 +149,7 @@ void ready_push(struct resolver *r, struct parked_call *c)
         list_push(&u->backlog, &c->by_ready);
         return;
     }
-    list_push(first_yielded(&r->calls->ready, u), &c->by_ready);
-    c->has_yielded = false;
+    list_push(first_passed(r->calls, u), &c->by_ready);
     c->is_queued = u != NULL;
     if (c->is_queued) u->queued++;
 }
@@ -164,23 +169,28 @@ void ready_remove(struct resolver *r, struct parked_call *c)
     ready_push(r, next);
 }
 
-void ready_yield(struct resolver *r)
+static void move_to_end(struct list *ready, const struct user_usage *u)
 {
-    const struct user_usage *u = r->calls->ran_last;
-    uint32_t left = u == NULL ? 0 : u->queued;
+    uint32_t left = u->queued;
     struct list own;
 
     list_init(&own);
-    LIST_EACH_SAFE(at, after, &r->calls->ready)
+    LIST_EACH_SAFE(at, after, ready)
     {
-        struct parked_call *c = CONTAINER_OF(at, struct parked_call, by_ready);
-
         if (left == 0) break;
-        if (c->usage != u) continue;
-        c->has_yielded = true;
+        if (CONTAINER_OF(at, struct parked_call, by_ready)->usage != u) continue;
         list_remove(at);
         list_push(&own, at);
         left--;
     }
-    list_splice(&r->calls->ready, &own);
+    list_splice(ready, &own);
+}
+
+void ready_spend(struct resolver *r, struct user_usage *u, uint64_t fuel)
+{
+    u->woken_fuel += RUN_FUEL + fuel;
+    if (u->woken_fuel < TURN_FUEL_MAX) return;
+    u->woken_fuel = 0;
+    u->woken_yield = ++r->calls->yields;
+    move_to_end(&r->calls->ready, u);
 }

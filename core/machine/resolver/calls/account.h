@@ -33,9 +33,9 @@ void call_recharge(struct resolver *r, struct parked_call *c);
  * backlog, so that a mass wake-up of one user's calls does not delay other users' calls. */
 void ready_push(struct resolver *r, struct parked_call *c);
 void ready_remove(struct resolver *r, struct parked_call *c); /* it may be in no list */
-/* The user whose call has ended a round goes behind the other users and what they wake next, so that
- * cheap calls do not alternate with expensive ones. */
-void ready_yield(struct resolver *r);
+/* After a woken call's run. With each turn's fuel, its user goes behind the other users and what they
+ * wake next, so that cheap calls do not alternate with expensive ones. */
+void ready_spend(struct resolver *r, struct user_usage *u, uint64_t fuel);
 
 /* Each copy of a waiting call keeps a request slot on the server that it came through, which cannot
  * tell it from the release that would wake it. So the leader keeps slots free there. */

@@ -313,6 +313,7 @@ static void cleanup_defer(struct resolver *r, const struct parked_call *c)
 
     list_init(&one);
     copy->usage = c->usage;
+    copy->only_held = c->only_held;
     call_orphan(r, copy, &one);
     cleanups_add(r, &one);
 }
@@ -397,6 +398,12 @@ int call_start(struct resolver *r, const struct asker *a, const struct request *
 
 static void call_withdraw_soon(struct resolver *r, struct parked_call *c, int code);
 
+static void charge_woken(struct resolver *r, const struct paced_work *w, size_t request_bytes)
+{
+    pacing_charge(r, w, request_bytes);
+    if (w->user != NULL) ready_spend(r, w->user, resolver_fuel(r) - w->fuel + r->txns.len - w->batch_bytes);
+}
+
 void call_run_first(struct resolver *r)
 {
     struct parked_call *c = LIST_FIRST(&r->calls->ready, struct parked_call, by_ready);
@@ -409,10 +416,9 @@ void call_run_first(struct resolver *r)
         list_push(&r->calls->paused, &c->by_ready);
         return;
     }
-    r->calls->ran_last = c->usage;
     if (c->withdrawn != 0) {
         call_withdraw_soon(r, c, c->withdrawn);
-        pacing_charge(r, &work, 0);
+        charge_woken(r, &work, 0);
         return;
     }
     struct request q;
@@ -425,7 +431,7 @@ void call_run_first(struct resolver *r)
     const bool put_off = try_end(r);
 
     recalls_after_turn(r, writer_of(c), put_off, awaits_recall);
-    pacing_charge(r, &work, c->request.len);
+    charge_woken(r, &work, c->request.len);
     c->tries = put_off ? c->tries + 1 : 0;
     if (put_off) list_push(&r->calls->resting, &c->by_ready);
     if (code != ERR_PENDING) call_finish(r, c);

@@ -42,7 +42,6 @@ struct parked_call {
     int withdrawn;      /* its result, once its `cancel` has had its turn; or 0 */
     struct buf sources; /* as in struct script_call */
     bool is_queued;     /* it counts in usage->queued */
-    bool has_yielded;   /* ready_yield() */
     uint32_t tries;     /* that were put off since it was woken */
     struct list by_lane, by_ready, by_turn;
     struct list watches;
@@ -90,9 +89,10 @@ struct calls {
     struct list helds;          /* all, the oldest first */
     /* Failed calls whose `cancel` is still to run, by `by_lane`: cleanups.c. */
     struct list cleanups, user_cleanups, cleanups_paused, cleanups_recalling;
-    const struct user_usage *ran_last; /* of the woken calls of this round; may be NULL */
-    int first_queue;                   /* of the next run_put_off() */
-    bool runs_held; /* the current request was held, so it cannot be put off */
+    uint64_t yields,
+        yields_forgotten; /* of ready_spend(): all, and those before `ready` was last empty */
+    int first_queue;      /* of the next run_put_off() */
+    bool runs_held;       /* the current request was held, so it cannot be put off */
     struct list
         unanswered; /* of struct also: their session has ended, and the batch was full */
     struct parked_call **woken;

@@ -46,6 +46,11 @@ static struct held_request *held_of_lane(struct list *l)
     return CONTAINER_OF(l, struct held_request, by_lane);
 }
 
+static struct user_turns *turns_of(const struct held_request *h)
+{
+    return h->usage == NULL ? NULL : &h->usage->helds;
+}
+
 struct lane *lane_find(const struct resolver *r, uint64_t session)
 {
     uint64_t hash;
@@ -86,7 +91,7 @@ void lane_release(struct resolver *r, struct lane *lane)
 static void held_drop(struct resolver *r, struct held_request *h)
 {
     list_remove(&h->by_lane);
-    list_remove(&h->by_ripe);
+    user_turns_remove(turns_of(h), &r->calls->ripe, &h->by_ripe);
     list_remove(&h->by_age);
     r->calls->helds_count--;
     kept_remove(r, h->usage, 1, h->request.len);
@@ -165,7 +170,7 @@ void held_ripen(struct resolver *r, uint64_t session)
     if (!list_empty(&h->by_ripe)) return;
     /* A rejected predecessor may have left the gap. The request would be held and run for ever. */
     if (session_read(&r->pending.view, session, &s) && h->asker.seq > s.last + 1) return;
-    list_push(&r->calls->ripe, &h->by_ripe);
+    user_turns_push(turns_of(h), &r->calls->ripe, &h->by_ripe);
 }
 
 static void held_charge_to(struct resolver *r, struct held_request *h, struct user_usage *usage)
@@ -192,7 +197,7 @@ static void held_run(struct resolver *r, struct held_request *h)
 
     /* Out of the lane first: resolving it may end the session, and with it the lane. It
      * still counts until it is dropped. */
-    list_remove(&h->by_ripe);
+    user_turns_remove(turns_of(h), &r->calls->ripe, &h->by_ripe);
     list_remove(&h->by_lane);
     lane_release(r, lane);
     held_charge_to(r, h, NULL); /* a call that waits is charged again */

@@ -557,6 +557,14 @@ static void lease_expire(struct resolver *r, const struct asker *a, const struct
     if (u != NULL) expiry_assign(r->sessions->expiry, s.id, u->link.hash);
 }
 
+/* One end can take many turns' fuel. The rest counts from its start. */
+static uint64_t rest_ms(uint64_t fuel)
+{
+    const uint64_t ms = fuel / FUEL_OF_A_US / 1000;
+
+    return 2 * (ms < REST_MS_MAX ? ms : REST_MS_MAX);
+}
+
 /* A user yields when its sessions have used up a turn, so many cheap ones do not alternate with
  * another user's expensive ones. */
 void leases_expire_due(struct resolver *r)
@@ -571,11 +579,11 @@ void leases_expire_due(struct resolver *r)
         struct user_usage *u = session_usage(r, a.session);
 
         if (pacing_pauses_ending(r, u, ENDING_FIRST)) {
-            expiry_yield(all, r->now_ms + 1);
+            expiry_yield(all, r->now_ms + 1, 0);
             continue;
         }
         const struct paced_work paced = pacing_of_ending(r, u, ENDING_FIRST);
-        const uint64_t runs = r->runs;
+        const uint64_t runs = r->runs, fuel = resolver_fuel(r);
         /* Plain nodes are not paced, because others may wait for the user's locks. */
         const bool has_many_results = results_of(r, a.session) * DROP_FUEL >= TURN_FUEL_MAX;
 
@@ -583,6 +591,6 @@ void leases_expire_due(struct resolver *r)
         lease_expire(r, &a, u);
         if (r->runs > runs || has_many_results) pacing_charge(r, &paced, 0);
         else pacing_count_unflushed(r, &paced);
-        if (!resolver_room(r)) expiry_yield(all, r->now_ms);
+        if (!resolver_room(r)) expiry_yield(all, r->now_ms, rest_ms(resolver_fuel(r) - fuel));
     }
 }
