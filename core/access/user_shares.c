@@ -142,3 +142,10 @@ void user_turns_remove(struct user_turns *t, struct list *queue, struct list *it
     list_remove(t->queued);
     list_push(queue, t->queued);
 }
+
+void user_turns_keep(struct user_turns *t, struct list *queue)
+{
+    if (t->queued == NULL) return;
+    list_remove(t->queued);
+    list_push(queue->next, t->queued); /* a ring: before the first */
+}

@@ -84,6 +84,9 @@ struct user_turns {
 /* `t` is NULL for an item without a user. */
 void user_turns_push(struct user_turns *t, struct list *queue, struct list *item);
 void user_turns_remove(struct user_turns *t, struct list *queue, struct list *item);
+/* The user's next item goes first. Use it until a turn's work is done, or cheap items would alternate
+ * with another user's expensive ones. */
+void user_turns_keep(struct user_turns *t, struct list *queue);
 
 /* The fuel that one user has lately taken in a queue that is ordered by time. */
 struct user_allowance {
@@ -101,7 +104,8 @@ struct user_usage {
     uint32_t queued;
     struct list backlog;
     uint64_t woken_yield,
-        woken_fuel; /* when it last yielded in that queue, and its work since */
+        woken_fuel;     /* when it last yielded in that queue, and its work since */
+    uint64_t held_fuel; /* likewise, among held requests */
     struct user_turns endings, cleanups, migrations, calls, helds; /* on the leader */
     struct user_allowance timer_allowance;                         /* on the leader */
     struct user_allowance

@@ -13,7 +13,7 @@ struct queue {
     struct table_link link; /* its hash is the user */
     struct deadlines turns;
     struct deadline turn; /* in expiry.turns: the first of its own, unless it yields */
-    uint64_t yields_until;
+    uint64_t yields_until, owed_turns;
 };
 
 /* A lease is found by its id in a table, and by its turn in a heap. A renewal moves
@@ -90,15 +90,22 @@ void expiry_assign(struct expiry *e, uint64_t id, uint64_t user)
     enqueue(e, l, queue_of(e, user));
 }
 
-void expiry_yield(struct expiry *e, uint64_t until_ms, uint64_t contended_ms)
+void expiry_yield(struct expiry *e, uint64_t until_ms, uint64_t turns)
 {
     struct queue *q = e->due;
 
     deadlines_remove(&e->turns, &q->turn);
     q->turn.order = ++e->order;
     q->yields_until = until_ms - e->shift_ms;
-    if (expiry_first_due(e, until_ms) != 0) q->yields_until += contended_ms;
+    q->owed_turns = turns;
     queue_place(e, q);
+}
+
+bool expiry_skips_turn(struct expiry *e, uint64_t now_ms)
+{
+    if (e->due->owed_turns == 0) return false;
+    expiry_yield(e, now_ms, e->due->owed_turns - 1);
+    return true;
 }
 
 /* -- Leases --------------------------------------------------------------------------- */

@@ -41,8 +41,10 @@ uint64_t expiry_first_due(struct expiry *e, uint64_t now_ms);
  * session is in the queue 0. */
 void expiry_assign(struct expiry *e, uint64_t id, uint64_t user);
 /* The queue of the session that was found due last goes behind all that are due at `until_ms`,
- * which is now or later. If there are any, it also rests for `contended_ms`. */
-void expiry_yield(struct expiry *e, uint64_t until_ms, uint64_t contended_ms);
+ * which is now or later. It then owes `turns` more. */
+void expiry_yield(struct expiry *e, uint64_t until_ms, uint64_t turns);
+/* True: that queue owed a turn, and has yielded again. Without other due sessions this takes no time. */
+bool expiry_skips_turn(struct expiry *e, uint64_t now_ms);
 uint64_t expiry_count(const struct expiry *e);
 
 #endif

@@ -121,8 +121,6 @@ void call_recharge(struct resolver *r, struct parked_call *c)
 
 /* --- woken calls --- */
 
-enum { RUN_FUEL = 250 }; /* so that even empty runs add up to a turn */
-
 /* The first of the calls at the end of the queue whose users have yielded since `u` has. Calls without
  * a user never yield, so they pass nobody. */
 static struct list *first_passed(struct calls *all, const struct user_usage *u)

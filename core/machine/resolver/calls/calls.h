@@ -6,6 +6,7 @@
 #include "core/machine/resolver/triggers/triggers.h"
 
 enum {
+    RUN_FUEL = 250, /* so that even empty runs add up to a user's turn */
     WAKE_FUEL = 30, /* each call that a write wakes */
     /* A client that moves sends all that is unanswered at once, so what is missing comes soon or
      * never: then who sent the next one must hear so, and its connection go on. */

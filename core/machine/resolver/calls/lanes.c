@@ -227,6 +227,11 @@ void held_run_first(struct resolver *r)
     }
     held_run(r, h);
     pacing_charge(r, &work, 0);
+    if (work.user == NULL) return;
+    work.user->held_fuel += RUN_FUEL + resolver_fuel(r) - work.fuel;
+    if (work.user->held_fuel < TURN_FUEL_MAX && resolver_room(r))
+        user_turns_keep(&work.user->helds, &r->calls->ripe);
+    else work.user->held_fuel = 0;
 }
 
 static void held_time_out(struct resolver *r, struct held_request *h)

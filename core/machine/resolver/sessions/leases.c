@@ -464,15 +464,6 @@ static bool endings_yield(struct resolver *r)
     return s->endings_have_yielded;
 }
 
-/* A user goes on until it has used up a turn, because its steps may be far cheaper than another
- * user's. */
-static void keep_turn(struct resolver *r, const struct user_usage *u)
-{
-    if (u == NULL || u->endings.queued == NULL) return;
-    list_remove(u->endings.queued);
-    list_push(r->sessions->endings.next, u->endings.queued); /* a ring: before the first */
-}
-
 void endings_go_on(struct resolver *r)
 {
     char name[SESSION_NAME_BYTES];
@@ -494,7 +485,8 @@ void endings_go_on(struct resolver *r)
         else pacing_count_unflushed(r, &paced);
         if (code != 0 && (e = ending_find(r, work.session)) != NULL)
             e->from_ms = r->now_ms + BACKGROUND_RETRY_MS;
-        if (goes_on && resolver_room(r)) keep_turn(r, paced.user);
+        if (goes_on && resolver_room(r) && paced.user != NULL)
+            user_turns_keep(&paced.user->endings, &r->sessions->endings);
     }
 }
 
@@ -557,16 +549,8 @@ static void lease_expire(struct resolver *r, const struct asker *a, const struct
     if (u != NULL) expiry_assign(r->sessions->expiry, s.id, u->link.hash);
 }
 
-/* One end can take many turns' fuel. The rest counts from its start. */
-static uint64_t rest_ms(uint64_t fuel)
-{
-    const uint64_t ms = fuel / FUEL_OF_A_US / 1000;
-
-    return 2 * (ms < REST_MS_MAX ? ms : REST_MS_MAX);
-}
-
 /* A user yields when its sessions have used up a turn, so many cheap ones do not alternate with
- * another user's expensive ones. */
+ * another user's expensive ones. An end that takes several turns' fuel costs as many turns. */
 void leases_expire_due(struct resolver *r)
 {
     struct expiry *all = r->sessions->expiry;
@@ -576,6 +560,7 @@ void leases_expire_due(struct resolver *r)
         const struct asker a = { .session = expiry_first_due(all, r->now_ms) };
 
         if (a.session == 0) return;
+        if (expiry_skips_turn(all, r->now_ms)) continue;
         struct user_usage *u = session_usage(r, a.session);
 
         if (pacing_pauses_ending(r, u, ENDING_FIRST)) {
@@ -591,6 +576,6 @@ void leases_expire_due(struct resolver *r)
         lease_expire(r, &a, u);
         if (r->runs > runs || has_many_results) pacing_charge(r, &paced, 0);
         else pacing_count_unflushed(r, &paced);
-        if (!resolver_room(r)) expiry_yield(all, r->now_ms, rest_ms(resolver_fuel(r) - fuel));
+        if (!resolver_room(r)) expiry_yield(all, r->now_ms, (resolver_fuel(r) - fuel) / TURN_FUEL_MAX);
     }
 }
