@@ -104,8 +104,9 @@ struct user_usage {
     uint32_t queued;
     struct list backlog;
     uint64_t woken_yield,
-        woken_fuel;     /* when it last yielded in that queue, and its work since */
-    uint64_t held_fuel; /* likewise, among held requests */
+        woken_fuel;      /* when it last yielded in that queue, and its work since */
+    uint64_t held_fuel;  /* likewise, among held requests */
+    uint64_t kept_bytes; /* on the leader: its part of the total of waiting calls */
     struct user_turns endings, cleanups, migrations, calls, helds; /* on the leader */
     struct user_allowance timer_allowance;                         /* on the leader */
     struct user_allowance

@@ -108,6 +108,7 @@ void resolver_set_access(struct resolver *r, enum access_mode access)
 void resolver_free(struct resolver *r)
 {
     if (r == NULL) return;
+    r->shares = NULL; /* their owner may have been freed first */
     resolver_stop(r);
     tx_fini(&r->tx);
     permissions_fini(&r->permissions);

@@ -37,10 +37,11 @@ bool kept_is_overdrawn(const struct resolver *r, const struct user_usage *u)
 static void kept_change(struct resolver *r, struct user_usage *u, uint64_t more)
 {
     if (u != NULL) {
-        const uint64_t max = user_bytes_max(r), before = u->used[SHARE_WAITING_BYTES];
-        const uint64_t after = u->used[SHARE_WAITING_BYTES] += more;
+        const uint64_t max = user_bytes_max(r), before = u->kept_bytes;
+        const uint64_t used = u->used[SHARE_WAITING_BYTES] += more;
 
-        more = (after < max ? after : max) - (before < max ? before : max);
+        u->kept_bytes = used < max ? used : max;
+        more = u->kept_bytes - before;
     }
     r->calls->kept_bytes += more;
 }
