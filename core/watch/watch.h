@@ -3,7 +3,7 @@
  * A watch belongs to an owner (the caller's handle of a connection) and has an id that the
  * owner chose. It stands on a path, whether a node is there or not; a watch of a TREE hears
  * of all below its path as well. What a transaction adds up to (changes.h) is given to
- * watch_fire(), and every owner that is concerned is told of all its firings at once. An
+ * watch_fire(), and every owner that is concerned is told of all its events at once. An
  * event costs one look for the path and one for each of those above it, however many
  * watches there are elsewhere.
  *

@@ -46,7 +46,7 @@ bool pacing_pauses_expiries(struct resolver *r);
  * After a very long turn they therefore wait until the requests in flight can have finished. Call
  * this once per tick. Two gaps always have a tick between them. */
 bool pacing_leaves_gap(struct resolver *r);
-/* Session expiries and the timers of built-in recipes are ordered by time for all users. False: this
+/* The timers of built-in recipes are ordered by time for all users. False: this
  * user has lately had a turn's fuel there, so its items must make way for those of other users. */
 bool pacing_has_allowance(const struct resolver *r, const struct user_allowance *a);
 /* What an item spends is the growth of this. A full batch or a pause for the flush ends a turn too. */
