@@ -216,6 +216,29 @@ static void results_that_an_acknowledgement_has_excepted_are_charged_when_droppe
     end();
 }
 
+static void an_expiry_that_takes_several_turns_gives_other_users_as_many(void)
+{
+    enum { OF_A_TURN = TURN_FUEL_MAX / DROP_FUEL, TURNS = 3 };
+    uint64_t other = 0;
+    struct session s;
+
+    begin();
+    shares.max[SHARE_SESSIONS] = 0;
+    open_with_results(TURNS * OF_A_TURN);
+    const uint64_t next = rig_open(&g);
+
+    g.by = OTHER;
+    for (int i = 0; i < 2 * TURNS; i++) other = open_with_results(OF_A_TURN / 2);
+    for (int i = 0; i <= TURNS; i++) {
+        rig_pass(&g, i == 0 ? 5000 : 1);
+        rig_take(&g);
+        while (machine_slot(&g.machine) < g.taken) rig_apply(&g);
+    }
+    OK(!session_read(&g.resolver->pending.view, other, &s));
+    OK(session_read(&g.resolver->pending.view, next, &s));
+    end();
+}
+
 static bool forced_end_is_paused(uint64_t session)
 {
     rig_submit(&g, &(struct request){ .kind = REQUEST_SESSION_CLOSE,
@@ -508,6 +531,7 @@ int main(void)
     TEST(the_end_of_a_session_with_many_results_uses_up_the_turn);
     TEST(an_administrator_pauses_between_costly_ends_but_not_for_their_owner);
     TEST(the_pause_for_a_long_call_begins_at_its_end);
+    TEST(an_expiry_that_takes_several_turns_gives_other_users_as_many);
     TEST(a_user_who_polls_does_not_keep_passing_another_users_backlog);
     TEST(a_user_has_one_place_among_the_held_requests_that_can_run);
     TEST(cheap_woken_calls_do_not_alternate_with_expensive_ones);
