@@ -14,8 +14,8 @@
 enum {
     MIB = 1 << 20,
     GIVE_UP_FACTOR = 4,
-    /* One user's accounts in docs/reference/limits.md. Output counts twice, because the
-     * simulated socket copies it. */
+    /* One user's accounts in docs/reference/limits.md. Output counts twice, because
+     * buffers grow by doubling. */
     WATCH_BYTES = 400,
     RECIPES_BYTES = 64 * MIB,
     SERVER_ACCOUNTS_BYTES =

@@ -23,7 +23,7 @@ struct wire {
     struct buf up, down; /* has come to the server, to the client, and is not read */
     bool up_ended, down_ended;
     size_t flying, window; /* bytes on their way down; how many may be unread */
-    struct buf rest;       /* a write of the server that had no room */
+    struct bytes rest;     /* a write of the server that had no room; borrowed, as by libuv */
     uv_write_t *write;
     uv_write_cb written;
     uint64_t up_us, down_us, stalled_us; /* when the newest piece arrives; none before */
@@ -42,7 +42,6 @@ static void release(struct wire *c)
     if (c->owned || c->events > 0 || c->stream != NULL) return;
     buf_fini(&c->up);
     buf_fini(&c->down);
-    buf_fini(&c->rest);
     free(c);
 }
 
@@ -139,7 +138,7 @@ static void write_ends(struct wire *c, int status)
     uv_write_t *request = c->write;
 
     c->write = NULL;
-    buf_fini(&c->rest);
+    c->rest = (struct bytes){ 0 };
     if (request != NULL) c->written(request, status);
 }
 
@@ -152,7 +151,9 @@ static void pump(struct world *w, void *ctx)
     (void)w;
     if (lives(c) && node_defers(c->server, pump, p)) return;
     if (lives(c) && c->stream != NULL && c->write != NULL) {
-        buf_drop(&c->rest, send_down(c, buf_bytes(&c->rest)));
+        const size_t sent = send_down(c, c->rest);
+
+        c->rest = bytes_of(c->rest.ptr + sent, c->rest.len - sent);
         if (c->rest.len == 0) write_ends(c, 0);
         node_soon(c->server);
     }
@@ -425,9 +426,7 @@ int uv_write(uv_write_t *request, uv_stream_t *stream, const uv_buf_t *bufs, uns
     CHECK(count == 1 && c->write == NULL);
     c->write = request;
     c->written = done;
-    /* A real socket makes no copy. The cost fuzzer allows for one, without spare capacity. */
-    c->rest = (struct buf){ .ptr = mem_grow(c->rest.ptr, bufs->len), .cap = bufs->len };
-    buf_put(&c->rest, bufs->base, bufs->len);
+    c->rest = bytes_of(bufs->base, bufs->len);
     return 0;
 }
 
