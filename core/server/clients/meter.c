@@ -1,7 +1,6 @@
 #include "core/server/clients/meter.h"
 
 #include "core/access/user_pace.h"
-#include "core/tree/tx_meter.h"
 
 enum {
     ORDINARY_STEPS = 4, /* of a delivery, which WATCH_DELIVERY_STEPS has paid for */
@@ -14,7 +13,7 @@ enum {
 
 static bool is_overdue(const struct event_pool *pool, const struct meter *m)
 {
-    return meter_cpu_ms(m) - pool->began_cpu_ms >=
+    return meter_cpu_ms(m) - m->events_began_cpu_ms >=
            POOL_CPU_MS_MAX / (pool->is_contended ? 3u : 1u);
 }
 
@@ -28,12 +27,10 @@ static struct event_pool *pool_of(struct conn *c)
         event_pool_refill(pool, s->shares.turn,
                           u != NULL &&
                               pace_is_limited(&s->user_shares, &u->usage, s->loads.now_ms));
-        pool->began_cpu_ms = meter_cpu_ms(&s->meter);
+        if (!s->shares.has_events) s->meter.events_began_cpu_ms = meter_cpu_ms(&s->meter);
+        s->shares.has_events = true;
     }
-    event_pool_shrink(pool, s->shares.applied_cost);
-    if (u != NULL && is_overdue(pool, &s->meter)) event_pool_shrink(pool, TX_COST_MAX);
-    if (s->shares.event_steps >= EVENT_ALL_POOLS_STEPS && pool->size > pool->used)
-        pool->size = pool->used;
+    event_pool_shrink(pool, &s->shares, u != NULL && is_overdue(pool, &s->meter));
     return pool;
 }
 

@@ -8,6 +8,7 @@ void shares_next_turn(struct shares *all)
     all->spent = 0;
     all->repeated_bytes = 0;
     all->applied_cost = all->event_steps = 0;
+    all->has_events = false;
 }
 
 uint32_t share_spend(struct shares *all, struct share *one, size_t bytes)
@@ -69,12 +70,24 @@ void event_pool_refill(struct event_pool *p, uint64_t turn, bool contended)
     p->unbilled = 0;
 }
 
-void event_pool_shrink(struct event_pool *p, uint64_t applied_cost)
+/* A turn with few events is overdue because of other work, which must not make watches lag. */
+static int64_t event_steps_left(struct shares *all, bool is_overdue)
+{
+    enum { OVERDUE_USED = EVENT_ALL_POOLS_STEPS - EVENT_OVERDUE_STEPS };
+
+    if (is_overdue && all->event_steps >= EVENT_POOL_STEPS_MIN && all->event_steps < OVERDUE_USED)
+        all->event_steps = OVERDUE_USED;
+    return EVENT_ALL_POOLS_STEPS - (int64_t) all->event_steps;
+}
+
+void event_pool_shrink(struct event_pool *p, struct shares *all, bool is_overdue)
 {
     enum { COST_MAX = TX_COST_MAX / 2, SHRINK_MAX = EVENT_POOL_STEPS - EVENT_POOL_STEPS_MIN };
-    const uint64_t cost = applied_cost < COST_MAX ? applied_cost : COST_MAX;
+    const uint64_t cost = !is_overdue && all->applied_cost < COST_MAX ? all->applied_cost : COST_MAX;
+    const int64_t left = event_steps_left(all, is_overdue);
     int64_t size = EVENT_POOL_STEPS - (int64_t) (cost * SHRINK_MAX / COST_MAX);
 
+    if (size > left) size = left;
     if (size < p->used) size = p->used; /* a debt would stop the free events too */
     if (size < p->size) p->size = size;
 }

@@ -44,8 +44,8 @@ enum {
     /* While other users are active, the pool takes several turns to fill. */
     EVENT_POOL_REFILL_STEPS = 1 << 19,
     EVENT_POOL_STEPS_MIN = 1 << 19,  /* is left after expensive transactions */
-    /* Of all pools in one turn. After that, only free events are sent. */
-    EVENT_ALL_POOLS_STEPS = 2 * EVENT_POOL_STEPS,
+    EVENT_ALL_POOLS_STEPS = 2 * EVENT_POOL_STEPS, /* in one turn */
+    EVENT_OVERDUE_STEPS = EVENT_POOL_STEPS / 8,   /* of these are left once events are overdue */
     EVENT_POOL_DEBT_STEPS = 1 << 20, /* with this much debt, not even free events are sent */
 };
 
@@ -56,6 +56,7 @@ struct shares { /* of all */
     bool is_repeating; /* the transaction that is being applied returns a stored result */
     uint64_t applied_cost; /* of the turn's transactions (core/tree/tx_meter.h) */
     uint64_t event_steps;  /* that all pools have given in this turn */
+    bool has_events;       /* a pool was used in this turn */
 };
 
 struct share {     /* of one */
@@ -68,7 +69,6 @@ struct event_pool { /* initially zero */
     int64_t used;
     int64_t size;
     bool is_contended;
-    uint32_t began_cpu_ms; /* at its first use in the turn; the caller sets it */
     uint64_t unbilled; /* taken in this turn; the caller may reset it */
 };
 
@@ -90,8 +90,9 @@ bool shares_are_over(const struct shares *all, bool last);
 
 /* Call it before the pool's first use in a turn. */
 void event_pool_refill(struct event_pool *p, uint64_t turn, bool contended);
-/* Applying transactions and delivering their events share the time of one turn. */
-void event_pool_shrink(struct event_pool *p, uint64_t applied_cost);
+/* Applying transactions and delivering their events share the time of one turn. A pool also
+ * gives no more than is left for all pools, so the users who have taken most are refused first. */
+void event_pool_shrink(struct event_pool *p, struct shares *all, bool is_overdue);
 /* False: the connection `one` may not take these steps. `free_steps` is its allowance per turn. */
 bool event_pool_take(struct event_pool *p, struct share *one, uint64_t steps, uint64_t free_steps);
 /* For steps that were already taken. */

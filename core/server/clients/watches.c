@@ -183,8 +183,10 @@ static size_t firings_check(const struct watch_firing *f, size_t count, uint64_t
 static bool choose(const struct conn *c, const struct changes *changes,
                    const struct watch_firing **firings, size_t *count)
 {
-    const uint64_t since = conn_permissions_since(c);
     struct permission_request *who = conn_authorize(c);
+
+    if (who == NULL) return true;
+    const uint64_t since = conn_permissions_since(c);
     const struct watch_firing *f = *firings;
     struct buf *chosen = &c->service->chosen;
     bool hides = false;
@@ -223,7 +225,7 @@ static size_t event_room(struct conn *c, size_t queued)
 static bool encode(struct conn *c, uint64_t zxid, const struct changes *changes,
                    const struct watch_firing *f, size_t count)
 {
-    if (conn_authorize(c) != NULL && !choose(c, changes, &f, &count)) return false;
+    if (!choose(c, changes, &f, &count)) return false;
     if (count > 0) c->wire->events(c, zxid, changes, f, count);
     return !meter_events_are_over(c);
 }

@@ -147,13 +147,13 @@ static void an_expensive_transaction_leaves_a_part_of_the_pool_and_all_free_even
     struct share one = { 0 }, other = { 0 };
 
     event_pool_refill(&pool, 1, false);
-    event_pool_shrink(&pool, TX_COST_MAX / 2);
+    event_pool_shrink(&pool, &(struct shares){ .applied_cost = TX_COST_MAX / 2 }, false);
     OK(!event_pool_take(&pool, &one, EVENT_POOL_STEPS_MIN / 2 + 1, 0));
     OK(event_pool_take(&pool, &one, EVENT_POOL_STEPS_MIN / 2, 0));
     event_pool_refill(&pool, 2, false);
-    event_pool_shrink(&pool, 0);
+    event_pool_shrink(&pool, &(struct shares){ .applied_cost = 0 }, false);
     OK(event_pool_take(&pool, &one, EVENT_POOL_STEPS / 2, 0));
-    event_pool_shrink(&pool, UINT64_MAX);
+    event_pool_shrink(&pool, &(struct shares){ .applied_cost = UINT64_MAX }, false);
     OK(event_pool_take(&pool, &other, 10, 10));
 }
 

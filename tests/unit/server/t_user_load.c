@@ -397,7 +397,7 @@ static void the_events_of_all_users_together_are_limited_except_for_the_free_one
                     user_load_of(&service, bytes_of(&(char){ (char) ('a' + i) }, 1)));
         served += meter_afford(&greedy[i], STEPS, 1);
     }
-    IS(served, EVENT_ALL_POOLS_STEPS / STEPS);
+    IS(served, EVENT_ALL_POOLS_STEPS / STEPS - 2); /* each leaves as much as it takes */
     OK(meter_afford(&modest, 1, 1));
     shares_next_turn(&service.shares);
     OK(meter_afford(&greedy[25], STEPS, 1));
@@ -406,6 +406,62 @@ static void the_events_of_all_users_together_are_limited_except_for_the_free_one
         meter_events_end(&greedy[i], (size_t) EVENT_POOL_STEPS * WATCH_STEP_BYTES);
     }
     OK(!meter_afford(&greedy[24], STEPS, 1));
+    end();
+}
+
+/* Returns the steps that `count` connections get by taking turns. */
+static uint64_t take_all_events(struct conn *first, int count)
+{
+    enum { STEPS = 100 };
+    uint64_t total = 0, before;
+
+    do {
+        before = total;
+        for (int i = 0; i < count; i++)
+            total += meter_afford(&first[i], STEPS, 1) ? STEPS : 0;
+    } while (total > before);
+    return total;
+}
+
+static void share_greedy_among_three_users(void)
+{
+    static const char *const names[] = { "one", "two", "three" };
+
+    for (int i = 0; i < CONNECTIONS; i++)
+        load_assign(&greedy[i],
+                    user_load_of(&service, bytes_str(names[i * 3 / CONNECTIONS])));
+}
+
+static void users_with_many_events_leave_room_for_another_users_burst(void)
+{
+    begin();
+    share_greedy_among_three_users();
+    shares_next_turn(&service.shares);
+    OK(take_all_events(greedy, CONNECTIONS) > EVENT_POOL_STEPS);
+    OK(take_all_events(&modest, 1) > 50000);
+    shares_next_turn(&service.shares);
+    for (int i = 0; i < CONNECTIONS; i += CONNECTIONS / 3)
+        (void) take_all_events(&greedy[i], CONNECTIONS / 3);
+    OK(take_all_events(&modest, 1) > 50000);
+    end();
+}
+
+static void the_events_of_all_active_users_share_one_deadline(void)
+{
+    struct work_clock clock = { 0 };
+
+    begin();
+    share_greedy_among_three_users();
+    service.user_shares.max[SHARE_WORK] = 50;
+    service.meter.cpu = &clock;
+    load_note_active(&modest);
+    shares_next_turn(&service.shares);
+    OK(meter_afford(&greedy[0], EVENT_POOL_STEPS_MIN, 1));
+    clock.cpu_ms = 80;
+    OK(take_all_events(greedy + CONNECTIONS / 3, CONNECTIONS / 2) < EVENT_POOL_STEPS / 8);
+    OK(meter_afford(&modest, 10000, 1));
+    shares_next_turn(&service.shares);
+    OK(take_all_events(greedy, CONNECTIONS) > EVENT_POOL_STEPS);
     end();
 }
 
@@ -496,6 +552,8 @@ int main(void)
     TEST(the_reports_of_all_users_share_an_iteration_in_turns);
     TEST(a_delivery_costs_more_for_several_watches_and_in_a_long_burst);
     TEST(the_events_of_all_users_together_are_limited_except_for_the_free_ones);
+    TEST(users_with_many_events_leave_room_for_another_users_burst);
+    TEST(the_events_of_all_active_users_share_one_deadline);
     TEST(a_users_events_end_by_the_clock_if_steps_miss_their_cost);
     TEST(a_modest_user_is_served_after_three_busy_ones_have_spent_the_turn);
     TEST(only_repeated_replays_pause_a_user_and_reports_do_not_pause_them);
