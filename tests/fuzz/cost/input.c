@@ -27,6 +27,7 @@ enum {
 };
 
 bool input_prints_steps, input_has_user_limits;
+const struct step *input_first_step;
 
 static struct rng rng;
 
@@ -156,6 +157,7 @@ void input_run(uint64_t seed)
     start();
     /* Otherwise most steps would be rejected, and the run would pass without testing much. */
     CHECK(node_read(cluster_view(), BYTES_LIT(SCRIPT_DIRECTORY "/app_load"), &deployed));
+    if (input_first_step != NULL) take_step(input_first_step, 0);
     for (size_t i = 0; i < STEPS_COUNT * FAMILIES; i++) {
         const struct step *step = &STEPS[i / FAMILIES];
 

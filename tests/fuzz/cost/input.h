@@ -11,4 +11,6 @@ void input_run(uint64_t seed); /* once in a process */
 /* The oracles for the leader's accounts. They also run after each step. */
 void input_check_charges(void);
 
+extern const struct step *input_first_step; /* of every input; may be NULL */
+
 #endif

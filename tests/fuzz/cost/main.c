@@ -9,6 +9,7 @@
 #include "core/base/log.h"
 #include "tests/fuzz/cost/input.h"
 #include "tests/fuzz/cost/oracles.h"
+#include "tests/fuzz/cost/steps.h"
 #include "tests/fuzz/requests/client.h"
 #include "tests/fuzz/requests/recipes.h"
 
@@ -78,6 +79,14 @@ static void run_seed(uint64_t seed)
     if (status != 0) record(seed, line);
 }
 
+static bool choose_first_step(const char *name)
+{
+    for (size_t i = 0; name != NULL && i < STEPS_COUNT; i++) {
+        if (strcmp(name, STEPS[i].name) == 0) input_first_step = &STEPS[i];
+    }
+    return input_first_step != NULL;
+}
+
 static bool parse_options(char **words)
 {
     for (; *words != NULL; words++) {
@@ -90,6 +99,7 @@ static bool parse_options(char **words)
 
         if (strcmp(*words, "--steps") == 0) input_prints_steps = true;
         else if (strcmp(*words, "--trace") == 0) input_prints_steps = trace_messages = true;
+        else if (strcmp(*words, "--begin") == 0 && choose_first_step(words[1])) words++;
         else if (number == NULL || *++words == NULL) return false;
         else if (*number = strtoull(*words, &end, 10), *end != '\0') return false;
     }
@@ -102,9 +112,9 @@ int main(int argc, char **argv)
     uint64_t done = 0;
 
     if (argc < 1 || !parse_options(argv + 1)) {
-        fprintf(stderr,
-                "usage: tidelock-fuzz-cost [--seed FIRST] [--inputs COUNT] "
-                "[--seconds CPU_SECONDS] [--percent OF_LIMITS] [--steps] [--trace]\n");
+        fprintf(stderr, "usage: tidelock-fuzz-cost [--seed FIRST] [--inputs COUNT] "
+                        "[--seconds CPU_SECONDS] [--percent OF_LIMITS] [--begin STEP] "
+                        "[--steps] [--trace]\n");
         return 2;
     }
     log_set_level(trace_messages ? LOG_DEBUG : LOG_ERROR);

@@ -167,6 +167,27 @@ uint64_t uv_hrtime(void)
 const struct cluster_observer ORACLES = { event_begins, event_ended, cpu_ns,
                                           traffic_is_overdrawn, &counters_clock };
 
+/* --- transactions --- */
+
+void __real_txn_encode(struct buf *out, const struct txn *t);
+
+/* A real follower may have to load each node, which costs nothing here. */
+void __wrap_txn_encode(struct buf *out, const struct txn *t)
+{
+    enum { OPS_MAX = 36000, OP_BYTES_MIN = 4 };
+    const int64_t work = counts[COUNTER_WORK];
+    struct reader ops = reader_of(t->ops);
+    uint32_t count = 0;
+    struct op op;
+
+    while (t->ops.len > OPS_MAX * OP_BYTES_MIN && reader_left(&ops) > 0 &&
+           op_decode_valid(&ops, &op) == 0)
+        count++;
+    counts[COUNTER_WORK] = work;
+    if (count > OPS_MAX) oracles_report("large transaction", "it has too many operations");
+    __real_txn_encode(out, t);
+}
+
 /* --- retained memory --- */
 
 void oracles_check_memory(uint32_t servers, int64_t retained, bool is_idle)

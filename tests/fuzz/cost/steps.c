@@ -16,6 +16,7 @@
 #include "tests/fuzz/cost/shape.h"
 #include "tests/fuzz/cost/shared_budgets.h"
 #include "tests/fuzz/cost/teams.h"
+#include "tests/fuzz/cost/totals.h"
 #include "tests/fuzz/cost/traffic.h"
 #include "tests/fuzz/cost/writing.h"
 #include "tests/fuzz/requests/choices.h"
@@ -374,6 +375,9 @@ const struct step STEPS[] = {
     { "many phases", many_phases, 2, 1 },
     { "queued crowd", queued_crowd, 1, 1 },
     { "foreign triggers", foreign_triggers, 2, 1 },
+    { "watching crowd", watching_crowd, 1, 1 },
+    { "paused crowd", paused_crowd, 1, 1 },
+    { "repeated cleanups", repeated_cleanups, 1, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

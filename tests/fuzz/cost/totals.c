@@ -1,0 +1,170 @@
+#include "tests/fuzz/cost/totals.h"
+
+#include "tests/fuzz/cost/large_rules.h"
+#include "tests/fuzz/cost/oracles.h"
+#include "tests/fuzz/cost/recipe_steps.h"
+#include "tests/fuzz/cost/steps.h"
+#include "tests/fuzz/cost/traffic.h"
+#include "tests/fuzz/cost/writing.h"
+#include "tests/fuzz/requests/choices.h"
+#include "tests/fuzz/requests/values.h"
+
+enum { CROWD_MAX = 600, PIECE_BYTES = 65536 };
+
+static const char RECIPE[] =
+    "local m = { on = { { path = '/a/rounds/*', react = '_next' } } }\n"
+    "local function make(tx, path, kind) tx:create(path, nil, { parents = true, [kind] = "
+    "true }) end\n"
+    "function m.fill(tx, len)\n"
+    "  for i = 1, 900 do make(tx, '/a/watched/' .. i .. ('x'):rep(len), 'parents') end "
+    "end\n"
+    "function m.clear(tx) tx:delete_tree('/a/watched') end\n"
+    "function m.attach(tx, n) for i = 1, 1900 do make(tx, '/a/t/' .. n .. '/' .. i, "
+    "'attached') end end\n"
+    "function m.reserve(tx, count) for n = 0, count do tx:reserve('/a/t', tostring(n)) end "
+    "end\n"
+    "function m.chains(tx, n)\n"
+    "  local top = '/a/rounds/' .. n // 4\n"
+    "  if n % 4 == 0 then make(tx, top, 'container') end\n"
+    "  for i = n % 4, 479, 4 do for depth = 0, 16 do\n"
+    "    make(tx, top .. '/' .. i .. ('/a'):rep(depth), 'container') end end end\n"
+    "function m.cut(tx, n)\n"
+    "  if not tx:exists('/a/rounds/' .. n) then return end\n"
+    "  for i = 0, 479 do tx:delete_tree('/a/rounds/' .. n .. '/' .. i .. ('/a'):rep(16)) "
+    "end end\n"
+    "function m._next(tx, e) if e.kind == 'delete' then m.cut(tx, tonumber(e.path:sub(11)) "
+    "+ 1) end end\n"
+    "return m";
+
+static struct client crowd[CROWD_MAX];
+
+static void call(struct client *c, const char *function, uint32_t argument)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, 2);
+    pack_cstr(&params, function);
+    pack_uint(&params, argument);
+    msgpack_send(c, METHOD_CALL, &params);
+    flush(c);
+}
+
+static void connect_crowd(const struct client *c, uint32_t users, uint32_t count)
+{
+    large_rules_add_users(users);
+    if (oracles_users < users) oracles_users = users;
+    oracles_allow_server_output = true;
+    for (uint32_t i = 0; i < count; i++) {
+        crowd[i] = (struct client){ .protocol = c->protocol,
+                                    .identity = IDENTITY_COUNT + i % users,
+                                    .server = c->server };
+        client_connect(&crowd[i], true);
+    }
+    traffic_wait(200);
+}
+
+static void watch(struct client *c, uint32_t idle)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, 1);
+    pack_array(&params, 1 + idle);
+    for (uint32_t i = 0; i <= idle; i++) {
+        pack_array(&params, 3);
+        pack_uint(&params, 1 + i);
+        pack_cstr(&params, i == 0 ? "/a/watched" : "/a/idle");
+        pack_map(&params, 1);
+        pack_flag(&params, "recursive", true);
+    }
+    msgpack_send(c, METHOD_WATCH_MANY, &params);
+}
+
+void watching_crowd(struct client *c)
+{
+    const uint32_t idle = one_in(4) ? 0 : 450;
+
+    deploy(c, "app_totals", BYTES_LIT(RECIPE));
+    call(c, "app_totals.fill", choose(1000));
+    connect_crowd(c, one_in(2) ? 1 + choose(40) : CROWD_MAX, CROWD_MAX);
+    for (uint32_t i = 0; i < CROWD_MAX; i++) {
+        client_pause(&crowd[i], true);
+        watch(&crowd[i], idle);
+        cluster_run(RESPONSE_US);
+    }
+    traffic_wait(500);
+    call(c, "app_totals.clear", 0);
+    for (uint32_t i = 0; i < CROWD_MAX; i++) client_close(&crowd[i]);
+}
+
+static void send_in_pieces(struct client *c, struct bytes all)
+{
+    for (size_t at = 0; at < all.len; at += PIECE_BYTES) {
+        const size_t left = all.len - at;
+
+        client_send(c, bytes_of(all.ptr + at, left < PIECE_BYTES ? left : PIECE_BYTES));
+        cluster_run(100);
+    }
+}
+
+static struct bytes query_of_many_values(const struct client *c)
+{
+    enum { VALUES = 1000000 };
+    struct buf params = { 0 }, message = { 0 };
+    struct client author = { .protocol = c->protocol, .greeted = true, .batch = &message };
+
+    pack_array(&params, 2);
+    pack_cstr(&params, "none.f");
+    pack_array(&params, VALUES);
+    for (int i = 0; i < VALUES; i++) pack_array(&params, 0);
+    msgpack_send(&author, METHOD_QUERY, &params);
+    return value_keep(&message);
+}
+
+/* The leader holds both writes, because the session's first one never arrives. */
+static void fill_request_bytes(struct client *c)
+{
+    c->seq++;
+    for (int i = 0; i < 2; i++) {
+        struct buf params = { 0 };
+
+        pack_array(&params, 3);
+        pack_cstr(&params, "/a/none");
+        pack_filler(&params, USER_REQUEST_BYTES_MAX / 2);
+        send_write(c, METHOD_SET, &params);
+    }
+    cluster_run(RESPONSE_US);
+}
+
+void paused_crowd(struct client *c)
+{
+    const uint32_t users = 8 + choose(12);
+    const struct bytes query = query_of_many_values(c);
+
+    connect_crowd(c, users, 2 * users);
+    oracles_set_activity(steps_current->name, "");
+    for (uint32_t i = 0; i < users; i++)
+        send_in_pieces(&crowd[i], bytes_of(query.ptr, query.len - 1));
+    traffic_allow(STEP_WORK);
+    traffic_wait(200);
+    for (uint32_t i = 0; i < users; i++) fill_request_bytes(&crowd[users + i]);
+    traffic_wait(200);
+    for (uint32_t i = 0; i < users; i++)
+        client_send(&crowd[i], bytes_of(query.ptr + query.len - 1, 1));
+    traffic_wait(4000);
+    for (uint32_t i = 0; i < 2 * users; i++) client_close(&crowd[i]);
+}
+
+void repeated_cleanups(struct client *c)
+{
+    const bool has_containers = one_in(2);
+    const uint32_t parts = one_in(4) ? 8 : 24;
+
+    deploy(c, "app_totals", BYTES_LIT(RECIPE));
+    for (uint32_t i = 0; i < parts; i++) {
+        traffic_allow(STEP_WORK / 4);
+        call(c, has_containers ? "app_totals.chains" : "app_totals.attach", i);
+    }
+    traffic_allow(STEP_WORK);
+    if (has_containers) call(c, "app_totals.cut", 0);
+    else call(c, "app_totals.reserve", parts);
+}

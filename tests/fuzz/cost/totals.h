@@ -1,0 +1,14 @@
+/* totals.h -- loads whose parts each have a limit, to find out whether their sum has one. */
+#ifndef TESTS_FUZZ_COST_TOTALS_H
+#define TESTS_FUZZ_COST_TOTALS_H
+
+#include "tests/fuzz/requests/client.h"
+
+/* Many users watch a subtree that is deleted, and have idle watches too. */
+void watching_crowd(struct client *c);
+/* Many users have a large message that waits for their limit on requests. */
+void paused_crowd(struct client *c);
+/* One call makes the server delete containers or transient nodes several times. */
+void repeated_cleanups(struct client *c);
+
+#endif
