@@ -121,8 +121,9 @@ static bool has_room(const struct tx *t, const struct cleanup *c, struct bytes p
     const size_t reserved = reader_left(&c->todo) + c->left.len + CONTAINER_RECORDS_BYTES;
 
     if (t->resumes_cleanup && c->examined > 0 && step_is_full(t, c)) return false;
-    return c->deleted < CONTAINERS_MAX && c->deleted_path_bytes < CONTAINER_PATHS_BYTES &&
-           t->cost < TX_COST_MAX / 4 && t->over.bytes < tx_held_bytes_max(t) &&
+    return t->cleanup_ops < CONTAINERS_MAX &&
+           c->deleted_path_bytes < CONTAINER_PATHS_BYTES && t->cost < TX_COST_MAX / 4 &&
+           t->over.bytes < tx_held_bytes_max(t) &&
            t->ops.len + reserved + 2 * (path.len + OP_HEAD_BYTES_MAX) <= TX_BYTES_MAX;
 }
 
@@ -133,7 +134,8 @@ static void delete_chain(struct tx *t, struct cleanup *c, struct bytes path)
         if (!is_left_empty(t, path)) return;
         c->deleted++;
         c->deleted_path_bytes += path.len;
-        tx_append(t, &(struct op){ .kind = OP_DELETE, .path = path });
+        t->cleanup_ops++;
+        tx_append_uncounted(t, &(struct op){ .kind = OP_DELETE, .path = path });
     }
     if (!path_is_root(path)) buf_put_bytes(&c->left, path);
 }

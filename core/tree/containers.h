@@ -13,7 +13,7 @@
 #define TREE_EMPTIED "/tidelock/emptied"
 
 enum {
-    CONTAINERS_MAX = SUBTREE_NODES_MAX, /* that one tx_finish() deletes */
+    CONTAINERS_MAX = SUBTREE_NODES_MAX, /* that one transaction deletes */
     CONTAINERS_STEP_MAX = 256,          /* the same, when it continues from a record */
     CONTAINER_PATHS_BYTES = 512
                             << 10, /* at which it stops: long paths are slow to delete */

@@ -138,12 +138,21 @@ int tx_reclaim(struct tx *t, struct bytes top)
 
     if (err == 0) err = tx_check_room(t, 1, top.len);
     if (err != 0 || !tx_find(t, top, &n)) return err;
+    if (t->cleanup_ops >= CONTAINERS_MAX) {
+        tx_why(
+            t,
+            "one transaction can reclaim only %d unused nodes: reserve fewer paths at once",
+            CONTAINERS_MAX);
+        return ERR_TOO_LARGE;
+    }
+    const uint64_t nodes = t->tally.nodes;
     const struct deletable d = { node_is_transient, UINT64_MAX, TX_COST_MAX,
                                  TX_BYTES_MAX / 2 };
     struct buf paths = { 0 };
     const bool all = node_is_transient(&n) && list_below(t, top, &d, &paths);
 
     if (all) delete_subtree(t, top, &paths);
+    t->cleanup_ops += (uint32_t) (nodes - t->tally.nodes);
     buf_fini(&paths);
     return all ? 0 : ERR_NOT_EMPTY;
 }

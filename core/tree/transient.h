@@ -45,7 +45,7 @@ void tx_expire(struct tx *t, struct bytes path);
 
 /* Deletes a subtree without waiting for its timers. Returns ERR_NOT_EMPTY, and changes
  * nothing, unless it consists of at most TRANSIENT_TREE_NODES_MAX transient and attached
- * nodes that the transaction may delete. */
+ * nodes that the transaction may delete. Shares CONTAINERS_MAX with tx_finish(); then ERR_TOO_LARGE. */
 int tx_reclaim(struct tx *t, struct bytes top);
 
 #endif

@@ -51,7 +51,7 @@ void tx_reset(struct tx *t)
     buf_clear(&t->unasked);
     buf_clear(&t->authors);
     t->overdraft = OVERDRAFT_NONE;
-    t->ops_count = t->ops_max = t->subtree_ops = t->level = 0;
+    t->ops_count = t->ops_max = t->subtree_ops = t->cleanup_ops = t->level = 0;
     t->zxid = t->session = t->clock_ms = t->clock_lag_ms = t->cost = 0;
     t->time_ms = 0;
     t->tally = (struct tree_tally){ 0 };

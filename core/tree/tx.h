@@ -71,6 +71,7 @@ struct tx {
     uint64_t seeks_before_us; /* likewise kv_slow_seeks_us() */
     uint64_t nodes_before, bytes_before; /* with `full`: the tally when the transaction began */
     uint32_t subtree_ops;    /* of ops_count: what whole subtrees took, bounded by itself */
+    uint32_t cleanup_ops;    /* not in ops_count: emptied containers and reclaimed nodes */
     uint64_t *work;          /* nodes that whole subtrees took, read or written, are added to it,
                                 also when they are refused; NULL: nobody asks */
     uint64_t cost;           /* see tx_meter.h */

@@ -8,7 +8,10 @@
 
 uint32_t tx_ops_left(const struct tx *t)
 {
-    return (t->ops_max == 0 ? MULTI_OPS_MAX : t->ops_max) - (t->ops_count - t->subtree_ops);
+    const uint32_t max = t->ops_max == 0 ? MULTI_OPS_MAX : t->ops_max;
+    const uint32_t used = t->ops_count - t->subtree_ops;
+
+    return used < max ? max - used : 0; /* the server's own ops are appended unchecked */
 }
 
 void tx_begin_inside(struct tx *t, struct tx *around)
@@ -18,6 +21,7 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->ops_max = tx_ops_left(around);
     t->ops_count = t->subtree_ops =
         around->subtree_ops; /* these have a bound of their own */
+    t->cleanup_ops = around->cleanup_ops;
     t->zxid = around->zxid;
     t->time_ms = around->time_ms;
     t->clock_ms = around->clock_ms;
@@ -66,6 +70,7 @@ int tx_join(struct tx *around, struct tx *t)
     buf_put_bytes_raw(&around->judged, buf_bytes(&t->judged));
     around->ops_count += t->ops_count - around->subtree_ops;
     around->subtree_ops = t->subtree_ops;
+    around->cleanup_ops = t->cleanup_ops;
     around->tally = t->tally;
     around->cost = t->cost;
     around->rewritten_bytes = t->rewritten_bytes;

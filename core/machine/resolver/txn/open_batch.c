@@ -158,7 +158,7 @@ bool batch_has_room(const struct resolver *r)
 
 void txn_spend_ending(struct resolver *r)
 {
-    r->fuel += (uint64_t) r->tx.ops_count * ENDING_FUEL;
+    r->fuel += (uint64_t) (r->tx.ops_count + r->tx.cleanup_ops) * ENDING_FUEL;
 }
 
 static void put_into_batch(struct resolver *r, const struct txn *t)

@@ -1,0 +1,81 @@
+/* t_tx_cleanups.c -- the deletions that the server adds to a transaction have one limit. */
+#include <stdio.h>
+
+#include "core/base/errors.h"
+#include "core/base/level.h"
+#include "core/tree/containers.h"
+#include "core/tree/transient.h"
+#include "tests/lib/machine/tx_rig.h"
+
+enum { GROUPS = 20, MEMBERS = CONTAINERS_MAX / 10 };
+
+static struct bytes path_of(int group, int member, const char *rest)
+{
+    static char path[64];
+
+    if (member < 0) snprintf(path, sizeof path, "/%d", group);
+    else snprintf(path, sizeof path, "/%d/%d%s", group, member, rest);
+    return bytes_str(path);
+}
+
+static void plant(unsigned flags, const char *rest)
+{
+    t.level = LEVEL_0_3;
+    t.ops_max = UINT32_MAX;
+    for (int i = 0; i < GROUPS * MEMBERS; i++)
+        IS(tx_create(&t, path_of(i / MEMBERS, i % MEMBERS, rest), BYTES_LIT(""),
+                     flags | TX_PARENTS, &created),
+           0);
+    keep_tx();
+}
+
+/* Triggers run between the calls of tx_finish(). */
+static void repeated_cleanups_share_the_limit_and_leave_the_callers_operations(void)
+{
+    fresh();
+    plant(TX_CONTAINER, "");
+    plant(0, "/leaf");
+    t.ops_max = GROUPS * MEMBERS;
+    for (int i = 0; i < GROUPS * MEMBERS; i++) {
+        IS(tx_delete(&t, path_of(i / MEMBERS, i % MEMBERS, "/leaf"), -1), 0);
+        if ((i + 1) % MEMBERS == 0) tx_finish(&t);
+    }
+    OK(!exists("/9/0") && exists("/10/0") && exists(TREE_EMPTIED));
+    keep_tx();
+}
+
+static void reclaims_share_the_limit_across_nested_calls(void)
+{
+    struct tx inside;
+
+    fresh();
+    plant(TX_TRANSIENT, "");
+    for (int i = 0; i < GROUPS; i++) {
+        tx_begin_inside(&inside, &t);
+        IS(tx_reclaim(&inside, path_of(i, -1, "")), i < 10 ? 0 : ERR_TOO_LARGE);
+        IS(tx_join(&t, &inside), 0);
+        tx_fini(&inside);
+    }
+    keep_tx();
+    IS(tx_reclaim(&t, path_of(10, -1, "")), 0);
+}
+
+static void a_transaction_beyond_its_limit_has_no_operations_left(void)
+{
+    fresh();
+    t.ops_max = 1;
+    for (int i = 0; i < 2; i++)
+        tx_append(&t, &(struct op){ .kind = OP_CREATE, .path = path_of(i, -1, "") });
+    IS(tx_ops_left(&t), 0);
+}
+
+int main(void)
+{
+    begin();
+    TEST(repeated_cleanups_share_the_limit_and_leave_the_callers_operations);
+    TEST(reclaims_share_the_limit_across_nested_calls);
+    TEST(a_transaction_beyond_its_limit_has_no_operations_left);
+    end();
+    buf_fini(&created);
+    return tap_done();
+}
