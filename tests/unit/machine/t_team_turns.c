@@ -87,6 +87,28 @@ static void cheap_timers_do_not_alternate_with_expensive_ones(void)
     end();
 }
 
+static void endless_cheap_timers_without_an_owner_let_a_teams_timer_run(void)
+{
+    for (int work = 0; work < 3000; work += 500) {
+        begin();
+        const uint64_t shop = open_team("shop");
+
+        t.rounds_max = 1;
+        create(SCRIPT_DIRECTORY "/jobs",
+               formatted("return { f = function(tx) tx:later(0, '_f') end,"
+                         "_f = function(tx) for i = 1, %d do end tx:later(0, '_f') end }",
+                         work));
+        put_as(shop, "shop_a",
+               "return { f = function(tx) tx:later(1, '_f') end,"
+               "_f = function(tx) tx:create('/shop', '') end }");
+        IS(answer(start_call(shop, "jobs", "f"))->code, 0);
+        IS(answer(start_call(shop, "shop_a", "f"))->code, 0);
+        for (int tick = 0; tick < 6; tick++) trial_advance(&t, 1);
+        IS(children_at("/tidelock/later/shop_a"), 0);
+        end();
+    }
+}
+
 #define SLOW "while tx:fuel() > 700000 do end "
 
 /* `step` is the body of the function that migrates to version 2. */
@@ -653,6 +675,7 @@ int main(void)
     TEST(an_owner_with_many_timers_gets_no_more_turns_than_an_owner_with_one);
     TEST(an_owner_with_many_migrations_gets_no_more_turns_than_an_owner_with_one);
     TEST(cheap_steps_of_a_migration_do_not_alternate_with_expensive_ones);
+    TEST(endless_cheap_timers_without_an_owner_let_a_teams_timer_run);
     TEST(cheap_timers_do_not_alternate_with_expensive_ones);
     TEST(every_migration_of_an_owner_keeps_the_libraries_for_its_rollback);
     TEST(a_blocked_migration_does_not_end_the_pass_of_the_others);

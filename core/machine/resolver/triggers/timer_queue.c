@@ -189,7 +189,7 @@ static void entry_run_and_stay_first(struct resolver *r, struct timer *t,
 {
     const struct deadline place = t->due;
 
-    if (!entry_run(r, t, e) || !resolver_room(r)) return;
+    if (!entry_run(r, t, e)) return;
     deadlines_remove(&r->triggers->timers.due, &t->due);
     t->due.order = place.order;
     deadlines_set(&r->triggers->timers.due, &t->due, place.ms);

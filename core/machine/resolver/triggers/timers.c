@@ -169,7 +169,12 @@ void timers_run_due(struct resolver *r)
     if (r->scripts == NULL) return;
     if (r->txns_count == 0) batch_times_set(r);
     for (struct timer *t = first_due(r); t != NULL && resolver_room(r); t = first_due(r)) {
+        const uint64_t order = t->due.order;
+
         step_or_skip(r, t);
+        t = first_due(r);
+        /* A queue that has kept its position until the end of the tick loses it. */
+        if (t != NULL && t->due.order == order && !resolver_room(r)) timer_wake_at(r, t, 0);
     }
     r->triggers->timers.backlog = first_due(r) != NULL;
 }
