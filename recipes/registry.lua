@@ -396,8 +396,10 @@ end
 
 local function mark_down(tx, path, id, timeout)
   local node <const>, member <const> = health_of(path, id), tx:stat(member_of(path, id))
-  -- The member's node may have been deleted without registry.leave.
-  if not member or member.ephemeralOwner ~= tx:stat(node).ephemeralOwner then return tx:delete(node) end
+  -- The member's node may have been deleted without registry.leave. No permissions limit this timer, so only
+  -- the member's own session may have asked for it.
+  local session <const> = tx:stat(node).ephemeralOwner
+  if not member or session == 0 or member.ephemeralOwner ~= session then return tx:delete(node) end
   local before <const> = set_state(tx, path, id, "down")
   tx:set(node, timeout .. " " .. before)
 end

@@ -30,6 +30,16 @@ test("a member that stops reporting is marked down, and followers see that and i
   t:equal(state(t, "a"), "down")
 end)
 
+test("a forged deadline does not make the timer read or change another node", function(t)
+  local ann <const> = t:session()
+  ann:create("/g/members/x", "secret", { parents = true })
+  local member <const> = join(ann, "a", 1000)
+  ann:create("/g/.health/x", "1 0")
+  t:advance(1200)
+  t:equal({ state(t, "a"), state(t, "x") }, { "down", "up" })
+  t:equal(#t:call("registry.changes", { path = "/g", after = member.version }).changes, 1)
+end)
+
 test("heartbeats and rejoins do not pile up timers", function(t)
   local ann <const> = t:session()
   for _ = 1, 50 do
