@@ -24,7 +24,6 @@ void denials_fini(struct denials *r)
     table_fini(&r->rows);
 }
 
-/* The hash has no secret seed, so a user could choose a path that has the hash of another's row. */
 static struct denial_row *row_find(const struct denials *r, uint64_t hash, uint64_t by)
 {
     for (struct table_link *at = table_chain(&r->rows, hash); at != NULL; at = at->next) {
@@ -52,7 +51,7 @@ static struct denial_row *row_new(uint64_t by, const char *right, struct bytes p
 void denials_add(struct denials *r, uint64_t by, const char *right, struct bytes path)
 {
     if (r == NULL) return;
-    const uint64_t hash = hash_bytes(path, hash_bytes(bytes_str(right), by));
+    const uint64_t hash = hash_keyed(path, hash_keyed(bytes_str(right), r->seed + by));
     struct denial_row *row = row_find(r, hash, by);
 
     if (row == NULL) {

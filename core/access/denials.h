@@ -29,6 +29,7 @@ struct denial_row {
 
 struct denials {             /* a zeroed struct is empty */
     int64_t now_ms;          /* the current time in UTC, which the caller sets */
+    uint64_t seed;           /* secret, or a user could choose paths that share a bucket */
     struct table rows;       /* by the hash of the principal, permission and path */
     struct list by_age;      /* oldest first; initialized with the first row */
     bool has_dropped_untold; /* a replaced row had denials that the audit log lacks */

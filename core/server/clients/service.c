@@ -427,6 +427,7 @@ void service_init(struct service *s, uv_loop_t *loop, const struct config *confi
     user_loads_init(s);
     jobs_init(&s->jobs);
     watches_init(s);
+    s->denials.seed = s->feed.watches.seed;
     s->read_buffer = mem_alloc(SERVICE_READ_BYTES);
     CHECK(uv_timer_init(loop, &s->sweep) == 0);
     CHECK(uv_idle_init(loop, &s->backlog) == 0);

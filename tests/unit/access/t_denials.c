@@ -32,6 +32,19 @@ static void equal_ones_are_one_row_with_a_count(void)
     denials_fini(&r);
 }
 
+static void the_bucket_of_a_row_depends_on_the_secret(void)
+{
+    uint64_t hashes[2];
+
+    for (r.seed = 0; r.seed < 2; r.seed++) {
+        refuse(7, "read", "/a");
+        hashes[r.seed] = denials_next(&r, NULL)->link.hash;
+        denials_fini(&r);
+    }
+    r.seed = 0;
+    OK(hashes[0] != hashes[1]);
+}
+
 static void a_new_one_takes_the_place_of_the_oldest(void)
 {
     char path[32];
@@ -68,6 +81,7 @@ static void a_path_that_only_zookeeper_allows_is_shortened(void)
 int main(void)
 {
     TEST(equal_ones_are_one_row_with_a_count);
+    TEST(the_bucket_of_a_row_depends_on_the_secret);
     TEST(a_new_one_takes_the_place_of_the_oldest);
     TEST(nobody_has_to_want_them);
     TEST(a_path_that_only_zookeeper_allows_is_shortened);
