@@ -63,6 +63,7 @@ static void spend_cpu_time(struct conn *c, uint32_t *since_ms)
 
     *since_ms += ms;
     share_overdraw(&s->shares, cpu, ms);
+    share_overdraw(&s->shares, &s->meter.all_input_cpu, ms);
     if (cpu->spent >= METER_SLICE_CPU_MS) conn_spend(c, SHARE_TURN_COST * SHARE_UNIT_BYTES);
 }
 

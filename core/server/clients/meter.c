@@ -9,12 +9,16 @@ enum {
     BILL_US = 1000, /* less work for events in an iteration does not make a user active */
     /* Deliveries to thousands of connections miss the processor's caches, which no step counts. */
     POOL_CPU_MS_MAX = 225,
+    POOLS_BYTES_MAX = 48 << 20, /* of several users' events; touching new memory is slow */
 };
 
-static bool is_overdue(const struct event_pool *pool, const struct meter *m)
+static bool is_overdue(const struct event_pool *pool, const struct service *s)
 {
-    return meter_cpu_ms(m) - m->events_began_cpu_ms >=
-           POOL_CPU_MS_MAX / (pool->is_contended ? 3u : 1u);
+    const uint32_t ms = meter_cpu_ms(&s->meter) - s->meter.events_began_cpu_ms;
+
+    if (!pool->is_contended && s->shares.event_users == 1) return ms >= POOL_CPU_MS_MAX;
+    return ms >= POOL_CPU_MS_MAX / 3 ||
+           (s->shares.event_users > 1 && s->shares.event_bytes >= POOLS_BYTES_MAX);
 }
 
 static struct event_pool *pool_of(struct conn *c)
@@ -27,10 +31,10 @@ static struct event_pool *pool_of(struct conn *c)
         event_pool_refill(pool, s->shares.turn,
                           u != NULL &&
                               pace_is_limited(&s->user_shares, &u->usage, s->loads.now_ms));
-        if (!s->shares.has_events) s->meter.events_began_cpu_ms = meter_cpu_ms(&s->meter);
-        s->shares.has_events = true;
+        if (u != NULL && s->shares.event_users++ == 0)
+            s->meter.events_began_cpu_ms = meter_cpu_ms(&s->meter);
     }
-    event_pool_shrink(pool, &s->shares, u != NULL && is_overdue(pool, &s->meter));
+    event_pool_shrink(pool, &s->shares, u != NULL && is_overdue(pool, s));
     return pool;
 }
 
@@ -45,12 +49,24 @@ static void bill(struct conn *c, struct event_pool *pool)
     pool->unbilled = 0;
 }
 
+/* Idle watches earn free steps too, and encoding those events is charged only afterwards. Without
+ * this, the debts of many users would add up. */
+static uint64_t free_steps_max(const struct conn *c, const struct event_pool *pool)
+{
+    enum { FEW_STEPS = 64, LITTLE_USED = 1024 };
+    const int64_t left = EVENT_ALL_POOLS_STEPS - (int64_t) c->service->shares.event_steps;
+
+    if (c->load.user == NULL || pool->used < left) return UINT64_MAX;
+    return left > 0 || pool->used < LITTLE_USED ? FEW_STEPS : 0;
+}
+
 bool meter_afford(struct conn *c, uint64_t steps, size_t watches)
 {
     struct event_pool *pool = pool_of(c);
     /* The events of several watches must be merged. */
     const uint64_t delivery_steps = (watches > 1 ? 2u : 1u) * WATCH_DELIVERY_STEPS;
-    const uint64_t free_steps = 2 * (watches + delivery_steps);
+    const uint64_t earned = 2 * (watches + delivery_steps), most = free_steps_max(c, pool);
+    const uint64_t free_steps = earned < most ? earned : most;
     const int64_t used = pool->used;
 
     if (!event_pool_take(pool, &c->event_share, steps + delivery_steps, free_steps))
@@ -77,5 +93,6 @@ void meter_events_end(struct conn *c, size_t bytes)
     if (steps <= paid) return;
     event_pool_charge(pool, &c->event_share, steps - paid);
     c->service->shares.event_steps += steps - paid;
+    c->service->shares.event_bytes += bytes;
     bill(c, pool);
 }

@@ -4,11 +4,7 @@
 
 void shares_next_turn(struct shares *all)
 {
-    all->turn++;
-    all->spent = 0;
-    all->repeated_bytes = 0;
-    all->applied_cost = all->event_steps = 0;
-    all->has_events = false;
+    *all = (struct shares){ .turn = all->turn + 1, .is_repeating = all->is_repeating };
 }
 
 uint32_t share_spend(struct shares *all, struct share *one, size_t bytes)

@@ -56,7 +56,8 @@ struct shares { /* of all */
     bool is_repeating; /* the transaction that is being applied returns a stored result */
     uint64_t applied_cost; /* of the turn's transactions (core/tree/tx_meter.h) */
     uint64_t event_steps;  /* that all pools have given in this turn */
-    bool has_events;       /* a pool was used in this turn */
+    uint64_t event_bytes;  /* of the large deliveries among them */
+    uint32_t event_users;  /* whose pools were used in this turn */
 };
 
 struct share {     /* of one */
@@ -71,6 +72,11 @@ struct event_pool { /* initially zero */
     bool is_contended;
     uint64_t unbilled; /* taken in this turn; the caller may reset it */
 };
+
+static inline uint32_t share_spent(const struct shares *all, const struct share *part)
+{
+    return part->turn == all->turn ? part->spent : 0;
+}
 
 void shares_next_turn(struct shares *all);
 /* A request, or its answer, of so many bytes. Returns what it cost. */

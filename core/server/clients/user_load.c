@@ -7,6 +7,7 @@
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/base/log.h"
+#include "core/server/clients/meter.h"
 #include "core/server/net/clock.h"
 
 enum {
@@ -19,7 +20,8 @@ enum {
     CALLS_FRACTION = 16, /* calls may keep their slots for hours */
     /* The last large request may exceed a user's limit, which must not stop its renewals. */
     OVERSHOOT_BYTES = 4 * REQUEST_BYTES_MAX,
-    REPORTS_CPU_MS = 10, /* of one iteration, or one tick of the CPU clock */
+    REPORTS_CPU_MS = 10,     /* of one iteration, or one tick of the CPU clock */
+    EARLY_READS_CPU_MS = 60, /* of all input in an iteration; then no read is early */
     MANY_RECORDS_MS = 1000,
     LOGIN_MS = 1000,
     LOG_EVERY_MS = 10000,
@@ -178,9 +180,7 @@ static const struct user_pace *pace_of(const struct user_load *u, enum load_paus
 
 static bool has_time_for_reports(const struct service *s, bool is_resuming)
 {
-    const struct share *all = &s->loads.reports[is_resuming];
-
-    return all->turn != s->shares.turn || all->spent < REPORTS_CPU_MS;
+    return share_spent(&s->shares, &s->loads.reports[is_resuming]) < REPORTS_CPU_MS;
 }
 
 static bool has_room(const struct service *s, const struct user_load *u,
@@ -325,6 +325,9 @@ unsigned load_early_read_bytes(struct conn *c)
 {
     struct user_load *u = c->load.user;
 
+    if (share_spent(&c->service->shares, &c->service->meter.all_input_cpu) >=
+        EARLY_READS_CPU_MS)
+        return 0;
     if (may_read_login(c)) return LOAD_SMALL_BYTES;
     if (load_is_tired(c)) return 0;
     if (u != NULL && c->in.len == 0 && is_among_first(c, &u->early_reads, LOAD_EARLY_CONNS))
@@ -564,24 +567,38 @@ static bool resume_user(struct service *s, struct user_load *u,
     return paused;
 }
 
-/* The user who uses up the time for reports goes behind the others. */
+static bool has_time_to_resume(const struct service *s)
+{
+    return share_spent(&s->shares, &s->loads.resuming_cpu) < METER_SLICE_CPU_MS;
+}
+
+/* The user who uses up the time for reports goes behind the others. So do all who were resumed, if
+ * the time for resuming runs out. */
 static void resume_users(struct service *s, void (*resume)(struct conn *c))
 {
-    struct list *last = NULL;
+    struct list *all = &s->loads.pausing, *last = NULL;
 
     s->loads.is_resuming = true;
-    LIST_EACH_SAFE(at, after, &s->loads.pausing)
+    LIST_EACH_SAFE(at, after, all)
     {
         const bool had_time = has_time_for_reports(s, true);
+        const uint32_t began_ms = meter_cpu_ms(&s->meter);
 
+        if (!has_time_to_resume(s)) {
+            list_remove(all);
+            list_push(at, all); /* the list now begins with `at` */
+            break;
+        }
         if (!resume_user(s, CONTAINER_OF(at, struct user_load, member), resume))
             list_remove(at);
         else if (had_time && !has_time_for_reports(s, true)) last = at;
+        share_overdraw(&s->shares, &s->loads.resuming_cpu,
+                       meter_cpu_ms(&s->meter) - began_ms);
     }
     s->loads.is_resuming = false;
     if (last == NULL) return;
     list_remove(last);
-    list_push(&s->loads.pausing, last);
+    list_push(all, last);
 }
 
 /* The user is looked up later, because the state is not consistent within a batch. */

@@ -62,8 +62,7 @@ static bool keeps_none(void *ctx, const struct watch_spec *w)
 
 bool watches_reviews_are_spent(const struct service *s)
 {
-    return s->meter.reviews.turn == s->shares.turn &&
-           s->meter.reviews.spent >= METER_REVIEWS_CPU_MS;
+    return share_spent(&s->shares, &s->meter.reviews) >= METER_REVIEWS_CPU_MS;
 }
 
 /* True if may_keep() would keep every watch. This compiles the user's rules if necessary. */
@@ -157,7 +156,7 @@ void watches_turn(struct service *s)
 {
     if (s->config->access == ACCESS_CLOSED) feed_each_loading(&s->feed, review_owner);
     /* An iteration has several turns, and steps can be far slower than their estimate. */
-    if (s->meter.feed.turn == s->shares.turn && s->meter.feed.spent >= METER_SLICE_CPU_MS) return;
+    if (share_spent(&s->shares, &s->meter.feed) >= METER_SLICE_CPU_MS) return;
     const uint32_t began_ms = meter_cpu_ms(&s->meter);
 
     feed_turn(&s->feed, driver_view(s->driver), driver_zxid(s->driver));

@@ -465,6 +465,84 @@ static void the_events_of_all_active_users_share_one_deadline(void)
     end();
 }
 
+static void give_each_connection_a_user(void)
+{
+    char name[16];
+
+    for (int i = 0; i < CONNECTIONS; i++) {
+        snprintf(name, sizeof name, "user%d", i);
+        load_assign(&greedy[i], user_load_of(&service, bytes_str(name)));
+    }
+}
+
+/* Returns how many connections get a megabyte of events that their watches make free. */
+static int deliver_megabytes(uint64_t steps, size_t watches)
+{
+    int served = 0;
+
+    shares_next_turn(&service.shares);
+    for (int i = 0; i < CONNECTIONS; i++) {
+        if (!meter_afford(&greedy[i], steps, watches)) continue;
+        meter_events_begin(&greedy[i], 0);
+        meter_events_end(&greedy[i], 1 << 20);
+        served++;
+    }
+    return served;
+}
+
+static void the_free_events_of_many_users_do_not_add_up(void)
+{
+    begin();
+    OK(deliver_megabytes(1, 1) > 90);
+    share_greedy_among_three_users();
+    OK(deliver_megabytes(1, 1) < 110);
+    give_each_connection_a_user();
+    OK(deliver_megabytes(900, 450) < 60);
+    OK(meter_afford(&modest, 1, 1));
+    end();
+}
+
+static struct work_clock resuming_clock;
+
+static void work_and_pause_again(struct conn *c)
+{
+    resuming_clock.cpu_ms += METER_SLICE_CPU_MS / 2;
+    conn_spend(c, 0);
+    c->load.user->usage.used[SHARE_REQUEST_BYTES] = USER_REQUEST_BYTES_MAX;
+    OK(!load_may_take(c, REQUEST_BYTES_MAX));
+}
+
+static void paused_users_resume_in_turn_and_a_few_at_a_time(void)
+{
+    uv_loop_t loop = { 0 };
+
+    begin();
+    service.loop = &loop;
+    service.meter.cpu = &resuming_clock;
+    give_each_connection_a_user();
+    for (int i = 0; i < CONNECTIONS; i++) work_and_pause_again(&greedy[i]);
+    for (int turn = 0; turn < CONNECTIONS / 2; turn++) {
+        for (int i = 0; i < CONNECTIONS; i++)
+            greedy[i].load.user->usage.used[SHARE_REQUEST_BYTES] = 0;
+        shares_next_turn(&service.shares);
+        user_loads_turn(&service, work_and_pause_again);
+    }
+    for (int i = 0; i < CONNECTIONS; i++) IS(greedy[i].work, 2);
+    end();
+}
+
+static void no_read_is_early_after_much_input(void)
+{
+    begin();
+    share_overdraw(&service.shares, &service.meter.all_input_cpu, 2 * METER_SLICE_CPU_MS);
+    OK(load_early_read_bytes(&modest) > 0);
+    share_overdraw(&service.shares, &service.meter.all_input_cpu, METER_SLICE_CPU_MS);
+    IS(load_early_read_bytes(&greedy[0]), 0);
+    shares_next_turn(&service.shares);
+    OK(load_early_read_bytes(&greedy[0]) > 0);
+    end();
+}
+
 static void a_users_events_end_by_the_clock_if_steps_miss_their_cost(void)
 {
     struct work_clock clock = { 0 };
@@ -554,6 +632,9 @@ int main(void)
     TEST(the_events_of_all_users_together_are_limited_except_for_the_free_ones);
     TEST(users_with_many_events_leave_room_for_another_users_burst);
     TEST(the_events_of_all_active_users_share_one_deadline);
+    TEST(the_free_events_of_many_users_do_not_add_up);
+    TEST(paused_users_resume_in_turn_and_a_few_at_a_time);
+    TEST(no_read_is_early_after_much_input);
     TEST(a_users_events_end_by_the_clock_if_steps_miss_their_cost);
     TEST(a_modest_user_is_served_after_three_busy_ones_have_spent_the_turn);
     TEST(only_repeated_replays_pause_a_user_and_reports_do_not_pause_them);
