@@ -63,7 +63,6 @@ static void spend_cpu_time(struct conn *c, uint32_t *since_ms)
 
     *since_ms += ms;
     share_overdraw(&s->shares, cpu, ms);
-    share_overdraw(&s->shares, &s->meter.all_input_cpu, ms);
     if (cpu->spent >= METER_SLICE_CPU_MS) conn_spend(c, SHARE_TURN_COST * SHARE_UNIT_BYTES);
 }
 
@@ -265,8 +264,10 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     }
     counters.received_bytes += (size_t) got;
     const uint64_t records = tls_accept_records(&c->tls_accept);
+    const uint32_t began_ms = meter_cpu_ms(&c->service->meter);
 
     tls_accept_take(&c->tls_accept, bytes_of(buf->base, (size_t) got));
+    load_charge_input(c->service, buf->len, meter_cpu_ms(&c->service->meter) - began_ms);
     if (c->shaking && !c->closing) input_left(c, 0);
     if (records > 0 && !c->closing)
         spend_on_records(c, tls_accept_records(&c->tls_accept) - records);

@@ -111,7 +111,6 @@ struct meter {
     struct share reviews;   /* CPU milliseconds for checking watches against new rules */
     struct share feed;      /* likewise, for replays and snapshots */
     struct share input_cpu; /* as in struct user_load, of the connections without a user */
-    struct share all_input_cpu; /* likewise, of all connections */
 };
 
 /* --- owned by slow_log.h --- */
@@ -195,6 +194,7 @@ struct user_loads {
     struct share reports[2];
     bool is_resuming;
     struct share resuming_cpu;  /* milliseconds, for all paused users */
+    struct share reads_cpu[2];  /* milliseconds, of small and of large reads */
     struct share extra_readers; /* the users who have asked for extra reads */
     struct share login_reads;   /* the early reads of new connections */
     struct share admin_reads;   /* like `extra_reads`, for all administrators */

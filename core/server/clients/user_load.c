@@ -21,7 +21,7 @@ enum {
     /* The last large request may exceed a user's limit, which must not stop its renewals. */
     OVERSHOOT_BYTES = 4 * REQUEST_BYTES_MAX,
     REPORTS_CPU_MS = 10,     /* of one iteration, or one tick of the CPU clock */
-    EARLY_READS_CPU_MS = 60, /* of all input in an iteration; then no read is early */
+    EARLY_READS_CPU_MS = 60, /* of `reads_cpu`; then no such read is early */
     MANY_RECORDS_MS = 1000,
     LOGIN_MS = 1000,
     LOG_EVERY_MS = 10000,
@@ -293,6 +293,22 @@ static bool is_among_first(const struct conn *c, struct share *count, uint32_t m
     return count->spent <= max;
 }
 
+/* Large reads have their own account, so that they cannot keep out a small request. */
+static struct share *reads_cpu_of(struct service *s, size_t bytes)
+{
+    return &s->loads.reads_cpu[bytes > LOAD_SMALL_BYTES];
+}
+
+void load_charge_input(struct service *s, size_t read_bytes, uint32_t cpu_ms)
+{
+    share_overdraw(&s->shares, reads_cpu_of(s, read_bytes), cpu_ms);
+}
+
+static bool has_time_to_read(struct service *s, size_t bytes)
+{
+    return share_spent(&s->shares, reads_cpu_of(s, bytes)) < EARLY_READS_CPU_MS;
+}
+
 static bool may_read_extra(const struct conn *c)
 {
     struct service *s = c->service;
@@ -301,6 +317,7 @@ static bool may_read_extra(const struct conn *c)
     if (u == NULL)
         return s->config->access == ACCESS_CLOSED &&
                is_among_first(c, &s->loads.admin_reads, LOAD_EXTRA_READS);
+    if (!has_time_to_read(s, LOAD_EXTRA_READ_BYTES)) return false;
     if (u->extra_reads.turn != s->shares.turn &&
         !is_among_first(c, &s->loads.extra_readers, LOAD_EXTRA_READERS))
         return false;
@@ -325,12 +342,10 @@ unsigned load_early_read_bytes(struct conn *c)
 {
     struct user_load *u = c->load.user;
 
-    if (share_spent(&c->service->shares, &c->service->meter.all_input_cpu) >=
-        EARLY_READS_CPU_MS)
-        return 0;
     if (may_read_login(c)) return LOAD_SMALL_BYTES;
     if (load_is_tired(c)) return 0;
-    if (u != NULL && c->in.len == 0 && is_among_first(c, &u->early_reads, LOAD_EARLY_CONNS))
+    if (u != NULL && c->in.len == 0 && has_time_to_read(c->service, LOAD_SMALL_BYTES) &&
+        is_among_first(c, &u->early_reads, LOAD_EARLY_CONNS))
         return LOAD_SMALL_BYTES;
     return may_read_extra(c) ? LOAD_EXTRA_READ_BYTES : 0;
 }

@@ -68,6 +68,8 @@ void load_started(const struct job *j);
 /* The size of a read that may pass the connections that wait for the read budget, or 0. Those are served in
  * rounds, which one user's many connections can make long. Counts the read. */
 unsigned load_early_read_bytes(struct conn *c);
+/* After any read, with the size that it was allowed. */
+void load_charge_input(struct service *s, size_t read_bytes, uint32_t cpu_ms);
 /* One read had so many TLS records that it took a large part of the read budget. */
 void load_note_many_records(const struct conn *c);
 /* Whether its events may pass those for thousands of connections. */

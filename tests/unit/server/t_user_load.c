@@ -531,12 +531,12 @@ static void paused_users_resume_in_turn_and_a_few_at_a_time(void)
     end();
 }
 
-static void no_read_is_early_after_much_input(void)
+static void early_reads_of_each_size_have_a_total(void)
 {
     begin();
-    share_overdraw(&service.shares, &service.meter.all_input_cpu, 2 * METER_SLICE_CPU_MS);
-    OK(load_early_read_bytes(&modest) > 0);
-    share_overdraw(&service.shares, &service.meter.all_input_cpu, METER_SLICE_CPU_MS);
+    load_charge_input(&service, LOAD_EXTRA_READ_BYTES, 100);
+    IS(load_early_read_bytes(&modest), LOAD_SMALL_BYTES);
+    load_charge_input(&service, LOAD_SMALL_BYTES, 100);
     IS(load_early_read_bytes(&greedy[0]), 0);
     shares_next_turn(&service.shares);
     OK(load_early_read_bytes(&greedy[0]) > 0);
@@ -634,7 +634,7 @@ int main(void)
     TEST(the_events_of_all_active_users_share_one_deadline);
     TEST(the_free_events_of_many_users_do_not_add_up);
     TEST(paused_users_resume_in_turn_and_a_few_at_a_time);
-    TEST(no_read_is_early_after_much_input);
+    TEST(early_reads_of_each_size_have_a_total);
     TEST(a_users_events_end_by_the_clock_if_steps_miss_their_cost);
     TEST(a_modest_user_is_served_after_three_busy_ones_have_spent_the_turn);
     TEST(only_repeated_replays_pause_a_user_and_reports_do_not_pause_them);

@@ -23,6 +23,19 @@ static int fail(struct buf *out, uint32_t msgid, int code, const char *why)
     return code;
 }
 
+/* The request needs no permission, so it must not load the nodes of other sessions. */
+static bool find_own_node(struct kv_view *v, struct grant g, struct node *n)
+{
+    struct buf key = { 0 };
+    struct bytes unused;
+
+    node_owner_key(&key, g.session, g.path);
+    const bool is_own = kv_get(v, buf_bytes(&key), &unused);
+
+    buf_fini(&key);
+    return is_own && node_find(v, g.path, n);
+}
+
 static int answer(struct conn *c, uint32_t msgid, struct grant g, struct buf *out)
 {
     struct node n;
@@ -32,12 +45,12 @@ static int answer(struct conn *c, uint32_t msgid, struct grant g, struct buf *ou
     if (c->service->installing) return fail(out, msgid, ERR_STOPPING, NULL);
     if (!attached_report_deletes(c, g.session))
         return fail(out, msgid, ERR_NOT_ATTACHED, NULL);
-    const bool found = node_find(driver_view(c->service->driver), g.path, &n);
+    const bool found = find_own_node(driver_view(c->service->driver), g, &n);
 
     if (found) meter_add(c, node_bytes(&n) / METER_DATA_BYTES);
     rpc_response_begin(out, msgid);
     pack_map(out, 1);
-    put_bool(out, "held", found && n.owner == g.session && n.czxid == g.token);
+    put_bool(out, "held", found && n.czxid == g.token);
     return 0;
 }
 
