@@ -166,7 +166,12 @@ def recipe_statistics_are_charged_for_each_owned_recipe_with_bindings():
 @rule
 def the_check_of_a_grant_is_charged_for_the_node_that_it_loads():
     with cluster.connect("ann") as c:
-        assert work_of("grant.watch", c.call("session.open")["id"], "/app/large", 1, on=c) > 100
+        session = c.call("session.open", timeout_ms=60000)["id"]
+        c.call("create", "/app/own", b"", ephemeral=True, session=session, seq=1)
+        root.call("set", "/app/own", LARGE)
+        assert work_of("grant.watch", session, "/app/large", 1, on=c) < 100, "it is not its own"
+        assert work_of("grant.watch", session, "/app/own", 1, on=c) > 100
+        c.call("session.close", session)
 
 
 @rule
