@@ -394,12 +394,16 @@ function registry.heartbeat(tx, args)
   return { member = true }
 end
 
+-- No permissions limit the timer, and users can forge a deadline. So the timer changes only nodes that a join could
+-- have made, whose data is among the group's changes anyway.
 local function mark_down(tx, path, id, timeout)
   local node <const>, member <const> = health_of(path, id), tx:stat(member_of(path, id))
-  -- The member's node may have been deleted without registry.leave. No permissions limit this timer, so only
-  -- the member's own session may have asked for it.
-  local session <const> = tx:stat(node).ephemeralOwner
-  if not member or session == 0 or member.ephemeralOwner ~= session then return tx:delete(node) end
+  local health <const> = tx:stat(node)
+  if health.ephemeralOwner == 0 then return end
+  -- The member's node may have been deleted without registry.leave.
+  if not member or member.ephemeralOwner ~= health.ephemeralOwner then return tx:delete(node) end
+  local state <const> = (tx:get(member_of(path, id)) or ""):sub(1, #"draining "):match("^(%l+) ")
+  if not STATES[state] and member.czxid ~= health.czxid then return tx:delete(node) end
   local before <const> = set_state(tx, path, id, "down")
   tx:set(node, timeout .. " " .. before)
 end
