@@ -82,7 +82,7 @@ bool quarantine_is_past(const struct quarantine *q, enum work_deadline deadline)
 {
     if (q == NULL || q->clock == NULL || q->clock->stall_ms == 0) return false;
     return has_used(q, q->current, deadline) ||
-           (deadline == DEADLINE_OF_RUNS && has_used(q, q->background, deadline));
+           (deadline != DEADLINE_OF_REQUEST && has_used(q, q->background, deadline));
 }
 
 const struct guarded_work *quarantine_suspect(const struct quarantine *q)

@@ -77,6 +77,7 @@ void quarantine_leave(struct quarantine *q, const struct guarded_work *w);
 /* Each part of a request has its own limit, but the parts must not add up. These deadlines count
  * from the start of the outermost work, in quarters of `stall_ms`. */
 enum work_deadline {
+    DEADLINE_OF_REBUILDS = 1, /* a session's end is not built again in this turn */
     DEADLINE_OF_RUNS = 3, /* slow runs and walks of subtrees end, also in the background */
     DEADLINE_OF_REQUEST = 4, /* loads end, and no operation or trigger starts */
 };

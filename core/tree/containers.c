@@ -144,7 +144,9 @@ static void delete_chain(struct tx *t, struct cleanup *c, struct bytes path)
 static uint64_t pause_after(const struct tx *t, const struct cleanup *c)
 {
     if (t->resumes_cleanup) return CONTAINER_STEP_PAUSE_MS;
-    return step_is_full(t, c) ? CONTAINER_FIRST_PAUSE_MS : 1;
+    return step_is_full(t, c) || t->cleanup_ops >= CONTAINERS_STEP_MAX
+               ? CONTAINER_FIRST_PAUSE_MS
+               : 1;
 }
 
 void tx_finish(struct tx *t)

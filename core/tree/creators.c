@@ -68,6 +68,11 @@ bool creators_include(struct tx *t, const struct node *n,
            (owners.version == 0 || n->czxid < owners.mzxid);
 }
 
+bool creators_include_others(const struct node *n, const char *user)
+{
+    return n->created != 0 && n->created != slot_of(user) << FIRST_SHIFT;
+}
+
 bool creators_may_share(struct tx *t, struct bytes path)
 {
     const struct permission_request *who = t->who;

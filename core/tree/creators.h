@@ -22,6 +22,9 @@ void creators_record(struct tx *t, struct bytes path);
 bool creators_include(struct tx *t, const struct node *n,
                       const struct permission_request *owner);
 
+/* Whether the code of any owner but `user` took part in creating the ephemeral node. */
+bool creators_include_others(const struct node *n, const char *user);
+
 /* Whether the running recipe, which has an owner, may pass TX_SHARED for this node. The owner writes
  * the code, so the option applies only to nodes that are the owner's to change. */
 bool creators_may_share(struct tx *t, struct bytes path);

@@ -56,6 +56,9 @@ void tx_begin_inside(struct tx *t, struct tx *around)
 int tx_join(struct tx *around, struct tx *t)
 {
     if (tx_bytes(around) + tx_bytes(t) > TX_BYTES_MAX) return ERR_TOO_LARGE;
+    if (around->judged.len > 0 && t->judged.len > 0 &&
+        around->judged.len + t->judged.len > TX_BYTES_MAX)
+        return ERR_TOO_LARGE;
     /* Each has checked only its own cells, and they may be the same ones. */
     const size_t overlap = t->full ? TX_HELD_BYTES_BEHIND_MAX : TX_HELD_BYTES_MAX;
 

@@ -378,6 +378,7 @@ const struct step STEPS[] = {
     { "watching crowd", watching_crowd, 1, 1 },
     { "paused crowd", paused_crowd, 1, 1 },
     { "repeated cleanups", repeated_cleanups, 1, 1 },
+    { "implied operations", implied_operations, 1, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

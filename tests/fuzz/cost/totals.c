@@ -168,3 +168,20 @@ void repeated_cleanups(struct client *c)
     if (has_containers) call(c, "app_totals.cut", 0);
     else call(c, "app_totals.reserve", parts);
 }
+
+void implied_operations(struct client *c)
+{
+    struct buf source = { 0 };
+
+    buf_printf(&source,
+               "local m, o, deep = { on = {} }, { parents = true }, ('/a'):rep(12)\n"
+               "for i = 1, 16 do m.on[i] = { path = '/a/fuse', react = '_f' } end\n"
+               "function m._f(tx, e) if e.kind ~= 'delete' then return end\n"
+               "  local n = tx:count('/a')\n"
+               "  for i = 1, %u do tx:create('/a/' .. n + i .. deep, nil, o) end end\n"
+               "function m.f(tx, ms) tx:create('/a/fuse', nil, { ttl = ms }) end return m",
+               1 + choose(760));
+    deploy(c, "app_implied", value_keep(&source));
+    call(c, "app_implied.f", 50);
+    traffic_wait(300);
+}

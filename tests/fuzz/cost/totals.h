@@ -10,5 +10,7 @@ void watching_crowd(struct client *c);
 void paused_crowd(struct client *c);
 /* One call makes the server delete containers or transient nodes several times. */
 void repeated_cleanups(struct client *c);
+/* The triggers of one expiry create nodes with many missing parents. */
+void implied_operations(struct client *c);
 
 #endif

@@ -1,4 +1,4 @@
-/* t_tx_cleanups.c -- the deletions that the server adds to a transaction have one limit. */
+/* t_tx_cleanups.c -- the cleanups and nested calls of a transaction share its limits. */
 #include <stdio.h>
 
 #include "core/base/errors.h"
@@ -69,12 +69,27 @@ static void a_transaction_beyond_its_limit_has_no_operations_left(void)
     IS(tx_ops_left(&t), 0);
 }
 
+static void nested_calls_share_the_limit_on_validated_data(void)
+{
+    static const uint8_t data[TX_BYTES_MAX / 4];
+    struct tx inside;
+
+    fresh();
+    for (int i = 0; i < 4; i++) {
+        tx_begin_inside(&inside, &t);
+        IS(tx_judge(&inside, BYTES_LIT("/a"), bytes_of(data, sizeof data)), 0);
+        IS(tx_join(&t, &inside), i < 3 ? 0 : ERR_TOO_LARGE);
+        tx_fini(&inside);
+    }
+}
+
 int main(void)
 {
     begin();
     TEST(repeated_cleanups_share_the_limit_and_leave_the_callers_operations);
     TEST(reclaims_share_the_limit_across_nested_calls);
     TEST(a_transaction_beyond_its_limit_has_no_operations_left);
+    TEST(nested_calls_share_the_limit_on_validated_data);
     end();
     buf_fini(&created);
     return tap_done();

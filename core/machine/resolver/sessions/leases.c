@@ -172,7 +172,8 @@ static int delete_nodes(struct resolver *r, struct ending *e, uint64_t nodes_max
 /* A full budget of slow triggers takes most of 100 ms, so one turn does not run them twice. */
 static bool has_spent_budget(const struct resolver *r, uint64_t fuel_before)
 {
-    return resolver_fuel(r) - fuel_before >= SCRIPT_FUEL_MAX;
+    return resolver_fuel(r) - fuel_before >= SCRIPT_FUEL_MAX ||
+           quarantine_is_past(r->quarantine, DEADLINE_OF_REBUILDS);
 }
 
 /* The transaction at hand ends nodes_max nodes of it, or fewer if event functions that follow

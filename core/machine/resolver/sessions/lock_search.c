@@ -2,6 +2,9 @@
 
 #include "core/base/check.h"
 #include "core/machine/resolver/sessions/sessions.h"
+#include "core/machine/resolver/triggers/triggers.h"
+#include "core/machine/resolver/txn/shares.h"
+#include "core/tree/creators.h"
 #include "core/tree/path.h"
 
 enum {
@@ -16,6 +19,7 @@ void lock_search_start(struct lock_search *s, enum lock_kinds kinds, uint64_t se
 {
     s->kinds = kinds;
     s->is_running = true;
+    s->foreign = FOREIGN_NONE;
     node_owner_key(&s->key, session, after);
 }
 
@@ -33,9 +37,43 @@ static bool is_lock(struct resolver *r, enum lock_kinds kinds, struct bytes path
            watches_await_deletion(r, path);
 }
 
+/* True if another team can make the deletion slow, with a trigger on the node or on its containers. */
+static bool is_foreign(struct resolver *r, const char *user, struct bytes path)
+{
+    const struct binding *b = NULL;
+    struct node n;
+
+    if (r->permissions.mode != ACCESS_CLOSED || r->triggers->bindings_count == 0)
+        return false;
+    CHECK(node_find(&r->pending.view, path, &n)); /* T2 */
+    if (creators_include_others(&n, user)) return true;
+    r->match_steps = 0;
+    while ((b = binding_next(r, b, path)) != NULL) {
+        if (!b->b.validates && b->owner.name[0] != '\0' && strcmp(b->owner.name, user) != 0)
+            return true;
+    }
+    return false;
+}
+
+static void add_lock(struct resolver *r, struct lock_search *s, const struct user_usage *u,
+                     struct bytes path)
+{
+    if (s->foreign != FOREIGN_TAKEN && is_foreign(r, u == NULL ? "" : u->name, path))
+        s->foreign = FOREIGN_PASSED;
+    else buf_put_bytes(&s->found, path);
+}
+
+static void end_pass(struct lock_search *s)
+{
+    s->is_running = s->kinds == LOCKS_ALL && s->foreign == FOREIGN_PASSED;
+    s->foreign = FOREIGN_TAKEN;
+    buf_clear(&s->key);
+}
+
 void lock_search_step(struct resolver *r, struct lock_search *s, uint64_t session)
 {
     const struct io_budget io_budget = io_budget_of(&r->pending.view, 0);
+    const struct user_usage *user = session_usage(r, session);
     struct buf prefix = { 0 }, next = { 0 };
 
     node_owner_prefix(&prefix, session);
@@ -50,11 +88,13 @@ void lock_search_step(struct resolver *r, struct lock_search *s, uint64_t sessio
         if (step == KV_PAUSED) break;
         s->key = next;
         next = from;
-        s->is_running = step == KV_FOUND;
-        if (!s->is_running) break;
+        if (step != KV_FOUND) {
+            end_pass(s);
+            break;
+        }
         const struct bytes path = node_owner_key_path(buf_bytes(&s->key));
 
-        if (is_lock(r, s->kinds, path)) buf_put_bytes(&s->found, path);
+        if (is_lock(r, s->kinds, path)) add_lock(r, s, user, path);
         r->fuel += SEARCH_FUEL;
         if (io_budget_cost_us(&io_budget) >= TICK_WAIT_US_MAX) break;
         if (io_budget_is_exhausted(&io_budget) || resolver_is_tired(r)) break;

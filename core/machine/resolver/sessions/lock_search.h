@@ -2,7 +2,10 @@
  *
  * A session's nodes are deleted in path order, which takes minutes for a million nodes. Reading
  * them is much faster, so the leader looks for those that other clients may be waiting for, and
- * deletes them first. The search affects only the order, so a new leader simply starts over. */
+ * deletes them first. The search affects only the order, so a new leader simply starts over.
+ *
+ * A team can plant thousands of apparent locks with slow triggers in its callers' sessions. Locks that
+ * involve another team's code are therefore left to a second pass. */
 #ifndef CORE_MACHINE_RESOLVER_LOCK_SEARCH_H
 #define CORE_MACHINE_RESOLVER_LOCK_SEARCH_H
 
@@ -20,6 +23,11 @@ enum lock_kinds {
 struct lock_search {
     enum lock_kinds kinds; /* that the latest search looks for */
     bool is_running;
+    enum {
+        FOREIGN_NONE,
+        FOREIGN_PASSED,
+        FOREIGN_TAKEN
+    } foreign;        /* the last: in the second pass */
     struct buf key;   /* of the node that it read last */
     struct buf found; /* paths, each as buf_put_bytes() */
     size_t taken;     /* the caller has deleted this many bytes of `found` */

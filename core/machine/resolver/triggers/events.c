@@ -62,7 +62,7 @@ static bool is_overdue(struct events *e)
     if (q == NULL || q->clock == NULL || q->clock->stall_ms == 0) return false;
     if (e->runs == 1) e->began_cpu_ms = quarantine_cpu_ms(q);
     return quarantine_cpu_ms(q) - e->began_cpu_ms >= q->clock->stall_ms / 2 ||
-           quarantine_is_past(q, DEADLINE_OF_REQUEST);
+           quarantine_is_past(q, e->follows_expiry ? DEADLINE_OF_RUNS : DEADLINE_OF_REQUEST);
 }
 
 /* Work without a user is throttled under the name "@OWNER", so that a team's timer cannot get a trigger

@@ -27,6 +27,9 @@ enum {
     CHAIN_FUEL = 100, /* the fixed cost of a trigger, even if it is skipped */
     LINK_FUEL = 20,   /* the same for each further trigger of its chain */
     BYTES_OF_A_FUEL = 16,
+    /* The least that an operation costs. A trigger pays almost nothing for the parents that it
+     * creates or the containers that it empties. */
+    OP_FUEL = 150,
     CHAIN_DEPTH_MAX = 64, /* the longest chain of triggers that fire each other */
     /* If a chain of triggers runs out of fuel at this depth or deeper, it is treated as an
      * endless loop. */
@@ -84,6 +87,14 @@ static uint64_t fuel_of_discarded(const struct resolver *r, const struct tx *t,
     return (r->work - work) * ENDING_FUEL + t->ops.len / BYTES_OF_A_FUEL;
 }
 
+/* Of `t`, before it joins `around`. Subtrees count as `work` instead. */
+static uint64_t fuel_of_ops(const struct tx *t, const struct tx *around)
+{
+    return (uint64_t) (t->ops_count - t->subtree_ops + t->cleanup_ops -
+                       around->cleanup_ops) *
+           OP_FUEL;
+}
+
 /* Runs one trigger in the transaction `inside`, and validates its writes. */
 static bool run_well(struct chain *c, struct tx *inside, const struct binding *b,
                      const struct script_event *event, struct follow_stretch *s)
@@ -127,8 +138,10 @@ static void run_apart(struct chain *c, const struct binding *b,
         s.end = c->tx.ops.len;
         buf_put(&c->stretches, &s, sizeof s);
     } else {
-        const uint64_t fuel = fuel_of_discarded(c->events.r, &inside, work);
+        const uint64_t ops_fuel = fuel_of_ops(&inside, &c->tx);
+        const uint64_t fuel = fuel_of_discarded(c->events.r, &inside, work) + ops_fuel;
 
+        c->events.r->fuel += ops_fuel;
         c->events.fuel -= fuel < c->events.fuel ? fuel : c->events.fuel;
     }
     tx_fini(&inside);
@@ -203,6 +216,7 @@ static bool follow(struct following *f, const struct binding *b,
                                    .r = f->r,
                                    .fuel = SCRIPT_FUEL_MAX,
                                    .hears = HEARS_FOLLOWERS,
+                                   .follows_expiry = true,
                                    .cannot_wait = true } };
     const uint64_t work = f->r->work;
     const size_t ops_len = f->r->tx.ops.len;
@@ -213,6 +227,9 @@ static bool follow(struct following *f, const struct binding *b,
     before_begin(&c.before, &c.tx);
     chain_run(&c, b, event);
     before_end(&c.before);
+    const uint64_t used = SCRIPT_FUEL_MAX - c.events.fuel,
+                   least = fuel_of_ops(&c.tx, &f->r->tx);
+
     if (c.held) {
         tx_fini(&c.tx);
         tx_begin_inside(&c.tx, &f->r->tx);
@@ -222,10 +239,11 @@ static bool follow(struct following *f, const struct binding *b,
         /* Each entry rewrites the queue's parent, which can be large. */
         f->fuel += (f->r->work - work_of_chain) * ENDING_FUEL;
     }
-    const uint64_t fixed_fuel = CHAIN_FUEL + LINK_FUEL * (uint64_t) (c.triggers - 1);
+    const uint64_t added_fuel = CHAIN_FUEL + LINK_FUEL * (uint64_t) (c.triggers - 1) +
+                                (least > used ? least - used : 0);
 
-    f->fuel += fixed_fuel + SCRIPT_FUEL_MAX - c.events.fuel;
-    f->r->fuel += fixed_fuel;
+    f->fuel += added_fuel + used;
+    f->r->fuel += added_fuel;
     fits = chain_join(f, &c, b);
     if (c.tx.ops.len > 0 && f->r->tx.ops.len == ops_len)
         f->fuel += fuel_of_discarded(f->r, &c.tx, work);

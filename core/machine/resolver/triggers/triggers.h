@@ -81,6 +81,7 @@ struct events {
     unsigned runs;
     uint32_t began_cpu_ms;    /* of the first run */
     enum event_hearing hears; /* which functions are told */
+    bool follows_expiry;      /* then all chains of triggers share DEADLINE_OF_RUNS */
     bool cannot_wait;         /* as in struct script_call */
 };
 bool event_is_told(const struct op *op);

@@ -1,0 +1,165 @@
+/* A team's triggers cannot make the end of another user's session long.
+ *
+ * Method: with t.rounds_max = 1, each step of virtual time is one tick. */
+#include "core/machine/resolver/inside.h"
+#include "tests/lib/recipes/trial_teams.h"
+
+enum { PLANTED = 30 };
+
+static uint64_t pay, shop;
+static struct user_shares unlimited;
+
+static void begin_with_teams(void)
+{
+    begin();
+    pay = open_team("pay");
+    t.resolver->shares = &unlimited;
+    shop = open_team("shop");
+    put_as(pay, "pay_a", TIMERS);
+    put_as(shop, "shop_a", TIMERS);
+    IS(write_node(WANT_SET, ACCESS_USERS "/shop",
+                  "allow own shop_* /shop\nallow read,create /pay\nallow pay_a /pay"),
+       0);
+}
+
+/* `count` triggers run `body` for each deleted node that fits the pattern. */
+static void put_triggers(const char *pattern, int count, const char *body)
+{
+    put_as(pay, "pay_t",
+           formatted("local m = { on = {} }"
+                     "for i = 1, %d do m.on[i] = { path = '%s', react = '_f' } end "
+                     "function m._f(tx, e) if e.kind == 'delete' then %s end end return m",
+                     count, pattern, body));
+}
+
+static void run_as_shop(uint64_t owner, const char *recipe, const char *body)
+{
+    write_recipe_as(owner, WANT_SET, recipe,
+                    formatted("return { f = function(tx) %s end }", body));
+    IS(answer(start_call(shop, recipe, "f"))->code, 0);
+}
+
+static void tick_until_empty(const char *path)
+{
+    for (int i = 0; i < 20000 && children_at(path) > 0; i++) trial_advance(&t, 1);
+    IS(children_at(path), 0);
+}
+
+static void end_with_planted_locks(bool by_pay, const char *pattern)
+{
+    begin_with_teams();
+    put_triggers(pattern, 2, "while tx:fuel() > 300000 do end");
+    run_as_shop(
+        by_pay ? pay : shop, by_pay ? "pay_a" : "shop_a",
+        "for i = 1, 30 do tx:create('/pay/e/' .. i, '', { container = true, parents = true "
+        "})"
+        "tx:create('/pay/e/' .. i .. '/n', '', { ephemeral = true, linger = 1 }) end");
+    run_as_shop(shop, "shop_a",
+                "for i = 1, 1500 do tx:create('/pay/bulk/' .. i, '', { ephemeral = true, "
+                "parents = true }) end "
+                "tx:create('/shop/lock/n', '', { ephemeral = true, parents = true, "
+                "transient = true })");
+    t.rounds_max = 1;
+    trial_end(&t, shop);
+    tick_until_empty("/shop/lock");
+    OK(children_at("/pay/e") > PLANTED / 2);
+    tick_until_empty("/pay/e");
+    OK(children_at("/pay/bulk") > 0);
+    tick_until_empty("/pay/bulk");
+    end();
+}
+
+static void locks_that_another_team_took_go_after_the_users_own(void)
+{
+    end_with_planted_locks(true, "/pay/e/*");
+}
+
+static void so_do_locks_that_fire_another_teams_trigger(void)
+{
+    end_with_planted_locks(false, "/pay/e/*/n");
+}
+
+#define OWN_NODE(NAME)                                                                     \
+    "tx:create('/pay/x/" NAME "', '', { ephemeral = true, parents = true })"
+#define FILL                                                                               \
+    "local n = tx:count('/pay/d') for i = 1, 200 do tx:create('/pay/d/' .. n + i .. "      \
+    "('/a'):rep(44), '', { parents = true }) end "
+
+/* Returns the number of trigger runs. */
+static uint64_t end_with_triggers(int count, const char *body)
+{
+    create("/pay/d", "");
+    put_triggers("/pay/x/*", count, body);
+    run_as_shop(pay, "pay_a", OWN_NODE("a"));
+    const uint64_t runs = trial_runs(&t);
+
+    trial_end(&t, shop);
+    IS(children_at("/pay/x"), 0);
+    return trial_runs(&t) - runs;
+}
+
+static void the_parents_that_triggers_create_count_toward_their_budgets(void)
+{
+    begin_with_teams();
+    (void) end_with_triggers(8, FILL);
+    IS(children_at("/pay/d"), 3 * 200);
+    end();
+}
+
+static void so_do_those_that_are_discarded(void)
+{
+    begin_with_teams();
+    IS(end_with_triggers(8, FILL "error('no')"), 4);
+    end();
+}
+
+static struct work_clock work_clock = { .stall_ms = 300 };
+static struct quarantine quarantine = { .clock = &work_clock };
+static struct scripts real;
+static uint32_t longest_ms;
+
+static void note_slow(struct work_clock *clock, const struct guarded_work *work,
+                      uint32_t ms)
+{
+    (void) clock, (void) work;
+    if (ms > longest_ms) longest_ms = ms;
+}
+
+static void run_for_10_ms(struct scripts *s, const struct script_call *call, struct tx *tx,
+                          struct script_result *out)
+{
+    real.run(s, call, tx, out);
+    work_clock.cpu_ms += 10;
+}
+
+/* Each trigger starts a chain of 140 ms that uses almost no fuel. */
+static void all_builds_and_chains_of_an_end_share_one_deadline(void)
+{
+    begin_with_teams();
+    create("/pay/k", "");
+    put_as(pay, "pay_k",
+           "return { on = { { path = '/pay/k', react = '_f' } }, _f = function() end }");
+    put_triggers("/pay/x/*", 2,
+                 "for i = 1, 13 do tx:set('/pay/k', '') end tx:create('/pay/done/', '', { "
+                 "sequential = true, parents = true })");
+    run_as_shop(pay, "pay_a", OWN_NODE("a") OWN_NODE("b"));
+    real = *t.resolver->scripts;
+    t.resolver->scripts->run = run_for_10_ms;
+    t.resolver->quarantine = &quarantine;
+    work_clock.slow = note_slow;
+    trial_end(&t, shop);
+    tick_until_empty("/pay/x");
+    IS(longest_ms, 230);
+    IS(children_at("/pay/done"), 4);
+    end();
+}
+
+int main(void)
+{
+    TEST(locks_that_another_team_took_go_after_the_users_own);
+    TEST(so_do_locks_that_fire_another_teams_trigger);
+    TEST(the_parents_that_triggers_create_count_toward_their_budgets);
+    TEST(so_do_those_that_are_discarded);
+    TEST(all_builds_and_chains_of_an_end_share_one_deadline);
+    return tap_done();
+}
