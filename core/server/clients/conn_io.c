@@ -248,10 +248,8 @@ static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
     *buf = uv_buf_init((char *) c->service->read_buffer, bytes);
 }
 
-static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
+static void read_take(struct conn *c, ssize_t got, const uv_buf_t *buf)
 {
-    struct conn *c = stream->data;
-
     if (got <= 0 || got > SERVICE_READ_LITTLE_BYTES) {
         if (got == 0 || got == UV_ENOBUFS) return;
         conn_note_slow_input(c);
@@ -264,13 +262,22 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     }
     counters.received_bytes += (size_t) got;
     const uint64_t records = tls_accept_records(&c->tls_accept);
-    const uint32_t began_ms = meter_cpu_ms(&c->service->meter);
 
     tls_accept_take(&c->tls_accept, bytes_of(buf->base, (size_t) got));
-    load_charge_input(c->service, buf->len, meter_cpu_ms(&c->service->meter) - began_ms);
     if (c->shaking && !c->closing) input_left(c, 0);
     if (records > 0 && !c->closing)
         spend_on_records(c, tls_accept_records(&c->tls_accept) - records);
+}
+
+static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
+{
+    struct conn *c = stream->data;
+    const uint32_t began_ms = meter_cpu_ms(&c->service->meter);
+
+    read_take(c, got, buf);
+    const uint32_t cpu_ms = meter_cpu_ms(&c->service->meter) - began_ms;
+
+    if (cpu_ms > 0) load_charge_input(c->service, buf->len, cpu_ms);
 }
 
 static void on_heard(void *ctx, struct bytes said)

@@ -6,6 +6,8 @@ enum {
     ORDINARY_STEPS = 4, /* of a delivery, which WATCH_DELIVERY_STEPS has paid for */
     FIRST_STEPS =
         24, /* likewise while the pool is nearly full, so that one change reaches everyone */
+    FEW_FREE_STEPS = 64,     /* of a connection whose user must leave the rest to others */
+    SMALL_TASK_STEPS = 1024, /* that each user may take in any case */
     BILL_US = 1000, /* less work for events in an iteration does not make a user active */
     /* Deliveries to thousands of connections miss the processor's caches, which no step counts. */
     POOL_CPU_MS_MAX = 225,
@@ -34,7 +36,6 @@ static struct event_pool *pool_of(struct conn *c)
         if (u != NULL && s->shares.event_users++ == 0)
             s->meter.events_began_cpu_ms = meter_cpu_ms(&s->meter);
     }
-    event_pool_shrink(pool, &s->shares, u != NULL && is_overdue(pool, s));
     return pool;
 }
 
@@ -49,20 +50,38 @@ static void bill(struct conn *c, struct event_pool *pool)
     pool->unbilled = 0;
 }
 
+static int64_t steps_left_for_all(const struct conn *c)
+{
+    return EVENT_ALL_POOLS_STEPS - (int64_t) c->service->shares.event_steps;
+}
+
 /* Idle watches earn free steps too, and encoding those events is charged only afterwards. Without
- * this, the debts of many users would add up. */
+ * this, the debts of many users would add up, and one user's would leave nothing for the others. */
 static uint64_t free_steps_max(const struct conn *c, const struct event_pool *pool)
 {
-    enum { FEW_STEPS = 64, LITTLE_USED = 1024 };
-    const int64_t left = EVENT_ALL_POOLS_STEPS - (int64_t) c->service->shares.event_steps;
+    const int64_t left = steps_left_for_all(c);
 
     if (c->load.user == NULL || pool->used < left) return UINT64_MAX;
-    return left > 0 || pool->used < LITTLE_USED ? FEW_STEPS : 0;
+    return left > EVENT_OVERDUE_STEPS / 2 || pool->used < SMALL_TASK_STEPS ? FEW_FREE_STEPS
+                                                                           : 0;
+}
+
+/* Even one event can be expensive, for example with a large ACL. */
+static uint64_t task_steps_max(const struct conn *c)
+{
+    if (c->load.user == NULL) return METER_EVENTS_STEPS;
+    const int64_t half = (steps_left_for_all(c) - c->load.user->events.used) / 2;
+
+    if (half > METER_EVENTS_STEPS) return METER_EVENTS_STEPS;
+    return half > SMALL_TASK_STEPS ? (uint64_t) half : SMALL_TASK_STEPS;
 }
 
 bool meter_afford(struct conn *c, uint64_t steps, size_t watches)
 {
     struct event_pool *pool = pool_of(c);
+
+    event_pool_shrink(pool, &c->service->shares,
+                      c->load.user != NULL && is_overdue(pool, c->service));
     /* The events of several watches must be merged. */
     const uint64_t delivery_steps = (watches > 1 ? 2u : 1u) * WATCH_DELIVERY_STEPS;
     const uint64_t earned = 2 * (watches + delivery_steps), most = free_steps_max(c, pool);
@@ -79,6 +98,7 @@ bool meter_afford(struct conn *c, uint64_t steps, size_t watches)
 void meter_events_begin(struct conn *c, size_t room)
 {
     c->service->meter.steps = 0;
+    c->service->meter.steps_max = task_steps_max(c);
     c->service->meter.queued_max = out_queued(&c->out) + room;
 }
 

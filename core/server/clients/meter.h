@@ -136,7 +136,7 @@ static inline bool meter_events_are_over(const struct conn *c)
 {
     const struct meter *m = &c->service->meter;
 
-    return m->steps > METER_EVENTS_STEPS || out_queued(&c->out) > m->queued_max;
+    return m->steps > m->steps_max || out_queued(&c->out) > m->queued_max;
 }
 /* `bytes`: of output that were copied. */
 void meter_events_end(struct conn *c, size_t bytes);

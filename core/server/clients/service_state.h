@@ -107,6 +107,7 @@ struct meter {
     uint32_t began_cpu_ms;
     uint32_t events_began_cpu_ms; /* at the iteration's first event */
     size_t queued_max;            /* of the output, while events are encoded */
+    uint64_t steps_max;           /* likewise */
     struct event_pool common;     /* of the connections that have no limited user */
     struct share reviews;   /* CPU milliseconds for checking watches against new rules */
     struct share feed;      /* likewise, for replays and snapshots */
@@ -157,7 +158,8 @@ enum load_pause {
     PAUSE_WORK,
     PAUSE_BULK,
     PAUSE_REPLAY,
-    PAUSE_REPORTS, /* those of all users have had their time in this iteration */
+    PAUSE_REPORTS,    /* those of all users have had their time in this iteration */
+    PAUSE_SLOW_READS, /* likewise */
     PAUSES
 };
 
@@ -179,6 +181,7 @@ struct user_load {
     struct user_turns pages, opens; /* of its snapshots, and its new sessions */
     uint64_t input_bytes;           /* received, and not yet taken as messages */
     uint64_t many_records_until_ms; /* its TLS records were lately very small */
+    uint64_t slow_reader_until_ms;  /* one of its reads was lately slow */
     uint64_t rate_credit;           /* in thousandths of a request */
     uint64_t rate_ms;               /* when the credit was last raised */
     struct list paused[PAUSES];
@@ -193,12 +196,14 @@ struct user_loads {
      * would leave no time for paused ones. */
     struct share reports[2];
     bool is_resuming;
-    struct share resuming_cpu;  /* milliseconds, for all paused users */
-    struct share reads_cpu[2];  /* milliseconds, of small and of large reads */
-    struct share extra_readers; /* the users who have asked for extra reads */
-    struct share login_reads;   /* the early reads of new connections */
-    struct share admin_reads;   /* like `extra_reads`, for all administrators */
-    struct table orphans;       /* by tag */
+    struct share resuming_cpu;     /* milliseconds, for all paused users */
+    struct share reads_cpu[2];     /* milliseconds, of small and of large reads */
+    struct share slow_reads_cpu;   /* milliseconds, of answering slow read requests */
+    uint64_t slow_readers_wait_ms; /* until then */
+    struct share extra_readers;    /* the users who have asked for extra reads */
+    struct share login_reads;      /* the early reads of new connections */
+    struct share admin_reads;      /* like `extra_reads`, for all administrators */
+    struct table orphans;          /* by tag */
     struct list orphans_all;
     uint64_t orphan_bytes;
     uint64_t output_bytes; /* of all users */

@@ -44,7 +44,7 @@ enum {
     /* While other users are active, the pool takes several turns to fill. */
     EVENT_POOL_REFILL_STEPS = 1 << 19,
     EVENT_POOL_STEPS_MIN = 1 << 19,  /* is left after expensive transactions */
-    EVENT_ALL_POOLS_STEPS = 2 * EVENT_POOL_STEPS, /* in one turn */
+    EVENT_ALL_POOLS_STEPS = 3 * EVENT_POOL_STEPS, /* in one turn: two users can empty theirs */
     EVENT_OVERDUE_STEPS = EVENT_POOL_STEPS / 8,   /* of these are left once events are overdue */
     EVENT_POOL_DEBT_STEPS = 1 << 20, /* with this much debt, not even free events are sent */
 };

@@ -23,6 +23,8 @@ enum {
     REPORTS_CPU_MS = 10,     /* of one iteration, or one tick of the CPU clock */
     EARLY_READS_CPU_MS = 60, /* of `reads_cpu`; then no such read is early */
     MANY_RECORDS_MS = 1000,
+    SLOW_READER_MS = 10000,
+    SLOW_READS_GAP_MS = 30,
     LOGIN_MS = 1000,
     LOG_EVERY_MS = 10000,
     REQUEST_BYTES_OF_A_US = 32, /* the paths in a read are looked up */
@@ -34,6 +36,7 @@ static const enum share_kind pause_kinds[PAUSES] = {
     [PAUSE_OUTPUT] = SHARE_OUTPUT_BYTES, [PAUSE_RATE] = SHARE_RATE,
     [PAUSE_WORK] = SHARE_WORK,           [PAUSE_BULK] = SHARE_WORK,
     [PAUSE_REPLAY] = SHARE_WORK,         [PAUSE_REPORTS] = SHARE_KINDS,
+    [PAUSE_SLOW_READS] = SHARE_KINDS,
 };
 
 struct orphan {
@@ -183,11 +186,38 @@ static bool has_time_for_reports(const struct service *s, bool is_resuming)
     return share_spent(&s->shares, &s->loads.reports[is_resuming]) < REPORTS_CPU_MS;
 }
 
+/* The cost of a read is not known in advance, so after slow ones all users wait for the next iteration.
+ * Slow readers wait longer, because another user's request needs several iterations. */
+static bool has_time_to_answer(const struct service *s, const struct user_load *u)
+{
+    const struct user_loads *all = &s->loads;
+
+    return share_spent(&s->shares, &all->slow_reads_cpu) < PACE_VERY_LONG_MS &&
+           (all->now_ms >= all->slow_readers_wait_ms ||
+            all->now_ms >= u->slow_reader_until_ms);
+}
+
+static void note_slow_read(struct service *s, struct user_load *u, uint32_t cpu_ms)
+{
+    const uint64_t now_ms = clock_now().now_ms;
+
+    share_overdraw(&s->shares, &s->loads.slow_reads_cpu, cpu_ms);
+    u->slow_reader_until_ms = now_ms + SLOW_READER_MS;
+    if (s->loads.slow_reads_cpu.spent >= PACE_VERY_LONG_MS)
+        s->loads.slow_readers_wait_ms = now_ms + SLOW_READS_GAP_MS;
+}
+
+static bool ends_with_time(enum load_pause why)
+{
+    return pause_kinds[why] == SHARE_WORK || why == PAUSE_SLOW_READS;
+}
+
 static bool has_room(const struct service *s, const struct user_load *u,
                      enum load_pause why)
 {
     if (u == NULL) return true;
     if (why == PAUSE_REPORTS) return has_time_for_reports(s, s->loads.is_resuming);
+    if (why == PAUSE_SLOW_READS) return has_time_to_answer(s, u);
     if (pause_kinds[why] == SHARE_WORK)
         return !pace_must_wait(&s->user_shares, &u->usage, pace_of(u, why),
                                s->loads.now_ms);
@@ -202,7 +232,7 @@ static bool has_room_or_pause(struct conn *c, enum load_pause why)
     struct user_load *u = c->load.user;
 
     if (has_room(s, u, why)) return true;
-    if (pause_kinds[why] == SHARE_WORK) s->user_shares.pausing = true;
+    if (ends_with_time(why)) s->user_shares.pausing = true;
     if (c->load.paused == NULL)
         c->load.paused = mem_zalloc(PAUSES * sizeof *c->load.paused);
     struct load_paused *p = &c->load.paused[why];
@@ -211,7 +241,8 @@ static bool has_room_or_pause(struct conn *c, enum load_pause why)
     p->conn = c;
     list_push(&u->paused[why], &p->link);
     if (list_empty(&u->member)) list_push(&s->loads.pausing, &u->member);
-    if (why != PAUSE_REPORTS) share_hit(&s->user_shares, &u->usage, pause_kinds[why], NULL);
+    if (pause_kinds[why] != SHARE_KINDS)
+        share_hit(&s->user_shares, &u->usage, pause_kinds[why], NULL);
     return false;
 }
 
@@ -409,7 +440,8 @@ bool load_may_answer(const struct job *j)
         return true;
     if (j->conn->load.user == NULL) return flush_keeps_up(j->conn);
     return has_room_or_pause(j->conn, PAUSE_OUTPUT) &&
-           has_room_or_pause(j->conn, PAUSE_WORK);
+           has_room_or_pause(j->conn, PAUSE_WORK) &&
+           has_room_or_pause(j->conn, PAUSE_SLOW_READS);
 }
 
 void load_charge_read(const struct job *j, size_t response_bytes, uint64_t fuel,
@@ -419,6 +451,7 @@ void load_charge_read(const struct job *j, size_t response_bytes, uint64_t fuel,
     struct user_load *u = j->conn->load.user;
 
     if (u == NULL || !j->conn->admission.admitted || keeps_or_ends_session(j)) return;
+    if (cpu_ms >= PACE_LONG_MS && j->kind != JOB_QUERIES) note_slow_read(s, u, cpu_ms);
     pace_charge_timed(&s->user_shares, &u->usage, &u->usage.pace,
                       PACE_READ_US + j->held / REQUEST_BYTES_OF_A_US +
                           response_bytes / RESPONSE_BYTES_OF_A_US + fuel / FUEL_OF_A_US,
@@ -577,7 +610,7 @@ static bool resume_user(struct service *s, struct user_load *u,
     for (enum load_pause why = 0; why < PAUSES; why++) {
         if (list_empty(&u->paused[why])) continue;
         paused = true;
-        if (pause_kinds[why] == SHARE_WORK) s->user_shares.pausing = true;
+        if (ends_with_time(why)) s->user_shares.pausing = true;
     }
     return paused;
 }

@@ -166,7 +166,7 @@ static void read_later(struct world *w, void *ctx);
 
 static void read_some(struct wire *c)
 {
-    uv_buf_t room_for;
+    uv_buf_t room_for = { 0 };
 
     while (c->stream != NULL && c->reading && c->up.len > 0) {
         c->stream->alloc_cb((uv_handle_t *)c->stream, PIECE_MAX, &room_for);

@@ -401,7 +401,7 @@ static void the_events_of_all_users_together_are_limited_except_for_the_free_one
     OK(meter_afford(&modest, 1, 1));
     shares_next_turn(&service.shares);
     OK(meter_afford(&greedy[25], STEPS, 1));
-    for (int i = 0; i < 2; i++) { /* encoding counts too */
+    for (int i = 0; i < 3; i++) { /* encoding counts too */
         meter_events_begin(&greedy[i], 0);
         meter_events_end(&greedy[i], (size_t) EVENT_POOL_STEPS * WATCH_STEP_BYTES);
     }
@@ -499,6 +499,68 @@ static void the_free_events_of_many_users_do_not_add_up(void)
     give_each_connection_a_user();
     OK(deliver_megabytes(900, 450) < 60);
     OK(meter_afford(&modest, 1, 1));
+    end();
+}
+
+/* Each connection has one event, whose encoder takes all the steps that it may. */
+static uint64_t encode_expensive_events(void)
+{
+    uint64_t total = 0;
+
+    for (struct conn *c = greedy; c < greedy + CONNECTIONS; c++) {
+        if (!meter_afford(c, 1, 1)) continue;
+        meter_events_begin(c, 0);
+        while (!meter_events_are_over(c)) meter_add(c, 1000);
+        total += service.meter.steps;
+        meter_events_end(c, 0);
+    }
+    return total;
+}
+
+static void expensive_free_events_of_many_users_do_not_add_up(void)
+{
+    begin();
+    give_each_connection_a_user();
+    shares_next_turn(&service.shares);
+    OK(encode_expensive_events() < EVENT_ALL_POOLS_STEPS + CONNECTIONS * 2000);
+    end();
+}
+
+static void one_users_overdue_events_leave_room_for_another_user(void)
+{
+    struct work_clock clock = { 0 };
+
+    begin();
+    service.meter.cpu = &clock;
+    shares_next_turn(&service.shares);
+    OK(meter_afford(&greedy[0], EVENT_POOL_STEPS_MIN, 1));
+    meter_events_begin(&greedy[0], 0);
+    clock.cpu_ms = 300; /* during this delivery */
+    meter_add(&greedy[0], EVENT_POOL_STEPS_MIN);
+    meter_events_end(&greedy[0], 0);
+    OK(encode_expensive_events() > 0);
+    OK(meter_afford(&modest, 10000, 1));
+    end();
+}
+
+static void after_a_slow_read_all_users_wait_and_slow_readers_longer(void)
+{
+    const struct job slow = { .conn = greedy, .class = JOB_READ },
+                     other = { .conn = greedy + 1, .class = JOB_READ };
+    const struct job cheap = { .conn = &modest, .class = JOB_READ },
+                     call = { .conn = &modest, .class = JOB_CALL };
+
+    begin();
+    give_each_connection_a_user();
+    service.loads.now_ms = clock_now().now_ms;
+    load_charge_read(&other, 0, 0, PACE_LONG_MS);
+    OK(load_may_answer(&slow));
+    load_charge_read(&slow, 0, 0, PACE_VERY_LONG_MS - PACE_LONG_MS);
+    OK(!load_may_answer(&cheap) && load_may_answer(&call));
+    shares_next_turn(&service.shares);
+    OK(load_may_answer(&cheap) && !load_may_answer(&other) && service.user_shares.pausing);
+    service.loads.now_ms = clock_now().now_ms + 100;
+    OK(load_may_answer(&other));
     end();
 }
 
@@ -633,6 +695,9 @@ int main(void)
     TEST(users_with_many_events_leave_room_for_another_users_burst);
     TEST(the_events_of_all_active_users_share_one_deadline);
     TEST(the_free_events_of_many_users_do_not_add_up);
+    TEST(expensive_free_events_of_many_users_do_not_add_up);
+    TEST(one_users_overdue_events_leave_room_for_another_user);
+    TEST(after_a_slow_read_all_users_wait_and_slow_readers_longer);
     TEST(paused_users_resume_in_turn_and_a_few_at_a_time);
     TEST(early_reads_of_each_size_have_a_total);
     TEST(a_users_events_end_by_the_clock_if_steps_miss_their_cost);
