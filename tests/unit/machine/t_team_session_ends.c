@@ -79,6 +79,31 @@ static void so_do_locks_that_fire_another_teams_trigger(void)
     end_with_planted_locks(false, "/pay/e/*/n");
 }
 
+static void a_lock_that_another_team_observes_waits_for_no_cancel_and_no_planted_lock(void)
+{
+    begin_with_teams();
+    put_triggers("/pay/*/*", 2, "while e.path < '/pay/f' and tx:fuel() > 300000 do end");
+    run_as_shop(pay, "pay_a",
+                "for i = 1, 30 do tx:create('/pay/e/' .. i, '',"
+                "{ ephemeral = true, parents = true, linger = 1 }) end");
+    run_as_shop(
+        shop, "shop_a",
+        "tx:create('/pay/lock/n', '', { ephemeral = true, parents = true, linger = 1 })");
+    put_as(
+        shop, "shop_w",
+        "return { f = function(tx) return tx:wait('/shop/never') end,"
+        "cancel = function(tx) while tx:fuel() > 500000 do end "
+        "tx:create('/shop/cancelled/', '', { parents = true, sequential = true }) end }");
+    for (int i = 0; i < 20; i++) STR(outcome(start_call(shop, "shop_w", "f")), "waits");
+    t.rounds_max = 1;
+    trial_end(&t, shop);
+    tick_until_empty("/pay/lock");
+    OK(children_at("/shop/cancelled") < 10 && children_at("/pay/e") == PLANTED);
+    tick_until_empty("/pay/e");
+    IS(children_at("/shop/cancelled"), 20);
+    end();
+}
+
 #define OWN_NODE(NAME)                                                                     \
     "tx:create('/pay/x/" NAME "', '', { ephemeral = true, parents = true })"
 #define FILL                                                                               \
@@ -110,6 +135,28 @@ static void so_do_those_that_are_discarded(void)
 {
     begin_with_teams();
     IS(end_with_triggers(8, FILL "error('no')"), 4);
+    end();
+}
+
+static void an_emptied_container_shares_the_extra_budgets_of_its_node(void)
+{
+    begin_with_teams();
+    put_as(pay, "pay_c",
+           "return { on = { { path = '/pay/x', react = '_f' } }, _f = function(tx, e)"
+           "if e.kind == 'delete' then tx:create('/pay/done/x', '', { parents = true }) "
+           "end end }");
+    run_as_shop(pay, "pay_a",
+                "tx:create('/pay/x', '', { container = true, parents = true })");
+    (void) end_with_triggers(1, FILL);
+    IS(children_at("/pay/done"), 1);
+    end();
+}
+
+static void a_failed_trigger_pays_for_its_writes_only_once(void)
+{
+    begin_with_teams();
+    IS(end_with_triggers(7, "for i = 1, 3000 do tx:create('/pay/d/' .. i) end error('no')"),
+       7);
     end();
 }
 
@@ -158,8 +205,11 @@ int main(void)
 {
     TEST(locks_that_another_team_took_go_after_the_users_own);
     TEST(so_do_locks_that_fire_another_teams_trigger);
+    TEST(a_lock_that_another_team_observes_waits_for_no_cancel_and_no_planted_lock);
     TEST(the_parents_that_triggers_create_count_toward_their_budgets);
     TEST(so_do_those_that_are_discarded);
+    TEST(an_emptied_container_shares_the_extra_budgets_of_its_node);
+    TEST(a_failed_trigger_pays_for_its_writes_only_once);
     TEST(all_builds_and_chains_of_an_end_share_one_deadline);
     return tap_done();
 }

@@ -19,7 +19,8 @@ void lock_search_start(struct lock_search *s, enum lock_kinds kinds, uint64_t se
 {
     s->kinds = kinds;
     s->is_running = true;
-    s->foreign = FOREIGN_NONE;
+    s->pass = PASS_OWN;
+    s->has_skipped = false;
     node_owner_key(&s->key, session, after);
 }
 
@@ -37,36 +38,36 @@ static bool is_lock(struct resolver *r, enum lock_kinds kinds, struct bytes path
            watches_await_deletion(r, path);
 }
 
-/* True if another team can make the deletion slow, with a trigger on the node or on its containers. */
-static bool is_foreign(struct resolver *r, const char *user, struct bytes path)
+static enum lock_pass pass_of(struct resolver *r, const char *user, struct bytes path)
 {
     const struct binding *b = NULL;
     struct node n;
 
     if (r->permissions.mode != ACCESS_CLOSED || r->triggers->bindings_count == 0)
-        return false;
+        return PASS_OWN;
     CHECK(node_find(&r->pending.view, path, &n)); /* T2 */
-    if (creators_include_others(&n, user)) return true;
+    if (creators_include_others(&n, user)) return PASS_FOREIGN;
     r->match_steps = 0;
     while ((b = binding_next(r, b, path)) != NULL) {
         if (!b->b.validates && b->owner.name[0] != '\0' && strcmp(b->owner.name, user) != 0)
-            return true;
+            return PASS_OBSERVED;
     }
-    return false;
+    return PASS_OWN;
 }
 
 static void add_lock(struct resolver *r, struct lock_search *s, const struct user_usage *u,
                      struct bytes path)
 {
-    if (s->foreign != FOREIGN_TAKEN && is_foreign(r, u == NULL ? "" : u->name, path))
-        s->foreign = FOREIGN_PASSED;
+    if (pass_of(r, u == NULL ? "" : u->name, path) > s->pass) s->has_skipped = true;
     else buf_put_bytes(&s->found, path);
 }
 
+/* Planted locks must not delay the `cancel` functions, which the user's remaining locks wait for. */
 static void end_pass(struct lock_search *s)
 {
-    s->is_running = s->kinds == LOCKS_ALL && s->foreign == FOREIGN_PASSED;
-    s->foreign = FOREIGN_TAKEN;
+    s->is_running = s->has_skipped && (s->pass == PASS_OWN || s->kinds == LOCKS_ALL);
+    s->pass += s->is_running;
+    s->has_skipped = false;
     buf_clear(&s->key);
 }
 

@@ -5,7 +5,7 @@
  * deletes them first. The search affects only the order, so a new leader simply starts over.
  *
  * A team can plant thousands of apparent locks with slow triggers in its callers' sessions. Locks that
- * involve another team's code are therefore left to a second pass. */
+ * involve another team's code are therefore left to later passes. */
 #ifndef CORE_MACHINE_RESOLVER_LOCK_SEARCH_H
 #define CORE_MACHINE_RESOLVER_LOCK_SEARCH_H
 
@@ -20,14 +20,17 @@ enum lock_kinds {
     LOCKS_ALL,
 };
 
+enum lock_pass {
+    PASS_OWN,
+    PASS_OBSERVED, /* nodes that fire another team's trigger */
+    PASS_FOREIGN,  /* nodes that another team's code created */
+};
+
 struct lock_search {
     enum lock_kinds kinds; /* that the latest search looks for */
     bool is_running;
-    enum {
-        FOREIGN_NONE,
-        FOREIGN_PASSED,
-        FOREIGN_TAKEN
-    } foreign;        /* the last: in the second pass */
+    enum lock_pass pass;
+    bool has_skipped; /* a lock that belongs to a later pass */
     struct buf key;   /* of the node that it read last */
     struct buf found; /* paths, each as buf_put_bytes() */
     size_t taken;     /* the caller has deleted this many bytes of `found` */

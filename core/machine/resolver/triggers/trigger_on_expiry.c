@@ -87,12 +87,13 @@ static uint64_t fuel_of_discarded(const struct resolver *r, const struct tx *t,
     return (r->work - work) * ENDING_FUEL + t->ops.len / BYTES_OF_A_FUEL;
 }
 
-/* Of `t`, before it joins `around`. Subtrees count as `work` instead. */
-static uint64_t fuel_of_ops(const struct tx *t, const struct tx *around)
+/* What the ops of `t` cost beyond `paid`, before it joins `around`. Subtrees count as `work` instead. */
+static uint64_t unpaid_fuel(const struct tx *t, const struct tx *around, uint64_t paid)
 {
-    return (uint64_t) (t->ops_count - t->subtree_ops + t->cleanup_ops -
-                       around->cleanup_ops) *
-           OP_FUEL;
+    const uint64_t ops =
+        t->ops_count - t->subtree_ops + t->cleanup_ops - around->cleanup_ops;
+
+    return ops * OP_FUEL > paid ? ops * OP_FUEL - paid : 0;
 }
 
 /* Runs one trigger in the transaction `inside`, and validates its writes. */
@@ -130,7 +131,7 @@ static void run_apart(struct chain *c, const struct binding *b,
                "transaction with the maximum number of operations");
         return;
     }
-    const uint64_t work = c->events.r->work;
+    const uint64_t work = c->events.r->work, fuel_before = c->events.fuel;
 
     tx_begin_inside(&inside, &c->tx);
     if (run_well(c, &inside, b, event, &s)) {
@@ -138,7 +139,8 @@ static void run_apart(struct chain *c, const struct binding *b,
         s.end = c->tx.ops.len;
         buf_put(&c->stretches, &s, sizeof s);
     } else {
-        const uint64_t ops_fuel = fuel_of_ops(&inside, &c->tx);
+        const uint64_t ops_fuel =
+            unpaid_fuel(&inside, &c->tx, fuel_before - c->events.fuel);
         const uint64_t fuel = fuel_of_discarded(c->events.r, &inside, work) + ops_fuel;
 
         c->events.r->fuel += ops_fuel;
@@ -228,7 +230,7 @@ static bool follow(struct following *f, const struct binding *b,
     chain_run(&c, b, event);
     before_end(&c.before);
     const uint64_t used = SCRIPT_FUEL_MAX - c.events.fuel,
-                   least = fuel_of_ops(&c.tx, &f->r->tx);
+                   unpaid = unpaid_fuel(&c.tx, &f->r->tx, used);
 
     if (c.held) {
         tx_fini(&c.tx);
@@ -239,8 +241,8 @@ static bool follow(struct following *f, const struct binding *b,
         /* Each entry rewrites the queue's parent, which can be large. */
         f->fuel += (f->r->work - work_of_chain) * ENDING_FUEL;
     }
-    const uint64_t added_fuel = CHAIN_FUEL + LINK_FUEL * (uint64_t) (c.triggers - 1) +
-                                (least > used ? least - used : 0);
+    const uint64_t added_fuel =
+        CHAIN_FUEL + LINK_FUEL * (uint64_t) (c.triggers - 1) + unpaid;
 
     f->fuel += added_fuel + used;
     f->r->fuel += added_fuel;
@@ -264,11 +266,12 @@ static bool has_time(const struct following *f, uint32_t stall_part)
 
 /* True if there is fuel for another trigger. The triggers of the first deleted node get a
  * larger budget. Later nodes can be left to the next transaction when fuel runs out, but
- * each transaction must delete at least one node. */
+ * each transaction must delete at least one node, with the containers that it empties. */
 static bool has_fuel(const struct following *f)
 {
     if (f->fuel < SCRIPT_FUEL_MAX) return has_time(f, UNMETERED_STALL_PART);
-    return f->heard == 0 && f->fuel < FOLLOW_BUDGETS_MAX * (uint64_t) SCRIPT_FUEL_MAX &&
+    return (f->heard == 0 || !f->may_shrink) &&
+           f->fuel < FOLLOW_BUDGETS_MAX * (uint64_t) SCRIPT_FUEL_MAX &&
            has_time(f, FOLLOW_STALL_PART);
 }
 
