@@ -57,7 +57,12 @@ static int ask_leader(struct transferring *t, const struct server *server)
     remote_close(&remote);
     snprintf(t->message, sizeof t->message, "%.500s", remote.message);
     ask_fini(&a);
-    return code;
+    if (code != 0 || t->wanted == 0 || t->leader == t->wanted) return code;
+    /* The response names whichever server won the election. */
+    snprintf(t->message, sizeof t->message,
+             "timeout: server %u took over instead of server %u: check `tidelock status`, and retry",
+             t->leader, t->wanted);
+    return ERR_TIMEOUT;
 }
 
 static int find_leader(struct transferring *t, size_t *at)

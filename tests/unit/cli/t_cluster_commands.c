@@ -1,4 +1,4 @@
-/* What `tidelock restart` and `tidelock upgrade` request, and how long they wait.
+/* What `tidelock restart`, `upgrade` and `transfer` request, and how long they wait.
  *
  * Method: fake_remote.h. This file also replaces name resolution, signals and the child process. */
 #include <errno.h>
@@ -356,6 +356,30 @@ static void status_counts_and_lists_only_the_servers_of_the_cluster(void)
     }
 }
 
+static unsigned lost_elections;
+
+static void elect_server_3_and_then_2(const struct client_request *request,
+                                      struct buf *result)
+{
+    pack_map(result, 1);
+    pack_cstr(result, "leader");
+    pack_uint(result, fake.asks <= lost_elections ? 3 : 2);
+}
+
+static void a_transfer_succeeds_only_if_the_wanted_server_takes_over(void)
+{
+    for (lost_elections = 0; lost_elections <= 3; lost_elections++) {
+        fake_begin();
+        fake.respond = elect_server_3_and_then_2;
+        options.timeout_ms = 10000;
+        give_flag(FLAG_NEXT_LEADER, "2");
+        options.number[FLAG_NEXT_LEADER] = 2;
+        IS(run_command(command_transfer), lost_elections < 3 ? 0 : 1);
+        STR(fake.out, lost_elections < 3 ? "server 2 leads\n" : "");
+    }
+    HAS(fake.err, "server 3 took over instead of server 2");
+}
+
 int main(void)
 {
     TEST(the_server_is_found_by_any_of_its_addresses_or_by_its_socket);
@@ -374,5 +398,6 @@ int main(void)
     TEST(nothing_is_requested_if_the_level_stays_or_the_leader_knows_no_levels);
     TEST(a_leader_that_answers_is_not_blamed_for_a_rejection);
     TEST(status_counts_and_lists_only_the_servers_of_the_cluster);
+    TEST(a_transfer_succeeds_only_if_the_wanted_server_takes_over);
     return tap_done();
 }
