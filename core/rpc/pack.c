@@ -43,7 +43,8 @@ void pack_array(struct buf *b, uint32_t count)
 
 void pack_map(struct buf *b, uint32_t count)
 {
-    msgpack_pack_map(PACKER(b), count);
+    if (count < 16) buf_put_u8(b, (uint8_t) (0x80 | count));
+    else msgpack_pack_map(PACKER(b), count);
 }
 
 void pack_str(struct buf *b, struct bytes s)
@@ -87,7 +88,29 @@ void pack_bin(struct buf *b, struct bytes s)
     buf_put_bytes_raw(b, s);
 }
 
+/* A message can hold a million values of one byte, for which the library is several times slower. */
 void pack_object(struct buf *b, const msgpack_object *o)
 {
-    CHECK(msgpack_pack_object(PACKER(b), *o) == 0); /* no deeper than the scan let in */
+    switch (o->type) {
+    case MSGPACK_OBJECT_NIL: pack_nil(b); break;
+    case MSGPACK_OBJECT_BOOLEAN: pack_bool(b, o->via.boolean); break;
+    case MSGPACK_OBJECT_POSITIVE_INTEGER: pack_uint(b, o->via.u64); break;
+    case MSGPACK_OBJECT_NEGATIVE_INTEGER: pack_int(b, o->via.i64); break;
+    case MSGPACK_OBJECT_STR: pack_str(b, bytes_of(o->via.str.ptr, o->via.str.size)); break;
+    case MSGPACK_OBJECT_ARRAY: /* no deeper than the scan let in */
+        pack_array(b, o->via.array.size);
+        for (uint32_t i = 0; i < o->via.array.size; i++) pack_object(b, &o->via.array.ptr[i]);
+        break;
+    case MSGPACK_OBJECT_MAP:
+        pack_map(b, o->via.map.size);
+        for (uint32_t i = 0; i < o->via.map.size; i++) {
+            pack_object(b, &o->via.map.ptr[i].key);
+            pack_object(b, &o->via.map.ptr[i].val);
+        }
+        break;
+    case MSGPACK_OBJECT_FLOAT32:
+    case MSGPACK_OBJECT_FLOAT64:
+    case MSGPACK_OBJECT_BIN:
+    case MSGPACK_OBJECT_EXT: CHECK(msgpack_pack_object(PACKER(b), *o) == 0);
+    }
 }
