@@ -7,6 +7,7 @@
 #include "core/server/clients/authenticate.h"
 #include "core/server/clients/buf_trim.h"
 #include "core/server/clients/dispatch.h"
+#include "core/server/clients/early_io.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/clients/watches.h"

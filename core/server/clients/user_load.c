@@ -20,12 +20,10 @@ enum {
     CALLS_FRACTION = 16, /* calls may keep their slots for hours */
     /* The last large request may exceed a user's limit, which must not stop its renewals. */
     OVERSHOOT_BYTES = 4 * REQUEST_BYTES_MAX,
-    REPORTS_CPU_MS = 10,     /* of one iteration, or one tick of the CPU clock */
-    EARLY_READS_CPU_MS = 60, /* of `reads_cpu`; then no such read is early */
+    REPORTS_CPU_MS = 10, /* of one iteration, or one tick of the CPU clock */
     MANY_RECORDS_MS = 1000,
     SLOW_READER_MS = 10000,
     SLOW_READS_GAP_MS = 30,
-    LOGIN_MS = 1000,
     LOG_EVERY_MS = 10000,
     REQUEST_BYTES_OF_A_US = 32, /* the paths in a read are looked up */
     RESPONSE_BYTES_OF_A_US = 256,
@@ -318,79 +316,10 @@ bool load_is_modest(const struct conn *c)
            share_of_user_is_modest(&c->service->shares, &c->load.user->turn);
 }
 
-static bool is_among_first(const struct conn *c, struct share *count, uint32_t max)
-{
-    share_overdraw(&c->service->shares, count, 1);
-    return count->spent <= max;
-}
-
-/* Large reads have their own account, so that they cannot keep out a small request. */
-static struct share *reads_cpu_of(struct service *s, size_t bytes)
-{
-    return &s->loads.reads_cpu[bytes > LOAD_SMALL_BYTES];
-}
-
-void load_charge_input(struct service *s, size_t read_bytes, uint32_t cpu_ms)
-{
-    share_overdraw(&s->shares, reads_cpu_of(s, read_bytes), cpu_ms);
-}
-
-static bool has_time_to_read(struct service *s, size_t bytes)
-{
-    return share_spent(&s->shares, reads_cpu_of(s, bytes)) < EARLY_READS_CPU_MS;
-}
-
-static bool may_read_extra(const struct conn *c)
-{
-    struct service *s = c->service;
-    struct user_load *u = c->load.user;
-
-    if (u == NULL)
-        return s->config->access == ACCESS_CLOSED &&
-               is_among_first(c, &s->loads.admin_reads, LOAD_EXTRA_READS);
-    if (!has_time_to_read(s, LOAD_EXTRA_READ_BYTES)) return false;
-    if (u->extra_reads.turn != s->shares.turn &&
-        !is_among_first(c, &s->loads.extra_readers, LOAD_EXTRA_READERS))
-        return false;
-    return is_among_first(c, &u->extra_reads, LOAD_EXTRA_READS);
-}
-
-/* Connections that have not logged in share one account, which the old ones can use up. */
-static bool may_read_login(struct conn *c)
-{
-    struct user_loads *all = &c->service->loads;
-
-    if (c->admission.admitted || c->load.user == NULL ||
-        c->load.login_reads == LOAD_LOGIN_READS ||
-        uv_now(c->service->loop) - c->opened_ms > LOGIN_MS ||
-        !is_among_first(c, &all->login_reads, LOAD_ALL_LOGIN_READS))
-        return false;
-    c->load.login_reads++;
-    return true;
-}
-
-unsigned load_early_read_bytes(struct conn *c)
-{
-    struct user_load *u = c->load.user;
-
-    if (may_read_login(c)) return LOAD_SMALL_BYTES;
-    if (load_is_tired(c)) return 0;
-    if (u != NULL && c->in.len == 0 && has_time_to_read(c->service, LOAD_SMALL_BYTES) &&
-        is_among_first(c, &u->early_reads, LOAD_EARLY_CONNS))
-        return LOAD_SMALL_BYTES;
-    return may_read_extra(c) ? LOAD_EXTRA_READ_BYTES : 0;
-}
-
 void load_note_many_records(const struct conn *c)
 {
     if (c->load.user != NULL)
         c->load.user->many_records_until_ms = c->service->loads.now_ms + MANY_RECORDS_MS;
-}
-
-bool load_may_notify_early(const struct conn *c)
-{
-    return c->load.user != NULL &&
-           is_among_first(c, &c->load.user->early_events, LOAD_EARLY_CONNS);
 }
 
 void load_note_active(const struct conn *c)

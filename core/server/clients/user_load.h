@@ -29,12 +29,6 @@ enum {
     LOAD_SMALL_BYTES = 1024,     /* a message that is taken even at the limit of bytes */
     LOAD_LARGE_BYTES = 32 << 10, /* a smaller message is decoded within a millisecond */
     LOAD_LITTLE_OUTPUT_BYTES = 1 << 20,
-    LOAD_EARLY_CONNS = 4,  /* of a user in one iteration */
-    LOAD_EXTRA_READS = 64, /* likewise */
-    LOAD_EXTRA_READ_BYTES = 4 << 10,
-    LOAD_EXTRA_READERS = 8,    /* each may complete a message that is slow to decode */
-    LOAD_LOGIN_READS = 8,      /* of one connection, in its first second */
-    LOAD_ALL_LOGIN_READS = 32, /* in one iteration */
 };
 
 void user_loads_init(struct service *s);
@@ -65,15 +59,8 @@ bool load_may_replay(struct conn *c);
 bool load_may_answer(const struct job *j);
 bool load_may_start(const struct job *j);
 void load_started(const struct job *j);
-/* The size of a read that may pass the connections that wait for the read budget, or 0. Those are served in
- * rounds, which one user's many connections can make long. Counts the read. */
-unsigned load_early_read_bytes(struct conn *c);
-/* After any read, with the size that it was allowed. */
-void load_charge_input(struct service *s, size_t read_bytes, uint32_t cpu_ms);
 /* One read had so many TLS records that it took a large part of the read budget. */
 void load_note_many_records(const struct conn *c);
-/* Whether its events may pass those for thousands of connections. */
-bool load_may_notify_early(const struct conn *c);
 /* Charges decoding or a report, in steps (meter.h). Only such work then waits,
  * and reads do not delay it. */
 void load_charge_bulk(const struct conn *c, uint64_t steps);

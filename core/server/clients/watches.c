@@ -6,6 +6,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/os_time.h"
+#include "core/server/clients/early_io.h"
 #include "core/server/clients/job_finish.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"

@@ -5,6 +5,7 @@
 #include "core/base/errors.h"
 #include "core/server/clients/admission.h"
 #include "core/server/clients/conn.h"
+#include "core/server/clients/early_io.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/query_queue.h"
 #include "core/server/clients/user_load.h"
