@@ -34,10 +34,8 @@ static enum kv_step first_expiring(struct resolver *r, struct buf *key)
 /* Overtaking is not paced, so an expiry whose paths are expensive to match keeps its place. */
 bool node_may_fire_triggers(struct resolver *r, struct bytes path)
 {
-    const struct binding *b = NULL;
+    const struct binding *b = binding_next(r, NULL, path, HEARS_FOLLOWERS);
 
-    do b = binding_next(r, b, path);
-    while (b != NULL && b->b.validates); /* an expiry is not validated */
     return b != NULL || r->match_steps > MATCH_STEPS_SLOW;
 }
 

@@ -504,7 +504,7 @@ static void a_write_does_not_look_for_the_source_of_a_removed_member(void)
     migrate_with(team, &change, 1);
     reads_begin(SCRIPT_DIRECTORY, "pay_b");
     OK(!binding_has_source(t.resolver,
-                           binding_next(t.resolver, NULL, BYTES_LIT("/pay/x"))));
+                           binding_next(t.resolver, NULL, BYTES_LIT("/pay/x"), HEARS_ALL)));
     IS(reads_end(), 0);
     end();
 }

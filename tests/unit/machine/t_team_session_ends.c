@@ -131,7 +131,29 @@ static void the_parents_that_triggers_create_count_toward_their_budgets(void)
     end();
 }
 
-static void so_do_those_that_are_discarded(void)
+static void the_fuel_of_further_triggers_does_not_pay_for_those_parents(void)
+{
+    begin_with_teams();
+    put_as(pay, "pay_c",
+           "return { on = { { path = '/pay/d/*', react = '_f' } },"
+           "_f = function(tx) while tx:fuel() > 50000 do end end }");
+    (void) end_with_triggers(8, FILL);
+    IS(children_at("/pay/d"), 2 * 200);
+    end();
+}
+
+static void the_patterns_that_their_writes_nearly_fit_count_too(void)
+{
+    begin_with_teams();
+    put_as(pay, "pay_c",
+           "local m = { on = {}, _f = function() end } for i = 1, 16 do "
+           "m.on[i] = { path = '/pay/*/*/*/no', react = '_f' } end return m");
+    (void) end_with_triggers(8, FILL);
+    IS(children_at("/pay/d"), 2 * 200);
+    end();
+}
+
+static void so_do_parents_that_are_discarded(void)
 {
     begin_with_teams();
     IS(end_with_triggers(8, FILL "error('no')"), 4);
@@ -207,7 +229,9 @@ int main(void)
     TEST(so_do_locks_that_fire_another_teams_trigger);
     TEST(a_lock_that_another_team_observes_waits_for_no_cancel_and_no_planted_lock);
     TEST(the_parents_that_triggers_create_count_toward_their_budgets);
-    TEST(so_do_those_that_are_discarded);
+    TEST(the_fuel_of_further_triggers_does_not_pay_for_those_parents);
+    TEST(the_patterns_that_their_writes_nearly_fit_count_too);
+    TEST(so_do_parents_that_are_discarded);
     TEST(an_emptied_container_shares_the_extra_budgets_of_its_node);
     TEST(a_failed_trigger_pays_for_its_writes_only_once);
     TEST(all_builds_and_chains_of_an_end_share_one_deadline);

@@ -81,7 +81,8 @@ static void a_pattern_costs_writes_outside_its_literal_start_one_step(void)
                                      PATTERNS, ends[i])),
            0);
         t.resolver->match_steps = 0;
-        OK(binding_next(t.resolver, NULL, bytes_str(repeated("/apps/shop", 50))) == NULL);
+        OK(binding_next(t.resolver, NULL, bytes_str(repeated("/apps/shop", 50)),
+                        HEARS_ALL) == NULL);
         IS(t.resolver->match_steps, PATTERNS);
         end();
     }
@@ -149,7 +150,7 @@ static void the_rules_of_an_owner_are_checked_and_charged_once_for_all_its_trigg
     begin_with_denied_team("/apps/pay");
     t.resolver->match_steps = 0;
     for (const struct binding *b = NULL;
-         (b = binding_next(t.resolver, b, BYTES_LIT("/apps/pay"))) != NULL;)
+         (b = binding_next(t.resolver, b, BYTES_LIT("/apps/pay"), HEARS_ALL)) != NULL;)
         found++;
     IS(found, TRIGGERS);
     OK(t.resolver->match_steps > TRIGGERS && t.resolver->match_steps < 2 * TRIGGERS);

@@ -48,8 +48,8 @@ static enum lock_pass pass_of(struct resolver *r, const char *user, struct bytes
     CHECK(node_find(&r->pending.view, path, &n)); /* T2 */
     if (creators_include_others(&n, user)) return PASS_FOREIGN;
     r->match_steps = 0;
-    while ((b = binding_next(r, b, path)) != NULL) {
-        if (!b->b.validates && b->owner.name[0] != '\0' && strcmp(b->owner.name, user) != 0)
+    while ((b = binding_next(r, b, path, HEARS_FOLLOWERS)) != NULL) {
+        if (b->owner.name[0] != '\0' && strcmp(b->owner.name, user) != 0)
             return PASS_OBSERVED;
     }
     return PASS_OWN;

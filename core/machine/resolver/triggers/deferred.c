@@ -69,9 +69,8 @@ static void report_lost(struct resolver *r, struct bytes recipe, struct bytes fu
 const struct binding *trigger_next(struct resolver *r, const struct binding *b,
                                    struct bytes recipe, struct bytes path)
 {
-    do b = binding_next(r, b, path);
-    while (b != NULL && (b->b.validates || !bytes_equal(b->recipe, recipe) ||
-                         !binding_has_source(r, b)));
+    do b = binding_next(r, b, path, HEARS_FOLLOWERS);
+    while (b != NULL && (!bytes_equal(b->recipe, recipe) || !binding_has_source(r, b)));
     return b;
 }
 

@@ -168,9 +168,8 @@ void event_copy(struct buf *room, struct script_event *event)
 const struct binding *event_next(const struct events *e, const struct binding *b,
                                  struct bytes path)
 {
-    do b = binding_next(e->r, b, path);
-    while (b != NULL && (e->hears == (b->b.validates ? HEARS_FOLLOWERS : HEARS_JUDGES) ||
-                         b->source == SOURCE_MISSING || is_idle_placeholder(e->r, &e->r->tx, b)));
+    do b = binding_next(e->r, b, path, e->hears);
+    while (b != NULL && (b->source == SOURCE_MISSING || is_idle_placeholder(e->r, &e->r->tx, b)));
     return b;
 }
 

@@ -4,7 +4,7 @@
 #include "core/machine/resolver/triggers/triggers.h"
 
 /* A step takes about 3 ns. */
-enum { PART_STEPS = 6, BYTES_OF_A_STEP = 32, STEPS_OF_A_FUEL = 4, RULES_STEPS = 64 };
+enum { PART_STEPS = 6, BYTES_OF_A_STEP = 32, RULES_STEPS = 64 };
 enum { REPORT_MS = 1000 };
 
 /* --- patterns --- */
@@ -144,7 +144,8 @@ static void report_skipped(struct resolver *r, struct binding *b, struct bytes p
  * cost as much as that check. If the path is hidden, each further one costs a single step.
  * `owner` is already known to see the path. */
 static struct binding *first_that_fits(struct resolver *r, struct binding *b,
-                                       struct bytes path, const char *owner)
+                                       struct bytes path, const char *owner,
+                                       enum event_hearing hears)
 {
     enum { UNCHECKED, VISIBLE, HIDDEN } state = VISIBLE;
     uint64_t steps = 0, owner_steps = 0;
@@ -152,6 +153,7 @@ static struct binding *first_that_fits(struct resolver *r, struct binding *b,
     if (r->match_steps > MATCH_STEPS_MAX) return NULL;
     for (; b != NULL; b = b->next) {
         steps++;
+        if (hears == (b->b.validates ? HEARS_FOLLOWERS : HEARS_JUDGES)) continue;
         if (!pattern_begins(b, path, &steps)) continue;
         if (strcmp(owner, b->owner.name) != 0) {
             owner = b->owner.name;
@@ -168,17 +170,18 @@ static struct binding *first_that_fits(struct resolver *r, struct binding *b,
     r->runs +=
         r->match_steps <= MATCH_STEPS_SLOW && r->match_steps + steps > MATCH_STEPS_SLOW;
     r->match_steps += steps;
-    r->fuel += steps / STEPS_OF_A_FUEL;
+    r->fuel += steps / MATCH_STEPS_OF_A_FUEL;
     return b;
 }
 
 const struct binding *binding_next(struct resolver *r, const struct binding *b,
-                                   struct bytes path)
+                                   struct bytes path, enum event_hearing hears)
 {
     const bool in_last = b != NULL && b->b.pattern.ptr[1] == '*';
     const char *owner = b == NULL ? "" : b->owner.name;
 
-    b = first_that_fits(r, b == NULL ? *bindings_bucket(r, path) : b->next, path, owner);
+    b = first_that_fits(r, b == NULL ? *bindings_bucket(r, path) : b->next, path, owner,
+                        hears);
     if (b != NULL || in_last) return b;
-    return first_that_fits(r, r->triggers->bindings[EVENT_BUCKETS], path, owner);
+    return first_that_fits(r, r->triggers->bindings[EVENT_BUCKETS], path, owner, hears);
 }

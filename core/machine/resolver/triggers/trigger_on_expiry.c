@@ -64,7 +64,8 @@ struct chain {
     struct tx tx;
     struct before before;
     struct buf stretches, event;
-    uint32_t triggers; /* including those that were skipped */
+    uint32_t triggers;    /* including those that were skipped */
+    uint64_t unpaid_fuel; /* of the writes in `tx` */
     bool endless;
     /* One of these triggers belongs to a recipe that is being migrated. All their writes
      * are discarded, and the first trigger runs again after the migration. */
@@ -101,7 +102,9 @@ static bool run_well(struct chain *c, struct tx *inside, const struct binding *b
                      const struct script_event *event, struct follow_stretch *s)
 {
     struct events *e = &c->events;
+    const uint64_t fuel_before = e->fuel;
     const int code = event_run(e, inside, b, event);
+    const uint64_t paid = fuel_before - e->fuel;
     bool good;
 
     if (code != 0) {
@@ -111,7 +114,11 @@ static bool run_well(struct chain *c, struct tx *inside, const struct binding *b
     }
     s->emptied = s->at + inside->ops.len; /* validating triggers write nothing */
     e->hears = HEARS_JUDGES;
-    good = events_hear(e, inside) == 0 && tx_join(&c->tx, inside) == 0;
+    good = events_hear(e, inside) == 0;
+    const uint64_t unpaid = unpaid_fuel(inside, &c->tx, paid);
+
+    good = good && tx_join(&c->tx, inside) == 0;
+    if (good) c->unpaid_fuel += unpaid;
     e->hears = HEARS_FOLLOWERS;
     c->held = !good && e->r->out.held;
     if (!good && !c->held) script_undone(e->r, b->recipe, b->b.function);
@@ -220,7 +227,7 @@ static bool follow(struct following *f, const struct binding *b,
                                    .hears = HEARS_FOLLOWERS,
                                    .follows_expiry = true,
                                    .cannot_wait = true } };
-    const uint64_t work = f->r->work;
+    const uint64_t work = f->r->work, match_steps = f->r->match_steps;
     const size_t ops_len = f->r->tx.ops.len;
     bool fits;
 
@@ -229,8 +236,8 @@ static bool follow(struct following *f, const struct binding *b,
     before_begin(&c.before, &c.tx);
     chain_run(&c, b, event);
     before_end(&c.before);
-    const uint64_t used = SCRIPT_FUEL_MAX - c.events.fuel,
-                   unpaid = unpaid_fuel(&c.tx, &f->r->tx, used);
+    const uint64_t used = SCRIPT_FUEL_MAX - c.events.fuel +
+                          (f->r->match_steps - match_steps) / MATCH_STEPS_OF_A_FUEL;
 
     if (c.held) {
         tx_fini(&c.tx);
@@ -242,7 +249,7 @@ static bool follow(struct following *f, const struct binding *b,
         f->fuel += (f->r->work - work_of_chain) * ENDING_FUEL;
     }
     const uint64_t added_fuel =
-        CHAIN_FUEL + LINK_FUEL * (uint64_t) (c.triggers - 1) + unpaid;
+        CHAIN_FUEL + LINK_FUEL * (uint64_t) (c.triggers - 1) + c.unpaid_fuel;
 
     f->fuel += added_fuel + used;
     f->r->fuel += added_fuel;
@@ -296,8 +303,7 @@ static bool follow_end(struct following *f, const struct op *op, size_t at,
     };
     const struct binding *b = NULL;
 
-    while ((b = binding_next(f->r, b, op->path)) != NULL) {
-        if (b->b.validates) continue;
+    while ((b = binding_next(f->r, b, op->path, HEARS_FOLLOWERS)) != NULL) {
         const bool is_spent = !has_fuel(f) || f->r->tx.cost >= TX_COST_MAX / 2;
 
         if (is_spent && f->heard > 0 && f->may_shrink) return false;

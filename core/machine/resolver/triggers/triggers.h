@@ -115,7 +115,7 @@ size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes u
  * once r->match_steps exceeds MATCH_STEPS_MAX, after which the transaction does not fit. It passes
  * over the triggers whose owner may not see the path. */
 const struct binding *binding_next(struct resolver *r, const struct binding *b,
-                                   struct bytes path);
+                                   struct bytes path, enum event_hearing hears);
 struct binding **bindings_bucket(struct resolver *r, struct bytes path);
 size_t pattern_literal_len(struct bytes pattern);
 

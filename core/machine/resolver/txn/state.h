@@ -34,6 +34,7 @@ enum {
     CALL_VISIT_FUEL = 2, /* for each waiting call that a search passes */
     /* Comparisons of paths with the patterns of triggers, for one transaction: near 40 ms. */
     MATCH_STEPS_MAX = 12000000,
+    MATCH_STEPS_OF_A_FUEL = 4,
     /* More count as a run of a script, so that the expiry of such nodes is paced like a trigger. */
     MATCH_STEPS_SLOW = MATCH_STEPS_MAX / 16,
     BYPASS_LEVELS = 3,
