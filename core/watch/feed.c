@@ -36,6 +36,15 @@ void feed_fini(struct feed *f)
     buf_fini(&f->kept);
 }
 
+static void end_queue_if_unwatched(struct feed *f, uint64_t owner)
+{
+    struct loader *l = loader_find(f, owner);
+
+    if (l == NULL || watch_count_of(&f->watches, owner) > 0) return;
+    l->has_queue = false;
+    loader_settle(f, l);
+}
+
 void feed_unarm(struct feed *f, uint64_t owner, uint64_t id)
 {
     struct watch_spec spec;
@@ -45,6 +54,7 @@ void feed_unarm(struct feed *f, uint64_t owner, uint64_t id)
         feed_snapshot_free(f, CONTAINER_OF(spec.run->walk, struct snapshot, walk));
     }
     watch_remove(&f->watches, owner, id);
+    end_queue_if_unwatched(f, owner);
 }
 
 /* --- firing --- */
@@ -142,6 +152,14 @@ void feed_jump(struct feed *f)
 
 /* --- arming --- */
 
+/* A few users at their own limits fill the server. Users with few watches get some more. */
+static size_t watches_max_for(const struct feed *f, const uint64_t *account)
+{
+    const bool has_few = account != NULL && *account < FEED_FEW_WATCHES;
+
+    return f->watches_max + (has_few ? f->watches_max / 16 : 0);
+}
+
 static int arm_refusal(const struct feed *f, const struct feed_wish *wish)
 {
     const struct watch_spec *spec = &wish->spec;
@@ -151,7 +169,7 @@ static int arm_refusal(const struct feed *f, const struct feed_wish *wish)
     if (code != 0) return code;
     if (watch_armed(&f->watches, spec->owner, spec->id)) return ERR_BAD_PARAMS;
     if (watch_count_of(&f->watches, spec->owner) >= owner_max) return ERR_TOO_LARGE;
-    return watch_count(&f->watches) >= f->watches_max ? ERR_BUSY : 0;
+    return watch_count(&f->watches) >= watches_max_for(f, spec->account) ? ERR_BUSY : 0;
 }
 
 int feed_arm(struct feed *f, const struct feed_wish *wish, uint64_t zxid)
@@ -234,6 +252,7 @@ void feed_forget(struct feed *f, uint64_t owner)
     struct loader *l;
 
     watch_drop(&f->watches, owner);
+    end_queue_if_unwatched(f, owner);
     while ((l = loader_find(f, owner)) != NULL) {
         if (list_empty(&l->replays))
             feed_snapshot_free(f, LIST_FIRST(&l->snapshots, struct snapshot, of_loader));
@@ -247,6 +266,7 @@ void feed_turn(struct feed *f, struct kv_view *view, uint64_t zxid)
 {
     feed_snapshots_turn(f, view, zxid); /* first, because a replay can pause its user */
     replays_turn(f);
+    watch_reclaim(&f->watches, FEED_RECLAIMS_A_TURN);
 }
 
 bool feed_listens(const struct feed *f)
@@ -266,5 +286,5 @@ bool feed_again(const struct feed *f)
         if (l->turns != NULL && !list_empty(&l->turns->backlog)) return true;
         if (!f->io.waits(f->io.ctx, l->owner)) return true;
     }
-    return false;
+    return !list_empty(&f->watches.dropped);
 }

@@ -53,7 +53,10 @@ enum {
     FEED_REPLAY_VISITS_A_TURN = 16384,
     FEED_REPLAY_STEPS_A_TURN = LIMIT(1 << 16, 1 << 10), /* watch.h; then within a slot too */
     FEED_PAGES_A_TURN = 4,                 /* of all snapshots, each in its turn */
+    FEED_SNAPSHOTS_AT_ONCE = 8,            /* of one owner; its others are queued watches */
+    FEED_RECLAIMS_A_TURN = LIMIT(2048, 2), /* watches of forgotten owners */
     FEED_PAGES_US = 10000, /* of database reads end a page, and the pages of a turn */
+    FEED_FEW_WATCHES = 1000,
     FEED_PAGE_NODES = LIMIT(64, 4),
     FEED_PAGE_BYTES = LIMIT(64 << 10, 1024), /* a page ends as soon as it has so many */
 };

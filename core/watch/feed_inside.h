@@ -17,6 +17,8 @@ struct loader {
     struct user_turns *turns;       /* of its user in `paging`; may be NULL */
     struct list replays, snapshots; /* all that it has */
     struct list ready;              /* its snapshots that do not wait for the disk */
+    uint32_t snapshots_count;
+    bool has_queue; /* further snapshots may wait as queued watches */
 };
 
 /* Watches of one owner on their way through the log. */
@@ -53,6 +55,11 @@ bool loader_waits(struct feed *f, struct loader *l);
 static inline bool loader_is_awake(const struct loader *l)
 {
     return !list_empty(&l->awake);
+}
+
+static inline bool loader_may_dequeue(const struct loader *l)
+{
+    return l->has_queue && l->snapshots_count < FEED_SNAPSHOTS_AT_ONCE;
 }
 
 void replay_join(struct feed *f, struct watch_spec spec, uint64_t slot, uint64_t tag);

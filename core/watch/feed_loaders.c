@@ -33,10 +33,10 @@ struct loader *loader_take(struct feed *f, uint64_t owner)
 
 void loader_settle(struct feed *f, struct loader *l)
 {
-    if (!loader_is_awake(l) || list_empty(&l->ready))
+    if (!loader_is_awake(l) || (list_empty(&l->ready) && !loader_may_dequeue(l)))
         user_turns_remove(l->turns, &f->paging, &l->paging);
     else if (list_empty(&l->paging)) user_turns_push(l->turns, &f->paging, &l->paging);
-    if (!list_empty(&l->replays) || !list_empty(&l->snapshots)) return;
+    if (!list_empty(&l->replays) || !list_empty(&l->snapshots) || l->has_queue) return;
     list_remove(&l->awake);
     table_remove(&f->loaders, &l->link);
     free(l);

@@ -5,28 +5,41 @@
 #include "core/tree/node.h"
 #include "core/watch/feed_inside.h"
 
+/* Until its turn, a snapshot takes no more memory or time than any other watch. */
 void feed_snapshot_begin(struct feed *f, struct watch_spec spec)
 {
-    struct snapshot *s = mem_zalloc(sizeof *s);
+    struct loader *l = loader_take(f, spec.owner);
 
-    s->loader = loader_take(f, spec.owner);
-    s->id = spec.id;
-    s->value = spec.value;
-    s->number = ++f->snapshots_ever;
-    walk_init(&s->walk, spec.path, spec.what == WATCH_TREE);
-    s->run = spec.run = watch_run_new();
-    s->run->live = true;
-    s->run->walk = &s->walk;
+    spec.queued = l->has_queue = true;
     CHECK(watch_add(&f->watches, &spec));
-    list_push(&s->loader->snapshots, &s->of_loader);
-    list_push(&s->loader->ready, &s->queue);
-    loader_settle(f, s->loader);
+    loader_settle(f, l);
+}
+
+static void loader_dequeue(struct feed *f, struct loader *l)
+{
+    struct watch_spec spec;
+
+    l->has_queue = watch_dequeue(&f->watches, l->owner, &spec);
+    if (!l->has_queue) return;
+    struct snapshot *s = mem_alloc(sizeof *s);
+
+    *s = (struct snapshot){ .loader = l,
+                            .id = spec.id,
+                            .value = spec.value,
+                            .run = spec.run,
+                            .number = ++f->snapshots_ever };
+    walk_init(&s->walk, spec.path, spec.what == WATCH_TREE);
+    s->run->walk = &s->walk;
+    list_push(&l->snapshots, &s->of_loader);
+    list_push(&l->ready, &s->queue);
+    l->snapshots_count++;
 }
 
 void feed_snapshot_free(struct feed *f, struct snapshot *s)
 {
     list_remove(&s->queue);
     list_remove(&s->of_loader);
+    s->loader->snapshots_count--;
     loader_settle(f, s->loader);
     watch_run_let_go(s->run);
     walk_fini(&s->walk);
@@ -66,16 +79,6 @@ static bool page_waits(struct feed *f, struct snapshot *s)
     return asked;
 }
 
-/* Only an owner's first few snapshots take turns, because each one that has begun holds a path. */
-static void snapshot_requeue(struct snapshot *s)
-{
-    enum { BEGUN_MAX = 8 };
-    struct list *ready = &s->loader->ready, *before = ready->next;
-
-    for (int i = 1; i < BEGUN_MAX && before != ready; i++) before = before->next;
-    list_push(s->walk.passed.len > 0 ? before : ready, &s->queue);
-}
-
 /* The disk answers about in order, so the search is short. */
 void feed_page_is_read(struct feed *f, uint64_t snapshot)
 {
@@ -86,7 +89,7 @@ void feed_page_is_read(struct feed *f, uint64_t snapshot)
         if (s->number != snapshot) continue;
         s->read = true;
         list_remove(&s->queue);
-        snapshot_requeue(s);
+        list_push(&s->loader->ready, &s->queue);
         loader_settle(f, s->loader);
         return;
     }
@@ -106,10 +109,6 @@ static void loader_page(struct feed *f, struct loader *l, struct kv_view *view,
         feed_snapshot_free(f, s);
         return;
     }
-    if (!waits) {
-        list_remove(&s->queue);
-        snapshot_requeue(s);
-    }
     loader_settle(f, l);
 }
 
@@ -122,7 +121,9 @@ void feed_snapshots_turn(struct feed *f, struct kv_view *view, uint64_t zxid)
         struct loader *l = LIST_FIRST(&f->paging, struct loader, paging);
 
         if (loader_waits(f, l)) continue;
-        loader_page(f, l, view, zxid);
+        while (loader_may_dequeue(l)) loader_dequeue(f, l);
+        if (list_empty(&l->ready)) loader_settle(f, l);
+        else loader_page(f, l, view, zxid);
         if (kv_took_us(view) - began_us >= FEED_PAGES_US) return;
         pages++;
     }

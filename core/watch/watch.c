@@ -13,6 +13,7 @@ enum { IDS_FIRST = 64 };
 void watch_table_init(struct watch_table *t, uint64_t seed)
 {
     *t = (struct watch_table){ .seed = seed };
+    list_init(&t->dropped);
 }
 
 /* --- places --- */
@@ -83,7 +84,7 @@ static uint32_t watch_find(const struct watch_table *t, uint64_t owner, uint64_t
     while (place != 0) {
         const struct watch *w = watch_at(t, place);
 
-        if (w->id == id && w->owner->handle == owner) break;
+        if (w->id == id && w->owner->handle == owner && !watch_has_ended(w)) break;
         place = w->chain;
     }
     return place;
@@ -188,6 +189,7 @@ static struct watch_owner *owner_take(struct watch_table *t, uint64_t handle)
     if (o != NULL) return o;
     o = mem_zalloc(sizeof *o);
     o->handle = handle;
+    list_init(&o->dropped);
     table_add(&t->owners, &o->link, hash_u64(handle, t->seed));
     return o;
 }
@@ -203,6 +205,7 @@ bool watch_add(struct watch_table *t, const struct watch_spec *spec)
 {
     CHECK(what_is_legal(spec->what));
     if (watch_armed(t, spec->owner, spec->id)) return false; /* W1 */
+    watch_reclaim(t, watch_weight(spec->path.len));
     if (t->count >= t->ids_size) ids_grow(t);
 
     const uint32_t place = place_take(t);
@@ -215,11 +218,14 @@ bool watch_add(struct watch_table *t, const struct watch_spec *spec)
                          .since = spec->since,
                          .what = spec->what & 7u,
                          .once = spec->once,
+                         .queued = spec->queued,
                          .value = spec->value };
     w->path->what |= (uint8_t) spec->what;
     if (w->run != NULL) w->run->watches++;
     if (w->owner->count++ == 0) w->owner->account = spec->account;
     if (w->owner->account != NULL) *w->owner->account += watch_weight(w->path->len);
+    w->owner->weight += watch_weight(w->path->len);
+    if (w->queued && w->owner->queue == 0) w->owner->queue = place;
     t->count++;
     list_add(t, &w->path->watches, place, OF_PATH);
     list_add(t, &w->owner->watches, place, OF_OWNER);
@@ -248,6 +254,29 @@ bool watch_describe(const struct watch_table *t, uint64_t owner, uint64_t id,
     return true;
 }
 
+bool watch_dequeue(struct watch_table *t, uint64_t owner, struct watch_spec *spec)
+{
+    struct watch_owner *o = owner_find(t, owner);
+
+    while (o != NULL && o->queue != 0) {
+        struct watch *w = watch_at(t, o->queue);
+
+        o->queue = w->next[OF_OWNER];
+        if (!w->queued) continue;
+        w->queued = false;
+        w->run = watch_run_new();
+        w->run->live = true;
+        w->run->watches = 1;
+        *spec = (struct watch_spec){ .id = w->id,
+                                     .path = bytes_of(w->path->bytes, w->path->len),
+                                     .what = w->what,
+                                     .value = w->value,
+                                     .run = w->run };
+        return true;
+    }
+    return false;
+}
+
 void watch_owner_read(struct watch_table *t, uint64_t owner)
 {
     struct watch_owner *o = owner_find(t, owner);
@@ -272,7 +301,7 @@ void watch_each(const struct watch_table *t, watch_each_fn each, void *ctx)
     for (uint32_t place = 1; place <= t->places; place++) {
         const struct watch *w = watch_at(t, place);
 
-        if (w->path != NULL) each(ctx, w->owner->handle, bytes_of(w->path->bytes, w->path->len));
+        if (!watch_has_ended(w)) each(ctx, w->owner->handle, bytes_of(w->path->bytes, w->path->len));
     }
 }
 
@@ -289,7 +318,8 @@ static void path_release(struct watch_table *t, struct watch_path *p)
 static void owner_release(struct watch_table *t, struct watch_owner *o)
 {
     if (--o->count != 0) return;
-    table_remove(&t->owners, &o->link);
+    if (list_empty(&o->dropped)) table_remove(&t->owners, &o->link);
+    else list_remove(&o->dropped);
     free(o);
 }
 
@@ -301,7 +331,9 @@ void watch_release(struct watch_table *t, uint32_t place)
     list_take(t, &w.path->watches, &w, OF_PATH);
     list_take(t, &w.owner->watches, &w, OF_OWNER);
     place_give(t, place);
-    t->count--;
+    t->count -= !watch_has_ended(&w);
+    if (w.owner->queue == place) w.owner->queue = w.next[OF_OWNER];
+    w.owner->weight -= watch_weight(w.path->len);
     if (w.owner->account != NULL) *w.owner->account -= watch_weight(w.path->len);
     path_release(t, w.path);
     owner_release(t, w.owner);
@@ -315,7 +347,7 @@ void watch_remove(struct watch_table *t, uint64_t owner, uint64_t id)
     if (place != 0) watch_release(t, place);
 }
 
-static void owner_drop(struct watch_table *t, struct watch_owner *o, bool only_failed)
+static void owner_release_failed(struct watch_table *t, struct watch_owner *o)
 {
     size_t left = o->count; /* the owner goes with the last one */
 
@@ -323,7 +355,7 @@ static void owner_drop(struct watch_table *t, struct watch_owner *o, bool only_f
         const struct watch *w = watch_at(t, place);
 
         next = w->next[OF_OWNER];
-        if (!only_failed || (w->run != NULL && w->run->failed)) watch_release(t, place);
+        if (w->run != NULL && w->run->failed) watch_release(t, place);
     }
 }
 
@@ -331,7 +363,18 @@ void watch_drop(struct watch_table *t, uint64_t owner)
 {
     struct watch_owner *o = owner_find(t, owner);
 
-    if (o != NULL) owner_drop(t, o, false);
+    if (o == NULL) return;
+    table_remove(&t->owners, &o->link);
+    list_push(&t->dropped, &o->dropped);
+    t->count -= o->count;
+    if (o->account != NULL) *o->account -= o->weight;
+    o->account = NULL;
+}
+
+void watch_reclaim(struct watch_table *t, size_t watches_max)
+{
+    for (; watches_max > 0 && !list_empty(&t->dropped); watches_max--)
+        watch_release(t, LIST_FIRST(&t->dropped, struct watch_owner, dropped)->watches.first);
 }
 
 void watch_owner_each(const struct watch_table *t, uint64_t owner,
@@ -359,9 +402,10 @@ void watch_table_fini(struct watch_table *t)
 {
     for (size_t i = 0; i < t->owners.size; i++) {
         while (t->owners.chains[i] != NULL) {
-            owner_drop(t, CONTAINER_OF(t->owners.chains[i], struct watch_owner, link), false);
+            watch_drop(t, CONTAINER_OF(t->owners.chains[i], struct watch_owner, link)->handle);
         }
     }
+    watch_reclaim(t, SIZE_MAX);
     table_fini(&t->owners);
     table_fini(&t->paths);
     for (uint32_t i = 0; i < t->places / WATCH_CHUNK; i++) free(t->chunks[i]);
@@ -401,7 +445,7 @@ void watch_run_drop(struct watch_table *t, uint64_t owner, struct watch_run *run
 
     CHECK(run->held);
     run->failed = true;
-    if (o != NULL && run->watches > 0) owner_drop(t, o, true);
+    if (o != NULL && run->watches > 0) owner_release_failed(t, o);
     CHECK(run->watches == 0);
 }
 
@@ -439,6 +483,7 @@ void watch_table_check(const struct watch_table *t)
             CHECK(p->watches.first != 0);
         }
     }
+    LIST_EACH(at, &t->dropped) of_paths -= CONTAINER_OF(at, struct watch_owner, dropped)->count;
     CHECK(of_owners == t->count);
     CHECK(of_paths == t->count);
     CHECK(trees == t->trees);

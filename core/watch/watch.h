@@ -30,6 +30,7 @@
 #define CORE_WATCH_WATCH_H
 
 #include "core/base/limits.h"
+#include "core/base/list.h"
 #include "core/base/table.h"
 #include "core/watch/changes.h"
 #include "core/watch/walk.h"
@@ -66,6 +67,7 @@ struct watch_spec {
     unsigned what;     /* of enum watch_what */
     bool once;
     bool value;     /* the owner wants the data: told with each firing */
+    bool queued;    /* it hears nothing until watch_dequeue() */
     uint64_t since; /* the owner has seen up to this zxid: nothing up to it is fired */
     struct watch_run *run; /* NULL: live */
     /* A sum of watch_weight() that the table keeps current; NULL: none. The owner's first watch
@@ -101,7 +103,8 @@ struct watch_table {
     struct watch **chunks;     /* every watch has a place: its number, from 1 */
     uint32_t places, free;     /* how many there are; the first free one, 0 = none */
     uint32_t *ids;             /* chains of watches by owner and id */
-    size_t ids_size, count;
+    size_t ids_size, count;    /* without dropped watches */
+    struct list dropped;       /* owners whose watches wait for watch_reclaim() */
     size_t trees;              /* paths with watches of trees */
     struct buf hits, hit_paths, found, groups, members, cursors, firings; /* watch_fire.c */
     /* Charges an owner that has `watches` watches. False: it cannot pay. NULL: all is free. */
@@ -126,7 +129,13 @@ bool watch_armed(const struct watch_table *t, uint64_t owner, uint64_t id);
 bool watch_describe(const struct watch_table *t, uint64_t owner, uint64_t id,
                     struct watch_spec *spec);
 void watch_remove(struct watch_table *t, uint64_t owner, uint64_t id); /* none: fine */
-void watch_drop(struct watch_table *t, uint64_t owner);                /* all of them */
+/* Ends all watches of the owner in constant time. Their memory waits for watch_reclaim(), but
+ * never adds to the peak, because watch_add() reclaims as much as it takes. */
+void watch_drop(struct watch_table *t, uint64_t owner);
+void watch_reclaim(struct watch_table *t, size_t watches_max);
+/* Puts the owner's oldest queued watch into a new, live run, which the caller holds. Sets `id`,
+ * `path` (borrowed), `what`, `value` and `run`. False if none is queued. */
+bool watch_dequeue(struct watch_table *t, uint64_t owner, struct watch_spec *spec);
 
 /* All watches of one owner. The spec and its path are borrowed for the call. */
 void watch_owner_each(const struct watch_table *t, uint64_t owner,

@@ -95,7 +95,7 @@ static bool listens(const struct watch *w, const struct matching *m)
 {
     const struct watch_run *run = w->run;
 
-    if (m->zxid <= w->since) return false;
+    if (m->zxid <= w->since || w->queued) return false;
     if (!is_replaying(w)) return !m->replay;
     return m->replay && run->now && !run->failed;
 }
@@ -237,6 +237,10 @@ static void path_group(struct matching *m, const struct hit_path *h)
 
         next = w->next[OF_PATH];
         m->steps++;
+        if (watch_has_ended(w)) { /* nobody would pay for passing it again */
+            watch_release(t, place);
+            continue;
+        }
         if (m->replay && !listens(w, m)) continue;
         struct group *g = group_of(t, w->owner);
 
@@ -331,7 +335,7 @@ static void member_add(const struct matching *m, uint32_t place, uint32_t hit)
     struct watch *w = watch_at(t, place);
     const uint32_t at = COUNT(t->members, uint32_t), cursors = COUNT(t->cursors, struct cursor);
 
-    if (w->path == NULL || !listens(w, m)) return; /* a callback may have ended it */
+    if (watch_has_ended(w) || !listens(w, m)) return; /* a callback may have ended it */
     if (w->reading != w->owner->reading) w->unread = 0;
     w->reading = w->owner->reading;
     buf_put(&t->members, &place, sizeof place);
@@ -379,7 +383,7 @@ static void watch_refuse(struct watch_table *t, uint32_t place, uint32_t event)
 {
     struct watch *w = watch_at(t, place);
 
-    if (w->path == NULL) return;
+    if (watch_has_ended(w)) return;
     if (is_replaying(w)) {
         w->run->failed = true;
         watch_release(t, place);

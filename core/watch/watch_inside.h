@@ -29,6 +29,9 @@ struct watch_owner { /* goes with its last watch */
     struct watch_place watches; /* in the order of arming */
     size_t count;
     uint64_t *account; /* as in struct watch_spec */
+    uint64_t weight;   /* of all its watches */
+    struct list dropped; /* of the table's list; the owner then has no handle and no account */
+    uint32_t queue; /* the first of its watches that may be queued; 0 = none */
     uint32_t group; /* its group of the transaction at hand + 1; 0 = not concerned yet */
     uint8_t reading; /* changes whenever the owner has read all */
 };
@@ -43,7 +46,7 @@ struct watch {
     uint16_t unread;             /* units told in the owner's reading that is named here: */
     uint8_t reading;             /* of another one nothing counts any more */
     unsigned what : 3;
-    unsigned once : 1, value : 1;
+    unsigned once : 1, value : 1, queued : 1;
 };
 
 static_assert(WATCH_UNREAD_MAX / WATCH_UNREAD_UNIT <= UINT16_MAX, "units fit");
@@ -53,6 +56,12 @@ static_assert(sizeof(struct watch) == 64, "what a million of them take");
 static inline struct watch *watch_at(const struct watch_table *t, uint32_t place)
 {
     return &t->chunks[(place - 1) / WATCH_CHUNK][(place - 1) % WATCH_CHUNK];
+}
+
+/* Its place is free, or waits for watch_reclaim(). */
+static inline bool watch_has_ended(const struct watch *w)
+{
+    return w->path == NULL || !list_empty(&w->owner->dropped);
 }
 
 void watch_release(struct watch_table *t, uint32_t place);

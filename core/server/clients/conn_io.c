@@ -497,7 +497,7 @@ void conn_sweep(struct conn *c, uint64_t now_ms)
     auth_sweep(c, now_ms);
     if (now_ms - c->heard_ms > CONN_RESTS_MS) release_buffers(c);
     if (c->parting_ms != 0) {
-        if (now_ms - c->parting_ms > CONN_PARTING_MS) watches_close_in_turn(c);
+        if (now_ms - c->parting_ms > CONN_PARTING_MS) conn_close(c);
     } else if (!c->greeted &&
                now_ms - tls_accept_since_ms(&c->tls_accept, c->opened_ms) > CONN_HELLO_MS) {
         conn_send_close_reason(c, c->wire->greet_first);

@@ -108,7 +108,7 @@ static void wakes_resume(struct service *s)
         struct conn *c = LIST_FIRST(&due, struct conn, wake);
         list_remove(&c->wake);
         if (c->closing) continue;
-        if (load_is_tired(c) && (!c->doomed || watches_are_many(c))) list_push(&passed, &c->wake);
+        if (load_is_tired(c) && !c->doomed) list_push(&passed, &c->wake);
         else conn_resume(c);
     }
     wakes_resume_modest(&due);
@@ -197,7 +197,7 @@ static void on_flushed(struct out *o, int code)
     conn_flushed(c);
     watches_written(c);
     if (code != 0) {
-        watches_close_in_turn(c);
+        conn_close(c);
     } else if ((has_jobs && out_queued(o) < CONN_OUT_AIM) || (!c->reading && conn_has_room(c))) {
         conn_wake(c);
     }

@@ -167,13 +167,15 @@ void watches_turn(struct service *s)
 /* --- notifications --- */
 
 /* The firings of the first event. Returns their number, or 0 if the client must reload: it has
- * lost a watch's path, or did not see all of a tree until now. */
-static size_t firings_check(const struct watch_firing *f, size_t count, uint64_t since, bool may)
+ * lost a watch's path, a hidden event has used up its watch, or it did not see all of a tree until now. */
+static size_t firings_check(const struct watch_firing *f, size_t count, uint64_t since,
+                            bool reports_hidden)
 {
     size_t i = 0;
 
     for (; i < count && f[i].event == f->event; i++) {
-        if (f[i].tree ? f[i].since < since : !may) return 0;
+        if (f[i].tree && f[i].since < since) return 0;
+        if (reports_hidden && (!f[i].tree || f[i].once)) return 0;
     }
     return i;
 }
@@ -198,7 +200,8 @@ static bool choose(const struct conn *c, const struct changes *changes,
 
         if (!who->only_notes)
             meter_add(c, METER_PERMISSION_STEPS + path.len / (4 * WATCH_STEP_BYTES));
-        same = firings_check(&f[i], *count - i, since, may);
+        /* A ZooKeeper client may watch any path, so it must not notice a hidden event. */
+        same = firings_check(&f[i], *count - i, since, !may && resumes_watches(c));
         if (same == 0 || meter_events_are_over(c)) return false;
         if (may && hides) buf_put(chosen, &f[i], same * sizeof *f);
         if (!may && !hides) buf_put(chosen, f, i * sizeof *f);
@@ -642,24 +645,8 @@ size_t watches_count(const struct conn *c)
     return feed_count_of(&c->service->feed, owner_of(c));
 }
 
-bool watches_are_many(const struct conn *c)
-{
-    return watches_count(c) > SHARE_MODEST_COST;
-}
-
-void watches_close_in_turn(struct conn *c)
-{
-    if (watches_are_many(c)) conn_doom(c);
-    else conn_close(c);
-}
-
-/* Each watch takes about as long as a request. */
 void watches_forget(struct conn *c)
 {
-    if (watches_are_many(c)) {
-        conn_spend(c, watches_count(c) * SHARE_UNIT_BYTES);
-        conn_note_slow_input(c);
-    }
     feed_forget(&c->service->feed, owner_of(c));
 }
 

@@ -41,10 +41,6 @@ bool watches_admit(struct conn *c, uint64_t weight, char why[SHARE_WHY_MAX]);
 void watches_unarm(struct conn *c,
                    uint64_t id);     /* a wire does, when it answers an UNWATCHES */
 void watches_forget(struct conn *c); /* it closes */
-bool watches_are_many(const struct conn *c);
-/* Closes the connection. If it has many watches, it first waits for its turn, because any number of
- * connections can fail at once. */
-void watches_close_in_turn(struct conn *c);
 size_t watches_count(const struct conn *c);
 /* Call this before adding a watch that the current rules allow. */
 void watches_note_rules(struct conn *c);

@@ -17,6 +17,7 @@ import zk_client as zk  # noqa: E402
 
 begin(90)
 GET_ACL, ADD_WATCH, WHO_AM_I, ALL, RECURSIVE = 6, 106, 107, 31, 1
+CHECK_WATCHES, PERSISTENT, DATA_WATCH = 17, 0, 2
 cluster = Secured(1)
 root = cluster.root()
 HOST, PORT = cluster.zookeeper[0].split(":")
@@ -176,6 +177,32 @@ def events_that_a_watcher_may_not_see_never_count_as_unread():
     root.call("set", "/apps/mixed", b"new")
     same(client.get("/apps/mixed"), b"new")
     same([path for _, path in client.events], ["/apps/mixed"])
+
+
+@rule
+def a_watch_does_not_reveal_changes_of_a_denied_node():
+    root.call("create", "/denied", b"")
+    root.call("user.deny", "bob", "read /denied")
+    client = zk.Client(cluster.zookeeper[:], 30000, USERS["bob"])
+    client.sock.settimeout(30)
+    same(client.do(ADD_WATCH, pack("/denied", PERSISTENT))[0], zk.OK)
+    same(client.do(zk.SET_WATCHES, bytes(8) + pack(1, "/denied", 0, 0))[0], zk.OK)
+    before = client.do(CHECK_WATCHES, pack("/denied", DATA_WATCH))
+    root.call("set", "/denied", b"new")
+    same(client.do(CHECK_WATCHES, pack("/denied", DATA_WATCH)), before)
+    same(client.events, [])
+
+
+@rule
+def a_native_client_is_told_when_a_denied_node_uses_up_its_watch():
+    root.call("create", "/apps/once/secret", b"", parents=True)
+    cluster.add_user("dave", "read /apps/once")
+    root.call("user.deny", "dave", "read /apps/once/secret")
+    client = cluster.connect("dave")
+    client.call("watch", "/apps/once", 1, recursive=True, once=True)
+    root.call("set", "/apps/once/secret", b"new")
+    client.call("get", "/apps/once")
+    same([(kind, args[1]) for kind, args in client.notes if kind != "progress"], [("lagged", [1])])
 
 
 run(cluster.log_tails)

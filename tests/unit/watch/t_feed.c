@@ -366,6 +366,42 @@ static void an_owner_that_is_waited_for_costs_a_turn_nothing(void)
     end();
 }
 
+static size_t arm_until_rejected(uint64_t owner, uint64_t *account)
+{
+    struct feed_wish wish = {
+        .spec = { .owner = owner, .path = BYTES_LIT("/a"), .what = WATCH_DATA, .account = account },
+        .owner_max = SIZE_MAX
+    };
+
+    while (feed_arm(&feed, &wish, zxid) == 0) wish.spec.id++;
+    return feed_count_of(&feed, owner);
+}
+
+static void a_full_server_has_room_for_users_with_few_watches(void)
+{
+    uint64_t large = 0, small = 0;
+
+    begin();
+    feed.watches_max = 1600;
+    IS(arm_until_rejected(1, &large), 1600);
+    IS(arm_until_rejected(2, &small), 100);
+    end();
+}
+
+static void the_watches_of_a_forgotten_owner_are_freed_over_several_turns(void)
+{
+    int turns = 0;
+
+    begin();
+    feed.watches_max = 3 * FEED_RECLAIMS_A_TURN;
+    IS(arm_until_rejected(1, NULL), feed.watches_max);
+    feed_forget(&feed, 1);
+    for (; feed_again(&feed) && turns < 10; turns++) turn();
+    IS(turns, 3);
+    IS(feed.watches.paths.count, 0);
+    end();
+}
+
 static void an_owner_that_cannot_afford_a_transaction_lags_alone(void)
 {
     begin();
@@ -664,6 +700,8 @@ int main(void)
     TEST(a_failed_replay_costs_a_turn_one_step_for_each_watch_of_its_owner);
     TEST(an_owner_that_does_not_read_is_waited_for);
     TEST(an_owner_that_is_waited_for_costs_a_turn_nothing);
+    TEST(a_full_server_has_room_for_users_with_few_watches);
+    TEST(the_watches_of_a_forgotten_owner_are_freed_over_several_turns);
     TEST(an_owner_that_cannot_afford_a_transaction_lags_alone);
     TEST(a_replay_pauses_within_a_slot_and_charges_no_other_owner);
     TEST(an_expensive_transaction_pauses_replays_for_another_turn);

@@ -272,6 +272,59 @@ static void a_dropped_owner_hears_nothing(void)
     end();
 }
 
+static void add_on_own_paths(uint64_t owner, uint64_t count, uint64_t *account)
+{
+    for (uint64_t id = 0; id < count; id++) {
+        char path[64];
+
+        snprintf(path, sizeof path, "/%" PRIu64 "/%" PRIu64, owner, id);
+        OK(watch_add(&table, &(struct watch_spec){ .owner = owner, .id = id, .path = bytes_str(path),
+                                                   .what = WATCH_DATA, .account = account }));
+    }
+}
+
+static void dropped_watches_count_no_more_and_are_freed_in_parts(void)
+{
+    uint64_t account = 0;
+
+    begin();
+    add_on_own_paths(1, 100, &account);
+    watch_remove(&table, 1, 0);
+    watch_drop(&table, 1);
+    OK(account == 0 && watch_count(&table) == 0 && !watch_armed(&table, 1, 99));
+    IS(table.paths.count, 99);
+    watch_reclaim(&table, 9);
+    IS(table.paths.count, 90);
+    add_on_own_paths(2, 50, &account);
+    IS(table.paths.count, 90);
+    IS(account, 50);
+    OK(add(1, 99, "/1/98", WATCH_DATA, false)); /* a new owner with the same handle */
+    event(EVENT_CHANGED, "/1/98", "x");
+    event(EVENT_CHANGED, "/1/99", "x");
+    STR(deliver(), "1: 99 changed /1/98=x; ");
+    IS(table.paths.count, 88);
+    end();
+}
+
+static void queued_watches_hear_nothing_and_leave_the_queue_in_order(void)
+{
+    struct watch_spec spec = { .owner = 1, .path = BYTES_LIT("/a"), .what = WATCH_DATA };
+
+    begin();
+    for (spec.id = 1; spec.id <= 4; spec.id++) {
+        spec.queued = spec.id != 2;
+        OK(watch_add(&table, &spec));
+    }
+    watch_remove(&table, 1, 1);
+    OK(watch_dequeue(&table, 1, &spec) && spec.id == 3);
+    watch_run_let_go(spec.run);
+    event(EVENT_CHANGED, "/a", NULL);
+    STR(deliver(), "1: 2 changed /a 3 changed /a; ");
+    watch_remove(&table, 1, 4);
+    OK(!watch_dequeue(&table, 1, &spec));
+    end();
+}
+
 static void what_the_owner_has_seen_is_not_fired(void)
 {
     begin();
@@ -442,6 +495,8 @@ int main(void)
     TEST(owners_come_by_their_first_event_watches_by_arming);
     TEST(an_id_is_armed_once_per_owner);
     TEST(a_dropped_owner_hears_nothing);
+    TEST(dropped_watches_count_no_more_and_are_freed_in_parts);
+    TEST(queued_watches_hear_nothing_and_leave_the_queue_in_order);
     TEST(what_the_owner_has_seen_is_not_fired);
     TEST(watches_may_be_dropped_while_others_are_told);
     TEST(a_busy_table_fires_as_a_plain_list_would);

@@ -107,6 +107,14 @@ static bool is_of_type(enum zk_watch kind, int32_t type)
     return (int32_t) kind == type;
 }
 
+/* A one-time watch shows whether its node has changed. */
+static bool may_reveal(const struct conn *c, struct bytes path, enum zk_watch kind)
+{
+    return kind >= ZK_WATCH_PERSISTENT || zk_path_is_special(path) ||
+           permission_holds(conn_authorize(c), PERMISSION_READ,
+                            path.len == 0 ? BYTES_LIT("/") : path);
+}
+
 int zk_check_watches(struct job *j, const struct jute_ask *ask, bool removes)
 {
     int error = JUTE_NO_WATCHER;
@@ -120,7 +128,7 @@ int zk_check_watches(struct job *j, const struct jute_ask *ask, bool removes)
             !feed_armed(&j->conn->service->feed, owner_of(j->conn), id))
             continue;
         if (removes) watches_unarm(j->conn, id);
-        error = JUTE_OK;
+        if (may_reveal(j->conn, ask->path, kind)) error = JUTE_OK;
     }
     return error;
 }
