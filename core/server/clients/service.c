@@ -493,6 +493,7 @@ void service_fini(struct service *s)
     user_loads_fini(s); /* the protocols' shared values count in it */
     buf_fini(&s->page);
     buf_fini(&s->chosen);
+    buf_fini(&s->verdicts);
     buf_fini(&s->early);
     buf_fini(&s->announced);
     table_fini(&s->attached.sessions);

@@ -385,9 +385,10 @@ struct service {
     struct jobs jobs;
     struct hot_paths busy;
     struct slow_log slowest;
-    struct feed feed;  /* its watches */
-    struct buf page;   /* nodes of a snapshot: watches.h */
-    struct buf chosen; /* the events that one client may see */
+    struct feed feed;    /* its watches */
+    struct buf page;     /* nodes of a snapshot: watches.h */
+    struct buf chosen;   /* the events that one client may see */
+    struct buf verdicts; /* visible_events.c */
     uint32_t page_nodes;
     struct handover handover;
     uint8_t *read_buffer;

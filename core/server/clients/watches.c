@@ -13,6 +13,7 @@
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/replies.h"
 #include "core/server/clients/user_load.h"
+#include "core/server/clients/visible_events.h"
 #include "core/state/state.h"
 
 static uint64_t owner_of(const struct conn *c)
@@ -26,12 +27,6 @@ static struct conn *conn_of(uint64_t owner)
 }
 
 /* --- changes of permissions --- */
-
-/* A client resumes a watch with any zxid that its connection has received. */
-static bool resumes_watches(const struct conn *c)
-{
-    return c->wire->progress != NULL;
-}
 
 struct recheck {
     const struct conn *conn;
@@ -166,53 +161,6 @@ void watches_turn(struct service *s)
 
 /* --- notifications --- */
 
-/* The firings of the first event. Returns their number, or 0 if the client must reload: it has
- * lost a watch's path, a hidden event has used up its watch, or it did not see all of a tree until now. */
-static size_t firings_check(const struct watch_firing *f, size_t count, uint64_t since,
-                            bool reports_hidden)
-{
-    size_t i = 0;
-
-    for (; i < count && f[i].event == f->event; i++) {
-        if (f[i].tree && f[i].since < since) return 0;
-        if (reports_hidden && (!f[i].tree || f[i].once)) return 0;
-    }
-    return i;
-}
-
-/* Reduces the firings to those that the client may see. They are copied only if one is hidden.
- * False: the client has to read again. */
-static bool choose(const struct conn *c, const struct changes *changes,
-                   const struct watch_firing **firings, size_t *count)
-{
-    struct permission_request *who = conn_authorize(c);
-
-    if (who == NULL) return true;
-    const uint64_t since = conn_permissions_since(c);
-    const struct watch_firing *f = *firings;
-    struct buf *chosen = &c->service->chosen;
-    bool hides = false;
-
-    buf_clear(chosen);
-    for (size_t i = 0, same; i < *count; i += same) {
-        const struct bytes path = changes_at(changes, f[i].event)->path;
-        const bool may = who->only_notes || who->may(who, PERMISSION_READ, path);
-
-        if (!who->only_notes)
-            meter_add(c, METER_PERMISSION_STEPS + path.len / (4 * WATCH_STEP_BYTES));
-        /* A ZooKeeper client may watch any path, so it must not notice a hidden event. */
-        same = firings_check(&f[i], *count - i, since, !may && resumes_watches(c));
-        if (same == 0 || meter_events_are_over(c)) return false;
-        if (may && hides) buf_put(chosen, &f[i], same * sizeof *f);
-        if (!may && !hides) buf_put(chosen, f, i * sizeof *f);
-        hides |= !may;
-    }
-    if (!hides) return true;
-    *firings = (const struct watch_firing *) (const void *) chosen->ptr;
-    *count = chosen->len / sizeof *f;
-    return true;
-}
-
 /* When the server's memory for output is nearly used up, those who hold it get no more. */
 static size_t event_room(struct conn *c, size_t queued)
 {
@@ -228,7 +176,7 @@ static size_t event_room(struct conn *c, size_t queued)
 static bool encode(struct conn *c, uint64_t zxid, const struct changes *changes,
                    const struct watch_firing *f, size_t count)
 {
-    if (!choose(c, changes, &f, &count)) return false;
+    if (!visible_events_choose(c, zxid, changes, &f, &count)) return false;
     if (count > 0) c->wire->events(c, zxid, changes, f, count);
     return !meter_events_are_over(c);
 }

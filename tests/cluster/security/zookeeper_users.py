@@ -205,4 +205,23 @@ def a_native_client_is_told_when_a_denied_node_uses_up_its_watch():
     same([(kind, args[1]) for kind, args in client.notes if kind != "progress"], [("lagged", [1])])
 
 
+@rule
+def each_event_is_checked_for_each_user():
+    paths = ["/apps/split/ann", "/apps/split/bob"]
+    root.call("create", "/apps/split", b"")
+    root.call("user.deny", "ann", "read " + paths[1])
+    root.call("user.deny", "bob", "read " + paths[0])
+    names = ["ann", "ann", "bob", "ann"]
+    clients = [zk.Client(cluster.zookeeper[:], 30000, USERS[name]) for name in names]
+    for client in clients:
+        client.sock.settimeout(30)
+        same(client.do(ADD_WATCH, pack("/apps/split", RECURSIVE))[0], zk.OK)
+    root.call("multi", [["create", path, b""] for path in paths])
+    for path in paths:
+        root.call("set", path, b"new")
+    for name, client in zip(names, clients):
+        client.get("/apps/split")
+        same([path for _, path in client.events], ["/apps/split/" + name] * 2)
+
+
 run(cluster.log_tails)

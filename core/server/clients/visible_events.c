@@ -1,0 +1,74 @@
+#include "core/server/clients/visible_events.h"
+
+#include "core/server/clients/meter.h"
+#include "core/server/clients/read_auth.h"
+
+/* The latest check of one event. A check can take microseconds if many rules have wildcards, and
+ * thousands of one user's connections can get the same event. */
+struct verdict {
+    uint64_t zxid, rules;
+    bool may;
+};
+
+static struct verdict *verdicts_for(struct buf *all, size_t events)
+{
+    while (all->len < events * sizeof(struct verdict))
+        buf_put(all, &(struct verdict){ 0 }, sizeof(struct verdict));
+    return (struct verdict *) (void *) all->ptr;
+}
+
+static bool may_read(const struct permission_request *who, struct bytes path,
+                     struct verdict *v, uint64_t zxid, uint64_t rules)
+{
+    if (rules == 0 || v->rules != rules || v->zxid != zxid)
+        *v = (struct verdict){ zxid, rules, who->may(who, PERMISSION_READ, path) };
+    return v->may;
+}
+
+/* The firings of the first event. Returns their number, or 0 if the client must reload: it has
+ * lost a watch's path, a hidden event has used up its watch, or it did not see all of a tree until now. */
+static size_t firings_check(const struct watch_firing *f, size_t count, uint64_t since,
+                            bool reports_hidden)
+{
+    size_t i = 0;
+
+    for (; i < count && f[i].event == f->event; i++) {
+        if (f[i].tree && f[i].since < since) return 0;
+        if (reports_hidden && (!f[i].tree || f[i].once)) return 0;
+    }
+    return i;
+}
+
+bool visible_events_choose(const struct conn *c, uint64_t zxid,
+                           const struct changes *changes,
+                           const struct watch_firing **firings, size_t *count)
+{
+    struct permission_request *who = conn_authorize(c);
+
+    if (who == NULL) return true;
+    const uint64_t since = conn_permissions_since(c), rules = conn_rules_compilation(c);
+    struct verdict *verdicts = verdicts_for(&c->service->verdicts, changes_count(changes));
+    const struct watch_firing *f = *firings;
+    struct buf *chosen = &c->service->chosen;
+    bool hides = false;
+
+    buf_clear(chosen);
+    for (size_t i = 0, same; i < *count; i += same) {
+        const struct bytes path = changes_at(changes, f[i].event)->path;
+        const bool may =
+            who->only_notes || may_read(who, path, &verdicts[f[i].event], zxid, rules);
+
+        if (!who->only_notes)
+            meter_add(c, METER_PERMISSION_STEPS + path.len / (4 * WATCH_STEP_BYTES));
+        /* A ZooKeeper client may watch any path, so it must not notice a hidden event. */
+        same = firings_check(&f[i], *count - i, since, !may && resumes_watches(c));
+        if (same == 0 || meter_events_are_over(c)) return false;
+        if (may && hides) buf_put(chosen, &f[i], same * sizeof *f);
+        if (!may && !hides) buf_put(chosen, f, i * sizeof *f);
+        hides |= !may;
+    }
+    if (!hides) return true;
+    *firings = (const struct watch_firing *) (const void *) chosen->ptr;
+    *count = chosen->len / sizeof *f;
+    return true;
+}
