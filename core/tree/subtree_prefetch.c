@@ -115,7 +115,9 @@ bool subtree_prefetches_can_help(struct subtree_prefetches *all, struct bytes to
     if (all == NULL) return false;
     const struct subtree_prefetch *s = find(all, top, kind);
 
-    return s != NULL ? !s->done : all->tries < SUBTREE_PREFETCH_TRIES_MAX;
+    if (s != NULL && s->done) return false;
+    /* Another user could start its prefetch again and again. */
+    return all->tries < SUBTREE_PREFETCH_TRIES_MAX || (s != NULL && s->user == all->user);
 }
 
 /* At the limit, a request waits, but only if a prefetch is still running. If all have finished, the

@@ -5,6 +5,7 @@
 #include "core/machine/resolver/mirror_recalls.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
+#include "tests/lib/recipes/trial_mirror.h"
 #include "tests/lib/recipes/trial_reads.h"
 
 enum { UNANSWERED = 1, PATHS = 1000, PATH_BYTES = 1000 };
@@ -412,20 +413,6 @@ static uint64_t emptied_at(const char *path)
 
     OK(node_read(&t.resolver->pending.view, bytes_str(path), &n) && n.children == 0);
     return n.pzxid;
-}
-
-static void lease_mirror(const char *path)
-{
-    const struct mirror_subtrees *all = &t.resolver->mirrors->subtrees;
-    struct buf node = { 0 };
-
-    mirror_subtree_node(&node, bytes_str(path));
-    buf_put_u8(&node, 0);
-    create((const char *) node.ptr, "1000");
-    trial_advance(&t, 990);
-    OK(recalls_grant(t.resolver, 2, all->fingerprint,
-                     mirror_subtrees_containing(all, bytes_str(path)), t.now.now_ms) != 0);
-    buf_fini(&node);
 }
 
 static void expire_behind_expensive_nodes(bool is_mirrored)

@@ -2,6 +2,7 @@
  *
  * Method: with t.rounds_max = 1, each step of virtual time is one tick. */
 #include "core/machine/resolver/inside.h"
+#include "tests/lib/recipes/trial_mirror.h"
 #include "tests/lib/recipes/trial_teams.h"
 
 enum { PLANTED = 30 };
@@ -104,6 +105,59 @@ static void a_lock_that_another_team_observes_waits_for_no_cancel_and_no_planted
     end();
 }
 
+static void end_beside_waiting_trigger(const char *body, bool is_mirrored)
+{
+    begin_with_teams();
+    for (int i = 0; i < 200; i++) create(formatted("/pay/d/%d/c", i), "");
+    put_triggers("/pay/x/*", 1, body);
+    run_as_shop(
+        shop, "shop_a",
+        "tx:create('/pay/x/a', '', { ephemeral = true, parents = true })"
+        "tx:create('/shop/lock/n', '', { ephemeral = true, parents = true, linger = 1 })");
+    put_as(shop, "shop_w", "return { f = function(tx) return tx:wait('/shop/never') end }");
+    const uint64_t call = start_call(shop, "shop_w", "f");
+
+    if (is_mirrored) lease_mirror("/pay/d");
+    t.rounds_max = 1;
+    trial_end(&t, shop);
+    for (int ms = 0; ms < 6; ms++) trial_advance(&t, 1);
+    IS(children_at("/shop/lock"), 0);
+    IS(children_at("/pay/x"), 1);
+    IS(answer(call)->code, ERR_SESSION_EXPIRED);
+    if (is_mirrored) recalls_finish(t.resolver, t.now.now_ms + 2000);
+    tick_until_empty("/pay/x");
+    IS(children_at("/pay/d"), 199);
+    end();
+}
+
+static void a_lock_does_not_wait_for_the_prefetches_of_another_teams_trigger(void)
+{
+    end_beside_waiting_trigger(
+        "local top = '/pay/d/' .. tx:now() % 200 "
+        "for i = 1, 300 do tx:create(top .. '/' .. i) end tx:delete_tree(top)",
+        false);
+}
+
+static void nor_for_the_mirrors_that_it_changes(void)
+{
+    end_beside_waiting_trigger("tx:delete_tree('/pay/d/0')", true);
+}
+
+static void a_transaction_stops_waiting_for_another_users_prefetch(void)
+{
+    const struct bytes top = BYTES_LIT("/pay");
+    struct subtree_prefetches all;
+
+    subtree_prefetches_init(&all, NULL);
+    all.user = 1;
+    IS(subtree_prefetches_request(&all, top, SUBTREE_PREFETCH_DELETE, 1), ERR_PENDING);
+    all.tries = SUBTREE_PREFETCH_TRIES_MAX;
+    OK(subtree_prefetches_can_help(&all, top, SUBTREE_PREFETCH_DELETE));
+    all.user = 2;
+    OK(!subtree_prefetches_can_help(&all, top, SUBTREE_PREFETCH_DELETE));
+    subtree_prefetches_clear(&all);
+}
+
 #define OWN_NODE(NAME)                                                                     \
     "tx:create('/pay/x/" NAME "', '', { ephemeral = true, parents = true })"
 #define FILL                                                                               \
@@ -148,7 +202,7 @@ static void the_patterns_that_their_writes_nearly_fit_count_too(void)
     put_as(pay, "pay_c",
            "local m = { on = {}, _f = function() end } for i = 1, 16 do "
            "m.on[i] = { path = '/pay/*/*/*/no', react = '_f' } end return m");
-    (void) end_with_triggers(8, FILL);
+    IS(end_with_triggers(8, FILL), 2 + 1); /* slow matching counts as a run */
     IS(children_at("/pay/d"), 2 * 200);
     end();
 }
@@ -228,6 +282,9 @@ int main(void)
     TEST(locks_that_another_team_took_go_after_the_users_own);
     TEST(so_do_locks_that_fire_another_teams_trigger);
     TEST(a_lock_that_another_team_observes_waits_for_no_cancel_and_no_planted_lock);
+    TEST(a_lock_does_not_wait_for_the_prefetches_of_another_teams_trigger);
+    TEST(nor_for_the_mirrors_that_it_changes);
+    TEST(a_transaction_stops_waiting_for_another_users_prefetch);
     TEST(the_parents_that_triggers_create_count_toward_their_budgets);
     TEST(the_fuel_of_further_triggers_does_not_pay_for_those_parents);
     TEST(the_patterns_that_their_writes_nearly_fit_count_too);

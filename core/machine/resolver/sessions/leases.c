@@ -103,7 +103,7 @@ struct ending {
     struct list orphans; /* calls whose `cancel` runs before their nodes go */
     uint64_t cancels_fuel; /* that those have taken */
     struct buf next;  /* ... once the transaction at hand is committed */
-    bool is_large;    /* a step has left nodes */
+    bool is_large;    /* a step has left nodes, or run another team's trigger */
     uint64_t nodes_max; /* of a step; it shrinks to what the triggers can follow */
     struct lock_search locks;
     size_t locks_next; /* the bytes of its paths that the transaction at hand takes */
@@ -182,7 +182,7 @@ static int close_some(struct resolver *r, struct ending *e, uint64_t nodes_max)
 {
     const enum script_cause cause = e->expired ? SCRIPT_EXPIRED : SCRIPT_CLOSED;
     const struct bytes user = usage_name(session_usage(r, e->asker.session));
-    const uint64_t fuel = resolver_fuel(r);
+    const uint64_t fuel = resolver_fuel(r), foreign_runs = r->foreign_runs;
     size_t heard = 0;
     int code;
 
@@ -194,6 +194,7 @@ static int close_some(struct resolver *r, struct ending *e, uint64_t nodes_max)
         code = delete_nodes(r, e, nodes_max);
         CHECK(code == 0 || code == ERR_PENDING);
         heard = events_follow(r, cause, user, nodes_max > 1);
+        e->is_large |= r->foreign_runs > foreign_runs;
         if (heard == SIZE_MAX || nodes_max == 1 || is_put_off(r)) break;
         nodes_max = again || heard == 0 || heard >= nodes_max ? 1 : heard;
         e->nodes_max = nodes_max;
@@ -291,16 +292,31 @@ static int end_before_nodes(struct resolver *r, struct ending *e, uint64_t from_
     return ERR_PENDING;
 }
 
+/* The search for locks need not wait for a recall. */
+static uint64_t recall_rest(const struct ending *e)
+{
+    return e->is_large && e->locks.kinds < LOCKS_ALL && lock_search_found(&e->locks).len == 0 ? 0 : AFTER_RECALL;
+}
+
+/* Another team's trigger can put off every attempt, and the user's own locks must not wait for it. */
+static int end_without_waiting(struct resolver *r, struct ending *e)
+{
+    r->prefetches.wanted = r->io_budget.gave_way = r->awaits_recall = false;
+    buf_clear(&e->next);
+    return end_after_cancels(r, e);
+}
+
 static void end_begin(struct resolver *r, const struct asker *a, bool expired)
 {
     struct ending *e = ending_new(r, a, expired);
     int code = lane_has_cancels(r, a->session) ? end_after_cancels(r, e) : end_at_once(r, e);
 
+    if (is_put_off(r) && e->is_large) code = end_without_waiting(r, e);
     if (is_put_off(r)) {
         ending_free(r, e);
         return;
     }
-    if (txn_awaits_recall(r)) code = end_before_nodes(r, e, AFTER_RECALL);
+    if (txn_awaits_recall(r)) code = end_before_nodes(r, e, recall_rest(e));
     if (code == ERR_BUSY || !txn_fits(r, 0)) code = end_before_nodes(r, e, 0);
     expiry_remove(r->sessions->expiry, a->session);
     session_uncount(r, a->session);
@@ -436,7 +452,7 @@ static bool delete_next(struct resolver *r, struct ending *e)
 
     if (try_end_due(r)) return false;
     if (txn_awaits_recall(r)) {
-        e->from_ms = AFTER_RECALL;
+        e->from_ms = recall_rest(e);
         return true;
     }
     if (code == ERR_BUSY) commit_nothing(r);

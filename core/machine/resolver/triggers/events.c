@@ -115,6 +115,7 @@ static int run_function(struct events *e, struct tx *t, const struct binding *b,
     t->track_reads = track_reads;
     r->fuel += r->out.fuel + slow_script_fuel(r) - slow_fuel;
     r->runs++;
+    r->foreign_runs += b->owner.name[0] != '\0' && !bytes_equal(bytes_str(b->owner.name), e->user);
     e->fuel -= r->out.fuel < e->fuel ? r->out.fuel : e->fuel;
     if (r->out.outcome == SCRIPT_WAIT) {
         (void)fail(r, ERR_SCRIPT_FAILED, "a trigger cannot wait");
