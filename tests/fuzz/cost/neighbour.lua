@@ -37,6 +37,11 @@ function neighbour.set(tx, path)
   if tx:exists(path) then tx:set(path, "") else tx:create(path, "") end
 end
 
+function neighbour.join(tx, lock)
+  tx:create("/members/" .. tx.zxid, "", { ephemeral = true })
+  tx:create(lock, "", { ephemeral = true, linger = 1 })
+end
+
 function neighbour.fill(tx, path)
   local deep <const> = path .. "/a/b/c/d/" .. ("e"):rep(500) .. "/"
   for i = 1, 1000 do tx:delete(tx:create(deep .. i, "", { parents = true })) end

@@ -33,20 +33,25 @@ static uint64_t changed_zxid(const char *path)
     return node_read(cluster_view(), bytes_str(path), &n) ? n.mzxid : 0;
 }
 
-/* False: the neighbour's call did not set the node in time. */
-static bool neighbour_sets(const char *function, const char *path)
+/* False: the neighbour's requests did not change the node in time. */
+static bool neighbour_changes(const char *path, int patience_ms)
 {
     struct client *c = &clients[CLIENT_NEIGHBOUR];
     const uint64_t before = changed_zxid(path);
 
     traffic_allow(2 * (int64_t) STEP_WORK);
-    call(c, function, path);
     cluster_turns_take_time = true;
     traffic_deliver(c);
-    for (int ms = 0; ms < PATIENCE_MS && changed_zxid(path) == before; ms += 20)
+    for (int ms = 0; ms < patience_ms && changed_zxid(path) == before; ms += 20)
         traffic_wait(20);
     cluster_turns_take_time = false;
     return changed_zxid(path) != before || cluster_disk_bytes() >= TRAFFIC_DISK_BYTES_MAX;
+}
+
+static bool neighbour_sets(const char *function, const char *path)
+{
+    call(&clients[CLIENT_NEIGHBOUR], function, path);
+    return neighbour_changes(path, PATIENCE_MS);
 }
 
 static size_t discard(struct client *c, struct bytes in)
@@ -139,4 +144,44 @@ void foreign_triggers(struct client *c)
     flush(c);
     if (!neighbour_fills())
         oracles_report("failed neighbour", "the user's triggers made its write fail");
+}
+
+static const char ROAMING[] =
+    "return { on = { { path = '/members/*', react = '_f' } }, _f = function(tx, e)\n"
+    "  if e.kind ~= 'delete' then return end\n"
+    "  local top = '/a/roam/' .. tx:clock() % 199\n"
+    "  for i = 1, 600 do tx:create(top .. '/' .. i .. ('/a'):rep(14), '', { parents = true "
+    "}) end\n"
+    "  tx:delete_tree(top) end,\n"
+    "  fill = function(tx) for i = 0, 199 do\n"
+    "    tx:create('/a/roam/' .. i .. '/c', '', { parents = true }) end end }";
+
+void waiting_trigger(struct client *c)
+{
+    struct client *admin = &clients[CLIENT_ADMIN], *neighbour = &clients[CLIENT_NEIGHBOUR];
+    struct buf params = { 0 };
+
+    if (!input_has_user_limits || crowd_has_backlog) return;
+    allow("ann", "read /members");
+    allow("bob", "create /members");
+    traffic_begin(admin);
+    put_node(admin, BYTES_LIT("/members"), BYTES_LIT(""));
+    flush(admin);
+    traffic_begin(c);
+    deploy(c, "app_roaming", BYTES_LIT(ROAMING));
+    call(c, "app_roaming.fill", "");
+    flush(c);
+    traffic_begin(neighbour);
+    pack_array(&params, 3);
+    pack_cstr(&params, "bob_probe.join");
+    pack_cstr(&params, "/n/lock");
+    send_write(neighbour, METHOD_CALL, &params);
+    flush(neighbour);
+    if (changed_zxid("/n/lock") == 0) return;
+    params = (struct buf){ 0 };
+    pack_array(&params, 1);
+    pack_uint(&params, neighbour->session);
+    msgpack_send(neighbour, METHOD_SESSION_CLOSE, &params);
+    if (!neighbour_changes("/n/lock", 2 * PATIENCE_MS))
+        oracles_report("delay", "the neighbour's lock waited for the user's trigger");
 }

@@ -8,5 +8,7 @@
 void queued_crowd(struct client *c);
 /* The user has many triggers beside or above a directory of the neighbour, and no access to it. */
 void foreign_triggers(struct client *c);
+/* The end of the neighbour's session fires a trigger that needs another prefetch in each attempt. */
+void waiting_trigger(struct client *c);
 
 #endif
