@@ -5,6 +5,7 @@
 #include "core/server/clients/msgpack/protocol.h"
 #include "core/server/clients/service.h"
 #include "core/server/clients/watches.h"
+#include "core/watch/watch_inside.h"
 #include "tests/lib/server/line_clients.h"
 
 static uint64_t slow_us;
@@ -191,8 +192,19 @@ static void connections_that_end_together_flush_over_several_iterations(void)
     end_with_crowd();
 }
 
+static size_t watches_in_memory(const struct service *s)
+{
+    size_t count = watch_count(&s->feed.watches);
+
+    LIST_EACH(at, &s->feed.watches.dropped)
+    {
+        count += CONTAINER_OF(at, struct watch_owner, dropped)->count;
+    }
+    return count;
+}
+
 /* The server does not read from the crowd, so it notices the failures only when it writes. */
-static size_t most_closed_at_once(const char *user, int watches)
+static size_t most_freed_at_once(const char *user, int watches)
 {
     struct service *s = begin_with_crowd();
     size_t most = 0;
@@ -217,23 +229,23 @@ static size_t most_closed_at_once(const char *user, int watches)
     scene_run(world, 100);
     IS(s->protocol_listeners[0].clients, CROWD);
     LIST_EACH(at, &s->conns) queue_line(CONTAINER_OF(at, struct conn, member), 1);
-    for (size_t open = CROWD; open > 0; open = s->protocol_listeners[0].clients) {
+    for (size_t held = watches_in_memory(s); held > 0; held = watches_in_memory(s)) {
         world_step(world);
-        const size_t closed = open - s->protocol_listeners[0].clients;
+        const size_t freed = held - watches_in_memory(s);
 
-        if (closed > most) most = closed;
+        if (freed > most) most = freed;
     }
+    IS(s->protocol_listeners[0].clients, 0);
     end();
     return most;
 }
 
-static void connections_with_many_watches_that_fail_together_are_closed_in_turns(void)
+static void the_watches_of_connections_that_fail_together_are_freed_in_turns(void)
 {
-    enum { MANY = 2 * SHARE_MODEST_COST };
+    enum { MANY = 3 * FEED_RECLAIMS_A_TURN / CROWD + 1 };
 
-    IS(most_closed_at_once(NULL, 1), CROWD);
-    IS(most_closed_at_once(NULL, MANY), SHARE_TURN_COST / MANY);
-    IS(most_closed_at_once("ann", MANY), SHARE_USER_COST / MANY);
+    IS(most_freed_at_once(NULL, MANY), FEED_RECLAIMS_A_TURN);
+    IS(most_freed_at_once("ann", MANY), FEED_RECLAIMS_A_TURN);
 }
 
 enum { CHECKS_THAT_FIT = 4 };
@@ -607,7 +619,7 @@ int main(void)
     TEST(every_loop_over_connections_keeps_the_pulse);
     TEST(a_paused_snapshot_continues_when_another_connection_makes_room);
     TEST(connections_that_end_together_flush_over_several_iterations);
-    TEST(connections_with_many_watches_that_fail_together_are_closed_in_turns);
+    TEST(the_watches_of_connections_that_fail_together_are_freed_in_turns);
     TEST(the_checks_of_waiting_messages_count_against_the_iteration);
     TEST(a_user_stays_active_while_its_message_waits);
     TEST(many_connections_of_one_user_take_few_expensive_messages_in_one_iteration);
