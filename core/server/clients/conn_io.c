@@ -418,6 +418,7 @@ void conn_accept(struct entrance *e)
     list_push(&s->conns, &c->member);
     stream_init(c, &e->stream);
     out_init(&c->out, &c->stream, &s->dirties);
+    c->out.needs_last_record = c->wire->needs_last_record;
     tls_accept_open(c);
     auth_init(c);
     if (c->wire->conn_open != NULL) c->wire->conn_open(c);

@@ -52,10 +52,11 @@ struct client_protocol {
 
     /* --- the handler's zeroed memory: per connection (conn.own) and per server --- */
     size_t conn_bytes, service_bytes;
-    void (*open)(struct service *s, void *all); /* (opt) */
-    void (*close)(void *all);                   /* (opt) */
-    void (*conn_open)(struct conn *c);          /* (opt) */
-    void (*conn_close)(struct conn *c);         /* (opt) */
+    void (*open)(struct service *s, void *all);    /* (opt) */
+    void (*close)(void *all);                      /* (opt) */
+    void (*conn_open)(struct conn *c);             /* (opt) */
+    void (*conn_close)(struct conn *c);            /* (opt) */
+    bool (*needs_last_record)(struct bytes plain); /* as in struct out */
     /* (opt) Called once per loop iteration, to send notifications to many clients. */
     void (*turn)(struct service *s, void *all);
     /* (opt) Called about once a second for each connection that can still receive

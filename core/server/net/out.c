@@ -214,11 +214,18 @@ static int write_rest(struct out *o, struct buf *ready, size_t done)
     return code;
 }
 
+static bool seal(struct out *o, struct bytes plain)
+{
+    if (o->needs_last_record == NULL || plain.len < 2 || !o->needs_last_record(plain))
+        return tls_put(o->tls_conn, plain, &o->wire);
+    return tls_put(o->tls_conn, bytes_of(plain.ptr, plain.len - 1), &o->wire) &&
+           tls_put(o->tls_conn, bytes_of(plain.ptr + plain.len - 1, 1), &o->wire);
+}
+
 static bool tls_backlog(struct out *o, size_t bytes_max)
 {
     const size_t left = o->backlog.len - o->backlog_at, len = left < bytes_max ? left : bytes_max;
-    const bool works =
-        tls_put(o->tls_conn, bytes_of(o->backlog.ptr + o->backlog_at, len), &o->wire);
+    const bool works = seal(o, bytes_of(o->backlog.ptr + o->backlog_at, len));
 
     o->backlog_at += len;
     if (len < left) return works;
@@ -237,7 +244,7 @@ static bool tls_pending(struct out *o, size_t bytes_max)
     }
     if (o->backlog.len > 0 && !tls_backlog(o, bytes_max)) return false;
     if (o->backlog.len > 0 || o->pending.len == 0 || o->pending.len > bytes_max) return true;
-    const bool works = tls_put(o->tls_conn, buf_bytes(&o->pending), &o->wire);
+    const bool works = seal(o, buf_bytes(&o->pending));
 
     forget(&o->pending);
     return works;

@@ -43,6 +43,8 @@ struct out {
     struct buf writing; /* under way */
     struct buf wire;    /* records; only behind out_hold() */
     struct tls_conn *tls_conn;  /* borrowed; NULL: there is none, or not yet */
+    /* True: the last byte of this output gets a TLS record of its own. May be NULL. */
+    bool (*needs_last_record)(struct bytes plain);
     bool holds;         /* nothing leaves as it is any more */
     bool busy;
     uint64_t written; /* bytes, of all time */

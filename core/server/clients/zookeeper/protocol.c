@@ -249,6 +249,15 @@ static void turn(struct service *s, void *all)
     zk_listings_turn(s, all);
 }
 
+/* Before each message, kazoo waits for its socket to be readable, even if it has decrypted that message
+ * already. A last record keeps the socket readable until the last message. */
+static bool has_several_messages(struct bytes output)
+{
+    struct reader r = reader_of(output);
+
+    return (size_t) jute_int(&r) != output.len - sizeof(int32_t);
+}
+
 const struct client_protocol ZOOKEEPER_PROTOCOL = {
     .name = "zookeeper",
     .in_order = true,
@@ -262,6 +271,7 @@ const struct client_protocol ZOOKEEPER_PROTOCOL = {
     .turn = turn,
     .sweep = zk_look_after,
     .txn = follow_txn,
+    .needs_last_record = has_several_messages,
     .cut = cut,
     .must_wait = must_wait,
     .is_renewal = is_renewal,
