@@ -11,6 +11,7 @@ void feed_init(struct feed *f, const struct feed_io *io, uint64_t seed)
     *f = (struct feed){ .io = *io, .page_nodes = FEED_PAGE_NODES, .watches_max = WATCHES_MAX };
     watch_table_init(&f->watches, seed);
     f->watches.afford = io->afford;
+    f->watches.hides = io->hides;
     f->watches.afford_ctx = io->ctx;
     changes_init(&f->changes, seed);
     history_init(&f->history, FEED_HISTORY_SLOTS);

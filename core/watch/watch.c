@@ -219,6 +219,7 @@ bool watch_add(struct watch_table *t, const struct watch_spec *spec)
                          .what = spec->what & 7u,
                          .once = spec->once,
                          .queued = spec->queued,
+                         .filtered = spec->filtered,
                          .value = spec->value };
     w->path->what |= (uint8_t) spec->what;
     if (w->run != NULL) w->run->watches++;

@@ -67,6 +67,7 @@ struct watch_spec {
     unsigned what;     /* of enum watch_what */
     bool once;
     bool value;     /* the owner wants the data: told with each firing */
+    bool filtered;  /* watch_table.hides sees its events first */
     bool queued;    /* it hears nothing until watch_dequeue() */
     uint64_t since; /* the owner has seen up to this zxid: nothing up to it is fired */
     struct watch_run *run; /* NULL: live */
@@ -109,6 +110,8 @@ struct watch_table {
     struct buf hits, hit_paths, found, groups, members, cursors, firings; /* watch_fire.c */
     /* Charges an owner that has `watches` watches. False: it cannot pay. NULL: all is free. */
     bool (*afford)(void *ctx, uint64_t owner, uint64_t steps, size_t watches);
+    /* True: the event must not fire, and so use up, a filtered watch. It charges its own work. */
+    bool (*hides)(uint64_t owner, struct bytes path);
     void *afford_ctx;
 };
 

@@ -288,6 +288,7 @@ static bool member_fire(const struct matching *m, uint32_t place, const struct f
 
     if ((w->what & e->concerned) == 0) return true;
     if (walk_of(w) != NULL && !walk_has_passed(walk_of(w), e->path)) return true;
+    if (w->filtered && m->t->hides(w->owner->handle, e->path)) return true;
     const bool too_much = !m->replay && !unread_add(w, e->units[w->value]);
     const bool stays = !too_much && !w->once;
 

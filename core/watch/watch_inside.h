@@ -46,7 +46,7 @@ struct watch {
     uint16_t unread;             /* units told in the owner's reading that is named here: */
     uint8_t reading;             /* of another one nothing counts any more */
     unsigned what : 3;
-    unsigned once : 1, value : 1, queued : 1;
+    unsigned once : 1, value : 1, queued : 1, filtered : 1;
 };
 
 static_assert(WATCH_UNREAD_MAX / WATCH_UNREAD_UNIT <= UINT16_MAX, "units fit");

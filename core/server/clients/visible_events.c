@@ -27,14 +27,15 @@ static bool may_read(const struct permission_request *who, struct bytes path,
 
 /* The firings of the first event. Returns their number, or 0 if the client must reload: it has
  * lost a watch's path, a hidden event has used up its watch, or it did not see all of a tree until now. */
-static size_t firings_check(const struct watch_firing *f, size_t count, uint64_t since,
-                            bool reports_hidden)
+static size_t firings_check(const struct conn *c, const struct watch_firing *f,
+                            size_t count, uint64_t since, bool may)
 {
     size_t i = 0;
 
     for (; i < count && f[i].event == f->event; i++) {
         if (f[i].tree && f[i].since < since) return 0;
-        if (reports_hidden && (!f[i].tree || f[i].once)) return 0;
+        /* A ZooKeeper client may watch any path, so it must not notice a hidden event. */
+        if (!may && (f[i].once || (!f[i].tree && resumes_watches(c)))) return 0;
     }
     return i;
 }
@@ -60,8 +61,7 @@ bool visible_events_choose(const struct conn *c, uint64_t zxid,
 
         if (!who->only_notes)
             meter_add(c, METER_PERMISSION_STEPS + path.len / (4 * WATCH_STEP_BYTES));
-        /* A ZooKeeper client may watch any path, so it must not notice a hidden event. */
-        same = firings_check(&f[i], *count - i, since, !may && resumes_watches(c));
+        same = firings_check(c, &f[i], *count - i, since, may);
         if (same == 0 || meter_events_are_over(c)) return false;
         if (may && hides) buf_put(chosen, &f[i], same * sizeof *f);
         if (!may && !hides) buf_put(chosen, f, i * sizeof *f);
@@ -71,4 +71,14 @@ bool visible_events_choose(const struct conn *c, uint64_t zxid,
     *firings = (const struct watch_firing *) (const void *) chosen->ptr;
     *count = chosen->len / sizeof *f;
     return true;
+}
+
+bool visible_events_skip(struct conn *c, struct bytes path)
+{
+    const bool is_reviewed =
+        driver_tally(c->service->driver)->access_zxid <= c->reviewed_zxid;
+
+    if (c->load.user == NULL || !(is_reviewed || conn_rules_are_compiled(c))) return false;
+    return meter_afford(c, METER_PERMISSION_STEPS + path.len / METER_NAME_BYTES, 0) &&
+           !permission_holds(conn_authorize(c), PERMISSION_READ, path);
 }

@@ -217,6 +217,11 @@ static bool on_afford(void *ctx, uint64_t owner, uint64_t steps, size_t watches)
     return meter_afford(conn_of(owner), steps, watches);
 }
 
+static bool on_hides(uint64_t owner, struct bytes path)
+{
+    return visible_events_skip(conn_of(owner), path);
+}
+
 static void on_lagged(void *ctx, uint64_t owner, uint64_t zxid, const uint64_t *ids,
                       size_t count)
 {
@@ -458,6 +463,7 @@ void watches_init(struct service *s)
                                 .lagged = on_lagged,
                                 .waits = on_waits,
                                 .afford = on_afford,
+                                .hides = on_hides,
                                 .batch = on_batch,
                                 .replayed = on_replayed,
                                 .ended = on_ended,
@@ -490,6 +496,7 @@ static int arm(struct job *j, const struct watch_args *a)
                                               .path = a->path,
                                               .what = what_of(a),
                                               .once = a->once,
+                                              .filtered = a->once && a->recursive,
                                               .value = a->value,
                                               .since = a->since,
                                               .account = watches_account(j->conn) },

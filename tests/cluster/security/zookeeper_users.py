@@ -3,6 +3,7 @@
 Method: one server with `access = closed`, and certificates that openssl issues from its CA.
 """
 import os
+import select
 import socket
 import ssl
 import struct
@@ -190,19 +191,21 @@ def a_watch_does_not_reveal_changes_of_a_denied_node():
     before = client.do(CHECK_WATCHES, pack("/denied", DATA_WATCH))
     root.call("set", "/denied", b"new")
     same(client.do(CHECK_WATCHES, pack("/denied", DATA_WATCH)), before)
-    same(client.events, [])
+    same((before[0], client.events), (zk.OK, []))
 
 
 @rule
-def a_native_client_is_told_when_a_denied_node_uses_up_its_watch():
+def a_denied_node_does_not_use_up_a_native_watch():
     root.call("create", "/apps/once/secret", b"", parents=True)
     cluster.add_user("dave", "read /apps/once")
     root.call("user.deny", "dave", "read /apps/once/secret")
     client = cluster.connect("dave")
     client.call("watch", "/apps/once", 1, recursive=True, once=True)
     root.call("set", "/apps/once/secret", b"new")
+    root.call("multi", [["set", "/apps/once/secret", b""], ["set", "/apps/once", b""]])
     client.call("get", "/apps/once")
-    same([(kind, args[1]) for kind, args in client.notes if kind != "progress"], [("lagged", [1])])
+    same([(kind, args[1]) for kind, args in client.notes if kind != "progress"],
+         [("events", [[1, "changed", "/apps/once"]])])
 
 
 @rule
@@ -222,6 +225,18 @@ def each_event_is_checked_for_each_user():
     for name, client in zip(names, clients):
         client.get("/apps/split")
         same([path for _, path in client.events], ["/apps/split/" + name] * 2)
+
+
+@rule
+def the_socket_stays_readable_until_the_last_message_as_kazoo_needs():
+    paths = ["/apps/burst%d" % i for i in range(5)]
+    client = zk.Client(cluster.zookeeper[:], 30000, USERS["server"])
+    for path in paths:
+        same(client.do(zk.EXISTS, zk.seen(path, True))[0], zk.NO_NODE)
+    root.call("multi", [["create", path, b""] for path in paths])
+    for path in paths:
+        assert select.select([client.sock], [], [], 10)[0], "nothing to read for " + path
+        assert client.frame().endswith(path.encode())
 
 
 run(cluster.log_tails)

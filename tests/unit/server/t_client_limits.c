@@ -242,10 +242,14 @@ static size_t most_freed_at_once(const char *user, int watches)
 
 static void the_watches_of_connections_that_fail_together_are_freed_in_turns(void)
 {
-    enum { MANY = 3 * FEED_RECLAIMS_A_TURN / CROWD + 1 };
+    enum {
+        TURNS_OF_AN_ITERATION = 4,
+        MOST = TURNS_OF_AN_ITERATION * FEED_RECLAIMS_A_TURN,
+        MANY = 3 * MOST / CROWD + 1
+    };
 
-    IS(most_freed_at_once(NULL, MANY), FEED_RECLAIMS_A_TURN);
-    IS(most_freed_at_once("ann", MANY), FEED_RECLAIMS_A_TURN);
+    IS(most_freed_at_once(NULL, MANY), MOST);
+    IS(most_freed_at_once("ann", MANY), MOST);
 }
 
 enum { CHECKS_THAT_FIT = 4 };

@@ -40,7 +40,7 @@ static unsigned what_of(enum zk_watch kind)
 }
 
 /* Sets the watch from the current state, without replaying past events. */
-static bool arm(struct conn *c, struct bytes path, enum zk_watch kind)
+static bool arm(struct conn *c, struct bytes path, enum zk_watch kind, bool filtered)
 {
     struct service *s = c->service;
     const struct feed_wish wish = { .spec = { .owner = owner_of(c),
@@ -49,6 +49,7 @@ static bool arm(struct conn *c, struct bytes path, enum zk_watch kind)
                                               .what = what_of(kind),
                                               .once = kind == ZK_WATCH_CHILDREN ||
                                                       kind == ZK_WATCH_DATA,
+                                              .filtered = filtered,
                                               .account = watches_account(c) },
                                     .long_path = true,
                                     .owner_max = s->config->zookeeper_watches_max };
@@ -76,15 +77,20 @@ static bool fits_share(struct conn *c, struct bytes path, enum zk_watch kind)
            watches_admit(c, watch_weight(path.len), NULL);
 }
 
-int zk_watch(struct job *j, struct bytes path, enum zk_watch kind)
+static int set_watch(struct job *j, struct bytes path, enum zk_watch kind, bool filtered)
 {
     if (!fits_share(j->conn, path, kind)) return JUTE_QUOTA_EXCEEDED;
     /* Refresh the ACL index now, because this watch's events are checked against it. A
      * refresh at the time of a delete event would be too late: the node's ACL record is
      * deleted with the node. */
     (void) zk_legacy_acls(j->conn);
-    if (!arm(j->conn, path, kind)) j->ends = true;
+    if (!arm(j->conn, path, kind, filtered)) j->ends = true;
     return JUTE_OK;
+}
+
+int zk_watch(struct job *j, struct bytes path, enum zk_watch kind)
+{
+    return set_watch(j, path, kind, false);
 }
 
 int zk_add_watch(struct job *j, const struct jute_ask *ask)
@@ -107,14 +113,6 @@ static bool is_of_type(enum zk_watch kind, int32_t type)
     return (int32_t) kind == type;
 }
 
-/* A one-time watch shows whether its node has changed. */
-static bool may_reveal(const struct conn *c, struct bytes path, enum zk_watch kind)
-{
-    return kind >= ZK_WATCH_PERSISTENT || zk_path_is_special(path) ||
-           permission_holds(conn_authorize(c), PERMISSION_READ,
-                            path.len == 0 ? BYTES_LIT("/") : path);
-}
-
 int zk_check_watches(struct job *j, const struct jute_ask *ask, bool removes)
 {
     int error = JUTE_NO_WATCHER;
@@ -128,7 +126,7 @@ int zk_check_watches(struct job *j, const struct jute_ask *ask, bool removes)
             !feed_armed(&j->conn->service->feed, owner_of(j->conn), id))
             continue;
         if (removes) watches_unarm(j->conn, id);
-        if (may_reveal(j->conn, ask->path, kind)) error = JUTE_OK;
+        error = JUTE_OK;
     }
     return error;
 }
@@ -280,7 +278,9 @@ bool zk_set_watches(struct buf *out, struct job *j, const struct jute_ask *ask)
 
             if (type != 0) {
                 put_event(out, (enum event_type) type, path, NO_ZXID);
-            } else if (zk_watch(j, path, marks[list]) != JUTE_OK || j->ends) {
+            } else if (set_watch(j, path, marks[list], hidden && list < LIST_LASTING) !=
+                           JUTE_OK ||
+                       j->ends) {
                 /* Closes the connection. The client would ignore an error reply and then miss
                  * events. */
                 j->ends = true;
