@@ -80,6 +80,11 @@ static void so_do_locks_that_fire_another_teams_trigger(void)
     end_with_planted_locks(false, "/pay/e/*/n");
 }
 
+static void and_locks_whose_container_fires_one(void)
+{
+    end_with_planted_locks(false, "/pay/e/*");
+}
+
 static void a_lock_that_another_team_observes_waits_for_no_cancel_and_no_planted_lock(void)
 {
     begin_with_teams();
@@ -105,7 +110,8 @@ static void a_lock_that_another_team_observes_waits_for_no_cancel_and_no_planted
     end();
 }
 
-static void end_beside_waiting_trigger(const char *body, bool is_mirrored)
+static void end_beside_waiting_trigger(const char *body, bool is_mirrored,
+                                       const char *cancel)
 {
     begin_with_teams();
     for (int i = 0; i < 200; i++) create(formatted("/pay/d/%d/c", i), "");
@@ -114,7 +120,10 @@ static void end_beside_waiting_trigger(const char *body, bool is_mirrored)
         shop, "shop_a",
         "tx:create('/pay/x/a', '', { ephemeral = true, parents = true })"
         "tx:create('/shop/lock/n', '', { ephemeral = true, parents = true, linger = 1 })");
-    put_as(shop, "shop_w", "return { f = function(tx) return tx:wait('/shop/never') end }");
+    put_as(shop, "shop_w",
+           formatted(
+               "return { f = function(tx) return tx:wait('/shop/never') end, cancel = %s }",
+               cancel));
     const uint64_t call = start_call(shop, "shop_w", "f");
 
     if (is_mirrored) lease_mirror("/pay/d");
@@ -135,12 +144,13 @@ static void a_lock_does_not_wait_for_the_prefetches_of_another_teams_trigger(voi
     end_beside_waiting_trigger(
         "local top = '/pay/d/' .. tx:now() % 200 "
         "for i = 1, 300 do tx:create(top .. '/' .. i) end tx:delete_tree(top)",
-        false);
+        false, "nil");
 }
 
 static void nor_for_the_mirrors_that_it_changes(void)
 {
-    end_beside_waiting_trigger("tx:delete_tree('/pay/d/0')", true);
+    end_beside_waiting_trigger("tx:delete_tree('/pay/d/0')", true, "nil");
+    end_beside_waiting_trigger("tx:delete_tree('/pay/d/0')", true, "function() end");
 }
 
 static void a_transaction_stops_waiting_for_another_users_prefetch(void)
@@ -281,6 +291,7 @@ int main(void)
 {
     TEST(locks_that_another_team_took_go_after_the_users_own);
     TEST(so_do_locks_that_fire_another_teams_trigger);
+    TEST(and_locks_whose_container_fires_one);
     TEST(a_lock_that_another_team_observes_waits_for_no_cancel_and_no_planted_lock);
     TEST(a_lock_does_not_wait_for_the_prefetches_of_another_teams_trigger);
     TEST(nor_for_the_mirrors_that_it_changes);

@@ -194,7 +194,7 @@ static int close_some(struct resolver *r, struct ending *e, uint64_t nodes_max)
         code = delete_nodes(r, e, nodes_max);
         CHECK(code == 0 || code == ERR_PENDING);
         heard = events_follow(r, cause, user, nodes_max > 1);
-        e->is_large |= r->foreign_runs > foreign_runs;
+        e->is_large |= r->foreign_runs > foreign_runs && r->permissions.mode == ACCESS_CLOSED;
         if (heard == SIZE_MAX || nodes_max == 1 || is_put_off(r)) break;
         nodes_max = again || heard == 0 || heard >= nodes_max ? 1 : heard;
         e->nodes_max = nodes_max;

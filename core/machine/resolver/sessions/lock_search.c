@@ -38,9 +38,19 @@ static bool is_lock(struct resolver *r, enum lock_kinds kinds, struct bytes path
            watches_await_deletion(r, path);
 }
 
-static enum lock_pass pass_of(struct resolver *r, const char *user, struct bytes path)
+static bool is_observed(struct resolver *r, const char *user, struct bytes path)
 {
     const struct binding *b = NULL;
+
+    while ((b = binding_next(r, b, path, HEARS_FOLLOWERS)) != NULL) {
+        if (b->owner.name[0] != '\0' && strcmp(b->owner.name, user) != 0) return true;
+    }
+    return false;
+}
+
+static enum lock_pass pass_of(struct resolver *r, const char *user, struct bytes path)
+{
+    const uint64_t fuel = r->fuel;
     struct node n;
 
     if (r->permissions.mode != ACCESS_CLOSED || r->triggers->bindings_count == 0)
@@ -48,10 +58,13 @@ static enum lock_pass pass_of(struct resolver *r, const char *user, struct bytes
     CHECK(node_find(&r->pending.view, path, &n)); /* T2 */
     if (creators_include_others(&n, user)) return PASS_FOREIGN;
     r->match_steps = 0;
-    while ((b = binding_next(r, b, path, HEARS_FOLLOWERS)) != NULL) {
-        if (b->owner.name[0] != '\0' && strcmp(b->owner.name, user) != 0)
-            return PASS_OBSERVED;
-    }
+    do { /* the containers that it may empty go in the same transaction */
+        if (is_observed(r, user, path)) return PASS_OBSERVED;
+        path = path_parent(path);
+        CHECK(node_find(&r->pending.view, path, &n)); /* T3 */
+        r->fuel += SEARCH_FUEL + node_bytes(&n) / BYTES_OF_A_FUEL;
+        if (r->fuel - fuel >= TURN_FUEL_MAX) return PASS_OBSERVED;
+    } while (n.life == NODE_CONTAINER && !path_is_root(path));
     return PASS_OWN;
 }
 
