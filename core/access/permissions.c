@@ -348,7 +348,8 @@ static bool may(const struct permission_request *ask, unsigned right, struct byt
     const enum permission one = (enum permission)(right & ~(unsigned) PERMISSION_ALONE);
 
     if (may_through_called(a, right, path)) return true;
-    return a->of->rules != NULL && rules_may(a->of->rules, recipe, one, path);
+    return a->of->rules != NULL &&
+           rules_may_metered(a->of->rules, recipe, one, path, ask->steps);
 }
 
 /* True if a rule `allow RECIPE PATH` for the running recipe would fix the denial. Such a
@@ -398,6 +399,7 @@ struct permission_request *permissions_check(struct permissions *r, uint64_t cha
     if (recipe_len > 0) memcpy(a->ask.recipe, recipe.ptr, recipe_len);
     a->ask.recipe[recipe_len] = '\0';
     a->ask.may = may;
+    a->ask.steps = NULL;
     a->ask.hides = hides;
     a->ask.refused = refused;
     a->denials = r->denials;

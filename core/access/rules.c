@@ -172,6 +172,7 @@ static bool merge_rule(struct rules *r, uint16_t firsts[MERGE_SLOTS], uint32_t i
 
 struct said {
     uint64_t allowed, denied;
+    uint32_t visits; /* of rules and their groups */
 };
 
 /* Adds the rules in one group of a set. `last` means that their path is the checked path. */
@@ -180,6 +181,7 @@ static inline void hear(struct said *s, const struct line *group, uint64_t lines
     for (; lines != 0; lines &= lines - 1) {
         const struct line *l = &group[__builtin_ctzll(lines)];
 
+        s->visits++;
         if (l->only && !last) continue;
         s->allowed |= l->denies ? 0 : l->merged_words;
         s->denied |= l->denies ? l->merged_words : 0;
@@ -231,6 +233,7 @@ static inline struct said say_among(const struct rules *r, struct rule_set match
     struct bytes part;
 
     for (uint32_t depth = 0; matching.groups != 0; depth++) {
+        s.visits += 2 * (uint32_t) (31 - __builtin_clz(matching.groups));
         hear_ending(&s, r, &matching, &level_at(r, depth)->ends, path.len <= 1);
         if (matching.groups == 0 || !next_part(&path, &part)) break;
         match_part(r, &matching, depth, part);
@@ -468,8 +471,16 @@ static bool deployer_may(const struct rules *r, struct said s, enum permission r
 bool rules_may(const struct rules *r, uint64_t recipe, enum permission right,
                struct bytes path)
 {
+    return rules_may_metered(r, recipe, right, path, NULL);
+}
+
+bool rules_may_metered(const struct rules *r, uint64_t recipe, enum permission right,
+                       struct bytes path, uint64_t *steps)
+{
+    enum { VISITS_OF_A_STEP = 6 };
     const struct said s = say(r, path);
 
+    if (steps != NULL) *steps += s.visits / VISITS_OF_A_STEP;
     return permits(s, asked(recipe, right, path)) ||
            backup_nodes_permission(r, s, right, path) != CLUSTER_ADMIN ||
            deployer_may(r, s, right, path);

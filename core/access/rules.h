@@ -110,6 +110,9 @@ struct bytes rules_why_owned(const struct rules *r, struct bytes recipe);
 /* `recipe` comes from rules_recipe() or rules_function(), or is 0 for the user's direct requests. */
 bool rules_may(const struct rules *r, uint64_t recipe, enum permission right,
                struct bytes path);
+/* Also adds what many matching rules cost to `*steps`, in units of about 30 ns. It may be NULL. */
+bool rules_may_metered(const struct rules *r, uint64_t recipe, enum permission right,
+                       struct bytes path, uint64_t *steps);
 bool rules_grant(const struct rules *r, enum cluster_permission permission);
 /* Returns the text of the rule that grants or denies a cluster permission, like rules_why(). */
 struct bytes rules_why_granted(const struct rules *r, enum cluster_permission permission);

@@ -36,6 +36,7 @@ struct permission_request {
     bool (*hides)(const struct permission_request *who, struct bytes path);
     /* Called on the first denial, which is in `denied`. May be NULL. */
     void (*refused)(const struct permission_request *who);
+    uint64_t *steps; /* a meter for expensive checks of `may`, or NULL */
     bool only_notes; /* denials are recorded but not enforced */
     unsigned denied; /* the first denied permission, or 0 */
     struct buf denied_at;

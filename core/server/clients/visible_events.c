@@ -17,12 +17,14 @@ static struct verdict *verdicts_for(struct buf *all, size_t events)
     return (struct verdict *) (void *) all->ptr;
 }
 
-static bool may_read(const struct permission_request *who, struct bytes path,
-                     struct verdict *v, uint64_t zxid, uint64_t rules)
+static bool may_read(struct permission_request *who, struct bytes path, uint64_t *steps)
 {
-    if (rules == 0 || v->rules != rules || v->zxid != zxid)
-        *v = (struct verdict){ zxid, rules, who->may(who, PERMISSION_READ, path) };
-    return v->may;
+    if (who == NULL || who->only_notes) return true;
+    who->steps = steps;
+    const bool may = who->may(who, PERMISSION_READ, path);
+
+    who->steps = NULL;
+    return may;
 }
 
 /* The firings of the first event. Returns their number, or 0 if the client must reload: it has
@@ -56,8 +58,12 @@ bool visible_events_choose(const struct conn *c, uint64_t zxid,
     buf_clear(chosen);
     for (size_t i = 0, same; i < *count; i += same) {
         const struct bytes path = changes_at(changes, f[i].event)->path;
-        const bool may =
-            who->only_notes || may_read(who, path, &verdicts[f[i].event], zxid, rules);
+        struct verdict *v = &verdicts[f[i].event];
+
+        if (rules == 0 || v->rules != rules || v->zxid != zxid)
+            *v = (struct verdict){ zxid, rules,
+                                   may_read(who, path, &c->service->meter.steps) };
+        const bool may = v->may;
 
         if (!who->only_notes)
             meter_add(c, METER_PERMISSION_STEPS + path.len / (4 * WATCH_STEP_BYTES));
@@ -79,6 +85,10 @@ bool visible_events_skip(struct conn *c, struct bytes path)
         driver_tally(c->service->driver)->access_zxid <= c->reviewed_zxid;
 
     if (c->load.user == NULL || !(is_reviewed || conn_rules_are_compiled(c))) return false;
-    return meter_afford(c, METER_PERMISSION_STEPS + path.len / METER_NAME_BYTES, 0) &&
-           !permission_holds(conn_authorize(c), PERMISSION_READ, path);
+    if (!meter_afford(c, path.len / METER_NAME_BYTES, 0)) return false;
+    c->service->meter.steps = 0;
+    const bool may = may_read(conn_authorize(c), path, &c->service->meter.steps);
+
+    meter_events_end(c, 0);
+    return !may;
 }
