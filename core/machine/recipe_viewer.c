@@ -57,11 +57,7 @@ bool viewer_sees_counters(const struct recipe_viewer *v, struct bytes recipe,
 
 static bool contains(struct bytes all, struct bytes part)
 {
-    for (size_t at = 0; at + part.len <= all.len; at++) {
-        if (all.ptr[at] == part.ptr[0] && memcmp(all.ptr + at, part.ptr, part.len) == 0)
-            return true;
-    }
-    return false;
+    return part.len <= all.len && memmem(all.ptr, all.len, part.ptr, part.len) != NULL;
 }
 
 bool viewer_sees_text(const struct recipe_viewer *v, struct bytes text)
