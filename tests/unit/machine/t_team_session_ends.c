@@ -65,7 +65,8 @@ static void end_with_planted_locks(bool by_pay, const char *pattern)
     tick_until_empty("/shop/lock");
     OK(children_at("/pay/e") > PLANTED / 2);
     tick_until_empty("/pay/e");
-    OK(children_at("/pay/bulk") > 0);
+    IS(children_at("/pay/bulk") == 0,
+       by_pay); /* only planted locks follow the user's other nodes */
     tick_until_empty("/pay/bulk");
     end();
 }
@@ -151,6 +152,44 @@ static void nor_for_the_mirrors_that_it_changes(void)
 {
     end_beside_waiting_trigger("tx:delete_tree('/pay/d/0')", true, "nil");
     end_beside_waiting_trigger("tx:delete_tree('/pay/d/0')", true, "function() end");
+}
+
+static void a_plain_node_of_the_user_does_not_wait_for_planted_nodes(void)
+{
+    begin_with_teams();
+    put_triggers("/pay/e/*", 2, "while tx:fuel() > 300000 do end");
+    run_as_shop(pay, "pay_a",
+                "for i = 1, 30 do tx:create('/pay/e/' .. i, '', { ephemeral = true, "
+                "parents = true }) end");
+    run_as_shop(shop, "shop_a",
+                "tx:create('/shop/leader/n', '', { ephemeral = true, parents = true })");
+    t.rounds_max = 1;
+    trial_end(&t, shop);
+    tick_until_empty("/shop/leader");
+    OK(children_at("/pay/e") > PLANTED / 2);
+    tick_until_empty("/pay/e");
+    end();
+}
+
+static void a_held_lock_waits_for_only_one_recall_of_a_cancel(void)
+{
+    begin_with_teams();
+    create("/pay/d", "");
+    run_as_shop(
+        shop, "shop_a",
+        "tx:create('/shop/lock/n', '', { ephemeral = true, parents = true, linger = 1 })");
+    put_as(shop, "shop_w",
+           "return { f = function(tx) return tx:wait('/shop/never') end, "
+           "cancel = function(tx) tx:create('/pay/d/locks', "
+           "tostring(tx:count('/shop/lock'))) end }");
+    STR(outcome(start_call(shop, "shop_w", "f")), "waits");
+    lease_mirror("/pay/d");
+    trial_end(&t, shop);
+    trial_advance(&t, 5);
+    recalls_finish(t.resolver, t.now.now_ms + 2000);
+    trial_advance(&t, 100);
+    STR(data("/pay/d/locks"), "0");
+    end();
 }
 
 static void a_transaction_stops_waiting_for_another_users_prefetch(void)
@@ -295,6 +334,8 @@ int main(void)
     TEST(a_lock_that_another_team_observes_waits_for_no_cancel_and_no_planted_lock);
     TEST(a_lock_does_not_wait_for_the_prefetches_of_another_teams_trigger);
     TEST(nor_for_the_mirrors_that_it_changes);
+    TEST(a_plain_node_of_the_user_does_not_wait_for_planted_nodes);
+    TEST(a_held_lock_waits_for_only_one_recall_of_a_cancel);
     TEST(a_transaction_stops_waiting_for_another_users_prefetch);
     TEST(the_parents_that_triggers_create_count_toward_their_budgets);
     TEST(the_fuel_of_further_triggers_does_not_pay_for_those_parents);

@@ -103,7 +103,8 @@ struct ending {
     struct list orphans; /* calls whose `cancel` runs before their nodes go */
     uint64_t cancels_fuel; /* that those have taken */
     struct buf next;  /* ... once the transaction at hand is committed */
-    bool is_large;    /* a step has left nodes, or run another team's trigger */
+    bool is_large;    /* a step has left nodes */
+    bool is_observed; /* a step has run another team's trigger */
     uint64_t nodes_max; /* of a step; it shrinks to what the triggers can follow */
     struct lock_search locks;
     size_t locks_next; /* the bytes of its paths that the transaction at hand takes */
@@ -194,7 +195,7 @@ static int close_some(struct resolver *r, struct ending *e, uint64_t nodes_max)
         code = delete_nodes(r, e, nodes_max);
         CHECK(code == 0 || code == ERR_PENDING);
         heard = events_follow(r, cause, user, nodes_max > 1);
-        e->is_large |= r->foreign_runs > foreign_runs && r->permissions.mode == ACCESS_CLOSED;
+        e->is_observed |= r->foreign_runs > foreign_runs && r->permissions.mode == ACCESS_CLOSED;
         if (heard == SIZE_MAX || nodes_max == 1 || is_put_off(r)) break;
         nodes_max = again || heard == 0 || heard >= nodes_max ? 1 : heard;
         e->nodes_max = nodes_max;
@@ -292,10 +293,15 @@ static int end_before_nodes(struct resolver *r, struct ending *e, uint64_t from_
     return ERR_PENDING;
 }
 
+static bool needs_search_for_own_nodes(const struct ending *e)
+{
+    return e->is_observed && list_empty(&e->orphans) && e->locks.kinds < LOCKS_AND_OWN_NODES;
+}
+
 /* The search for locks need not wait for a recall. */
 static uint64_t recall_rest(const struct ending *e)
 {
-    return e->is_large && e->locks.kinds < LOCKS_ALL && lock_search_found(&e->locks).len == 0 ? 0 : AFTER_RECALL;
+    return needs_search_for_own_nodes(e) ? 0 : AFTER_RECALL;
 }
 
 /* Another team's trigger can put off every attempt, and the user's own locks must not wait for it. */
@@ -311,7 +317,7 @@ static void end_begin(struct resolver *r, const struct asker *a, bool expired)
     struct ending *e = ending_new(r, a, expired);
     int code = lane_has_cancels(r, a->session) ? end_after_cancels(r, e) : end_at_once(r, e);
 
-    if (is_put_off(r) && e->is_large) code = end_without_waiting(r, e);
+    if (is_put_off(r) && e->is_observed) code = end_without_waiting(r, e);
     if (is_put_off(r)) {
         ending_free(r, e);
         return;
@@ -416,6 +422,8 @@ static void search_locks_if_slow(struct ending *e)
     const enum lock_kinds kinds =
         cancels && e->cancels_fuel < CANCELS_PATIENCE_FUEL ? LOCKS_HELD : LOCKS_ALL;
 
+    if (needs_search_for_own_nodes(e))
+        lock_search_start(&e->locks, LOCKS_AND_OWN_NODES, e->asker.session, buf_bytes(&e->last));
     if (cancels ? e->cancels_fuel < CANCELS_FUEL_MAX : !e->is_large) return;
     if (e->locks.kinds < kinds && lock_search_found(&e->locks).len == 0)
         lock_search_start(&e->locks, kinds, e->asker.session, buf_bytes(&e->last));
@@ -425,7 +433,11 @@ static void cancel_next(struct resolver *r, struct ending *e)
 {
     const uint64_t fuel = r->fuel;
 
-    if (call_orphan_cancel(r, &e->orphans, true) == CANCEL_AWAITS_RECALL) e->from_ms = AFTER_RECALL;
+    if (call_orphan_cancel(r, &e->orphans, true) == CANCEL_AWAITS_RECALL) {
+        e->from_ms = AFTER_RECALL;
+        /* Another team's function can need a further recall in each attempt. */
+        if (r->permissions.mode == ACCESS_CLOSED) e->cancels_fuel += CANCELS_PATIENCE_FUEL / 2;
+    }
     r->fuel += CANCEL_FUEL;
     e->cancels_fuel += r->fuel - fuel;
 }

@@ -21,10 +21,31 @@ void lock_search_start(struct lock_search *s, enum lock_kinds kinds, uint64_t se
     s->is_running = true;
     s->pass = PASS_OWN;
     s->has_skipped = false;
+    s->taken = s->found.len;
     node_owner_key(&s->key, session, after);
 }
 
-static bool is_lock(struct resolver *r, enum lock_kinds kinds, struct bytes path)
+/* The parent of the latest node, which can be large. */
+struct directory {
+    struct buf path;
+    bool holds_locks;
+};
+
+static bool holds_locks(struct resolver *r, struct directory *d, struct bytes path)
+{
+    struct node n;
+
+    if (bytes_equal(buf_bytes(&d->path), path)) return d->holds_locks;
+    CHECK(node_find(&r->pending.view, path, &n)); /* T3 */
+    r->fuel += n.data.len / BYTES_OF_A_FUEL;
+    buf_clear(&d->path);
+    buf_put_bytes_raw(&d->path, path);
+    d->holds_locks = n.life == NODE_TRANSIENT || n.life == NODE_GRACE_CONTAINER;
+    return d->holds_locks;
+}
+
+static bool is_lock(struct resolver *r, enum lock_kinds kinds, struct directory *parent,
+                    struct bytes path)
 {
     struct node n;
 
@@ -32,10 +53,7 @@ static bool is_lock(struct resolver *r, enum lock_kinds kinds, struct bytes path
     r->fuel += n.data.len / BYTES_OF_A_FUEL;
     if (n.life == NODE_LINGERS || n.life == NODE_LEASED) return true;
     if (kinds == LOCKS_HELD) return false;
-    CHECK(node_find(&r->pending.view, path_parent(path), &n)); /* T3 */
-    r->fuel += n.data.len / BYTES_OF_A_FUEL;
-    return n.life == NODE_TRANSIENT || n.life == NODE_GRACE_CONTAINER ||
-           watches_await_deletion(r, path);
+    return holds_locks(r, parent, path_parent(path)) || watches_await_deletion(r, path);
 }
 
 static bool is_observed(struct resolver *r, const char *user, struct bytes path)
@@ -68,18 +86,24 @@ static enum lock_pass pass_of(struct resolver *r, const char *user, struct bytes
     return PASS_OWN;
 }
 
-static void add_lock(struct resolver *r, struct lock_search *s, const struct user_usage *u,
-                     struct bytes path)
+static void add_node(struct resolver *r, struct lock_search *s, const char *user,
+                     struct bytes path, bool is_a_lock)
 {
-    if (pass_of(r, u == NULL ? "" : u->name, path) > s->pass) s->has_skipped = true;
-    else buf_put_bytes(&s->found, path);
+    if (!is_a_lock && s->pass != PASS_OTHER_NODES) return;
+    if (pass_of(r, user, path) <= (is_a_lock ? s->pass : PASS_OWN))
+        buf_put_bytes(&s->found, path);
+    else s->has_skipped |= is_a_lock;
 }
 
 /* Planted locks must not delay the `cancel` functions, which the user's remaining locks wait for. */
 static void end_pass(struct lock_search *s)
 {
-    s->is_running = s->has_skipped && (s->pass == PASS_OWN || s->kinds == LOCKS_ALL);
-    s->pass += s->is_running;
+    const bool has_others = s->kinds == LOCKS_AND_OWN_NODES && s->pass < PASS_OTHER_NODES;
+
+    if (s->pass == PASS_OWN && s->has_skipped) s->pass = PASS_OBSERVED;
+    else if (has_others) s->pass = PASS_OTHER_NODES;
+    else if (s->has_skipped && s->kinds >= LOCKS_ALL) s->pass = PASS_FOREIGN;
+    else s->is_running = false;
     s->has_skipped = false;
     buf_clear(&s->key);
 }
@@ -89,6 +113,7 @@ void lock_search_step(struct resolver *r, struct lock_search *s, uint64_t sessio
     const struct io_budget io_budget = io_budget_of(&r->pending.view, 0);
     const struct user_usage *user = session_usage(r, session);
     struct buf prefix = { 0 }, next = { 0 };
+    struct directory parent = { 0 };
 
     node_owner_prefix(&prefix, session);
     buf_clear(&s->found);
@@ -108,7 +133,8 @@ void lock_search_step(struct resolver *r, struct lock_search *s, uint64_t sessio
         }
         const struct bytes path = node_owner_key_path(buf_bytes(&s->key));
 
-        if (is_lock(r, s->kinds, path)) add_lock(r, s, user, path);
+        add_node(r, s, user == NULL ? "" : user->name, path,
+                 is_lock(r, s->kinds, &parent, path));
         r->fuel += SEARCH_FUEL;
         if (io_budget_cost_us(&io_budget) >= TICK_WAIT_US_MAX) break;
         if (io_budget_is_exhausted(&io_budget) || resolver_is_tired(r)) break;
@@ -116,6 +142,7 @@ void lock_search_step(struct resolver *r, struct lock_search *s, uint64_t sessio
     r->fuel += io_budget_cost_us(&io_budget) * FUEL_OF_A_US;
     buf_fini(&prefix);
     buf_fini(&next);
+    buf_fini(&parent.path);
 }
 
 struct bytes lock_search_found(const struct lock_search *s)

@@ -18,12 +18,15 @@ enum lock_kinds {
     LOCKS_HELD, /* nodes with a lock delay or a lease */
     /* Also nodes that a call waits for, and those in a directory of a recipe or of Curator. */
     LOCKS_ALL,
+    /* Any node can be a lock, so none of the user's own waits for another team's nodes. */
+    LOCKS_AND_OWN_NODES,
 };
 
 enum lock_pass {
     PASS_OWN,
-    PASS_OBSERVED, /* nodes that fire another team's trigger */
-    PASS_FOREIGN,  /* nodes that another team's code created */
+    PASS_OBSERVED,    /* nodes that fire another team's trigger */
+    PASS_OTHER_NODES, /* of LOCKS_AND_OWN_NODES */
+    PASS_FOREIGN,     /* nodes that another team's code created */
 };
 
 struct lock_search {
