@@ -12,6 +12,7 @@ void feed_init(struct feed *f, const struct feed_io *io, uint64_t seed)
     watch_table_init(&f->watches, seed);
     f->watches.afford = io->afford;
     f->watches.hides = io->hides;
+    f->watches.evicts = io->evicts;
     f->watches.afford_ctx = io->ctx;
     changes_init(&f->changes, seed);
     history_init(&f->history, FEED_HISTORY_SLOTS);

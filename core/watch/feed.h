@@ -77,6 +77,7 @@ struct feed_io {
     /* As watch_table.afford; may be NULL. */
     bool (*afford)(void *ctx, uint64_t owner, uint64_t steps, size_t watches);
     bool (*hides)(uint64_t owner, struct bytes path); /* as watch_table.hides */
+    bool (*evicts)(uint64_t owner, uint32_t watches); /* likewise; it may call feed_forget() */
     /* The batch that was chosen in a slot, a reference for the feed; NULL: no longer kept. */
     struct blob *(*batch)(void *ctx, uint64_t slot);
     /* Replaying a slot for the owner, up to `zxid`, has taken these steps. May be NULL. */

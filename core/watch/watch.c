@@ -24,26 +24,32 @@ static void places_grow(struct watch_table *t)
 
     t->chunks = mem_grow(t->chunks, (chunks + 1) * sizeof t->chunks[0]);
     t->chunks[chunks] = mem_zalloc(WATCH_CHUNK * sizeof(struct watch));
+    t->vacant = mem_grow(t->vacant, (t->places + WATCH_CHUNK) / 8);
+    t->vacant_at = t->places / 64;
+    memset(&t->vacant[t->vacant_at], 0xff, WATCH_CHUNK / 8);
     t->places += WATCH_CHUNK;
-    for (uint32_t i = 0; i < WATCH_CHUNK; i++) { /* they are taken in ascending order */
-        watch_at(t, t->places - i)->chain = t->free;
-        t->free = t->places - i;
-    }
+    t->free += WATCH_CHUNK;
 }
 
+/* Places are taken in ascending order, whatever the order of their release, because a list of
+ * scattered watches is several times slower. Some stay free, which keeps the search short. */
 static uint32_t place_take(struct watch_table *t)
 {
-    if (t->free == 0) places_grow(t);
-    const uint32_t place = t->free;
+    if (t->free <= t->places / 64) places_grow(t);
+    while (t->vacant[t->vacant_at] == 0) t->vacant_at = (t->vacant_at + 1) % (t->places / 64);
+    uint64_t *word = &t->vacant[t->vacant_at];
+    const uint32_t place = 64 * t->vacant_at + (uint32_t) __builtin_ctzll(*word) + 1;
 
-    t->free = watch_at(t, place)->chain;
+    *word &= *word - 1;
+    t->free--;
     return place;
 }
 
 static void place_give(struct watch_table *t, uint32_t place)
 {
-    *watch_at(t, place) = (struct watch){ .chain = t->free };
-    t->free = place;
+    *watch_at(t, place) = (struct watch){ 0 };
+    t->vacant[(place - 1) / 64] |= UINT64_C(1) << (place - 1) % 64;
+    t->free++;
 }
 
 static void list_add(struct watch_table *t, struct watch_place *list, uint32_t place,
@@ -341,6 +347,17 @@ void watch_release(struct watch_table *t, uint32_t place)
     if (w.run != NULL && --w.run->watches == 0 && !w.run->held) free(w.run);
 }
 
+void watch_set_aside(struct watch_table *t, uint32_t place)
+{
+    struct watch *w = watch_at(t, place);
+
+    list_take(t, &w->path->watches, w, OF_PATH);
+    path_release(t, w->path);
+    w->path = path_take(t, BYTES_LIT(""), false); /* no event has this path */
+    w->next[OF_PATH] = 0;
+    list_add(t, &w->path->watches, place, OF_PATH);
+}
+
 void watch_remove(struct watch_table *t, uint64_t owner, uint64_t id)
 {
     const uint32_t place = watch_find(t, owner, id);
@@ -411,6 +428,7 @@ void watch_table_fini(struct watch_table *t)
     table_fini(&t->paths);
     for (uint32_t i = 0; i < t->places / WATCH_CHUNK; i++) free(t->chunks[i]);
     free(t->chunks);
+    free(t->vacant);
     free(t->ids);
     buf_fini(&t->hits);
     buf_fini(&t->hit_paths);

@@ -50,6 +50,7 @@ enum {
     WATCH_OWNER_STEPS_MAX = 1 << 20,
     /* An owner that cannot afford a transaction gets this many firings at a time. */
     WATCH_REFUSED_MAX = 16384,
+    WATCH_MANY_HIT = 64,
 };
 
 struct watch_run {
@@ -102,7 +103,9 @@ struct watch_table {
     struct table paths;        /* of struct watch_path */
     struct table owners;       /* of struct watch_owner */
     struct watch **chunks;     /* every watch has a place: its number, from 1 */
-    uint32_t places, free;     /* how many there are; the first free one, 0 = none */
+    uint32_t places, free;     /* how many there are, and how many of them are free */
+    uint64_t *vacant;          /* a bit for each place */
+    uint32_t vacant_at;        /* the word in which the next search begins */
     uint32_t *ids;             /* chains of watches by owner and id */
     size_t ids_size, count;    /* without dropped watches */
     struct list dropped;       /* owners whose watches wait for watch_reclaim() */
@@ -112,6 +115,9 @@ struct watch_table {
     bool (*afford)(void *ctx, uint64_t owner, uint64_t steps, size_t watches);
     /* True: the event must not fire, and so use up, a filtered watch. It charges its own work. */
     bool (*hides)(uint64_t owner, struct bytes path);
+    /* Before a live transaction fires `watches` watches of one owner, if they are WATCH_MANY_HIT or
+     * more. True: it has dropped the owner instead. May be NULL. */
+    bool (*evicts)(uint64_t owner, uint32_t watches);
     void *afford_ctx;
 };
 

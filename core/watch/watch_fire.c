@@ -33,6 +33,7 @@ struct group {
     uint64_t handle;
     struct watch_owner *owner; /* only until pass 2 ends */
     uint32_t first, last;
+    uint32_t hit_watches;
     uint64_t steps;
     size_t watches; /* all that the owner has */
 };
@@ -238,13 +239,14 @@ static void path_group(struct matching *m, const struct hit_path *h)
         next = w->next[OF_PATH];
         m->steps++;
         if (watch_has_ended(w)) { /* nobody would pay for passing it again */
-            watch_release(t, place);
+            watch_set_aside(t, place);
             continue;
         }
         if (m->replay && !listens(w, m)) continue;
         struct group *g = group_of(t, w->owner);
 
         found_add(t, g, place, h->first);
+        g->hit_watches++;
         g->steps += steps_of(w, h, m);
     }
 }
@@ -416,6 +418,12 @@ static bool is_affordable(const struct watch_table *t, const struct group *g)
     return t->afford == NULL || t->afford(t->afford_ctx, g->handle, g->steps, g->watches);
 }
 
+static bool is_evicted(const struct matching *m, const struct group *g)
+{
+    return g->hit_watches >= WATCH_MANY_HIT && !m->replay && m->t->evicts != NULL &&
+           m->t->evicts(g->handle, g->hit_watches);
+}
+
 static void groups_fire(struct matching *m)
 {
     struct watch_table *t = m->t;
@@ -424,6 +432,7 @@ static void groups_fire(struct matching *m)
 
     for (uint32_t i = 0; i < count; i++) groups[i].owner->group = 0;
     for (uint32_t i = 0; i < count; i++) {
+        if (is_evicted(m, &groups[i])) continue;
         if (is_affordable(t, &groups[i])) group_fire(m, &groups[i]);
         else group_refuse(m, &groups[i]);
         firings_deliver(m, &groups[i]);

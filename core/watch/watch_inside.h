@@ -42,7 +42,7 @@ struct watch {
     struct watch_run *run;
     uint64_t id, since;
     uint32_t next[2], before[2]; /* by enum list_of */
-    uint32_t chain;              /* the next of its chain of ids, or the next free place */
+    uint32_t chain;              /* the next of its chain of ids */
     uint16_t unread;             /* units told in the owner's reading that is named here: */
     uint8_t reading;             /* of another one nothing counts any more */
     unsigned what : 3;
@@ -65,6 +65,8 @@ static inline bool watch_has_ended(const struct watch *w)
 }
 
 void watch_release(struct watch_table *t, uint32_t place);
+/* Takes a dropped watch off its path, which is several times faster than releasing it. */
+void watch_set_aside(struct watch_table *t, uint32_t place);
 
 /* Paths are hashed part by part, from the table's seed for the root, so that those above a
  * path are hashed on the way: `*at` moves to the end of the part. */

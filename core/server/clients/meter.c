@@ -95,6 +95,19 @@ bool meter_afford(struct conn *c, uint64_t steps, size_t watches)
     return true;
 }
 
+bool meter_may_visit(struct conn *c, uint32_t watches)
+{
+    enum { USER_VISITS = 16000, ALL_VISITS = 250000, CPU_MS = 150 };
+    struct service *s = c->service;
+    struct share *own = &pool_of(c)->visits;
+
+    share_overdraw(&s->shares, own, watches);
+    share_overdraw(&s->shares, &s->meter.visits, watches);
+    return c->load.user == NULL || own->spent <= USER_VISITS ||
+           s->meter.visits.spent <= ALL_VISITS ||
+           meter_cpu_ms(&s->meter) - s->meter.events_began_cpu_ms < CPU_MS;
+}
+
 void meter_events_begin(struct conn *c, size_t room)
 {
     c->service->meter.steps = 0;

@@ -109,6 +109,7 @@ struct meter {
     size_t queued_max;            /* of the output, while events are encoded */
     uint64_t steps_max;           /* likewise */
     struct event_pool common;     /* of the connections that have no limited user */
+    struct share visits;          /* meter_may_visit() */
     struct share reviews;   /* CPU milliseconds for checking watches against new rules */
     struct share feed;      /* likewise, for replays and snapshots */
     struct share input_cpu; /* as in struct user_load, of the connections without a user */

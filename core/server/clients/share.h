@@ -70,6 +70,7 @@ struct event_pool { /* initially zero */
     int64_t used;
     int64_t size;
     bool is_contended;
+    struct share visits; /* meter_may_visit() */
     uint64_t unbilled; /* taken in this turn; the caller may reset it */
 };
 

@@ -83,9 +83,12 @@ bool visible_events_skip(struct conn *c, struct bytes path)
 {
     const bool is_reviewed =
         driver_tally(c->service->driver)->access_zxid <= c->reviewed_zxid;
+    const uint64_t key_steps = is_reviewed ? 0 : 2 * METER_NODE_STEPS;
 
-    if (c->load.user == NULL || !(is_reviewed || conn_rules_are_compiled(c))) return false;
-    if (!meter_afford(c, path.len / METER_NAME_BYTES, 0)) return false;
+    if (c->load.user == NULL ||
+        !meter_afford(c, key_steps + path.len / METER_NAME_BYTES, 0))
+        return false;
+    if (!is_reviewed && !conn_rules_are_compiled(c)) return false;
     c->service->meter.steps = 0;
     const bool may = may_read(conn_authorize(c), path, &c->service->meter.steps);
 

@@ -217,6 +217,16 @@ static bool on_afford(void *ctx, uint64_t owner, uint64_t steps, size_t watches)
     return meter_afford(conn_of(owner), steps, watches);
 }
 
+static bool on_evicts(uint64_t owner, uint32_t watches)
+{
+    struct conn *c = conn_of(owner);
+
+    if (meter_may_visit(c, watches)) return false;
+    conn_doom(c);
+    watches_forget(c);
+    return true;
+}
+
 static bool on_hides(uint64_t owner, struct bytes path)
 {
     return visible_events_skip(conn_of(owner), path);
@@ -464,6 +474,7 @@ void watches_init(struct service *s)
                                 .waits = on_waits,
                                 .afford = on_afford,
                                 .hides = on_hides,
+                                .evicts = on_evicts,
                                 .batch = on_batch,
                                 .replayed = on_replayed,
                                 .ended = on_ended,

@@ -191,8 +191,26 @@ static void a_users_events_end_by_the_clock_if_steps_miss_their_cost(void)
     end();
 }
 
+static void a_user_with_many_affected_watches_is_evicted_from_a_long_iteration(void)
+{
+    static struct work_clock cpu;
+
+    begin();
+    service.meter.cpu = &cpu;
+    shares_next_turn(&service.shares);
+    OK(meter_may_visit(&greedy[0], 1000000));
+    shares_next_turn(&service.shares);
+    OK(meter_may_visit(&greedy[0], 100000));
+    cpu.cpu_ms += 150;
+    OK(meter_may_visit(&greedy[1], 100000));
+    OK(!meter_may_visit(&greedy[2], 100000));
+    OK(meter_may_visit(&modest, 1000));
+    end();
+}
+
 int main(void)
 {
+    TEST(a_user_with_many_affected_watches_is_evicted_from_a_long_iteration);
     TEST(a_delivery_costs_more_for_several_watches_and_in_a_long_burst);
     TEST(the_events_of_all_users_together_are_limited_except_for_the_free_ones);
     TEST(users_with_many_events_leave_room_for_another_users_burst);

@@ -302,7 +302,7 @@ static void dropped_watches_count_no_more_and_are_freed_in_parts(void)
     event(EVENT_CHANGED, "/1/98", "x");
     event(EVENT_CHANGED, "/1/99", "x");
     STR(deliver(), "1: 99 changed /1/98=x; ");
-    IS(table.paths.count, 88);
+    IS(table.paths.count, 88 + 1); /* and one for the watches that were set aside */
     end();
 }
 
@@ -322,6 +322,46 @@ static void queued_watches_hear_nothing_and_leave_the_queue_in_order(void)
     STR(deliver(), "1: 2 changed /a 3 changed /a; ");
     watch_remove(&table, 1, 4);
     OK(!watch_dequeue(&table, 1, &spec));
+    end();
+}
+
+static bool evict(uint64_t owner, uint32_t watches)
+{
+    IS(watches, WATCH_MANY_HIT);
+    watch_drop(&table, owner);
+    return true;
+}
+
+static void only_an_owner_with_many_affected_watches_can_be_evicted(void)
+{
+    begin();
+    table.evicts = evict;
+    for (uint64_t id = 0; id < WATCH_MANY_HIT; id++) OK(add(1, id, "/2/7", WATCH_DATA, false));
+    add_on_own_paths(2, 100, NULL);
+    for (int i = 0; i < 2; i++) {
+        event(EVENT_CHANGED, "/2/7", NULL);
+        STR(deliver(), "2: 7 changed /2/7; ");
+    }
+    IS(watch_count(&table), 100);
+    end();
+}
+
+static void expect_next_owner(void *ctx, uint64_t owner, struct bytes path)
+{
+    (void) path;
+    IS(owner, (*(uint64_t *) ctx)++);
+}
+
+static void new_watches_lie_in_order_however_the_old_ones_ended(void)
+{
+    uint64_t next = 0;
+
+    begin();
+    add_on_own_paths(1, 100, NULL);
+    for (uint64_t i = 0; i < 100; i++) watch_remove(&table, 1, i * 37 % 100);
+    for (uint64_t owner = 0; owner < 100; owner++) OK(add(owner, 1, "/a", WATCH_DATA, false));
+    watch_each(&table, expect_next_owner, &next);
+    IS(next, 100);
     end();
 }
 
@@ -495,6 +535,8 @@ int main(void)
     TEST(owners_come_by_their_first_event_watches_by_arming);
     TEST(an_id_is_armed_once_per_owner);
     TEST(a_dropped_owner_hears_nothing);
+    TEST(only_an_owner_with_many_affected_watches_can_be_evicted);
+    TEST(new_watches_lie_in_order_however_the_old_ones_ended);
     TEST(dropped_watches_count_no_more_and_are_freed_in_parts);
     TEST(queued_watches_hear_nothing_and_leave_the_queue_in_order);
     TEST(what_the_owner_has_seen_is_not_fired);
