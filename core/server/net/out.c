@@ -216,7 +216,8 @@ static int write_rest(struct out *o, struct buf *ready, size_t done)
 
 static bool seal(struct out *o, struct bytes plain)
 {
-    if (o->needs_last_record == NULL || plain.len < 2 || !o->needs_last_record(plain))
+    if (o->needs_last_record == NULL || plain.len < 2 ||
+        (o->backlog.len == 0 && !o->needs_last_record(plain))) /* a piece can begin anywhere */
         return tls_put(o->tls_conn, plain, &o->wire);
     return tls_put(o->tls_conn, bytes_of(plain.ptr, plain.len - 1), &o->wire) &&
            tls_put(o->tls_conn, bytes_of(plain.ptr + plain.len - 1, 1), &o->wire);

@@ -250,12 +250,13 @@ static void turn(struct service *s, void *all)
 }
 
 /* Before each message, kazoo waits for its socket to be readable, even if it has decrypted that message
- * already. A last record keeps the socket readable until the last message. */
+ * already. A last record keeps the socket readable until the last message. The text of a four-letter
+ * command reads as one long message, and stays whole. */
 static bool has_several_messages(struct bytes output)
 {
     struct reader r = reader_of(output);
 
-    return (size_t) jute_int(&r) != output.len - sizeof(int32_t);
+    return (uint32_t) jute_int(&r) + sizeof(int32_t) < output.len;
 }
 
 const struct client_protocol ZOOKEEPER_PROTOCOL = {
