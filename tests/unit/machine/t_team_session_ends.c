@@ -162,10 +162,13 @@ static void a_plain_node_of_the_user_does_not_wait_for_planted_nodes(void)
                 "for i = 1, 30 do tx:create('/pay/e/' .. i, '', { ephemeral = true, "
                 "parents = true }) end");
     run_as_shop(shop, "shop_a",
+                "tx:create('/pay/e/own', '', { ephemeral = true })"
                 "tx:create('/shop/leader/n', '', { ephemeral = true, parents = true })");
     t.rounds_max = 1;
     trial_end(&t, shop);
     tick_until_empty("/shop/leader");
+    for (int i = 0; i < 20000 && strcmp(data("/pay/e/own"), "") == 0; i++)
+        trial_advance(&t, 1);
     OK(children_at("/pay/e") > PLANTED / 2);
     tick_until_empty("/pay/e");
     end();

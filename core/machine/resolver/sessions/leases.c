@@ -102,6 +102,7 @@ struct ending {
     struct buf last;  /* the path that went last */
     struct list orphans; /* calls whose `cancel` runs before their nodes go */
     uint64_t cancels_fuel; /* that those have taken */
+    bool cancel_has_waited; /* the first of them, for a recall */
     struct buf next;  /* ... once the transaction at hand is committed */
     bool is_large;    /* a step has left nodes */
     bool is_observed; /* a step has run another team's trigger */
@@ -432,12 +433,13 @@ static void search_locks_if_slow(struct ending *e)
 static void cancel_next(struct resolver *r, struct ending *e)
 {
     const uint64_t fuel = r->fuel;
+    const bool waits = call_orphan_cancel(r, &e->orphans, true) == CANCEL_AWAITS_RECALL;
 
-    if (call_orphan_cancel(r, &e->orphans, true) == CANCEL_AWAITS_RECALL) {
-        e->from_ms = AFTER_RECALL;
-        /* Another team's function can need a further recall in each attempt. */
-        if (r->permissions.mode == ACCESS_CLOSED) e->cancels_fuel += CANCELS_PATIENCE_FUEL / 2;
-    }
+    if (waits) e->from_ms = AFTER_RECALL;
+    /* Another team's function can need a further recall in each attempt. */
+    if (waits && r->permissions.mode == ACCESS_CLOSED)
+        e->cancels_fuel += e->cancel_has_waited ? CANCELS_PATIENCE_FUEL : CANCELS_FUEL_MAX;
+    e->cancel_has_waited = waits;
     r->fuel += CANCEL_FUEL;
     e->cancels_fuel += r->fuel - fuel;
 }

@@ -89,10 +89,13 @@ static enum lock_pass pass_of(struct resolver *r, const char *user, struct bytes
 static void add_node(struct resolver *r, struct lock_search *s, const char *user,
                      struct bytes path, bool is_a_lock)
 {
-    if (!is_a_lock && s->pass != PASS_OTHER_NODES) return;
-    if (pass_of(r, user, path) <= (is_a_lock ? s->pass : PASS_OWN))
-        buf_put_bytes(&s->found, path);
-    else s->has_skipped |= is_a_lock;
+    if (!is_a_lock && s->pass != PASS_OTHER_NODES && s->pass != PASS_OTHER_OBSERVED) return;
+    enum lock_pass pass = pass_of(r, user, path);
+
+    if (!is_a_lock && pass == PASS_FOREIGN) return;
+    if (!is_a_lock && pass == PASS_OBSERVED) pass = PASS_OTHER_OBSERVED;
+    if (pass <= s->pass) buf_put_bytes(&s->found, path);
+    else s->has_skipped = true;
 }
 
 /* Planted locks must not delay the `cancel` functions, which the user's remaining locks wait for. */
@@ -102,6 +105,7 @@ static void end_pass(struct lock_search *s)
 
     if (s->pass == PASS_OWN && s->has_skipped) s->pass = PASS_OBSERVED;
     else if (has_others) s->pass = PASS_OTHER_NODES;
+    else if (s->pass == PASS_OTHER_NODES && s->has_skipped) s->pass = PASS_OTHER_OBSERVED;
     else if (s->has_skipped && s->kinds >= LOCKS_ALL) s->pass = PASS_FOREIGN;
     else s->is_running = false;
     s->has_skipped = false;
