@@ -32,7 +32,7 @@ static bool has_spent(const struct conn *c, struct bytes in)
  * wait (dispatch.c). What does, stands in the queue then. */
 static bool may_take(struct conn *c, struct bytes in)
 {
-    if (!conn_has_room(c) || !load_may_take(c, 0)) return false;
+    if (c->doomed || !conn_has_room(c) || !load_may_take(c, 0)) return false;
     if (list_empty(&c->queued) && !has_spent(c, in)) return true;
     return !conn_is_tired(c, false);
 }
@@ -350,7 +350,8 @@ void conn_resume(struct conn *c)
 {
     pulse_check(&c->service->pulse);
     if (c->doomed) {
-        conn_reject(c, "the client is not reading the server's responses");
+        conn_reject(
+            c, "the client is not reading the server's responses, or has too many events");
         return;
     }
     if (c->ending) conn_part(c);

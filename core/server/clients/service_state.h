@@ -105,11 +105,11 @@ struct meter {
     struct kv_far before;          /* the counters when the task began */
     const struct work_clock *cpu;  /* of the loop's thread; may be NULL */
     uint32_t began_cpu_ms;
-    uint32_t events_began_cpu_ms; /* at the iteration's first event */
-    size_t queued_max;            /* of the output, while events are encoded */
-    uint64_t steps_max;           /* likewise */
-    struct event_pool common;     /* of the connections that have no limited user */
-    struct share visits;          /* meter_may_visit() */
+    uint32_t events_began_cpu_ms;   /* at the iteration's first event */
+    size_t queued_max;              /* of the output, while events are encoded */
+    uint64_t steps_max;             /* likewise */
+    struct event_pool common;       /* of the connections that have no limited user */
+    struct share visits, evictions; /* meter_may_visit() */
     struct share reviews;   /* CPU milliseconds for checking watches against new rules */
     struct share feed;      /* likewise, for replays and snapshots */
     struct share input_cpu; /* as in struct user_load, of the connections without a user */

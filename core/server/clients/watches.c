@@ -5,6 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/log.h"
 #include "core/base/os_time.h"
 #include "core/server/clients/early_io.h"
 #include "core/server/clients/job_finish.h"
@@ -220,8 +221,15 @@ static bool on_afford(void *ctx, uint64_t owner, uint64_t steps, size_t watches)
 static bool on_evicts(uint64_t owner, uint32_t watches)
 {
     struct conn *c = conn_of(owner);
+    struct service *s = c->service;
 
     if (meter_may_visit(c, watches)) return false;
+    if (share_spent(&s->shares, &s->meter.evictions) == 0) {
+        log_line(LOG_WARN, "clients",
+                 "msg=\"closing connections whose watches take too long\" user=%s watches=%u "
+                 "text=\"set fewer watches on the same nodes\"", c->load.user->usage.name, watches);
+    }
+    share_overdraw(&s->shares, &s->meter.evictions, 1);
     conn_doom(c);
     watches_forget(c);
     return true;

@@ -301,8 +301,9 @@ static void dropped_watches_count_no_more_and_are_freed_in_parts(void)
     OK(add(1, 99, "/1/98", WATCH_DATA, false)); /* a new owner with the same handle */
     event(EVENT_CHANGED, "/1/98", "x");
     event(EVENT_CHANGED, "/1/99", "x");
+    event(EVENT_CHANGED, "/1/97", "x");
     STR(deliver(), "1: 99 changed /1/98=x; ");
-    IS(table.paths.count, 88 + 1); /* and one for the watches that were set aside */
+    IS(table.paths.count, 87 + 1); /* and one for the watches that were set aside */
     end();
 }
 
