@@ -5,16 +5,16 @@
 
 /* The latest check of one event. A check can take microseconds if many rules have wildcards, and
  * thousands of one user's connections can get the same event. */
-struct verdict {
+struct event_verdict {
     uint64_t zxid, rules;
     bool may;
 };
 
-static struct verdict *verdicts_for(struct buf *all, size_t events)
+static struct event_verdict *verdicts_for(struct buf *all, size_t events)
 {
-    while (all->len < events * sizeof(struct verdict))
-        buf_put(all, &(struct verdict){ 0 }, sizeof(struct verdict));
-    return (struct verdict *) (void *) all->ptr;
+    while (all->len < events * sizeof(struct event_verdict))
+        buf_put(all, &(struct event_verdict){ 0 }, sizeof(struct event_verdict));
+    return (struct event_verdict *) (void *) all->ptr;
 }
 
 static bool may_read(struct permission_request *who, struct bytes path, uint64_t *steps)
@@ -50,7 +50,8 @@ bool visible_events_choose(const struct conn *c, uint64_t zxid,
 
     if (who == NULL) return true;
     const uint64_t since = conn_permissions_since(c), rules = conn_rules_compilation(c);
-    struct verdict *verdicts = verdicts_for(&c->service->verdicts, changes_count(changes));
+    struct event_verdict *verdicts =
+        verdicts_for(&c->service->verdicts, changes_count(changes));
     const struct watch_firing *f = *firings;
     struct buf *chosen = &c->service->chosen;
     bool hides = false;
@@ -58,11 +59,11 @@ bool visible_events_choose(const struct conn *c, uint64_t zxid,
     buf_clear(chosen);
     for (size_t i = 0, same; i < *count; i += same) {
         const struct bytes path = changes_at(changes, f[i].event)->path;
-        struct verdict *v = &verdicts[f[i].event];
+        struct event_verdict *v = &verdicts[f[i].event];
 
         if (rules == 0 || v->rules != rules || v->zxid != zxid)
-            *v = (struct verdict){ zxid, rules,
-                                   may_read(who, path, &c->service->meter.steps) };
+            *v = (struct event_verdict){ zxid, rules,
+                                         may_read(who, path, &c->service->meter.steps) };
         const bool may = v->may;
 
         if (!who->only_notes)
