@@ -163,7 +163,7 @@ void traffic_begin(struct client *c)
     if (!has_session) c->session = 0;
     if (!has_session || c->wire == NULL || c->needs_reset) connect_client(c);
     if (!has_session && c->protocol == &MSGPACK_GENERATOR) open_long_session(c);
-    c->seq = s.last;
+    c->seq = has_session ? s.last : 0;
     c->batch = &batches[c - clients];
     buf_fini(c->batch);
     delivered[c - clients] = 0;
