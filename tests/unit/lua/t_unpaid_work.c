@@ -60,23 +60,33 @@ static void triggers_that_a_migration_holds_pay_for_their_loads(void)
     end();
 }
 
-static void the_search_for_locks_pays_for_large_parents(void)
+/* True if one step does not get through 500 nodes below this many large parents. */
+static bool lock_search_yields(int parents)
 {
     struct lock_search search = { 0 };
 
     begin();
-    IS(put_source("p",
-                  "return { f = function(tx) tx:create('/big', ('x'):rep(1000):rep(900))\n"
-                  "  for i = 1, 500 do tx:create('/big/' .. i, '', { ephemeral = true }) "
-                  "end end }"),
+    IS(put_source("p", formatted("return { f = function(tx) local top = '/big' .. tx.zxid\n"
+                                 "  tx:create(top, ('x'):rep(1000):rep(900))\n"
+                                 "  for i = 1, %d do tx:create(top .. '/' .. i, '', { "
+                                 "ephemeral = true }) end end }",
+                                 500 / parents)),
        0);
-    IS(answer(start_call(session, "p", "f"))->code, 0);
+    for (int i = 0; i < parents; i++) IS(answer(start_call(session, "p", "f"))->code, 0);
     resolver_turn(t.resolver);
     lock_search_start(&search, LOCKS_ALL, session, BYTES_LIT(""));
     lock_search_step(t.resolver, &search, session);
-    OK(search.is_running);
+    const bool yields = search.is_running;
+
     lock_search_fini(&search);
     end();
+    return yields;
+}
+
+static void the_search_for_locks_pays_once_for_each_large_parent(void)
+{
+    OK(lock_search_yields(20));
+    OK(!lock_search_yields(1));
 }
 
 static void a_search_for_missing_parents_costs_even_if_it_creates_none(void)
@@ -353,7 +363,7 @@ int main(void)
 {
     TEST(the_discarded_writes_of_an_expirys_triggers_do_not_add_up);
     TEST(triggers_that_a_migration_holds_pay_for_their_loads);
-    TEST(the_search_for_locks_pays_for_large_parents);
+    TEST(the_search_for_locks_pays_once_for_each_large_parent);
     TEST(a_search_for_missing_parents_costs_even_if_it_creates_none);
     TEST(a_failed_inner_call_leaves_no_transaction_in_the_host);
     TEST(a_chain_of_triggers_ends_although_none_of_them_can_run);
