@@ -88,7 +88,7 @@ void pack_bin(struct buf *b, struct bytes s)
     buf_put_bytes_raw(b, s);
 }
 
-/* A message can hold a million values of one byte, for which the library is several times slower. */
+/* A message can hold a million values of one byte, and the library makes a callback for each. */
 void pack_object(struct buf *b, const msgpack_object *o)
 {
     switch (o->type) {

@@ -139,7 +139,7 @@ bool watch_describe(const struct watch_table *t, uint64_t owner, uint64_t id,
                     struct watch_spec *spec);
 void watch_remove(struct watch_table *t, uint64_t owner, uint64_t id); /* none: fine */
 /* Ends all watches of the owner in constant time. Their memory waits for watch_reclaim(), but
- * never adds to the peak, because watch_add() reclaims as much as it takes. */
+ * cannot pile up, because each watch_add() reclaims at least one of them. */
 void watch_drop(struct watch_table *t, uint64_t owner);
 void watch_reclaim(struct watch_table *t, size_t watches_max);
 /* Puts the owner's oldest queued watch into a new, live run, which the caller holds. Sets `id`,
