@@ -47,14 +47,18 @@ static void end_queue_if_unwatched(struct feed *f, uint64_t owner)
     loader_settle(f, l);
 }
 
+static void end_snapshot(struct feed *f, const struct watch_run *run)
+{
+    if (run != NULL && run->walk != NULL)
+        feed_snapshot_free(f, CONTAINER_OF(run->walk, struct snapshot, walk));
+}
+
 void feed_unarm(struct feed *f, uint64_t owner, uint64_t id)
 {
     struct watch_spec spec;
 
-    if (f->loaders.count > 0 && watch_describe(&f->watches, owner, id, &spec) &&
-        spec.run != NULL && spec.run->walk != NULL) {
-        feed_snapshot_free(f, CONTAINER_OF(spec.run->walk, struct snapshot, walk));
-    }
+    if (f->loaders.count > 0 && watch_describe(&f->watches, owner, id, &spec))
+        end_snapshot(f, spec.run);
     watch_remove(&f->watches, owner, id);
     end_queue_if_unwatched(f, owner);
 }
@@ -216,13 +220,15 @@ struct review {
 };
 
 /* The owner does not know yet that a watch that catches up is armed, and would ignore io.lagged. */
-static void review_one(void *ctx, const struct watch_spec *spec)
+static bool review_ends(void *ctx, const struct watch_spec *spec)
 {
     struct review *r = ctx;
 
-    if (r->keeps(r->ctx, spec)) return;
+    if (r->keeps(r->ctx, spec)) return false;
     if (spec->run != NULL && !spec->run->live) spec->run->failed = true;
     else buf_put(&r->f->ids, &spec->id, sizeof spec->id);
+    end_snapshot(r->f, spec->run);
+    return true;
 }
 
 void feed_review(struct feed *f, uint64_t owner, uint64_t zxid,
@@ -231,11 +237,11 @@ void feed_review(struct feed *f, uint64_t owner, uint64_t zxid,
     struct review r = { .f = f, .keeps = keeps, .ctx = ctx };
 
     buf_clear(&f->ids);
-    watch_owner_each(&f->watches, owner, review_one, &r);
+    watch_drop_if(&f->watches, owner, review_ends, &r);
+    end_queue_if_unwatched(f, owner);
     const size_t count = f->ids.len / sizeof(uint64_t);
     const uint64_t *ids = (const uint64_t *) (const void *) f->ids.ptr;
 
-    for (size_t i = 0; i < count; i++) feed_unarm(f, owner, ids[i]);
     if (count > 0) f->io.lagged(f->io.ctx, owner, zxid, ids, count);
 }
 

@@ -245,19 +245,24 @@ bool watch_armed(const struct watch_table *t, uint64_t owner, uint64_t id)
     return watch_find(t, owner, id) != 0;
 }
 
+static struct watch_spec spec_of(const struct watch *w)
+{
+    return (struct watch_spec){ .id = w->id,
+                                .path = bytes_of(w->path->bytes, w->path->len),
+                                .what = w->what,
+                                .once = w->once,
+                                .value = w->value,
+                                .since = w->since,
+                                .run = w->run };
+}
+
 bool watch_describe(const struct watch_table *t, uint64_t owner, uint64_t id,
                     struct watch_spec *spec)
 {
     const uint32_t place = watch_find(t, owner, id);
 
     if (place == 0) return false;
-    const struct watch *w = watch_at(t, place);
-
-    *spec = (struct watch_spec){ .path = bytes_of(w->path->bytes, w->path->len),
-                                 .what = w->what,
-                                 .once = w->once,
-                                 .since = w->since,
-                                 .run = w->run };
+    *spec = spec_of(watch_at(t, place));
     return true;
 }
 
@@ -274,11 +279,7 @@ bool watch_dequeue(struct watch_table *t, uint64_t owner, struct watch_spec *spe
         w->run = watch_run_new();
         w->run->live = true;
         w->run->watches = 1;
-        *spec = (struct watch_spec){ .id = w->id,
-                                     .path = bytes_of(w->path->bytes, w->path->len),
-                                     .what = w->what,
-                                     .value = w->value,
-                                     .run = w->run };
+        *spec = spec_of(w);
         return true;
     }
     return false;
@@ -330,21 +331,30 @@ static void owner_release(struct watch_table *t, struct watch_owner *o)
     free(o);
 }
 
+static inline void leave_owner_and_run(struct watch_table *t, uint32_t place)
+{
+    struct watch *w = watch_at(t, place);
+    struct watch_owner *o = w->owner;
+
+    list_take(t, &o->watches, w, OF_OWNER);
+    t->count -= !watch_has_ended(w);
+    if (o->queue == place) o->queue = w->next[OF_OWNER];
+    o->weight -= watch_weight(w->path->len);
+    if (o->account != NULL) *o->account -= watch_weight(w->path->len);
+    owner_release(t, o);
+    if (w->run != NULL && --w->run->watches == 0 && !w->run->held) free(w->run);
+    w->run = NULL;
+}
+
 void watch_release(struct watch_table *t, uint32_t place)
 {
-    const struct watch w = *watch_at(t, place);
+    const struct watch *w = watch_at(t, place);
 
     id_take(t, place);
-    list_take(t, &w.path->watches, &w, OF_PATH);
-    list_take(t, &w.owner->watches, &w, OF_OWNER);
+    list_take(t, &w->path->watches, w, OF_PATH);
+    leave_owner_and_run(t, place);
+    path_release(t, w->path);
     place_give(t, place);
-    t->count -= !watch_has_ended(&w);
-    if (w.owner->queue == place) w.owner->queue = w.next[OF_OWNER];
-    w.owner->weight -= watch_weight(w.path->len);
-    if (w.owner->account != NULL) *w.owner->account -= watch_weight(w.path->len);
-    path_release(t, w.path);
-    owner_release(t, w.owner);
-    if (w.run != NULL && --w.run->watches == 0 && !w.run->held) free(w.run);
 }
 
 void watch_set_aside(struct watch_table *t, uint32_t place)
@@ -365,18 +375,6 @@ void watch_remove(struct watch_table *t, uint64_t owner, uint64_t id)
     if (place != 0) watch_release(t, place);
 }
 
-static void owner_release_failed(struct watch_table *t, struct watch_owner *o)
-{
-    size_t left = o->count; /* the owner goes with the last one */
-
-    for (uint32_t place = o->watches.first, next; left > 0; left--, place = next) {
-        const struct watch *w = watch_at(t, place);
-
-        next = w->next[OF_OWNER];
-        if (w->run != NULL && w->run->failed) watch_release(t, place);
-    }
-}
-
 void watch_drop(struct watch_table *t, uint64_t owner)
 {
     struct watch_owner *o = owner_find(t, owner);
@@ -395,24 +393,34 @@ void watch_reclaim(struct watch_table *t, size_t watches_max)
         watch_release(t, LIST_FIRST(&t->dropped, struct watch_owner, dropped)->watches.first);
 }
 
-void watch_owner_each(const struct watch_table *t, uint64_t owner,
-                      void (*each)(void *ctx, const struct watch_spec *spec), void *ctx)
+/* It has the hash of `o`, so watches that move to it stay in their chains of IDs. */
+static struct watch_owner *dropped_owner_new(struct watch_table *t, const struct watch_owner *o)
 {
-    const struct watch_owner *o = owner_find(t, owner);
+    struct watch_owner *dropped = mem_zalloc(sizeof *dropped);
 
-    for (uint32_t place = o == NULL ? 0 : o->watches.first; place != 0;) {
-        const struct watch *w = watch_at(t, place);
+    dropped->link.hash = o->link.hash;
+    list_push(&t->dropped, &dropped->dropped);
+    return dropped;
+}
 
-        each(ctx, &(struct watch_spec){ .owner = owner,
-                                        .id = w->id,
-                                        .path = bytes_of(w->path->bytes, w->path->len),
-                                        .what = w->what,
-                                        .once = w->once,
-                                        .value = w->value,
-                                        .since = w->since,
-                                        .run = w->run,
-                                        .account = o->account });
-        place = w->next[OF_OWNER];
+void watch_drop_if(struct watch_table *t, uint64_t owner,
+                   bool (*ends)(void *ctx, const struct watch_spec *spec), void *ctx)
+{
+    const struct watch_owner *o = owner_find(t, owner); /* freed with its last watch */
+    struct watch_owner *dropped = NULL;
+
+    for (uint32_t place = o == NULL ? 0 : o->watches.first, next; place != 0; place = next) {
+        struct watch *w = watch_at(t, place);
+        const struct watch_spec spec = spec_of(w);
+
+        next = w->next[OF_OWNER];
+        if (!ends(ctx, &spec)) continue;
+        if (dropped == NULL) dropped = dropped_owner_new(t, o);
+        leave_owner_and_run(t, place);
+        w->owner = dropped;
+        w->next[OF_OWNER] = 0;
+        dropped->count++;
+        list_add(t, &dropped->watches, place, OF_OWNER);
     }
 }
 
@@ -458,13 +466,17 @@ void watch_run_let_go(struct watch_run *run)
     if (run->watches == 0) free(run);
 }
 
+static bool has_failed(void *ctx, const struct watch_spec *spec)
+{
+    (void) ctx;
+    return spec->run != NULL && spec->run->failed;
+}
+
 void watch_run_drop(struct watch_table *t, uint64_t owner, struct watch_run *run)
 {
-    struct watch_owner *o = owner_find(t, owner);
-
     CHECK(run->held);
     run->failed = true;
-    if (o != NULL && run->watches > 0) owner_release_failed(t, o);
+    if (run->watches > 0) watch_drop_if(t, owner, has_failed, NULL);
     CHECK(run->watches == 0);
 }
 

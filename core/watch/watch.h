@@ -141,14 +141,14 @@ void watch_remove(struct watch_table *t, uint64_t owner, uint64_t id); /* none: 
 /* Ends all watches of the owner in constant time. Their memory waits for watch_reclaim(), but
  * cannot pile up, because each watch_add() reclaims at least one of them. */
 void watch_drop(struct watch_table *t, uint64_t owner);
+/* Likewise for the watches for which `ends` is true. It visits all watches of the owner, and `ends`
+ * must not add or remove any. The spec is borrowed, and has no `owner` or `account`. */
+void watch_drop_if(struct watch_table *t, uint64_t owner,
+                   bool (*ends)(void *ctx, const struct watch_spec *spec), void *ctx);
 void watch_reclaim(struct watch_table *t, size_t watches_max);
 /* Puts the owner's oldest queued watch into a new, live run, which the caller holds. Sets `id`,
  * `path` (borrowed), `what`, `value` and `run`. False if none is queued. */
 bool watch_dequeue(struct watch_table *t, uint64_t owner, struct watch_spec *spec);
-
-/* All watches of one owner. The spec and its path are borrowed for the call. */
-void watch_owner_each(const struct watch_table *t, uint64_t owner,
-                      void (*each)(void *ctx, const struct watch_spec *spec), void *ctx);
 
 /* The owner has read all that it was told. */
 void watch_owner_read(struct watch_table *t, uint64_t owner);
