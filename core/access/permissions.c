@@ -15,6 +15,7 @@ enum { STRING_CACHE_MAX = 1 << 14 }; /* a full cache is cleared and refilled */
 enum { SOURCES_BYTES_MAX = 128 << 10 };
 /* Bytes of rule text. A kilobyte takes about 0.1 ms to compile. */
 enum { TURN_RULES_BYTES = 64 << 10, SMALL_RULES_BYTES = 2 << 10, LOOKUP_BYTES = 16 };
+enum { TURN_ALL_RULES_BYTES = 4 * TURN_RULES_BYTES }; /* then even small rules wait */
 
 struct permissions_of {
     bool there; /* false if this cache entry is free */
@@ -38,10 +39,10 @@ struct named_rules {
     /* The name and user_stamp() of each user that the compiler looked at. */
     struct buf sources;
     bool lists_users; /* the compiler looked for names that begin with this user's name */
-    uint32_t longer_names; /* how many it found */
-    uint64_t asked_at;     /* 1 + `changed` of the last permissions_are_compiled() */
-    bool was_current;      /* its answer */
-    bool is_large;         /* at that time, unless it was current */
+    uint32_t longer_names;   /* how many it found */
+    uint64_t asked_at;       /* 1 + `changed` of the last permissions_are_compiled() */
+    bool was_current;        /* its answer */
+    bool is_sized, is_large; /* since then */
     struct rules *rules;
 };
 
@@ -545,6 +546,7 @@ static bool has_large_rules(struct permissions *r, const char *user)
 
     if (sizing_text_of(&s, bytes_str(user), &text))
         rules_free(rules_new(text, bytes_str(user), &source));
+    r->compiled_bytes += s.bytes < SMALL_RULES_BYTES ? s.bytes : SMALL_RULES_BYTES;
     return s.bytes > SMALL_RULES_BYTES;
 }
 
@@ -558,7 +560,7 @@ static struct named_rules *asked_user(struct permissions *r, uint64_t changed,
     if (named->asked_at == changed + 1) return named;
     named->asked_at = changed + 1;
     named->was_current = is_current(r, named);
-    named->is_large = !named->was_current && has_large_rules(r, user);
+    named->is_sized = false;
     return named;
 }
 
@@ -570,11 +572,11 @@ bool permissions_are_compiled(struct permissions *r, uint64_t changed, uint64_t 
            asked_user(r, changed, who.name)->was_current;
 }
 
-static bool turn_is_spent(struct permissions *r, uint64_t turn)
+static uint64_t compiled_in_turn(struct permissions *r, uint64_t turn)
 {
     if (r->turn != turn) r->compiled_before_turn = r->compiled_bytes;
     r->turn = turn;
-    return r->compiled_bytes - r->compiled_before_turn >= TURN_RULES_BYTES;
+    return r->compiled_bytes - r->compiled_before_turn;
 }
 
 static bool is_compiled_by_name(struct permissions *r, uint64_t changed, const char *user)
@@ -589,8 +591,16 @@ static bool is_compiled_by_name(struct permissions *r, uint64_t changed, const c
 bool permissions_user_must_wait(struct permissions *r, uint64_t turn, uint64_t changed,
                                 const char *user)
 {
-    return turn_is_spent(r, turn) && !is_compiled_by_name(r, changed, user) &&
-           asked_user(r, changed, user)->is_large;
+    const uint64_t bytes = compiled_in_turn(r, turn);
+
+    if (bytes < TURN_RULES_BYTES || is_compiled_by_name(r, changed, user)) return false;
+    struct named_rules *named = asked_user(r, changed, user);
+
+    if (named->was_current) return false;
+    if (bytes >= TURN_ALL_RULES_BYTES) return true;
+    if (!named->is_sized) named->is_large = has_large_rules(r, user);
+    named->is_sized = true;
+    return named->is_large;
 }
 
 bool permissions_must_wait(struct permissions *r, uint64_t turn, uint64_t changed,
@@ -598,7 +608,8 @@ bool permissions_must_wait(struct permissions *r, uint64_t turn, uint64_t change
 {
     struct access_principal who;
 
-    return turn_is_spent(r, turn) && principal_find(r->state, by, &who) && !who.admin &&
+    return compiled_in_turn(r, turn) >= TURN_RULES_BYTES &&
+           principal_find(r->state, by, &who) && !who.admin &&
            permissions_user_must_wait(r, turn, changed, who.name);
 }
 

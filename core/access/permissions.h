@@ -120,7 +120,8 @@ uint64_t permissions_compilation(struct permissions *r, uint64_t changed, uint64
 /* False if the next check for this principal must compile rules, which can take milliseconds. */
 bool permissions_are_compiled(struct permissions *r, uint64_t changed, uint64_t by);
 /* True if the principal's rules are large and not compiled, and the loop iteration `turn` has no time
- * left for that. One change of a role can affect thousands of users, and the others must pass them. */
+ * left for that. One change of a role can affect thousands of users, and the others must pass them.
+ * Small rules have a higher limit. */
 bool permissions_must_wait(struct permissions *r, uint64_t turn, uint64_t changed,
                            uint64_t by);
 bool permissions_user_must_wait(struct permissions *r, uint64_t turn, uint64_t changed,

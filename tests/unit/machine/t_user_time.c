@@ -96,6 +96,26 @@ static void requests_pass_those_whose_large_rules_must_be_compiled(void)
     end();
 }
 
+static void hundreds_of_users_with_small_rules_take_turns_too(void)
+{
+    enum { USERS = 400, FIRST = FIRST_HEIR + HEIRS };
+    int served = 0, turns = 0;
+
+    begin_with_heirs();
+    put(ACCESS_USERS "/small", repeated("allow read create write delete /\n", 50));
+    for (int by = FIRST; by < FIRST + USERS; by++) {
+        put(formatted(ACCESS_USERS "/u%d", by), "like small");
+        put(formatted(ACCESS_KEYS "/%d", by), formatted("user u%d", by));
+    }
+    for (; served < USERS && turns < USERS; turns++) {
+        rig_pass(&g, 1);
+        while (served < USERS && !is_paused(FIRST + (uint64_t) served)) served++;
+        OK(!is_paused(FIRST));
+    }
+    OK(turns >= 4 && turns <= 8);
+    end();
+}
+
 static void woken_calls_pass_those_whose_large_rules_must_be_compiled(void)
 {
     uint64_t tag = 0;
@@ -650,6 +670,7 @@ static void long_work_yields_to_a_user_who_only_has_a_session(void)
 int main(void)
 {
     TEST(requests_pass_those_whose_large_rules_must_be_compiled);
+    TEST(hundreds_of_users_with_small_rules_take_turns_too);
     TEST(woken_calls_pass_those_whose_large_rules_must_be_compiled);
     TEST(held_requests_count_toward_their_users_share);
     TEST(cheap_held_requests_do_not_alternate_with_another_users_costly_ones);
