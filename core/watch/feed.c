@@ -175,7 +175,9 @@ static int arm_refusal(const struct feed *f, const struct feed_wish *wish)
     if (code != 0) return code;
     if (watch_armed(&f->watches, spec->owner, spec->id)) return ERR_BAD_PARAMS;
     if (watch_count_of(&f->watches, spec->owner) >= owner_max) return ERR_TOO_LARGE;
-    return watch_count(&f->watches) >= watches_max_for(f, spec->account) ? ERR_BUSY : 0;
+    const size_t max = watches_max_for(f, spec->account);
+
+    return watch_count(&f->watches) >= max || f->watches.path_bytes / FEED_PATH_BYTES >= max ? ERR_BUSY : 0;
 }
 
 int feed_arm(struct feed *f, const struct feed_wish *wish, uint64_t zxid)

@@ -56,6 +56,7 @@ enum {
     FEED_SNAPSHOTS_AT_ONCE = 8,            /* of one owner; its others are queued watches */
     FEED_RECLAIMS_A_TURN = LIMIT(2048, 2), /* watches of forgotten owners */
     FEED_PAGES_US = 10000, /* of database reads end a page, and the pages of a turn */
+    FEED_PATH_BYTES = 512, /* on average, for each of `watches_max` */
     FEED_FEW_WATCHES = 1000,
     FEED_PAGE_NODES = LIMIT(64, 4),
     FEED_PAGE_BYTES = LIMIT(64 << 10, 1024), /* a page ends as soon as it has so many */
@@ -77,7 +78,7 @@ struct feed_io {
     /* As watch_table.afford; may be NULL. */
     bool (*afford)(void *ctx, uint64_t owner, uint64_t steps, size_t watches);
     bool (*hides)(uint64_t owner, struct bytes path); /* as watch_table.hides */
-    bool (*evicts)(uint64_t owner, uint32_t watches); /* likewise; it may call feed_forget() */
+    bool (*evicts)(uint64_t owner, uint32_t visits); /* likewise; it may call feed_forget() */
     /* The batch that was chosen in a slot, a reference for the feed; NULL: no longer kept. */
     struct blob *(*batch)(void *ctx, uint64_t slot);
     /* Replaying a slot for the owner, up to `zxid`, has taken these steps. May be NULL. */

@@ -171,6 +171,7 @@ static struct watch_path *path_take(struct watch_table *t, struct bytes path, bo
     memcpy(p->bytes, path.ptr, path.len);
     table_add(&t->paths, &p->link, hash);
     t->trees += tree;
+    t->path_bytes += path.len;
     return p;
 }
 
@@ -319,6 +320,7 @@ static void path_release(struct watch_table *t, struct watch_path *p)
 {
     if (p->watches.first != 0) return;
     t->trees -= p->tree;
+    t->path_bytes -= p->len;
     table_remove(&t->paths, &p->link);
     free(p);
 }

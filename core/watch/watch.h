@@ -51,6 +51,8 @@ enum {
     /* An owner that cannot afford a transaction gets this many firings at a time. */
     WATCH_REFUSED_MAX = 16384,
     WATCH_MANY_HIT = 64,
+    WATCH_END_VISITS = 4, /* take as long as ending one watch */
+    WATCH_FEW = 8,        /* ending these is cheaper than evicting their owner */
 };
 
 struct watch_run {
@@ -109,15 +111,16 @@ struct watch_table {
     uint32_t *ids;             /* chains of watches by owner and id */
     size_t ids_size, count;    /* without dropped watches */
     struct list dropped;       /* owners whose watches wait for watch_reclaim() */
+    size_t path_bytes;         /* of all paths, each counted once */
     size_t trees;              /* paths with watches of trees */
     struct buf hits, hit_paths, found, groups, members, cursors, firings; /* watch_fire.c */
     /* Charges an owner that has `watches` watches. False: it cannot pay. NULL: all is free. */
     bool (*afford)(void *ctx, uint64_t owner, uint64_t steps, size_t watches);
     /* True: the event must not fire, and so use up, a filtered watch. It charges its own work. */
     bool (*hides)(uint64_t owner, struct bytes path);
-    /* Before a live transaction fires `watches` watches of one owner, if they are WATCH_MANY_HIT or
-     * more. True: it has dropped the owner instead. May be NULL. */
-    bool (*evicts)(uint64_t owner, uint32_t watches);
+    /* Before a live transaction fires at least WATCH_MANY_HIT watches of one owner, or ends some of
+     * more than WATCH_FEW for lack of budget. True: it has dropped the owner instead. May be NULL. */
+    bool (*evicts)(uint64_t owner, uint32_t visits);
     void *afford_ctx;
 };
 

@@ -418,10 +418,9 @@ static bool is_affordable(const struct watch_table *t, const struct group *g)
     return t->afford == NULL || t->afford(t->afford_ctx, g->handle, g->steps, g->watches);
 }
 
-static bool is_evicted(const struct matching *m, const struct group *g)
+static bool is_evicted(const struct matching *m, const struct group *g, uint32_t visits)
 {
-    return g->hit_watches >= WATCH_MANY_HIT && !m->replay && m->t->evicts != NULL &&
-           m->t->evicts(g->handle, g->hit_watches);
+    return !m->replay && m->t->evicts != NULL && m->t->evicts(g->handle, visits);
 }
 
 static void groups_fire(struct matching *m)
@@ -432,10 +431,13 @@ static void groups_fire(struct matching *m)
 
     for (uint32_t i = 0; i < count; i++) groups[i].owner->group = 0;
     for (uint32_t i = 0; i < count; i++) {
-        if (is_evicted(m, &groups[i])) continue;
-        if (is_affordable(t, &groups[i])) group_fire(m, &groups[i]);
-        else group_refuse(m, &groups[i]);
-        firings_deliver(m, &groups[i]);
+        const struct group *g = &groups[i];
+
+        if (g->hit_watches >= WATCH_MANY_HIT && is_evicted(m, g, g->hit_watches)) continue;
+        if (is_affordable(t, g)) group_fire(m, g);
+        else if (g->watches <= WATCH_FEW || !is_evicted(m, g, g->hit_watches * WATCH_END_VISITS))
+            group_refuse(m, g);
+        firings_deliver(m, g);
     }
 }
 

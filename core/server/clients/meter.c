@@ -11,12 +11,18 @@ enum {
     BILL_US = 1000, /* less work for events in an iteration does not make a user active */
     /* Deliveries to thousands of connections miss the processor's caches, which no step counts. */
     POOL_CPU_MS_MAX = 225,
+    LONG_CPU_MS = 150, /* then many watches earn no free events, and can be evicted */
     POOLS_BYTES_MAX = 48 << 20, /* of several users' events; touching new memory is slow */
 };
 
+static uint32_t events_cpu_ms(const struct service *s)
+{
+    return meter_cpu_ms(&s->meter) - s->meter.events_began_cpu_ms;
+}
+
 static bool is_overdue(const struct event_pool *pool, const struct service *s)
 {
-    const uint32_t ms = meter_cpu_ms(&s->meter) - s->meter.events_began_cpu_ms;
+    const uint32_t ms = events_cpu_ms(s);
 
     if (!pool->is_contended && s->shares.event_users == 1) return ms >= POOL_CPU_MS_MAX;
     return ms >= POOL_CPU_MS_MAX / 3 ||
@@ -61,7 +67,9 @@ static uint64_t free_steps_max(const struct conn *c, const struct event_pool *po
 {
     const int64_t left = steps_left_for_all(c);
 
-    if (c->load.user == NULL || pool->used < left) return UINT64_MAX;
+    if (c->load.user == NULL) return UINT64_MAX;
+    if (pool->used < left)
+        return events_cpu_ms(c->service) < LONG_CPU_MS ? UINT64_MAX : FEW_FREE_STEPS;
     return left > EVENT_OVERDUE_STEPS / 2 || pool->used < SMALL_TASK_STEPS ? FEW_FREE_STEPS
                                                                            : 0;
 }
@@ -95,17 +103,19 @@ bool meter_afford(struct conn *c, uint64_t steps, size_t watches)
     return true;
 }
 
-bool meter_may_visit(struct conn *c, uint32_t watches)
+bool meter_may_visit(struct conn *c, uint32_t visits)
 {
-    enum { USER_VISITS = 16000, ALL_VISITS = 250000, CPU_MS = 150 };
+    enum { USER_VISITS = 16000, ALL_VISITS = 250000 };
+    enum { LATE_USER_VISITS = 250, LATE_CPU_MS = 200 }; /* many users' visits add up */
     struct service *s = c->service;
     struct share *own = &pool_of(c)->visits;
+    const uint32_t ms = events_cpu_ms(s);
 
-    share_overdraw(&s->shares, own, watches);
-    share_overdraw(&s->shares, &s->meter.visits, watches);
-    return c->load.user == NULL || own->spent <= USER_VISITS ||
-           s->meter.visits.spent <= ALL_VISITS ||
-           meter_cpu_ms(&s->meter) - s->meter.events_began_cpu_ms < CPU_MS;
+    share_overdraw(&s->shares, own, visits);
+    share_overdraw(&s->shares, &s->meter.visits, visits);
+    return c->load.user == NULL || s->meter.visits.spent <= ALL_VISITS ||
+           ms < LONG_CPU_MS ||
+           own->spent <= (ms < LATE_CPU_MS ? USER_VISITS : LATE_USER_VISITS);
 }
 
 void meter_events_begin(struct conn *c, size_t room)

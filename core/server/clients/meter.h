@@ -130,7 +130,7 @@ static inline uint64_t meter_steps(const struct service *s)
  * connection may not have it done. */
 bool meter_afford(struct conn *c, uint64_t steps, size_t watches);
 /* Even ending a watch takes time. False: there is none left for these, and the connection must close. */
-bool meter_may_visit(struct conn *c, uint32_t watches);
+bool meter_may_visit(struct conn *c, uint32_t visits);
 /* `room`: the bytes that the events may add to the output. */
 void meter_events_begin(struct conn *c, size_t room);
 /* An encoder stops when this is true. What it has written is then discarded. */

@@ -218,16 +218,16 @@ static bool on_afford(void *ctx, uint64_t owner, uint64_t steps, size_t watches)
     return meter_afford(conn_of(owner), steps, watches);
 }
 
-static bool on_evicts(uint64_t owner, uint32_t watches)
+static bool on_evicts(uint64_t owner, uint32_t visits)
 {
     struct conn *c = conn_of(owner);
     struct service *s = c->service;
 
-    if (meter_may_visit(c, watches)) return false;
+    if (meter_may_visit(c, visits)) return false;
     if (share_spent(&s->shares, &s->meter.evictions) == 0) {
         log_line(LOG_WARN, "clients",
-                 "msg=\"closing connections whose watches take too long\" user=%s watches=%u "
-                 "text=\"set fewer watches on the same nodes\"", c->load.user->usage.name, watches);
+                 "msg=\"closing connections whose watches take too long\" user=%s watches=%zu "
+                 "text=\"set fewer watches on the same nodes\"", c->load.user->usage.name, watches_count(c));
     }
     share_overdraw(&s->shares, &s->meter.evictions, 1);
     conn_doom(c);
@@ -399,8 +399,9 @@ static struct bytes limit_text(const struct job *j, int code, char *room, size_t
     } else if (code == ERR_BUSY) {
         snprintf(
             room, size,
-            "busy: this server has reached its limit of %zu watches: use another server",
-            f->watches_max);
+            "busy: this server has reached its limit of %zu watches or %zu MB of watched paths: "
+            "use another server",
+            f->watches_max, f->watches_max * FEED_PATH_BYTES / 1000000);
     }
     return bytes_str(room);
 }

@@ -252,6 +252,29 @@ static void the_watches_of_connections_that_fail_together_are_freed_in_turns(voi
     IS(most_freed_at_once("ann", MANY), MOST);
 }
 
+static void an_evicted_connection_loses_its_watches_takes_no_request_and_closes(void)
+{
+    static struct work_clock cpu;
+    struct service *s = begin_with_crowd();
+    struct conn *c = LIST_FIRST(&s->conns, struct conn, member);
+
+    say(&crowd[0], "watch /\n");
+    (void) hear(&crowd[0], 1);
+    buf_clear(&crowd[0].heard);
+    load_assign(c, user_load_of(s, BYTES_LIT("ann")));
+    s->meter.cpu = &cpu;
+    OK(!s->feed.io.evicts((uintptr_t) c, WATCHES_MAX));
+    cpu.cpu_ms += 1000;
+    OK(s->feed.io.evicts((uintptr_t) c, WATCH_MANY_HIT));
+    IS(watches_count(c), 0);
+    tls_accept_take(&c->tls_accept, BYTES_LIT("own /late\n"));
+    STR(hear_end(&crowd[0]), "");
+    OK(crowd[0].ended);
+    say(&crowd[1], "sure /late\n");
+    STR(hear(&crowd[1], 1), "no no_node\n");
+    end_with_crowd();
+}
+
 enum { CHECKS_THAT_FIT = 4 };
 
 static struct checks {
@@ -624,6 +647,7 @@ int main(void)
     TEST(a_paused_snapshot_continues_when_another_connection_makes_room);
     TEST(connections_that_end_together_flush_over_several_iterations);
     TEST(the_watches_of_connections_that_fail_together_are_freed_in_turns);
+    TEST(an_evicted_connection_loses_its_watches_takes_no_request_and_closes);
     TEST(the_checks_of_waiting_messages_count_against_the_iteration);
     TEST(a_user_stays_active_while_its_message_waits);
     TEST(many_connections_of_one_user_take_few_expensive_messages_in_one_iteration);

@@ -191,6 +191,20 @@ static void a_users_events_end_by_the_clock_if_steps_miss_their_cost(void)
     end();
 }
 
+static void many_watches_earn_no_free_events_in_a_long_iteration(void)
+{
+    static struct work_clock cpu;
+
+    begin();
+    service.meter.cpu = &cpu;
+    shares_next_turn(&service.shares);
+    OK(meter_afford(&greedy[0], EVENT_POOL_STEPS, EVENT_POOL_STEPS));
+    cpu.cpu_ms += 150;
+    OK(!meter_afford(&greedy[1], EVENT_POOL_STEPS, EVENT_POOL_STEPS));
+    OK(meter_afford(&modest, 1, 1));
+    end();
+}
+
 static void a_user_with_many_affected_watches_is_evicted_from_a_long_iteration(void)
 {
     static struct work_clock cpu;
@@ -205,11 +219,14 @@ static void a_user_with_many_affected_watches_is_evicted_from_a_long_iteration(v
     OK(meter_may_visit(&greedy[1], 100000));
     OK(!meter_may_visit(&greedy[2], 100000));
     OK(meter_may_visit(&modest, 1000));
+    cpu.cpu_ms += 50;
+    OK(!meter_may_visit(&modest, 1));
     end();
 }
 
 int main(void)
 {
+    TEST(many_watches_earn_no_free_events_in_a_long_iteration);
     TEST(a_user_with_many_affected_watches_is_evicted_from_a_long_iteration);
     TEST(a_delivery_costs_more_for_several_watches_and_in_a_long_burst);
     TEST(the_events_of_all_users_together_are_limited_except_for_the_free_ones);

@@ -169,6 +169,48 @@ static void a_review_ends_watches_at_once_and_frees_them_over_several_turns(void
     end();
 }
 
+static bool evict(uint64_t owner, uint32_t visits)
+{
+    tell("%" PRIu64 " evicted for %" PRIu32, owner, visits);
+    feed_forget(&feed, owner);
+    return true;
+}
+
+static void ending_one_of_several_watches_counts_toward_eviction(void)
+{
+    begin();
+    feed.watches.evicts = evict;
+    for (uint64_t id = 0; id < WATCH_FEW; id++) IS(arm(1, id, id == 0 ? "/a" : "/b"), 0);
+    poor = 1;
+    set("/a");
+    STR(told(), "1 lagged 0: 0; ");
+    IS(arm(1, 0, "/a"), 0);
+    IS(arm(1, WATCH_FEW, "/b"), 0);
+    set("/a");
+    STR(told(), "1 evicted for 4");
+    end();
+}
+
+static int arm_on_long_path(uint64_t id, uint64_t name)
+{
+    char path[2 * FEED_PATH_BYTES + 1];
+
+    snprintf(path, sizeof path, "/%0*" PRIu64, (int) sizeof path - 2, name);
+    return arm(1, id, path);
+}
+
+static void different_long_paths_fill_a_server_sooner(void)
+{
+    begin();
+    feed.watches_max = 100;
+    for (uint64_t id = 0; id < 40; id++) IS(arm_on_long_path(id, 0), 0);
+    for (uint64_t id = 101; id < 150; id++) IS(arm_on_long_path(id, id), 0);
+    IS(arm_on_long_path(150, 150), ERR_BUSY);
+    feed_unarm(&feed, 1, 101);
+    IS(arm_on_long_path(150, 150), 0);
+    end();
+}
+
 static void an_owner_that_cannot_afford_a_transaction_lags_alone(void)
 {
     begin();
@@ -249,6 +291,8 @@ int main(void)
     TEST(a_full_server_has_room_for_users_with_few_watches);
     TEST(the_watches_of_a_forgotten_owner_are_freed_over_several_turns);
     TEST(a_review_ends_watches_at_once_and_frees_them_over_several_turns);
+    TEST(ending_one_of_several_watches_counts_toward_eviction);
+    TEST(different_long_paths_fill_a_server_sooner);
     TEST(an_owner_that_cannot_afford_a_transaction_lags_alone);
     TEST(a_replay_pauses_within_a_slot_and_charges_no_other_owner);
     TEST(an_expensive_transaction_pauses_replays_for_another_turn);
