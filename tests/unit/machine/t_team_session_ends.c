@@ -195,6 +195,31 @@ static void a_held_lock_waits_for_only_one_recall_of_a_cancel(void)
     end();
 }
 
+static void a_lock_waits_for_only_one_recall_of_the_sessions_other_nodes(void)
+{
+    begin_with_teams();
+    run_as_shop(pay, "pay_a",
+                "tx:create('/pay/d/n', '', { ephemeral = true, parents = true })");
+    run_as_shop(
+        shop, "shop_a",
+        "tx:create('/shop/lock/n', '', { ephemeral = true, parents = true, linger = 1 })");
+    lease_mirror("/pay/d");
+    const struct mirror_subtrees *all = &t.resolver->mirrors->subtrees;
+
+    trial_end(&t, shop);
+    trial_advance(&t, 10);
+    IS(children_at("/shop/lock"), 1); /* the end can still be atomic */
+    recalls_finish(t.resolver, t.now.now_ms + 2000);
+    OK(recalls_grant(t.resolver, 2, all->fingerprint, mirror_subtrees_all(all),
+                     t.now.now_ms + 3000) != 0);
+    trial_advance(&t, 10);
+    IS(children_at("/shop/lock"), 0);
+    IS(children_at("/pay/d"), 1);
+    recalls_finish(t.resolver, t.now.now_ms + 5000);
+    tick_until_empty("/pay/d");
+    end();
+}
+
 static void a_transaction_stops_waiting_for_another_users_prefetch(void)
 {
     const struct bytes top = BYTES_LIT("/pay");
@@ -339,6 +364,7 @@ int main(void)
     TEST(nor_for_the_mirrors_that_it_changes);
     TEST(a_plain_node_of_the_user_does_not_wait_for_planted_nodes);
     TEST(a_held_lock_waits_for_only_one_recall_of_a_cancel);
+    TEST(a_lock_waits_for_only_one_recall_of_the_sessions_other_nodes);
     TEST(a_transaction_stops_waiting_for_another_users_prefetch);
     TEST(the_parents_that_triggers_create_count_toward_their_budgets);
     TEST(the_fuel_of_further_triggers_does_not_pay_for_those_parents);

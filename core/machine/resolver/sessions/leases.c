@@ -105,7 +105,8 @@ struct ending {
     bool cancel_has_waited; /* the first of them, for a recall */
     struct buf next;  /* ... once the transaction at hand is committed */
     bool is_large;    /* a step has left nodes */
-    bool is_observed; /* a step has run another team's trigger */
+    bool step_has_waited; /* for a recall */
+    bool is_hindered; /* a step has run another team's trigger, or needed a second recall */
     uint64_t nodes_max; /* of a step; it shrinks to what the triggers can follow */
     struct lock_search locks;
     size_t locks_next; /* the bytes of its paths that the transaction at hand takes */
@@ -196,7 +197,7 @@ static int close_some(struct resolver *r, struct ending *e, uint64_t nodes_max)
         code = delete_nodes(r, e, nodes_max);
         CHECK(code == 0 || code == ERR_PENDING);
         heard = events_follow(r, cause, user, nodes_max > 1);
-        e->is_observed |= r->foreign_runs > foreign_runs && r->permissions.mode == ACCESS_CLOSED;
+        e->is_hindered |= r->foreign_runs > foreign_runs && r->permissions.mode == ACCESS_CLOSED;
         if (heard == SIZE_MAX || nodes_max == 1 || is_put_off(r)) break;
         nodes_max = again || heard == 0 || heard >= nodes_max ? 1 : heard;
         e->nodes_max = nodes_max;
@@ -296,7 +297,7 @@ static int end_before_nodes(struct resolver *r, struct ending *e, uint64_t from_
 
 static bool needs_search_for_own_nodes(const struct ending *e)
 {
-    return e->is_observed && list_empty(&e->orphans) && e->locks.kinds < LOCKS_AND_OWN_NODES;
+    return e->is_hindered && list_empty(&e->orphans) && e->locks.kinds < LOCKS_AND_OWN_NODES;
 }
 
 /* The search for locks need not wait for a recall. */
@@ -305,7 +306,7 @@ static uint64_t recall_rest(const struct ending *e)
     return needs_search_for_own_nodes(e) ? 0 : AFTER_RECALL;
 }
 
-/* Another team's trigger can put off every attempt, and the user's own locks must not wait for it. */
+/* Another team's trigger or mirror can put off every attempt, and the user's own locks must not wait. */
 static int end_without_waiting(struct resolver *r, struct ending *e)
 {
     r->prefetches.wanted = r->io_budget.gave_way = r->awaits_recall = false;
@@ -317,8 +318,9 @@ static void end_begin(struct resolver *r, const struct asker *a, bool expired)
 {
     struct ending *e = ending_new(r, a, expired);
     int code = lane_has_cancels(r, a->session) ? end_after_cancels(r, e) : end_at_once(r, e);
+    const bool awaits_mirror = r->awaits_recall && r->permissions.mode == ACCESS_CLOSED;
 
-    if (is_put_off(r) && e->is_observed) code = end_without_waiting(r, e);
+    if (awaits_mirror || (is_put_off(r) && e->is_hindered)) code = end_without_waiting(r, e);
     if (is_put_off(r)) {
         ending_free(r, e);
         return;
@@ -466,6 +468,8 @@ static bool delete_next(struct resolver *r, struct ending *e)
 
     if (try_end_due(r)) return false;
     if (txn_awaits_recall(r)) {
+        e->is_hindered |= e->step_has_waited && r->permissions.mode == ACCESS_CLOSED;
+        e->step_has_waited = true;
         e->from_ms = recall_rest(e);
         return true;
     }
