@@ -204,7 +204,7 @@ static bool awaited_due(struct resolver *r, const struct parked_call *c, struct 
     enum { PATHS_MAX = 4 };
     const uint64_t began_us = kv_took_us(&r->pending.view), used = pacing_turn_used(r);
     struct user_allowance *allowance =
-        c->usage == NULL ? NULL : &c->usage->awaited_allowance;
+        c->account == NULL ? NULL : &c->account->awaited_allowance;
     struct buf paths = { 0 };
     bool is_due = false;
     struct node n;
@@ -240,7 +240,7 @@ void nodes_expire_awaited(struct resolver *r)
         const struct parked_call *c = calls_take_turn(r);
 
         if (!awaited_due(r, c, &key)) continue;
-        const struct paced_work work = pacing_of_woken(r, c->usage);
+        const struct paced_work work = pacing_of_woken(r, c->account);
 
         if (pacing_pauses(r, &work)) continue;
         (void) node_try(r, buf_bytes(&key), &skipped, IN_TURN);

@@ -98,6 +98,7 @@ struct resolver *resolver_new(const struct resolver_config *config, struct machi
     r->tx.is_late = is_late;
     r->tx.late_context = r;
     user_ledger_init(&r->usage, sizeof(struct user_usage));
+    user_ledger_init(&r->foreign_usage, sizeof(struct user_usage));
     subtree_prefetches_init(&r->prefetches, &r->pending.view);
     subjects_new(r);
     return r;
@@ -192,6 +193,7 @@ void resolver_stop(struct resolver *r)
     bindings_clear(r);
     deployments_clear(r);
     user_ledger_clear(&r->usage);
+    user_ledger_clear(&r->foreign_usage);
     kv_overlay_clear(&r->pending);
     kv_overlay_stop_remembering(&r->pending);
     buf_clear(&r->txns);

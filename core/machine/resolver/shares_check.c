@@ -21,7 +21,7 @@ static void recount_lane(const struct lane *lane, struct user_ledger *fresh)
     {
         const struct parked_call *c = CONTAINER_OF(at, struct parked_call, by_lane);
 
-        recount_one(fresh, c->usage, c->charged);
+        recount_one(fresh, c->usage, c->account == c->usage ? c->charged : c->request.len);
     }
     LIST_EACH(at, &lane->helds)
     {

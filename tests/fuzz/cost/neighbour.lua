@@ -37,6 +37,13 @@ function neighbour.set(tx, path)
   if tx:exists(path) then tx:set(path, "") else tx:create(path, "") end
 end
 
+function neighbour.set_soon(tx, path)
+  local marker <const> = "/n/" .. tx.id
+  if tx:exists(marker) then return neighbour.set(tx, path) end
+  tx:create(marker, "", { ephemeral = true })
+  return tx:wait("/n/never", { within = 100 })
+end
+
 function neighbour.join(tx, lock)
   tx:create("/members/" .. tx.zxid, "", { ephemeral = true })
   tx:create(lock, "", { ephemeral = true, linger = 1 })

@@ -376,6 +376,7 @@ const struct step STEPS[] = {
     { "queued crowd", queued_crowd, 1, 1 },
     { "foreign triggers", foreign_triggers, 2, 1 },
     { "waiting trigger", waiting_trigger, 1, 1 },
+    { "called function", called_function, 1, 1 },
     { "watching crowd", watching_crowd, 1, 1 },
     { "paused crowd", paused_crowd, 1, 1 },
     { "repeated cleanups", repeated_cleanups, 1, 1 },

@@ -185,3 +185,52 @@ void waiting_trigger(struct client *c)
     if (!neighbour_changes("/n/lock", 2 * PATIENCE_MS))
         oracles_report("delay", "the neighbour's lock waited for the user's trigger");
 }
+
+static const char CALLED[] =
+    "return { f = function(tx) if not tx:exists('/a/called') then return tx:wait() end\n"
+    "  while tx:fuel() > 10000 do end return tx:wait('/a/none', { within = 10 }) end }";
+
+static void call_in_session(struct client *c, const char *function, const char *argument)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, 3);
+    pack_cstr(&params, function);
+    pack_cstr(&params, argument);
+    send_write(c, METHOD_CALL, &params);
+}
+
+static bool neighbour_wakes(void)
+{
+    traffic_begin(&clients[CLIENT_NEIGHBOUR]);
+    call_in_session(&clients[CLIENT_NEIGHBOUR], "bob_probe.set_soon", "/n/probe");
+    return neighbour_changes("/n/probe", 4 * PATIENCE_MS);
+}
+
+void called_function(struct client *c)
+{
+    struct client *neighbour = &clients[CLIENT_NEIGHBOUR];
+    struct buf params = { 0 };
+
+    if (!input_has_user_limits || crowd_has_backlog || changed_zxid("/a/called") != 0)
+        return;
+    traffic_begin(c);
+    deploy(c, "app_called", BYTES_LIT(CALLED));
+    flush(c);
+    allow("bob", "app_called /a");
+    if (!neighbour_wakes()) return;
+    traffic_begin(neighbour);
+    for (int i = 0; i < 100; i++) call_in_session(neighbour, "app_called.f", "");
+    flush(neighbour);
+    traffic_begin(c);
+    put_node(c, BYTES_LIT("/a/called"), BYTES_LIT(""));
+    traffic_deliver(c);
+    if (!neighbour_wakes())
+        oracles_report("delay",
+                       "the neighbour's woken call waited for the user's function");
+    traffic_begin(neighbour);
+    pack_array(&params, 1);
+    pack_uint(&params, neighbour->session);
+    msgpack_send(neighbour, METHOD_SESSION_CLOSE, &params);
+    flush(neighbour);
+}

@@ -10,5 +10,7 @@ void queued_crowd(struct client *c);
 void foreign_triggers(struct client *c);
 /* The end of the neighbour's session fires a trigger that needs another prefetch in each attempt. */
 void waiting_trigger(struct client *c);
+/* The neighbour's calls wait in the user's recipe, which then becomes slow. */
+void called_function(struct client *c);
 
 #endif

@@ -4,6 +4,15 @@
 
 /* --- waiting calls and held requests --- */
 
+/* A few full accounts fill the cluster's limit. Those that hold little get some more. */
+static size_t total_bytes_max(const struct user_usage *u, size_t more)
+{
+    const bool holds_little =
+        u != NULL && u->used[SHARE_WAITING_BYTES] + more <= PENDING_BYTES_MAX / 256;
+
+    return PENDING_BYTES_MAX + (holds_little ? PENDING_BYTES_MAX / 16 : 0);
+}
+
 bool kept_admit(struct resolver *r, const struct user_usage *u, unsigned calls,
                 size_t bytes, char why[SHARE_WHY_MAX])
 {
@@ -11,7 +20,7 @@ bool kept_admit(struct resolver *r, const struct user_usage *u, unsigned calls,
         return false;
     if (bytes == 0) return true;
     if (!share_admit(r->shares, u, SHARE_WAITING_BYTES, bytes, why)) return false;
-    if (r->calls->kept_bytes + bytes <= PENDING_BYTES_MAX) return true;
+    if (r->calls->kept_bytes + bytes <= total_bytes_max(u, bytes)) return true;
     if (why == NULL) return false;
     strcpy(why, "the total size of all waiting calls has reached the limit of 64 MiB: "
                 "retry later");
@@ -25,7 +34,9 @@ static uint64_t user_bytes_max(const struct resolver *r)
     return max == 0 || max > PENDING_BYTES_MAX ? PENDING_BYTES_MAX : max;
 }
 
-bool kept_is_overdrawn(const struct resolver *r, const struct user_usage *u)
+/* A call inherits the charge for a shared path without admission. True: the limit is far exceeded,
+ * and not even the free bytes may be used, because they would supply further paths to inherit. */
+static bool kept_is_overdrawn(const struct resolver *r, const struct user_usage *u)
 {
     const uint64_t max = u == NULL ? PENDING_BYTES_MAX : user_bytes_max(r);
 
@@ -68,6 +79,18 @@ size_t call_kept_bytes(const struct parked_call *c, size_t more)
     return c->request.len + (bytes > CALL_FREE_BYTES ? bytes - CALL_FREE_BYTES : 0);
 }
 
+bool call_admit(struct resolver *r, const struct parked_call *c, size_t more,
+                char why[SHARE_WHY_MAX])
+{
+    const size_t bytes = call_kept_bytes(c, more);
+    const size_t paid = kept_is_overdrawn(r, c->account) ? 0 : c->charged;
+
+    if (!c->waits && c->account != c->usage &&
+        !kept_admit(r, c->usage, 1, c->request.len, why))
+        return false;
+    return kept_admit(r, c->account, !c->waits, bytes > paid ? bytes - paid : 0, why);
+}
+
 bool origin_admit(const struct resolver *r, const struct user_usage *u, uint32_t origin,
                   size_t request_len)
 {
@@ -104,12 +127,14 @@ bool calls_are_many(const struct resolver *r)
 void call_charge(struct resolver *r, struct parked_call *c)
 {
     c->charged = call_kept_bytes(c, 0);
-    kept_add(r, c->usage, 1, c->charged);
+    kept_add(r, c->usage, 1, c->request.len);
+    kept_add(r, c->account, 0, c->charged - c->request.len);
 }
 
 void call_uncharge(struct resolver *r, struct parked_call *c)
 {
-    kept_remove(r, c->usage, 1, c->charged);
+    kept_remove(r, c->usage, 1, c->request.len);
+    kept_remove(r, c->account, 0, c->charged - c->request.len);
     c->charged = 0;
 }
 
@@ -131,7 +156,7 @@ static struct list *first_passed(struct calls *all, const struct user_usage *u)
     if (list_empty(at)) all->yields_forgotten = all->yields;
     for (; u != NULL && at->prev != &all->ready; at = at->prev) {
         const struct user_usage *other =
-            CONTAINER_OF(at->prev, struct parked_call, by_ready)->usage;
+            CONTAINER_OF(at->prev, struct parked_call, by_ready)->account;
 
         if (other == NULL || other->woken_yield <= u->woken_yield ||
             other->woken_yield <= all->yields_forgotten)
@@ -142,7 +167,7 @@ static struct list *first_passed(struct calls *all, const struct user_usage *u)
 
 void ready_push(struct resolver *r, struct parked_call *c)
 {
-    struct user_usage *u = c->usage;
+    struct user_usage *u = c->account;
 
     if (u != NULL && u->queued == USER_READY_CALLS_MAX) {
         list_push(&u->backlog, &c->by_ready);
@@ -155,7 +180,7 @@ void ready_push(struct resolver *r, struct parked_call *c)
 
 void ready_remove(struct resolver *r, struct parked_call *c)
 {
-    struct user_usage *u = c->usage;
+    struct user_usage *u = c->account;
 
     list_remove(&c->by_ready);
     if (!c->is_queued) return;
@@ -177,7 +202,7 @@ static void move_to_end(struct list *ready, const struct user_usage *u)
     LIST_EACH_SAFE(at, after, ready)
     {
         if (left == 0) break;
-        if (CONTAINER_OF(at, struct parked_call, by_ready)->usage != u) continue;
+        if (CONTAINER_OF(at, struct parked_call, by_ready)->account != u) continue;
         list_remove(at);
         list_push(&own, at);
         left--;

@@ -1,8 +1,9 @@
 /* account.h -- what waiting calls and held requests take of their users' shares.
  *
  * Invariants: U2 a user's SHARE_WAITING_CALLS and SHARE_WAITING_BYTES cover exactly its waiting calls
- * and held requests. A new leader counts them as their servers resend them.
- * U3 calls.kept_bytes covers those of all users, but at most the share of each. */
+ * and held requests. A new leader counts them as their servers resend them. The bytes of a call beyond
+ * its request are in its call_account().
+ * U3 calls.kept_bytes covers those of all users, but at most one share for each account. */
 #ifndef CORE_MACHINE_RESOLVER_CALLS_ACCOUNT_H
 #define CORE_MACHINE_RESOLVER_CALLS_ACCOUNT_H
 
@@ -16,14 +17,14 @@ enum { CALL_FREE_BYTES = 2048 };
 /* Whether the user and the cluster have room for more. If not, `why`, unless NULL, has the limit. */
 bool kept_admit(struct resolver *r, const struct user_usage *u, unsigned calls,
                 size_t bytes, char why[SHARE_WHY_MAX]);
-/* A call inherits the charge for a shared path without admission. True: the limit is far exceeded,
- * and not even the free bytes may be used, because they would supply further paths to inherit. */
-bool kept_is_overdrawn(const struct resolver *r, const struct user_usage *u);
 void kept_add(struct resolver *r, struct user_usage *u, unsigned calls, size_t bytes);
 void kept_remove(struct resolver *r, struct user_usage *u, unsigned calls, size_t bytes);
 
 /* What the call would have to pay if it took `more` bytes in addition. */
 size_t call_kept_bytes(const struct parked_call *c, size_t more);
+/* kept_admit() for a call that is about to wait with watches of `more` bytes. */
+bool call_admit(struct resolver *r, const struct parked_call *c, size_t more,
+                char why[SHARE_WHY_MAX]);
 void call_charge(struct resolver *r, struct parked_call *c);
 void call_uncharge(struct resolver *r, struct parked_call *c);
 /* After its size has changed. Does nothing unless it is charged. */

@@ -20,14 +20,6 @@ static struct bytes paths_of_run(const struct resolver *r)
     return buf_bytes(r->out.paths.len > 0 ? &r->out.paths : &r->tx.reads);
 }
 
-static bool call_admit(struct resolver *r, const struct parked_call *c, char why[SHARE_WHY_MAX])
-{
-    const size_t bytes = call_kept_bytes(c, watches_bytes(r, paths_of_run(r), r->out.until_gone));
-    const size_t paid = kept_is_overdrawn(r, c->usage) ? 0 : c->charged;
-
-    return kept_admit(r, c->usage, !c->waits, bytes > paid ? bytes - paid : 0, why);
-}
-
 static bool paths_are_few(struct bytes paths)
 {
     struct reader reader = reader_of(paths);
@@ -83,7 +75,7 @@ static int call_wait(struct resolver *r, struct parked_call *c)
                              "waits on every path that it has read: choose fewer paths "
                              "with tx:wait(path)"),
                    -1);
-    } else if (!call_admit(r, c, why)) {
+    } else if (!call_admit(r, c, watches_bytes(r, paths_of_run(r), r->out.until_gone), why)) {
         txn_skip_rejected(r, a, ERR_BUSY, bytes_str(why));
     } else if (call_limit(r, c) != NULL) {
         txn_skip_rejected(r, a, ERR_BUSY, bytes_str(call_limit(r, c)));
@@ -317,6 +309,7 @@ static void cleanup_defer(struct resolver *r, const struct parked_call *c)
 
     list_init(&one);
     copy->usage = c->usage;
+    copy->account = c->account;
     copy->only_held = c->only_held;
     call_orphan(r, copy, &one);
     cleanups_add(r, &one);
@@ -393,7 +386,8 @@ int call_start(struct resolver *r, const struct asker *a, const struct request *
         return 0;
     }
     c = call_new(a, request);
-    c->usage = principal_usage(r, a);
+    c->account = c->usage = principal_usage(r, a);
+    if (c->usage != NULL && !is_built_in(r, q)) c->account = call_account(r, c->usage, q->recipe);
     code = call_run(r, c, q);
     if (code == ERR_PENDING && !is_put_off(r)) return 0;
     call_finish(r, c);
@@ -413,7 +407,7 @@ void call_run_first(struct resolver *r)
     struct parked_call *c = LIST_FIRST(&r->calls->ready, struct parked_call, by_ready);
 
     recalls_note_busy(r);
-    const struct paced_work work = pacing_of_woken(r, c->usage);
+    const struct paced_work work = pacing_of_woken(r, c->account);
 
     if (pacing_pauses(r, &work)) {
         list_remove(&c->by_ready);

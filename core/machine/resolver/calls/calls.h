@@ -42,13 +42,14 @@ struct parked_call {
     bool has_cancel;    /* as in struct script_result */
     int withdrawn;      /* its result, once its `cancel` has had its turn; or 0 */
     struct buf sources; /* as in struct script_call */
-    bool is_queued;     /* it counts in usage->queued */
+    bool is_queued;     /* it counts in account->queued */
     uint32_t tries;     /* that were put off since it was woken */
     struct list by_lane, by_ready, by_turn;
     struct list watches;
-    struct user_usage *usage; /* charged while it waits; may be NULL */
+    struct user_usage *usage;   /* charged while it waits; may be NULL */
+    struct user_usage *account; /* for its later runs, and its bytes beyond the request */
     size_t watch_bytes;  /* of its watches, and of the paths whose first waiter it is */
-    size_t charged;      /* to r->calls->kept_bytes and `usage`; 0 until it waits */
+    size_t charged;      /* to `usage` and `account` together; 0 until it waits */
     struct bytes recipe; /* within `request`, while it waits */
     struct buf
         until_gone;       /* it sleeps on while one of these paths is there; mostly empty */

@@ -2,7 +2,8 @@
  *
  * The client has its error already, and its retry must not overtake the cleanup. So a cleanup never
  * gives way to the disk, and its user's requests wait for it (txn/pacing.c). Cleanups without a user
- * run before all requests. Only one that waits for a recall lets requests pass. */
+ * run before all requests. Only one that waits for a recall lets requests pass. A cleanup in another
+ * team's recipe holds only the user's calls of other teams' recipes. */
 #include "core/machine/resolver/calls/calls.h"
 #include "core/machine/resolver/txn/pacing.h"
 
@@ -17,8 +18,8 @@ void cleanups_add(struct resolver *r, struct list *orphans)
         struct parked_call *c = first_of(orphans);
 
         list_remove(&c->by_lane);
-        if (c->usage == NULL) list_push(&r->calls->cleanups, &c->by_lane);
-        else user_turns_push(&c->usage->cleanups, &r->calls->user_cleanups, &c->by_lane);
+        if (c->account == NULL) list_push(&r->calls->cleanups, &c->by_lane);
+        else user_turns_push(&c->account->cleanups, &r->calls->user_cleanups, &c->by_lane);
     }
 }
 
@@ -27,7 +28,8 @@ static void take_first(struct list *queue, struct list *to)
 {
     struct parked_call *c = first_of(queue);
 
-    user_turns_remove(c->usage == NULL ? NULL : &c->usage->cleanups, queue, &c->by_lane);
+    user_turns_remove(c->account == NULL ? NULL : &c->account->cleanups, queue,
+                      &c->by_lane);
     list_push(to, &c->by_lane);
 }
 
@@ -50,7 +52,7 @@ void cleanups_run(struct resolver *r)
 void cleanups_run_first_of_users(struct resolver *r)
 {
     struct parked_call *c = first_of(&r->calls->user_cleanups);
-    const struct paced_work work = pacing_of_cleanup(r, c->usage);
+    const struct paced_work work = pacing_of_cleanup(r, c->account);
 
     if (pacing_pauses(r, &work)) {
         list_remove(&c->by_lane);

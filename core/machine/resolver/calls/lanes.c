@@ -218,7 +218,7 @@ static void held_run(struct resolver *r, struct held_request *h)
 void held_run_first(struct resolver *r)
 {
     struct held_request *h = LIST_FIRST(&r->calls->ripe, struct held_request, by_ripe);
-    const struct paced_work work = pacing_of_held(r, h->usage);
+    const struct paced_work work = pacing_of_held(r, h->usage, h->request);
 
     if (pacing_pauses(r, &work)) {
         list_remove(&h->by_ripe);

@@ -46,7 +46,7 @@ static uint64_t hash_of(const struct resolver *r, uint64_t session, uint64_t seq
 
 static struct user_turns *turns_of(const struct parked_call *c)
 {
-    return c->usage == NULL ? NULL : &c->usage->calls;
+    return c->account == NULL ? NULL : &c->account->calls;
 }
 
 const struct parked_call *calls_take_turn(struct resolver *r)
@@ -261,7 +261,7 @@ bool call_attach(struct resolver *r, const struct asker *a, const struct request
     const size_t more = call_kept_bytes(c, sizeof *one) - call_kept_bytes(c, 0);
 
     if (c->also_count == CALL_ASKERS_MAX ||
-        (c->also_count > 0 && !kept_admit(r, c->usage, 0, more, NULL))) {
+        (c->also_count > 0 && !kept_admit(r, c->account, 0, more, NULL))) {
         /* Its server keeps a slot for it until it has an answer. */
         txn_refuse_unstored(r, &also_of(c->also.next)->asker, ERR_BUSY,
                             (struct bytes){ 0 });

@@ -2,6 +2,7 @@
 #include "core/machine/resolver/txn/shares.h"
 
 #include "core/access/user_pace.h"
+#include "core/base/check.h"
 
 enum {
     BYTES_OF_A_US = 128, /* to copy, encrypt, send, log and apply them */
@@ -34,6 +35,24 @@ static struct paced_work begin_after_cleanups(struct resolver *r, struct user_us
     struct paced_work w = begin(r, u, pace);
 
     w.awaits_cleanup = u->cleanups.queued != NULL;
+    return w;
+}
+
+static bool has_foreign_cleanups(const struct resolver *r, const struct user_usage *u)
+{
+    if (list_empty(&r->foreign_usage.all)) return false;
+    const struct user_usage *foreign = user_ledger_find(&r->foreign_usage, usage_name(u));
+
+    return foreign != NULL && foreign->cleanups.queued != NULL;
+}
+
+static struct paced_work begin_request(struct resolver *r, struct user_usage *u,
+                                       const struct request *q)
+{
+    struct paced_work w = begin_after_cleanups(r, u, &u->pace);
+
+    w.awaits_cleanup |= q->kind == REQUEST_CALL && has_foreign_cleanups(r, u) &&
+                        call_account(r, u, q->recipe) != u;
     return w;
 }
 
@@ -70,15 +89,19 @@ struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,
         return (struct paced_work){ .awaits_rules = true };
     struct user_usage *u = principal_usage(r, a);
 
-    if (u != NULL) return begin_after_cleanups(r, u, &u->pace);
+    if (u != NULL) return begin_request(r, u, q);
     if (r->shares != NULL && is_forced_end(q)) return begin(r, NULL, &r->forced_ends_pace);
     return pacing_of_nobody(r, UNPACED_REQUESTS);
 }
 
-struct paced_work pacing_of_held(struct resolver *r, struct user_usage *u)
+struct paced_work pacing_of_held(struct resolver *r, struct user_usage *u,
+                                 struct bytes request)
 {
-    return u == NULL ? pacing_of_nobody(r, UNPACED_REQUESTS)
-                     : begin_after_cleanups(r, u, &u->pace);
+    struct request q = { 0 };
+
+    if (u == NULL) return pacing_of_nobody(r, UNPACED_REQUESTS);
+    if (has_foreign_cleanups(r, u)) CHECK(request_decode(request, &q) == 0);
+    return begin_request(r, u, &q);
 }
 
 struct paced_work pacing_of_woken(struct resolver *r, struct user_usage *u)
@@ -136,7 +159,9 @@ static void charge_timed(struct resolver *r, const struct user_usage *u,
         {
             const struct user_usage *other = CONTAINER_OF(at, struct user_usage, member);
 
-            if (other == u || other->used[SHARE_SESSIONS] == 0) continue;
+            if (other->used[SHARE_SESSIONS] == 0 ||
+                (u != NULL && other->link.hash == u->link.hash))
+                continue;
             pace_note_active(r->shares, other, r->now_ms + cpu_ms);
             break;
         }

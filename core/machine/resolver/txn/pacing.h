@@ -26,7 +26,8 @@ struct paced_work {
 /* `may_wait`: the caller will obey pacing_pauses(). */
 struct paced_work pacing_of_request(struct resolver *r, const struct asker *a,
                                     const struct request *q, bool may_wait);
-struct paced_work pacing_of_held(struct resolver *r, struct user_usage *u);
+struct paced_work pacing_of_held(struct resolver *r, struct user_usage *u,
+                                 struct bytes request);
 /* This counts toward no time share, and only waits for the flush. */
 struct paced_work pacing_of_nobody(struct resolver *r, enum unpaced_kind kind);
 struct paced_work pacing_of_woken(struct resolver *r, struct user_usage *u);

@@ -29,6 +29,16 @@ struct user_usage *owner_usage(struct resolver *r, struct bytes recipe)
     return user_ledger_entry(&r->usage, bytes_str(owner.name));
 }
 
+struct user_usage *call_account(struct resolver *r, struct user_usage *u,
+                                struct bytes recipe)
+{
+    const struct user_usage *owner = u == NULL ? NULL : owner_usage(r, recipe);
+
+    return owner == NULL || owner == u
+               ? u
+               : user_ledger_entry(&r->foreign_usage, usage_name(u));
+}
+
 struct bytes usage_name(const struct user_usage *u)
 {
     return bytes_str(u == NULL ? "" : u->name);

@@ -151,6 +151,7 @@ struct resolver {
     struct permissions permissions;    /* of pending */
     struct user_shares *shares;        /* may be NULL */
     struct user_ledger usage;          /* of this reign */
+    struct user_ledger foreign_usage;  /* call_account() */
     struct user_pace forced_ends_pace; /* of the sessions that administrators end */
     bool was_paced;                    /* some work of the current kind had to pause */
     struct user_pace retries_pace;     /* of the failed and slow timers without an owner */
