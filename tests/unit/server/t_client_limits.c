@@ -268,6 +268,7 @@ static void an_evicted_connection_loses_its_watches_takes_no_request_and_closes(
     OK(s->feed.io.evicts((uintptr_t) c, WATCH_MANY_HIT));
     IS(watches_count(c), 0);
     tls_accept_take(&c->tls_accept, BYTES_LIT("own /late\n"));
+    OK(list_empty(&c->started) && list_empty(&c->queued));
     STR(hear_end(&crowd[0]), "");
     OK(crowd[0].ended);
     say(&crowd[1], "sure /late\n");
