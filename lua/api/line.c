@@ -47,6 +47,17 @@ static bool some_wait(const struct tx_run *run, struct bytes path)
     return node_find(&run->tx->over.view, calls, &n) && n.children > 0;
 }
 
+/* A denial would reveal that some call waits there, unless the note is this call's own. That one must
+ * be denied, or a `cancel` would succeed and leave it behind. */
+static bool is_hidden(const struct tx_run *run)
+{
+    struct node n;
+
+    return !permission_holds(run->tx->who, PERMISSION_READ, buf_bytes(&run->note)) &&
+           !(node_find(&run->tx->over.view, buf_bytes(&run->note), &n) && n.owner != 0 &&
+             n.owner == run->tx->session);
+}
+
 /* The path of this call's place, null if it has none; borrowed until the tree changes. That
  * of its note is in run->note. */
 static struct bytes find_place(lua_State *L, struct tx_run *run)
@@ -62,9 +73,7 @@ static struct bytes find_place(lua_State *L, struct tx_run *run)
     put_below(&run->note, path, "/calls/");
     tx_put_id(L, run, &run->note);
     tx_charge_read(L, run, TX_READ_FUEL);
-    /* A denial would reveal that some call waits there. */
-    if (!some_wait(run, path) ||
-        !permission_holds(run->tx->who, PERMISSION_READ, buf_bytes(&run->note)) ||
+    if (!some_wait(run, path) || is_hidden(run) ||
         !tx_read(run->tx, buf_bytes(&run->note), &n) || n.data.ptr == NULL || n.owner == 0) {
         return (struct bytes){ 0 };
     }

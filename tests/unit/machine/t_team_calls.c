@@ -74,6 +74,58 @@ static void the_paths_that_another_team_chooses_have_their_own_limit(void)
     end();
 }
 
+/* Two calls wait in a queue. Creating /pay/go makes the first one fail. */
+static void begin_with_queue(const char *cancel)
+{
+    begin_with_recipe(
+        formatted("f = function(tx) tx:enter('/pay/q') " AWAIT_GO "tx:fail('no') end,"
+                  "g = function(tx) tx:enter('/pay/q') return tx:wait('/pay/never') end,"
+                  "cancel = function(tx) %s end",
+                  cancel));
+    IS(park("pay_a", 1), 1);
+    STR(outcome(start_call(shop, "pay_a", "g")), "waits");
+}
+
+static void end_with_one_call_and_entries(uint64_t entries)
+{
+    create("/pay/go", "");
+    IS(children_at("/pay/q/queue"), entries);
+    IS(children_at("/pay/q/calls"), 1);
+    end();
+}
+
+static void a_call_leaves_its_queue_although_its_cancel_fails(void)
+{
+    begin_with_queue("tx:leave('/pay/q') error('no')");
+    end_with_one_call_and_entries(1);
+}
+
+static void or_although_the_recipes_owner_has_lost_its_permission(void)
+{
+    begin_with_queue("tx:leave('/pay/q')");
+    IS(write_node(WANT_SET, ACCESS_USERS "/pay", "allow own pay_* /other"), 0);
+    end_with_one_call_and_entries(1);
+}
+
+static void an_overwritten_note_deletes_no_other_node(void)
+{
+    begin_with_queue("error('no')");
+    create("/pay/q/queue/other", "");
+    IS(write_node(WANT_SET, formatted("/pay/q/calls/s%" PRIu64 "-2", shop),
+                  "/pay/q/queue/other"),
+       0);
+    end_with_one_call_and_entries(3);
+    begin_with_recipe(
+        "f = function(tx) if tx:exists('/pay/go') then tx:fail('no') end tx:enter('/pay/q')"
+        "tx:set('/pay/q/calls/' .. tx.id, tx:create('/pay/runs/lock', '', { ephemeral = "
+        "true }))"
+        "return tx:wait('/pay/go') end, cancel = function() error('no') end");
+    IS(park("pay_a", 1), 1);
+    create("/pay/go", "");
+    IS(children_at("/pay/runs"), 1);
+    end();
+}
+
 static void but_the_calls_still_count_against_their_user(void)
 {
     begin_with_recipe("f = function(tx) " AWAIT_GO "end");
@@ -87,8 +139,10 @@ static void a_user_who_holds_little_can_wait_when_others_have_filled_the_cluster
 {
     begin_with_recipe("f = function() end");
     kept_add(t.resolver, usage_of("pay"), 0, PENDING_BYTES_MAX);
+    kept_add(t.resolver, usage_of("first"), 0, PENDING_BYTES_MAX);
     OK(!kept_admit(t.resolver, usage_of("pay"), 1, 100, NULL));
     OK(kept_admit(t.resolver, usage_of("shop"), 1, 100, NULL));
+    kept_remove(t.resolver, usage_of("first"), 0, PENDING_BYTES_MAX);
     kept_remove(t.resolver, usage_of("pay"), 0, PENDING_BYTES_MAX);
     end();
 }
@@ -128,6 +182,9 @@ int main(void)
 {
     TEST(a_woken_call_passes_its_users_slow_calls_in_another_teams_recipe);
     TEST(the_paths_that_another_team_chooses_have_their_own_limit);
+    TEST(a_call_leaves_its_queue_although_its_cancel_fails);
+    TEST(or_although_the_recipes_owner_has_lost_its_permission);
+    TEST(an_overwritten_note_deletes_no_other_node);
     TEST(but_the_calls_still_count_against_their_user);
     TEST(a_user_who_holds_little_can_wait_when_others_have_filled_the_cluster);
     TEST(another_teams_deferred_cancel_holds_a_retry_but_no_lock);

@@ -4,14 +4,8 @@
 
 /* --- waiting calls and held requests --- */
 
-/* A few full accounts fill the cluster's limit. Those that hold little get some more. */
-static size_t total_bytes_max(const struct user_usage *u, size_t more)
-{
-    const bool holds_little =
-        u != NULL && u->used[SHARE_WAITING_BYTES] + more <= PENDING_BYTES_MAX / 256;
-
-    return PENDING_BYTES_MAX + (holds_little ? PENDING_BYTES_MAX / 16 : 0);
-}
+/* A few users can fill the cluster's limit, so it does not apply to an account within this size. */
+enum { SMALL_ACCOUNT_BYTES = PENDING_BYTES_MAX / 1024 };
 
 bool kept_admit(struct resolver *r, const struct user_usage *u, unsigned calls,
                 size_t bytes, char why[SHARE_WHY_MAX])
@@ -20,7 +14,9 @@ bool kept_admit(struct resolver *r, const struct user_usage *u, unsigned calls,
         return false;
     if (bytes == 0) return true;
     if (!share_admit(r->shares, u, SHARE_WAITING_BYTES, bytes, why)) return false;
-    if (r->calls->kept_bytes + bytes <= total_bytes_max(u, bytes)) return true;
+    if (r->calls->kept_bytes + bytes <= PENDING_BYTES_MAX) return true;
+    if (u != NULL && u->used[SHARE_WAITING_BYTES] + bytes <= SMALL_ACCOUNT_BYTES)
+        return true;
     if (why == NULL) return false;
     strcpy(why, "the total size of all waiting calls has reached the limit of 64 MiB: "
                 "retry later");

@@ -182,7 +182,10 @@ static bool call_passes(struct resolver *r, const struct parked_call *c, const s
 
 void call_cancel_bare(struct resolver *r, const struct asker *a, const struct request *q)
 {
-    if (!is_built_in(r, q)) return;
+    if (!is_built_in(r, q)) {
+        call_leave_queues(r, a);
+        return;
+    }
     txn_begin(r, a->session, CALL_OPS_MAX);
     run_script(r, &(struct parked_call){ .asker = *a }, q, NULL, true);
     if (r->out.outcome == SCRIPT_ERROR) txn_begin(r, a->session, 0);
@@ -214,7 +217,7 @@ static bool run_cancel(struct resolver *r, const struct parked_call *c, const st
     return true;
 }
 
-/* Begins a transaction with the writes of `cancel`, or with none if it fails. False: it gave way
+/* Begins a transaction with the writes of `cancel`, or of call_leave_queues(). False: it gave way
  * after waiting for the disk, and must run again. The budget is its own, because an enclosing try
  * may have done something that cannot be repeated. */
 static bool txn_begin_cancel(struct resolver *r, struct parked_call *c, const struct request *q,
@@ -224,8 +227,11 @@ static bool txn_begin_cancel(struct resolver *r, struct parked_call *c, const st
 
     txn_begin(r, c->asker.session, CALL_OPS_MAX);
     if (may_give_way) r->tx.io_budget = &budget;
-    if (!run_cancel(r, c, q) || budget.gave_way) txn_begin(r, c->asker.session, 0);
+    const bool passes = run_cancel(r, c, q);
+
     r->tx.io_budget = NULL;
+    if (budget.gave_way) txn_begin(r, c->asker.session, 0);
+    else if (!passes) call_leave_queues(r, &c->asker);
     if (!r->trying) r->fuel += io_budget_cost_us(&budget) * FUEL_OF_A_US; /* else try_end() does */
     if (!budget.gave_way) return true;
     c->tries++;

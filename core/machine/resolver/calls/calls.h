@@ -143,8 +143,8 @@ bool call_attach(struct resolver *r, const struct asker *a, const struct request
 void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq);
 /* Withdraws the waiting call that has the asker's seq. */
 void call_abandon(struct resolver *r, const struct asker *a);
-/* For a `cancel` that a migration skips. That of a built-in recipe begins a transaction, without
- * triggers, because its place in a wait queue would block others. */
+/* For a `cancel` that a migration skips. Begins a transaction without triggers, which runs that of a
+ * built-in recipe, or else call_leave_queues(). */
 void call_cancel_bare(struct resolver *r, const struct asker *a, const struct request *q);
 /* Begins a transaction with the `cancel` of a call that was withdrawn during a migration. */
 void call_run_deferred_cancel(struct resolver *r, const struct asker *a,
@@ -170,6 +170,9 @@ enum cancel_outcome {
 /* Runs the `cancel` of the first orphan, and drops that orphan if the outcome is CANCEL_DONE. */
 enum cancel_outcome call_orphan_cancel(struct resolver *r, struct list *orphans,
                                        bool may_give_way);
+
+/* queue_entries.c: begins a transaction that takes the call out of its wait queues, without triggers. */
+void call_leave_queues(struct resolver *r, const struct asker *a);
 
 /* cleanups.c */
 void cleanups_add(struct resolver *r, struct list *orphans); /* takes all of them */
