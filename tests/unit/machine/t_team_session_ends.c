@@ -195,28 +195,53 @@ static void a_held_lock_waits_for_only_one_recall_of_a_cancel(void)
     end();
 }
 
-static void a_lock_waits_for_only_one_recall_of_the_sessions_other_nodes(void)
+static void end_beside_mirrored_lock(void)
 {
     begin_with_teams();
-    run_as_shop(pay, "pay_a",
-                "tx:create('/pay/d/n', '', { ephemeral = true, parents = true })");
     run_as_shop(
         shop, "shop_a",
-        "tx:create('/shop/lock/n', '', { ephemeral = true, parents = true, linger = 1 })");
+        "for _, path in ipairs { '/pay/d/n', '/shop/lock/n' } do "
+        "tx:create(path, '', { ephemeral = true, parents = true, linger = 1 }) end");
     lease_mirror("/pay/d");
-    const struct mirror_subtrees *all = &t.resolver->mirrors->subtrees;
-
     trial_end(&t, shop);
     trial_advance(&t, 10);
     IS(children_at("/shop/lock"), 1); /* the end can still be atomic */
     recalls_finish(t.resolver, t.now.now_ms + 2000);
-    OK(recalls_grant(t.resolver, 2, all->fingerprint, mirror_subtrees_all(all),
-                     t.now.now_ms + 3000) != 0);
+}
+
+static bool grants_lease_in(uint64_t ms)
+{
+    const struct mirror_subtrees *all = &t.resolver->mirrors->subtrees;
+
+    return recalls_grant(t.resolver, 2, all->fingerprint, mirror_subtrees_all(all),
+                         t.now.now_ms + ms) != 0;
+}
+
+static void a_lock_waits_for_only_one_recall_of_the_sessions_other_nodes(void)
+{
+    end_beside_mirrored_lock();
+    OK(grants_lease_in(MIRROR_WRITER_MS_MAX));
     trial_advance(&t, 10);
     IS(children_at("/shop/lock"), 0);
     IS(children_at("/pay/d"), 1);
-    recalls_finish(t.resolver, t.now.now_ms + 5000);
+    recalls_finish(t.resolver, t.now.now_ms + MIRROR_WRITER_MS_MAX + 2000);
     tick_until_empty("/pay/d");
+    end();
+}
+
+static void a_mirror_gets_no_new_lease_before_a_paused_end_has_had_its_turn(void)
+{
+    end_beside_mirrored_lock();
+    user_ledger_find(&t.resolver->usage, BYTES_LIT("shop"))->ending_paces[1].paid_us =
+        UINT64_MAX;
+    unlimited.max[SHARE_WORK] = 50;
+    unlimited.active[0] = (struct active_user){ .until_ms = UINT64_MAX };
+    create("/pay/d/written", "");
+    for (int ms = 0; ms < 3 * MIRROR_QUIET_MS; ms++) trial_advance(&t, 1);
+    OK(!grants_lease_in(0));
+    unlimited = (struct user_shares){ 0 };
+    tick_until_empty("/shop/lock");
+    OK(grants_lease_in(MIRROR_QUIET_MS));
     end();
 }
 
@@ -365,6 +390,7 @@ int main(void)
     TEST(a_plain_node_of_the_user_does_not_wait_for_planted_nodes);
     TEST(a_held_lock_waits_for_only_one_recall_of_a_cancel);
     TEST(a_lock_waits_for_only_one_recall_of_the_sessions_other_nodes);
+    TEST(a_mirror_gets_no_new_lease_before_a_paused_end_has_had_its_turn);
     TEST(a_transaction_stops_waiting_for_another_users_prefetch);
     TEST(the_parents_that_triggers_create_count_toward_their_budgets);
     TEST(the_fuel_of_further_triggers_does_not_pay_for_those_parents);

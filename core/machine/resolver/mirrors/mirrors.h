@@ -65,7 +65,7 @@ void recalls_note_busy(struct resolver *r); /* also for work whose user is pause
 /* Background work is paused (pacing.h). It may have caused a recall, and would never get its turn
  * if new leases came first. */
 void recalls_note_pause(struct resolver *r);
-/* After each attempt at a request or a waiting call. */
+/* After each attempt at a request, a waiting call or a step of a session's end. */
 void recalls_after_turn(struct resolver *r, struct writer_id id, bool is_put_off,
                         bool awaits_recall);
 /* For txn_commit(), after the transaction has reached the pending state. */

@@ -399,6 +399,7 @@ static struct ending *ending_next(struct resolver *r)
         if (e->from_ms <= r->now_ms && (e->asker.origin != 0 || !resolver_is_suspended(r)) &&
             !pacing_pauses_ending(r, e->usage, ENDING_LATER))
             return e;
+        if (e->step_has_waited) recalls_note_busy(r); /* no new lease before its turn */
         r->fuel++;
     }
     return NULL;
@@ -467,7 +468,10 @@ static bool delete_next(struct resolver *r, struct ending *e)
     const int code = close_some(r, e, END_STEP_NODES_MAX);
 
     if (try_end_due(r)) return false;
-    if (txn_awaits_recall(r)) {
+    const bool waits = txn_awaits_recall(r);
+
+    recalls_after_turn(r, (struct writer_id){ .session = e->asker.session }, waits, waits);
+    if (waits) {
         e->is_hindered |= e->step_has_waited && r->permissions.mode == ACCESS_CLOSED;
         e->step_has_waited = true;
         e->from_ms = recall_rest(e);

@@ -71,10 +71,13 @@ static enum lock_pass pass_of(struct resolver *r, const char *user, struct bytes
     const uint64_t fuel = r->fuel;
     struct node n;
 
-    if (r->permissions.mode != ACCESS_CLOSED || r->triggers->bindings_count == 0)
-        return PASS_OWN;
+    if (r->permissions.mode != ACCESS_CLOSED) return PASS_OWN;
+    const bool is_mirrored = mirror_subtrees_containing(&r->mirrors->subtrees, path) != 0;
+
+    if (!is_mirrored && r->triggers->bindings_count == 0) return PASS_OWN;
     CHECK(node_find(&r->pending.view, path, &n)); /* T2 */
     if (creators_include_others(&n, user)) return PASS_FOREIGN;
+    if (is_mirrored) return PASS_OBSERVED;
     r->match_steps = 0;
     do { /* the containers that it may empty go in the same transaction */
         if (is_observed(r, user, path)) return PASS_OBSERVED;

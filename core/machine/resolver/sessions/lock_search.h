@@ -24,7 +24,7 @@ enum lock_kinds {
 
 enum lock_pass {
     PASS_OWN,
-    PASS_OBSERVED,       /* nodes that fire another team's trigger */
+    PASS_OBSERVED,       /* nodes that are mirrored or fire another team's trigger */
     PASS_OTHER_NODES,    /* of LOCKS_AND_OWN_NODES */
     PASS_OTHER_OBSERVED, /* likewise */
     PASS_FOREIGN,        /* nodes that another team's code created */
