@@ -382,14 +382,15 @@ static inline void firings_deliver(struct matching *m, const struct group *g)
     buf_clear(&t->firings);
 }
 
-static void watch_refuse(struct watch_table *t, uint32_t place, uint32_t event)
+static void watch_refuse(const struct matching *m, uint32_t place, uint32_t event)
 {
+    struct watch_table *t = m->t;
     struct watch *w = watch_at(t, place);
 
     if (watch_has_ended(w)) return;
     if (is_replaying(w)) {
         w->run->failed = true;
-        watch_release(t, place);
+        if (!m->replay) watch_release(t, place); /* else watch_run_drop() follows, and is cheaper */
     } else {
         /* Ending it here saves a search by ID. A snapshot is the caller's to end. */
         if (walk_of(w) == NULL) w->once = true;
@@ -406,7 +407,7 @@ static void group_refuse(struct matching *m, const struct group *g)
         const struct found *f = found_at(t, link);
 
         for (uint32_t place = f->watch; place < f->end; place++) {
-            watch_refuse(t, place, hit_at(t, f->hit)->event);
+            watch_refuse(m, place, hit_at(t, f->hit)->event);
             if (COUNT(t->firings, struct watch_firing) == WATCH_REFUSED_MAX) firings_deliver(m, g);
         }
     }

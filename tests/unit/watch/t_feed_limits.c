@@ -211,6 +211,27 @@ static void different_long_paths_fill_a_server_sooner(void)
     end();
 }
 
+static void the_watches_of_an_unaffordable_replay_are_freed_over_several_turns(void)
+{
+    int turns = 0;
+
+    begin();
+    set("/a");
+    set("/a");
+    struct feed_wish wish = {
+        .spec = { .owner = 1, .path = BYTES_LIT("/a"), .what = WATCH_DATA, .since = 1 },
+        .resumes = true
+    };
+
+    for (; wish.spec.id < 3 * FEED_RECLAIMS_A_TURN; wish.spec.id++)
+        CHECK(feed_arm(&feed, &wish, zxid) == FEED_LATER);
+    poor = 1;
+    for (; feed_again(&feed) && turns < 10; turns++) turn();
+    STR(told(), "tag 0 -21; ");
+    IS(turns, 3);
+    end();
+}
+
 static void an_owner_that_cannot_afford_a_transaction_lags_alone(void)
 {
     begin();
@@ -293,6 +314,7 @@ int main(void)
     TEST(a_review_ends_watches_at_once_and_frees_them_over_several_turns);
     TEST(ending_one_of_several_watches_counts_toward_eviction);
     TEST(different_long_paths_fill_a_server_sooner);
+    TEST(the_watches_of_an_unaffordable_replay_are_freed_over_several_turns);
     TEST(an_owner_that_cannot_afford_a_transaction_lags_alone);
     TEST(a_replay_pauses_within_a_slot_and_charges_no_other_owner);
     TEST(an_expensive_transaction_pauses_replays_for_another_turn);

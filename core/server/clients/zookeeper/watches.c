@@ -61,7 +61,9 @@ static bool arm(struct conn *c, struct bytes path, enum zk_watch kind, bool filt
     if (code == 0 || code == ERR_BAD_PARAMS || path_check_long(wish.spec.path) != 0)
         return true;
     if (code == ERR_BUSY) {
-        zk_log_limit(c, "the server has too many watches: raise zookeeper-watches-max",
+        zk_log_limit(c,
+                     "the server has too many watches, or their paths are too long: "
+                     "raise zookeeper-watches-max",
                      s->feed.watches_max);
     } else {
         zk_log_limit(c, "the client has too many watches: raise zookeeper-watches-max",
