@@ -56,7 +56,7 @@ void input_check_charges(void)
     if (cluster_overcharges_origins(input_has_user_limits ? ORIGIN_BYTES_MAX : UINT64_MAX))
         oracles_report("misplaced charge", "answered calls count against their server");
     if (input_has_user_limits &&
-        cluster_waiting_bytes() > USER_WAITING_BYTES_MAX + NEIGHBOUR_BYTES)
+        cluster_waiting_bytes("ann") > USER_WAITING_BYTES_MAX + NEIGHBOUR_BYTES)
         oracles_report("exceeded share",
                        "one user takes more of the room for waiting calls");
 }

@@ -55,8 +55,9 @@ cluster_disk_bytes(void); /* the memory that stands in for the logs and the stat
 uint32_t cluster_level(void);
 uint64_t cluster_zxid(void);
 uint64_t cluster_held_requests(void); /* that await their session's earlier requests */
-/* The size of all waiting calls, as it counts against the cluster's limit. */
-uint64_t cluster_waiting_bytes(void);
+/* The size of all waiting calls, as it counts against the cluster's limit, without those of other
+ * users who are within their share. */
+uint64_t cluster_waiting_bytes(const char *user);
 /* True if a leader counts more unanswered requests than its waiting calls can have, or more
  * than `bytes_max` for one server. */
 bool cluster_overcharges_origins(uint64_t bytes_max);
