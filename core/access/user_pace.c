@@ -53,6 +53,8 @@ void pace_charge(struct user_shares *s, const struct user_usage *u, struct user_
 enum {
     SLOW_MS = 2000, /* a user or a queue counts as slow for this long after long work */
     EXTRA_MS_MAX = 100,
+    GAP_MS_MIN = 15, /* enough to replicate a write */
+    GAP_MS_MAX = 40,
 };
 
 /* Takes the user's own entry, or else the one that ends first. */
@@ -97,24 +99,48 @@ static bool all_queues_are_paused(const struct user_shares *s, uint64_t user,
     return false;
 }
 
+/* The pauses of several slow users overlap, so their pieces would follow each other without a gap.
+ * The queue whose own long work is oldest has the shortest gap, and goes next. */
+static bool leaves_gap(const struct user_shares *s, const struct user_pace *pace,
+                       uint64_t now_ms)
+{
+    if (pace->long_ms == 0 || now_ms >= pace->long_ms + SLOW_MS) return false;
+    const uint64_t age_ms = now_ms > pace->long_ms ? now_ms - pace->long_ms : 0;
+
+    return now_ms <
+           s->long_ended_ms + GAP_MS_MAX - age_ms * (GAP_MS_MAX - GAP_MS_MIN) / SLOW_MS;
+}
+
+/* On a busy machine, work takes longer than its CPU time. */
+static uint64_t end_of_work(const struct user_shares *s, uint64_t earliest_ms)
+{
+    const uint64_t clock_ms = s->clock_ms == NULL ? 0 : s->clock_ms();
+
+    return clock_ms > earliest_ms ? clock_ms : earliest_ms;
+}
+
 void pace_charge_timed(struct user_shares *s, const struct user_usage *u,
                        struct user_pace *pace, uint64_t work_us, uint32_t cpu_ms,
                        uint64_t now_ms)
 {
-    const uint64_t long_ms = cpu_ms >= PACE_LONG_MS ? cpu_ms : 0;
+    if (cpu_ms < PACE_LONG_MS) {
+        pace_charge(s, u, pace, work_us, now_ms);
+        return;
+    }
+    const uint64_t long_ms = cpu_ms, ended_ms = end_of_work(s, now_ms + long_ms);
 
     /* It delays the renewals, expiries and hand-overs of users who send nothing else. */
-    if (cpu_ms >= PACE_VERY_LONG_MS) pace_note_active(s, NULL, now_ms + long_ms);
+    if (cpu_ms >= PACE_VERY_LONG_MS) pace_note_active(s, NULL, ended_ms);
     s->had_very_long_work |= cpu_ms >= PACE_VERY_LONG_MS;
-    pace_charge(s, u, pace, work_us > 1000 * long_ms ? work_us : 1000 * long_ms,
-                now_ms + long_ms);
-    if (long_ms == 0 || !pace_is_limited(s, u, now_ms)) return;
+    pace_charge(s, u, pace, work_us > 1000 * long_ms ? work_us : 1000 * long_ms, ended_ms);
+    if (!pace_is_limited(s, u, now_ms)) return;
     const uint64_t until_ms =
-        now_ms + at_most(long_ms * 100 / s->max[SHARE_WORK], long_ms + PACE_ACTIVE_MS);
+        ended_ms - long_ms +
+        at_most(long_ms * 100 / s->max[SHARE_WORK], long_ms + PACE_ACTIVE_MS);
 
-    pace->long_ms = now_ms + long_ms;
+    pace->long_ms = s->long_ended_ms = ended_ms;
     if (u == NULL) extend_pauses(s, pace->blamed, until_ms, now_ms);
-    else pause_all_queues(s, id_of(u), pace->long_ms, until_ms);
+    else pause_all_queues(s, id_of(u), ended_ms, until_ms);
     if (until_ms > s->slow_until_ms) s->slow_until_ms = until_ms;
 }
 
@@ -122,6 +148,7 @@ bool pace_must_wait(const struct user_shares *s, const struct user_usage *u,
                     const struct user_pace *pace, uint64_t now_ms)
 {
     return (pace->paid_us > 1000 * now_ms + PACE_BURST_US ||
-            all_queues_are_paused(s, id_of(u), pace, now_ms)) &&
+            all_queues_are_paused(s, id_of(u), pace, now_ms) ||
+            leaves_gap(s, pace, now_ms)) &&
            pace_is_limited(s, u, now_ms);
 }

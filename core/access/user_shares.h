@@ -58,8 +58,10 @@ struct user_shares {
     struct slow_user {
         uint64_t user, ended_ms, until_ms;
     } slow[8]; /* users whose long work has paused all their queues (user_pace.h) */
-    uint64_t slow_until_ms;  /* the latest of them */
-    bool had_very_long_work; /* since the leader last reset this */
+    uint64_t slow_until_ms;     /* the latest of them */
+    uint64_t long_ended_ms;     /* when anyone's long work last ended */
+    uint64_t (*clock_ms)(void); /* the time within an iteration; may be NULL */
+    bool had_very_long_work;    /* since the leader last reset this */
     bool pausing; /* paused work waits for time to pass; the event loop clears it */
 };
 

@@ -652,8 +652,14 @@ static void connections_default_fit(struct service *s)
         *max = s->conns_max / 2;
 }
 
+static uint64_t replica_clock_ms(void)
+{
+    return clock_now().now_ms;
+}
+
 void user_loads_init(struct service *s)
 {
+    s->user_shares.clock_ms = replica_clock_ms;
     memcpy(s->user_shares.max, s->config->user_max, sizeof s->user_shares.max);
     connections_default_fit(s);
     user_ledger_init(&s->loads.ledger, sizeof(struct user_load));

@@ -130,6 +130,38 @@ static void long_work_in_several_queues_leaves_gaps_and_starves_no_queue(void)
     for (int i = 0; i < QUEUES; i++) OK(runs[i] > TOTAL_MS / (3 * PIECE_MS * QUEUES));
 }
 
+static uint64_t test_clock_ms(void)
+{
+    return now_ms;
+}
+
+/* Each piece takes three times its CPU time, as on a busy machine. */
+static void several_slow_users_leave_gaps_and_take_turns(void)
+{
+    enum { USERS = 6, PIECE_MS = 50, PIECES = 600 };
+    uint64_t runs[USERS] = { 0 }, ended_ms = 0, short_gaps = 0, delays = 0;
+
+    begin(50);
+    shares.clock_ms = test_clock_ms;
+    for (int pieces = 0; pieces < PIECES; now_ms++) {
+        const uint64_t began_ms = now_ms;
+
+        pace_note_active(&shares, other, now_ms);
+        for (int i = 0; i < USERS; i++) {
+            struct user_usage *u = user_ledger_entry(&ledger, bytes_of(&"abcdef"[i], 1));
+
+            if (pace_must_wait(&shares, u, &u->pace, began_ms)) continue;
+            short_gaps += runs[i]++ > 0 && now_ms < ended_ms + 15;
+            ended_ms = now_ms += 3 * PIECE_MS;
+            pace_charge_timed(&shares, u, &u->pace, 10, PIECE_MS, began_ms);
+            pieces++;
+        }
+        delays += waits(other);
+    }
+    IS(short_gaps + delays, 0);
+    for (int i = 0; i < USERS; i++) IS(runs[i], PIECES / USERS);
+}
+
 int main(void)
 {
     user_ledger_init(&ledger, sizeof(struct user_usage));
@@ -141,6 +173,7 @@ int main(void)
     TEST(long_work_pauses_from_its_end_even_if_its_estimate_is_low);
     TEST(zero_removes_the_limit);
     TEST(long_work_in_several_queues_leaves_gaps_and_starves_no_queue);
+    TEST(several_slow_users_leave_gaps_and_take_turns);
     user_ledger_clear(&ledger);
     return tap_done();
 }
