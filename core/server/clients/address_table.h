@@ -10,6 +10,10 @@
 
 enum { CLIENT_ADDRESS_BYTES = 16 };
 
+/* An IPv4 address is stored in the form in which an IPv6 socket reports it. */
+#define V4_MAPPED_PREFIX "\0\0\0\0\0\0\0\0\0\0\xff\xff"
+enum { V4_MAPPED_PREFIX_BYTES = sizeof V4_MAPPED_PREFIX - 1 };
+
 struct address_entry {
     struct table_link link;
     uint8_t address[CLIENT_ADDRESS_BYTES];

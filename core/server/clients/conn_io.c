@@ -19,7 +19,10 @@ static bool has_spent(const struct conn *c, struct bytes in)
 {
     const struct shares *all = &c->service->shares;
 
-    if (!load_is_tired(c)) return share_is_over(all, &c->share);
+    /* Messages such as `ping` never wait, so their slices would add up beyond the turn. */
+    if (!load_is_tired(c))
+        return share_spent(all, &c->share) >=
+               (shares_are_over(all, false) ? SHARE_MODEST_COST : SHARE_SLICE_COST);
     /* All connections that have not logged in share one account, and each must be able to leave it. */
     if (!c->admission.admitted && c->work < SHARE_SMALL_BYTES / SHARE_UNIT_BYTES)
         return false;
@@ -379,7 +382,9 @@ static void address_take(struct conn *c)
     if (name.ss_family == AF_INET6) {
         memcpy(c->address, &((struct sockaddr_in6 *) &name)->sin6_addr, sizeof c->address);
     } else {
-        memcpy(c->address, &((struct sockaddr_in *) &name)->sin_addr, 4);
+        memcpy(c->address, V4_MAPPED_PREFIX, V4_MAPPED_PREFIX_BYTES);
+        memcpy(c->address + V4_MAPPED_PREFIX_BYTES,
+               &((struct sockaddr_in *) &name)->sin_addr, 4);
     }
 }
 

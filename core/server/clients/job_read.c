@@ -1,5 +1,6 @@
 #include "core/server/clients/job_read.h"
 
+#include "core/access/user_pace.h"
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/server/clients/attached.h"
@@ -41,14 +42,33 @@ int job_check_session(struct job *j)
     return 0;
 }
 
+/* Each read may be shorter than a tick of the CPU clock, and have a cost that no meter counts. Once
+ * an iteration's reads have taken a slice, each tick therefore ends its user's turn. Returns the
+ * user's time that has not yet counted as long work. */
+static uint32_t add_up_cpu_time(struct conn *c, uint32_t cpu_ms)
+{
+    struct service *s = c->service;
+
+    share_overdraw(&s->shares, &s->meter.answers_cpu, cpu_ms);
+    if (s->meter.answers_cpu.spent >= METER_SLICE_CPU_MS)
+        conn_spend(c, SHARE_TURN_COST * SHARE_UNIT_BYTES);
+    if (c->load.user == NULL) return cpu_ms;
+    struct share *own = &c->load.user->answers_cpu;
+
+    if (own->spent >= PACE_LONG_MS) own->spent = 0;
+    share_overdraw(&s->shares, own, cpu_ms);
+    return own->spent;
+}
+
 static void charge(struct job *j, size_t response_bytes)
 {
     const struct meter *m = &j->conn->service->meter;
     const uint64_t steps = meter_steps(j->conn->service);
+    uint32_t cpu_ms = meter_cpu_ms(m) - m->began_cpu_ms;
 
     conn_spend(j->conn, response_bytes + steps);
-    load_charge_read(j, response_bytes, steps / SHARE_UNIT_BYTES * FUEL_OF_A_US,
-                     meter_cpu_ms(m) - m->began_cpu_ms);
+    if (cpu_ms > 0 && !j->express) cpu_ms = add_up_cpu_time(j->conn, cpu_ms);
+    load_charge_read(j, response_bytes, steps / SHARE_UNIT_BYTES * FUEL_OF_A_US, cpu_ms);
 }
 
 static bool read_unguarded(struct job *j)

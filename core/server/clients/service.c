@@ -104,6 +104,7 @@ static void wakes_resume(struct service *s)
     list_init(&due); /* what is woken meanwhile is looked at in the next round */
     list_init(&passed);
     list_splice(&due, &s->wakes);
+    shares_make_room(&s->shares);
     while (!list_empty(&due) && !shares_are_over(&s->shares, false)) {
         struct conn *c = LIST_FIRST(&due, struct conn, wake);
         list_remove(&c->wake);

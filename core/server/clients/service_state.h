@@ -113,6 +113,7 @@ struct meter {
     struct share reviews;   /* CPU milliseconds for checking watches against new rules */
     struct share feed;      /* likewise, for replays and snapshots */
     struct share input_cpu; /* as in struct user_load, of the connections without a user */
+    struct share answers_cpu; /* the milliseconds that all reads took */
 };
 
 /* --- owned by slow_log.h --- */
@@ -171,6 +172,7 @@ struct user_load {
     struct share turn;          /* its work in the current loop iteration */
     struct share overdraft;     /* the messages that were taken although `turn` was spent */
     struct share input_cpu;     /* the milliseconds that its messages took */
+    struct share answers_cpu;   /* likewise, its reads */
     struct share early_reads;   /* those that passed the read budget */
     struct share extra_reads;   /* the larger ones after those */
     struct share early_events;  /* the connections whose events were not deferred */

@@ -7,6 +7,13 @@ void shares_next_turn(struct shares *all)
     *all = (struct shares){ .turn = all->turn + 1, .is_repeating = all->is_repeating };
 }
 
+void shares_make_room(struct shares *all)
+{
+    if (!all->has_made_room && all->spent > SHARE_TURN_COST - SHARE_USER_COST)
+        all->spent = SHARE_TURN_COST - SHARE_USER_COST;
+    all->has_made_room = true;
+}
+
 uint32_t share_spend(struct shares *all, struct share *one, size_t bytes)
 {
     const uint32_t cost = 1 + (uint32_t) (bytes / SHARE_UNIT_BYTES);

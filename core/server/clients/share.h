@@ -52,6 +52,7 @@ enum {
 struct shares { /* of all */
     uint64_t turn;
     uint32_t spent;
+    bool has_made_room;
     size_t repeated_bytes;
     bool is_repeating; /* the transaction that is being applied returns a stored result */
     uint64_t applied_cost; /* of the turn's transactions (core/tree/tx_meter.h) */
@@ -80,6 +81,9 @@ static inline uint32_t share_spent(const struct shares *all, const struct share 
 }
 
 void shares_next_turn(struct shares *all);
+/* New input comes first in a turn, and may spend all of it. This gives part of the turn back for the
+ * connections that have waited. Only its first call in a turn has an effect. */
+void shares_make_room(struct shares *all);
 /* A request, or its answer, of so many bytes. Returns what it cost. */
 uint32_t share_spend(struct shares *all, struct share *one, size_t bytes);
 /* After share_spend() returned `cost` for a connection of this user. */

@@ -201,7 +201,6 @@ static void on_prepare(uv_prepare_t *prepare)
     state_ahead_turn(d->state);
     tell_durable(d);
     limit_log_backlog(d);
-    queries_turn(driver_queries(d));
     if (d->is_long)
         peers_flush(d->peers); /* heartbeats do not wait until the work is done */
     rounds(d);
@@ -218,6 +217,7 @@ static void on_prepare(uv_prepare_t *prepare)
     if (d->role_changed) log_role(d);
     follow_snapshots(d);
     d->is_long = replica_again(d->replica) || queries_are_tired(driver_queries(d));
+    queries_turn(driver_queries(d)); /* before the next input, which runs queries too */
     /* What is left, or got room by the flush, is the next turn's: do not sleep before it.
      */
     if (resume_peers(d) || c->again(c->ctx) || replica_again(d->replica) ||

@@ -156,7 +156,6 @@ static void turn_with_clients(struct server *n)
 {
     const struct driver_clients *c = &n->front->hooks;
 
-    queries_turn(replica_queries(n->replica));
     for (int i = 0; i < ROUNDS_MAX; i++) {
         c->turn(c->ctx);
         turn_replica(n);
@@ -164,6 +163,7 @@ static void turn_with_clients(struct server *n)
     }
     if (n->dying) return;
     c->flush(c->ctx);
+    queries_turn(replica_queries(n->replica));
     follow_snapshots(n->front);
     if (c->again(c->ctx)) node_soon(n);
 }

@@ -639,6 +639,89 @@ static void the_read_of_a_closed_connection_counts_until_it_is_confirmed(void)
     end_with_crowd();
 }
 
+static int read_unmetered(struct buf *out, struct job *j)
+{
+    count_check(j->conn);
+    cpu.cpu_ms += METER_SLICE_CPU_MS / 2;
+    return LINE_PROTOCOL.read(out, j);
+}
+
+/* The reads are answered when the leader confirms them, not while their messages are taken. */
+static int most_answered_at_once(struct service *s, int users)
+{
+    static struct client_protocol slow;
+    int i = 0;
+
+    slow = LINE_PROTOCOL;
+    slow.read = read_unmetered;
+    checks = (struct checks){ 0 };
+    driver_quarantine(s->driver)->clock = &cpu;
+    LIST_EACH(at, &s->conns)
+    {
+        struct conn *c = CONTAINER_OF(at, struct conn, member);
+
+        c->wire = &slow;
+        if (users > 0)
+            load_assign(c, user_load_of(s, bytes_str(formatted("u%d", i++ % users))));
+        tls_accept_take(&c->tls_accept, BYTES_LIT("sure /a\n"));
+    }
+    for (i = 0; i < CROWD; i++) STR(hear(&crowd[i], 1), "no no_node\n");
+    driver_quarantine(s->driver)->clock = NULL;
+    return checks.in_turn_max;
+}
+
+static void the_cpu_time_of_short_reads_adds_up(void)
+{
+    OK(most_answered_at_once(begin_with_crowd(), 0) <= 3);
+    end_with_crowd();
+    OK(most_answered_at_once(begin_with_crowd(), CROWD) <= 11);
+    end_with_crowd();
+    struct service *s = begin_with_crowd();
+
+    IS(most_answered_at_once(s, 1), 2);
+    OK(user_load_of(s, BYTES_LIT("u0"))->slow_reader_until_ms > 0);
+    end_with_crowd();
+}
+
+static void a_waiting_connection_continues_although_new_input_spends_every_turn(void)
+{
+    struct conn *c = begin_with_one();
+    struct service *s = c->service;
+
+    s->shares.spent = 2 * SHARE_TURN_COST;
+    tls_accept_take(&c->tls_accept, BYTES_LIT("get /a\n"));
+    OK(!list_empty(&c->queued));
+    service_clients(s).turn(s);
+    OK(list_empty(&c->queued));
+    s->shares.spent = SHARE_TURN_COST;
+    service_clients(s).turn(s); /* a further round gets no more */
+    OK(shares_are_over(&s->shares, false));
+    end();
+}
+
+static bool take_like_a_ping(struct conn *c, struct bytes message)
+{
+    (void) message;
+    count_check(c);
+    return true;
+}
+
+static void a_spent_turn_takes_few_messages_that_never_wait(void)
+{
+    struct conn *c = begin_with_one();
+    struct client_protocol pinging = LINE_PROTOCOL;
+
+    checks = (struct checks){ 0 };
+    pinging.take = take_like_a_ping;
+    c->wire = &pinging;
+    c->service->shares.spent = SHARE_TURN_COST;
+    tls_accept_take(&c->tls_accept, bytes_str(repeated("x\n", SHARE_SLICE_COST)));
+    IS(checks.in_turn_max, SHARE_MODEST_COST);
+    scene_run(world, 100);
+    IS(c->in.len, 0);
+    end();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -666,5 +749,8 @@ int main(void)
     TEST(a_login_passes_although_other_new_connections_have_overdrawn);
     TEST(an_ending_connection_leaves_large_output_to_the_regular_flush);
     TEST(the_read_of_a_closed_connection_counts_until_it_is_confirmed);
+    TEST(the_cpu_time_of_short_reads_adds_up);
+    TEST(a_waiting_connection_continues_although_new_input_spends_every_turn);
+    TEST(a_spent_turn_takes_few_messages_that_never_wait);
     return tap_done();
 }

@@ -2,9 +2,14 @@
  *
  * Method: three simulated servers. `one` is the user ann, who creates protected nodes. `other`
  * is an anonymous client on another server. */
+#include <arpa/inet.h>
+
 #include "core/base/check.h"
 #include "core/server/clients/service.h"
+#include "core/server/clients/zookeeper/acl_check.h"
 #include "tests/lib/server/zk_pair.h"
+#include "tests/sim/scenarios/scenarios.h"
+#include "tests/sim/server/port.h"
 
 #define ANN "ann:7RJfAeIvrl4zdj6sS2fXrQHDvHM=" /* her password is "secret" */
 
@@ -219,6 +224,25 @@ static void a_digest_needs_one_name_and_one_hash(void)
     end();
 }
 
+static bool has_ip_identity(const char *address)
+{
+    struct conn *c =
+        LIST_FIRST(&scene_node(world, 1)->front->service.conns, struct conn, member);
+
+    IS(inet_pton(AF_INET6, address, c->address), 1);
+    const struct bytes all = zk_identities(c);
+
+    return memmem(all.ptr, all.len, "\x20\x01\x0d\xb8", 4) != NULL;
+}
+
+static void an_ip_identity_belongs_only_to_an_ipv4_client(void)
+{
+    begin();
+    OK(has_ip_identity("::ffff:2001:db8"));
+    OK(!has_ip_identity("2001:db8::") && !has_ip_identity("fd00::2001:db8"));
+    end();
+}
+
 int main(void)
 {
     TEST(a_list_is_kept_to);
@@ -233,5 +257,6 @@ int main(void)
     TEST(a_login_applies_to_the_writes_that_are_sent_behind_it);
     TEST(an_acl_elsewhere_does_not_turn_a_race_into_a_disconnect);
     TEST(a_digest_needs_one_name_and_one_hash);
+    TEST(an_ip_identity_belongs_only_to_an_ipv4_client);
     return tap_done();
 }

@@ -23,11 +23,14 @@ static const struct zk_conn *own_of(const struct conn *c)
     return (const struct zk_conn *) (const void *) c->own;
 }
 
-static bool is_v4(const struct conn *c)
+/* NULL for an IPv6 client. An unknown address counts as 0.0.0.0. */
+static const uint8_t *v4_of(const struct conn *c)
 {
-    static const uint8_t zeros[12];
+    static const uint8_t unknown[sizeof c->address];
+    const bool is_v4 = memcmp(c->address, V4_MAPPED_PREFIX, V4_MAPPED_PREFIX_BYTES) == 0 ||
+                       memcmp(c->address, unknown, sizeof unknown) == 0;
 
-    return memcmp(c->address + 4, zeros, sizeof zeros) == 0;
+    return is_v4 ? c->address + V4_MAPPED_PREFIX_BYTES : NULL;
 }
 
 /* Returns the connection's Tidelock user (core/access), usually from its certificate, or "". */
@@ -80,7 +83,7 @@ struct bytes zk_identities(const struct conn *c)
         return buf_bytes(out);
     }
     buf_put_bytes_raw(out, buf_bytes(&own_of(c)->logins));
-    if (is_v4(c)) acl_identity_put(out, "ip", bytes_of(c->address, 4));
+    if (v4_of(c) != NULL) acl_identity_put(out, "ip", bytes_of(v4_of(c), 4));
     if (user_of(c).len > 0) {
         acl_identity_put(out, "x509", user_of(c));
         acl_identity_put(out, "sasl", user_of(c));
@@ -137,7 +140,8 @@ void zk_put_ids(struct buf *out, const struct conn *c)
     struct reader r = reader_of(buf_bytes(&own->logins));
     char text[INET6_ADDRSTRLEN] = "";
 
-    (void) inet_ntop(is_v4(c) ? AF_INET : AF_INET6, c->address, text, sizeof text);
+    if (v4_of(c) != NULL) (void) inet_ntop(AF_INET, v4_of(c), text, sizeof text);
+    else (void) inet_ntop(AF_INET6, c->address, text, sizeof text);
     jute_put_int(out, (int32_t) own->ids_count + 1 + (user_of(c).len > 0) + own->is_super);
     jute_put_bytes(out, IP);
     jute_put_bytes(out, bytes_str(text));
