@@ -140,10 +140,12 @@ end
 
 -- The call timed out or was withdrawn: who waited to enter is out again; who waited for
 -- the others to leave has left all the same.
-function barrier.cancel(tx, args, name)
-  local directory <const> = name == "enter" and "/members/" or "/leavers/"
-  local mine <const> = args.path .. directory .. tx.id
-  if tx:exists(mine) then tx:delete(mine) end
+function barrier.cancel(tx, args)
+  for _, directory in ipairs { "/members/", "/leavers/" } do
+    local mine <const> = args.path .. directory .. tx.id
+    local stat <const> = tx:stat(mine)
+    if stat and stat.ephemeralOwner == tx.session then tx:delete(mine) end
+  end
   tx:leave(args.path)
 end
 

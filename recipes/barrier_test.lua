@@ -79,6 +79,17 @@ test("who dies or withdraws while entering makes room", function(t)
   for i = 1, 3 do t:equal(calls[i]:value().round, 1) end
 end)
 
+test("another recipe can cancel an entry, which deletes only the caller's node", function(t)
+  t:create("/tidelock/recipes/outer", [[return {
+    enter = function(tx) return tx:call("barrier.enter", { path = "/b", count = 2 }) end,
+    plant = function(tx) tx:create("/b/members/" .. tx.id) return tx:wait("/never") end,
+    cancel = function(tx) tx:call("barrier.cancel", { path = "/b" }) end }]], { parents = true })
+  t:session():start("outer.enter"):cancel()
+  t:equal(#t:children("/b/members"), 0)
+  t:session():start("outer.plant"):cancel()
+  t:equal(#t:children("/b/members"), 1)
+end)
+
 test("a round ends after as many runs as it has members, and a few", function(t)
   local count <const> = 60
   local clients <const>, calls <const> = clients_of(t, count), {}

@@ -239,11 +239,12 @@ end
 
 -- The call timed out or was withdrawn before it was granted.
 function rwlock.cancel(tx, args, name)
-  if name ~= "upgrade" then return tx:leave(args.path) end
+  if name ~= "upgrade" then tx:leave(args.path) end
+  if name == "read" or name == "write" then return end -- through tx:call, the function is unknown
   local lock <const> = args.path:match("^(.+)/readers/[^/]+$")
   for _, path in ipairs { args.path, lock } do
     local mark <const> = path .. "/upgrade"
-    if tx:get(mark) == tx.id then tx:delete(mark) end
+    if tx:get(mark) == tx.id and tx:stat(mark).ephemeralOwner == tx.session then tx:delete(mark) end
   end
 end
 

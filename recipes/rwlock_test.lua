@@ -70,6 +70,21 @@ test("an upgrade that is withdrawn leaves a reader", function(t)
   t:equal(release(t, r1), { released = true })
 end)
 
+test("another recipe can cancel an upgrade, which deletes only the caller's mark", function(t)
+  t:create("/tidelock/recipes/outer", [[return {
+    upgrade = function(tx, args) return tx:call("rwlock.upgrade", args) end,
+    plant = function(tx, args) tx:create(args.path .. "/upgrade", tx.id) return tx:wait("/never") end,
+    cancel = function(tx, args) tx:call("rwlock.cancel", args) end }]], { parents = true })
+  local s <const>, mark <const> = t:session(), LOCK.path .. "/upgrade"
+  read(s)
+  local up <const> = s:start("outer.upgrade", read(s):value())
+  t:ok(t:exists(mark))
+  up:cancel()
+  t:ok(not t:exists(mark))
+  s:start("outer.plant", LOCK):cancel()
+  t:ok(t:exists(mark))
+end)
+
 test("a writer becomes a reader, and readers come in", function(t)
   local s <const> = t:session()
   local w <const>, r <const>, later <const> = write(s), read(s), write(s)
