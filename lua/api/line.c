@@ -359,7 +359,7 @@ int tx_object_leave(lua_State *L)
     if (place.ptr == NULL) return 0;
     tx_charge_writes(L, run, 2);
     put_below(&run->queue, text_strictly_at(L, AT_PATH), "/queue");
-    if (bytes_equal(path_parent(place), buf_bytes(&run->queue)) &&
+    if (bytes_equal(path_parent(place), buf_bytes(&run->queue)) && has_number(path_name(place)) &&
         tx_read(run->tx, place, &n) && n.owner == run->tx->session) {
         raise_if(L, tx_delete(run->tx, place, -1), place);
     }

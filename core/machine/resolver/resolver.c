@@ -446,6 +446,7 @@ static int submit(struct resolver *r, const struct resolver_request *request,
 
     r->cpu_ms += quarantine_cpu_ms(r->quarantine) - asked_cpu_ms;
     recalls_note_busy(r);
+    if (patient && work.awaits_other_team) return ERR_PENDING; /* cleanups.c wakes it */
     if (patient && pacing_pauses(r, &work)) return ERR_RESTING;
     if (patient) try_begin(r, request->tries);
     const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);

@@ -601,6 +601,32 @@ static void a_waiter_leaves_its_queue_although_its_cancel_cannot_be_deferred(voi
     end();
 }
 
+static void the_searches_for_the_entries_of_skipped_cancels_have_a_limit(void)
+{
+    enum { CALLS = 800 };
+    size_t calls[CALLS];
+
+    begin();
+    for (int i = 0; i < 3; i++)
+        run("for i = 1, 1000 do tx:create('/z/', '', { ephemeral = true, sequential = "
+            "true, parents = true }) end");
+    IS(put_source("r", OLD), 0);
+    IS(put_source(
+           "other",
+           "return { wait = function(tx) tx:enter('/q') return tx:wait('/never') end,\n"
+           "  cancel = function(tx) tx:call('r.none') end }"),
+       0);
+    for (int i = 0; i < CALLS; i++) calls[i] = start_call(session, "other", "wait");
+    t.rounds_max = 1;
+    IS(put_source("r", STAGED("", "") " function m.none() while true do end end return m"),
+       0);
+    for (int i = 0; i < CALLS; i++) trial_cancel(&t, calls[i]);
+    IS(node_at("/q/queue").children, CALLS);
+    finish_migration("r", "/end");
+    OK(node_at("/q/queue").children > 0 && node_at("/q/queue").children < CALLS - 200);
+    end();
+}
+
 int main(void)
 {
     TEST(a_validator_discards_the_writes_of_a_trigger_whether_deferred_or_not);
@@ -628,5 +654,6 @@ int main(void)
     TEST(an_expiry_pays_for_deferring_triggers_below_a_large_position);
     TEST(a_finishing_migration_defers_no_cancel_for_the_triggers_that_it_fires);
     TEST(a_waiter_leaves_its_queue_although_its_cancel_cannot_be_deferred);
+    TEST(the_searches_for_the_entries_of_skipped_cancels_have_a_limit);
     return tap_done();
 }

@@ -178,6 +178,152 @@ static void another_teams_deferred_cancel_holds_a_retry_but_no_lock(void)
     end();
 }
 
+static int try_call(const char *recipe)
+{
+    const struct trial_session *s = (const struct trial_session *) t.sessions.ptr;
+    struct buf request = { 0 };
+
+    while (s->id != shop) s++;
+    request_encode(&request, &(struct request){ .kind = REQUEST_CALL,
+                                                .by = s->by,
+                                                .recipe = bytes_str(recipe),
+                                                .function = BYTES_LIT("f"),
+                                                .args = BYTES_LIT("\xc0") });
+    const int code = resolver_try(
+        t.resolver,
+        &(struct resolver_request){ .origin = 1, .request = buf_bytes(&request) }, t.now);
+
+    buf_fini(&request);
+    return code;
+}
+
+/* ERR_RESTING would pause all of the user's connections. */
+static void such_a_retry_holds_only_its_connection_until_the_last_cancel(void)
+{
+    begin_with_recipe("f = function(tx) " AWAIT_GO
+                      "tx:fail('no') end, cancel = function(tx) " COUNT_RUN "end");
+    IS(park("pay_a", 2), 2);
+    lease_mirror("/pay/runs");
+    create("/pay/go", "");
+    recalls_finish(t.resolver, t.now.now_ms + 2000);
+    (void) resolver_prefetch_subtree(t.resolver); /* reports the end of the recall */
+    IS(try_call("pay_a"), ERR_PENDING);
+    cleanups_run_first_of_users(t.resolver);
+    OK(!resolver_prefetch_subtree(t.resolver));
+    cleanups_run_first_of_users(t.resolver);
+    OK(resolver_prefetch_subtree(t.resolver));
+    end();
+}
+
+#define ON_LEAVING(body)                                                                   \
+    "on = { { path = '/pay/*/queue/*', react = '_left' } }, cancel = function() "          \
+    "error('no') end,"                                                                     \
+    "_left = function(tx, e) if e.cause == 'closed' then " body " end end,"
+#define ENTER_AND_FAIL "f = function(tx) tx:enter('/pay/q') " AWAIT_GO "tx:fail('no') end"
+
+static void the_entry_of_a_failed_cancel_fires_triggers_that_cannot_keep_it(void)
+{
+    for (int fails = 0; fails <= 1; fails++) {
+        begin_with_recipe(fails ? ON_LEAVING(COUNT_RUN "error('no')") ENTER_AND_FAIL
+                                : ON_LEAVING(COUNT_RUN) ENTER_AND_FAIL);
+        trial_time_out(&t, start_call(shop, "pay_a", "f"));
+        IS(park("pay_a", 1), 1);
+        create("/pay/go", "");
+        IS(children_at("/pay/q/queue"), 0);
+        IS(children_at("/pay/runs"), fails ? 0 : 2);
+        end();
+    }
+}
+
+static void a_failed_cancel_removes_a_limited_number_of_entries(void)
+{
+    begin_with_recipe(ON_LEAVING(
+        COUNT_RUN) "f = function(tx) if tx:exists('/pay/go') then tx:fail('no') end "
+                   "for i = 1, 300 do tx:enter('/pay/' .. i) end return tx:wait('/pay/go') "
+                   "end");
+    IS(park("pay_a", 1), 1);
+    create("/pay/go", "");
+    IS(children_at("/pay/runs"), 256);
+    end();
+}
+
+static struct work_clock work_clock;
+static void (*run_script)(struct scripts *, const struct script_call *, struct tx *,
+                          struct script_result *);
+static uint64_t cancels, cancel_turn, trigger_turn;
+
+static void cancel_slowly(struct scripts *s, const struct script_call *call, struct tx *tx,
+                          struct script_result *out)
+{
+    if (call->cancel) work_clock.cpu_ms += TURN_CPU_MS_MAX;
+    cancels += call->cancel;
+    *(call->cancel ? &cancel_turn : &trigger_turn) = t.resolver->turn;
+    run_script(s, call, tx, out);
+}
+
+static void those_triggers_wait_for_the_turn_after_a_slow_cancel(void)
+{
+    static struct quarantine quarantine = { .clock = &work_clock };
+
+    for (int times_out = 0; times_out <= 1; times_out++) {
+        begin_with_recipe(ON_LEAVING(COUNT_RUN) ENTER_AND_FAIL);
+        const size_t call = start_call(shop, "pay_a", "f");
+
+        t.resolver->quarantine = &quarantine;
+        run_script = t.resolver->scripts->run;
+        t.resolver->scripts->run = cancel_slowly;
+        cancels = 0;
+        if (times_out) trial_time_out(&t, call);
+        else create("/pay/go", "");
+        trial_advance(&t, 100);
+        (void) resolver_prefetch_subtree(t.resolver);
+        trial_advance(&t, 100);
+        STR(outcome(call), times_out ? "timeout" : "refused");
+        IS(children_at("/pay/runs"), 1);
+        IS(cancels, 1);
+        OK(trigger_turn > cancel_turn);
+        end();
+    }
+}
+
+#define TAKE_LOCK                                                                          \
+    "tx:create('/pay/q/queue/holder', '', { ephemeral = true, parents = true }) "
+#define FORGE_NOTE                                                                         \
+    "tx:create('/pay/q/calls/' .. tx.id, '/pay/q/queue/holder', { ephemeral = true, "      \
+    "parents = true }) "                                                                   \
+    "return tx:wait('/pay/go') "
+
+static void end_with_the_lock_after_a_timeout(const char *recipe)
+{
+    const size_t call = start_call(shop, recipe, "f");
+
+    STR(outcome(call), "waits");
+    trial_time_out(&t, call);
+    IS(children_at("/pay/q/calls"), 0);
+    IS(children_at("/pay/q/queue"), 1);
+    end();
+}
+
+static void a_forged_note_deletes_no_lock_of_the_caller(void)
+{
+    for (int leaves = 0; leaves <= 1; leaves++) {
+        begin_with_recipe(formatted("take = function(tx) " TAKE_LOCK
+                                    "end, f = function(tx) " FORGE_NOTE
+                                    "end, cancel = function(tx) %s end",
+                                    leaves ? "tx:leave('/pay/q')" : "error('no')"));
+        STR(outcome(start_call(shop, "pay_a", "take")), "");
+        end_with_the_lock_after_a_timeout("pay_a");
+    }
+    /* The lock has the note's transaction, but other code has created it. */
+    begin_with_recipe("f = function(tx) " FORGE_NOTE "end");
+    IS(put_source("outer",
+                  "return { f = function(tx) " TAKE_LOCK
+                  "return tx:call('pay_a.f') end, cancel = function() error('no') end }"),
+       0);
+    IS(write_node(WANT_SET, ACCESS_USERS "/shop", "allow outer,pay_a /pay"), 0);
+    end_with_the_lock_after_a_timeout("outer");
+}
+
 int main(void)
 {
     TEST(a_woken_call_passes_its_users_slow_calls_in_another_teams_recipe);
@@ -188,5 +334,10 @@ int main(void)
     TEST(but_the_calls_still_count_against_their_user);
     TEST(a_user_who_holds_little_can_wait_when_others_have_filled_the_cluster);
     TEST(another_teams_deferred_cancel_holds_a_retry_but_no_lock);
+    TEST(such_a_retry_holds_only_its_connection_until_the_last_cancel);
+    TEST(the_entry_of_a_failed_cancel_fires_triggers_that_cannot_keep_it);
+    TEST(a_failed_cancel_removes_a_limited_number_of_entries);
+    TEST(those_triggers_wait_for_the_turn_after_a_slow_cancel);
+    TEST(a_forged_note_deletes_no_lock_of_the_caller);
     return tap_done();
 }

@@ -143,7 +143,7 @@ static void ask_for_waits(struct resolver *r)
     }
 }
 
-static bool is_built_in(const struct resolver *r, const struct request *q)
+bool call_is_built_in(const struct resolver *r, const struct request *q)
 {
     return r->scripts->is_built_in != NULL && r->scripts->is_built_in(q->recipe);
 }
@@ -155,7 +155,7 @@ static enum overdraft overdraft_of_triggers(const struct resolver *r, const stru
 {
     const bool frees = r->tx.tally.nodes < r->tx.nodes_before;
 
-    return frees && is_built_in(r, q) && !r->tx.full ? OVERDRAFT_ALL : OVERDRAFT_NONE;
+    return frees && call_is_built_in(r, q) && !r->tx.full ? OVERDRAFT_ALL : OVERDRAFT_NONE;
 }
 
 /* What the run wrote is judged by event functions, beside which its own result is kept.
@@ -182,7 +182,7 @@ static bool call_passes(struct resolver *r, const struct parked_call *c, const s
 
 void call_cancel_bare(struct resolver *r, const struct asker *a, const struct request *q)
 {
-    if (!is_built_in(r, q)) {
+    if (!call_is_built_in(r, q)) {
         call_leave_queues(r, a);
         return;
     }
@@ -204,7 +204,7 @@ static bool run_cancel(struct resolver *r, const struct parked_call *c, const st
         return true;
     }
     if (!quarantine_enter(r->quarantine, &work)) return false;
-    if (!c->asker.is_proven && !is_built_in(r, q)) txn_ask(r, &c->asker, q->recipe);
+    if (!c->asker.is_proven && !call_is_built_in(r, q)) txn_ask(r, &c->asker, q->recipe);
     run_script(r, c, q, NULL, true);
     r->cancelling = true;
     const bool passes = call_passes(r, c, q);
@@ -217,23 +217,41 @@ static bool run_cancel(struct resolver *r, const struct parked_call *c, const st
     return true;
 }
 
-/* Begins a transaction with the writes of `cancel`, or of call_leave_queues(). False: it gave way
- * after waiting for the disk, and must run again. The budget is its own, because an enclosing try
- * may have done something that cannot be repeated. */
-static bool txn_begin_cancel(struct resolver *r, struct parked_call *c, const struct request *q,
-                             bool may_give_way)
+/* When a cancellation may continue in a later turn. Each value includes the one before it. */
+enum cancel_pause { PAUSES_NEVER, PAUSES_AFTER_SLOW_FAILURE, PAUSES_FOR_DISK };
+
+/* False: `cancel` gave way after waiting for the disk. The budget is its own, because an enclosing
+ * try may have done something that cannot be repeated. */
+static bool try_cancel(struct resolver *r, struct parked_call *c, const struct request *q,
+                       enum cancel_pause pauses)
 {
     struct io_budget budget = io_budget_of(&r->pending.view, c->tries);
 
     txn_begin(r, c->asker.session, CALL_OPS_MAX);
-    if (may_give_way) r->tx.io_budget = &budget;
-    const bool passes = run_cancel(r, c, q);
-
+    if (pauses == PAUSES_FOR_DISK) r->tx.io_budget = &budget;
+    c->cancel_has_failed = !run_cancel(r, c, q) && !budget.gave_way;
     r->tx.io_budget = NULL;
-    if (budget.gave_way) txn_begin(r, c->asker.session, 0);
-    else if (!passes) call_leave_queues(r, &c->asker);
     if (!r->trying) r->fuel += io_budget_cost_us(&budget) * FUEL_OF_A_US; /* else try_end() does */
-    if (!budget.gave_way) return true;
+    return !budget.gave_way;
+}
+
+/* Begins a transaction with the writes of `cancel`, or of call_leave_queues(). False: it must continue
+ * in a later turn. A slow `cancel` and the triggers of its queue entries never share one turn. */
+static bool txn_begin_cancel(struct resolver *r, struct parked_call *c, const struct request *q,
+                             enum cancel_pause pauses)
+{
+    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
+    const bool has_run = c->cancel_has_failed || try_cancel(r, c, q, pauses);
+    const bool was_slow = quarantine_cpu_ms(r->quarantine) - began_cpu_ms >= TURN_CPU_MS_MAX;
+
+    if (has_run && !c->cancel_has_failed) return true;
+    if (has_run && (!was_slow || pauses == PAUSES_NEVER)) {
+        call_leave_queues(r, &c->asker);
+        if (!was_slow) call_follow_leaving(r, &c->asker, q);
+        return true;
+    }
+    if (has_run) r->fuel += TURN_FUEL_MAX;
+    txn_begin(r, c->asker.session, 0);
     c->tries++;
     r->gave_way = true;
     return false;
@@ -245,7 +263,7 @@ void call_run_deferred_cancel(struct resolver *r, const struct asker *a, struct 
     struct request q;
 
     CHECK(request_decode(request, &q) == 0);
-    (void) txn_begin_cancel(r, &c, &q, false);
+    (void) txn_begin_cancel(r, &c, &q, PAUSES_NEVER);
 }
 
 /* The run needed a recipe that is being migrated. Its writes are dropped, and the call waits for
@@ -285,7 +303,8 @@ static enum cancel_outcome call_clean_up(struct resolver *r, struct parked_call 
 {
     const struct asker nobody = { 0 };
 
-    if (!txn_begin_cancel(r, c, q, may_give_way)) return CANCEL_GAVE_WAY;
+    if (!txn_begin_cancel(r, c, q, may_give_way ? PAUSES_FOR_DISK : PAUSES_AFTER_SLOW_FAILURE))
+        return CANCEL_GAVE_WAY;
     tx_finish(&r->tx);
     if (!txn_fits(r, 0)) cancel_undone(r, q);
     if (r->tx.ops.len == 0 || !txn_fits(r, 0)) return CANCEL_DONE;
@@ -317,6 +336,7 @@ static void cleanup_defer(struct resolver *r, const struct parked_call *c)
     copy->usage = c->usage;
     copy->account = c->account;
     copy->only_held = c->only_held;
+    copy->cancel_has_failed = c->cancel_has_failed;
     call_orphan(r, copy, &one);
     cleanups_add(r, &one);
 }
@@ -363,7 +383,7 @@ static int call_run(struct resolver *r, struct parked_call *c, const struct requ
     int code = 0;
 
     if (has_waited && !c->waits) c->only_held = held_call_is_marked(r, &c->asker);
-    r->out.held = false;
+    r->out.held = c->cancel_has_failed = false;
     if (quarantine_enter(r->quarantine, &work)) {
         code = run_once(r, c, q, &good);
         quarantine_leave(r->quarantine, &work);
@@ -393,7 +413,7 @@ int call_start(struct resolver *r, const struct asker *a, const struct request *
     }
     c = call_new(a, request);
     c->account = c->usage = principal_usage(r, a);
-    if (c->usage != NULL && !is_built_in(r, q)) c->account = call_account(r, c->usage, q->recipe);
+    if (c->usage != NULL && !call_is_built_in(r, q)) c->account = call_account(r, c->usage, q->recipe);
     code = call_run(r, c, q);
     if (code == ERR_PENDING && !is_put_off(r)) return 0;
     call_finish(r, c);
@@ -452,7 +472,8 @@ static enum cancel_outcome call_withdraw(struct resolver *r, struct parked_call 
 
     CHECK(request_decode(c->request, &q) == 0);
     result.message = bytes_str(error_name(code));
-    if (!txn_begin_cancel(r, c, &q, may_give_way)) return CANCEL_GAVE_WAY;
+    if (!txn_begin_cancel(r, c, &q, may_give_way ? PAUSES_FOR_DISK : PAUSES_NEVER))
+        return CANCEL_GAVE_WAY;
     if (txn_awaits_recall(r)) return CANCEL_AWAITS_RECALL;
     watches_drop(r, c);
     txn_answer(r, &c->asker, &result);

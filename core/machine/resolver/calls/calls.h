@@ -39,11 +39,12 @@ struct parked_call {
     bool recorded;        /* this reign has put it into a batch */
     bool only_held; /* it has waited only for migrations, and its function never ran */
     bool woken;
-    bool has_cancel;    /* as in struct script_result */
-    int withdrawn;      /* its result, once its `cancel` has had its turn; or 0 */
-    struct buf sources; /* as in struct script_call */
-    bool is_queued;     /* it counts in account->queued */
-    uint32_t tries;     /* that were put off since it was woken */
+    bool has_cancel;        /* as in struct script_result */
+    bool cancel_has_failed; /* only the removal of its queue entries remains */
+    int withdrawn;          /* its result, once its `cancel` has had its turn; or 0 */
+    struct buf sources;     /* as in struct script_call */
+    bool is_queued;         /* it counts in account->queued */
+    uint32_t tries;         /* that were put off since it was woken */
     struct list by_lane, by_ready, by_turn;
     struct list watches;
     struct user_usage *usage;   /* charged while it waits; may be NULL */
@@ -143,6 +144,7 @@ bool call_attach(struct resolver *r, const struct asker *a, const struct request
 void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq);
 /* Withdraws the waiting call that has the asker's seq. */
 void call_abandon(struct resolver *r, const struct asker *a);
+bool call_is_built_in(const struct resolver *r, const struct request *q);
 /* For a `cancel` that a migration skips. Begins a transaction without triggers, which runs that of a
  * built-in recipe, or else call_leave_queues(). */
 void call_cancel_bare(struct resolver *r, const struct asker *a, const struct request *q);
@@ -173,6 +175,9 @@ enum cancel_outcome call_orphan_cancel(struct resolver *r, struct list *orphans,
 
 /* queue_entries.c: begins a transaction that takes the call out of its wait queues, without triggers. */
 void call_leave_queues(struct resolver *r, const struct asker *a);
+/* Adds the triggers that the end of the session would have fired for those entries. */
+void call_follow_leaving(struct resolver *r, const struct asker *a,
+                         const struct request *q);
 
 /* cleanups.c */
 void cleanups_add(struct resolver *r, struct list *orphans); /* takes all of them */

@@ -39,8 +39,9 @@ static void run_first(struct resolver *r, struct list *queue)
 
     list_init(&one);
     take_first(queue, &one);
-    if (call_orphan_cancel(r, &one, false) != CANCEL_DONE)
+    if (call_orphan_cancel(r, &one, false) == CANCEL_AWAITS_RECALL)
         list_splice(&r->calls->cleanups_recalling, &one);
+    cleanups_add(r, &one); /* unless it is done */
 }
 
 void cleanups_run(struct resolver *r)
@@ -59,8 +60,12 @@ void cleanups_run_first_of_users(struct resolver *r)
         list_push(&r->calls->cleanups_paused, &c->by_lane);
         return;
     }
+    const bool is_foreign = c->account != c->usage;
+
     run_first(r, &r->calls->user_cleanups);
     pacing_charge(r, &work, 0);
+    /* The requests that were put off for these cleanups come again. */
+    if (is_foreign && work.user->cleanups.queued == NULL) r->gave_way = true;
 }
 
 void cleanups_clear(struct resolver *r)

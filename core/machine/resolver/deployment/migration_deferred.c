@@ -4,7 +4,12 @@
 #include "core/machine/resolver/triggers/deferred.h"
 #include "core/tree/path.h"
 
-enum { DEFERRED_FUEL = 500, INDIRECT_FUEL_MAX = 100 * SCRIPT_FUEL_MAX };
+enum {
+    DEFERRED_FUEL = 500,
+    INDIRECT_FUEL_MAX = 100 * SCRIPT_FUEL_MAX,
+    /* Until then, the queue entries of a skipped `cancel` are searched for. */
+    SEARCHES_FUEL_MAX = INDIRECT_FUEL_MAX + 20 * SCRIPT_FUEL_MAX,
+};
 
 /* The members stay blocked until the queue is empty, so other recipes get only a limited time. */
 static bool may_run(struct resolver *r, const struct migration *m, struct bytes recipe,
@@ -81,13 +86,11 @@ static void run_cancel(struct resolver *r, const struct migration *m, struct rea
 
     a.is_proven = reader_left(entry) == 0 || read_u8(entry) != 0; /* 0.3.0 stored no flag */
     if (entry->bad || request_decode(request, &q) != 0 || q.kind != REQUEST_CALL) return;
-    if (!may_run(r, m, q.recipe, q.function)) {
-        call_cancel_bare(r, &a, &q);
-        return;
-    }
     const uint64_t fuel = resolver_fuel(r);
 
-    call_run_deferred_cancel(r, &a, request);
+    if (may_run(r, m, q.recipe, q.function)) call_run_deferred_cancel(r, &a, request);
+    else if (m->turn->indirect_fuel < SEARCHES_FUEL_MAX || call_is_built_in(r, &q))
+        call_cancel_bare(r, &a, &q);
     charge(r, m, q.recipe, fuel);
 }
 

@@ -51,8 +51,9 @@ static struct paced_work begin_request(struct resolver *r, struct user_usage *u,
 {
     struct paced_work w = begin_after_cleanups(r, u, &u->pace);
 
-    w.awaits_cleanup |= q->kind == REQUEST_CALL && has_foreign_cleanups(r, u) &&
-                        call_account(r, u, q->recipe) != u;
+    w.awaits_other_team = q->kind == REQUEST_CALL && has_foreign_cleanups(r, u) &&
+                          call_account(r, u, q->recipe) != u;
+    w.awaits_cleanup |= w.awaits_other_team;
     return w;
 }
 

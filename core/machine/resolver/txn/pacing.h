@@ -19,6 +19,7 @@ struct paced_work {
     uint64_t fuel;                     /* of the resolver when the work began */
     size_t batch_bytes, pending_bytes; /* likewise */
     bool awaits_cleanup, awaits_rules;
+    bool awaits_other_team; /* its cleanup need not hold the user's other connections */
     bool is_step; /* of work that the server has split, so its length costs nothing extra */
     uint32_t began_cpu_ms;
 };
