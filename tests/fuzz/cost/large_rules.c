@@ -131,3 +131,59 @@ void large_rules(struct client *c)
     inherit_role(admin);
     (one_in(3) ? report_denials : change_rules)(c, admin);
 }
+
+enum { DEEP_RULES = 128, MIRRORS = 64, LISTINGS = 1000 };
+
+/* Every rule matches /a/a/... up to its last name, with wildcards in other places. */
+static struct bytes deep_rules(uint32_t depth)
+{
+    struct buf text = { 0 };
+
+    for (uint32_t i = 0; i < DEEP_RULES; i++) {
+        buf_put_text(&text, "allow read ");
+        for (uint32_t level = 0, bits = i; level < depth; level++, bits >>= 1)
+            buf_put_text(&text, bits & 1 ? "/*" : "/a");
+        buf_put_text(&text, "/x\n");
+    }
+    return value_keep(&text);
+}
+
+static void enable_deep_mirror(uint32_t depth, uint32_t number)
+{
+    struct buf path = { 0 }, params = { 0 };
+
+    shape_put_repeated(&path, "/a", depth);
+    buf_printf(&path, "/%u", number);
+    pack_array(&params, 1);
+    pack_str(&params, value_keep(&path));
+    msgpack_send(&clients[CLIENT_ADMIN], METHOD_MIRROR_ENABLE, &params);
+}
+
+void hidden_rows(struct client *c)
+{
+    static struct client reader;
+    struct buf batch = { 0 };
+    const uint32_t depth = shape_amount(200);
+
+    large_rules_add_users(1);
+    traffic_begin(&clients[CLIENT_ADMIN]);
+    put_node(&clients[CLIENT_ADMIN], BYTES_LIT(ACCESS_USERS "/u000"), deep_rules(depth));
+    for (uint32_t i = 0; i < MIRRORS; i++) enable_deep_mirror(depth, i);
+    flush(&clients[CLIENT_ADMIN]);
+    reader = (struct client){ .protocol = c->protocol,
+                              .identity = IDENTITY_COUNT,
+                              .server = c->server };
+    client_connect(&reader, true);
+    traffic_wait(200);
+    reader.batch = &batch;
+    for (int i = 0; i < LISTINGS; i++) {
+        struct buf params = { 0 };
+
+        pack_array(&params, 0);
+        msgpack_send(&reader, METHOD_MIRROR_LIST, &params);
+    }
+    reader.batch = NULL;
+    client_send(&reader, value_keep(&batch));
+    traffic_wait(200);
+    client_close(&reader);
+}

@@ -381,6 +381,8 @@ const struct step STEPS[] = {
     { "paused crowd", paused_crowd, 1, 1 },
     { "repeated cleanups", repeated_cleanups, 1, 1 },
     { "implied operations", implied_operations, 1, 1 },
+    { "hidden rows", hidden_rows, 1, 1 },
+    { "failed cancel", failed_cancel, 1, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

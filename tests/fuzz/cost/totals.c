@@ -3,6 +3,7 @@
 #include "tests/fuzz/cost/large_rules.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/recipe_steps.h"
+#include "tests/fuzz/cost/shape.h"
 #include "tests/fuzz/cost/steps.h"
 #include "tests/fuzz/cost/traffic.h"
 #include "tests/fuzz/cost/writing.h"
@@ -184,4 +185,29 @@ void implied_operations(struct client *c)
     deploy(c, "app_implied", value_keep(&source));
     call(c, "app_implied.f", 50);
     traffic_wait(300);
+}
+
+void failed_cancel(struct client *c)
+{
+    struct buf source = { 0 }, params = { 0 };
+
+    buf_printf(&source,
+               "return { on = { { path = '/a/queues/*/queue/*', react = '_f' } },\n"
+               "  _f = function(tx, e) if e.kind ~= 'delete' then return end\n"
+               "    for _ = 1, %u do tx:set('/a/queues', '') end end,\n"
+               "  cancel = function() for _ = 1, %u do end error('no') end,\n"
+               "  f = function(tx) local n = tx:exists('/a/queues') and "
+               "tx:count('/a/queues') or 0\n"
+               "    if n >= %u then return tx:wait('/a/none') end\n"
+               "    for i = 1, 50 do tx:enter('/a/queues/' .. n + i) end\n"
+               "    return tx:wait('/a/none', { within = 10 }) end }",
+               shape_amount(5000), shape_amount(2000000), shape_amount(6000));
+    deploy(c, "app_failing", value_keep(&source));
+    flush(c);
+    pack_array(&params, 3);
+    pack_cstr(&params, "app_failing.f");
+    pack_nil(&params);
+    send_write_within(c, METHOD_CALL, &params, 3000);
+    flush(c);
+    traffic_wait(3500);
 }

@@ -12,5 +12,7 @@ void paused_crowd(struct client *c);
 void repeated_cleanups(struct client *c);
 /* The triggers of one expiry create nodes with many missing parents. */
 void implied_operations(struct client *c);
+/* A call has entered many queues with triggers, and its `cancel` function fails. */
+void failed_cancel(struct client *c);
 
 #endif
