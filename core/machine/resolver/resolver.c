@@ -354,9 +354,10 @@ static int run_one_put_off(struct resolver *r, int first)
 {
     static void (*const run[])(struct resolver *) = { held_run_first, call_run_first,
                                                       lanes_answer_first,
-                                                      cleanups_run_first_of_users };
+                                                      cleanups_run_first_of_users,
+                                                      watches_wake_more };
     const struct list *queues[] = { &r->calls->ripe, &r->calls->ready, &r->calls->unanswered,
-                                    &r->calls->user_cleanups };
+                                    &r->calls->user_cleanups, &r->calls->waking };
     enum { QUEUES = sizeof run / sizeof *run };
 
     for (int i = first; i < first + QUEUES; i++) {
@@ -373,7 +374,7 @@ static int run_one_put_off(struct resolver *r, int first)
 static bool has_put_off(const struct calls *c)
 {
     return !list_empty(&c->ripe) || !list_empty(&c->ready) || !list_empty(&c->unanswered) ||
-           !list_empty(&c->user_cleanups);
+           !list_empty(&c->user_cleanups) || !list_empty(&c->waking);
 }
 
 /* Held requests go first: they are older than what they may wake. Each item can make more of
@@ -682,7 +683,7 @@ static bool is_behind(const struct resolver *r)
                           !list_empty(&r->calls->cleanups) || !list_empty(&r->calls->user_cleanups) ||
                           !list_empty(&r->calls->cleanups_paused) ||
                           !list_empty(&r->calls->cleanups_recalling) ||
-                          !list_empty(&r->calls->unanswered) ||
+                          !list_empty(&r->calls->unanswered) || !list_empty(&r->calls->waking) ||
                           !list_empty(&r->calls->ripe) || !list_empty(&r->calls->ripe_paused) ||
                           (r->acl_upgrade->phase != ACL_UPGRADE_IDLE && !r->full));
 }

@@ -383,6 +383,7 @@ const struct step STEPS[] = {
     { "implied operations", implied_operations, 1, 1 },
     { "hidden rows", hidden_rows, 1, 1 },
     { "failed cancel", failed_cancel, 1, 1 },
+    { "waiting crowd", waiting_crowd, 1, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

@@ -211,3 +211,36 @@ void failed_cancel(struct client *c)
     flush(c);
     traffic_wait(3500);
 }
+
+static void start_waiting_calls(struct client *c, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        struct buf params = { 0 };
+
+        pack_array(&params, 3);
+        pack_cstr(&params, "app_waiting.f");
+        pack_nil(&params);
+        send_write(c, METHOD_CALL, &params);
+    }
+    traffic_allow(STEP_WORK);
+    traffic_wait(100);
+}
+
+void waiting_crowd(struct client *c)
+{
+    const uint32_t users = shape_amount(56);
+
+    deploy(
+        c, "app_waiting",
+        BYTES_LIT(
+            "local paths = {} for i = 1, 45 do paths[i] = '/a/awaited' .. i end\n"
+            "return { wake = function(tx, n) for i = 1, n do tx:create(paths[i]) end end,\n"
+            "  f = function(tx) return tx:exists(paths[1]) or tx:wait(table.unpack(paths)) "
+            "end }"));
+    flush(c);
+    connect_crowd(c, users, users);
+    for (uint32_t i = 0; i < users; i++) start_waiting_calls(&crowd[i], 1000);
+    traffic_begin(c);
+    call(c, "app_waiting.wake", shape_amount(45));
+    for (uint32_t i = 0; i < users; i++) client_close(&crowd[i]);
+}

@@ -14,5 +14,7 @@ void repeated_cleanups(struct client *c);
 void implied_operations(struct client *c);
 /* A call has entered many queues with triggers, and its `cancel` function fails. */
 void failed_cancel(struct client *c);
+/* One write wakes the calls of many users, each of which waits for many paths. */
+void waiting_crowd(struct client *c);
 
 #endif

@@ -265,7 +265,7 @@ static void those_triggers_wait_for_the_turn_after_a_slow_cancel(void)
 {
     static struct quarantine quarantine = { .clock = &work_clock };
 
-    for (int times_out = 0; times_out <= 1; times_out++) {
+    for (int how = 0; how < 3; how++) {
         begin_with_recipe(ON_LEAVING(COUNT_RUN) ENTER_AND_FAIL);
         const size_t call = start_call(shop, "pay_a", "f");
 
@@ -273,12 +273,13 @@ static void those_triggers_wait_for_the_turn_after_a_slow_cancel(void)
         run_script = t.resolver->scripts->run;
         t.resolver->scripts->run = cancel_slowly;
         cancels = 0;
-        if (times_out) trial_time_out(&t, call);
-        else create("/pay/go", "");
+        if (how == 0) trial_time_out(&t, call);
+        else if (how == 1) create("/pay/go", "");
+        else trial_end(&t, shop);
         trial_advance(&t, 100);
         (void) resolver_prefetch_subtree(t.resolver);
         trial_advance(&t, 100);
-        STR(outcome(call), times_out ? "timeout" : "refused");
+        STR(outcome(call), how == 0 ? "timeout" : how == 1 ? "refused" : "session_expired");
         IS(children_at("/pay/runs"), 1);
         IS(cancels, 1);
         OK(trigger_turn > cancel_turn);
@@ -324,6 +325,73 @@ static void a_forged_note_deletes_no_lock_of_the_caller(void)
     end_with_the_lock_after_a_timeout("outer");
 }
 
+static uint32_t elapsed_at_trigger_ms;
+
+static void cancel_quickly(struct scripts *s, const struct script_call *call, struct tx *tx,
+                           struct script_result *out)
+{
+    if (call->cancel) work_clock.cpu_ms += 10;
+    else
+        elapsed_at_trigger_ms =
+            work_clock.cpu_ms - t.resolver->quarantine->current->began_cpu_ms;
+    run_script(s, call, tx, out);
+}
+
+static void a_quick_cancel_shares_its_deadline_with_those_triggers(void)
+{
+    static struct quarantine quarantine = { .clock = &work_clock };
+
+    begin_with_recipe(ON_LEAVING(COUNT_RUN) ENTER_AND_FAIL);
+    const size_t call = start_call(shop, "pay_a", "f");
+
+    t.resolver->quarantine = &quarantine;
+    run_script = t.resolver->scripts->run;
+    t.resolver->scripts->run = cancel_quickly;
+    trial_time_out(&t, call);
+    IS(elapsed_at_trigger_ms, 10);
+    end();
+}
+
+enum { WIDE_CALLS = 300 };
+#define WIDE                                                                               \
+    "f = function(tx) for i = 1, 500 do tx:exists('/pay/' .. i) end return tx:wait() end"
+
+static uint64_t runs_of_f, woken_first;
+
+static void count_woken(struct scripts *s, const struct script_call *call, struct tx *tx,
+                        struct script_result *out)
+{
+    uint64_t woken = 0;
+
+    LIST_EACH(at, &lane_find(t.resolver, shop)->calls)
+    woken += list_empty(&CONTAINER_OF(at, struct parked_call, by_lane)->watches);
+    if (call->event == NULL && runs_of_f++ == 0) woken_first = woken;
+    run_script(s, call, tx, out);
+}
+
+static void calls_with_many_paths_wake_in_steps_and_each_runs_once(void)
+{
+    for (int by_migration = 0; by_migration <= 1; by_migration++) {
+        begin_with_recipe(WIDE);
+        IS(park("pay_a", WIDE_CALLS), WIDE_CALLS);
+        run_script = t.resolver->scripts->run;
+        t.resolver->scripts->run = count_woken;
+        runs_of_f = 0;
+        if (by_migration)
+            IS(put_source(
+                   "pay_a",
+                   "return { " WIDE
+                   ", _m = function() end, on = { { version = 2, migrate = '_m' } } }"),
+               0);
+        else create("/pay/1", "");
+        trial_advance(&t, 2000);
+        OK(woken_first > 0 && woken_first < WIDE_CALLS);
+        IS(runs_of_f, WIDE_CALLS);
+        shares_check(t.resolver);
+        end();
+    }
+}
+
 int main(void)
 {
     TEST(a_woken_call_passes_its_users_slow_calls_in_another_teams_recipe);
@@ -339,5 +407,7 @@ int main(void)
     TEST(a_failed_cancel_removes_a_limited_number_of_entries);
     TEST(those_triggers_wait_for_the_turn_after_a_slow_cancel);
     TEST(a_forged_note_deletes_no_lock_of_the_caller);
+    TEST(a_quick_cancel_shares_its_deadline_with_those_triggers);
+    TEST(calls_with_many_paths_wake_in_steps_and_each_runs_once);
     return tap_done();
 }

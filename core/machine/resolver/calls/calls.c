@@ -247,7 +247,7 @@ static bool txn_begin_cancel(struct resolver *r, struct parked_call *c, const st
     if (has_run && !c->cancel_has_failed) return true;
     if (has_run && (!was_slow || pauses == PAUSES_NEVER)) {
         call_leave_queues(r, &c->asker);
-        if (!was_slow) call_follow_leaving(r, &c->asker, q);
+        if (!was_slow) call_follow_leaving(r, &c->asker, q, began_cpu_ms);
         return true;
     }
     if (has_run) r->fuel += TURN_FUEL_MAX;

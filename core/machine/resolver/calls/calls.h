@@ -47,6 +47,7 @@ struct parked_call {
     uint32_t tries;         /* that were put off since it was woken */
     struct list by_lane, by_ready, by_turn;
     struct list watches;
+    uint64_t wakes_seen;        /* calls.wakes when it set them */
     struct user_usage *usage;   /* charged while it waits; may be NULL */
     struct user_usage *account; /* for its later runs, and its bytes beyond the request */
     size_t watch_bytes;  /* of its watches, and of the paths whose first waiter it is */
@@ -103,8 +104,10 @@ struct calls {
     struct list
         unanswered; /* of struct also: their session has ended, and the batch was full */
     struct parked_call **woken;
-    size_t woken_count, woken_cap;
-    uint64_t wakes; /* numbers the calls of watches_wake() */
+    size_t woken_count, woken_cap, woken_bytes;
+    struct list waking; /* changed paths that have more calls to wake */
+    bool is_explaining; /* within watches_would_wake() */
+    uint64_t wakes;     /* numbers the calls of watches_wake() */
     struct deadlines deadlines;
     uint64_t begun; /* the next call's `order` */
     struct origin_calls {
@@ -175,9 +178,10 @@ enum cancel_outcome call_orphan_cancel(struct resolver *r, struct list *orphans,
 
 /* queue_entries.c: begins a transaction that takes the call out of its wait queues, without triggers. */
 void call_leave_queues(struct resolver *r, const struct asker *a);
-/* Adds the triggers that the end of the session would have fired for those entries. */
-void call_follow_leaving(struct resolver *r, const struct asker *a,
-                         const struct request *q);
+/* Adds the triggers that the end of the session would have fired for those entries. Their deadline
+ * counts from `began_cpu_ms`. */
+void call_follow_leaving(struct resolver *r, const struct asker *a, const struct request *q,
+                         uint32_t began_cpu_ms);
 
 /* cleanups.c */
 void cleanups_add(struct resolver *r, struct list *orphans); /* takes all of them */
@@ -194,8 +198,11 @@ void watches_drop(struct resolver *r, struct parked_call *c);
 bool watches_await_deletion(const struct resolver *r, struct bytes path);
 /* It waits for nothing any more, and is run in its turn. */
 void call_ready(struct resolver *r, struct parked_call *c);
-/* The calls that wait for what these ops change become ready. */
+/* The calls that wait for what these ops change become ready, now or in watches_wake_more(). */
 void watches_wake(struct resolver *r, struct bytes ops);
+void watches_wake_more(struct resolver *r); /* for the first of r->calls->waking */
+/* Whether a wake-up can afford call_ready() for this call too. Its total starts at 0. */
+bool watches_fit_wake(const struct parked_call *c, size_t *woken_bytes);
 
 /* What the call waits for, each as buf_put_bytes(). */
 void watches_list(const struct parked_call *c, struct buf *paths);

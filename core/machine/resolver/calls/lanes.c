@@ -17,6 +17,7 @@ struct calls *calls_new(void)
     list_init(&all->lanes_all);
     list_init(&all->turns);
     list_init(&all->ready);
+    list_init(&all->waking);
     list_init(&all->resting);
     list_init(&all->paused);
     list_init(&all->ripe);

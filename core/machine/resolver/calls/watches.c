@@ -15,12 +15,17 @@ enum {
     READ_BYTES = 4096, /* of a node's data count as one more read */
     NAMES_MAX = 1000, /* of watches_would_wake() */
     SLEEP_READS_MAX = 4096, /* of one wake-up, to find the calls that need no run */
+    /* Waking a call frees all its watches. One wake-up does that for any number of small calls, but
+     * for only so many bytes of the others. Its paths then wake their remaining calls later. */
+    SMALL_WATCHES_BYTES = 256,
+    WAKE_BYTES_MAX = 2 << 20,
 };
 
 /* A path that somebody waits for; it goes with its last waiter, and its first one pays for it. */
 struct call_watch_path {
     struct table_link link;
     struct list waiters; /* in the order in which they came */
+    struct list by_waking; /* linked while calls from before `wake` remain */
     uint64_t wake;       /* the latest of r->calls->wakes that has visited them */
     struct bytes path;   /* the bytes that follow this struct */
 };
@@ -66,6 +71,7 @@ static struct call_watch_path *path_make(struct resolver *r, struct bytes path)
     at->path = bytes_of(at + 1, path.len);
     at->wake = 0;
     list_init(&at->waiters);
+    list_init(&at->by_waking);
     table_add(&r->calls->watch_paths, &at->link, hash_keyed(path, r->seed));
     return at;
 }
@@ -80,6 +86,7 @@ static void watch_add(struct resolver *r, struct parked_call *c, struct bytes pa
     w = mem_alloc(sizeof *w);
     w->at = at;
     w->call = c;
+    c->wakes_seen = r->calls->wakes;
     c->watch_bytes += WATCH_BYTES + (list_empty(&at->waiters) ? path_bytes(path) : 0);
     list_push(&at->waiters, &w->by_path);
     list_push(&c->watches, &w->by_call);
@@ -160,6 +167,7 @@ static void watch_free(struct resolver *r, struct call_watch *w)
     free(w);
     if (list_empty(&at->waiters)) {
         table_remove(&r->calls->watch_paths, &at->link);
+        list_remove(&at->by_waking);
         free(at);
     } else if (has_paid) {
         struct parked_call *next = watch_of_path(at->waiters.next)->call;
@@ -179,15 +187,39 @@ void watches_drop(struct resolver *r, struct parked_call *c)
     call_recharge(r, c);
 }
 
-static void woken_push(struct resolver *r, struct parked_call *c)
+bool watches_fit_wake(const struct parked_call *c, size_t *woken_bytes)
 {
-    if (c->woken) return;
+    if (c->watch_bytes <= SMALL_WATCHES_BYTES) return true;
+    if (*woken_bytes >= WAKE_BYTES_MAX) return false;
+    *woken_bytes += c->watch_bytes;
+    return true;
+}
+
+static bool woken_push(struct resolver *r, struct parked_call *c)
+{
+    if (c->woken) return true;
+    if (r->calls->woken_count == 0) r->calls->woken_bytes = 0;
+    if (!watches_fit_wake(c, &r->calls->woken_bytes)) return false;
     c->woken = true;
     if (r->calls->woken_count == r->calls->woken_cap) {
         r->calls->woken_cap = r->calls->woken_cap == 0 ? 64 : 2 * r->calls->woken_cap;
         r->calls->woken = mem_grow(r->calls->woken, r->calls->woken_cap * sizeof *r->calls->woken);
     }
     r->calls->woken[r->calls->woken_count++] = c;
+    return true;
+}
+
+/* False: some calls that have not seen the path's change remain. */
+static bool waiters_wake(struct resolver *r, struct call_watch_path *at)
+{
+    LIST_EACH(l, &at->waiters)
+    {
+        struct parked_call *c = watch_of_path(l)->call;
+
+        if (c->wakes_seen >= at->wake) break;
+        if (!woken_push(r, c)) return false;
+    }
+    return true;
 }
 
 static void path_wake(struct resolver *r, struct bytes path)
@@ -196,7 +228,8 @@ static void path_wake(struct resolver *r, struct bytes path)
 
     if (at == NULL || at->wake == r->calls->wakes) return;
     at->wake = r->calls->wakes;
-    LIST_EACH(l, &at->waiters) woken_push(r, watch_of_path(l)->call);
+    if (!waiters_wake(r, at) && !r->calls->is_explaining && list_empty(&at->by_waking))
+        list_push(&r->calls->waking, &at->by_waking);
 }
 
 /* What a call waits for that wants only the deletion: see script_wait_put_deletion(). */
@@ -301,6 +334,15 @@ void watches_wake(struct resolver *r, struct bytes ops)
     woken_to_ready(r);
 }
 
+void watches_wake_more(struct resolver *r)
+{
+    struct call_watch_path *at = LIST_FIRST(&r->calls->waking, struct call_watch_path, by_waking);
+
+    list_remove(&at->by_waking);
+    if (!waiters_wake(r, at)) list_push(&r->calls->waking, &at->by_waking);
+    woken_to_ready(r);
+}
+
 /* --- for people --- */
 
 void watches_list(const struct parked_call *c, struct buf *paths)
@@ -330,7 +372,9 @@ void watches_would_wake(struct resolver *r, struct bytes ops, struct buf *names)
     struct buf name = { 0 };
     struct request q;
 
+    r->calls->is_explaining = true;
     ops_wake(r, ops);
+    r->calls->is_explaining = false;
     for (size_t i = 0; i < r->calls->woken_count; i++) {
         r->calls->woken[i]->woken = false;
         if (i >= NAMES_MAX) continue;

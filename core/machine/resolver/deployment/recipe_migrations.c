@@ -296,11 +296,22 @@ static bool uses_one_of(struct resolver *r, struct kv_view *names,
     return true;
 }
 
+static void wake_call(struct resolver *r, struct parked_call *c, size_t *woken_bytes)
+{
+    if (watches_fit_wake(c, woken_bytes)) {
+        call_ready(r, c);
+        return;
+    }
+    c->again_ms = r->now_ms + 1;
+    call_due_changed(r, c);
+}
+
 /* Invariant M5: a migrated recipe may now wait for different nodes. A call that was held waits for
  * the migration's node, and wakes by itself. */
 static void wake_calls(struct resolver *r, const struct migration *m)
 {
     struct kv_overlay members;
+    size_t woken_bytes = 0;
 
     kv_overlay_init(&members, NULL, r->seed);
     for (struct reader names = reader_of(buf_bytes(&m->members)); reader_left(&names) > 0;)
@@ -313,7 +324,7 @@ static void wake_calls(struct resolver *r, const struct migration *m)
 
             r->fuel += CALL_VISIT_FUEL;
             if (list_empty(&c->by_ready) && uses_one_of(r, &members.view, c))
-                call_ready(r, c);
+                wake_call(r, c, &woken_bytes);
         }
     }
     kv_overlay_fini(&members);
