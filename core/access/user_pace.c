@@ -104,7 +104,7 @@ static bool all_queues_are_paused(const struct user_shares *s, uint64_t user,
 static bool leaves_gap(const struct user_shares *s, const struct user_pace *pace,
                        uint64_t now_ms)
 {
-    if (pace->long_ms == 0 || now_ms >= pace->long_ms + SLOW_MS) return false;
+    if (!pace->is_often_slow || now_ms >= pace->long_ms + SLOW_MS) return false;
     const uint64_t age_ms = now_ms > pace->long_ms ? now_ms - pace->long_ms : 0;
 
     return now_ms <
@@ -138,6 +138,7 @@ void pace_charge_timed(struct user_shares *s, const struct user_usage *u,
         ended_ms - long_ms +
         at_most(long_ms * 100 / s->max[SHARE_WORK], long_ms + PACE_ACTIVE_MS);
 
+    pace->is_often_slow = pace->long_ms != 0 && ended_ms < pace->long_ms + 2 * SLOW_MS;
     pace->long_ms = s->long_ended_ms = ended_ms;
     if (u == NULL) extend_pauses(s, pace->blamed, until_ms, now_ms);
     else pause_all_queues(s, id_of(u), ended_ms, until_ms);

@@ -73,10 +73,11 @@ struct unflushed {
 
 struct user_pace { /* user_pace.h */
     struct unflushed unflushed;
-    uint64_t paid_us; /* the time at which the work so far is paid off */
-    uint64_t long_ms; /* when its latest long work ended; 0: it had none */
-    uint64_t blamed;  /* for work of no user: the owner of its triggers; 0: none */
-    bool paused;      /* the current pause is counted as a hit */
+    uint64_t paid_us;   /* the time at which the work so far is paid off */
+    uint64_t long_ms;   /* when its latest long work ended; 0: it had none */
+    uint64_t blamed;    /* for work of no user: the owner of its triggers; 0: none */
+    bool is_often_slow; /* it had other long work shortly before that */
+    bool paused;        /* the current pause is counted as a hit */
 };
 
 /* One user's items of a queue that all users share. Only one is in that queue, so users take turns. */

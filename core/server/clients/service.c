@@ -84,6 +84,35 @@ static void announce(struct service *s)
     buf_clear(&s->announced);
 }
 
+/* The last turn that resumed a connection of this user. Connections without a user count as one. */
+static uint64_t *resumed_turn_of(struct conn *c)
+{
+    return c->load.user == NULL ? &c->service->loads.resumed_turn : &c->load.user->resumed_turn;
+}
+
+static void wake_resume(struct conn *c)
+{
+    *resumed_turn_of(c) = c->service->shares.turn;
+    conn_resume(c);
+}
+
+/* Users take turns, however many connections they have. */
+static void wakes_put_served_last(struct list *waiting)
+{
+    struct list served;
+
+    list_init(&served);
+    LIST_EACH_SAFE(at, after, waiting)
+    {
+        struct conn *c = CONTAINER_OF(at, struct conn, wake);
+
+        if (*resumed_turn_of(c) != c->service->shares.turn) continue;
+        list_remove(at);
+        list_push(&served, at);
+    }
+    list_splice(waiting, &served);
+}
+
 /* Resuming a connection can close others, which leaves them in the list until the next iteration. */
 static void wakes_resume_modest(struct list *due)
 {
@@ -93,7 +122,7 @@ static void wakes_resume_modest(struct list *due)
 
         if (c->closing || !load_is_modest(c)) continue;
         list_remove(&c->wake);
-        conn_resume(c);
+        wake_resume(c);
     }
 }
 
@@ -110,10 +139,11 @@ static void wakes_resume(struct service *s)
         list_remove(&c->wake);
         if (c->closing) continue;
         if (load_is_tired(c) && !c->doomed) list_push(&passed, &c->wake);
-        else conn_resume(c);
+        else wake_resume(c);
     }
     wakes_resume_modest(&due);
     list_splice(&passed, &due); /* who was not looked at comes first in the next turn */
+    if (!list_empty(&s->loads.ledger.all)) wakes_put_served_last(&passed);
     list_splice(&passed, &s->wakes);
     list_splice(&s->wakes, &passed);
 }

@@ -178,6 +178,7 @@ struct user_load {
     struct share early_events;  /* the connections whose events were not deferred */
     struct user_pace bulk_pace; /* load_charge_bulk() */
     struct user_pace replay_pace;
+    uint64_t resumed_turn;  /* service.c */
     uint64_t replayed_zxid; /* the newest one */
     bool flush_mark;        /* struct out */
     struct event_pool events;
@@ -208,6 +209,7 @@ struct user_loads {
     struct share admin_reads;      /* like `extra_reads`, for all administrators */
     struct table orphans;          /* by tag */
     struct list orphans_all;
+    uint64_t resumed_turn; /* as in struct user_load, for connections without a user */
     uint64_t orphan_bytes;
     uint64_t output_bytes; /* of all users */
     size_t value_bytes;    /* as in struct user_load, for connections without a user */

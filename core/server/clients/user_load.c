@@ -447,8 +447,13 @@ bool load_may_keep_slot(const struct job *j)
     if (c->load.user == NULL) return true;
     const uint64_t *used = c->load.user->usage.used;
 
-    if (keeps_or_ends_session(j))
+    if (j->kind == JOB_RENEWS && j->held <= LOAD_SMALL_BYTES)
         return server_has_room(c->service, c->jobs - c->calls, 0, 1);
+    /* These can wait behind other requests for seconds, so they leave half of the last part. */
+    if (keeps_or_ends_session(j) &&
+        server_has_room(c->service, PENDING_COUNT_MAX / LAST_PART / 2,
+                        PENDING_BYTES_MAX / LAST_PART / 2, 1))
+        return true;
     return server_has_room(c->service, used[SHARE_REQUESTS], used[SHARE_REQUEST_BYTES],
                            REQUESTS_FRACTION);
 }

@@ -151,7 +151,7 @@ static void several_slow_users_leave_gaps_and_take_turns(void)
             struct user_usage *u = user_ledger_entry(&ledger, bytes_of(&"abcdef"[i], 1));
 
             if (pace_must_wait(&shares, u, &u->pace, began_ms)) continue;
-            short_gaps += runs[i]++ > 0 && now_ms < ended_ms + 15;
+            short_gaps += runs[i]++ > 1 && now_ms < ended_ms + 15;
             ended_ms = now_ms += 3 * PIECE_MS;
             pace_charge_timed(&shares, u, &u->pace, 10, PIECE_MS, began_ms);
             pieces++;
@@ -160,6 +160,16 @@ static void several_slow_users_leave_gaps_and_take_turns(void)
     }
     IS(short_gaps + delays, 0);
     for (int i = 0; i < USERS; i++) IS(runs[i], PIECES / USERS);
+}
+
+static void one_long_request_does_not_put_its_user_among_the_slow_ones(void)
+{
+    begin(50);
+    pace_note_active(&shares, busy, now_ms);
+    pace_charge_timed(&shares, other, &other->pace, 10, PACE_LONG_MS, now_ms);
+    now_ms += 500;
+    pace_charge_timed(&shares, busy, &busy->pace, 10, PACE_LONG_MS, now_ms);
+    OK(!waits(other));
 }
 
 int main(void)
@@ -174,6 +184,7 @@ int main(void)
     TEST(zero_removes_the_limit);
     TEST(long_work_in_several_queues_leaves_gaps_and_starves_no_queue);
     TEST(several_slow_users_leave_gaps_and_take_turns);
+    TEST(one_long_request_does_not_put_its_user_among_the_slow_ones);
     user_ledger_clear(&ledger);
     return tap_done();
 }

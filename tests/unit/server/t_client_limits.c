@@ -722,6 +722,40 @@ static void a_spent_turn_takes_few_messages_that_never_wait(void)
     end();
 }
 
+static int read_expensively(struct buf *out, struct job *j)
+{
+    conn_spend(j->conn, SHARE_USER_COST * SHARE_UNIT_BYTES);
+    return LINE_PROTOCOL.read(out, j);
+}
+
+static void a_waiting_user_passes_the_many_connections_of_busy_users(void)
+{
+    enum { BUSY_USERS = 6 };
+    struct service *s = begin_with_crowd();
+    struct client_protocol expensive = LINE_PROTOCOL;
+    struct conn *light = CONTAINER_OF(s->conns.prev, struct conn, member);
+    int i = 0;
+
+    expensive.read = read_expensively;
+    s->shares.spent = 2 * SHARE_TURN_COST;
+    LIST_EACH(at, &s->conns)
+    {
+        struct conn *c = CONTAINER_OF(at, struct conn, member);
+
+        c->wire = &expensive;
+        load_assign(
+            c, user_load_of(s, bytes_str(c == light ? "light"
+                                                    : formatted("u%d", i++ % BUSY_USERS))));
+        tls_accept_take(&c->tls_accept, BYTES_LIT("get /a\n"));
+    }
+    for (i = 0; !list_empty(&light->queued) && i < CROWD; i++) {
+        shares_next_turn(&s->shares);
+        service_clients(s).turn(s);
+    }
+    IS(i, 2);
+    end_with_crowd();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -752,5 +786,6 @@ int main(void)
     TEST(the_cpu_time_of_short_reads_adds_up);
     TEST(a_waiting_connection_continues_although_new_input_spends_every_turn);
     TEST(a_spent_turn_takes_few_messages_that_never_wait);
+    TEST(a_waiting_user_passes_the_many_connections_of_busy_users);
     return tap_done();
 }

@@ -47,11 +47,13 @@ static void small_requests_that_expand_leave_room_for_other_users(void)
 }
 
 /* Counts the request unless the server rejects it. */
-static bool takes(struct conn *c, size_t bytes, uint64_t renewed)
+static bool takes(struct conn *c, size_t bytes, enum job_kind renewal)
 {
     if (!load_has_slot(c)) return false;
     hold_request(c, bytes);
-    if (load_may_keep_slot(&(struct job){ .conn = c, .renew = renewed })) return true;
+    if (load_may_keep_slot(
+            &(struct job){ .conn = c, .kind = renewal, .renew = renewal != 0 }))
+        return true;
     c->jobs--;
     c->job_bytes -= bytes;
     service.jobs.count--;
@@ -89,7 +91,7 @@ static void users_who_fill_the_server_together_leave_room_for_renewals_and_other
            service.jobs.bytes >= PENDING_BYTES_MAX / 8 * 7);
         for (int i = 0; i < 5; i++) {
             while (takes(&greedy[i], bytes, 0)) continue;
-            OK(takes(&greedy[i], 20, 1));
+            OK(takes(&greedy[i], 20, JOB_RENEWS));
         }
         OK(takes(&modest, 100, 0));
         OK(may_call(&modest, 100));
@@ -445,6 +447,20 @@ static void only_those_who_hold_output_wait_for_a_late_flush(void)
     end();
 }
 
+static void queued_attaches_leave_room_for_renewals_and_other_users(void)
+{
+    for (size_t bytes = 20; bytes <= 20000; bytes *= 1000) {
+        begin();
+        fill_server_as_twenty_users(bytes);
+        for (int i = 20; i < CONNECTIONS; i++) {
+            while (takes(&greedy[i], bytes, JOB_ATTACHES)) continue;
+        }
+        for (int i = 0; i < 10; i++) OK(takes(&modest, 10000, 0));
+        OK(takes(&greedy[21], 20, JOB_RENEWS));
+        end();
+    }
+}
+
 int main(void)
 {
     TEST(small_requests_that_expand_leave_room_for_other_users);
@@ -469,5 +485,6 @@ int main(void)
     TEST(a_modest_user_is_served_after_three_busy_ones_have_spent_the_turn);
     TEST(only_repeated_replays_pause_a_user_and_reports_do_not_pause_them);
     TEST(only_those_who_hold_output_wait_for_a_late_flush);
+    TEST(queued_attaches_leave_room_for_renewals_and_other_users);
     return tap_done();
 }

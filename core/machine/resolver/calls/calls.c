@@ -236,7 +236,7 @@ static bool try_cancel(struct resolver *r, struct parked_call *c, const struct r
 }
 
 /* Begins a transaction with the writes of `cancel`, or of call_leave_queues(). False: it must continue
- * in a later turn. A slow `cancel` and the triggers of its queue entries never share one turn. */
+ * in a later turn. The time of a slow `cancel` would add to that of its entries' triggers. */
 static bool txn_begin_cancel(struct resolver *r, struct parked_call *c, const struct request *q,
                              enum cancel_pause pauses)
 {
@@ -250,7 +250,6 @@ static bool txn_begin_cancel(struct resolver *r, struct parked_call *c, const st
         if (!was_slow) call_follow_leaving(r, &c->asker, q, began_cpu_ms);
         return true;
     }
-    if (has_run) r->fuel += TURN_FUEL_MAX;
     txn_begin(r, c->asker.session, 0);
     c->tries++;
     r->gave_way = true;
