@@ -417,6 +417,7 @@ static bool must_wait(struct job *j)
 {
     const struct conn *c = j->conn;
 
+    if (j->kind == JOB_RENEWS) return false; /* it may hold one of the server's last slots */
     if (out_queued(&c->out) >= CONN_OUT_AIM || job_waits_for_disk(j)) return true;
     return is_put_off(j) || (!j->express && !list_empty(&c->confirmed));
 }

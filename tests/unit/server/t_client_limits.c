@@ -756,6 +756,22 @@ static void a_waiting_user_passes_the_many_connections_of_busy_users(void)
     end_with_crowd();
 }
 
+static void a_renewal_frees_its_slot_although_its_client_reads_nothing(void)
+{
+    struct conn *c = begin_with_one();
+
+    tls_accept_take(&c->tls_accept, BYTES_LIT("sure /\n"));
+    LIST_FIRST(&c->started, struct job, member)->kind =
+        JOB_RENEWS; /* this protocol has none */
+    IS(c->jobs, 1);
+    one.asleep = true;
+    queue_line(c, 2 * CONN_OUT_AIM);
+    scene_run(world, 100);
+    OK(out_queued(&c->out) >= CONN_OUT_AIM);
+    IS(c->jobs, 0);
+    end();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -787,5 +803,6 @@ int main(void)
     TEST(a_waiting_connection_continues_although_new_input_spends_every_turn);
     TEST(a_spent_turn_takes_few_messages_that_never_wait);
     TEST(a_waiting_user_passes_the_many_connections_of_busy_users);
+    TEST(a_renewal_frees_its_slot_although_its_client_reads_nothing);
     return tap_done();
 }
