@@ -100,11 +100,14 @@ static bool all_queues_are_paused(const struct user_shares *s, uint64_t user,
 }
 
 /* The pauses of several slow users overlap, so their pieces would follow each other without a gap.
- * The queue whose own long work is oldest has the shortest gap, and goes next. */
+ * The queue whose own long work is oldest has the shortest gap, and goes next. Long iterations can
+ * upset that order, so a queue stops waiting once another one has passed it. */
 static bool leaves_gap(const struct user_shares *s, const struct user_pace *pace,
                        uint64_t now_ms)
 {
-    if (!pace->is_often_slow || now_ms >= pace->long_ms + SLOW_MS) return false;
+    if (!pace->is_often_slow || pace->long_ms < s->passed_ms ||
+        now_ms >= pace->long_ms + SLOW_MS)
+        return false;
     const uint64_t age_ms = now_ms > pace->long_ms ? now_ms - pace->long_ms : 0;
 
     return now_ms <
@@ -139,6 +142,7 @@ void pace_charge_timed(struct user_shares *s, const struct user_usage *u,
         at_most(long_ms * 100 / s->max[SHARE_WORK], long_ms + PACE_ACTIVE_MS);
 
     pace->is_often_slow = pace->long_ms != 0 && ended_ms < pace->long_ms + 2 * SLOW_MS;
+    if (pace->long_ms > s->passed_ms) s->passed_ms = pace->long_ms;
     pace->long_ms = s->long_ended_ms = ended_ms;
     if (u == NULL) extend_pauses(s, pace->blamed, until_ms, now_ms);
     else pause_all_queues(s, id_of(u), ended_ms, until_ms);

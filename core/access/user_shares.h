@@ -60,6 +60,7 @@ struct user_shares {
     } slow[8]; /* users whose long work has paused all their queues (user_pace.h) */
     uint64_t slow_until_ms;     /* the latest of them */
     uint64_t long_ended_ms;     /* when anyone's long work last ended */
+    uint64_t passed_ms;         /* since this time, some queue has had long work twice */
     uint64_t (*clock_ms)(void); /* the time within an iteration; may be NULL */
     bool had_very_long_work;    /* since the leader last reset this */
     bool pausing; /* paused work waits for time to pass; the event loop clears it */

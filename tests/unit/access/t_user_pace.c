@@ -172,6 +172,19 @@ static void one_long_request_does_not_put_its_user_among_the_slow_ones(void)
     OK(!waits(other));
 }
 
+static void a_slow_user_stops_waiting_when_another_has_had_two_turns(void)
+{
+    begin(50);
+    pace_note_active(&shares, busy, now_ms);
+    for (int i = 0; i < 4; i++) {
+        struct user_usage *u = i < 2 ? other : busy;
+
+        now_ms += 300;
+        pace_charge_timed(&shares, u, &u->pace, 10, PACE_LONG_MS, now_ms);
+        IS(waits(other), i < 3);
+    }
+}
+
 int main(void)
 {
     user_ledger_init(&ledger, sizeof(struct user_usage));
@@ -185,6 +198,7 @@ int main(void)
     TEST(long_work_in_several_queues_leaves_gaps_and_starves_no_queue);
     TEST(several_slow_users_leave_gaps_and_take_turns);
     TEST(one_long_request_does_not_put_its_user_among_the_slow_ones);
+    TEST(a_slow_user_stops_waiting_when_another_has_had_two_turns);
     user_ledger_clear(&ledger);
     return tap_done();
 }
