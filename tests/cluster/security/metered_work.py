@@ -63,8 +63,9 @@ def watches_times_operations_lag_early_and_only_for_their_user():
 
 @rule
 def the_connections_of_a_user_share_one_pool():
-    greedy = [watcher("greedy", 200, "/app") for _ in range(40)]
-    with watcher("modest", 200, "/app") as modest:
+    """One connection's events fit into EVENT_OVERDUE_STEPS, which remain on a slow machine."""
+    greedy = [watcher("greedy", 50, "/app") for _ in range(160)]
+    with watcher("modest", 50, "/app") as modest:
         root.call("multi", [["set", path, b"y"] for path in NODES])
         same([note[0] for note in notes_of(modest)], ["events"])
     same([note[0] for note in notes_of(greedy[0])], ["events"])
