@@ -9,7 +9,14 @@
 
 enum { ROUND_RUNS_MAX = 1000 }; /* put-off work done after one submit or tick */
 
+static inline void set_time(struct resolver *r, struct resolver_time time)
+{
+    r->now_ms = time.now_ms;
+    r->wall_ms = time.wall_ms;
+}
+
 /* resolver.c */
+void run_put_off(struct resolver *r);
 uint64_t who_asks(const struct resolver *r, const struct request *q);
 
 /* writes.c */
