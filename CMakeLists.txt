@@ -32,7 +32,8 @@ if(PROJECT_IS_TOP_LEVEL)
     string(APPEND CMAKE_C_FLAGS_RELEASE " -mtune=skylake -mstringop-strategy=libcall")
   endif()
   add_compile_options(-Wall -Wextra -Wconversion -Wshadow -Wswitch-enum -Wstrict-prototypes)
-  if(TIDELOCK_TESTS) # who only installs it may have another compiler
+  # Who only installs it may have another compiler, and sanitizers cause false warnings in GCC.
+  if(TIDELOCK_TESTS AND NOT (TIDELOCK_SANITIZE AND CMAKE_C_COMPILER_ID STREQUAL "GNU"))
     add_compile_options(-Werror)
   endif()
 else()
