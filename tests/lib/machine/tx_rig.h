@@ -35,16 +35,22 @@ static inline void begin_tx(uint64_t zxid)
     t.tally = tally;
 }
 
-/* What was built becomes the state that the next transaction stands on. */
-static inline void keep_tx(void)
+/* For large setups, in which checking the whole tree each time would take long. */
+static inline void keep_tx_unchecked(void)
 {
     uint64_t zxid = t.zxid;
 
     tx_finish(&t);
     tally = t.tally;
     kv_overlay_move(&t.over, &state, zxid);
-    tree_check(&state.view);
     begin_tx(zxid + 1);
+}
+
+/* What was built becomes the state that the next transaction stands on. */
+static inline void keep_tx(void)
+{
+    keep_tx_unchecked();
+    tree_check(&state.view);
 }
 
 static inline void begin(void)

@@ -620,7 +620,10 @@ static void the_searches_for_the_entries_of_skipped_cancels_have_a_limit(void)
     t.rounds_max = 1;
     IS(put_source("r", STAGED("", "") " function m.none() while true do end end return m"),
        0);
+    /* Otherwise each request would also run a slow step of the migration. */
+    t.resolver->quarantine = &(struct quarantine){ .suspends_background = true };
     for (int i = 0; i < CALLS; i++) trial_cancel(&t, calls[i]);
+    t.resolver->quarantine = NULL;
     IS(node_at("/q/queue").children, CALLS);
     finish_migration("r", "/end");
     OK(node_at("/q/queue").children > 0 && node_at("/q/queue").children < CALLS - 200);

@@ -429,7 +429,7 @@ static void a_deletion_pays_for_the_lock_delays_that_it_starts(void)
     plant("/p", 0, 0);
     for (int i = 0; i < 5000; i++) {
         OK(tx_create_as(&t, child("/p", i), BYTES_LIT(""), &how, &created) == 0);
-        keep_tx();
+        if (i % 500 == 499) keep_tx();
     }
     t.session = 0;
     IS(tx_delete_tree(&t, BYTES_LIT("/p"), false, &deleted), ERR_TOO_LARGE);
@@ -473,7 +473,7 @@ static void transient_nodes_below_deeply_nested_quotas_are_not_reclaimed_at_once
             IS(tx_create(&t, child(top, i), BYTES_LIT(""), TX_TRANSIENT | TX_PARENTS,
                          &created),
                0);
-            if (i % 50 == 0) keep_tx();
+            if (i % 50 == 0) keep_tx_unchecked();
         }
         keep_tx();
         IS(tx_reclaim(&t, bytes_str(top)), children == 10 ? 0 : ERR_NOT_EMPTY);
