@@ -148,10 +148,14 @@ static int refuse_broken(char *why)
 static int start(struct tl_local *l, char *why)
 {
     sigset_t all_signals, before;
+    pthread_attr_t attributes;
 
+    CHECK(pthread_attr_init(&attributes) == 0);
+    CHECK(pthread_attr_setstacksize(&attributes, SERVE_STACK_BYTES) == 0);
     sigfillset(&all_signals);
     pthread_sigmask(SIG_SETMASK, &all_signals, &before);
-    const int failed = pthread_create(&l->thread, NULL, run, l);
+    const int failed = pthread_create(&l->thread, &attributes, run, l);
+    pthread_attr_destroy(&attributes);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (failed != 0) {
         snprintf(why, LOCAL_WHY_MAX, "cannot start a thread: %s", strerror(failed));

@@ -11,6 +11,10 @@
 #include "core/server/setup/config.h"
 #include "core/server/stopper.h"
 
+/* Of the thread that calls serve(). Recipes that call each other can use several MiB, because each
+ * has its own limit on nested C calls. */
+enum { SERVE_STACK_BYTES = 8 << 20 };
+
 struct serve_host {
     struct stopper *stopper; /* requests a graceful shutdown */
     /* Sets the time limit for the next shutdown step; 0 means no limit. May be NULL. */

@@ -42,6 +42,19 @@ static void raise_descriptors(void)
                     &limit); /* then fewer clients fit, which they are told */
 }
 
+static void raise_stack(void)
+{
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_STACK, &limit) != 0 || limit.rlim_cur >= SERVE_STACK_BYTES) return;
+    limit.rlim_cur = limit.rlim_max < SERVE_STACK_BYTES ? limit.rlim_max : SERVE_STACK_BYTES;
+    if (setrlimit(RLIMIT_STACK, &limit) == 0 && limit.rlim_cur == SERVE_STACK_BYTES) return;
+    log_line(LOG_WARN, "server",
+             "msg=\"the stack limit is too low\" text=\"deeply nested recipes can crash this "
+             "server: raise the hard limit (ulimit -Hs, or LimitSTACK in systemd) to %d MiB\"",
+             SERVE_STACK_BYTES >> 20);
+}
+
 /* A large transaction takes some megabytes for a moment. Were they given back to the system each
  * time, the next one would get them a page at a time: that took two thirds of the time of a copy
  * of 10,000 nodes. Each thread may keep so much. */
@@ -80,6 +93,7 @@ int server_run(struct config *config)
     stopper_init(&stopper);
     signals_begin(&stopper);
     raise_descriptors();
+    raise_stack();
     keep_memory();
     const int code = serve(config, &host, &ended, why);
     if (code != 0) {

@@ -4,6 +4,7 @@
  * assertion. */
 #include <dirent.h>
 #include <dlfcn.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -347,6 +348,41 @@ static void nothing_is_left(void)
     IS(rooms(), 0);
 }
 
+static void call_nested_recipes(void *unused)
+{
+    enum { DEPTH = 8 };
+    char path[64], source[300];
+    pthread_attr_t small;
+    tl_client *c = NULL;
+    void *answer = NULL;
+    size_t len;
+
+    (void) unused;
+    HOLDS(pthread_attr_init(&small) == 0 &&
+          pthread_attr_setstacksize(&small, 512 << 10) == 0);
+    HOLDS(pthread_setattr_default_np(&small) == 0);
+    HOLDS(open_at("local:", &c) == TL_OK);
+    for (int i = 1; i <= DEPTH; i++) {
+        snprintf(path, sizeof path, "/tidelock/recipes/r%d", i);
+        snprintf(source, sizeof source,
+                 "return { f = function(tx) local n = 0 local function nest() n = n + 1 "
+                 "if n < 100 then ('a'):gsub('.', nest) elseif %d < %d then "
+                 "tx:call('r%d.f') end "
+                 "end nest() end }",
+                 i, DEPTH, i + 1);
+        HOLDS(tl_create(c, path, source, strlen(source), TL_PARENTS, NULL, NULL, NULL) ==
+              TL_OK);
+    }
+    HOLDS(tl_call(c, "r1.f", NULL, 0, 0, NULL, &answer, &len) == TL_OK);
+    tl_free(answer);
+    tl_close(c);
+}
+
+static void nested_recipes_run_although_new_threads_get_small_stacks(void)
+{
+    IS(child(call_nested_recipes, NULL), 0);
+}
+
 int main(void)
 {
     OK(scratch_make(folder, sizeof folder, "t_local"));
@@ -364,6 +400,7 @@ int main(void)
     TEST(a_child_can_exit);
     TEST(a_place_that_is_none_is_named);
     TEST(nothing_is_left);
+    TEST(nested_recipes_run_although_new_threads_get_small_stacks);
     (void) os_remove_tree(folder);
     return tap_done();
 }
