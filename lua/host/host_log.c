@@ -98,7 +98,7 @@ void host_step(lua_State *L, struct tx_run *run, struct bytes what)
     msgpack_pack_array(&pk, 4);
     pack_text(&pk, bytes_str(place));
     pack_text(&pk, bytes_str(here.name == NULL ? "?" : here.name));
-    pack_text(&pk, what);
+    pack_text(&pk, utf8_head(what, HOST_STEPS_BYTES_MAX));
     msgpack_pack_uint64(&pk, SCRIPT_FUEL_MAX - (sandbox_of(L)->fuel < SCRIPT_FUEL_MAX
                                                     ? sandbox_of(L)->fuel
                                                     : SCRIPT_FUEL_MAX));

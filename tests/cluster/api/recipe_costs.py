@@ -4,6 +4,7 @@ Method: one server for each rule. The rules check fuel and resident memory, but 
 """
 import contextlib
 import os
+import resource
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
@@ -43,6 +44,29 @@ def large_states_whose_run_is_rejected_do_not_pile_up():
             same(refusal(c, "query", "outer.f", name), "over_budget")
         assert memory_kb(pid) - before < 64 << 10, memory_kb(pid) - before
         same(c.call("query", "large0.f", {})["value"], 9)
+
+
+@rule
+def nested_recipes_run_under_a_low_soft_limit_on_the_stack():
+    source = """return { f = function(tx)
+        local n = 0
+        local function nest() n = n + 1 if n < 150 then ("a"):gsub(".", nest) else %s end end
+        nest()
+        return n end }"""
+    recipes = {"r%d" % i: source % ('tx:call("r%d.f")' % (i - 1) if i else "") for i in range(8)}
+    limits = resource.getrlimit(resource.RLIMIT_STACK)
+    with contextlib.ExitStack() as cleanup:
+        cleanup.callback(resource.setrlimit, resource.RLIMIT_STACK, limits)
+        resource.setrlimit(resource.RLIMIT_STACK, (1 << 20, limits[1]))
+        with serving(recipes) as (c, _):
+            same(c.call("call", "r7.f", {})["value"], 150)
+
+
+@rule
+def an_explained_step_shortens_a_huge_argument():
+    source = 'return { f = function(tx) pcall(tx.create, tx, ("x"):rep(1000):rep(1000)) end }'
+    with serving({"long": source}) as (c, _):
+        assert 4096 < len(str(c.call("query", "long.f", {}, explain=True))) < 256 << 10
 
 
 @rule
