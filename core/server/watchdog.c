@@ -122,7 +122,8 @@ static void log_iteration(struct watchdog *w, uint32_t cpu_ms)
 {
     const uint64_t now_ms = uv_now(w->check.loop);
 
-    if (now_ms < w->log_from_ms) return;
+    if (now_ms < w->log_from_ms && cpu_ms < w->logged_cpu_ms + w->logged_cpu_ms / 4) return;
+    w->logged_cpu_ms = cpu_ms;
     w->log_from_ms = now_ms + LOG_EVERY_MS;
     log_line(LOG_WARN, "server",
              "msg=\"an iteration of the event loop was slow\" cpu_ms=%" PRIu32

@@ -38,6 +38,7 @@ struct watchdog {
     uint32_t began_cpu_ms;    /* of this loop iteration */
     struct slow_work slowest; /* likewise */
     uint64_t log_from_ms;
+    uint32_t logged_cpu_ms; /* a clearly slower iteration is logged earlier */
     bool has_clock;
 };
 

@@ -1,6 +1,6 @@
 /* crash_hook.c -- linked into tidelockd-crashing only. The server crashes when it starts work
- * that contains the text "crash_in_STAGE_by_CAUSE". The causes "working", "spinning", "looping" and
- * "sleeping" only hold up the event loop. */
+ * that contains the text "crash_in_STAGE_by_CAUSE". The causes that end in "ing" only
+ * hold up the event loop. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -61,6 +61,8 @@ bool __wrap_quarantine_enter(struct quarantine *q, struct guarded_work *w)
     if (is_marked(w, "signal")) raise(SIGSEGV);
     if (is_marked(w, "stack")) CHECK(recurse(SIZE_MAX) == 0);
     if (is_marked(w, "heap")) damage_heap();
+    if (is_marked(w, "blinking")) spin(q, w, WATCHDOG_SLOWDOWN * WATCHDOG_LOG_MS);
+    if (is_marked(w, "dawdling")) spin(q, w, WATCHDOG_SLOWDOWN * WATCHDOG_LOG_MS * 5 / 2);
     if (is_marked(w, "working")) spin(q, w, 2 * ELECTION_MAX_MS);
     if (is_marked(w, "spinning")) spin(q, w, 2 * WATCHDOG_SLOWDOWN * ELECTION_MAX_MS);
     if (is_marked(w, "looping")) spin(q, w, UINT32_MAX);
