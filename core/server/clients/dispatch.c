@@ -312,6 +312,7 @@ void dispatch_request(struct job *j, int code, const char *why)
 
     job_keep_body(&c->service->jobs, j);
     c->job_bytes += j->held;
+    c->renewals += j->kind == JOB_RENEWS;
     load_update(c);
     if (code == 0 && auth_is_unauthenticated(c)) {
         code = ERR_NOT_PERMITTED;

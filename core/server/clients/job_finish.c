@@ -26,6 +26,7 @@ static void job_over(struct job *j)
     c->jobs--;
     c->protocol_listener->jobs -= !c->closing;
     c->job_bytes -= j->held;
+    c->renewals -= j->kind == JOB_RENEWS;
     job_free(&c->service->jobs, j);
     load_update(c);
 }

@@ -1,6 +1,7 @@
 #include "core/server/clients/replies.h"
 
 #include "core/base/check.h"
+#include "core/server/clients/buf_trim.h"
 
 /* The response is discarded if the connection is closing or closed. */
 struct buf *reply_begin(struct job *j)
@@ -10,6 +11,7 @@ struct buf *reply_begin(struct job *j)
     if (j->conn->who.key > PRINCIPAL_ADMIN) s->before_reply(j->conn);
     if (reply_is_due(j) && conn_hears(j->conn)) return conn_out(j->conn);
     buf_clear(&s->early);
+    buf_trim(&s->early, BUF_TRIM_OUTPUT_BYTES);
     return &s->early;
 }
 
@@ -17,10 +19,10 @@ static void keep(struct job *j)
 {
     struct service *s = j->conn->service;
     struct list *at = &j->conn->answered;
-    const struct buf request = j->body;
 
-    j->body = s->early;
-    s->early = request;
+    /* A copy, because `early` may have the capacity of another, much larger response. */
+    job_drop_body(j);
+    buf_put_bytes_raw(&j->body, buf_bytes(&s->early));
     while (at->prev != &j->conn->answered &&
            CONTAINER_OF(at->prev, struct job, member)->number > j->number) {
         at = at->prev;

@@ -184,6 +184,7 @@ struct user_load {
     struct event_pool events;
     struct user_turns pages, opens; /* of its snapshots, and its new sessions */
     uint64_t input_bytes;           /* received, and not yet taken as messages */
+    uint64_t renewals;              /* among its requests in flight */
     uint64_t many_records_until_ms; /* its TLS records were lately very small */
     uint64_t slow_reader_until_ms;  /* one of its reads was lately slow */
     uint64_t rate_credit;           /* in thousandths of a request */
@@ -222,7 +223,7 @@ struct conn_load {
     struct user_load *user; /* NULL: no limits */
     struct load_charge {
         uint64_t connections, requests, request_bytes, calls, call_bytes;
-        uint64_t input_bytes, output_bytes;
+        uint64_t input_bytes, output_bytes, renewals;
     } charged;
     struct load_paused {
         struct list link;
@@ -298,6 +299,7 @@ struct conn {
     struct share share, event_share;
     struct address_member admission;
     struct conn_load load;
+    uint32_t renewals;           /* among its jobs */
     size_t job_bytes;            /* of its jobs, as counted in jobs.bytes */
     uint64_t number;             /* from 1: its flow (core/replica/fair.h) */
     struct access_principal who; /* authenticate.h */

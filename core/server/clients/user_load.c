@@ -16,6 +16,7 @@ enum {
     ADMIN_PART =
         16, /* of the request slots and their bytes, users cannot take one such part */
     LAST_PART = 32, /* new calls do not wait in it: ORIGIN_WAITING_PERCENT */
+    RENEWALS_FRACTION = 2,
     REQUESTS_FRACTION = 4,
     CALLS_FRACTION = 16, /* calls may keep their slots for hours */
     /* The last large request may exceed a user's limit, which must not stop its renewals. */
@@ -75,6 +76,7 @@ static void charge_change(struct user_load *u, const struct load_charge *from,
     used[SHARE_WAITING_BYTES] += to->call_bytes - from->call_bytes;
     used[SHARE_OUTPUT_BYTES] += to->output_bytes - from->output_bytes;
     u->input_bytes += to->input_bytes - from->input_bytes;
+    u->renewals += to->renewals - from->renewals;
 }
 
 void load_update(struct conn *c)
@@ -85,6 +87,7 @@ void load_update(struct conn *c)
                                      .request_bytes = c->job_bytes - c->call_bytes,
                                      .calls = c->calls,
                                      .call_bytes = c->call_bytes,
+                                     .renewals = c->renewals,
                                      .input_bytes = c->in_counted,
                                      .output_bytes = c->out_counted };
 
@@ -147,6 +150,7 @@ void load_orphan_add(const struct job *j)
     o->charge = job_counts_as_call(j)
                     ? (struct load_charge){ .calls = 1, .call_bytes = j->held }
                     : (struct load_charge){ .requests = 1, .request_bytes = j->held };
+    o->charge.renewals = j->kind == JOB_RENEWS;
     charge_change(o->user, &(struct load_charge){ 0 }, &o->charge);
     all->orphan_bytes += j->held;
     list_push(&all->orphans_all, &o->member);
@@ -447,8 +451,10 @@ bool load_may_keep_slot(const struct job *j)
     if (c->load.user == NULL) return true;
     const uint64_t *used = c->load.user->usage.used;
 
+    /* The connection's renewals count twice, which leaves room for the user's other connections. */
     if (j->kind == JOB_RENEWS && j->held <= LOAD_SMALL_BYTES)
-        return server_has_room(c->service, c->jobs - c->calls, 0, 1);
+        return server_has_room(c->service, c->load.user->renewals + c->renewals, 0,
+                               RENEWALS_FRACTION);
     /* These can wait behind other requests for seconds, so they leave half of the last part. */
     if (keeps_or_ends_session(j) &&
         server_has_room(c->service, PENDING_COUNT_MAX / LAST_PART / 2,

@@ -2,7 +2,10 @@
  * client protocol. */
 #include "core/access/user_pace.h"
 #include "core/server/clients/authenticate.h"
+#include "core/server/clients/dispatch.h"
+#include "core/server/clients/job_builders.h"
 #include "core/server/clients/msgpack/protocol.h"
+#include "core/server/clients/replies.h"
 #include "core/server/clients/service.h"
 #include "core/server/clients/watches.h"
 #include "core/watch/watch_inside.h"
@@ -759,16 +762,37 @@ static void a_waiting_user_passes_the_many_connections_of_busy_users(void)
 static void a_renewal_frees_its_slot_although_its_client_reads_nothing(void)
 {
     struct conn *c = begin_with_one();
+    struct job *j = dispatch_job(c);
+    struct buf session = { 0 };
 
-    tls_accept_take(&c->tls_accept, BYTES_LIT("sure /\n"));
-    LIST_FIRST(&c->started, struct job, member)->kind =
-        JOB_RENEWS; /* this protocol has none */
+    OK(kv_first(driver_view(c->service->driver), BYTES_LIT("s"), &session));
+    job_build_renew(j,
+                    get_u64_be(session.ptr + 1)); /* this protocol has no message for it */
+    buf_fini(&session);
+    dispatch_request(j, 0, NULL);
+    IS(c->renewals, 1);
     IS(c->jobs, 1);
     one.asleep = true;
     queue_line(c, 2 * CONN_OUT_AIM);
     scene_run(world, 100);
     OK(out_queued(&c->out) >= CONN_OUT_AIM);
     IS(c->jobs, 0);
+    IS(c->renewals, 0);
+    end();
+}
+
+static void an_early_response_keeps_only_the_memory_that_it_needs(void)
+{
+    struct conn *c = begin_with_one();
+    struct job early = { .conn = c, .number = c->answered_count + 2 };
+
+    list_init(&early.member);
+    buf_reserve(&c->service->early, 32 << 10);
+    buf_put_text(reply_begin(&early), "busy\n");
+    OK(!reply_end(&early));
+    OK(bytes_equal(buf_bytes(&early.body), BYTES_LIT("busy\n")) && early.body.cap <= 1024);
+    list_remove(&early.member);
+    buf_fini(&early.body);
     end();
 }
 
@@ -804,5 +828,6 @@ int main(void)
     TEST(a_spent_turn_takes_few_messages_that_never_wait);
     TEST(a_waiting_user_passes_the_many_connections_of_busy_users);
     TEST(a_renewal_frees_its_slot_although_its_client_reads_nothing);
+    TEST(an_early_response_keeps_only_the_memory_that_it_needs);
     return tap_done();
 }

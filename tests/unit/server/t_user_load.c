@@ -50,10 +50,12 @@ static void small_requests_that_expand_leave_room_for_other_users(void)
 static bool takes(struct conn *c, size_t bytes, enum job_kind renewal)
 {
     if (!load_has_slot(c)) return false;
+    c->renewals += renewal == JOB_RENEWS;
     hold_request(c, bytes);
     if (load_may_keep_slot(
             &(struct job){ .conn = c, .kind = renewal, .renew = renewal != 0 }))
         return true;
+    c->renewals -= renewal == JOB_RENEWS;
     c->jobs--;
     c->job_bytes -= bytes;
     service.jobs.count--;
@@ -461,6 +463,31 @@ static void queued_attaches_leave_room_for_renewals_and_other_users(void)
     }
 }
 
+static void a_flood_of_renewals_leaves_slots_for_those_of_others(void)
+{
+    begin();
+    fill_server_as_twenty_users(100);
+    while (takes(&greedy[0], 0, JOB_ATTACHES)) continue;
+    while (takes(&greedy[20], 0, JOB_RENEWS)) continue;
+    OK(takes(&greedy[21], 0, JOB_RENEWS)); /* of the same user */
+    for (struct conn *c = greedy + 20; c < greedy + CONNECTIONS; c++) {
+        while (takes(c, 0, JOB_RENEWS)) continue;
+    }
+    for (int i = 0; i < 50; i++) OK(takes(&greedy[0], 0, JOB_RENEWS));
+    OK(may_call(&modest, 100));
+    end();
+}
+
+static void the_renewal_of_a_closed_connection_counts_until_it_is_confirmed(void)
+{
+    begin();
+    load_orphan_add(&(struct job){ .conn = &modest, .kind = JOB_RENEWS, .tag = 7 });
+    IS(modest.load.user->renewals, 1);
+    load_orphan_answered(&service, 7);
+    IS(modest.load.user->renewals, 0);
+    end();
+}
+
 int main(void)
 {
     TEST(small_requests_that_expand_leave_room_for_other_users);
@@ -486,5 +513,7 @@ int main(void)
     TEST(only_repeated_replays_pause_a_user_and_reports_do_not_pause_them);
     TEST(only_those_who_hold_output_wait_for_a_late_flush);
     TEST(queued_attaches_leave_room_for_renewals_and_other_users);
+    TEST(a_flood_of_renewals_leaves_slots_for_those_of_others);
+    TEST(the_renewal_of_a_closed_connection_counts_until_it_is_confirmed);
     return tap_done();
 }
