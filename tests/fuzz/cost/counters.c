@@ -226,19 +226,19 @@ static bool is_in_library(const ucontext_t *interrupted)
     return at < (uintptr_t) __executable_start || at >= (uintptr_t) etext;
 }
 
-enum { TICK_NS_MAX = 10000000 };
 static int64_t ticked_ns;
 
 /* The kernel's tick may be longer than TIMER_MS. Time in the kernel, such as for page faults,
- * delays the timer further. */
+ * delays the timer further, and is not counted. */
 static int64_t tick_ns(void)
 {
     const int64_t before_ns = ticked_ns;
-    struct timespec now;
+    struct timespec now, tick;
 
+    clock_getres(CLOCK_MONOTONIC_COARSE, &tick);
     __real_clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
     ticked_ns = now.tv_sec * INT64_C(1000000000) + now.tv_nsec;
-    return ticked_ns - before_ns < TICK_NS_MAX ? ticked_ns - before_ns : TICK_NS_MAX;
+    return ticked_ns - before_ns < tick.tv_nsec ? ticked_ns - before_ns : tick.tv_nsec;
 }
 
 static void on_timer(int signal, siginfo_t *info, void *interrupted)

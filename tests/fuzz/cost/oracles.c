@@ -34,7 +34,7 @@ static const struct {
     [COUNTER_LOADED] = { "loaded data", "MiB", 192 * MIB, MIB },
 };
 
-bool oracles_allow_server_output;
+bool oracles_allow_server_output, oracles_expect_free_slots;
 uint32_t oracles_users;
 
 static int findings_fd;
@@ -186,6 +186,34 @@ void __wrap_txn_encode(struct buf *out, const struct txn *t)
     counts[COUNTER_WORK] = work;
     if (count > OPS_MAX) oracles_report("large transaction", "it has too many operations");
     __real_txn_encode(out, t);
+}
+
+/* --- requests in flight --- */
+
+struct job *__real_job_new(struct jobs *t, struct conn *c);
+
+struct job *__wrap_job_new(struct jobs *t, struct conn *c)
+{
+    enum { SLOTS_OF_USERS = PENDING_COUNT_MAX - PENDING_COUNT_MAX / 16, FREE_MIN = 100 };
+
+    if (oracles_expect_free_slots &&
+        t->count + c->service->loads.orphans.count > SLOTS_OF_USERS - FREE_MIN) {
+        oracles_expect_free_slots = false;
+        oracles_report("no free slot", "one user takes a server's last request slots");
+    }
+    return __real_job_new(t, c);
+}
+
+void __real_job_free(struct jobs *t, struct job *j);
+
+void __wrap_job_free(struct jobs *t, struct job *j)
+{
+    enum { FREE_BYTES = 8 << 10 };
+
+    if (j->body.cap > 4 * j->held + FREE_BYTES)
+        oracles_report("uncounted buffer",
+                       "a request held more memory than it was charged");
+    __real_job_free(t, j);
 }
 
 /* --- retained memory --- */

@@ -21,5 +21,7 @@ extern uint32_t oracles_users;
 /* `retained` is the heap without the clients and the simulated disks.
  * `is_idle`: no connection or session is left. */
 void oracles_check_memory(uint32_t servers, int64_t retained, bool is_idle);
+/* Set while only one user sends requests, and per-user limits apply. */
+extern bool oracles_expect_free_slots;
 
 #endif

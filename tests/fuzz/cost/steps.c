@@ -384,6 +384,7 @@ const struct step STEPS[] = {
     { "hidden rows", hidden_rows, 1, 1 },
     { "failed cancel", failed_cancel, 1, 1 },
     { "waiting crowd", waiting_crowd, 1, 1 },
+    { "full server", full_server, 1, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

@@ -1,5 +1,6 @@
 #include "tests/fuzz/cost/totals.h"
 
+#include "tests/fuzz/cost/full_server.h"
 #include "tests/fuzz/cost/large_rules.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/recipe_steps.h"
@@ -10,7 +11,7 @@
 #include "tests/fuzz/requests/choices.h"
 #include "tests/fuzz/requests/values.h"
 
-enum { CROWD_MAX = 600, PIECE_BYTES = 65536 };
+enum { CROWD_MAX = 600, PARKING_USERS_MAX = 56, PIECE_BYTES = 65536 };
 
 static const char RECIPE[] =
     "local m = { on = { { path = '/a/rounds/*', react = '_next' } } }\n"
@@ -226,10 +227,8 @@ static void start_waiting_calls(struct client *c, uint32_t count)
     traffic_wait(100);
 }
 
-void waiting_crowd(struct client *c)
+static void park_calls(struct client *c, uint32_t users)
 {
-    const uint32_t users = shape_amount(56);
-
     deploy(
         c, "app_waiting",
         BYTES_LIT(
@@ -240,7 +239,26 @@ void waiting_crowd(struct client *c)
     flush(c);
     connect_crowd(c, users, users);
     for (uint32_t i = 0; i < users; i++) start_waiting_calls(&crowd[i], 1000);
+}
+
+static void wake_calls(struct client *c, uint32_t users)
+{
     traffic_begin(c);
     call(c, "app_waiting.wake", shape_amount(45));
     for (uint32_t i = 0; i < users; i++) client_close(&crowd[i]);
+}
+
+void waiting_crowd(struct client *c)
+{
+    const uint32_t users = shape_amount(PARKING_USERS_MAX);
+
+    park_calls(c, users);
+    wake_calls(c, users);
+}
+
+void full_server(struct client *c)
+{
+    park_calls(c, PARKING_USERS_MAX);
+    full_server_flood(c);
+    wake_calls(c, PARKING_USERS_MAX);
 }

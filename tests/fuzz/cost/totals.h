@@ -16,5 +16,7 @@ void implied_operations(struct client *c);
 void failed_cancel(struct client *c);
 /* One write wakes the calls of many users, each of which waits for many paths. */
 void waiting_crowd(struct client *c);
+/* One user floods the server while those calls wait (full_server.h). */
+void full_server(struct client *c);
 
 #endif
