@@ -65,14 +65,24 @@ static void log_quarantined(struct conn *c)
              address, c->who.name, c->name);
 }
 
+/* The newest request ends its connection without a response. It need not wait for its turn, and
+ * must not: on a full server, it may have been rejected to free its slot. */
+static bool ends_silently(const struct job *j)
+{
+    return j->ends && !reply_is_due(j) && j->number == j->conn->asked_count &&
+           j->conn->service->early.len == 0;
+}
+
 void job_end(struct job *j)
 {
     struct conn *c = j->conn;
+    const bool is_silent = ends_silently(j);
+    const uint64_t last = j->number - is_silent;
 
     count_answer(j);
     if (j->code == ERR_QUARANTINED) log_quarantined(c);
-    if (j->ends && (c->last == 0 || j->number < c->last)) c->last = j->number;
-    if (!c->wire->in_order) {
+    if (j->ends && (c->last == 0 || last < c->last)) c->last = last;
+    if (!c->wire->in_order || is_silent) {
         job_over(j);
     } else if (reply_end(j)) {
         job_over(j);

@@ -796,6 +796,30 @@ static void an_early_response_keeps_only_the_memory_that_it_needs(void)
     end();
 }
 
+static void refuse_by_closing(struct buf *out, struct job *j, int code, const char *why)
+{
+    (void) out, (void) code, (void) why;
+    j->ends = true;
+}
+
+static void a_rejected_request_frees_its_slot_before_earlier_ones_are_answered(void)
+{
+    static struct client_protocol closing;
+    struct conn *c = begin_with_one();
+
+    closing = LINE_PROTOCOL;
+    closing.refuse = refuse_by_closing;
+    c->wire = &closing;
+    tls_accept_take(&c->tls_accept, BYTES_LIT("sure /\n"));
+    dispatch_request(dispatch_job(c), ERR_BUSY, NULL);
+    IS(c->service->jobs.count, 1);
+    OK(!c->ending);
+    OK(strlen(hear(&one, 1)) > 0);
+    scene_run(world, 100);
+    OK(one.ended);
+    end();
+}
+
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
@@ -829,5 +853,6 @@ int main(void)
     TEST(a_waiting_user_passes_the_many_connections_of_busy_users);
     TEST(a_renewal_frees_its_slot_although_its_client_reads_nothing);
     TEST(an_early_response_keeps_only_the_memory_that_it_needs);
+    TEST(a_rejected_request_frees_its_slot_before_earlier_ones_are_answered);
     return tap_done();
 }
