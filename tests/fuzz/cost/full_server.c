@@ -2,7 +2,6 @@
 
 #include "core/jute/jute.h"
 #include "core/jute/ops.h"
-#include "tests/fuzz/cost/input.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/shape.h"
 #include "tests/fuzz/cost/steps.h"
@@ -13,8 +12,8 @@
 #define LARGE_NODE SHAPE_ROOT "/large"
 
 enum {
-    ROUNDS = 6,
-    CONNECTIONS_MAX = 100,
+    ROUNDS = 4,
+    CONNECTIONS_MAX = 2000,
     REQUESTS = 12000,
     MESSAGE_BYTES_MAX = 300,
     STALL_FOR_MS = 5
@@ -60,13 +59,10 @@ static void send_request(struct client *c, enum method method)
     }
 }
 
-static void send_burst(struct client *c, uint32_t large_reads, enum method method,
-                       uint32_t copies)
+static void send_burst(struct client *c, enum method method, uint32_t copies)
 {
     struct buf burst = { 0 }, message = { 0 };
 
-    c->batch = &burst;
-    for (uint32_t i = 0; i < large_reads; i++) read_large_node(c);
     c->batch = &message;
     send_request(c, method);
     values_end_step();
@@ -74,7 +70,6 @@ static void send_burst(struct client *c, uint32_t large_reads, enum method metho
     for (uint32_t i = 0; i < copies && message.len <= MESSAGE_BYTES_MAX; i++)
         buf_put_bytes_raw(&burst, buf_bytes(&message));
     if (one_in(8)) buf_put_u32(&burst, 0); /* ends the connection in both protocols */
-    client_pause(c, true);
     if (c->wire != NULL) wire_stall(c->wire, STALL_FOR_MS);
     client_send(c, buf_bytes(&burst));
     buf_fini(&burst);
@@ -97,8 +92,12 @@ static void flood_once(const struct client *like)
         client_connect(c, true);
     }
     traffic_wait(200);
-    for (uint32_t i = 0; i < count; i++)
-        send_burst(&flooders[i], large_reads, method, REQUESTS / count);
+    for (struct client *c = flooders; c < flooders + count; c++) {
+        client_pause(c, true);
+        for (uint32_t i = 0; i < large_reads; i++) read_large_node(c);
+    }
+    traffic_wait(20 * choose(3));
+    for (uint32_t i = 0; i < count; i++) send_burst(&flooders[i], method, REQUESTS / count);
     oracles_set_activity(steps_current->name,
                          flooders->last_request == NULL ? "" : flooders->last_request);
     traffic_wait(300);
@@ -114,7 +113,7 @@ void full_server_flood(struct client *c)
     traffic_begin(c);
     put_node(c, BYTES_LIT(LARGE_NODE), value_keep(&data));
     flush(c);
-    oracles_expect_free_slots = input_has_user_limits;
+    oracles_expect_free_slots = true;
     for (int round = 0; round < ROUNDS; round++) flood_once(c);
     oracles_expect_free_slots = false;
 }

@@ -194,7 +194,7 @@ struct job *__real_job_new(struct jobs *t, struct conn *c);
 
 struct job *__wrap_job_new(struct jobs *t, struct conn *c)
 {
-    enum { SLOTS_OF_USERS = PENDING_COUNT_MAX - PENDING_COUNT_MAX / 16, FREE_MIN = 100 };
+    enum { SLOTS_OF_USERS = PENDING_COUNT_MAX - PENDING_COUNT_MAX / 16, FREE_MIN = 600 };
 
     if (oracles_expect_free_slots &&
         t->count + c->service->loads.orphans.count > SLOTS_OF_USERS - FREE_MIN) {

@@ -1,6 +1,7 @@
 #include "tests/fuzz/cost/totals.h"
 
 #include "tests/fuzz/cost/full_server.h"
+#include "tests/fuzz/cost/input.h"
 #include "tests/fuzz/cost/large_rules.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/recipe_steps.h"
@@ -238,6 +239,7 @@ static void park_calls(struct client *c, uint32_t users)
             "end }"));
     flush(c);
     connect_crowd(c, users, users);
+    for (uint32_t i = 0; i < users; i++) traffic_open_long_session(&crowd[i]);
     for (uint32_t i = 0; i < users; i++) start_waiting_calls(&crowd[i], 1000);
 }
 
@@ -258,6 +260,7 @@ void waiting_crowd(struct client *c)
 
 void full_server(struct client *c)
 {
+    if (!input_has_user_limits) return;
     park_calls(c, PARKING_USERS_MAX);
     full_server_flood(c);
     wake_calls(c, PARKING_USERS_MAX);

@@ -129,7 +129,7 @@ static void connect_client(struct client *c)
 }
 
 /* The session of the handshake is too short for a step that takes long. */
-static void open_long_session(struct client *c)
+void traffic_open_long_session(struct client *c)
 {
     struct buf params = { 0 };
 
@@ -162,7 +162,7 @@ void traffic_begin(struct client *c)
 
     if (!has_session) c->session = 0;
     if (!has_session || c->wire == NULL || c->needs_reset) connect_client(c);
-    if (!has_session && c->protocol == &MSGPACK_GENERATOR) open_long_session(c);
+    if (!has_session && c->protocol == &MSGPACK_GENERATOR) traffic_open_long_session(c);
     c->seq = has_session ? s.last : 0;
     c->batch = &batches[c - clients];
     buf_fini(c->batch);

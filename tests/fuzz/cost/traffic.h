@@ -28,6 +28,7 @@ bool traffic_is_overdrawn(void); /* by seconds of work */
 bool traffic_is_promising(void);
 bool traffic_has_room(const struct client *c); /* for another request in this batch */
 
+void traffic_open_long_session(struct client *c);
 /* Connects if necessary, renews or replaces the session, and starts a new batch. */
 void traffic_begin(struct client *c);
 /* Sends what is new in the batch. */
