@@ -49,7 +49,7 @@ add_dependencies(t_local tidelock-local)
 add_dependencies(t_lock_watch tidelock-local)
 target_link_libraries(tidelock-sim tl_jute) # for its ZooKeeper clients
 # They run in the simulator's world.
-foreach(name t_client_protocol t_client_limits t_zookeeper t_zookeeper_any t_zookeeper_acl
+foreach(name t_client_protocol t_client_buffers t_client_limits t_zookeeper t_zookeeper_any t_zookeeper_acl
              t_zookeeper_details t_zookeeper_limits t_zookeeper_many t_zookeeper_storm)
   target_sources(${name} PRIVATE $<FILTER:$<TARGET_OBJECTS:tidelock-sim>,EXCLUDE,/main[.]c>)
 endforeach()

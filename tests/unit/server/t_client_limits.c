@@ -1,15 +1,11 @@
-/* t_client_limits.c -- the limits on the work of one loop iteration and on buffers, whatever the
- * client protocol. */
+/* t_client_limits.c -- the limits on the work of one loop iteration, whatever the client protocol. */
 #include "core/access/user_pace.h"
 #include "core/server/clients/authenticate.h"
-#include "core/server/clients/dispatch.h"
-#include "core/server/clients/job_builders.h"
 #include "core/server/clients/msgpack/protocol.h"
-#include "core/server/clients/replies.h"
 #include "core/server/clients/service.h"
 #include "core/server/clients/watches.h"
 #include "core/watch/watch_inside.h"
-#include "tests/lib/server/line_clients.h"
+#include "tests/lib/server/line_crowd.h"
 
 static uint64_t slow_us;
 static unsigned beats;
@@ -42,41 +38,6 @@ static void every_loop_over_connections_keeps_the_pulse(void)
     for (int i = 0; i < CLIENTS; i++) (void) hear(&clients[i], 1);
     OK(beats >= 2 * CLIENTS / PULSE_ITEMS);
     for (int i = 0; i < CLIENTS; i++) hang_up(&clients[i]);
-    end();
-}
-
-static void queue_line(struct conn *c, int bytes)
-{
-    buf_printf(conn_out(c), "%*s\n", bytes - 1, "");
-}
-
-/* Nothing else wakes the snapshot: its connection has no output, and sends no request. */
-static void a_paused_snapshot_continues_when_another_connection_makes_room(void)
-{
-    enum { NODES = 100, OUTPUT_BYTES_MAX = 100000 };
-    struct service *s = (begin(1), &scene_node(world, 1)->front->service);
-    struct user_load *user = user_load_of(s, BYTES_LIT("ann"));
-
-    open_session(&one, 1);
-    open_session(&other, 1);
-    struct conn *reader = LIST_FIRST(&s->conns, struct conn, member);
-    struct conn *stalled = CONTAINER_OF(reader->member.next, struct conn, member);
-
-    for (int i = 0; i < NODES; i++) say(&other, formatted("own /n%d\n", i));
-    (void) hear(&other, NODES);
-    s->user_shares.max[SHARE_OUTPUT_BYTES] = OUTPUT_BYTES_MAX;
-    load_assign(reader, user);
-    load_assign(stalled, user);
-    say(&one, "tree /\n");
-    while (!reader->sends_pages) world_step(world);
-    other.asleep = true;
-    queue_line(stalled, 2 * OUTPUT_BYTES_MAX);
-    conn_count_output(stalled);
-    scene_run(world, 100);
-    OK(lines_of(&one) < NODES);
-    hang_up(&other);
-    scene_run(world, 100);
-    OK(lines_of(&one) > NODES);
     end();
 }
 
@@ -143,26 +104,6 @@ static void deferred_events_get_a_share_of_a_long_iteration(void)
     IS(notifications_us, BUDGET_NOTIFICATIONS_US + 10000);
     service_clients(s).flush(s);
     IS(notifications_us, BUDGET_NOTIFICATIONS_US);
-    end();
-}
-
-/* --- the work of one iteration --- */
-
-enum { CROWD = 32 };
-
-static struct client crowd[CROWD];
-
-/* Returns the service to which the crowd is connected. */
-static struct service *begin_with_crowd(void)
-{
-    begin(1);
-    for (int i = 0; i < CROWD; i++) open_session(&crowd[i], 1);
-    return &scene_node(world, 1)->front->service;
-}
-
-static void end_with_crowd(void)
-{
-    for (int i = 0; i < CROWD; i++) hang_up(&crowd[i]);
     end();
 }
 
@@ -432,139 +373,6 @@ static void a_user_with_many_snapshots_gets_no_more_pages_than_a_user_with_one(v
     end_with_crowd();
 }
 
-/* --- the limits on buffers --- */
-
-static int ended_in_crowd(void)
-{
-    int count = 0;
-
-    for (int i = 0; i < CROWD; i++) count += crowd[i].ended;
-    return count;
-}
-
-/* The crowd's incomplete messages reach the server's limit, and then `one` exceeds it. */
-static void exceed_input_limit(struct service *s, size_t crowd_bytes, size_t excess_bytes)
-{
-    for (int i = 0; i < CROWD; i++) say(&crowd[i], repeated("x", crowd_bytes));
-    open_session(&one, 1);
-    scene_run(world, 100);
-    const size_t elsewhere = SERVICE_IN_MAX - s->in_bytes;
-
-    s->in_bytes += elsewhere;
-    say(&one, repeated("x", excess_bytes));
-    scene_run(world, 100);
-    OK(s->in_bytes <= SERVICE_IN_MAX);
-    s->in_bytes -= elsewhere;
-}
-
-static void the_input_limit_closes_as_many_slow_connections_as_it_takes(void)
-{
-    exceed_input_limit(begin_with_crowd(), 100, 1000);
-    IS(ended_in_crowd(), 10);
-    OK(!one.ended);
-    end_with_crowd();
-}
-
-static void the_input_limit_spares_connections_that_hold_too_little_to_help(void)
-{
-    exceed_input_limit(begin_with_crowd(), 1, 1000);
-    IS(ended_in_crowd(), 0);
-    OK(one.ended);
-    end_with_crowd();
-}
-
-static void the_input_limit_spares_no_connection_of_a_user_who_exceeds_a_share(void)
-{
-    struct service *s = begin_with_crowd();
-    struct user_load *ann = user_load_of(s, BYTES_LIT("ann"));
-
-    LIST_EACH(at, &s->conns) load_assign(CONTAINER_OF(at, struct conn, member), ann);
-    ann->input_bytes += SERVICE_IN_MAX / 2;
-    exceed_input_limit(s, 1, 1000);
-    ann->input_bytes -= SERVICE_IN_MAX / 2;
-    IS(ended_in_crowd(), CROWD);
-    end_with_crowd();
-}
-
-static struct conn *begin_with_one(void)
-{
-    begin(1);
-    open_session(&one, 1);
-    return LIST_FIRST(&scene_node(world, 1)->front->service.conns, struct conn, member);
-}
-
-enum { RESPONSE_BYTES = 5000 };
-
-static size_t queued_bytes_max;
-
-static int read_much(struct buf *out, struct job *j)
-{
-    const size_t queued = out_queued(&j->conn->out);
-
-    if (queued > queued_bytes_max) queued_bytes_max = queued;
-    buf_printf(out, "%*s\n", RESPONSE_BYTES - 1, "");
-    return 0;
-}
-
-static void responses_count_against_their_user_before_they_are_flushed(void)
-{
-    enum { READS = 10, OUTPUT_BYTES_MAX = 2 * RESPONSE_BYTES };
-    static struct client_protocol verbose;
-    struct conn *c = begin_with_one();
-
-    verbose = LINE_PROTOCOL;
-    verbose.read = read_much;
-    c->wire = &verbose;
-    c->service->user_shares.max[SHARE_OUTPUT_BYTES] = OUTPUT_BYTES_MAX;
-    load_assign(c, user_load_of(c->service, BYTES_LIT("ann")));
-    say(&one, repeated("get /\n", READS));
-    IS(strlen(hear(&one, READS)), READS * RESPONSE_BYTES);
-    OK(queued_bytes_max > 0 && queued_bytes_max <= OUTPUT_BYTES_MAX);
-    end();
-}
-
-static void the_unread_output_of_an_ending_connection_counts_until_it_closes(void)
-{
-    enum { WINDOW_BYTES = 1000, UNREAD_BYTES = 100000 };
-    struct conn *c = begin_with_one();
-    const struct service *s = c->service;
-
-    one.asleep = true;
-    wire_set_window(one.wire, WINDOW_BYTES);
-    queue_line(c, WINDOW_BYTES + UNREAD_BYTES);
-    conn_part(c);
-    scene_run(world, 100);
-    OK(s->out_bytes >= UNREAD_BYTES);
-    conn_close(c);
-    IS(s->out_bytes, 0);
-    end();
-}
-
-/* The protocol would apply the state of the rejected message to these bytes. */
-static void an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn(void)
-{
-    struct conn *c = begin_with_one();
-
-    conn_part(c);
-    conn_spend(c, 100 << 20);
-    tls_accept_take(&c->tls_accept, BYTES_LIT("the rest of a message"));
-    IS(c->in.len, 0);
-    end();
-}
-
-/* Busy iterations may not get to the connection's wake, and its memory would stay in use. */
-static void the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once(void)
-{
-    struct conn *c = begin_with_one();
-
-    queue_line(c, 1000);
-    c->service->out_bytes += SERVICE_OUT_MAX;
-    conn_flushed(c);
-    c->service->out_bytes -= SERVICE_OUT_MAX;
-    OK(c->closing);
-    end();
-}
-
 static bool starts_with_get(struct bytes in)
 {
     return bytes_begin_with(in, BYTES_LIT("get"));
@@ -608,38 +416,6 @@ static void a_login_passes_although_other_new_connections_have_overdrawn(void)
     OK(c->in.len > 0);
     c->admission.admitted = true;
     end();
-}
-
-static void an_ending_connection_leaves_large_output_to_the_regular_flush(void)
-{
-    enum { BYTES = 2 * OUT_SMALL_BYTES };
-    struct conn *c = begin_with_one();
-    const uint64_t written = c->out.written;
-
-    queue_line(c, BYTES);
-    conn_part(c);
-    OK(c->out.written == written && c->parting == NULL);
-    const struct service *s = c->service;
-
-    IS(strlen(hear(&one, 1)), BYTES);
-    OK(s->conns_count == 0 || c->parting != NULL);
-    end();
-}
-
-static void the_read_of_a_closed_connection_counts_until_it_is_confirmed(void)
-{
-    struct service *s = begin_with_crowd();
-    struct user_load *u = user_load_of(s, BYTES_LIT("greedy"));
-    struct conn *c = LIST_FIRST(&s->conns, struct conn, member);
-
-    load_assign(c, u);
-    tls_accept_take(&c->tls_accept, BYTES_LIT("sure /a\n"));
-    conn_close(c);
-    IS(s->loads.orphans.count, 1);
-    scene_run(world, 200);
-    IS(s->loads.orphans.count, 0);
-    IS(u->usage.used[SHARE_REQUESTS], 0);
-    end_with_crowd();
 }
 
 static int read_unmetered(struct buf *out, struct job *j)
@@ -759,74 +535,12 @@ static void a_waiting_user_passes_the_many_connections_of_busy_users(void)
     end_with_crowd();
 }
 
-static void a_renewal_frees_its_slot_although_its_client_reads_nothing(void)
-{
-    struct conn *c = begin_with_one();
-    struct job *j = dispatch_job(c);
-    struct buf session = { 0 };
-
-    OK(kv_first(driver_view(c->service->driver), BYTES_LIT("s"), &session));
-    job_build_renew(j,
-                    get_u64_be(session.ptr + 1)); /* this protocol has no message for it */
-    buf_fini(&session);
-    dispatch_request(j, 0, NULL);
-    IS(c->renewals, 1);
-    IS(c->jobs, 1);
-    one.asleep = true;
-    queue_line(c, 2 * CONN_OUT_AIM);
-    scene_run(world, 100);
-    OK(out_queued(&c->out) >= CONN_OUT_AIM);
-    IS(c->jobs, 0);
-    IS(c->renewals, 0);
-    end();
-}
-
-static void an_early_response_keeps_only_the_memory_that_it_needs(void)
-{
-    struct conn *c = begin_with_one();
-    struct job early = { .conn = c, .number = c->answered_count + 2 };
-
-    list_init(&early.member);
-    buf_reserve(&c->service->early, 32 << 10);
-    buf_put_text(reply_begin(&early), "busy\n");
-    OK(!reply_end(&early));
-    OK(bytes_equal(buf_bytes(&early.body), BYTES_LIT("busy\n")) && early.body.cap <= 1024);
-    list_remove(&early.member);
-    buf_fini(&early.body);
-    end();
-}
-
-static void refuse_by_closing(struct buf *out, struct job *j, int code, const char *why)
-{
-    (void) out, (void) code, (void) why;
-    j->ends = true;
-}
-
-static void a_rejected_request_frees_its_slot_before_earlier_ones_are_answered(void)
-{
-    static struct client_protocol closing;
-    struct conn *c = begin_with_one();
-
-    closing = LINE_PROTOCOL;
-    closing.refuse = refuse_by_closing;
-    c->wire = &closing;
-    tls_accept_take(&c->tls_accept, BYTES_LIT("sure /\n"));
-    dispatch_request(dispatch_job(c), ERR_BUSY, NULL);
-    IS(c->service->jobs.count, 1);
-    OK(!c->ending);
-    OK(strlen(hear(&one, 1)) > 0);
-    scene_run(world, 100);
-    OK(one.ended);
-    end();
-}
-
 int main(void)
 {
     front_wire = &LINE_PROTOCOL;
     TEST(a_write_takes_the_turn_of_the_user_who_sent_it);
     TEST(deferred_events_get_a_share_of_a_long_iteration);
     TEST(every_loop_over_connections_keeps_the_pulse);
-    TEST(a_paused_snapshot_continues_when_another_connection_makes_room);
     TEST(connections_that_end_together_flush_over_several_iterations);
     TEST(the_watches_of_connections_that_fail_together_are_freed_in_turns);
     TEST(an_evicted_connection_loses_its_watches_takes_no_request_and_closes);
@@ -836,23 +550,11 @@ int main(void)
     TEST(the_check_of_a_message_counts_even_if_the_message_need_not_wait);
     TEST(the_cpu_time_of_a_users_connections_adds_up);
     TEST(a_user_with_many_snapshots_gets_no_more_pages_than_a_user_with_one);
-    TEST(the_input_limit_closes_as_many_slow_connections_as_it_takes);
-    TEST(the_input_limit_spares_no_connection_of_a_user_who_exceeds_a_share);
-    TEST(the_input_limit_spares_connections_that_hold_too_little_to_help);
-    TEST(responses_count_against_their_user_before_they_are_flushed);
-    TEST(the_unread_output_of_an_ending_connection_counts_until_it_closes);
-    TEST(an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn);
-    TEST(the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once);
     TEST(a_renewal_passes_although_its_user_has_overdrawn);
     TEST(a_login_passes_although_other_new_connections_have_overdrawn);
-    TEST(an_ending_connection_leaves_large_output_to_the_regular_flush);
-    TEST(the_read_of_a_closed_connection_counts_until_it_is_confirmed);
     TEST(the_cpu_time_of_short_reads_adds_up);
     TEST(a_waiting_connection_continues_although_new_input_spends_every_turn);
     TEST(a_spent_turn_takes_few_messages_that_never_wait);
     TEST(a_waiting_user_passes_the_many_connections_of_busy_users);
-    TEST(a_renewal_frees_its_slot_although_its_client_reads_nothing);
-    TEST(an_early_response_keeps_only_the_memory_that_it_needs);
-    TEST(a_rejected_request_frees_its_slot_before_earlier_ones_are_answered);
     return tap_done();
 }
