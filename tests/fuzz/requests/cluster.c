@@ -582,21 +582,29 @@ uint64_t cluster_waiting_calls(const char *user)
     return calls;
 }
 
+static uint64_t kept_by_others(const struct user_ledger *ledger, const char *user)
+{
+    uint64_t bytes = 0;
+
+    LIST_EACH(at, &ledger->all)
+    {
+        const struct user_usage *u = CONTAINER_OF(at, struct user_usage, member);
+
+        if (strcmp(u->name, user) != 0 && u->kept_bytes <= USER_WAITING_BYTES_MAX)
+            bytes += u->kept_bytes;
+    }
+    return bytes;
+}
+
 uint64_t cluster_waiting_bytes(const char *user)
 {
     uint64_t bytes = 0;
 
     for (uint32_t i = 0; i < options.servers; i++) {
         const struct resolver *r = replica_resolver(server_at(i)->replica);
-        uint64_t kept = r->calls->kept_bytes;
+        const uint64_t kept = r->calls->kept_bytes - kept_by_others(&r->usage, user) -
+                              kept_by_others(&r->foreign_usage, user);
 
-        LIST_EACH(at, &r->usage.all)
-        {
-            const struct user_usage *u = CONTAINER_OF(at, struct user_usage, member);
-
-            if (strcmp(u->name, user) != 0 && u->kept_bytes <= USER_WAITING_BYTES_MAX)
-                kept -= u->kept_bytes;
-        }
         if (kept > bytes) bytes = kept;
     }
     return bytes;
