@@ -28,8 +28,8 @@ struct order {
     const char *name, *issuer; /* common names; the issuer is "root" by default */
     int key, signer;
     bool is_ca;
-    int from_days, until_days; /* by default, it is valid for 100 days */
-    const char *names, *usage; /* as in openssl.cnf */
+    int from_days, until_days;              /* by default, it is valid for 100 days */
+    const char *names, *usage, *crl_points; /* as in openssl.cnf */
     size_t padding;
 };
 
@@ -73,6 +73,7 @@ static inline const char *issue(struct order o)
     extend(x, NID_basic_constraints, o.is_ca ? "CA:TRUE" : "CA:FALSE");
     extend(x, NID_subject_alt_name, o.names);
     extend(x, NID_ext_key_usage, o.usage);
+    extend(x, NID_crl_distribution_points, o.crl_points);
     extend(x, NID_netscape_comment, o.padding == 0 ? NULL : repeated("x", o.padding));
     OK(X509_sign(x, keys[o.signer], NULL) > 0 && PEM_write_bio_X509(bio, x) == 1);
     X509_free(x);

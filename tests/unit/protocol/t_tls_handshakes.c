@@ -269,6 +269,29 @@ static void a_client_hello_with_other_long_lists_is_rejected(void)
         "the client sent a ClientHello of more than 8 KiB");
 }
 
+static const char *relative_crl_points(unsigned count)
+{
+    return formatted("DER:3082%04X%s", 6 * count, repeated("3004A002A100", count));
+}
+
+static const char *log_in_with_crl_points(unsigned of_leaf, unsigned of_ca)
+{
+    const char *ca = ISSUE(.name = "middle", .is_ca = true, .key = MIDDLE_KEY,
+                           .crl_points = relative_crl_points(of_ca));
+    const char *leaf = ISSUE(.issuer = "middle", .signer = MIDDLE_KEY,
+                             .crl_points = relative_crl_points(of_leaf));
+
+    return handshake(load(with_key(leaf, formatted("%s%s", ca, root)), CLIENT),
+                     load(with_key(ISSUE(.names = "DNS:a"), root), SERVER), "a");
+}
+
+static void a_chain_that_would_expand_in_memory_is_rejected(void)
+{
+    STR(log_in_with_crl_points(50, 300), "");
+    STR(log_in_with_crl_points(300, 50), "");
+    HAS(log_in_with_crl_points(300, 300), "too many CRL distribution points");
+}
+
 int main(void)
 {
     issuer_begin();
@@ -281,6 +304,7 @@ int main(void)
     TEST(buffers_are_released_only_between_records_and_again_after_each_use);
     TEST(a_server_keeps_no_names_or_issuers_that_a_client_has_sent);
     TEST(a_client_hello_with_other_long_lists_is_rejected);
+    TEST(a_chain_that_would_expand_in_memory_is_rejected);
     issuer_end();
     return tap_done();
 }
