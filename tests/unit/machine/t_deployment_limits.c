@@ -659,6 +659,32 @@ static void a_migration_pins_no_recipe_of_another_team(void)
     end();
 }
 
+static void a_migration_has_few_members_that_its_put_creates_and_removes(void)
+{
+    enum { NAMES = 20 };
+    char paths[NAMES][40];
+
+    for (int temporary = 8; temporary <= 9; temporary++) {
+        struct want put[2 * NAMES];
+        uint32_t count = 0;
+
+        begin();
+        IS(put_source("r", OLD) + put_source("old", OLD), 0);
+        for (int i = 0; i < NAMES; i++) {
+            snprintf(paths[i], sizeof paths[i], SCRIPT_DIRECTORY "/n%d", i);
+            put[count++] = want(WANT_CREATE, paths[i], OLD);
+            if (i < temporary) put[count++] = want(WANT_DELETE, paths[i], NULL);
+        }
+        put[count++] = want(WANT_DELETE, SCRIPT_DIRECTORY "/old", NULL);
+        put[count++] = want(WANT_SET, SCRIPT_DIRECTORY "/r", migration(""));
+        const size_t call = send_wants(put, count);
+
+        if (temporary == 8) STR(message(call), "");
+        else HAS(message(call), "leave those recipes out");
+        end();
+    }
+}
+
 int main(void)
 {
     TEST(a_rejected_change_of_a_library_names_ten_dependents_and_the_first_error);
@@ -690,5 +716,6 @@ int main(void)
     TEST(a_failed_require_does_not_pay_for_another_teams_source);
     TEST(a_library_cannot_be_taken_from_its_owners_dependents);
     TEST(a_migration_pins_no_recipe_of_another_team);
+    TEST(a_migration_has_few_members_that_its_put_creates_and_removes);
     return tap_done();
 }

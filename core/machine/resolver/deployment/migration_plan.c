@@ -17,6 +17,8 @@ enum {
     MEMBERS_MAX = 1024, /* so that one transaction can restore them all */
     /* The put and its rollback each load the members' sources. */
     SOURCES_BYTES_MAX = 48 << 20,
+    /* That the put both creates and removes. An owner's limit on recipes does not count them. */
+    TEMPORARY_MEMBERS_MAX = 8,
     MEMBER_FUEL = 100,
 };
 
@@ -392,6 +394,19 @@ static void failure_forget(struct tx *t, struct bytes name)
     buf_fini(&path);
 }
 
+static size_t count_temporary(struct resolver *r, struct bytes names)
+{
+    size_t count = 0;
+
+    for (struct reader each = reader_of(names); reader_left(&each) > 0;) {
+        const struct bytes name = read_bytes(&each, SIZE_MAX);
+
+        count += script_node_data(&r->pending.view, SCRIPT_DIRECTORY, name).ptr == NULL &&
+                 script_node_data(&r->tx.over.view, SCRIPT_DIRECTORY, name).ptr == NULL;
+    }
+    return count;
+}
+
 static int begin_if_needed(struct resolver *r, struct bytes names, struct bytes pinned,
                            struct buf *why)
 {
@@ -414,6 +429,13 @@ static int begin_if_needed(struct resolver *r, struct bytes names, struct bytes 
                      "the cluster is at format level 1, and migrations require level 2: "
                      "run `tidelock upgrade finish`");
         return ERR_NOT_ALL_READY;
+    }
+    if (count_temporary(r, names) > TEMPORARY_MEMBERS_MAX) {
+        buf_printf(why,
+                   "a deployment with a data migration may create and then remove at most "
+                   "%d recipes: leave those recipes out",
+                   TEMPORARY_MEMBERS_MAX);
+        return ERR_TOO_LARGE;
     }
     const int code = plan_create(r, lead, names, pinned);
 
