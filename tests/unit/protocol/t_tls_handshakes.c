@@ -292,6 +292,28 @@ static void a_chain_that_would_expand_in_memory_is_rejected(void)
     HAS(log_in_with_crl_points(300, 300), "too many CRL distribution points");
 }
 
+/* The client also sends a certificate with an EC key, which its chain does not need. */
+static const char *log_in_with_extra_key(const char *curve, const char *encoding)
+{
+    struct tls_keys *client = load(with_key(ISSUE(.names = "DNS:c"), root), CLIENT);
+    X509 *extra = X509_dup(SSL_CTX_get0_certificate(client->context));
+    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", curve);
+
+    OK(EVP_PKEY_set_utf8_string_param(key, "encoding", encoding) == 1);
+    OK(X509_set_pubkey(extra, key) == 1 && X509_sign(extra, keys[ROOT_KEY], NULL) > 0);
+    OK(SSL_CTX_add0_chain_cert(client->context, extra) == 1);
+    EVP_PKEY_free(key);
+    return handshake(client, load(with_key(ISSUE(.names = "DNS:a"), root), SERVER), "a");
+}
+
+static void a_chain_that_defines_its_own_curve_is_not_parsed(void)
+{
+    STR(log_in_with_extra_key("P-256", "named_curve"), "");
+    STR(log_in_with_extra_key("B-283", "named_curve"), "");
+    HAS(log_in_with_extra_key("P-256", "explicit"), "explicit curve parameters");
+    HAS(log_in_with_extra_key("B-283", "explicit"), "explicit curve parameters");
+}
+
 int main(void)
 {
     issuer_begin();
@@ -305,6 +327,7 @@ int main(void)
     TEST(a_server_keeps_no_names_or_issuers_that_a_client_has_sent);
     TEST(a_client_hello_with_other_long_lists_is_rejected);
     TEST(a_chain_that_would_expand_in_memory_is_rejected);
+    TEST(a_chain_that_defines_its_own_curve_is_not_parsed);
     issuer_end();
     return tap_done();
 }
