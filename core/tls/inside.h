@@ -70,6 +70,14 @@ void judge_explain(int error, X509 *certificate, const char *whose, char text[TE
 /* Extracts the certificate's cluster name, up to TLS_CLUSTER_MAX bytes, or "" if it has none. */
 void judge_cluster(X509 *certificate, char cluster[TLS_CLUSTER_MAX + 1]);
 
+/* --- chain_limits.c --- */
+
+/* Takes a received Certificate message. If it exceeds a limit, the handshake fails. */
+void chain_screen(struct tls_conn *s, void *message, size_t len);
+/* The certificates in such a message, including an incomplete one. */
+size_t chain_count(struct bytes message, bool is_version_1_3);
+bool chain_expands_too_much(X509_STORE_CTX *store);
+
 /* --- errors.c --- */
 
 /* Explains a failed handshake from OpenSSL's error queue. */

@@ -192,7 +192,7 @@ static SSL_CTX *context_new(struct load *l)
     CHECK(SSL_CTX_set_num_tickets(c, 0) == 1); /* sessions are never resumed */
     /* Limits the size of the chain that an unauthenticated peer can send. */
     SSL_CTX_set_max_cert_list(c, CHAIN_BYTES_MAX);
-#ifdef SSL_OP_NO_RX_CERTIFICATE_COMPRESSION /* screen_chain() needs the plain chain */
+#ifdef SSL_OP_NO_RX_CERTIFICATE_COMPRESSION /* chain_screen() needs the plain chain */
     SSL_CTX_set_options(c, SSL_OP_NO_RX_CERTIFICATE_COMPRESSION);
 #endif
     SSL_CTX_set_session_cache_mode(c, SSL_SESS_CACHE_OFF);

@@ -26,28 +26,6 @@ static void pay_for_updates(struct tls_conn *s, size_t bytes)
     s->unpaid_bytes -= bytes < s->unpaid_bytes ? bytes : s->unpaid_bytes;
 }
 
-/* Only explicit curve parameters contain the object identifier of a field type. */
-static bool defines_curve(const void *chain, size_t len)
-{
-    static const uint8_t prime_field[] = { 0x2a, 0x86, 0x48, 0xce, 0x3d, 1, 1 },
-                         binary_field[] = { 0x2a, 0x86, 0x48, 0xce, 0x3d, 1, 2 };
-
-    return memmem(chain, len, prime_field, sizeof prime_field) != NULL ||
-           memmem(chain, len, binary_field, sizeof binary_field) != NULL;
-}
-
-/* OpenSSL decodes each key before any check, which takes almost a second on a chosen curve. Only
- * the message callback runs earlier, and it cannot return an error. So the message is erased. */
-static void screen_chain(struct tls_conn *s, void *message, size_t len)
-{
-    if (!defines_curve(message, len)) return;
-    snprintf(s->why, sizeof s->why,
-             "a certificate of %s has explicit curve parameters: reissue it with a named "
-             "curve",
-             words_of_other(s->kind));
-    memset(message, 0, len);
-}
-
 static void on_message(int is_sent, int version, int type, const void *message, size_t len,
                        SSL *ssl, void *ctx)
 {
@@ -59,7 +37,7 @@ static void on_message(int is_sent, int version, int type, const void *message, 
 
     if (type == SSL3_RT_HANDSHAKE && first == SSL3_MT_CLIENT_HELLO) s->hello_bytes = len;
     if (type == SSL3_RT_HANDSHAKE && first == SSL3_MT_CERTIFICATE)
-        screen_chain(s, (void *) message, len);
+        chain_screen(s, (void *) message, len);
     if (type == SSL3_RT_HANDSHAKE && first == SSL3_MT_KEY_UPDATE)
         s->unpaid_bytes += BYTES_OF_A_KEY_UPDATE;
     /* OpenSSL would decline each of the thousands of requests that fit into a TLS 1.2 record. */

@@ -267,40 +267,6 @@ static void explain_chain(struct tls_conn *s, X509_STORE_CTX *store)
     snprintf(s->why, TLS_WHY_MAX, "%s", text);
 }
 
-static size_t count_relative_points(const X509 *x)
-{
-    enum { RELATIVE_NAME = 1 };
-    CRL_DIST_POINTS *points = X509_get_ext_d2i(x, NID_crl_distribution_points, NULL, NULL);
-    size_t count = 0;
-
-    for (int i = 0; i < sk_DIST_POINT_num(points); i++) {
-        const DIST_POINT_NAME *name = sk_DIST_POINT_value(points, i)->distpoint;
-
-        count += name != NULL && name->type == RELATIVE_NAME;
-    }
-    CRL_DIST_POINTS_free(points);
-    return count;
-}
-
-/* Before OpenSSL checks trust, it copies the issuer's name for each CRL distribution point with a
- * relative name. For a certificate of 32 KiB, that can take 500 MiB and many seconds. */
-static bool expands_too_much(X509_STORE_CTX *store)
-{
-    enum { COPIED_BYTES_MAX = 8 << 10 };
-    STACK_OF(X509) *sent = X509_STORE_CTX_get0_untrusted(store); /* includes the leaf */
-    size_t bytes = 0;
-
-    for (int i = 0; i < sk_X509_num(sent); i++) {
-        const X509 *x = sk_X509_value(sent, i);
-        size_t name_bytes = 0;
-
-        if (X509_NAME_get0_der(X509_get_issuer_name(x), NULL, &name_bytes) != 1)
-            return true;
-        bytes += count_relative_points(x) * name_bytes;
-    }
-    return bytes > COPIED_BYTES_MAX;
-}
-
 int judge_certificate(X509_STORE_CTX *store, void *unused)
 {
     const SSL *ssl =
@@ -308,7 +274,7 @@ int judge_certificate(X509_STORE_CTX *store, void *unused)
     struct tls_conn *s = SSL_get_app_data(ssl);
 
     (void) unused;
-    if (expands_too_much(store)) {
+    if (chain_expands_too_much(store)) {
         snprintf(
             s->why, TLS_WHY_MAX,
             "the certificates of %s have too many CRL distribution points with relative "

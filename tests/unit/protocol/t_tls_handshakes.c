@@ -1,4 +1,6 @@
 /* Handshakes and connections with certificates of other issuers, and the errors on both sides. */
+#include "core/base/check.h"
+#include "core/base/rng.h"
 #include "tests/lib/server/tls_issuer.h"
 
 static size_t der_size(const char *pem)
@@ -314,6 +316,53 @@ static void a_chain_that_defines_its_own_curve_is_not_parsed(void)
     HAS(log_in_with_extra_key("B-283", "explicit"), "explicit curve parameters");
 }
 
+/* Returns the server's error. */
+static const char *log_in_with_certificates(int count, int version)
+{
+    struct tls_keys *client = load(with_key(ISSUE(.names = "DNS:c"), root), CLIENT),
+                    *server = load(with_key(ISSUE(.names = "DNS:a"), root), SERVER);
+    X509 *any = SSL_CTX_get0_certificate(server->context);
+    struct tls_rig_pair p;
+
+    for (int i = 1; i < count; i++) OK(SSL_CTX_add1_chain_cert(client->context, any) == 1);
+    OK(SSL_CTX_set_min_proto_version(client->context, version) == 1);
+    OK(SSL_CTX_set_max_proto_version(client->context, version) == 1);
+    tls_rig_pair_make(&p, client, server, TLS_CLIENT, "a");
+    tls_allow_version_1_2(p.accepts.tls_conn);
+    tls_rig_run(&p, SIZE_MAX);
+    const char *error = formatted("%s", tls_error(p.accepts.tls_conn));
+
+    IS(tls_has_certificate(p.accepts.tls_conn), error[0] == '\0');
+    tls_rig_pair_free(&p);
+    tls_keys_drop(client);
+    tls_keys_drop(server);
+    return error;
+}
+
+static void a_chain_has_at_most_32_certificates(void)
+{
+    for (int version = TLS1_2_VERSION; version <= TLS1_3_VERSION; version++) {
+        STR(log_in_with_certificates(32, version), "");
+        HAS(log_in_with_certificates(33, version), "more than 32 certificates");
+    }
+}
+
+static void counting_certificates_stays_within_any_message(void)
+{
+    struct rng rng;
+
+    rng_init(&rng, tap_seed(1));
+    for (int i = 0; i < 20000; i++) {
+        const size_t len = 1 + rng_below(&rng, 80);
+        uint8_t *message = mem_alloc(len);
+
+        for (size_t at = 0; at < len; at++)
+            message[at] = rng_below(&rng, 4) > 0 ? 0 : (uint8_t) rng_below(&rng, 12);
+        OK(chain_count(bytes_of(message, len), i % 2) <= len / 3);
+        free(message);
+    }
+}
+
 int main(void)
 {
     issuer_begin();
@@ -328,6 +377,8 @@ int main(void)
     TEST(a_client_hello_with_other_long_lists_is_rejected);
     TEST(a_chain_that_would_expand_in_memory_is_rejected);
     TEST(a_chain_that_defines_its_own_curve_is_not_parsed);
+    TEST(a_chain_has_at_most_32_certificates);
+    TEST(counting_certificates_stays_within_any_message);
     issuer_end();
     return tap_done();
 }
