@@ -385,6 +385,7 @@ const struct step STEPS[] = {
     { "failed cancel", failed_cancel, 1, 1 },
     { "waiting crowd", waiting_crowd, 1, 1 },
     { "full server", full_server, 1, 1 },
+    { "full cluster", full_cluster, 1, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

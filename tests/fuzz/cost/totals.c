@@ -52,7 +52,8 @@ static void call(struct client *c, const char *function, uint32_t argument)
     flush(c);
 }
 
-static void connect_crowd(const struct client *c, uint32_t users, uint32_t count)
+static void connect_crowd_to(const struct client *c, uint32_t users, uint32_t count,
+                             uint32_t servers)
 {
     large_rules_add_users(users);
     if (oracles_users < users) oracles_users = users;
@@ -60,10 +61,15 @@ static void connect_crowd(const struct client *c, uint32_t users, uint32_t count
     for (uint32_t i = 0; i < count; i++) {
         crowd[i] = (struct client){ .protocol = c->protocol,
                                     .identity = IDENTITY_COUNT + i % users,
-                                    .server = c->server };
+                                    .server = c->server + i % servers };
         client_connect(&crowd[i], true);
     }
     traffic_wait(200);
+}
+
+static void connect_crowd(const struct client *c, uint32_t users, uint32_t count)
+{
+    connect_crowd_to(c, users, count, 1);
 }
 
 static void watch(struct client *c, uint32_t idle)
@@ -264,4 +270,17 @@ void full_server(struct client *c)
     park_calls(c, PARKING_USERS_MAX);
     full_server_flood(c);
     wake_calls(c, PARKING_USERS_MAX);
+}
+
+void full_cluster(struct client *c)
+{
+    enum { CALLS = 1000, USERS = WAITING_CALLS_MAX / CALLS + 2 };
+
+    deploy(c, "app_waiting",
+           BYTES_LIT("return { f = function(tx) return tx:wait('/a/awaited') end }"));
+    flush(c);
+    connect_crowd_to(c, USERS, USERS, USERS);
+    for (uint32_t i = 0; i < USERS; i++) traffic_open_long_session(&crowd[i]);
+    for (uint32_t i = 0; i < USERS; i++) start_waiting_calls(&crowd[i], CALLS);
+    for (uint32_t i = 0; i < USERS; i++) client_close(&crowd[i]);
 }

@@ -18,5 +18,7 @@ void failed_cancel(struct client *c);
 void waiting_crowd(struct client *c);
 /* One user floods the server while those calls wait (full_server.h). */
 void full_server(struct client *c);
+/* Many users, on all servers, start more calls than may wait in the cluster. */
+void full_cluster(struct client *c);
 
 #endif

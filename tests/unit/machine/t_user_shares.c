@@ -278,6 +278,25 @@ static void waiting_calls_leave_request_slots_free_on_their_server(void)
     end();
 }
 
+static void a_user_with_few_waiting_calls_may_exceed_the_limit_of_the_cluster(void)
+{
+    const char *const full = "busy: the cluster has reached the limit";
+
+    begin();
+    shares.max[SHARE_WAITING_CALLS] = 0;
+    const uint64_t session = rig_open(&g);
+
+    g.resolver->calls->count = WAITING_CALLS_MAX;
+    for (uint64_t seq = 1; seq <= 16; seq++) wait_for(session, seq, "/never");
+    OK(is_rejected(wait_for(session, 17, "/never"), full));
+    IS(g.resolver->calls->count, WAITING_CALLS_MAX + 16);
+    g.by = OTHER;
+    g.resolver->calls->count = WAITING_CALLS_MAX + WAITING_CALLS_MAX / 16;
+    OK(is_rejected(wait_for(rig_open(&g), 1, "/never"), full));
+    g.resolver->calls->count = 16;
+    end();
+}
+
 static void the_copies_of_waiting_calls_leave_request_slots_free_too(void)
 {
     enum { MANY = 20, TAKEN = PENDING_COUNT_MAX * ORIGIN_WAITING_PERCENT / 100 - 2 };
@@ -507,6 +526,7 @@ int main(void)
     TEST(other_users_sessions_expire_while_a_users_ends_wait_for_the_flush);
     TEST(the_small_results_of_many_sessions_do_not_use_up_a_full_disk);
     TEST(waiting_calls_leave_request_slots_free_on_their_server);
+    TEST(a_user_with_few_waiting_calls_may_exceed_the_limit_of_the_cluster);
     TEST(the_copies_of_waiting_calls_leave_request_slots_free_too);
     TEST(a_shorter_copy_frees_the_charge_of_the_copy_that_it_replaces);
     TEST(answered_calls_that_await_their_cancel_take_no_request_slots);

@@ -87,14 +87,28 @@ bool call_admit(struct resolver *r, const struct parked_call *c, size_t more,
     return kept_admit(r, c->account, !c->waits, bytes > paid ? bytes - paid : 0, why);
 }
 
+/* A few users can reach the limits on all calls, which must not stop the locks of the others. */
+static bool is_one_of_few(const struct user_usage *u, size_t request_len)
+{
+    enum { FEW_CALLS = 16, SMALL_BYTES = 1024 };
+
+    return u != NULL && u->used[SHARE_WAITING_CALLS] < FEW_CALLS &&
+           request_len <= SMALL_BYTES;
+}
+
+bool cluster_admit(const struct resolver *r, const struct user_usage *u, size_t request_len)
+{
+    const uint64_t reserve = is_one_of_few(u, request_len) ? WAITING_CALLS_MAX / 16 : 0;
+
+    return r->calls->count < WAITING_CALLS_MAX + reserve;
+}
+
 bool origin_admit(const struct resolver *r, const struct user_usage *u, uint32_t origin,
                   size_t request_len)
 {
-    enum { FEW_CALLS = 16, SMALL_BYTES = 1024 };
     const struct origin_calls *o = &r->calls->by_origin[origin];
 
-    if (u == NULL) return true;
-    if (u->used[SHARE_WAITING_CALLS] < FEW_CALLS && request_len <= SMALL_BYTES) return true;
+    if (u == NULL || is_one_of_few(u, request_len)) return true;
     return o->count < PENDING_COUNT_MAX * ORIGIN_WAITING_PERCENT / 100 &&
            o->request_bytes + request_len <=
                PENDING_BYTES_MAX / 100 * ORIGIN_WAITING_PERCENT;
