@@ -350,6 +350,15 @@ void tls_release_buffers(struct tls_conn *s)
     }
 }
 
+/* The header of the message decides the size. An ordinary ClientHello fits into one record, and
+ * is therefore never seen in part. */
+size_t tls_reserved_bytes(const struct tls_conn *s)
+{
+    enum { OPENSSL_HELLO_BYTES_MAX = 129 << 10 };
+
+    return SSL_get_state(s->ssl) == TLS_ST_SR_CLNT_HELLO ? OPENSSL_HELLO_BYTES_MAX : 0;
+}
+
 uint64_t tls_records(const struct tls_conn *s)
 {
     return s->records;

@@ -57,6 +57,8 @@ bool tls_put(struct tls_conn *s, struct bytes plain, struct buf *wire);
 bool tls_is_closed(const struct tls_conn *s);
 void tls_close(struct tls_conn *s, struct buf *wire);
 
+/* The buffer that OpenSSL may have allocated for a ClientHello of which it has only a part. */
+size_t tls_reserved_bytes(const struct tls_conn *s);
 /* Frees 34 KB of buffers. Call it when the connection is idle. */
 void tls_release_buffers(struct tls_conn *s);
 

@@ -55,6 +55,8 @@ static void go_on(struct tls_accept *g, const struct handshake *s)
         g->owner->failed(g->ctx, tls_error(g->tls_conn));
         return;
     }
+    if (g->handshake_bytes < tls_reserved_bytes(g->tls_conn))
+        g->handshake_bytes = tls_reserved_bytes(g->tls_conn);
     if (ready) {
         g->state = TLS_ACCEPT_OPEN;
         g->handshake_bytes = 0;

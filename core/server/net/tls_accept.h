@@ -43,8 +43,7 @@ struct tls_accept {
     struct tls_conn *tls_conn;
     struct handshake *shake; /* the step that the thread is running, or NULL */
     uint64_t turned_ms;      /* when the handshake last made progress, or 0 if never */
-    size_t
-        handshake_bytes; /* received in an unfinished handshake, which may hold them all */
+    size_t handshake_bytes;  /* that an unfinished handshake has received or reserved */
 };
 
 /* The caller must first fill in the fields of `g` up to and including `ctx`. */

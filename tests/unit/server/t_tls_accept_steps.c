@@ -288,6 +288,25 @@ static void received_bytes_count_until_the_handshake_ends_and_mark_it_as_large(v
     end();
 }
 
+static void the_header_of_a_client_hello_counts_as_the_buffer_that_it_reserves(void)
+{
+    static const uint8_t header[] = { 0x16, 3, 1, 0, 4, 1, 2, 0, 0 }; /* of 128 KiB */
+
+    begin(TLS_SERVICE, ca);
+    tls_accept_take(&server, bytes_of(header, sizeof header - 1));
+    run_step();
+    IS(server.handshake_bytes, sizeof header - 1);
+    tls_accept_take(&server, bytes_of(header + sizeof header - 1, 1));
+    run_step();
+    OK(server.handshake_bytes >= 128 << 10);
+    end();
+    begin(TLS_SERVICE, ca);
+    send_to_server();
+    run_step();
+    OK(server.state == TLS_ACCEPT_HANDSHAKING && server.handshake_bytes < 4 << 10);
+    end();
+}
+
 static void a_closed_connection_has_no_identity(void)
 {
     begin(TLS_PEER_ACCEPTS, keyring.keys);
@@ -339,6 +358,7 @@ int main(void)
     TEST(only_a_server_with_keys_detects_tls_and_only_some_ports_accept_version_1_2);
     TEST(the_steps_of_one_address_share_a_queue_and_later_steps_are_marked);
     TEST(received_bytes_count_until_the_handshake_ends_and_mark_it_as_large);
+    TEST(the_header_of_a_client_hello_counts_as_the_buffer_that_it_reserves);
     TEST(a_closed_connection_has_no_identity);
     TEST(close_notify_does_not_flush_large_responses);
     tls_keys_drop(keyring.keys);
