@@ -172,13 +172,10 @@ struct tls_conn *tls_new(struct tls_keys *keys, enum tls_kind kind, const char *
                    SSL_VERIFY_PEER |
                        (kind == TLS_SERVICE ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT),
                    NULL);
-    if (accepts(kind)) {
-        SSL_set_msg_callback(s->ssl, on_message);
-        SSL_set_msg_callback_arg(s->ssl, s);
-        SSL_set_accept_state(s->ssl);
-    } else {
-        SSL_set_connect_state(s->ssl);
-    }
+    if (kind != TLS_CLIENT) SSL_set_msg_callback(s->ssl, on_message);
+    SSL_set_msg_callback_arg(s->ssl, s);
+    if (accepts(kind)) SSL_set_accept_state(s->ssl);
+    else SSL_set_connect_state(s->ssl);
     return s;
 }
 

@@ -347,6 +347,23 @@ static void a_chain_has_at_most_32_certificates(void)
     }
 }
 
+static void the_limits_on_chains_also_protect_a_server_that_dials_a_peer(void)
+{
+    struct tls_keys *dials = load(with_key(ISSUE(.names = "DNS:a"), root), PEER),
+                    *accepts = load(with_key(ISSUE(.names = "DNS:a"), root), PEER);
+    X509 *any = SSL_CTX_get0_certificate(dials->context);
+    struct tls_rig_pair p;
+
+    for (int i = 0; i < 32; i++) OK(SSL_CTX_add1_chain_cert(accepts->context, any) == 1);
+    tls_rig_pair_make(&p, dials, accepts, TLS_PEER_DIALS, NULL);
+    tls_rig_run(&p, SIZE_MAX);
+    OK(!tls_is_ready(p.dials.tls_conn));
+    HAS(tls_error(p.dials.tls_conn), "the other server sent more than 32 certificates");
+    tls_rig_pair_free(&p);
+    tls_keys_drop(dials);
+    tls_keys_drop(accepts);
+}
+
 static void counting_certificates_stays_within_any_message(void)
 {
     struct rng rng;
@@ -378,6 +395,7 @@ int main(void)
     TEST(a_chain_that_would_expand_in_memory_is_rejected);
     TEST(a_chain_that_defines_its_own_curve_is_not_parsed);
     TEST(a_chain_has_at_most_32_certificates);
+    TEST(the_limits_on_chains_also_protect_a_server_that_dials_a_peer);
     TEST(counting_certificates_stays_within_any_message);
     issuer_end();
     return tap_done();
