@@ -297,6 +297,20 @@ static void a_user_with_few_waiting_calls_may_exceed_the_limit_of_the_cluster(vo
     end();
 }
 
+static void its_requests_that_arrive_early_may_exceed_that_limit_too(void)
+{
+    begin();
+    shares.max[SHARE_WAITING_CALLS] = 0;
+    const uint64_t session = rig_open(&g);
+
+    g.resolver->calls->helds_count += WAITING_CALLS_MAX;
+    for (uint64_t seq = 2; seq <= 17; seq++) wait_for(session, seq, "/never");
+    OK(is_rejected(wait_for(session, 18, "/never"), "busy: a session's writes"));
+    g.resolver->calls->helds_count -= WAITING_CALLS_MAX;
+    IS(g.resolver->calls->helds_count, 16);
+    end();
+}
+
 static void the_copies_of_waiting_calls_leave_request_slots_free_too(void)
 {
     enum { MANY = 20, TAKEN = PENDING_COUNT_MAX * ORIGIN_WAITING_PERCENT / 100 - 2 };
@@ -527,6 +541,7 @@ int main(void)
     TEST(the_small_results_of_many_sessions_do_not_use_up_a_full_disk);
     TEST(waiting_calls_leave_request_slots_free_on_their_server);
     TEST(a_user_with_few_waiting_calls_may_exceed_the_limit_of_the_cluster);
+    TEST(its_requests_that_arrive_early_may_exceed_that_limit_too);
     TEST(the_copies_of_waiting_calls_leave_request_slots_free_too);
     TEST(a_shorter_copy_frees_the_charge_of_the_copy_that_it_replaces);
     TEST(answered_calls_that_await_their_cancel_take_no_request_slots);

@@ -96,11 +96,11 @@ static bool is_one_of_few(const struct user_usage *u, size_t request_len)
            request_len <= SMALL_BYTES;
 }
 
-bool cluster_admit(const struct resolver *r, const struct user_usage *u, size_t request_len)
+bool cluster_admit(uint64_t count, const struct user_usage *u, size_t request_len)
 {
     const uint64_t reserve = is_one_of_few(u, request_len) ? WAITING_CALLS_MAX / 16 : 0;
 
-    return r->calls->count < WAITING_CALLS_MAX + reserve;
+    return count < WAITING_CALLS_MAX + reserve;
 }
 
 bool origin_admit(const struct resolver *r, const struct user_usage *u, uint32_t origin,

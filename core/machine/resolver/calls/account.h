@@ -38,9 +38,8 @@ void ready_remove(struct resolver *r, struct parked_call *c); /* it may be in no
  * wake next, so that cheap calls do not alternate with expensive ones. */
 void ready_spend(struct resolver *r, struct user_usage *u, uint64_t fuel);
 
-/* Whether one more call may wait in the cluster. */
-bool cluster_admit(const struct resolver *r, const struct user_usage *u,
-                   size_t request_len);
+/* Whether the cluster, which has `count` waiting calls or held requests, may have one more. */
+bool cluster_admit(uint64_t count, const struct user_usage *u, size_t request_len);
 /* Each copy of a waiting call keeps a request slot on the server that it came through, which cannot
  * tell it from the release that would wake it. So the leader keeps slots free there. */
 bool origin_admit(const struct resolver *r, const struct user_usage *u, uint32_t origin,

@@ -145,7 +145,8 @@ int held_add(struct resolver *r, const struct asker *a, struct bytes request)
 
     /* What the session could not have resolved before it acknowledges is refused. */
     CHECK(session_read(&r->pending.view, a->session, &s));
-    if (a->seq - s.last > SESSION_CALLS_MAX || r->calls->helds_count >= PENDING_COUNT_MAX ||
+    if (a->seq - s.last > SESSION_CALLS_MAX ||
+        !cluster_admit(r->calls->helds_count, usage, request.len) ||
         !kept_admit(r, usage, 1, request.len, NULL)) {
         refuse_early(r, a, &s);
         return 0;

@@ -191,7 +191,7 @@ const char *call_limit(const struct resolver *r, const struct parked_call *c)
         return "this session has reached the limit of 4096 waiting calls: cancel some, or "
                "open another session";
     }
-    if (!cluster_admit(r, c->usage, c->request.len)) {
+    if (!cluster_admit(r->calls->count, c->usage, c->request.len)) {
         return "the cluster has reached the limit of 65536 waiting calls: retry later";
     }
     return origin_admit(r, c->usage, c->asker.origin, c->request.len) ? NULL
