@@ -6,6 +6,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/replica/internal.h"
 #include "tests/lib/replica/replica_one.h"
 
 /* --- refusals --- */
@@ -104,22 +105,50 @@ static void what_one_origin_asks_leaves_room_for_the_others(void)
     end();
 }
 
-/* More than the leader's queue takes of one origin. No time has to pass: the leader says
- * when it has room again. */
+static struct channel *channel_of_2(void)
+{
+    return &t->nodes[0].replica->writes.channels[1];
+}
+
+/* The leader gets no turn, so it resolves nothing. */
+static void forward_all(void)
+{
+    for (bool more = true; more;) {
+        trio_turn(t, 2);
+        more = trio_deliver(t, 2, 1, FRAME_FORWARD);
+        while (trio_deliver(t, 1, 2, FRAME_FORWARD_NEXT)) more = true;
+    }
+}
+
+/* Forwards arrive in order, so a full queue would stop all users of that origin. */
+static void the_leader_has_room_for_all_that_an_origin_has_pending(void)
+{
+    static const uint8_t request[PENDING_BYTES_MAX / PENDING_COUNT_MAX];
+
+    begin(3);
+    for (uint32_t i = 0; i < PENDING_COUNT_MAX; i++)
+        trio_submit_raw(t, 2, bytes_of(request, sizeof request));
+    IS(t->code, 0);
+    forward_all();
+    IS(channel_of_2()->count, PENDING_COUNT_MAX);
+    end();
+}
+
+/* Requests from before the origin's restart can still fill the queue. No time has to pass: the
+ * leader says when it has room again. */
 static void what_finds_no_room_at_the_leader_is_sent_again(void)
 {
-    enum { SIZE = 1 << 20, COUNT = 4 * PENDING_BYTES_MAX / NODES_MAX / SIZE };
-    uint8_t *big = mem_zalloc(SIZE);
     uint64_t first;
 
     begin(3);
-    first = t->tag + 1;
-    for (uint32_t i = 0; i < COUNT; i++) trio_submit_raw(t, 2, bytes_of(big, SIZE));
-    trio_turn(t, 2);
-    while (trio_deliver(t, 2, 1, FRAME_FORWARD)) continue;
+    first = trio_mark(t, 2);
+    for (int i = 0; i < 3; i++) trio_mark(t, 2);
+    channel_of_2()->count += PENDING_COUNT_MAX - 1;
+    forward_all();
+    OK(channel_of_2()->starved);
+    channel_of_2()->count -= PENDING_COUNT_MAX - 1;
     trio_settle(t);
-    for (uint32_t i = 0; i < COUNT; i++) IS(code(first + i), ERR_OTHER_VERSION);
-    free(big);
+    for (uint32_t i = 0; i < 4; i++) IS(code(first + i), 0);
     end();
 }
 
@@ -308,6 +337,7 @@ int main(void)
     TEST(requests_are_bounded_by_bytes);
     TEST(reads_are_bounded_by_count);
     TEST(what_one_origin_asks_leaves_room_for_the_others);
+    TEST(the_leader_has_room_for_all_that_an_origin_has_pending);
     TEST(what_finds_no_room_at_the_leader_is_sent_again);
     TEST(a_link_that_comes_up_sends_what_was_lost_again_at_once);
     TEST(a_link_that_comes_up_doubles_nothing);
