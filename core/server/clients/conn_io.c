@@ -8,6 +8,7 @@
 #include "core/server/clients/buf_trim.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/early_io.h"
+#include "core/server/clients/input_limit.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/clients/watches.h"
@@ -118,65 +119,6 @@ static size_t messages_take(struct conn *c, struct bytes in)
     return c->parting_ms != 0 ? in.len : used;
 }
 
-/* What its user holds, if that is more than a share. */
-static uint64_t input_excess(const struct conn *c)
-{
-    const uint64_t bytes = c->load.user == NULL ? 0 : c->load.user->input_bytes;
-
-    return bytes > SERVICE_IN_MAX / SHARE_PART ? bytes : 0;
-}
-
-static bool is_slower(const struct conn *c, const struct conn *other)
-{
-    if (input_excess(c) != input_excess(other))
-        return input_excess(c) > input_excess(other);
-    return c->message_ms < other->message_ms;
-}
-
-static void close_for_room(struct conn *c)
-{
-    conn_reject(c, "the server is buffering too many incomplete messages, so it "
-                   "closed the slowest connection");
-}
-
-/* Room is made by the one that took longest: the others may be whole soon. A user who holds more
- * than a share goes first, even if each of its connections holds less than `bytes_min`. */
-static void close_slowest(struct service *s, size_t bytes_min)
-{
-    struct conn *slowest = NULL, *greediest = NULL;
-
-    LIST_EACH(at, &s->conns)
-    {
-        struct conn *c = CONTAINER_OF(at, struct conn, member);
-        if (c->closing) continue;
-        if (greediest == NULL || input_excess(c) > input_excess(greediest)) greediest = c;
-        if (c->in_counted >= bytes_min && (slowest == NULL || is_slower(c, slowest)))
-            slowest = c;
-    }
-    if (slowest == NULL) return;
-    if (input_excess(slowest) == input_excess(greediest)) {
-        close_for_room(slowest);
-        return;
-    }
-    const struct user_load *user = greediest->load.user;
-
-    LIST_EACH_SAFE(at, after, &s->conns)
-    {
-        struct conn *c = CONTAINER_OF(at, struct conn, member);
-        if (s->in_bytes <= SERVICE_IN_MAX) break;
-        if (!c->closing && c->in_counted > 0 && c->load.user == user) close_for_room(c);
-    }
-}
-
-/* Each search visits all connections, so it passes over those that hold too little to help. */
-static void limit_input(struct service *s)
-{
-    enum { CLOSED_MAX = 32 };
-
-    for (size_t left = CLOSED_MAX; left > 0 && s->in_bytes > SERVICE_IN_MAX; left--)
-        close_slowest(s, (s->in_bytes - SERVICE_IN_MAX + left - 1) / left);
-}
-
 /* What is left of the input; `used` of it made whole messages. A TLS handshake counts as a message. */
 static void input_left(struct conn *c, size_t used)
 {
@@ -189,7 +131,7 @@ static void input_left(struct conn *c, size_t used)
     load_update(c);
     if (c->in.len == 0) buf_fini(&c->in); /* thousands of idle connections keep nothing */
     buf_trim(&c->in, BUF_TRIM_INPUT_BYTES);
-    if (s->in_bytes > SERVICE_IN_MAX) limit_input(s);
+    if (s->in_bytes > SERVICE_IN_MAX) input_limit_enforce(s);
 }
 
 static void input_take(struct conn *c, struct bytes got)

@@ -8,8 +8,11 @@
 #include <unistd.h>
 
 #include "core/base/check.h"
+#include "core/server/net/clock.h"
+#include "core/server/net/time_budget.h"
 
 enum { ADDRESS_TURNS = 64, TURN_OF_LARGE = ADDRESS_TURNS, TURNS };
+enum { DONE_BUDGET_US = 10000 }; /* of one loop iteration, for finished steps */
 
 struct handshake_thread {
     uv_poll_t poll;
@@ -24,6 +27,7 @@ struct handshake_thread {
     unsigned waiting, turn;
     struct list fresh[TURNS], continuing[TURNS]; /* indexed by `from` */
     struct list done;
+    struct list finishing; /* done steps that the loop has taken; needs no lock */
 };
 
 static void dequeue(struct handshake_thread *h, struct handshake *s)
@@ -89,22 +93,22 @@ static void *run(void *arg)
 static void on_done(uv_poll_t *poll, int status, int events)
 {
     struct handshake_thread *h = poll->data;
-    struct list done;
+    struct time_budget budget = { .now_us = clock_us, .limit_us = DONE_BUDGET_US };
     uint64_t count;
 
     (void) status;
     (void) events;
     CHECK(read(h->fd, &count, sizeof count) == sizeof count || errno == EAGAIN);
-    list_init(&done);
     pthread_mutex_lock(&h->lock);
-    list_splice(&done, &h->done);
+    list_splice(&h->finishing, &h->done);
     pthread_mutex_unlock(&h->lock);
-    while (!list_empty(&done)) {
-        struct handshake *s = LIST_FIRST(&done, struct handshake, queued);
+    while (!list_empty(&h->finishing) && time_budget_take(&budget)) {
+        struct handshake *s = LIST_FIRST(&h->finishing, struct handshake, queued);
 
         list_remove(&s->queued);
         s->done(s);
     }
+    if (!list_empty(&h->finishing)) wake_loop(h);
 }
 
 struct handshake_thread *handshake_thread_new(uv_loop_t *loop, int niceness)
@@ -121,6 +125,7 @@ struct handshake_thread *handshake_thread_new(uv_loop_t *loop, int niceness)
     CHECK(pthread_mutex_init(&h->lock, NULL) == 0);
     CHECK(pthread_cond_init(&h->more, NULL) == 0);
     list_init(&h->done);
+    list_init(&h->finishing);
     for (int i = 0; i < TURNS; i++) {
         list_init(&h->fresh[i]);
         list_init(&h->continuing[i]);
@@ -199,6 +204,7 @@ void handshake_thread_free(struct handshake_thread *h, void (*drop)(struct hands
         drop_all(&h->continuing[i], drop);
     }
     drop_all(&h->done, drop);
+    drop_all(&h->finishing, drop);
     pthread_cond_destroy(&h->more);
     pthread_mutex_destroy(&h->lock);
     close(h->fd);

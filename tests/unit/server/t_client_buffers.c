@@ -66,6 +66,19 @@ static void the_input_limit_closes_as_many_slow_connections_as_it_takes(void)
     end_with_crowd();
 }
 
+static void a_search_among_many_connections_makes_room_for_a_while(void)
+{
+    enum { IDLE = 600 };
+    struct service *s = begin_with_crowd();
+
+    s->conns_count += IDLE;
+    exceed_input_limit(s, 100, 100);
+    s->conns_count -= IDLE;
+    IS(ended_in_crowd(), (IDLE + CROWD + 1) / 32);
+    OK(!one.ended);
+    end_with_crowd();
+}
+
 static void the_input_limit_spares_connections_that_hold_too_little_to_help(void)
 {
     exceed_input_limit(begin_with_crowd(), 1, 1000);
@@ -257,6 +270,7 @@ int main(void)
     front_wire = &LINE_PROTOCOL;
     TEST(a_paused_snapshot_continues_when_another_connection_makes_room);
     TEST(the_input_limit_closes_as_many_slow_connections_as_it_takes);
+    TEST(a_search_among_many_connections_makes_room_for_a_while);
     TEST(the_input_limit_spares_connections_that_hold_too_little_to_help);
     TEST(the_input_limit_spares_no_connection_of_a_user_who_exceeds_a_share);
     TEST(responses_count_against_their_user_before_they_are_flushed);

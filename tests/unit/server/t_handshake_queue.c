@@ -5,8 +5,10 @@
 #include <errno.h>
 #include <pthread.h>
 #include <sched.h>
+#include <unistd.h>
 
 #include "core/server/net/keyring.h"
+#include "core/server/net/time_budget.h"
 #include "core/server/net/tls_handshake_thread.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/server/tls_rig.h"
@@ -21,7 +23,7 @@ static struct handshake_thread *threads;
 static struct buf order;
 static struct fake {
     int started, attempts, joined, started_max, cores, niceness, signals, dropped;
-    int broadcasts, destroyed;
+    int broadcasts, destroyed, more_turns;
     bool is_locked;
     void *(*run)(void *argument);
 } fake;
@@ -61,7 +63,7 @@ int __wrap_pthread_cond_signal(pthread_cond_t *c)
 int __wrap_pthread_cond_wait(pthread_cond_t *c, pthread_mutex_t *m)
 {
     __wrap_pthread_mutex_unlock(m);
-    uv_run(&loop, UV_RUN_NOWAIT);
+    for (int i = 0; i <= fake.more_turns; i++) uv_run(&loop, UV_RUN_NOWAIT);
     handshake_thread_stop(threads);
     return __wrap_pthread_mutex_lock(m);
 }
@@ -171,6 +173,30 @@ static void large_handshakes_of_all_addresses_share_one_turn(void)
     end();
 }
 
+static void on_done_slowly(struct handshake *s)
+{
+    usleep(1000);
+    buf_put_u8(&order, 0);
+}
+
+static void finished_steps_that_take_long_are_spread_over_iterations(void)
+{
+    enum { FIRST_TURN = 2 * TIME_BUDGET_BATCH, COUNT = FIRST_TURN + 5 };
+
+    for (int turns = 0; turns <= 1; turns++) {
+        begin(0);
+        fake.more_turns = turns;
+        for (int i = 0; i < COUNT; i++) {
+            take(i, 0, false);
+            steps[i].done = on_done_slowly;
+        }
+        (void) fake.run(threads);
+        IS(order.len, turns == 0 ? FIRST_TURN : COUNT);
+        end();
+        IS(fake.dropped, turns == 0 ? COUNT - FIRST_TURN : 0);
+    }
+}
+
 static void a_thread_starts_for_each_full_queue_up_to_the_allowed_number(void)
 {
     static const int cases[][2] = {
@@ -238,6 +264,7 @@ int main(void)
     TEST(a_step_can_be_cancelled_until_a_thread_begins_it);
     TEST(addresses_take_turns_and_continued_handshakes_come_first);
     TEST(large_handshakes_of_all_addresses_share_one_turn);
+    TEST(finished_steps_that_take_long_are_spread_over_iterations);
     TEST(a_thread_starts_for_each_full_queue_up_to_the_allowed_number);
     TEST(a_thread_that_the_system_refuses_is_not_requested_again);
     TEST(clients_get_all_cores_but_one_and_other_servers_one_thread);
