@@ -225,9 +225,15 @@ static void date_lineage(struct format_version *level, int64_t time_ms)
     if (seconds > level->recoveries && seconds < UINT32_MAX) level->recoveries = (uint32_t)seconds;
 }
 
+static void flush_state(struct state *state, uint64_t slot)
+{
+    for (state_flush(state, slot); !state_is_flushed(state); state_turn(state, slot)) usleep(LOOK_US);
+}
+
 /* Clients of that time must not go on where they were since. The leader that comes ends what they
- * held, as it does for every session whose end has begun. */
-static void end_sessions(struct machine *m)
+ * held, as it does for every session whose end has begun. The dropped results may not fit into
+ * memory. Flushing a part is safe, because an interrupted restore starts again from its backup. */
+static void end_sessions(struct machine *m, struct state *state)
 {
     const struct tree_context c = { .zxid = m->zxid, .time_ms = m->time_ms, .clock_ms = m->clock_ms };
     struct session s;
@@ -237,6 +243,8 @@ static void end_sessions(struct machine *m)
     while (session_next(&m->applied->view, &id)) {
         if (!session_read(&m->applied->view, id, &s)) continue;
         session_apply(m->applied, &c, &(struct op){ .kind = OP_SESSION_END, .owner = id });
+        if (m->applied->bytes >= DIRTY_BYTES) flush_state(state, machine_slot(m));
+        state_trim(state);
     }
     m->applied->digesting = false;
 }
@@ -248,15 +256,11 @@ static int write_state(struct recovery *r)
 
     if (r->ask->restores) {
         date_lineage(&r->machine.level, time_ms);
-        end_sessions(&r->machine);
+        end_sessions(&r->machine, r->state);
     }
     machine_refound(&r->machine, &r->roster,
                     next_zxid(r->machine.zxid, r->machine.level.created_at_0_3, time_ms));
-    state_flush(r->state, slot);
-    while (state_flushed(r->state) < slot) {
-        state_turn(r->state, slot);
-        usleep(LOOK_US);
-    }
+    flush_state(r->state, slot);
     return 0;
 }
 

@@ -339,6 +339,11 @@ uint64_t state_flushed(const struct state *s)
     return atomic_load(&s->behind.flushed);
 }
 
+bool state_is_flushed(const struct state *s)
+{
+    return s->dirty.count == 0 && behind_phase(&s->behind) != BEHIND_WRITING;
+}
+
 void state_flush(struct state *s, uint64_t slot)
 {
     s->flush_wanted = true;

@@ -77,6 +77,8 @@ bool state_differs(const struct state *s);
 uint64_t state_marks(const struct state *s);
 /* The slot up to which everything is on disk. */
 uint64_t state_flushed(const struct state *s);
+/* No change awaits its write. state_flushed() cannot show that for changes within one slot. */
+bool state_is_flushed(const struct state *s);
 /* A turn that has all of this written behind, whatever is due: now, or in one of the next
  * turns when another write is on its way. */
 void state_flush(struct state *s, uint64_t slot);

@@ -193,6 +193,20 @@ static void flushed_names_the_slot_that_is_on_disk(void)
     state_close(s);
 }
 
+static void a_change_within_the_flushed_slot_is_not_flushed_until_it_is_written(void)
+{
+    fresh();
+    slot = 1;
+    put("m", "first");
+    flush();
+    OK(state_is_flushed(s));
+    put("m", "second");
+    OK(state_flushed(s) == slot && !state_is_flushed(s));
+    for (state_flush(s, slot); !state_is_flushed(s); state_turn(s, slot)) usleep(500);
+    OK(holds("m", "second"));
+    state_close(s);
+}
+
 static void woken(void *ctx)
 {
     atomic_int *count = ctx;
@@ -675,6 +689,7 @@ int main(void)
     TEST(a_cell_is_found_wherever_it_lies);
     TEST(a_key_that_was_absent_is_seen_when_it_is_written);
     TEST(flushed_names_the_slot_that_is_on_disk);
+    TEST(a_change_within_the_flushed_slot_is_not_flushed_until_it_is_written);
     TEST(the_loop_is_woken_after_a_flush);
     TEST(many_changes_flush_by_themselves);
     TEST(reads_see_dirty_frozen_and_clean_cells);
