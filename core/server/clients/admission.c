@@ -118,6 +118,19 @@ static bool has_slot(const struct conn *c, bool privileged)
     return s->admission.addresses.admitted < s->conns_max && !address_is_full(c);
 }
 
+/* A few users within their limits could take all slots. A further `hello` is checked too, or it
+ * would pass a reserved slot on to such a user. */
+static bool needs_reserved_slot(const struct conn *c, const struct user_load *user)
+{
+    enum { FEW = 16, RESERVED_PART = 32 };
+    const struct service *s = c->service;
+    const uint32_t others = s->admission.addresses.admitted - c->admission.admitted;
+
+    return user != NULL && s->user_shares.max[SHARE_CONNECTIONS] != 0 &&
+           user->usage.used[SHARE_CONNECTIONS] >= FEW &&
+           others >= s->conns_max - s->conns_max / RESERVED_PART;
+}
+
 /* Where no user has a name, the Unix sockets are the administrator's way in. */
 static bool is_open_socket(const struct conn *c)
 {
@@ -149,6 +162,13 @@ static const char *reject_for_slot(const struct conn *c)
                  " for one address: close some connections, use another server, or raise "
                  "the server's file descriptor limit (ulimit -n)",
                  address_max(s));
+    } else if (a->addresses.admitted - c->admission.admitted < s->conns_max) {
+        snprintf(
+            a->why, sizeof a->why,
+            "this server has nearly %u " CLOSE_REASON_FULL
+            " for all clients, and keeps the rest for users with few connections: close "
+            "some connections, use another server, or raise ulimit -n",
+            s->conns_max);
     } else {
         snprintf(a->why, sizeof a->why,
                  "this server has %u " CLOSE_REASON_FULL
@@ -184,7 +204,8 @@ int admission_decide(struct conn *c, const char **why)
         *why = reject_for_share(s, user, exceeded);
         return ERR_BUSY;
     }
-    if (!c->admission.admitted && !has_slot(c, privileged || is_open_socket(c))) {
+    if (needs_reserved_slot(c, user) ||
+        (!c->admission.admitted && !has_slot(c, privileged || is_open_socket(c)))) {
         *why = reject_for_slot(c);
         return ERR_CLOSED;
     }

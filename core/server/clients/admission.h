@@ -8,7 +8,7 @@
  * Pending connections have their own limit. Beyond it the server closes the oldest pending
  * connection of the address that has the most, so idle connections cannot lock out clients
  * that are about to authenticate. Administrators are admitted beyond all other limits, up
- * to CONNS_ADMIN_MORE. */
+ * to CONNS_ADMIN_MORE. The last slots are kept for users with few connections. */
 #ifndef CORE_SERVER_CLIENTS_ADMISSION_H
 #define CORE_SERVER_CLIENTS_ADMISSION_H
 

@@ -13,9 +13,9 @@ from typing import List
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Client, Secured  # noqa: E402
-from tidelock import Refused, begin, pack, refusal, rule, run, same, wait_for  # noqa: E402
+from tidelock import Closed, Refused, begin, pack, refusal, rule, run, same, wait_for  # noqa: E402
 
-CONNECTIONS, PENDING = 120, 64
+CONNECTIONS, RESERVED, PENDING = 120, 3, 64
 
 begin(240)
 cluster = Secured(1, files=2 * CONNECTIONS)
@@ -121,8 +121,22 @@ def waiting_queries_are_answered_after_a_second_hello() -> None:
 
 
 @rule
+def the_last_slots_are_kept_for_users_with_few_connections() -> None:
+    held = fill("a", "127.0.0.2") + fill("b", "127.0.0.3", CONNECTIONS // 2 - RESERVED)
+    assert "users with few connections" in cluster.cli("get", "/", user="b")[1]
+    held += fill("c", "127.0.0.4", RESERVED)
+    try:
+        held[-1].call("hello", 1, key=cluster.keys["b"])
+        raise AssertionError("a reserved slot went to a user with many connections")
+    except Closed:
+        pass
+    close(held)
+
+
+@rule
 def a_full_server_reports_the_cause_inside_tls_and_admits_administrators() -> None:
-    held = fill("a", "127.0.0.2") + fill("b", "127.0.0.3")
+    held = fill("a", "127.0.0.2") + fill("b", "127.0.0.3", CONNECTIONS // 2 - RESERVED)
+    held += fill("c", "127.0.0.3", RESERVED)
     session = held[0].call("session.open", timeout_ms=600000)["id"]
     strangers = idle("127.0.0.4", 2 * PENDING)
     said = cluster.cli("get", "/", user="c")[1]
@@ -152,7 +166,7 @@ def unfinished_handshakes_count_as_partly_received_messages() -> None:
     own.add_user("a", "read /")
     record = b"\x16\x03\x01\x40\x00"
     hello = record + b"\x01\x01\xff\x00" + bytes(0x4000 - 4) + (record + bytes(0x4000)) * 6
-    fit = (64 << 20) // len(hello)
+    fit = (64 << 20) // (129 << 10)  # each counts as the largest ClientHello
     crowd = idle("127.0.0.2", fit + 100, own.addresses[0])
     for connection in crowd:
         connection.sendall(hello)
