@@ -93,15 +93,17 @@ static bool has_sessions(void)
     return found;
 }
 
-/* Timers may keep the servers busy for ever, but a held request must run or time out. */
+/* Timers may keep the servers busy for ever, but a held request must run or time out. A `cancel`
+ * function that writes nothing shows only in its user's account. */
 static void check_progress(void)
 {
-    const uint64_t zxid = cluster_zxid();
+    const uint64_t zxid = cluster_zxid(), calls = cluster_waiting_calls("ann");
 
     if (cluster_held_requests() == 0) return;
     traffic_allow(EXPIRY_WORK / 2);
     traffic_wait(IDLE_DIRECTORY_MS);
-    if (!traffic_has_budget() && cluster_held_requests() > 0 && cluster_zxid() == zxid)
+    if (!traffic_has_budget() && cluster_held_requests() > 0 && cluster_zxid() == zxid &&
+        cluster_waiting_calls("ann") >= calls)
         oracles_report("no progress", "a held request keeps the leader busy");
 }
 
