@@ -386,6 +386,7 @@ const struct step STEPS[] = {
     { "waiting crowd", waiting_crowd, 1, 1 },
     { "full server", full_server, 1, 1 },
     { "full cluster", full_cluster, 1, 1 },
+    { "forwarded backlog", forwarded_backlog, 1, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

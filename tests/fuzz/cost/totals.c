@@ -284,3 +284,27 @@ void full_cluster(struct client *c)
     for (uint32_t i = 0; i < USERS; i++) start_waiting_calls(&crowd[i], CALLS);
     for (uint32_t i = 0; i < USERS; i++) client_close(&crowd[i]);
 }
+
+void forwarded_backlog(struct client *c)
+{
+    enum { USERS = 4, CONNECTIONS = 8 * USERS, ARGUMENT_BYTES = 20000 };
+    const uint32_t calls = USER_WAITING_BYTES_MAX / ARGUMENT_BYTES * USERS;
+    const struct client like = { .protocol = c->protocol,
+                                 .server = clients[CLIENT_NEIGHBOUR].server };
+
+    deploy(c, "app_slow",
+           BYTES_LIT("return { f = function() for _ = 1, 900000 do end end }"));
+    flush(c);
+    connect_crowd(&like, USERS, CONNECTIONS);
+    for (uint32_t i = 0; i < calls; i++) {
+        struct buf params = { 0 };
+
+        pack_array(&params, 2);
+        pack_cstr(&params, "app_slow.f");
+        pack_filler(&params, ARGUMENT_BYTES);
+        msgpack_send(&crowd[i % CONNECTIONS], METHOD_CALL, &params);
+    }
+    traffic_allow(STEP_WORK);
+    traffic_wait(100);
+    for (uint32_t i = 0; i < CONNECTIONS; i++) client_close(&crowd[i]);
+}

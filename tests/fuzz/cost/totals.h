@@ -20,5 +20,7 @@ void waiting_crowd(struct client *c);
 void full_server(struct client *c);
 /* Many users, on all servers, start more calls than may wait in the cluster. */
 void full_cluster(struct client *c);
+/* A few users queue slow calls through the server of the neighbour. */
+void forwarded_backlog(struct client *c);
 
 #endif
