@@ -159,7 +159,10 @@ static int hopeless(struct remote *r)
     if (client_core_ready(r->connection.core) == ERR_BUSY) {
         return fail(r, code, client_core_parted(r->connection.core));
     }
-    return fail(r, code, code == ERR_UNREACHABLE || dial->state == DIAL_DOWN ? dial->why : "");
+    /* On a busy machine, the next attempt can begin before this check. */
+    const bool dial_failed = code == ERR_UNREACHABLE || code == r->connection.shut_out_code;
+
+    return fail(r, code, dial_failed || dial->state == DIAL_DOWN ? dial->why : "");
 }
 
 /* Shipped recipes give {"code": "conflict", "version": 7}. Scripts match the text of a refusal,
