@@ -1,5 +1,6 @@
 /* t_client_buffers.c -- the limits on buffers and request slots, whatever the client protocol. */
 #include "core/server/clients/dispatch.h"
+#include "core/server/clients/input_limit.h"
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/replies.h"
 #include "core/server/clients/watches.h"
@@ -97,6 +98,29 @@ static void the_input_limit_spares_no_connection_of_a_user_who_exceeds_a_share(v
     exceed_input_limit(s, 1, 1000);
     ann->input_bytes -= SERVICE_IN_MAX / 2;
     IS(ended_in_crowd(), CROWD);
+    end_with_crowd();
+}
+
+/* All clients that have not logged in count as one user. */
+static void the_large_messages_of_such_a_user_go_before_its_older_small_ones(void)
+{
+    struct service *s = begin_with_crowd();
+    struct user_load *ann = user_load_of(s, BYTES_LIT("ann"));
+    struct conn *last = CONTAINER_OF(s->conns.prev, struct conn, member);
+
+    LIST_EACH(at, &s->conns) load_assign(CONTAINER_OF(at, struct conn, member), ann);
+    for (int i = 0; i < CROWD; i++) {
+        say(&crowd[i], repeated("x", 500));
+        scene_run(world, 5);
+    }
+    last->in_counted += 100000;
+    s->in_bytes += SERVICE_IN_MAX;
+    ann->input_bytes += SERVICE_IN_MAX / 2;
+    input_limit_enforce(s);
+    s->in_bytes -= SERVICE_IN_MAX - 100000;
+    ann->input_bytes -= SERVICE_IN_MAX / 2;
+    scene_run(world, 100);
+    OK(ended_in_crowd() == 1 && crowd[CROWD - 1].ended);
     end_with_crowd();
 }
 
@@ -273,6 +297,7 @@ int main(void)
     TEST(a_search_among_many_connections_makes_room_for_a_while);
     TEST(the_input_limit_spares_connections_that_hold_too_little_to_help);
     TEST(the_input_limit_spares_no_connection_of_a_user_who_exceeds_a_share);
+    TEST(the_large_messages_of_such_a_user_go_before_its_older_small_ones);
     TEST(responses_count_against_their_user_before_they_are_flushed);
     TEST(the_unread_output_of_an_ending_connection_counts_until_it_closes);
     TEST(an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn);
