@@ -117,28 +117,6 @@ void load_assign(struct conn *c, struct user_load *user)
     load_update(c);
 }
 
-enum share_kind load_exceeded_by_move(const struct conn *c, const struct user_load *to)
-{
-    const struct load_charge *held = &c->load.charged;
-    const struct {
-        enum share_kind kind;
-        uint64_t amount, free; /* a login itself must fit */
-    } moved[] = { { SHARE_CONNECTIONS, 1, 0 },
-                  { SHARE_REQUESTS, held->requests, LOAD_REQUESTS_MIN },
-                  { SHARE_REQUEST_BYTES, held->request_bytes, 4 * LOAD_SMALL_BYTES },
-                  { SHARE_WAITING_CALLS, held->calls, 0 },
-                  { SHARE_WAITING_BYTES, held->call_bytes, 0 },
-                  { SHARE_OUTPUT_BYTES, held->output_bytes, 4 * LOAD_SMALL_BYTES } };
-
-    for (size_t i = 0; to != NULL && i < sizeof moved / sizeof *moved; i++) {
-        if (moved[i].amount > moved[i].free &&
-            !share_has_room(&c->service->user_shares, &to->usage, moved[i].kind,
-                            moved[i].amount))
-            return moved[i].kind;
-    }
-    return SHARE_KINDS;
-}
-
 void load_orphan_add(const struct job *j)
 {
     struct user_loads *all = &j->conn->service->loads;
@@ -437,6 +415,41 @@ static bool server_has_room(const struct service *s, uint64_t own_count, uint64_
                        fraction) &&
            leaves_room(PENDING_BYTES_MAX, s->jobs.bytes + s->loads.orphan_bytes, own_bytes,
                        fraction);
+}
+
+enum share_kind load_exceeded_by_move(const struct conn *c, const struct user_load *to)
+{
+    const struct load_charge *held = &c->load.charged;
+    const struct {
+        enum share_kind kind;
+        uint64_t amount, free; /* a login itself must fit */
+    } moved[] = { { SHARE_CONNECTIONS, 1, 0 },
+                  { SHARE_REQUESTS, held->requests, LOAD_REQUESTS_MIN },
+                  { SHARE_REQUEST_BYTES, held->request_bytes, 4 * LOAD_SMALL_BYTES },
+                  { SHARE_WAITING_CALLS, held->calls, 0 },
+                  { SHARE_WAITING_BYTES, held->call_bytes, 0 },
+                  { SHARE_OUTPUT_BYTES, held->output_bytes, 4 * LOAD_SMALL_BYTES } };
+
+    for (size_t i = 0; to != NULL && i < sizeof moved / sizeof *moved; i++) {
+        if (moved[i].amount > moved[i].free &&
+            !share_has_room(&c->service->user_shares, &to->usage, moved[i].kind,
+                            moved[i].amount))
+            return moved[i].kind;
+    }
+    if (to == NULL || !c->admission.admitted) return SHARE_KINDS;
+    /* On a full server, the previous user could otherwise take its fraction again and again. */
+    const uint64_t *used = to->usage.used;
+
+    if (held->calls > 0 &&
+        !server_has_room(c->service, used[SHARE_WAITING_CALLS] + held->calls,
+                         used[SHARE_WAITING_BYTES] + held->call_bytes, CALLS_FRACTION))
+        return SHARE_WAITING_CALLS;
+    if (held->requests > 0 &&
+        !server_has_room(c->service, used[SHARE_REQUESTS] + held->requests,
+                         used[SHARE_REQUEST_BYTES] + held->request_bytes,
+                         REQUESTS_FRACTION))
+        return SHARE_REQUESTS;
+    return SHARE_KINDS;
 }
 
 bool load_has_slot(const struct conn *c)

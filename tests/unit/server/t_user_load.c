@@ -115,6 +115,26 @@ static void a_second_hello_cannot_move_requests_to_a_user_without_room(void)
     end();
 }
 
+/* The first user could take the same part of the free slots again and again. */
+static void nor_to_a_user_who_may_take_no_more_slots_of_a_full_server(void)
+{
+    const char *why;
+
+    for (unsigned is_call = 0; is_call <= 1; is_call++) {
+        begin();
+        modest.admission.admitted = true;
+        modest.calls = is_call;
+        hold_request(&modest, 0);
+        greedy[0].calls = is_call * 500;
+        for (int i = 0; i < 500; i++) hold_request(&greedy[0], 0);
+        service.jobs.count = PENDING_COUNT_MAX / 16 * 15 - 1000;
+        IS(admission_decide(&modest, &why), ERR_BUSY);
+        service.jobs.count = PENDING_COUNT_MAX / 2;
+        IS(admission_decide(&modest, &why), 0);
+        end();
+    }
+}
+
 static void a_user_at_its_limit_can_still_log_in(void)
 {
     const char *why;
@@ -493,6 +513,7 @@ int main(void)
     TEST(small_requests_that_expand_leave_room_for_other_users);
     TEST(users_who_fill_the_server_together_leave_room_for_renewals_and_other_users);
     TEST(a_second_hello_cannot_move_requests_to_a_user_without_room);
+    TEST(nor_to_a_user_who_may_take_no_more_slots_of_a_full_server);
     TEST(a_user_at_its_limit_can_still_log_in);
     TEST(without_a_user_reads_wait_while_much_output_awaits_its_flush);
     TEST(each_user_may_pass_the_read_budget_a_few_times_per_iteration);
