@@ -118,17 +118,37 @@ static bool has_slot(const struct conn *c, bool privileged)
     return s->admission.addresses.admitted < s->conns_max && !address_is_full(c);
 }
 
+static bool has_connection_limit(const struct service *s, const struct user_load *user)
+{
+    return user != NULL && s->user_shares.max[SHARE_CONNECTIONS] != 0;
+}
+
+static bool has_few_connections(const struct user_load *user)
+{
+    enum { FEW = 16 };
+
+    return user->usage.used[SHARE_CONNECTIONS] < FEW;
+}
+
+/* Two other users on the same host can reach the limit of its address. */
+static bool passes_address_limit(const struct conn *c, const struct user_load *user)
+{
+    const struct service *s = c->service;
+
+    return has_connection_limit(s, user) && has_few_connections(user) &&
+           s->admission.addresses.admitted < s->conns_max;
+}
+
 /* A few users within their limits could take all slots. A further `hello` is checked too, or it
  * would pass a reserved slot on to such a user. */
 static bool needs_reserved_slot(const struct conn *c, const struct user_load *user)
 {
-    enum { FEW = 16, RESERVED_PART = 32 };
+    enum { RESERVED_PART = 32 };
     const struct service *s = c->service;
     const uint32_t others = s->admission.addresses.admitted - c->admission.admitted;
 
-    return user != NULL && s->user_shares.max[SHARE_CONNECTIONS] != 0 &&
-           user->usage.used[SHARE_CONNECTIONS] >= FEW &&
-           others >= s->conns_max - s->conns_max / RESERVED_PART;
+    if (!has_connection_limit(s, user) || has_few_connections(user)) return false;
+    return others >= s->conns_max - s->conns_max / RESERVED_PART;
 }
 
 /* Where no user has a name, the Unix sockets are the administrator's way in. */
@@ -204,8 +224,10 @@ int admission_decide(struct conn *c, const char **why)
         *why = reject_for_share(s, user, exceeded);
         return ERR_BUSY;
     }
-    if (needs_reserved_slot(c, user) ||
-        (!c->admission.admitted && !has_slot(c, privileged || is_open_socket(c)))) {
+    const bool fits = c->admission.admitted || passes_address_limit(c, user) ||
+                      has_slot(c, privileged || is_open_socket(c));
+
+    if (!fits || needs_reserved_slot(c, user)) {
         *why = reject_for_slot(c);
         return ERR_CLOSED;
     }

@@ -134,6 +134,19 @@ def the_last_slots_are_kept_for_users_with_few_connections() -> None:
 
 
 @rule
+def such_users_also_pass_the_limit_of_their_address() -> None:
+    held = fill("a", "127.0.0.2") + fill("b", "127.0.0.2", CONNECTIONS // 4)
+    held += fill("c", "127.0.0.2", 16)
+    for user in "b", "c":
+        try:
+            cluster.connect(user, source="127.0.0.2")
+            raise AssertionError("%s exceeded the limit of the address" % user)
+        except Closed:
+            pass
+    close(held)
+
+
+@rule
 def a_full_server_reports_the_cause_inside_tls_and_admits_administrators() -> None:
     held = fill("a", "127.0.0.2") + fill("b", "127.0.0.3", CONNECTIONS // 2 - RESERVED)
     held += fill("c", "127.0.0.3", RESERVED)
