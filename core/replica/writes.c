@@ -16,10 +16,11 @@ enum {
     BYTES_OF_A_REQUEST = 8 << 10, /* each so many bytes count as one more request in a turn */
     CHANNEL_BITS = 24, /* numberings of one start of a server; the start stands above */
     FORWARD_BYTES_ACKED = 16 << 10, /* a frame of this size is acknowledged on arrival */
-    /* What one origin may have in the leader's queue: all that it can have pending. Forwards arrive
-     * in order, so users who filled the queue would delay all others of that origin. */
-    INBOX_COUNT_MAX = LIMIT(PENDING_COUNT_MAX, PENDING_COUNT_MAX / NODES_MAX),
-    INBOX_BYTES_MAX = LIMIT(PENDING_BYTES_MAX, PENDING_BYTES_MAX * 3 / 4),
+    /* What one origin may have in the leader's queue: all that it can have pending, and as much from
+     * before its restart. Forwards arrive in order, so users who filled the queue would delay all others
+     * of that origin. */
+    INBOX_COUNT_MAX = LIMIT(2 * PENDING_COUNT_MAX, PENDING_COUNT_MAX / NODES_MAX),
+    INBOX_BYTES_MAX = LIMIT(2 * PENDING_BYTES_MAX, PENDING_BYTES_MAX * 3 / 4),
     /* Replaces FORWARDS_MAX on a paced link, which limits the bytes in flight by itself. A
      * leader that does not pace has a smaller queue, and would drop most of these. */
     FORWARDS_PACED_MAX = LIMIT(PENDING_COUNT_MAX * 3 / 8, FORWARDS_MAX),

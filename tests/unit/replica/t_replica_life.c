@@ -129,12 +129,16 @@ static void the_leader_has_room_for_all_that_an_origin_has_pending(void)
     for (uint32_t i = 0; i < PENDING_COUNT_MAX; i++)
         trio_submit_raw(t, 2, bytes_of(request, sizeof request));
     IS(t->code, 0);
+    channel_of_2()->count += PENDING_COUNT_MAX; /* from before its restart */
+    channel_of_2()->bytes += PENDING_BYTES_MAX;
     forward_all();
+    channel_of_2()->count -= PENDING_COUNT_MAX;
+    channel_of_2()->bytes -= PENDING_BYTES_MAX;
     IS(channel_of_2()->count, PENDING_COUNT_MAX);
     end();
 }
 
-/* Requests from before the origin's restart can still fill the queue. No time has to pass: the
+/* Requests from before several restarts can still fill the queue. No time has to pass: the
  * leader says when it has room again. */
 static void what_finds_no_room_at_the_leader_is_sent_again(void)
 {
@@ -143,10 +147,10 @@ static void what_finds_no_room_at_the_leader_is_sent_again(void)
     begin(3);
     first = trio_mark(t, 2);
     for (int i = 0; i < 3; i++) trio_mark(t, 2);
-    channel_of_2()->count += PENDING_COUNT_MAX - 1;
+    channel_of_2()->count += 2 * PENDING_COUNT_MAX - 1;
     forward_all();
     OK(channel_of_2()->starved);
-    channel_of_2()->count -= PENDING_COUNT_MAX - 1;
+    channel_of_2()->count -= 2 * PENDING_COUNT_MAX - 1;
     trio_settle(t);
     for (uint32_t i = 0; i < 4; i++) IS(code(first + i), 0);
     end();
