@@ -340,7 +340,7 @@ static int place_settle(struct datadir *d, struct config *c, char *why)
         found = set_aside(d, why);
         d->identity = (struct identity){ .config = c, .folder = d->path };
     }
-    if (found >= 0 && datadir_expect_filled(d->path, why) != 0) return ERR_DAMAGED;
+    if (datadir_expect_filled(d->path, why) != 0) return ERR_DAMAGED;
     /* Its own directory stays until the cluster has answered. */
     if (found > 0 && !d->identity.joined && c->join[0] != '\0') return cluster_join(d, c, why);
     if (found < 0) return found;
@@ -392,8 +392,8 @@ int datadir_check(struct config *c, bool *has_joined, char why[CONFIG_WHY_MAX])
     const int found = identity_open(&d.identity, d.path, c, why);
 
     *has_joined = found > 0 && d.identity.joined;
-    if (found < 0) return found;
     if (datadir_expect_filled(d.path, why) != 0) return ERR_DAMAGED;
+    if (found < 0) return found;
     if (found > 0) return usable_expect(&d, c, why);
     return has_memory(&d) ? refuse_without_identity(&d, why) : 0;
 }

@@ -9,6 +9,7 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/server/setup/datadir.h"
+#include "core/server/setup/markers.h"
 #include "tests/lib/tap.h"
 
 static char top[] = "/tmp/t_datadir.XXXXXX";
@@ -55,6 +56,18 @@ static void the_first_start_founds_it_and_the_next_finds_it(void)
     fill("a", "blue", 1, "1=h:1,2=h:2");
     fill("a", "blue", 1, "1=h:1,2=h:2");
     OK(strstr(dir.log, "/a/log") != NULL);
+}
+
+static void an_unfinished_restore_is_reported_before_a_mismatch(void)
+{
+    bool has_joined;
+
+    fill("half", "blue", 1, "1=h:1");
+    IS(marker_write(config.data, MARKER_FILLING, BYTES_LIT("restore"), why), 0);
+    configure("half", "blue", 1, "1=h:1,2=h:2");
+    IS(open_dir(), ERR_DAMAGED);
+    OK(strstr(why, "did not finish") != NULL);
+    IS(datadir_check(&config, &has_joined, why), ERR_DAMAGED);
 }
 
 static void a_second_server_is_told_the_pid_of_the_first(void)
@@ -451,6 +464,7 @@ int main(void)
     if (mkdtemp(top) == NULL) return EXIT_FAILURE;
     setenv("TMPDIR", top, 1);
     TEST(the_first_start_founds_it_and_the_next_finds_it);
+    TEST(an_unfinished_restore_is_reported_before_a_mismatch);
     TEST(a_second_server_is_told_the_pid_of_the_first);
     TEST(another_cluster_or_id_is_refused_with_both_names);
     TEST(before_it_has_joined_a_server_takes_other_members);
