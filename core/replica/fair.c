@@ -16,6 +16,7 @@ void fair_init(struct fair *f)
     *f = (struct fair){ 0 };
     list_init(&f->ring);
     list_init(&f->fail_fast);
+    list_init(&f->admins);
     list_init(&f->spare);
     list_init(&f->resting);
     list_init(&f->paused);
@@ -46,6 +47,11 @@ static struct fair_flow *find(const struct fair *f, uint32_t origin, uint64_t nu
 }
 
 /* --- crowds --- */
+
+static bool is_admin(const struct fair_crowd *crowd)
+{
+    return (crowd->user & FAIR_ORDINARY_USER) == 0;
+}
 
 static struct fair_crowd *crowd_of(struct fair *f, struct fair_flow *flow)
 {
@@ -155,7 +161,7 @@ void fair_hurry(struct fair *f, struct fair_item *item)
     struct fair_flow *flow = item->flow;
 
     if (flow->items.next != &item->link || flow->crowd->count > 1) return;
-    list_push(&f->fail_fast, &flow->crowd->in_hurry);
+    list_push(is_admin(flow->crowd) ? &f->admins : &f->fail_fast, &flow->crowd->in_hurry);
 }
 
 struct fair_item *fair_first(const struct fair *f)
@@ -185,11 +191,10 @@ static void turn_round(struct list *ring)
 }
 
 /* Between two turns. They keep their order. */
-static void let_ahead(struct fair *f)
+static void let_ahead(struct fair *f, struct list *hurried)
 {
-    while (!list_empty(&f->fail_fast)) {
-        struct fair_crowd *last =
-            CONTAINER_OF(f->fail_fast.prev, struct fair_crowd, in_hurry);
+    while (!list_empty(hurried)) {
+        struct fair_crowd *last = CONTAINER_OF(hurried->prev, struct fair_crowd, in_hurry);
 
         list_remove(&last->in_hurry);
         list_remove(&last->in_ring);
@@ -203,6 +208,7 @@ void fair_end(struct fair *f, uint64_t cost)
     CHECK(f->count > 0);
     struct fair_crowd *crowd = first_crowd(f);
     const bool lets_ahead = cost >= FAIR_TURN && !crowd->is_ahead;
+    const bool ends_users_turn = cost >= FAIR_TURN && !is_admin(crowd);
 
     list_remove(&crowd->in_hurry);
     if (cost >= FAIR_TURN) crowd->is_ahead = false;
@@ -218,7 +224,8 @@ void fair_end(struct fair *f, uint64_t cost)
         f->spent = f->crowd_spent = 0;
         turn_round(&f->ring);
     }
-    if (lets_ahead) let_ahead(f);
+    if (lets_ahead) let_ahead(f, &f->fail_fast);
+    if (lets_ahead || ends_users_turn) let_ahead(f, &f->admins);
 }
 
 void fair_rest(struct fair *f, uint64_t cost)

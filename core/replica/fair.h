@@ -11,7 +11,9 @@
  *
  * A hundred flows of dear things make a long round. So a flow that begins with what looks
  * cheap does not wait for it: it comes behind the next dear thing. Should it be dear
- * itself, it lets no others ahead in turn, so the round goes on.
+ * itself, it lets no others ahead in turn, so the round goes on. Administrators are the
+ * exception: they pass after any expensive item of an ordinary user, so that they can act
+ * while many users overload the cluster. Flows without a user count as administrators.
  *
  * The queue owns none of the things; they bring their item. Pure; flows that are empty cost
  * nothing. */
@@ -22,6 +24,7 @@
 #include "core/base/table.h"
 
 enum { FAIR_USER_SHIFT = 40 };
+enum { FAIR_ORDINARY_USER = 1 }; /* this bit of a user's number is clear for administrators */
 
 struct fair_crowd { /* the flows of one user, or one flow of nobody */
     struct list in_ring; /* while one of them has its turn to come */
@@ -53,6 +56,7 @@ struct fair {
     struct table flows, crowds;
     struct list ring; /* of crowds */
     struct list fail_fast; /* ... that go ahead behind the next dear thing */
+    struct list admins;    /* the same, for administrators */
     struct list spare;
     struct list resting; /* flows that are passed over */
     struct list paused;  /* crowds that are passed over */

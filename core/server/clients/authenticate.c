@@ -187,7 +187,11 @@ uint64_t auth_flow(const struct conn *c)
         (c->who.key == PRINCIPAL_ANYBODY && c->service->config->access == ACCESS_CLOSED);
 
     if (!c->service->names_travel || !is_user) return c->number;
-    return flow_of_user(hash_bytes(bytes_str(c->who.name), 0), c->number);
+    const uint64_t user = hash_bytes(bytes_str(c->who.name), 0);
+
+    if (c->service->config->access == ACCESS_CLOSED && c->load.user == NULL)
+        return flow_of_admin(user, c->number);
+    return flow_of_user(user, c->number);
 }
 
 bool auth_owns(const struct conn *c, uint64_t session)

@@ -3,6 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/rng.h"
 #include "core/replica/fair.h"
+#include "core/server/loop/flow.h"
 #include "tests/lib/tap.h"
 
 enum { ITEMS = 400 };
@@ -223,6 +224,20 @@ static void what_only_looks_cheap_does_not_stop_the_round(void)
     IS(take(), 103);
 }
 
+static void an_administrator_passes_users_whose_writes_only_look_cheap(void)
+{
+    push(0, 1, flow_of_user(0, 1));
+    for (int i = 1; i < 50; i++) push_cheap(i, flow_of_user(flow_of(2 * (uint64_t) i, 0), 1));
+    IS(take(), 0);
+    IS(take(), 1);
+    for (int i = 2; i < 50; i++) {
+        push_cheap(100, i % 2 == 0 ? 7 : flow_of_admin(flow_of((uint64_t) i, 0), 7));
+        IS(take(), i);
+        IS(take(), 100);
+    }
+    IS(first(), -1);
+}
+
 static void expensive_attempts_that_are_put_off_end_their_users_turn(void)
 {
     for (int i = 0; i < 3; i++) push(i, 1, flow_of(1, (uint64_t) i));
@@ -283,6 +298,7 @@ int main(void)
     TEST(what_is_removed_is_never_met);
     TEST(what_looks_cheap_waits_for_one_dear_thing_and_not_for_a_round);
     TEST(what_only_looks_cheap_does_not_stop_the_round);
+    TEST(an_administrator_passes_users_whose_writes_only_look_cheap);
     TEST(expensive_attempts_that_are_put_off_end_their_users_turn);
     TEST(in_a_storm_each_flow_keeps_its_order_and_nothing_is_lost);
     fair_fini(&f);

@@ -167,6 +167,20 @@ static void clients_without_a_key_take_turns_as_one_user_on_a_closed_server(void
     end();
 }
 
+static void only_a_connection_without_limits_has_an_administrators_flow(void)
+{
+    static struct user_load limited;
+
+    begin();
+    IS(hello(buf_bytes(&key)), 0);
+    OK(auth_flow(c) >> FAIR_USER_SHIFT != 0);
+    IS(auth_flow(c) >> FAIR_USER_SHIFT & FAIR_ORDINARY_USER, 0);
+    c->load.user = &limited;
+    IS(auth_flow(c) >> FAIR_USER_SHIFT & FAIR_ORDINARY_USER, FAIR_ORDINARY_USER);
+    c->load.user = NULL;
+    end();
+}
+
 static void connections_are_checked_once_for_each_change_of_the_keys(void)
 {
     struct buf path = { 0 };
@@ -248,6 +262,7 @@ int main(void)
     TEST(a_socket_whose_peer_is_unknown_is_not_trusted);
     TEST(at_level_1_a_key_identifies_nobody_once_the_cluster_has_data);
     TEST(clients_without_a_key_take_turns_as_one_user_on_a_closed_server);
+    TEST(only_a_connection_without_limits_has_an_administrators_flow);
     TEST(connections_are_checked_once_for_each_change_of_the_keys);
     TEST(another_machine_needs_the_setting_and_tls_to_log_in);
     TEST(a_wrong_key_is_audited_at_most_once_a_second);
