@@ -9,6 +9,7 @@
 #include "core/base/os_time.h"
 #include "core/base/close_reasons.h"
 #include "core/server/clients/read_auth.h"
+#include "core/server/clients/request_slots.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/net/address.h"
 #include "core/server/net/counters.h"
@@ -222,6 +223,11 @@ int admission_decide(struct conn *c, const char **why)
 
     if (user != NULL && exceeded != SHARE_KINDS) {
         *why = reject_for_share(s, user, exceeded);
+        return ERR_BUSY;
+    }
+    if (!slots_allow_move(c, user)) {
+        *why = "busy: the server has too many requests in flight to change this "
+               "connection's user: retry after the connection's requests have returned";
         return ERR_BUSY;
     }
     const bool fits = c->admission.admitted || passes_address_limit(c, user) ||

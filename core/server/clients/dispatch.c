@@ -17,6 +17,7 @@
 #include "core/server/clients/early_error.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/replies.h"
+#include "core/server/clients/request_slots.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/net/counters.h"
 #include "core/session/session.h"
@@ -118,7 +119,7 @@ static int call_admit(struct job *j)
 {
     const bool fits_conn = conn_has_call_room(j->conn, j->held);
 
-    if (fits_conn && load_has_call_room(j)) return 0;
+    if (fits_conn && slots_have_call_room(j)) return 0;
     if (call_is_resent(j)) return ERR_BUSY;
     if (fits_conn) {
         early_error_make(j, ERR_BUSY,
@@ -280,7 +281,7 @@ struct job *dispatch_job(struct conn *c)
 {
     struct jobs *jobs = &c->service->jobs;
     struct job *j =
-        jobs->bytes < PENDING_BYTES_MAX && load_has_slot(c) ? job_new(jobs, c) : NULL;
+        jobs->bytes < PENDING_BYTES_MAX && slots_are_free(c) ? job_new(jobs, c) : NULL;
 
     if (j == NULL) return NULL;
     c->jobs++;
@@ -318,7 +319,7 @@ void dispatch_request(struct job *j, int code, const char *why)
         code = ERR_NOT_PERMITTED;
         why = auth_why_unauthenticated(c);
     }
-    if (code == 0 && !load_may_keep_slot(j)) {
+    if (code == 0 && !slots_may_keep(j)) {
         code = ERR_BUSY;
         why = NULL;
     }

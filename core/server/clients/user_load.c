@@ -13,12 +13,6 @@
 enum {
     REQUEST_CREDIT = 1000, /* so that each millisecond adds the rate per second */
     BURST_MS = 1000,       /* unused credit accumulates for this long */
-    ADMIN_PART =
-        16, /* of the request slots and their bytes, users cannot take one such part */
-    LAST_PART = 32, /* new calls do not wait in it: ORIGIN_WAITING_PERCENT */
-    RENEWALS_FRACTION = 2,
-    REQUESTS_FRACTION = 4,
-    CALLS_FRACTION = 16, /* calls may keep their slots for hours */
     /* The last large request may exceed a user's limit, which must not stop its renewals. */
     OVERSHOOT_BYTES = 4 * REQUEST_BYTES_MAX,
     REPORTS_CPU_MS = 10, /* of one iteration, or one tick of the CPU clock */
@@ -322,11 +316,6 @@ void load_charge_bulk(const struct conn *c, uint64_t steps)
     pace_charge(&s->user_shares, &u->usage, &u->bulk_pace, work_us, s->loads.now_ms);
 }
 
-static bool keeps_or_ends_session(const struct job *j)
-{
-    return j->renew != 0 || j->kind == JOB_CLOSES || j->is_heartbeat;
-}
-
 bool load_outruns_flush(const struct conn *c, size_t total_max)
 {
     const struct service *s = c->service;
@@ -347,7 +336,7 @@ static bool flush_keeps_up(struct conn *c)
 
 bool load_may_answer(const struct job *j)
 {
-    if (j->class == JOB_WRITE || j->class == JOB_CALL || keeps_or_ends_session(j))
+    if (j->class == JOB_WRITE || j->class == JOB_CALL || load_is_for_session(j))
         return true;
     if (j->conn->load.user == NULL) return flush_keeps_up(j->conn);
     return has_room_or_pause(j->conn, PAUSE_OUTPUT) &&
@@ -361,7 +350,7 @@ void load_charge_read(const struct job *j, size_t response_bytes, uint64_t fuel,
     struct service *s = j->conn->service;
     struct user_load *u = j->conn->load.user;
 
-    if (u == NULL || !j->conn->admission.admitted || keeps_or_ends_session(j)) return;
+    if (u == NULL || !j->conn->admission.admitted || load_is_for_session(j)) return;
     if (cpu_ms >= PACE_LONG_MS && j->kind != JOB_QUERIES) note_slow_read(s, u, cpu_ms);
     pace_charge_timed(&s->user_shares, &u->usage, &u->usage.pace,
                       PACE_READ_US + j->held / REQUEST_BYTES_OF_A_US +
@@ -385,7 +374,7 @@ bool load_may_start(const struct job *j)
 {
     struct user_load *u = j->conn->load.user;
 
-    if (u == NULL || keeps_or_ends_session(j)) return true;
+    if (u == NULL || load_is_for_session(j)) return true;
     if (list_empty(&u->paused[PAUSE_RATE])) rate_refill(j->conn->service, u);
     return has_room_or_pause(j->conn, PAUSE_RATE);
 }
@@ -394,27 +383,8 @@ void load_started(const struct job *j)
 {
     struct user_load *u = j->conn->load.user;
 
-    if (u == NULL || keeps_or_ends_session(j) || u->rate_credit < REQUEST_CREDIT) return;
+    if (u == NULL || load_is_for_session(j) || u->rate_credit < REQUEST_CREDIT) return;
     u->rate_credit -= REQUEST_CREDIT;
-}
-
-/* The shares of several users can exceed the server's `total`. Of its last part, each user
- * therefore gets only a fraction of what is still free. */
-static bool leaves_room(uint64_t total, uint64_t used, uint64_t own, uint64_t fraction)
-{
-    const uint64_t usable = total - total / ADMIN_PART;
-
-    if (used >= usable) return false;
-    return usable - used > total / LAST_PART || own <= (usable - used) / fraction;
-}
-
-static bool server_has_room(const struct service *s, uint64_t own_count, uint64_t own_bytes,
-                            uint64_t fraction)
-{
-    return leaves_room(PENDING_COUNT_MAX, s->jobs.count + s->loads.orphans.count, own_count,
-                       fraction) &&
-           leaves_room(PENDING_BYTES_MAX, s->jobs.bytes + s->loads.orphan_bytes, own_bytes,
-                       fraction);
 }
 
 enum share_kind load_exceeded_by_move(const struct conn *c, const struct user_load *to)
@@ -436,70 +406,7 @@ enum share_kind load_exceeded_by_move(const struct conn *c, const struct user_lo
                             moved[i].amount))
             return moved[i].kind;
     }
-    if (to == NULL || !c->admission.admitted) return SHARE_KINDS;
-    /* On a full server, the previous user could otherwise take its fraction again and again. */
-    const uint64_t *used = to->usage.used;
-
-    if (held->calls > 0 &&
-        !server_has_room(c->service, used[SHARE_WAITING_CALLS] + held->calls,
-                         used[SHARE_WAITING_BYTES] + held->call_bytes, CALLS_FRACTION))
-        return SHARE_WAITING_CALLS;
-    if (held->requests > 0 &&
-        !server_has_room(c->service, used[SHARE_REQUESTS] + held->requests,
-                         used[SHARE_REQUEST_BYTES] + held->request_bytes,
-                         REQUESTS_FRACTION))
-        return SHARE_REQUESTS;
     return SHARE_KINDS;
-}
-
-bool load_has_slot(const struct conn *c)
-{
-    return c->load.user == NULL || server_has_room(c->service, 0, 0, 1);
-}
-
-bool load_may_keep_slot(const struct job *j)
-{
-    const struct conn *c = j->conn;
-
-    if (c->load.user == NULL) return true;
-    const uint64_t *used = c->load.user->usage.used;
-
-    /* The connection's renewals count twice, which leaves room for the user's other connections. */
-    if (j->kind == JOB_RENEWS && j->held <= LOAD_SMALL_BYTES)
-        return server_has_room(c->service, c->load.user->renewals + c->renewals, 0,
-                               RENEWALS_FRACTION);
-    /* These can wait behind other requests for seconds, so they leave half of the last part. */
-    if (keeps_or_ends_session(j) &&
-        server_has_room(c->service, PENDING_COUNT_MAX / LAST_PART / 2,
-                        PENDING_BYTES_MAX / LAST_PART / 2, 1))
-        return true;
-    return server_has_room(c->service, used[SHARE_REQUESTS], used[SHARE_REQUEST_BYTES],
-                           REQUESTS_FRACTION);
-}
-
-static bool calls_fit(const struct conn *c, enum share_kind waiting,
-                      enum share_kind transit)
-{
-    struct user_shares *shares = &c->service->user_shares;
-    const struct user_usage *usage = &c->load.user->usage;
-
-    if (shares->max[waiting] == 0 || shares->max[transit] == 0) return true;
-    if (usage->used[waiting] < shares->max[waiting] + shares->max[transit]) return true;
-    share_hit(shares, usage, transit, NULL);
-    return false;
-}
-
-bool load_has_call_room(const struct job *j)
-{
-    const struct conn *c = j->conn;
-
-    if (c->load.user == NULL) return true;
-    const uint64_t *used = c->load.user->usage.used;
-
-    return calls_fit(c, SHARE_WAITING_CALLS, SHARE_REQUESTS) &&
-           calls_fit(c, SHARE_WAITING_BYTES, SHARE_REQUEST_BYTES) &&
-           server_has_room(c->service, used[SHARE_WAITING_CALLS],
-                           used[SHARE_WAITING_BYTES] + j->held, CALLS_FRACTION);
 }
 
 bool load_output_is_full(const struct conn *c)

@@ -75,12 +75,6 @@ void load_charge_read(const struct job *j, size_t response_bytes, uint64_t fuel,
  * because its writes wait for this server's votes. */
 void user_loads_note_write(struct service *s, uint64_t by);
 
-/* False: the server's remaining request slots are reserved for administrators. */
-bool load_has_slot(const struct conn *c);
-/* Once the request is known and counted. False: it takes too much of a nearly full server. */
-bool load_may_keep_slot(const struct job *j);
-/* False: the user's calls in flight exceed what may wait plus what may be in transit. */
-bool load_has_call_room(const struct job *j);
 bool load_output_is_full(const struct conn *c);
 /* The server is behind with sending more than `total_max` bytes, and more than a little of that is
  * for this user. Connections without a user count as one. */
@@ -92,5 +86,11 @@ bool load_is_tired(const struct conn *c);     /* its user has had its share of t
 bool load_is_overdrawn(const struct conn *c); /* and as much again */
 /* Most of what it receives would have to wait, or a large read would delay the other connections. */
 bool load_reads_little(const struct conn *c);
+
+/* The request keeps or ends a session, so most limits let it pass. */
+static inline bool load_is_for_session(const struct job *j)
+{
+    return j->renew != 0 || j->kind == JOB_CLOSES || j->is_heartbeat;
+}
 
 #endif

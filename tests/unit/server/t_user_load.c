@@ -8,6 +8,7 @@
 #include "core/server/clients/early_io.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/query_queue.h"
+#include "core/server/clients/request_slots.h"
 #include "core/server/clients/user_load.h"
 #include "core/server/net/clock.h"
 #include "tests/lib/server/load_rig.h"
@@ -38,22 +39,21 @@ static void small_requests_that_expand_leave_room_for_other_users(void)
 
     begin();
     for (struct conn *c = greedy; c < greedy + CONNECTIONS; c++) {
-        while (load_may_take(c, LOAD_SMALL_BYTES) && load_has_slot(c))
+        while (load_may_take(c, LOAD_SMALL_BYTES) && slots_are_free(c))
             hold_request(c, EXPANDED_BYTES);
     }
     OK(service.jobs.bytes > USER_REQUEST_BYTES_MAX);
-    OK(load_may_take(&modest, LOAD_SMALL_BYTES) && load_has_slot(&modest));
+    OK(load_may_take(&modest, LOAD_SMALL_BYTES) && slots_are_free(&modest));
     end();
 }
 
 /* Counts the request unless the server rejects it. */
 static bool takes(struct conn *c, size_t bytes, enum job_kind renewal)
 {
-    if (!load_has_slot(c)) return false;
+    if (!slots_are_free(c)) return false;
     c->renewals += renewal == JOB_RENEWS;
     hold_request(c, bytes);
-    if (load_may_keep_slot(
-            &(struct job){ .conn = c, .kind = renewal, .renew = renewal != 0 }))
+    if (slots_may_keep(&(struct job){ .conn = c, .kind = renewal, .renew = renewal != 0 }))
         return true;
     c->renewals -= renewal == JOB_RENEWS;
     c->jobs--;
@@ -66,8 +66,8 @@ static bool takes(struct conn *c, size_t bytes, enum job_kind renewal)
 
 static bool may_call(struct conn *c, size_t bytes)
 {
-    return load_has_slot(c) &&
-           load_has_call_room(&(struct job){ .conn = c, .held = bytes });
+    return slots_are_free(c) &&
+           slots_have_call_room(&(struct job){ .conn = c, .held = bytes });
 }
 
 static void fill_server_as_twenty_users(size_t call_bytes)
