@@ -16,6 +16,9 @@ enum {
     DOUBTS = 100,
     SLICE_BYTES = 1 << 20,     /* then an ask goes to the end of its queue */
     SLICE_READS = 256,         /* likewise: each may wait for the disk, however small its cell is */
+    PARALLEL_READS = 64,       /* that one thread takes of a parallel ask */
+    VALUE_BYTES_MAX = 16 << 10,  /* of one cell that it returns */
+    VALUES_BYTES_MAX = 16 << 20, /* of all that are not yet given to the loop */
     ASK_BYTES_MAX = 128 << 20, /* no transaction may load more */
     SLOW_US = 25, /* no disk answers sooner, and to ask the system costs a microsecond */
     CONFIRMED_SEEK_US = 40, /* a shorter seek is not worth reading the CPU clock */
@@ -149,6 +152,54 @@ static bool read_cells(struct rocks *r, struct state_ahead *ask)
     return ask->at == ask->cells.len || ask->is_brief || ask->read_bytes >= ASK_BYTES_MAX;
 }
 
+/* Takes the next cells, and leaves the rest to the other threads. Under the lock. */
+static struct bytes claim_cells(struct ahead *a, struct state_ahead *ask)
+{
+    const size_t begin = ask->at;
+    struct reader from = reader_of(bytes_of(ask->cells.ptr + begin, ask->cells.len - begin));
+
+    for (int i = 0; i < PARALLEL_READS && reader_left(&from) > 0; i++) {
+        (void) read_uint(&from);
+        (void) read_uint(&from);
+        (void) read_bytes(&from, SIZE_MAX);
+    }
+    ask->at = ask->cells.len - reader_left(&from);
+    if (ask->at < ask->cells.len) {
+        lane_push(ask);
+        pthread_cond_signal(&a->wake);
+    }
+    return bytes_of(ask->cells.ptr + begin, ask->at - begin);
+}
+
+static void read_claimed(struct rocks *r, struct bytes cells, struct buf *values)
+{
+    for (struct reader from = reader_of(cells); reader_left(&from) > 0;) {
+        const uint64_t count = read_uint(&from), prefix = read_uint(&from);
+        const struct bytes key = read_bytes(&from, SIZE_MAX);
+        struct bytes value;
+
+        CHECK(!from.bad && count == 0 && prefix == 0);
+        rocksdb_pinnableslice_t *slice = rocks_get(r, key, &value);
+
+        if (slice == NULL) continue;
+        if (value.len <= VALUE_BYTES_MAX) {
+            buf_put_bytes(values, key);
+            buf_put_bytes(values, value);
+        }
+        rocksdb_pinnableslice_destroy(slice);
+    }
+}
+
+/* Under the lock. */
+static void values_add_take(struct ahead *a, struct state_ahead *ask, struct buf *values)
+{
+    if (values->len > 0 && a->values_bytes + values->len <= VALUES_BYTES_MAX) {
+        a->values_bytes += values->len;
+        buf_put_bytes_raw(&ask->values, buf_bytes(values));
+    }
+    buf_fini(values);
+}
+
 static void read_otherwise(const struct rocks *r, struct state_ahead *ask)
 {
     struct disk_view disk;
@@ -162,12 +213,17 @@ static void read_otherwise(const struct rocks *r, struct state_ahead *ask)
 static void read_ask(struct ahead *a, struct state_ahead *ask, uint64_t *waited)
 {
     const bool walks = ask->read != NULL;
+    const struct bytes claimed = ask->is_parallel ? claim_cells(a, ask) : (struct bytes){ 0 };
+    struct buf values = { 0 };
 
+    ask->readers++;
     a->busy++;
     a->walking += walks;
     ask->lane->is_walking |= walks && ask->user != 0;
     pthread_mutex_unlock(&a->lock);
-    const bool is_done = atomic_load(&ask->is_abandoned) || read_cells(a->rocks, ask);
+    read_claimed(a->rocks, claimed, &values);
+    const bool is_done =
+        ask->is_parallel || atomic_load(&ask->is_abandoned) || read_cells(a->rocks, ask);
 
     if (is_done && walks && !atomic_load(&ask->is_abandoned)) read_otherwise(a->rocks, ask);
     const uint64_t now = blocks_waited_for();
@@ -181,8 +237,11 @@ static void read_ask(struct ahead *a, struct state_ahead *ask, uint64_t *waited)
     a->busy--;
     a->walking -= walks;
     if (walks) ask->lane->is_walking = false;
-    if (is_done) lane_finish(a, ask);
-    else lane_push(ask);
+    ask->readers--;
+    values_add_take(a, ask, &values);
+    if (!is_done) lane_push(ask);
+    else if (!ask->is_parallel || (ask->readers == 0 && ask->at == ask->cells.len))
+        lane_finish(a, ask);
     if (a->busy == 0) pthread_cond_signal(&a->idle);
 }
 
@@ -339,6 +398,7 @@ void ahead_turn(struct ahead *a)
     list_init(&done);
     pthread_mutex_lock(&a->lock);
     list_splice(&done, &a->done);
+    LIST_EACH(at, &done) a->values_bytes -= CONTAINER_OF(at, struct state_ahead, link)->values.len;
     pthread_mutex_unlock(&a->lock);
     while (!list_empty(&done)) {
         struct state_ahead *ask = LIST_FIRST(&done, struct state_ahead, link);

@@ -5,6 +5,7 @@
  * state than memory: then each read waits for the disk, and everybody with it. So what will be
  * read is asked for here first. The threads read it and throw it away: the system has it in
  * memory now, and the loop reads it there, as it is by then. Nothing read ahead can be old.
+ * Only a parallel ask returns small values too, and state_ahead_keep() checks that they are current.
  *
  * THE DISK IS COLD while somebody had to wait for it lately: the loop more often than now and
  * then, or one of these threads at all. The system counts that for each thread. It is taken for
@@ -46,6 +47,7 @@ struct ahead {
     pthread_cond_t idle; /* of the loop, in ahead_pause() */
     struct list lanes;   /* of the users with unfinished asks; under `lock`, as all below */
     struct list done;
+    size_t values_bytes;     /* that unfinished parallel asks hold */
     uint32_t busy, walking;  /* threads that read; those of them that took a walk */
     bool paused, stopping;
 };

@@ -58,6 +58,7 @@ struct state {
     struct state_dirs dirs;
     uint64_t slot;          /* the last that a turn named */
     bool flush_wanted;      /* by state_flush() */
+    uint64_t generation;    /* rises before cells that are not frozen change in RocksDB */
     uint64_t full_tick_ms;  /* when state_reclaim() next flushes */
 };
 
@@ -209,6 +210,7 @@ static bool freeze(struct state *s)
 {
     if (s->dirty.count == 0) return true;
     if (behind_phase(&s->behind) != BEHIND_EMPTY || awaits_reclaim(s)) return false;
+    s->generation++;
     behind_freeze(&s->behind, &s->dirty, s->slot);
     return true;
 }
@@ -398,7 +400,25 @@ void state_ahead_list(struct buf *cells, struct bytes prefix, struct bytes from,
 
 void state_ahead(struct state *s, struct state_ahead *ahead)
 {
+    ahead->generation = s->generation;
     ahead_ask(&s->ahead, ahead);
+}
+
+/* state_ahead_get() leaves out changed cells, so only a later freeze or installation can have
+ * changed these in RocksDB. */
+void state_ahead_keep(struct state *s, struct state_ahead *ahead)
+{
+    struct reader values = reader_of(buf_bytes(&ahead->values));
+
+    while (ahead->generation == s->generation && reader_left(&values) > 0) {
+        const struct bytes key = read_bytes(&values, SIZE_MAX);
+        const struct bytes value = read_bytes(&values, SIZE_MAX);
+        const uint64_t hash = kv_hash(key, s->config.seed);
+        struct bytes cached;
+
+        if (!cache_get(&s->cache, key, hash, &cached)) (void) cache_put(&s->cache, key, hash, value);
+    }
+    buf_fini(&ahead->values);
 }
 
 void state_ahead_turn(struct state *s)
@@ -479,6 +499,7 @@ int state_staged(struct state *s, uint64_t *done, char *why, size_t why_size)
 int state_install(struct state *s, char *why, size_t why_size)
 {
     ahead_pause(&s->ahead);
+    s->generation++;
     snapshot_reader_wait(&s->snapshot_reader);
     kv_overlay_clear(&s->dirty);
     rocks_close_soon(&s->rocks); /* a write may be waiting for space that never comes */

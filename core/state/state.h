@@ -103,6 +103,12 @@ struct state_ahead {
     uint64_t user; /* users take turns; 0 for all who have no limits */
     _Atomic bool is_abandoned; /* nobody needs it any more; may be set at any time */
     bool is_brief; /* others wait behind it, so it ends after about a megabyte */
+    /* All threads read it at once. It must have no lists and no `read`, and `done` must call
+     * state_ahead_keep(). */
+    bool is_parallel;
+    uint32_t readers;    /* internal: the threads that are reading it */
+    struct buf values;   /* internal: keys and values that a parallel ask has read */
+    uint64_t generation; /* internal: of the database when it was asked for */
     /* It is yours again. Within state_ahead_turn(), or at last within state_close(). */
     void (*done)(struct state_ahead *ahead);
 };
@@ -115,6 +121,9 @@ void state_ahead_list(struct buf *cells, struct bytes prefix, struct bytes from,
 /* Asks for it; `on_flushed` is called when it is done. */
 void state_ahead(struct state *s, struct state_ahead *ahead);
 void state_ahead_turn(struct state *s);
+/* Puts what a parallel ask has read into the cache, unless it may be outdated. The ask's cells
+ * must have been added after the last state_turn() before state_ahead(). */
+void state_ahead_keep(struct state *s, struct state_ahead *ahead);
 
 /* --- for a peer: a copy of what is written behind, at one slot --- */
 

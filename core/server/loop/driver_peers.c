@@ -63,6 +63,13 @@ static bool on_frame(void *ctx, struct peer_id from, struct bytes frame)
     return held_take(&d->held, from, frame) || give_frame(d, from, frame);
 }
 
+static uint64_t on_now_ms(void *ctx)
+{
+    const struct driver *d = ctx;
+
+    return uv_now(d->config.loop);
+}
+
 static void on_held_frame(void *ctx, struct peer_id from, struct bytes frame)
 {
     (void) give_frame(ctx, from, frame); /* it was decoded before: it is one */
@@ -110,5 +117,6 @@ void driver_open_peers(struct driver *d)
     d->held.ctx = d;
     d->held.give = on_held_frame;
     d->held.cpu_ms = on_cpu_ms;
+    d->held.now_ms = on_now_ms;
     d->peers = peers_new(&config);
 }

@@ -13,6 +13,7 @@ struct kept {
     struct peer_id from;
     struct ballot ballot; /* of a batch, and its slot */
     uint64_t slot;        /* 0: it is none */
+    uint64_t came_ms;
     bool ready;
     bool catches_up; /* a LEARN frame */
     bool given;      /* it has left the queue, and only its read is unfinished */
@@ -36,6 +37,11 @@ static uint32_t cpu_ms(const struct held_frames *h)
     return h->cpu_ms == NULL ? 0 : h->cpu_ms(h->ctx);
 }
 
+static uint64_t now_ms(const struct held_frames *h)
+{
+    return h->now_ms == NULL ? 0 : h->now_ms(h->ctx);
+}
+
 static void give_first(struct held_frames *h)
 {
     struct kept *k = LIST_FIRST(&h->frames, struct kept, link);
@@ -52,12 +58,17 @@ static void give_first(struct held_frames *h)
     list_remove(&k->link);
     buf_fini(&k->frame);
     k->given = true;
+    k->ahead.is_abandoned = k->ahead.is_brief;
     if (k->ready) drop(k);
 }
 
 bool held_again(const struct held_frames *h)
 {
-    return !list_empty(&h->frames) && LIST_FIRST(&h->frames, struct kept, link)->ready;
+    if (list_empty(&h->frames)) return false;
+    const struct kept *k = LIST_FIRST(&h->frames, struct kept, link);
+
+    return k->ready || (k->ahead.is_brief && h->given < HELD_GIVEN_MAX &&
+                        now_ms(h) - k->came_ms >= HELD_FORWARD_MS_MAX);
 }
 
 static void give_ready(struct held_frames *h)
@@ -75,6 +86,7 @@ static void on_done(struct state_ahead *ahead)
 {
     struct kept *k = CONTAINER_OF(ahead, struct kept, ahead);
 
+    state_ahead_keep(k->held->state, ahead);
     k->ready = true;
     if (k->given) drop(k);
     else give_ready(k->held);
@@ -100,7 +112,8 @@ static bool is_kept(const struct held_frames *h, const struct kept *new)
 enum held_verdict { GOES_ON, WAITS, IS_KEPT };
 
 /* What the frame will read, if it is one that may wait. */
-static enum held_verdict judge(struct held_frames *h, struct bytes bytes, struct kept *new)
+static enum held_verdict judge(struct held_frames *h, struct bytes bytes, bool is_warm,
+                               struct kept *new)
 {
     enum held_verdict verdict = GOES_ON;
     struct frame f;
@@ -112,12 +125,13 @@ static enum held_verdict judge(struct held_frames *h, struct bytes bytes, struct
 
     /* Nobody pays for this, and the resolver waits for the disk by itself, one user at a time. */
     new->ahead.is_brief = asks;
+    new->ahead.is_parallel = batch;
     if (batch) {
         new->slot = f.paxos.slot;
         new->ballot = f.paxos.ballot;
         new->catches_up = f.paxos.kind == PAXOS_LEARN;
     }
-    if (asks || batch) verdict = is_kept(h, new) ? IS_KEPT : WAITS;
+    if (batch || (asks && !is_warm)) verdict = is_kept(h, new) ? IS_KEPT : WAITS;
     if (verdict == WAITS) cells_of_frame(h->state, &f, &new->ahead.cells);
     blob_unref(f.paxos.vote.proposal.batch);
     return verdict;
@@ -128,6 +142,7 @@ static void keep(struct held_frames *h, const struct kept *new, struct bytes fra
     struct kept *k = mem_alloc(sizeof *k);
 
     *k = *new;
+    k->came_ms = now_ms(h);
     k->ahead.first = true;
     k->ahead.done = on_done;
     k->ready = k->ahead.cells.len == 0;
@@ -150,15 +165,18 @@ static void make_room(struct held_frames *h)
 bool held_take(struct held_frames *h, struct peer_id from, struct bytes frame)
 {
     struct kept new = { .held = h, .from = from };
+    const bool is_warm = h->count == 0 && !state_is_cold(h->state);
 
-    if (h->count == 0 && !state_is_cold(h->state)) return false;
-    const enum held_verdict verdict = judge(h, frame, &new);
+    if (is_warm && frame.len < HELD_LARGE_FRAME_BYTES) return false;
+    const enum held_verdict verdict = judge(h, frame, is_warm, &new);
 
     if (verdict == WAITS && new.catches_up) make_room(h);
     const bool fits = h->count < HELD_MAX && h->bytes + frame.len <= HELD_BYTES_MAX;
 
     if (verdict == IS_KEPT) return true;
-    if (verdict == GOES_ON || !fits || (new.ahead.cells.len == 0 && h->count == 0)) {
+    const bool reads_little = new.ahead.cells.len < (is_warm ? HELD_MANY_CELLS_BYTES : 1);
+
+    if (verdict == GOES_ON || !fits || (reads_little && h->count == 0)) {
         buf_fini(&new.ahead.cells);
         return false;
     }

@@ -5,6 +5,8 @@
  * ahead. Those that are kept go on in the order in which they came, even when a later one is
  * ready sooner: a gap among forwarded requests costs more than a wait. All others pass them
  * by, heartbeats above all. The replica stands that: frames may be late and overtaken.
+ * A disk is known to be cold only after a wait, so a batch of very many uncached cells is always kept.
+ * Forwarded requests of all users share the queue, so they wait only briefly.
  * A call finds out what it reads when its turn comes (core/tree/io_budget.h). */
 #ifndef CORE_SERVER_LOOP_HELD_H
 #define CORE_SERVER_LOOP_HELD_H
@@ -16,12 +18,17 @@ enum { HELD_MAX = 256, HELD_BYTES_MAX = 32 << 20 }; /* what finds no room goes o
 enum { HELD_GIVEN_MAX = 16 * HELD_MAX };
 /* Of one loop iteration. The state is flushed and its cache trimmed only between iterations. */
 enum { HELD_CPU_MS_MAX = 30 };
+enum { HELD_FORWARD_MS_MAX = 20 };
+/* While the disk is warm, a batch is kept if it and the keys of its uncached cells are this large.
+ * That is about a thousand cells. */
+enum { HELD_LARGE_FRAME_BYTES = 32 << 10, HELD_MANY_CELLS_BYTES = 16 << 10 };
 
 struct held_frames {
     struct state *state;
     void *ctx;
     void (*give)(void *ctx, struct peer_id from, struct bytes frame); /* NULL: nobody is left */
     uint32_t (*cpu_ms)(void *ctx); /* of this thread; may be NULL */
+    uint64_t (*now_ms)(void *ctx); /* may be NULL */
     uint32_t spent_ms;             /* by `give` in this loop iteration */
     struct list frames;
     uint32_t count;

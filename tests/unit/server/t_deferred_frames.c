@@ -5,6 +5,7 @@
 #include <sched.h>
 
 #include "core/machine/batch.h"
+#include "core/machine/request.h"
 #include "core/replica/frame.h"
 #include "core/server/loop/held.h"
 #include "core/tree/op.h"
@@ -13,7 +14,9 @@
 static struct held_frames held;
 static uint64_t given[2 * HELD_MAX];
 static enum paxos_message_kind kind;
-static int given_count;
+static int given_count, nodes_set_count;
+static uint64_t now_ms;
+static bool is_warm;
 
 static void on_given(void *ctx, struct peer_id from, struct bytes bytes)
 {
@@ -25,6 +28,19 @@ static void on_given(void *ctx, struct peer_id from, struct bytes bytes)
     blob_unref(f.paxos.vote.proposal.batch);
 }
 
+bool __wrap_state_is_cold(struct state *state);
+bool __wrap_state_is_cold(struct state *state)
+{
+    (void) state;
+    return !is_warm;
+}
+
+static uint64_t on_now_ms(void *ctx)
+{
+    (void) ctx;
+    return now_ms;
+}
+
 static void begin(void)
 {
     fresh();
@@ -34,16 +50,29 @@ static void begin(void)
     held_init(&held);
     held.state = s;
     held.give = on_given;
+    held.cpu_ms = NULL;
+    held.now_ms = on_now_ms;
+    held.spent_ms = 0;
     given_count = 0;
+    nodes_set_count = 1;
     kind = PAXOS_ACCEPT;
 }
 
-/* Delivers a batch that sets /a, for the slot `at`. */
+static struct bytes path_of(int i)
+{
+    static char path[32];
+
+    snprintf(path, sizeof path, "/directory/%d", i);
+    return bytes_str(path);
+}
+
+/* Delivers a batch that sets some nodes, for the slot `at`. */
 static bool take(uint32_t from, uint64_t round, uint64_t at)
 {
     struct buf ops = { 0 }, batch = { 0 }, frame = { 0 };
 
-    op_encode(&ops, &(struct op){ .kind = OP_SET, .path = BYTES_LIT("/a") });
+    for (int i = 0; i < nodes_set_count; i++)
+        op_encode(&ops, &(struct op){ .kind = OP_SET, .path = path_of(i) });
     batch_begin(&batch, &(struct batch){ .zxid_first = 1 });
     buf_put_uint(&batch, 1);
     txn_encode(&batch, &(struct txn){ .ops = buf_bytes(&ops) });
@@ -129,12 +158,80 @@ static void slow_frames_that_are_ready_together_take_several_iterations(void)
     OK(!held_again(&held));
 }
 
+static bool take_forwarded_write(void)
+{
+    struct buf wants = { 0 }, request = { 0 }, frame = { 0 };
+
+    want_encode(&wants,
+                &(struct want){ .kind = WANT_SET, .path = path_of(0), .version = -1 });
+    request_encode(&request, &(struct request){ .kind = REQUEST_WRITE,
+                                                .wants_count = 1,
+                                                .wants = buf_bytes(&wants) });
+    frame_encode(
+        &frame,
+        &(struct frame){
+            .kind = FRAME_FORWARD, .reign = { 1, 1 }, .boot = 1, .number = 1, .count = 1 });
+    frame_put_request(&frame, 1, 1, buf_bytes(&request));
+    const bool taken = held_take(&held, (struct peer_id){ 2, 9 }, buf_bytes(&frame));
+
+    buf_fini(&wants);
+    buf_fini(&request);
+    buf_fini(&frame);
+    return taken;
+}
+
+/* Without state_ahead_turn(), no read ever finishes. */
+static void forwarded_requests_wait_only_briefly_and_batches_until_they_are_read(void)
+{
+    begin();
+    OK(take_forwarded_write() && take_forwarded_write() && take(2, 5, 1));
+    now_ms += HELD_FORWARD_MS_MAX - 1;
+    OK(!held_again(&held));
+    now_ms++;
+    held_turn(&held);
+    IS(given_count, 2);
+    state_close(s);
+    IS(given_count, 3);
+    IS(held.given, 0);
+}
+
+static void a_batch_of_many_uncached_nodes_is_loaded_first_even_from_a_warm_disk(void)
+{
+    enum { NODES = 3000 };
+    struct buf key = { 0 }, cells = { 0 };
+
+    begin();
+    for (int i = 0; i < NODES; i++) {
+        buf_clear(&key);
+        node_key(&key, path_of(i));
+        kv_put(state_applied(s), buf_bytes(&key), BYTES_LIT("node"), slot);
+    }
+    state_close(s);
+    reopen();
+    held.state = s;
+    is_warm = true;
+    nodes_set_count = 100;
+    OK(!take(2, 5, 1));
+    nodes_set_count = NODES;
+    OK(take(2, 5, 1));
+    wait_for((int) held.count);
+    state_ahead_get(s, &cells, buf_bytes(&key));
+    IS(cells.len, 0);
+    OK(!take(2, 5, 2)); /* all its nodes are cached now */
+    is_warm = false;
+    buf_fini(&key);
+    buf_fini(&cells);
+    state_close(s);
+}
+
 int main(void)
 {
     if (!rig_begin("t_held")) return 1;
     TEST(a_batch_that_is_sent_again_while_it_waits_is_read_for_once);
     TEST(a_catch_up_that_overflows_the_queue_stays_in_order);
     TEST(slow_frames_that_are_ready_together_take_several_iterations);
+    TEST(forwarded_requests_wait_only_briefly_and_batches_until_they_are_read);
+    TEST(a_batch_of_many_uncached_nodes_is_loaded_first_even_from_a_warm_disk);
     rig_end();
     return tap_done();
 }

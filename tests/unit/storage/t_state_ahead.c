@@ -259,6 +259,53 @@ static void a_brief_ask_for_many_absent_cells_ends_early(void)
     state_close(s);
 }
 
+static void keep_values(struct state_ahead *ahead)
+{
+    state_ahead_keep(s, ahead);
+    on_done(ahead);
+}
+
+static void ask_for_all_in_parallel(void (*when_done)(struct state_ahead *))
+{
+    asks[0] = (struct state_ahead){ .is_parallel = true, .done = when_done };
+    state_ahead_get(s, &asks[0].cells, BYTES_LIT("n/none"));
+    for (int i = 0; i < CELLS; i++) state_ahead_get(s, &asks[0].cells, bytes_str(key_of(i)));
+    state_ahead(s, &asks[0]);
+    for (; done_count() < 1; sched_yield()) state_ahead_turn(s);
+}
+
+static void a_parallel_ask_puts_its_cells_into_the_cache(void)
+{
+    cold();
+    ask_for_all_in_parallel(keep_values);
+    const uint64_t loaded = kv_loaded_bytes(view());
+
+    for (int i = 0; i < CELLS; i++) OK(holds(key_of(i), "here"));
+    IS(kv_loaded_bytes(view()), loaded);
+    OK(!has("n/none"));
+    state_close(s);
+    IS(done_count(), 1);
+}
+
+/* The cells change before the values are kept: first in memory, and then also in the database. */
+static void but_never_an_outdated_value(void)
+{
+    for (int is_flushed = 0; is_flushed <= 1; is_flushed++) {
+        cold();
+        ask_for_all_in_parallel(on_done);
+        slot = 1;
+        put(key_of(1), "changed");
+        kv_delete(state_applied(s), bytes_str(key_of(2)), slot);
+        if (is_flushed) flush(), settle();
+        state_ahead_keep(s, &asks[0]);
+        OK(holds(key_of(1), "changed") && !has(key_of(2)));
+        flush();
+        settle();
+        OK(holds(key_of(1), "changed") && !has(key_of(2)));
+        state_close(s);
+    }
+}
+
 static void count_slice(void *ctx)
 {
     (void) ctx;
@@ -302,6 +349,8 @@ int main(void)
     TEST(a_state_that_closes_gives_back_all);
     TEST(a_state_may_be_replaced_while_it_is_read);
     TEST(one_users_walks_delay_no_other_user_and_end_when_abandoned);
+    TEST(a_parallel_ask_puts_its_cells_into_the_cache);
+    TEST(but_never_an_outdated_value);
     TEST(a_brief_ask_for_many_absent_cells_ends_early);
     TEST(a_list_behind_deleted_cells_is_read_in_slices);
     TEST(a_seek_of_a_few_microseconds_counts_as_slow);
