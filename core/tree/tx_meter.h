@@ -56,13 +56,15 @@ static inline uint64_t cost_of_skip(struct bytes path, const struct node *n)
     return cost_of_load(n) + COST_OF_HIDDEN_NODE + COST_OF_QUOTA_PATH_BYTE * path.len;
 }
 
-/* Only the leader prefetches, so a follower may read each changed cell from its database. This
- * counts toward UNAPPLIED_COST_MAX only. Ordinary pipelined writes stay free. */
+/* A follower may read each changed cell from its database. This counts toward UNAPPLIED_COST_MAX
+ * only. Single writes are free, and the cells of small transactions are cheaper, so that thousands
+ * of lock calls can be in flight. */
 static inline uint64_t cost_of_cells(uint64_t count)
 {
-    enum { CELLS_FREE = 64, COST_OF_CELL = 64 << 10 };
+    enum { FREE = 2, CHEAP = 64, COST_OF_CHEAP_CELL = 24 << 10, COST_OF_CELL = 64 << 10 };
 
-    return count <= CELLS_FREE ? 0 : (count - CELLS_FREE) * COST_OF_CELL;
+    if (count <= CHEAP) return count <= FREE ? 0 : (count - FREE) * COST_OF_CHEAP_CELL;
+    return (CHEAP - FREE) * COST_OF_CHEAP_CELL + (count - CHEAP) * COST_OF_CELL;
 }
 
 /* A server with recursive watches looks up each ancestor of a changed node. The leader cannot know

@@ -169,6 +169,27 @@ const struct cluster_observer ORACLES = { event_begins, event_ended, cpu_ns,
 
 /* --- transactions --- */
 
+static bool watches_backlog;
+static uint64_t backlog_ops, backlog_zxid; /* resolved since that transaction was applied */
+
+void oracles_watch_backlog(bool is_on)
+{
+    watches_backlog = is_on;
+    backlog_ops = 0;
+}
+
+static void add_to_backlog(uint32_t ops)
+{
+    enum { OPS_MAX = 24000 };
+
+    if (cluster_zxid() != backlog_zxid) backlog_ops = 0;
+    backlog_zxid = cluster_zxid();
+    backlog_ops += ops;
+    if (backlog_ops <= OPS_MAX) return;
+    watches_backlog = false;
+    oracles_report("unapplied operations", "a follower may have to apply too many at once");
+}
+
 void __real_txn_encode(struct buf *out, const struct txn *t);
 
 /* A real follower may have to load each node, which costs nothing here. */
@@ -180,9 +201,10 @@ void __wrap_txn_encode(struct buf *out, const struct txn *t)
     uint32_t count = 0;
     struct op op;
 
-    while (t->ops.len > OPS_MAX * OP_BYTES_MIN && reader_left(&ops) > 0 &&
-           op_decode_valid(&ops, &op) == 0)
+    while ((watches_backlog || t->ops.len > OPS_MAX * OP_BYTES_MIN) &&
+           reader_left(&ops) > 0 && op_decode_valid(&ops, &op) == 0)
         count++;
+    if (watches_backlog) add_to_backlog(count);
     counts[COUNTER_WORK] = work;
     if (count > OPS_MAX) oracles_report("large transaction", "it has too many operations");
     __real_txn_encode(out, t);

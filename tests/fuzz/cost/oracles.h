@@ -13,6 +13,8 @@ extern const struct cluster_observer ORACLES;
 /* Findings are written to the descriptor. All limits are scaled to `percent`. */
 void oracles_start(int findings, uint32_t percent);
 void oracles_set_activity(const char *step, const char *request);
+/* While it is on, the leader must not resolve many operations before it applies any. */
+void oracles_watch_backlog(bool is_on);
 void oracles_report(const char *oracle, const char *details);
 /* Without per-user limits, many connections may fill the output limit of a whole server. */
 extern bool oracles_allow_server_output;

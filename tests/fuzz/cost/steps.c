@@ -387,6 +387,7 @@ const struct step STEPS[] = {
     { "full server", full_server, 1, 1 },
     { "full cluster", full_cluster, 1, 1 },
     { "forwarded backlog", forwarded_backlog, 1, 1 },
+    { "unapplied backlog", unapplied_backlog, 1, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

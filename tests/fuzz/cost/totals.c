@@ -1,5 +1,7 @@
 #include "tests/fuzz/cost/totals.h"
 
+#include <stdio.h>
+
 #include "tests/fuzz/cost/full_server.h"
 #include "tests/fuzz/cost/input.h"
 #include "tests/fuzz/cost/large_rules.h"
@@ -307,4 +309,36 @@ void forwarded_backlog(struct client *c)
     traffic_allow(STEP_WORK);
     traffic_wait(100);
     for (uint32_t i = 0; i < CONNECTIONS; i++) client_close(&crowd[i]);
+}
+
+void unapplied_backlog(struct client *c)
+{
+    enum { OPS = 60000, SYNC_MS = 100 };
+    const uint32_t size = (8u << choose(8)) - choose(8);
+    char path[16];
+
+    for (uint32_t i = 0; i < size; i++) {
+        snprintf(path, sizeof path, "/a/%u", i);
+        put_node(c, bytes_str(path), BYTES_LIT(""));
+    }
+    flush(c);
+    for (uint32_t sent = 0; sent < OPS && traffic_has_room(c); sent += size) {
+        struct buf params = { 0 };
+
+        pack_array(&params, 2);
+        pack_array(&params, size);
+        for (uint32_t i = 0; i < size; i++) {
+            snprintf(path, sizeof path, "/a/%u", i);
+            pack_array(&params, 3);
+            pack_cstr(&params, "set");
+            pack_cstr(&params, path);
+            pack_filler(&params, 0);
+        }
+        send_write(c, METHOD_MULTI, &params);
+    }
+    cluster_stall_syncs(SYNC_MS);
+    oracles_watch_backlog(true);
+    flush(c);
+    traffic_wait(SYNC_MS);
+    oracles_watch_backlog(false);
 }

@@ -22,5 +22,7 @@ void full_server(struct client *c);
 void full_cluster(struct client *c);
 /* A few users queue slow calls through the server of the neighbour. */
 void forwarded_backlog(struct client *c);
+/* Pipelined multis pile up while the logs are slow, and are then applied together. */
+void unapplied_backlog(struct client *c);
 
 #endif

@@ -80,6 +80,7 @@ static bool is_current(const struct task *e)
 }
 
 bool cluster_turns_take_time;
+static uint64_t syncs_stall_until_us;
 static uint64_t latest_turn_us[NODES_MAX + 1]; /* 0 unless turns take time */
 
 static void on_turn(struct world *w, void *ctx)
@@ -240,7 +241,10 @@ static void io_write(void *ctx, const struct paxos_write *w)
     s->promised = w->promised;
     s->chosen = w->chosen;
     if (w->vote.slot != 0) store_vote(s, &w->vote);
-    schedule(ctx, DELAY_US, on_durable)->number = w->seq;
+    const uint64_t stall_us =
+        syncs_stall_until_us > world.now_us ? syncs_stall_until_us - world.now_us : 0;
+
+    schedule(ctx, stall_us + DELAY_US, on_durable)->number = w->seq;
 }
 
 static int io_read_log(void *ctx, uint64_t slot, struct proposal *p)
@@ -642,6 +646,11 @@ void cluster_restart(uint32_t server)
             replica_peer_down(server_at(i)->replica, node_time(n), n->id);
     }
     start_server(n);
+}
+
+void cluster_stall_syncs(uint64_t ms)
+{
+    syncs_stall_until_us = world.now_us + 1000 * ms;
 }
 
 void cluster_fill_disk(uint32_t server, uint64_t ms, bool completely)

@@ -208,6 +208,35 @@ static void expensive_requests_wait_until_earlier_ones_are_applied(void)
     end();
 }
 
+static void so_do_small_transactions_that_together_change_many_nodes(void)
+{
+    enum { NODES = 50, REQUESTS = 600 };
+    const struct want child = { .kind = WANT_CREATE,
+                                .path = BYTES_LIT("/marks/m-"),
+                                .flags = TX_SEQUENTIAL,
+                                .version = -1 };
+    struct buf wants = { 0 };
+
+    begin(3);
+    trio_write(t, 1, "/marks", BYTES_LIT(""));
+    t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = node_bit(1);
+    for (int i = 0; i < NODES; i++) want_encode(&wants, &child);
+    for (int i = 0; i < REQUESTS; i++)
+        trio_submit(t, 1,
+                    &(struct request){ .kind = REQUEST_WRITE,
+                                       .wants_count = NODES,
+                                       .wants = buf_bytes(&wants) });
+    buf_fini(&wants);
+    for (int i = 0; i < 50; i++) trio_turn(t, 1);
+    const struct replica *leader = trio_replica(t, 1);
+
+    OK((leader->resolver->zxid - leader->machine.zxid) * NODES < 15000);
+    t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = 0;
+    trio_settle(t);
+    IS(trio_marks(t, 1), REQUESTS * NODES);
+    end();
+}
+
 static void all_servers_apply_a_slow_batch_at_once_and_a_quick_one_when_they_need_it(void)
 {
     static const char data[PARENT_BYTES];
@@ -496,6 +525,7 @@ int main(void)
     TEST(the_renewal_of_an_ending_session_stops_no_reads_while_the_window_is_full);
     TEST(who_changes_large_nodes_waits_for_the_flush_and_others_do_not);
     TEST(expensive_requests_wait_until_earlier_ones_are_applied);
+    TEST(so_do_small_transactions_that_together_change_many_nodes);
     TEST(all_servers_apply_a_slow_batch_at_once_and_a_quick_one_when_they_need_it);
     TEST(a_former_leader_no_longer_waits_for_its_expensive_requests);
     TEST(dear_calls_share_out_turns);
