@@ -12,7 +12,8 @@
 static struct requests requests;
 static struct rpc_values values;
 static struct jobs jobs;
-static struct service service;
+static const struct config config;
+static struct service service = { .config = &config };
 static struct conn conn = { .service = &service };
 static struct job *job;
 static struct buf message;
