@@ -163,16 +163,21 @@ static struct bytes claim_cells(struct ahead *a, struct state_ahead *ask)
         (void) read_uint(&from);
         (void) read_bytes(&from, SIZE_MAX);
     }
-    ask->at = ask->cells.len - reader_left(&from);
+    const size_t end = ask->cells.len - reader_left(&from);
+
+    ask->at = ask->read_bytes < ASK_BYTES_MAX ? end : ask->cells.len;
     if (ask->at < ask->cells.len) {
         lane_push(ask);
         pthread_cond_signal(&a->wake);
     }
-    return bytes_of(ask->cells.ptr + begin, ask->at - begin);
+    return bytes_of(ask->cells.ptr + begin, end - begin);
 }
 
-static void read_claimed(struct rocks *r, struct bytes cells, struct buf *values)
+/* Returns the size of what it has read. */
+static size_t read_claimed(struct rocks *r, struct bytes cells, struct buf *values)
 {
+    size_t bytes = 0;
+
     for (struct reader from = reader_of(cells); reader_left(&from) > 0;) {
         const uint64_t count = read_uint(&from), prefix = read_uint(&from);
         const struct bytes key = read_bytes(&from, SIZE_MAX);
@@ -186,8 +191,10 @@ static void read_claimed(struct rocks *r, struct bytes cells, struct buf *values
             buf_put_bytes(values, key);
             buf_put_bytes(values, value);
         }
+        bytes += value.len;
         rocksdb_pinnableslice_destroy(slice);
     }
+    return bytes;
 }
 
 /* Under the lock. */
@@ -221,7 +228,7 @@ static void read_ask(struct ahead *a, struct state_ahead *ask, uint64_t *waited)
     a->walking += walks;
     ask->lane->is_walking |= walks && ask->user != 0;
     pthread_mutex_unlock(&a->lock);
-    read_claimed(a->rocks, claimed, &values);
+    const size_t claimed_bytes = read_claimed(a->rocks, claimed, &values);
     const bool is_done =
         ask->is_parallel || atomic_load(&ask->is_abandoned) || read_cells(a->rocks, ask);
 
@@ -238,6 +245,7 @@ static void read_ask(struct ahead *a, struct state_ahead *ask, uint64_t *waited)
     a->walking -= walks;
     if (walks) ask->lane->is_walking = false;
     ask->readers--;
+    ask->read_bytes += claimed_bytes;
     values_add_take(a, ask, &values);
     if (!is_done) lane_push(ask);
     else if (!ask->is_parallel || (ask->readers == 0 && ask->at == ask->cells.len))

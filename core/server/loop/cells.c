@@ -1,5 +1,6 @@
 #include "core/server/loop/cells.h"
 
+#include "core/base/hash.h"
 #include "core/machine/batch.h"
 #include "core/machine/request.h"
 #include "core/tree/op.h"
@@ -72,9 +73,22 @@ void cells_of_request(struct state *s, const struct will_read *w, struct buf *ce
 
 /* --- what peers send --- */
 
+static void add_node_once(struct state *s, struct buf *cells, struct cells_seen *seen, struct bytes path)
+{
+    const size_t len = cells->len;
+
+    add_node(s, cells, path);
+    if (cells->len == len) return;
+    const uint64_t hash = hash_keyed(path, state_applied(s)->view.seed + seen->round);
+    uint32_t *mark = &seen->marks[hash % (sizeof seen->marks / sizeof *seen->marks)];
+
+    if (*mark == (uint32_t) (hash >> 32)) cells->len = len;
+    *mark = (uint32_t) (hash >> 32);
+}
+
 /* That a new node was not there was seen when it was resolved, and many have one parent: of a copy
  * of 10,000 nodes a few cells are read. */
-static void add_txn(struct state *s, struct buf *cells, const struct txn *t)
+static void add_txn(struct state *s, struct buf *cells, struct cells_seen *seen, const struct txn *t)
 {
     struct reader ops = reader_of(t->ops);
     struct bytes parent = { 0 };
@@ -84,21 +98,22 @@ static void add_txn(struct state *s, struct buf *cells, const struct txn *t)
     while (reader_left(&ops) > 0 && op_decode_valid(&ops, &op) == 0) {
         const bool changes_parent = op.kind == OP_CREATE || op.kind == OP_DELETE;
 
-        if (!op_is_of_tree(op.kind) || path_check_long(op.path) != 0) continue;
-        if (op.kind != OP_CREATE) add_node(s, cells, op.path);
+        /* A quota does not read its node, and the leader has not charged for that. */
+        if (!op_is_of_tree(op.kind) || op.kind == OP_QUOTA || path_check_long(op.path) != 0) continue;
+        if (op.kind != OP_CREATE) add_node_once(s, cells, seen, op.path);
         if (!changes_parent || bytes_equal(parent, path_parent(op.path))) continue;
         parent = path_parent(op.path);
-        add_node(s, cells, parent);
+        add_node_once(s, cells, seen, parent);
     }
 }
 
-static void add_batch(struct state *s, struct buf *cells, struct bytes bytes)
+static void add_batch(struct state *s, struct buf *cells, struct cells_seen *seen, struct bytes bytes)
 {
     struct batch b;
     struct txn t;
 
     if (batch_decode(bytes, &b) != 0) return;
-    for (uint32_t i = 0; i < b.count && txn_next(&b, &t) == 0; i++) add_txn(s, cells, &t);
+    for (uint32_t i = 0; i < b.count && txn_next(&b, &t) == 0; i++) add_txn(s, cells, seen, &t);
 }
 
 static void add_forwarded(struct state *s, struct buf *cells, const struct frame *f)
@@ -113,13 +128,13 @@ static void add_forwarded(struct state *s, struct buf *cells, const struct frame
     }
 }
 
-void cells_of_frame(struct state *s, const struct frame *f, struct buf *cells)
+void cells_of_frame(struct state *s, const struct frame *f, struct cells_seen *seen, struct buf *cells)
 {
     const struct blob *batch = f->paxos.vote.proposal.batch;
 
     if (f->kind == FRAME_FORWARD) add_forwarded(s, cells, f);
     if (f->kind != FRAME_PAXOS || batch == NULL) return;
     if (f->paxos.kind == PAXOS_ACCEPT || f->paxos.kind == PAXOS_LEARN) {
-        add_batch(s, cells, blob_bytes(batch));
+        add_batch(s, cells, seen, blob_bytes(batch));
     }
 }

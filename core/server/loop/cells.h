@@ -19,6 +19,14 @@ struct will_read {
 };
 
 void cells_of_request(struct state *s, const struct will_read *w, struct buf *cells);
-void cells_of_frame(struct state *s, const struct frame *f, struct buf *cells);
+/* The nodes of batches that were added already, so that repeated changes of a large node do not
+ * read it again and again. A collision only repeats or skips a prefetch. Zeroed: empty. */
+struct cells_seen {
+    uint64_t round; /* a new value forgets all */
+    uint32_t marks[1 << 16];
+};
+
+void cells_of_frame(struct state *s, const struct frame *f, struct cells_seen *seen,
+                    struct buf *cells);
 
 #endif

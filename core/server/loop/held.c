@@ -4,7 +4,6 @@
 
 #include "core/base/check.h"
 #include "core/replica/frame.h"
-#include "core/server/loop/cells.h"
 
 struct kept {
     struct list link;
@@ -132,7 +131,7 @@ static enum held_verdict judge(struct held_frames *h, struct bytes bytes, bool i
         new->catches_up = f.paxos.kind == PAXOS_LEARN;
     }
     if (batch || (asks && !is_warm)) verdict = is_kept(h, new) ? IS_KEPT : WAITS;
-    if (verdict == WAITS) cells_of_frame(h->state, &f, &new->ahead.cells);
+    if (verdict == WAITS) cells_of_frame(h->state, &f, &h->seen, &new->ahead.cells);
     blob_unref(f.paxos.vote.proposal.batch);
     return verdict;
 }
@@ -168,6 +167,7 @@ bool held_take(struct held_frames *h, struct peer_id from, struct bytes frame)
     const bool is_warm = h->count == 0 && !state_is_cold(h->state);
 
     if (is_warm && frame.len < HELD_LARGE_FRAME_BYTES) return false;
+    h->seen.round += h->count == 0;
     const enum held_verdict verdict = judge(h, frame, is_warm, &new);
 
     if (verdict == WAITS && new.catches_up) make_room(h);

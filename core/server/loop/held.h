@@ -11,6 +11,7 @@
 #ifndef CORE_SERVER_LOOP_HELD_H
 #define CORE_SERVER_LOOP_HELD_H
 
+#include "core/server/loop/cells.h"
 #include "core/server/peers/peers.h"
 #include "core/state/state.h"
 
@@ -34,6 +35,7 @@ struct held_frames {
     uint32_t count;
     uint32_t given; /* frames that stopped waiting, and whose reads are unfinished */
     size_t bytes;
+    struct cells_seen seen; /* since the queue was last empty */
 };
 
 void held_init(struct held_frames *h);

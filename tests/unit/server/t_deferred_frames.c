@@ -14,7 +14,9 @@
 static struct held_frames held;
 static uint64_t given[2 * HELD_MAX];
 static enum paxos_message_kind kind;
-static int given_count, nodes_set_count;
+static int given_count, first_node, nodes_set_count, copies;
+static enum op_kind op_kind;
+static size_t asked_bytes;
 static uint64_t now_ms;
 static bool is_warm;
 
@@ -33,6 +35,14 @@ bool __wrap_state_is_cold(struct state *state)
 {
     (void) state;
     return !is_warm;
+}
+
+void __real_state_ahead(struct state *state, struct state_ahead *ahead);
+void __wrap_state_ahead(struct state *state, struct state_ahead *ahead);
+void __wrap_state_ahead(struct state *state, struct state_ahead *ahead)
+{
+    asked_bytes += ahead->cells.len;
+    __real_state_ahead(state, ahead);
 }
 
 static uint64_t on_now_ms(void *ctx)
@@ -54,7 +64,10 @@ static void begin(void)
     held.now_ms = on_now_ms;
     held.spent_ms = 0;
     given_count = 0;
-    nodes_set_count = 1;
+    nodes_set_count = copies = 1;
+    first_node = 0;
+    op_kind = OP_SET;
+    asked_bytes = 0;
     kind = PAXOS_ACCEPT;
 }
 
@@ -71,8 +84,9 @@ static bool take(uint32_t from, uint64_t round, uint64_t at)
 {
     struct buf ops = { 0 }, batch = { 0 }, frame = { 0 };
 
-    for (int i = 0; i < nodes_set_count; i++)
-        op_encode(&ops, &(struct op){ .kind = OP_SET, .path = path_of(i) });
+    for (int i = 0; i < nodes_set_count * copies; i++)
+        op_encode(&ops, &(struct op){ .kind = op_kind,
+                                      .path = path_of(first_node + i % nodes_set_count) });
     batch_begin(&batch, &(struct batch){ .zxid_first = 1 });
     buf_put_uint(&batch, 1);
     txn_encode(&batch, &(struct txn){ .ops = buf_bytes(&ops) });
@@ -128,7 +142,7 @@ static void a_catch_up_that_overflows_the_queue_stays_in_order(void)
 
     begin();
     kind = PAXOS_LEARN;
-    for (uint64_t at = 1; at <= 2 * HELD_MAX; at++) taken += take(2, 5, at);
+    for (uint64_t at = 1; at <= 2 * HELD_MAX; at++, first_node++) taken += take(2, 5, at);
     IS(taken, 2 * HELD_MAX);
     IS(held.count, HELD_MAX);
     wait_for(taken);
@@ -146,7 +160,7 @@ static void slow_frames_that_are_ready_together_take_several_iterations(void)
 {
     begin();
     held.cpu_ms = ten_ms_for_each_frame;
-    for (uint64_t at = 1; at <= 7; at++) OK(take(2, 5, at));
+    for (uint64_t at = 1; at <= 7; at++, first_node++) OK(take(2, 5, at));
     wait_for(3);
     state_close(s); /* it finishes all reads */
     IS(given_count, 3);
@@ -195,6 +209,31 @@ static void forwarded_requests_wait_only_briefly_and_batches_until_they_are_read
     IS(held.given, 0);
 }
 
+static void a_node_is_read_once_however_often_the_waiting_batches_change_it(void)
+{
+    begin();
+    nodes_set_count = 100;
+    copies = 50;
+    OK(take(2, 5, 1) && take(2, 5, 2));
+    OK(asked_bytes > 100 && asked_bytes < 100 * 2 * path_of(99).len);
+    wait_for(2);
+    state_close(s);
+}
+
+static void the_node_of_a_quota_is_not_read(void)
+{
+    begin();
+    OK(take(2, 5, 1));
+    const size_t before = asked_bytes;
+
+    op_kind = OP_QUOTA;
+    first_node = 1;
+    OK(take(2, 5, 2));
+    IS(asked_bytes, before);
+    wait_for(2);
+    state_close(s);
+}
+
 static void a_batch_of_many_uncached_nodes_is_loaded_first_even_from_a_warm_disk(void)
 {
     enum { NODES = 3000 };
@@ -231,6 +270,8 @@ int main(void)
     TEST(a_catch_up_that_overflows_the_queue_stays_in_order);
     TEST(slow_frames_that_are_ready_together_take_several_iterations);
     TEST(forwarded_requests_wait_only_briefly_and_batches_until_they_are_read);
+    TEST(a_node_is_read_once_however_often_the_waiting_batches_change_it);
+    TEST(the_node_of_a_quota_is_not_read);
     TEST(a_batch_of_many_uncached_nodes_is_loaded_first_even_from_a_warm_disk);
     rig_end();
     return tap_done();

@@ -287,8 +287,24 @@ static void a_parallel_ask_puts_its_cells_into_the_cache(void)
     IS(done_count(), 1);
 }
 
+static void and_ends_when_it_has_read_more_than_a_transaction_may_load(void)
+{
+    static const char data[1 << 20];
+
+    cold();
+    kv_put(state_applied(s), BYTES_LIT("n/large"), bytes_of(data, sizeof data), slot);
+    state_close(s);
+    reopen();
+    asks[0] = (struct state_ahead){ .is_parallel = true, .done = keep_values };
+    for (int i = 0; i < 2000; i++) state_ahead_get(s, &asks[0].cells, BYTES_LIT("n/large"));
+    state_ahead(s, &asks[0]);
+    for (; done_count() < 1; sched_yield()) state_ahead_turn(s);
+    OK(asks[0].read_bytes >= 128 * sizeof data && asks[0].read_bytes < 600 * sizeof data);
+    state_close(s);
+}
+
 /* The cells change before the values are kept: first in memory, and then also in the database. */
-static void but_never_an_outdated_value(void)
+static void it_never_caches_an_outdated_value(void)
 {
     for (int is_flushed = 0; is_flushed <= 1; is_flushed++) {
         cold();
@@ -350,7 +366,8 @@ int main(void)
     TEST(a_state_may_be_replaced_while_it_is_read);
     TEST(one_users_walks_delay_no_other_user_and_end_when_abandoned);
     TEST(a_parallel_ask_puts_its_cells_into_the_cache);
-    TEST(but_never_an_outdated_value);
+    TEST(and_ends_when_it_has_read_more_than_a_transaction_may_load);
+    TEST(it_never_caches_an_outdated_value);
     TEST(a_brief_ask_for_many_absent_cells_ends_early);
     TEST(a_list_behind_deleted_cells_is_read_in_slices);
     TEST(a_seek_of_a_few_microseconds_counts_as_slow);
