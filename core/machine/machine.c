@@ -181,10 +181,11 @@ static void record_user(struct kv_overlay *o, const struct txn *t, uint64_t zxid
     session_own(o, zxid, zxid, bytes_str(who.name), records_key ? t->by : 0);
 }
 
-uint64_t machine_record(struct kv_overlay *o, const struct txn *t, uint64_t zxid, bool is_pending)
+struct session_drops machine_record(struct kv_overlay *o, const struct txn *t, uint64_t zxid,
+                                    bool is_pending)
 {
     record_user(o, t, zxid);
-    if (t->session == 0 || t->seq == 0) return 0;
+    if (t->session == 0 || t->seq == 0) return (struct session_drops){ 0 };
     return session_record(o, zxid, t->session, t->seq, t->ack, t->result,
                           is_pending ? SESSION_PENDING : SESSION_APPLIED);
 }

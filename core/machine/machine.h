@@ -90,7 +90,8 @@ int machine_apply(struct machine *m, const struct proposal *p, machine_txn_fn ea
  * mark of what is acknowledged. Nothing when the session is over. One function for the
  * leader's pending state and for apply, so that the two cannot differ. Returns as
  * session_record(). */
-uint64_t machine_record(struct kv_overlay *o, const struct txn *t, uint64_t zxid, bool is_pending);
+struct session_drops machine_record(struct kv_overlay *o, const struct txn *t, uint64_t zxid,
+                                    bool is_pending);
 
 uint64_t machine_slot(const struct machine *m);
 /* The roster behind the applied slot; number 0: the state has none yet. ERR_DAMAGED. */

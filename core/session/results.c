@@ -413,17 +413,19 @@ static uint64_t exceptions_through(struct kv_view *v, const struct session *s, u
 
 /* The order of the changes is part of the digest. A session without byte counts must keep
  * the order of earlier releases, which store its cell before the result. */
-uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
-                        uint64_t ack, struct bytes result, enum session_layer layer)
+struct session_drops session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id,
+                                    uint64_t seq, uint64_t ack, struct bytes result,
+                                    enum session_layer layer)
 {
     uint8_t room[KV_ID_KEY_BYTES];
     struct kv_place at;
     struct bytes cell;
     struct session s;
 
-    if (!kv_get_place(o, kv_id_key(room, 's', id), &at, &cell)) return 0;
+    if (!kv_get_place(o, kv_id_key(room, 's', id), &at, &cell))
+        return (struct session_drops){ 0 };
     session_cell_decode(cell, id, &s);
-    if (s.timeout_ms == 0) return 0; /* it is over */
+    if (s.timeout_ms == 0) return (struct session_drops){ 0 }; /* it is over */
     const uint64_t bytes_before = s.result_bytes;
     const bool first = seq > s.last;
 
@@ -439,8 +441,11 @@ uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64
     (first ? put_first : put_later)(o, zxid, &s, seq, result);
     if (s.counted) session_cell_put_at(o, &at, &s, zxid);
     charge_user(o, zxid, &s, bytes_before);
-    return COST_OF_LOADED_BYTE * bytes_read +
-           (dropped > DROPS_UNMETERED ? dropped * COST_OF_WALKED_NODE : 0);
+    return (struct session_drops){
+        .cost = COST_OF_LOADED_BYTE * bytes_read +
+                (dropped > DROPS_UNMETERED ? dropped * COST_OF_WALKED_NODE : 0),
+        .reads = bytes_read > 0 ? dropped : 0
+    };
 }
 
 /* --- checking --- */

@@ -112,12 +112,17 @@ struct bytes session_marker(uint8_t room[SESSION_MARKER_BYTES], uint64_t zxid);
  * will. No lookup reaches them, as each first compares its seq with `ack`. S2 and S3 hold after apply. */
 enum session_layer { SESSION_APPLIED = 1, SESSION_PENDING };
 
+struct session_drops {
+    uint64_t cost;  /* for every server (tx_meter.h) */
+    uint64_t reads; /* of results, which a follower may not have cached */
+};
+
 /* Records that seq was resolved, with its result (ptr NULL: the call waits) and drops
  * results up to `ack`, which is cut to what is legal (never past seq - 1). A result that
  * was acknowledged before it came is not kept. Applied by leader and replicas alike. Nothing
- * when the session is over. Returns what the dropped results cost every server (tx_meter.h). */
-uint64_t session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
-                        uint64_t ack, struct bytes result, enum session_layer layer);
+ * when the session is over. */
+struct session_drops session_record(struct kv_overlay *o, uint64_t zxid, uint64_t id, uint64_t seq,
+                                    uint64_t ack, struct bytes result, enum session_layer layer);
 
 /* The leader builds a selective acknowledgement for a live session, at level 3 or above: the
  * client has every result up to `through`, except those in the list. A list holds ascending

@@ -446,8 +446,8 @@ static void an_acknowledgement_of_all_results_has_a_cost_for_each(void)
 
     fresh();
     for (uint64_t seq = 1; seq <= RESULTS; seq++)
-        IS(session_record(&state, ++zxid, ID, seq, 0, BYTES_LIT("r"), SESSION_APPLIED), 0);
-    OK(session_record(&state, ++zxid, ID, RESULTS + 1, RESULTS, BYTES_LIT("r"), SESSION_APPLIED) >= RESULTS * COST_OF_WALKED_NODE);
+        IS(session_record(&state, ++zxid, ID, seq, 0, BYTES_LIT("r"), SESSION_APPLIED).cost, 0);
+    OK(session_record(&state, ++zxid, ID, RESULTS + 1, RESULTS, BYTES_LIT("r"), SESSION_APPLIED).cost >= RESULTS * COST_OF_WALKED_NODE);
 }
 
 int main(void)

@@ -237,6 +237,36 @@ static void so_do_small_transactions_that_together_change_many_nodes(void)
     end();
 }
 
+static void and_writes_that_together_acknowledge_many_results(void)
+{
+    enum { STEP = 50, WRITES = 300, RESULTS = STEP * WRITES + 1 };
+    struct buf want = { 0 };
+
+    begin(3);
+    trio_write(t, 1, "/marks", BYTES_LIT(""));
+    want_encode(&want, &(struct want){
+                           .kind = WANT_SET, .path = BYTES_LIT("/marks"), .version = -1 });
+    struct request q = { .kind = REQUEST_WRITE,
+                         .session = trio_open(t, 1, 60000),
+                         .single = true,
+                         .wants_count = 1,
+                         .wants = buf_bytes(&want) };
+
+    while (++q.seq <= RESULTS) trio_submit(t, 1, &q);
+    trio_settle(t);
+    t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = node_bit(1);
+    for (q.ack = STEP; q.ack < RESULTS; q.ack += STEP, q.seq++) trio_submit(t, 1, &q);
+    for (int i = 0; i < 50; i++) trio_turn(t, 1);
+    const struct replica *leader = trio_replica(t, 1);
+    const uint64_t unapplied = leader->resolver->zxid - leader->machine.zxid;
+
+    OK(unapplied > WRITES / 2 && unapplied < WRITES);
+    t->hold[TRIO_PAXOS + PAXOS_ACCEPT] = 0;
+    trio_settle(t);
+    buf_fini(&want);
+    end();
+}
+
 static void all_servers_apply_a_slow_batch_at_once_and_a_quick_one_when_they_need_it(void)
 {
     static const char data[PARENT_BYTES];
@@ -526,6 +556,7 @@ int main(void)
     TEST(who_changes_large_nodes_waits_for_the_flush_and_others_do_not);
     TEST(expensive_requests_wait_until_earlier_ones_are_applied);
     TEST(so_do_small_transactions_that_together_change_many_nodes);
+    TEST(and_writes_that_together_acknowledge_many_results);
     TEST(all_servers_apply_a_slow_batch_at_once_and_a_quick_one_when_they_need_it);
     TEST(a_former_leader_no_longer_waits_for_its_expensive_requests);
     TEST(dear_calls_share_out_turns);

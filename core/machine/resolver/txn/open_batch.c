@@ -188,16 +188,17 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     CHECK(r->tx.zxid == r->zxid + 1); /* V1: computed on the one before */
     put_into_batch(r, &t);
     r->zxid++;
-    const uint64_t cells_cost = cost_of_cells(r->tx.over.count);
+    const uint64_t cells = r->tx.over.count;
     const struct full_growth growth = r->full ? full_growth_begin(r, a) : (struct full_growth){ 0 };
 
     subtree_prefetches_follow(&r->prefetches, &r->tx.over);
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
     r->tally = r->tx.tally;
-    const uint64_t drops_cost = machine_record(&r->pending, &t, r->zxid, true);
+    const struct session_drops drops = machine_record(&r->pending, &t, r->zxid, true);
+    const uint64_t cells_cost = cost_of_cells(cells + drops.reads);
 
     if (growth.user != NULL) full_growth_end(r, a, growth);
-    if (drops_cost > 0) tx_charge(&r->tx, drops_cost);
+    if (drops.cost > 0) tx_charge(&r->tx, drops.cost);
     /* A tick's steps are small, and far apart unless there is a backlog. */
     backlog_add(r->is_ticking ? &r->unapplied_own : &r->unapplied, r->zxid,
                 r->tx.cost + (r->is_ticking && !r->has_plain_backlog ? 0 : cells_cost));
