@@ -8,6 +8,7 @@
 #include "core/paxos/members.h"
 #include "core/replica/early_learning.h"
 #include "core/replica/internal.h"
+#include "core/tree/quota.h"
 
 static bool ballot_is(struct ballot a, struct ballot b)
 {
@@ -533,6 +534,7 @@ int replica_load(struct replica *r)
                                               r->config.unflushed_bytes_max };
     int code = machine_init(&r->machine, r->config.applied);
 
+    if (code == 0) quotas_preload(&r->machine.applied->view);
     r->resolver = resolver_new(&resolver, &r->machine); /* on what machine_init() loaded */
     queries_init(&r->queries, r->config.scripts, &r->machine, r->config.seed);
     r->queries.permissions.mode = r->config.access;

@@ -108,6 +108,16 @@ bool quota_next(struct kv_view *v, struct buf *path)
     return found;
 }
 
+void quotas_preload(struct kv_view *v)
+{
+    struct buf path = { 0 };
+    struct quota q;
+
+    (void) quota_read(v, BYTES_LIT("/"), &q);
+    (void) quota_next(v, &path);
+    buf_fini(&path);
+}
+
 static bool over(uint64_t max, uint64_t used, uint64_t more)
 {
     return max != 0 && more > 0 && (used > max || more > max - used);

@@ -26,6 +26,9 @@ struct quota {
 bool quota_read(struct kv_view *v, struct bytes path, struct quota *q);
 /* Moves `path` on to the next path with a quota; an empty one starts. False at the end. */
 bool quota_next(struct kv_view *v, struct buf *path);
+/* The first lookup and the first seek each index all quotas, and pass every removed one that the
+ * database has not compacted yet. A server calls this before it serves. */
+void quotas_preload(struct kv_view *v);
 
 /* The nearest quota at or above `path` that would not bear so many more. False: there is
  * none. `at` borrows from `path`. */

@@ -267,6 +267,15 @@ static void and_writes_that_together_acknowledge_many_results(void)
     end();
 }
 
+/* That search cannot pause, and users can leave any number of removed quotas in its way. */
+static void a_server_indexes_the_quotas_before_its_first_request(void)
+{
+    begin(3);
+    for (uint32_t id = 1; id <= 3; id++)
+        OK(trio_replica(t, id)->machine.applied->quota_keys != NULL);
+    end();
+}
+
 static void all_servers_apply_a_slow_batch_at_once_and_a_quick_one_when_they_need_it(void)
 {
     static const char data[PARENT_BYTES];
@@ -557,6 +566,7 @@ int main(void)
     TEST(expensive_requests_wait_until_earlier_ones_are_applied);
     TEST(so_do_small_transactions_that_together_change_many_nodes);
     TEST(and_writes_that_together_acknowledge_many_results);
+    TEST(a_server_indexes_the_quotas_before_its_first_request);
     TEST(all_servers_apply_a_slow_batch_at_once_and_a_quick_one_when_they_need_it);
     TEST(a_former_leader_no_longer_waits_for_its_expensive_requests);
     TEST(dear_calls_share_out_turns);
