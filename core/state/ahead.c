@@ -85,9 +85,11 @@ static void lane_finish(struct ahead *a, struct state_ahead *ask)
 {
     buf_fini(&ask->list_stop);
     list_push(&a->done, &ask->link);
-    if (--ask->lane->count > 0) return;
-    list_remove(&ask->lane->member);
-    free(ask->lane);
+    if (--ask->lane->count == 0) {
+        list_remove(&ask->lane->member);
+        free(ask->lane);
+    }
+    ask->lane = NULL;
 }
 
 static struct state_ahead *queue_take(struct lane_queue *q)
@@ -386,6 +388,7 @@ void ahead_ask(struct ahead *a, struct state_ahead *ask)
     start(a);
     ask->at = ask->read_bytes = ask->list_left = 0;
     ask->list_stop = (struct buf){ 0 };
+    ask->lane = NULL;
     if (ask->cells.len == 0 && ask->read == NULL) {
         ask_for_nothing(a, ask);
         return;
@@ -395,6 +398,18 @@ void ahead_ask(struct ahead *a, struct state_ahead *ask)
     ask->lane->count++;
     lane_push(ask);
     pthread_cond_signal(&a->wake);
+    pthread_mutex_unlock(&a->lock);
+}
+
+void ahead_cancel(struct ahead *a, struct state_ahead *ask)
+{
+    atomic_store(&ask->is_abandoned, true);
+    pthread_mutex_lock(&a->lock);
+    if (ask->lane != NULL && (ask->is_parallel ? ask->at < ask->cells.len : ask->readers == 0)) {
+        list_remove(&ask->link);
+        ask->at = ask->cells.len;
+        if (ask->readers == 0) lane_finish(a, ask);
+    }
     pthread_mutex_unlock(&a->lock);
 }
 

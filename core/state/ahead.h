@@ -61,6 +61,7 @@ void ahead_note_seek(struct ahead *a, uint64_t began_us);
 bool ahead_is_cold(struct ahead *a);
 /* One without cells and `read` is done at once: somebody needs nothing from the disk. */
 void ahead_ask(struct ahead *a, struct state_ahead *ask);
+void ahead_cancel(struct ahead *a, struct state_ahead *ask);
 /* Calls `done` of all that is. */
 void ahead_turn(struct ahead *a);
 

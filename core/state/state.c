@@ -421,6 +421,11 @@ void state_ahead_keep(struct state *s, struct state_ahead *ahead)
     buf_fini(&ahead->values);
 }
 
+void state_ahead_cancel(struct state *s, struct state_ahead *ahead)
+{
+    ahead_cancel(&s->ahead, ahead);
+}
+
 void state_ahead_turn(struct state *s)
 {
     ahead_turn(&s->ahead);

@@ -120,6 +120,8 @@ void state_ahead_list(struct buf *cells, struct bytes prefix, struct bytes from,
                       uint64_t count);
 /* Asks for it; `on_flushed` is called when it is done. */
 void state_ahead(struct state *s, struct state_ahead *ahead);
+/* It leaves the queue at once. `done` follows as usual, when no thread reads it. */
+void state_ahead_cancel(struct state *s, struct state_ahead *ahead);
 void state_ahead_turn(struct state *s);
 /* Puts what a parallel ask has read into the cache, unless it may be outdated. The ask's cells
  * must have been added after the last state_turn() before state_ahead(). */

@@ -26,7 +26,6 @@ void held_init(struct held_frames *h)
 
 static void drop(struct kept *k)
 {
-    k->held->given--;
     buf_fini(&k->ahead.cells);
     free(k);
 }
@@ -53,12 +52,11 @@ static void give_first(struct held_frames *h)
     }
     h->count--;
     h->bytes -= k->frame.len;
-    h->given++;
     list_remove(&k->link);
     buf_fini(&k->frame);
     k->given = true;
-    k->ahead.is_abandoned = k->ahead.is_brief;
     if (k->ready) drop(k);
+    else state_ahead_cancel(h->state, &k->ahead);
 }
 
 bool held_again(const struct held_frames *h)
@@ -66,8 +64,7 @@ bool held_again(const struct held_frames *h)
     if (list_empty(&h->frames)) return false;
     const struct kept *k = LIST_FIRST(&h->frames, struct kept, link);
 
-    return k->ready || (k->ahead.is_brief && h->given < HELD_GIVEN_MAX &&
-                        now_ms(h) - k->came_ms >= HELD_FORWARD_MS_MAX);
+    return k->ready || (k->ahead.is_brief && now_ms(h) - k->came_ms >= HELD_FORWARD_MS_MAX);
 }
 
 static void give_ready(struct held_frames *h)
@@ -156,7 +153,7 @@ static void keep(struct held_frames *h, const struct kept *new, struct bytes fra
  * rest of the catch-up. So the oldest frame stops waiting instead. */
 static void make_room(struct held_frames *h)
 {
-    if (h->count < HELD_MAX || h->given >= HELD_GIVEN_MAX) return;
+    if (h->count < HELD_MAX) return;
     give_first(h);
     give_ready(h);
 }

@@ -16,7 +16,6 @@
 #include "core/state/state.h"
 
 enum { HELD_MAX = 256, HELD_BYTES_MAX = 32 << 20 }; /* what finds no room goes on at once */
-enum { HELD_GIVEN_MAX = 16 * HELD_MAX };
 /* Of one loop iteration. The state is flushed and its cache trimmed only between iterations. */
 enum { HELD_CPU_MS_MAX = 30 };
 enum { HELD_FORWARD_MS_MAX = 20 };
@@ -33,7 +32,6 @@ struct held_frames {
     uint32_t spent_ms;             /* by `give` in this loop iteration */
     struct list frames;
     uint32_t count;
-    uint32_t given; /* frames that stopped waiting, and whose reads are unfinished */
     size_t bytes;
     struct cells_seen seen; /* since the queue was last empty */
 };

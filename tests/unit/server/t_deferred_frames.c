@@ -16,7 +16,7 @@ static uint64_t given[2 * HELD_MAX];
 static enum paxos_message_kind kind;
 static int given_count, first_node, nodes_set_count, copies;
 static enum op_kind op_kind;
-static size_t asked_bytes;
+static size_t asked_bytes, cancelled;
 static uint64_t now_ms;
 static bool is_warm;
 
@@ -45,6 +45,14 @@ void __wrap_state_ahead(struct state *state, struct state_ahead *ahead)
     __real_state_ahead(state, ahead);
 }
 
+void __real_state_ahead_cancel(struct state *state, struct state_ahead *ahead);
+void __wrap_state_ahead_cancel(struct state *state, struct state_ahead *ahead);
+void __wrap_state_ahead_cancel(struct state *state, struct state_ahead *ahead)
+{
+    cancelled++;
+    __real_state_ahead_cancel(state, ahead);
+}
+
 static uint64_t on_now_ms(void *ctx)
 {
     (void) ctx;
@@ -67,7 +75,7 @@ static void begin(void)
     nodes_set_count = copies = 1;
     first_node = 0;
     op_kind = OP_SET;
-    asked_bytes = 0;
+    asked_bytes = cancelled = 0;
     kind = PAXOS_ACCEPT;
 }
 
@@ -206,7 +214,7 @@ static void forwarded_requests_wait_only_briefly_and_batches_until_they_are_read
     IS(given_count, 2);
     state_close(s);
     IS(given_count, 3);
-    IS(held.given, 0);
+    IS(cancelled, 2);
 }
 
 static void a_node_is_read_once_however_often_the_waiting_batches_change_it(void)

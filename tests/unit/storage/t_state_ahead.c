@@ -322,6 +322,54 @@ static void it_never_caches_an_outdated_value(void)
     }
 }
 
+static atomic_int blocked_threads;
+static atomic_bool threads_may_go_on;
+
+static void block_thread(void *ctx)
+{
+    (void) ctx;
+    atomic_fetch_add(&blocked_threads, 1);
+    while (!atomic_load(&threads_may_go_on)) sched_yield();
+}
+
+static void a_cancelled_ask_ends_while_all_threads_are_busy(void)
+{
+    cold();
+    state_close(s);
+    config.on_flushed = block_thread; /* each thread calls it after its first ask */
+    reopen();
+    int i = 0;
+
+    for (; i < AHEAD_THREADS; i++) ask(i);
+    while (atomic_load(&blocked_threads) < AHEAD_THREADS) sched_yield();
+    for (; i < ASKS; i++) {
+        asks[i] = (struct state_ahead){ .is_parallel = i % 2 == 0, .done = keep_values };
+        state_ahead_get(s, &asks[i].cells, bytes_str(key_of(i)));
+        state_ahead(s, &asks[i]);
+    }
+    for (i = 0; i < ASKS; i++) state_ahead_cancel(s, &asks[i]);
+    state_ahead_turn(s);
+    for (i = 0; i < ASKS; i++) IS(done[i], 1);
+    atomic_store(&threads_may_go_on, true);
+    state_close(s);
+    IS(done_count(), ASKS);
+}
+
+static void so_does_one_that_threads_are_reading(void)
+{
+    cold();
+    for (int round = 0; round < 300; round++) {
+        asks[0] = (struct state_ahead){ .is_parallel = true, .done = keep_values };
+        for (int i = 0; i < 1000; i++) state_ahead_get(s, &asks[0].cells, BYTES_LIT("n/none"));
+        state_ahead(s, &asks[0]);
+        for (int i = 0; i < round % 10; i++) sched_yield();
+        state_ahead_cancel(s, &asks[0]);
+        for (; done[0] == round; sched_yield()) state_ahead_turn(s);
+    }
+    state_close(s);
+    IS(done_count(), 300);
+}
+
 static void count_slice(void *ctx)
 {
     (void) ctx;
@@ -368,6 +416,8 @@ int main(void)
     TEST(a_parallel_ask_puts_its_cells_into_the_cache);
     TEST(and_ends_when_it_has_read_more_than_a_transaction_may_load);
     TEST(it_never_caches_an_outdated_value);
+    TEST(a_cancelled_ask_ends_while_all_threads_are_busy);
+    TEST(so_does_one_that_threads_are_reading);
     TEST(a_brief_ask_for_many_absent_cells_ends_early);
     TEST(a_list_behind_deleted_cells_is_read_in_slices);
     TEST(a_seek_of_a_few_microseconds_counts_as_slow);
