@@ -52,6 +52,7 @@ struct ahead_lane {
     uint64_t user;
     struct lane_queue cells, walks;
     size_t count;
+    size_t turn_bytes; /* of the cells of parallel asks in its present turn */
     bool is_walking;
 };
 
@@ -102,6 +103,22 @@ static struct state_ahead *queue_take(struct lane_queue *q)
     return ask;
 }
 
+/* All writes wait for the many small asks of batches, so one turn takes several of them: about as
+ * many reads as another lane's slice. */
+static bool ends_turn(struct ahead_lane *lane, const struct state_ahead *ask)
+{
+    enum { CELL_BYTES = 16, CLAIM_BYTES = PARALLEL_READS * CELL_BYTES };
+
+    if (ask->is_parallel) {
+        const size_t left = ask->cells.len - ask->at;
+
+        lane->turn_bytes += left < CLAIM_BYTES ? left : CLAIM_BYTES;
+        if (lane->turn_bytes < SLICE_READS * CELL_BYTES) return false;
+    }
+    lane->turn_bytes = 0;
+    return true;
+}
+
 /* The next to be read, taken out; NULL: there is none. */
 static struct state_ahead *next(struct ahead *a)
 {
@@ -113,6 +130,7 @@ static struct state_ahead *next(struct ahead *a)
 
         if (ask == NULL) ask = queue_take(&lane->cells);
         if (ask == NULL) continue;
+        if (!ends_turn(lane, ask)) return ask;
         list_remove(at);
         list_push(&a->lanes, at);
         return ask;

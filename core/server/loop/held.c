@@ -149,12 +149,17 @@ static void keep(struct held_frames *h, const struct kept *new, struct bytes fra
     if (!k->ready) state_ahead(h->state, &k->ahead);
 }
 
+static bool has_room(const struct held_frames *h, size_t len)
+{
+    return h->count < HELD_MAX && h->bytes + len <= HELD_BYTES_MAX;
+}
+
 /* The replica discards a slot that overtakes more than a window of others, and then the whole
  * rest of the catch-up. So the oldest frame stops waiting instead. */
-static void make_room(struct held_frames *h)
+static void make_room(struct held_frames *h, size_t len)
 {
-    if (h->count < HELD_MAX) return;
-    give_first(h);
+    if (has_room(h, len)) return;
+    while (h->count > 0 && !has_room(h, len)) give_first(h);
     give_ready(h);
 }
 
@@ -167,8 +172,8 @@ bool held_take(struct held_frames *h, struct peer_id from, struct bytes frame)
     h->seen.round += h->count == 0;
     const enum held_verdict verdict = judge(h, frame, is_warm, &new);
 
-    if (verdict == WAITS && new.catches_up) make_room(h);
-    const bool fits = h->count < HELD_MAX && h->bytes + frame.len <= HELD_BYTES_MAX;
+    if (verdict == WAITS && new.catches_up) make_room(h, frame.len);
+    const bool fits = has_room(h, frame.len);
 
     if (verdict == IS_KEPT) return true;
     const bool reads_little = new.ahead.cells.len < (is_warm ? HELD_MANY_CELLS_BYTES : 1);

@@ -16,6 +16,7 @@ static uint64_t given[2 * HELD_MAX];
 static enum paxos_message_kind kind;
 static int given_count, first_node, nodes_set_count, copies;
 static enum op_kind op_kind;
+static struct bytes value;
 static size_t asked_bytes, cancelled;
 static uint64_t now_ms;
 static bool is_warm;
@@ -75,6 +76,7 @@ static void begin(void)
     nodes_set_count = copies = 1;
     first_node = 0;
     op_kind = OP_SET;
+    value = (struct bytes){ 0 };
     asked_bytes = cancelled = 0;
     kind = PAXOS_ACCEPT;
 }
@@ -94,6 +96,7 @@ static bool take(uint32_t from, uint64_t round, uint64_t at)
 
     for (int i = 0; i < nodes_set_count * copies; i++)
         op_encode(&ops, &(struct op){ .kind = op_kind,
+                                      .data = value,
                                       .path = path_of(first_node + i % nodes_set_count) });
     batch_begin(&batch, &(struct batch){ .zxid_first = 1 });
     buf_put_uint(&batch, 1);
@@ -155,6 +158,20 @@ static void a_catch_up_that_overflows_the_queue_stays_in_order(void)
     IS(held.count, HELD_MAX);
     wait_for(taken);
     for (int i = 0; i < taken; i++) IS(given[i], i + 1);
+    state_close(s);
+}
+
+static void so_does_one_that_overflows_its_bytes(void)
+{
+    enum { FRAMES = 80 };
+    static const char data[HELD_BYTES_MAX / 64];
+
+    begin();
+    kind = PAXOS_LEARN;
+    value = bytes_of(data, sizeof data);
+    for (uint64_t at = 1; at <= FRAMES; at++, first_node++) OK(take(2, 5, at));
+    wait_for(given_count + (int) held.count);
+    for (int i = 0; i < FRAMES; i++) IS(given[i], i + 1);
     state_close(s);
 }
 
@@ -276,6 +293,7 @@ int main(void)
     if (!rig_begin("t_held")) return 1;
     TEST(a_batch_that_is_sent_again_while_it_waits_is_read_for_once);
     TEST(a_catch_up_that_overflows_the_queue_stays_in_order);
+    TEST(so_does_one_that_overflows_its_bytes);
     TEST(slow_frames_that_are_ready_together_take_several_iterations);
     TEST(forwarded_requests_wait_only_briefly_and_batches_until_they_are_read);
     TEST(a_node_is_read_once_however_often_the_waiting_batches_change_it);

@@ -355,7 +355,42 @@ static void a_cancelled_ask_ends_while_all_threads_are_busy(void)
     IS(done_count(), ASKS);
 }
 
-static void so_does_one_that_threads_are_reading(void)
+static atomic_int permits;
+
+static void wait_for_permit(void *ctx)
+{
+    (void) ctx;
+    atomic_fetch_add(&blocked_threads, 1);
+    while (!atomic_load(&threads_may_go_on) && atomic_exchange(&permits, 0) == 0) sched_yield();
+}
+
+/* The threads take one ask for each permit. */
+static void the_small_asks_of_many_batches_share_one_turn(void)
+{
+    enum { BATCHES = 20, FIRST = ASKS - BATCHES };
+
+    cold();
+    state_close(s);
+    blocked_threads = 0;
+    threads_may_go_on = false;
+    config.on_flushed = wait_for_permit;
+    reopen();
+    for (int i = 0; i < ASKS; i++) {
+        asks[i] = (struct state_ahead){ .is_parallel = i >= FIRST, .user = i < FIRST, .done = keep_values };
+        state_ahead_get(s, &asks[i].cells, bytes_str(key_of(i)));
+        state_ahead(s, &asks[i]);
+        while (i == AHEAD_THREADS - 1 && blocked_threads < AHEAD_THREADS) sched_yield();
+    }
+    for (int i = 1; i <= 1 + BATCHES; i++) {
+        for (permits = 1; blocked_threads < AHEAD_THREADS + i;) sched_yield();
+    }
+    state_ahead_turn(s);
+    for (int i = FIRST; i < ASKS; i++) IS(done[i], 1);
+    threads_may_go_on = true;
+    state_close(s);
+}
+
+static void an_ask_may_be_cancelled_while_threads_read_it(void)
 {
     cold();
     for (int round = 0; round < 300; round++) {
@@ -417,7 +452,8 @@ int main(void)
     TEST(and_ends_when_it_has_read_more_than_a_transaction_may_load);
     TEST(it_never_caches_an_outdated_value);
     TEST(a_cancelled_ask_ends_while_all_threads_are_busy);
-    TEST(so_does_one_that_threads_are_reading);
+    TEST(an_ask_may_be_cancelled_while_threads_read_it);
+    TEST(the_small_asks_of_many_batches_share_one_turn);
     TEST(a_brief_ask_for_many_absent_cells_ends_early);
     TEST(a_list_behind_deleted_cells_is_read_in_slices);
     TEST(a_seek_of_a_few_microseconds_counts_as_slow);
