@@ -202,7 +202,8 @@ void resolver_stop(struct resolver *r)
     r->unapplied = r->unapplied_own = (struct backlog){ 0 };
     r->batch_cost = r->slow_zxid = 0;
     r->fuel = r->work = r->calls_visited = r->cpu_ms = 0;
-    r->has_plain_backlog = r->calls->requests_go_first = r->calls->has_skipped_round = false;
+    r->has_plain_backlog = r->has_timers_backlog = false;
+    r->calls->requests_go_first = r->calls->has_skipped_round = false;
     r->started = r->gave_way = r->due_put_off = false;
 }
 

@@ -123,7 +123,7 @@ struct resolver_stats resolver_stats(const struct resolver *r)
                                     .script_runs = r->runs,
                                     .expiries = r->sessions->expiries,
                                     .behind = is_behind(r),
-                                    .timers_backlog = r->triggers->timers.backlog,
+                                    .timers_backlog = r->has_timers_backlog,
                                     .plain_backlog = r->has_plain_backlog,
                                     .leased = expiry_count(r->sessions->expiry) };
 }

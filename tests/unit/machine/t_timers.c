@@ -152,6 +152,29 @@ static void a_new_leader_continues_a_run_at_its_cursor(void)
     end();
 }
 
+static void busy_timers_wait_until_their_changes_are_applied(void)
+{
+    enum { NODES = 1000, TICKS = 20 };
+
+    begin();
+    IS(put_timer("r", "local n = e.at or 1 for i = 1, 600000 do end "
+                      "for i = 1, 1000 do tx:create('/n' .. n .. '-' .. i) end "
+                      "return n < 30 and n + 1"),
+       0);
+    t.rounds_max = 1;
+    next_minute();
+    const uint64_t zxid = t.resolver->zxid;
+
+    for (int i = 0; i < TICKS; i++) {
+        resolver_turn(t.resolver);
+        resolver_tick(t.resolver, t.now);
+    }
+    OK(t.resolver->zxid > zxid && (t.resolver->zxid - zxid) * NODES <= 6000);
+    for (int i = 0; i < 40; i++) trial_advance(&t, 1);
+    OK(children("/") >= 30 * NODES);
+    end();
+}
+
 static void a_long_run_does_not_hold_up_other_timers(void)
 {
     begin();
@@ -403,6 +426,7 @@ int main(void)
     TEST(a_failing_one_shot_timer_is_reported_until_it_succeeds);
     TEST(a_run_that_makes_no_progress_or_has_a_large_cursor_fails);
     TEST(a_new_leader_continues_a_run_at_its_cursor);
+    TEST(busy_timers_wait_until_their_changes_are_applied);
     TEST(a_long_run_does_not_hold_up_other_timers);
     TEST(a_full_tree_does_not_repeat_a_run);
     TEST(the_time_that_an_older_leader_stored_ends_a_round);

@@ -176,7 +176,7 @@ void timers_run_due(struct resolver *r)
         /* A queue that has kept its position until the end of the tick loses it. */
         if (t != NULL && t->due.order == order && !resolver_room(r)) timer_wake_at(r, t, 0);
     }
-    r->triggers->timers.backlog = first_due(r) != NULL;
+    r->has_timers_backlog = first_due(r) != NULL;
 }
 
 /* --- one step --- */

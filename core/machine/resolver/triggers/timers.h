@@ -54,7 +54,6 @@ struct timers {
     struct list all, failing, unlogged;
     uint64_t failing_count;
     uint64_t order;    /* of the timer that was scheduled last */
-    bool backlog;      /* the latest tick left timers that are due */
     bool await_recall; /* some timer does */
 };
 

@@ -201,7 +201,7 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     if (drops.cost > 0) tx_charge(&r->tx, drops.cost);
     /* A tick's steps are small, and far apart unless there is a backlog. */
     backlog_add(r->is_ticking ? &r->unapplied_own : &r->unapplied, r->zxid,
-                r->tx.cost + (r->is_ticking && !r->has_plain_backlog ? 0 : cells_cost));
+                r->tx.cost + (r->is_ticking && !r->has_plain_backlog && !r->has_timers_backlog ? 0 : cells_cost));
     r->batch_cost += r->tx.cost + cells_cost;
     if (r->batch_cost >= TX_STEP_COST_MAX) r->slow_zxid = r->zxid;
     r->hooks->committed(r, &t);

@@ -208,7 +208,7 @@ struct resolver {
     uint64_t work;          /* nodes of whole subtrees that were read or changed in it */
     bool is_ticking;        /* inside resolver_tick() */
     uint64_t tick_began_us; /* measured by kv_waited_us() */
-    bool has_plain_backlog; /* see resolver_stats */
+    bool has_plain_backlog, has_timers_backlog; /* see resolver_stats */
     /* The cost of the transactions that are not applied yet, by zxid: of requests, and of ticks. */
     struct backlog unapplied, unapplied_own;
     uint64_t batch_cost; /* of applying the open batch */
