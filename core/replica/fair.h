@@ -12,7 +12,7 @@
  * A hundred flows of dear things make a long round. So a flow that begins with what looks
  * cheap does not wait for it: it comes behind the next dear thing. Should it be dear
  * itself, it lets no others ahead in turn, so the round goes on. Administrators are the
- * exception: they pass after any expensive item of an ordinary user, so that they can act
+ * exception: they pass after any expensive item that an ordinary user ends, so that they can act
  * while many users overload the cluster. Flows without a user count as administrators.
  *
  * The queue owns none of the things; they bring their item. Pure; flows that are empty cost

@@ -187,18 +187,21 @@ static struct bytes claim_cells(struct ahead *a, struct state_ahead *ask)
 
     ask->at = ask->read_bytes < ASK_BYTES_MAX ? end : ask->cells.len;
     if (ask->at < ask->cells.len) {
-        lane_push(ask);
+        /* At the front, because batches are applied in order. */
+        list_push(ask->lane->cells.asks[ask->first].next, &ask->link);
         pthread_cond_signal(&a->wake);
     }
     return bytes_of(ask->cells.ptr + begin, end - begin);
 }
 
 /* Returns the size of what it has read. */
-static size_t read_claimed(struct rocks *r, struct bytes cells, struct buf *values)
+static size_t read_claimed(struct rocks *r, const struct state_ahead *ask, struct bytes cells,
+                           struct buf *values)
 {
     size_t bytes = 0;
 
-    for (struct reader from = reader_of(cells); reader_left(&from) > 0;) {
+    for (struct reader from = reader_of(cells);
+         reader_left(&from) > 0 && !atomic_load(&ask->is_abandoned);) {
         const uint64_t count = read_uint(&from), prefix = read_uint(&from);
         const struct bytes key = read_bytes(&from, SIZE_MAX);
         struct bytes value;
@@ -248,7 +251,7 @@ static void read_ask(struct ahead *a, struct state_ahead *ask, uint64_t *waited)
     a->walking += walks;
     ask->lane->is_walking |= walks && ask->user != 0;
     pthread_mutex_unlock(&a->lock);
-    const size_t claimed_bytes = read_claimed(a->rocks, claimed, &values);
+    const size_t claimed_bytes = read_claimed(a->rocks, ask, claimed, &values);
     const bool is_done =
         ask->is_parallel || atomic_load(&ask->is_abandoned) || read_cells(a->rocks, ask);
 

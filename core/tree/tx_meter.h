@@ -57,7 +57,7 @@ static inline uint64_t cost_of_skip(struct bytes path, const struct node *n)
 }
 
 /* A follower may read each changed cell from its database. This counts toward UNAPPLIED_COST_MAX
- * only. Single writes are free, and the cells of small transactions are cheaper, so that thousands
+ * only. Two cells are free, and the cells of small transactions are cheaper, so that thousands
  * of lock calls can be in flight. */
 static inline uint64_t cost_of_cells(uint64_t count)
 {

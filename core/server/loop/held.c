@@ -158,8 +158,9 @@ static bool has_room(const struct held_frames *h, size_t len)
  * rest of the catch-up. So the oldest frame stops waiting instead. */
 static void make_room(struct held_frames *h, size_t len)
 {
-    if (has_room(h, len)) return;
-    while (h->count > 0 && !has_room(h, len)) give_first(h);
+    if (h->count == 0 || has_room(h, len)) return;
+    do give_first(h);
+    while (h->count > 0 && !has_room(h, len) && h->spent_ms < HELD_CPU_MS_MAX);
     give_ready(h);
 }
 
@@ -179,6 +180,7 @@ bool held_take(struct held_frames *h, struct peer_id from, struct bytes frame)
     const bool reads_little = new.ahead.cells.len < (is_warm ? HELD_MANY_CELLS_BYTES : 1);
 
     if (verdict == GOES_ON || !fits || (reads_little && h->count == 0)) {
+        h->seen.round += new.ahead.cells.len > 0; /* its nodes are not read after all */
         buf_fini(&new.ahead.cells);
         return false;
     }
