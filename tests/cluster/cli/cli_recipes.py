@@ -695,8 +695,12 @@ def who_follows_goes_on_when_the_leader_dies():
     wait_for(lambda: cli("config", "put", "/c/fail", "1", "--version", "1")[0] == OK
              or cli("config", "get", "/c/fail")[1] == "1", "the value is stored")
     same(watch.stdout.readline(), '2 "1"\n', "the next version")
-    same(cli("elect", "/e/f", "--value", "v", "--", "true")[0], OK, "elect")
+    # An observer that is still reconnecting would miss a leader that resigns at once.
+    leader = start("elect", "/e/f", "--value", "v", "--", "sh", "-c", "echo up; sleep 300")
+    same(leader.stdout.readline(), "up\n", "it leads")
     assert observer.stdout.readline().endswith(' "v"\n'), "the leader"
+    leader.send_signal(signal.SIGTERM)
+    same(finish(leader)[0], 143, "status")
     cluster.bring_back(dead)
     interrupt(watch)
     interrupt(observer)
