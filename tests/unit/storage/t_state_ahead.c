@@ -194,12 +194,11 @@ static void a_state_that_closes_gives_back_all(void)
     for (int i = 0; i < ASKS; i++) IS(done[i], 1);
 }
 
-static void a_state_may_be_replaced_while_it_is_read(void)
+/* The snapshot has only the first cell, with the value "other". */
+static void install_snapshot(void)
 {
     struct buf cells = { 0 };
 
-    cold();
-    for (int i = 0; i < ASKS / 2; i++) ask(i);
     buf_put_bytes(&cells, bytes_str(key_of(1)));
     buf_put_bytes(&cells, BYTES_LIT("other"));
     state_stage_begin(s);
@@ -209,6 +208,14 @@ static void a_state_may_be_replaced_while_it_is_read(void)
         IS(state_staged(s, &count, why, sizeof why), 0);
     }
     IS(state_install(s, why, sizeof why), 0);
+    buf_fini(&cells);
+}
+
+static void a_state_may_be_replaced_while_it_is_read(void)
+{
+    cold();
+    for (int i = 0; i < ASKS / 2; i++) ask(i);
+    install_snapshot();
     for (int i = ASKS / 2; i < ASKS; i++) ask(i);
     while (done_count() < ASKS) {
         state_ahead_turn(s);
@@ -216,7 +223,6 @@ static void a_state_may_be_replaced_while_it_is_read(void)
     }
     OK(holds(key_of(1), "other"));
     OK(!has(key_of(2)));
-    buf_fini(&cells);
     state_close(s);
 }
 
@@ -320,6 +326,16 @@ static void it_never_caches_an_outdated_value(void)
         OK(holds(key_of(1), "changed") && !has(key_of(2)));
         state_close(s);
     }
+}
+
+static void values_from_before_a_snapshot_are_not_cached(void)
+{
+    cold();
+    ask_for_all_in_parallel(on_done);
+    install_snapshot();
+    state_ahead_keep(s, &asks[0]);
+    OK(holds(key_of(1), "other") && !has(key_of(2)));
+    state_close(s);
 }
 
 static atomic_int blocked_threads;
@@ -454,6 +470,7 @@ int main(void)
     TEST(a_cancelled_ask_ends_while_all_threads_are_busy);
     TEST(an_ask_may_be_cancelled_while_threads_read_it);
     TEST(the_small_asks_of_many_batches_share_one_turn);
+    TEST(values_from_before_a_snapshot_are_not_cached);
     TEST(a_brief_ask_for_many_absent_cells_ends_early);
     TEST(a_list_behind_deleted_cells_is_read_in_slices);
     TEST(a_seek_of_a_few_microseconds_counts_as_slow);
