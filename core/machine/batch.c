@@ -117,7 +117,7 @@ static bool txns_fit(struct batch *b)
     return reader_done(&walk.txns);
 }
 
-int batch_decode(struct bytes bytes, struct batch *b)
+int batch_decode_head(struct bytes bytes, struct batch *b)
 {
     struct reader r = reader_of(bytes);
     uint8_t version = read_u8(&r);
@@ -136,6 +136,14 @@ int batch_decode(struct bytes bytes, struct batch *b)
     b->time_ms = (int64_t)time_ms;
     b->count = (uint32_t)count;
     b->txns = r;
+    return 0;
+}
+
+int batch_decode(struct bytes bytes, struct batch *b)
+{
+    const int code = batch_decode_head(bytes, b);
+
+    if (code != 0) return code;
     return txns_fit(b) ? 0 : ERR_BAD_MESSAGE;
 }
 

@@ -45,6 +45,7 @@ void batch_begin(struct buf *out, const struct batch *b);
 void txn_encode(struct buf *out, const struct txn *t); /* appends */
 
 int batch_decode(struct bytes bytes, struct batch *b); /* borrowed; ERR_BAD_MESSAGE, ... */
+int batch_decode_head(struct bytes bytes, struct batch *b); /* does not check the txns */
 /* Of any bytes that may be a batch, without a further look at them; an empty one is of level 1. */
 uint32_t batch_level(struct bytes bytes);
 int txn_next(struct batch *b, struct txn *t);

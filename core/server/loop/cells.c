@@ -73,50 +73,88 @@ void cells_of_request(struct state *s, const struct will_read *w, struct buf *ce
 
 /* --- what peers send --- */
 
-static void add_node_once(struct state *s, struct buf *cells, struct cells_seen *seen, struct bytes path)
+/* The cells of one batch, while they are collected. */
+struct collection {
+    struct state *state;
+    struct cells_seen *seen;
+    struct buf *cells;
+    size_t len; /* of `cells` before the newest one */
+    uint32_t count;
+};
+
+/* Counts the cell that was just added, if any, or removes it if it is a repetition. */
+static void keep_once(struct collection *c)
 {
-    const size_t len = cells->len;
+    if (c->cells->len == c->len) return;
+    const uint64_t hash = hash_keyed(bytes_of(c->cells->ptr + c->len, c->cells->len - c->len),
+                                     state_applied(c->state)->view.seed + c->seen->round);
+    uint32_t *mark = &c->seen->marks[hash % (sizeof c->seen->marks / sizeof *c->seen->marks)];
 
-    add_node(s, cells, path);
-    if (cells->len == len) return;
-    const uint64_t hash = hash_keyed(path, state_applied(s)->view.seed + seen->round);
-    uint32_t *mark = &seen->marks[hash % (sizeof seen->marks / sizeof *seen->marks)];
-
-    if (*mark == (uint32_t) (hash >> 32)) cells->len = len;
+    if (*mark == (uint32_t) (hash >> 32)) c->cells->len = c->len;
+    else c->count++;
     *mark = (uint32_t) (hash >> 32);
+    c->len = c->cells->len;
+}
+
+static void add_node_once(struct collection *c, struct bytes path)
+{
+    add_node(c->state, c->cells, path);
+    keep_once(c);
 }
 
 /* That a new node was not there was seen when it was resolved, and many have one parent: of a copy
  * of 10,000 nodes a few cells are read. */
-static void add_txn(struct state *s, struct buf *cells, struct cells_seen *seen, const struct txn *t)
+static void add_txn(struct collection *c, const struct txn *t)
 {
     struct reader ops = reader_of(t->ops);
     struct bytes parent = { 0 };
     struct op op;
 
-    add_session(s, cells, t->session);
-    while (reader_left(&ops) > 0 && op_decode_valid(&ops, &op) == 0) {
+    add_session(c->state, c->cells, t->session);
+    keep_once(c);
+    while (reader_left(&ops) > 0 && op_decode(&ops, &op) == 0) {
         const bool changes_parent = op.kind == OP_CREATE || op.kind == OP_DELETE;
 
         /* A quota does not read its node, and the leader has not charged for that. */
-        if (!op_is_of_tree(op.kind) || op.kind == OP_QUOTA || path_check_long(op.path) != 0) continue;
-        if (op.kind != OP_CREATE) add_node_once(s, cells, seen, op.path);
-        if (!changes_parent || bytes_equal(parent, path_parent(op.path))) continue;
+        if (!op_is_of_tree(op.kind) || op.kind == OP_QUOTA) continue;
+        if (op.kind != OP_CREATE) add_node_once(c, op.path);
+        if (!changes_parent || op.path.len == 1 || bytes_equal(parent, path_parent(op.path))) continue;
         parent = path_parent(op.path);
-        add_node_once(s, cells, seen, parent);
+        add_node_once(c, parent);
     }
 }
 
-static void add_batch(struct state *s, struct buf *cells, struct cells_seen *seen, struct bytes bytes)
+/* Adds a random sample of the transactions, or all others. For the sample, it returns an estimate of
+ * the cells of all. A thousand cells need several KiB of operations, so it rarely misses them. */
+static uint64_t add_txns(struct collection *c, struct batch b, bool of_sample)
 {
-    struct batch b;
+    enum { STRIDE = 1024 }; /* bytes of operations for each transaction in the sample */
+    const uint64_t seed = state_applied(c->state)->view.seed;
+    uint64_t estimate = 0;
     struct txn t;
 
-    if (batch_decode(bytes, &b) != 0) return;
-    for (uint32_t i = 0; i < b.count && txn_next(&b, &t) == 0; i++) add_txn(s, cells, seen, &t);
+    for (uint32_t i = 0; i < b.count && txn_next(&b, &t) == 0; i++) {
+        const uint32_t before = c->count;
+
+        if ((hash_u64(b.zxid_first + i, seed) % STRIDE < t.ops.len) != of_sample) continue;
+        add_txn(c, &t);
+        if (of_sample) estimate += (c->count - before) * (1 + STRIDE / t.ops.len);
+    }
+    return estimate;
 }
 
-static void add_forwarded(struct state *s, struct buf *cells, const struct frame *f)
+uint32_t cells_of_batch(struct state *s, struct bytes batch, uint32_t count_min, struct cells_seen *seen,
+                        struct buf *cells)
+{
+    struct collection c = { .state = s, .seen = seen, .cells = cells, .len = cells->len };
+    struct batch b;
+
+    if (batch_decode_head(batch, &b) != 0) return 0;
+    if (add_txns(&c, b, true) >= count_min / 4) add_txns(&c, b, false);
+    return c.count;
+}
+
+void cells_of_forwarded(struct state *s, const struct frame *f, struct buf *cells)
 {
     struct reader items = reader_of(f->items);
     struct bytes request;
@@ -125,16 +163,5 @@ static void add_forwarded(struct state *s, struct buf *cells, const struct frame
     for (uint32_t i = 0; i < f->count; i++) {
         frame_next_request(&items, &tag, &flow, &request);
         add_request(s, cells, request);
-    }
-}
-
-void cells_of_frame(struct state *s, const struct frame *f, struct cells_seen *seen, struct buf *cells)
-{
-    const struct blob *batch = f->paxos.vote.proposal.batch;
-
-    if (f->kind == FRAME_FORWARD) add_forwarded(s, cells, f);
-    if (f->kind != FRAME_PAXOS || batch == NULL) return;
-    if (f->paxos.kind == PAXOS_ACCEPT || f->paxos.kind == PAXOS_LEARN) {
-        add_batch(s, cells, seen, blob_bytes(batch));
     }
 }

@@ -19,14 +19,17 @@ struct will_read {
 };
 
 void cells_of_request(struct state *s, const struct will_read *w, struct buf *cells);
-/* The nodes of batches that were added already, so that repeated changes of a large node do not
+/* The cells of batches that were added already, so that repeated changes of a large node do not
  * read it again and again. A collision only repeats or skips a prefetch. Zeroed: empty. */
 struct cells_seen {
     uint64_t round; /* a new value forgets all */
     uint32_t marks[1 << 16];
 };
 
-void cells_of_frame(struct state *s, const struct frame *f, struct cells_seen *seen,
-                    struct buf *cells);
+/* Returns the number of added cells. It stops early if a sample of the transactions
+ * shows that there are far fewer than `count_min`. */
+uint32_t cells_of_batch(struct state *s, struct bytes batch, uint32_t count_min, struct cells_seen *seen,
+                        struct buf *cells);
+void cells_of_forwarded(struct state *s, const struct frame *f, struct buf *cells);
 
 #endif

@@ -12,6 +12,7 @@ struct kept {
     struct peer_id from;
     struct ballot ballot; /* of a batch, and its slot */
     uint64_t slot;        /* 0: it is none */
+    uint32_t cell_count;  /* of a batch */
     uint64_t came_ms;
     bool ready;
     bool catches_up; /* a LEARN frame */
@@ -128,7 +129,10 @@ static enum held_verdict judge(struct held_frames *h, struct bytes bytes, bool i
         new->catches_up = f.paxos.kind == PAXOS_LEARN;
     }
     if (batch || (asks && !is_warm)) verdict = is_kept(h, new) ? IS_KEPT : WAITS;
-    if (verdict == WAITS) cells_of_frame(h->state, &f, &h->seen, &new->ahead.cells);
+    if (verdict == WAITS && asks) cells_of_forwarded(h->state, &f, &new->ahead.cells);
+    if (verdict == WAITS && f.paxos.vote.proposal.batch != NULL) {
+        new->cell_count = cells_of_batch(h->state, blob_bytes(f.paxos.vote.proposal.batch), is_warm ? HELD_MANY_CELLS : 0, &h->seen, &new->ahead.cells);
+    }
     blob_unref(f.paxos.vote.proposal.batch);
     return verdict;
 }
@@ -177,7 +181,7 @@ bool held_take(struct held_frames *h, struct peer_id from, struct bytes frame)
     const bool fits = has_room(h, frame.len);
 
     if (verdict == IS_KEPT) return true;
-    const bool reads_little = new.ahead.cells.len < (is_warm ? HELD_MANY_CELLS_BYTES : 1);
+    const bool reads_little = is_warm ? new.cell_count < HELD_MANY_CELLS : new.ahead.cells.len == 0;
 
     if (verdict == GOES_ON || !fits || (reads_little && h->count == 0)) {
         h->seen.round += new.ahead.cells.len > 0; /* its nodes are not read after all */

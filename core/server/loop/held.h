@@ -19,9 +19,8 @@ enum { HELD_MAX = 256, HELD_BYTES_MAX = 32 << 20 }; /* what finds no room goes o
 /* Of one loop iteration. The state is flushed and its cache trimmed only between iterations. */
 enum { HELD_CPU_MS_MAX = 30 };
 enum { HELD_FORWARD_MS_MAX = 20 }; /* and until the loop next wakes */
-/* While the disk is warm, a batch is kept if it and the keys of its uncached cells are this large.
- * That is a thousand cells with short paths. */
-enum { HELD_LARGE_FRAME_BYTES = 32 << 10, HELD_MANY_CELLS_BYTES = 16 << 10 };
+/* While the disk is warm, a batch is kept only if it is this large and has this many uncached cells. */
+enum { HELD_LARGE_FRAME_BYTES = 8 << 10, HELD_MANY_CELLS = 1000 };
 
 struct held_frames {
     struct state *state;

@@ -17,9 +17,9 @@ static enum paxos_message_kind kind;
 static int given_count, first_node, nodes_set_count, copies;
 static enum op_kind op_kind;
 static struct bytes value;
-static size_t asked_bytes, cancelled;
+static size_t asked_bytes, cancelled, lookups;
 static uint64_t now_ms;
-static bool is_warm;
+static bool is_warm, has_small_txns;
 
 static void on_given(void *ctx, struct peer_id from, struct bytes bytes)
 {
@@ -52,6 +52,14 @@ void __wrap_state_ahead_cancel(struct state *state, struct state_ahead *ahead)
 {
     cancelled++;
     __real_state_ahead_cancel(state, ahead);
+}
+
+void __real_state_ahead_get(struct state *state, struct buf *cells, struct bytes key);
+void __wrap_state_ahead_get(struct state *state, struct buf *cells, struct bytes key);
+void __wrap_state_ahead_get(struct state *state, struct buf *cells, struct bytes key)
+{
+    lookups++;
+    __real_state_ahead_get(state, cells, key);
 }
 
 static uint64_t on_now_ms(void *ctx)
@@ -94,13 +102,18 @@ static bool take(uint32_t from, uint64_t round, uint64_t at)
 {
     struct buf ops = { 0 }, batch = { 0 }, frame = { 0 };
 
-    for (int i = 0; i < nodes_set_count * copies; i++)
+    const int count = nodes_set_count * copies;
+
+    batch_begin(&batch, &(struct batch){ .zxid_first = 1 });
+    buf_put_uint(&batch, has_small_txns ? (uint64_t) count : 1);
+    for (int i = 0; i < count; i++) {
         op_encode(&ops, &(struct op){ .kind = op_kind,
                                       .data = value,
                                       .path = path_of(first_node + i % nodes_set_count) });
-    batch_begin(&batch, &(struct batch){ .zxid_first = 1 });
-    buf_put_uint(&batch, 1);
-    txn_encode(&batch, &(struct txn){ .ops = buf_bytes(&ops) });
+        if (!has_small_txns && i < count - 1) continue;
+        txn_encode(&batch, &(struct txn){ .ops = buf_bytes(&ops) });
+        buf_clear(&ops);
+    }
     struct blob *blob = blob_new(buf_bytes(&batch));
     frame_encode(&frame,
                  &(struct frame){ .kind = FRAME_PAXOS,
@@ -274,18 +287,27 @@ static void a_batch_of_many_uncached_nodes_is_loaded_first_even_from_a_warm_disk
     reopen();
     held.state = s;
     is_warm = true;
-    nodes_set_count = 100;
+    nodes_set_count = HELD_MANY_CELLS - 1;
     OK(!take(2, 5, 1));
     nodes_set_count = NODES;
     OK(take(2, 5, 1));
     wait_for((int) held.count);
     state_ahead_get(s, &cells, buf_bytes(&key));
     IS(cells.len, 0);
+    lookups = 0;
     OK(!take(2, 5, 2)); /* all its nodes are cached now */
+    OK(lookups <= (has_small_txns ? NODES / 20 : NODES));
     is_warm = false;
     buf_fini(&key);
     buf_fini(&cells);
     state_close(s);
+}
+
+static void so_is_one_of_many_small_transactions_which_are_only_sampled_if_cached(void)
+{
+    has_small_txns = true;
+    a_batch_of_many_uncached_nodes_is_loaded_first_even_from_a_warm_disk();
+    has_small_txns = false;
 }
 
 int main(void)
@@ -299,6 +321,7 @@ int main(void)
     TEST(a_node_is_read_once_however_often_the_waiting_batches_change_it);
     TEST(the_node_of_a_quota_is_not_read);
     TEST(a_batch_of_many_uncached_nodes_is_loaded_first_even_from_a_warm_disk);
+    TEST(so_is_one_of_many_small_transactions_which_are_only_sampled_if_cached);
     rig_end();
     return tap_done();
 }
