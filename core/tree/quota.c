@@ -84,7 +84,7 @@ static bool next_above(struct kv_view *v, struct bytes key, struct bytes *at, st
 }
 
 static void quota_put(struct kv_overlay *o, uint64_t zxid, struct bytes path,
-                      const struct quota *q)
+                      const struct quota *q, bool is_new)
 {
     uint8_t room[KEY_BYTES_MAX], cell[CELL_BYTES] = { FORMAT };
 
@@ -92,7 +92,7 @@ static void quota_put(struct kv_overlay *o, uint64_t zxid, struct bytes path,
     put_u64(cell + 9, q->bytes_max);
     put_u64(cell + 17, q->nodes);
     put_u64(cell + 25, q->bytes);
-    kv_put(o, quota_key(room, path), bytes_of(cell, sizeof cell), zxid);
+    (is_new ? kv_put_new : kv_put)(o, quota_key(room, path), bytes_of(cell, sizeof cell), zxid);
 }
 
 bool quota_next(struct kv_view *v, struct buf *path)
@@ -165,7 +165,7 @@ uint64_t quotas_account(struct kv_overlay *o, uint64_t zxid, struct bytes path, 
     for (; next_above(&o->view, key, &at, &q, &cost); at = path_parent(at)) {
         q.nodes += (uint64_t) nodes;
         q.bytes += (uint64_t) bytes;
-        quota_put(o, zxid, at, &q);
+        quota_put(o, zxid, at, &q, false);
         cost.steps++;
         if (path_is_root(at)) break;
     }
@@ -184,7 +184,7 @@ void quota_apply(struct kv_overlay *o, const struct tree_context *c, const struc
         return;
     }
     q = (struct quota){ op->nodes_max, op->bytes_max, op->nodes, op->bytes };
-    quota_put(o, c->zxid, op->path, &q);
+    quota_put(o, c->zxid, op->path, &q, !was);
     if (!was && c->tally != NULL) c->tally->quotas++;
 }
 

@@ -103,7 +103,8 @@ static void expiry_set(struct change *c, struct bytes path, struct node *n, uint
     expiry_forget(c, path, n);
     n->expires = expires;
     node_expiry_key(&c->key, expires, path);
-    kv_put(c->o, buf_bytes(&c->key), BYTES_LIT(""), c->context->zxid);
+    /* T5: it is new, and so needs no tombstone if it is replaced before the next flush. */
+    kv_put_new(c->o, buf_bytes(&c->key), BYTES_LIT(""), c->context->zxid);
     if (tally != NULL && expires < tally->expires_first) tally->expires_first = expires;
 }
 
