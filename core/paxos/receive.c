@@ -29,7 +29,7 @@ static void on_accept(struct paxos *p, const struct paxos_message *m,
 {
     if (!obey(p, m, out)) return;
     acceptor_accept(&p->acceptor, m, out);
-    learner_advance(&p->learner, &p->acceptor, out); /* it may have come late */
+    learner_advance_stepwise(&p->learner, &p->acceptor, out); /* it may have filled a gap */
 }
 
 static void on_heartbeat(struct paxos *p, const struct paxos_message *m,

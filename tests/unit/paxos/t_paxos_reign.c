@@ -157,6 +157,16 @@ static void a_leader_learns_by_counting_only(void)
 
 /* Following. */
 
+/* Exactly so many slots were left for later steps. */
+static void advance(uint32_t slots)
+{
+    for (; paxos_can_advance(p); slots--) {
+        step((struct paxos_input){ .kind = PAXOS_IN_ADVANCE });
+        IS(out.chosen_count, 1);
+    }
+    IS(slots, 0);
+}
+
 static void a_follower_moves_on_with_votes_of_the_leaders_very_ballot(void)
 {
     fresh(THREE);
@@ -167,8 +177,22 @@ static void a_follower_moves_on_with_votes_of_the_leaders_very_ballot(void)
     IS(sent(PAXOS_LEARN_REQUEST)->message.slot, 1);
     IS(sent(PAXOS_LEARN_REQUEST)->to, node_bit(3));
     accept_from(3, 2, 1, 3);
-    IS(out.chosen_count, 2);
+    IS(out.chosen_count, 1);
     OK(out.chosen[0].proposal.batch == batches[3]);
+    advance(1);
+}
+
+/* The leader limits only the work of the slots that it has not applied itself. */
+static void a_late_accept_that_fills_a_gap_chooses_one_slot_at_a_time(void)
+{
+    fresh(THREE);
+    for (uint64_t slot = 2; slot <= 9; slot++) accept_from(2, 1, slot, 1);
+    heartbeat(2, 1, 9);
+    accept_from(2, 1, 1, 1);
+    IS(out.chosen_count, 1);
+    heartbeat(2, 1, 9);
+    IS(out.chosen_count, 1);
+    advance(7);
 }
 
 static void learn_from(uint32_t from, uint64_t slot, uint64_t chosen, bool last)
@@ -180,16 +204,6 @@ static void learn_from(uint32_t from, uint64_t slot, uint64_t chosen, bool last)
                       .yes = last,
                       .vote.proposal = vote_of(slot, 1, 2, 1).proposal,
                   });
-}
-
-/* Exactly so many slots were left for later steps. */
-static void advance(uint32_t slots)
-{
-    for (; paxos_can_advance(p); slots--) {
-        step((struct paxos_input){ .kind = PAXOS_IN_ADVANCE });
-        IS(out.chosen_count, 1);
-    }
-    IS(slots, 0);
 }
 
 static void missing_slots_are_asked_for_at_a_pace(void)
@@ -344,6 +358,7 @@ int main(void)
     TEST(the_window_bounds_what_is_in_flight);
     TEST(a_leader_learns_by_counting_only);
     TEST(a_follower_moves_on_with_votes_of_the_leaders_very_ballot);
+    TEST(a_late_accept_that_fills_a_gap_chooses_one_slot_at_a_time);
     TEST(missing_slots_are_asked_for_at_a_pace);
     TEST(learned_slots_may_come_in_any_order);
     TEST(slots_beyond_the_window_are_not_kept);
