@@ -70,24 +70,6 @@ static const char *character_mistake(uint32_t c)
            "U+FFF0 to U+FFFF";
 }
 
-static bool part_is_legal(const uint8_t *part, size_t len)
-{
-    if (len == 0) return false;
-    if (len == 1) return part[0] != '.';
-    return len != 2 || part[0] != '.' || part[1] != '.';
-}
-
-static bool parts_are_legal(struct bytes path)
-{
-    const uint8_t *part = path.ptr + 1, *end = path.ptr + path.len, *slash;
-
-    while ((slash = memchr(part, '/', (size_t) (end - part))) != NULL) {
-        if (!part_is_legal(part, (size_t) (slash - part))) return false;
-        part = slash + 1;
-    }
-    return part_is_legal(part, (size_t) (end - part));
-}
-
 typedef uint8_t eight_bytes __attribute__((vector_size(8)));
 
 /* is_simple() for the eight bytes that follow `before`. */
@@ -118,10 +100,52 @@ static bool is_simple(struct bytes path)
     return eight_are_simple(last - 8);
 }
 
-/* Not inline, so that a simple path does not pay for its registers. */
+typedef uint8_t sixteen_bytes __attribute__((vector_size(16)));
+
+static inline sixteen_bytes sixteen_at(const uint8_t *at)
+{
+    sixteen_bytes v;
+
+    memcpy(&v, at, sizeof v);
+    return v;
+}
+
+/* Not zero for each of the 16 bytes that cannot follow the three before it. The rules for characters
+ * are those of first_forbidden(). */
+static inline sixteen_bytes sixteen_mistakes(const uint8_t *at)
+{
+    const sixteen_bytes c = sixteen_at(at), b1 = sixteen_at(at - 1), b2 = sixteen_at(at - 2),
+                        b3 = sixteen_at(at - 3);
+
+    return (sixteen_bytes) (
+        /* An empty part, "." or "..". */
+        ((c == '/') & ((b1 == '/') | ((b1 == '.') & ((b2 == '/') | ((b2 == '.') & (b3 == '/')))))) |
+        /* A missing or stray continuation byte. */
+        (((c & 0xc0) == 0x80) ^ ((b1 >= 0xc0) | (b2 >= 0xe0) | (b3 >= 0xf0))) |
+        /* Control characters and overlong encodings. */
+        (c < 0x20) | (c == 0x7f) | ((c & 0xfe) == 0xc0) | (((b1 == 0xc2) | (b1 == 0xe0)) & (c < 0xa0)) |
+        ((b1 == 0xf0) & (c < 0x90)) |
+        /* U+D800 to U+F8FF, U+FFF0 to U+FFFF, and beyond U+10FFFF. */
+        ((b1 == 0xed) & (c >= 0xa0)) | (c == 0xee) | ((b1 == 0xef) & (c < 0xa4)) |
+        ((b2 == 0xef) & (b1 == 0xbf) & (c >= 0xb0)) | ((b1 == 0xf4) & (c >= 0x90)) | (c > 0xf4));
+}
+
+/* Every server checks every path of a batch, and no meter counts that, so the time must not depend
+ * on the characters. Not inline, so that a simple path does not pay for its registers. */
 static __attribute__((noinline)) bool is_legal(struct bytes path)
 {
-    return parts_are_legal(path) && first_forbidden(path) == ALL_LEGAL;
+    enum { BEFORE = 3 };
+    uint8_t room[BEFORE + LONG_PATH_BYTES_MAX + sizeof(sixteen_bytes)], *text = room + BEFORE;
+    sixteen_bytes mistakes = { 0 };
+    uint64_t halves[2];
+
+    memset(room, 'a', BEFORE);
+    memcpy(text, path.ptr, path.len);
+    memset(text + path.len, 'a', sizeof mistakes);
+    text[path.len] = '/'; /* it ends the last part and character */
+    for (size_t at = 0; at <= path.len; at += sizeof mistakes) mistakes |= sixteen_mistakes(text + at);
+    memcpy(halves, &mistakes, sizeof halves);
+    return (halves[0] | halves[1]) == 0;
 }
 
 int path_check(struct bytes path)

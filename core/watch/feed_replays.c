@@ -137,7 +137,7 @@ static bool slot_replay(struct feed *f, uint64_t slot, uint64_t *passed, uint64_
     if (!history_counted(&f->history, slot)) return true;
     batch = f->io.batch(f->io.ctx, slot);
     if (batch == NULL) return false;
-    CHECK(batch_decode(blob_bytes(batch), &b) == 0); /* it was applied */
+    CHECK(batch_decode_head(blob_bytes(batch), &b) == 0); /* it was applied */
     *passed = 0;
     for (uint64_t zxid = b.zxid_first, end = zxid + b.count; zxid < end; zxid++) {
         CHECK(txn_next(&b, &t) == 0);

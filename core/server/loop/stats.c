@@ -15,7 +15,7 @@ static int64_t log_since_ms(struct driver *d)
     d->seen_slot = slot;
     d->seen_since_ms = 0;
     if (slot == 0 || log_read(d->log, slot, &p) != 0) return 0;
-    if (batch_decode(blob_bytes(p.batch), &b) == 0) d->seen_since_ms = b.time_ms;
+    if (batch_decode_head(blob_bytes(p.batch), &b) == 0) d->seen_since_ms = b.time_ms;
     blob_unref(p.batch);
     return d->seen_since_ms;
 }

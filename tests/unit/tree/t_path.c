@@ -2,6 +2,7 @@
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/base/rng.h"
+#include "core/base/utf8.h"
 #include "core/tree/path.h"
 #include "tests/lib/tap.h"
 
@@ -186,6 +187,44 @@ static void a_path_is_valid_utf8(void)
     IS(check("/\xff"), ERR_BAD_PATH);
 }
 
+static void every_character_is_judged_by_its_range(void)
+{
+    struct buf path = { 0 };
+    int wrong = 0;
+
+    for (uint32_t c = 0; c <= 0x1fffff; c++) {
+        const bool forbidden = c < 0x20 || (c >= 0x7f && c <= 0x9f) || (c >= 0xd800 && c <= 0xf8ff) ||
+                               (c >= 0xfff0 && c <= 0xffff) || c > 0x10ffff || c == '/';
+
+        buf_clear(&path);
+        buf_put(&path, "/\xc3\xa9" "aaaaaaaaaaaaaaaa", 3 + c % 17);
+        utf8_put(&path, c);
+        wrong += (path_check(buf_bytes(&path)) != 0) != forbidden;
+    }
+    IS(wrong, 0);
+    buf_fini(&path);
+}
+
+/* These bytes form no forbidden character, so only the encoding and the parts decide. */
+static void random_bytes_are_legal_only_as_utf8(void)
+{
+    static const char pieces[] = "a./\xa0\xbf\xa0\xbf\xc0\xc1\xc3\xe0\xe1\xed\xf0\xf1\xf4\xf5\xff";
+    char path[40] = "/";
+    struct rng rng;
+    int wrong = 0;
+
+    rng_init(&rng, tap_seed(20270102));
+    for (int i = 0; i < 1000000; i++) {
+        const size_t plain = (size_t) rng_below(&rng, 30), len = plain + 2 + (size_t) rng_below(&rng, 6);
+
+        for (size_t at = 1; at < len; at++)
+            path[at] = at <= plain ? 'a' : pieces[rng_below(&rng, sizeof pieces - 1)];
+        path[len] = 0;
+        wrong += (check(path) == 0) != (utf8_is_text(bytes_str(path)) && has_legal_parts(path));
+    }
+    IS(wrong, 0);
+}
+
 static void parent_and_name_are_the_two_sides_of_the_last_slash(void)
 {
     STR(text(path_parent(BYTES_LIT("/a/b"))), "/a");
@@ -235,6 +274,8 @@ int main(void)
     TEST(parts_are_judged_wherever_they_stand);
     TEST(what_is_wrong_with_a_path_is_named);
     TEST(a_path_is_valid_utf8);
+    TEST(every_character_is_judged_by_its_range);
+    TEST(random_bytes_are_legal_only_as_utf8);
     TEST(parent_and_name_are_the_two_sides_of_the_last_slash);
     TEST(join_undoes_parent_and_name);
     TEST(within_goes_by_parts_and_not_by_letters);
