@@ -15,8 +15,9 @@
 #include "core/tree/path.h"
 
 enum { SLOTS_A_TURN = 64, MARK_MS = 60000, SWEEP_MS = 1000, TARGET_BYTES_MAX = 256 };
-/* Of transactions and of lines. Beyond it, later iterations take the rest from the Paxos log. */
+/* Of the slots that an iteration reads and the lines that it formats. */
 enum { BYTES_A_TURN = 1 << 20 };
+enum { DUE_BYTES_MAX = 1 << 20 }; /* later transactions are taken from the Paxos log */
 
 /* --- formatting a line --- */
 
@@ -133,34 +134,74 @@ static void put_front(struct buf *out, struct service *s, const struct txn *t,
     if (t->session != 0) buf_printf(out, " session=%" PRIu64, t->session);
 }
 
-/* Writes one line per op, so that the audit log can be searched by path. */
-static void tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int64_t time_ms)
+/* Writes one line per op, so that the audit log can be searched by path. False: this iteration has
+ * done enough, and the next call continues. */
+static bool tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int64_t time_ms,
+                     size_t bytes_max)
 {
-    struct buf *out = &s->audit_log.lines;
+    struct audit_log *a = &s->audit_log;
+    struct buf *out = &a->unfinished;
     struct reader ops = reader_of(t->ops);
     struct buf front = { 0 }, end = { 0 };
     struct op op;
 
-    s->audit_log.told = zxid;
     /* The start and the end are the same on every line, so they are built only once. */
     put_front(&front, s, t, zxid, time_ms);
     put_end(&end, t);
-    if (t->ops.len == 0) {
+    if (a->ops_at > 0) ops.at += a->ops_at;
+    do {
+        const size_t len = out->len;
+        const bool has_op = reader_left(&ops) > 0;
+
+        CHECK(!has_op || op_decode_valid(&ops, &op) == 0);
         buf_put_bytes_raw(out, buf_bytes(&front));
-        buf_printf(out, " do=nothing");
-        buf_put_bytes_raw(out, buf_bytes(&end));
-    }
-    while (reader_left(&ops) > 0 && op_decode_valid(&ops, &op) == 0) {
-        buf_put_bytes_raw(out, buf_bytes(&front));
-        buf_printf(out, " do=%s", op_name(op.kind));
-        if (op_is_of_tree(op.kind)) {
+        buf_printf(out, " do=%s", has_op ? op_name(op.kind) : "nothing");
+        if (has_op && op_is_of_tree(op.kind)) {
             buf_printf(out, " path=");
             put_text(out, op.path);
         }
         buf_put_bytes_raw(out, buf_bytes(&end));
-    }
+        a->turn_bytes += out->len - len;
+    } while (reader_left(&ops) > 0 && a->turn_bytes < bytes_max);
     buf_fini(&front);
     buf_fini(&end);
+    a->ops_at = t->ops.len - reader_left(&ops);
+    if (reader_left(&ops) > 0) return false;
+    buf_put_bytes_raw(&a->lines, buf_bytes(out));
+    if (out->len > BYTES_A_TURN) buf_fini(out);
+    buf_clear(out);
+    a->ops_at = 0;
+    a->told = zxid;
+    return true;
+}
+
+static void add_due(struct audit_log *a, const struct txn *t, uint64_t zxid,
+                    int64_t time_ms)
+{
+    buf_put_uint(&a->due, zxid);
+    buf_put_uint(&a->due, (uint64_t) time_ms);
+    txn_encode(&a->due, t);
+}
+
+static struct reader rest_of_due(const struct audit_log *a)
+{
+    return reader_of(bytes_of(a->due.ptr + a->due_at, a->due.len - a->due_at));
+}
+
+static void clear_due(struct audit_log *a)
+{
+    buf_clear(&a->due);
+    buf_clear(&a->unfinished);
+    a->due_at = a->ops_at = 0;
+}
+
+/* No transaction up to this one still awaits its lines. */
+static uint64_t finished_zxid(const struct audit_log *a)
+{
+    if (a->due.len == 0) return a->zxid;
+    struct reader due = rest_of_due(a);
+
+    return read_uint(&due) - 1;
 }
 
 /* Starts a new audit log at the cluster's first zxid. Lower zxids were never used, so they
@@ -179,29 +220,28 @@ void audit_log_txn(struct service *s, const struct txn *t, uint64_t zxid)
 
     skip_unused_zxids(s);
     if (a->files == NULL || a->behind || zxid <= a->zxid) return;
-    if (zxid != a->zxid + 1 || a->due.len >= BYTES_A_TURN) {
+    if (zxid != a->zxid + 1 || a->due.len >= DUE_BYTES_MAX) {
         a->behind = true;
         return;
     }
     a->zxid = zxid;
-    if (!is_due(a, t)) return;
-    buf_put_uint(&a->due, zxid);
-    txn_encode(&a->due, t);
+    if (is_due(a, t)) add_due(a, t, zxid, clock_ms(CLOCK_REALTIME));
 }
 
-static void tell_due(struct service *s)
+static void tell_due(struct service *s, size_t bytes_max)
 {
     struct audit_log *a = &s->audit_log;
-    struct batch b = { .txns = reader_of(buf_bytes(&a->due)) };
-    struct txn t;
 
-    while (reader_left(&b.txns) > 0) {
-        const uint64_t zxid = read_uint(&b.txns);
+    while (a->due.len > 0 && a->turn_bytes < bytes_max) {
+        struct batch b = { .txns = rest_of_due(a) };
+        const uint64_t zxid = read_uint(&b.txns), time_ms = read_uint(&b.txns);
+        struct txn t;
 
         CHECK(txn_next(&b, &t) == 0);
-        tell_txn(s, &t, zxid, clock_ms(CLOCK_REALTIME));
+        if (!tell_txn(s, &t, zxid, (int64_t) time_ms, bytes_max)) return;
+        a->due_at = a->due.len - reader_left(&b.txns);
+        if (a->due_at == a->due.len) clear_due(a);
     }
-    buf_clear(&a->due);
 }
 
 /* --- reading the Paxos log --- */
@@ -214,8 +254,7 @@ static void tell_missing(struct audit_log *a, uint64_t to)
     a->zxid = a->told = to;
 }
 
-/* Returns the number of bytes that it has read. */
-static size_t tell_slot(struct service *s, uint64_t slot)
+static void read_slot(struct service *s, uint64_t slot)
 {
     struct audit_log *a = &s->audit_log;
     const uint64_t last = history_zxid(&s->feed.history, slot);
@@ -223,33 +262,28 @@ static size_t tell_slot(struct service *s, uint64_t slot)
     struct batch b;
     struct txn t;
 
-    if (!history_counted(&s->feed.history, slot) || last <= a->zxid) return 0;
+    if (!history_counted(&s->feed.history, slot) || last <= a->zxid) return;
     if (driver_read_log(s->driver, slot, &p) != 0 || p.batch == NULL) {
         tell_missing(a, last);
-        return 0;
+        return;
     }
     /* An applied batch is always valid. */
-    CHECK(batch_decode(blob_bytes(p.batch), &b) == 0);
+    CHECK(batch_decode_head(blob_bytes(p.batch), &b) == 0);
     for (uint64_t zxid = b.zxid_first; zxid <= last; zxid++) {
         CHECK(txn_next(&b, &t) == 0);
-        if (zxid > a->zxid && is_due(a, &t)) tell_txn(s, &t, zxid, b.time_ms);
+        if (zxid > a->zxid && is_due(a, &t)) add_due(a, &t, zxid, b.time_ms);
     }
-    const size_t bytes = blob_bytes(p.batch).len;
-
+    a->turn_bytes += blob_bytes(p.batch).len;
     a->zxid = last;
     blob_unref(p.batch);
-    return bytes;
 }
 
 static void catch_up(struct service *s)
 {
     const struct history *h = &s->feed.history;
     struct audit_log *a = &s->audit_log;
-    size_t bytes = 0;
     uint64_t slot;
 
-    if (a->catch_up_turn == s->shares.turn) return;
-    a->catch_up_turn = s->shares.turn;
     if (a->zxid >= driver_zxid(s->driver)) {
         a->behind = false;
     } else if (!history_find(h, a->zxid, &slot) || slot == 0) {
@@ -259,9 +293,10 @@ static void catch_up(struct service *s)
 
         tell_missing(a, before > a->zxid ? before : driver_zxid(s->driver));
     } else {
-        for (int i = 0; i < SLOTS_A_TURN && slot <= h->slot_last; i++) {
-            bytes += tell_slot(s, slot++);
-            if (bytes + a->lines.len >= BYTES_A_TURN) break;
+        while (slot <= h->slot_last && a->turn_bytes < BYTES_A_TURN) {
+            a->turn_bytes += BYTES_A_TURN / SLOTS_A_TURN;
+            read_slot(s, slot++);
+            tell_due(s, BYTES_A_TURN);
         }
     }
 }
@@ -332,17 +367,18 @@ void audit_log_request(const struct conn *c, const char *method, struct bytes ta
 
 /* --- loop iterations --- */
 
-/* Records the current zxid, so that a restarted server knows where to resume. */
+/* Records the progress, so that a restarted server knows where to resume. */
 static void mark(struct service *s, uint64_t now)
 {
     struct audit_log *a = &s->audit_log;
+    const uint64_t zxid = finished_zxid(a);
 
-    if (a->told >= a->zxid && a->unmarked_bytes < AUDIT_MARK_BYTES) return;
+    if (a->told >= zxid && a->unmarked_bytes < AUDIT_MARK_BYTES) return;
     a->unmarked_bytes = 0;
     a->marked_ms = now;
-    a->told = a->zxid;
+    a->told = zxid;
     audit_put_time(&a->lines, clock_ms(CLOCK_REALTIME));
-    buf_printf(&a->lines, " zxid=%" PRIu64 " do=mark\n", a->zxid);
+    buf_printf(&a->lines, " zxid=%" PRIu64 " do=mark\n", zxid);
 }
 
 /* If the writer's queue is full, the lines are dropped and later rebuilt from the Paxos log. */
@@ -357,11 +393,12 @@ static void hand_over(struct audit_log *a)
             a->lost = false;
         }
         audit_files_put(a->files, buf_bytes(&a->lines));
-        a->safe = a->zxid;
+        a->safe = finished_zxid(a);
     } else {
         a->lost = true;
         a->behind |= a->zxid != a->safe;
         a->zxid = a->told = a->safe;
+        clear_due(a);
     }
     buf_clear(&a->lines);
 }
@@ -373,8 +410,13 @@ void audit_log_turn(struct service *s)
 
     if (s->config->access != ACCESS_OPEN) s->denials.now_ms = clock_ms(CLOCK_REALTIME);
     if (a->files == NULL) return;
-    if (a->due.len > 0) tell_due(s);
-    if (a->behind && audit_files_have_room(a->files)) catch_up(s);
+    if (a->turn != s->shares.turn) a->turn_bytes = 0;
+    a->turn = s->shares.turn;
+    if (audit_log_again(s)) {
+        tell_due(s, BYTES_A_TURN);
+        /* With bytes left, nothing is due. */
+        if (a->behind && a->turn_bytes < BYTES_A_TURN) catch_up(s);
+    }
     if (now - a->swept_ms >= SWEEP_MS) {
         a->swept_ms = now;
         tell_denials(s);
@@ -387,7 +429,9 @@ void audit_log_turn(struct service *s)
 
 bool audit_log_again(const struct service *s)
 {
-    return s->audit_log.behind && audit_files_have_room(s->audit_log.files);
+    const struct audit_log *a = &s->audit_log;
+
+    return (a->behind || a->due.len > 0) && audit_files_have_room(a->files);
 }
 
 void audit_log_open(struct service *s, const char *data)
@@ -413,13 +457,14 @@ void audit_log_close(struct service *s)
     struct audit_log *a = &s->audit_log;
 
     if (a->files != NULL && s->driver != NULL) {
-        tell_due(s);
+        tell_due(s, SIZE_MAX);
         tell_denials(s);
         mark(s, 0);
         hand_over(a);
     }
     audit_files_close(a->files);
     buf_fini(&a->due);
+    buf_fini(&a->unfinished);
     buf_fini(&a->lines);
     *a = (struct audit_log){ 0 };
     denials_fini(&s->denials);

@@ -80,13 +80,17 @@ struct audit_log {
     bool writes;               /* every transaction */
     bool behind;               /* it is catching up from the Paxos log */
     uint64_t zxid;             /* the newest transaction examined */
-    uint64_t safe;             /* `zxid` when lines were last passed to the writer */
+    uint64_t safe;             /* the newest transaction whose lines the writer has */
     uint64_t told;             /* the newest transaction that has a line */
     uint64_t marked_ms, swept_ms;
-    uint64_t catch_up_turn; /* the latest loop iteration that read the Paxos log */
-    size_t unmarked_bytes;  /* written since the last `mark` line */
-    bool lost;      /* login or denial lines were lost; they cannot be regenerated */
-    struct buf due; /* this iteration's transactions: zxid and txn each */
+    uint64_t turn; /* a loop iteration, */
+    size_t
+        turn_bytes; /* ... and the slots that it has read and the lines that it has formatted */
+    size_t unmarked_bytes; /* written since the last `mark` line */
+    bool lost;             /* login or denial lines were lost; they cannot be regenerated */
+    struct buf due; /* transactions that await their lines: zxid, time and txn each */
+    size_t due_at, ops_at; /* the next of them, and its next operation */
+    struct buf unfinished; /* its lines so far; a restart could not resume among them */
     struct buf lines;
 };
 

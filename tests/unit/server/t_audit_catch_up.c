@@ -1,24 +1,44 @@
-/* How much of the Paxos log the audit log reads in one iteration when it catches up.
+/* How much the audit log reads from the Paxos log, and formats, in one iteration.
  *
  * Method: fake_service.h. This file also replaces the Paxos log and the audit files. */
 #include "core/machine/batch.h"
 #include "core/server/clients/audit_log.h"
+#include "core/server/setup/audit_files.h"
 #include "tests/lib/server/fake_service.h"
 
 /* Two slots fill an iteration. */
 enum { SLOTS = 10, DATA_BYTES = 600000, ROUNDS = 4 };
 
-static int slots_read;
+enum {
+    LONG_OPS = 4000,
+    LONG_PATH_BYTES = 1000
+}; /* their lines fill over four iterations */
 
-/* Each slot has one transaction, which gets no line. Its zxid is the slot's number plus 1. */
-int driver_read_log(struct driver *d, uint64_t slot, struct proposal *p)
+static int slots_read;
+static bool has_long_txns, is_writer_full;
+
+static void put_ops(struct buf *ops)
 {
     static const uint8_t data[DATA_BYTES];
+    char path[LONG_PATH_BYTES];
+
+    memset(path, 'p', sizeof path);
+    path[0] = '/';
+    for (int i = 0; has_long_txns && i < LONG_OPS; i++)
+        op_encode(ops,
+                  &(struct op){ .kind = OP_DELETE, .path = bytes_of(path, sizeof path) });
+    op_encode(ops, &(struct op){ .kind = OP_SET,
+                                 .path = BYTES_LIT("/a"),
+                                 .data = bytes_of(data, sizeof data) });
+}
+
+/* Each slot has one transaction, which gets lines only with `audit = writes`. Its zxid is the
+ * slot's number plus 1. */
+int driver_read_log(struct driver *d, uint64_t slot, struct proposal *p)
+{
     struct buf ops = { 0 }, batch = { 0 };
 
-    op_encode(&ops, &(struct op){ .kind = OP_SET,
-                                  .path = BYTES_LIT("/a"),
-                                  .data = bytes_of(data, sizeof data) });
+    put_ops(&ops);
     batch_begin(&batch, &(struct batch){ .zxid_first = slot + 1 });
     buf_put_uint(&batch, 1);
     txn_encode(&batch, &(struct txn){ .ops = buf_bytes(&ops) });
@@ -35,7 +55,7 @@ struct audit_files *audit_files_open(const char *data, uint64_t *zxid)
 }
 bool audit_files_have_room(struct audit_files *f)
 {
-    return true;
+    return !is_writer_full;
 }
 void audit_files_put(struct audit_files *f, struct bytes lines)
 {
@@ -46,9 +66,10 @@ void audit_files_close(struct audit_files *f)
 }
 
 /* The server has crashed, and its audit log ends before the first slot. */
-static void begin(void)
+static void begin(bool long_txns)
 {
     service_begin();
+    config.audit_writes = has_long_txns = long_txns;
     config.access = ACCESS_CLOSED;
     history_init(&service.feed.history, 2 * SLOTS);
     for (uint64_t slot = 1; slot <= SLOTS; slot++)
@@ -74,7 +95,7 @@ static int slots_read_in_an_iteration(void)
 
 static void large_transactions_without_lines_are_read_over_several_iterations(void)
 {
-    begin();
+    begin(false);
     for (int i = 0; i < SLOTS / 2; i++) {
         OK(audit_log_again(&service));
         IS(slots_read_in_an_iteration(), 2);
@@ -85,8 +106,75 @@ static void large_transactions_without_lines_are_read_over_several_iterations(vo
     end();
 }
 
+/* Counts the lines of each transaction. A restart resumes after the last zxid in the files, so none
+ * may appear before all its lines are there. Returns the newest. */
+static uint64_t take_lines(int counts[SLOTS + 3])
+{
+    uint64_t newest = 0;
+
+    for (struct bytes rest = buf_bytes(&trace); rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+        const char *at = memmem(line.ptr, line.len, " zxid=", 6);
+
+        if (at == NULL) continue;
+        newest = strtoull(at + 6, NULL, 10);
+        counts[newest] += memmem(line.ptr, line.len, " path=", 6) != NULL;
+    }
+    if (newest > 1) IS(counts[newest], LONG_OPS + 1);
+    buf_clear(&trace);
+    return newest;
+}
+
+/* Returns the number of iterations until the audit log is idle. */
+static int finish(int counts[SLOTS + 3])
+{
+    int iterations = 0;
+
+    for (; audit_log_again(&service); iterations++) {
+        service.audit_log.unmarked_bytes = AUDIT_MARK_BYTES; /* forces a mark */
+        (void) slots_read_in_an_iteration();
+        (void) take_lines(counts);
+    }
+    return iterations;
+}
+
+static void the_lines_of_a_large_transaction_take_several_iterations(void)
+{
+    int counts[SLOTS + 3] = { 0 };
+    struct buf ops = { 0 };
+
+    begin(true);
+    OK(finish(counts) >= 4 * SLOTS);
+    put_ops(&ops);
+    audit_log_txn(&service, &(struct txn){ .ops = buf_bytes(&ops) }, ++fake.status.zxid);
+    OK(finish(counts) >= 4);
+    for (int zxid = 2; zxid <= SLOTS + 2; zxid++) IS(counts[zxid], LONG_OPS + 1);
+    buf_fini(&ops);
+    end();
+}
+
+static void a_transaction_that_a_full_writer_interrupts_gets_each_line_once(void)
+{
+    int counts[SLOTS + 3] = { 0 };
+
+    begin(true);
+    for (int i = 0; i < 8; i++) {
+        is_writer_full = i == 7;
+        service.audit_log.unmarked_bytes = AUDIT_MARK_BYTES;
+        (void) slots_read_in_an_iteration();
+        (void) take_lines(counts);
+    }
+    is_writer_full = false;
+    OK(counts[2] > 0 && counts[3] == 0);
+    (void) finish(counts);
+    for (int zxid = 2; zxid <= SLOTS + 1; zxid++) IS(counts[zxid], LONG_OPS + 1);
+    end();
+}
+
 int main(void)
 {
     TEST(large_transactions_without_lines_are_read_over_several_iterations);
+    TEST(the_lines_of_a_large_transaction_take_several_iterations);
+    TEST(a_transaction_that_a_full_writer_interrupts_gets_each_line_once);
     return tap_done();
 }
