@@ -8,6 +8,7 @@
 #include "tests/fuzz/cost/charges.h"
 #include "tests/fuzz/cost/crowd.h"
 #include "tests/fuzz/cost/expiries.h"
+#include "tests/fuzz/cost/followers.h"
 #include "tests/fuzz/cost/large_rules.h"
 #include "tests/fuzz/cost/many_recipes.h"
 #include "tests/fuzz/cost/migrations.h"
@@ -388,6 +389,8 @@ const struct step STEPS[] = {
     { "full cluster", full_cluster, 1, 1 },
     { "forwarded backlog", forwarded_backlog, 1, 1 },
     { "unapplied backlog", unapplied_backlog, 1, 1 },
+    { "audited copies", audited_copies, 1, 1 },
+    { "late batch", late_batch, 1, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

@@ -6,7 +6,9 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/machine/resolver/inside.h"
+#include "core/replica/frame.h"
 #include "core/replica/next_tick.h"
+#include "core/server/clients/audit_log.h"
 #include "core/server/clients/msgpack/protocol.h"
 #include "core/server/clients/service.h"
 #include "core/server/clients/zookeeper/protocol.h"
@@ -207,6 +209,31 @@ const struct lua_host *driver_host(const struct driver *d)
 
 /* --- the replica's effects --- */
 
+static struct {
+    uint64_t until_us;
+    uint32_t server; /* 0: no batch has been sent yet */
+    uint64_t slot, count;
+} late;
+
+/* Copies of the late batch wait behind it, and so does a catch-up. They arrive in separate
+ * iterations, because a real server stops reading from a peer after slow work. */
+static uint64_t lateness_us(uint32_t to, struct bytes frame)
+{
+    struct frame f;
+
+    if (world.now_us >= late.until_us) return 0;
+    CHECK(frame_decode(frame, &f) == 0);
+    if (f.paxos.vote.proposal.batch == NULL) return 0;
+    blob_unref(f.paxos.vote.proposal.batch);
+    if (late.server == 0) {
+        late.server = to;
+        late.slot = f.paxos.slot;
+    }
+    if (to != late.server || (f.paxos.slot != late.slot && f.paxos.kind != PAXOS_LEARN))
+        return 0;
+    return late.until_us - world.now_us + DELAY_US * late.count++;
+}
+
 static void io_send(void *ctx, nodes_set to, uint64_t after, struct bytes frame)
 {
     const struct server *n = ctx;
@@ -214,7 +241,8 @@ static void io_send(void *ctx, nodes_set to, uint64_t after, struct bytes frame)
     (void) after;
     for (uint32_t id = 1; id <= options.servers; id++) {
         if ((to & node_bit(id)) == 0) continue;
-        struct task *e = schedule(server_at(id - 1), DELAY_US, on_frame);
+        struct task *e =
+            schedule(server_at(id - 1), DELAY_US + lateness_us(id, frame), on_frame);
 
         e->number = n->id;
         buf_put_bytes_raw(&e->frame, frame);
@@ -406,6 +434,7 @@ static void start_server(struct server *n)
                                                 options.observer ? SCRIPT_CPU_MS : 0 });
     host_limit_cache(n->host, RECIPE_CACHE_BYTES);
     start_replica(n);
+    audit_log_open(&n->front->service, "");
     if (options.observer != NULL)
         replica_quarantine(n->replica)->clock = options.observer->clock;
     /* Fingerprints are computed only while the quarantine has an entry. */
@@ -427,7 +456,7 @@ static void stop_server(struct server *n)
     machine_check(replica_machine(n->replica));
     n->up = false;
     n->life++;
-    denials_fini(&n->front->service.denials);
+    audit_log_close(&n->front->service);
     front_end(n);
     replica_free(n->replica);
     host_free(n->host);
@@ -651,6 +680,13 @@ void cluster_restart(uint32_t server)
 void cluster_stall_syncs(uint64_t ms)
 {
     syncs_stall_until_us = world.now_us + 1000 * ms;
+}
+
+void cluster_delay_batch(uint64_t ms)
+{
+    late.until_us = world.now_us + 1000 * ms;
+    late.server = 0;
+    late.count = 0;
 }
 
 void cluster_fill_disk(uint32_t server, uint64_t ms, bool completely)

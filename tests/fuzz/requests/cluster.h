@@ -67,6 +67,7 @@ struct kv_view *cluster_view(void); /* the applied state of the most advanced se
 /* `server` is any number; it is taken modulo the size of the cluster. */
 void cluster_restart(uint32_t server);
 void cluster_stall_syncs(uint64_t ms); /* of all servers' logs */
+void cluster_delay_batch(uint64_t ms); /* the next one, on its way to one follower */
 void cluster_fill_disk(uint32_t server, uint64_t ms, bool completely);
 void cluster_shift_wall_clock(uint32_t server, int64_t ms);
 /* `*conn` is the server's end until time passes, or NULL if the server did not accept. */
