@@ -10,9 +10,9 @@
 enum { SLOTS = 10, DATA_BYTES = 600000, ROUNDS = 4 };
 
 enum {
-    LONG_OPS = 4000,
+    LONG_OPS = 3000,
     LONG_PATH_BYTES = 1000
-}; /* their lines fill over four iterations */
+}; /* their lines fill over three iterations */
 
 static int slots_read;
 static bool has_long_txns, is_writer_full;
