@@ -80,10 +80,11 @@ static void tell_durable(struct driver *d)
 }
 
 /* A leader's receipts confirm forwarded requests, which must not fall behind its own. */
-static void limit_log_backlog(struct driver *d)
+static void limit_backlog(struct driver *d)
 {
-    peers_withhold_receipts(d->peers, log_backlog_is_large(&d->backlog) &&
-                                          replica_status(d->replica).role != PAXOS_LEADING);
+    peers_withhold_receipts(d->peers,
+                            (log_backlog_is_large(&d->backlog) || held_is_busy(&d->held)) &&
+                                replica_status(d->replica).role != PAXOS_LEADING);
 }
 
 static void log_role(struct driver *d)
@@ -200,7 +201,7 @@ static void on_prepare(uv_prepare_t *prepare)
     held_turn(&d->held);
     state_ahead_turn(d->state);
     tell_durable(d);
-    limit_log_backlog(d);
+    limit_backlog(d);
     if (d->is_long)
         peers_flush(d->peers); /* heartbeats do not wait until the work is done */
     rounds(d);

@@ -15,7 +15,9 @@
 #include "core/server/peers/peers.h"
 #include "core/state/state.h"
 
-enum { HELD_MAX = 256, HELD_BYTES_MAX = 32 << 20 }; /* what finds no room goes on at once */
+/* Beyond the first two, the sender is slowed down. The rest is for what it has in flight, and what
+ * finds no room goes on at once. */
+enum { HELD_BUSY = 128, HELD_BUSY_BYTES = 8 << 20, HELD_MAX = 4096, HELD_BYTES_MAX = 32 << 20 };
 /* Of one loop iteration. The state is flushed and its cache trimmed only between iterations. */
 enum { HELD_CPU_MS_MAX = 30 };
 enum { HELD_FORWARD_MS_MAX = 20 }; /* and until the loop next wakes */
@@ -41,6 +43,10 @@ void held_init(struct held_frames *h);
 bool held_take(struct held_frames *h, struct peer_id from, struct bytes frame);
 /* Call in each loop iteration. It gives the frames for which the previous one had no time. */
 void held_turn(struct held_frames *h);
+static inline bool held_is_busy(const struct held_frames *h)
+{
+    return h->count >= HELD_BUSY || h->bytes >= HELD_BUSY_BYTES;
+}
 bool held_again(const struct held_frames *h); /* the loop must not sleep */
 
 #endif

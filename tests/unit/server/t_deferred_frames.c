@@ -166,11 +166,15 @@ static void a_catch_up_that_overflows_the_queue_stays_in_order(void)
 
     begin();
     kind = PAXOS_LEARN;
-    for (uint64_t at = 1; at <= 2 * HELD_MAX; at++, first_node++) taken += take(2, 5, at);
+    for (uint64_t at = 1; at <= 2 * HELD_MAX; at++, first_node++) {
+        IS(held_is_busy(&held), at > HELD_BUSY);
+        taken += take(2, 5, at);
+    }
     IS(taken, 2 * HELD_MAX);
     IS(held.count, HELD_MAX);
     wait_for(taken);
     for (int i = 0; i < taken; i++) IS(given[i], i + 1);
+    OK(!held_is_busy(&held));
     state_close(s);
 }
 
@@ -183,6 +187,7 @@ static void so_does_one_that_overflows_its_bytes(void)
     kind = PAXOS_LEARN;
     value = bytes_of(data, sizeof data);
     for (uint64_t at = 1; at <= FRAMES; at++, first_node++) OK(take(2, 5, at));
+    OK(held_is_busy(&held));
     wait_for(given_count + (int) held.count);
     for (int i = 0; i < FRAMES; i++) IS(given[i], i + 1);
     state_close(s);
