@@ -133,6 +133,7 @@ static void account(struct change *c, struct bytes path, int64_t nodes, int64_t 
     if (tally == NULL) return;
     tally->nodes += (uint64_t) nodes; /* wraps as it should for what goes */
     tally->bytes += (uint64_t) bytes;
+    tally->overhead_bytes += (uint64_t) nodes * tree_overhead_bytes(path.len);
     if (tally->quotas == 0) return;
     charge(c, cost_of_quotas(quotas_account(c->o, c->context->zxid, path, nodes, bytes), path));
 }

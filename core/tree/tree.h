@@ -24,10 +24,18 @@ struct tree_tally {
     uint64_t nodes, bytes; /* bytes of data */
     uint64_t quotas;       /* while there is none, a change looks for none */
     /* No part of the state: */
+    uint64_t overhead_bytes; /* the change in tree_overhead_bytes() of all nodes; it wraps */
     uint64_t expires_first; /* no node expires before. 0: not known */
     uint64_t access_zxid;   /* nothing below TREE_ACCESS changed since */
     uint64_t internal_zxid; /* nothing in /tidelock or /zookeeper changed since */
 };
+
+/* An estimate of the disk space that a node takes besides its data. Its path can be in several
+ * cells, and again in the database's index. */
+static inline uint64_t tree_overhead_bytes(uint64_t path_len)
+{
+    return 128 + 4 * path_len;
+}
 
 struct deleted_ephemeral {
     uint64_t owner, czxid;

@@ -57,7 +57,7 @@ void tx_reset(struct tx *t)
     t->tally = (struct tree_tally){ 0 };
     t->limits = (struct tx_limits){ 0 };
     t->full = t->flush_is_behind = t->resumes_cleanup = false;
-    t->rewritten_bytes = 0;
+    t->rewritten_bytes = t->traded_bytes = 0;
     t->loaded_before = kv_loaded_bytes(&t->over.view);
     t->seeks_before_us = kv_slow_seeks_us(&t->over.view);
     t->over.marks_passed = 0;
@@ -301,13 +301,22 @@ static bool over(uint64_t max, uint64_t used, uint64_t more)
 }
 
 /* A waiter that gets its grant trades the two nodes of its place in the queue for one. That must
- * work on a full disk, or a standby would fail just when it has to take over. */
-static bool shrinks_overall(const struct tx *t, uint64_t nodes, uint64_t bytes)
+ * work on a full disk, or a standby would fail just when it has to take over. The deleted nodes
+ * may free almost nothing, so all that a trade adds counts against a budget. */
+static bool may_trade(struct tx *t, struct bytes path, uint64_t nodes, uint64_t bytes)
 {
     enum { GRANT_BYTES_MAX = 1024 };
+    /* Of a copy, `path` is only the top. */
+    const uint64_t path_len = nodes > 1 && path.len < PATH_BYTES_MAX ? PATH_BYTES_MAX : path.len;
+    const uint64_t added = bytes + nodes * tree_overhead_bytes(path_len);
 
-    return t->tally.nodes + nodes < t->nodes_before &&
-           t->tally.bytes + bytes <= t->bytes_before + GRANT_BYTES_MAX;
+    if (t->tally.nodes + nodes >= t->nodes_before ||
+        t->tally.bytes + bytes > t->bytes_before + GRANT_BYTES_MAX ||
+        t->traded_bytes + added > FULL_TRADED_BYTES_MAX) {
+        return false;
+    }
+    t->traded_bytes += added;
+    return true;
 }
 
 int tx_check_quotas(struct tx *t, struct bytes path, uint64_t nodes, uint64_t bytes)
@@ -318,7 +327,7 @@ int tx_check_quotas(struct tx *t, struct bytes path, uint64_t nodes, uint64_t by
     struct quota q = whole;
 
     if (overdraft_allows(t, path, nodes, bytes)) return 0;
-    if (t->full && nodes + bytes > 0 && !shrinks_overall(t, nodes, bytes)) {
+    if (t->full && nodes + bytes > 0 && !may_trade(t, path, nodes, bytes)) {
         tx_why(t, "until disk space is freed, the cluster accepts only deletes, session "
                   "operations and writes that add no data");
         return ERR_DISK_FULL;

@@ -53,6 +53,8 @@ struct tx_limits {
     uint64_t nodes, bytes;
 };
 
+enum { FULL_TRADED_BYTES_MAX = 4 << 20 };
+
 struct tx {
     struct kv_overlay over;
     struct buf ops;
@@ -67,6 +69,7 @@ struct tx {
     bool full; /* the disks have no room for more than there is: ERR_DISK_FULL */
     bool flush_is_behind; /* if `full`: large changes already await the state's flush */
     size_t rewritten_bytes; /* counted only while `full` */
+    uint64_t traded_bytes; /* with `full`: added in exchange for deleted nodes, also by its user's earlier ones */
     uint64_t loaded_before; /* kv_loaded_bytes() at its start */
     uint64_t seeks_before_us; /* likewise kv_slow_seeks_us() */
     uint64_t nodes_before, bytes_before; /* with `full`: the tally when the transaction began */

@@ -62,6 +62,8 @@ static void set_limit(enum limit limit, bool on)
     t.resolver->limits =
         (struct tx_limits){ on && limit == TREE_NODES, on && limit == TREE_BYTES };
     resolver_full(t.resolver, on && limit == FULL_DISK);
+    /* The built-in recipes must not depend on this budget. */
+    if (t.resolver->full) t.resolver->full_traded_bytes = FULL_TRADED_BYTES_MAX;
 }
 
 static const struct finishing {
@@ -487,6 +489,26 @@ static void a_recipe_replaces_only_small_values_on_a_full_disk(void)
     end();
 }
 
+static void nested_calls_share_the_budget_for_trades(void)
+{
+    begin();
+    IS(run("for i = 1, 9 do tx:create('/' .. i) end"), 0);
+    IS(put_source(
+           "r",
+           "return { trade = function(tx, i) tx:delete('/' .. i) tx:delete('/' .. i + 1) "
+           "tx:create('/new' .. i, ('x'):rep(400)) end }"),
+       0);
+    IS(put_source("m",
+                  "return { one = function(tx) tx:call('r.trade', 1) end, "
+                  "two = function(tx) tx:call('r.trade', 3) tx:call('r.trade', 5) end }"),
+       0);
+    resolver_full(t.resolver, true);
+    t.resolver->full_traded_bytes = FULL_TRADED_BYTES_MAX - 1200;
+    IS(answer(start_call(session, "m", "one"))->code, 0);
+    IS(answer(start_call(session, "m", "two"))->code, ERR_DISK_FULL);
+    end();
+}
+
 static void a_team_cannot_store_recipe_nodes_without_a_source(void)
 {
     struct request q = { .kind = REQUEST_WRITE, .wants_count = 1 };
@@ -525,6 +547,7 @@ int main(void)
     TEST(an_overdue_timer_of_a_built_in_recipe_still_counts_against_its_user);
     TEST(a_recipe_may_delete_its_callers_node_that_an_older_leader_created);
     TEST(a_recipe_replaces_only_small_values_on_a_full_disk);
+    TEST(nested_calls_share_the_budget_for_trades);
     TEST(a_team_cannot_store_recipe_nodes_without_a_source);
     return tap_done();
 }

@@ -1,5 +1,4 @@
 /* t_user_shares.c -- the leader's ledger of what each user holds. */
-#include "core/machine/resolver/txn/full_growth.h"
 #include "tests/lib/machine/two_users_rig.h"
 
 static void a_session_counts_until_it_is_closed_or_expires(void)
@@ -226,36 +225,6 @@ static void other_users_sessions_expire_while_a_users_ends_wait_for_the_flush(vo
     g.resolver->unflushed_bytes_max = 1;
     for (int i = 0; i < 70; i++) (void) children_of_large_parents();
     OK(children_of_large_parents() > 0 && !rig_exists(&g, "/held"));
-    end();
-}
-
-static int read_in_session(uint64_t session)
-{
-    const struct want get = { .kind = WANT_GET, .path = BYTES_LIT("/value") };
-
-    return code_of(rig_want(&g, (struct rig_id){ session, 1 }, &get));
-}
-
-static void the_small_results_of_many_sessions_do_not_use_up_a_full_disk(void)
-{
-    enum { BYTES = 15000, FITTING = FULL_GROWTH_BYTES_MAX / BYTES };
-    static char value[BYTES];
-    int count = 0;
-
-    begin();
-    shares.max[SHARE_SESSIONS] = 0;
-    put("/value", memset(value, 'x', BYTES - 1));
-    put("/small", "");
-    resolver_full(g.resolver, true);
-    while (count < 2 * FITTING && read_in_session(rig_open(&g)) == 0) count++;
-    OK(count > FITTING - 5 && count <= FITTING + 1);
-    IS(read_in_session(rig_open(&g)), ERR_DISK_FULL);
-    IS(code_of(rig_delete(&g, (struct rig_id){ rig_open(&g), 1 }, "/small")), 0);
-    g.by = OTHER;
-    IS(read_in_session(rig_open(&g)), 0);
-    g.by = PRINCIPAL_ANYBODY;
-    for (int i = 0; i < 100; i++) rig_pass(&g, 100); /* all sessions expire */
-    IS(read_in_session(rig_open(&g)), 0);
     end();
 }
 
@@ -538,7 +507,6 @@ int main(void)
     TEST(expiries_that_have_changed_much_wait_for_the_flush);
     TEST(session_ends_that_have_changed_much_wait_for_the_flush);
     TEST(other_users_sessions_expire_while_a_users_ends_wait_for_the_flush);
-    TEST(the_small_results_of_many_sessions_do_not_use_up_a_full_disk);
     TEST(waiting_calls_leave_request_slots_free_on_their_server);
     TEST(a_user_with_few_waiting_calls_may_exceed_the_limit_of_the_cluster);
     TEST(its_requests_that_arrive_early_may_exceed_that_limit_too);

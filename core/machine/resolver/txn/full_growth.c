@@ -5,13 +5,19 @@
 
 enum { SMALL_DATA_BYTES = 4 << 10, SMALL_RESULTS_BYTES = 512 };
 
+/* Only differences have a meaning. */
+static uint64_t tree_bytes(const struct tree_tally *tally)
+{
+    return tally->bytes + tally->overhead_bytes;
+}
+
 static uint64_t stored_bytes(struct resolver *r, const struct asker *a)
 {
     struct session s;
     const bool has_results =
         a->session != 0 && session_read(&r->pending.view, a->session, &s);
 
-    return r->tally.bytes + (has_results ? s.result_bytes : 0);
+    return tree_bytes(&r->tally) + (has_results ? s.result_bytes : 0);
 }
 
 struct full_growth full_growth_begin(struct resolver *r, const struct asker *a)
@@ -23,10 +29,10 @@ struct full_growth full_growth_begin(struct resolver *r, const struct asker *a)
 
 void full_growth_end(struct resolver *r, const struct asker *a, struct full_growth growth)
 {
-    const uint64_t after = growth.user->full_growth_bytes + stored_bytes(r, a);
+    const int64_t total = (int64_t) (growth.user->full_growth_bytes + stored_bytes(r, a) -
+                                     growth.bytes_before);
 
-    growth.user->full_growth_bytes =
-        after > growth.bytes_before ? after - growth.bytes_before : 0;
+    growth.user->full_growth_bytes = total > 0 ? (uint64_t) total : 0;
 }
 
 static bool results_stay_small(struct resolver *r, const struct asker *a,
@@ -51,13 +57,26 @@ bool full_growth_allows(struct resolver *r, const struct asker *a, size_t result
 
     if (u == NULL || u->full_growth_bytes < FULL_GROWTH_BYTES_MAX) return true;
     if (r->tx.tally.bytes > r->tally.bytes + SMALL_DATA_BYTES) return false;
+    if (u->full_growth_bytes >= FULL_GROWTH_BYTES_CEILING &&
+        (int64_t) (tree_bytes(&r->tx.tally) - tree_bytes(&r->tally)) > 0)
+        return false;
     return r->tx.tally.nodes < r->tally.nodes || results_stay_small(r, a, result_bytes);
+}
+
+uint64_t *full_growth_traded(struct resolver *r)
+{
+    struct user_usage *u = r->tx.session == 0 ? NULL : session_usage(r, r->tx.session);
+
+    return u == NULL ? &r->full_traded_bytes : &u->full_traded_bytes;
 }
 
 void full_growth_forget(struct resolver *r)
 {
+    r->full_traded_bytes = 0;
     LIST_EACH(at, &r->usage.all)
     {
-        CONTAINER_OF(at, struct user_usage, member)->full_growth_bytes = 0;
+        struct user_usage *u = CONTAINER_OF(at, struct user_usage, member);
+
+        u->full_growth_bytes = u->full_traded_bytes = 0;
     }
 }

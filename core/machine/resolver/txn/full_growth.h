@@ -2,13 +2,14 @@
  *
  * Stored results and the overdraft of built-in recipes may grow there, so that work can be finished.
  * They take space from the reserve that no compaction gives back. The leader therefore sums up each
- * user's net growth. Beyond a budget, only small additions pass. A new leader counts from zero. */
+ * user's net growth. Beyond a budget, only small additions pass, and beyond a ceiling the tree
+ * cannot grow at all. A new leader counts from zero. */
 #ifndef CORE_MACHINE_RESOLVER_TXN_FULL_GROWTH_H
 #define CORE_MACHINE_RESOLVER_TXN_FULL_GROWTH_H
 
 #include "core/machine/resolver/txn/state.h"
 
-enum { FULL_GROWTH_BYTES_MAX = 2 << 20 };
+enum { FULL_GROWTH_BYTES_MAX = 2 << 20, FULL_GROWTH_BYTES_CEILING = 8 << 20 };
 
 struct full_growth {
     struct user_usage *user; /* NULL: nothing is counted */
@@ -21,6 +22,8 @@ void full_growth_end(struct resolver *r, const struct asker *a, struct full_grow
 
 /* Whether the transaction at hand may be committed with a result of this size. */
 bool full_growth_allows(struct resolver *r, const struct asker *a, size_t result_bytes);
+/* The account for `traded_bytes` of the transaction at hand. */
+uint64_t *full_growth_traded(struct resolver *r);
 void full_growth_forget(struct resolver *r);
 
 #endif
