@@ -120,7 +120,7 @@ struct user_usage {
     uint64_t
         yielding_timers; /* on the leader: its timers up to this order let others pass */
     uint64_t full_growth_bytes;  /* on the leader: what it has added to a full disk */
-    uint64_t full_traded_bytes;  /* likewise: see struct tx */
+    uint64_t full_reserve_bytes; /* likewise: see struct tx */
     struct user_pace pace;       /* of its requests */
     struct user_pace woken_pace; /* of its woken calls, on the leader */
     struct user_pace timer_pace; /* of the timers of its recipes, on the leader */

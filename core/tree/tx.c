@@ -57,7 +57,7 @@ void tx_reset(struct tx *t)
     t->tally = (struct tree_tally){ 0 };
     t->limits = (struct tx_limits){ 0 };
     t->full = t->flush_is_behind = t->resumes_cleanup = false;
-    t->rewritten_bytes = t->traded_bytes = 0;
+    t->rewritten_bytes = t->reserve_bytes = 0;
     t->loaded_before = kv_loaded_bytes(&t->over.view);
     t->seeks_before_us = kv_slow_seeks_us(&t->over.view);
     t->over.marks_passed = 0;
@@ -300,6 +300,13 @@ static bool over(uint64_t max, uint64_t used, uint64_t more)
     return max != 0 && more > 0 && (used > max || more > max - used);
 }
 
+bool tx_take_reserve(struct tx *t, uint64_t bytes)
+{
+    if (t->reserve_bytes + bytes > FULL_RESERVE_BYTES_MAX) return false;
+    t->reserve_bytes += bytes;
+    return true;
+}
+
 /* A waiter that gets its grant trades the two nodes of its place in the queue for one. That must
  * work on a full disk, or a standby would fail just when it has to take over. The deleted nodes
  * may free almost nothing, so all that a trade adds counts against a budget. */
@@ -308,15 +315,10 @@ static bool may_trade(struct tx *t, struct bytes path, uint64_t nodes, uint64_t 
     enum { GRANT_BYTES_MAX = 1024 };
     /* Of a copy, `path` is only the top. */
     const uint64_t path_len = nodes > 1 && path.len < PATH_BYTES_MAX ? PATH_BYTES_MAX : path.len;
-    const uint64_t added = bytes + nodes * tree_overhead_bytes(path_len);
 
-    if (t->tally.nodes + nodes >= t->nodes_before ||
-        t->tally.bytes + bytes > t->bytes_before + GRANT_BYTES_MAX ||
-        t->traded_bytes + added > FULL_TRADED_BYTES_MAX) {
-        return false;
-    }
-    t->traded_bytes += added;
-    return true;
+    return t->tally.nodes + nodes < t->nodes_before &&
+           t->tally.bytes + bytes <= t->bytes_before + GRANT_BYTES_MAX &&
+           tx_take_reserve(t, bytes + nodes * tree_overhead_bytes(path_len));
 }
 
 int tx_check_quotas(struct tx *t, struct bytes path, uint64_t nodes, uint64_t bytes)

@@ -53,7 +53,7 @@ struct tx_limits {
     uint64_t nodes, bytes;
 };
 
-enum { FULL_TRADED_BYTES_MAX = 4 << 20 };
+enum { FULL_RESERVE_BYTES_MAX = 4 << 20 };
 
 struct tx {
     struct kv_overlay over;
@@ -69,7 +69,8 @@ struct tx {
     bool full; /* the disks have no room for more than there is: ERR_DISK_FULL */
     bool flush_is_behind; /* if `full`: large changes already await the state's flush */
     size_t rewritten_bytes; /* counted only while `full` */
-    uint64_t traded_bytes; /* with `full`: added in exchange for deleted nodes, also by its user's earlier ones */
+    /* With `full`: what it and its user's earlier transactions have added without an overdraft. */
+    uint64_t reserve_bytes;
     uint64_t loaded_before; /* kv_loaded_bytes() at its start */
     uint64_t seeks_before_us; /* likewise kv_slow_seeks_us() */
     uint64_t nodes_before, bytes_before; /* with `full`: the tally when the transaction began */
@@ -114,6 +115,9 @@ struct tx_unasked {
 };
 struct tx_unasked tx_unasked_begin(struct tx *t);
 void tx_unasked_end(struct tx *t, struct tx_unasked u);
+
+/* Adds to `reserve_bytes`. False: the budget is used up. */
+bool tx_take_reserve(struct tx *t, uint64_t bytes);
 
 /* Creates the empty TTL node that keeps the path of an expired node taken, unless linger_ms is 0. */
 void tx_append_placeholder(struct tx *t, struct bytes path, uint64_t linger_ms);

@@ -32,7 +32,7 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->full = around->full;
     t->flush_is_behind = around->flush_is_behind;
     t->rewritten_bytes = around->rewritten_bytes;
-    t->traded_bytes = around->traded_bytes;
+    t->reserve_bytes = around->reserve_bytes;
     t->overdraft = around->overdraft;
     t->nodes_before = around->nodes_before;
     t->bytes_before = around->bytes_before;
@@ -78,7 +78,7 @@ int tx_join(struct tx *around, struct tx *t)
     around->tally = t->tally;
     around->cost = t->cost;
     around->rewritten_bytes = t->rewritten_bytes;
-    around->traded_bytes = t->traded_bytes;
+    around->reserve_bytes = t->reserve_bytes;
     kv_overlay_move(&t->over, &around->over, around->zxid);
     return 0;
 }

@@ -77,7 +77,7 @@ static void trades_end(bool has_session, size_t path_len, size_t data_len)
     while (count < STOCK &&
            trade(session, seq += has_session, count, path_len, data_len) == 0)
         count++;
-    OK(count > 500 && (size_t) count * (3 * path_len + data_len) <= FULL_TRADED_BYTES_MAX);
+    OK(count > 500 && (size_t) count * (3 * path_len + data_len) <= FULL_RESERVE_BYTES_MAX);
     IS(code_of(rig_delete(&g, (struct rig_id){ 0 }, name_of('a', STOCK - 1, 0))), 0);
     g.by = OTHER;
     IS(trade(rig_open(&g), 1, count, path_len, data_len), 0);

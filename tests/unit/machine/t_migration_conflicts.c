@@ -479,6 +479,23 @@ static void other_recipes_get_a_limited_time_at_the_end_of_a_migration(void)
     end();
 }
 
+static void small_events_are_deferred_on_a_full_disk_within_its_budget(void)
+{
+    for (int is_used_up = 0; is_used_up < 2; is_used_up++) {
+        begin_with_ephemeral_node();
+        IS(put_source("r", OLD), 0);
+        IS(put_source("r", STAGED("", "") ON_DELETE("note", "tx:delete('/log')")), 0);
+        resolver_full(t.resolver, true);
+        if (is_used_up) t.resolver->full_reserve_bytes = FULL_RESERVE_BYTES_MAX;
+        end_session();
+        resolver_full(t.resolver, false);
+        IS(logged("note", "the disk is full"), is_used_up);
+        finish_migration("r", "/end");
+        STR(data("/log"), is_used_up ? "" : "none");
+        end();
+    }
+}
+
 static void no_large_event_is_deferred_beyond_the_limit_of_the_tree(void)
 {
     begin_with_ephemeral_node();
@@ -652,6 +669,7 @@ int main(void)
     TEST(the_cursor_of_a_migration_may_have_exactly_the_largest_size);
     TEST(other_recipes_add_only_a_limited_amount_to_the_queue_of_a_migration);
     TEST(other_recipes_get_a_limited_time_at_the_end_of_a_migration);
+    TEST(small_events_are_deferred_on_a_full_disk_within_its_budget);
     TEST(no_large_event_is_deferred_beyond_the_limit_of_the_tree);
     TEST(small_events_exceed_the_limit_of_the_tree_only_while_the_queue_is_short);
     TEST(an_expiry_pays_for_deferring_triggers_below_a_large_position);

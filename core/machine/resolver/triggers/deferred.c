@@ -8,7 +8,7 @@
 #include "core/tree/path.h"
 
 enum { INDIRECT_BYTES = 32 << 20, INDIRECT_BYTES_MIN = 4096 };
-enum { OVERDRAFT_BYTES = 16 << 20, OVERDRAFT_BYTES_MIN = 128 };
+enum { OVERDRAFT_BYTES = 16 << 20, OVERDRAFT_BYTES_MIN = 128, RECORD_PATH_BYTES = 64 };
 
 /* A migrating recipe gets no new calls or nodes, so its own deferred work is finite. Other recipes
  * can add to the queue for as long as they run, and no quota covers it. The longer the queue is,
@@ -21,13 +21,14 @@ static bool has_room_for_indirect(const struct node *lead, struct bytes entry)
 }
 
 /* Each trigger gets its own copy of an event. Small entries often clean up, so they may exceed the
- * tree's limit while the queue is short. */
-static bool tree_has_room(const struct tx *t, const struct node *lead, struct bytes entry)
+ * tree's limit while the queue is short. A full disk has one budget for all queues. */
+static bool tree_has_room(struct tx *t, const struct node *lead, struct bytes entry)
 {
     const size_t bytes = entry.len > OVERDRAFT_BYTES_MIN ? entry.len : OVERDRAFT_BYTES_MIN;
 
     if (entry.len <= INDIRECT_BYTES_MIN && lead->children < OVERDRAFT_BYTES / bytes)
-        return true;
+        return !t->full ||
+               tx_take_reserve(t, entry.len + tree_overhead_bytes(RECORD_PATH_BYTES));
     return !t->full &&
            (t->limits.bytes == 0 || t->tally.bytes + entry.len <= t->limits.bytes);
 }

@@ -11,6 +11,11 @@ static uint64_t tree_bytes(const struct tree_tally *tally)
     return tally->bytes + tally->overhead_bytes;
 }
 
+static int64_t growth_of_tx(const struct resolver *r)
+{
+    return (int64_t) (tree_bytes(&r->tx.tally) - tree_bytes(&r->tally));
+}
+
 static uint64_t stored_bytes(struct resolver *r, const struct asker *a)
 {
     struct session s;
@@ -57,26 +62,25 @@ bool full_growth_allows(struct resolver *r, const struct asker *a, size_t result
 
     if (u == NULL || u->full_growth_bytes < FULL_GROWTH_BYTES_MAX) return true;
     if (r->tx.tally.bytes > r->tally.bytes + SMALL_DATA_BYTES) return false;
-    if (u->full_growth_bytes >= FULL_GROWTH_BYTES_CEILING &&
-        (int64_t) (tree_bytes(&r->tx.tally) - tree_bytes(&r->tally)) > 0)
+    if (u->full_growth_bytes >= FULL_GROWTH_BYTES_CEILING && growth_of_tx(r) > 0)
         return false;
     return r->tx.tally.nodes < r->tally.nodes || results_stay_small(r, a, result_bytes);
 }
 
-uint64_t *full_growth_traded(struct resolver *r)
+uint64_t *full_growth_reserve(struct resolver *r)
 {
     struct user_usage *u = r->tx.session == 0 ? NULL : session_usage(r, r->tx.session);
 
-    return u == NULL ? &r->full_traded_bytes : &u->full_traded_bytes;
+    return u == NULL ? &r->full_reserve_bytes : &u->full_reserve_bytes;
 }
 
 void full_growth_forget(struct resolver *r)
 {
-    r->full_traded_bytes = 0;
+    r->full_reserve_bytes = 0;
     LIST_EACH(at, &r->usage.all)
     {
         struct user_usage *u = CONTAINER_OF(at, struct user_usage, member);
 
-        u->full_growth_bytes = u->full_traded_bytes = 0;
+        u->full_growth_bytes = u->full_reserve_bytes = 0;
     }
 }

@@ -22,8 +22,8 @@ void full_growth_end(struct resolver *r, const struct asker *a, struct full_grow
 
 /* Whether the transaction at hand may be committed with a result of this size. */
 bool full_growth_allows(struct resolver *r, const struct asker *a, size_t result_bytes);
-/* The account for `traded_bytes` of the transaction at hand. */
-uint64_t *full_growth_traded(struct resolver *r);
+/* The account for `reserve_bytes` of the transaction at hand. */
+uint64_t *full_growth_reserve(struct resolver *r);
 void full_growth_forget(struct resolver *r);
 
 #endif
