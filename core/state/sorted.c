@@ -52,6 +52,8 @@ static size_t stretch_length(const struct sorted *s, size_t at)
     if (prefix.len == 0) return 0;
     const bool gone = is_deletion(&s->cells[at]);
 
+    if (!gone && prefix.ptr[0] == 't') return 0; /* like results, expiries are deleted soon */
+
     while (end < s->count && (gone ? is_deletion(&s->cells[end]) : s->cells[end].is_new) &&
            s->cells[end].key.len >= prefix.len &&
            memcmp(s->cells[end].key.ptr, prefix.ptr, prefix.len) == 0) {

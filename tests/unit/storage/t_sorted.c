@@ -175,6 +175,19 @@ static void deleted_expiry_cells_are_a_part_of_their_own(void)
     IS(first[2] - first[1], SORTED_STRETCH_MIN);
 }
 
+static void new_expiry_cells_are_no_stretch(void)
+{
+    char key[KEY_MAX];
+
+    fresh();
+    cell("n/a|b", false);
+    for (int i = 0; i < 2 * SORTED_STRETCH_MIN; i++) {
+        snprintf(key, sizeof key, "t%05d/a/b", i);
+        cell(key, true);
+    }
+    IS(part(), 1);
+}
+
 int main(void)
 {
     rng_init(&rng, tap_seed(1));
@@ -185,6 +198,7 @@ int main(void)
     TEST(children_of_two_parents_are_two_parts);
     TEST(new_results_are_no_stretch);
     TEST(deleted_expiry_cells_are_a_part_of_their_own);
+    TEST(new_expiry_cells_are_no_stretch);
     TEST(there_are_never_too_many_parts);
     sorted_fini(&sorted);
     return tap_done();
