@@ -15,8 +15,8 @@
 #include "core/tree/path.h"
 
 enum { SLOTS_A_TURN = 64, MARK_MS = 60000, SWEEP_MS = 1000, TARGET_BYTES_MAX = 256 };
-/* Of the slots that an iteration reads and the lines that it formats. */
-enum { BYTES_A_TURN = 1 << 20 };
+/* Of the slots that an iteration reads and the paths that it formats. */
+enum { BYTES_A_TURN = 1 << 20, WORK_OF_LINE = 16 };
 enum { DUE_BYTES_MAX = 1 << 20 }; /* later transactions are taken from the Paxos log */
 
 /* --- formatting a line --- */
@@ -26,9 +26,12 @@ static bool is_plain(uint8_t c)
     return c > ' ' && c != '"' && c != '\\' && c != '=';
 }
 
-/* Quotes a client's text if it could otherwise be read as several values. */
-static void put_text(struct buf *out, struct bytes text)
+/* Quotes a client's text if it could otherwise be read as several values. Returns the work, in
+ * bytes of plain text. */
+static size_t put_text(struct buf *out, struct bytes text)
 {
+    enum { WORK_OF_ESCAPE = 16 };
+    size_t work = text.len;
     bool plain = text.len > 0;
 
     for (size_t i = 0; i < text.len; i++) plain &= is_plain(text.ptr[i]);
@@ -45,8 +48,10 @@ static void put_text(struct buf *out, struct bytes text)
         }
         i += escape_step(bytes_of(text.ptr + i, text.len - i), step);
         buf_put_text(out, c < ' ' ? "." : step);
+        work += WORK_OF_ESCAPE;
     }
     if (!plain) buf_put_u8(out, '"');
+    return work;
 }
 
 /* Appends the user, as found in the newest state. If the key was deleted, only the key's number
@@ -150,7 +155,6 @@ static bool tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int6
     put_end(&end, t);
     if (a->ops_at > 0) ops.at += a->ops_at;
     do {
-        const size_t len = out->len;
         const bool has_op = reader_left(&ops) > 0;
 
         CHECK(!has_op || op_decode_valid(&ops, &op) == 0);
@@ -158,10 +162,10 @@ static bool tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int6
         buf_printf(out, " do=%s", has_op ? op_name(op.kind) : "nothing");
         if (has_op && op_is_of_tree(op.kind)) {
             buf_printf(out, " path=");
-            put_text(out, op.path);
+            a->turn_bytes += put_text(out, op.path);
         }
         buf_put_bytes_raw(out, buf_bytes(&end));
-        a->turn_bytes += out->len - len;
+        a->turn_bytes += WORK_OF_LINE;
     } while (reader_left(&ops) > 0 && a->turn_bytes < bytes_max);
     buf_fini(&front);
     buf_fini(&end);
@@ -431,7 +435,8 @@ bool audit_log_again(const struct service *s)
 {
     const struct audit_log *a = &s->audit_log;
 
-    return (a->behind || a->due.len > 0) && audit_files_have_room(a->files);
+    return a->files != NULL && (a->behind || a->due.len > 0) &&
+           audit_files_have_room(a->files);
 }
 
 void audit_log_open(struct service *s, const char *data)

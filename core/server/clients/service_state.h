@@ -85,7 +85,7 @@ struct audit_log {
     uint64_t marked_ms, swept_ms;
     uint64_t turn; /* a loop iteration, */
     size_t
-        turn_bytes; /* ... and the slots that it has read and the lines that it has formatted */
+        turn_bytes; /* ... and the slots that it has read and the paths that it has formatted */
     size_t unmarked_bytes; /* written since the last `mark` line */
     bool lost;             /* login or denial lines were lost; they cannot be regenerated */
     struct buf due; /* transactions that await their lines: zxid, time and txn each */

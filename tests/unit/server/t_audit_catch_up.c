@@ -10,12 +10,12 @@
 enum { SLOTS = 10, DATA_BYTES = 600000, ROUNDS = 4 };
 
 enum {
-    LONG_OPS = 3000,
+    LONG_OPS = 3300,
     LONG_PATH_BYTES = 1000
 }; /* their lines fill over three iterations */
 
 static int slots_read;
-static bool has_long_txns, is_writer_full;
+static bool has_long_txns, is_writer_full, has_no_files;
 
 static void put_ops(struct buf *ops)
 {
@@ -51,10 +51,12 @@ int driver_read_log(struct driver *d, uint64_t slot, struct proposal *p)
 struct audit_files *audit_files_open(const char *data, uint64_t *zxid)
 {
     *zxid = 1;
+    if (has_no_files) return NULL;
     return (struct audit_files *) &slots_read; /* never dereferenced */
 }
 bool audit_files_have_room(struct audit_files *f)
 {
+    OK(f != NULL);
     return !is_writer_full;
 }
 void audit_files_put(struct audit_files *f, struct bytes lines)
@@ -171,10 +173,21 @@ static void a_transaction_that_a_full_writer_interrupts_gets_each_line_once(void
     end();
 }
 
+static void a_server_runs_without_audit_files_that_it_cannot_open(void)
+{
+    has_no_files = true;
+    begin(false);
+    OK(!audit_log_again(&service));
+    IS(slots_read_in_an_iteration(), 0);
+    end();
+    has_no_files = false;
+}
+
 int main(void)
 {
     TEST(large_transactions_without_lines_are_read_over_several_iterations);
     TEST(the_lines_of_a_large_transaction_take_several_iterations);
     TEST(a_transaction_that_a_full_writer_interrupts_gets_each_line_once);
+    TEST(a_server_runs_without_audit_files_that_it_cannot_open);
     return tap_done();
 }
