@@ -66,6 +66,13 @@ struct user_shares {
     bool pausing; /* paused work waits for time to pass; the event loop clears it */
 };
 
+/* On the leader: what one user's work has added to a full disk (full_growth.h). */
+struct full_account {
+    uint64_t stored_bytes;  /* data and stored results, less what it has freed */
+    uint64_t tree_bytes;    /* nodes with their overhead, likewise */
+    uint64_t reserve_bytes; /* see struct tx */
+};
+
 /* The changes that one queue of work has added since the leader last had room for more. */
 struct unflushed {
     uint64_t round; /* as the resolver counts those times */
@@ -119,8 +126,7 @@ struct user_usage {
         awaited_allowance; /* on the leader, to find what its calls wait for */
     uint64_t
         yielding_timers; /* on the leader: its timers up to this order let others pass */
-    uint64_t full_growth_bytes;  /* on the leader: what it has added to a full disk */
-    uint64_t full_reserve_bytes; /* likewise: see struct tx */
+    struct full_account full;
     struct user_pace pace;       /* of its requests */
     struct user_pace woken_pace; /* of its woken calls, on the leader */
     struct user_pace timer_pace; /* of the timers of its recipes, on the leader */

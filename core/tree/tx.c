@@ -56,7 +56,7 @@ void tx_reset(struct tx *t)
     t->time_ms = 0;
     t->tally = (struct tree_tally){ 0 };
     t->limits = (struct tx_limits){ 0 };
-    t->full = t->flush_is_behind = t->resumes_cleanup = false;
+    t->full = t->is_overdrawn = t->flush_is_behind = t->resumes_cleanup = false;
     t->rewritten_bytes = t->reserve_bytes = 0;
     t->loaded_before = kv_loaded_bytes(&t->over.view);
     t->seeks_before_us = kv_slow_seeks_us(&t->over.view);
@@ -313,12 +313,10 @@ bool tx_take_reserve(struct tx *t, uint64_t bytes)
 static bool may_trade(struct tx *t, struct bytes path, uint64_t nodes, uint64_t bytes)
 {
     enum { GRANT_BYTES_MAX = 1024 };
-    /* Of a copy, `path` is only the top. */
-    const uint64_t path_len = nodes > 1 && path.len < PATH_BYTES_MAX ? PATH_BYTES_MAX : path.len;
 
     return t->tally.nodes + nodes < t->nodes_before &&
            t->tally.bytes + bytes <= t->bytes_before + GRANT_BYTES_MAX &&
-           tx_take_reserve(t, bytes + nodes * tree_overhead_bytes(path_len));
+           tx_take_reserve(t, bytes + nodes * tree_overhead_bytes(path.len));
 }
 
 int tx_check_quotas(struct tx *t, struct bytes path, uint64_t nodes, uint64_t bytes)

@@ -546,6 +546,8 @@ static int copy_run(struct subtree_copy *c)
     int err = copy_each(c, copy_measure);
 
     if (err == 0) err = tx_check_quotas(c->t, c->to, c->nodes, c->data);
+    /* That check knows only the path of the top. */
+    if (err == 0 && c->t->full && !tx_take_reserve(c->t, c->nodes * tree_overhead_bytes(PATH_BYTES_MAX))) err = ERR_DISK_FULL;
     if (err == 0) err = check_quotas_below(c);
     if (err == 0) copy_each_measured(c, copy_node);
     if (err == 0) copy_counters(c);

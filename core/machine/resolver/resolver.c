@@ -192,6 +192,8 @@ void resolver_stop(struct resolver *r)
     tx_reset(&r->tx);
     bindings_clear(r);
     deployments_clear(r);
+    r->payer = NULL;
+    full_growth_forget(r);
     user_ledger_clear(&r->usage);
     user_ledger_clear(&r->foreign_usage);
     kv_overlay_clear(&r->pending);

@@ -80,7 +80,7 @@ static void trades_end(bool has_session, size_t path_len, size_t data_len)
     OK(count > 500 && (size_t) count * (3 * path_len + data_len) <= FULL_RESERVE_BYTES_MAX);
     IS(code_of(rig_delete(&g, (struct rig_id){ 0 }, name_of('a', STOCK - 1, 0))), 0);
     g.by = OTHER;
-    IS(trade(rig_open(&g), 1, count, path_len, data_len), 0);
+    IS(trade(0, 0, count, path_len, data_len), 0);
     g.by = PRINCIPAL_ANYBODY;
     resolver_full(g.resolver, false);
     resolver_full(g.resolver, true);
@@ -100,42 +100,81 @@ static void nor_empty_nodes_for_data(void)
     trades_end(false, 0, 1024);
 }
 
-static int created;
+enum { CLAIMS_MAX = FULL_OVERDRAFT_BYTES_MAX / (128 + 4 * PATH_BYTES_MAX) + 1 };
 
-/* Stands in for a claim: it adds a node with an overdraft, or deletes the newest. */
-static void run_finisher(struct scripts *s, const struct script_call *call, struct tx *tx,
-                         struct script_result *out)
+static int claims;
+
+/* Stands in for a queue: a claim adds a node with an overdraft, and may then wait. */
+static void run_queue(struct scripts *s, const struct script_call *call, struct tx *tx,
+                      struct script_result *out)
 {
+    const struct tx_creation how = { .ttl_ms = bytes_equal(call->args, BYTES_LIT("lease"))
+                                                   ? 1000
+                                                   : 0 };
     struct buf path = { 0 };
 
     (void) s;
+    out->outcome = SCRIPT_DONE;
+    if (call->cancel) return;
     tx->overdraft = OVERDRAFT_ALL;
-    if (bytes_equal(call->function, BYTES_LIT("done")))
-        out->code = tx_delete(tx, bytes_str(name_of('c', --created, PATH_BYTES_MAX)), -1);
-    else
-        out->code = tx_create(tx, bytes_str(name_of('c', created, PATH_BYTES_MAX)),
-                              BYTES_LIT(""), 0, &path);
-    out->outcome = out->code == 0 ? SCRIPT_DONE : SCRIPT_ERROR;
+    out->code = tx_create_as(tx, bytes_str(name_of('c', claims, PATH_BYTES_MAX)),
+                             BYTES_LIT(""), &how, &path);
+    if (out->code != 0) {
+        out->outcome = SCRIPT_ERROR;
+    } else if (bytes_equal(call->args, BYTES_LIT("wait"))) {
+        out->outcome = SCRIPT_WAIT;
+        buf_put_bytes(&out->paths, BYTES_LIT("/never"));
+    }
     buf_fini(&path);
 }
 
-static int finisher(struct rig_id *id, const char *function)
-{
-    g.ack = id->seq++;
-    return code_of(rig_call(&g, *id, function, "none"));
-}
-
-static void an_overdraft_ends_at_the_ceiling_until_work_is_finished(void)
+static void begin_queue(void)
 {
     begin();
-    struct rig_id id = { rig_open(&g), 0 };
-
-    g.resolver->scripts->run = run_finisher;
+    shares.max[SHARE_SESSIONS] = shares.max[SHARE_WAITING_CALLS] = 0;
+    g.resolver->scripts->run = run_queue;
     resolver_full(g.resolver, true);
-    while (created < STOCK && finisher(&id, "queue.claim") == 0) created++;
-    IS(created, FULL_GROWTH_BYTES_CEILING / tree_overhead_bytes(PATH_BYTES_MAX) + 1);
-    IS(finisher(&id, "queue.done"), 0);
-    IS(finisher(&id, "queue.claim"), 0);
+    claims = 0;
+}
+
+/* Returns the number of claims before the first that fails. */
+static int claim_all(const char *how)
+{
+    struct rig_id id = { rig_open(&g), 0 };
+    const int before = claims;
+
+    for (; claims < before + 2 * CLAIMS_MAX; claims++) {
+        g.ack = strcmp(how, "wait") == 0 ? 0 : id.seq;
+        id.seq++;
+        if (code_of(rig_call(&g, id, "queue.claim", how)) == ERR_DISK_FULL) break;
+    }
+    return claims - before;
+}
+
+static void an_overdraft_ends_until_work_is_finished(void)
+{
+    begin_queue();
+    IS(claim_all("plain"), CLAIMS_MAX);
+    IS(code_of(rig_delete(&g, (struct rig_id){ 0 }, name_of('c', 0, PATH_BYTES_MAX))), 0);
+    IS(claim_all("plain"), 1);
+    g.by = OTHER;
+    IS(claim_all("plain"), CLAIMS_MAX);
+    end();
+}
+
+static void it_also_ends_for_calls_that_write_and_then_wait(void)
+{
+    begin_queue();
+    IS(claim_all("wait"), CLAIMS_MAX);
+    end();
+}
+
+static void it_begins_again_when_the_claims_have_expired(void)
+{
+    begin_queue();
+    IS(claim_all("lease"), CLAIMS_MAX);
+    for (int i = 0; i < 40; i++) rig_pass(&g, 100);
+    IS(claim_all("lease"), CLAIMS_MAX);
     end();
 }
 
@@ -144,6 +183,8 @@ int main(void)
     TEST(the_small_results_of_many_sessions_do_not_use_up_a_full_disk);
     TEST(short_paths_cannot_be_traded_for_long_ones_without_end);
     TEST(nor_empty_nodes_for_data);
-    TEST(an_overdraft_ends_at_the_ceiling_until_work_is_finished);
+    TEST(an_overdraft_ends_until_work_is_finished);
+    TEST(it_also_ends_for_calls_that_write_and_then_wait);
+    TEST(it_begins_again_when_the_claims_have_expired);
     return tap_done();
 }

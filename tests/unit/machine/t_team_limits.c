@@ -63,7 +63,7 @@ static void set_limit(enum limit limit, bool on)
         (struct tx_limits){ on && limit == TREE_NODES, on && limit == TREE_BYTES };
     resolver_full(t.resolver, on && limit == FULL_DISK);
     /* The built-in recipes must not depend on this budget. */
-    if (t.resolver->full) t.resolver->full_reserve_bytes = FULL_RESERVE_BYTES_MAX;
+    if (t.resolver->full) t.resolver->unpaid_full.reserve_bytes = FULL_RESERVE_BYTES_MAX;
 }
 
 static const struct finishing {
@@ -503,7 +503,7 @@ static void nested_calls_share_the_budget_for_trades(void)
                   "two = function(tx) tx:call('r.trade', 3) tx:call('r.trade', 5) end }"),
        0);
     resolver_full(t.resolver, true);
-    t.resolver->full_reserve_bytes = FULL_RESERVE_BYTES_MAX - 1200;
+    t.resolver->unpaid_full.reserve_bytes = FULL_RESERVE_BYTES_MAX - 1200;
     IS(answer(start_call(session, "m", "one"))->code, 0);
     IS(answer(start_call(session, "m", "two"))->code, ERR_DISK_FULL);
     end();

@@ -47,9 +47,10 @@ static bool enqueue(struct resolver *r, struct tx *t, struct bytes recipe,
         return false;
     }
     migration_path(&path, s.lead, "");
-    const bool fits = node_read(&t->over.view, buf_bytes(&path), &lead) &&
-                      tree_has_room(t, &lead, entry) &&
-                      (bytes_equal(member, recipe) || has_room_for_indirect(&lead, entry));
+    const bool fits =
+        node_read(&t->over.view, buf_bytes(&path), &lead) &&
+        (bytes_equal(member, recipe) || has_room_for_indirect(&lead, entry)) &&
+        tree_has_room(t, &lead, entry);
 
     if (fits) buf_printf(&path, "/" DEFERRED_PREFIX "%020" PRIu64, lead.created);
     const bool queued = fits && bookkeeping_put(t, buf_bytes(&path), entry);

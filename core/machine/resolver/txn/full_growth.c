@@ -5,24 +5,13 @@
 
 enum { SMALL_DATA_BYTES = 4 << 10, SMALL_RESULTS_BYTES = 512 };
 
-/* Only differences have a meaning. */
-static uint64_t tree_bytes(const struct tree_tally *tally)
-{
-    return tally->bytes + tally->overhead_bytes;
-}
-
-static int64_t growth_of_tx(const struct resolver *r)
-{
-    return (int64_t) (tree_bytes(&r->tx.tally) - tree_bytes(&r->tally));
-}
-
 static uint64_t stored_bytes(struct resolver *r, const struct asker *a)
 {
     struct session s;
     const bool has_results =
         a->session != 0 && session_read(&r->pending.view, a->session, &s);
 
-    return tree_bytes(&r->tally) + (has_results ? s.result_bytes : 0);
+    return r->tally.bytes + (has_results ? s.result_bytes : 0);
 }
 
 struct full_growth full_growth_begin(struct resolver *r, const struct asker *a)
@@ -34,10 +23,10 @@ struct full_growth full_growth_begin(struct resolver *r, const struct asker *a)
 
 void full_growth_end(struct resolver *r, const struct asker *a, struct full_growth growth)
 {
-    const int64_t total = (int64_t) (growth.user->full_growth_bytes + stored_bytes(r, a) -
-                                     growth.bytes_before);
+    const uint64_t after = growth.user->full.stored_bytes + stored_bytes(r, a);
 
-    growth.user->full_growth_bytes = total > 0 ? (uint64_t) total : 0;
+    growth.user->full.stored_bytes =
+        after > growth.bytes_before ? after - growth.bytes_before : 0;
 }
 
 static bool results_stay_small(struct resolver *r, const struct asker *a,
@@ -60,27 +49,56 @@ bool full_growth_allows(struct resolver *r, const struct asker *a, size_t result
 {
     const struct user_usage *u = principal_usage(r, a);
 
-    if (u == NULL || u->full_growth_bytes < FULL_GROWTH_BYTES_MAX) return true;
+    if (u == NULL || u->full.stored_bytes < FULL_GROWTH_BYTES_MAX) return true;
     if (r->tx.tally.bytes > r->tally.bytes + SMALL_DATA_BYTES) return false;
-    if (u->full_growth_bytes >= FULL_GROWTH_BYTES_CEILING && growth_of_tx(r) > 0)
-        return false;
     return r->tx.tally.nodes < r->tally.nodes || results_stay_small(r, a, result_bytes);
 }
 
-uint64_t *full_growth_reserve(struct resolver *r)
+static struct full_account *payer_account(struct resolver *r)
 {
-    struct user_usage *u = r->tx.session == 0 ? NULL : session_usage(r, r->tx.session);
+    return r->payer == NULL ? &r->unpaid_full : &r->payer->full;
+}
 
-    return u == NULL ? &r->full_reserve_bytes : &u->full_reserve_bytes;
+void full_growth_begin_tx(struct resolver *r)
+{
+    struct full_account *account = payer_account(r);
+
+    /* Nobody is credited for what expires, so an account can overstate its part. */
+    if (account->tree_bytes > r->full_tree_bytes) account->tree_bytes = r->full_tree_bytes;
+    r->tx.reserve_bytes = account->reserve_bytes;
+    r->tx.is_overdrawn =
+        r->payer != NULL && account->tree_bytes >= FULL_OVERDRAFT_BYTES_MAX;
+}
+
+static void add_growth(uint64_t *total, const struct tree_tally *before,
+                       const struct tree_tally *after)
+{
+    const int64_t sum = (int64_t) (*total + after->bytes + after->overhead_bytes -
+                                   before->bytes - before->overhead_bytes);
+
+    *total = sum > 0 ? (uint64_t) sum : 0;
+}
+
+void full_growth_commit_tx(struct resolver *r)
+{
+    struct full_account *account = payer_account(r);
+
+    if (r->tx.reserve_bytes > account->reserve_bytes)
+        account->reserve_bytes = r->tx.reserve_bytes;
+    add_growth(&account->tree_bytes, &r->tally, &r->tx.tally);
+    add_growth(&r->full_tree_bytes, &r->tally, &r->tx.tally);
+}
+
+static void clear_accounts(struct user_ledger *ledger)
+{
+    LIST_EACH(at, &ledger->all)
+    CONTAINER_OF(at, struct user_usage, member)->full = (struct full_account){ 0 };
 }
 
 void full_growth_forget(struct resolver *r)
 {
-    r->full_reserve_bytes = 0;
-    LIST_EACH(at, &r->usage.all)
-    {
-        struct user_usage *u = CONTAINER_OF(at, struct user_usage, member);
-
-        u->full_growth_bytes = u->full_reserve_bytes = 0;
-    }
+    clear_accounts(&r->usage);
+    clear_accounts(&r->foreign_usage);
+    r->unpaid_full = (struct full_account){ 0 };
+    r->full_tree_bytes = 0;
 }

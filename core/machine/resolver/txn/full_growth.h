@@ -2,14 +2,15 @@
  *
  * Stored results and the overdraft of built-in recipes may grow there, so that work can be finished.
  * They take space from the reserve that no compaction gives back. The leader therefore sums up each
- * user's net growth. Beyond a budget, only small additions pass, and beyond a ceiling the tree
- * cannot grow at all. A new leader counts from zero. */
+ * user's net growth. Beyond a budget, only small additions pass. These add up too, so the
+ * overdraft ends at a second limit, and all other additions have a budget that deletions do not
+ * refill (`reserve_bytes` in tx.h). A new leader counts from zero. */
 #ifndef CORE_MACHINE_RESOLVER_TXN_FULL_GROWTH_H
 #define CORE_MACHINE_RESOLVER_TXN_FULL_GROWTH_H
 
 #include "core/machine/resolver/txn/state.h"
 
-enum { FULL_GROWTH_BYTES_MAX = 2 << 20, FULL_GROWTH_BYTES_CEILING = 8 << 20 };
+enum { FULL_GROWTH_BYTES_MAX = 2 << 20, FULL_OVERDRAFT_BYTES_MAX = 8 << 20 };
 
 struct full_growth {
     struct user_usage *user; /* NULL: nothing is counted */
@@ -22,8 +23,10 @@ void full_growth_end(struct resolver *r, const struct asker *a, struct full_grow
 
 /* Whether the transaction at hand may be committed with a result of this size. */
 bool full_growth_allows(struct resolver *r, const struct asker *a, size_t result_bytes);
-/* The account for `reserve_bytes` of the transaction at hand. */
-uint64_t *full_growth_reserve(struct resolver *r);
+
+/* On a full disk, for every transaction. The second call precedes the update of the tally. */
+void full_growth_begin_tx(struct resolver *r);
+void full_growth_commit_tx(struct resolver *r);
 void full_growth_forget(struct resolver *r);
 
 #endif

@@ -70,11 +70,11 @@ void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
     r->tx.limits = r->limits;
     r->tx.full = r->full;
     r->tx.flush_is_behind = r->full && pacing_flush_is_behind(r);
+    if (r->full) full_growth_begin_tx(r);
     r->tx.nodes_before = r->tally.nodes;
     r->tx.bytes_before = r->tally.bytes;
     r->tx.work = &r->work;
     r->tx.session = session;
-    if (r->full) r->tx.reserve_bytes = *full_growth_reserve(r);
     r->tx.ops_max = ops_max;
     r->tx.reserved_allowed = false;
     r->tx.track_reads = false;
@@ -192,7 +192,7 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     const uint64_t cells = r->tx.over.count;
     const struct full_growth growth = r->full ? full_growth_begin(r, a) : (struct full_growth){ 0 };
 
-    if (r->tx.reserve_bytes > 0) *full_growth_reserve(r) = r->tx.reserve_bytes;
+    if (r->full) full_growth_commit_tx(r);
     subtree_prefetches_follow(&r->prefetches, &r->tx.over);
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
     r->tally = r->tx.tally;

@@ -19,6 +19,7 @@ static struct paced_work begin(struct resolver *r, struct user_usage *u,
                                struct user_pace *pace)
 {
     r->prefetches.user = (uintptr_t) u;
+    r->payer = u;
     return (struct paced_work){ .user = u,
                                 .pace = pace,
                                 .unflushed = &pace->unflushed,
@@ -69,6 +70,7 @@ static struct paced_work begin_step(struct resolver *r, struct user_usage *u,
 struct paced_work pacing_of_nobody(struct resolver *r, enum unpaced_kind kind)
 {
     r->prefetches.user = 0;
+    r->payer = NULL;
     return (struct paced_work){ .unflushed = &r->unflushed_of[kind],
                                 .pending_bytes = r->pending.bytes };
 }
@@ -282,7 +284,7 @@ static bool awaits_rules(struct resolver *r, const struct paced_work *w)
                                                       r->tally.access_zxid, w->user->name));
 }
 
-bool pacing_pauses(struct resolver *r, const struct paced_work *w)
+static bool must_pause(struct resolver *r, const struct paced_work *w)
 {
     if (awaits_rules(r, w) || awaits_flush(r, w->unflushed) || w->awaits_cleanup) {
         if (r->shares != NULL) r->shares->pausing = true;
@@ -298,9 +300,18 @@ bool pacing_pauses(struct resolver *r, const struct paced_work *w)
     return pauses;
 }
 
+bool pacing_pauses(struct resolver *r, const struct paced_work *w)
+{
+    const bool pauses = must_pause(r, w);
+
+    if (pauses) r->payer = NULL;
+    return pauses;
+}
+
 void pacing_charge(struct resolver *r, const struct paced_work *w, size_t request_bytes)
 {
     pacing_count_unflushed(r, w);
+    r->payer = NULL;
     if (w->pace == NULL) return;
     const size_t logged_bytes = r->txns.len - w->batch_bytes;
     const size_t bytes = logged_bytes > request_bytes ? logged_bytes : request_bytes;

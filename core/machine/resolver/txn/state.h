@@ -132,8 +132,10 @@ struct resolver {
     uint64_t zxid_inherited;   /* the newest of earlier reigns */
     struct tree_tally tally;   /* of the tree as pending shows it */
     struct tx_limits limits;
-    bool full;                   /* nothing may make the tree larger */
-    uint64_t full_reserve_bytes; /* of work without a user or a session: see struct tx */
+    bool full;                       /* nothing may make the tree larger */
+    struct user_usage *payer;        /* of the work at hand (pacing.h), or NULL */
+    struct full_account unpaid_full; /* of work without a payer */
+    uint64_t full_tree_bytes;        /* the tree's net growth on a full disk */
     uint64_t clock_ms; /* as time_ms below; it is clock_base_ms at clock_from_ms */
     uint64_t clock_base_ms, clock_from_ms;
     uint64_t clock_told_ms; /* of the newest batch taken */
