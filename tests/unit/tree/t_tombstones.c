@@ -9,10 +9,11 @@ static struct kv_overlay unflushed;
 
 static void apply(struct op op)
 {
-    const struct tree_context c = { .zxid = ZXID, .clock_ms = ++clock_ms, .tally = &tally };
+    const struct tree_context c = { .zxid = ZXID, .clock_ms = clock_ms, .tally = &tally };
 
     tree_apply(&unflushed, &c, &op);
     kv_overlay_check(&unflushed);
+    clock_ms++;
 }
 
 static void flush(void)
