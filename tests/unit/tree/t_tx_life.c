@@ -378,6 +378,37 @@ static void what_is_done_inside_counts_as_done_around_it(void)
     tx_fini(&inside);
 }
 
+static void a_nested_call_has_no_overdraft_once_its_user_has_used_it_up(void)
+{
+    struct tx inside;
+
+    fresh();
+    t.full = true;
+    t.overdraft = OVERDRAFT_ALL;
+    t.nodes_before = t.tally.nodes;
+    for (int used_up = 0; used_up < 2; used_up++) {
+        t.is_overdrawn = used_up;
+        tx_begin_inside(&inside, &t);
+        IS(tx_create(&inside, BYTES_LIT("/claim"), BYTES_LIT(""), 0, &created), used_up ? ERR_DISK_FULL : 0);
+        tx_fini(&inside);
+    }
+}
+
+static void a_copy_on_a_full_disk_counts_as_the_longest_paths(void)
+{
+    uint64_t nodes;
+
+    fresh();
+    IS(create("/from/a", TX_PARENTS), 0);
+    keep_tx();
+    t.full = true;
+    t.nodes_before = t.tally.nodes + 10; /* as if it had deleted these */
+    t.bytes_before = t.tally.bytes;
+    IS(tx_copy(&t, BYTES_LIT("/from"), BYTES_LIT("/first"), &nodes), 0);
+    t.reserve_bytes = FULL_RESERVE_BYTES_MAX - tree_overhead_bytes(PATH_BYTES_MAX);
+    IS(tx_copy(&t, BYTES_LIT("/from"), BYTES_LIT("/second"), &nodes), ERR_DISK_FULL);
+}
+
 int main(void)
 {
     seed = tap_seed(1);
@@ -401,6 +432,8 @@ int main(void)
     TEST(every_quota_above_a_node_counts);
     TEST(what_is_done_inside_counts_as_done_around_it);
     TEST(the_whole_tree_has_a_limit_of_the_configuration);
+    TEST(a_nested_call_has_no_overdraft_once_its_user_has_used_it_up);
+    TEST(a_copy_on_a_full_disk_counts_as_the_longest_paths);
     end();
     buf_fini(&created);
     return tap_done();
