@@ -38,6 +38,7 @@ foreach(name t_backup_commands t_cluster_commands t_key_commands t_recipe_comman
   wrap_functions(${name} malloc calloc realloc free) # lib/process/fake_remote.h
 endforeach()
 wrap_functions(t_client_limits replica_submit out_flush_deferred)
+wrap_functions(t_cpu_clock clock_gettime)
 wrap_functions(t_deferred_frames state_ahead state_ahead_cancel state_ahead_get state_is_cold)
 wrap_functions(t_key_commands credentials_take)
 wrap_functions(t_rule_costs memcmp)

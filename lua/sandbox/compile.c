@@ -3,7 +3,7 @@
 #include <ctype.h>
 
 #include "core/base/limits.h"
-#include "core/base/os_time.h"
+#include "lua/sandbox/cpu_clock.h"
 
 enum { PIECE_BYTES = 512 };
 
@@ -16,7 +16,7 @@ struct pieces {
 
 static void measure(struct pieces *p)
 {
-    const uint64_t now_us = os_us(CLOCK_THREAD_CPUTIME_ID);
+    const uint64_t now_us = cpu_clock_ns() / 1000;
 
     p->meter->cpu_us += now_us - p->meter->piece_began_us;
     p->meter->piece_began_us = now_us;
@@ -54,7 +54,7 @@ int compile_text(lua_State *L, const char *title, struct bytes source, uint64_t 
 {
     struct pieces p = { .rest = source, .meter = meter, .cpu_us_max = 1000 * cpu_ms_max };
 
-    if (cpu_ms_max != 0) meter->piece_began_us = os_us(CLOCK_THREAD_CPUTIME_ID);
+    if (cpu_ms_max != 0) meter->piece_began_us = cpu_clock_ns() / 1000;
     const int status = lua_load(L, next_piece, &p, title, "t");
 
     if (cpu_ms_max != 0) measure(&p);
@@ -66,7 +66,7 @@ bool compile_is_stalling(const struct compile_meter *meter, uint64_t cpu_ms_max)
 {
     const uint64_t began_us = meter->piece_began_us;
 
-    return began_us != 0 && os_us(CLOCK_THREAD_CPUTIME_ID) - began_us > 1000 * cpu_ms_max;
+    return began_us != 0 && cpu_clock_ns() / 1000 - began_us > 1000 * cpu_ms_max;
 }
 
 static bool is_in_word(uint8_t c)

@@ -155,7 +155,7 @@ static bool cpu_spent(struct sandbox *s)
     if (s->budget.cpu_ms_max == 0) return false;
     now = s->cpu_last_ns = slow_time_read_cpu_ns() + 1;
     if (s->cpu_first_ns == 0) s->cpu_first_ns = now;
-    return now - s->cpu_first_ns > s->budget.cpu_ms_max * 1000000u;
+    return now > s->cpu_first_ns + s->budget.cpu_ms_max * 1000000u;
 }
 
 uint64_t sandbox_fuel_left(struct sandbox *s)

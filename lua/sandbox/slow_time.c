@@ -1,6 +1,7 @@
 #include "lua/sandbox/slow_time.h"
 
 #include "core/base/os_time.h"
+#include "lua/sandbox/cpu_clock.h"
 
 enum { FREE_NS = 5000000 };
 
@@ -28,7 +29,7 @@ static uint64_t lower(uint64_t a, uint64_t b)
 
 uint64_t slow_time_read_cpu_ns(void)
 {
-    const uint64_t now_ns = os_ns(CLOCK_MONOTONIC), cpu_ns = os_ns(CLOCK_THREAD_CPUTIME_ID);
+    const uint64_t now_ns = os_ns(CLOCK_MONOTONIC), cpu_ns = cpu_clock_ns();
 
     timing.idle_ns = minus(now_ns, cpu_ns);
     timing.began_cpu_ns = lower(timing.began_cpu_ns, cpu_ns);

@@ -370,6 +370,13 @@ def is_alive(pid):
         return False
 
 
+def loop_cpu_s(pid):
+    """The CPU time of a server's event loop."""
+    with open("/proc/{0}/task/{0}/stat".format(pid)) as file:
+        ticks = file.read().rpartition(")")[2].split()[11:13]
+    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
+
+
 def memory_kb(pid):
     with open("/proc/%d/status" % pid) as file:
         return int(next(line for line in file if line.startswith("VmRSS")).split()[1])

@@ -11,8 +11,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import (Connection, Server, Skip, begin, free_port, make_folder, pack,  # noqa: E402
-                      refusal, rule, run, same, wait_for)
+from tidelock import (Connection, Server, Skip, begin, free_port, loop_cpu_s, make_folder,  # noqa: E402
+                      pack, refusal, rule, run, same, wait_for)
 import zk_client as zk  # noqa: E402
 
 begin(180)
@@ -113,12 +113,6 @@ def writes_that_no_meter_counts_still_end_the_leaders_turn():
     assert "an iteration of the event loop was slow" not in own.servers[0].text()
 
 
-def loop_cpu_s(pid):
-    with open("/proc/%d/task/%d/stat" % (pid, pid), encoding="ascii") as stat:
-        ticks = stat.read().rsplit(")", 1)[1].split()[11:13]
-    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
-
-
 @rule
 def a_multi_whose_work_no_meter_counts_ends_by_the_clock():
     """Each copy passes the marks of 20,000 deleted nodes, in two gaps that displace each other."""
@@ -195,17 +189,11 @@ def create_with_acl(client, path, entries):
                      + acl + bytes(4))[0]
 
 
-def loop_seconds():
-    with open("/proc/{0}/task/{0}/stat".format(open_server.pid), encoding="ascii") as stat:
-        ticks = stat.read().rpartition(")")[2].split()[11:13]
-    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
-
-
 @rule
 def repeated_acl_entries_times_logins_take_linear_time():
-    client, before = client_with_logins(), loop_seconds()
+    client, before = client_with_logins(), loop_cpu_s(open_server.pid)
     same(create_with_acl(client, b"/auth", [(b"auth", b"")] * 60000), zk.OK)
-    assert loop_seconds() - before < 5  # a quadratic search takes half a minute
+    assert loop_cpu_s(open_server.pid) - before < 5  # a quadratic search takes half a minute
     same(struct.unpack_from(">i", client.do(6, zk.text(b"/auth"))[1])[0], 100)
 
 
@@ -289,10 +277,10 @@ def the_listings_of_a_connection_do_not_multiply_the_cost_of_its_events():
         same(client.do(ADD_WATCH, zk.text(b"/d" * depth) + struct.pack(">i", 1))[0], zk.OK)
     with Connection(address, timeout=60) as c:
         def seconds_of(ops):
-            before = loop_seconds()
+            before = loop_cpu_s(open_server.pid)
             c.call("multi", ops)
             same(client.do(zk.EXISTS, zk.seen("/"))[0], zk.OK)
-            return loop_seconds() - before
+            return loop_cpu_s(open_server.pid) - before
         paths = ["%s/%d" % (deep, i) for i in range(900)]
         seconds_of([["create", path, b"", {"parents": True}] for path in paths[:1]])
         seconds_of([["create", path, b""] for path in paths[1:]])
@@ -372,12 +360,12 @@ def closing_a_connection_does_not_visit_the_queries_of_others():
         wait_for(lambda: c.call("status")["requests"] > 50000, "the queries wait")
         count = c.call("status")["connections"]
         open_server.process.send_signal(signal.SIGSTOP)
-        before = loop_seconds()
+        before = loop_cpu_s(open_server.pid)
         for one in idle:
             one.close()
         open_server.process.send_signal(signal.SIGCONT)
         wait_for(lambda: c.call("status")["connections"] <= count - len(idle), "they are closed")
-        seconds = loop_seconds() - before
+        seconds = loop_cpu_s(open_server.pid) - before
         for one in busy:
             one.close()
     assert seconds < 0.4, "%.1f s of CPU time" % seconds

@@ -12,7 +12,7 @@ import termios
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import PATIENT, begin, pack, refusal, rule, run, same, wait_for  # noqa: E402
+from tidelock import PATIENT, begin, loop_cpu_s, pack, refusal, rule, run, same, wait_for  # noqa: E402
 import zk_client as zk  # noqa: E402
 
 begin(300)
@@ -98,12 +98,6 @@ def slow_triggers_of_an_expiry_get_no_extra_budgets():
         errors = {f["name"]: f["last_error"] for f in root.call("recipe.stats")["functions"]}
     assert "CPU time limit" in errors["slow0._slow"], errors
     assert "earlier triggers" in errors["slow3._slow"], errors
-
-
-def loop_cpu_s(pid):
-    with open("/proc/{0}/task/{0}/stat".format(pid), encoding="ascii") as stat:
-        ticks = stat.read().rpartition(")")[2].split()[11:13]
-    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
 
 
 def unsent_bytes(c):

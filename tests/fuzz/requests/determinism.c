@@ -4,12 +4,14 @@
 #include <sys/types.h>
 #include <time.h>
 
+#include "lua/sandbox/cpu_clock.h"
 #include "tests/fuzz/requests/cluster.h"
 
 /* CLOCK_BOOTTIME must agree with node_time(), because the service and the leader share users' pauses. */
 int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
 {
-    const uint64_t us = clock == CLOCK_THREAD_CPUTIME_ID ? cluster_cpu_ns() / 1000
+    const uint64_t us = clock == CLOCK_THREAD_CPUTIME_ID || clock == CLOCK_THREAD_TICKS
+                            ? cluster_cpu_ns() / 1000
                         : clock == CLOCK_REALTIME || clock == CLOCK_BOOTTIME
                             ? cluster_now_us()
                             : cluster_monotonic_us();

@@ -42,7 +42,7 @@ static const char *run(const char *body)
     return bench_text(&b, bench_call(&b, 1, "h.f", "{}"));
 }
 
-static bool has(const char *text, const char *part)
+static inline bool has(const char *text, const char *part)
 {
     if (strstr(text, part) != NULL) return true;
     printf("# \"%s\" is not in \"%s\"\n", part, text);

@@ -2,7 +2,7 @@
 #include "core/base/errors.h"
 #include "core/base/rng.h"
 #include "lua/sandbox/field_chains.h"
-#include "core/base/os_time.h"
+#include "lua/sandbox/cpu_clock.h"
 #include "tests/lib/recipes/sandbox_rig.h"
 
 static const char *run_repeated(const char *first, const char *part, int count)
@@ -179,12 +179,12 @@ static int slow_loads;
 /* The second line of each source runs only while it loads. */
 static void spin_on_line_2(struct line_observer *o, lua_State *L, lua_Debug *at)
 {
-    const uint64_t until_us = os_us(CLOCK_THREAD_CPUTIME_ID) + 25000;
+    const uint64_t until_us = cpu_clock_ns() / 1000 + 25000;
 
     (void) o, (void) L;
     if (at->currentline != 2) return;
     slow_loads++;
-    while (os_us(CLOCK_THREAD_CPUTIME_ID) < until_us) continue;
+    while (cpu_clock_ns() / 1000 < until_us) continue;
 }
 
 static void the_loads_of_nested_calls_share_the_time_of_the_outermost(void)

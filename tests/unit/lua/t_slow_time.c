@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "core/base/limits.h"
-#include "core/base/os_time.h"
+#include "lua/sandbox/cpu_clock.h"
 #include "lua/sandbox/sandbox.h"
 #include "lua/sandbox/keys.h"
 #include "tests/lib/tap.h"
@@ -14,19 +14,17 @@ static struct sandbox s;
 
 static int spin(lua_State *L)
 {
-    const uint64_t until_us =
-        os_us(CLOCK_THREAD_CPUTIME_ID) + *(uint64_t *) lua_touserdata(L, 1);
+    const uint64_t until_us = cpu_clock_ns() / 1000 + *(uint64_t *) lua_touserdata(L, 1);
 
-    while (os_us(CLOCK_THREAD_CPUTIME_ID) < until_us) continue;
+    while (cpu_clock_ns() / 1000 < until_us) continue;
     return 0;
 }
 
 static int spin_checked(lua_State *L)
 {
-    const uint64_t until_us =
-        os_us(CLOCK_THREAD_CPUTIME_ID) + *(uint64_t *) lua_touserdata(L, 1);
+    const uint64_t until_us = cpu_clock_ns() / 1000 + *(uint64_t *) lua_touserdata(L, 1);
 
-    while (os_us(CLOCK_THREAD_CPUTIME_ID) < until_us) sandbox_check_stall(L);
+    while (cpu_clock_ns() / 1000 < until_us) sandbox_check_stall(L);
     return 0;
 }
 
@@ -94,10 +92,10 @@ static bool pushes_keys;
 
 static int spin_over_keys(lua_State *L)
 {
-    const uint64_t until_us = os_us(CLOCK_THREAD_CPUTIME_ID) + 2000000;
+    const uint64_t until_us = cpu_clock_ns() / 1000 + 2000000;
 
     lua_newtable(L);
-    for (; os_us(CLOCK_THREAD_CPUTIME_ID) < until_us; lua_settop(L, 2)) {
+    for (; cpu_clock_ns() / 1000 < until_us; lua_settop(L, 2)) {
         s.is_check_due = true;
         lua_pushnil(L);
         if (pushes_keys) key_push(L, &(struct key){ .integer = 1 });
