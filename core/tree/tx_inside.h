@@ -1,4 +1,4 @@
-/* tx_inside.h -- what tx.c (single nodes) and tx_subtree.c share. */
+/* tx_inside.h -- what tx.c (single nodes), tx_subtree.c and tx_quota.c share. */
 #ifndef CORE_TREE_TX_INSIDE_H
 #define CORE_TREE_TX_INSIDE_H
 
