@@ -129,6 +129,12 @@ void behind_freeze(struct behind *b, struct kv_overlay *dirty, uint64_t slot)
     pthread_mutex_unlock(&b->lock);
 }
 
+void behind_note_unchanged(struct behind *b, uint64_t slot)
+{
+    if (behind_phase(b) == BEHIND_EMPTY && atomic_load(&b->flushed) == b->frozen_slot)
+        atomic_store(&b->flushed, b->frozen_slot = slot);
+}
+
 /* The layer is through. The memory of the last one may still be in the thread's hands. */
 static void let_go(struct behind *b)
 {

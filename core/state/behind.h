@@ -61,6 +61,8 @@ static inline enum behind_phase behind_phase(const struct behind *b)
 
 /* Takes all changes of `dirty`, which are the state at `slot`. The phase is EMPTY. */
 void behind_freeze(struct behind *b, struct kv_overlay *dirty, uint64_t slot);
+/* No change up to `slot` is left to freeze. After a start, only this tells which slot is on disk. */
+void behind_note_unchanged(struct behind *b, uint64_t slot);
 /* Renews the cache by some cells of a written layer, `bytes_max` or one at least. */
 void behind_settle(struct behind *b, struct cache *cache, size_t bytes_max);
 /* Makes an idle writing thread check the disk now. */

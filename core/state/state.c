@@ -208,7 +208,10 @@ static bool awaits_reclaim(const struct state *s)
 /* All that is dirty is frozen, if it may be now; R1. */
 static bool freeze(struct state *s)
 {
-    if (s->dirty.count == 0) return true;
+    if (s->dirty.count == 0) {
+        behind_note_unchanged(&s->behind, s->slot);
+        return true;
+    }
     if (behind_phase(&s->behind) != BEHIND_EMPTY || awaits_reclaim(s)) return false;
     s->generation++;
     behind_freeze(&s->behind, &s->dirty, s->slot);

@@ -145,4 +145,17 @@ def a_folder_gets_backups_and_keeps_those_that_were_asked_for() -> None:
     client.drop()
 
 
+@rule
+def a_restarted_server_without_a_quorum_supplies_a_backup() -> None:
+    survivor, file = cluster.follower(), os.path.join(folder, "survivor")
+    cluster.wait_equal()
+    zxid = cluster.told(survivor)["zxid"]
+    for node in {1, 2, 3} - {survivor}:
+        cluster.kill(node)
+    cluster.restart(survivor)  # it flushes its state as it stops, and has nothing to apply again
+    done = command("backup", "save", "--any", file, servers=cluster.addresses[survivor - 1])
+    same(done.returncode, 0, "exit status: " + done.stderr)
+    same(json.loads(command("backup", "show", file, "-o", "json").stdout)["zxid"], zxid)
+
+
 run(cluster.log_tails)
