@@ -13,25 +13,6 @@
 
 #define PART_SUFFIX ".part"
 
-uint64_t archived_find(const char *folder, uint64_t founding, uint64_t slot,
-                       char name[ARCHIVED_NAME_MAX], uint64_t *next)
-{
-    DIR *dir = opendir(folder);
-    uint64_t first, last, best = 0;
-
-    *next = 0;
-    if (dir == NULL) return UINT64_MAX;
-    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
-        if (!archived_read(e->d_name, founding, &first, &last)) continue;
-        if (first > slot && (*next == 0 || first < *next)) *next = first;
-        if (first > slot || last < slot || last <= best) continue;
-        best = last;
-        archived_name(name, founding, first, last);
-    }
-    closedir(dir);
-    return best;
-}
-
 static int by_cluster_and_slot(const void *a, const void *b)
 {
     const struct archived_file *x = a, *y = b;
@@ -54,6 +35,20 @@ int archived_list(const char *folder, const uint64_t *founding, struct buf *file
     if (files->len > 0)
         qsort(files->ptr, files->len / sizeof f, sizeof f, by_cluster_and_slot);
     return 0;
+}
+
+const struct archived_file *archived_find(const struct buf *files, size_t *at,
+                                          uint64_t slot, uint64_t *next)
+{
+    const struct archived_file *all = (const void *) files->ptr, *best = NULL;
+    const size_t count = files->len / sizeof *all;
+
+    for (; *at < count && all[*at].first <= slot; ++*at) {
+        if (all[*at].last >= slot && (best == NULL || all[*at].last > best->last))
+            best = &all[*at];
+    }
+    *next = *at < count ? all[*at].first : 0;
+    return best;
 }
 
 static uint64_t slot_after(const struct archived_file *r, uint64_t slot)

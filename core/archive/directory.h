@@ -6,17 +6,16 @@
 #include "core/backup/archived.h"
 #include "core/base/bytes.h"
 
-/* Finds the file that contains `slot`, sets `name`, and returns the file's last slot. If
- * several files match, the one that ends latest is used. If none matches, returns 0 and sets
- * `next` to the next archived slot (0 if none). Returns (uint64_t) -1 with errno if the
- * directory cannot be read. */
-uint64_t archived_find(const char *folder, uint64_t founding, uint64_t slot,
-                       char name[ARCHIVED_NAME_MAX], uint64_t *next);
-
 /* Appends a struct archived_file for each file of the cluster, or of all clusters if
  * `founding` is NULL. The entries are sorted by cluster and first slot. Returns 0 or an
  * errno. */
 int archived_list(const char *folder, const uint64_t *founding, struct buf *files);
+
+/* Returns the file in one cluster's list that contains `slot` and ends latest, or NULL. Sets `next`
+ * to the first slot of the next later file, or 0. The search starts at the index `at` and advances
+ * it, so that it can go on for a slot behind the returned file. */
+const struct archived_file *archived_find(const struct buf *files, size_t *at,
+                                          uint64_t slot, uint64_t *next);
 
 struct archived_survey {
     /* The cluster's lowest and highest archived slots, or 0 if nothing is archived. */

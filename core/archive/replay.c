@@ -1,6 +1,5 @@
 #include "core/archive/replay.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -93,14 +92,17 @@ static bool on_slot(void *ctx, uint64_t slot, struct proposal *p)
 
 /* --- the files --- */
 
-static int apply_file(struct archive_replay *r, const char *name, uint64_t last)
+static int apply_file(struct archive_replay *r, const struct archived_file *file)
 {
     struct replay_scan reading = { r, 0 };
+    char name[ARCHIVED_NAME_MAX];
+
+    archived_name(name, file->founding, file->first, file->last);
     const int code =
         archive_read(r->ask->archive, name, r->head->founding, on_slot, &reading, r->why);
 
     if (code != 0 || reading.code != 0) return code != 0 ? code : reading.code;
-    if (r->ended || machine_slot(r->machine) >= last) return 0;
+    if (r->ended || machine_slot(r->machine) >= file->last) return 0;
     return refuse(r, ERR_DAMAGED,
                   "the archive file %.600s/%s ends before the log position in its name: "
                   "replace the file with an intact copy",
@@ -114,33 +116,26 @@ static bool has_reached_target(const struct archive_replay *r)
     return r->ended || (r->ask->to_zxid != 0 && r->machine->zxid == r->ask->to_zxid);
 }
 
-static int apply_files(struct archive_replay *r)
+static int apply_files(struct archive_replay *r, const struct buf *files)
 {
-    char name[ARCHIVED_NAME_MAX];
-    uint64_t next;
+    int code = 0;
 
-    while (!has_reached_target(r)) {
+    for (size_t at = 0; code == 0 && !has_reached_target(r);) {
         const uint64_t slot = machine_slot(r->machine) + 1;
-        const uint64_t last =
-            archived_find(r->ask->archive, r->head->founding, slot, name, &next);
+        uint64_t next;
+        const struct archived_file *file = archived_find(files, &at, slot, &next);
 
-        if (last == UINT64_MAX) {
-            snprintf(r->why, ARCHIVE_WHY_MAX, "cannot read the archive %.700s: %s",
-                     r->ask->archive, strerror(errno));
-            return ERR_IO;
-        }
-        if (last == 0 && next != 0) {
+        if (file == NULL && next != 0) {
             return refuse(r, ERR_DAMAGED,
                           "log entries %" PRIu64 " to %" PRIu64
                           " are missing from the archive: use a later backup, or restore "
                           "to an earlier point",
                           slot, next - 1);
         }
-        if (last == 0) return 0;
-        const int code = apply_file(r, name, last);
-        if (code != 0) return code;
+        if (file == NULL) break;
+        code = apply_file(r, file);
     }
-    return 0;
+    return code;
 }
 
 /* --- the whole --- */
@@ -166,12 +161,11 @@ static int expect_reachable(struct archive_replay *r)
 }
 
 /* An empty directory is usually a wrong path or a file system that is not mounted. */
-static int expect_archive(struct archive_replay *r)
+static int list_files(struct archive_replay *r, struct buf *files)
 {
-    struct archived_survey s;
-    const int error = archived_survey(r->ask->archive, r->head->founding, 1, &s);
+    const int error = archived_list(r->ask->archive, &r->head->founding, files);
 
-    if (has_reached_target(r) || s.last != 0) return 0;
+    if (has_reached_target(r) || files->len > 0) return 0;
     if (error != 0) {
         return refuse(r, ERR_IO, "cannot read the archive %.600s: %s", r->ask->archive,
                       strerror(error));
@@ -226,11 +220,13 @@ static int expect_reached(struct archive_replay *r)
 
 int replay_advance(struct archive_replay *r)
 {
+    struct buf files = { 0 };
     int code = expect_reachable(r);
 
     r->ends_early = false;
-    if (code == 0 && r->ask->archive != NULL) code = expect_archive(r);
-    if (code == 0 && r->ask->archive != NULL) code = apply_files(r);
+    if (code == 0 && r->ask->archive != NULL) code = list_files(r, &files);
+    if (code == 0) code = apply_files(r, &files);
+    buf_fini(&files);
     return code == 0 ? expect_reached(r) : code;
 }
 

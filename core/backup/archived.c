@@ -21,13 +21,3 @@ bool archived_parse(const char *name, struct archived_file *f)
     archived_name(same, f->founding, f->first, f->last);
     return strcmp(same, name) == 0;
 }
-
-bool archived_read(const char *name, uint64_t founding, uint64_t *first, uint64_t *last)
-{
-    struct archived_file f;
-
-    if (!archived_parse(name, &f)) return false;
-    *first = f.first;
-    *last = f.last;
-    return f.founding == founding;
-}

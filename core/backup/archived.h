@@ -16,7 +16,5 @@ struct archived_file {
 bool archived_parse(const char *name, struct archived_file *f);
 void archived_name(char name[ARCHIVED_NAME_MAX], uint64_t founding, uint64_t first,
                    uint64_t last);
-/* Returns false if the file does not belong to this cluster's archive. */
-bool archived_read(const char *name, uint64_t founding, uint64_t *first, uint64_t *last);
 
 #endif

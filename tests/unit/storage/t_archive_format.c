@@ -104,8 +104,9 @@ static void the_file_that_reaches_furthest_is_chosen_among_this_clusters_files(v
         uint64_t slot, last, next;
     } cases[] = { { 1, 0, 2 },   { 2, 5, 4 },    { 4, 9, 20 },  { 9, 9, 20 },
                   { 10, 0, 20 }, { 20, 20, 25 }, { 39, 39, 0 }, { 40, 0, 0 } };
-    char directory[200], name[ARCHIVED_NAME_MAX];
-    uint64_t next, first, last;
+    char directory[200];
+    struct buf list = { 0 };
+    uint64_t next;
     struct archived_survey s;
 
     OK(scratch_make(directory, sizeof directory, "archive"));
@@ -113,12 +114,20 @@ static void the_file_that_reaches_furthest_is_chosen_among_this_clusters_files(v
         touch(directory, CLUSTER_ID, files[i], "");
     touch(directory, CLUSTER_ID + 1, (uint64_t[]){ 1, 99 }, "");
     touch(directory, CLUSTER_ID, (uint64_t[]){ 1, 99 }, ".123.part");
+    IS(archived_list(directory, &(uint64_t){ CLUSTER_ID }, &list), 0);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        IS(archived_find(directory, CLUSTER_ID, cases[i].slot, name, &next), cases[i].last);
+        const struct archived_file *file =
+            archived_find(&list, &(size_t){ 0 }, cases[i].slot, &next);
+
+        IS(file == NULL ? 0 : file->last, cases[i].last);
         IS(next, cases[i].next);
-        if (cases[i].last == 0) continue;
-        OK(archived_read(name, CLUSTER_ID, &first, &last) && last == cases[i].last);
     }
+    size_t at = 0;
+
+    IS(archived_find(&list, &at, 2, &next)->last, 5);
+    IS(archived_find(&list, &at, 6, &next)->last, 9);
+    OK(archived_find(&list, &at, 10, &next) == NULL && next == 20);
+    buf_fini(&list);
     IS(archived_survey(directory, CLUSTER_ID, 1, &s), 0);
     OK(s.first == 2 && s.last == 39 && s.gap_last == 29 && s.missing == 1 &&
        s.resume == 10);
@@ -127,7 +136,7 @@ static void the_file_that_reaches_furthest_is_chosen_among_this_clusters_files(v
     scratch_wipe(directory);
     IS(archived_survey(directory, CLUSTER_ID, 7, &s), ENOENT);
     OK(s.last == 0 && s.missing == 7 && s.resume == 7);
-    OK(archived_find(directory, CLUSTER_ID, 1, name, &next) == UINT64_MAX);
+    IS(archived_list(directory, NULL, &list), ENOENT);
 }
 
 int main(void)

@@ -202,16 +202,17 @@ static const char *files(void)
     const char *text = "";
 
     for (int i = 0; i < count; free(entries[i++])) {
-        uint64_t first = 0, last = 0;
+        struct archived_file f = { 0 };
 
         if (entries[i]->d_name[0] == '.') continue;
-        OK(archived_read(entries[i]->d_name, FOUNDING, &first, &last));
+        OK(archived_parse(entries[i]->d_name, &f) && f.founding == FOUNDING);
         const int fd = open(formatted("%s/%s", folder, entries[i]->d_name), O_RDONLY);
         const bool is_own = lseek(fd, 0, SEEK_END) > 0 && lseek(fd, 0, SEEK_SET) == 0;
 
-        if (is_own) check_file(fd, first, last);
+        if (is_own) check_file(fd, f.first, f.last);
         close(fd);
-        text = formatted(is_own ? "%s%d-%d " : "%s(%d-%d) ", text, (int) first, (int) last);
+        text = formatted(is_own ? "%s%d-%d " : "%s(%d-%d) ", text, (int) f.first,
+                         (int) f.last);
     }
     if (count >= 0) free(entries);
     return text;
@@ -437,8 +438,6 @@ static void a_survey_finds_the_highest_gap_among_unsorted_and_nested_files(void)
     static const uint64_t ranges[][2] = { { 21, 30 }, { 3, 10 },  { 13, 20 },
                                           { 4, 5 },   { 31, 31 }, { 11, 11 } };
     struct archived_survey s;
-    char name[ARCHIVED_NAME_MAX];
-    uint64_t next;
     const int unused = dup(1);
 
     close(unused);
@@ -447,8 +446,6 @@ static void a_survey_finds_the_highest_gap_among_unsorted_and_nested_files(void)
     IS(archived_survey(folder, FOUNDING, 1, &s), 0);
     OK(s.first == 3 && s.last == 31 && s.gap_last == 12 && s.missing == 1 &&
        s.resume == 12);
-    IS(archived_find(folder, FOUNDING, 12, name, &next), 0);
-    IS(next, 13);
     IS(archived_probe(folder), 0);
     IS(fcntl(unused, F_GETFD), -1);
 }
