@@ -97,7 +97,7 @@ struct script_event {
     struct bytes path;
     struct bytes data;   /* what is there now; null: null data, or nothing */
     struct bytes before; /* what was there before that write */
-    size_t op_end; /* the offset behind the write in tx->ops; 0: none; SIZE_MAX: tx_judge() */
+    size_t op_end, judged_end; /* the offset behind the write in tx->ops or tx->judged; 0: none */
     const struct tx *written_in; /* whose ops those are; NULL: the run's own */
     int64_t due_ms, missed; /* UTC; how many times before it were left out */
     const char *payer;      /* of a built-in recipe's timer: the user that it counts against */

@@ -535,7 +535,8 @@ static int tx_object_value(lua_State *L)
     } else if (strcmp(name, "user") == 0) {
         push_user(L, run);
     } else if (strcmp(name, "caller") == 0) {
-        if (run->via[0] != '\0') lua_pushstring(L, run->via);
+        if (run->has_unknown_caller) lua_pushnil(L);
+        else if (run->via[0] != '\0') lua_pushstring(L, run->via);
         else push_user(L, run);
     } else {
         lua_pushnil(L);

@@ -136,6 +136,7 @@ struct tx_run {
     void (*step)(lua_State *L, struct tx_run *run, struct bytes what);
     const char *default_user; /* tx.user if no client caused the run; may be "" */
     const char *via;          /* tx.caller if that is not tx.user; else "" */
+    bool has_unknown_caller; /* CALLER_UNKNOWN of recipe_caller.h */
     const char *owner;        /* of the running recipe; "": none */
     bool is_built_in;         /* likewise */
     uint64_t old_version;     /* likewise: its zxid if it has been replaced or removed; else 0 */

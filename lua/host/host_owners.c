@@ -26,7 +26,8 @@ enum owner_verdict host_enter(struct host_frame *f, const struct recipe_source *
     caller_enter(&f->caller, f == first ? NULL : &f[-1].caller, f->run.tx,
                  f->scope.owner.name, event);
     if (f == first) f->run.host->inherited = f->run.tx->overdraft;
-    f->run.via = f->caller.via;
+    f->run.has_unknown_caller = strcmp(f->caller.via, CALLER_UNKNOWN) == 0;
+    f->run.via = f->run.has_unknown_caller ? "" : f->caller.via;
     f->run.is_built_in = source->shipped;
     f->run.old_version = source->version;
     f->run.owner = f->scope.owner.name;

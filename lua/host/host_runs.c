@@ -521,7 +521,7 @@ static void end_inside(lua_State *L, struct host_frame *f, struct tx_run *run)
             lua_pushnil(L);
         fault_raise_again(L, out->code, buf_bytes(&out->message));
     }
-    const size_t joined_at = run->tx->ops.len;
+    const struct caller_position joined_at = caller_position(run->tx);
 
     if (tx_join(run->tx, &f->tx) != 0) {
         fault_raise(L, ERR_TOO_LARGE,

@@ -10,6 +10,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/machine/recipe_caller.h"
 #include "core/machine/migration_state.h"
 #include "core/machine/resolver/triggers/triggers.h"
 #include "core/machine/resolver/txn/pacing.h"
@@ -206,12 +207,13 @@ static int run_proposed(struct events *e, struct tx *t)
 
     e->hears = HEARS_JUDGES;
     while (code == 0 && reader_left(&reader) > 0) {
-        struct script_event event = { .kind = OP_CREATE, .op_end = SIZE_MAX };
+        struct script_event event = { .kind = OP_CREATE };
         const struct binding *b;
         struct node n;
 
         event.path = read_bytes(&reader, PATH_BYTES_MAX);
         event.data = read_bytes(&reader, SIZE_MAX);
+        event.judged_end = t->judged.len - reader_left(&reader);
         b = path_is_reserved(event.path) ? NULL : event_next(e, NULL, event.path);
         if (b == NULL) continue;
         if (node_read(&t->over.view, event.path, &n)) {
@@ -224,7 +226,7 @@ static int run_proposed(struct events *e, struct tx *t)
         else code = fail_cost(e->r, t, code);
     }
     e->hears = hears;
-    buf_clear(&t->judged);
+    caller_clear_judged(t);
     return code;
 }
 

@@ -139,10 +139,11 @@ static void run_apart(struct chain *c, const struct binding *b,
         return;
     }
     const uint64_t work = c->events.r->work, fuel_before = c->events.fuel;
+    const struct caller_position joined_at = caller_position(&c->tx);
 
     tx_begin_inside(&inside, &c->tx);
     if (run_well(c, &inside, b, event, &s)) {
-        caller_join(&c->tx, &inside, s.at);
+        caller_join(&c->tx, &inside, joined_at);
         s.end = c->tx.ops.len;
         buf_put(&c->stretches, &s, sizeof s);
     } else {
