@@ -3,6 +3,7 @@
 #include "core/machine/later_share.h"
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/timer_failures.h"
+#include "core/machine/resolver/txn/full_growth.h"
 #include "core/tree/quota.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_teams.h"
@@ -426,6 +427,35 @@ static void the_successor_of_a_built_in_recipes_timer_counts_against_the_same_us
     end();
 }
 
+static void on_a_full_disk_health_timeouts_count_against_the_user_who_set_them(void)
+{
+    begin();
+    const uint64_t teams[] = { open_team("pay"), open_team("shop") };
+
+    for (size_t i = 0; i < 2; i++) {
+        char name[16];
+
+        snprintf(name, sizeof name, "%s_a", i == 0 ? "pay" : "shop");
+        put_as(teams[i], name,
+               formatted("return { f = function(tx) tx:call('registry.join', "
+                         "{ path = '/groups/%d', id = 'a', health_timeout = 1000 }) end }",
+                         (int) i));
+        IS(answer(start_call(teams[i], name, "f"))->code, 0);
+    }
+    resolver_full(t.resolver, true);
+    t.resolver->full_tree_bytes = FULL_OVERDRAFT_BYTES_MAX;
+    user_ledger_entry(&t.resolver->usage, BYTES_LIT("pay"))->full =
+        (struct full_account){ .tree_bytes = FULL_OVERDRAFT_BYTES_MAX,
+                               .reserve_bytes = FULL_RESERVE_BYTES_MAX };
+    trial_advance(&t, 1500);
+    STR(data("/groups/0/members/a"), "up ");
+    STR(data("/groups/1/members/a"), "down ");
+    resolver_full(t.resolver, false);
+    trial_advance(&t, 3000);
+    STR(data("/groups/0/members/a"), "down ");
+    end();
+}
+
 static void an_overdue_timer_of_a_built_in_recipe_still_counts_against_its_user(void)
 {
     enum { GROUPS = 10 };
@@ -544,6 +574,7 @@ int main(void)
     TEST(the_timers_of_a_built_in_recipe_count_against_the_caller);
     TEST(a_failing_timer_of_a_built_in_recipe_still_counts_against_its_user);
     TEST(the_successor_of_a_built_in_recipes_timer_counts_against_the_same_user);
+    TEST(on_a_full_disk_health_timeouts_count_against_the_user_who_set_them);
     TEST(an_overdue_timer_of_a_built_in_recipe_still_counts_against_its_user);
     TEST(a_recipe_may_delete_its_callers_node_that_an_older_leader_created);
     TEST(a_recipe_replaces_only_small_values_on_a_full_disk);

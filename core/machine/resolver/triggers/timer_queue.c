@@ -207,6 +207,7 @@ static bool entry_step(struct resolver *r, struct timer *t, struct queued_timer 
     timer_name_function(t, e->later.function);
     timer_set_failures(r, t, e->later.failures, e->later.code);
     e->payer = user_ledger_entry(&r->usage, e->later.payer);
+    if (e->payer != NULL) r->payer = e->payer;
     if (e->time_ms > r->time_ms) timer_wake_at(r, t, (uint64_t) e->time_ms);
     else if (e->payer == NULL) entry_run_and_stay_first(r, t, e);
     else if (t->kind == TIMER_RETRY_QUEUE) (void) entry_run(r, t, e);
@@ -216,11 +217,14 @@ static bool entry_step(struct resolver *r, struct timer *t, struct queued_timer 
 
 void timer_queue_step(struct resolver *r, struct timer *t)
 {
+    struct user_usage *const owner = r->payer;
     struct queued_timer e = { 0 };
     bool goes_on = true, is_paused = false;
 
-    while (goes_on && entry_read_first(r, t, &e, &is_paused))
+    while (goes_on && entry_read_first(r, t, &e, &is_paused)) {
         goes_on = entry_step(r, t, &e) && resolver_room(r);
+        r->payer = owner;
+    }
     if (is_paused) timer_wake_at(r, t, (uint64_t) r->time_ms + 1);
     else if (goes_on) timer_free(r, t);
     buf_fini(&e.path);
