@@ -184,6 +184,7 @@ struct membership {
     uint64_t refused_ms;  /* when the first one said so */
     /* The leader's side. */
     bool changing;        /* a change was proposed: nothing more in this reign */
+    bool has_resting;     /* a request that takes its own vote waits for the reign to age */
     uint64_t reign_ms;    /* since when it leads */
     struct replica_peer seat; /* who is to vote next; 0 = nobody */
     struct promotion_round rounds[NODES_MAX]; /* of the joining members, by ID - 1 */

@@ -19,6 +19,11 @@ enum {
     HEARD_MS = ELECTION_MAX_MS,
 };
 
+static bool reign_is_young(const struct replica *r)
+{
+    return r->time.now_ms - r->membership.reign_ms < HEARD_MS;
+}
+
 /* --- the roster in force --- */
 
 void membership_init(struct replica *r)
@@ -153,6 +158,10 @@ void membership_tick(struct replica *r)
 {
     struct membership *m = &r->membership;
 
+    if (m->has_resting && !reign_is_young(r)) {
+        m->has_resting = false;
+        fair_wake(&r->writes.queue);
+    }
     for (uint32_t i = 0; i < m->roster.count && m->seat.id == 0; i++) {
         const struct member *one = &m->roster.at[i];
         struct promotion_round *round = &m->rounds[one->id - 1];
@@ -203,6 +212,19 @@ bool membership_is_next(const struct replica *r)
            writes_member_next(r, &q);
 }
 
+/* The other servers' changes go first. If each had been asked to leave, each new leader would
+ * otherwise meet its own request first, and hand over again. */
+static bool must_rest(const struct replica *r, const struct resolver_request *q)
+{
+    struct roster after = r->membership.roster;
+    struct request request;
+    uint32_t id;
+
+    return reign_is_young(r) && request_decode(q->request, &request) == 0 &&
+           roster_change(&after, &request.member, &id) == 0 &&
+           !nodes_has(roster_sets(&after).voters, r->self);
+}
+
 /* False: not yet. A request that will be refused, or changes nothing, may go at once. */
 static bool may_go(struct replica *r, const struct member_ask *ask)
 {
@@ -222,7 +244,7 @@ static bool may_go(struct replica *r, const struct member_ask *ask)
      * just after the change: no look can be later than that. So this guards against what an
      * operator overlooks, a server that is down for longer, and no safety rests on it. */
     if (nodes_quorum(paxos_heard(r->paxos), sets.voters)) return true;
-    return r->time.now_ms - r->membership.reign_ms >= HEARD_MS;
+    return !reign_is_young(r);
 }
 
 static void seat_request(const struct replica *r, struct buf *out)
@@ -298,6 +320,11 @@ bool membership_turn(struct replica *r)
     if (!writes_member_next(r, &q)) {
         return take_own(r, &r->membership.moved, move_request) ||
                take_own(r, &r->membership.seat, seat_request);
+    }
+    if (must_rest(r, &q)) {
+        r->membership.has_resting = true;
+        fair_rest(&r->writes.queue, 1);
+        return true;
     }
     if (!take(r, &q)) return false;
     writes_member_taken(r);

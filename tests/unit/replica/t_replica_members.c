@@ -202,6 +202,7 @@ static void a_leader_that_is_removed_hands_over_and_stops(void)
     uint64_t tag, write;
 
     found(3, 3);
+    trio_pass(t, ELECTION_MAX_MS);
     tag = trio_member(t, 1, MEMBER_REMOVE, 1);
     write = trio_mark(t, 2);
     IS(answer(write), 0);
@@ -223,6 +224,23 @@ static void a_leader_that_is_demoted_goes_on_as_a_learner(void)
     IS(answer(trio_mark(t, 1)), 0);
     trio_read(t, 1, 0);
     IS(answer(t->tag), 0);
+    end();
+}
+
+static void servers_that_all_demote_themselves_do_not_pass_the_leadership_around(void)
+{
+    uint64_t tags[5];
+    uint32_t rejected = 0;
+
+    found(5, 5);
+    trio_pass(t, 2 * ELECTION_MAX_MS);
+    const uint64_t round = trio_status(t, 1).ballot.round;
+
+    for (uint32_t id = 1; id <= 5; id++) tags[id - 1] = trio_member(t, id, MEMBER_DEMOTE, id);
+    for (uint32_t id = 1; id <= 5; id++) rejected += answer(tags[id - 1]) != 0;
+    IS(rejected, 1);
+    IS(sets_at(leader()).voters, node_bit(leader()));
+    OK(trio_status(t, leader()).ballot.round <= round + 6);
     end();
 }
 
@@ -502,6 +520,7 @@ int main(void)
     TEST(changes_that_are_asked_together_go_one_by_one);
     TEST(a_leader_that_is_removed_hands_over_and_stops);
     TEST(a_leader_that_is_demoted_goes_on_as_a_learner);
+    TEST(servers_that_all_demote_themselves_do_not_pass_the_leadership_around);
     TEST(a_removed_follower_hears_it_and_stops);
     TEST(a_refused_server_runs_until_a_quorum_of_the_other_voters_refuses_it);
     TEST(a_refused_server_runs_for_a_limited_time);
