@@ -226,16 +226,18 @@ static void empty_behind(struct state *s)
     CHECK(behind_phase(&s->behind) == BEHIND_EMPTY);
 }
 
+static bool write_is_due(const struct state *s)
+{
+    return s->dirty.bytes >= s->config.dirty_bytes || s->dirty.count >= DIRTY_CELLS_MAX;
+}
+
 static void write_behind_when_due(struct state *s)
 {
     /* A full disk may stay full. state_spent() then stops further changes. */
     if (s->dirty.bytes >= DIRTY_GROWTH_MAX * s->config.dirty_bytes &&
         behind_wait_unless_full(&s->behind))
         empty_behind(s);
-    if (s->dirty.bytes >= s->config.dirty_bytes || s->dirty.count >= DIRTY_CELLS_MAX ||
-        s->flush_wanted) {
-        if (freeze(s)) s->flush_wanted = false;
-    }
+    if ((write_is_due(s) || s->flush_wanted) && freeze(s)) s->flush_wanted = false;
 }
 
 static void sort_when_numerous(struct state *s)
@@ -283,9 +285,15 @@ void state_turn(struct state *s, uint64_t slot)
     cache_trim(&s->cache);
 }
 
+void state_turn_replaying(struct state *s, uint64_t slot)
+{
+    if (write_is_due(s) && behind_wait_unless_full(&s->behind)) empty_behind(s);
+    state_turn(s, slot);
+}
+
 void state_turn_blocking(struct state *s, uint64_t slot)
 {
-    for (state_turn(s, slot); state_spent(s); state_turn(s, slot)) usleep(ROCKS_LOOK_MS * 1000);
+    for (state_turn_replaying(s, slot); state_spent(s); state_turn(s, slot)) usleep(ROCKS_LOOK_MS * 1000);
 }
 
 /* An open copy keeps the input files of a compaction on the disk, so a reclaim waits for it.

@@ -55,6 +55,8 @@ struct kv_overlay *state_applied(struct state *s);
 void state_turn(struct state *s, uint64_t slot);
 /* For offline commands, which cannot reject changes: it also waits while state_spent(). */
 void state_turn_blocking(struct state *s, uint64_t slot);
+/* A turn between replayed slots. It waits for the previous write, unless the disk is full. */
+void state_turn_replaying(struct state *s, uint64_t slot);
 /* Only the part of it that keeps the cache in its bound. */
 void state_trim(struct state *s);
 

@@ -101,8 +101,8 @@ static void io_applied(void *ctx, uint64_t slot, const struct proposal *p, bool 
     (void)p;
     (void)counted; /* the transactions were told of one by one */
     d->config.clients.applied(d->config.clients.ctx, slot);
-    /* A replay has no loop iterations, and a small slot can load much. */
-    if (d->replica == NULL || d->has_installed) state_trim(d->state);
+    /* A replay has no loop iterations, and a small slot can load or change much. */
+    if (d->replica == NULL || d->has_installed) state_turn_replaying(d->state, slot);
 }
 
 /* Connections are made and left at the end of the turn: not within the replica. */

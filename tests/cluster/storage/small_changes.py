@@ -1,4 +1,4 @@
-"""small_changes.py -- slots that change little state still keep the cache and the log bounded."""
+"""small_changes.py -- a replay, and slots that change little, keep memory and the log bounded."""
 import os
 import signal
 import sys
@@ -6,7 +6,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from lua_process import sanitizer  # noqa: E402
 from tidelock import (Connection, Server, Skip, begin, free_port, make_folder,  # noqa: E402
-                      rule, run)
+                      rule, run, same)
 
 NODES, MIB = 200, 1 << 20
 
@@ -20,6 +20,13 @@ def start(*flags):
     server = Server(*FLAGS, *(flags or ("--data", data)))
     server.wait_serving(address)
     return server
+
+
+def peak_mib(server):
+    with open("/proc/%d/status" % server.pid, encoding="ascii") as status:
+        mib = next(int(line.split()[1]) for line in status if "VmHWM" in line) // 1024
+    print("# peak: %d MiB" % mib)
+    return mib
 
 
 @rule
@@ -37,12 +44,28 @@ def replayed_deletes_of_large_nodes_do_not_pile_up_in_memory():
             c.call("delete", "/large/%d" % i)
     server.end(signal.SIGKILL)
     server = start()
-    with open("/proc/%d/status" % server.pid, encoding="ascii") as status:
-        peak_mib = next(int(line.split()[1]) for line in status if "VmHWM" in line) // 1024
-    print("# peak: %d MiB" % peak_mib)
-    assert peak_mib < NODES * 2 // 3
+    assert peak_mib(server) < NODES * 2 // 3
     with Connection(address) as c:
         c.call("delete", "/large")  # which fails unless it is empty
+    server.end()
+
+
+@rule
+def a_state_that_is_rebuilt_from_the_log_does_not_pile_up_in_memory():
+    if sanitizer():
+        raise Skip("a sanitizer keeps freed memory")
+    folder, count = make_folder(), NODES
+    flags = "--data", folder, "--log-keep-bytes", str(2 * count * MIB)
+    server = start(*flags)
+    with Connection(address) as c:
+        for i in range(count):
+            c.call("create", "/large/%d" % i, bytes(1000000), parents=True)
+    server.end(signal.SIGKILL)
+    os.unlink(folder + "/state/CURRENT")
+    server = start(*flags)
+    assert peak_mib(server) < count * 3 // 4
+    with Connection(address) as c:
+        same(c.call("stat", "/large")["stat"]["numChildren"], count)
     server.end()
 
 
