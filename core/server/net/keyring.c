@@ -11,6 +11,7 @@
 enum {
     STAT_EVERY_MS = 1000,
     LOOK_EVERY_MS = 300, /* files that change in quick succession are reloaded together */
+    RETRY_MS = 10000,    /* a new certificate may not be valid yet */
     CLIENTS_NICENESS = 5,
     WARN_DAYS = 30,
     WARN_EVERY_MS = 86400 * 1000,
@@ -47,11 +48,13 @@ static struct tls_keys *read_keys(const struct keyring *k, char why[TLS_WHY_MAX]
 
 /* --- when files change --- */
 
-static void read_again(struct keyring *k)
+static void read_again(struct keyring *k, bool is_retry)
 {
     char why[TLS_WHY_MAX];
     struct tls_keys *keys = read_keys(k, why);
 
+    k->retry_ms = keys == NULL ? uv_now(k->loop) + RETRY_MS : 0;
+    if (keys == NULL && is_retry) return;
     if (keys == NULL) {
         log_line(LOG_ERROR, "tls",
                  "msg=\"the new certificate is invalid: keeping the old certificate\" "
@@ -88,7 +91,8 @@ static void on_look(uv_timer_t *timer)
     struct keyring *k = timer->data;
     const unsigned now = atomic_load(&hang_ups);
 
-    if (k->is_changed || now != k->hang_ups) read_again(k);
+    if (k->is_changed || now != k->hang_ups) read_again(k, false);
+    else if (k->retry_ms != 0 && uv_now(k->loop) >= k->retry_ms) read_again(k, true);
     k->is_changed = false;
     k->hang_ups = now;
     warn_of_end(k);

@@ -38,6 +38,7 @@ struct keyring {
     uv_timer_t look; /* checks for SIGHUP, expiry, and files that have stopped changing */
     unsigned hang_ups; /* the number of SIGHUPs that this keyring has handled */
     bool is_changed;   /* a file changed since the last check */
+    uint64_t retry_ms; /* when a failed reload is repeated; 0: none has failed */
     uint64_t warned_ms;
     uv_fs_poll_t **watched; /* one watcher for each TLS file */
     size_t watched_count;

@@ -107,6 +107,28 @@ static void an_invalid_file_is_reported_once_and_the_old_certificate_stays(void)
     end();
 }
 
+/* Such as a certificate that is valid only from a few seconds on. */
+static void a_failed_reload_is_repeated_quietly_until_it_succeeds(void)
+{
+    const char *const message = "the new certificate is invalid";
+    const int logged = times_logged(message);
+
+    begin(0);
+    for (size_t i = 0; i < keyring->watched_count; i++)
+        uv_fs_poll_stop(keyring->watched[i]);
+    tls_rig_write("server.pem", BYTES_LIT("none"));
+    OK(keyring_hang_up());
+    for (int i = 0; i < 3; i++) {
+        if (i == 2) write_certificate("new", 0);
+        tick();
+        OK(i == 2 ? keyring->retry_ms == 0 : keyring->retry_ms > uv_now(&loop));
+        keyring->retry_ms = i < 2;
+    }
+    IS(times_logged(message), logged + 1);
+    STR(tls_keys_cluster(keyring->keys), "new");
+    end();
+}
+
 static void an_expiry_within_30_days_is_logged_once_a_day_and_for_each_new_file(void)
 {
     begin(31);
@@ -269,6 +291,7 @@ int main(void)
     tls_rig_ca_make(&ca, "prod");
     TEST(a_hangup_reloads_once_and_only_concerns_open_keyrings);
     TEST(an_invalid_file_is_reported_once_and_the_old_certificate_stays);
+    TEST(a_failed_reload_is_repeated_quietly_until_it_succeeds);
     TEST(an_expiry_within_30_days_is_logged_once_a_day_and_for_each_new_file);
     TEST(a_flood_of_handshakes_from_one_address_does_not_delay_another);
     TEST(a_stopped_thread_drops_each_unfinished_handshake_and_closes_its_file);
