@@ -113,10 +113,11 @@ int backup_lock_take(struct backup_lock *t, const struct options *o, bool *saved
         t->held = true;
         return 0;
     }
-    if (code == ERR_DISK_FULL) {
-        report_note(o->command,
-                    "the cluster's disks are full, so this backup is taken without "
-                    "coordination with the other machines");
+    if (code == ERR_DISK_FULL || code == ERR_OVER_QUOTA) {
+        report_note(
+            o->command,
+            "%s, so this backup is taken without coordination with the other machines",
+            code == ERR_DISK_FULL ? "the cluster's disks are full" : "the tree is full");
         code = 0;
     }
     const int status = code == 0 ? 0 : ask_fail(o, code, t->remote.message);

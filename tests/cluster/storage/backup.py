@@ -146,6 +146,17 @@ def a_folder_gets_backups_and_keeps_those_that_were_asked_for() -> None:
 
 
 @rule
+def a_full_tree_does_not_stop_scheduled_backups() -> None:
+    place = make_folder()
+    with cluster.connect(cluster.leader()) as c:
+        c.call("quota.set", "/", nodes=1)
+        done = command("backup", "save", "--dir", place)
+        c.call("quota.set", "/")
+    same(done.returncode, 0, "exit status: " + done.stderr)
+    same(len(os.listdir(place)), 1, "backups")
+
+
+@rule
 def a_restarted_server_without_a_quorum_supplies_a_backup() -> None:
     survivor, file = cluster.follower(), os.path.join(folder, "survivor")
     cluster.wait_equal()
