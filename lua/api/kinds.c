@@ -55,6 +55,7 @@ static const struct reserved_name {
 } RESERVED_NAMES[] = {
     { NAME(".versions"), CONFIG, STATE },
     { NAME(".authors"), CONFIG, STATE },
+    { NAME(".rollout"), CONFIG, STATE },
     { NAME("holder"), LOCK, GRANT },
     { NAME("leader"), ELECTION, GRANT },
     { NAME("writer"), RWLOCK, GRANT },

@@ -91,8 +91,9 @@ test("a waiter whose note was overwritten deletes nothing else when it leaves", 
   t:ok(t:call("lock.state", { path = "/l" }).held)
 end)
 
-test("a configuration cannot be stored among the versions of another", function(t)
+test("a configuration cannot be stored among the versions of another, or as its rollout", function(t)
   t:call("config.put", { path = "/c", data = "a" })
   is_conflict(t, t:session():start("config.put", { path = "/c/.versions/x", data = "b" }))
+  is_conflict(t, t:session():start("config.put", { path = "/c/.rollout", data = "100 b" }))
   t:equal(t:call("config.get", { path = "/c" }).data, "a")
 end)
