@@ -20,6 +20,7 @@
 #include "cli/common/report.h"
 #include "cli/import_export/import_apply.h"
 #include "core/base/errors.h"
+#include "core/base/level.h"
 #include "core/base/os_file.h"
 #include "core/tree/path.h"
 
@@ -180,6 +181,14 @@ static int expect_top(struct subtree_restore *r)
 
 /* --- the plan --- */
 
+static void on_status(void *ctx, const msgpack_object *result)
+{
+    struct import_apply *a = ctx;
+
+    a->detail = field_uint(result, "level") >= LEVEL_0_3 ? IMPORT_HISTORY : IMPORT_DATA;
+}
+
+/* The format level is read after the nodes, because the server has caught up by then. */
 static int make_plan(struct subtree_restore *r)
 {
     struct past_nodes nodes;
@@ -194,6 +203,7 @@ static int make_plan(struct subtree_restore *r)
                                     .next = past_nodes_next,
                                     .ctx = &nodes };
     code = import_plan_make(&r->plan, &remote);
+    if (code == 0) code = ask_plain(r->o, &remote, METHOD_STATUS, on_status, &r->apply);
     past_nodes_fini(&nodes);
     remote_close(&remote);
     if (code != 0) return ask_fail(r->o, code, remote.message);
@@ -229,6 +239,9 @@ static void note_exceptions(const struct subtree_restore *r)
                    "newer nodes that are kept, because their subtree is in use");
     else note_count(r, n->deleted, "newer nodes that are kept, unless you pass --mirror");
     note_count(r, n->ids, "ID sequences that keep their higher value");
+    note_count(r, n->capped,
+               "sequence counters that stay too low, because none can be raised above "
+               "9999999999");
     note_count(r, n->expired, "nodes that are not restored, because their TTL has run out");
     note_count(r, n->occupied,
                "nodes that cannot be restored while an ephemeral node is in their place");
@@ -348,7 +361,9 @@ static int judge_result(const struct subtree_restore *r)
                                                  : (int) report_exit_of(a->first_rejection);
     }
     if (r->plan.counts.occupied > 0) return CLI_CONFLICT;
-    return a->counters_lost > 0 && a->has_numbered_names ? CLI_FAILED : CLI_OK;
+    const uint64_t too_low = a->counters_lost + r->plan.counts.capped;
+
+    return too_low > 0 && a->has_numbered_names ? CLI_FAILED : CLI_OK;
 }
 
 static int run_plan(struct subtree_restore *r)

@@ -9,6 +9,7 @@
 #include "cli/import_export/import_requests.h"
 #include "core/base/errors.h"
 #include "core/tree/path.h"
+#include "core/tree/sequence.h"
 
 enum {
     OPS_MAX = 500,
@@ -139,14 +140,11 @@ static int send_changes(struct import_apply *a, const struct import_change *chan
 static int send_with_most_detail(struct import_apply *a,
                                  const struct import_change *changes, size_t count)
 {
-    enum import_detail detail = a->detail;
-    int code = send_changes(a, changes, count, detail);
+    int code = send_changes(a, changes, count, a->detail);
 
-    if (code == ERR_NOT_PERMITTED && detail == IMPORT_HISTORY)
-        code = send_changes(a, changes, count, detail = IMPORT_COUNTERS);
-    if (import_is_unsupported(code) && detail != IMPORT_DATA)
-        code = send_changes(a, changes, count, detail = IMPORT_DATA);
-    if (code == 0) a->detail = detail;
+    if (code != ERR_NOT_PERMITTED || a->detail != IMPORT_HISTORY) return code;
+    code = send_changes(a, changes, count, IMPORT_COUNTERS);
+    if (code == 0) a->detail = IMPORT_COUNTERS;
     return code;
 }
 
@@ -185,7 +183,9 @@ static void on_stat(void *ctx, const struct walked_node *live)
     n->version = (int32_t) live->version;
     n->mtime = live->mtime;
     if (live->sequence > n->sequence) n->sequence = live->sequence;
-    n->sequence += COUNTER_MARGIN;
+    /* The server accepts a higher counter only if the node has reached it. */
+    if (n->sequence <= SEQUENCE_RAISE_MAX - COUNTER_MARGIN) n->sequence += COUNTER_MARGIN;
+    else if (n->sequence < SEQUENCE_RAISE_MAX) n->sequence = SEQUENCE_RAISE_MAX;
 }
 
 static int send_acl(struct import_apply *a, struct import_change c)

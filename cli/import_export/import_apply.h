@@ -11,14 +11,14 @@
 
 enum { IMPORT_BATCH_CHANGES = 500 };
 
-/* What the cluster lets this user write besides data. It is lowered after a rejection. */
+/* What the cluster lets this user write besides data. A denial lowers it to IMPORT_COUNTERS. */
 enum import_detail {
     IMPORT_HISTORY,  /* versions and times, which need the permission `admin` */
     IMPORT_COUNTERS, /* sequence counters, which need format level 3 */
     IMPORT_DATA,
 };
 
-struct import_apply { /* zeroed, except for the first two members */
+struct import_apply { /* zeroed, except for the first three members */
     struct import_plan *plan;
     struct remote *remote; /* with a session */
     enum import_detail detail;

@@ -6,6 +6,7 @@
 #include "cli/common/report.h"
 #include "cli/import_export/import_requests.h"
 #include "core/base/errors.h"
+#include "core/tree/sequence.h"
 
 enum { PRINT_BYTES = 64 << 10, LOCK_DELAY_MS_MAX = 60000 };
 
@@ -101,12 +102,21 @@ static void advance(struct planning *p)
     }
 }
 
+/* `reached` is the value that the counter is known to get in spite of the limit. */
+static void cap_counter(struct planning *p, uint64_t reached)
+{
+    if (p->wanted.sequence <= SEQUENCE_RAISE_MAX) return;
+    p->plan->counts.capped += p->wanted.sequence > reached;
+    p->wanted.sequence = SEQUENCE_RAISE_MAX;
+}
+
 static void plan_missing(struct planning *p)
 {
     struct import_plan *plan = p->plan;
 
     plan->counts.expired += p->wanted.use == IMPORT_IF_EXISTS;
     if (p->wanted.use != IMPORT_WANTED) return;
+    cap_counter(p, SEQUENCE_RAISE_MAX + p->wanted.children);
     add(&plan->writes, (struct import_change){ .kind = IMPORT_CREATE, .node = p->wanted });
     plan->counts.created++;
 }
@@ -163,6 +173,7 @@ static void plan_both(struct planning *p, const struct walked_node *live)
         p->plan->counts.occupied += p->wanted.use == IMPORT_WANTED;
         leave(p, live->path);
     } else {
+        cap_counter(p, live->sequence);
         plan_existing(p, live);
     }
 }

@@ -48,6 +48,7 @@ struct import_counts {
     uint64_t occupied; /* not restored because of I2 */
     uint64_t expired;  /* IMPORT_IF_EXISTS, and missing */
     uint64_t ids;      /* not set because of I3 */
+    uint64_t capped;   /* counters that stay too low because of SEQUENCE_RAISE_MAX */
 };
 
 struct import_plan {

@@ -6,11 +6,12 @@
 #include "cli/common/report.h"
 #include "cli/import_export/import_requests.h"
 #include "core/base/errors.h"
+#include "core/tree/sequence.h"
 
 enum { OPS_MAX = 100 }; /* fits into one request with the longest paths */
 
 static int raise_counters(const struct options *o, struct remote *remote,
-                          const struct json_sequence *at, size_t count)
+                          const struct json_sequence *at, size_t count, uint64_t limit)
 {
     struct ask a;
 
@@ -20,7 +21,7 @@ static int raise_counters(const struct options *o, struct remote *remote,
         pack_array(&a.params, 3);
         pack_cstr(&a.params, "sequence");
         pack_str(&a.params, at[i].path);
-        pack_uint(&a.params, at[i].next);
+        pack_uint(&a.params, at[i].next < limit ? at[i].next : limit);
     }
     a.args_count = 1;
     return ask_send_once(&a, remote, NULL, NULL);
@@ -47,6 +48,22 @@ static int continue_without_counters(const struct options *o, struct remote *rem
     return 0;
 }
 
+/* The server accepts a counter above its limit only if the node has reached it. A lower counter is
+ * an error only if new names could collide with those of imported children. */
+static int check_high_counter(const struct options *o, struct remote *remote,
+                              const struct json_sequence *s)
+{
+    if (s->next <= SEQUENCE_RAISE_MAX) return 0;
+    const int code = raise_counters(o, remote, s, 1, UINT64_MAX);
+
+    if (code != ERR_TOO_LARGE || s->needed > 0) return code;
+    report_note(o->command,
+                "the sequence counter of %.*s stays too low, because none can be raised "
+                "above 9999999999",
+                PRINTED(s->path));
+    return 0;
+}
+
 int import_sequences(const struct options *o, struct remote *remote,
                      const struct json_tree *tree)
 {
@@ -55,8 +72,10 @@ int import_sequences(const struct options *o, struct remote *remote,
     for (size_t i = 0; i < tree->sequences_count && code == 0; i += OPS_MAX) {
         const size_t left = tree->sequences_count - i;
 
-        code =
-            raise_counters(o, remote, &tree->sequences[i], left < OPS_MAX ? left : OPS_MAX);
+        code = raise_counters(o, remote, &tree->sequences[i],
+                              left < OPS_MAX ? left : OPS_MAX, SEQUENCE_RAISE_MAX);
     }
+    for (size_t i = 0; i < tree->sequences_count && code == 0; i++)
+        code = check_high_counter(o, remote, &tree->sequences[i]);
     return import_is_unsupported(code) ? continue_without_counters(o, remote, tree) : code;
 }

@@ -201,7 +201,8 @@ int tx_set_acl(struct tx *t, struct bytes path, struct bytes acl, int64_t aversi
     return store_acl(t, path, (struct node_acl){ acl, node_version_after(current) });
 }
 
-static int check_history(struct tx *t, const struct node_history *history, int32_t aversion)
+static int check_history(struct tx *t, const struct node *n,
+                         const struct node_history *history, int32_t aversion)
 {
     if (t->level < LEVEL_0_3) {
         tx_why(t, "restoring a node's versions and timestamps requires format level 3: run "
@@ -212,7 +213,7 @@ static int check_history(struct tx *t, const struct node_history *history, int32
         tx_why(t, "cannot restore the node: -1 is not a valid data version or ACL version");
         return ERR_BAD_OPTION;
     }
-    if (history->created > SEQUENCE_RAISE_MAX) {
+    if (history->created > SEQUENCE_RAISE_MAX && history->created > n->created) {
         tx_why(t, "cannot restore the node: its sequence counter has more than ten digits");
         return ERR_BAD_OPTION;
     }
@@ -225,16 +226,20 @@ int tx_restore(struct tx *t, struct bytes path, const struct node_history *histo
     struct node n;
     int err = read_for_change(t, PERMISSION_ADMIN, path, acl.list.len, &n);
 
-    if (err == 0) err = check_history(t, history, acl.version);
+    if (err == 0) err = check_history(t, &n, history, acl.version);
     if (err == 0) err = tx_check_room(t, 2, 2 * path.len + acl.list.len);
     if (err != 0) return err;
     const bool changes_acl = acl.version != n.aversion || !bytes_equal(acl.list, n.acl);
     const struct tx_unasked unasked = tx_unasked_begin(t);
+    struct op op = {
+        .kind = OP_TOUCH, .path = path, .restores = true, .history = *history
+    };
 
+    /* At the limit, a client cannot add a margin for the children that are created meanwhile. */
+    if (history->created >= SEQUENCE_RAISE_MAX && n.created > history->created)
+        op.history.created = n.created;
     tx_keep(t, path, &n);
-    tx_append(t,
-              &(struct op){
-                  .kind = OP_TOUCH, .path = path, .restores = true, .history = *history });
+    tx_append(t, &op);
     tx_unasked_end(t, unasked);
     return changes_acl ? store_acl(t, path, acl) : 0;
 }

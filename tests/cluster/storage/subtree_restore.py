@@ -27,6 +27,7 @@ Server("--id", "1", "--data", "data", "--client", address, "--admin", "off").wai
 native = Connection(address, 60)
 session = Session([address], 600000)
 ACL = struct.pack(">iii", 1, 31, 6) + b"digest" + struct.pack(">i", 5) + b"ann:x"
+COUNTER_MAX = 9999999999
 
 
 def do(*words: str) -> str:
@@ -192,6 +193,49 @@ def no_counter_goes_back_and_an_expired_node_stays_away() -> None:
     assert "created" not in restore("/num", "--mirror")
     assert create("/num/kept/n-", sequential=True) > last and next_id() == issued + 1
     same(create("/num/lost/n-", sequential=True), "/num/lost/n-0000000003")
+
+
+def overflow_counter(path: str, children: int) -> None:
+    """Raises the counter to the limit, and then past it with children that do not stay."""
+    native.call("multi", [["sequence", path, COUNTER_MAX]])
+    for _ in range(children):
+        native.call("delete", create(path + "/gone"))
+
+
+def next_number(path: str) -> int:
+    return int(create(path + "/", sequential=True).rpartition("/")[2])
+
+
+@rule
+def a_counter_of_eleven_digits_is_raised_to_the_limit_and_affects_no_other_node() -> None:
+    create_many(["/high/a", "/high/acl/child", "/high/queue"])
+    native.call("multi", [["restore", "/high/acl", {"acl": ACL, "ctime": 5, "mtime": 6}],
+                          ["sequence", "/high/queue", 7], ["set", "/high/queue", b"y"]])
+    for path in "/high/a", "/high/acl":
+        overflow_counter(path, 3)
+    before = tree("/high", "version", "ctime")
+    with open("high.json", "w", encoding="utf-8") as file:
+        file.write(do("export", "json", "/high"))
+    save_and_delete("/high")
+    status, _, err = cli("backup", "restore", "b", "/high", "--yes")
+    assert status == OK and "9999999999: 2" in err and "upgrade" not in err, err
+    same((tree("/high", "version", "ctime"), restore("/high")), (before, {}))
+    same((next_number("/high/a"), next_number("/high/queue")), (COUNTER_MAX, 7))
+    do("delete", "/high", "--recursive")
+    status, _, err = cli("import", "json", "high.json")
+    assert status == OK and "/high/a " in err, err
+    same((next_number("/high/a"), next_number("/high/queue")), (COUNTER_MAX, 7))
+
+
+@rule
+def an_acl_is_restored_at_the_limit_of_the_counter_and_does_not_lower_it() -> None:
+    for path, children in ("/limit/at", 0), ("/limit/above", 3):
+        create(path)
+        do("backup", "save", "b")
+        native.call("multi", [["restore", path, {"acl": ACL, "aversion": 1}]])
+        overflow_counter(path, children)
+        same(restore(path), {"changed": 1})
+        same((acl_of(path), next_number(path)), (None, COUNTER_MAX + children))
 
 
 @rule

@@ -479,6 +479,25 @@ static void a_restore_needs_real_versions_and_a_counter_of_ten_digits(void)
     end();
 }
 
+static void a_restore_at_the_limit_keeps_a_counter_that_has_passed_it(void)
+{
+    struct want restore = { .kind = WANT_RESTORE,
+                            .path = BYTES_LIT("/n"),
+                            .history.created = SEQUENCE_RAISE_MAX };
+
+    begin_at(LEVEL_0_3);
+    rig_create(&g, id(0, 0), "/n", 0);
+    IS(submit(&restore, 1)->code, 0);
+    rig_create(&g, id(0, 0), "/n/a", 0);
+    rig_create(&g, id(0, 0), "/n/b", 0);
+    for (uint64_t more = 0; more <= 3; more++) {
+        restore.history.created = SEQUENCE_RAISE_MAX + more;
+        IS(submit(&restore, 1)->code, more <= 2 ? 0 : ERR_BAD_OPTION);
+        OK(node_at("/n").created == SEQUENCE_RAISE_MAX + 2);
+    }
+    end();
+}
+
 static int fenced(uint64_t session, uint64_t epoch)
 {
     const uint64_t tag = rig_submit(
@@ -643,6 +662,7 @@ int main(void)
     TEST(a_node_in_the_place_of_a_record_blocks_new_acls);
     TEST(on_a_full_disk_an_acl_may_not_grow_and_no_record_is_moved);
     TEST(a_restore_needs_real_versions_and_a_counter_of_ten_digits);
+    TEST(a_restore_at_the_limit_keeps_a_counter_that_has_passed_it);
     TEST(resuming_a_session_fences_its_earlier_epoch_from_level_3_on);
     TEST(a_step_of_the_upgrade_is_limited_in_nodes_and_in_bytes);
     TEST(a_stray_node_among_the_records_is_examined_only_once);
