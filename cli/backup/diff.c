@@ -53,7 +53,7 @@ static int nodes_open(struct nodes *n, const struct options *o, const char *name
 
 static int expect_path(const struct options *o, const char *path)
 {
-    const int code = path_check(bytes_str(path));
+    const int code = path_check_long(bytes_str(path));
 
     return code == 0 ? 0 : report_error(o->command, code, path_mistake(bytes_str(path)));
 }

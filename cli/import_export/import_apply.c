@@ -88,14 +88,18 @@ static void put_create(const struct import_apply *a, struct ops *ops,
 
 /* The guard on czxid detects a node that was deleted and created again, which its version
  * cannot show. */
+static bool is_guarded(const struct import_apply *a, const struct import_change *c)
+{
+    return a->plan->restores && c->czxid != 0 && c->kind != IMPORT_COUNTER;
+}
+
 static void put_change(const struct import_apply *a, struct ops *ops,
                        const struct import_change *c, enum import_detail detail)
 {
     const struct import_node *n = &c->node;
 
     if (c->is_implied) return;
-    if (a->plan->restores && c->czxid != 0 && c->kind != IMPORT_COUNTER)
-        pack_uint(begin_op(ops, "guard", n->path, 1), c->czxid);
+    if (is_guarded(a, c)) pack_uint(begin_op(ops, "guard", n->path, 1), c->czxid);
     switch (c->kind) {
     case IMPORT_CREATE:
         put_create(a, ops, n, detail);
@@ -156,12 +160,11 @@ static int raise_counter(struct import_apply *a, const struct import_change *cre
     return send_with_most_detail(a, &c, 1);
 }
 
-/* Writes a node whose data alone fills a request. A node with an ACL is first created without
+/* Creates a node whose data alone fills a request. A node with an ACL is first created without
  * data. */
-static int send_in_steps(struct import_apply *a, struct import_change c)
+static int create_in_steps(struct import_apply *a, struct import_change c)
 {
-    c.czxid = 0;
-    if (c.kind == IMPORT_CREATE && needs_history(&c.node)) {
+    if (needs_history(&c.node)) {
         struct import_change empty = c;
 
         empty.node.data = (struct bytes){ 0 };
@@ -176,30 +179,78 @@ static int send_in_steps(struct import_apply *a, struct import_change c)
     return code == 0 && c.kind == IMPORT_CREATE ? raise_counter(a, &c) : code;
 }
 
-static void on_stat(void *ctx, const struct walked_node *live)
+static void on_stat(void *ctx, const struct walked_node *node)
 {
-    struct import_node *n = ctx;
+    struct walked_node *live = ctx;
 
-    n->version = (int32_t) live->version;
-    n->mtime = live->mtime;
-    if (live->sequence > n->sequence) n->sequence = live->sequence;
-    /* The server accepts a higher counter only if the node has reached it. */
-    if (n->sequence <= SEQUENCE_RAISE_MAX - COUNTER_MARGIN) n->sequence += COUNTER_MARGIN;
-    else if (n->sequence < SEQUENCE_RAISE_MAX) n->sequence = SEQUENCE_RAISE_MAX;
+    *live = *node;
+    live->path = live->data = (struct bytes){ 0 };
+}
+
+/* Reads the node of a change without its data. ERR_NO_NODE if it is gone. */
+static int read_live(struct import_apply *a, const struct import_change *c,
+                     struct walked_node *live)
+{
+    char path[LONG_PATH_BYTES_MAX + 1];
+    struct nodes_walk walk = {
+        .o = a->plan->o, .path = path, .fn = on_stat, .ctx = live, .limit = 1
+    };
+
+    *live = (struct walked_node){ 0 };
+    snprintf(path, sizeof path, "%.*s", PRINTED(c->node.path));
+    const int code = nodes_walk_page(&walk, a->remote);
+
+    nodes_walk_fini(&walk);
+    return import_is_absent(code, path) ? ERR_NO_NODE : code;
+}
+
+static int reject_as_changed(struct import_apply *a)
+{
+    snprintf(a->remote->message, sizeof a->remote->message,
+             "another client has changed the node since the comparison");
+    return ERR_BAD_VERSION;
+}
+
+/* Above its limit, the server accepts only a counter that the node has reached. */
+static uint64_t counter_with_margin(uint64_t wanted, uint64_t live)
+{
+    const uint64_t counter = wanted > live ? wanted : live;
+
+    if (counter >= SEQUENCE_RAISE_MAX) return counter;
+    return counter < SEQUENCE_RAISE_MAX - COUNTER_MARGIN ? counter + COUNTER_MARGIN
+                                                         : SEQUENCE_RAISE_MAX;
 }
 
 static int send_acl(struct import_apply *a, struct import_change c)
 {
-    char path[LONG_PATH_BYTES_MAX + 1];
-    struct nodes_walk walk = {
-        .o = a->plan->o, .path = path, .fn = on_stat, .ctx = &c.node, .limit = 1
-    };
+    struct walked_node live;
+    const int code = read_live(a, &c, &live);
 
-    snprintf(path, sizeof path, "%.*s", PRINTED(c.node.path));
-    const int code = nodes_walk_page(&walk, a->remote);
+    if (code != 0) return code;
+    c.node.version = (int32_t) live.version;
+    c.node.mtime = live.mtime;
+    c.node.sequence = counter_with_margin(c.node.sequence, live.sequence);
+    return send_changes(a, &c, 1, IMPORT_HISTORY);
+}
 
-    nodes_walk_fini(&walk);
-    return code != 0 ? code : send_changes(a, &c, 1, IMPORT_HISTORY);
+static int send_batch(struct import_apply *a, const struct import_change *changes,
+                      size_t count)
+{
+    return changes->kind == IMPORT_ACL ? send_acl(a, *changes)
+                                       : send_with_most_detail(a, changes, count);
+}
+
+/* A guard can fail although the node is the same: on the directory of a lock, beside the largest
+ * value, and on a long path in release 0.3.0. The czxid is then compared just before the write. */
+static int send_without_guard(struct import_apply *a, struct import_change c)
+{
+    struct walked_node live;
+    const int code = read_live(a, &c, &live);
+
+    if (code != 0) return code == ERR_NO_NODE && c.kind == IMPORT_DELETE ? 0 : code;
+    if (live.czxid != c.czxid) return reject_as_changed(a);
+    c.czxid = 0;
+    return send_batch(a, &c, 1);
 }
 
 /* A lock or a trigger may have created a plain directory meanwhile. */
@@ -208,10 +259,11 @@ static int retry_alone(struct import_apply *a, const struct import_change *c, in
     const struct import_node *n = &c->node;
     const bool is_plain = n->data.ptr == NULL && n->acl.len == 0 && n->ttl_ms == 0;
 
-    if (code == ERR_TOO_LARGE && n->data.len > 0) return send_in_steps(a, *c);
-    if (code == ERR_NODE_EXISTS && c->kind == IMPORT_CREATE && is_plain)
-        return raise_counter(a, c);
-    return code;
+    if (is_guarded(a, c) && (code == ERR_GUARD_FAILED || code == ERR_TOO_LARGE))
+        return send_without_guard(a, *c);
+    if (c->kind != IMPORT_CREATE) return code;
+    if (code == ERR_TOO_LARGE && n->data.len > 0) return create_in_steps(a, *c);
+    return code == ERR_NODE_EXISTS && is_plain ? raise_counter(a, c) : code;
 }
 
 static bool concerns_all_nodes(int code)
@@ -276,8 +328,7 @@ static int restore_changes(struct import_apply *a, const struct import_change *c
 {
     for (; count > 0 && depends_on_failed(a, changes); changes++, count--) a->skipped++;
     if (count == 0) return 0;
-    int code = changes->kind == IMPORT_ACL ? send_acl(a, *changes)
-                                           : send_with_most_detail(a, changes, count);
+    int code = send_batch(a, changes, count);
 
     if (code != 0 && count == 1) code = retry_alone(a, changes, code);
     if (code == 0) count_done(a, changes, count);

@@ -612,7 +612,7 @@ int tx_check_absent(struct tx *t, struct bytes path)
 int tx_guard(struct tx *t, struct bytes path, uint64_t token)
 {
     struct node n;
-    int err = path_check(path);
+    int err = check_path(t, path);
 
     if (err != 0) return err;
     /* Who has the token may ask whether it stands. */

@@ -252,6 +252,52 @@ def a_node_that_was_created_again_gets_its_acl_back() -> None:
 
 
 @rule
+def nodes_with_long_paths_are_changed_deleted_and_compared() -> None:
+    emptied, opened, newer = ("/long/" + name.ljust(1100, "n") for name in "abc")
+    create("/long")
+    for path in emptied, opened:
+        native.call("multi", [["create", path, b""], ["restore", path, {"ctime": 5}]])
+    do("backup", "save", "b")
+    before = tree("/long")
+    native.call("multi", [["set", emptied, b"bad"], ["create", newer, b""], ["restore", newer, {}],
+                          ["restore", opened, {"acl": ACL, "aversion": 1, "ctime": 5}]])
+    do("backup", "save", "later")
+    same(restore("/long", "--mirror"), {"changed": 2, "deleted": 1})
+    same((tree("/long"), acl_of(opened)), (before, None))
+    same(do("backup", "get", "later", emptied), "bad")
+    assert emptied in cli("backup", "diff", "b", "later", emptied)[1]
+
+
+@rule
+def the_directories_of_a_released_lock_are_changed_and_deleted() -> None:
+    create("/used/old", b"data")
+    save_and_delete("/used/old")
+    for path in "/used/old/lock", "/used/new/lock", "/used/gone":
+        do("call", "lock.acquire", json.dumps({"path": path}))
+    status, output = restore_and_answer(
+        "/used", b"y\n", lambda: native.call("delete_tree", "/used/gone"), "--mirror")
+    same((status, tree("/used")), (OK, {"/used": (None,), "/used/old": (b"data",)}), output)
+
+
+@rule
+def the_largest_value_does_not_overwrite_a_node_that_was_created_again() -> None:
+    path, value = create("/full") + "/" + "p" * 1500, b"a" * (1 << 20)
+
+    def create_again(data: bytes) -> None:
+        refusal(native, "delete", path)
+        native.call("multi", [["create", path, data], ["restore", path, {"ctime": 5}]])
+
+    create_again(b"")
+    native.call("set", path, value)
+    do("backup", "save", "b")
+    create_again(b"bad")
+    status, output = restore_and_answer("/full", b"y\n", lambda: create_again(b"mine"))
+    same((status, native.call("get", path)["data"][:9]), (CONFLICT, b"mine"), output)
+    assert restore("/full") == {"changed": 1} and native.call("get", path)["data"] == value
+    do("delete", "/full", "--recursive")
+
+
+@rule
 def triggers_and_quotas_apply_and_a_rejected_node_does_not_stop_the_others() -> None:
     create_many(["/guarded/bad/child", "/guarded/good", "/guarded/more"])
     save_and_delete("/guarded")
