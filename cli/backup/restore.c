@@ -242,6 +242,9 @@ static void note_exceptions(const struct subtree_restore *r)
     note_count(r, n->capped,
                "sequence counters that stay too low, because none can be raised above "
                "9999999999");
+    note_count(r, n->unread_acls,
+               "nodes whose ZooKeeper ACL may differ, but cannot be read without the "
+               "`admin` permission or from release 0.2.0");
     note_count(r, n->expired, "nodes that are not restored, because their TTL has run out");
     note_count(r, n->occupied,
                "nodes that cannot be restored while an ephemeral node is in their place");

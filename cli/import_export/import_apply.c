@@ -221,12 +221,15 @@ static uint64_t counter_with_margin(uint64_t wanted, uint64_t live)
                                                          : SEQUENCE_RAISE_MAX;
 }
 
+/* The ACL's version increases, so that a ZooKeeper `setACL` with an old version fails. */
 static int send_acl(struct import_apply *a, struct import_change c)
 {
     struct walked_node live;
     const int code = read_live(a, &c, &live);
 
     if (code != 0) return code;
+    if (live.aversion != c.aversion) return reject_as_changed(a);
+    c.node.aversion = node_version_after(live.aversion);
     c.node.version = (int32_t) live.version;
     c.node.mtime = live.mtime;
     c.node.sequence = counter_with_margin(c.node.sequence, live.sequence);

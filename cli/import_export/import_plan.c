@@ -1,11 +1,10 @@
 #include "cli/import_export/import_plan.h"
 
 #include "cli/common/json.h"
-#include "cli/common/nodes_walk.h"
 #include "cli/common/progress.h"
 #include "cli/common/report.h"
-#include "cli/import_export/import_requests.h"
-#include "core/base/errors.h"
+#include "cli/import_export/import_page.h"
+#include "core/tree/acl.h"
 #include "core/tree/sequence.h"
 
 enum { PRINT_BYTES = 64 << 10, LOCK_DELAY_MS_MAX = 60000 };
@@ -121,12 +120,20 @@ static void plan_missing(struct planning *p)
     plan->counts.created++;
 }
 
-/* Reading an ACL needs the permission `admin`. But every change of an ACL counts in `aversion`,
- * and a node that was created again has another `ctime`. */
-static bool acl_may_differ(const struct import_node *n, const struct walked_node *live)
+/* If the ACL could not be read, `aversion` and `ctime` reveal most differences. They miss the ACL
+ * that a newer node was created with, and versions that repeat after a node was restored. */
+static bool acl_differs(struct import_plan *plan, const struct import_node *n,
+                        const struct live_node *live)
 {
-    if (live->ctime == n->ctime) return live->aversion != n->aversion;
-    return n->acl.len > 0 || live->aversion != 0;
+    const bool is_same_node = live->node.ctime == n->ctime;
+
+    if (live->has_acl)
+        return !bytes_equal(acl_stored_form(live->acl), acl_stored_form(n->acl));
+    if (is_same_node ? live->node.aversion != n->aversion
+                     : n->acl.len > 0 || live->node.aversion != 0)
+        return true;
+    plan->counts.unread_acls += !is_same_node || n->aversion != 0;
+    return false;
 }
 
 static bool data_differs(struct import_plan *plan, struct bytes wanted, struct bytes live)
@@ -141,16 +148,18 @@ static bool data_differs(struct import_plan *plan, struct bytes wanted, struct b
     return wanted_id > live_id;
 }
 
-static void plan_existing(struct planning *p, const struct walked_node *live)
+static void plan_existing(struct planning *p, const struct live_node *existing)
 {
+    const struct walked_node *live = &existing->node;
     struct import_plan *plan = p->plan;
     struct import_change c = { .node = p->wanted,
                                .version = live->version,
-                               .czxid = live->czxid };
+                               .czxid = live->czxid,
+                               .aversion = live->aversion };
     const uint64_t before = spool_size(&plan->writes);
 
     c.kind = IMPORT_ACL;
-    if (plan->restores && acl_may_differ(&c.node, live)) add(&plan->writes, c);
+    if (plan->restores && acl_differs(plan, &c.node, existing)) add(&plan->writes, c);
     c.kind = IMPORT_COUNTER;
     if (c.node.sequence > live->sequence) add(&plan->writes, c);
     c.kind = IMPORT_SET;
@@ -165,8 +174,9 @@ static bool is_held(const struct planning *p, const struct walked_node *live)
             import_is_lock_delay(live->data, live->ttl_ms, live->children));
 }
 
-static void plan_both(struct planning *p, const struct walked_node *live)
+static void plan_both(struct planning *p, const struct live_node *existing)
 {
+    const struct walked_node *live = &existing->node;
     const bool is_occupied = p->plan->restores && is_held(p, live);
 
     if (p->wanted.use == IMPORT_LEFT || is_occupied) {
@@ -174,7 +184,7 @@ static void plan_both(struct planning *p, const struct walked_node *live)
         leave(p, live->path);
     } else {
         cap_counter(p, live->sequence);
-        plan_existing(p, live);
+        plan_existing(p, existing);
     }
 }
 
@@ -253,34 +263,43 @@ static bool is_needed(const struct planning *p, struct bytes path)
     return p->has_wanted && nodes_walk_is_below(p->wanted.path, path);
 }
 
-static void on_node(void *ctx, const struct walked_node *live)
+static void merge_node(struct planning *p, const struct live_node *existing)
 {
-    struct planning *p = ctx;
+    const struct walked_node *live = &existing->node;
 
     end_extras(p, live->path);
     if (is_left(p, live->path)) return;
     for (; p->has_wanted && nodes_walk_cmp(p->wanted.path, live->path) < 0; advance(p))
         plan_missing(p);
     if (p->has_wanted && bytes_equal(p->wanted.path, live->path)) {
-        plan_both(p, live);
+        plan_both(p, existing);
         advance(p);
     } else if (!is_needed(p, live->path)) {
         begin_extra(p, live);
     }
 }
 
+static void merge_page(struct planning *p, const struct import_page *page)
+{
+    size_t count;
+    const struct live_node *nodes = import_page_nodes(page, &count);
+
+    for (size_t i = 0; i < count; i++) merge_node(p, &nodes[i]);
+}
+
 int import_plan_make(struct import_plan *plan, struct remote *remote)
 {
     struct planning p = { .plan = plan };
-    struct nodes_walk walk = { .o = plan->o, .path = plan->top, .fn = on_node, .ctx = &p };
+    struct nodes_walk walk = { .o = plan->o, .path = plan->top };
+    struct import_page page = { .reads_acls = plan->restores };
     struct progress progress;
     int code;
 
     progress_begin(&progress, plan->o->command, "compared");
     advance(&p);
     do {
-        code = nodes_walk_page(&walk, remote);
-        if (import_is_absent(code, walk.path)) code = 0; /* all of it is new */
+        code = import_page_read(&page, &walk, remote);
+        if (code == 0) merge_page(&p, &page);
         if (plan->restores) progress_tell(&progress, 0, 0, p.bytes);
     } while (code == 0 && walk.more);
     for (; code == 0 && p.has_wanted; advance(&p)) plan_missing(&p);
@@ -288,6 +307,7 @@ int import_plan_make(struct import_plan *plan, struct remote *remote)
     progress_end(&progress);
     plan->partial = walk.partial;
     nodes_walk_fini(&walk);
+    import_page_fini(&page);
     buf_fini(&p.left);
     buf_fini(&p.extras);
     buf_fini(&p.extra_path);

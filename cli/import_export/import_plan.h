@@ -39,16 +39,18 @@ struct import_change {
     enum import_kind kind;
     struct import_node node;
     uint64_t version, czxid; /* of the node in the cluster */
+    int32_t aversion;        /* likewise */
     bool is_implied;         /* the delete of a container, which goes with its last child */
 };
 
 struct import_counts {
     uint64_t created, changed, same, deleted;
-    uint64_t kept;     /* not deleted because of I1 or I2 */
-    uint64_t occupied; /* not restored because of I2 */
-    uint64_t expired;  /* IMPORT_IF_EXISTS, and missing */
-    uint64_t ids;      /* not set because of I3 */
-    uint64_t capped;   /* counters that stay too low because of SEQUENCE_RAISE_MAX */
+    uint64_t kept;        /* not deleted because of I1 or I2 */
+    uint64_t occupied;    /* not restored because of I2 */
+    uint64_t expired;     /* IMPORT_IF_EXISTS, and missing */
+    uint64_t ids;         /* not set because of I3 */
+    uint64_t capped;      /* counters that stay too low because of SEQUENCE_RAISE_MAX */
+    uint64_t unread_acls; /* that may differ, although their versions do not show it */
 };
 
 struct import_plan {

@@ -251,6 +251,41 @@ def a_node_that_was_created_again_gets_its_acl_back() -> None:
     assert create("/acl/n-", sequential=True) > last
 
 
+def set_acl(path: str, user: bytes) -> None:
+    """Has the effect of ZooKeeper's setACL."""
+    stat = native.call("stat", path)["stat"]
+    native.call("multi", [["restore", path, {"acl": ACL.replace(b"ann", user),
+                                             "aversion": stat["aversion"] + 1,
+                                             "ctime": stat["ctime"]}]])
+
+
+@rule
+def an_acl_is_restored_although_the_versions_are_equal() -> None:
+    create_many(["/equal/%03d" % n for n in range(300)])
+    node, reopened = "/equal/299", "/equal/000"
+    set_acl(node, b"one")
+    do("backup", "save", "first")
+    set_acl(node, b"ann")
+    save_and_delete("/equal")
+    do("backup", "restore", "first", "/equal", "--yes")
+    set_acl(node, b"bob")
+    native.call("multi", [["delete", reopened], ["create", reopened, b"x"],
+                          ["restore", reopened, {"acl": ACL, "ctime": 5}]])
+    same(restore("/equal"), {"changed": 2})
+    same((acl_of(node), acl_of(reopened), restore("/equal")), (ACL, None, {}))
+
+
+@rule
+def the_version_of_an_acl_increases_and_a_concurrent_change_is_not_overwritten() -> None:
+    create("/aversion")
+    do("backup", "save", "b")
+    set_acl("/aversion", b"bob")
+    status, output = restore_and_answer("/aversion", b"y\n", lambda: set_acl("/aversion", b"ann"))
+    same((status, acl_of("/aversion")), (CONFLICT, ACL), output)
+    same(restore("/aversion"), {"changed": 1})
+    same((tree("/aversion", "aversion"), restore("/aversion")), ({"/aversion": (b"", 3)}, {}))
+
+
 @rule
 def nodes_with_long_paths_are_changed_deleted_and_compared() -> None:
     emptied, opened, newer = ("/long/" + name.ljust(1100, "n") for name in "abc")
