@@ -131,7 +131,7 @@ void behind_freeze(struct behind *b, struct kv_overlay *dirty, uint64_t slot)
 
 void behind_note_unchanged(struct behind *b, uint64_t slot)
 {
-    if (behind_phase(b) == BEHIND_EMPTY && atomic_load(&b->flushed) == b->frozen_slot)
+    if (behind_phase(b) == BEHIND_EMPTY && b->frozen_slot == 0)
         atomic_store(&b->flushed, b->frozen_slot = slot);
 }
 
@@ -178,7 +178,8 @@ void behind_wake(struct behind *b)
 bool behind_wait_unless_full(struct behind *b)
 {
     pthread_mutex_lock(&b->lock);
-    while (behind_phase(b) == BEHIND_WRITING && !atomic_load(&b->rocks->full)) {
+    while (behind_phase(b) == BEHIND_WRITING && !atomic_load(&b->rocks->full) &&
+           !rocks_asks(b->rocks)) {
         const struct timespec due = os_after_ms(CLOCK_MONOTONIC, ROCKS_LOOK_MS);
 
         pthread_cond_timedwait(&b->wake, &b->lock, &due);

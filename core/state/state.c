@@ -285,15 +285,22 @@ void state_turn(struct state *s, uint64_t slot)
     cache_trim(&s->cache);
 }
 
-void state_turn_replaying(struct state *s, uint64_t slot)
+static void turn_after_write(struct state *s, uint64_t slot)
 {
     if (write_is_due(s) && behind_wait_unless_full(&s->behind)) empty_behind(s);
     state_turn(s, slot);
 }
 
+/* A state that lacks files must stay as it is until the whole replay has succeeded (rocks.h). */
+void state_turn_replaying(struct state *s, uint64_t slot)
+{
+    if (atomic_load(&s->rocks.phase) == ROCKS_SOUND) turn_after_write(s, slot);
+    else state_trim(s);
+}
+
 void state_turn_blocking(struct state *s, uint64_t slot)
 {
-    for (state_turn_replaying(s, slot); state_spent(s); state_turn(s, slot)) usleep(ROCKS_LOOK_MS * 1000);
+    for (turn_after_write(s, slot); state_spent(s); state_turn(s, slot)) usleep(ROCKS_LOOK_MS * 1000);
 }
 
 /* An open copy keeps the input files of a compaction on the disk, so a reclaim waits for it.

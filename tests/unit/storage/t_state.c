@@ -191,6 +191,10 @@ static void flushed_names_the_slot_that_is_on_disk(void)
     flush();
     IS(state_flushed(s), 60);
     state_close(s);
+    reopen();
+    state_flush(s, 60);
+    IS(state_flushed(s), 60);
+    state_close(s);
 }
 
 static void a_change_within_the_flushed_slot_is_not_flushed_until_it_is_written(void)

@@ -289,6 +289,10 @@ static void a_state_that_lacks_files_opens_as_an_earlier_one_and_changes_nothing
     IS(system(command), 0);
     reopen();
     OK(!has("n/a"));
+    for (int i = 0; i < 100; i++) {
+        state_turn_replaying(s, 1);
+        usleep(1000);
+    }
     state_close(s);
     snprintf(command, sizeof command, "mv %s/*.sst %s", scratch, dir);
     IS(system(command), 0);
