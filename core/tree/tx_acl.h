@@ -30,7 +30,8 @@ void tx_drop_legacy_acl(struct tx *t, struct bytes path);
 
 /* Overwrites the node's history and ACL with those of its original in another service. Needs
  * the permission to administer the node. Watches and triggers do not fire. ERR_NO_NODE,
- * ERR_TOO_LARGE, ERR_DISK_FULL, and ERR_BAD_OPTION for invalid values or below LEVEL_0_3. */
+ * ERR_TOO_LARGE, ERR_DISK_FULL, and ERR_BAD_OPTION for invalid values or below LEVEL_0_3. A counter
+ * of SEQUENCE_RAISE_MAX never lowers the node's, and a higher one is valid only if the node has reached it. */
 int tx_restore(struct tx *t, struct bytes path, const struct node_history *history,
                struct node_acl acl);
 
