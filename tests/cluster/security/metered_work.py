@@ -11,8 +11,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import (Connection, Server, Skip, begin, free_port, loop_cpu_s, make_folder,  # noqa: E402
-                      pack, refusal, rule, run, same, wait_for)
+from tidelock import (Connection, Server, Skip, begin, free_port, loop_cpu_s,  # noqa: E402
+                      make_folder, pack, refusal, rule, run, same, wait_for)
 import zk_client as zk  # noqa: E402
 
 begin(180)

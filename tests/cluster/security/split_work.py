@@ -12,7 +12,8 @@ import termios
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import PATIENT, begin, loop_cpu_s, pack, refusal, rule, run, same, wait_for  # noqa: E402
+from tidelock import (PATIENT, begin, loop_cpu_s, pack, refusal, rule, run,  # noqa: E402
+                      same, wait_for)
 import zk_client as zk  # noqa: E402
 
 begin(300)
