@@ -42,7 +42,7 @@ static void take_node(struct nodes_walk *w, const msgpack_object *one)
     const struct walked_node node = {
         .path = field_bytes(one, "path"),
         .data = field_bytes(one, "data"),
-        .version = field_uint(stat, "version"),
+        .version = (int32_t) rpc_int(rpc_member(stat, "version"), 0),
         .mzxid = field_uint(stat, "mzxid"),
         .owner = field_uint(stat, "ephemeralOwner"),
         .ttl_ms = field_uint(stat, "ttl"),

@@ -10,11 +10,11 @@
 
 struct walked_node {         /* borrowed for the call */
     struct bytes path, data; /* data.ptr is NULL if the node has no data */
-    uint64_t version, mzxid, owner, ttl_ms, children;
+    uint64_t mzxid, owner, ttl_ms, children;
     uint64_t sequence; /* the number of its next sequential child */
     uint64_t czxid;
     int64_t ctime, mtime;
-    int32_t aversion;
+    int32_t version, aversion; /* they wrap around to negative numbers */
     bool container;
 };
 

@@ -106,13 +106,13 @@ static void put_change(const struct import_apply *a, struct ops *ops,
         break;
     case IMPORT_SET:
         pack_bin(begin_op(ops, "set", n->path, 2), n->data);
-        pack_uint(&ops->packed, c->version);
+        pack_int(&ops->packed, c->version);
         break;
     case IMPORT_DELETE:
-        pack_uint(begin_op(ops, "delete", n->path, 1), c->version);
+        pack_int(begin_op(ops, "delete", n->path, 1), c->version);
         break;
     case IMPORT_ACL:
-        pack_uint(begin_op(ops, "check", n->path, 1), c->version);
+        if (c->version >= 0) pack_int(begin_op(ops, "check", n->path, 1), c->version);
         put_history(ops, n);
         break;
     case IMPORT_COUNTER:
@@ -121,12 +121,33 @@ static void put_change(const struct import_apply *a, struct ops *ops,
     }
 }
 
+/* The ops of `multi` accept no negative version, but the methods `set` and `delete` do. */
+static bool needs_own_method(const struct import_change *c)
+{
+    return c->version < 0 && !c->is_implied &&
+           (c->kind == IMPORT_SET || c->kind == IMPORT_DELETE);
+}
+
+static int send_own_method(struct import_apply *a, const struct import_change *c)
+{
+    const bool sets = c->kind == IMPORT_SET;
+    struct ask ask;
+
+    ask_init_with(&ask, a->plan->o, sets ? METHOD_SET : METHOD_DELETE, true, c->node.path);
+    if (sets) pack_bin(&ask.params, c->node.data);
+    ask.args_count += sets;
+    ask_option(&ask, "version");
+    pack_int(&ask.options, c->version);
+    return ask_send_once(&ask, a->remote, NULL, NULL);
+}
+
 static int send_changes(struct import_apply *a, const struct import_change *changes,
                         size_t count, enum import_detail detail)
 {
     struct ops ops = { 0 };
     struct ask ask;
 
+    if (count == 1 && needs_own_method(changes)) return send_own_method(a, changes);
     for (size_t i = 0; i < count; i++) put_change(a, &ops, &changes[i], detail);
     ask_init(&ask, a->plan->o, METHOD_MULTI, true);
     pack_array(&ask.params, ops.count);
@@ -172,7 +193,7 @@ static int create_in_steps(struct import_apply *a, struct import_change c)
 
         if (code != 0) return code;
         c.kind = IMPORT_SET;
-        c.version = (uint32_t) c.node.version;
+        c.version = c.node.version;
     }
     const int code = send_changes(a, &c, 1, IMPORT_DATA);
 
@@ -228,9 +249,10 @@ static int send_acl(struct import_apply *a, struct import_change c)
     const int code = read_live(a, &c, &live);
 
     if (code != 0) return code;
-    if (live.aversion != c.aversion) return reject_as_changed(a);
+    if (live.aversion != c.aversion || live.version != c.version)
+        return reject_as_changed(a);
     c.node.aversion = node_version_after(live.aversion);
-    c.node.version = (int32_t) live.version;
+    c.node.version = live.version;
     c.node.mtime = live.mtime;
     c.node.sequence = counter_with_margin(c.node.sequence, live.sequence);
     return send_changes(a, &c, 1, IMPORT_HISTORY);
@@ -244,7 +266,8 @@ static int send_batch(struct import_apply *a, const struct import_change *change
 }
 
 /* A guard can fail although the node is the same: on the directory of a lock, beside the largest
- * value, and on a long path in release 0.3.0. The czxid is then compared just before the write. */
+ * value, and on a long path in release 0.3.0. The czxid is then compared just before the write, as
+ * it is for a change that cannot be sent in a `multi`. */
 static int send_without_guard(struct import_apply *a, struct import_change c)
 {
     struct walked_node live;
@@ -331,7 +354,8 @@ static int restore_changes(struct import_apply *a, const struct import_change *c
 {
     for (; count > 0 && depends_on_failed(a, changes); changes++, count--) a->skipped++;
     if (count == 0) return 0;
-    int code = send_batch(a, changes, count);
+    int code = needs_own_method(changes) ? send_without_guard(a, *changes)
+                                         : send_batch(a, changes, count);
 
     if (code != 0 && count == 1) code = retry_alone(a, changes, code);
     if (code == 0) count_done(a, changes, count);
@@ -360,7 +384,7 @@ static int add_to_batch(struct import_apply *a, const struct import_change *c)
     const struct import_node *n = &c->node;
     const size_t ops = a->plan->restores || n->path.len > PATH_BYTES_MAX ? 2 : 1;
     const size_t bytes = ops * n->path.len + n->data.len + n->acl.len;
-    const bool is_alone = c->kind == IMPORT_ACL;
+    const bool is_alone = c->kind == IMPORT_ACL || needs_own_method(c);
 
     if (a->count > 0 &&
         (is_alone || a->ops + ops > OPS_MAX || a->bytes + bytes > OPS_BYTES)) {

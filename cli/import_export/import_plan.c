@@ -12,7 +12,8 @@ enum { PRINT_BYTES = 64 << 10, LOCK_DELAY_MS_MAX = 60000 };
 /* A node that only the cluster has, and whose descendants are still being read. */
 struct extra {
     size_t path_len;
-    uint64_t version, czxid;
+    uint64_t czxid;
+    int32_t version;
     bool is_implied, in_use;
 };
 

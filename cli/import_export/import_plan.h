@@ -38,9 +38,9 @@ enum import_kind { IMPORT_CREATE, IMPORT_SET, IMPORT_DELETE, IMPORT_ACL, IMPORT_
 struct import_change {
     enum import_kind kind;
     struct import_node node;
-    uint64_t version, czxid; /* of the node in the cluster */
-    int32_t aversion;        /* likewise */
-    bool is_implied;         /* the delete of a container, which goes with its last child */
+    uint64_t czxid;            /* of the node in the cluster */
+    int32_t version, aversion; /* likewise */
+    bool is_implied; /* the delete of a container, which goes with its last child */
 };
 
 struct import_counts {

@@ -51,6 +51,11 @@ def save_and_delete(top: str) -> None:
     do("delete", top, "--recursive")
 
 
+def export(top: str) -> None:
+    with open("b.json", "w", encoding="utf-8") as file:
+        file.write(do("export", "json", top))
+
+
 def restore(top: str, *flags: str, status: int = OK) -> Dict[str, int]:
     got, out, err = cli("-o", "json", "backup", "restore", "b", top, "--yes", *flags)
     same(got, status, err)
@@ -214,15 +219,14 @@ def a_counter_of_eleven_digits_is_raised_to_the_limit_and_affects_no_other_node(
     for path in "/high/a", "/high/acl":
         overflow_counter(path, 3)
     before = tree("/high", "version", "ctime")
-    with open("high.json", "w", encoding="utf-8") as file:
-        file.write(do("export", "json", "/high"))
+    export("/high")
     save_and_delete("/high")
     status, _, err = cli("backup", "restore", "b", "/high", "--yes")
     assert status == OK and "9999999999: 2" in err and "upgrade" not in err, err
     same((tree("/high", "version", "ctime"), restore("/high")), (before, {}))
     same((next_number("/high/a"), next_number("/high/queue")), (COUNTER_MAX, 7))
     do("delete", "/high", "--recursive")
-    status, _, err = cli("import", "json", "high.json")
+    status, _, err = cli("import", "json", "b.json")
     assert status == OK and "/high/a " in err, err
     same((next_number("/high/a"), next_number("/high/queue")), (COUNTER_MAX, 7))
 
@@ -347,6 +351,31 @@ def triggers_and_quotas_apply_and_a_rejected_node_does_not_stop_the_others() -> 
     do("recipe", "rm", "guard")
     do("quota", "/guarded", "--nodes", "0")
     same(restore("/guarded"), {"created": 3})
+
+
+@rule
+def nodes_with_negative_versions_are_changed_and_deleted_unless_a_client_writes_them() -> None:
+    def spoil(**more: Any) -> None:
+        for path in "/wrap/dir", "/wrap/new":
+            refusal(native, "create", path, b"")
+            native.call("multi", [["restore", path, {"version": 2 ** 31 - 1, "ctime": 5, **more}],
+                                  ["set", path, b"bad"]])
+
+    create_many(["/wrap/a", "/wrap/dir/child"])
+    before = tree("/wrap")
+    export("/wrap")
+    save_and_delete("/wrap/dir/child")
+    spoil(acl=ACL)
+    status, output = restore_and_answer("/wrap", b"y\n", lambda: native.call(
+        "multi", [["set", "/wrap/dir", b"mine"], ["set", "/wrap/new", b"mine"]]), "--mirror")
+    same((status, do("get", "/wrap/dir"), do("get", "/wrap/new"), acl_of("/wrap/dir")),
+         (CONFLICT, "mine", "mine", ACL), output)
+    same(restore("/wrap", "--mirror"), {"created": 1, "changed": 1, "deleted": 1})
+    same((tree("/wrap"), acl_of("/wrap/dir")), (before, None))
+    spoil()
+    native.call("set", "/wrap/a", b"bad")
+    do("import", "json", "b.json", "--mirror")
+    same(tree("/wrap"), before)
 
 
 @rule
