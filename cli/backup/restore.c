@@ -248,6 +248,7 @@ static void note_exceptions(const struct subtree_restore *r)
     note_count(r, n->expired, "nodes that are not restored, because their TTL has run out");
     note_count(r, n->occupied,
                "nodes that cannot be restored while an ephemeral node is in their place");
+    note_count(r, n->endangered, "nodes that may disappear as containers or after a TTL");
 }
 
 static int show_plan(struct subtree_restore *r)
@@ -319,7 +320,7 @@ static int print_result(const struct subtree_restore *r)
 {
     const bool is_dry = options_given(r->o, FLAG_DRY_RUN);
     const struct import_counts *n = &r->plan.counts, *done = &r->apply.done;
-    const uint64_t skipped = r->apply.skipped + n->occupied;
+    const uint64_t skipped = r->apply.skipped + n->occupied + n->endangered;
     struct buf text = { 0 };
 
     if (r->o->json) {
@@ -363,7 +364,7 @@ static int judge_result(const struct subtree_restore *r)
         return a->first_rejection == ERR_NO_NODE ? CLI_CONFLICT
                                                  : (int) report_exit_of(a->first_rejection);
     }
-    if (r->plan.counts.occupied > 0) return CLI_CONFLICT;
+    if (r->plan.counts.occupied + r->plan.counts.endangered > 0) return CLI_CONFLICT;
     const uint64_t too_low = a->counters_lost + r->plan.counts.capped;
 
     return too_low > 0 && a->has_numbered_names ? CLI_FAILED : CLI_OK;

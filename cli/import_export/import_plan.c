@@ -7,7 +7,7 @@
 #include "core/tree/acl.h"
 #include "core/tree/sequence.h"
 
-enum { PRINT_BYTES = 64 << 10, LOCK_DELAY_MS_MAX = 60000 };
+enum { PRINT_BYTES = 64 << 10, LOCK_DELAY_MS_MAX = 60000, WARNINGS_MAX = 20 };
 
 /* A node that only the cluster has, and whose descendants are still being read. */
 struct extra {
@@ -25,7 +25,10 @@ struct planning {
     struct buf extras;     /* a stack of struct extra, each the parent of the next */
     struct buf extra_path; /* of the last of them */
     uint64_t deletes_size, deleted; /* before the first of them */
-    uint64_t bytes;
+    struct buf container;           /* the path of one whose children are all extra nodes */
+    uint64_t kept;                  /* before those children */
+    struct progress progress;
+    uint64_t bytes, warnings;
 };
 
 bool import_last_id(struct bytes data, uint64_t *last)
@@ -149,6 +152,43 @@ static bool data_differs(struct import_plan *plan, struct bytes wanted, struct b
     return wanted_id > live_id;
 }
 
+static void warn(struct planning *p, struct bytes path, const char *text)
+{
+    const char *command = p->plan->o->command;
+
+    if (p->warnings++ > WARNINGS_MAX) return;
+    progress_end(&p->progress);
+    if (p->warnings > WARNINGS_MAX) report_note(command, "further warnings are omitted");
+    else report_note(command, "warning: %.*s %s", PRINTED(path), text);
+}
+
+static bool may_disappear_early(const struct import_node *n, const struct walked_node *live)
+{
+    if (live->container) return !n->container;
+    return live->ttl_ms != 0 && (n->ttl_ms == 0 || live->ttl_ms < n->ttl_ms);
+}
+
+/* Returns false if the node may be lost (I4). */
+static bool check_type(struct planning *p, const struct walked_node *live)
+{
+    const struct import_node *n = &p->wanted;
+
+    if (n->use != IMPORT_WANTED) return true;
+    if (may_disappear_early(n, live)) {
+        warn(p, n->path,
+             live->container ? "exists as a container, and disappears with its last child: "
+                               "delete it, and run the command again"
+                             : "exists as a TTL node, and may expire too early: delete it, "
+                               "and run the command again");
+        p->plan->counts.endangered++;
+        return false;
+    }
+    if (p->plan->restores && (live->container != n->container || live->ttl_ms != n->ttl_ms))
+        warn(p, n->path,
+             "exists as a node with a longer lifetime, and keeps that lifetime");
+    return true;
+}
+
 static void plan_existing(struct planning *p, const struct live_node *existing)
 {
     const struct walked_node *live = &existing->node;
@@ -158,6 +198,7 @@ static void plan_existing(struct planning *p, const struct live_node *existing)
                                .czxid = live->czxid,
                                .aversion = live->aversion };
     const uint64_t before = spool_size(&plan->writes);
+    const bool is_safe = check_type(p, live);
 
     c.kind = IMPORT_ACL;
     if (plan->restores && acl_differs(plan, &c.node, existing)) add(&plan->writes, c);
@@ -165,7 +206,8 @@ static void plan_existing(struct planning *p, const struct live_node *existing)
     if (c.node.sequence > live->sequence) add(&plan->writes, c);
     c.kind = IMPORT_SET;
     if (data_differs(plan, c.node.data, live->data)) add(&plan->writes, c);
-    *(spool_size(&plan->writes) > before ? &plan->counts.changed : &plan->counts.same) += 1;
+    if (spool_size(&plan->writes) > before) plan->counts.changed++;
+    else plan->counts.same += is_safe || !plan->restores;
 }
 
 static bool is_held(const struct planning *p, const struct walked_node *live)
@@ -264,17 +306,46 @@ static bool is_needed(const struct planning *p, struct bytes path)
     return p->has_wanted && nodes_walk_is_below(p->wanted.path, path);
 }
 
+/* Call once the source has advanced past the node. */
+static void begin_container(struct planning *p, const struct walked_node *live)
+{
+    if (live->children == 0 || is_needed(p, live->path) || is_left(p, live->path)) return;
+    buf_put_bytes_raw(&p->container, live->path);
+    p->kept = p->plan->counts.kept;
+}
+
+/* Like end_extras(), which comes first. A container is deleted with its last child (I4). */
+static void end_container(struct planning *p, struct bytes path)
+{
+    const struct bytes container = buf_bytes(&p->container);
+
+    if (container.len == 0 || (path.ptr != NULL && nodes_walk_is_below(path, container)))
+        return;
+    if (p->plan->counts.kept == p->kept && options_given(p->plan->o, FLAG_MIRROR)) {
+        warn(p, container,
+             "is a container, and disappears with the children that --mirror deletes: "
+             "run the command again to create it");
+        p->plan->counts.endangered++;
+    }
+    buf_clear(&p->container);
+}
+
 static void merge_node(struct planning *p, const struct live_node *existing)
 {
     const struct walked_node *live = &existing->node;
 
     end_extras(p, live->path);
+    end_container(p, live->path);
     if (is_left(p, live->path)) return;
     for (; p->has_wanted && nodes_walk_cmp(p->wanted.path, live->path) < 0; advance(p))
         plan_missing(p);
     if (p->has_wanted && bytes_equal(p->wanted.path, live->path)) {
+        const bool is_container =
+            live->container && p->wanted.container && p->wanted.use == IMPORT_WANTED;
+
         plan_both(p, existing);
         advance(p);
+        if (is_container) begin_container(p, live);
     } else if (!is_needed(p, live->path)) {
         begin_extra(p, live);
     }
@@ -293,23 +364,24 @@ int import_plan_make(struct import_plan *plan, struct remote *remote)
     struct planning p = { .plan = plan };
     struct nodes_walk walk = { .o = plan->o, .path = plan->top };
     struct import_page page = { .reads_acls = plan->restores };
-    struct progress progress;
     int code;
 
-    progress_begin(&progress, plan->o->command, "compared");
+    progress_begin(&p.progress, plan->o->command, "compared");
     advance(&p);
     do {
         code = import_page_read(&page, &walk, remote);
         if (code == 0) merge_page(&p, &page);
-        if (plan->restores) progress_tell(&progress, 0, 0, p.bytes);
+        if (plan->restores) progress_tell(&p.progress, 0, 0, p.bytes);
     } while (code == 0 && walk.more);
     for (; code == 0 && p.has_wanted; advance(&p)) plan_missing(&p);
     end_extras(&p, (struct bytes){ 0 });
-    progress_end(&progress);
+    if (code == 0) end_container(&p, (struct bytes){ 0 });
+    progress_end(&p.progress);
     plan->partial = walk.partial;
     nodes_walk_fini(&walk);
     import_page_fini(&page);
     buf_fini(&p.left);
+    buf_fini(&p.container);
     buf_fini(&p.extras);
     buf_fini(&p.extra_path);
     return code;

@@ -8,7 +8,9 @@
  *   I1  No ephemeral node is deleted, nor any node above one.
  *   I2  A restore changes no ephemeral node and no lock delay. It deletes nothing from a new
  *       subtree that contains one, because the other nodes may be the state of the same recipe.
- *   I3  A restore lowers no sequence counter and no sequence of the `id` recipe. */
+ *   I3  A restore lowers no sequence counter and no sequence of the `id` recipe.
+ *   I4  No request changes the type of a node, so no plan does. Planning warns of each node of
+ *       the source that the cluster may delete too early, as a container or after a TTL. */
 #ifndef CLI_IMPORT_EXPORT_IMPORT_PLAN_H
 #define CLI_IMPORT_EXPORT_IMPORT_PLAN_H
 
@@ -51,6 +53,7 @@ struct import_counts {
     uint64_t ids;         /* not set because of I3 */
     uint64_t capped;      /* counters that stay too low because of SEQUENCE_RAISE_MAX */
     uint64_t unread_acls; /* that may differ, although their versions do not show it */
+    uint64_t endangered;  /* of the source, which the cluster may delete by itself: I4 */
 };
 
 struct import_plan {

@@ -379,6 +379,38 @@ def nodes_with_negative_versions_are_changed_and_deleted_unless_a_client_writes_
 
 
 @rule
+def a_node_of_another_type_is_reported_and_is_a_conflict_if_it_may_disappear() -> None:
+    hour = {"ttl_ms": 3600000}
+    for name, then, now, status in (("ttl", {}, hour, CONFLICT),
+                                    ("box", {}, {"container": True}, CONFLICT),
+                                    ("shorter", hour, {"ttl_ms": 600000}, CONFLICT),
+                                    ("lasting", {"container": True}, {}, OK)):
+        path = create("/type/" + name, b"good", **then)
+        export(path)
+        save_and_delete(path)
+        create(path, b"bad", **now)
+        got, _, err = cli("backup", "restore", "b", path, "--yes")
+        same((got, path + " exists as" in err, do("get", path)), (status, True, "good"), err)
+        got, _, err = cli("import", "json", "b.json")
+        same((got, path + " exists as" in err), (OK, status == CONFLICT), err)
+        do("delete", path)
+        same((restore(path), restore(path)), ({"created": 1}, {}))
+
+
+@rule
+def a_container_that_goes_with_its_newer_children_is_reported() -> None:
+    for name in "emptied", "held", "used":
+        create("/boxes/" + name, b"data", container=True)
+    create("/boxes/used/old")
+    do("backup", "save", "b")
+    create_many(["/boxes/emptied/new/deep", "/boxes/held/new", "/boxes/used/new"])
+    session.write("create", "/boxes/held/owned", b"", ephemeral=True)
+    same(restore("/boxes"), {})
+    same(restore("/boxes", "--mirror", status=CONFLICT), {"deleted": 4, "skipped": 1})
+    same((restore("/boxes", "--mirror"), do("get", "/boxes/emptied")), ({"created": 1}, "data"))
+
+
+@rule
 def an_interrupted_restore_is_finished_by_the_next_run() -> None:
     create_many(["/wide/%d" % n for n in range(1200)], bytes(1000))
     before = tree("/wide")
