@@ -56,8 +56,7 @@
     "subtree is imported at PATH instead of at its original path.\n"                        \
     "\n"                                                                                    \
     "An import of up to 500 changes is one transaction. A larger import takes several\n"    \
-    "transactions; if it is interrupted, run the command again. A node whose version\n"     \
-    "has wrapped around to a negative number is written in a transaction of its own.\n"     \
+    "transactions; if it is interrupted, run the command again.\n"                          \
     "\n"                                                                                    \
     "If another client changes a node during the import, that node is not overwritten,\n"   \
     "and the exit status is 5."

@@ -112,7 +112,7 @@ static void put_change(const struct import_apply *a, struct ops *ops,
         pack_int(begin_op(ops, "delete", n->path, 1), c->version);
         break;
     case IMPORT_ACL:
-        if (c->version >= 0) pack_int(begin_op(ops, "check", n->path, 1), c->version);
+        pack_int(begin_op(ops, "check", n->path, 1), c->version);
         put_history(ops, n);
         break;
     case IMPORT_COUNTER:
@@ -121,33 +121,12 @@ static void put_change(const struct import_apply *a, struct ops *ops,
     }
 }
 
-/* The ops of `multi` accept no negative version, but the methods `set` and `delete` do. */
-static bool needs_own_method(const struct import_change *c)
-{
-    return c->version < 0 && !c->is_implied &&
-           (c->kind == IMPORT_SET || c->kind == IMPORT_DELETE);
-}
-
-static int send_own_method(struct import_apply *a, const struct import_change *c)
-{
-    const bool sets = c->kind == IMPORT_SET;
-    struct ask ask;
-
-    ask_init_with(&ask, a->plan->o, sets ? METHOD_SET : METHOD_DELETE, true, c->node.path);
-    if (sets) pack_bin(&ask.params, c->node.data);
-    ask.args_count += sets;
-    ask_option(&ask, "version");
-    pack_int(&ask.options, c->version);
-    return ask_send_once(&ask, a->remote, NULL, NULL);
-}
-
 static int send_changes(struct import_apply *a, const struct import_change *changes,
                         size_t count, enum import_detail detail)
 {
     struct ops ops = { 0 };
     struct ask ask;
 
-    if (count == 1 && needs_own_method(changes)) return send_own_method(a, changes);
     for (size_t i = 0; i < count; i++) put_change(a, &ops, &changes[i], detail);
     ask_init(&ask, a->plan->o, METHOD_MULTI, true);
     pack_array(&ask.params, ops.count);
@@ -249,8 +228,7 @@ static int send_acl(struct import_apply *a, struct import_change c)
     const int code = read_live(a, &c, &live);
 
     if (code != 0) return code;
-    if (live.aversion != c.aversion || live.version != c.version)
-        return reject_as_changed(a);
+    if (live.aversion != c.aversion) return reject_as_changed(a);
     c.node.aversion = node_version_after(live.aversion);
     c.node.version = live.version;
     c.node.mtime = live.mtime;
@@ -266,8 +244,7 @@ static int send_batch(struct import_apply *a, const struct import_change *change
 }
 
 /* A guard can fail although the node is the same: on the directory of a lock, beside the largest
- * value, and on a long path in release 0.3.0. The czxid is then compared just before the write, as
- * it is for a change that cannot be sent in a `multi`. */
+ * value, and on a long path in release 0.3.0. The czxid is then compared just before the write. */
 static int send_without_guard(struct import_apply *a, struct import_change c)
 {
     struct walked_node live;
@@ -354,8 +331,7 @@ static int restore_changes(struct import_apply *a, const struct import_change *c
 {
     for (; count > 0 && depends_on_failed(a, changes); changes++, count--) a->skipped++;
     if (count == 0) return 0;
-    int code = needs_own_method(changes) ? send_without_guard(a, *changes)
-                                         : send_batch(a, changes, count);
+    int code = send_batch(a, changes, count);
 
     if (code != 0 && count == 1) code = retry_alone(a, changes, code);
     if (code == 0) count_done(a, changes, count);
@@ -384,7 +360,7 @@ static int add_to_batch(struct import_apply *a, const struct import_change *c)
     const struct import_node *n = &c->node;
     const size_t ops = a->plan->restores || n->path.len > PATH_BYTES_MAX ? 2 : 1;
     const size_t bytes = ops * n->path.len + n->data.len + n->acl.len;
-    const bool is_alone = c->kind == IMPORT_ACL || needs_own_method(c);
+    const bool is_alone = c->kind == IMPORT_ACL;
 
     if (a->count > 0 &&
         (is_alone || a->ops + ops > OPS_MAX || a->bytes + bytes > OPS_BYTES)) {

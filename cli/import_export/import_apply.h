@@ -2,7 +2,7 @@
  *
  * A change fails if its node is no longer as it was planned, so concurrent writes are not
  * overwritten. Where no guard is possible, a restore detects a recreated node with a read just
- * before the write. That read also checks a negative version before an ACL is replaced.
+ * before the write.
  *
  * The import of a file ends at the first rejected transaction. A restore finds the node at fault,
  * skips it and what depends on it, and continues. */

@@ -324,7 +324,7 @@ static void end_container(struct planning *p, struct bytes path)
     if (p->plan->counts.kept == p->kept && options_given(p->plan->o, FLAG_MIRROR)) {
         warn(p, container,
              "is a container, and disappears with the children that --mirror deletes: "
-             "run the command again to create it");
+             "once it is gone, run the command again to create it");
         p->plan->counts.endangered++;
     }
     buf_clear(&p->container);

@@ -42,7 +42,7 @@ static int64_t op_version(struct op_reader *o)
     const msgpack_object *part = op_part(o);
 
     if (part == NULL) return -1;
-    if (part->type == MSGPACK_OBJECT_NEGATIVE_INTEGER && part->via.i64 == -1) return -1;
+    if (part->type == MSGPACK_OBJECT_NEGATIVE_INTEGER && part->via.i64 >= INT32_MIN) return part->via.i64;
     if (part->type != MSGPACK_OBJECT_POSITIVE_INTEGER || part->via.u64 > INT32_MAX) {
         o->bad = true;
         return -1;
