@@ -36,7 +36,7 @@ static void on_node(void *ctx, const struct walked_node *node)
     buf_put(&((struct import_page *) ctx)->nodes, &n, sizeof n);
 }
 
-struct acl_reading {
+struct page_acls {
     struct live_node *nodes;
     size_t count;
 };
@@ -44,7 +44,7 @@ struct acl_reading {
 /* A node that was deleted since the listing has no stat. */
 static void on_acls(void *ctx, const msgpack_object *result)
 {
-    const struct acl_reading *r = ctx;
+    const struct page_acls *r = ctx;
 
     for (uint32_t i = 0; i < r->count; i++) {
         const msgpack_object *part = array_item(rpc_member(result, "results"), i);
@@ -56,7 +56,7 @@ static void on_acls(void *ctx, const msgpack_object *result)
     }
 }
 
-static int ask_acls(const struct options *o, struct remote *remote, struct acl_reading r)
+static int ask_acls(const struct options *o, struct remote *remote, struct page_acls r)
 {
     struct ask a;
 
@@ -75,7 +75,7 @@ static int read_acls(const struct options *o, struct remote *remote,
                      struct live_node *nodes, size_t count)
 {
     int code = count > OPS_MAX ? ERR_TOO_LARGE
-                               : ask_acls(o, remote, (struct acl_reading){ nodes, count });
+                               : ask_acls(o, remote, (struct page_acls){ nodes, count });
 
     if (code != ERR_TOO_LARGE || count == 1) return code;
     code = read_acls(o, remote, nodes, count / 2);
