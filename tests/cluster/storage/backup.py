@@ -166,7 +166,9 @@ def a_restarted_server_without_a_quorum_supplies_a_backup() -> None:
     cluster.restart(survivor)  # it flushes its state as it stops, and has nothing to apply again
     done = command("backup", "save", "--any", file, servers=cluster.addresses[survivor - 1])
     same(done.returncode, 0, "exit status: " + done.stderr)
-    same(json.loads(command("backup", "show", file, "-o", "json").stdout)["zxid"], zxid)
+    saved = json.loads(command("backup", "show", file, "-o", "json").stdout)["zxid"]
+    same(saved, cluster.told(survivor)["zxid"])
+    assert saved >= zxid, (saved, zxid)  # the cluster can elect a leader between the two kills
 
 
 run(cluster.log_tails)
