@@ -12,14 +12,18 @@ A load is stopped, and its servers are killed, as soon as a server crashes or ex
 cap. The exit status is 1 after that, and after an error of `locker`, a wait above 100 ms, an
 election, or a load that did not finish. Run it on a quiet machine. The load `idle-directory` waits
 for more than a minute.
+
+The three servers share this machine's cores and disk, which adds to each wait. The column
+"loop CPU" has the most CPU time that one server's event loop used during one lock call.
 """
 import argparse
+import multiprocessing
 import os
 import shutil
 import signal
 import sys
 import time
-from typing import Any, List
+from typing import Any, Callable, List
 
 parser = argparse.ArgumentParser(description=(__doc__ or "").split("\n", maxsplit=1)[0])
 parser.add_argument("build")
@@ -50,11 +54,38 @@ def peak_mib(pid: int) -> int:
         return 0
 
 
+def loop_cpu_ms(pid: int) -> float:
+    """0 if the process has ended."""
+    try:
+        with open("/proc/%d/schedstat" % pid, encoding="ascii") as file:
+            return int(file.read().split()[0]) / 1e6
+    except OSError:
+        return 0
+
+
+class LoopTally(Tally):
+    """Also keeps the most CPU time of one event loop during a request."""
+
+    def __init__(self, cluster: Secured) -> None:
+        super().__init__()
+        self.pids = [server.pid for server in cluster.servers]
+        self.cpu_ms = multiprocessing.Value("d", 0)
+
+    def measure(self, request: Callable[[], Any]) -> Any:
+        before = [loop_cpu_ms(pid) for pid in self.pids]
+        result = super().measure(request)
+        used = [loop_cpu_ms(pid) - began for pid, began in zip(self.pids, before)]
+        with self.cpu_ms.get_lock():
+            self.cpu_ms.value = max(self.cpu_ms.value, *used)
+        return result
+
+
 class Trial:
     """One load on its own cluster."""
 
     def __init__(self, name: str) -> None:
-        self.name, self.cluster, self.locks = name, Secured(len(SERVERS)), Tally()
+        self.name, self.cluster = name, Secured(len(SERVERS))
+        self.locks = LoopTally(self.cluster)
         self.peaks = [0 for _ in SERVERS]
         prepare(self.cluster)
         self.cluster.add_user("locker", "read,lock /locks")
@@ -100,6 +131,7 @@ class Trial:
         workers = [spawn(lock_worker, self.cluster, server, self.locks) for server in SERVERS]
         wait_for(lambda: self.locks.values[0] >= 30, "the lock workers run")
         self.locks.take()
+        self.locks.cpu_ms.value = 0
         first_round, began = self.election_round(), time.monotonic()
         problem = self.run_load()
         seconds, crashes = time.monotonic() - began, self.crashes()
@@ -108,10 +140,11 @@ class Trial:
         if not is_stopped:
             self.watch(0.2)  # a call that was still waiting is counted when it returns
         calls, errors, wait_ms = self.locks.take()
+        cpu_ms = self.locks.cpu_ms.value
         errors += sum(not worker.is_alive() for worker in workers)
         self.end(workers)
-        print("| %s | %.0f | %d | %d | %.0f | %s | %d | %s | %s |" % (
-            self.name, seconds, calls, errors, wait_ms, elections, crashes,
+        print("| %s | %.0f | %d | %d | %.0f | %.0f | %s | %d | %s | %s |" % (
+            self.name, seconds, calls, errors, wait_ms, cpu_ms, elections, crashes,
             ", ".join(map(str, self.peaks)), problem), flush=True)
         return (not problem and calls > 0 and errors == 0 and wait_ms <= WAIT_MS_MAX and
                 elections == "0")
@@ -134,7 +167,7 @@ names = [name for name in names if name not in left_out]
 if not 0 < args.scale <= 1:
     parser.error("--scale must be above 0 and at most 1")
 begin(len(names) * (LOAD_SECONDS_MAX + 60))
-print("| load | seconds | lock calls | errors | longest, ms | elections | crashes "
+print("| load | seconds | lock calls | errors | longest, ms | loop CPU, ms | elections | crashes "
       "| peak memory, MiB | note |")
-print("|---|--:|--:|--:|--:|--:|--:|--:|---|", flush=True)
+print("|---|--:|--:|--:|--:|--:|--:|--:|--:|---|", flush=True)
 sys.exit(0 if all([Trial(name).run() for name in names]) else 1)
