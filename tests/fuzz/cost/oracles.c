@@ -30,7 +30,8 @@ static const struct {
 } ITERATION[COUNTER_COUNT] = {
     [COUNTER_WORK] = { "work", "million units", 100000000, 1000000 },
     [COUNTER_HEAP] = { "allocation", "MiB", 128 * MIB, MIB },
-    [COUNTER_LIBRARY_NS] = { "library time", "ms", 200000000, 1000000 },
+    /* The server itself allows a request, or a user's events, 225 ms and one further step. */
+    [COUNTER_LIBRARY_NS] = { "library time", "ms", 250000000, 1000000 },
     [COUNTER_LOADED] = { "loaded data", "MiB", 192 * MIB, MIB },
 };
 
