@@ -73,6 +73,7 @@ struct job {
     bool awaits_confirmation; /* the replica holds its read */
     bool unfinished;     /* set by the wire: read again in a later iteration, with */
     uint32_t items_done; /* this many items of its request done */
+    bool is_large;       /* it waits for its turn at a large response (share.h) */
     bool is_queued;      /* QUERIES: it has its user's place in the service's queue */
     uint64_t session;    /* must be attached on the connection; 0 = none */
     uint64_t at_least;   /* SESSION: this zxid must be applied */
@@ -86,6 +87,7 @@ struct job {
     enum job_ahead ahead; /* job_prefetch.h */
     struct state_ahead *prefetch; /* while it is JOB_ASKED_AHEAD */
     uint32_t tries;       /* that gave way, or were unfinished */
+    uint32_t large_bytes; /* of a large response that has got its turn */
     uint32_t guards;      /* how many wants before the request's own are its guards */
     uint64_t timeout_ms;  /* OPENS; of the session, when ATTACHES or RENEWS is answered: */
     uint64_t last;        /* ... and its highest seq resolved */

@@ -4,7 +4,9 @@
 
 void shares_next_turn(struct shares *all)
 {
-    *all = (struct shares){ .turn = all->turn + 1, .is_repeating = all->is_repeating };
+    *all = (struct shares){ .turn = all->turn + 1,
+                            .due_ticket = all->waiting_ticket,
+                            .is_repeating = all->is_repeating };
 }
 
 void shares_make_room(struct shares *all)
@@ -49,6 +51,22 @@ void share_overdraw(const struct shares *all, struct share *overdraft, uint32_t 
 {
     if (overdraft->turn != all->turn) *overdraft = (struct share){ .turn = all->turn };
     overdraft->spent += cost;
+}
+
+/* A connection that no longer asks is not due in the next turn, so it delays the others by one turn only. */
+bool share_large_must_wait(struct shares *all, uint64_t *ticket)
+{
+    if (*ticket == 0) *ticket = all->turn + 1;
+    if (all->large_bytes < SHARE_LARGE_TURN_BYTES && (all->due_ticket == 0 || *ticket <= all->due_ticket))
+        return false;
+    if (all->waiting_ticket == 0 || *ticket < all->waiting_ticket) all->waiting_ticket = *ticket;
+    return true;
+}
+
+void share_large_spend(struct shares *all, uint64_t *ticket, size_t bytes)
+{
+    all->large_bytes += bytes;
+    *ticket = 0;
 }
 
 bool share_is_over(const struct shares *all, const struct share *one)

@@ -12,6 +12,9 @@
  * of its connections may still take one message, until such messages have cost as much again. After
  * that, only a renewal passes.
  *
+ * LARGE RESPONSES of many users would add up, so a turn has a limit for them. Only they wait for it,
+ * oldest first. The native protocol has pages instead.
+ *
  * PLACES AND MEMORY  A connection may hold a quarter of what is free, and a little in any
  * case. So those that ask for much get equal parts, and leave enough for one that comes.
  *
@@ -40,6 +43,8 @@ enum {
     SHARE_PART = 4,     /* of what is free: one such part */
     SHARE_JOBS_MIN = 8, /* in any case */
     SHARE_REPEATED_BYTES_MAX = 4 << 20, /* of stored results that one turn sends again */
+    SHARE_LARGE_BYTES = LIMIT(2 << 20, 4096),           /* a larger response may have to wait */
+    SHARE_LARGE_TURN_BYTES = LIMIT(16 << 20, 16 << 10), /* once those of a turn total this */
     EVENT_POOL_STEPS = 1 << 21, /* up to about 95 ms */
     /* While other users are active, the pool takes several turns to fill. */
     EVENT_POOL_REFILL_STEPS = 1 << 19,
@@ -53,6 +58,9 @@ struct shares { /* of all */
     uint64_t turn;
     uint32_t spent;
     bool has_made_room;
+    size_t large_bytes;
+    /* The lowest ticket for a large response that had to wait in the previous turn, and in this one; or 0. */
+    uint64_t due_ticket, waiting_ticket;
     size_t repeated_bytes;
     bool is_repeating; /* the transaction that is being applied returns a stored result */
     uint64_t applied_cost; /* of the turn's transactions (core/tree/tx_meter.h) */
@@ -94,6 +102,9 @@ bool share_of_user_is_over(const struct shares *all, const struct share *user);
 bool share_of_user_is_modest(const struct shares *all, const struct share *user);
 /* For work beyond the user's share. share_of_user_is_over() applies to `overdraft` too. */
 void share_overdraw(const struct shares *all, struct share *overdraft, uint32_t cost);
+/* True: a large response must wait for a later turn. `ticket` is its connection's, and initially 0. */
+bool share_large_must_wait(struct shares *all, uint64_t *ticket);
+void share_large_spend(struct shares *all, uint64_t *ticket, size_t bytes);
 /* It waits for the next turn. */
 bool share_is_over(const struct shares *all, const struct share *one);
 /* So does everybody; `last`: whoever comes last. */

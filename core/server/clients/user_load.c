@@ -334,6 +334,16 @@ static bool flush_keeps_up(struct conn *c)
     return false;
 }
 
+static bool has_room_if_large(const struct job *j)
+{
+    struct conn *c = j->conn;
+
+    if (!j->is_large || !share_large_must_wait(&c->service->shares, &c->load.large_ticket))
+        return true;
+    conn_wake(c);
+    return false;
+}
+
 bool load_may_answer(const struct job *j)
 {
     if (j->class == JOB_WRITE || j->class == JOB_CALL || load_is_for_session(j))
@@ -341,7 +351,7 @@ bool load_may_answer(const struct job *j)
     if (j->conn->load.user == NULL) return flush_keeps_up(j->conn);
     return has_room_or_pause(j->conn, PAUSE_OUTPUT) &&
            has_room_or_pause(j->conn, PAUSE_WORK) &&
-           has_room_or_pause(j->conn, PAUSE_SLOW_READS);
+           has_room_or_pause(j->conn, PAUSE_SLOW_READS) && has_room_if_large(j);
 }
 
 void load_charge_read(const struct job *j, size_t response_bytes, uint64_t fuel,

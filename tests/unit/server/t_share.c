@@ -102,6 +102,39 @@ static void one_user_cannot_spend_the_turn_of_others(void)
     OK(!share_of_user_is_over(&all, &user));
 }
 
+/* Each one asks in each turn, and the first in line asks again as soon as it is served. */
+static void connections_take_turns_at_large_responses(void)
+{
+    enum { COUNT = 50, ROUNDS = 4, OF_A_TURN = 2 };
+    uint64_t tickets[COUNT] = { 0 };
+    int served[COUNT] = { 0 };
+
+    fresh();
+    for (int turn = 0; turn < ROUNDS * COUNT / OF_A_TURN; turn++) {
+        for (int i = 0; i < COUNT; i++) {
+            if (share_large_must_wait(&all, &tickets[i])) continue;
+            share_large_spend(&all, &tickets[i], SHARE_LARGE_TURN_BYTES / OF_A_TURN);
+            served[i]++;
+        }
+        IS(all.large_bytes, SHARE_LARGE_TURN_BYTES);
+        shares_next_turn(&all);
+    }
+    for (int i = 0; i < COUNT; i++) OK(served[i] >= ROUNDS - 1 && served[i] <= ROUNDS + 1);
+}
+
+static void a_connection_that_stops_asking_delays_large_responses_by_one_turn(void)
+{
+    uint64_t first = 0, gone = 0, later = 0;
+
+    fresh();
+    share_large_spend(&all, &first, SHARE_LARGE_TURN_BYTES);
+    OK(share_large_must_wait(&all, &gone));
+    shares_next_turn(&all);
+    OK(share_large_must_wait(&all, &later));
+    shares_next_turn(&all);
+    OK(!share_large_must_wait(&all, &later));
+}
+
 static void free_events_reach_any_number_of_connections(void)
 {
     struct event_pool pool = { 0 };
@@ -162,6 +195,8 @@ int main(void)
     TEST(a_slice_ends_and_leaves_the_turn_to_others);
     TEST(a_turn_ends_for_all);
     TEST(one_user_cannot_spend_the_turn_of_others);
+    TEST(connections_take_turns_at_large_responses);
+    TEST(a_connection_that_stops_asking_delays_large_responses_by_one_turn);
     TEST(who_comes_last_has_half_of_the_turn);
     TEST(the_next_turn_gives_everybody_a_slice_again);
     TEST(a_long_answer_costs_more_than_a_short_one);

@@ -508,8 +508,23 @@ static void the_renewal_of_a_closed_connection_counts_until_it_is_confirmed(void
     end();
 }
 
+static void a_deferred_large_response_is_not_built_again_before_its_turn(void)
+{
+    const struct job large = { .conn = &greedy[0], .class = JOB_LOCAL, .is_large = true };
+    const struct job small = { .conn = &modest, .class = JOB_LOCAL };
+
+    begin();
+    service.shares.large_bytes = SHARE_LARGE_TURN_BYTES;
+    OK(load_may_answer(&small));
+    OK(!load_may_answer(&large) && !list_empty(&service.wakes));
+    shares_next_turn(&service.shares);
+    OK(load_may_answer(&large));
+    end();
+}
+
 int main(void)
 {
+    TEST(a_deferred_large_response_is_not_built_again_before_its_turn);
     TEST(small_requests_that_expand_leave_room_for_other_users);
     TEST(users_who_fill_the_server_together_leave_room_for_renewals_and_other_users);
     TEST(a_second_hello_cannot_move_requests_to_a_user_without_room);

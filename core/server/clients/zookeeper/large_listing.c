@@ -6,6 +6,7 @@
 #include "core/server/clients/conn.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
+#include "core/server/clients/zookeeper/large_replies.h"
 #include "core/server/clients/zookeeper/sorted_names.h"
 #include "core/server/clients/zookeeper/reserved.h"
 #include "core/server/clients/zookeeper/acl_check.h"
@@ -284,7 +285,13 @@ bool zk_listing_waits(struct conn *c, struct bytes message)
         c->one_by_one = true;
         return true;
     }
-    return zk_listing_gathers(c, path);
+    if (zk_listing_gathers(c, path)) return true;
+    /* It waits for its turn here and not as a job, so that pings pass and the listing is kept. */
+    if (!zk_reply_is_large(c, zk_listing_bytes(c, path)) ||
+        (!conn_is_tired(c, false) && !zk_large_reply_must_wait(c)))
+        return false;
+    conn_wake(c);
+    return true;
 }
 
 bool zk_listing_is_whole(const struct conn *c, struct bytes path)
@@ -292,6 +299,13 @@ bool zk_listing_is_whole(const struct conn *c, struct bytes path)
     const struct zk_listing *l = find(c, path);
 
     return l != NULL && l->whole;
+}
+
+size_t zk_listing_bytes(const struct conn *c, struct bytes path)
+{
+    const struct zk_listing *l = find(c, path);
+
+    return l != NULL && l->whole ? l->names.bytes : 0;
 }
 
 int32_t zk_listing_put(struct buf *out, struct conn *c, struct bytes path)

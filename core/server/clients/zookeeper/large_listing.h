@@ -22,12 +22,13 @@ enum {
 };
 
 /* Returns true if `message`, the connection's next request, must wait for child names to be
- * collected. The request is then checked again in the next loop iteration. */
+ * collected, or for its turn at a large reply. The request is then checked again in the next loop iteration. */
 bool zk_listing_waits(struct conn *c, struct bytes message);
 /* Collects more names for a request that is already running. Unlike zk_listing_waits(), this
  * also handles short lists. Returns true if the request must keep waiting. */
 bool zk_listing_gathers(struct conn *c, struct bytes path);
 bool zk_listing_is_whole(const struct conn *c, struct bytes path);
+size_t zk_listing_bytes(const struct conn *c, struct bytes path); /* 0 unless it is whole */
 /* zk_listing_put() appends the names at `path` in Jute encoding. It returns their number,
  * or one of these codes. */
 enum { ZK_NOT_GATHERED = -1, ZK_TOO_LARGE = -2 };
