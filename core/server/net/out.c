@@ -309,23 +309,31 @@ static struct out *out_at(struct list *link, size_t offset)
     return (struct out *) (void *) ((char *) link - offset);
 }
 
-/* Moves the oldest out of each user to the front. Those that were furthest back come first. */
+/* Moves the oldest out of each user to the front. They keep their order, so that users take turns. */
 static void users_first(struct list *large, size_t offset)
 {
-    size_t users = 0;
+    struct list firsts;
+    bool has_no_user = false; /* such outs count as one user's */
 
+    list_init(&firsts);
     LIST_EACH_SAFE(link, after, large)
     {
         bool *mark = out_at(link, offset)->user_mark;
 
-        if (mark == NULL || *mark) continue;
+        if (mark == NULL) mark = &has_no_user;
+        if (*mark) continue;
         *mark = true;
-        users++;
         list_remove(link);
-        list_push(large->next, link);
+        list_push(&firsts, link);
     }
-    for (struct list *link = large->next; users-- > 0; link = link->next)
-        *out_at(link, offset)->user_mark = false;
+    LIST_EACH(link, &firsts)
+    {
+        bool *mark = out_at(link, offset)->user_mark;
+
+        if (mark != NULL) *mark = false;
+    }
+    list_splice(&firsts, large);
+    list_splice(large, &firsts);
 }
 
 /* Small outputs go first, so that a renewal never waits behind gigabytes for other connections.

@@ -267,6 +267,28 @@ static void large_output_of_one_user_does_not_delay_that_of_another(void)
     clients_close();
 }
 
+static void users_who_keep_asking_do_not_starve_the_large_output_of_others(void)
+{
+    enum { USERS = 10, OF_AN_ITERATION = 2 };
+    static const uint8_t large[OUT_LARGE_BYTES + 1];
+    static bool marks[USERS];
+    int served[USERS] = { 0 };
+
+    clients_open();
+    /* The first is an administrator, who has no mark. */
+    for (int i = 1; i < USERS; i++) clients[i].out.user_mark = &marks[i];
+    for (int round = 0; round < USERS / OF_AN_ITERATION; round++) {
+        for (int i = 0; i < USERS; i++) {
+            if (!out_is_dirty(&clients[i].out))
+                buf_put(out_buf(&clients[i].out), large, sizeof large);
+        }
+        iterate();
+        for (int i = 0; i < USERS; i++) served[i] += !out_is_dirty(&clients[i].out);
+    }
+    for (int i = 0; i < USERS; i++) IS(served[i], 1);
+    clients_close();
+}
+
 static void an_idle_connection_keeps_no_output_buffer(void)
 {
     struct out *o = &clients[0].out;
@@ -519,6 +541,7 @@ int main(void)
     TEST(large_output_uses_up_the_budget_sooner);
     TEST(small_output_passes_large_output_but_does_not_starve_it);
     TEST(large_output_of_one_user_does_not_delay_that_of_another);
+    TEST(users_who_keep_asking_do_not_starve_the_large_output_of_others);
     TEST(an_idle_connection_keeps_no_output_buffer);
     TEST(shared_bytes_are_sent_in_their_place_unless_truncated);
     TEST(a_large_value_is_not_copied_for_each_watcher_before_the_flush);
