@@ -234,7 +234,7 @@ struct conn_load {
         struct conn *conn; /* NULL: it is not paused */
     } * paused;            /* by enum load_pause; NULL until it is first paused */
     uint8_t login_reads;
-    bool defers_report; /* the first message of its input waits: load_may_report() */
+    bool defers_report;    /* the first message of its input waits: load_may_report() */
     uint64_t large_ticket; /* share_large_must_wait() */
 };
 

@@ -336,11 +336,8 @@ static bool flush_keeps_up(struct conn *c)
 
 static bool has_room_if_large(const struct job *j)
 {
-    struct conn *c = j->conn;
-
-    if (!j->is_large || !share_large_must_wait(&c->service->shares, &c->load.large_ticket))
-        return true;
-    conn_wake(c);
+    if (!j->is_large || !load_large_must_wait(j->conn)) return true;
+    conn_wake(j->conn);
     return false;
 }
 

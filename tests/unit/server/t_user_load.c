@@ -522,8 +522,23 @@ static void a_deferred_large_response_is_not_built_again_before_its_turn(void)
     end();
 }
 
+static void large_responses_wait_while_the_flush_is_far_behind(void)
+{
+    begin();
+    service.is_flush_behind = true;
+    service.out_bytes = USER_OUTPUT_BYTES_MAX + (32 << 20); /* what one user can cause */
+    OK(!load_large_must_wait(&modest));
+    service.out_bytes = SERVICE_OUT_MAX / 4 * 3;
+    OK(load_large_must_wait(&modest));
+    shares_next_turn(&service.shares);
+    service.is_flush_behind = false; /* clients that do not read hold up nobody */
+    OK(!load_large_must_wait(&modest));
+    end();
+}
+
 int main(void)
 {
+    TEST(large_responses_wait_while_the_flush_is_far_behind);
     TEST(a_deferred_large_response_is_not_built_again_before_its_turn);
     TEST(small_requests_that_expand_leave_room_for_other_users);
     TEST(users_who_fill_the_server_together_leave_room_for_renewals_and_other_users);

@@ -288,7 +288,7 @@ bool zk_listing_waits(struct conn *c, struct bytes message)
     if (zk_listing_gathers(c, path)) return true;
     /* It waits for its turn here and not as a job, so that pings pass and the listing is kept. */
     if (!zk_reply_is_large(c, zk_listing_bytes(c, path)) ||
-        (!conn_is_tired(c, false) && !zk_large_reply_must_wait(c)))
+        (!conn_is_tired(c, false) && !load_large_must_wait(c)))
         return false;
     conn_wake(c);
     return true;

@@ -4,23 +4,18 @@
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_LARGE_REPLIES_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_LARGE_REPLIES_H
 
-#include "core/server/clients/service_state.h"
+#include "core/server/clients/user_load.h"
 
 static inline bool zk_reply_is_large(const struct conn *c, size_t bytes)
 {
     return bytes > SHARE_LARGE_BYTES && c->load.user != NULL;
 }
 
-static inline bool zk_large_reply_must_wait(struct conn *c)
-{
-    return share_large_must_wait(&c->service->shares, &c->load.large_ticket);
-}
-
 /* Call it before a reply grows far beyond `bytes`. True: the job is unfinished, and is read again later. */
 static inline bool zk_reply_is_deferred(struct job *j, size_t bytes)
 {
     if (!zk_reply_is_large(j->conn, bytes)) return j->unfinished;
-    if (zk_large_reply_must_wait(j->conn)) j->unfinished = j->is_large = true;
+    if (load_large_must_wait(j->conn)) j->unfinished = j->is_large = true;
     else if (bytes > j->large_bytes) j->large_bytes = (uint32_t) bytes;
     return j->unfinished;
 }
