@@ -115,6 +115,7 @@ struct feed {
     struct list asked;              /* snapshots that wait for the disk */
     uint64_t turns;
     uint64_t paused_turns; /* of replays, after a transaction far beyond the steps of a turn */
+    const struct user_turns *served; /* last had a turn of replays; only compared */
     uint64_t replayed_zxid; /* of the latest transaction that was replayed */
     uint64_t snapshots_ever;
     struct buf ids, kept;           /* work space */

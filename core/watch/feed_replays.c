@@ -173,10 +173,11 @@ static void slot_end(struct feed *f, bool kept, uint64_t passed, uint64_t *steps
     }
 }
 
-/* Moves the replays and the loaders of all users but the first to the two lists. */
-static void set_others_aside(struct feed *f, struct list *replays, struct list *loaders)
+/* Moves the replays and the loaders of all users but the first to the two lists. Returns that user. */
+static const struct user_turns *set_others_aside(struct feed *f, struct list *replays,
+                                                 struct list *loaders)
 {
-    if (list_empty(&f->replays)) return;
+    if (list_empty(&f->replays)) return NULL;
     const struct user_turns *user =
         LIST_FIRST(&f->replays, struct replay, all)->loader->turns;
 
@@ -192,6 +193,7 @@ static void set_others_aside(struct feed *f, struct list *replays, struct list *
         list_remove(at);
         list_push(loaders, at);
     }
+    return user;
 }
 
 static void replay_slots(struct feed *f)
@@ -223,7 +225,7 @@ static void replay_slots(struct feed *f)
 }
 
 /* Every second turn belongs to the first user in the list, because other users' replays would
- * shorten it: each slot visits them. The turn between moves that user to the end. */
+ * shorten it: each slot visits them. The turn between moves that user to the end, unless it has left. */
 void replays_turn(struct feed *f)
 {
     const bool is_shared = f->turns % 2 == 0;
@@ -237,9 +239,14 @@ void replays_turn(struct feed *f)
     list_init(&others);
     list_init(&loaders);
     if (is_shared) replay_slots(f);
-    set_others_aside(f, &others, &loaders);
-    if (is_shared) list_splice(&others, &f->replays);
-    else replay_slots(f);
+    const struct user_turns *first = set_others_aside(f, &others, &loaders);
+
+    if (!is_shared) {
+        f->served = first;
+        replay_slots(f);
+    } else if (f->served == NULL || f->served == first) {
+        list_splice(&others, &f->replays);
+    }
     list_splice(&f->replays, &others);
     list_splice(&f->awake, &loaders);
     f->turns++;

@@ -56,6 +56,34 @@ static void the_many_replays_of_one_user_do_not_shorten_the_turn_of_another(void
     end();
 }
 
+static struct user_turns *on_turns_of_three(void *ctx, uint64_t owner)
+{
+    static struct user_turns users[3];
+
+    (void) ctx;
+    return &users[owner - 1];
+}
+
+/* Owners 1 and 3 each leave after their turn, and come back. */
+static void a_user_who_leaves_does_not_cost_the_next_one_its_turn(void)
+{
+    begin();
+    feed.io.turns = on_turns_of_three;
+    feed.turns = 1;
+    for (int i = 0; i < 8 * FEED_SLOTS_A_TURN; i++) set("/b");
+    IS(arm_since(1, 1, "/a", 1), FEED_LATER);
+    IS(arm_since(2, 2, "/a", zxid - 1), FEED_LATER);
+    IS(arm_since(3, 3, "/a", 1), FEED_LATER);
+    for (uint64_t owner = 1; owner <= 3; owner += 2) {
+        turn();
+        feed_forget(&feed, owner);
+        turn();
+        IS(arm_since(owner, owner, "/a", 1), FEED_LATER);
+    }
+    STR(told(), "tag 2 0; ");
+    end();
+}
+
 static void a_failed_replay_costs_a_turn_one_step_for_each_watch_of_its_owner(void)
 {
     enum { REPLAYS = 4, WATCHES = FEED_REPLAY_STEPS_A_TURN / 2 };
@@ -307,6 +335,7 @@ int main(void)
     TEST(a_turn_reads_fewer_slots_when_many_watches_catch_up);
     TEST(the_long_replays_of_one_user_do_not_delay_the_replay_of_another);
     TEST(the_many_replays_of_one_user_do_not_shorten_the_turn_of_another);
+    TEST(a_user_who_leaves_does_not_cost_the_next_one_its_turn);
     TEST(a_failed_replay_costs_a_turn_one_step_for_each_watch_of_its_owner);
     TEST(an_owner_that_is_waited_for_costs_a_turn_nothing);
     TEST(a_full_server_has_room_for_users_with_few_watches);
