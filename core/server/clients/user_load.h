@@ -87,12 +87,15 @@ bool load_is_overdrawn(const struct conn *c); /* and as much again */
 /* Most of what it receives would have to wait, or a large read would delay the other connections. */
 bool load_reads_little(const struct conn *c);
 
-/* share_large_must_wait(). Responses that outran the flush would get connections closed at SERVICE_OUT_MAX. */
+/* share_large_must_wait(). Responses that outran the flush would get connections closed at
+ * SERVICE_OUT_MAX. Some turns are exempt, because smaller responses can keep the flush behind. */
 static inline bool load_large_must_wait(struct conn *c)
 {
+    enum { EXEMPT_EVERY = 16 };
     struct service *s = c->service;
 
-    if (s->is_flush_behind && s->out_bytes > SERVICE_OUT_MAX / 2)
+    if (s->is_flush_behind && s->out_bytes > SERVICE_OUT_MAX / 2 &&
+        s->shares.turn % EXEMPT_EVERY != 0)
         s->shares.large_bytes = SHARE_LARGE_TURN_BYTES;
     return share_large_must_wait(&s->shares, &c->load.large_ticket);
 }

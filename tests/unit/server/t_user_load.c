@@ -524,13 +524,19 @@ static void a_deferred_large_response_is_not_built_again_before_its_turn(void)
 
 static void large_responses_wait_while_the_flush_is_far_behind(void)
 {
+    int passed = 0;
+
     begin();
+    shares_next_turn(&service.shares);
     service.is_flush_behind = true;
     service.out_bytes = USER_OUTPUT_BYTES_MAX + (32 << 20); /* what one user can cause */
     OK(!load_large_must_wait(&modest));
     service.out_bytes = SERVICE_OUT_MAX / 4 * 3;
-    OK(load_large_must_wait(&modest));
-    shares_next_turn(&service.shares);
+    for (int i = 0; i < 32; i++) {
+        passed += !load_large_must_wait(&modest);
+        shares_next_turn(&service.shares);
+    }
+    IS(passed, 2);
     service.is_flush_behind = false; /* clients that do not read hold up nobody */
     OK(!load_large_must_wait(&modest));
     end();
