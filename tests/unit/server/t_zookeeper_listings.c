@@ -516,6 +516,21 @@ static void a_reply_that_did_not_take_a_turn_is_not_counted(void)
     end();
 }
 
+static void a_reply_that_an_error_shrinks_counts_with_its_largest_size(void)
+{
+    static struct user_load user;
+
+    begin();
+    c->load.user = &user;
+    create_long_names("/p", ZK_NAMES_BYTES_MAX / 4000 + 1);
+    ask_for(JUTE_GET_CHILDREN, "/p", 2);
+    const size_t bytes = reply_bytes();
+
+    OK(bytes > 0 && bytes < SHARE_SMALL_BYTES);
+    OK(service.shares.large_bytes > SHARE_LARGE_TURN_BYTES);
+    end();
+}
+
 static void a_connection_cannot_use_the_turn_of_another_one_of_its_user(void)
 {
     static struct user_load user;
@@ -665,6 +680,7 @@ int main(void)
     TEST(a_read_prefetches_children_only_if_it_lists_them_from_the_tree);
     TEST(only_large_replies_wait_for_an_iteration_with_room);
     TEST(a_reply_that_did_not_take_a_turn_is_not_counted);
+    TEST(a_reply_that_an_error_shrinks_counts_with_its_largest_size);
     TEST(a_connection_cannot_use_the_turn_of_another_one_of_its_user);
     TEST(a_large_listing_waits_in_the_input_and_stays_cached);
     TEST(a_count_includes_a_node_that_appears_at_any_position_exactly_once);
