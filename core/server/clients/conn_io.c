@@ -365,7 +365,7 @@ void conn_accept(struct entrance *e)
     lease_client_init(&c->leases);
     list_push(&s->conns, &c->member);
     stream_init(c, &e->stream);
-    out_init(&c->out, &c->stream, &s->dirties);
+    out_init(&c->out, &c->stream, &s->dirties.arrived);
     c->out.needs_last_record = c->wire->needs_last_record;
     tls_accept_open(c);
     auth_init(c);

@@ -69,9 +69,3 @@ unsigned load_early_read_bytes(struct conn *c)
         return LOAD_SMALL_BYTES;
     return may_read_extra(c) ? LOAD_EXTRA_READ_BYTES : 0;
 }
-
-bool load_may_notify_early(const struct conn *c)
-{
-    return c->load.user != NULL &&
-           is_among_first(c, &c->load.user->early_events, LOAD_EARLY_CONNS);
-}

@@ -1,4 +1,4 @@
-/* early_io.h -- the few reads and events of each user that pass the queues of a busy server. */
+/* early_io.h -- the few reads of each user that pass the queues of a busy server. */
 #ifndef CORE_SERVER_CLIENTS_EARLY_IO_H
 #define CORE_SERVER_CLIENTS_EARLY_IO_H
 
@@ -18,7 +18,5 @@ enum {
 unsigned load_early_read_bytes(struct conn *c);
 /* After any read, with the size that it was allowed. */
 void load_charge_input(struct service *s, size_t read_bytes, uint32_t cpu_ms);
-/* Whether its events may pass those for thousands of connections. */
-bool load_may_notify_early(const struct conn *c);
 
 #endif

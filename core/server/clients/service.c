@@ -248,11 +248,12 @@ static void on_flush(void *ctx)
     struct time_budget notifications = late_budget_of(
         s, BUDGET_NOTIFICATIONS_US, s->deferred_ms != 0 ? s->deferred_ms : uv_now(s->loop));
 
-    out_flush_dirty(&s->dirties, &responses, on_flushed);
-    s->is_flush_behind = !list_empty(&s->dirties);
-    out_flush_deferred(&s->deferred, &notifications, on_flushed);
-    s->deferred_ms = list_empty(&s->deferred) ? 0 : uv_now(s->loop);
-    if (!list_empty(&s->dirties) || !list_empty(&s->deferred) || !list_empty(&s->opens.waiting))
+    out_queue_flush(&s->dirties, &responses, on_flushed);
+    s->is_flush_behind = !out_queue_is_empty(&s->dirties);
+    out_queue_flush(&s->deferred, &notifications, on_flushed);
+    s->deferred_ms = out_queue_is_empty(&s->deferred) ? 0 : uv_now(s->loop);
+    if (!out_queue_is_empty(&s->dirties) || !out_queue_is_empty(&s->deferred) ||
+        !list_empty(&s->opens.waiting))
         backlog_wake(s);
     for (uint32_t i = 0; i < s->entrances_count; i++) time_budget_reset(&s->entrances[i].accepts);
     read_budget_next_iteration(&s->reads);
@@ -448,8 +449,8 @@ void service_init(struct service *s, uv_loop_t *loop, const struct config *confi
     s->shares.turn = 1; /* a zeroed share or pool belongs to no turn */
     list_init(&s->conns);
     list_init(&s->wakes);
-    list_init(&s->dirties);
-    list_init(&s->deferred);
+    out_queue_init(&s->dirties, OUT_DIRTY);
+    out_queue_init(&s->deferred, OUT_DEFERRED);
     list_init(&s->queries);
     s->sweep_next = &s->conns;
     s->reads = (struct read_budget){ .time = budget_of(BUDGET_READS_US), .round = 1 };

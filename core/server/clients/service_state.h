@@ -15,6 +15,7 @@
 #include "core/server/clients/protocol.h"
 #include "core/server/clients/share.h"
 #include "core/server/loop/driver.h"
+#include "core/server/net/out_queue.h"
 #include "core/server/net/read_budget.h"
 #include "core/server/net/tls_accept.h"
 #include "core/server/setup/audit_files.h"
@@ -179,12 +180,11 @@ struct user_load {
     struct share answers_cpu;   /* likewise, its reads */
     struct share early_reads;   /* those that passed the read budget */
     struct share extra_reads;   /* the larger ones after those */
-    struct share early_events;  /* the connections whose events were not deferred */
     struct user_pace bulk_pace; /* load_charge_bulk() */
     struct user_pace replay_pace;
     uint64_t resumed_turn;  /* service.c */
     uint64_t replayed_zxid; /* the newest one */
-    bool flush_mark;        /* struct out */
+    struct out_lanes lanes;
     struct event_pool events;
     struct user_turns pages, opens; /* of its snapshots, and its new sessions */
     uint64_t input_bytes;           /* received, and not yet taken as messages */
@@ -362,7 +362,7 @@ struct service {
     size_t prefetch_bytes;    /* job_prefetch.c */
     uint32_t page_prefetches; /* watches.c */
     struct open_queue opens;
-    struct list deferred;                  /* of outs that contain only notifications */
+    struct out_queue dirties, deferred;    /* the latter's outs contain only notifications */
     void (*on_conn_close)(struct conn *c); /* releases what higher modules hold for it */
     void (*before_reply)(struct conn *c);  /* watches_review() */
     uint64_t quarantine_log_ms; /* no rejection of a quarantined request is logged before */
@@ -379,7 +379,7 @@ struct service {
     bool stopping;
     uint64_t installs; /* of snapshots; each changes the state without transactions */
     bool installing;   /* a peer's snapshot is about to replace the state */
-    struct list conns, wakes, dirties;
+    struct list conns, wakes;
     uint32_t conns_count, conns_max;
     struct admission admission;
     uint64_t conns_ever;

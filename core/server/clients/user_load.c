@@ -51,6 +51,7 @@ struct user_load *user_load_of(struct service *s, struct bytes name)
     list_init(&u->member);
     list_init(&u->pages.backlog);
     list_init(&u->opens.backlog);
+    out_lanes_init(&u->lanes);
     for (int i = 0; i < PAUSES; i++) list_init(&u->paused[i]);
     u->rate_credit = s->user_shares.max[SHARE_RATE] * BURST_MS;
     return u;
@@ -107,7 +108,7 @@ void load_assign(struct conn *c, struct user_load *user)
     for (int i = 0; c->load.paused != NULL && i < PAUSES; i++) unpause(&c->load.paused[i]);
     free(c->load.paused);
     c->load = (struct conn_load){ .user = user };
-    c->out.user_mark = user == NULL ? NULL : &user->flush_mark;
+    c->out.lanes = user == NULL ? NULL : &user->lanes;
     load_update(c);
 }
 

@@ -7,7 +7,6 @@
 #include "core/base/errors.h"
 #include "core/base/log.h"
 #include "core/base/os_time.h"
-#include "core/server/clients/early_io.h"
 #include "core/server/clients/job_finish.h"
 #include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
@@ -208,7 +207,7 @@ static bool on_events(void *ctx, uint64_t owner, uint64_t zxid,
     c->event_bytes += after - queued;
     if (c->event_bytes == 0) feed_read(&s->feed, owner); /* the events were hidden from it */
     if (after > c->out_counted + CONN_EVENT_BYTES_MIN) conn_count_output(c);
-    if (defers && !load_may_notify_early(c)) out_defer(&c->out, &s->deferred);
+    if (defers) out_defer(&c->out, &s->deferred.arrived);
     return true;
 }
 

@@ -282,6 +282,11 @@ int out_flush(struct out *o)
     return flush(o, SIZE_MAX);
 }
 
+int out_flush_piece(struct out *o)
+{
+    return flush(o, PIECE_BYTES);
+}
+
 void out_flush_all(struct list *dirties, void (*each)(struct out *o, int code))
 {
     while (!list_empty(dirties)) {
@@ -295,84 +300,4 @@ void out_defer(struct out *o, struct list *deferred)
     if (!out_is_dirty(o)) return;
     list_remove(&o->dirty);
     if (list_empty(&o->deferred)) list_push(deferred, &o->deferred);
-}
-
-static void flush_within(struct out *o, struct time_budget *budget,
-                         void (*each)(struct out *o, int code))
-{
-    if (out_unflushed(o) > OUT_LARGE_BYTES) time_budget_end_batch(budget);
-    each(o, flush(o, PIECE_BYTES));
-}
-
-static struct out *out_at(struct list *link, size_t offset)
-{
-    return (struct out *) (void *) ((char *) link - offset);
-}
-
-/* Moves the oldest out of each user to the front. They keep their order, so that users take turns. */
-static void users_first(struct list *large, size_t offset)
-{
-    struct list firsts;
-    bool has_no_user = false; /* such outs count as one user's */
-
-    list_init(&firsts);
-    LIST_EACH_SAFE(link, after, large)
-    {
-        bool *mark = out_at(link, offset)->user_mark;
-
-        if (mark == NULL) mark = &has_no_user;
-        if (*mark) continue;
-        *mark = true;
-        list_remove(link);
-        list_push(&firsts, link);
-    }
-    LIST_EACH(link, &firsts)
-    {
-        bool *mark = out_at(link, offset)->user_mark;
-
-        if (mark != NULL) *mark = false;
-    }
-    list_splice(&firsts, large);
-    list_splice(large, &firsts);
-}
-
-/* Small outputs go first, so that a renewal never waits behind gigabytes for other connections.
- * Large ones have half a budget of their own, so that they do not starve. `offset`: of the link of `all` in an out. */
-static void flush_list(struct list *all, size_t offset, struct time_budget *budget,
-                       void (*each)(struct out *o, int code))
-{
-    struct time_budget of_large = { .now_us = budget->now_us, .limit_us = budget->limit_us / 2 };
-    struct list large;
-
-    list_init(&large);
-    while (!list_empty(all)) {
-        struct list *link = all->next;
-        struct out *o = out_at(link, offset);
-
-        if (out_unflushed(o) > OUT_SMALL_BYTES) {
-            list_remove(link);
-            list_push(&large, link);
-        } else if (time_budget_take(budget)) {
-            each(o, out_flush(o));
-        } else {
-            break;
-        }
-    }
-    users_first(&large, offset);
-    while (!list_empty(&large) && time_budget_take(&of_large))
-        flush_within(out_at(large.next, offset), &of_large, each);
-    list_splice(&large, all);
-    list_splice(all, &large);
-}
-
-void out_flush_dirty(struct list *dirties, struct time_budget *budget,
-                     void (*each)(struct out *o, int code))
-{
-    flush_list(dirties, offsetof(struct out, dirty), budget, each);
-}
-
-void out_flush_deferred(struct list *deferred, struct time_budget *budget,
-                        void (*each)(struct out *o, int code))
-{
-    flush_list(deferred, offsetof(struct out, deferred), budget, each);
 }

@@ -24,7 +24,6 @@
 
 #include "core/base/bytes.h"
 #include "core/base/list.h"
-#include "core/server/net/time_budget.h"
 #include "core/tls/tls.h"
 
 enum {
@@ -51,7 +50,7 @@ struct out {
     uv_write_t *request;      /* NULL until the kernel first takes only part of a flush */
     struct out_shared *shared; /* what belongs into `pending`, newest first */
     size_t shared_bytes;
-    bool *user_mark; /* one flag for all outs of a user, which only a flush uses; may be NULL */
+    struct out_lanes *lanes; /* of its user (out_queue.h); may be NULL */
 };
 
 void out_init(struct out *o, uv_stream_t *stream, struct list *dirties);
@@ -90,6 +89,8 @@ struct buf *out_wire(struct out *o);
 
 /* Leaves the list of dirty ones. Negative (of libuv): the connection is broken. */
 int out_flush(struct out *o);
+/* The same, but encrypts at most a few megabytes. The out is dirty again if more is left. */
+int out_flush_piece(struct out *o);
 /* Flushes every dirty one; `each` hears of it, with what out_flush() returned. */
 void out_flush_all(struct list *dirties, void (*each)(struct out *o, int code));
 
@@ -99,10 +100,5 @@ static inline bool out_is_dirty(const struct out *o)
 }
 /* Moves a dirty out to `deferred`. An out that waits there already keeps its position. */
 void out_defer(struct out *o, struct list *deferred);
-/* Like out_flush_all(), small outputs first and then one of each user, until the budget is exhausted. */
-void out_flush_dirty(struct list *dirties, struct time_budget *budget,
-                     void (*each)(struct out *o, int code));
-void out_flush_deferred(struct list *deferred, struct time_budget *budget,
-                        void (*each)(struct out *o, int code));
 
 #endif

@@ -48,11 +48,21 @@ static void drain(void)
     crowd_has_backlog |= !traffic_has_budget();
 }
 
+static void ping(struct client *c)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, 0);
+    if (c->wire != NULL) wire_stall(c->wire, STALL_FOR_MS);
+    msgpack_send(c, METHOD_PING, &params);
+}
+
 void crowd_requests(struct client *c)
 {
     const uint32_t count = one_in(2) ? CROWD_MAX : shape_amount(CROWD_MAX);
     const bool has_users = one_in(3);
     struct client author = { 0 };
+    struct client bystander = { .protocol = &MSGPACK_GENERATOR, .identity = IDENTITY_BOB };
     struct protocol deaf;
     struct buf request = { 0 };
 
@@ -68,6 +78,8 @@ void crowd_requests(struct client *c)
                              .server = c->server };
         client_connect(&crowd[i], true);
     }
+    bystander.server = c->server;
+    client_connect(&bystander, true);
     oracles_allow_server_output |= has_users || !input_has_user_limits;
     traffic_wait(200);
     author = (struct client){
@@ -85,8 +97,11 @@ void crowd_requests(struct client *c)
             if (crowd[i].wire != NULL) wire_stall(crowd[i].wire, STALL_FOR_MS);
             for (uint32_t k = 0; k < copies; k++) client_send(&crowd[i], message);
         }
+        ping(&bystander);
         traffic_wait(40);
+        client_receive(&bystander);
     }
+    client_close(&bystander);
     for (uint32_t i = 0; i < count; i++) client_close(&crowd[i]);
     if (has_users) drain();
     buf_fini(&request);

@@ -239,6 +239,39 @@ void __wrap_job_free(struct jobs *t, struct job *j)
     __real_job_free(t, j);
 }
 
+/* --- output --- */
+
+static bool another_user_awaits_small_output(const struct conn *c)
+{
+    LIST_EACH(at, &c->service->conns)
+    {
+        const struct conn *other = CONTAINER_OF(at, struct conn, member);
+
+        if (other->load.user != c->load.user && !other->closing &&
+            out_is_dirty(&other->out) && out_unflushed(&other->out) <= OUT_SMALL_BYTES)
+            return true;
+    }
+    return false;
+}
+
+void __real_conn_flushed(struct conn *c);
+
+/* The simulated sockets cost nothing, so each flush is charged like a real write with TLS. */
+void __wrap_conn_flushed(struct conn *c)
+{
+    enum { WRITE_WORK = 20000, STREAK_MAX = 300 };
+    static const struct user_load *user;
+    static uint64_t turn, streak;
+
+    counts[COUNTER_WORK] += WRITE_WORK;
+    if (user != c->load.user || turn != c->service->shares.turn) streak = 0;
+    user = c->load.user;
+    turn = c->service->shares.turn;
+    if (++streak == STREAK_MAX && another_user_awaits_small_output(c))
+        oracles_report("overtaken response", "it waited for 300 connections of one other user");
+    __real_conn_flushed(c);
+}
+
 /* --- retained memory --- */
 
 void oracles_check_memory(uint32_t servers, int64_t retained, bool is_idle)

@@ -77,15 +77,15 @@ static void a_write_takes_the_turn_of_the_user_who_sent_it(void)
 static uint64_t notifications_us;
 static bool leaves_backlog;
 
-void __real_out_flush_deferred(struct list *deferred, struct time_budget *budget,
-                               void (*each)(struct out *o, int code));
-void __wrap_out_flush_deferred(struct list *deferred, struct time_budget *budget,
-                               void (*each)(struct out *o, int code));
-void __wrap_out_flush_deferred(struct list *deferred, struct time_budget *budget,
-                               void (*each)(struct out *o, int code))
+void __real_out_queue_flush(struct out_queue *q, struct time_budget *budget,
+                            void (*each)(struct out *o, int code));
+void __wrap_out_queue_flush(struct out_queue *q, struct time_budget *budget,
+                            void (*each)(struct out *o, int code));
+void __wrap_out_queue_flush(struct out_queue *q, struct time_budget *budget,
+                            void (*each)(struct out *o, int code))
 {
-    notifications_us = budget->limit_us;
-    if (!leaves_backlog) __real_out_flush_deferred(deferred, budget, each);
+    if (q->kind == OUT_DEFERRED) notifications_us = budget->limit_us;
+    if (!leaves_backlog) __real_out_queue_flush(q, budget, each);
 }
 
 static void deferred_events_get_a_share_of_a_long_iteration(void)
@@ -94,7 +94,7 @@ static void deferred_events_get_a_share_of_a_long_iteration(void)
     struct list waiting;
 
     leaves_backlog = true;
-    list_push(&s->deferred, &waiting);
+    list_push(&s->deferred.arrived, &waiting);
     service_clients(s).flush(s);
     list_remove(&waiting);
     leaves_backlog = false;

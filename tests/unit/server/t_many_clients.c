@@ -9,7 +9,7 @@
 #include "core/server/clients/address_table.h"
 #include "core/server/clients/msgpack/event_values.h"
 #include "core/server/clients/open_queue.h"
-#include "core/server/net/out.h"
+#include "core/server/net/out_queue.h"
 #include "core/server/net/read_budget.h"
 #include "tests/lib/tap.h"
 
@@ -103,7 +103,8 @@ static void a_skipped_connection_that_closes_does_not_block_the_others(void)
 /* --- deferred output --- */
 
 static uv_loop_t loop;
-static struct list dirties, deferred;
+static struct out_queue dirties, deferred;
+static struct out_lanes users[CLIENTS];
 static struct client {
     uv_pipe_t pipe;
     struct out out;
@@ -113,28 +114,17 @@ static struct client {
 static void clients_open(void)
 {
     CHECK(uv_loop_init(&loop) == 0);
-    list_init(&dirties);
-    list_init(&deferred);
+    out_queue_init(&dirties, OUT_DIRTY);
+    out_queue_init(&deferred, OUT_DEFERRED);
+    for (int i = 0; i < CLIENTS; i++) out_lanes_init(&users[i]);
     for (struct client *c = clients; c < clients + CLIENTS; c++) {
         int fds[2];
 
         CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds) == 0);
         CHECK(uv_pipe_init(&loop, &c->pipe, 0) == 0 && uv_pipe_open(&c->pipe, fds[0]) == 0);
-        out_init(&c->out, (uv_stream_t *) &c->pipe, &dirties);
+        out_init(&c->out, (uv_stream_t *) &c->pipe, &dirties.arrived);
         c->fd = fds[1];
     }
-}
-
-static void clients_close(void)
-{
-    for (int i = 0; i < CLIENTS; i++) uv_close((uv_handle_t *) &clients[i].pipe, NULL);
-    uv_run(&loop, UV_RUN_DEFAULT);
-    for (int i = 0; i < CLIENTS; i++) {
-        out_fini(&clients[i].out);
-        close(clients[i].fd);
-    }
-    OK(list_empty(&dirties) && list_empty(&deferred));
-    CHECK(uv_loop_close(&loop) == 0);
 }
 
 static void on_flushed(struct out *o, int code)
@@ -149,15 +139,28 @@ static void iterate(void)
 {
     struct time_budget responses = budget_of(1), events = budget_of(1);
 
-    out_flush_dirty(&dirties, &responses, on_flushed);
-    out_flush_deferred(&deferred, &events, on_flushed);
+    out_queue_flush(&dirties, &responses, on_flushed);
+    out_queue_flush(&deferred, &events, on_flushed);
+}
+
+static void clients_close(void)
+{
+    for (int i = 0; i < CLIENTS; i++) uv_close((uv_handle_t *) &clients[i].pipe, NULL);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    for (int i = 0; i < CLIENTS; i++) {
+        out_fini(&clients[i].out);
+        close(clients[i].fd);
+    }
+    iterate();
+    OK(out_queue_is_empty(&dirties) && out_queue_is_empty(&deferred));
+    CHECK(uv_loop_close(&loop) == 0);
 }
 
 static void send_event_to_all(const char *text)
 {
     for (int i = 0; i < CLIENTS; i++) {
         buf_put_text(out_buf(&clients[i].out), text);
-        out_defer(&clients[i].out, &deferred);
+        out_defer(&clients[i].out, &deferred.arrived);
     }
 }
 
@@ -220,6 +223,40 @@ static void responses_beyond_the_budget_are_written_first_in_the_next_iteration(
     clients_close();
 }
 
+static void many_connections_of_one_user_delay_no_other_user(void)
+{
+    enum { FIRST_OF_OTHER = CLIENTS - BATCH };
+
+    for (int is_event = 0; is_event <= 1; is_event++) {
+        clients_open();
+        for (int i = 0; i < CLIENTS; i++) {
+            clients[i].out.lanes = &users[i >= FIRST_OF_OTHER];
+            buf_put_text(out_buf(&clients[i].out), "a");
+            if (is_event) out_defer(&clients[i].out, &deferred.arrived);
+        }
+        iterate();
+        for (int i = 0; i < CLIENTS; i++)
+            STR(received(i), i < BATCH || i >= FIRST_OF_OTHER ? "a" : "");
+        clients_close();
+    }
+}
+
+static void output_that_grows_while_it_waits_counts_as_large(void)
+{
+    static const uint8_t large[OUT_LARGE_BYTES + 1];
+
+    clients_open();
+    for (int i = 0; i < CLIENTS; i++) buf_put_text(out_buf(&clients[i].out), "a");
+    iterate();
+    for (int i = 2 * BATCH; i < CLIENTS - 1; i++)
+        buf_put(out_buf(&clients[i].out), large, sizeof large);
+    iterate();
+    STR(received(CLIENTS - 1), "a");
+    OK(out_is_dirty(&clients[2 * BATCH + 2].out));
+    OK(!out_queue_is_empty(&dirties));
+    clients_close();
+}
+
 static void large_output_uses_up_the_budget_sooner(void)
 {
     static const uint8_t large[300 << 10];
@@ -227,7 +264,7 @@ static void large_output_uses_up_the_budget_sooner(void)
 
     clients_open();
     for (int i = 0; i < 3; i++) buf_put(out_buf(&clients[i].out), large, sizeof large);
-    out_flush_dirty(&dirties, &budget, on_flushed);
+    out_queue_flush(&dirties, &budget, on_flushed);
     OK(!out_is_dirty(&clients[1].out) && out_is_dirty(&clients[2].out));
     clients_close();
 }
@@ -249,11 +286,9 @@ static void large_output_of_one_user_does_not_delay_that_of_another(void)
 {
     enum { BUSY_CLIENTS = 8 };
     static const uint8_t large[300 << 10];
-    static bool busy_mark, other_mark;
 
     clients_open();
-    for (int i = 0; i < CLIENTS; i++)
-        clients[i].out.user_mark = i < BUSY_CLIENTS ? &busy_mark : &other_mark;
+    for (int i = 0; i < CLIENTS; i++) clients[i].out.lanes = &users[i >= BUSY_CLIENTS];
     for (int i = 0; i < BUSY_CLIENTS; i++)
         buf_put(out_buf(&clients[i].out), large, sizeof large);
     for (int i = 0; i < 2; i++) {
@@ -271,12 +306,11 @@ static void users_who_keep_asking_do_not_starve_the_large_output_of_others(void)
 {
     enum { USERS = 10, OF_AN_ITERATION = 2 };
     static const uint8_t large[OUT_LARGE_BYTES + 1];
-    static bool marks[USERS];
     int served[USERS] = { 0 };
 
     clients_open();
-    /* The first is an administrator, who has no mark. */
-    for (int i = 1; i < USERS; i++) clients[i].out.user_mark = &marks[i];
+    /* The first is an administrator, who has no lanes. */
+    for (int i = 1; i < USERS; i++) clients[i].out.lanes = &users[i];
     for (int round = 0; round < USERS / OF_AN_ITERATION; round++) {
         for (int i = 0; i < USERS; i++) {
             if (!out_is_dirty(&clients[i].out))
@@ -365,7 +399,7 @@ static void a_large_value_is_not_copied_for_each_watcher_before_the_flush(void)
     event_values_clear(&values);
     for (int i = 0; i < CLIENTS; i++) copied += clients[i].out.pending.len;
     IS(copied, EVENT_VALUE_COPIES * 4 * PACKED_BYTES);
-    out_flush_all(&dirties, on_flushed);
+    out_flush_all(&dirties.arrived, on_flushed);
     for (int i = 0; i < CLIENTS; i++) {
         IS(read(clients[i].fd, got, sizeof got), 4 * PACKED_BYTES);
         for (int k = 0; k < 4; k++) {
@@ -538,6 +572,8 @@ int main(void)
     TEST(a_response_does_not_wait_for_a_fan_out_and_follows_its_own_events);
     TEST(continuous_events_do_not_starve_the_last_watchers);
     TEST(responses_beyond_the_budget_are_written_first_in_the_next_iteration);
+    TEST(many_connections_of_one_user_delay_no_other_user);
+    TEST(output_that_grows_while_it_waits_counts_as_large);
     TEST(large_output_uses_up_the_budget_sooner);
     TEST(small_output_passes_large_output_but_does_not_starve_it);
     TEST(large_output_of_one_user_does_not_delay_that_of_another);

@@ -284,18 +284,6 @@ static void waiting_queries_advance_in_an_iteration_that_new_requests_have_spent
     end();
 }
 
-static void the_events_of_a_few_connections_of_each_user_are_not_deferred(void)
-{
-    int early = 0;
-
-    begin();
-    shares_next_turn(&service.shares);
-    for (int i = 0; i < CONNECTIONS; i++) early += load_may_notify_early(&greedy[i]);
-    IS(early, LOAD_EARLY_CONNS);
-    OK(load_may_notify_early(&modest));
-    end();
-}
-
 static void expensive_input_delays_only_large_messages_and_reports_of_its_user(void)
 {
     begin();
@@ -559,7 +547,6 @@ int main(void)
     TEST(administrators_may_pass_the_read_budget_of_a_closed_server);
     TEST(small_records_make_a_users_reads_small_while_others_wait);
     TEST(waiting_queries_advance_in_an_iteration_that_new_requests_have_spent);
-    TEST(the_events_of_a_few_connections_of_each_user_are_not_deferred);
     TEST(expensive_input_delays_only_large_messages_and_reports_of_its_user);
     TEST(a_slow_report_pauses_its_user_whatever_its_size);
     TEST(the_reports_of_all_users_share_an_iteration_in_turns);
