@@ -37,12 +37,22 @@ static void free_spent(struct behind *b)
     pthread_mutex_unlock(&b->lock);
 }
 
+static bool flush_is_delayed(struct behind *b)
+{
+    if (!level0_delays_flush(&b->rocks->level0)) return false;
+    level0_look(b->rocks);
+    if (level0_delays_flush(&b->rocks->level0)) return true;
+    if (b->on_flushed != NULL) b->on_flushed(b->ctx); /* the loop may have the next one ready */
+    return false;
+}
+
 /* What the writing thread does beside writing; returns in how many ms it is to look again. */
 static uint64_t do_chores(struct behind *b)
 {
     const uint64_t audit = rocks_audit(b->rocks, b->audit_ms);
 
     node_filter_scan(&b->nodes, b->rocks);
+    if (flush_is_delayed(b)) return LEVEL0_DELAY_MS;
     if (!rocks_is_short(b->rocks) && reclaim_phase(&b->rocks->reclaim) == RECLAIM_IDLE) {
         return audit < CHORES_MS_MAX ? audit : CHORES_MS_MAX;
     }

@@ -40,6 +40,7 @@
 #include <stdatomic.h>
 
 #include "core/kv/pause.h"
+#include "core/state/level0.h"
 #include "core/state/scrub.h"
 #include "core/state/reclaim.h"
 #include "core/state/reserve.h"
@@ -74,6 +75,7 @@ struct rocks {
     struct reserve reserve; /* the writer's */
     struct scrub audit;     /* the writer's */
     struct reclaim reclaim;
+    struct level0 level0;
     char *dir;
     int dir_fd;
     atomic_int phase;    /* enum rocks_phase */

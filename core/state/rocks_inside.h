@@ -9,6 +9,7 @@
  *     rocks_scrub.c       the checksum scrub
  *     rocks_copy.c        snapshots for peers
  *     rocks_tombstones.c  tombstones
+ *     level0.c            the delay of flushes that outrun the compaction
  *     reclaim.c           compaction on a full disk
  *     rocks_error.c       error classification */
 #ifndef CORE_STATE_ROCKS_INSIDE_H

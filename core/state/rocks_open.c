@@ -35,9 +35,8 @@ enum {
      * adds small files, and compacting each time would dominate the cost. Few lookups search
      * these files. */
     L0_FILES_COMPACT = 32,
-    /* The numbers of level-0 files at which RocksDB slows and stops writes. They are high
-     * because unflushed changes pile up in memory while writes are stalled. The drawback is
-     * that reads become slow well below these numbers. */
+    /* The numbers of level-0 files at which RocksDB slows and stops writes.
+     * They apply only while a new state is filled. For flushes, see level0.h. */
     L0_FILES_SLOW = 100,
     L0_FILES_STOP = 200,
 };

@@ -134,7 +134,7 @@ static bool write_gathered(struct rocks *r)
     /* On a full disk, writes all changes to one file. That file then contains the
      * slot-number entry, so it overlaps the file that begin() in reclaim.c writes to force
      * a merge. */
-    if (rocks_is_short(r)) count = 1;
+    if (rocks_is_short(r) || level0_wants_one_file(r)) count = 1;
     first[count] = r->gathered.count;
     for (size_t i = 0; i < count && error == NULL; i++) {
         list[i] = names[i];
@@ -163,6 +163,7 @@ bool rocks_write(struct rocks *r)
     }
     if (written && r->gathered.count > 0) {
         scrub_end(&r->audit);
+        level0_note_flush(r);
         reclaim_count_write(&r->reclaim);
         atomic_store(&r->reclaim.spare_bytes, 0); /* until rocks_look() has measured it */
     }

@@ -18,6 +18,7 @@ void sorted_add(struct sorted *s, const struct kv_change *cell)
     }
     s->cells[s->count++] = *cell;
     s->bytes += cell->key.len + cell->value.len;
+    if (cell->value.len > s->value_bytes_max) s->value_bytes_max = cell->value.len;
 }
 
 static int by_key(const void *a, const void *b)

@@ -28,6 +28,7 @@ struct sorted {
     struct kv_change *cells; /* they borrow */
     size_t count, room;
     size_t bytes; /* keys and values */
+    size_t value_bytes_max;
 };
 
 void sorted_fini(struct sorted *s); /* it is empty and usable again */

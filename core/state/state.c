@@ -58,6 +58,7 @@ struct state {
     struct state_dirs dirs;
     uint64_t slot;          /* the last that a turn named */
     bool flush_wanted;      /* by state_flush() */
+    size_t delayed_bytes;   /* of `dirty`: see awaits_compaction() */
     uint64_t generation;    /* rises before cells that are not frozen change in RocksDB */
     uint64_t full_tick_ms;  /* when state_reclaim() next flushes */
 };
@@ -214,6 +215,7 @@ static bool freeze(struct state *s)
     }
     if (behind_phase(&s->behind) != BEHIND_EMPTY || awaits_reclaim(s)) return false;
     s->generation++;
+    s->delayed_bytes = 0;
     behind_freeze(&s->behind, &s->dirty, s->slot);
     return true;
 }
@@ -231,13 +233,24 @@ static bool write_is_due(const struct state *s)
     return s->dirty.bytes >= s->config.dirty_bytes || s->dirty.count >= DIRTY_CELLS_MAX;
 }
 
+/* The leader pauses writers before the changes reach half of their maximum, although a single
+ * transaction can exceed it. If they still grow then, a delay slows down nobody, and only takes memory. */
+static bool awaits_compaction(struct state *s)
+{
+    if (!level0_delays_flush(&s->rocks.level0)) return false;
+    if (s->delayed_bytes < DIRTY_GROWTH_MAX / 2 * s->config.dirty_bytes)
+        s->delayed_bytes = s->dirty.bytes;
+    return s->dirty.bytes < s->delayed_bytes + s->config.dirty_bytes;
+}
+
 static void write_behind_when_due(struct state *s)
 {
     /* A full disk may stay full. state_spent() then stops further changes. */
     if (s->dirty.bytes >= DIRTY_GROWTH_MAX * s->config.dirty_bytes &&
         behind_wait_unless_full(&s->behind))
         empty_behind(s);
-    if ((write_is_due(s) || s->flush_wanted) && freeze(s)) s->flush_wanted = false;
+    if ((s->flush_wanted || (write_is_due(s) && !awaits_compaction(s))) && freeze(s))
+        s->flush_wanted = false;
 }
 
 static void sort_when_numerous(struct state *s)
