@@ -5,6 +5,7 @@ A server may reject any of them. A load then goes on, and its summary counts the
 import collections
 import functools
 import itertools
+import resource
 import select
 import struct
 import time
@@ -40,6 +41,7 @@ end
 function m.change(tx, args)
   for i = args.first, args.first + 999 do tx[args.op](tx, "/greedy/d/n" .. i) end
 end
+function m.last(tx, path) return tx:last(path) end
 function m.sum(tx, n) local s = 0 for i = 1, n do s = s + i end return s end
 return m
 """
@@ -372,6 +374,32 @@ def many_values(g: Greedy) -> None:
         g.outcome("get", functools.partial(client.answer, LAST))
 
 
+def many_pings(g: Greedy) -> None:
+    """Thousands of connections are readable at once, and then all have a response."""
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+    clients = [g.connect(g.leader) for _ in range(g.scaled(4900))]
+    pings = pack([0, LAST, "ping", []]) * 20
+    until = time.monotonic() + REPEAT_SECONDS
+    while time.monotonic() < until:
+        for client in clients:
+            client.send_raw(pings)
+        g.outcomes["ping"] += 20 * len(clients)
+
+
+def backward_seek(g: Greedy) -> None:
+    """Each flush has several files that end with a large node, and a search lands on all."""
+    g.create(["/greedy/z/last"] + ["/greedy/a/%d" % i for i in range(500)])
+    large = ["/greedy/d/%d-large/node" % i for i in range(7)]
+    for path in large:
+        g.ask("create", path, LARGE, parents=True)
+    for n in range(g.scaled(80)):
+        g.multi([["touch", path] for path in large] +
+                [["copy", "/greedy/a", "/greedy/d/%d-new%d" % (i, n)] for i in range(7)])
+        time.sleep(0.1)
+        g.ask("query", "greedy_load.last", "/greedy/z")
+
+
 def zookeeper_acl(g: Greedy) -> None:
     """A client without an account has 100 logins, and an ACL that repeats the scheme `auth`."""
     auth = zk_client.text(b"auth") + zk_client.text(b"")
@@ -397,5 +425,5 @@ LOADS: Dict[str, Callable[[Greedy], None]] = {
         waiting_paths, recipe_compile, slow_calls, slow_triggers, slow_queries, endless_migration,
         mirror_under_load, large_parent, large_parent_multi, large_parent_session,
         touch_large_nodes, deleted_neighbors, nested_quotas, repeated_acks, many_values,
-        zookeeper_acl)},
+        many_pings, backward_seek, zookeeper_acl)},
 }

@@ -190,6 +190,8 @@ static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
                                ? read_size(c)
                                : load_early_read_bytes(c);
 
+    if (bytes == 0 && ++c->service->reads.unread == READ_BUDGET_POLL_SOCKETS)
+        pulse_end_polling();
     /* For an empty buffer, libuv reports UV_ENOBUFS without reading. */
     *buf = uv_buf_init((char *) c->service->read_buffer, bytes);
 }

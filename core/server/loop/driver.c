@@ -225,6 +225,7 @@ void driver_close(struct driver *d)
     uv_close((uv_handle_t *)&d->tick, NULL);
     uv_close((uv_handle_t *)&d->prepare, NULL);
     uv_close((uv_handle_t *)&d->check, NULL);
+    uv_close((uv_handle_t *)&d->polling_end, NULL);
 }
 
 void driver_free(struct driver *d)

@@ -36,6 +36,7 @@ struct driver {
     uint64_t wake_at_us;     /* as the waker was told last */
     uv_prepare_t prepare;
     uv_check_t check;
+    uv_signal_t polling_end; /* pulse_end_polling() */
     uint64_t began_ns, ended_ns; /* by uv_hrtime(): this iteration, and the previous one */
     uint64_t boot;
     uint64_t durable, trimmed; /* what the replica or the log was told last */

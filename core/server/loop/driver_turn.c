@@ -229,6 +229,12 @@ static void on_prepare(uv_prepare_t *prepare)
     count_iteration(d);
 }
 
+static void on_polling_end(uv_signal_t *handle, int number)
+{
+    (void) handle;
+    (void) number;
+}
+
 static void on_pulse(void *ctx)
 {
     struct driver *d = ctx;
@@ -249,6 +255,8 @@ void driver_start_turns(struct driver *d)
     uv_timer_start(&d->tick, driver_on_tick, TICK_MS, 0);
     uv_prepare_start(&d->prepare, on_prepare);
     uv_check_start(&d->check, on_check);
+    CHECK(uv_signal_init(loop, &d->polling_end) == 0);
+    CHECK(uv_signal_start(&d->polling_end, on_polling_end, PULSE_SIGNAL) == 0);
     d->config.clients.pulse->beat = on_pulse;
     d->config.clients.pulse->ctx = d;
 }

@@ -1,18 +1,19 @@
 /* pulse.h -- keeps heartbeats on time while the event loop works through its clients.
  *
  * Budgets limit each kind of client work, but a server that gets only a fraction of a core can
- * still spend more than an election timeout between two timers. libuv also polls up to 48 times
- * before it runs a timer, as long as many sockets stay readable. Every loop over connections
+ * still spend more than an election timeout between two timers. Every loop over connections
  * therefore calls pulse_check() between two of them. */
 #ifndef CORE_SERVER_LOOP_PULSE_H
 #define CORE_SERVER_LOOP_PULSE_H
 
+#include <signal.h>
 #include <stddef.h>
 #include <stdint.h>
 
 enum {
     PULSE_ITEMS = 16, /* between two readings of the clock */
     PULSE_US = 10000, /* of client work between two beats */
+    PULSE_SIGNAL = SIGURG, /* a process without a handler ignores it */
 };
 
 struct pulse {
@@ -33,6 +34,14 @@ static inline void pulse_check(struct pulse *p)
     if (now_us < p->due_us) return;
     p->due_us = now_us + PULSE_US;
     p->beat(p->ctx);
+}
+
+/* While 1,024 sockets stay readable, libuv polls up to 48 times before it continues the iteration,
+ * unless it sees a signal. The kernel reports this one after all sockets that are readable now, so
+ * each of them is still visited. The driver has a handler for it. */
+static inline void pulse_end_polling(void)
+{
+    (void) raise(PULSE_SIGNAL);
 }
 
 #endif

@@ -11,11 +11,14 @@
 
 #include "core/server/net/time_budget.h"
 
+enum { READ_BUDGET_POLL_SOCKETS = 1024 }; /* what libuv gets from one poll */
+
 struct read_budget {
     struct time_budget time;
     uint64_t round; /* starts at 1 */
     bool skipped;   /* this iteration skipped a connection that the round has not read */
     bool behind;    /* the previous iteration did */
+    uint32_t unread; /* visits of this iteration that left a socket readable */
 };
 
 /* `last_round` belongs to the connection, and starts at 0. False: do not read now. */
@@ -37,6 +40,7 @@ static inline void read_budget_next_iteration(struct read_budget *b)
     b->round += !b->skipped;
     b->behind = b->skipped;
     b->skipped = false;
+    b->unread = 0;
     time_budget_reset(&b->time);
 }
 

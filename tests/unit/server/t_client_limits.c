@@ -41,6 +41,34 @@ static void every_loop_over_connections_keeps_the_pulse(void)
     end();
 }
 
+static volatile sig_atomic_t polling_ends;
+
+static void count_polling_end(int number)
+{
+    polling_ends += number == PULSE_SIGNAL;
+}
+
+static void a_whole_poll_of_skipped_sockets_ends_the_polling(void)
+{
+    struct service *s = (begin(1), &scene_node(world, 1)->front->service);
+    uv_buf_t buf;
+
+    open_session(&one, 1);
+    struct conn *c = LIST_FIRST(&s->conns, struct conn, member);
+
+    signal(PULSE_SIGNAL, count_polling_end);
+    for (int iteration = 0; iteration < 2; iteration++) {
+        s->reads.time.exhausted = true;
+        for (int i = 1; i <= READ_BUDGET_POLL_SOCKETS; i++) {
+            c->stream.alloc_cb((uv_handle_t *) &c->stream, 0, &buf);
+            IS(polling_ends, iteration + (i == READ_BUDGET_POLL_SOCKETS));
+        }
+        service_clients(s).flush(s);
+    }
+    signal(PULSE_SIGNAL, SIG_DFL);
+    end();
+}
+
 static uint64_t submitted_flow;
 
 int __real_replica_submit(struct replica *r, struct replica_time time, uint64_t tag,
@@ -541,6 +569,7 @@ int main(void)
     TEST(a_write_takes_the_turn_of_the_user_who_sent_it);
     TEST(deferred_events_get_a_share_of_a_long_iteration);
     TEST(every_loop_over_connections_keeps_the_pulse);
+    TEST(a_whole_poll_of_skipped_sockets_ends_the_polling);
     TEST(connections_that_end_together_flush_over_several_iterations);
     TEST(the_watches_of_connections_that_fail_together_are_freed_in_turns);
     TEST(an_evicted_connection_loses_its_watches_takes_no_request_and_closes);
