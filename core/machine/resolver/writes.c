@@ -369,13 +369,13 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
             txn_refuse(r, a, code, buf_bytes(&r->out.message), i);
             return false;
         }
+        struct io_budget spare;
+
+        tx_seeks_begin(&r->tx, &spare);
         if (reserved) code = recipe_keep(r, &w);
         if (reserved && code == 0) code = rules_keep(r, &w);
         if (code == 0) code = zookeeper_want_admit(r, &w);
         if (reserved && code == 0) code = mirror_entry_check(r, &w);
-        struct io_budget spare;
-
-        tx_seeks_begin(&r->tx, &spare);
         if (code == 0) code = want_resolve_any_path(r, q, &w, &done);
         if (tx_seeks_end(&r->tx) != 0) code = ERR_TOO_LARGE;
         if (is_put_off(r)) return false;

@@ -362,7 +362,7 @@ struct service {
     size_t prefetch_bytes;    /* job_prefetch.c */
     uint32_t page_prefetches; /* watches.c */
     struct open_queue opens;
-    struct out_queue dirties, deferred;    /* the latter's outs contain only notifications */
+    struct out_queue dirties, deferred; /* the latter's outs contain only notifications */
     void (*on_conn_close)(struct conn *c); /* releases what higher modules hold for it */
     void (*before_reply)(struct conn *c);  /* watches_review() */
     uint64_t quarantine_log_ms; /* no rejection of a quarantined request is logged before */

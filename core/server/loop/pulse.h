@@ -11,8 +11,8 @@
 #include <stdint.h>
 
 enum {
-    PULSE_ITEMS = 16, /* between two readings of the clock */
-    PULSE_US = 10000, /* of client work between two beats */
+    PULSE_ITEMS = 16,      /* between two readings of the clock */
+    PULSE_US = 10000,      /* of client work between two beats */
     PULSE_SIGNAL = SIGURG, /* a process without a handler ignores it */
 };
 

@@ -83,7 +83,8 @@ static void flush_small(struct out_queue *q, struct time_budget *budget,
 void out_queue_flush(struct out_queue *q, struct time_budget *budget,
                      void (*each)(struct out *o, int code))
 {
-    struct time_budget of_large = { .now_us = budget->now_us, .limit_us = budget->limit_us / 2 };
+    struct time_budget of_large = { .now_us = budget->now_us,
+                                    .limit_us = budget->limit_us / 2 };
     struct out_lane *lane;
 
     flush_small(q, budget, each);

@@ -15,9 +15,9 @@ enum { READ_BUDGET_POLL_SOCKETS = 1024 }; /* what libuv gets from one poll */
 
 struct read_budget {
     struct time_budget time;
-    uint64_t round; /* starts at 1 */
-    bool skipped;   /* this iteration skipped a connection that the round has not read */
-    bool behind;    /* the previous iteration did */
+    uint64_t round;  /* starts at 1 */
+    bool skipped;    /* this iteration skipped a connection that the round has not read */
+    bool behind;     /* the previous iteration did */
     uint32_t unread; /* visits of this iteration that left a socket readable */
 };
 

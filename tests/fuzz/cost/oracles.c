@@ -268,7 +268,8 @@ void __wrap_conn_flushed(struct conn *c)
     user = c->load.user;
     turn = c->service->shares.turn;
     if (++streak == STREAK_MAX && another_user_awaits_small_output(c))
-        oracles_report("overtaken response", "it waited for 300 connections of one other user");
+        oracles_report("overtaken response",
+                       "it waited for 300 connections of one other user");
     __real_conn_flushed(c);
 }
 

@@ -3,6 +3,7 @@
  * Method: each piece of work runs twice behind 1,000 deletions that no seek has passed yet. In the
  * second run, seeks pause after about 40 deletions. */
 #include "core/base/errors.h"
+#include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/inside.h"
 #include "core/tree/tx_meter.h"
 #include "lua/host/host.h"
@@ -24,13 +25,16 @@ static const char source[] =
 struct work {
     const char *options;      /* of all nodes */
     const char *fill, *clear; /* replace the creation and deletion of the 1,000 nodes */
+    const char *records;      /* or the start of their paths, below /tidelock */
+    uint32_t records_kept;    /* after those */
+    void (*check)(void);      /* runs before the work */
     const char *body;         /* of a call, or else */
     struct want want;         /* a write, or else */
     bool closes;              /* the end of the session; or else time passes */
     uint32_t deletes;         /* before `want` */
     int code;
-    uint64_t seek_us; /* each seek on the disk is this slow */
-    const char *gone; /* afterwards */
+    uint64_t seek_us;        /* each seek on the disk is this slow */
+    const char *gone, *made; /* afterwards */
 };
 
 static struct rig rig;
@@ -111,6 +115,25 @@ static const char *or_else(const char *text, const char *otherwise)
     return text != NULL ? text : otherwise;
 }
 
+static void write_records(const struct work *w, enum want_kind kind, uint32_t count)
+{
+    struct buf wants = { 0 };
+
+    for (uint32_t i = 1; i <= count; i++) {
+        char path[80];
+
+        snprintf(path, sizeof path, "/tidelock/%s%04u", w->records, i);
+        want_encode(&wants, &(struct want){ .kind = kind,
+                                            .flags = kind == WANT_CREATE ? TX_PARENTS : 0,
+                                            .path = bytes_str(path),
+                                            .version = -1 });
+    }
+    IS(code_of(insist(&(struct request){
+           .kind = REQUEST_WRITE, .wants_count = count, .wants = buf_bytes(&wants) })),
+       0);
+    buf_fini(&wants);
+}
+
 static void prepare(const struct work *w)
 {
     char text[1000];
@@ -126,9 +149,18 @@ static void prepare(const struct work *w)
                                          .data = bytes_str(text) },
                          0)),
        0);
-    IS(code_of(call("fill")), 0);
+    if (w->records != NULL) write_records(w, WANT_CREATE, DEAD + w->records_kept);
+    else IS(code_of(call("fill")), 0);
     rig_chill(&rig, 0);
-    IS(code_of(call("clear")), 0);
+    if (w->records != NULL) write_records(w, WANT_DELETE, DEAD);
+    else IS(code_of(call("clear")), 0);
+    if (w->records != NULL && strncmp(w->records, "migrations/r/", 13) == 0) {
+        const struct want old = { .kind = WANT_DELETE,
+                                  .path = BYTES_LIT("/tidelock/migrations/r"),
+                                  .version = -1 };
+
+        IS(code_of(write_one(&old, 0)), 0);
+    }
     for (int i = 0; w->clear != NULL && i < STEPS / 2; i++) step();
     rig_new_reign(&rig, 0);
     kv_overlay_stop_remembering(&rig.store);
@@ -161,6 +193,7 @@ static void run(const struct work *w, uint64_t slice_us, struct buf *out)
     seek_us = w->seek_us;
     slow_us_max = slow_us_before = 0;
     rig.store.marks_passed = marks_max = 0;
+    if (w->check != NULL) w->check();
     if (w->body != NULL) tag = call("f");
     if (w->want.kind != 0) tag = write_one(&w->want, w->deletes);
     if (w->closes)
@@ -169,8 +202,10 @@ static void run(const struct work *w, uint64_t slice_us, struct buf *out)
     for (int i = 0; i < STEPS; i++) step();
     OK(tag == 0 || code_of(tag) == w->code);
     OK(w->gone == NULL || !rig_exists(&rig, w->gone));
+    OK(w->made == NULL || rig_exists(&rig, w->made));
     buf_printf(out, "%" PRIu64 " %" PRIu64 " ", rig.machine.tally.nodes,
                rig.machine.tally.bytes);
+    if (w->records != NULL) buf_printf(out, "%" PRIu64 " ", rig.resolver->zxid);
     if (tag != 0) buf_put_bytes_raw(out, rig_answer(&rig, tag)->value);
     rig.disk.view = fast_disk;
     machine_check(&rig.machine);
@@ -361,6 +396,106 @@ static void work_that_cannot_be_put_off_fails_instead_of_passing_all_deletions(v
     buf_fini(&out);
 }
 
+/* --- deployments --- */
+
+static struct want put_of(const char *text)
+{
+    return (struct want){ .kind = WANT_SET,
+                          .path = BYTES_LIT("/tidelock/recipes/r"),
+                          .data = bytes_str(text),
+                          .version = -1 };
+}
+
+#define MIGRATION(step)                                                                    \
+    put_of("return { on = { { version = 2, migrate = '_m' } }, _m = function(tx, e) " step \
+           " end }")
+
+static void a_migration_ends_behind_the_deleted_records_of_earlier_ones(void)
+{
+    static const char *const records[] = { "migrations/r/000000", "migrations/r/later-",
+                                           "migrations/other" };
+
+    for (size_t i = 0; i < sizeof records / sizeof *records; i++) {
+        compare(&(struct work){ .records = records[i],
+                                .want = MIGRATION("tx:create('/new')"),
+                                .gone = "/tidelock/migrations/r",
+                                .made = "/new" });
+    }
+}
+
+/* The second step writes nothing, so the undo searches for its slice. */
+static void a_migration_is_undone_behind_the_deleted_records_of_an_earlier_one(void)
+{
+    compare(&(struct work){
+        .records = "migrations/r/000000",
+        .want = MIGRATION("if e.at == 2 then error('no') end "
+                          "if not e.at then tx:create('/new') end return (e.at or 0) + 1"),
+        .gone = "/new" });
+}
+
+static void find_the_kept_record(void)
+{
+    const struct migration_state s = { .lead = BYTES_LIT("q"),
+                                       .phase = MIGRATION_RUNNING,
+                                       .slices = DEAD + 2 };
+    struct deployments *d = rig.resolver->deployments;
+    struct undo_steps steps = { 0 };
+    int tries = 0;
+
+    do {
+        note_marks();
+        d->is_paused = false;
+        (void) kv_pausable_init(&d->records, &rig.resolver->pending.view, 0, &d->is_paused);
+    } while (!undo_load_steps(rig.resolver, &s, &steps) && ++tries < STEPS);
+    IS(steps.zxids.len, sizeof(uint64_t));
+    buf_fini(&steps.zxids);
+}
+
+static void find_the_kept_name(void)
+{
+    const struct bytes directory = BYTES_LIT("/tidelock/migrations/q");
+    struct buf name = { 0 };
+
+    for (int tries = 0; tries < STEPS; tries++) {
+        note_marks();
+        if (deployments_next_name(rig.resolver, directory, &name) != KV_PAUSED) break;
+    }
+    OK(bytes_equal(buf_bytes(&name), BYTES_LIT("0000001001")));
+    buf_fini(&name);
+}
+
+static void a_pause_is_not_taken_for_the_end_of_the_records(void)
+{
+    struct work w = { .records = "migrations/q/000000", .records_kept = 1 };
+
+    w.check = find_the_kept_record;
+    compare(&w);
+    w.check = find_the_kept_name;
+    compare(&w);
+}
+
+static void a_put_finds_the_dependent_recipes_behind_removed_ones(void)
+{
+    compare(&(struct work){ .records = "recipes/gone",
+                            .want = put_of("return { f = function() end }") });
+}
+
+static void a_put_that_cannot_be_put_off_does_not_pass_all_pruned_versions(void)
+{
+    struct buf out = { 0 };
+
+    is_final = true;
+    run(&(struct work){ .records = "history/r/0000000000000000",
+                        .records_kept = SCRIPT_HISTORY_MAX,
+                        .want = put_of("return { f = function() end }"),
+                        .seek_us = 1000,
+                        .code = ERR_TOO_LARGE },
+        SLICE_US, &out);
+    OK(marks_max <= MARKS_MAX);
+    is_final = false;
+    buf_fini(&out);
+}
+
 int main(void)
 {
     TEST(a_recipe_sees_the_children_behind_deleted_ones);
@@ -376,5 +511,10 @@ int main(void)
     TEST(many_short_seeks_fail_their_transaction);
     TEST(a_deep_tree_with_slow_seeks_is_deleted_in_steps);
     TEST(work_that_cannot_be_put_off_fails_instead_of_passing_all_deletions);
+    TEST(a_migration_ends_behind_the_deleted_records_of_earlier_ones);
+    TEST(a_migration_is_undone_behind_the_deleted_records_of_an_earlier_one);
+    TEST(a_pause_is_not_taken_for_the_end_of_the_records);
+    TEST(a_put_finds_the_dependent_recipes_behind_removed_ones);
+    TEST(a_put_that_cannot_be_put_off_does_not_pass_all_pruned_versions);
     return tap_done();
 }

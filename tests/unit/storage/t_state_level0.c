@@ -52,9 +52,11 @@ static void write_directories(size_t value_bytes)
 
     for (int d = 0; d < DIRECTORIES; d++) {
         for (int i = 0; i <= SORTED_STRETCH_MIN; i++) {
-            const int len = snprintf(keys[d][i], sizeof keys[d][i], "n/%d%c%03d", d, '\0', i);
+            const int len =
+                snprintf(keys[d][i], sizeof keys[d][i], "n/%d%c%03d", d, '\0', i);
             const struct kv_change change = { .key = bytes_of(keys[d][i], (size_t) len),
-                                              .value = bytes_of(filler, i ? 1 : value_bytes),
+                                              .value =
+                                                  bytes_of(filler, i ? 1 : value_bytes),
                                               .is_new = i > 0 };
 
             rocks_gather(&rocks, &change);

@@ -75,9 +75,11 @@ static void note_written(struct resolver *r, struct bytes name)
 static bool index_scan(struct resolver *r, struct dependents *d)
 {
     while (!d->complete && !dependents_out_of_time(r)) {
-        d->complete = !node_child_next(&r->pending.view, BYTES_LIT(SCRIPT_DIRECTORY),
-                                       buf_bytes(&d->scanned), KV_FORWARD, &d->scanned);
-        if (d->complete) break;
+        const enum kv_step step =
+            deployments_next_name(r, BYTES_LIT(SCRIPT_DIRECTORY), &d->scanned);
+
+        d->complete = step == KV_NONE;
+        if (step != KV_FOUND) continue;
         note_written(r, buf_bytes(&d->scanned));
         stale_add(r, &r->pending.view, buf_bytes(&d->scanned));
     }

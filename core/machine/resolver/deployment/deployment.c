@@ -15,6 +15,24 @@ struct deployment {
     struct buf why;
 };
 
+enum kv_step deployments_next_name(struct resolver *r, struct bytes directory,
+                                   struct buf *name)
+{
+    struct kv_pausable pausable;
+    struct buf next = { 0 };
+    bool is_paused = false;
+    struct kv_view *v = kv_pausable_init(&pausable, &r->pending.view, 0, &is_paused);
+
+    if (node_child_next(v, directory, buf_bytes(name), KV_FORWARD, &next)) {
+        buf_fini(name);
+        *name = next;
+        return KV_FOUND;
+    }
+    buf_fini(&next);
+    if (is_paused) r->fuel += TURN_FUEL_MAX;
+    return is_paused ? KV_PAUSED : KV_NONE;
+}
+
 void deployments_clear(struct resolver *r)
 {
     dependents_forget(r);

@@ -101,9 +101,9 @@ bool migration_run_deferred(struct resolver *r, const struct migration *m)
     struct node n;
 
     migration_path(&path, m->s.lead, "");
-    const bool found =
-        node_child_next(&r->pending.view, buf_bytes(&path), prefix, KV_FORWARD, &name) &&
-        bytes_begin_with(buf_bytes(&name), prefix);
+    const bool found = node_child_next(&r->deployments->records.view, buf_bytes(&path),
+                                       prefix, KV_FORWARD, &name) &&
+                       bytes_begin_with(buf_bytes(&name), prefix);
 
     buf_put_u8(&path, '/');
     buf_put_bytes_raw(&path, buf_bytes(&name));

@@ -43,9 +43,11 @@ bool leads_load_some(struct resolver *r)
     const uint64_t fuel_max = r->fuel + TURN_FUEL_MAX;
 
     while (!all->complete && r->fuel < fuel_max) {
-        all->complete = !node_child_next(&r->pending.view, BYTES_LIT(SCRIPT_MIGRATIONS),
-                                         buf_bytes(&all->walked), KV_FORWARD, &all->walked);
-        if (all->complete) break;
+        const enum kv_step step =
+            deployments_next_name(r, BYTES_LIT(SCRIPT_MIGRATIONS), &all->walked);
+
+        all->complete = step == KV_NONE;
+        if (step != KV_FOUND) continue;
         r->fuel += CHILD_FUEL;
         add_if_lead(r, buf_bytes(&all->walked));
     }

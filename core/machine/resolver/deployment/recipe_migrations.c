@@ -21,12 +21,13 @@ enum {
     REPEATS_MAX = 10000,
 };
 
-/* Commits the transaction. Returns false if the transaction is too large or must wait for a
- * lease recall. In that case, the leader builds it again later. */
+/* Commits the transaction. Returns false if the transaction is too large, must wait for a
+ * lease recall, or follows a paused seek. In that case, the leader builds it again later. */
 static bool commit(struct resolver *r)
 {
     static const struct asker nobody = { 0 };
 
+    if (r->deployments->is_paused) return false;
     if (txn_awaits_recall(r)) {
         buf_put_bytes(&r->deployments->recalling, r->migrating);
         return false;
@@ -249,7 +250,7 @@ static bool delete_records(struct resolver *r, struct bytes name)
 
     migration_path(&top, name, "");
     migration_path(&plan, name, MIGRATION_PLAN);
-    tree_walk_init(&w, &r->pending.view, buf_bytes(&top), BYTES_LIT(""));
+    tree_walk_init(&w, &r->deployments->records.view, buf_bytes(&top), BYTES_LIT(""));
     while (fuel < SCRIPT_FUEL_MAX / 2 && tree_walk_up(&w) && w.path.len > top.len) {
         if (bytes_equal(buf_bytes(&w.path), buf_bytes(&plan))) continue;
         CHECK(node_find(&r->pending.view, buf_bytes(&w.path), &n));
@@ -349,6 +350,7 @@ static bool run_finish(struct resolver *r, const struct migration *m)
 static bool run_one(struct resolver *r, struct migration *m, struct lead *lead)
 {
     struct guarded_work work = background_work("migration", m->s.lead);
+    struct deployments *d = r->deployments;
     bool ran;
 
     if (background_enter(r, &work) != 0) return false;
@@ -357,13 +359,17 @@ static bool run_one(struct resolver *r, struct migration *m, struct lead *lead)
     if (lead->began != m->s.began) lead->indirect_fuel = 0;
     lead->began = m->s.began;
     m->turn = lead;
+    d->is_paused = false;
+    (void) kv_pausable_init(&d->records, &r->pending.view, lead->pauses, &d->is_paused);
     if (m->s.phase == MIGRATION_FINISHING) ran = run_finish(r, m);
     else if (!undo_load_steps(r, &m->s, &m->turn->steps)) ran = true;
     else if (m->s.phase == MIGRATION_RUNNING) ran = run_forward(r, m);
     else ran = run_undo(r, m);
     r->migrating = (struct bytes){ 0 };
+    lead->pauses = d->is_paused ? lead->pauses + 1 : 0;
+    if (d->is_paused) r->fuel += TURN_FUEL_MAX;
     (void) background_leave(r, &work);
-    return ran;
+    return ran || d->is_paused;
 }
 
 /* Returns false if nothing has changed. */

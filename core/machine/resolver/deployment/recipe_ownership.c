@@ -20,12 +20,11 @@ static bool read_child(struct resolver *r, const char *directory, struct bytes n
 }
 
 /* Replaces `name` with the name of the next child. */
-static bool next_child(struct resolver *r, const struct buf *parent, struct buf *name)
+static bool next_child(struct resolver *r, struct kv_view *v, const struct buf *parent,
+                       struct buf *name)
 {
-    if (!node_child_next(&r->tx.over.view, buf_bytes(parent), buf_bytes(name), KV_FORWARD,
-                         &r->created)) {
+    if (!node_child_next(v, buf_bytes(parent), buf_bytes(name), KV_FORWARD, &r->created))
         return false;
-    }
     buf_clear(name);
     buf_put_bytes_raw(name, buf_bytes(&r->created));
     return true;
@@ -123,12 +122,15 @@ static bool is_rollback(struct resolver *r, struct bytes recipe, struct bytes so
     size_t bytes = 0;
     struct buf history = { 0 }, name = { 0 };
     struct node n;
-    bool found = false;
+    struct kv_pausable pausable;
+    bool found = false, is_paused = false;
+    struct kv_view *v = kv_pausable_init(&pausable, &r->tx.over.view,
+                                         KV_TRIES_OF_LONGEST_SLICE, &is_paused);
 
     if (read_child(r, SCRIPT_DIRECTORY, recipe, &n) && bytes_equal(n.data, source))
         return false;
     path_join(&history, BYTES_LIT(SCRIPT_HISTORY), recipe);
-    while (!found && next_child(r, &history, &name)) {
+    while (!found && next_child(r, v, &history, &name)) {
         path_join(&r->kept, buf_bytes(&history), buf_bytes(&name));
         if (!node_read(&r->tx.over.view, buf_bytes(&r->kept), &n)) continue;
         tx_charge(&r->tx, cost_of_load(&n));
@@ -137,7 +139,7 @@ static bool is_rollback(struct resolver *r, struct bytes recipe, struct bytes so
     }
     buf_fini(&history);
     buf_fini(&name);
-    return found;
+    return found || is_paused;
 }
 
 static int assign_for_administrator(struct resolver *r, struct bytes recipe,
@@ -275,7 +277,7 @@ static int count_others(struct resolver *r, const struct buf *index, const char 
     size_t bytes_read = 0;
     int code = 0;
 
-    while (code == 0 && next_child(r, index, &name)) {
+    while (code == 0 && next_child(r, &r->tx.over.view, index, &name)) {
         if (bytes_equal(buf_bytes(&name), except)) continue;
         tx_charge(&r->tx, COST_OF_COUNTED_RECIPE);
         if (counts_for_user(r, buf_bytes(&name), user, &bytes_read) ||

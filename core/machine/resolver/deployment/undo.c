@@ -54,7 +54,8 @@ struct undo_change {
 
 struct undo_log {
     struct tx *tx;
-    struct kv_view *view; /* the state before the transaction */
+    struct kv_view *view;  /* the state before the transaction */
+    struct kv_view *seeks; /* the same, for seeks that may pause */
     const struct migration_state *s;
     const struct undo_steps *steps;
     /* True when recording or undoing the put (the transaction that stored the recipes).
@@ -70,6 +71,7 @@ static struct undo_log log_of(struct resolver *r, const struct migration_state *
 {
     return (struct undo_log){ .tx = &r->tx,
                               .view = &r->pending.view,
+                              .seeks = &r->deployments->records.view,
                               .s = s,
                               .steps = steps,
                               .is_put = steps == NULL };
@@ -91,7 +93,8 @@ static uint64_t slice_seek(struct undo_log *log, uint64_t number,
     const struct bytes path = log_path(log, "", number);
     struct buf name = { 0 };
 
-    (void) node_child_next(log->view, path_parent(path), path_name(path), direction, &name);
+    (void) node_child_next(log->seeks, path_parent(path), path_name(path), direction,
+                           &name);
     buf_put_u8(&name, '\0');
     number = strtoull((const char *) name.ptr, NULL, 10);
     buf_fini(&name);
@@ -124,6 +127,7 @@ static void step_load(struct resolver *r, struct undo_log *log, struct undo_step
     } else {
         const uint64_t following = slice_seek(log, steps->next, KV_FORWARD);
 
+        if (r->deployments->is_paused) return;
         steps->next = following > steps->next && following < end ? following : end;
     }
 }
@@ -140,7 +144,8 @@ bool undo_load_steps(struct resolver *r, const struct migration_state *s,
         buf_fini(&steps->zxids);
         *steps = (struct undo_steps){ .began = s->began };
     }
-    while (steps->next < end && r->fuel < fuel_max) step_load(r, &log, steps, end);
+    while (steps->next < end && r->fuel < fuel_max && !r->deployments->is_paused)
+        step_load(r, &log, steps, end);
     buf_fini(&log.path);
     return steps->next >= end;
 }
