@@ -314,7 +314,9 @@ void load_charge_bulk(const struct conn *c, uint64_t steps)
     const uint64_t work_us = steps / SHARE_UNIT_BYTES;
 
     if (u == NULL) return;
-    pace_charge(&s->user_shares, &u->usage, &u->bulk_pace, work_us, s->loads.now_ms);
+    /* The pause begins now, after the work. */
+    pace_charge(&s->user_shares, &u->usage, &u->bulk_pace, work_us,
+                s->user_shares.clock_ms());
 }
 
 bool load_outruns_flush(const struct conn *c, size_t total_max)

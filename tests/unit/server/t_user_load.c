@@ -284,10 +284,37 @@ static void waiting_queries_advance_in_an_iteration_that_new_requests_have_spent
     end();
 }
 
-static void expensive_input_delays_only_large_messages_and_reports_of_its_user(void)
+static uint64_t iteration_ms; /* since the iteration began */
+
+static uint64_t fake_clock_ms(void)
+{
+    return service.loads.now_ms + iteration_ms;
+}
+
+static void begin_paced(void)
 {
     begin();
+    iteration_ms = 0;
+    service.user_shares.clock_ms = fake_clock_ms;
     service.user_shares.max[SHARE_WORK] = 50;
+}
+
+static void the_pause_for_expensive_input_begins_after_its_decoding(void)
+{
+    begin_paced();
+    load_charge_bulk(&modest, 1);
+    iteration_ms = 200;
+    load_charge_bulk(&greedy[0], 1000000);
+    service.loads.now_ms += iteration_ms;
+    OK(!load_may_take(&greedy[1], LOAD_LARGE_BYTES + 1));
+    service.loads.now_ms += 200;
+    OK(load_may_take(&greedy[1], LOAD_LARGE_BYTES + 1));
+    end();
+}
+
+static void expensive_input_delays_only_large_messages_and_reports_of_its_user(void)
+{
+    begin_paced();
     load_charge_bulk(&greedy[0], 1000000);
     OK(load_may_report(&greedy[1])); /* no other user is active */
     load_charge_bulk(&modest, 1);
@@ -336,8 +363,7 @@ static void the_reports_of_all_users_share_an_iteration_in_turns(void)
 
 static void a_slow_report_pauses_its_user_whatever_its_size(void)
 {
-    begin();
-    service.user_shares.max[SHARE_WORK] = 50;
+    begin_paced();
     load_charge_bulk(&modest, 1);
     load_reported(&greedy[0], 30);
     shares_next_turn(&service.shares);
@@ -548,6 +574,7 @@ int main(void)
     TEST(small_records_make_a_users_reads_small_while_others_wait);
     TEST(waiting_queries_advance_in_an_iteration_that_new_requests_have_spent);
     TEST(expensive_input_delays_only_large_messages_and_reports_of_its_user);
+    TEST(the_pause_for_expensive_input_begins_after_its_decoding);
     TEST(a_slow_report_pauses_its_user_whatever_its_size);
     TEST(the_reports_of_all_users_share_an_iteration_in_turns);
     TEST(after_a_slow_read_all_users_wait_and_slow_readers_longer);
