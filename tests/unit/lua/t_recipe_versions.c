@@ -260,6 +260,25 @@ static void the_put_that_would_keep_too_many_versions_is_rejected(void)
     end();
 }
 
+static void a_put_deletes_only_a_few_large_versions(void)
+{
+    enum { VERSIONS = 2 * SCRIPT_HISTORY_MAX };
+    static char source[1000000] = "return { v = function() end }";
+
+    memset(source + strlen(source), ' ', sizeof source - strlen(source) - 1);
+    begin();
+    IS(put("r", 1), 0);
+    size_t waiting = call("r", "v", 0);
+    for (int i = 0; i < VERSIONS; i++) IS(put_source("r", source), 0);
+    IS(write_node(WANT_CREATE, "/go", ""), 0);
+    IS(number(waiting), 1);
+    IS(put("r", 2), 0);
+    OK(kept_count() < VERSIONS && kept_count() >= VERSIONS - 3);
+    for (int i = 0; i < SCRIPT_HISTORY_MAX / 2; i++) IS(put("r", 2), 0);
+    IS(kept_count(), SCRIPT_HISTORY_MAX);
+    end();
+}
+
 static void a_refused_write_keeps_nothing(void)
 {
     struct want w = { .kind = WANT_SET,
@@ -307,6 +326,7 @@ int main(void)
     TEST(only_calls_that_use_a_recipe_keep_its_versions);
     TEST(a_new_leader_keeps_the_versions_of_calls_that_are_not_resent_yet);
     TEST(the_put_that_would_keep_too_many_versions_is_rejected);
+    TEST(a_put_deletes_only_a_few_large_versions);
     TEST(a_refused_write_keeps_nothing);
     TEST(a_result_takes_the_place_of_the_mark);
     return tap_done();

@@ -10,6 +10,9 @@
 #include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/deployment/recipe_ownership.h"
 
+/* For one put. It exceeds the largest source, so that a long history still shrinks. */
+enum { PRUNED_BYTES_MAX = 2 << 20 };
+
 /* The name of the recipe whose node this is; null bytes: of none. */
 static struct bytes recipe_of(struct bytes path)
 {
@@ -111,6 +114,7 @@ static int versions_prune(struct resolver *r, const char *directory, struct byte
 {
     struct buf parent = { 0 }, first = { 0 };
     struct node n;
+    size_t bytes = 0;
     int code = 0;
 
     buf_put_bytes_raw(&parent, bytes_str(directory));
@@ -128,7 +132,9 @@ static int versions_prune(struct resolver *r, const char *directory, struct byte
         buf_put_bytes_raw(&r->kept, buf_bytes(&parent));
         buf_put_u8(&r->kept, '/');
         buf_put_bytes_raw(&r->kept, buf_bytes(&first));
+        if (tx_read(&r->tx, buf_bytes(&r->kept), &n)) bytes += n.data.len;
         code = tx_delete(&r->tx, buf_bytes(&r->kept), -1);
+        if (bytes > PRUNED_BYTES_MAX) break;
     }
     buf_fini(&parent);
     buf_fini(&first);
