@@ -223,6 +223,7 @@ static int parts_open(struct serving *s, char *why)
                                           .clients = service_clients(&s->service),
                                           .denials = &s->service.denials,
                                           .shares = &s->service.user_shares,
+                                          .owns_process = s->host->reports_crashes,
                                           .ended = on_ended,
                                           .ctx = s };
     code = driver_open(&config, &s->driver, why, CONFIG_WHY_MAX);

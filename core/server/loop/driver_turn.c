@@ -256,7 +256,8 @@ void driver_start_turns(struct driver *d)
     uv_prepare_start(&d->prepare, on_prepare);
     uv_check_start(&d->check, on_check);
     CHECK(uv_signal_init(loop, &d->polling_end) == 0);
-    CHECK(uv_signal_start(&d->polling_end, on_polling_end, PULSE_SIGNAL) == 0);
+    if (d->config.owns_process)
+        CHECK(uv_signal_start(&d->polling_end, on_polling_end, PULSE_SIGNAL) == 0);
     d->config.clients.pulse->beat = on_pulse;
     d->config.clients.pulse->ctx = d;
 }

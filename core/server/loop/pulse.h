@@ -38,7 +38,8 @@ static inline void pulse_check(struct pulse *p)
 
 /* While 1,024 sockets stay readable, libuv polls up to 48 times before it continues the iteration,
  * unless it sees a signal. The kernel reports this one after all sockets that are readable now, so
- * each of them is still visited. The driver has a handler for it. */
+ * each of them is still visited. The driver has a handler for it. A `local:` server has none, and its
+ * thread blocks the signal. */
 static inline void pulse_end_polling(void)
 {
     (void) raise(PULSE_SIGNAL);

@@ -222,6 +222,27 @@ static void signals_stay_the_programs(void)
     tl_close(c);
 }
 
+static int handlers(void)
+{
+    struct sigaction act;
+    int count = 0;
+
+    for (int number = 1; number < NSIG; number++)
+        count += sigaction(number, NULL, &act) == 0 && act.sa_handler != SIG_DFL;
+    return count;
+}
+
+static void it_installs_no_signal_handler(void)
+{
+    const int before = handlers();
+    tl_client *c = NULL;
+
+    IS(open_at("local:", &c), TL_OK);
+    OK(holds(c, "/", ""));
+    IS(handlers(), before);
+    tl_close(c);
+}
+
 static void it_opens_no_network_socket(void)
 {
     tl_client *c = NULL;
@@ -394,6 +415,7 @@ int main(void)
     TEST(a_directory_is_used_by_one_program);
     TEST(a_child_has_its_own_and_the_parent_goes_on);
     TEST(signals_stay_the_programs);
+    TEST(it_installs_no_signal_handler);
     TEST(it_opens_no_network_socket);
     TEST(the_cxx_handlers_stay_the_programs);
     TEST(a_child_does_not_keep_the_directory_of_a_dead_parent);
