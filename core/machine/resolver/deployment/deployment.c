@@ -20,10 +20,13 @@ enum kv_step deployments_next_name(struct resolver *r, struct bytes directory,
 {
     struct kv_pausable pausable;
     struct buf next = { 0 };
+    uint32_t *pauses = &r->deployments->name_pauses;
     bool is_paused = false;
-    struct kv_view *v = kv_pausable_init(&pausable, &r->pending.view, 0, &is_paused);
+    struct kv_view *v = kv_pausable_init(&pausable, &r->pending.view, *pauses, &is_paused);
+    const bool found = node_child_next(v, directory, buf_bytes(name), KV_FORWARD, &next);
 
-    if (node_child_next(v, directory, buf_bytes(name), KV_FORWARD, &next)) {
+    *pauses = is_paused ? *pauses + 1 : 0;
+    if (found) {
         buf_fini(name);
         *name = next;
         return KV_FOUND;

@@ -16,6 +16,7 @@ struct deployments {
      * gigabytes of deleted records. After a pause, the visit commits nothing and is repeated. */
     struct kv_pausable records;
     bool is_paused;
+    uint32_t name_pauses; /* consecutive ones of deployments_next_name() */
     /* The leads that migration_is_aborted_by() has examined in the state at `examined_zxid`, and
      * those of them that have steps left. */
     struct buf examined, abortable;
