@@ -5,7 +5,7 @@
  * ones. So while level 0 is crowded, a flush with a large value writes only one file, and the next
  * flush waits. The leader then pauses those who write much (core/machine/resolver/txn/pacing.h).
  *
- * Flushes of small values add little to a seek, and are not slowed down. */
+ * A flush of small values adds little to a seek, and does not delay the next one. */
 #ifndef CORE_STATE_LEVEL0_H
 #define CORE_STATE_LEVEL0_H
 
@@ -19,6 +19,7 @@ enum {
     LEVEL0_LARGE_BYTES = 32 << 10,
     LEVEL0_DELAY_MS = 50, /* for each further file, after a value of 1 MiB */
     LEVEL0_DELAY_MS_MAX = 5000,
+    LEVEL0_BRIEF_DELAY_MS_MAX = 200,
 };
 
 struct rocks;
@@ -26,6 +27,7 @@ struct rocks;
 struct level0 {
     size_t value_bytes; /* the largest value of the last flush */
     uint64_t written_ms;
+    atomic_bool is_brief; /* without per-user limits, a delay can pause all clients */
     atomic_bool delays_flush;
 };
 

@@ -177,6 +177,7 @@ int state_open(const struct state_config *config, struct state **state, char *wh
     }
     kv_overlay_init(&s->dirty, &s->behind.frozen.view, config->seed);
     ahead_init(&s->ahead, &s->rocks);
+    atomic_store(&s->rocks.level0.is_brief, !config->paces_users);
     s->ahead.always = config->cold;
     s->ahead.far.slice_us = SEEK_SLICE_US;
     s->ahead.on_done = config->on_flushed;
@@ -237,7 +238,8 @@ static bool write_is_due(const struct state *s)
  * transaction can exceed it. If they still grow then, a delay slows down nobody, and only takes memory. */
 static bool awaits_compaction(struct state *s)
 {
-    if (!level0_delays_flush(&s->rocks.level0)) return false;
+    if (!level0_delays_flush(&s->rocks.level0) || s->dirty.count >= DIRTY_CELLS_MAX)
+        return false;
     if (s->delayed_bytes < DIRTY_GROWTH_MAX / 2 * s->config.dirty_bytes)
         s->delayed_bytes = s->dirty.bytes;
     return s->dirty.bytes < s->delayed_bytes + s->config.dirty_bytes;

@@ -35,6 +35,7 @@ struct state_config {
     size_t dirty_bytes;  /* write behind when the overlay holds so much, 16 times at most */
     uint64_t seed;
     bool reclaims; /* the caller calls state_reclaim(), and its log keeps what is not flushed */
+    bool paces_users; /* a late flush pauses only the users who write much (level0.h) */
     bool cold; /* for tests: takes the disk for cold always */
     uint64_t audit_ms; /* the state at rest is read once in this time; 0 = a day, UINT64_MAX = never */
     void (*on_flushed)(void *ctx); /* on a thread, after a write: wake the loop only */

@@ -78,6 +78,7 @@ static int open_state(struct driver *d, char *why, size_t why_size)
                                          .cache_bytes = d->config.config->cache_bytes,
                                          .dirty_bytes = DIRTY_BYTES,
                                          .reclaims = true,
+                                         .paces_users = d->config.config->access == ACCESS_CLOSED,
                                          .seed = os_random(),
                                          .audit_ms = driver_audit_ms(d->config.config),
                                          .on_flushed = wake_loop,

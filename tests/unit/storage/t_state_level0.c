@@ -131,13 +131,14 @@ static bool is_flushed_with(size_t bytes)
 }
 
 /* Returns when the next flush could begin, were it not delayed. */
-static void begin_with_delay(void)
+static void begin_with_delay(bool paces_users)
 {
     faked_files = 1000;
     wakes = 0;
     scratch_wipe(dir);
     configure();
     config.dirty_bytes = DIRTY_BYTES;
+    config.paces_users = paces_users;
     config.on_flushed = count_wake;
     reopen();
     OK(is_flushed_with(MIB));
@@ -149,7 +150,7 @@ static void begin_with_delay(void)
 
 static void the_end_of_a_compaction_wakes_the_loop_for_a_delayed_flush(void)
 {
-    begin_with_delay();
+    begin_with_delay(true);
     faked_files = 1;
     for (int i = 0; i < WAITS_MAX && wakes == 1; i++) usleep(1000);
     IS(wakes, 2);
@@ -159,16 +160,39 @@ static void the_end_of_a_compaction_wakes_the_loop_for_a_delayed_flush(void)
 
 static void a_delay_outlasts_one_large_transaction_but_not_further_growth(void)
 {
-    begin_with_delay();
+    begin_with_delay(true);
     OK(!is_flushed_with(20 * DIRTY_BYTES));
     OK(!is_flushed_with(DIRTY_BYTES / 2));
     OK(is_flushed_with(DIRTY_BYTES / 2));
     state_close(s);
 }
 
+static void a_delay_ends_when_many_cells_have_changed(void)
+{
+    enum { CELLS = 65536 };
+    char key[32];
+
+    begin_with_delay(true);
+    for (int i = 0; i < CELLS; i++) {
+        snprintf(key, sizeof key, "c%d", i);
+        kv_put(state_applied(s), bytes_str(key), BYTES_LIT(""), slot);
+    }
+    OK(is_flushed_with(1));
+    state_close(s);
+}
+
+static void a_delay_that_can_pause_all_clients_is_brief(void)
+{
+    begin_with_delay(false);
+    now_ms += LEVEL0_BRIEF_DELAY_MS_MAX;
+    for (int i = 0; i < WAITS_MAX && wakes == 1; i++) usleep(1000);
+    OK(is_flushed_with(1));
+    state_close(s);
+}
+
 static void a_requested_flush_is_not_delayed(void)
 {
-    begin_with_delay();
+    begin_with_delay(true);
     state_flush(s, slot);
     IS(state_applied(s)->count, 0);
     state_close(s);
@@ -181,6 +205,8 @@ int main(void)
     TEST(the_delay_grows_with_the_files_and_the_value_up_to_a_limit);
     TEST(the_end_of_a_compaction_wakes_the_loop_for_a_delayed_flush);
     TEST(a_delay_outlasts_one_large_transaction_but_not_further_growth);
+    TEST(a_delay_ends_when_many_cells_have_changed);
+    TEST(a_delay_that_can_pause_all_clients_is_brief);
     TEST(a_requested_flush_is_not_delayed);
     rig_end();
     return tap_done();
