@@ -58,7 +58,7 @@ static void add_other_recipes(struct tx *t, struct later_payer *payer,
 
     buf_printf(&index, RECIPES_OWNED "/@%s", c->user);
     node_children_prefix(&prefix, buf_bytes(&index));
-    while (kv_next(&t->over.view, buf_bytes(&prefix), &key)) {
+    while (kv_next(tx_seek_view(t), buf_bytes(&prefix), &key)) {
         const struct bytes recipe = node_key_name(buf_bytes(&key));
 
         payer->reads += 4;

@@ -3,8 +3,12 @@
  * Method: each piece of work runs twice behind 1,000 deletions that no seek has passed yet. In the
  * second run, seeks pause after about 40 deletions. */
 #include "core/base/errors.h"
+#include "core/machine/later_share.h"
+#include "core/machine/recipe_owner.h"
 #include "core/machine/resolver/deployment/deployments.h"
+#include "core/machine/resolver/deployment/recipe_ownership.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/triggers/triggers.h"
 #include "core/tree/tx_meter.h"
 #include "lua/host/host.h"
 #include "tests/lib/machine/resolver_rig.h"
@@ -115,11 +119,12 @@ static const char *or_else(const char *text, const char *otherwise)
     return text != NULL ? text : otherwise;
 }
 
-static void write_records(const struct work *w, enum want_kind kind, uint32_t count)
+static void write_records(const struct work *w, enum want_kind kind, uint32_t first,
+                          uint32_t count)
 {
     struct buf wants = { 0 };
 
-    for (uint32_t i = 1; i <= count; i++) {
+    for (uint32_t i = first; i < first + count; i++) {
         char path[80];
 
         snprintf(path, sizeof path, "/tidelock/%s%04u", w->records, i);
@@ -149,10 +154,11 @@ static void prepare(const struct work *w)
                                          .data = bytes_str(text) },
                          0)),
        0);
-    if (w->records != NULL) write_records(w, WANT_CREATE, DEAD + w->records_kept);
+    if (w->records != NULL) write_records(w, WANT_CREATE, 1, DEAD);
     else IS(code_of(call("fill")), 0);
+    if (w->records_kept > 0) write_records(w, WANT_CREATE, DEAD + 1, w->records_kept);
     rig_chill(&rig, 0);
-    if (w->records != NULL) write_records(w, WANT_DELETE, DEAD);
+    if (w->records != NULL) write_records(w, WANT_DELETE, 1, DEAD);
     else IS(code_of(call("clear")), 0);
     if (w->records != NULL && strncmp(w->records, "migrations/r/", 13) == 0) {
         const struct want old = { .kind = WANT_DELETE,
@@ -480,6 +486,81 @@ static void a_put_finds_the_dependent_recipes_behind_removed_ones(void)
                             .want = put_of("return { f = function() end }") });
 }
 
+static void with_retries(void (*attempt)(struct resolver *r))
+{
+    struct resolver *r = rig.resolver;
+    struct io_budget budget;
+    int tries = 0;
+
+    r->permissions.mode = ACCESS_CLOSED;
+    do {
+        note_marks();
+        budget = io_budget_of(&r->pending.view, 0);
+        txn_begin(r, 0, CALL_OPS_MAX);
+        r->tx.io_budget = &budget;
+        r->tx.reserved_allowed = true;
+        attempt(r);
+        r->tx.io_budget = NULL;
+    } while (budget.gave_way && ++tries < STEPS);
+    OK(!budget.gave_way);
+    r->permissions.mode = ACCESS_OPEN;
+}
+
+static void admit_timer(struct resolver *r)
+{
+    const struct later_charge timer = { .recipe = BYTES_LIT("r"), .user = "ann" };
+    struct later_payer payer = { 0 };
+
+    IS(later_share_admit(&r->tx, &payer, &timer), 0);
+    OK(payer.reads > 0 || tx_is_put_off(&r->tx));
+}
+
+static void count_for_a_timer(void)
+{
+    with_retries(admit_timer);
+}
+
+/* The kept entries are stale, so a complete count deletes them. */
+static void admit_recipe(struct resolver *r)
+{
+    struct node n;
+
+    IS(tx_create(&r->tx, BYTES_LIT(RECIPE_OWNERS "/r"), BYTES_LIT("ann"), TX_PARENTS,
+                 &r->created),
+       0);
+    IS(ownership_admit(r, tx_seek_view(&r->tx), BYTES_LIT("r"), BYTES_LIT("")), 0);
+    OK(node_read(&r->tx.over.view, BYTES_LIT(RECIPES_OWNED "/@ann"), &n));
+    OK(n.children == 1 || tx_is_put_off(&r->tx));
+}
+
+static void count_for_a_put(void)
+{
+    with_retries(admit_recipe);
+}
+
+static void an_owners_recipes_are_counted_behind_removed_ones(void)
+{
+    struct work w = { .records = "owned/@ann/gone", .records_kept = 1 };
+
+    w.check = count_for_a_timer;
+    compare(&w);
+    w.check = count_for_a_put;
+    w.records_kept = OWNER_RECIPES_MAX;
+    compare(&w);
+}
+
+static void load_triggers(void)
+{
+    kv_overlay_stop_remembering(&rig.resolver->pending);
+    kv_overlay_remember(&rig.resolver->pending);
+    bindings_load_begin(rig.resolver);
+}
+
+static void a_new_leader_loads_the_triggers_behind_removed_recipes(void)
+{
+    compare(&(struct work){ .records = "events/gone", .check = load_triggers });
+}
+
 static void a_put_that_cannot_be_put_off_does_not_pass_all_pruned_versions(void)
 {
     struct buf out = { 0 };
@@ -515,6 +596,8 @@ int main(void)
     TEST(a_migration_is_undone_behind_the_deleted_records_of_an_earlier_one);
     TEST(a_pause_is_not_taken_for_the_end_of_the_records);
     TEST(a_put_finds_the_dependent_recipes_behind_removed_ones);
+    TEST(an_owners_recipes_are_counted_behind_removed_ones);
+    TEST(a_new_leader_loads_the_triggers_behind_removed_recipes);
     TEST(a_put_that_cannot_be_put_off_does_not_pass_all_pruned_versions);
     return tap_done();
 }

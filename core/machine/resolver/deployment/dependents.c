@@ -153,7 +153,7 @@ static int rebind(struct update *u, struct bytes name, struct bytes bindings)
     if (!update_changes(u, name)) buf_put_bytes(&u->rebound, name);
     buf_clear(&t->why);
     const uint64_t work = u->r->work;
-    int code = ownership_admit(u->r, name, bindings);
+    int code = ownership_admit(u->r, &t->over.view, name, bindings);
 
     /* Every attempt repeats this work, so it must not take the time in which they load. */
     u->d->work_first += u->r->work - work;

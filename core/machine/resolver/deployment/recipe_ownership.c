@@ -270,14 +270,14 @@ static bool may_be_restored(struct resolver *r, struct bytes recipe)
 }
 
 /* Counts the user's recipes other than `except`, and deletes stale entries of the index. */
-static int count_others(struct resolver *r, const struct buf *index, const char *user,
-                        struct bytes except, struct holdings *held)
+static int count_others(struct resolver *r, struct kv_view *v, const struct buf *index,
+                        const char *user, struct bytes except, struct holdings *held)
 {
     struct buf name = { 0 };
     size_t bytes_read = 0;
     int code = 0;
 
-    while (code == 0 && next_child(r, &r->tx.over.view, index, &name)) {
+    while (code == 0 && next_child(r, v, index, &name)) {
         if (bytes_equal(buf_bytes(&name), except)) continue;
         tx_charge(&r->tx, COST_OF_COUNTED_RECIPE);
         if (counts_for_user(r, buf_bytes(&name), user, &bytes_read) ||
@@ -350,7 +350,8 @@ static void keep_count(struct resolver *r, const char *user, const struct holdin
 
 /* The size of the index is an upper bound for the recipes, so most puts need no count. A
  * server that enforces no quota counts only to delete stale entries. */
-static int charge(struct resolver *r, struct bytes recipe, const char *user, uint64_t count)
+static int charge(struct resolver *r, struct kv_view *v, struct bytes recipe,
+                  const char *user, uint64_t count)
 {
     const bool enforces = r->permissions.mode == ACCESS_CLOSED;
     struct buf index = { 0 };
@@ -370,7 +371,7 @@ static int charge(struct resolver *r, struct bytes recipe, const char *user, uin
         fits_earlier_count(r, user, is_new, count > before ? count - before : 0);
 
     if (code == 0 && counts && !fits) {
-        code = count_others(r, &index, user, recipe, &others);
+        code = count_others(r, v, &index, user, recipe, &others);
         if (code == 0) keep_count(r, user, &others, count > before ? count : before);
     }
     buf_fini(&index);
@@ -379,7 +380,8 @@ static int charge(struct resolver *r, struct bytes recipe, const char *user, uin
     return enforces ? check_quota(r, user, &others, before, count) : 0;
 }
 
-int ownership_admit(struct resolver *r, struct bytes recipe, struct bytes bindings)
+int ownership_admit(struct resolver *r, struct kv_view *v, struct bytes recipe,
+                    struct bytes bindings)
 {
     struct recipe_owner owner;
     int code = 0;
@@ -389,7 +391,7 @@ int ownership_admit(struct resolver *r, struct bytes recipe, struct bytes bindin
     if (r->permissions.mode == ACCESS_CLOSED)
         code = check_patterns(r, recipe, owner.name, bindings);
     if (code != 0) return code;
-    return charge(r, recipe, owner.name, (uint64_t) bindings_count(bindings));
+    return charge(r, v, recipe, owner.name, (uint64_t) bindings_count(bindings));
 }
 
 void ownership_reserve(struct resolver *r, struct bytes recipe)

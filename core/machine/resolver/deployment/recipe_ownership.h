@@ -29,8 +29,9 @@ bool ownership_allows(const struct resolver *r, const struct want *w);
 int ownership_assign(struct resolver *r, const struct want *w);
 
 /* Call without a requester (tx_unasked_begin()) before new bindings of a recipe are stored.
- * Returns 0, or an error code with the message in r->tx.why. */
-int ownership_admit(struct resolver *r, struct bytes recipe, struct bytes bindings);
+ * Returns 0, or an error code with the message in r->tx.why. It seeks in `v`, a view of r->tx. */
+int ownership_admit(struct resolver *r, struct kv_view *v, struct bytes recipe,
+                    struct bytes bindings);
 
 /* Call for each member when a put starts a migration. The recipe then counts for its previous owner
  * until the migration ends, even if the put has removed it or has given it another owner. */

@@ -182,7 +182,9 @@ static int keep(struct resolver *r, const struct want *w)
     if (w->path.len == 0) return 0;
     name = recipe_of(w->path);
     if (name.ptr == NULL || (!stores_source(w) && !changes_source_of(w))) return 0;
-    code = stores_source(w) ? ownership_admit(r, name, buf_bytes(&r->out.value)) : 0;
+    code = stores_source(w)
+               ? ownership_admit(r, tx_seek_view(&r->tx), name, buf_bytes(&r->out.value))
+               : 0;
     if (code == 0) code = version_keep(r, SCRIPT_HISTORY, name, w);
     if (code != 0) return code;
     return recipe_bind(r, name, stores_source(w) ? buf_bytes(&r->out.value) : none);

@@ -15,6 +15,7 @@
 #include "core/base/errors.h"
 #include "core/machine/later.h"
 #include "core/machine/migration_state.h"
+#include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/triggers/triggers.h"
 #include "core/tree/path.h"
 
@@ -192,13 +193,16 @@ static void recipe_load(struct resolver *r, struct bytes recipe, size_t *bytes_r
     }
 }
 
-/* All are loaded, also beyond EVENT_BINDINGS_MAX: version 0.2.0 accepted any number. */
-static void load_next(struct resolver *r, struct bindings_loader *l)
+/* All are loaded, also beyond EVENT_BINDINGS_MAX: version 0.2.0 accepted any number.
+ * False: the search has paused. */
+static bool load_next(struct resolver *r, struct bindings_loader *l)
 {
     const bool is_recipe = l->phase == LOADING_RECIPES;
     const struct bytes directory = bytes_str(is_recipe ? SCRIPT_EVENTS : LATER_DIRECTORY);
+    const enum kv_step step = deployments_next_name(r, directory, &l->name);
 
-    if (!node_child_next(&r->pending.view, directory, buf_bytes(&l->name), KV_FORWARD, &l->name)) {
+    if (step == KV_PAUSED) return false;
+    if (step == KV_NONE) {
         buf_clear(&l->name);
         l->phase = is_recipe && r->started ? LOADING_QUEUES : LOADING_DONE;
     } else if (is_recipe) {
@@ -206,6 +210,7 @@ static void load_next(struct resolver *r, struct bindings_loader *l)
     } else {
         timer_queue_changed(r, buf_bytes(&l->name));
     }
+    return true;
 }
 
 void bindings_load_begin(struct resolver *r)
@@ -218,7 +223,9 @@ bool bindings_load_some(struct resolver *r)
 {
     struct bindings_loader *l = &r->triggers->loader;
 
-    for (int i = 0; i < LOADED_RECIPES_MAX && l->phase != LOADING_DONE; i++) load_next(r, l);
+    for (int i = 0; i < LOADED_RECIPES_MAX && l->phase != LOADING_DONE; i++) {
+        if (!load_next(r, l)) break;
+    }
     return l->phase == LOADING_DONE;
 }
 
