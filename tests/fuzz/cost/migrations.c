@@ -18,7 +18,7 @@ enum { FIRST_NODES = 8, STEPS_MAX = 20, LOOKS = 100, LOOK_MS = 10 };
 /* The trigger replaces each expired node with up to two others. */
 static const char BODY[] =
     "local m = { on = { { path = '/a/expiring/*', react = '_react' },\n"
-    "                   { version = 2, migrate = '_step' } } }\n"
+    "                   { version = VERSION, migrate = '_step' } } }\n"
     "local function add(tx, count) for _ = 1, count do\n"
     "  tx:create('/a/expiring/', '', { sequential = true, parents = true, ttl = 1 }) end "
     "end\n"
@@ -43,8 +43,10 @@ static const char BODY[] =
 
 static void put_source(struct buf *out)
 {
+    static uint32_t version = 1;
     const uint32_t count = shape_amount(200);
 
+    buf_printf(out, "local VERSION = %u\n", ++version);
     buf_printf(out, "local FIRST_NODES, COUNT = %d, %u\n", FIRST_NODES, count);
     buf_printf(out, "local SUCCESSORS = %u\n", choose(3));
     buf_printf(out, "local BURNS = %u\n", shape_amount(SCRIPT_FUEL_MAX / 2));
@@ -74,13 +76,12 @@ static uint64_t queued_so_far(void)
 }
 
 /* The trigger stops by itself, to keep the input short. So the test is whether the queue grows. */
-void migration(struct client *c)
+static void migrate(struct client *c)
 {
     struct buf source = { 0 };
     uint64_t first = 0;
 
     put_source(&source);
-    deploy(c, NAME, BYTES_LIT("return { f = function() end }"));
     deploy(c, NAME, value_keep(&source));
     traffic_deliver(c);
     for (int i = 0; i < LOOKS && traffic_has_budget(); i++) {
@@ -93,4 +94,12 @@ void migration(struct client *c)
         break;
     }
     flush(c);
+}
+
+/* The second migration meets the deleted records of the first. */
+void migration(struct client *c)
+{
+    deploy(c, NAME, BYTES_LIT("return { f = function() end }"));
+    migrate(c);
+    if (one_in(2)) migrate(c);
 }

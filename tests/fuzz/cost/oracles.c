@@ -8,6 +8,7 @@
 #include "core/base/limits.h"
 #include "core/server/clients/service_state.h"
 #include "tests/fuzz/cost/counters.h"
+#include "tests/fuzz/cost/deletions.h"
 #include "tests/fuzz/cost/stacks.h"
 #include "tests/fuzz/cost/traffic.h"
 
@@ -68,6 +69,24 @@ static void report(const char *oracle, const struct stacks *where, const char *d
 void oracles_report(const char *oracle, const char *details)
 {
     report(oracle, NULL, details);
+}
+
+void oracles_report_here(const char *oracle, const char *details)
+{
+    enum { CALLERS_MAX = 32, FRAMES = 9 };
+    static struct stack callers[CALLERS_MAX];
+    static struct stacks here;
+    static int count;
+
+    if (!is_in_event || count == CALLERS_MAX) return;
+    here.taken = 0;
+    stacks_take(&here, NULL);
+    for (int i = 0; i < count; i++) {
+        if (memcmp(callers[i].frames, here.kept[0].frames, FRAMES * sizeof(void *)) == 0)
+            return;
+    }
+    callers[count++] = here.kept[0];
+    report(oracle, &here, details);
 }
 
 void oracles_set_activity(const char *step, const char *request)
@@ -165,8 +184,9 @@ uint64_t uv_hrtime(void)
     return cpu_ns();
 }
 
-const struct cluster_observer ORACLES = { event_begins, event_ended, cpu_ns,
-                                          traffic_is_overdrawn, &counters_clock };
+const struct cluster_observer ORACLES = { event_begins,    event_ended,
+                                          cpu_ns,          traffic_is_overdrawn,
+                                          &counters_clock, deletions_watch };
 
 /* --- transactions --- */
 

@@ -16,6 +16,8 @@ void oracles_set_activity(const char *step, const char *request);
 /* While it is on, the leader must not resolve many operations before it applies any. */
 void oracles_watch_backlog(bool is_on);
 void oracles_report(const char *oracle, const char *details);
+/* Names the calling functions. It reports only a server's own work, and each caller once. */
+void oracles_report_here(const char *oracle, const char *details);
 /* Without per-user limits, many connections may fill the output limit of a whole server. */
 extern bool oracles_allow_server_output;
 /* Each server keeps the compiled rules of this many users, and twice while it leads. */

@@ -484,6 +484,7 @@ void cluster_start(const struct cluster_options *o)
                               .id = i + 1,
                               .wall_offset_ms = 1700000000000 };
         kv_overlay_init(&n->applied, NULL, 1);
+        if (o->observer != NULL) o->observer->state_created(&n->applied);
         memory_store_init(&n->store, &n->applied, NULL, 4096);
         start_server(n);
     }

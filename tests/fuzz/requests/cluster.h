@@ -11,6 +11,7 @@
 
 struct client_protocol;
 struct conn;
+struct kv_overlay;
 
 /* Measures the servers, one event at a time: see ../cost/oracles.h. */
 struct cluster_observer {
@@ -21,6 +22,7 @@ struct cluster_observer {
     /* Ends cluster_run() early. Work takes no simulated time, so a millisecond can hold minutes. */
     bool (*must_pause)(void);
     struct work_clock *clock;
+    void (*state_created)(struct kv_overlay *applied);
 };
 
 struct cluster_options {
