@@ -44,6 +44,11 @@ function neighbour.set_soon(tx, path)
   return tx:wait("/n/never", { within = 100 })
 end
 
+function neighbour.follow(tx, path)
+  if not tx:exists(path .. "-go") then return tx:wait("/n") end
+  neighbour.set(tx, path)
+end
+
 function neighbour.join(tx, lock)
   tx:create("/members/" .. tx.zxid, "", { ephemeral = true })
   tx:create(lock, "", { ephemeral = true, linger = 1 })

@@ -335,6 +335,7 @@ static void change_leader(struct client *c)
 }
 
 const struct step STEPS[] = {
+    { "guarded calls", guarded_calls, 2, 0 }, /* first, because it needs an idle server */
     { "nest quotas", nest_quotas, 10, 1 },
     { "populate", populate, 95, 1 },
     { "fill members", fill_members, 8, 1 },

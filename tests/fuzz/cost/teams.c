@@ -1,5 +1,7 @@
 #include "tests/fuzz/cost/teams.h"
 
+#include <stdio.h>
+
 #include "core/tree/node.h"
 #include "tests/fuzz/cost/crowd.h"
 #include "tests/fuzz/cost/input.h"
@@ -12,7 +14,7 @@
 #include "tests/fuzz/cost/writing.h"
 #include "tests/fuzz/requests/choices.h"
 
-enum { CROWD = 600, PATIENCE_MS = 500 };
+enum { CROWD = 600, PATIENCE_MS = 500, FOLLOW_MS = 20 };
 
 static struct client crowd[CROWD];
 
@@ -233,4 +235,66 @@ void called_function(struct client *c)
     pack_uint(&params, neighbour->session);
     msgpack_send(neighbour, METHOD_SESSION_CLOSE, &params);
     flush(neighbour);
+}
+
+static const char WIDE[] =
+    "return { f = function(tx) if tx:exists('/a/wide') then return end\n"
+    "  for i = 1, 200 do tx:exists('/a/' .. i) end return tx:wait() end }";
+
+static void call_with_guard(struct client *c, const char *path, uint64_t token)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, 3);
+    pack_cstr(&params, "app_wide.f");
+    pack_nil(&params);
+    pack_map(&params, 3);
+    pack_number(&params, "session", c->session);
+    pack_number(&params, "seq", ++c->seq);
+    pack_cstr(&params, "guard");
+    pack_array(&params, 1);
+    pack_array(&params, 2);
+    pack_cstr(&params, path);
+    pack_uint(&params, token);
+    msgpack_send(c, METHOD_CALL, &params);
+}
+
+/* Whether the neighbour's call that waits for /n runs soon after a change there. */
+static bool neighbour_follows(const char *path)
+{
+    struct client *neighbour = &clients[CLIENT_NEIGHBOUR];
+    char go[32];
+
+    snprintf(go, sizeof go, "%s-go", path);
+    traffic_allow(STEP_WORK);
+    traffic_begin(neighbour);
+    call_in_session(neighbour, "bob_probe.follow", path);
+    flush(neighbour);
+    traffic_begin(neighbour);
+    call(neighbour, "bob_probe.set", go);
+    return neighbour_changes(path, FOLLOW_MS);
+}
+
+void guarded_calls(struct client *c)
+{
+    struct node n;
+
+    if (!input_has_user_limits || changed_zxid("/n/idle-go") != 0) return;
+    if (input_first_step != NULL && input_first_step != steps_current) return;
+    deploy(c, "app_wide", BYTES_LIT(WIDE));
+    flush(c);
+    if (!neighbour_follows("/n/idle") || !node_read(cluster_view(), BYTES_LIT("/n"), &n))
+        return;
+    traffic_allow(4 * (int64_t) STEP_WORK);
+    for (int i = 0; i < 40 && traffic_has_budget(); i++) {
+        traffic_begin(c);
+        for (int k = 0; k < 100; k++) call_with_guard(c, "/n", n.czxid);
+        flush(c);
+    }
+    traffic_wait(3000);
+    if (!neighbour_follows("/n/busy"))
+        oracles_report("delay", "the neighbour's call woke behind the user's calls");
+    traffic_begin(c);
+    put_node(c, BYTES_LIT("/a/wide"), BYTES_LIT(""));
+    flush(c);
 }

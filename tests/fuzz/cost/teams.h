@@ -12,5 +12,7 @@ void foreign_triggers(struct client *c);
 void waiting_trigger(struct client *c);
 /* The neighbour's calls wait in the user's recipe, which then becomes slow. */
 void called_function(struct client *c);
+/* The user's calls have many paths, and their guard makes them wait for the neighbour's node too. */
+void guarded_calls(struct client *c);
 
 #endif

@@ -392,6 +392,32 @@ static void calls_with_many_paths_wake_in_steps_and_each_runs_once(void)
     }
 }
 
+static void a_call_with_few_paths_does_not_wait_behind_those(void)
+{
+    begin_with_recipe(WIDE ", g = function(tx) if not tx:exists('/pay/1') then "
+                           "return tx:wait('/pay/1', '/pay/' .. ('x'):rep(900)) end "
+                           "return 'done' end");
+    IS(park("pay_a", WIDE_CALLS), WIDE_CALLS);
+    const size_t narrow = start_call(shop, "pay_a", "g");
+    const struct parked_call *c =
+        CONTAINER_OF(lane_find(t.resolver, shop)->calls.prev, struct parked_call, by_lane);
+    struct buf ops = { 0 };
+
+    op_encode(&ops, &(struct op){ .kind = OP_SET, .path = BYTES_LIT("/pay/2") });
+    watches_wake(t.resolver, buf_bytes(&ops));
+    OK(!list_empty(&c->watches));
+    buf_clear(&ops);
+    op_encode(&ops, &(struct op){ .kind = OP_SET, .path = BYTES_LIT("/pay/1") });
+    watches_wake(t.resolver, buf_bytes(&ops));
+    OK(list_empty(&c->watches) && !list_empty(&t.resolver->calls->waking));
+    buf_fini(&ops);
+    create("/pay/1", "");
+    trial_advance(&t, 2000);
+    STR(outcome(narrow), "done");
+    shares_check(t.resolver);
+    end();
+}
+
 int main(void)
 {
     TEST(a_woken_call_passes_its_users_slow_calls_in_another_teams_recipe);
@@ -409,5 +435,6 @@ int main(void)
     TEST(a_forged_note_deletes_no_lock_of_the_caller);
     TEST(a_quick_cancel_shares_its_deadline_with_those_triggers);
     TEST(calls_with_many_paths_wake_in_steps_and_each_runs_once);
+    TEST(a_call_with_few_paths_does_not_wait_behind_those);
     return tap_done();
 }

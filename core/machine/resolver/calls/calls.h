@@ -39,6 +39,7 @@ struct parked_call {
     bool recorded;        /* this reign has put it into a batch */
     bool only_held; /* it has waited only for migrations, and its function never ran */
     bool woken;
+    bool has_few_paths;     /* valid while it has watches */
     bool has_cancel;        /* as in struct script_result */
     bool cancel_has_failed; /* only the removal of its queue entries remains */
     int withdrawn;          /* its result, once its `cancel` has had its turn; or 0 */

@@ -15,16 +15,17 @@ enum {
     READ_BYTES = 4096, /* of a node's data count as one more read */
     NAMES_MAX = 1000, /* of watches_would_wake() */
     SLEEP_READS_MAX = 4096, /* of one wake-up, to find the calls that need no run */
-    /* Waking a call frees all its watches. One wake-up does that for any number of small calls, but
-     * for only so many bytes of the others. Its paths then wake their remaining calls later. */
-    SMALL_WATCHES_BYTES = 256,
+    /* Waking a call frees all its watches. One wake-up does that for any number of calls with few
+     * paths, but for only so many bytes of the others. Its paths then wake their remaining calls later. */
+    FEW_PATHS = 4,
     WAKE_BYTES_MAX = 2 << 20,
 };
 
 /* A path that somebody waits for; it goes with its last waiter, and its first one pays for it. */
 struct call_watch_path {
     struct table_link link;
-    struct list waiters; /* in the order in which they came */
+    /* The first one, then calls with few paths, then the others in the order in which they came. */
+    struct list waiters;
     struct list by_waking; /* linked while calls from before `wake` remain */
     uint64_t wake;       /* the latest of r->calls->wakes that has visited them */
     struct bytes path;   /* the bytes that follow this struct */
@@ -92,6 +93,27 @@ static void watch_add(struct resolver *r, struct parked_call *c, struct bytes pa
     list_push(&c->watches, &w->by_call);
 }
 
+/* Anyone can wait for any node, for example with a guard. Other users' calls with many paths must not
+ * delay the hand-over of a lock. */
+static void watches_finish(struct resolver *r, struct parked_call *c)
+{
+    size_t count = 0;
+
+    LIST_EACH(l, &c->watches) count++;
+    c->has_few_paths = count <= FEW_PATHS;
+    call_recharge(r, c);
+    if (!c->has_few_paths) return;
+    LIST_EACH(l, &c->watches)
+    {
+        struct call_watch *w = CONTAINER_OF(l, struct call_watch, by_call);
+        struct list *first = w->at->waiters.next;
+
+        if (first == &w->by_path) continue;
+        list_remove(&w->by_path);
+        list_push(first->next, &w->by_path);
+    }
+}
+
 /* Of the paths that the call wants gone, the first that is there; null: all are gone. */
 static struct bytes first_there(struct resolver *r, const struct parked_call *c, size_t *reads)
 {
@@ -119,7 +141,7 @@ static bool sleeps_on(struct resolver *r, struct parked_call *c, size_t *reads)
 
     if (path.ptr == NULL || path_find(r, path) != NULL) return false;
     watch_add(r, c, path);
-    call_recharge(r, c);
+    watches_finish(r, c);
     return true;
 }
 
@@ -154,7 +176,7 @@ void watches_set(struct resolver *r, struct parked_call *c, struct bytes paths, 
         CHECK(!reader.bad);
         watch_add(r, c, path);
     }
-    call_recharge(r, c);
+    watches_finish(r, c);
 }
 
 static void watch_free(struct resolver *r, struct call_watch *w)
@@ -189,7 +211,7 @@ void watches_drop(struct resolver *r, struct parked_call *c)
 
 bool watches_fit_wake(const struct parked_call *c, size_t *woken_bytes)
 {
-    if (c->watch_bytes <= SMALL_WATCHES_BYTES) return true;
+    if (c->has_few_paths || list_empty(&c->watches)) return true;
     if (*woken_bytes >= WAKE_BYTES_MAX) return false;
     *woken_bytes += c->watch_bytes;
     return true;
@@ -212,14 +234,19 @@ static bool woken_push(struct resolver *r, struct parked_call *c)
 /* False: some calls that have not seen the path's change remain. */
 static bool waiters_wake(struct resolver *r, struct call_watch_path *at)
 {
+    bool is_done = true;
+
     LIST_EACH(l, &at->waiters)
     {
         struct parked_call *c = watch_of_path(l)->call;
 
-        if (c->wakes_seen >= at->wake) break;
-        if (!woken_push(r, c)) return false;
+        if (c->wakes_seen < at->wake) {
+            if (woken_push(r, c)) continue;
+            is_done = false;
+        }
+        if (l != at->waiters.next && !c->has_few_paths) break;
     }
-    return true;
+    return is_done;
 }
 
 static void path_wake(struct resolver *r, struct bytes path)
