@@ -92,12 +92,17 @@ static bool is_api(const struct http_request *r)
     return r->path.len > 5 && bytes_begin_with(r->path, BYTES_LIT("/api/"));
 }
 
+bool admin_slice_is_spent(const struct admin *a)
+{
+    return a->spent_ns >= SLICE_NS;
+}
+
 bool admin_is_busy(const struct admin *a, const struct http_request *r, bool was_served)
 {
     const bool is_probe =
         is_path(r, "/livez") || is_path(r, "/readyz") || is_path(r, "/leader");
 
-    return (was_served || !is_probe) && a->spent_ns >= SLICE_NS;
+    return (was_served || !is_probe) && admin_slice_is_spent(a);
 }
 
 /* Probes are served regardless, so they must not add to a debt. A paused process must not either. */

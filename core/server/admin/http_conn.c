@@ -11,6 +11,7 @@ enum {
     /* The maximum time to wait for the data that a response needs. Health probes time out after
      * one second. */
     WAITS_MS = 700,
+    BUSY_READ_BYTES = 512, /* once the time budget is spent; enough for a health probe */
 };
 
 /* --- closing --- */
@@ -150,12 +151,24 @@ void http_conn_tick(struct http_conn *v, uint64_t now_ms)
 static void on_buffer(uv_handle_t *handle, size_t size, uv_buf_t *buf)
 {
     struct http_conn *v = handle->data;
+    const unsigned bytes =
+        admin_slice_is_spent(v->admin) ? BUSY_READ_BYTES : ADMIN_READ_BYTES;
 
     (void) size;
     /* libuv would read 32 times, and small TLS records make that slow. */
     *buf = uv_buf_init((char *) v->admin->read_buffer,
-                       v->read_in == v->admin->iteration ? 0 : ADMIN_READ_BYTES);
+                       v->read_in == v->admin->iteration ? 0 : bytes);
     v->read_in = v->admin->iteration;
+}
+
+/* The total replaces what take() has charged meanwhile. */
+static void decrypt_and_take(struct http_conn *v, struct bytes received)
+{
+    const uint64_t began_ns = uv_hrtime(), spent_ns = v->admin->spent_ns;
+
+    tls_accept_take(&v->tls, received);
+    v->admin->spent_ns = spent_ns;
+    admin_spend(v->admin, uv_hrtime() - began_ns);
 }
 
 /* A client that closes its sending side still gets the responses to its complete requests
@@ -171,7 +184,7 @@ static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
     } else if (got < 0) {
         http_conn_close(v);
     } else {
-        tls_accept_take(&v->tls, bytes_of(buf->base, (size_t) got));
+        decrypt_and_take(v, bytes_of(buf->base, (size_t) got));
     }
 }
 

@@ -51,6 +51,7 @@ void http_conn_flush_all(struct admin *a);
  * budget. `was_served` says that the connection already got a response in this iteration.
  * Otherwise a health probe is always answered. */
 bool admin_is_busy(const struct admin *a, const struct http_request *r, bool was_served);
+bool admin_slice_is_spent(const struct admin *a);
 void admin_spend(struct admin *a, uint64_t ns);
 void admin_pay_slice(struct admin *a);
 /* True if the request can be answered now. Otherwise starts fetching the data that it

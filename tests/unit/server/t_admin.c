@@ -2,6 +2,8 @@
  *
  * Method: local and remote requests. They are denied before any server state is read, so the
  * test needs no server. */
+#include <unistd.h>
+
 #include "core/server/admin/admin.h"
 #include "core/server/admin/http_conn.h"
 #include "tests/lib/tap.h"
@@ -130,6 +132,58 @@ static void each_connection_in_turn_is_the_first_to_use_the_time_budget(void)
     IS(uv_loop_close(&loop), 0);
 }
 
+static uint64_t now_ns;
+
+uint64_t __wrap_uv_hrtime(void);
+uint64_t __wrap_uv_hrtime(void)
+{
+    return now_ns;
+}
+
+/* Stands in for small TLS records that contain no complete request. */
+void __wrap_tls_accept_take(struct tls_accept *t, struct bytes in);
+void __wrap_tls_accept_take(struct tls_accept *t, struct bytes in)
+{
+    (void) t;
+    (void) in;
+    now_ns += ADMIN_SLICE_MS * 1000000;
+}
+
+int __wrap_uv_accept(uv_stream_t *listener, uv_stream_t *client);
+int __wrap_uv_accept(uv_stream_t *listener, uv_stream_t *client)
+{
+    int ends[2];
+
+    IS(pipe(ends), 0);
+    *(int *) listener->data = ends[1];
+    return uv_pipe_open((uv_pipe_t *) client, ends[0]);
+}
+
+static void decryption_uses_the_time_budget_and_then_reads_are_small(void)
+{
+    static struct admin a;
+    int other_end;
+    uv_stream_t listener = { .type = UV_NAMED_PIPE, .data = &other_end };
+    uv_loop_t loop;
+    uv_buf_t buf;
+
+    IS(uv_loop_init(&loop), 0);
+    admin_init(&a, &loop, &config, NULL);
+    http_conn_accept(&a, &listener);
+    uv_stream_t *stream = &LIST_FIRST(&a.http_conns, struct http_conn, member)->stream;
+
+    for (int i = 0; i < 2; i++) {
+        a.iteration++;
+        stream->alloc_cb((uv_handle_t *) stream, 0, &buf);
+        OK(i == 0 ? buf.len == ADMIN_READ_BYTES : buf.len > 0 && buf.len <= 512);
+        stream->read_cb(stream, 1, &buf);
+    }
+    close(other_end);
+    admin_close(&a);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    IS(uv_loop_close(&loop), 0);
+}
+
 static int ticks_after(int first_ms, int probes_ms)
 {
     const struct http_request metrics = { .path = BYTES_LIT("/metrics") };
@@ -162,6 +216,7 @@ int main(void)
     TEST(a_name_that_is_none_of_the_servers_is_turned_away_everywhere);
     TEST(host_names_ignore_case_and_a_final_dot);
     TEST(a_closed_server_takes_no_key_unencrypted_from_another_machine);
+    TEST(decryption_uses_the_time_budget_and_then_reads_are_small);
     TEST(a_long_request_delays_the_next_by_a_bounded_number_of_ticks);
     return tap_done();
 }
