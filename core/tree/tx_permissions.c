@@ -8,21 +8,21 @@
 #include "core/tree/path.h"
 #include "core/tree/tx_inside.h"
 
-/* Returns true if a write to `path` can override the ACLs of other nodes. Below LEVEL_0_3,
- * paths under STORED_ACL_ROOT are exempt, because 0.2.0 servers write there on behalf of
- * ordinary clients. */
-static bool controls_acls(const struct tx *t, struct bytes path)
+/* Some nodes override the ACLs of all others. Every server keeps the records below STORED_ACL_ROOT in
+ * memory, without a limit. Below LEVEL_0_3 they are exempt, because 0.2.0 servers write them on behalf
+ * of ordinary clients. */
+static bool may_override_acls(const struct tx *t, struct bytes path)
 {
-    return path_is_within(path, BYTES_LIT(ACL_SUPERUSER_NODE)) ||
-           (t->level >= LEVEL_0_3 && path_is_within(path, BYTES_LIT(STORED_ACL_ROOT)));
+    if (t->level >= LEVEL_0_3 && path_is_within(path, BYTES_LIT(STORED_ACL_ROOT)))
+        return permission_check(t->who, PERMISSION_ADMIN, BYTES_LIT("/"));
+    return !path_is_within(path, BYTES_LIT(ACL_SUPERUSER_NODE)) ||
+           permission_check(t->who, PERMISSION_ADMIN, path);
 }
 
 int tx_ask(struct tx *t, enum permission right, struct bytes path)
 {
-    if (t->who != NULL && right != PERMISSION_READ && controls_acls(t, path) &&
-        !permission_check(t->who, PERMISSION_ADMIN, path)) {
+    if (t->who != NULL && right != PERMISSION_READ && !may_override_acls(t, path))
         return ERR_NOT_PERMITTED;
-    }
     return permission_check(t->who, right, path) ? 0 : ERR_NOT_PERMITTED;
 }
 

@@ -522,6 +522,22 @@ static void changing_what_controls_acls_needs_admin(void)
     stop();
 }
 
+/* Each server keeps all records in memory, and each can override the ACL of any node. */
+static void only_an_administrator_may_write_acl_records(void)
+{
+    static const char *const rules[] = { "allow admin /zookeeper", "allow admin /" };
+
+    for (int i = 0; i < 2; i++) {
+        start(rules[i]);
+        t.who = check(ANN, "");
+        t.level = 3;
+        IS(tx_ask(&t, PERMISSION_CREATE, BYTES_LIT(ACL_SUPERUSER_NODE)), 0);
+        IS(tx_ask(&t, PERMISSION_CREATE, BYTES_LIT("/zookeeper/.acl/1")),
+           i == 0 ? ERR_NOT_PERMITTED : 0);
+        stop();
+    }
+}
+
 static void another_users_ephemeral_node_needs_admin(void)
 {
     uint8_t room[KV_ID_KEY_BYTES];
@@ -622,6 +638,7 @@ int main(void)
     TEST(listing_skipped_triggers_passes_no_owners_of_removed_recipes);
     TEST(a_denial_names_the_first_missing_permission_and_a_recipe_that_would_do);
     TEST(changing_what_controls_acls_needs_admin);
+    TEST(only_an_administrator_may_write_acl_records);
     TEST(another_users_ephemeral_node_needs_admin);
     TEST(only_the_servers_own_ops_and_missing_parents_need_no_permission);
     buf_fini(&created);
