@@ -34,8 +34,7 @@ void level0_look(struct rocks *r)
     const uint64_t waited_ms = os_ms(CLOCK_MONOTONIC) - l->written_ms;
     const uint64_t files = rocks_is_short(r) ? 0 : excess_files(r, l->value_bytes);
     const uint64_t delay_ms = files * LEVEL0_DELAY_MS * l->value_bytes >> 20;
-    const uint64_t max_ms =
-        atomic_load(&l->is_brief) ? LEVEL0_BRIEF_DELAY_MS_MAX : LEVEL0_DELAY_MS_MAX;
+    const uint64_t max_ms = l->is_brief ? LEVEL0_BRIEF_DELAY_MS_MAX : LEVEL0_DELAY_MS_MAX;
 
     atomic_store(&l->delays_flush, waited_ms < delay_ms && waited_ms < max_ms);
 }

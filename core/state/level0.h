@@ -27,7 +27,7 @@ struct rocks;
 struct level0 {
     size_t value_bytes; /* the largest value of the last flush */
     uint64_t written_ms;
-    atomic_bool is_brief; /* without per-user limits, a delay can pause all clients */
+    bool is_brief; /* without per-user limits, a delay can pause all clients */
     atomic_bool delays_flush;
 };
 

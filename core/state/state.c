@@ -139,6 +139,7 @@ static int open_layers(struct state *s, char *why, size_t why_size)
     int err = rocks_open(&s->rocks, s->dirs.now, why, why_size);
 
     if (err != 0) return err;
+    s->rocks.level0.is_brief = !s->config.paces_users;
     cache_init(&s->cache, s->config.cache_bytes);
     behind_init(&s->behind, &s->rocks, &s->clean, s->config.seed, s->config.audit_ms);
     s->behind.on_flushed = s->config.on_flushed;
@@ -177,7 +178,6 @@ int state_open(const struct state_config *config, struct state **state, char *wh
     }
     kv_overlay_init(&s->dirty, &s->behind.frozen.view, config->seed);
     ahead_init(&s->ahead, &s->rocks);
-    atomic_store(&s->rocks.level0.is_brief, !config->paces_users);
     s->ahead.always = config->cold;
     s->ahead.far.slice_us = SEEK_SLICE_US;
     s->ahead.on_done = config->on_flushed;

@@ -4,6 +4,7 @@
  * milliseconds stands still unless a test advances it. */
 #include <stdlib.h>
 
+#include "core/base/check.h"
 #include "core/state/rocks.h"
 #include "tests/lib/storage/state_rig.h"
 
@@ -130,17 +131,27 @@ static bool is_flushed_with(size_t bytes)
     return state_applied(s)->count == 0;
 }
 
+static void install_empty_state(void)
+{
+    state_stage_begin(s);
+    state_stage_seal(s);
+    for (uint64_t done = 0; done == 0; usleep(1000))
+        CHECK(state_staged(s, &done, why, sizeof why) == 0);
+    IS(state_install(s, why, sizeof why), 0);
+}
+
 /* Returns when the next flush could begin, were it not delayed. */
 static void begin_with_delay(bool paces_users)
 {
     faked_files = 1000;
-    wakes = 0;
     scratch_wipe(dir);
     configure();
     config.dirty_bytes = DIRTY_BYTES;
     config.paces_users = paces_users;
     config.on_flushed = count_wake;
     reopen();
+    if (!paces_users) install_empty_state(); /* the setting must outlive the database */
+    wakes = 0;
     OK(is_flushed_with(MIB));
     for (int i = 0; i < WAITS_MAX && wakes == 0; i++) usleep(1000);
     IS(wakes, 1);
