@@ -284,7 +284,6 @@ static void take_result(struct resolver *r, struct explained *out, size_t own)
 
 bool resolver_explain(struct resolver *r, const struct query *query, struct explained *out)
 {
-    const uint64_t fuel = r->fuel;
     struct io_budget io_budget = io_budget_of(&r->pending.view, query->tries);
     size_t own;
 
@@ -292,6 +291,8 @@ bool resolver_explain(struct resolver *r, const struct query *query, struct expl
     while (!bindings_load_some(r)) {
         if (r->started) return false; /* the next attempt continues */
     }
+    const uint64_t fuel = r->fuel;
+
     own = begin(r);
     struct recipe_viewer viewer =
         viewer_of(&r->permissions, r->tx.tally.access_zxid, query->by);

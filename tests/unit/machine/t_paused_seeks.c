@@ -8,6 +8,7 @@
 #include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/deployment/recipe_ownership.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/inspect.h"
 #include "core/machine/resolver/triggers/triggers.h"
 #include "core/tree/tx_meter.h"
 #include "lua/host/host.h"
@@ -551,9 +552,43 @@ static void an_owners_recipes_are_counted_behind_removed_ones(void)
 
 static void load_triggers(void)
 {
+    const struct want put = { .kind = WANT_CREATE,
+                              .path = BYTES_LIT("/tidelock/recipes/z"),
+                              .data =
+                                  BYTES_LIT("return { _t = function() end, "
+                                            "on = { { path = '/t', react = '_t' } } }") };
+
+    IS(code_of(write_one(&put, 0)), 0);
     kv_overlay_stop_remembering(&rig.resolver->pending);
     kv_overlay_remember(&rig.resolver->pending);
     bindings_load_begin(rig.resolver);
+    for (int i = 0; i < STEPS && !bindings_load_some(rig.resolver); i++) note_marks();
+    IS(rig.resolver->triggers->bindings_count, 1);
+}
+
+static void explain_on_a_follower(void)
+{
+    const struct query query = { .recipe = BYTES_LIT("r"),
+                                 .function = BYTES_LIT("f"),
+                                 .args = BYTES_LIT("\xc0") };
+    struct explained explained = { 0 };
+
+    resolver_stop(rig.resolver);
+    kv_overlay_stop_remembering(&rig.store);
+    kv_overlay_remember(&rig.store);
+    OK(resolver_explain(rig.resolver, &query, &explained));
+    OK(explained.fuel < TURN_FUEL_MAX);
+    explained_fini(&explained);
+    resolver_start(rig.resolver, rig.resolver->now_ms);
+}
+
+static void loading_triggers_adds_no_fuel_to_an_explained_call(void)
+{
+    struct buf out = { 0 };
+
+    run(&(struct work){ .records = "events/gone", .check = explain_on_a_follower },
+        SLICE_US, &out);
+    buf_fini(&out);
 }
 
 static void a_new_leader_loads_the_triggers_behind_removed_recipes(void)
@@ -598,6 +633,7 @@ int main(void)
     TEST(a_put_finds_the_dependent_recipes_behind_removed_ones);
     TEST(an_owners_recipes_are_counted_behind_removed_ones);
     TEST(a_new_leader_loads_the_triggers_behind_removed_recipes);
+    TEST(loading_triggers_adds_no_fuel_to_an_explained_call);
     TEST(a_put_that_cannot_be_put_off_does_not_pass_all_pruned_versions);
     return tap_done();
 }

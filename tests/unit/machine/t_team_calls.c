@@ -418,6 +418,25 @@ static void a_call_with_few_paths_does_not_wait_behind_those(void)
     end();
 }
 
+static void an_explanation_lists_the_woken_calls_in_their_order(void)
+{
+    static const char *const names[] = { "pay_a.a", "pay_a.b", "pay_a.c" };
+    struct buf ops = { 0 }, woken = { 0 };
+
+    begin_with_recipe("a = function(tx) " AWAIT_GO "end, b = function(tx) " AWAIT_GO
+                      "end, c = function(tx) " AWAIT_GO "end");
+    for (int i = 0; i < 3; i++)
+        STR(outcome(start_call(shop, "pay_a", names[i] + 6)), "waits");
+    op_encode(&ops, &(struct op){ .kind = OP_SET, .path = BYTES_LIT("/pay/go") });
+    watches_would_wake(t.resolver, buf_bytes(&ops), &woken);
+    struct reader list = reader_of(buf_bytes(&woken));
+
+    for (int i = 0; i < 3; i++) BYTES(read_bytes(&list, SIZE_MAX), names[i]);
+    buf_fini(&ops);
+    buf_fini(&woken);
+    end();
+}
+
 int main(void)
 {
     TEST(a_woken_call_passes_its_users_slow_calls_in_another_teams_recipe);
@@ -436,5 +455,6 @@ int main(void)
     TEST(a_quick_cancel_shares_its_deadline_with_those_triggers);
     TEST(calls_with_many_paths_wake_in_steps_and_each_runs_once);
     TEST(a_call_with_few_paths_does_not_wait_behind_those);
+    TEST(an_explanation_lists_the_woken_calls_in_their_order);
     return tap_done();
 }

@@ -402,6 +402,8 @@ void watches_would_wake(struct resolver *r, struct bytes ops, struct buf *names)
     r->calls->is_explaining = true;
     ops_wake(r, ops);
     r->calls->is_explaining = false;
+    if (r->calls->woken_count > 0)
+        qsort(r->calls->woken, r->calls->woken_count, sizeof *r->calls->woken, compare_order);
     for (size_t i = 0; i < r->calls->woken_count; i++) {
         r->calls->woken[i]->woken = false;
         if (i >= NAMES_MAX) continue;
