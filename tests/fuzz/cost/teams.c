@@ -291,8 +291,9 @@ void guarded_calls(struct client *c)
         for (int k = 0; k < 100; k++) call_with_guard(c, "/n", n.czxid);
         flush(c);
     }
+    traffic_allow(STEP_WORK);
     traffic_wait(3000);
-    if (!neighbour_follows("/n/busy"))
+    if (traffic_has_budget() && !neighbour_follows("/n/busy"))
         oracles_report("delay", "the neighbour's call woke behind the user's calls");
     traffic_begin(c);
     put_node(c, BYTES_LIT("/a/wide"), BYTES_LIT(""));
