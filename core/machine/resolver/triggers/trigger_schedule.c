@@ -109,12 +109,15 @@ static uint64_t schedules_next_ms(const struct schedules *all, int64_t time_ms)
  * that precede `b`. */
 static bool is_first_schedule(const struct script_binding *b, struct bytes before)
 {
-    struct schedules earlier;
+    struct script_binding earlier;
     struct schedule s;
 
-    if (!schedule_parse(b, &s)) return false;
-    schedules_of(before, b->function, &earlier);
-    return earlier.count == 0;
+    for (struct reader reader = reader_of(before);
+         script_binding_next(&reader, &earlier);) {
+        if (bytes_equal(earlier.function, b->function) && schedule_parse(&earlier, &s))
+            return false;
+    }
+    return schedule_parse(b, &s);
 }
 
 void schedules_load(struct resolver *r, struct bytes recipe, struct bytes bindings)
@@ -177,11 +180,14 @@ static void records_keep_starts(struct resolver *r, struct bytes recipe,
                                 struct bytes old_bindings, struct bytes new_bindings)
 {
     struct reader reader = reader_of(old_bindings);
+    struct bytes before = bytes_of(old_bindings.ptr, 0);
     struct script_binding b;
 
     for (int i = 0; i < SCRIPT_BINDINGS_MAX && script_binding_next(&reader, &b); i++) {
-        if (schedules_stay(b.function, old_bindings, new_bindings))
+        if (is_first_schedule(&b, before) &&
+            schedules_stay(b.function, old_bindings, new_bindings))
             record_keep_start(r, recipe, b.function, old_bindings);
+        before.len = old_bindings.len - reader_left(&reader);
     }
 }
 
