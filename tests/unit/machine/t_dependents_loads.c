@@ -232,6 +232,41 @@ static void a_migration_loads_the_replaced_sources_over_several_turns(void)
     end();
 }
 
+static void (*unmetered_check)(struct scripts *s, struct tx *tx, struct bytes name,
+                               struct bytes source, struct script_result *out);
+static uint64_t all_checks, checks_in_turn, checks_max;
+
+static void count_check_of_turn(struct scripts *s, struct tx *tx, struct bytes name,
+                                struct bytes source, struct script_result *out)
+{
+    static uint64_t turn;
+
+    if (turn != t.resolver->turn) checks_in_turn = 0;
+    turn = t.resolver->turn;
+    all_checks++;
+    if (++checks_in_turn > checks_max) checks_max = checks_in_turn;
+    unmetered_check(s, tx, name, source, out);
+}
+
+static void many_quick_checks_take_several_turns_and_few_are_repeated(void)
+{
+    static struct want put[MULTI_OPS_MAX];
+    static char sources[MULTI_OPS_MAX][32];
+
+    begin();
+    IS(put_source("r", "return { n = 0 }"), 0);
+    for (unsigned i = 0; i < MULTI_OPS_MAX; i++) {
+        snprintf(sources[i], sizeof sources[i], "return { n = %u }", i);
+        put[i] = want(WANT_SET, RECIPES "r", sources[i]);
+    }
+    unmetered_check = t.resolver->scripts->check;
+    t.resolver->scripts->check = count_check_of_turn;
+    OK(send_patiently(put, MULTI_OPS_MAX) < 20);
+    STR(data(RECIPES "r"), sources[MULTI_OPS_MAX - 1]);
+    OK(checks_max <= MULTI_OPS_MAX / 4 && all_checks <= MULTI_OPS_MAX + MULTI_OPS_MAX / 4);
+    end();
+}
+
 static void a_rollback_of_many_recipes_examines_their_migration_once(void)
 {
     enum { COUNT = 200 };
@@ -557,6 +592,7 @@ int main(void)
     TEST(a_library_that_is_read_and_rejected_costs_fuel);
     TEST(a_slow_source_is_checked_again_after_its_library_has_changed);
     TEST(a_migration_loads_the_replaced_sources_over_several_turns);
+    TEST(many_quick_checks_take_several_turns_and_few_are_repeated);
     TEST(a_rollback_of_many_recipes_examines_their_migration_once);
     TEST(a_put_that_arrived_out_of_order_does_not_load_all_dependents_at_once);
     TEST(a_dependent_that_is_replaced_between_two_attempts_is_loaded_again);

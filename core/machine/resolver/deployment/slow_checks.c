@@ -6,8 +6,10 @@
 #include "core/machine/resolver/txn/state.h"
 
 enum {
-    SLOW_CHECK_WORK = 100, /* the result of a faster check is not worth keeping */
-    EVICTIONS_MAX = 8,     /* of one kept check */
+    SLOW_CHECK_WORK = 100,    /* the result of a faster check is not worth keeping */
+    EVICTIONS_MAX = 8,        /* of one kept check */
+    ATTEMPT_CHECKS_MAX = 128, /* each opens a Lua state, which takes about 0.1 ms */
+    TRIES_MAX = 32,           /* later attempts do all checks, in case results are lost */
 };
 
 bool source_mentions_require(struct bytes source)
@@ -97,6 +99,19 @@ static uint8_t evictions_of(struct resolver *r, struct kv_overlay *kept, struct 
     return (uint8_t) (value.ptr[value.len - 1] + 1);
 }
 
+/* Many quick checks add up too. Only a retry keeps them, so an ordinary put keeps nothing. */
+static void count_quick_check(struct resolver *r, struct kv_overlay *kept, struct bytes key,
+                              struct bytes name)
+{
+    struct io_budget *budget = r->tx.io_budget;
+    struct bytes unused;
+
+    if (budget == NULL || budget->tries >= TRIES_MAX) return;
+    if (budget->tries > 0 && !kv_get(&kept->view, key, &unused))
+        check_keep(r, kept, key, name, 0);
+    if (++r->quick_checks >= ATTEMPT_CHECKS_MAX) budget->gave_way = true;
+}
+
 /* A source with libraries is also loaded as a candidate: see candidates_find() in dependents.c. */
 void slow_checks_load(struct resolver *r, struct kv_overlay *kept,
                       struct slow_checks *spent, struct bytes name, struct bytes source)
@@ -111,8 +126,11 @@ void slow_checks_load(struct resolver *r, struct kv_overlay *kept,
 
     r->scripts->check(r->scripts, &r->tx, name, source, &r->out);
     r->fuel += r->out.fuel;
-    if (r->out.outcome == SCRIPT_ERROR || !load_was_slow(r, work_first, began_cpu_ms))
+    if (r->out.outcome == SCRIPT_ERROR) return;
+    if (!load_was_slow(r, work_first, began_cpu_ms)) {
+        count_quick_check(r, kept, key, name);
         return;
+    }
     const uint8_t evictions = evictions_of(r, kept, key);
 
     if (evictions > EVICTIONS_MAX) {

@@ -80,6 +80,7 @@ void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
     r->tx.track_reads = false;
     r->triggers_added = 0;
     r->has_counted_recipes = false;
+    r->quick_checks = 0;
     r->match_steps = 0;
 }
 

@@ -183,6 +183,7 @@ struct resolver {
     uint64_t match_steps;     /* that binding_next() took for the transaction at hand */
     int64_t triggers_added;   /* by the transaction at hand; negative if it removes more */
     bool has_counted_recipes; /* it has: see deployments.counted */
+    uint32_t quick_checks;    /* of sources: see deployment/slow_checks.c */
     struct bytes migrating;   /* the lead of the migration whose transaction is at hand */
     bool cancelling;          /* the triggers of a `cancel` function are running */
 
