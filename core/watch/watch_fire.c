@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "core/base/check.h"
+#include "core/base/limits.h"
 #include "core/watch/watch_inside.h"
 
 /* Links are indexes from 1, and 0 ends a list. */
@@ -157,39 +158,49 @@ static const struct watch_path *tree_hit(struct matching *m, struct bytes path, 
     return above;
 }
 
-/* The root, then each path on the way down to that of the event, which is the last. */
-static void trees_hit(struct matching *m, struct bytes path, uint32_t event)
+struct prefix {
+    uint64_t hash;
+    size_t len;
+};
+
+/* The root, then each path on the way down to `path`, which is the last. Returns their number. */
+static size_t prefixes_of(const struct watch_table *t, struct bytes path, struct prefix *all)
 {
-    enum { PARTS_AT_ONCE = 32 };
-    uint64_t hash = m->t->seed;
-    const struct watch_path *above = tree_hit(m, bytes_of(path.ptr, 1), hash, NULL, event);
+    size_t count = 1;
 
-    for (size_t at = 1; at < path.len;) {
-        struct {
-            uint64_t hash;
-            size_t len;
-        } parts[PARTS_AT_ONCE];
-        int count = 0;
+    all[0] = (struct prefix){ t->seed, 1 };
+    for (size_t at = 1; at < path.len; at++, count++) {
+        all[count].hash = watch_hash_part(path, &at, all[count - 1].hash);
+        all[count].len = at;
+    }
+    return count;
+}
 
-        for (; count < PARTS_AT_ONCE && at < path.len; count++, at++, m->steps++) {
-            parts[count].hash = hash = watch_hash_part(path, &at, hash);
-            parts[count].len = at;
-        }
+static void trees_hit(struct matching *m, struct bytes path, const struct prefix *all,
+                      size_t count, uint32_t event)
+{
+    enum { AHEAD = 16 };
+    const struct watch_path *above = NULL;
+
+    m->steps += count - 1;
+    for (size_t i = 0; i < count; i++) {
         /* In a large table each lookup misses the processor's cache. This lets the misses overlap. */
-        for (int i = 0; count == PARTS_AT_ONCE && i < count; i++)
-            __builtin_prefetch(table_chain(&m->t->paths, parts[i].hash));
-        for (int i = 0; i < count; i++)
-            above = tree_hit(m, bytes_of(path.ptr, parts[i].len), parts[i].hash, above, event);
+        if (i + AHEAD < count) __builtin_prefetch(table_chain(&m->t->paths, all[i + AHEAD].hash));
+        above = tree_hit(m, bytes_of(path.ptr, all[i].len), all[i].hash, above, event);
     }
 }
 
 static void event_hit(struct matching *m, uint32_t event)
 {
     const struct event *e = changes_at(m->changes, event);
+    struct prefix all[1 + LONG_PATH_BYTES_MAX];
+
+    CHECK(e->path.len <= LONG_PATH_BYTES_MAX);
+    const size_t count = prefixes_of(m->t, e->path, all);
 
     m->steps += 1 + e->path.len / WATCH_STEP_BYTES;
-    path_hit(m, watch_path_find(m->t, e->path, watch_hash_path(m->t, e->path), false), event);
-    if (m->t->trees > 0 && e->kind != EVENT_CHILDREN) trees_hit(m, e->path, event);
+    path_hit(m, watch_path_find(m->t, e->path, all[count - 1].hash, false), event);
+    if (m->t->trees > 0 && e->kind != EVENT_CHILDREN) trees_hit(m, e->path, all, count, event);
 }
 
 /* --- pass 2: groups --- */
