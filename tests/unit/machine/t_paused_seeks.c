@@ -10,6 +10,7 @@
 #include "core/machine/resolver/inside.h"
 #include "core/machine/resolver/inspect.h"
 #include "core/machine/resolver/triggers/triggers.h"
+#include "core/machine/resolver/txn/pending_names.h"
 #include "core/tree/tx_meter.h"
 #include "lua/host/host.h"
 #include "tests/lib/machine/resolver_rig.h"
@@ -465,7 +466,7 @@ static void find_the_kept_name(void)
 
     for (int tries = 0; tries < STEPS; tries++) {
         note_marks();
-        if (deployments_next_name(rig.resolver, directory, &name) != KV_PAUSED) break;
+        if (pending_next_name(rig.resolver, directory, &name) != KV_PAUSED) break;
     }
     OK(bytes_equal(buf_bytes(&name), BYTES_LIT("0000001001")));
     buf_fini(&name);

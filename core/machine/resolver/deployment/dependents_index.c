@@ -5,6 +5,7 @@
 
 #include "core/machine/recipe_owner.h"
 #include "core/machine/resolver/deployment/kept_results.h"
+#include "core/machine/resolver/txn/pending_names.h"
 #include "core/tree/path.h"
 
 struct dependents *dependents_of(struct resolver *r)
@@ -76,7 +77,7 @@ static bool index_scan(struct resolver *r, struct dependents *d)
 {
     while (!d->complete && !dependents_out_of_time(r)) {
         const enum kv_step step =
-            deployments_next_name(r, BYTES_LIT(SCRIPT_DIRECTORY), &d->scanned);
+            pending_next_name(r, BYTES_LIT(SCRIPT_DIRECTORY), &d->scanned);
 
         d->complete = step == KV_NONE;
         if (step != KV_FOUND) continue;

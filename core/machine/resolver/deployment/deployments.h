@@ -16,7 +16,6 @@ struct deployments {
      * gigabytes of deleted records. After a pause, the visit commits nothing and is repeated. */
     struct kv_pausable records;
     bool is_paused;
-    uint32_t name_pauses; /* consecutive ones of deployments_next_name() */
     /* The leads that migration_is_aborted_by() has examined in the state at `examined_zxid`, and
      * those of them that have steps left. */
     struct buf examined, abortable;
@@ -30,10 +29,6 @@ struct deployments {
 
 /* deployment.c */
 void deployments_clear(struct resolver *r);
-/* Replaces `name` with the next child in the pending state. A pause among deleted children leaves
- * it unchanged, and uses a turn's fuel. */
-enum kv_step deployments_next_name(struct resolver *r, struct bytes directory,
-                                   struct buf *name);
 
 /* recipes.c */
 /* A recipe that does not load is not stored, whoever writes it: 0, or a code with r->out's

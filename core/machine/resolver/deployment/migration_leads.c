@@ -6,6 +6,7 @@
 #include "core/machine/migration_state.h"
 #include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/txn/shares.h"
+#include "core/machine/resolver/txn/pending_names.h"
 #include "core/tree/path.h"
 
 enum { CHILD_FUEL = 100, BYTES_PER_FUEL = 64 };
@@ -44,7 +45,7 @@ bool leads_load_some(struct resolver *r)
 
     while (!all->complete && r->fuel < fuel_max) {
         const enum kv_step step =
-            deployments_next_name(r, BYTES_LIT(SCRIPT_MIGRATIONS), &all->walked);
+            pending_next_name(r, BYTES_LIT(SCRIPT_MIGRATIONS), &all->walked);
 
         all->complete = step == KV_NONE;
         if (step != KV_FOUND) continue;

@@ -15,8 +15,8 @@
 #include "core/base/errors.h"
 #include "core/machine/later.h"
 #include "core/machine/migration_state.h"
-#include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/triggers/triggers.h"
+#include "core/machine/resolver/txn/pending_names.h"
 #include "core/tree/path.h"
 
 enum { SOURCE_BYTES_MAX = 16 << 20 }; /* about 20 ms */
@@ -199,7 +199,7 @@ static bool load_next(struct resolver *r, struct bindings_loader *l)
 {
     const bool is_recipe = l->phase == LOADING_RECIPES;
     const struct bytes directory = bytes_str(is_recipe ? SCRIPT_EVENTS : LATER_DIRECTORY);
-    const enum kv_step step = deployments_next_name(r, directory, &l->name);
+    const enum kv_step step = pending_next_name(r, directory, &l->name);
 
     if (step == KV_PAUSED) return false;
     if (step == KV_NONE) {

@@ -178,7 +178,8 @@ struct resolver {
     int passed;                   /* what txn_skip_rejected() told last */
     struct buf kept, kept_source; /* work space for paths and sources */
     struct script_steps *steps;   /* of all runs, while one is explained; else NULL */
-    size_t own_ops; /* bytes of tx.ops that the call's own run wrote; events follow */
+    size_t own_ops;       /* bytes of tx.ops that the call's own run wrote; events follow */
+    uint32_t name_pauses; /* consecutive ones of pending_next_name() */
     uint64_t foreign_runs;    /* of triggers whose owner did not cause them */
     uint64_t match_steps;     /* that binding_next() took for the transaction at hand */
     int64_t triggers_added;   /* by the transaction at hand; negative if it removes more */
