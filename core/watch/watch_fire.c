@@ -192,13 +192,14 @@ static void trees_hit(struct matching *m, struct bytes path, const struct prefix
 
 static void event_hit(struct matching *m, uint32_t event)
 {
+    enum { LEVELS_FREE = 32 };
     const struct event *e = changes_at(m->changes, event);
     struct prefix all[1 + LONG_PATH_BYTES_MAX];
 
     CHECK(e->path.len <= LONG_PATH_BYTES_MAX);
     const size_t count = prefixes_of(m->t, e->path, all);
 
-    m->steps += 1 + e->path.len / WATCH_STEP_BYTES;
+    m->steps += 1 + e->path.len / WATCH_STEP_BYTES + (count > LEVELS_FREE ? count : 0);
     path_hit(m, watch_path_find(m->t, e->path, all[count - 1].hash, false), event);
     if (m->t->trees > 0 && e->kind != EVENT_CHILDREN) trees_hit(m, e->path, all, count, event);
 }
@@ -238,10 +239,12 @@ static void found_add(struct watch_table *t, struct group *g, uint32_t place, ui
 }
 
 /* A live transaction also charges for the watches that it passes over, because it cannot wait.
- * A replay can, and must not cost the owners of other watches anything. */
+ * A replay can, and must not cost the owners of other watches anything. The first watch pays for
+ * the path's hits even if it does not listen, or nested ones could multiply the events for free. */
 static void path_group(struct matching *m, const struct hit_path *h)
 {
     struct watch_table *t = m->t;
+    uint32_t unpaid_hits = h->count;
 
     h->path->hit = 0;
     for (uint32_t place = h->path->watches.first, next; place != 0; place = next) {
@@ -258,7 +261,8 @@ static void path_group(struct matching *m, const struct hit_path *h)
 
         found_add(t, g, place, h->first);
         g->hit_watches++;
-        g->steps += steps_of(w, h, m);
+        g->steps += steps_of(w, h, m) + (listens(w, m) ? 0 : unpaid_hits);
+        unpaid_hits = 0;
     }
 }
 

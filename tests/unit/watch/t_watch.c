@@ -326,6 +326,50 @@ static void queued_watches_hear_nothing_and_leave_the_queue_in_order(void)
     end();
 }
 
+static uint64_t charged_steps;
+
+static bool note_steps(void *ctx, uint64_t owner, uint64_t steps, size_t watches)
+{
+    (void) ctx;
+    (void) owner;
+    (void) watches;
+    charged_steps = steps;
+    return true;
+}
+
+static void the_hits_of_a_path_are_charged_once_although_no_watch_listens(void)
+{
+    enum { EVENTS = 100, WATCHES = 3 };
+    static char paths[EVENTS][16];
+    struct watch_spec spec = {
+        .owner = 1, .path = BYTES_LIT("/a"), .what = WATCH_TREE, .queued = true
+    };
+
+    begin();
+    table.afford = note_steps;
+    for (spec.id = 1; spec.id <= WATCHES; spec.id++) OK(watch_add(&table, &spec));
+    for (int i = 0; i < EVENTS; i++) {
+        snprintf(paths[i], sizeof paths[i], "/a/%d", i);
+        event(EVENT_CHANGED, paths[i], NULL);
+    }
+    STR(deliver(), "");
+    IS(charged_steps, EVENTS + WATCHES);
+    end();
+}
+
+static void each_level_of_a_deep_path_is_a_step_of_a_replay(void)
+{
+    enum { LEVELS = 500 };
+    char path[2 * LEVELS + 1] = "";
+
+    begin();
+    OK(add(1, 10, "/other", WATCH_DATA, false));
+    for (int i = 0; i < LEVELS; i++) strcat(path, "/a");
+    event(EVENT_CHILDREN, path, NULL);
+    OK(watch_fire(&table, &changes, zxid, true, note, NULL) >= LEVELS);
+    end();
+}
+
 static bool evict(uint64_t owner, uint32_t watches)
 {
     IS(watches, WATCH_MANY_HIT);
@@ -539,6 +583,8 @@ int main(void)
     TEST(only_an_owner_with_many_affected_watches_can_be_evicted);
     TEST(new_watches_lie_in_order_however_the_old_ones_ended);
     TEST(dropped_watches_count_no_more_and_are_freed_in_parts);
+    TEST(the_hits_of_a_path_are_charged_once_although_no_watch_listens);
+    TEST(each_level_of_a_deep_path_is_a_step_of_a_replay);
     TEST(queued_watches_hear_nothing_and_leave_the_queue_in_order);
     TEST(what_the_owner_has_seen_is_not_fired);
     TEST(watches_may_be_dropped_while_others_are_told);
