@@ -86,7 +86,11 @@ owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
                            void (*each)(void *ctx, const struct skipped_trigger *t),
                            void *ctx)
 {
-    enum { PATTERN_BYTES_OF_A_VISIT = 256 };
+    enum { PATTERN_BYTES_OF_A_VISIT = 256, TRIES_OF_70_MS = 6 * KV_TRIES_OF_A_SLICE };
+    struct kv_pausable pausable;
+    bool is_paused = false;
+    struct kv_view *seeks =
+        kv_pausable_init(&pausable, p->state, TRIES_OF_70_MS, &is_paused);
     const struct bytes directory = smaller_directory(p->state);
     struct buf name = { 0 }, bindings = { 0 };
     uint64_t visited = 0;
@@ -94,7 +98,7 @@ owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
     struct script_binding b;
 
     while (p->mode == ACCESS_CLOSED &&
-           node_child_next(p->state, directory, buf_bytes(&name), KV_FORWARD, &name)) {
+           node_child_next(seeks, directory, buf_bytes(&name), KV_FORWARD, &name)) {
         const struct bytes recipe = buf_bytes(&name);
 
         visited++;

@@ -44,7 +44,7 @@ struct skipped_trigger {
 };
 /* Reports each trigger whose owner's rules do not cover its pattern. `changed` is that of
  * permissions_check(). It skips the recipes that `wants` rejects, without compiling their owners' rules.
- * Returns its work, in units of one examined recipe. */
+ * It stops if a search among removed recipes takes long. Returns its work, in units of one examined recipe. */
 uint64_t
 owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
                            bool (*wants)(void *ctx, struct bytes recipe, const char *owner),

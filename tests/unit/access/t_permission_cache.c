@@ -466,6 +466,23 @@ static void triggers_outside_their_owners_paths_are_listed(void)
     stop();
 }
 
+static struct kv_far database = { .slice_us = 1 };
+
+static bool get_of_state(struct kv_view *v, struct bytes key, uint64_t hash,
+                         struct bytes *value)
+{
+    (void) v;
+    return state.view.get(&state.view, key, hash, value);
+}
+
+/* As behind millions of deleted keys: it pauses if it may. */
+static bool endless_seek(struct kv_view *v, struct bytes prefix, struct bytes from,
+                         enum kv_direction direction, struct buf *key)
+{
+    v->far->pause.is_reached = v->far->pause.after_us > 0;
+    return kv_seek(&state.view, prefix, from, direction, key);
+}
+
 static void listing_skipped_triggers_passes_no_owners_of_removed_recipes(void)
 {
     start("allow own * /m");
@@ -474,6 +491,18 @@ static void listing_skipped_triggers_passes_no_owners_of_removed_recipes(void)
     IS(owner_each_skipped_trigger(&p, changed, wants_all, list_trigger, NULL), 1);
     for (int i = 0; i < 20; i++) put(formatted(SCRIPT_EVENTS "/b%d", i), "");
     IS(owner_each_skipped_trigger(&p, changed, wants_all, list_trigger, NULL), 10);
+    stop();
+}
+
+static void that_listing_ends_at_a_long_search(void)
+{
+    start("allow own * /m");
+    put(SCRIPT_EVENTS "/a", "");
+    put(RECIPE_OWNERS "/a", "ann");
+    IS(owner_each_skipped_trigger(&p, changed, wants_all, list_trigger, NULL), 1);
+    p.state = &(struct kv_view){ state.view.seed, get_of_state, endless_seek, &database };
+    IS(owner_each_skipped_trigger(&p, changed, wants_all, list_trigger, NULL), 0);
+    p.state = &state.view;
     stop();
 }
 
@@ -636,6 +665,7 @@ int main(void)
     TEST(a_viewer_sees_only_its_own_recipes_and_readable_paths);
     TEST(triggers_outside_their_owners_paths_are_listed);
     TEST(listing_skipped_triggers_passes_no_owners_of_removed_recipes);
+    TEST(that_listing_ends_at_a_long_search);
     TEST(a_denial_names_the_first_missing_permission_and_a_recipe_that_would_do);
     TEST(changing_what_controls_acls_needs_admin);
     TEST(only_an_administrator_may_write_acl_records);
