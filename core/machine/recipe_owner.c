@@ -4,6 +4,7 @@
 
 #include "core/access/rule.h"
 #include "core/base/errors.h"
+#include "core/kv/pause.h"
 #include "core/tree/lock_delay.h"
 #include "core/tree/path.h"
 
@@ -86,7 +87,8 @@ owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
                            void (*each)(void *ctx, const struct skipped_trigger *t),
                            void *ctx)
 {
-    enum { PATTERN_BYTES_OF_A_VISIT = 256, TRIES_OF_70_MS = 6 * KV_TRIES_OF_A_SLICE };
+    enum { PATTERN_BYTES_OF_A_VISIT = 256 };
+    enum { SEEKS_US_MAX = 70000, TRIES_OF_70_MS = 6 * KV_TRIES_OF_A_SLICE };
     struct kv_pausable pausable;
     bool is_paused = false;
     struct kv_view *seeks =
@@ -97,6 +99,7 @@ owner_each_skipped_trigger(struct permissions *p, uint64_t changed,
     struct recipe_owner owner;
     struct script_binding b;
 
+    pausable.slow_until_us = kv_slow_seeks_us(p->state) + SEEKS_US_MAX;
     while (p->mode == ACCESS_CLOSED &&
            node_child_next(seeks, directory, buf_bytes(&name), KV_FORWARD, &name)) {
         const struct bytes recipe = buf_bytes(&name);
