@@ -244,6 +244,7 @@ static void count_check_of_turn(struct scripts *s, struct tx *tx, struct bytes n
     if (turn != t.resolver->turn) checks_in_turn = 0;
     turn = t.resolver->turn;
     all_checks++;
+    if (memmem(source.ptr, source.len, "slow = 1", 8) != NULL) t.resolver->work += 1000;
     if (++checks_in_turn > checks_max) checks_max = checks_in_turn;
     unmetered_check(s, tx, name, source, out);
 }
@@ -264,6 +265,35 @@ static void many_quick_checks_take_several_turns_and_few_are_repeated(void)
     OK(send_patiently(put, MULTI_OPS_MAX) < 20);
     STR(data(RECIPES "r"), sources[MULTI_OPS_MAX - 1]);
     OK(checks_max <= MULTI_OPS_MAX / 4 && all_checks <= MULTI_OPS_MAX + MULTI_OPS_MAX / 4);
+    end();
+}
+
+/* The last recipe is slow to load, and only a retry gets as far as that. */
+static void such_a_deployment_can_be_repeated_with_a_changed_library(void)
+{
+    enum { COUNT = 600, ROUNDS = 12 };
+    static struct want put[COUNT];
+    char library[32];
+
+    begin();
+    IS(put_source("lib", "return { n = 0 }") + put_source("slow", "return { n = 0 }"), 0);
+    for (int i = 1; i < COUNT - 1; i++) {
+        static char sources[COUNT][48];
+
+        snprintf(sources[i], sizeof sources[i], "return { n = require('lib').n + %d }", i);
+        put[i] = want(WANT_SET, RECIPES "slow", sources[i]);
+    }
+    put[COUNT - 1] = want(WANT_SET, RECIPES "slow", "require 'lib' return { slow = 1 }");
+    unmetered_check = t.resolver->scripts->check;
+    t.resolver->scripts->check = count_check_of_turn;
+    checks_max = 0;
+    for (int round = 1; round <= ROUNDS; round++) {
+        snprintf(library, sizeof library, "return { n = %d }", round);
+        put[0] = want(WANT_SET, RECIPES "lib", library);
+        OK(send_patiently(put, COUNT) < 20);
+        STR(data(RECIPES "lib"), library);
+    }
+    OK(checks_max <= COUNT / 3);
     end();
 }
 
@@ -593,6 +623,7 @@ int main(void)
     TEST(a_slow_source_is_checked_again_after_its_library_has_changed);
     TEST(a_migration_loads_the_replaced_sources_over_several_turns);
     TEST(many_quick_checks_take_several_turns_and_few_are_repeated);
+    TEST(such_a_deployment_can_be_repeated_with_a_changed_library);
     TEST(a_rollback_of_many_recipes_examines_their_migration_once);
     TEST(a_put_that_arrived_out_of_order_does_not_load_all_dependents_at_once);
     TEST(a_dependent_that_is_replaced_between_two_attempts_is_loaded_again);

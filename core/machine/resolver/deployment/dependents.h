@@ -17,7 +17,8 @@ struct kv_overlay;
 struct resolver;
 
 /* Loads a source that the current transaction is about to store. The result is in r->out. A slow
- * load counts toward the attempt's time, and is not repeated by the next attempt. */
+ * load counts toward the attempt's time, and is not repeated by the next attempt. Many quick
+ * loads put the transaction off. */
 void dependents_check(struct resolver *r, struct bytes name, struct bytes source);
 
 /* Call when the current transaction has changed the recipes in `names`, each as buf_put_bytes().

@@ -6,10 +6,11 @@
 #include "core/machine/resolver/txn/state.h"
 
 enum {
-    SLOW_CHECK_WORK = 100,    /* the result of a faster check is not worth keeping */
+    SLOW_CHECK_WORK = 100,    /* a faster check counts as quick */
     EVICTIONS_MAX = 8,        /* of one kept check */
     ATTEMPT_CHECKS_MAX = 128, /* each opens a Lua state, which takes about 0.1 ms */
-    TRIES_MAX = 32,           /* later attempts do all checks, in case results are lost */
+    TRIES_TO_LAST_CHECK = 1 + MULTI_OPS_MAX / ATTEMPT_CHECKS_MAX,
+    TRIES_MAX = 32, /* later attempts do all checks, in case results are lost */
 };
 
 bool source_mentions_require(struct bytes source)
@@ -87,16 +88,24 @@ static void check_keep(struct resolver *r, struct kv_overlay *kept, struct bytes
     buf_fini(&value);
 }
 
-/* Checks with different libraries replace each other's result, so they could be put off for ever.
- * Returns how often retries have done so in a row, including this one. */
-static uint8_t evictions_of(struct resolver *r, struct kv_overlay *kept, struct bytes key)
+static uint8_t evictions_kept(struct kv_overlay *kept, struct bytes key)
 {
     struct bytes value;
 
-    if (r->tx.io_budget == NULL || r->tx.io_budget->tries == 0 ||
-        !kv_get(&kept->view, key, &value))
+    return kv_get(&kept->view, key, &value) ? value.ptr[value.len - 1] : 0;
+}
+
+/* Checks with different libraries replace each other's result, so they could be put off for ever.
+ * Returns how often retries have done so in a row, including this one. An early attempt may replace
+ * the result of a finished request. */
+static uint8_t evictions_of(struct resolver *r, struct kv_overlay *kept, struct bytes key)
+{
+    struct bytes unused;
+
+    if (r->tx.io_budget == NULL || r->tx.io_budget->tries <= TRIES_TO_LAST_CHECK ||
+        !kv_get(&kept->view, key, &unused))
         return 0;
-    return (uint8_t) (value.ptr[value.len - 1] + 1);
+    return (uint8_t) (evictions_kept(kept, key) + 1);
 }
 
 /* Many quick checks add up too. Only a retry keeps them, so an ordinary put keeps nothing. */
@@ -104,11 +113,9 @@ static void count_quick_check(struct resolver *r, struct kv_overlay *kept, struc
                               struct bytes name)
 {
     struct io_budget *budget = r->tx.io_budget;
-    struct bytes unused;
 
     if (budget == NULL || budget->tries >= TRIES_MAX) return;
-    if (budget->tries > 0 && !kv_get(&kept->view, key, &unused))
-        check_keep(r, kept, key, name, 0);
+    if (budget->tries > 0) check_keep(r, kept, key, name, evictions_kept(kept, key));
     if (++r->quick_checks >= ATTEMPT_CHECKS_MAX) budget->gave_way = true;
 }
 

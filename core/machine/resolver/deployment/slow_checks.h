@@ -1,4 +1,5 @@
-/* slow_checks.h -- loads a source that is about to be stored, and keeps the result if that was slow.
+/* slow_checks.h -- loads a source that is about to be stored, and keeps the result if that was slow
+ * or the request has many sources.
  *
  * A deployment that is put off (dependents.h) then gets further with each attempt. */
 #ifndef CORE_MACHINE_RESOLVER_SLOW_CHECKS_H
