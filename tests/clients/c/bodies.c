@@ -53,7 +53,6 @@ static void run_body(struct body *b, uint64_t token, tl_lock_watcher *watcher)
         if (told == 'c') emit(b, "closed", 0);
     }
     b->has_thrown = told == 't';
-    emit(b, "left", 0);
 }
 
 static int fail(struct command *m, const char *name)
@@ -75,6 +74,9 @@ int run_block(struct command *m)
     }
     run_body(&b, g->lock.token, g->watcher);
     const bool was_held = g->released || tl_lock_held(g->watcher);
+
+    /* From here on, another block may find the grant lost and release it. */
+    emit(&b, "left", 0);
     const int code = grant_release(g);
 
     if (b.has_thrown) return fail(m, "thrown");
@@ -95,6 +97,7 @@ static bool lead(void *ctx, const tl_lock *term, tl_lock_watcher *watcher)
         grant_add(text_of(b->command, b->command->args[1]), &g);
     }
     run_body(b, term->token, watcher);
+    emit(b, "left", 0);
     b->has_thrown &= tl_lock_held(watcher);
     return !b->has_thrown;
 }
