@@ -129,7 +129,7 @@ static void id_take(struct watch_table *t, uint32_t place)
     *at = w->chain;
 }
 
-/* --- paths: hashed part by part, so that those above a path are hashed on the way --- */
+/* --- paths --- */
 
 uint64_t watch_hash_part(struct bytes path, size_t *at, uint64_t hash)
 {
@@ -139,10 +139,11 @@ uint64_t watch_hash_part(struct bytes path, size_t *at, uint64_t hash)
     return hash_keyed(bytes_of(path.ptr + from, *at - from), hash);
 }
 
-uint64_t watch_hash_path(const struct watch_table *t, struct bytes path)
+uint64_t watch_hash_path(const struct watch_table *t, struct bytes path, bool tree)
 {
     uint64_t hash = t->seed;
 
+    if (!tree) return hash_keyed(path, hash);
     for (size_t at = 1; at < path.len; at++) hash = watch_hash_part(path, &at, hash);
     return hash;
 }
@@ -161,7 +162,7 @@ struct watch_path *watch_path_find(const struct watch_table *t, struct bytes pat
 
 static struct watch_path *path_take(struct watch_table *t, struct bytes path, bool tree)
 {
-    const uint64_t hash = watch_hash_path(t, path);
+    const uint64_t hash = watch_hash_path(t, path, tree);
     struct watch_path *p = watch_path_find(t, path, hash, tree);
 
     if (p != NULL) return p;
@@ -171,6 +172,7 @@ static struct watch_path *path_take(struct watch_table *t, struct bytes path, bo
     memcpy(p->bytes, path.ptr, path.len);
     table_add(&t->paths, &p->link, hash);
     t->trees += tree;
+    if (tree && path.len > t->tree_len_max) t->tree_len_max = path.len;
     t->path_bytes += path.len;
     return p;
 }
@@ -320,6 +322,7 @@ static void path_release(struct watch_table *t, struct watch_path *p)
 {
     if (p->watches.first != 0) return;
     t->trees -= p->tree;
+    if (t->trees == 0) t->tree_len_max = 0;
     t->path_bytes -= p->len;
     table_remove(&t->paths, &p->link);
     free(p);

@@ -113,6 +113,7 @@ struct watch_table {
     struct list dropped;       /* owners whose watches wait for watch_reclaim() */
     size_t path_bytes;         /* of all paths, each counted once */
     size_t trees;              /* paths with watches of trees */
+    size_t tree_len_max;       /* none of them is longer */
     struct buf hits, hit_paths, found, groups, members, cursors, firings; /* watch_fire.c */
     /* Charges an owner that has `watches` watches. False: it cannot pay. NULL: all is free. */
     bool (*afford)(void *ctx, uint64_t owner, uint64_t steps, size_t watches);

@@ -163,26 +163,28 @@ struct prefix {
     size_t len;
 };
 
-/* The root, then each path on the way down to `path`, which is the last. Returns their number. */
+/* The root, then each path on the way down to `path` that can have a watch. Returns their number. */
 static size_t prefixes_of(const struct watch_table *t, struct bytes path, struct prefix *all)
 {
     size_t count = 1;
 
+    CHECK(path.len <= LONG_PATH_BYTES_MAX);
     all[0] = (struct prefix){ t->seed, 1 };
-    for (size_t at = 1; at < path.len; at++, count++) {
+    for (size_t at = 1; at < path.len && at < t->tree_len_max; at++, count++) {
         all[count].hash = watch_hash_part(path, &at, all[count - 1].hash);
         all[count].len = at;
     }
     return count;
 }
 
-static void trees_hit(struct matching *m, struct bytes path, const struct prefix *all,
-                      size_t count, uint32_t event)
+static void trees_hit(struct matching *m, struct bytes path, uint32_t event)
 {
-    enum { AHEAD = 16 };
+    enum { AHEAD = 16, LEVELS_FREE = 32 };
+    struct prefix all[1 + LONG_PATH_BYTES_MAX];
+    const size_t count = prefixes_of(m->t, path, all);
     const struct watch_path *above = NULL;
 
-    m->steps += count - 1;
+    m->steps += count - 1 + (count > LEVELS_FREE ? count : 0);
     for (size_t i = 0; i < count; i++) {
         /* In a large table each lookup misses the processor's cache. This lets the misses overlap. */
         if (i + AHEAD < count) __builtin_prefetch(table_chain(&m->t->paths, all[i + AHEAD].hash));
@@ -192,16 +194,11 @@ static void trees_hit(struct matching *m, struct bytes path, const struct prefix
 
 static void event_hit(struct matching *m, uint32_t event)
 {
-    enum { LEVELS_FREE = 32 };
     const struct event *e = changes_at(m->changes, event);
-    struct prefix all[1 + LONG_PATH_BYTES_MAX];
 
-    CHECK(e->path.len <= LONG_PATH_BYTES_MAX);
-    const size_t count = prefixes_of(m->t, e->path, all);
-
-    m->steps += 1 + e->path.len / WATCH_STEP_BYTES + (count > LEVELS_FREE ? count : 0);
-    path_hit(m, watch_path_find(m->t, e->path, all[count - 1].hash, false), event);
-    if (m->t->trees > 0 && e->kind != EVENT_CHILDREN) trees_hit(m, e->path, all, count, event);
+    m->steps += 1 + e->path.len / WATCH_STEP_BYTES;
+    path_hit(m, watch_path_find(m->t, e->path, watch_hash_path(m->t, e->path, false), false), event);
+    if (m->t->trees > 0 && e->kind != EVENT_CHILDREN) trees_hit(m, e->path, event);
 }
 
 /* --- pass 2: groups --- */

@@ -68,10 +68,10 @@ void watch_release(struct watch_table *t, uint32_t place);
 /* Takes a dropped watch off its path, which is several times faster than releasing it. */
 void watch_set_aside(struct watch_table *t, uint32_t place);
 
-/* Paths are hashed part by part, from the table's seed for the root, so that those above a
- * path are hashed on the way: `*at` moves to the end of the part. */
+/* The paths of trees are hashed part by part, from the table's seed for the root, so that those
+ * above a path are hashed on the way: `*at` moves to the end of the part. */
 uint64_t watch_hash_part(struct bytes path, size_t *at, uint64_t hash);
-uint64_t watch_hash_path(const struct watch_table *t, struct bytes path);
+uint64_t watch_hash_path(const struct watch_table *t, struct bytes path, bool tree);
 struct watch_path *watch_path_find(const struct watch_table *t, struct bytes path,
                                    uint64_t hash, bool tree);
 

@@ -49,7 +49,8 @@ static void names_that_collide_under_many_seeds_do_not_collide_in_tables(void)
         plain += hash_bytes(bytes_of(a.ptr + 1, NAME_BYTES), table.seed) ==
                  hash_bytes(bytes_of(b.ptr + 1, NAME_BYTES), table.seed);
         nodes += kv_hash(a, table.seed) == kv_hash(b, table.seed);
-        watches += watch_hash_path(&table, a) == watch_hash_path(&table, b);
+        watches += watch_hash_path(&table, a, true) == watch_hash_path(&table, b, true);
+        watches += watch_hash_path(&table, a, false) == watch_hash_path(&table, b, false);
     }
     OK(plain > 20);
     IS(nodes, 0);

@@ -357,15 +357,19 @@ static void the_hits_of_a_path_are_charged_once_although_no_watch_listens(void)
     end();
 }
 
-static void each_level_of_a_deep_path_is_a_step_of_a_replay(void)
+static void each_level_down_to_the_longest_watched_tree_is_a_step(void)
 {
     enum { LEVELS = 500 };
-    char path[2 * LEVELS + 1] = "";
+    char path[2 * LEVELS + 1] = "", beside[sizeof path];
 
     begin();
-    OK(add(1, 10, "/other", WATCH_DATA, false));
+    OK(add(1, 10, "/other", WATCH_TREE, false));
     for (int i = 0; i < LEVELS; i++) strcat(path, "/a");
-    event(EVENT_CHILDREN, path, NULL);
+    event(EVENT_CHANGED, path, NULL);
+    OK(watch_fire(&table, &changes, zxid, true, note, NULL) < LEVELS / 4);
+    strcpy(beside, path);
+    beside[1] = 'b';
+    OK(add(1, 11, beside, WATCH_TREE, false));
     OK(watch_fire(&table, &changes, zxid, true, note, NULL) >= LEVELS);
     end();
 }
@@ -584,7 +588,7 @@ int main(void)
     TEST(new_watches_lie_in_order_however_the_old_ones_ended);
     TEST(dropped_watches_count_no_more_and_are_freed_in_parts);
     TEST(the_hits_of_a_path_are_charged_once_although_no_watch_listens);
-    TEST(each_level_of_a_deep_path_is_a_step_of_a_replay);
+    TEST(each_level_down_to_the_longest_watched_tree_is_a_step);
     TEST(queued_watches_hear_nothing_and_leave_the_queue_in_order);
     TEST(what_the_owner_has_seen_is_not_fired);
     TEST(watches_may_be_dropped_while_others_are_told);
