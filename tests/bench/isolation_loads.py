@@ -239,6 +239,18 @@ def waiting_paths(g: Greedy) -> None:
     g.ask("recipe.waiting")
 
 
+def pipelined_locks(g: Greedy) -> None:
+    """Thousands of calls are ready at once, and each takes longer than its fuel says."""
+    locks = {"paths": ["/greedy/locks/%d" % i for i in range(64)]}
+    calls: List[Request] = []
+    for n in range(g.scaled(12000)):
+        if n % 4000 == 0:
+            g.open_session(600000)
+        calls.append(("call", "lock.acquire_all", locks, g.numbered()))
+    g.client.send_raw(packed(calls + [("touch", "/greedy")]))
+    g.outcome("touch", functools.partial(g.client.answer, LAST))
+
+
 def recipe_compile(g: Greedy) -> None:
     for body in ("return a" + " or a" * g.scaled(208000),
                  "if a then" + " elseif a then" * g.scaled(74000) + " end"):
@@ -425,5 +437,5 @@ LOADS: Dict[str, Callable[[Greedy], None]] = {
         waiting_paths, recipe_compile, slow_calls, slow_triggers, slow_queries, endless_migration,
         mirror_under_load, large_parent, large_parent_multi, large_parent_session,
         touch_large_nodes, deleted_neighbors, nested_quotas, repeated_acks, many_values,
-        many_pings, backward_seek, zookeeper_acl)},
+        many_pings, pipelined_locks, backward_seek, zookeeper_acl)},
 }

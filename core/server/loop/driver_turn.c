@@ -101,12 +101,19 @@ static void log_role(struct driver *d)
     say_role(&s);
 }
 
-/* Answers may allow further requests to start, which belong to this turn still. */
+static uint32_t cpu_ms(struct driver *d)
+{
+    return quarantine_cpu_ms(driver_quarantine(d));
+}
+
+/* Answers may allow further requests to start, which belong to this turn still. Each round has its
+ * own budgets, so they end when the CPU clock ticks, or those budgets would add up. */
 static void rounds(struct driver *d)
 {
     const struct driver_clients *c = &d->config.clients;
+    const uint32_t began_cpu_ms = cpu_ms(d);
 
-    for (int i = 0; i < ROUNDS_MAX; i++) {
+    for (int i = 0; i < ROUNDS_MAX && (i == 0 || cpu_ms(d) == began_cpu_ms); i++) {
         c->turn(c->ctx);
         d->gathers = false;
         if (takes_part(d)) replica_turn(d->replica, clock_now());

@@ -156,7 +156,10 @@ static void turn_with_clients(struct server *n)
 {
     const struct driver_clients *c = &n->front->hooks;
 
-    for (int i = 0; i < ROUNDS_MAX; i++) {
+    const struct quarantine *q = replica_quarantine(n->replica);
+    const uint32_t began_cpu_ms = quarantine_cpu_ms(q);
+
+    for (int i = 0; i < ROUNDS_MAX && (i == 0 || quarantine_cpu_ms(q) == began_cpu_ms); i++) {
         c->turn(c->ctx);
         turn_replica(n);
         if (n->dying || !c->again(c->ctx) || replica_again(n->replica)) break;
