@@ -15,13 +15,14 @@ struct time_budget {
     uint64_t (*now_us)(void);
     uint64_t limit_us;
     uint64_t started_us;
+    uint64_t later_us; /* of work that the items leave for later in the iteration */
     uint32_t items;
     bool exhausted;
 };
 
 static inline void time_budget_reset(struct time_budget *b)
 {
-    b->items = 0;
+    b->later_us = b->items = 0;
     b->exhausted = false;
 }
 
@@ -32,7 +33,7 @@ static inline bool time_budget_take(struct time_budget *b)
     if (b->items == TIME_BUDGET_BATCH) {
         b->started_us = b->now_us();
     } else if (b->items > 0 && b->items % TIME_BUDGET_BATCH == 0) {
-        b->exhausted = b->now_us() - b->started_us >= b->limit_us;
+        b->exhausted = b->now_us() - b->started_us + b->later_us >= b->limit_us;
     }
     b->items++;
     return !b->exhausted;

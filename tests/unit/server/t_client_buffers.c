@@ -171,6 +171,27 @@ static void the_unread_output_of_an_ending_connection_counts_until_it_closes(voi
     end();
 }
 
+static uint64_t stopped_clock_us(void)
+{
+    return 0;
+}
+
+static void freeing_a_connection_counts_against_the_read_budget_in_advance(void)
+{
+    struct conn *c = begin_with_one();
+    struct time_budget *b = &c->service->reads.time;
+    const struct time_budget before = *b;
+
+    *b = (struct time_budget){ .now_us = stopped_clock_us, .limit_us = 10 };
+    for (int i = 0; i < 3 * TIME_BUDGET_BATCH; i++) OK(time_budget_take(b));
+    conn_close(c);
+    OK(!time_budget_take(b));
+    time_budget_reset(b);
+    for (int i = 0; i < 3 * TIME_BUDGET_BATCH; i++) OK(time_budget_take(b));
+    *b = before;
+    end();
+}
+
 /* The protocol would apply the state of the rejected message to these bytes. */
 static void an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn(void)
 {
@@ -300,6 +321,7 @@ int main(void)
     TEST(the_large_messages_of_such_a_user_go_before_its_older_small_ones);
     TEST(responses_count_against_their_user_before_they_are_flushed);
     TEST(the_unread_output_of_an_ending_connection_counts_until_it_closes);
+    TEST(freeing_a_connection_counts_against_the_read_budget_in_advance);
     TEST(an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn);
     TEST(the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once);
     TEST(an_ending_connection_leaves_large_output_to_the_regular_flush);

@@ -228,6 +228,7 @@ static int ephemerals(struct buf *out, struct job *j, const struct jute_ask *ask
     bool fits = true;
 
     jute_put_int(out, 0);
+    if (ask->path.len > LONG_PATH_BYTES_MAX) return JUTE_OK;
     node_owner_key(&prefix, zk_conn_of(j->conn)->session, ask->path);
     for (bool found = kv_first(v, buf_bytes(&prefix), &key); found && fits;
          found = kv_next(v, buf_bytes(&prefix), &key)) {
