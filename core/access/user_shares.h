@@ -127,6 +127,9 @@ struct user_usage {
     uint64_t
         yielding_timers; /* on the leader: its timers up to this order let others pass */
     struct full_account full;
+    /* On the leader: its transactions that changed very much, and the end of their pause. */
+    struct unflushed large_changes;
+    uint64_t large_changes_ms;
     struct user_pace pace;       /* of its requests */
     struct user_pace woken_pace; /* of its woken calls, on the leader */
     struct user_pace timer_pace; /* of the timers of its recipes, on the leader */

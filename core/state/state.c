@@ -26,8 +26,10 @@ enum {
     SETTLE_TURNS = 8,
     /* A layer grows to so many times its due size while the one below it is being written.
      * Memory is the bound that holds always, so then the turn waits: the disk has been
-     * slower than the log's for seconds. */
-    DIRTY_GROWTH_MAX = 16,
+     * slower than the log's for seconds. The leader pauses writers at 6 times that size, and the
+     * largest transaction adds 16. */
+    DIRTY_GROWTH_MAX = 32,
+    DIRTY_GROWTH_PAUSED = 8,
     /* The first seek sorts a layer, so many cells in near 10 ms. Only very small ones get that
      * numerous before they are due, and those are sorted as they come. */
     UNSORTED_CELLS_MAX = 32768,
@@ -234,13 +236,13 @@ static bool write_is_due(const struct state *s)
     return s->dirty.bytes >= s->config.dirty_bytes || s->dirty.count >= DIRTY_CELLS_MAX;
 }
 
-/* The leader pauses writers before the changes reach half of their maximum, although a single
+/* The leader pauses writers before the changes reach DIRTY_GROWTH_PAUSED, although a single
  * transaction can exceed it. If they still grow then, a delay slows down nobody, and only takes memory. */
 static bool awaits_compaction(struct state *s)
 {
     if (!level0_delays_flush(&s->rocks.level0) || s->dirty.count >= DIRTY_CELLS_MAX)
         return false;
-    if (s->delayed_bytes < DIRTY_GROWTH_MAX / 2 * s->config.dirty_bytes)
+    if (s->delayed_bytes < DIRTY_GROWTH_PAUSED * s->config.dirty_bytes)
         s->delayed_bytes = s->dirty.bytes;
     return s->dirty.bytes < s->delayed_bytes + s->config.dirty_bytes;
 }

@@ -9,7 +9,7 @@
  *
  * A thread of its own writes (behind.h); the loop reads through what is dirty, what is
  * being written, the cache and RocksDB, in this order, and waits for nothing. Only
- * when the disk has fallen so far behind that 16 times `dirty_bytes` are dirty does a turn
+ * when the disk has fallen so far behind that 32 times `dirty_bytes` are dirty does a turn
  * wait for the write at hand. On a full disk it does not, and the caller must heed state_spent().
  *
  * A failed read or write stops the process with one line that says why: a server that
@@ -32,7 +32,7 @@ enum { STATE_EXIT_DAMAGED = 71 };
 struct state_config {
     const char *dir;     /* created if missing */
     size_t cache_bytes;  /* bound of the clean cache; RocksDB's own block cache is small */
-    size_t dirty_bytes;  /* write behind when the overlay holds so much, 16 times at most */
+    size_t dirty_bytes;  /* write behind when the overlay holds so much, 32 times at most */
     uint64_t seed;
     bool reclaims; /* the caller calls state_reclaim(), and its log keeps what is not flushed */
     bool paces_users; /* a late flush pauses only the users who write much (level0.h) */

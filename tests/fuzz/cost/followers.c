@@ -1,6 +1,9 @@
 #include "tests/fuzz/cost/followers.h"
 
 #include "core/machine/script.h"
+#include "core/tree/node.h"
+#include "tests/fuzz/cost/input.h"
+#include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/recipe_steps.h"
 #include "tests/fuzz/cost/shape.h"
 #include "tests/fuzz/cost/steps.h"
@@ -79,4 +82,51 @@ void late_batch(struct client *c)
     }
     traffic_allow(STEP_WORK);
     traffic_wait(DELAY_MS);
+}
+
+static const char CHANGES[] =
+    "local m = {}\n"
+    "function m.fill(tx, n) tx:create('/a/large/' .. n, ('x'):rep(1000):rep(1000), "
+    "{ parents = true }) end\n"
+    "function m.touch(tx, n)\n"
+    "  for i = 1, 30 do tx:touch('/a/large/' .. 30 * n + i) end\n"
+    "  tx:create('/a/changed/' .. n, '', { parents = true }) end\n"
+    "function m.timer(tx, n) tx:later(1, 'touch', n) end\n"
+    "function m.woken(tx, n)\n"
+    "  if not tx:exists('/a/changed') then return tx:wait() end\n"
+    "  m.touch(tx, n) end\n"
+    "return m";
+
+static void call(struct client *c, const char *function, uint32_t argument)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, 3);
+    pack_cstr(&params, function);
+    pack_uint(&params, argument);
+    send_write(c, METHOD_CALL, &params);
+}
+
+void large_changes(struct client *c)
+{
+    enum { NODES = 90, FLUSH_MS = 300 };
+    struct node changed;
+
+    deploy(c, "app_changes", BYTES_LIT(CHANGES));
+    for (uint32_t i = 1; i <= NODES; i++) call(c, "app_changes.fill", i);
+    traffic_allow(4 * (int64_t) STEP_WORK);
+    call(c, "app_changes.woken", 0);
+    flush(c);
+    /* A user who is alone is not paused. */
+    traffic_begin(&clients[CLIENT_NEIGHBOUR]);
+    put_node(&clients[CLIENT_NEIGHBOUR], BYTES_LIT("/n"), BYTES_LIT(""));
+    flush(&clients[CLIENT_NEIGHBOUR]);
+    call(c, "app_changes.timer", 1);
+    call(c, "app_changes.touch", 2);
+    traffic_deliver(c);
+    traffic_wait(FLUSH_MS);
+    if (input_has_user_limits &&
+        node_find(cluster_view(), BYTES_LIT("/a/changed"), &changed) &&
+        changed.children > 2)
+        oracles_report("outrun flush", "one user has changed 90 MB within 300 ms");
 }

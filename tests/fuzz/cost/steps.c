@@ -392,6 +392,7 @@ const struct step STEPS[] = {
     { "unapplied backlog", unapplied_backlog, 1, 1 },
     { "audited copies", audited_copies, 1, 1 },
     { "late batch", late_batch, 1, 1 },
+    { "large changes", large_changes, 1, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

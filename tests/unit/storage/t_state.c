@@ -427,7 +427,7 @@ static void memory_holds_no_more_changes_than_its_bound(void)
         snprintf(key, sizeof key, "n/%d", (int) slot);
         put(key, value);
         state_turn(s, slot);
-        OK(state_applied(s)->bytes < 16 * config.dirty_bytes);
+        OK(state_applied(s)->bytes < 32 * config.dirty_bytes);
     }
     slot = 500;
     OK(holds("n/1", value));

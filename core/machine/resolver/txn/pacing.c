@@ -8,6 +8,8 @@ enum {
     BYTES_OF_A_US = 128, /* to copy, encrypt, send, log and apply them */
     SLOW_RETRY_US = 2000,
     UNFLUSHED_FREE_BYTES = 1 << 20,
+    LARGE_CHANGE_BYTES = 4 << 20,     /* more than a transaction can write */
+    FLUSHED_BYTES_OF_A_MS = 16 << 10, /* about the rate of large writes */
     /* Of `unflushed_bytes_max`, so that the reserve can take a flush. What remains must still
      * make the state begin one. */
     FULL_DISK_DIVISOR = 6,
@@ -254,14 +256,31 @@ static bool awaits_flush(struct resolver *r, const struct unflushed *added)
     return added->round == r->unflushed_round && added->bytes >= UNFLUSHED_FREE_BYTES;
 }
 
-void pacing_count_unflushed(const struct resolver *r, const struct paced_work *w)
+/* Otherwise each of the user's queues could add a large change before the flush. The pause by time
+ * protects slower followers, and the syncs of a log that shares the disk. */
+static bool awaits_large_change(struct resolver *r, const struct user_usage *u)
 {
-    struct unflushed *added = w->unflushed;
+    return u != NULL && u->large_changes.bytes > 0 &&
+           (r->now_ms < u->large_changes_ms || awaits_flush(r, &u->large_changes));
+}
 
+static void add_unflushed(const struct resolver *r, struct unflushed *added, size_t bytes)
+{
     if (added->round != r->unflushed_round)
         *added = (struct unflushed){ r->unflushed_round, 0 };
-    if (r->pending.bytes > w->pending_bytes)
-        added->bytes += r->pending.bytes - w->pending_bytes;
+    added->bytes += bytes;
+}
+
+void pacing_count_unflushed(const struct resolver *r, const struct paced_work *w)
+{
+    const size_t bytes =
+        r->pending.bytes > w->pending_bytes ? r->pending.bytes - w->pending_bytes : 0;
+
+    add_unflushed(r, w->unflushed, bytes);
+    if (w->user == NULL || bytes < LARGE_CHANGE_BYTES) return;
+    add_unflushed(r, &w->user->large_changes, bytes);
+    if (r->shares != NULL && pace_is_limited(r->shares, w->user, r->now_ms))
+        w->user->large_changes_ms = r->now_ms + bytes / FLUSHED_BYTES_OF_A_MS;
 }
 
 bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u,
@@ -286,7 +305,8 @@ static bool awaits_rules(struct resolver *r, const struct paced_work *w)
 
 static bool must_pause(struct resolver *r, const struct paced_work *w)
 {
-    if (awaits_rules(r, w) || awaits_flush(r, w->unflushed) || w->awaits_cleanup) {
+    if (awaits_rules(r, w) || awaits_flush(r, w->unflushed) ||
+        awaits_large_change(r, w->user) || w->awaits_cleanup) {
         if (r->shares != NULL) r->shares->pausing = true;
         return true;
     }

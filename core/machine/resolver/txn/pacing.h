@@ -3,7 +3,8 @@
  * It also keeps the changes from outrunning the state's flush. A small request can change many large
  * cells, so the log's backlog does not slow it down. While the pending and the unflushed cells exceed
  * `unflushed_bytes_max`, each queue of work that has added more than a little is paused. Other users
- * go on. Work without a user shares one queue of each kind.
+ * go on. Work without a user shares one queue of each kind. A very large change pauses all queues of its
+ * user, except for the ends of sessions.
  *
  * Work that needs a user's large rules compiled is paused once the turn has compiled enough. */
 #ifndef CORE_MACHINE_RESOLVER_PACING_H
