@@ -32,11 +32,9 @@ static void on_closed(uv_handle_t *handle)
 
 void conn_close(struct conn *c)
 {
-    enum { FREE_US = 60 }; /* of on_closed() with TLS */
-
     if (c->closing) return;
     c->closing = true;
-    c->service->reads.time.later_us += FREE_US;
+    c->service->reads.time.later_us += CONN_FREE_US;
     c->protocol_listener->clients -= c->greeted;
     c->protocol_listener->jobs -= c->jobs;
     open_queue_withdraw(&c->service->opens, &c->opening);

@@ -4,6 +4,8 @@
 
 #include "core/server/clients/service_state.h"
 
+enum { CONN_FREE_US = 60 }; /* with TLS, at the end of the iteration in which it closes */
+
 void conn_close(struct conn *c); /* ends its jobs; the conn frees itself */
 /* The same, and counts and logs that the server closed it for this reason. */
 void conn_reject(struct conn *c, const char *why);

@@ -297,6 +297,8 @@ void conn_resume(struct conn *c)
 {
     pulse_check(&c->service->pulse);
     if (c->doomed) {
+        conn_spend(c,
+                   CONN_FREE_US * SHARE_UNIT_BYTES); /* thousands can be doomed at once */
         conn_reject(
             c, "the client is not reading the server's responses, or has too many events");
         return;

@@ -106,6 +106,7 @@ static void on_done(uv_poll_t *poll, int status, int events)
         struct handshake *s = LIST_FIRST(&h->finishing, struct handshake, queued);
 
         list_remove(&s->queued);
+        if (s->said.len > 0) time_budget_end_batch(&budget); /* any request may be slow */
         s->done(s);
     }
     if (!list_empty(&h->finishing)) wake_loop(h);

@@ -3,6 +3,7 @@
 Method: one server, two ZooKeeper sessions with known requests, nodes and watches, and one client
 of the native protocol, which these commands must not list.
 """
+import itertools
 import os
 import re
 import resource
@@ -143,6 +144,29 @@ def a_server_without_a_leader_reports_that_it_is_not_serving():
     same((command("ruok", alone), command("isro", alone)), ("imok", "null"))
     for word in ("srvr", "stat", "mntr"):
         same(command(word, alone), "This ZooKeeper instance is not currently serving requests\n")
+
+
+@rule
+def an_expensive_response_is_reused_for_a_second():
+    def count():
+        return int(fields(command("mntr"), "\t")["zk_ephemerals_count"])
+
+    def add(name):
+        same(ann.do(zk.CREATE, zk.create(name.ljust(4000, "x"), b"", zk.EPHEMERAL))[0], zk.OK)
+
+    for i in range(300):
+        add("/many%d" % i)
+    names = ("/more%d" % i for i in itertools.count())
+
+    def misses_a_new_node():
+        before = count()
+        add(next(names))
+        return count() == before
+
+    wait_for(misses_a_new_node, "a response is reused")
+    stale = count()
+    add(next(names))
+    wait_for(lambda: count() > stale, "the response is renewed")
 
 
 run()

@@ -1,4 +1,5 @@
 /* t_client_buffers.c -- the limits on buffers and request slots, whatever the client protocol. */
+#include "core/server/clients/conn_io.h"
 #include "core/server/clients/dispatch.h"
 #include "core/server/clients/input_limit.h"
 #include "core/server/clients/job_builders.h"
@@ -192,6 +193,18 @@ static void freeing_a_connection_counts_against_the_read_budget_in_advance(void)
     end();
 }
 
+static void closing_a_doomed_connection_counts_against_the_turn(void)
+{
+    struct conn *c = begin_with_one();
+    struct shares *all = &c->service->shares;
+
+    shares_next_turn(all);
+    conn_doom(c);
+    conn_resume(c);
+    OK(c->closing && share_spent(all, &c->share) >= CONN_FREE_US);
+    end();
+}
+
 /* The protocol would apply the state of the rejected message to these bytes. */
 static void an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn(void)
 {
@@ -322,6 +335,7 @@ int main(void)
     TEST(responses_count_against_their_user_before_they_are_flushed);
     TEST(the_unread_output_of_an_ending_connection_counts_until_it_closes);
     TEST(freeing_a_connection_counts_against_the_read_budget_in_advance);
+    TEST(closing_a_doomed_connection_counts_against_the_turn);
     TEST(an_ending_connection_keeps_no_input_even_if_it_has_had_its_turn);
     TEST(the_flush_that_exceeds_the_output_limit_closes_a_connection_at_once);
     TEST(an_ending_connection_leaves_large_output_to_the_regular_flush);

@@ -197,6 +197,28 @@ static void finished_steps_that_take_long_are_spread_over_iterations(void)
     }
 }
 
+static void on_slow_request(struct handshake *s)
+{
+    usleep(20000);
+    buf_put_u8(&order, 0);
+}
+
+static void the_budget_is_checked_after_each_step_that_brings_a_request(void)
+{
+    enum { COUNT = 5 };
+
+    begin(0);
+    for (int i = 0; i < COUNT; i++) {
+        take(i, 0, false);
+        steps[i].done = on_slow_request;
+        steps[i].said.len = 4;
+    }
+    (void) fake.run(threads);
+    IS(order.len, 2);
+    end();
+    for (int i = 0; i < COUNT; i++) steps[i].said.len = 0;
+}
+
 static void a_thread_starts_for_each_full_queue_up_to_the_allowed_number(void)
 {
     static const int cases[][2] = {
@@ -265,6 +287,7 @@ int main(void)
     TEST(addresses_take_turns_and_continued_handshakes_come_first);
     TEST(large_handshakes_of_all_addresses_share_one_turn);
     TEST(finished_steps_that_take_long_are_spread_over_iterations);
+    TEST(the_budget_is_checked_after_each_step_that_brings_a_request);
     TEST(a_thread_starts_for_each_full_queue_up_to_the_allowed_number);
     TEST(a_thread_that_the_system_refuses_is_not_requested_again);
     TEST(clients_get_all_cores_but_one_and_other_servers_one_thread);

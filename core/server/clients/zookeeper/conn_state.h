@@ -78,6 +78,13 @@ struct zk_config_node { /* the content of /zookeeper/config (ensemble.h) */
     uint64_t zxid;
 };
 
+enum { ZK_WORDS = 12 };
+
+struct zk_word_reply { /* the latest response to a four-letter command */
+    struct buf text;
+    uint64_t until_ms; /* it is reused before this time */
+};
+
 struct zk_all {
     uint64_t seed;       /* the seed of the hash that derives watch IDs */
     uint64_t refused_ms; /* when a client without TLS was last logged */
@@ -98,6 +105,7 @@ struct zk_all {
     struct list counts;       /* the counts in progress (descendant_count.h) */
     struct list listings;     /* the current listings (large_listing.h) */
     uint32_t listings_count;
+    struct zk_word_reply replies[ZK_WORDS];
 };
 
 static inline struct zk_conn *zk_conn_of(struct conn *c)

@@ -11,6 +11,7 @@
 
 #include "core/base/check.h"
 #include "core/server/clients/authenticate.h"
+#include "core/server/clients/meter.h"
 #include "core/server/clients/read_auth.h"
 #include "core/server/clients/zookeeper/ensemble.h"
 #include "core/server/clients/zookeeper/read_only.h"
@@ -24,6 +25,9 @@
 enum {
     EPHEMERALS_MAX = 10000, /* the most ephemeral nodes to list; each costs a seek */
     DUMP_BYTES_MAX = 8 << 20,
+    EXPENSIVE_STEPS = 1 << 14,
+    TEXT_BYTES_OF_A_STEP = 2, /* to format them */
+    REUSE_MS = 1000,
 };
 
 static const char not_serving[] =
@@ -198,9 +202,10 @@ static uint32_t count_ephemerals(const struct conn *c)
     struct buf key = { 0 };
     uint32_t count = 0;
 
-    while (count < EPHEMERALS_MAX &&
-           kv_next(driver_view(c->service->driver), BYTES_LIT("e"), &key))
-        count++;
+    for (size_t bytes = 0; count < EPHEMERALS_MAX && bytes < DUMP_BYTES_MAX &&
+                           kv_next(driver_view(c->service->driver), BYTES_LIT("e"), &key);
+         bytes += key.len, count++)
+        meter_add_name(c, key.len);
     buf_fini(&key);
     return count;
 }
@@ -337,7 +342,7 @@ static const struct word {
     char name[5];
     enum word_audience audience;
     void (*say)(struct buf *out, struct conn *c);
-} words[] = {
+} words[ZK_WORDS] = {
     { "ruok", FOR_ANYBODY, say_ruok },  { "isro", FOR_ANYBODY, say_isro },
     { "srvr", FOR_MONITORS, say_srvr }, { "stat", FOR_MONITORS, say_stat },
     { "mntr", FOR_MONITORS, say_mntr }, { "conf", FOR_MONITORS, say_conf },
@@ -357,6 +362,24 @@ static bool may_ask(struct conn *c, const struct word *w)
            (w->audience == FOR_MONITORS && conn_is_granted(c, CLUSTER_MONITOR));
 }
 
+/* A command precedes any login, so no user's share limits it. An expensive response is reused instead. */
+static void respond(struct conn *c, const struct word *w)
+{
+    struct zk_word_reply *reply = &((struct zk_all *) c->all)->replies[w - words];
+    const uint64_t now_ms = uv_now(c->service->loop);
+
+    conn_note_slow_input(c);
+    if (now_ms >= reply->until_ms) {
+        buf_fini(&reply->text);
+        meter_begin(c->service);
+        w->say(&reply->text, c);
+        meter_add(c, reply->text.len / TEXT_BYTES_OF_A_STEP);
+        if (w->audience != FOR_ANYBODY) meter_add(c, c->service->conns_count);
+        if (meter_steps(c->service) >= EXPENSIVE_STEPS) reply->until_ms = now_ms + REUSE_MS;
+    }
+    buf_put_bytes_raw(conn_out(c), buf_bytes(&reply->text));
+}
+
 bool zk_four_letter(struct conn *c, struct bytes four)
 {
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
@@ -364,8 +387,7 @@ bool zk_four_letter(struct conn *c, struct bytes four)
 
         if (memcmp(four.ptr, w->name, 4) != 0) continue;
         if (may_ask(c, w)) {
-            conn_note_slow_input(c);
-            w->say(conn_out(c), c);
+            respond(c, w);
         } else {
             buf_printf(conn_out(c), "%s needs the permission `%s` on /\n", w->name,
                        w->audience == FOR_MONITORS ? "monitor" : "admin");

@@ -43,6 +43,7 @@ static void close_all(void *own)
     sasl_users_fini(&((struct zk_all *) own)->sasl.users);
     buf_fini(&((struct zk_all *) own)->config_node.data);
     buf_fini(&((struct zk_all *) own)->scratch);
+    for (int i = 0; i < ZK_WORDS; i++) buf_fini(&((struct zk_all *) own)->replies[i].text);
 }
 
 static void close_conn(struct conn *c)
