@@ -77,6 +77,13 @@ struct full_account {
 struct unflushed {
     uint64_t round; /* as the resolver counts those times */
     uint64_t bytes;
+    bool was_large; /* its latest piece of work */
+};
+
+/* Of the queues that pause together after a large change. */
+struct large_changes {
+    bool has_any;
+    uint64_t until_ms; /* of the latest pause; 0: there was none */
 };
 
 struct user_pace { /* user_pace.h */
@@ -127,12 +134,10 @@ struct user_usage {
     uint64_t
         yielding_timers; /* on the leader: its timers up to this order let others pass */
     struct full_account full;
-    /* On the leader: its transactions that changed very much, and the end of their pause. */
-    struct unflushed large_changes;
-    uint64_t large_changes_ms;
-    struct user_pace pace;       /* of its requests */
-    struct user_pace woken_pace; /* of its woken calls, on the leader */
-    struct user_pace timer_pace; /* of the timers of its recipes, on the leader */
+    struct large_changes large_changes; /* on the leader */
+    struct user_pace pace;              /* of its requests */
+    struct user_pace woken_pace;        /* of its woken calls, on the leader */
+    struct user_pace timer_pace;        /* of the timers of its recipes, on the leader */
     /* Likewise of its migrations, its due sessions, and its sessions that end in steps. */
     struct user_pace migration_pace, ending_paces[2];
 };

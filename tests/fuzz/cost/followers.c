@@ -85,7 +85,11 @@ void late_batch(struct client *c)
 }
 
 static const char CHANGES[] =
-    "local m = {}\n"
+    "local m = { on = { { path = '/a/fuses/*', react = '_gone' } } }\n"
+    "function m._gone(tx, e) if e.kind == 'delete' then m.touch(tx, tonumber(e.before)) "
+    "end end\n"
+    "function m.fuse(tx, n)\n"
+    "  tx:create('/a/fuses/' .. n, tostring(n), { parents = true, ttl = 1 }) end\n"
     "function m.fill(tx, n) tx:create('/a/large/' .. n, ('x'):rep(1000):rep(1000), "
     "{ parents = true }) end\n"
     "function m.touch(tx, n)\n"
@@ -112,6 +116,7 @@ void large_changes(struct client *c)
     enum { NODES = 90, FLUSH_MS = 300 };
     struct node changed;
 
+    if (node_find(cluster_view(), BYTES_LIT("/a/changed"), &changed)) return;
     deploy(c, "app_changes", BYTES_LIT(CHANGES));
     for (uint32_t i = 1; i <= NODES; i++) call(c, "app_changes.fill", i);
     traffic_allow(4 * (int64_t) STEP_WORK);
@@ -121,8 +126,10 @@ void large_changes(struct client *c)
     traffic_begin(&clients[CLIENT_NEIGHBOUR]);
     put_node(&clients[CLIENT_NEIGHBOUR], BYTES_LIT("/n"), BYTES_LIT(""));
     flush(&clients[CLIENT_NEIGHBOUR]);
-    call(c, "app_changes.timer", 1);
-    call(c, "app_changes.touch", 2);
+    const bool has_expiries = one_in(2);
+
+    call(c, has_expiries ? "app_changes.fuse" : "app_changes.timer", 1);
+    call(c, has_expiries ? "app_changes.fuse" : "app_changes.touch", 2);
     traffic_deliver(c);
     traffic_wait(FLUSH_MS);
     if (input_has_user_limits &&

@@ -44,6 +44,14 @@ static inline void put_as(uint64_t team, const char *name, const char *source)
     "join = function(tx) tx:call('registry.join', { path = '/groups/' .. tx.id, id = 'a'," \
     "  health_timeout = 5000 }) end }"
 
+static inline void create_with_ttl(const char *path, uint64_t ttl_ms)
+{
+    struct want w = want(WANT_CREATE_AS, path, "");
+
+    w.ttl_ms = ttl_ms;
+    IS(answer(send_wants(&w, 1))->code, 0);
+}
+
 static inline uint64_t children_at(const char *path)
 {
     struct node n;

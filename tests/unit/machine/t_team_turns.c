@@ -2,7 +2,6 @@
  *
  * Method: a slow function uses up a tick, and with t.rounds_max = 1 each step of virtual time is
  * one tick. */
-#include "core/access/user_pace.h"
 #include "core/machine/later_share.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/inside.h"
@@ -248,14 +247,6 @@ static void many_cheap_registry_timers_run_between_two_steps_of_a_slow_timer(voi
     end();
 }
 
-static void create_with_ttl(const char *path, uint64_t ttl_ms)
-{
-    struct want w = want(WANT_CREATE_AS, path, "");
-
-    w.ttl_ms = ttl_ms;
-    IS(answer(send_wants(&w, 1))->code, 0);
-}
-
 static void overtake_expiries_whose_trigger(const char *does)
 {
     enum { NODES = 1000 };
@@ -310,53 +301,6 @@ static void cheap_timers_that_change_large_nodes_wait_for_the_flush(void)
     begin_flush_pause();
     trial_advance(&t, 200);
     OK(children_at("/done") > 0 && children_at("/done") < 4);
-    end();
-}
-
-/* Its call changes 16 MB, and sets a timer that changes next to nothing. */
-static void make_large_change(size_t unflushed_bytes_max)
-{
-    static char large[500000];
-    static struct user_shares shares;
-
-    begin();
-    shares = (struct user_shares){ .max[SHARE_WORK] = 100 };
-    create("/pay", "");
-    create("/pay/large", "");
-    memset(large, 'x', sizeof large - 1);
-    for (int i = 1; i <= 32; i++) create(formatted("/pay/large/%d", i), large);
-    const uint64_t pay = open_team("pay");
-
-    put_as(pay, "pay_a",
-           "return { f = function(tx) for i = 1, 32 do tx:touch('/pay/large/' .. i) end\n"
-           "tx:later(1, '_f') end, _f = function(tx) tx:create('/pay/done', 'yes') end }");
-    t.resolver->shares = &shares;
-    t.resolver->unflushed_bytes_max = unflushed_bytes_max;
-    pace_note_active(&shares, NULL, t.resolver->now_ms);
-    IS(answer(start_call(pay, "pay_a", "f"))->code, 0);
-}
-
-static void a_large_change_pauses_its_users_other_queues_until_the_flush(void)
-{
-    make_large_change(1);
-    create("/other", "");
-    trial_advance(&t, 2000);
-    STR(data("/pay/done"), "none");
-    t.resolver->unflushed_bytes_max = SIZE_MAX;
-    trial_advance(&t, 100);
-    STR(data("/pay/done"), "yes");
-    t.resolver->shares = NULL;
-    end();
-}
-
-static void a_large_change_leaves_the_followers_time_for_their_flush(void)
-{
-    make_large_change(SIZE_MAX);
-    trial_advance(&t, 900);
-    STR(data("/pay/done"), "none");
-    trial_advance(&t, 200);
-    STR(data("/pay/done"), "yes");
-    t.resolver->shares = NULL;
     end();
 }
 
@@ -730,8 +674,6 @@ int main(void)
     TEST(many_cheap_registry_timers_run_between_two_steps_of_a_slow_timer);
     TEST(a_node_without_triggers_overtakes_a_thousand_slow_expiries_in_one_tick);
     TEST(cheap_timers_that_change_large_nodes_wait_for_the_flush);
-    TEST(a_large_change_pauses_its_users_other_queues_until_the_flush);
-    TEST(a_large_change_leaves_the_followers_time_for_their_flush);
     TEST(a_node_without_triggers_expires_while_others_wait_for_the_flush);
     TEST(no_node_expires_before_a_new_leader_has_loaded_all_triggers);
     TEST(a_registry_timer_that_awaits_a_recall_lets_those_of_other_users_pass);

@@ -17,6 +17,22 @@ enum {
     ALLOWANCE_WINDOW_MS = 250,  /* for each turn's fuel */
 };
 
+static struct large_changes *large_changes_of(struct resolver *r, struct user_usage *u,
+                                              const struct user_pace *pace)
+{
+    if (u != NULL) return &u->large_changes;
+    return pace == &r->retries_pace ? &r->large_timers : NULL;
+}
+
+static struct large_changes *large_changes_of_nobody(struct resolver *r,
+                                                     enum unpaced_kind kind)
+{
+    if (kind == UNPACED_EXPIRIES || kind == UNPACED_BYPASSING) return &r->large_expiries;
+    if (kind == UNPACED_TIMERS || kind == UNPACED_RETRIES || kind == UNPACED_MIGRATIONS)
+        return &r->large_timers;
+    return NULL;
+}
+
 static struct paced_work begin(struct resolver *r, struct user_usage *u,
                                struct user_pace *pace)
 {
@@ -25,6 +41,7 @@ static struct paced_work begin(struct resolver *r, struct user_usage *u,
     return (struct paced_work){ .user = u,
                                 .pace = pace,
                                 .unflushed = &pace->unflushed,
+                                .large = large_changes_of(r, u, pace),
                                 .fuel = resolver_fuel(r),
                                 .began_cpu_ms = quarantine_cpu_ms(r->quarantine),
                                 .batch_bytes = r->txns.len,
@@ -74,6 +91,7 @@ struct paced_work pacing_of_nobody(struct resolver *r, enum unpaced_kind kind)
     r->prefetches.user = 0;
     r->payer = NULL;
     return (struct paced_work){ .unflushed = &r->unflushed_of[kind],
+                                .large = large_changes_of_nobody(r, kind),
                                 .pending_bytes = r->pending.bytes };
 }
 
@@ -239,12 +257,17 @@ void pacing_spend_allowance(const struct resolver *r, struct user_allowance *a,
     a->fuel += fuel;
 }
 
+static size_t unflushed_bytes(const struct resolver *r)
+{
+    return r->machine->applied->bytes + r->pending.bytes;
+}
+
 bool pacing_flush_is_behind(const struct resolver *r)
 {
     const size_t bytes_max =
         r->full ? r->unflushed_bytes_max / FULL_DISK_DIVISOR : r->unflushed_bytes_max;
 
-    return r->machine->applied->bytes + r->pending.bytes >= bytes_max;
+    return unflushed_bytes(r) >= bytes_max;
 }
 
 static bool awaits_flush(struct resolver *r, const struct unflushed *added)
@@ -256,42 +279,52 @@ static bool awaits_flush(struct resolver *r, const struct unflushed *added)
     return added->round == r->unflushed_round && added->bytes >= UNFLUSHED_FREE_BYTES;
 }
 
-/* Otherwise each of the user's queues could add a large change before the flush. The pause by time
- * protects slower followers, and the syncs of a log that shares the disk. */
-static bool awaits_large_change(struct resolver *r, const struct user_usage *u)
+/* The queue that made the change waits a little longer, or it would starve the others. */
+static bool awaits_large_change(const struct resolver *r, struct large_changes *large,
+                                const struct unflushed *added)
 {
-    return u != NULL && u->large_changes.bytes > 0 &&
-           (r->now_ms < u->large_changes_ms || awaits_flush(r, &u->large_changes));
+    enum { EXTRA_MS = 100 };
+
+    if (large == NULL || !large->has_any) return false;
+    if (unflushed_bytes(r) / 2 >= r->unflushed_bytes_max && large->until_ms <= r->now_ms)
+        large->until_ms = r->now_ms + 1;
+    return large->until_ms != 0 &&
+           r->now_ms < large->until_ms + (added->was_large ? EXTRA_MS : 0);
 }
 
-static void add_unflushed(const struct resolver *r, struct unflushed *added, size_t bytes)
+/* The pause by time protects slower followers, and the syncs of a log that shares the disk. */
+static void note_large_change(const struct resolver *r, const struct paced_work *w,
+                              size_t bytes)
 {
-    if (added->round != r->unflushed_round)
-        *added = (struct unflushed){ r->unflushed_round, 0 };
-    added->bytes += bytes;
+    w->large->has_any = true;
+    if (r->shares != NULL && pace_is_limited(r->shares, w->user, r->now_ms))
+        w->large->until_ms = r->now_ms + bytes / FLUSHED_BYTES_OF_A_MS;
 }
 
 void pacing_count_unflushed(const struct resolver *r, const struct paced_work *w)
 {
+    struct unflushed *added = w->unflushed;
     const size_t bytes =
         r->pending.bytes > w->pending_bytes ? r->pending.bytes - w->pending_bytes : 0;
 
-    add_unflushed(r, w->unflushed, bytes);
-    if (w->user == NULL || bytes < LARGE_CHANGE_BYTES) return;
-    add_unflushed(r, &w->user->large_changes, bytes);
-    if (r->shares != NULL && pace_is_limited(r->shares, w->user, r->now_ms))
-        w->user->large_changes_ms = r->now_ms + bytes / FLUSHED_BYTES_OF_A_MS;
+    if (added->round != r->unflushed_round)
+        *added = (struct unflushed){ .round = r->unflushed_round };
+    added->bytes += bytes;
+    added->was_large = bytes >= LARGE_CHANGE_BYTES;
+    if (added->was_large && w->large != NULL) note_large_change(r, w, bytes);
 }
 
-bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u,
-                          enum ending_stage stage)
+bool pacing_pauses_ending(struct resolver *r, struct user_usage *u, enum ending_stage stage)
 {
     const struct user_pace *pace =
         u == NULL || r->shares == NULL ? NULL : &u->ending_paces[stage];
 
-    if (!awaits_flush(r, pace == NULL ? &r->unflushed_of[UNPACED_SESSION_ENDS]
-                                      : &pace->unflushed))
-        return pace != NULL && must_wait(r, u, pace);
+    if (pace == NULL) {
+        if (!awaits_flush(r, &r->unflushed_of[UNPACED_SESSION_ENDS])) return false;
+    } else if (!awaits_flush(r, &pace->unflushed) &&
+               !awaits_large_change(r, &u->large_changes, &pace->unflushed)) {
+        return must_wait(r, u, pace);
+    }
     if (r->shares != NULL) r->shares->pausing = true;
     return true;
 }
@@ -306,7 +339,7 @@ static bool awaits_rules(struct resolver *r, const struct paced_work *w)
 static bool must_pause(struct resolver *r, const struct paced_work *w)
 {
     if (awaits_rules(r, w) || awaits_flush(r, w->unflushed) ||
-        awaits_large_change(r, w->user) || w->awaits_cleanup) {
+        awaits_large_change(r, w->large, w->unflushed) || w->awaits_cleanup) {
         if (r->shares != NULL) r->shares->pausing = true;
         return true;
     }

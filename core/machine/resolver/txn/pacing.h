@@ -3,8 +3,11 @@
  * It also keeps the changes from outrunning the state's flush. A small request can change many large
  * cells, so the log's backlog does not slow it down. While the pending and the unflushed cells exceed
  * `unflushed_bytes_max`, each queue of work that has added more than a little is paused. Other users
- * go on. Work without a user shares one queue of each kind. A very large change pauses all queues of its
- * user, except for the ends of sessions.
+ * go on. Work without a user shares one queue of each kind.
+ *
+ * A single transaction can change 64 MiB, and each queue could add one before the flush. So a large
+ * change pauses all queues of its user. Without a user, it pauses all expiries that may fire
+ * triggers, or all timers and migrations.
  *
  * Work that needs a user's large rules compiled is paused once the turn has compiled enough. */
 #ifndef CORE_MACHINE_RESOLVER_PACING_H
@@ -17,6 +20,7 @@ struct paced_work {
     struct user_usage *user;
     struct user_pace *pace; /* NULL: it is not limited */
     struct unflushed *unflushed;
+    struct large_changes *large;       /* NULL: they do not pause it */
     uint64_t fuel;                     /* of the resolver when the work began */
     size_t batch_bytes, pending_bytes; /* likewise */
     bool awaits_cleanup, awaits_rules;
@@ -42,7 +46,7 @@ struct paced_work pacing_of_migration(struct resolver *r, struct bytes recipe);
 enum ending_stage { ENDING_FIRST, ENDING_LATER };
 struct paced_work pacing_of_ending(struct resolver *r, struct user_usage *u,
                                    enum ending_stage stage);
-bool pacing_pauses_ending(struct resolver *r, const struct user_usage *u,
+bool pacing_pauses_ending(struct resolver *r, struct user_usage *u,
                           enum ending_stage stage);
 /* The triggers of an expiry can belong to several owners, so no user pays. Instead, expiries that
  * fire triggers yield to active users after they have taken `cpu_ms`. */

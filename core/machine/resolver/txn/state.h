@@ -162,8 +162,9 @@ struct resolver {
     size_t unflushed_bytes_max;
     uint64_t unflushed_round;
     struct unflushed unflushed_of[UNPACED_KINDS];
-    struct tx tx;                      /* the transaction at hand */
-    struct zookeeper_write *zookeeper; /* of that transaction */
+    struct large_changes large_expiries, large_timers; /* of no user */
+    struct tx tx;                                      /* the transaction at hand */
+    struct zookeeper_write *zookeeper;                 /* of that transaction */
     size_t triggering_op; /* the offset in tx.ops of the op whose triggers ran last */
     struct legacy_acls legacy_acls;       /* of pending */
     struct subtree_prefetches prefetches; /* of pending */
