@@ -5,11 +5,16 @@
 
 #include "core/tree/node.h"
 
-enum { DIGITS_MAX = 18 }; /* fit into an int64_t */
+enum {
+    DIGITS_MAX = 18,               /* fit into an int64_t */
+    SEARCHED_BYTES_MAX = 32 << 10, /* a user who makes backups can store anything */
+};
 
 static const uint8_t *find(struct bytes json, const char *text)
 {
-    return json.len == 0 ? NULL : memmem(json.ptr, json.len, text, strlen(text));
+    const size_t len = json.len < SEARCHED_BYTES_MAX ? json.len : SEARCHED_BYTES_MAX;
+
+    return len == 0 ? NULL : memmem(json.ptr, len, text, strlen(text));
 }
 
 uint64_t last_backup_number(struct bytes json, const char *name)

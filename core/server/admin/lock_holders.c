@@ -4,7 +4,7 @@
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 
-/* The maximum number of bytes of node data that one page of results loads. */
+/* The maximum number of bytes of nodes that one page of results loads. */
 enum { PAGE_READ_BYTES_MAX = 16 << 20, PAGE_SLOW_SEEKS_US_MAX = 50000 };
 /* A path is compared in each seek, and escaped in the response. */
 enum { PATH_BYTE_WEIGHT = 32 };
@@ -58,7 +58,7 @@ static uint64_t count_children(struct kv_view *v, struct bytes of, const char *d
     const uint64_t count = path.len <= PATH_BYTES_MAX && node_read(v, buf_bytes(&path), &n)
                                ? (uint64_t) node_stat(&n).num_children
                                : 0;
-    *bytes += n.data.len;
+    *bytes += node_bytes(&n);
     buf_fini(&path);
     return count;
 }
@@ -99,7 +99,7 @@ bool lock_holders_each(struct kv_view *v, struct buf *after, lock_holder_fn each
         h.session = stat.ephemeral_owner;
         h.token = stat.czxid;
         h.since_ms = stat.ctime;
-        bytes += stat.data_length;
+        bytes += node_bytes(&n);
         h.waiting = count_waiting(v, h.path, &bytes);
         each(ctx, &h);
     }

@@ -450,6 +450,16 @@ static void a_survey_finds_the_highest_gap_among_unsorted_and_nested_files(void)
     IS(fcntl(unused, F_GETFD), -1);
 }
 
+static void only_the_start_of_a_backup_record_is_searched(void)
+{
+    struct buf json = { 0 };
+
+    buf_printf(&json, "{\"slot\":7,%*s\"bytes\":9}", 1 << 20, "");
+    IS(last_backup_number(buf_bytes(&json), "slot"), 7);
+    IS(last_backup_number(buf_bytes(&json), "bytes"), 0);
+    buf_fini(&json);
+}
+
 int main(void)
 {
     if (!scratch_make(folder, sizeof folder, "archive")) return 1;
@@ -464,6 +474,7 @@ int main(void)
     TEST(a_server_without_state_archives_nothing_until_it_has_one);
     TEST(a_stopping_server_writes_every_slot_that_the_directory_lacks);
     TEST(a_survey_finds_the_highest_gap_among_unsorted_and_nested_files);
+    TEST(only_the_start_of_a_backup_record_is_searched);
     scratch_wipe(folder);
     buf_fini(&created);
     return tap_done();
