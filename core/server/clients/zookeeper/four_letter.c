@@ -312,11 +312,13 @@ static void say_wchs(struct buf *out, struct conn *c)
 
 static void say_wchc(struct buf *out, struct conn *c)
 {
+    meter_add(c, watch_count(&c->service->feed.watches));
     zk_put_watch_report(out, c, true);
 }
 
 static void say_wchp(struct buf *out, struct conn *c)
 {
+    meter_add(c, watch_count(&c->service->feed.watches));
     zk_put_watch_report(out, c, false);
 }
 
@@ -365,12 +367,15 @@ static bool may_ask(struct conn *c, const struct word *w)
 /* A command precedes any login, so no user's share limits it. An expensive response is reused instead. */
 static void respond(struct conn *c, const struct word *w)
 {
-    struct zk_word_reply *reply = &((struct zk_all *) c->all)->replies[w - words];
+    struct zk_word_reply *all = ((struct zk_all *) c->all)->replies,
+                         *reply = &all[w - words];
     const uint64_t now_ms = uv_now(c->service->loop);
 
     conn_note_slow_input(c);
+    for (int i = 0; i < ZK_WORDS; i++) {
+        if (now_ms >= all[i].until_ms) buf_fini(&all[i].text);
+    }
     if (now_ms >= reply->until_ms) {
-        buf_fini(&reply->text);
         meter_begin(c->service);
         w->say(&reply->text, c);
         meter_add(c, reply->text.len / TEXT_BYTES_OF_A_STEP);
