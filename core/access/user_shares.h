@@ -77,13 +77,15 @@ struct full_account {
 struct unflushed {
     uint64_t round; /* as the resolver counts those times */
     uint64_t bytes;
-    bool was_large; /* its latest piece of work */
+    uint64_t large_number,
+        large_until_ms; /* of its latest large change, and how long that counts */
 };
 
-/* Of the queues that pause together after a large change. */
+/* Of the queues that share a pause after large changes. */
 struct large_changes {
-    bool has_any;
-    uint64_t until_ms; /* of the latest pause; 0: there was none */
+    uint64_t count;
+    uint64_t recent_until_ms; /* the latest one may be unflushed until then */
+    uint64_t until_ms;        /* of the latest pause; 0: there was none */
 };
 
 struct user_pace { /* user_pace.h */

@@ -240,8 +240,9 @@ void nodes_expire_awaited(struct resolver *r)
         const struct parked_call *c = calls_take_turn(r);
 
         if (!awaited_due(r, c, &key)) continue;
-        const struct paced_work work = pacing_of_woken(r, c->account);
+        struct paced_work work = pacing_of_woken(r, c->account);
 
+        work.large = &r->large_expiries; /* the triggers may be another team's */
         if (pacing_pauses(r, &work)) continue;
         (void) node_try(r, buf_bytes(&key), &skipped, IN_TURN);
         pacing_charge(r, &work, 0);

@@ -94,11 +94,8 @@ static const char CHANGES[] =
     "{ parents = true }) end\n"
     "function m.touch(tx, n)\n"
     "  for i = 1, 30 do tx:touch('/a/large/' .. 30 * n + i) end\n"
-    "  tx:create('/a/changed/' .. n, '', { parents = true }) end\n"
+    "  tx:create('/a/changed/n', '', { parents = true, sequential = true }) end\n"
     "function m.timer(tx, n) tx:later(1, 'touch', n) end\n"
-    "function m.woken(tx, n)\n"
-    "  if not tx:exists('/a/changed') then return tx:wait() end\n"
-    "  m.touch(tx, n) end\n"
     "return m";
 
 static void call(struct client *c, const char *function, uint32_t argument)
@@ -111,29 +108,34 @@ static void call(struct client *c, const char *function, uint32_t argument)
     send_write(c, METHOD_CALL, &params);
 }
 
-void large_changes(struct client *c)
+static uint32_t changes_so_far(void)
 {
-    enum { NODES = 90, FLUSH_MS = 300 };
     struct node changed;
 
-    if (node_find(cluster_view(), BYTES_LIT("/a/changed"), &changed)) return;
+    return node_find(cluster_view(), BYTES_LIT("/a/changed"), &changed)
+               ? (uint32_t) changed.children
+               : 0;
+}
+
+/* The first large change of each queue is not delayed. */
+void large_changes(struct client *c)
+{
+    enum { NODES = 90, FLUSH_MS = 400, QUEUES = 4 };
+
+    if (changes_so_far() > 0) return;
     deploy(c, "app_changes", BYTES_LIT(CHANGES));
     for (uint32_t i = 1; i <= NODES; i++) call(c, "app_changes.fill", i);
     traffic_allow(4 * (int64_t) STEP_WORK);
-    call(c, "app_changes.woken", 0);
     flush(c);
     /* A user who is alone is not paused. */
     traffic_begin(&clients[CLIENT_NEIGHBOUR]);
     put_node(&clients[CLIENT_NEIGHBOUR], BYTES_LIT("/n"), BYTES_LIT(""));
     flush(&clients[CLIENT_NEIGHBOUR]);
-    const bool has_expiries = one_in(2);
-
-    call(c, has_expiries ? "app_changes.fuse" : "app_changes.timer", 1);
-    call(c, has_expiries ? "app_changes.fuse" : "app_changes.touch", 2);
+    for (uint32_t i = 0; i < 3; i++) call(c, "app_changes.timer", i);
+    for (uint32_t i = 0; i < 3; i++) call(c, "app_changes.fuse", i);
+    for (uint32_t i = 0; i < 3; i++) call(c, "app_changes.touch", i);
     traffic_deliver(c);
     traffic_wait(FLUSH_MS);
-    if (input_has_user_limits &&
-        node_find(cluster_view(), BYTES_LIT("/a/changed"), &changed) &&
-        changed.children > 2)
-        oracles_report("outrun flush", "one user has changed 90 MB within 300 ms");
+    if (input_has_user_limits && changes_so_far() > QUEUES)
+        oracles_report("outrun flush", "one user has changed 150 MB within 400 ms");
 }

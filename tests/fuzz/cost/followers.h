@@ -8,7 +8,7 @@
 void audited_copies(struct client *c);
 /* Expensive transactions overtake one batch on its way to a follower. */
 void late_batch(struct client *c);
-/* Requests, timers, woken calls and expiries each change dozens of large nodes, which must be flushed. */
+/* Requests, timers and expiries each change dozens of large nodes, which must be flushed. */
 void large_changes(struct client *c);
 
 #endif

@@ -379,7 +379,7 @@ static void requests_that_await_a_flush_do_not_delay_the_timeout_of_another_sess
     const uint64_t bytes_max = g.resolver->unflushed_bytes_max;
 
     g.resolver->unflushed_bytes_max = 0;
-    g.resolver->unflushed_of[UNPACED_REQUESTS] = (struct unflushed){ g.resolver->unflushed_round, 1 << 30, false };
+    g.resolver->unflushed_of[UNPACED_REQUESTS] = (struct unflushed){ .round = g.resolver->unflushed_round, .bytes = 1 << 30 };
     rig_create(&g, id(a, 1), "/x", 0);
     rig_pass(&g, 3001);
     rig_settle(&g);

@@ -8,7 +8,10 @@ enum {
     BYTES_OF_A_US = 128, /* to copy, encrypt, send, log and apply them */
     SLOW_RETRY_US = 2000,
     UNFLUSHED_FREE_BYTES = 1 << 20,
-    LARGE_CHANGE_BYTES = 4 << 20,     /* more than a transaction can write */
+    LARGE_CHANGE_BYTES = 4 << 20, /* more than a transaction can write */
+    LARGE_CHANGE_MS =
+        10000, /* for which it marks its queue, and the longest pause by time */
+    LARGE_FLUSH_MS_MAX = 30000,
     FLUSHED_BYTES_OF_A_MS = 16 << 10, /* about the rate of large writes */
     /* Of `unflushed_bytes_max`, so that the reserve can take a flush. What remains must still
      * make the state begin one. */
@@ -279,26 +282,38 @@ static bool awaits_flush(struct resolver *r, const struct unflushed *added)
     return added->round == r->unflushed_round && added->bytes >= UNFLUSHED_FREE_BYTES;
 }
 
-/* The queue that made the change waits a little longer, or it would starve the others. */
+/* A queue without large changes of its own waits only while the flush is far behind. Of the others,
+ * the one whose change is oldest goes first, or the order of the tick would starve some. */
 static bool awaits_large_change(const struct resolver *r, struct large_changes *large,
                                 const struct unflushed *added)
 {
-    enum { EXTRA_MS = 100 };
+    enum { PLACES = 6, PLACE_MS = 20 };
 
-    if (large == NULL || !large->has_any) return false;
-    if (unflushed_bytes(r) / 2 >= r->unflushed_bytes_max && large->until_ms <= r->now_ms)
-        large->until_ms = r->now_ms + 1;
-    return large->until_ms != 0 &&
-           r->now_ms < large->until_ms + (added->was_large ? EXTRA_MS : 0);
+    if (large == NULL || r->now_ms >= large->recent_until_ms) return false;
+    if (unflushed_bytes(r) / 2 >= r->unflushed_bytes_max) {
+        if (large->until_ms < r->now_ms) large->until_ms = r->now_ms;
+        return true;
+    }
+    if (r->now_ms >= added->large_until_ms || large->until_ms == 0) return false;
+    const uint64_t age = large->count - added->large_number;
+
+    return r->now_ms < large->until_ms + (age < PLACES ? PLACES - age : 0) * PLACE_MS;
 }
 
 /* The pause by time protects slower followers, and the syncs of a log that shares the disk. */
 static void note_large_change(const struct resolver *r, const struct paced_work *w,
                               size_t bytes)
 {
-    w->large->has_any = true;
-    if (r->shares != NULL && pace_is_limited(r->shares, w->user, r->now_ms))
-        w->large->until_ms = r->now_ms + bytes / FLUSHED_BYTES_OF_A_MS;
+    struct large_changes *large = w->large;
+
+    w->unflushed->large_number = ++large->count;
+    w->unflushed->large_until_ms = r->now_ms + LARGE_CHANGE_MS;
+    large->recent_until_ms = r->now_ms + LARGE_FLUSH_MS_MAX;
+    if (r->shares == NULL || !pace_is_limited(r->shares, w->user, r->now_ms)) return;
+    if (large->until_ms < r->now_ms) large->until_ms = r->now_ms;
+    large->until_ms += bytes / FLUSHED_BYTES_OF_A_MS;
+    if (large->until_ms > r->now_ms + LARGE_CHANGE_MS)
+        large->until_ms = r->now_ms + LARGE_CHANGE_MS;
 }
 
 void pacing_count_unflushed(const struct resolver *r, const struct paced_work *w)
@@ -307,11 +322,9 @@ void pacing_count_unflushed(const struct resolver *r, const struct paced_work *w
     const size_t bytes =
         r->pending.bytes > w->pending_bytes ? r->pending.bytes - w->pending_bytes : 0;
 
-    if (added->round != r->unflushed_round)
-        *added = (struct unflushed){ .round = r->unflushed_round };
-    added->bytes += bytes;
-    added->was_large = bytes >= LARGE_CHANGE_BYTES;
-    if (added->was_large && w->large != NULL) note_large_change(r, w, bytes);
+    added->bytes = (added->round == r->unflushed_round ? added->bytes : 0) + bytes;
+    added->round = r->unflushed_round;
+    if (bytes >= LARGE_CHANGE_BYTES && w->large != NULL) note_large_change(r, w, bytes);
 }
 
 bool pacing_pauses_ending(struct resolver *r, struct user_usage *u, enum ending_stage stage)

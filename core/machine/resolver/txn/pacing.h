@@ -5,9 +5,10 @@
  * `unflushed_bytes_max`, each queue of work that has added more than a little is paused. Other users
  * go on. Work without a user shares one queue of each kind.
  *
- * A single transaction can change 64 MiB, and each queue could add one before the flush. So a large
- * change pauses all queues of its user. Without a user, it pauses all expiries that may fire
- * triggers, or all timers and migrations.
+ * A single transaction can change 64 MiB, and each queue could add one before the flush. So after a large
+ * change, all queues of its user wait at twice that limit, and those that make large changes share a
+ * rate. Without a user, the expiries that may fire triggers form such a group, and so do the timers
+ * and migrations.
  *
  * Work that needs a user's large rules compiled is paused once the turn has compiled enough. */
 #ifndef CORE_MACHINE_RESOLVER_PACING_H
