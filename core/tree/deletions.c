@@ -17,8 +17,11 @@ void deletions_fini(struct deletions *d)
 
 void deletions_clear(struct deletions *d)
 {
+    enum { KEPT_BYTES_MAX = 1 << 20 };
+
     buf_clear(&d->nodes);
-    buf_clear(&d->acls);
+    if (d->acls.cap > KEPT_BYTES_MAX) buf_fini(&d->acls);
+    else buf_clear(&d->acls);
 }
 
 void deletions_add(struct deletions *d, struct bytes path, const struct node *n)

@@ -81,7 +81,7 @@ static void charge(struct change *c, uint64_t cost)
 /* For a node whose data stays: the whole cell is stored and hashed again all the same. */
 static void rewrite_node(struct change *c, const struct node *n)
 {
-    charge(c, node_bytes(n));
+    charge(c, node_bytes(n) * (c->context->holds_much ? COST_OF_UNCACHED_BYTE : 1));
     put_node(c, n);
 }
 

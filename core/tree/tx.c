@@ -50,6 +50,7 @@ void tx_reset(struct tx *t)
     buf_clear(&t->authors);
     t->overdraft = OVERDRAFT_NONE;
     t->ops_count = t->ops_max = t->subtree_ops = t->cleanup_ops = t->level = 0;
+    t->held_around = 0;
     t->zxid = t->session = t->clock_ms = t->clock_lag_ms = t->cost = 0;
     t->time_ms = 0;
     t->tally = (struct tree_tally){ 0 };
@@ -202,13 +203,15 @@ void tx_append_session(struct tx *t, const struct op *op)
 
 static void append(struct tx *t, const struct op *op, struct buf *emptied)
 {
+    const size_t held = t->held_around + t->over.bytes;
     uint64_t cost = 0;
     const struct tree_context c = { .zxid = t->zxid,
                                     .time_ms = t->time_ms,
                                     .clock_ms = t->clock_ms,
                                     .tally = &t->tally,
                                     .emptied = emptied,
-                                    .cost = &cost };
+                                    .cost = &cost,
+                                    .holds_much = held > TX_CACHED_BYTES_MAX };
 
     /* The log first: the op may borrow from a cell that its effect replaces. */
     tx_append_session(t, op);

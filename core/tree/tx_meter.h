@@ -30,6 +30,9 @@ enum {
     /* The reserve of a full disk must take the flush, so only one large change may await it. */
     TX_HELD_BYTES_FULL_MAX = 4 << 20,
     TX_HELD_BYTES_BEHIND_MAX = 2 << 20,
+    TX_CACHED_BYTES_MAX =
+        4 << 20, /* of changed cells; beyond it, rewriting one is slower */
+    COST_OF_UNCACHED_BYTE = 4,
     TX_MARKS_MAX = 150000, /* its own deletions that its seeks pass */
     TX_SLOW_SEEKS_US_MAX = 150000,
     COST_OF_LOADED_BYTE = TX_COST_MAX / TX_LOADED_BYTES_MAX,
@@ -44,10 +47,11 @@ enum {
         128 << 10, /* one unit of `tx.work`, 20 us with the leader's copies */
 };
 
-/* A server that does not have the node in its cache reads it from the database. */
+/* A server that does not have the node in its cache reads it from the database. A deletion also
+ * copies the ACL to new memory (deletions.h). */
 static inline uint64_t cost_of_load(const struct node *n)
 {
-    return COST_OF_LOADED_BYTE * node_bytes(n);
+    return COST_OF_LOADED_BYTE * (node_bytes(n) + 2 * n->acl.len);
 }
 
 /* Of an ephemeral node that a copy leaves out. No limit on operations counts it. */

@@ -39,6 +39,7 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->bytes_before = around->bytes_before;
     t->work = around->work;
     t->cost = around->cost;
+    t->held_around = around->held_around + around->over.bytes;
     t->seeks_before_us = around->seeks_before_us;
     t->prefetches = around->prefetches;
     t->session = around->session;

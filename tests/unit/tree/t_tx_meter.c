@@ -53,6 +53,25 @@ static void children_of_a_large_parent_are_limited_by_its_size(void)
     OK(t.why.len > 0);
 }
 
+static void large_parents_in_rotation_cost_more_than_one(void)
+{
+    enum { PARENTS = 12 };
+    char parents[PARENTS][16];
+    int count = 0;
+
+    fresh();
+    for (int i = 0; i < PARENTS; i++) {
+        snprintf(parents[i], sizeof parents[i], "/p%d", i);
+        plant(parents[i], 0, 0);
+        enlarge(parents[i], MIB);
+    }
+    t.ops_max = CALL_OPS_MAX;
+    while (tx_create(&t, child(parents[count % PARENTS], count), BYTES_LIT(""), 0,
+                     &created) == 0)
+        count++;
+    OK(count > TX_COST_MAX / MIB / 4 && count < TX_COST_MAX / MIB / 3);
+}
+
 static void a_sequence_counter_that_is_high_enough_still_costs_its_node(void)
 {
     int count = 0;
@@ -311,6 +330,20 @@ static void a_new_acl_costs_more_than_a_change_in_place(void)
     OK(tx_append_acl(&t, BYTES_LIT("/p"),
                      (struct node_acl){ .list = bytes_of(large, 10) }));
     OK(t.cost >= COST_OF_LOADED_BYTE * MIB);
+}
+
+static void a_deleted_acl_costs_more_than_data(void)
+{
+    enum { ACL_BYTES = 16000 };
+
+    fresh();
+    plant("/p", 0, 0);
+    t.level = LEVEL_0_3;
+    OK(tx_append_acl(&t, BYTES_LIT("/p"),
+                     (struct node_acl){ .list = bytes_of(large, ACL_BYTES) }));
+    keep_tx();
+    IS(tx_delete(&t, BYTES_LIT("/p"), -1), 0);
+    OK(t.cost >= 3 * COST_OF_LOADED_BYTE * ACL_BYTES);
 }
 
 static void each_change_pays_for_deeply_nested_quotas(void)
@@ -688,6 +721,7 @@ int main(void)
     for (size_t i = 0; i < sizeof large; i++) large[i] = (uint8_t) (i % 251);
     begin();
     TEST(children_of_a_large_parent_are_limited_by_its_size);
+    TEST(large_parents_in_rotation_cost_more_than_one);
     TEST(a_sequence_counter_that_is_high_enough_still_costs_its_node);
     TEST(a_long_sequence_number_pays_for_the_sibling_that_it_is_compared_with);
     TEST(a_copy_pays_for_the_ephemeral_nodes_that_it_skips);
@@ -703,6 +737,7 @@ int main(void)
     TEST(counting_the_nodes_of_a_new_quota_is_work_of_the_iteration);
     TEST(counting_pays_for_acls_although_a_quota_ignores_them);
     TEST(a_new_acl_costs_more_than_a_change_in_place);
+    TEST(a_deleted_acl_costs_more_than_data);
     TEST(each_change_pays_for_deeply_nested_quotas);
     TEST(missing_parents_pay_for_nested_quotas_before_they_are_created);
     TEST(each_change_pays_for_the_quotas_that_its_search_passes);
