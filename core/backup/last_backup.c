@@ -10,11 +10,14 @@ enum {
     SEARCHED_BYTES_MAX = 32 << 10, /* a user who makes backups can store anything */
 };
 
+static size_t searched_len(struct bytes json)
+{
+    return json.len < SEARCHED_BYTES_MAX ? json.len : SEARCHED_BYTES_MAX;
+}
+
 static const uint8_t *find(struct bytes json, const char *text)
 {
-    const size_t len = json.len < SEARCHED_BYTES_MAX ? json.len : SEARCHED_BYTES_MAX;
-
-    return len == 0 ? NULL : memmem(json.ptr, len, text, strlen(text));
+    return json.len == 0 ? NULL : memmem(json.ptr, searched_len(json), text, strlen(text));
 }
 
 uint64_t last_backup_number(struct bytes json, const char *name)
@@ -25,7 +28,7 @@ uint64_t last_backup_number(struct bytes json, const char *name)
     uint64_t value = 0;
 
     if (at == NULL) return 0;
-    const uint8_t *end = json.ptr + json.len;
+    const uint8_t *end = json.ptr + searched_len(json);
 
     at += key_len;
     while (at < end && *at == ' ') at++;

@@ -457,6 +457,9 @@ static void only_the_start_of_a_backup_record_is_searched(void)
     buf_printf(&json, "{\"slot\":7,%*s\"bytes\":9}", 1 << 20, "");
     IS(last_backup_number(buf_bytes(&json), "slot"), 7);
     IS(last_backup_number(buf_bytes(&json), "bytes"), 0);
+    buf_clear(&json);
+    buf_printf(&json, "{\"slot\":%*d}", 1 << 20, 7);
+    IS(last_backup_number(buf_bytes(&json), "slot"), 0);
     buf_fini(&json);
 }
 
