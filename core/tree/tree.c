@@ -78,10 +78,21 @@ static void charge(struct change *c, uint64_t cost)
     if (c->context->cost != NULL) *c->context->cost += cost;
 }
 
+/* Large nodes that take turns push each other out of the processor's cache. */
+static bool is_uncached(struct change *c, const struct node *n)
+{
+    enum { LARGE_BYTES = 16 << 10 };
+    uint64_t *last = c->context->last_large;
+
+    if (last == NULL || node_bytes(n) < LARGE_BYTES || *last == c->place.hash) return false;
+    *last = c->place.hash;
+    return true;
+}
+
 /* For a node whose data stays: the whole cell is stored and hashed again all the same. */
 static void rewrite_node(struct change *c, const struct node *n)
 {
-    charge(c, node_bytes(n) * (c->context->holds_much ? COST_OF_UNCACHED_BYTE : 1));
+    charge(c, node_bytes(n) * (is_uncached(c, n) ? COST_OF_UNCACHED_BYTE : 1));
     put_node(c, n);
 }
 

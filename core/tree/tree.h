@@ -53,7 +53,8 @@ struct tree_context {
     struct deletions *deletions; /* receives every deleted node; may be NULL */
     struct buf *emptied; /* receives the path of a container that loses its last child; may be NULL */
     uint64_t *cost; /* receives the cost of the op's existing nodes (tx_meter.h); may be NULL */
-    bool holds_much; /* the transaction's cells exceed the processor's cache */
+    /* The hash of the last large cell that was rewritten. NULL while few cells are changed. */
+    uint64_t *last_large;
 };
 
 /* An op for which op_is_of_tree() holds. It fits the state (CHECK). Cells are stamped with

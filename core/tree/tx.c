@@ -50,7 +50,7 @@ void tx_reset(struct tx *t)
     buf_clear(&t->authors);
     t->overdraft = OVERDRAFT_NONE;
     t->ops_count = t->ops_max = t->subtree_ops = t->cleanup_ops = t->level = 0;
-    t->held_around = 0;
+    t->last_large = t->held_around = 0;
     t->zxid = t->session = t->clock_ms = t->clock_lag_ms = t->cost = 0;
     t->time_ms = 0;
     t->tally = (struct tree_tally){ 0 };
@@ -211,7 +211,8 @@ static void append(struct tx *t, const struct op *op, struct buf *emptied)
                                     .tally = &t->tally,
                                     .emptied = emptied,
                                     .cost = &cost,
-                                    .holds_much = held > TX_CACHED_BYTES_MAX };
+                                    .last_large =
+                                        held > TX_CACHED_BYTES_MAX ? &t->last_large : NULL };
 
     /* The log first: the op may borrow from a cell that its effect replaces. */
     tx_append_session(t, op);

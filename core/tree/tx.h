@@ -68,6 +68,7 @@ struct tx {
     struct tx_limits limits;
     bool full; /* the disks have no room for more than there is: ERR_DISK_FULL */
     size_t held_around;   /* the changed bytes of the transactions around a nested one */
+    uint64_t last_large;  /* as in struct tree_context */
     bool flush_is_behind; /* if `full`: large changes already await the state's flush */
     size_t rewritten_bytes; /* counted only while `full` */
     /* With `full`: what it and its user's earlier transactions have added without an overdraft. */

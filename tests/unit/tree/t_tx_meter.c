@@ -70,6 +70,13 @@ static void large_parents_in_rotation_cost_more_than_one(void)
                      &created) == 0)
         count++;
     OK(count > TX_COST_MAX / MIB / 4 && count < TX_COST_MAX / MIB / 3);
+    begin_tx(t.zxid);
+    for (int i = 0; i < (int) MULTI_OPS_MAX; i++) {
+        const char *parent =
+            parents[i * PARENTS / (int) MULTI_OPS_MAX]; /* one after the other */
+
+        OK(tx_create(&t, child(parent, i), BYTES_LIT(""), 0, &created) == 0);
+    }
 }
 
 static void a_sequence_counter_that_is_high_enough_still_costs_its_node(void)
