@@ -243,6 +243,7 @@ void nodes_expire_awaited(struct resolver *r)
         struct paced_work work = pacing_of_woken(r, c->account);
 
         work.large = &r->large_expiries; /* the triggers may be another team's */
+        if (c->account != NULL) work.unflushed = &c->account->awaited_unflushed;
         if (pacing_pauses(r, &work)) continue;
         (void) node_try(r, buf_bytes(&key), &skipped, IN_TURN);
         pacing_charge(r, &work, 0);

@@ -49,7 +49,7 @@ void nodes_resume(struct resolver *r);   /* after a recall */
 void nodes_bypass_with_triggers(struct resolver *r);
 void nodes_overtake(struct resolver *r); /* expires only nodes that fire no triggers */
 /* While expiries are late, a node that a call waits for expires as the work of that call's user. So
- * another user's expiries cannot delay the hand-over of a lock. */
+ * another user's expiries delay the hand-over of a lock only while the flush is far behind. */
 void nodes_expire_awaited(struct resolver *r);
 
 /* upgrade.c */

@@ -5,7 +5,7 @@
  * `unflushed_bytes_max`, each queue of work that has added more than a little is paused. Other users
  * go on. Work without a user shares one queue of each kind.
  *
- * A single transaction can change 64 MiB, and each queue could add one before the flush. So after a large
+ * A single transaction can change 64 MiB, and each queue could add one before the flush. So for a while after a large
  * change, all queues of its user wait at twice that limit, and those that make large changes share a
  * rate. Without a user, the expiries that may fire triggers form such a group, and so do the timers
  * and migrations.
