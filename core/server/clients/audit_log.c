@@ -41,13 +41,13 @@ static size_t put_text(struct buf *out, struct bytes text)
         char step[ESCAPE_STEP_MAX];
 
         if (c == '"' || c == '\\') buf_put_u8(out, '\\');
-        if (c >= ' ' && c <= '~') {
-            buf_put_u8(out, c);
+        if (c <= '~') {
+            buf_put_u8(out, c < ' ' ? '.' : c);
             i++;
             continue;
         }
         i += escape_step(bytes_of(text.ptr + i, text.len - i), step);
-        buf_put_text(out, c < ' ' ? "." : step);
+        buf_put_text(out, step);
         work += WORK_OF_ESCAPE;
     }
     if (!plain) buf_put_u8(out, '"');
@@ -111,9 +111,11 @@ static bool is_due(const struct audit_log *a, const struct txn *t)
     return false;
 }
 
-static void put_end(struct buf *out, const struct txn *t)
+/* Returns the work. */
+static size_t put_end(struct buf *out, const struct txn *t)
 {
     struct result result;
+    size_t work = 0;
 
     if ((t->flags & TXN_REPEATED) != 0) {
         buf_printf(out, " result=repeated");
@@ -123,10 +125,11 @@ static void put_end(struct buf *out, const struct txn *t)
         buf_printf(out, " result=%s", result.code == 0 ? "ok" : error_name(result.code));
         if (result.code != 0 && result.message.len > 0) {
             buf_printf(out, " why=");
-            put_text(out, result.message);
+            work = put_text(out, result.message);
         }
     }
     buf_put_u8(out, '\n');
+    return work;
 }
 
 static void put_front(struct buf *out, struct service *s, const struct txn *t,
@@ -152,7 +155,7 @@ static bool tell_txn(struct service *s, const struct txn *t, uint64_t zxid, int6
 
     /* The start and the end are the same on every line, so they are built only once. */
     put_front(&front, s, t, zxid, time_ms);
-    put_end(&end, t);
+    a->turn_bytes += put_end(&end, t);
     if (a->ops_at > 0) ops.at += a->ops_at;
     do {
         const bool has_op = reader_left(&ops) > 0;

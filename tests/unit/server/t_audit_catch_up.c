@@ -173,6 +173,31 @@ static void a_transaction_that_a_full_writer_interrupts_gets_each_line_once(void
     end();
 }
 
+static void escaping_error_messages_takes_several_iterations(void)
+{
+    enum { FAILURES = 200, MESSAGE_BYTES = 4000 };
+    uint8_t message[MESSAGE_BYTES];
+    struct buf result = { 0 };
+    int iterations = 0;
+
+    begin(false);
+    while (audit_log_again(&service)) (void) slots_read_in_an_iteration();
+    memset(message, 0x7f, sizeof message);
+    result_encode(&result,
+                  &(struct result){ .code = ERR_NOT_PERMITTED,
+                                    .message = bytes_of(message, sizeof message) });
+    service.audit_log.writes = true;
+    for (int i = 0; i < FAILURES; i++)
+        audit_log_txn(&service, &(struct txn){ .result = buf_bytes(&result) },
+                      ++fake.status.zxid);
+    for (; audit_log_again(&service); iterations++) (void) slots_read_in_an_iteration();
+    OK(iterations >= 12);
+    OK(trace.len > 4 * FAILURES * MESSAGE_BYTES);
+    buf_clear(&trace);
+    buf_fini(&result);
+    end();
+}
+
 static void a_server_runs_without_audit_files_that_it_cannot_open(void)
 {
     has_no_files = true;
@@ -188,6 +213,7 @@ int main(void)
     TEST(large_transactions_without_lines_are_read_over_several_iterations);
     TEST(the_lines_of_a_large_transaction_take_several_iterations);
     TEST(a_transaction_that_a_full_writer_interrupts_gets_each_line_once);
+    TEST(escaping_error_messages_takes_several_iterations);
     TEST(a_server_runs_without_audit_files_that_it_cannot_open);
     return tap_done();
 }
