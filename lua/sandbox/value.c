@@ -53,17 +53,16 @@ enum value_mark value_mark_of(lua_State *L, int index)
 
 void value_put_text(struct buf *out, struct bytes text, size_t len_max)
 {
-    size_t step;
+    const size_t first = out->len, len = text.len < len_max ? text.len : len_max;
+    size_t at = 0;
 
-    for (size_t at = 0; at < text.len; at += step) {
-        step = utf8_step(bytes_of(text.ptr + at, text.len - at));
-        if (step > len_max || len_max == 0) return;
-        if (step == 0) {
-            step = 1;
-            buf_put_u8(out, '?');
-        } else {
-            buf_put(out, text.ptr + at, step);
-        }
-        len_max -= step;
+    buf_put(out, text.ptr, len);
+    while (at < len) {
+        const size_t step = utf8_step(bytes_of(text.ptr + at, text.len - at));
+
+        if (at + step > len) break;
+        if (step == 0) out->ptr[first + at++] = '?';
+        at += step;
     }
+    out->len = first + at;
 }
