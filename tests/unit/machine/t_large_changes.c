@@ -140,6 +140,29 @@ static void a_backlog_of_large_expiries_does_not_starve_another_teams_triggers(v
     end_large();
 }
 
+/* The waiter's user pays for that expiry, but has not caused the large change. */
+static void a_large_expiry_that_a_call_awaits_does_not_pause_that_call(void)
+{
+    begin_large();
+    create("/shop", "");
+    const uint64_t shop = open_team("shop");
+
+    IS(write_node(WANT_SET, ACCESS_USERS "/shop",
+                  "allow own shop_* /shop\nallow read /pay"),
+       0);
+    put_as(shop, "shop_a",
+           "return { f = function(tx) if tx:exists('/pay/fuse/z') then\n"
+           "  return tx:wait('/pay/fuse/z') end tx:create('/shop/woken', 'done') end }");
+    for (int i = 0; i < 9; i++) create_with_ttl(formatted("/pay/fuse/%d", i), 100);
+    create_with_ttl("/pay/fuse/z", 200);
+    (void) start_call(shop, "shop_a", "f");
+    t.resolver->unflushed_bytes_max = t.resolver->machine->applied->bytes * 9 / 10;
+    for (int i = 0; i < 100; i++) trial_advance(&t, 10);
+    STR(data("/pay/fuse/z"), "none");
+    STR(data("/shop/woken"), "done");
+    end_large();
+}
+
 static void expiries_with_triggers_pause_but_those_without_go_on(void)
 {
     begin_large();
@@ -163,6 +186,7 @@ int main(void)
     TEST(queues_without_large_changes_ignore_the_pause_by_time);
     TEST(the_users_sessions_expire_late_while_the_flush_is_far_behind);
     TEST(a_backlog_of_large_expiries_does_not_starve_another_teams_triggers);
+    TEST(a_large_expiry_that_a_call_awaits_does_not_pause_that_call);
     TEST(expiries_with_triggers_pause_but_those_without_go_on);
     return tap_done();
 }

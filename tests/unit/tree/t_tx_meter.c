@@ -5,40 +5,10 @@
 #include "core/base/errors.h"
 #include "core/kv/place.h"
 #include "core/tree/sequence.h"
-#include "core/tree/transient.h"
 #include "core/tree/tx_acl.h"
 #include "core/tree/tx_meter.h"
-#include "core/tree/walk.h"
 #include "core/tree/containers.h"
-#include "tests/lib/machine/tx_rig.h"
-
-enum { MIB = 1 << 20 };
-
-static uint8_t large[MIB];
-
-static struct bytes child(const char *parent, int i)
-{
-    static char path[2 * PATH_BYTES_MAX];
-
-    snprintf(path, sizeof path, "%s/%d", parent, i);
-    return bytes_str(path);
-}
-
-static void plant(const char *parent, int children, size_t child_bytes)
-{
-    IS(create(parent, 0), 0);
-    for (int i = 0; i < children; i++) {
-        if (t.ops.len > MIB || t.ops_count == MULTI_OPS_MAX) keep_tx();
-        OK(tx_create(&t, child(parent, i), bytes_of(large, child_bytes), 0, &created) == 0);
-    }
-    keep_tx();
-}
-
-static void enlarge(const char *path, size_t bytes)
-{
-    IS(tx_set(&t, bytes_str(path), bytes_of(large, bytes), -1), 0);
-    keep_tx();
-}
+#include "tests/lib/machine/tx_large_rig.h"
 
 static void children_of_a_large_parent_are_limited_by_its_size(void)
 {
@@ -77,6 +47,20 @@ static void large_parents_in_rotation_cost_more_than_one(void)
 
         OK(tx_create(&t, child(parent, i), BYTES_LIT(""), 0, &created) == 0);
     }
+}
+
+static void a_nested_call_pays_for_the_rotation_of_its_caller(void)
+{
+    enum { PARENTS = 6 };
+    struct tx inner;
+
+    fresh();
+    plant("/p", PARENTS, MIB);
+    for (int i = 0; i < PARENTS; i++) IS(tx_touch(&t, child("/p", i)), 0);
+    tx_begin_inside(&inner, &t);
+    IS(tx_touch(&inner, child("/p", 0)), 0);
+    OK(inner.cost - t.cost >= COST_OF_UNCACHED_BYTE * MIB);
+    tx_fini(&inner);
 }
 
 static void a_sequence_counter_that_is_high_enough_still_costs_its_node(void)
@@ -266,68 +250,6 @@ static void many_cheap_transactions_add_up_to_work_of_the_iteration(void)
     IS(work, 10);
 }
 
-/* Returns a directory with `children` nodes, below `depth` nested quotas. */
-static const char *plant_below_quotas(int depth, int children)
-{
-    static char path[PATH_BYTES_MAX];
-
-    fresh();
-    for (int i = 0; i < depth; i++) {
-        strcpy(path + 2 * i, "/a");
-        plant(path, i + 1 == depth ? children : 0, 0);
-    }
-    for (size_t len = 2; len <= strlen(path); len += 2) {
-        struct op op = { .kind = OP_QUOTA,
-                         .path = bytes_of(path, len),
-                         .nodes_max = 1000000 };
-
-        tree_count(&t.over.view, op.path, UINT64_MAX, &op.nodes, &op.bytes);
-        tx_append(&t, &op);
-    }
-    keep_tx();
-    return path;
-}
-
-static int create_until_rejected(const char *parent)
-{
-    int count = 0;
-
-    while (tx_create(&t, child(parent, count), BYTES_LIT(""), 0, &created) == 0) count++;
-    return count;
-}
-
-static void counting_the_nodes_of_a_new_quota_is_work_of_the_iteration(void)
-{
-    uint64_t work = 0, nodes, bytes;
-
-    fresh();
-    plant("/p", 200, 0);
-    t.work = &work;
-    OK(!tx_count_subtree(&t, BYTES_LIT("/p"), 50, &nodes, &bytes));
-    IS(work, 50);
-    IS(tx_quota(&t, BYTES_LIT("/p"), 1000, 0), 0);
-    IS(work, 50 + 201);
-    t.work = NULL;
-}
-
-static void counting_pays_for_acls_although_a_quota_ignores_them(void)
-{
-    const struct node_acl acl = { .list = bytes_of(large, WALK_WORK_BYTES) };
-    uint64_t work = 0, nodes, bytes;
-
-    fresh();
-    plant("/p", 0, 0);
-    enlarge("/p", 7);
-    t.level = LEVEL_0_3;
-    OK(tx_append_acl(&t, BYTES_LIT("/p"), acl));
-    keep_tx();
-    t.work = &work;
-    OK(tx_count_subtree(&t, BYTES_LIT("/p"), 50, &nodes, &bytes));
-    IS(bytes, 7);
-    IS(work, 2);
-    t.work = NULL;
-}
-
 static void a_new_acl_costs_more_than_a_change_in_place(void)
 {
     fresh();
@@ -351,85 +273,6 @@ static void a_deleted_acl_costs_more_than_data(void)
     keep_tx();
     IS(tx_delete(&t, BYTES_LIT("/p"), -1), 0);
     OK(t.cost >= 3 * COST_OF_LOADED_BYTE * ACL_BYTES);
-}
-
-static void each_change_pays_for_deeply_nested_quotas(void)
-{
-    IS(create_until_rejected(plant_below_quotas(QUOTAS_UNMETERED, 0)), MULTI_OPS_MAX);
-    OK(t.cost < COST_OF_QUOTA);
-    IS(create_until_rejected(plant_below_quotas(50, 0)), MULTI_OPS_MAX);
-    const int count = create_until_rejected(plant_below_quotas(400, 0));
-
-    OK(count > 100 && count < 200);
-}
-
-static void missing_parents_pay_for_nested_quotas_before_they_are_created(void)
-{
-    static char path[PATH_BYTES_MAX];
-
-    strcpy(path, plant_below_quotas(250, 0));
-    while (strlen(path) < 1020) strcat(path, "/b");
-    IS(tx_create(&t, bytes_str(path), BYTES_LIT(""), TX_PARENTS, &created), ERR_TOO_LARGE);
-    IS(tx_create(&t, bytes_of(path, 600), BYTES_LIT(""), TX_PARENTS, &created), 0);
-}
-
-static void each_change_pays_for_the_quotas_that_its_search_passes(void)
-{
-    static char path[1024];
-
-    fresh();
-    for (size_t len = 2; len <= 800; len += 2) {
-        strcpy(path + len - 2, "/a");
-        plant(path, 0, 0);
-    }
-    for (size_t len = 2; len <= 800; len += 2) {
-        path[len - 1] = '0'; /* a sibling that sorts just before the path */
-        IS(tx_quota(&t, bytes_of(path, len), 10, 0), 0);
-        path[len - 1] = 'a';
-    }
-    keep_tx();
-    OK(create_until_rejected(path) < 200);
-}
-
-static uint64_t cost_of_create_beside_quotas(size_t spacing)
-{
-    static char path[256];
-
-    fresh();
-    for (size_t len = 2; len <= 200; len += 2) {
-        strcpy(path + len - 2, "/a");
-        plant(path, 0, 0);
-    }
-    for (size_t i = 1; i <= 3; i++) {
-        const size_t len = 2 * i * spacing;
-
-        path[len - 1] = '0';
-        IS(tx_quota(&t, bytes_of(path, len), 10, 0), 0);
-        path[len - 1] = 'a';
-    }
-    keep_tx();
-    IS(tx_create(&t, child(path, 0), BYTES_LIT(""), 0, &created), 0);
-    return t.cost - cost_of_depth(bytes_str(path));
-}
-
-static void only_quotas_that_are_far_apart_take_more_than_one_seek(void)
-{
-    OK(cost_of_create_beside_quotas(2) < COST_OF_QUOTA);
-    OK(cost_of_create_beside_quotas(20) > 50 * COST_OF_QUOTA);
-}
-
-static void the_levels_between_a_few_quotas_are_not_free(void)
-{
-    static char path[128];
-
-    fresh();
-    for (size_t level = 0; level < 11 * QUOTAS_UNMETERED; level++) {
-        strcpy(path + 2 * level, "/a");
-        plant(path, 0, 0);
-        if (level % 11 == 0) IS(tx_quota(&t, bytes_str(path), 1000, 0), 0);
-    }
-    OK(tx_estimate_quotas(&t, bytes_str(path)) > 10 * COST_OF_QUOTA);
-    IS(tx_estimate_quotas(&t, bytes_of(path, 2 * 12)), 0);
 }
 
 static bool has_done_work(const void *limit)
@@ -480,54 +323,6 @@ static void a_deletion_pays_for_the_lock_delays_that_it_starts(void)
     OK(t.cost >= COST_OF_LOCK_DELAY);
     begin_tx(t.zxid); /* the holder starts no delay */
     IS(tx_delete_tree(&t, BYTES_LIT("/p"), false, &deleted), 0);
-}
-
-static void a_subtree_below_deeply_nested_quotas_changes_only_in_steps(void)
-{
-    const char *top = plant_below_quotas(400, 130);
-    struct tx_deleted deleted;
-    uint64_t copied;
-
-    plant("/source", 130, 0);
-    IS(tx_copy(&t, BYTES_LIT("/source"), child(top, -1), &copied), ERR_TOO_LARGE);
-    begin_tx(t.zxid);
-    IS(tx_delete_tree(&t, bytes_str(top), false, &deleted), ERR_TOO_LARGE);
-    IS(t.ops_count, 0);
-    begin_tx(t.zxid);
-    for (int steps = 0; exists(top) && steps < 100; steps++) {
-        IS(tx_delete_tree(&t, bytes_str(top), true, &deleted), 0);
-        OK(deleted.nodes < 20);
-        keep_tx();
-    }
-    OK(!exists(top));
-}
-
-static void transient_nodes_below_deeply_nested_quotas_are_not_reclaimed_at_once(void)
-{
-    static char top[PATH_BYTES_MAX];
-
-    for (int children = 10; children <= 1000; children *= 100) {
-        snprintf(top, sizeof top, "%s/t", plant_below_quotas(400, 0));
-        for (int i = 0; i < children; i++) {
-            t.level = LEVEL_0_3;
-            IS(tx_create(&t, child(top, i), BYTES_LIT(""), TX_TRANSIENT | TX_PARENTS,
-                         &created),
-               0);
-            if (i % 50 == 0) keep_tx_unchecked();
-        }
-        keep_tx();
-        IS(tx_reclaim(&t, bytes_str(top)), children == 10 ? 0 : ERR_NOT_EMPTY);
-        OK(t.cost < TX_COST_MAX);
-    }
-}
-
-static void the_search_of_quotas_is_charged_if_the_operation_is_rejected(void)
-{
-    struct tx_deleted deleted;
-
-    IS(tx_delete_tree(&t, bytes_str(plant_below_quotas(400, 130)), false, &deleted),
-       ERR_TOO_LARGE);
-    OK(t.cost > TX_COST_MAX / 8);
 }
 
 static bool is_child(const struct permission_request *who, struct bytes path)
@@ -729,6 +524,7 @@ int main(void)
     begin();
     TEST(children_of_a_large_parent_are_limited_by_its_size);
     TEST(large_parents_in_rotation_cost_more_than_one);
+    TEST(a_nested_call_pays_for_the_rotation_of_its_caller);
     TEST(a_sequence_counter_that_is_high_enough_still_costs_its_node);
     TEST(a_long_sequence_number_pays_for_the_sibling_that_it_is_compared_with);
     TEST(a_copy_pays_for_the_ephemeral_nodes_that_it_skips);
@@ -741,20 +537,10 @@ int main(void)
     TEST(an_expensive_subtree_is_rejected_before_anything_changes);
     TEST(an_expensive_subtree_is_deleted_in_steps);
     TEST(many_cheap_transactions_add_up_to_work_of_the_iteration);
-    TEST(counting_the_nodes_of_a_new_quota_is_work_of_the_iteration);
-    TEST(counting_pays_for_acls_although_a_quota_ignores_them);
     TEST(a_new_acl_costs_more_than_a_change_in_place);
     TEST(a_deleted_acl_costs_more_than_data);
-    TEST(each_change_pays_for_deeply_nested_quotas);
-    TEST(missing_parents_pay_for_nested_quotas_before_they_are_created);
-    TEST(each_change_pays_for_the_quotas_that_its_search_passes);
-    TEST(only_quotas_that_are_far_apart_take_more_than_one_seek);
-    TEST(the_levels_between_a_few_quotas_are_not_free);
     TEST(a_deletion_pays_for_the_lock_delays_that_it_starts);
     TEST(the_deadline_ends_each_phase_of_a_large_deletion);
-    TEST(a_subtree_below_deeply_nested_quotas_changes_only_in_steps);
-    TEST(transient_nodes_below_deeply_nested_quotas_are_not_reclaimed_at_once);
-    TEST(the_search_of_quotas_is_charged_if_the_operation_is_rejected);
     TEST(a_denial_keeps_only_the_start_of_an_overlong_path);
     TEST(passing_over_hidden_children_ends_in_a_denial);
     TEST(a_longer_sequence_number_waits_until_it_sorts_last);
