@@ -284,6 +284,45 @@ test("the most urgent of many due items is delivered first", function(t)
   end
 end)
 
+test("a backlog of large due items does not hold back a delivery", function(t)
+  for i, case in ipairs { { 4096, 500 }, { 100000, 100 }, { 1000000, 12 } } do
+    local path <const>, value <const> = ("/q"):rep(460) .. i, ("x"):rep(case[1])
+    for _ = 1, case[2] do t:call("queue.add", { path = path, value = value, delay = 1000 }) end
+    t:advance(2000)
+    local call <const> = t:session():start("queue.claim", { path = path, try = true, lease = 60000 })
+    t:advance(50)
+    t:equal(#call:value().value, #value)
+    t:ok(#t:children(path .. "/.meta/delayed") > case[2] // 4)
+  end
+end)
+
+test("an urgent item passes the largest due items in one step", function(t)
+  local value <const> = ("x"):rep(999999)
+  for _ = 1, 12 do add(t, value .. "b", { delay = 1000 }) end
+  add(t, value .. "u", { delay = 1001, priority = 0 })
+  t:advance(2000)
+  local call <const> = t:session():start("queue.claim", { path = "/q", try = true })
+  t:advance(20)
+  t:equal(call:value().value:sub(-1), "u")
+end)
+
+test("a call with try does not sort more due items than it can move in a second", function(t)
+  local value <const> = ("x"):rep(1000000)
+  for _ = 1, 3 do add(t, value, { delay = 1000 }) end
+  for _ = 1, 1000 do add(t, "x", { delay = 1001 }) end
+  t:advance(2000)
+  t:equal(#t:session():call("queue.take", { path = "/q", try = true }).value, #value)
+end)
+
+test("a dead letter with the longest path can be requeued and removed", function(t)
+  local ann <const>, args <const> = t:session(), { path = "/" .. ("q"):rep(756), id = ("i"):rep(255) }
+  t:call("queue.add", { path = args.path, id = args.id, value = "x", max_attempts = 1 })
+  for _, step in ipairs { { "queue.requeue", { requeued = true } }, { "queue.remove", { removed = true } } } do
+    t:ok(retry(ann, ann:call("queue.claim", { path = args.path })).dead)
+    t:equal(t:call(step[1], args), step[2])
+  end
+end)
+
 explore("an item is stored once until it is done, and never exceeds its attempts", {
   clients = 2, depth = 4, seeds = 200,
   steps = {
