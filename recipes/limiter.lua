@@ -112,10 +112,11 @@ function limiter.take(tx, args)
   local per <const>, burst <const>, cost <const> = check(tx, args)
   local parts, since <const> = read(tx, args.path, burst)
   local now <const> = tx:clock()
+  if since > now then parts = burst * TOKEN end -- it was imported from another cluster
   local mine <const>, ahead <const> = tx:place(args.path)
   local late <const> = mine and inflow(LATE_MS, args.rate, per, burst) or 0
   parts = math.min(burst * TOKEN + late,
-                   parts + inflow(now - since, args.rate, per, burst))
+                   parts + inflow(math.max(now - since, 0), args.rate, per, burst))
 
   local missing <const> = cost * TOKEN - parts
   if missing > 0 or ahead then
@@ -155,7 +156,7 @@ function limiter.state(tx, args)
   tx:check_kind(args.path, "limiter")
   if not tx:get(args.path) then return nil end
   local parts <const>, since <const> = read(tx, args.path)
-  return { left = parts // TOKEN, idle_ms = tx:clock() - since,
+  return { left = parts // TOKEN, idle_ms = math.max(tx:clock() - since, 0),
            waiting = tx:waiting(args.path) }
 end
 

@@ -126,6 +126,14 @@ end)
 
 -- --- explorations ---
 
+test("a bucket from a cluster whose clock is ahead starts full", function(t)
+  t:create("/imported", "0 at 86400000000")
+  t:equal(t:call("limiter.state", { path = "/imported" }).idle_ms, 0)
+  local args <const> = { path = "/imported", rate = 1, burst = 1 }
+  t:equal(t:call("limiter.take", args), { allowed = true, left = 0, wait_ms = 0 })
+  t:equal(t:call("limiter.take", args).allowed, false)
+end)
+
 explore("no more tokens are given than have flowed in", {
   depth = 4, seeds = 200,
   times = { 1000, 10000 },

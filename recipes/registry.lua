@@ -47,6 +47,7 @@ local SHARES <const> = 64
 -- One call must be able to read all shares. Only in a small group may some of them be larger.
 local SHARE_BYTES_MAX <const>, SMALL_GROUP_MAX <const> = 380000, 2000
 local UNRECORDED_MAX <const>, UNRECORDED_BYTES_MAX <const> = 2000, 50000 -- IDs that a follower's call looks at
+local BESIDE_UNRECORDED_MAX <const> = 190 -- members that always fit into one result with those IDs
 local JOINS_MASK <const> = 0x7fffffff -- a node's cversion has 32 bits
 local TIMEOUT_MS_MIN <const>, TIMEOUT_MS_MAX <const> = 100, 24 * 3600000
 local CHECK_GAP_MS <const> = 50 -- between two checks of a group
@@ -89,7 +90,7 @@ local function write(state, data)
 end
 
 local function read(text)
-  local blank <const> = text and text:find(" ")
+  local blank <const> = text and text:find(" ", 1, true)
   if not blank then return "up", text or "" end -- a member that was created by hand
   return text:sub(1, blank - 1), text:sub(blank + 1)
 end
@@ -100,9 +101,24 @@ end
 
 -- --- the record of changes ---
 
+-- Changes that were imported from a cluster with higher zxids would stay behind all new ones, so they are dropped.
+local function newest_change(tx, directory)
+  local newest <const> = tx:last(directory)
+  local zxid <const> = newest and tonumber(newest:sub(#directory + 2, #directory + 21))
+  if not zxid or zxid <= tx:stat(newest).czxid then return newest end
+  tx:delete_tree(directory)
+  put(tx, directory)
+end
+
+-- The kind of a change, its member's ID, and the member's text. A pattern would cost fuel for each byte.
+local function read_change(text)
+  local kind <const>, slash <const> = text:match("^%l+"), text:find("/", 1, true) or #text + 1
+  return kind, text:sub(#kind + 2, slash - 1), text:sub(slash + 1)
+end
+
 local function record(tx, path, change)
   local directory <const> = path .. "/.changes"
-  local newest <const> = tx:last(directory)
+  local newest <const> = newest_change(tx, directory)
   local number <const> = newest and tonumber(newest:match("%d+$", -20)) + 1 or 0
   local name <const> = string.format("/%020d-%010d", tx.zxid, number)
   if not newest then put(tx, directory) end
@@ -245,7 +261,8 @@ end
 -- Any user may change a member's state, for health checks. Its data belongs to its own user.
 local function change(tx, path, id, text)
   local node <const> = member_of(path, id)
-  local same_data <const> = select(2, read(text)) == (tx:get(node) or ""):match(" (.*)")
+  local old <const> = tx:get(node) or ""
+  local same_data <const> = old:find(" ", 1, true) ~= nil and select(2, read(text)) == select(2, read(old))
   tx:set(node, text, { shared = same_data })
   record(tx, path, "changed " .. id .. "/" .. text)
   tx:set(path .. "/.changes", nil, TRANSIENT)
@@ -395,17 +412,19 @@ function registry.heartbeat(tx, args)
 end
 
 -- No permissions limit the timer, and users can forge a deadline. So the timer changes only nodes that a join could
--- have made, whose data is among the group's changes anyway.
+-- have made, whose data is among the group's changes anyway. Returns the size of a member that it has marked.
 local function mark_down(tx, path, id, timeout)
   local node <const>, member <const> = health_of(path, id), tx:stat(member_of(path, id))
   local health <const> = tx:stat(node)
   if health.ephemeralOwner == 0 then return end
   -- The member's node may have been deleted without registry.leave.
   if not member or member.ephemeralOwner ~= health.ephemeralOwner then return tx:delete(node) end
+  if member.dataLength > PAGE_BYTES_MAX then return tx:delete(node) end -- its change would not fit into a node
   local state <const> = (tx:get(member_of(path, id)) or ""):sub(1, #"draining "):match("^(%l+) ")
   if not STATES[state] and member.czxid ~= health.czxid then return tx:delete(node) end
   local before <const> = set_state(tx, path, id, "down")
   tx:set(node, timeout .. " " .. before)
+  return member.dataLength
 end
 
 -- The group's timer. A large group takes several steps, each of which continues `after` a member.
@@ -419,13 +438,12 @@ function registry._check_health(tx, args)
   for id, text in tx:each(directory, args.after) do
     local timeout <const>, deadline <const> = read_health(text)
     if deadline and deadline <= now then
-      mark_down(tx, args.path, id, timeout)
-      marked = marked + 1
+      marked = marked + 1 + (mark_down(tx, args.path, id, timeout) or 0) // (2 * DATA_BYTES_MAX)
     elseif deadline then
       earliest = math.min(earliest or deadline, deadline)
     end
     checked = checked + 1
-    if checked == CHECKED_MAX or marked == MARKED_MAX then
+    if checked == CHECKED_MAX or marked >= MARKED_MAX then
       tx:later(0, "_check_health", { path = args.path, after = id })
       break
     end
@@ -514,7 +532,7 @@ local function report_recorded(tx, path, cursor, limit, result, reported)
   local node = tx:next(directory .. cursor.change)
   for _ = 1, limit do
     if not node then break end
-    local kind <const>, id <const> = tx:get(node):match("^(%l+) ([^/]+)")
+    local kind <const>, id <const> = read_change(tx:get(node))
     if kind == "joined" then cursor.joins = cursor.joins + 1 & JOINS_MASK end
     report(tx, path, id, result, reported)
     cursor.change, node = node:sub(#directory + 1), tx:next(node)
@@ -548,6 +566,7 @@ local function changes_since(tx, path, cursor, now, limit)
   if not tx:exists(path .. "/.changes/" .. cursor.change) then return nil end
   local result <const>, reported <const> = { members = array {}, left = array {}, reset = false }, {}
   report_recorded(tx, path, cursor, limit, result, reported)
+  result.more = result.more or #result.members > BESIDE_UNRECORDED_MAX
   if result.more then return result, cursor end
   if cursor.joins ~= now.joins then return nil end -- a member was created without registry.join
   return report_unrecorded(tx, path, cursor.version, result, reported) and result or nil, now
@@ -637,10 +656,9 @@ local function is_foreign(tx, path, after)
 end
 
 local function describe_change(tx, node)
-  local text <const> = tx:get(node)
-  local kind <const>, id <const> = text:match("^(%l+) ([^/]+)")
+  local kind <const>, id <const>, text <const> = read_change(tx:get(node))
   local change <const> = { kind = kind, id = id, zxid = tx:stat(node).czxid }
-  if kind ~= "left" then change.state, change.data = read(text:sub(#kind + #id + 3)) end
+  if kind ~= "left" then change.state, change.data = read(text) end
   return change
 end
 
@@ -660,8 +678,8 @@ function registry.changes(tx, args)
   tx:check_kind(args.path, "registry")
   local directory <const>, found <const> = args.path .. "/.changes", array {}
   if is_open(tx, args.path) then settle(tx, args.path) end
+  local newest <const> = newest_change(tx, directory)
   if is_lost(tx, directory, args.after) or is_foreign(tx, args.path, args.after) then
-    local newest <const> = tx:last(directory)
     return { changes = found, version = newest and tx:stat(newest).czxid or 0, lost = true }
   end
 

@@ -242,6 +242,35 @@ test("a group that was deleted and made again is listed anew", function(t)
   t:equal(changes(), "lost")
 end)
 
+test("a follower catches up with long IDs while many departures are recorded", function(t)
+  local s <const>, dying <const>, versions <const> = t:session(), t:session(), {}
+  for i = 1, 500 do versions[i] = join(i % 10 == 0 and dying or s, ("%04d"):format(i) .. ("x"):rep(986)).version end
+  dying:close()
+  local page <const> = t:call("registry.changes", { path = "/g", after = versions[301] })
+  t:equal({ #page.changes >= 199, page.lost }, { true, false })
+end)
+
+-- As `tidelock import json` does from a cluster with higher zxids.
+local function import_log(t)
+  t:create("/g/.changes/00000009000000000000-0000000007", "left old", { parents = true })
+end
+
+test("a registry that was imported from another cluster records changes again", function(t)
+  local s <const>, dying <const> = t:session(), t:session()
+  import_log(t)
+  join(s, "a")
+  join(dying, "b")
+  dying:close()
+  join(s, "c")
+  t:equal(follower(t, 0)(), "+a +b -b +c")
+end)
+
+test("a follower is not sent the changes of another cluster", function(t)
+  import_log(t)
+  local version <const> = t:call("registry.list", { path = "/g" }).version
+  t:ok(t:session():start("registry.changes", { path = "/g", after = version }):waits())
+end)
+
 -- --- cursors ---
 
 -- Applies a result of registry.list with a cursor, as the client libraries do. Returns true if the list is complete.
@@ -335,6 +364,17 @@ test("changes between the pages of a list are not lost", function(t)
     join(s, "a" .. changes)
   end)
   t:equal(counts[2], 1)
+end)
+
+test("the largest page of changes leaves the departures to the next page", function(t)
+  local s <const>, dying <const>, follow <const> = t:session(), t:session(), cursor_follower(t)
+  local function long(i) return ("%04d"):format(i) .. ("x"):rep(986) end
+  for i = 1, 45 do join(dying, long(i)) end
+  for i = 1, 200 do s:create("/g/members/" .. long(1000 + i), "up ", { ephemeral = true }) end
+  follow()
+  for i = 1, 200 do t:call("registry.update", { path = "/g", id = long(1000 + i), data = ("d"):rep(4096) }) end
+  dying:close()
+  t:equal(follow(), { 245, 0 })
 end)
 
 test("a damaged cursor gives the full list, and a cursor takes no filter", function(t)

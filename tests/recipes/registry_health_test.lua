@@ -103,6 +103,15 @@ test("a large group is checked in steps", function(t)
   t:equal(state(t, "m99"), "down")
 end)
 
+test("members that were enlarged by plain writes do not stop the check", function(t)
+  local ann <const> = t:session()
+  for i = 1, 64 do join(ann, ("m%02d"):format(i), 1000) end
+  for i, bytes in ipairs { 1048000, 999000, 999000 } do ann:set("/g/members/m0" .. i, "up " .. ("x"):rep(bytes)) end
+  for i = 4, 63 do ann:set(("/g/members/m%02d"):format(i), "up " .. ("x"):rep(50000)) end
+  t:advance(2000)
+  t:equal({ t:get("/g/members/m03"):sub(1, 4), state(t, "m63"), state(t, "m64") }, { "down", "down", "down" })
+end)
+
 test("health_timeout ranges from 100 ms to one day", function(t)
   local ann <const> = t:session()
   for _, ms in ipairs { 99, 86400001 } do
