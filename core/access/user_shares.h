@@ -76,7 +76,7 @@ struct full_account {
 /* The changes that one queue of work has added since the leader last had room for more. */
 struct unflushed {
     uint64_t round; /* as the resolver counts those times */
-    uint64_t bytes;
+    uint64_t bytes, cells;
     uint64_t large_number,
         large_until_ms; /* of its latest large change, and how long that counts */
 };

@@ -401,7 +401,7 @@ static void put_later(struct kv_overlay *o, uint64_t zxid, struct session *s, ui
     kv_put(o, result_key(room, s->id, seq), result, zxid);
 }
 
-enum { DROPS_UNMETERED = 64 };
+enum { DROPS_UNMETERED = 4 };
 
 static uint64_t exceptions_through(struct kv_view *v, const struct session *s, uint64_t ack)
 {
@@ -442,6 +442,7 @@ struct session_drops session_record(struct kv_overlay *o, uint64_t zxid, uint64_
     if (s.counted) session_cell_put_at(o, &at, &s, zxid);
     charge_user(o, zxid, &s, bytes_before);
     return (struct session_drops){
+        .count = dropped,
         .cost = COST_OF_LOADED_BYTE * bytes_read +
                 (dropped > DROPS_UNMETERED ? dropped * COST_OF_WALKED_NODE : 0),
         .reads = bytes_read > 0 ? dropped : 0

@@ -113,6 +113,7 @@ struct bytes session_marker(uint8_t room[SESSION_MARKER_BYTES], uint64_t zxid);
 enum session_layer { SESSION_APPLIED = 1, SESSION_PENDING };
 
 struct session_drops {
+    uint64_t count;
     uint64_t cost;  /* for every server (tx_meter.h) */
     uint64_t reads; /* of results, which a follower may not have cached */
 };

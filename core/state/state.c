@@ -257,11 +257,13 @@ static void write_behind_when_due(struct state *s)
         s->flush_wanted = false;
 }
 
+/* A layer that is due is normally flushed before a seek needs its order, so it is sorted less often. */
 static void sort_when_numerous(struct state *s)
 {
+    const bool is_due = s->dirty.bytes >= s->config.dirty_bytes;
+
     if (s->dirty.count < s->sorted) s->sorted = s->dirty.count;
-    if (s->dirty.count < s->sorted + UNSORTED_CELLS_MAX) return;
-    if (s->dirty.bytes >= s->config.dirty_bytes) return;
+    if (s->dirty.count < s->sorted + (is_due ? DIRTY_CELLS_MAX : UNSORTED_CELLS_MAX)) return;
     kv_overlay_order(&s->dirty);
     s->sorted = s->dirty.count;
 }

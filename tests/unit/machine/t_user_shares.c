@@ -169,6 +169,43 @@ static void held_requests_wait_for_the_flush_too(void)
     end();
 }
 
+static uint64_t open_with_results(uint64_t count)
+{
+    const uint64_t session = rig_open(&g), tag = g.tag;
+
+    for (uint64_t seq = 1; seq <= count; seq++)
+        rig_set(&g, (struct rig_id){ session, seq }, "/n", "");
+    rig_settle(&g);
+    for (; g.tag > tag; g.tag--) g.answers[g.tag].count = 0; /* the rig has few tags */
+    return session;
+}
+
+/* Such deletions have few bytes, and the leader's pending state does not even hold them. */
+static void a_user_who_drops_many_results_waits_for_the_flush(void)
+{
+    enum { RESULTS = 16000, ACKNOWLEDGED = 5, KEPT = 4 };
+    uint64_t sessions[ACKNOWLEDGED + KEPT];
+
+    begin();
+    shares.max[SHARE_SESSIONS] = 0;
+    put("/n", "");
+    for (int i = 0; i < ACKNOWLEDGED + KEPT; i++) sessions[i] = open_with_results(RESULTS);
+    g.resolver->unflushed_bytes_max = 1;
+    g.ack = RESULTS;
+    for (int i = 0; i < ACKNOWLEDGED; i++)
+        IS(code_of(rig_set(&g, (struct rig_id){ sessions[i], RESULTS + 1 }, "/n", "")), 0);
+    g.resolver->unflushed_bytes_max = g.store.bytes + 1000; /* only the cells exceed it */
+    g.patient = true;
+    rig_create(&g, (struct rig_id){ 0 }, "/paused", 0);
+    g.by = OTHER;
+    IS(code_of(rig_create(&g, (struct rig_id){ 0 }, "/other", 0)), 0);
+    OK(!rig_exists(&g, "/paused"));
+    g.resolver->unflushed_bytes_max = SIZE_MAX;
+    g.by = PRINCIPAL_ANYBODY;
+    IS(code_of(rig_create(&g, (struct rig_id){ 0 }, "/paused", 0)), 0);
+    end();
+}
+
 static void expiries_that_have_changed_much_wait_for_the_flush(void)
 {
     begin();
@@ -504,6 +541,7 @@ int main(void)
     TEST(waiting_calls_are_limited_in_bytes);
     TEST(held_requests_count_once);
     TEST(held_requests_wait_for_the_flush_too);
+    TEST(a_user_who_drops_many_results_waits_for_the_flush);
     TEST(expiries_that_have_changed_much_wait_for_the_flush);
     TEST(session_ends_that_have_changed_much_wait_for_the_flush);
     TEST(other_users_sessions_expire_while_a_users_ends_wait_for_the_flush);

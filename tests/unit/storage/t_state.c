@@ -51,6 +51,28 @@ static void many_deletions_are_written_although_they_have_few_bytes(void)
     state_close(s);
 }
 
+/* The first seek would otherwise sort all that has gathered. */
+static void deletions_are_sorted_as_they_come_while_a_flush_is_under_way(void)
+{
+    enum { CELLS = 100000 };
+    char key[16];
+
+    scratch_wipe(dir);
+    configure();
+    config.dirty_bytes = 4 * CELLS;
+    reopen();
+    for (slot = 1; slot <= 2; slot++) {
+        for (int i = 0; i < CELLS; i++) {
+            snprintf(key, sizeof key, "r%d", CELLS * (int) slot + i);
+            kv_delete(state_applied(s), bytes_str(key), slot);
+        }
+        state_turn(s, slot);
+    }
+    IS(state_applied(s)->count, CELLS);
+    OK(list_empty(&state_applied(s)->loose[KV_LOOSE_OTHERS]));
+    state_close(s);
+}
+
 static uint64_t bytes_read(void)
 {
     FILE *io = fopen("/proc/thread-self/io", "r");
@@ -686,6 +708,7 @@ int main(void)
     rng_init(&rng, tap_seed(20260303));
     if (!rig_begin("t_state")) return 1;
     TEST(what_is_applied_comes_back_after_a_stop);
+    TEST(deletions_are_sorted_as_they_come_while_a_flush_is_under_way);
     TEST(many_deletions_are_written_although_they_have_few_bytes);
     TEST(a_listing_does_not_pass_deleted_cells_again_for_each_new_cell);
     TEST(a_listing_does_not_load_a_large_cell_after_its_prefix);

@@ -200,6 +200,7 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     const struct session_drops drops = machine_record(&r->pending, &t, r->zxid, true);
     const uint64_t cells_cost = cost_of_cells(cells + drops.reads);
 
+    r->changed_cells += cells + drops.count;
     if (growth.user != NULL) full_growth_end(r, a, growth);
     if (drops.cost > 0) tx_charge(&r->tx, drops.cost);
     /* A tick's steps are small, and far apart unless there is a backlog. */

@@ -8,6 +8,8 @@ enum {
     BYTES_OF_A_US = 128, /* to copy, encrypt, send, log and apply them */
     SLOW_RETRY_US = 2000,
     UNFLUSHED_FREE_BYTES = 1 << 20,
+    UNFLUSHED_FREE_CELLS = 1 << 16,
+    BYTES_OF_A_CELL = 96,         /* the memory that even a deletion takes */
     LARGE_CHANGE_BYTES = 4 << 20, /* more than a transaction can write */
     LARGE_CHANGE_MS =
         10000, /* for which it marks its queue, and the longest pause by time */
@@ -48,7 +50,8 @@ static struct paced_work begin(struct resolver *r, struct user_usage *u,
                                 .fuel = resolver_fuel(r),
                                 .began_cpu_ms = quarantine_cpu_ms(r->quarantine),
                                 .batch_bytes = r->txns.len,
-                                .pending_bytes = r->pending.bytes };
+                                .pending_bytes = r->pending.bytes,
+                                .changed_cells = r->changed_cells };
 }
 
 /* A request or a woken call must not overtake the `cancel` of its user's failed call. */
@@ -95,7 +98,8 @@ struct paced_work pacing_of_nobody(struct resolver *r, enum unpaced_kind kind)
     r->payer = NULL;
     return (struct paced_work){ .unflushed = &r->unflushed_of[kind],
                                 .large = large_changes_of_nobody(r, kind),
-                                .pending_bytes = r->pending.bytes };
+                                .pending_bytes = r->pending.bytes,
+                                .changed_cells = r->changed_cells };
 }
 
 static bool is_forced_end(const struct request *q)
@@ -275,11 +279,15 @@ bool pacing_flush_is_behind(const struct resolver *r)
 
 static bool awaits_flush(struct resolver *r, const struct unflushed *added)
 {
-    if (!pacing_flush_is_behind(r)) {
+    const size_t cells = r->machine->applied->count + r->pending.count;
+    const bool has_many_cells = cells * BYTES_OF_A_CELL >= r->unflushed_bytes_max;
+
+    if (!has_many_cells && !pacing_flush_is_behind(r)) {
         r->unflushed_round++;
         return false;
     }
-    return added->round == r->unflushed_round && added->bytes >= UNFLUSHED_FREE_BYTES;
+    return added->round == r->unflushed_round &&
+           (added->bytes >= UNFLUSHED_FREE_BYTES || added->cells >= UNFLUSHED_FREE_CELLS);
 }
 
 /* A queue without large changes of its own waits only while the flush is far behind. Of the others,
@@ -322,7 +330,9 @@ void pacing_count_unflushed(const struct resolver *r, const struct paced_work *w
     const size_t bytes =
         r->pending.bytes > w->pending_bytes ? r->pending.bytes - w->pending_bytes : 0;
 
-    added->bytes = (added->round == r->unflushed_round ? added->bytes : 0) + bytes;
+    if (added->round != r->unflushed_round) added->bytes = added->cells = 0;
+    added->bytes += bytes;
+    added->cells += r->changed_cells - w->changed_cells;
     added->round = r->unflushed_round;
     if (bytes >= LARGE_CHANGE_BYTES && w->large != NULL) note_large_change(r, w, bytes);
 }

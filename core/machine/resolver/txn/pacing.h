@@ -3,7 +3,8 @@
  * It also keeps the changes from outrunning the state's flush. A small request can change many large
  * cells, so the log's backlog does not slow it down. While the pending and the unflushed cells exceed
  * `unflushed_bytes_max`, each queue of work that has added more than a little is paused. Other users
- * go on. Work without a user shares one queue of each kind.
+ * go on. Work without a user shares one queue of each kind. Deletions have few bytes, so the number of
+ * cells is limited in the same way.
  *
  * A single transaction can change 64 MiB, and each queue could add one before the flush. So for a while after a large
  * change, all queues of its user wait at twice that limit, and those that make large changes share a
@@ -24,6 +25,7 @@ struct paced_work {
     struct large_changes *large;       /* NULL: they do not pause it */
     uint64_t fuel;                     /* of the resolver when the work began */
     size_t batch_bytes, pending_bytes; /* likewise */
+    uint64_t changed_cells;            /* likewise */
     bool awaits_cleanup, awaits_rules;
     bool awaits_other_team; /* its cleanup need not hold the user's other connections */
     bool is_step; /* of work that the server has split, so its length costs nothing extra */

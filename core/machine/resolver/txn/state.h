@@ -161,6 +161,7 @@ struct resolver {
     struct user_pace expiries_pace; /* of the ticks in which triggers made expiries slow */
     size_t unflushed_bytes_max;
     uint64_t unflushed_round;
+    uint64_t changed_cells; /* so far, including the dropped results that `pending` omits */
     struct unflushed unflushed_of[UNPACED_KINDS];
     struct large_changes large_expiries, large_timers; /* of no user */
     struct tx tx;                                      /* the transaction at hand */
