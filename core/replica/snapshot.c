@@ -139,6 +139,17 @@ static bool fits(const struct snapshot_pull *p, const struct frame *f)
            f->number + SNAPSHOT_WINDOW >= p->number;
 }
 
+static void report_slow_read(struct snapshots *s, uint64_t now_ms, uint32_t to)
+{
+    const struct frame f = { .kind = FRAME_SNAPSHOT_CHUNK,
+                             .slot = s->slot_open,
+                             .number = SNAPSHOT_STILL_READING };
+    const uint64_t read_ms = now_ms - s->waits_ms;
+
+    if (s->waits && read_ms >= SNAPSHOT_AGAIN_MS && read_ms < SNAPSHOT_READ_MS_MAX)
+        send_frame(s, node_bit(to), &f, (struct bytes){ 0 });
+}
+
 void snapshots_asked(struct snapshots *s, uint64_t now_ms, uint32_t from,
                      const struct frame *f)
 {
@@ -158,6 +169,7 @@ void snapshots_asked(struct snapshots *s, uint64_t now_ms, uint32_t from,
     p->asked_ms = p->pulled_ms = now_ms;
     p->limit = f->limit < f->number + SNAPSHOT_WINDOW ? f->limit
                                                       : f->number + SNAPSHOT_WINDOW; /* T2 */
+    report_slow_read(s, now_ms, from);
 }
 
 static bool wants_chunk(const struct snapshots *s, uint32_t node)
@@ -196,6 +208,7 @@ static bool is_ready(const struct snapshots *s, const struct snapshot_pull *p)
 /* Whose chunk is being read keeps its turn: two that pull would else undo each other's. */
 static void send_some(struct snapshots *s, uint64_t now_ms)
 {
+    if (!s->waits) s->waits_ms = now_ms;
     s->waits = false;
     if (s->slot_open == 0) return;
     for (uint32_t i = 0; i < NODES_MAX; i++) {
@@ -361,6 +374,7 @@ void snapshots_came(struct snapshots *s, uint64_t now_ms, uint32_t from,
     struct bytes key;
 
     if (s->phase != SNAPSHOT_PULLING || from != s->source || f->slot != s->slot) return;
+    if (f->number == SNAPSHOT_STILL_READING) s->heard_ms = now_ms;
     if (f->number <= s->number || f->number > s->staged + SNAPSHOT_WINDOW) return;
     if (f->number > s->number + 1) { /* one was lost; asked for once, then by time */
         if (s->gap != s->number) ask(s, now_ms, true);

@@ -16,7 +16,9 @@
  *                                    <-----  CHUNK, the last
  *
  * ASK slot 0 asks what the other has: the answer is an OFFER. A sender that has another
- * slot than it is asked for answers with an OFFER too.
+ * slot than it is asked for answers with an OFFER too. One read can pass gigabytes of deleted values.
+ * Meanwhile the sender answers with an empty CHUNK numbered SNAPSHOT_STILL_READING, so that the receiver
+ * does not change to another sender. Releases before 0.4.0 ignore it, because it is beyond their window.
  *
  * Not here: reading, staging and installing, which are the driver's (struct snapshot_store),
  * and what the replica does when the state is there (replica.c). Pure.
@@ -42,12 +44,15 @@ enum {
     SNAPSHOT_AGAIN_MS = 300,      /* nothing came: ask again */
     SNAPSHOT_SILENT_MS = 2000,    /* nothing came: ask others too */
     SNAPSHOT_GIVE_UP_MS = 10000,  /* nothing came: begin again when somebody offers */
+    SNAPSHOT_READ_MS_MAX = 60000, /* a sender whose read takes longer falls silent */
     SNAPSHOT_HOLD_MS = 10000,
     SNAPSHOT_IDLE_MS = 4000,      /* longer than a transfer's pauses, shorter than a retry's */
     SNAPSHOT_BAR_MS = 30000,      /* a sender of damaged chunks is not asked for so long */
     SNAPSHOT_DAMAGES_MAX = 3,     /* in one place, before the sender is held to be damaged */
     SNAPSHOT_RETRY_MS = 5000,     /* the own disk failed: begin again after this */
 };
+
+#define SNAPSHOT_STILL_READING UINT64_MAX
 
 /* The driver's part. None may call back into the replica. */
 struct snapshot_store {
@@ -108,6 +113,7 @@ struct snapshots {
     uint64_t slot_open; /* 0: the store is not open */
     uint32_t next;      /* whose turn it is, from 0 */
     bool waits;         /* the next chunk is being read */
+    uint64_t waits_ms;  /* ... since then */
     nodes_set congested; /* set by the owner before a turn: these receivers get no chunk now */
     struct snapshot_pull pulls[NODES_MAX];
 

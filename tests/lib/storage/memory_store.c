@@ -88,6 +88,7 @@ static bool copy_is_ready(void *ctx, struct bytes after)
     struct memory_store *m = ctx;
 
     CHECK(m->open);
+    if (m->busy) return false;
     if (!m->slow || (after.len > 0 && bytes_equal(buf_bytes(&m->readied), after))) return true;
     buf_clear(&m->readied);
     buf_put_bytes_raw(&m->readied, after);

@@ -21,6 +21,7 @@ struct memory_store {
     size_t copy_at;  /* where the last read ended */
     struct buf last; /* the last key before that */
     bool slow;       /* the disk of the copy: each place is ready when asked for again */
+    bool busy;       /* no place is ready */
     struct buf readied; /* the place */
 
     bool staging, sealed;

@@ -261,6 +261,21 @@ static void when_a_sender_falls_silent_another_is_asked(void)
     end();
 }
 
+static void a_sender_that_is_still_reading_is_left_only_after_a_minute(void)
+{
+    for (int hangs = 0; hangs <= 1; hangs++) {
+        begin();
+        nodes[2].store.busy = true;
+        offer(2);
+        run(SNAPSHOT_READ_MS_MAX - 1000);
+        IS(nodes[1].store.begins, 1);
+        nodes[2].store.busy = hangs;
+        run(SNAPSHOT_SILENT_MS + 4000);
+        got_the_state_of(hangs ? 3 : 2);
+        end();
+    }
+}
+
 static void another_sender_with_the_same_slot_goes_on(void)
 {
     begin();
@@ -567,6 +582,7 @@ int main(void)
     TEST(a_sender_that_restarts_at_a_later_slot_begins_anew);
     TEST(a_sender_that_restarts_at_an_earlier_slot_is_of_use_too);
     TEST(when_a_sender_falls_silent_another_is_asked);
+    TEST(a_sender_that_is_still_reading_is_left_only_after_a_minute);
     TEST(another_sender_with_the_same_slot_goes_on);
     TEST(when_nobody_sends_the_stage_is_given_up);
     TEST(what_is_not_needed_any_more_is_dropped);
