@@ -113,18 +113,30 @@ bool session_is_ending(struct kv_view *v, uint64_t id)
     return session_cell_read(v, id, &s) && s.timeout_ms == 0;
 }
 
-bool session_next(struct kv_view *v, uint64_t *id)
+enum kv_step session_next_step(struct kv_view *v, uint64_t *id)
 {
     uint8_t room[KV_ID_KEY_BYTES];
     struct buf key = { 0 };
-    bool found = kv_seek(v, BYTES_LIT("s"), kv_id_key(room, 's', *id), KV_FORWARD, &key);
+    struct bytes cell;
+    enum kv_step step =
+        kv_seek_step(v, BYTES_LIT("s"), kv_id_key(room, 's', *id), KV_FORWARD, 0, &key);
 
-    if (found) {
+    if (step == KV_PAUSED && kv_get(v, buf_bytes(&key), &cell)) step = KV_FOUND;
+    if (step != KV_NONE) {
         CHECK(key.len == KV_ID_KEY_BYTES);
         *id = get_u64_be(key.ptr + 1);
     }
     buf_fini(&key);
-    return found;
+    return step;
+}
+
+bool session_next(struct kv_view *v, uint64_t *id)
+{
+    enum kv_step step;
+
+    do step = session_next_step(v, id);
+    while (step == KV_PAUSED);
+    return step == KV_FOUND;
 }
 
 /* -- Open and close ------------------------------------------------------------------- */

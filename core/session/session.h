@@ -30,7 +30,7 @@
 #define CORE_SESSION_SESSION_H
 
 #include "core/base/limits.h"
-#include "core/kv/kv.h"
+#include "core/kv/pause.h"
 #include "core/tree/op.h"
 #include "core/tree/tree.h"
 #include "core/tree/tx.h"
@@ -161,6 +161,8 @@ uint64_t session_user_excess(struct kv_view *v, struct bytes user);
 bool session_is_ending(struct kv_view *v, uint64_t id);
 /* The next session behind `*id`, those included whose end has begun; 0 starts. */
 bool session_next(struct kv_view *v, uint64_t *id);
+/* The same, but it may pause at the ID of a deleted session. */
+enum kv_step session_next_step(struct kv_view *v, uint64_t *id);
 
 /* S1..S6 over the whole state. */
 void session_check(struct kv_view *v);

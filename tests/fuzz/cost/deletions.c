@@ -53,8 +53,10 @@ static bool watched_seek(struct kv_view *v, struct bytes prefix, struct bytes fr
 {
     const bool may_pause = database.pause.after_us != 0;
     const bool found = deleted.view.seek(v, prefix, from, direction, key);
+    const bool is_watched =
+        prefix.len > 0 && (prefix.ptr[0] == 'n' || prefix.ptr[0] == 's');
 
-    if (!may_pause && bytes_begin_with(prefix, BYTES_LIT("n")) &&
+    if (!may_pause && is_watched &&
         passes_many(prefix, from, found ? buf_bytes(key) : (struct bytes){ 0 }, direction))
         oracles_report_here("endless seek", "it cannot pause among deleted keys");
     return found;

@@ -323,10 +323,20 @@ static void disconnect(struct client *c)
     traffic_wait(100);
 }
 
+/* The new leader must pass the ended sessions when it loads the others. */
 static void change_leader(struct client *c)
 {
+    enum { ENDED_SESSIONS = 5 };
     struct buf params = { 0 };
 
+    for (int i = 0; i < ENDED_SESSIONS && c->protocol == &MSGPACK_GENERATOR; i++) {
+        traffic_open_long_session(c);
+        pack_array(&params, 1);
+        pack_uint(&params, c->session);
+        msgpack_send(c, METHOD_SESSION_CLOSE, &params);
+        params = (struct buf){ 0 };
+        traffic_send(c);
+    }
     c = &clients[CLIENT_ADMIN];
     traffic_begin(c);
     pack_array(&params, 0);

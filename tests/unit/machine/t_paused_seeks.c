@@ -597,6 +597,32 @@ static void a_new_leader_loads_the_triggers_behind_removed_recipes(void)
     compare(&(struct work){ .records = "events/gone", .check = load_triggers });
 }
 
+static void restart_behind_ended_sessions(void)
+{
+    static uint64_t ended[DEAD];
+
+    for (int i = 0; i < DEAD; i++) ended[i] = rig_open(&rig);
+    const uint64_t last = rig_open(&rig);
+
+    rig_create(&rig, (struct rig_id){ last, 1 }, "/held", TX_EPHEMERAL);
+    rig_settle(&rig);
+    rig_chill(&rig, 0);
+    for (int i = 0; i < DEAD; i++) rig_close(&rig, ended[i]);
+    rig_settle(&rig);
+    rig.store.marks_passed = 0;
+    rig_new_reign(&rig, 0);
+    note_marks();
+    for (int i = 0; i < STEPS; i++) step();
+    OK(rig_exists(&rig, "/held"));
+    rig_pass(&rig, SESSION_TIMEOUT_MAX_MS);
+}
+
+static void a_new_leader_loads_the_sessions_behind_ended_ones(void)
+{
+    compare(&(struct work){
+        .fill = "", .clear = "", .check = restart_behind_ended_sessions, .gone = "/held" });
+}
+
 static void a_put_that_cannot_be_put_off_does_not_pass_all_pruned_versions(void)
 {
     struct buf out = { 0 };
@@ -633,6 +659,7 @@ int main(void)
     TEST(a_pause_is_not_taken_for_the_end_of_the_records);
     TEST(a_put_finds_the_dependent_recipes_behind_removed_ones);
     TEST(an_owners_recipes_are_counted_behind_removed_ones);
+    TEST(a_new_leader_loads_the_sessions_behind_ended_ones);
     TEST(a_new_leader_loads_the_triggers_behind_removed_recipes);
     TEST(loading_triggers_adds_no_fuel_to_an_explained_call);
     TEST(a_put_that_cannot_be_put_off_does_not_pass_all_pruned_versions);

@@ -110,13 +110,18 @@ static void inherit(struct resolver *r, const struct session *s)
  * loading, so a session loses no time by being loaded late. */
 void renewals_load_some(struct resolver *r)
 {
+    enum { READS_US_MAX = 20000 };
     const struct io_budget io_budget = io_budget_of(&r->pending.view, 0);
     struct renewals *n = &r->sessions->renewals;
     struct session s;
 
-    for (int i = 0; i < LEASES_STEP && !n->loaded && !io_budget_is_exhausted(&io_budget);
+    for (int i = 0; i < LEASES_STEP && !n->loaded && !io_budget_is_exhausted(&io_budget) &&
+                    io_budget_cost_us(&io_budget) < READS_US_MAX;
          i++) {
-        if (!session_next(&r->pending.view, &n->at)) {
+        const enum kv_step step = session_next_step(&r->pending.view, &n->at);
+
+        if (step == KV_PAUSED) return;
+        if (step == KV_NONE) {
             n->loaded = true;
             idle_sessions_fini(&n->before);
         } else if (session_read(&r->pending.view, n->at, &s)) {

@@ -130,17 +130,17 @@ static void put_all_sessions(struct service *s, uint32_t msgid, uint64_t after,
     struct kv_view *view = driver_view(s->driver);
     struct list_out list = { 0 };
     struct session session;
-    uint32_t seen = 0;
+    enum kv_step step = KV_FOUND;
 
-    for (; seen < PAGE_SESSIONS && session_next(view, &after); seen++) {
-        if (!session_read(view, after, &session)) continue;
+    for (uint32_t seen = 0; seen < PAGE_SESSIONS && step == KV_FOUND; seen++) {
+        step = session_next_step(view, &after);
+        if (step != KV_FOUND || !session_read(view, after, &session)) continue;
         pack_map(&list.items, 3);
         put_uint(&list.items, "key", session_key(view, after));
         put_session(s, after, &list.items);
         list.count++;
     }
-    put_page(out, msgid, s->config->id, "sessions", &list,
-             seen < PAGE_SESSIONS ? 0 : after);
+    put_page(out, msgid, s->config->id, "sessions", &list, step == KV_NONE ? 0 : after);
 }
 
 /* All sessions of a connection go on the same page. A connection has at most CONN_SESSIONS_MAX
