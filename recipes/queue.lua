@@ -15,6 +15,7 @@
 --           then does the queue have these nodes, which require format level 3:
 --           <path>/.meta/ids/<id>        its record: {attempts, max, priority, node, error, unused}
 --           <path>/.meta/names/<item>    its ID. The item gets a new name each time it is queued
+--           <path>/.meta/delayed         null; empty while due items must leave a run to other work
 --           <path>/.meta/delayed/<time>-0000000042  an item that is not due before <time>
 --           <path>/.meta/dead/<id>       a dead letter: an item that has used up its attempts
 -- Invariant U1  An item that was added is taken once, or is there.
@@ -47,11 +48,11 @@ local PATH_BYTES_MAX <const> = 1024
 local ID_BYTES_MAX <const>, ERROR_BYTES_MAX <const> = 255, 1024
 local LEASE_MS_MIN <const>, TIME_MS_MAX <const> = 100, 366 * 24 * 3600000
 local MOVES_MAX <const> = 50 -- due items, and failed items, that one call moves
-local MOVED_BYTES_BESIDE_MAX <const> = 1020000 -- in a transaction that also claims the largest value
+local MOVED_BYTES_BESIDE_MAX <const> = 300000 -- a transaction moves no more, or delivers no more, than this
 local COMPARED_MAX <const> = 500 -- due items whose priority one call reads
 -- With more, a call holds back its delivery and queues them first, for at most this long. A call with
--- `try` cannot measure that, and estimates how many steps the delayed items need.
-local SORT_MS_MAX <const>, SORT_STEPS_MAX <const> = 1000, 90
+-- `try` cannot measure that, and goes by the number of delayed items.
+local SORT_MS_MAX <const>, SORTED_MAX <const> = 1000, 5000
 local WAIT_MS_MAX <const> = 60000 -- the wall clock may be set forward meanwhile
 local PAGE_MAX <const>, DUE_COUNTED_MAX <const> = 200, 1000
 local ABANDONED <const> = "the worker's lease on the item expired, or its session ended"
@@ -208,18 +209,24 @@ local function move(tx, path, delayed)
 end
 
 -- Queues the delayed items that are due. Returns the bytes that it moved, and how long the caller
--- may wait before the next item is due, the first due item that it left, and how many it moved.
+-- may wait before the next item is due, and the first due item that it left.
 local function move_due(tx, path)
   local bytes, moves, node = 0, 0, tx:first(path .. "/.meta/delayed")
-  while node and due_in(tx, node) <= 0 and moves < MOVES_MAX do
+  local moves_max <const> = node and tx:get(path .. "/.meta/delayed") and 0 or MOVES_MAX
+  while node and due_in(tx, node) <= 0 and moves < moves_max do
     local sum <const> = plus_move(tx, bytes, node)
     if not sum then break end
     move(tx, path, node)
     bytes, moves, node = sum, moves + 1, tx:next(node)
     if is_tired(tx) then break end
   end
-  local due <const> = node and due_in(tx, node)
-  return bytes, due and math.max(1, math.min(due, WAIT_MS_MAX)), due and due <= 0 and node, moves
+  return bytes, node and math.max(1, math.min(due_in(tx, node), WAIT_MS_MAX)), node and due_in(tx, node) <= 0 and node
+end
+
+-- A backlog of due items would otherwise fill each transaction, and leave no room for a delivery.
+local function pause_moves(tx, path, is_paused)
+  local directory <const>, data <const> = path .. "/.meta/delayed", is_paused and "" or nil
+  if tx:get(directory) ~= data and tx:exists(directory) then tx:set(directory, data) end
 end
 
 -- The record of an abandoned item whose attempt has failed. Nil if it is simply delivered next.
@@ -229,43 +236,46 @@ local function failed_record(tx, path, item)
 end
 
 -- Queues the most urgent of the due items from `node` on, if it precedes all queued items. Returns the
--- bytes moved in this call and, if it has not reached the last due item, how many it has compared.
+-- bytes moved in this call, whether the most urgent due item is certain to be queued now, and whether
+-- it did not fit.
 local function move_urgent(tx, path, node, bytes)
   local first <const> = name_of(tx:first(path .. "/items") or "/")
-  local lowest, urgent, compared = tonumber(first:match("^(%d%d%d)%-")) or PRIORITY_MAX + 1, nil, 0
-  repeat
+  local lowest, urgent = tonumber(first:match("^(%d%d%d)%-")) or PRIORITY_MAX + 1, nil
+  for _ = 1, COMPARED_MAX do
     local priority <const> = (record_of(tx, path, name_of(node)) or {}).priority or PRIORITY
     if priority < lowest then lowest, urgent = priority, node end
-    node, compared = tx:next(node), compared + 1
+    node = tx:next(node)
     if node and due_in(tx, node) > 0 then node = nil end
-  until not node or compared == COMPARED_MAX or is_tired(tx)
-  if urgent then
-    bytes = bytes + plus_move(tx, 0, urgent)
-    move(tx, path, urgent)
+    if not node or is_tired(tx) then break end
   end
-  return bytes, node and compared
+  local sum <const> = urgent and plus_move(tx, bytes, urgent)
+  if sum then move(tx, path, urgent) end
+  return sum or bytes, not node and (sum or not urgent), urgent and not sum
 end
 
-local function may_hold_back(tx, args, mine, sortable)
+local function may_hold_back(tx, args, mine)
   if tx.session == 0 then return false end
-  if args.try then return tx:count(args.path .. "/.meta/delayed") <= sortable end
+  if args.try then return tx:count(args.path .. "/.meta/delayed") <= SORTED_MAX end
   return not mine or tx:now() - tx:stat(mine).ctime < SORT_MS_MAX
 end
 
 -- Like find_item, for a queue with tracked items. The third result limits the caller's wait.
 -- The fourth is true if the call must commit its moves and run again.
 local function find_tracked(tx, path, args, mine)
-  local bytes, within, left, moved = move_due(tx, path)
-  local compared
-  if left then bytes, compared = move_urgent(tx, path, left, bytes) end
-  if compared and may_hold_back(tx, args, mine, compared + SORT_STEPS_MAX * moved) then return nil, nil, nil, true end
+  local bytes, within, left = move_due(tx, path)
+  local is_sorted, needs_room = true, false
+  if left then bytes, is_sorted, needs_room = move_urgent(tx, path, left, bytes) end
+  if not is_sorted and may_hold_back(tx, args, mine) then
+    pause_moves(tx, path, needs_room)
+    return nil, nil, nil, true
+  end
   local item, look = find_abandoned(tx, path)
   for moves = 0, MOVES_MAX do
     local record <const> = failed_record(tx, path, item)
     if not record then break end
     local sum <const> = moves < MOVES_MAX and (moves == 0 or not is_tired(tx)) and plus_move(tx, bytes, item)
     if not sum then
-      item = nil
+      item, needs_room = nil, true
       break
     end
     bytes = sum
@@ -273,8 +283,12 @@ local function find_tracked(tx, path, args, mine)
     look_from(tx, path, item)
     item, look = find_abandoned(tx, path, LOOKS_MAX // MOVES_MAX)
   end
-  if bytes > MOVED_BYTES_BESIDE_MAX and tx.session ~= 0 then return nil, look, nil, true end
-  return item or tx:first(path .. "/items"), look, within
+  item = item or tx:first(path .. "/items")
+  local runs_again <const> = bytes > MOVED_BYTES_BESIDE_MAX and tx.session ~= 0 and
+                             (needs_room or item and tx:stat(item).dataLength > MOVED_BYTES_BESIDE_MAX)
+  pause_moves(tx, path, runs_again)
+  if runs_again then return nil, look, nil, true end
+  return item, look, within
 end
 
 local function add_tracked(tx, args)

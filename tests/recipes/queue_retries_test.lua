@@ -296,22 +296,42 @@ test("a backlog of large due items does not hold back a delivery", function(t)
   end
 end)
 
-test("an urgent item passes the largest due items in one step", function(t)
+test("an urgent item passes the largest due items", function(t)
   local value <const> = ("x"):rep(999999)
   for _ = 1, 12 do add(t, value .. "b", { delay = 1000 }) end
   add(t, value .. "u", { delay = 1001, priority = 0 })
   t:advance(2000)
   local call <const> = t:session():start("queue.claim", { path = "/q", try = true })
-  t:advance(20)
+  t:advance(30)
   t:equal(call:value().value:sub(-1), "u")
 end)
 
-test("a call with try does not sort more due items than it can move in a second", function(t)
-  local value <const> = ("x"):rep(1000000)
-  for _ = 1, 3 do add(t, value, { delay = 1000 }) end
-  for _ = 1, 1000 do add(t, "x", { delay = 1001 }) end
+test("a backlog of large due items does not hold back an abandoned item", function(t)
+  local ann <const>, value <const> = t:session(), ("x"):rep(100000)
+  add(t, value, { id = "urgent", priority = 0, max_attempts = 5 })
+  claim(ann)
+  for _ = 1, 50 do add(t, value, { delay = 1000 }) end
+  ann:close()
   t:advance(2000)
-  t:equal(#t:session():call("queue.take", { path = "/q", try = true }).value, #value)
+  local call <const> = t:session():start("queue.take", { path = "/q", try = true })
+  t:advance(20)
+  t:equal(call:value().id, "urgent")
+end)
+
+test("moves and deliveries leave room for a trigger that copies each value", function(t)
+  t:create("/tidelock/recipes/copier", [[return { on = { { path = "/q/**", react = "_copy" } },
+    _copy = function(tx, e)
+      if e.kind == "create" then tx:create("/copies/c", e.data, { parents = true, sequential = true }) end
+    end }]], { parents = true })
+  local ann <const>, sizes <const> = t:session(), { 300000, 300000, 300000, 95000, 800000, 800000, 1000000, 700000 }
+  for i, size in ipairs(sizes) do add(t, ("x"):rep(size), { delay = 1000 + i, priority = i == #sizes and 0 or nil }) end
+  t:advance(2000)
+  for i = 1, #sizes do
+    local call <const> = ann:start("queue.claim", { path = "/q", try = true })
+    t:advance(50)
+    t:equal(#call:value().value, sizes[i - 1] or sizes[#sizes])
+  end
+  t:equal(t:get("/q/.meta/delayed"), nil)
 end)
 
 test("a dead letter with the longest path can be requeued and removed", function(t)
