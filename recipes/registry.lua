@@ -102,10 +102,12 @@ end
 -- --- the record of changes ---
 
 -- Changes that were imported from a cluster with higher zxids would stay behind all new ones, so they are dropped.
-local function newest_change(tx, directory)
+-- The timer must not do this, because no permissions limit it.
+local function drop_imported(tx, path)
+  local directory <const> = path .. "/.changes"
   local newest <const> = tx:last(directory)
   local zxid <const> = newest and tonumber(newest:sub(#directory + 2, #directory + 21))
-  if not zxid or zxid <= tx:stat(newest).czxid then return newest end
+  if not zxid or zxid <= tx:stat(newest).czxid then return end
   tx:delete_tree(directory)
   put(tx, directory)
 end
@@ -118,7 +120,7 @@ end
 
 local function record(tx, path, change)
   local directory <const> = path .. "/.changes"
-  local newest <const> = newest_change(tx, directory)
+  local newest <const> = tx:last(directory)
   local number <const> = newest and tonumber(newest:match("%d+$", -20)) + 1 or 0
   local name <const> = string.format("/%020d-%010d", tx.zxid, number)
   if not newest then put(tx, directory) end
@@ -182,6 +184,7 @@ end
 
 -- Records all who went, as far as one call can. What it leaves open the next one does.
 local function settle(tx, path)
+  drop_imported(tx, path)
   local share, gone, looked = is_open(tx, path) and tx:first(path .. "/.known") or nil, 0, 0
   while share and gone < GONE_MAX and looked < LOOKED_MAX do
     local more <const>, all <const>, stopped <const> = record_gone(tx, path, share, GONE_MAX - gone)
@@ -637,10 +640,11 @@ end
 -- a group that was deleted and made again knows nothing of the one before.
 local function is_lost(tx, directory, after)
   local oldest <const> = tx:first(directory)
-  if not oldest then return false end
-  local zxid <const>, number <const> = oldest:match("(%d+)%-(%d+)$", -41)
-  if tonumber(number) > 0 then return after < tonumber(zxid) end
-  return after > 0 and after < tx:stat(directory).czxid
+  if oldest then
+    local zxid <const>, number <const> = oldest:match("(%d+)%-(%d+)$", -41)
+    if tonumber(number) > 0 then return after < tonumber(zxid) end
+  end
+  return after > 0 and tx:exists(directory) and after < tx:stat(directory).czxid
 end
 
 -- Is this version from a history that no longer exists? The group may have been deleted, or the
@@ -677,9 +681,9 @@ registry.about.changes = {
 function registry.changes(tx, args)
   tx:check_kind(args.path, "registry")
   local directory <const>, found <const> = args.path .. "/.changes", array {}
-  if is_open(tx, args.path) then settle(tx, args.path) end
-  local newest <const> = newest_change(tx, directory)
+  if is_open(tx, args.path) then settle(tx, args.path) else drop_imported(tx, args.path) end
   if is_lost(tx, directory, args.after) or is_foreign(tx, args.path, args.after) then
+    local newest <const> = tx:last(directory)
     return { changes = found, version = newest and tx:stat(newest).czxid or 0, lost = true }
   end
 

@@ -267,8 +267,7 @@ end)
 
 test("a follower is not sent the changes of another cluster", function(t)
   import_log(t)
-  local version <const> = t:call("registry.list", { path = "/g" }).version
-  t:ok(t:session():start("registry.changes", { path = "/g", after = version }):waits())
+  t:equal(follower(t, t:call("registry.list", { path = "/g" }).version)(), "lost")
 end)
 
 -- --- cursors ---

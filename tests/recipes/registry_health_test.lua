@@ -112,6 +112,14 @@ test("members that were enlarged by plain writes do not stop the check", functio
   t:equal({ t:get("/g/members/m03"):sub(1, 4), state(t, "m63"), state(t, "m64") }, { "down", "down", "down" })
 end)
 
+test("the timer does not drop changes that look imported", function(t)
+  local forged <const> = "/g/.changes/00000009000000000000-0000000007"
+  join(t:session(), "a", 1000)
+  t:create(forged, "left old")
+  t:advance(1500)
+  t:equal({ state(t, "a"), t:exists(forged) }, { "down", true })
+end)
+
 test("health_timeout ranges from 100 ms to one day", function(t)
   local ann <const> = t:session()
   for _, ms in ipairs { 99, 86400001 } do
