@@ -33,12 +33,10 @@ static void recount_lane(const struct lane *lane, struct user_ledger *fresh)
 
 static void recount(struct resolver *r, struct user_ledger *fresh)
 {
-    struct session s;
-
     for (uint64_t id = 0; session_next(&r->pending.view, &id);) {
         const struct user_usage *u = session_usage(r, id);
 
-        if (u != NULL && session_counted(r, id) && session_read(&r->pending.view, id, &s))
+        if (u != NULL && session_counted(r, id))
             user_ledger_entry(fresh, usage_name(u))->used[SHARE_SESSIONS]++;
     }
     LIST_EACH(at, &r->calls->lanes_all)

@@ -17,6 +17,39 @@ static void a_session_counts_until_it_is_closed_or_expires(void)
     end();
 }
 
+static uint64_t expire_a_large_session(void)
+{
+    const uint64_t large = rig_open(&g);
+
+    for (uint64_t seq = 1; seq <= 2 * CLOSE_NODES_MAX; seq++)
+        rig_create(&g, (struct rig_id){ large, seq }, "/e", TX_EPHEMERAL | TX_SEQUENTIAL);
+    rig_settle(&g);
+    rig_pass(&g, 6000);
+    rig_settle(&g);
+    return large;
+}
+
+/* A user could otherwise gather any number of them, which each new leader must load. */
+static void a_session_counts_until_its_last_node_is_deleted(void)
+{
+    for (int has_new_leader = 0; has_new_leader <= 1; has_new_leader++) {
+        begin();
+        shares.max[SHARE_SESSIONS] = 1;
+        const uint64_t large = expire_a_large_session();
+
+        if (has_new_leader) rig_new_reign(&g, 0);
+        OK(session_is_ending(&g.store.view, large));
+        OK(open_is_rejected());
+        shares_check(g.resolver);
+        for (int i = 0; i < 100; i++) {
+            rig_pass(&g, 10);
+            rig_settle(&g);
+        }
+        IS(code_of(open_ask()), 0);
+        end();
+    }
+}
+
 static void other_users_and_administrators_are_not_affected(void)
 {
     begin();
@@ -533,6 +566,7 @@ static void a_mass_timeout_does_not_delay_another_users_timeout(void)
 int main(void)
 {
     TEST(a_session_counts_until_it_is_closed_or_expires);
+    TEST(a_session_counts_until_its_last_node_is_deleted);
     TEST(other_users_and_administrators_are_not_affected);
     TEST(no_share_applies_unless_the_cluster_is_closed);
     TEST(a_new_leader_counts_the_chosen_sessions_only);

@@ -223,7 +223,9 @@ static void commit_some(struct resolver *r, struct ending *e, int code)
     const struct buf last = e->last;
 
     if (code == 0) {
-        if (commit_last(r, e) == 0) ending_free(r, e);
+        if (commit_last(r, e) != 0) return;
+        session_uncount(r, e->usage, e->asker.session);
+        ending_free(r, e);
         return;
     }
     if (txn_commit(r, &step, TXN_FINAL, (struct bytes){ 0 }) != 0) return;
@@ -328,7 +330,6 @@ static void end_begin(struct resolver *r, const struct asker *a, bool expired)
     if (txn_awaits_recall(r)) code = end_before_nodes(r, e, recall_rest(e));
     if (code == ERR_BUSY || !txn_fits(r, 0)) code = end_before_nodes(r, e, 0);
     expiry_remove(r->sessions->expiry, a->session);
-    session_uncount(r, a->session);
     commit_some(r, e, code);
 }
 

@@ -13,14 +13,13 @@ void session_count(struct resolver *r, uint64_t id)
     struct user_usage *u = session_usage(r, id);
 
     if (u == NULL) return;
-    expiry_assign(r->sessions->expiry, id, u->link.hash);
+    if (expiry_mark(r->sessions->expiry, id) != NULL)
+        expiry_assign(r->sessions->expiry, id, u->link.hash);
     if (session_counted(r, id)) u->used[SHARE_SESSIONS]++;
 }
 
-void session_uncount(struct resolver *r, uint64_t id)
+void session_uncount(struct resolver *r, struct user_usage *u, uint64_t id)
 {
-    struct user_usage *u = session_usage(r, id);
-
     if (u == NULL || !session_counted(r, id)) return;
     CHECK(u->used[SHARE_SESSIONS] > 0); /* U1 */
     u->used[SHARE_SESSIONS]--;

@@ -124,12 +124,11 @@ void renewals_load_some(struct resolver *r)
         if (step == KV_NONE) {
             n->loaded = true;
             idle_sessions_fini(&n->before);
-        } else if (session_read(&r->pending.view, n->at, &s)) {
-            inherit(r, &s);
-            session_count(r, s.id);
-        } else {
-            lease_ending_found(r, n->at);
+            return;
         }
+        if (session_read(&r->pending.view, n->at, &s)) inherit(r, &s);
+        else lease_ending_found(r, n->at);
+        session_count(r, n->at);
     }
 }
 
