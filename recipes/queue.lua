@@ -212,7 +212,7 @@ end
 -- may wait before the next item is due, and the first due item that it left.
 local function move_due(tx, path)
   local bytes, moves, node = 0, 0, tx:first(path .. "/.meta/delayed")
-  local moves_max <const> = node and tx:get(path .. "/.meta/delayed") and 0 or MOVES_MAX
+  local moves_max <const> = node and tx:get(path .. "/.meta/delayed") == "" and 0 or MOVES_MAX
   while node and due_in(tx, node) <= 0 and moves < moves_max do
     local sum <const> = plus_move(tx, bytes, node)
     if not sum then break end
@@ -225,8 +225,10 @@ end
 
 -- A backlog of due items would otherwise fill each transaction, and leave no room for a delivery.
 local function pause_moves(tx, path, is_paused)
-  local directory <const>, data <const> = path .. "/.meta/delayed", is_paused and "" or nil
-  if tx:get(directory) ~= data and tx:exists(directory) then tx:set(directory, data) end
+  local directory <const> = path .. "/.meta/delayed"
+  local data <const> = tx:get(directory)
+  if is_paused and not data and tx:exists(directory) then tx:set(directory, "") end
+  if not is_paused and data == "" then tx:set(directory, nil) end
 end
 
 -- The record of an abandoned item whose attempt has failed. Nil if it is simply delivered next.

@@ -334,6 +334,13 @@ test("moves and deliveries leave room for a trigger that copies each value", fun
   t:equal(t:get("/q/.meta/delayed"), nil)
 end)
 
+test("a user's data in the directory of delayed items is left alone", function(t)
+  t:create("/q/.meta/delayed", "mine", { parents = true })
+  add(t, "a", { delay = 10 })
+  t:advance(10)
+  t:equal({ claim(t:session()).value, t:get("/q/.meta/delayed") }, { "a", "mine" })
+end)
+
 test("a dead letter with the longest path can be requeued and removed", function(t)
   local ann <const>, args <const> = t:session(), { path = "/" .. ("q"):rep(756), id = ("i"):rep(255) }
   t:call("queue.add", { path = args.path, id = args.id, value = "x", max_attempts = 1 })
