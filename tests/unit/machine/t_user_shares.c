@@ -209,7 +209,10 @@ static uint64_t open_with_results(uint64_t count)
     for (uint64_t seq = 1; seq <= count; seq++)
         rig_set(&g, (struct rig_id){ session, seq }, "/n", "");
     rig_settle(&g);
-    for (; g.tag > tag; g.tag--) g.answers[g.tag].count = 0; /* the rig has few tags */
+    for (; g.tag > tag; g.tag--) { /* the rig has few tags */
+        buf_fini(&g.answers[g.tag].bytes);
+        g.answers[g.tag].count = 0;
+    }
     return session;
 }
 
