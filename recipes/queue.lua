@@ -15,7 +15,7 @@
 --           then does the queue have these nodes, which require format level 3:
 --           <path>/.meta/ids/<id>        its record: {attempts, max, priority, node, error, unused}
 --           <path>/.meta/names/<item>    its ID. The item gets a new name each time it is queued
---           <path>/.meta/delayed         null; empty while due items must leave a run to other work
+--           <path>/.meta/delayed         null data; "" makes the next taker skip the moves of due items
 --           <path>/.meta/delayed/<time>-0000000042  an item that is not due before <time>
 --           <path>/.meta/dead/<id>       a dead letter: an item that has used up its attempts
 -- Invariant U1  An item that was added is taken once, or is there.
@@ -48,7 +48,7 @@ local PATH_BYTES_MAX <const> = 1024
 local ID_BYTES_MAX <const>, ERROR_BYTES_MAX <const> = 255, 1024
 local LEASE_MS_MIN <const>, TIME_MS_MAX <const> = 100, 366 * 24 * 3600000
 local MOVES_MAX <const> = 50 -- due items, and failed items, that one call moves
-local MOVED_BYTES_BESIDE_MAX <const> = 300000 -- a transaction moves no more, or delivers no more, than this
+local MOVED_BYTES_BESIDE_MAX <const> = 300000 -- after larger moves, a larger item is delivered in the next run
 local COMPARED_MAX <const> = 500 -- due items whose priority one call reads
 -- With more, a call holds back its delivery and queues them first, for at most this long. A call with
 -- `try` cannot measure that, and goes by the number of delayed items.
