@@ -623,6 +623,26 @@ static void a_new_leader_loads_the_sessions_behind_ended_ones(void)
         .fill = "", .clear = "", .check = restart_behind_ended_sessions, .gone = "/held" });
 }
 
+static void restart_with_many_sessions(void)
+{
+    for (int i = 0; i < DEAD; i++) rig_open(&rig);
+    rig_chill(&rig, 0);
+    rig_new_reign(&rig, 0);
+    note_marks();
+}
+
+static void a_new_leader_loads_sessions_in_short_steps_if_each_seek_is_slow(void)
+{
+    struct buf out = { 0 };
+
+    run(
+        &(struct work){
+            .fill = "", .clear = "", .check = restart_with_many_sessions, .seek_us = 200 },
+        0, &out);
+    OK(slow_us_max > 0 && slow_us_max <= 25000);
+    buf_fini(&out);
+}
+
 static void a_put_that_cannot_be_put_off_does_not_pass_all_pruned_versions(void)
 {
     struct buf out = { 0 };
@@ -660,6 +680,7 @@ int main(void)
     TEST(a_put_finds_the_dependent_recipes_behind_removed_ones);
     TEST(an_owners_recipes_are_counted_behind_removed_ones);
     TEST(a_new_leader_loads_the_sessions_behind_ended_ones);
+    TEST(a_new_leader_loads_sessions_in_short_steps_if_each_seek_is_slow);
     TEST(a_new_leader_loads_the_triggers_behind_removed_recipes);
     TEST(loading_triggers_adds_no_fuel_to_an_explained_call);
     TEST(a_put_that_cannot_be_put_off_does_not_pass_all_pruned_versions);

@@ -440,14 +440,41 @@ static void results_that_a_pending_state_leaves_in_place_are_never_returned(void
     storm(SESSION_PENDING);
 }
 
+static uint64_t cost_of_acknowledging(uint64_t results)
+{
+    fresh();
+    for (uint64_t seq = 1; seq <= results; seq++)
+        IS(session_record(&state, ++zxid, ID, seq, 0, BYTES_LIT("r"), SESSION_APPLIED).cost, 0);
+    return session_record(&state, ++zxid, ID, results + 1, results, BYTES_LIT("r"), SESSION_APPLIED).cost;
+}
+
+/* Thousands of sessions can each acknowledge a few dozen. */
 static void an_acknowledgement_of_all_results_has_a_cost_for_each(void)
 {
-    enum { RESULTS = 1000 };
+    for (uint64_t results = 8; results <= 1000; results *= 5)
+        OK(cost_of_acknowledging(results) >= results * COST_OF_WALKED_NODE);
+}
 
+static bool get_from_state(struct kv_view *v, struct bytes key, uint64_t hash, struct bytes *value)
+{
+    (void) v;
+    return state.view.get(&state.view, key, hash, value);
+}
+
+static bool pause_at_next_key(struct kv_view *v, struct bytes prefix, struct bytes from,
+                              enum kv_direction direction, struct buf *key)
+{
+    return v->far->pause.is_reached = kv_seek(&state.view, prefix, from, direction, key);
+}
+
+static void a_seek_that_pauses_at_a_session_finds_it(void)
+{
     fresh();
-    for (uint64_t seq = 1; seq <= RESULTS; seq++)
-        IS(session_record(&state, ++zxid, ID, seq, 0, BYTES_LIT("r"), SESSION_APPLIED).cost, 0);
-    OK(session_record(&state, ++zxid, ID, RESULTS + 1, RESULTS, BYTES_LIT("r"), SESSION_APPLIED).cost >= RESULTS * COST_OF_WALKED_NODE);
+    struct kv_view view = { state.view.seed, get_from_state, pause_at_next_key, &(struct kv_far){ 0 } };
+    uint64_t id = 0;
+
+    IS(session_next_step(&view, &id), KV_FOUND);
+    IS(id, ID);
 }
 
 int main(void)
@@ -476,6 +503,7 @@ int main(void)
     TEST(every_request_is_answered_once_and_the_same);
     TEST(results_that_a_pending_state_leaves_in_place_are_never_returned);
     TEST(an_acknowledgement_of_all_results_has_a_cost_for_each);
+    TEST(a_seek_that_pauses_at_a_session_finds_it);
     end();
     return tap_done();
 }
