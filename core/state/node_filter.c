@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "core/base/os_time.h"
+
 static bool is_node(struct bytes key)
 {
     return key.len > 0 && key.ptr[0] == 'n';
@@ -76,10 +78,11 @@ static void begin_scan(struct node_filter *f)
     atomic_store(&f->phase, NODE_FILTER_SCANNING);
 }
 
-static void mark_scanned(void *ctx, struct bytes key)
+static void mark_scanned(void *ctx, struct bytes key, struct bytes value)
 {
     struct node_filter *f = ctx;
 
+    (void) value;
     f->scanned += mark(f, kv_hash(key, f->seed));
 }
 
@@ -88,7 +91,12 @@ void node_filter_scan(struct node_filter *f, struct rocks *rocks)
     if (!atomic_exchange(&f->chunk_due, false)) return;
     if (atomic_load(&f->phase) == NODE_FILTER_WANTED) begin_scan(f);
     if (atomic_load(&f->phase) != NODE_FILTER_SCANNING) return;
-    if (rocks_scan(rocks, &f->cursor, NODE_FILTER_CHUNK_BYTES, mark_scanned, f)) {
-        atomic_store(&f->phase, NODE_FILTER_READY);
-    }
+    struct rocks_scan chunk = { .cursor = &f->cursor,
+                                .end = BYTES_LIT("o"),
+                                .bytes_max = NODE_FILTER_CHUNK_BYTES,
+                                .until_us = os_us(CLOCK_MONOTONIC) + ROCKS_SCAN_US,
+                                .each = mark_scanned,
+                                .ctx = f };
+
+    if (rocks_scan(rocks, &chunk)) atomic_store(&f->phase, NODE_FILTER_READY);
 }

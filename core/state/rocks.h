@@ -123,10 +123,21 @@ bool rocks_is_short(const struct rocks *r); /* full or scarce */
 /* The writer's, now and then: reads a chunk when it is due, so that all is read in a period. Returns
  * in how many ms the next is due. */
 uint64_t rocks_audit(struct rocks *r, uint64_t period_ms);
-/* The writer's: passes the keys from `cursor` on that begin with the same byte to `each`, until it
- * has read about `bytes_max`, and moves `cursor` to the next key. True: it has passed the last. */
-bool rocks_scan(struct rocks *r, struct buf *cursor, size_t bytes_max,
-                void (*each)(void *ctx, struct bytes key), void *ctx);
+
+enum { ROCKS_SCAN_US = 10000 }; /* a flush waits for a scan */
+
+struct rocks_scan {
+    struct buf *cursor; /* all keys up to this one have been passed; it need not exist */
+    struct bytes end;   /* the first key that is not passed, or empty */
+    size_t bytes, bytes_max;
+    uint64_t until_us; /* from then on it may stop among deleted keys, by CLOCK_MONOTONIC */
+    void (*each)(void *ctx, struct bytes key, struct bytes value);
+    void *ctx;
+};
+
+/* The writer's: passes the next cells to `each`, and counts their `bytes`, which begin at 0. True: it
+ * has passed the last. */
+bool rocks_scan(struct rocks *r, struct rocks_scan *s);
 /* The writer asks for rocks_mend(), to be called when no copy is open. It takes as long as
  * a start. Values and keys that were given out stay as they are. */
 bool rocks_asks(const struct rocks *r);

@@ -10,6 +10,7 @@ enum {
     /* The scrub reads this much at a time. A chunk takes about 10 ms and delays any flush. */
     AUDIT_CHUNK_BYTES = 4 << 20,
     AUDIT_READAHEAD_BYTES = 512 << 10,
+    SCAN_SKIPPED_MAX = 128, /* old entries in a row, after which a scan checks its time */
     /* If at least this many consecutive changes are deletions, their old values are read
      * with an iterator instead of one lookup each. */
     STRETCH_MIN = 64,
@@ -44,14 +45,13 @@ static bool names_slot(struct bytes key, struct bytes first)
            (first.ptr == NULL || bytes_cmp(key, first) < 0);
 }
 
-static rocksdb_iterator_t *iterator_from(const struct rocks *r, struct bytes from,
-                                         rocksdb_readoptions_t *reading)
+static rocksdb_readoptions_t *scan_options(void)
 {
+    rocksdb_readoptions_t *reading = rocksdb_readoptions_create();
+
     rocksdb_readoptions_set_fill_cache(reading, 0);
     rocksdb_readoptions_set_readahead_size(reading, AUDIT_READAHEAD_BYTES);
-    rocksdb_iterator_t *it = rocksdb_create_iterator(r->db, reading);
-    rocksdb_iter_seek(it, (const char *) from.ptr, from.len);
-    return it;
+    return reading;
 }
 
 static struct bytes key_at(const rocksdb_iterator_t *it)
@@ -169,10 +169,11 @@ void rocks_scrub_put(struct rocks *r, struct bytes key, struct bytes value)
 /* Returns the hash of the entry that stores the slot number, or 0 if there is none. */
 static uint64_t mark_at_rest(const struct rocks *r, bool *is_new)
 {
-    rocksdb_readoptions_t *reading = rocksdb_readoptions_create();
-    rocksdb_iterator_t *it = iterator_from(r, BYTES_LIT(""), reading);
+    rocksdb_readoptions_t *reading = scan_options();
+    rocksdb_iterator_t *it = rocksdb_create_iterator(r->db, reading);
     uint64_t mark = 0;
 
+    rocksdb_iter_seek_to_first(it);
     *is_new = !rocksdb_iter_valid(it);
     rocksdb_iter_seek(it, "m", 1);
     if (rocksdb_iter_valid(it) && names_slot(key_at(it), (struct bytes){ 0 })) {
@@ -202,71 +203,113 @@ void rocks_scrub_open(struct rocks *r)
                        "restarted");
 }
 
-/* Adds the next chunk after the cursor to the sum. Returns true at the end of the state. */
-static bool read_chunk(struct rocks *r, uint64_t *bytes)
+static void pass(struct rocks_scan *s, struct bytes key, struct bytes value)
 {
-    rocksdb_readoptions_t *reading = rocksdb_readoptions_create();
-    rocksdb_iterator_t *it = iterator_from(r, buf_bytes(&r->audit.cursor), reading);
-    char *error = NULL;
-
-    if (rocksdb_iter_valid(it) && bytes_equal(key_at(it), buf_bytes(&r->audit.cursor))) {
-        rocksdb_iter_next(it);
-    }
-    for (; rocksdb_iter_valid(it) && *bytes < AUDIT_CHUNK_BYTES; rocksdb_iter_next(it)) {
-        scrub_read(&r->audit, key_at(it), value_at(it));
-        *bytes += key_at(it).len + value_at(it).len;
-    }
-    const bool ended = !rocksdb_iter_valid(it);
-    rocksdb_iter_get_error(it, &error);
-    rocksdb_iter_destroy(it);
-    rocksdb_readoptions_destroy(reading);
-    return is_readable(r, error) && ended;
+    if (value.ptr != NULL) s->each(s->ctx, key, value);
+    s->bytes += key.len + value.len;
+    buf_clear(s->cursor);
+    buf_put_bytes_raw(s->cursor, key);
 }
 
-bool rocks_scan(struct rocks *r, struct buf *cursor, size_t bytes_max,
-                void (*each)(void *ctx, struct bytes key), void *ctx)
+/* RocksDB does not promise that the key at which an iterator gave up is a deleted one. */
+static void pass_stopped_key(struct rocks *r, struct rocks_scan *s, rocksdb_iterator_t *it)
 {
-    const uint8_t end = (uint8_t) (cursor->ptr[0] + 1);
+    struct buf stop = { 0 };
+    struct bytes value = { 0 };
     char *error = NULL;
 
-    if (rocks_asks(r) || atomic_load(&r->differs) || atomic_load(&r->closing)) return false;
-    rocksdb_readoptions_t *reading = rocksdb_readoptions_create();
+    if (rocks_stopped_key(it, &stop) &&
+        bytes_cmp(buf_bytes(&stop), buf_bytes(s->cursor)) > 0) {
+        rocksdb_pinnableslice_t *slice = rocksdb_get_pinned(
+            r->db, r->reading, (const char *) stop.ptr, stop.len, &error);
 
-    rocksdb_readoptions_set_iterate_upper_bound(reading, (const char *) &end, 1);
-    rocksdb_iterator_t *it = iterator_from(r, buf_bytes(cursor), reading);
-
-    for (size_t bytes = 0; rocksdb_iter_valid(it) && bytes < bytes_max;
-         rocksdb_iter_next(it)) {
-        each(ctx, key_at(it));
-        bytes += key_at(it).len + value_at(it).len;
+        if (slice != NULL)
+            value.ptr = (const uint8_t *) rocksdb_pinnableslice_value(slice, &value.len);
+        if (is_readable(r, error)) pass(s, buf_bytes(&stop), value);
+        if (slice != NULL) rocksdb_pinnableslice_destroy(slice);
     }
-    const bool ended = !rocksdb_iter_valid(it);
+    buf_fini(&stop);
+}
 
-    if (!ended) buf_clear(cursor);
-    if (!ended) buf_put_bytes_raw(cursor, key_at(it));
+/* Seeks once, and reads until the scan has enough (KV_FOUND), the keys end (KV_NONE) or the iterator
+ * gives up among deleted ones (KV_PAUSED). */
+static enum kv_step scan_stretch(struct rocks *r, struct rocks_scan *s,
+                                 rocksdb_iterator_t *it)
+{
+    char *error = NULL;
+
+    buf_put_u8(s->cursor, 0); /* the lowest key after the cursor */
+    rocksdb_iter_seek(it, (const char *) s->cursor->ptr, s->cursor->len--);
+    for (; rocksdb_iter_valid(it); rocksdb_iter_next(it)) {
+        pass(s, key_at(it), value_at(it));
+        if (s->bytes >= s->bytes_max) return KV_FOUND;
+    }
     rocksdb_iter_get_error(it, &error);
+    if (!rocks_is_incomplete(error)) return is_readable(r, error) ? KV_NONE : KV_FOUND;
+    rocksdb_free(error);
+    pass_stopped_key(r, s, it);
+    return KV_PAUSED;
+}
+
+static enum kv_step scan(struct rocks *r, struct rocks_scan *s, uint64_t skipped_max)
+{
+    rocksdb_readoptions_t *reading = scan_options();
+    enum kv_step step;
+    size_t before;
+
+    if (s->end.len > 0)
+        rocksdb_readoptions_set_iterate_upper_bound(reading, (const char *) s->end.ptr,
+                                                    s->end.len);
+    rocksdb_readoptions_set_max_skippable_internal_keys(reading, skipped_max);
+    rocksdb_iterator_t *it = rocksdb_create_iterator(r->db, reading);
+
+    do {
+        before = s->bytes;
+        step = scan_stretch(r, s, it);
+    } while (step == KV_PAUSED && s->bytes > before && s->bytes < s->bytes_max &&
+             os_us(CLOCK_MONOTONIC) < s->until_us);
     rocksdb_iter_destroy(it);
     rocksdb_readoptions_destroy(reading);
-    return is_readable(r, error) && ended;
+    return step;
+}
+
+bool rocks_scan(struct rocks *r, struct rocks_scan *s)
+{
+    if (rocks_asks(r) || atomic_load(&r->differs) || atomic_load(&r->closing)) return false;
+    const enum kv_step step = scan(r, s, SCAN_SKIPPED_MAX);
+
+    /* Some builds of RocksDB cannot tell where an iterator gave up. */
+    return (step == KV_PAUSED && s->bytes == 0 ? scan(r, s, 0) : step) == KV_NONE;
+}
+
+static void add_to_sum(void *audit, struct bytes key, struct bytes value)
+{
+    scrub_read(audit, key, value);
 }
 
 uint64_t rocks_audit(struct rocks *r, uint64_t period_ms)
 {
     const uint64_t now = os_ms(CLOCK_MONOTONIC);
-    uint64_t bytes = 1, all = 0;
+    struct rocks_scan chunk = { .cursor = &r->audit.cursor,
+                                .bytes_max = AUDIT_CHUNK_BYTES,
+                                .until_us = now * 1000 + ROCKS_SCAN_US,
+                                .each = add_to_sum,
+                                .ctx = &r->audit };
+    uint64_t all = 0;
 
     if (period_ms == ROCKS_AUDIT_NEVER) return period_ms;
     if (now < r->audit.due_ms) return r->audit.due_ms - now;
     if (rocks_asks(r) || atomic_load(&r->differs)) return period_ms;
     /* Skips the scrub during shutdown, because a write may have been abandoned halfway. */
     if (atomic_load(&r->closing)) return period_ms;
-    if (read_chunk(r, &bytes)) {
+    if (rocks_scan(r, &chunk)) {
         if (!scrub_matches(&r->audit))
             set_differs(r, "the contents of the state database do not match the stored "
                            "checksum");
     }
     scrub_store(&r->audit, r->dir_fd);
     if (rocksdb_property_int(r->db, "rocksdb.total-sst-files-size", &all) != 0) all = 0;
+    const uint64_t bytes = chunk.bytes + 1;
     const uint64_t pause = bytes < all ? period_ms / (all / bytes) : period_ms;
     r->audit.due_ms = now + pause;
     return pause;

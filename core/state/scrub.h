@@ -42,7 +42,7 @@ struct scrub {
      * key. */
     bool known;
     bool wrong;        /* this run or an earlier run found a mismatch */
-    struct buf cursor; /* the last key that was read; empty at the start of a pass */
+    struct buf cursor; /* all keys up to this one were read; empty at the start of a pass */
     uint64_t due_ms;   /* when the next chunk is read */
 };
 

@@ -52,6 +52,46 @@ static void a_write_does_not_pass_old_tombstones_for_each_of_its_deletions(void)
     }
 }
 
+static void count_cell(void *ctx, struct bytes key, struct bytes value)
+{
+    int *next = ctx;
+
+    snprintf(keys[0], sizeof keys[0], "t%06d", *next);
+    OK(bytes_equal(key, bytes_str(keys[0])) && value.ptr != NULL);
+    *next += next[1];
+}
+
+/* The periods place a remaining key at each position around the one where RocksDB gives up. */
+static void a_scan_pauses_among_deleted_keys_and_misses_no_other(void)
+{
+    enum { COUNT = 3000 };
+
+    for (int period = 62; period <= 1000; period += period < 68 ? 1 : 900) {
+        int next[] = { period - 1, period };
+        struct buf cursor = { 0 };
+        bool ended = false;
+
+        begin();
+        delete_many("t", COUNT, 1);
+        delete_many("t", COUNT, period);
+        for (int chunks = 0; !ended && chunks < COUNT; chunks++) {
+            struct rocks_scan chunk = {
+                .cursor = &cursor, .bytes_max = SIZE_MAX, .each = count_cell, .ctx = next
+            };
+
+            rocksdb_perfcontext_reset(counters);
+            ended = rocks_scan(&rocks, &chunk);
+            if (period > 100)
+                OK(rocksdb_perfcontext_metric(counters,
+                                              rocksdb_internal_delete_skipped_count) < 200);
+        }
+        OK(ended);
+        IS(next[0], (COUNT / period + 1) * period - 1);
+        buf_fini(&cursor);
+        rocks_close(&rocks);
+    }
+}
+
 /* A lookup that the Bloom filter lets pass reads any block whose range contains its key. */
 static void the_shortest_tombstone_shares_no_block_with_a_large_value(void)
 {
@@ -140,6 +180,7 @@ int main(void)
     rocksdb_set_perf_level(PERF_COUNTS);
     counters = rocksdb_perfcontext_create();
     TEST(a_write_does_not_pass_old_tombstones_for_each_of_its_deletions);
+    TEST(a_scan_pauses_among_deleted_keys_and_misses_no_other);
     TEST(the_shortest_tombstone_shares_no_block_with_a_large_value);
     TEST(a_lookup_opens_no_file_even_after_a_restart);
     TEST(the_database_and_the_connections_never_take_all_descriptors);
