@@ -140,8 +140,14 @@ static bool find_original(struct scanning *c, struct bytes path, struct node *n)
            node_find(&c->state->file.changes.view, path, n) && n->pzxid != DELETED_LATER;
 }
 
-static void store(struct scanning *c, struct bytes path, const struct node *n)
+/* Whether a ZooKeeper container has an expiry depends on its counter. A restore creates it as an
+ * ordinary container anyway, which has none. */
+static void store(struct scanning *c, struct bytes path, struct node *n)
 {
+    if (n->life == NODE_GRACE_CONTAINER) {
+        n->life = NODE_CONTAINER;
+        n->expires = 0;
+    }
     node_key(&c->key, path);
     node_encode(&c->cell, n);
     kv_put(&c->state->file.changes, buf_bytes(&c->key), buf_bytes(&c->cell), UINT64_MAX);

@@ -10,6 +10,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/limits.h"
 #include "core/base/os_file.h"
 #include "core/base/escape.h"
 #include "core/base/close_reasons.h"
@@ -109,7 +110,7 @@ int report_error(const char *command, int code, const char *detail)
 static void print_line(const char *command, const char *kind, const char *format,
                        va_list arguments)
 {
-    char text[2048];
+    char text[2 * LONG_PATH_BYTES_MAX + 2048]; /* a server's message can repeat a path */
 
     fprintf(stderr, "tidelock: %s%s%s", command == NULL ? "" : command,
             command == NULL ? "" : ": ", kind);

@@ -348,7 +348,7 @@ static bool drop(struct copy_side *side, const char *const *paths, size_t count,
     const int code = ask_send_once(&a, &s->remote, NULL, NULL);
 
     if (code == 0) *deleted += count;
-    if (code != ERR_NOT_EMPTY && code != ERR_NO_NODE && code != ERR_TOO_LARGE)
+    if (code != ERR_NOT_EMPTY && code != ERR_NO_NODE && !import_is_too_expensive(code))
         return check(s, code);
     if (count == 1) return drop_tree(s, paths[0], deleted);
     return drop(side, paths + count / 2, count - count / 2, deleted) &&

@@ -139,7 +139,7 @@ static int send_changes(struct import_apply *a, const struct import_change *chan
     return code;
 }
 
-/* --- a restore: working around rejections --- */
+/* --- working around rejections --- */
 
 static int send_with_most_detail(struct import_apply *a,
                                  const struct import_change *changes, size_t count)
@@ -269,10 +269,11 @@ static int retry_alone(struct import_apply *a, const struct import_change *c, in
     return code == ERR_NODE_EXISTS && is_plain ? raise_counter(a, c) : code;
 }
 
-static bool concerns_all_nodes(int code)
+static bool ends_the_command(const struct import_apply *a, int code)
 {
     const enum cli_exit status = report_exit_of(code);
 
+    if (!a->plan->restores) return !import_is_too_expensive(code);
     return status == CLI_UNREACHABLE || status == CLI_NO_QUORUM ||
            code == ERR_SESSION_EXPIRED || code == ERR_TIMEOUT || code == ERR_DISK_FULL ||
            code == ERR_BAD_KEY || code == ERR_STOPPING || code == ERR_CLOSED;
@@ -326,19 +327,20 @@ static bool depends_on_failed(const struct import_apply *a, const struct import_
 }
 
 /* Halves a rejected batch until it fits, or until the node at fault is known. */
-static int restore_changes(struct import_apply *a, const struct import_change *changes,
-                           size_t count)
+static int write_changes(struct import_apply *a, const struct import_change *changes,
+                         size_t count)
 {
     for (; count > 0 && depends_on_failed(a, changes); changes++, count--) a->skipped++;
     if (count == 0) return 0;
     int code = send_batch(a, changes, count);
 
-    if (code != 0 && count == 1) code = retry_alone(a, changes, code);
+    if (code != 0 && count == 1 && !ends_the_command(a, code))
+        code = retry_alone(a, changes, code);
     if (code == 0) count_done(a, changes, count);
-    if (code == 0 || concerns_all_nodes(code)) return code;
-    if (count == 1) return skip(a, changes, code);
-    code = restore_changes(a, changes, count / 2);
-    return code != 0 ? code : restore_changes(a, changes + count / 2, count - count / 2);
+    if (code == 0 || ends_the_command(a, code)) return code;
+    if (count == 1) return a->plan->restores ? skip(a, changes, code) : code;
+    code = write_changes(a, changes, count / 2);
+    return code != 0 ? code : write_changes(a, changes + count / 2, count - count / 2);
 }
 
 /* --- batches --- */
@@ -346,8 +348,7 @@ static int restore_changes(struct import_apply *a, const struct import_change *c
 int import_apply_flush(struct import_apply *a)
 {
     const struct import_plan *p = a->plan;
-    const int code = p->restores ? restore_changes(a, a->batch, a->count)
-                                 : send_changes(a, a->batch, a->count, IMPORT_DATA);
+    const int code = write_changes(a, a->batch, a->count);
 
     a->count = a->ops = a->bytes = 0;
     if (code != 0) progress_end(&a->progress);

@@ -4,8 +4,8 @@
  * overwritten. Where no guard is possible, a restore detects a recreated node with a read just
  * before the write.
  *
- * The import of a file ends at the first rejected transaction. A restore finds the node at fault,
- * skips it and what depends on it, and continues. */
+ * A transaction that is too expensive is split. The import of a file ends at any other rejection. A
+ * restore finds the node at fault, skips it and what depends on it, and continues. */
 #ifndef CLI_IMPORT_EXPORT_IMPORT_APPLY_H
 #define CLI_IMPORT_EXPORT_IMPORT_APPLY_H
 

@@ -58,6 +58,7 @@ static int apply_plan(struct importing *im, struct remote *remote)
 
     a->plan = &im->plan;
     a->remote = remote;
+    a->detail = IMPORT_DATA;
     int status = import_apply_spool(a, &im->plan.writes);
     if (status == 0 && im->tree.sequences_count > 0 &&
         (status = import_apply_flush(a)) == 0) {

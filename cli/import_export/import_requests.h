@@ -16,6 +16,12 @@ static inline bool import_is_absent(int code, const char *path)
     return code == ERR_NO_NODE || (code == ERR_TOO_LARGE && strlen(path) > PATH_BYTES_MAX);
 }
 
+/* A transaction with fewer changes may succeed. The budget is that of its triggers. */
+static inline bool import_is_too_expensive(int code)
+{
+    return code == ERR_TOO_LARGE || code == ERR_OVER_BUDGET;
+}
+
 /* The errors of a 0.2.0 server, a 0.2.0 leader, and a cluster below format level 3. */
 static inline bool import_is_unsupported(int code)
 {

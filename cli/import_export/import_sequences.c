@@ -24,7 +24,12 @@ static int raise_counters(const struct options *o, struct remote *remote,
         pack_uint(&a.params, at[i].next < limit ? at[i].next : limit);
     }
     a.args_count = 1;
-    return ask_send_once(&a, remote, NULL, NULL);
+    int code = ask_send_once(&a, remote, NULL, NULL);
+
+    if (count == 1 || !import_is_too_expensive(code)) return code;
+    code = raise_counters(o, remote, at, count / 2, limit);
+    return code != 0 ? code
+                     : raise_counters(o, remote, at + count / 2, count - count / 2, limit);
 }
 
 /* A lower counter is harmless as long as it is above the numbers of all children. */

@@ -224,10 +224,12 @@ static bool is_sound(const struct kept_request *r)
 }
 
 /* Recipes and other libraries can store a value of REQUEST_BYTES_MAX, which a restore must be able
- * to write back. A multi may therefore use half of the room for the envelope in RPC_BYTES_MAX. */
+ * to write back. A multi may therefore fill a message, except for what request_send() adds. */
 static uint64_t params_bytes_max(enum method method)
 {
-    return method == METHOD_MULTI ? (REQUEST_BYTES_MAX + RPC_BYTES_MAX) / 2 : REQUEST_BYTES_MAX;
+    enum { ENVELOPE_BYTES_MAX = 128 };
+
+    return method == METHOD_MULTI ? RPC_BYTES_MAX - ENVELOPE_BYTES_MAX : REQUEST_BYTES_MAX;
 }
 
 static int refusal_at_once(const struct client_core *c, const struct kept_request *r)

@@ -12,6 +12,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
+import zk_client  # noqa: E402
 from tidelock import (TIDELOCK, TIDELOCKD, Cluster, Connection, Server, begin,  # noqa: E402
                       free_port, make_folder, rule, run, same, wait_for)
 
@@ -264,6 +265,40 @@ def a_subtree_restore_chooses_the_newest_earlier_backup_also_after_a_full_restor
                     str(zxid), "--yes", "--servers", site.address], check=True, capture_output=True)
     with Connection(site.address) as c:
         same(c.call("children", "/n")["children"], ["a", "b"])
+    site.stop()
+
+
+@rule
+def a_subtree_restore_raises_the_later_counter_of_every_kind_of_node():
+    create_container = 19
+    site, zookeeper = Site(), "127.0.0.1:%d" % free_port()
+    site.start("data", *site.source, "--zookeeper", zookeeper)
+    site.create("first")
+    kinds = {"plain": {}, "ttl": {"ttl_ms": 3600000}, "box": {"container": True}, "zk": None}
+    raises = {"child": lambda path: [["create", path + "/child", b""]],
+              "sequence": lambda path: [["sequence", path, 1]],
+              "restore": lambda path: [["restore", path, {"sequence": 1, "ctime": 5}]]}
+    paths = {f"/n/{kind}-{way}": (kind, way) for kind in kinds for way in raises}
+    with Connection(site.address) as c:
+        zk = zk_client.Client([zookeeper])
+        for path, (kind, _) in paths.items():
+            if kind == "zk":
+                same(zk.do(create_container, zk_client.create(path, b"", 4))[0], 0)
+            else:
+                c.call("create", path, b"data", **kinds[kind])
+        zk.drop()
+        site.save()
+        zxid = site.create("last")
+        for path, (_, way) in paths.items():
+            c.call("multi", raises[way](path))
+        c.call("delete_tree", "/n")
+    site.stop()
+    site.start()
+    subprocess.run([TIDELOCK, "backup", "restore", site.backups, "/n", *site.source, "--to-zxid",
+                    str(zxid), "--yes", "--servers", site.address], check=True, capture_output=True)
+    with Connection(site.address) as c:
+        for path in paths:
+            same(c.call("create", path + "/", b"", sequential=True)["path"], path + "/0000000001")
     site.stop()
 
 

@@ -469,6 +469,59 @@ def the_largest_values_are_restored() -> None:
 
 
 @rule
+def the_largest_values_on_long_paths_are_restored_and_imported() -> None:
+    value = b"a" * (1 << 20)
+    for length in (1500, 3900):
+        path = (create("/wide") + "/").ljust(length, "p")
+        for node in (path, path + "/child"):
+            native.call("multi", [["create", node, b""], ["restore", node, {"ctime": 5}]])
+        native.call("set", path, value)
+        before = tree("/wide")
+        export("/wide")
+        save_and_delete("/wide")
+        for words in (("backup", "restore", "b", "/wide", "--yes"), ("import", "json", "b.json")):
+            do(*words)
+            assert tree("/wide") == before, (length, words)
+            do("delete", "/wide", "--recursive")
+
+
+@rule
+def an_import_splits_a_transaction_that_is_too_expensive() -> None:
+    children = ["/costly/%d/child" % i for i in range(40)]
+    create_many(children)
+    for path in children:
+        native.call("multi", [["set", os.path.dirname(path), b"a" * 1000000],
+                              ["sequence", os.path.dirname(path), 100]])
+    export("/costly")
+    do("delete", "/costly", "--recursive")
+    do("import", "json", "b.json")
+    same({next_number(os.path.dirname(path)) for path in children}, {100})
+    with open("costly.lua", "w", encoding="ascii") as file:
+        file.write('return { on = { { path = "/costly/*/child", validate = "_slow" } },\n'
+                   '  _slow = function() for _ = 1, 500000 do end end }\n')
+    for prepare in (lambda: None, lambda: do("recipe", "put", "costly.lua", "--untested")):
+        prepare()
+        for path in children:
+            native.call("delete", path)
+        do("import", "json", "b.json")
+        same([refusal(native, "stat", path) for path in children], ["ok"] * len(children))
+    do("recipe", "rm", "costly")
+    do("delete", "/costly", "--recursive")
+
+
+@rule
+def a_skipped_node_with_the_longest_path_is_reported_with_the_cause() -> None:
+    path = (create("/longest") + "/").ljust(4096, "p")
+    native.call("multi", [["create", path, b"data"], ["restore", path, {"ctime": 5}]])
+    do("backup", "save", "b")
+    native.call("delete", path)
+    native.call("quota.set", "/longest", bytes=1)
+    status, _, err = cli("backup", "restore", "b", "/longest", "--yes")
+    assert status != OK and f"skipped {path}: over_quota" in err, err[-300:]
+    do("delete", "/longest", "--recursive")
+
+
+@rule
 def a_restore_of_the_root_leaves_the_servers_own_nodes_alone() -> None:
     save_and_delete("/input")
     do("recipe", "put", "guard.lua", "--untested")
