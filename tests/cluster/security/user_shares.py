@@ -155,6 +155,25 @@ def waiting_calls_are_limited_and_the_session_continues() -> None:
 
 
 @rule
+def the_waiting_calls_of_one_connection_leave_room_for_its_release() -> None:
+    own = Secured(1)
+    own.add_user("locker", "read,lock /locks")
+    own.root().call("create", "/locks", b"")
+    c, lock, waiters_max = own.connect("locker"), {"path": "/locks/a"}, 16384
+    holder, *others = (c.call("session.open", timeout_ms=600000)["id"] for _ in range(6))
+    grant = c.call("call", "lock.acquire", lock, session=holder, seq=1)["value"]
+    for i in range(waiters_max + 1):
+        last = c.send("call", "lock.acquire", lock, session=others[i % 5], seq=1 + i // 5)
+    try:
+        c.answer(last)
+        raise AssertionError("the last call did not fail")
+    except Refused as error:
+        assert "user-waiting-calls-max" in error.message, error
+    same(c.call("call", "lock.release", grant, session=holder, seq=2)["value"], {"released": True})
+    own.servers[0].end()
+
+
+@rule
 def rejected_writes_that_wait_for_their_turn_count_against_their_user() -> None:
     with cluster.connect("a") as client, cluster.connect("a") as other:
         session, own = open_session(client), open_session(other)
@@ -166,19 +185,30 @@ def rejected_writes_that_wait_for_their_turn_count_against_their_user() -> None:
     end_sessions()
 
 
-@rule
-def requests_of_closed_connections_count_until_they_are_answered() -> None:
+def rejections_of_copies(growth: int) -> List[bool]:
+    """Resends one waiting call on new connections, each time with `growth` more bytes."""
     with cluster.connect("a") as first:
         opened = first.call("session.open", timeout_ms=600000)
     answers = []
-    for _ in range(CALLS + REQUESTS + 1):  # the same waiting call, resent on new connections
+    for i in range(CALLS + REQUESTS + 1):
         with cluster.connect("a") as client:
             client.call("session.attach", opened["id"], opened["secret"])
-            client.send("call", "test.block", None, session=opened["id"], seq=1)
+            client.send("call", "test.block", "x" * i * growth, session=opened["id"], seq=1)
             client.call("set", "/checked/n", b"1")
             answers.append(bool(client.answers))
-    same(answers, [False] * (CALLS + REQUESTS) + [True], "which calls were rejected")
     end_sessions()
+    return answers
+
+
+@rule
+def the_copies_of_a_resent_call_do_not_use_up_the_users_requests() -> None:
+    assert not any(rejections_of_copies(0))
+
+
+@rule
+def requests_of_closed_connections_count_until_they_are_answered() -> None:
+    """A longer copy does not replace the earlier ones."""
+    same(rejections_of_copies(20), [False] * (CALLS + REQUESTS) + [True], "the rejected calls")
     wait_for(lambda: refusal(cluster.connect("a"), "call", "test.sum", 1) == "ok", "room again")
 
 

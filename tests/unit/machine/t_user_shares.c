@@ -491,6 +491,30 @@ static void among_many_calls_a_resent_one_replaces_only_the_copy_of_its_server(v
     end();
 }
 
+/* The server of the copies admits a release only if they leave room in the user's requests. */
+static void the_copies_of_a_few_calls_stay_within_a_part_of_the_users_requests(void)
+{
+    enum { FEW = 20, REQUESTS = 120, REQUEST_BYTES = 4000 };
+
+    for (int by_size = 0; by_size <= 1; by_size++) {
+        begin();
+        shares.max[SHARE_WAITING_CALLS] = 0;
+        shares.max[SHARE_REQUESTS] = by_size ? 0 : REQUESTS;
+        shares.max[SHARE_REQUEST_BYTES] = by_size ? REQUEST_BYTES : 0;
+        const uint64_t session = rig_open(&g);
+        const struct origin_calls *origin = &g.resolver->calls->by_origin[g.origin];
+
+        for (uint64_t i = 0; i < FEW * CALL_ASKERS_MAX; i++) {
+            wait_for(session, 1 + i % FEW, "/never");
+            rig_settle(&g);
+        }
+        IS(g.resolver->calls->count, FEW);
+        OK(by_size ? origin->request_bytes < REQUEST_BYTES / 2
+                   : origin->count < REQUESTS / 2);
+        end();
+    }
+}
+
 static void a_call_resent_too_often_answers_its_oldest_copy(void)
 {
     begin();
@@ -590,6 +614,7 @@ int main(void)
     TEST(answered_calls_that_await_their_cancel_take_no_request_slots);
     TEST(inherited_paths_take_no_room_from_other_users_and_cannot_pile_up);
     TEST(among_many_calls_a_resent_one_replaces_only_the_copy_of_its_server);
+    TEST(the_copies_of_a_few_calls_stay_within_a_part_of_the_users_requests);
     TEST(a_call_resent_too_often_answers_its_oldest_copy);
     TEST(a_mass_wake_up_does_not_delay_another_users_call);
     TEST(held_requests_do_not_starve_woken_calls);

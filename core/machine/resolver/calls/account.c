@@ -126,12 +126,26 @@ void origin_remove(struct resolver *r, uint32_t origin, size_t request_len)
     r->calls->by_origin[origin].request_bytes -= request_len;
 }
 
-bool calls_are_many(const struct resolver *r)
+/* A part of what a server lets a user hold beyond its waiting calls. */
+static uint64_t room_for_copies(const struct resolver *r, enum share_kind transit,
+                                uint64_t max)
+{
+    const uint64_t share = r->shares == NULL ? 0 : r->shares->max[transit] / 4;
+
+    return share != 0 && share < max ? share : max;
+}
+
+bool calls_are_many(const struct resolver *r, size_t request_len)
 {
     enum { PART = 4 * CALL_ASKERS_MAX };
+    uint64_t count = 0, bytes = request_len;
 
-    return r->calls->count >= PENDING_COUNT_MAX / PART ||
-           r->calls->kept_bytes >= PENDING_BYTES_MAX / PART;
+    for (uint32_t origin = 0; origin <= NODES_MAX; origin++) {
+        count += r->calls->by_origin[origin].count;
+        bytes += r->calls->by_origin[origin].request_bytes;
+    }
+    return count >= room_for_copies(r, SHARE_REQUESTS, PENDING_COUNT_MAX / PART) ||
+           bytes >= room_for_copies(r, SHARE_REQUEST_BYTES, PENDING_BYTES_MAX / PART);
 }
 
 void call_charge(struct resolver *r, struct parked_call *c)

@@ -46,7 +46,8 @@ bool origin_admit(const struct resolver *r, const struct user_usage *u, uint32_t
                   size_t request_len);
 void origin_add(struct resolver *r, uint32_t origin, size_t request_len);
 void origin_remove(struct resolver *r, uint32_t origin, size_t request_len);
-/* True: if each resent call kept the slots of its earlier copies, they could fill a server. */
-bool calls_are_many(const struct resolver *r);
+/* True: if another resent call kept the slots of its earlier copies, they could take the room that
+ * its user needs for a release. Copies count too, because more calls may follow them. */
+bool calls_are_many(const struct resolver *r, size_t request_len);
 
 #endif

@@ -252,7 +252,8 @@ bool call_attach(struct resolver *r, const struct asker *a, const struct request
     if (c == NULL) return false;
     const bool fits = origin_admit(r, c->usage, a->origin, request_len);
 
-    if ((!fits || calls_are_many(r)) && replace_older_copy(r, c, a, request_len))
+    if ((!fits || calls_are_many(r, request_len)) &&
+        replace_older_copy(r, c, a, request_len))
         return true;
     if (!fits && !request_is_abandoned(q)) {
         txn_refuse_unstored(r, a, ERR_BUSY, bytes_str(ORIGIN_IS_FULL));
