@@ -119,7 +119,8 @@ function semaphore.acquire(tx, args)
     tx:fail(("too_heavy: the call requests %s permits, but the semaphore's limit is %s"):format(weight, limit),
             { code = "too_heavy", limit = limit, details = { limit = limit } })
   end
-  local sum <const>, directories <const> = used(tx, path)
+  local sum, directories
+  if not ahead then sum, directories = used(tx, path) end -- large weights make that 62 searches
   if not ahead and weight <= limit - sum then
     if mine then tx:leave(path) end
     return grant(tx, path, weight)
