@@ -111,13 +111,14 @@ bool conn_has_room(const struct conn *c)
            c->job_bytes - c->call_bytes <= share_of(PENDING_BYTES_MAX, all->bytes, 0);
 }
 
-/* Waiting calls must not keep out a small one, which may be a release. Only the leader can tell them
- * apart, so the number of a user's calls is left to its limits. */
+/* Waiting calls must not keep out a release. Only the leader can tell them apart, so a user's calls
+ * are left to its limits. Without those, large calls at least leave room for a small one. */
 bool conn_has_call_room(const struct conn *c, size_t call_bytes)
 {
     const struct jobs *all = &c->service->jobs;
 
-    return (c->load.user != NULL || c->calls < share_of(PENDING_COUNT_MAX, all->count, SHARE_JOBS_MIN)) &&
+    if (c->load.user != NULL) return true;
+    return c->calls < share_of(PENDING_COUNT_MAX, all->count, SHARE_JOBS_MIN) &&
            (call_bytes <= LOAD_SMALL_BYTES ||
             c->call_bytes <= share_of(PENDING_BYTES_MAX, all->bytes, 0));
 }

@@ -156,21 +156,25 @@ def waiting_calls_are_limited_and_the_session_continues() -> None:
 
 @rule
 def the_waiting_calls_of_one_connection_leave_room_for_its_release() -> None:
-    own = Secured(1)
-    own.add_user("locker", "read,lock /locks")
-    own.root().call("create", "/locks", b"")
-    c, lock, waiters_max = own.connect("locker"), {"path": "/locks/a"}, 16384
-    holder, *others = (c.call("session.open", timeout_ms=600000)["id"] for _ in range(6))
-    grant = c.call("call", "lock.acquire", lock, session=holder, seq=1)["value"]
-    for i in range(waiters_max + 1):
-        last = c.send("call", "lock.acquire", lock, session=others[i % 5], seq=1 + i // 5)
-    try:
-        c.answer(last)
-        raise AssertionError("the last call did not fail")
-    except Refused as error:
-        assert "user-waiting-calls-max" in error.message, error
-    same(c.call("call", "lock.release", grant, session=holder, seq=2)["value"], {"released": True})
-    own.servers[0].end()
+    long_paths = ["/locks/%d" % i + "x" * 100 for i in range(64)]
+    for key, count, function, lock in (
+            ("user-waiting-calls-max", 16385, "lock.acquire", {"path": "/locks/a"}),
+            ("user-waiting-bytes-max", 2500, "lock.acquire_all", {"paths": long_paths})):
+        own = Secured(1)
+        own.add_user("locker", "read,lock /locks")
+        own.root().call("create", "/locks", b"")
+        c = own.connect("locker")
+        holder, *others = (c.call("session.open", timeout_ms=600000)["id"] for _ in range(6))
+        grant = c.call("call", function, lock, session=holder, seq=1)["value"]
+        for i in range(count):
+            last = c.send("call", function, lock, session=others[i % 5], seq=1 + i // 5)
+        try:
+            c.answer(last)
+            raise AssertionError("the last call did not fail")
+        except Refused as error:
+            assert key in error.message, error
+        assert c.call("call", "lock.release", grant, session=holder, seq=2)["value"]["released"]
+        own.servers[0].end()
 
 
 @rule

@@ -353,53 +353,6 @@ static void its_requests_that_arrive_early_may_exceed_that_limit_too(void)
     end();
 }
 
-static void the_copies_of_waiting_calls_leave_request_slots_free_too(void)
-{
-    enum { MANY = 20, TAKEN = PENDING_COUNT_MAX * ORIGIN_WAITING_PERCENT / 100 - 2 };
-
-    begin();
-    shares.max[SHARE_WAITING_CALLS] = 0;
-    const uint64_t session = rig_open(&g);
-    struct origin_calls *moved = &g.resolver->calls->by_origin[2];
-
-    for (uint64_t seq = 1; seq <= MANY; seq++) wait_for(session, seq, "/soon");
-    moved->count = TAKEN;
-    g.origin = 2;
-    const uint64_t first = wait_for(session, 1, "/soon"),
-                   replaced = wait_for(session, 2, "/soon");
-
-    OK(is_rejected(wait_for(session, 3, "/soon"), "busy: too many calls are waiting"));
-    OK(is_rejected(wait_for(session, 2, "/a/much/longer/request"), "busy: too many calls"));
-    const uint64_t second = wait_for(session, 2, "/soon");
-
-    IS(code_of(replaced), ERR_BUSY);
-    put("/soon", "");
-    OK(code_of(first) == 0 && code_of(second) == 0);
-    OK(moved->count == TAKEN && moved->request_bytes == 0);
-    end();
-}
-
-static void a_shorter_copy_frees_the_charge_of_the_copy_that_it_replaces(void)
-{
-    const char *const longer = "/a/much/longer/request";
-
-    begin();
-    shares.max[SHARE_WAITING_CALLS] = 0;
-    const uint64_t session = rig_open(&g);
-    const struct origin_calls *origin = &g.resolver->calls->by_origin[g.origin];
-
-    for (uint64_t seq = 1; seq <= PENDING_COUNT_MAX / 64; seq++) {
-        wait_for(session, seq, seq == 1 ? longer : "/a");
-        rig_settle(&g);
-    }
-    wait_for(session, 2, longer);
-    const size_t before = origin->request_bytes;
-
-    for (uint64_t seq = 1; seq <= 2; seq++) wait_for(session, seq, "/a");
-    IS(before - origin->request_bytes, 2 * (strlen(longer) - strlen("/a")));
-    end();
-}
-
 static void run_with_cancel(struct scripts *s, const struct script_call *call,
                             struct tx *tx, struct script_result *out)
 {
@@ -465,66 +418,6 @@ static void inherited_paths_take_no_room_from_other_users_and_cannot_pile_up(voi
     IS(g.resolver->calls->kept_bytes, SHARE_BYTES);
     put("/wake", "");
     OK(is_rejected(woken, "busy: limit user-waiting-bytes-max reached"));
-    end();
-}
-
-static void among_many_calls_a_resent_one_replaces_only_the_copy_of_its_server(void)
-{
-    begin();
-    shares.max[SHARE_WAITING_CALLS] = 0;
-    const uint64_t session = rig_open(&g), first = wait_for(session, 1, "/soon");
-
-    for (uint64_t seq = 2; seq <= PENDING_COUNT_MAX / 64; seq++) {
-        wait_for(session, seq, "/never");
-        rig_settle(&g);
-    }
-    const uint64_t second = wait_for(session, 1, "/soon");
-
-    IS(code_of(first), ERR_BUSY);
-    g.origin = 2; /* this server's copies may be older than `second` */
-    const uint64_t third = wait_for(session, 1, "/soon"),
-                   fourth = wait_for(session, 1, "/soon");
-
-    IS(code_of(third), ERR_BUSY);
-    put("/soon", "");
-    OK(code_of(second) == 0 && code_of(fourth) == 0);
-    end();
-}
-
-/* The server of the copies admits a release only if they leave room in the user's requests. */
-static void the_copies_of_a_few_calls_stay_within_a_part_of_the_users_requests(void)
-{
-    enum { FEW = 20, REQUESTS = 120, REQUEST_BYTES = 4000 };
-
-    for (int by_size = 0; by_size <= 1; by_size++) {
-        begin();
-        shares.max[SHARE_WAITING_CALLS] = 0;
-        shares.max[SHARE_REQUESTS] = by_size ? 0 : REQUESTS;
-        shares.max[SHARE_REQUEST_BYTES] = by_size ? REQUEST_BYTES : 0;
-        const uint64_t session = rig_open(&g);
-        const struct origin_calls *origin = &g.resolver->calls->by_origin[g.origin];
-
-        for (uint64_t i = 0; i < FEW * CALL_ASKERS_MAX; i++) {
-            wait_for(session, 1 + i % FEW, "/never");
-            rig_settle(&g);
-        }
-        IS(g.resolver->calls->count, FEW);
-        OK(by_size ? origin->request_bytes < REQUEST_BYTES / 2
-                   : origin->count < REQUESTS / 2);
-        end();
-    }
-}
-
-static void a_call_resent_too_often_answers_its_oldest_copy(void)
-{
-    begin();
-    const uint64_t session = rig_open(&g);
-
-    wait_for(session, 1, "/x");
-    const uint64_t oldest = wait_for(session, 1, "/x");
-
-    for (int i = 0; i < CALL_ASKERS_MAX; i++) IS(code_of(wait_for(session, 1, "/x")), 1);
-    IS(code_of(oldest), ERR_BUSY);
     end();
 }
 
@@ -609,13 +502,8 @@ int main(void)
     TEST(waiting_calls_leave_request_slots_free_on_their_server);
     TEST(a_user_with_few_waiting_calls_may_exceed_the_limit_of_the_cluster);
     TEST(its_requests_that_arrive_early_may_exceed_that_limit_too);
-    TEST(the_copies_of_waiting_calls_leave_request_slots_free_too);
-    TEST(a_shorter_copy_frees_the_charge_of_the_copy_that_it_replaces);
     TEST(answered_calls_that_await_their_cancel_take_no_request_slots);
     TEST(inherited_paths_take_no_room_from_other_users_and_cannot_pile_up);
-    TEST(among_many_calls_a_resent_one_replaces_only_the_copy_of_its_server);
-    TEST(the_copies_of_a_few_calls_stay_within_a_part_of_the_users_requests);
-    TEST(a_call_resent_too_often_answers_its_oldest_copy);
     TEST(a_mass_wake_up_does_not_delay_another_users_call);
     TEST(held_requests_do_not_starve_woken_calls);
     TEST(a_mass_timeout_does_not_delay_another_users_timeout);

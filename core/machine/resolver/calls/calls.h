@@ -141,8 +141,8 @@ void call_due_changed(struct resolver *r,
                       struct parked_call *c); /* deadline_ms or again_ms */
 int call_start(struct resolver *r, const struct asker *a, const struct request *q,
                struct bytes request);
-/* The waiting call will answer this copy too, unless its server has too many. False: no call with
- * that seq waits here. */
+/* The waiting call will answer this copy too, unless its server has too many, or it is a placeholder.
+ * False: no call with that seq waits here. */
 bool call_attach(struct resolver *r, const struct asker *a, const struct request *q,
                  size_t request_len);
 void call_cancel(struct resolver *r, const struct asker *a, uint64_t target_seq);

@@ -216,13 +216,17 @@ void call_orphan_drop(struct resolver *r, struct list *orphans)
 
 /* A server's tags grow, so the older copy is from a connection that has lost the session. Copies from
  * different servers arrive in any order, and a client gives up after repeated `busy` errors. */
-static bool replace_asker(struct resolver *r, struct asker *old, size_t *charged,
-                          const struct asker *a, size_t request_len)
+static bool replace_asker(struct resolver *r, const struct parked_call *c,
+                          struct asker *old, size_t *charged, const struct asker *a,
+                          size_t request_len)
 {
-    enum { ACK_BYTES = 10 }; /* by which it may be longer without admission */
+    enum { GROWTH_BYTES = 16 }; /* of `ack` and `by`, which needs no admission */
 
-    if (old->origin != a->origin || old->tag >= a->tag || old->by != a->by) return false;
-    if (request_len > *charged + ACK_BYTES) return false;
+    if (old->origin != a->origin || old->tag >= a->tag) return false;
+    if (request_len > *charged + GROWTH_BYTES) return false;
+    /* A client reconnects with its user's new key after a rotation. */
+    if (old->by != a->by && (c->usage == NULL || principal_usage(r, a) != c->usage))
+        return false;
     txn_refuse_unstored(r, old, ERR_BUSY, (struct bytes){ 0 });
     old->tag = a->tag;
     origin_remove(r, a->origin, *charged);
@@ -238,9 +242,10 @@ static bool replace_older_copy(struct resolver *r, struct parked_call *c,
     {
         struct also *old = also_of(at);
 
-        if (replace_asker(r, &old->asker, &old->request_len, a, request_len)) return true;
+        if (replace_asker(r, c, &old->asker, &old->request_len, a, request_len))
+            return true;
     }
-    return replace_asker(r, &c->asker, &c->asker_len, a, request_len);
+    return replace_asker(r, c, &c->asker, &c->asker_len, a, request_len);
 }
 
 bool call_attach(struct resolver *r, const struct asker *a, const struct request *q,
@@ -250,6 +255,11 @@ bool call_attach(struct resolver *r, const struct asker *a, const struct request
     struct also *one;
 
     if (c == NULL) return false;
+    /* Its server counts a placeholder as a write in flight, which must not wait. */
+    if (request_is_rejected(q)) {
+        txn_refuse_unstored(r, a, ERR_BUSY, (struct bytes){ 0 });
+        return true;
+    }
     const bool fits = origin_admit(r, c->usage, a->origin, request_len);
 
     if ((!fits || calls_are_many(r, request_len)) &&
