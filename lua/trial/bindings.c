@@ -145,6 +145,8 @@ static int create(lua_State *L)
     const struct tx_creation how = tx_creation_at(L, 4);
     const bool lives = how.ttl_ms > 0 || how.linger_ms > 0 || (how.flags & TX_CONTAINER) != 0;
 
+    if ((how.flags & (TX_TRANSIENT | TX_ATTACHED)) != 0)
+        return luaL_error(L, "only a recipe can create a `transient` or `attached` node: call a function that uses tx:create");
     return send_want(L, &(struct want){ .kind = lives ? WANT_CREATE_AS : WANT_CREATE,
                                         .path = text_at(L, 2),
                                         .data = data_at(L, 3),

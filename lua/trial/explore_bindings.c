@@ -271,8 +271,8 @@ static bool push_function_name(lua_State *L, struct request *q)
 {
     const struct trial_call *c = trial_call_at(&file_of(L)->trial, handle_at(L, 1));
 
-    CHECK(request_decode(buf_bytes(&c->request), q) == 0);
-    if (q->kind != REQUEST_CALL) return false;
+    if (request_decode(buf_bytes(&c->request), q) != 0 || q->kind != REQUEST_CALL)
+        return false;
     text_push(L, q->recipe);
     lua_pushliteral(L, ".");
     text_push(L, q->function);

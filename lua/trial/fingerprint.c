@@ -129,7 +129,7 @@ static void add_waiting(struct fingerprint *p, const struct trial_call *c)
     if (!wait_probe_condition(p->trial->resolver, c->session, c->seq, &w, &p->paths) &&
         c->seq == 0)
         return;
-    CHECK(request_decode(buf_bytes(&c->request), &q) == 0);
+    if (request_decode(buf_bytes(&c->request), &q) != 0) return; /* it can only fail */
     add_number(p, c->session);
     put_word(p, c->session << SEQ_BITS | c->seq);
     add_number(p, w.began);

@@ -184,6 +184,7 @@ generated "a function that waits without declaring it" 1 "waits = true" \
     'return { about = { _declarations = 1, f = {} }, f = function(tx) return tx:wait("/x") end }'
 generated "a result that breaks the declaration" 1 "does not match its declaration" \
     'return { about = { _declarations = 1, f = { args = { v = "any" }, result = "boolean" } }, f = function() return 1 end }'
+generated "a function that no client can call" 0 "ok y" 'return { f = function() end, [""] = function() end }'
 generated "a function that always fails" 0 "note: the function y.f never succeeded" \
     'return { f = function(tx) tx:fail("no") end }'
 generated "a guessed argument that fails after a wait" 0 "The explorer guessed the arguments" \
@@ -214,6 +215,12 @@ explores "--coverage prints them" 0 "4  return 0" "$dir/x.lua" --only e --depth 
 explores "keeps lists all nodes that may remain" 1 "/n0000000001 was never cleaned up" "$dir/x.lua" --only f --depth 2 --seeds 1
 explores "an unknown name" 2 "there is no exploration named g" "$dir/x.lua" --only g
 explores "--progress reports each second" 0 "e: depth " "$dir/x.lua" --only e --seconds 2 --depth 64 --seeds 0 --progress
+invalid_step() {
+    echo "explore('e', { steps = { s = function(c) $3 end } })" > "$dir/x_test.lua"
+    explores "$1" 1 "$2" "$dir/x.lua" --depth 2 --seeds 2
+}
+invalid_step "a step that sends too much" too_large "c:create('/a', ('x'):rep(1500000))"
+invalid_step "a step with an option of recipes" "only a recipe can" "c:create('/a', '', { transient = true })"
 echo 'return {' > "$dir/x.lua"
 explores "a recipe that does not load" 2 "x:2: unexpected symbol" "$dir/x.lua"
 
