@@ -14,6 +14,7 @@
 #include "tests/fuzz/cost/migrations.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/recipe_steps.h"
+#include "tests/fuzz/cost/releases.h"
 #include "tests/fuzz/cost/shape.h"
 #include "tests/fuzz/cost/shared_budgets.h"
 #include "tests/fuzz/cost/teams.h"
@@ -346,6 +347,7 @@ static void change_leader(struct client *c)
 
 const struct step STEPS[] = {
     { "guarded calls", guarded_calls, 2, 0 }, /* first, because it needs an idle server */
+    { "release behind calls", release_behind_calls, 3, 0 }, /* and so does this */
     { "nest quotas", nest_quotas, 10, 1 },
     { "populate", populate, 95, 1 },
     { "fill members", fill_members, 8, 1 },
