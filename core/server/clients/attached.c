@@ -83,6 +83,20 @@ struct conn *attached_conn(const struct service *s, uint64_t session)
     return a == NULL ? NULL : a->conn;
 }
 
+bool attached_make_room(struct conn *c, bool auxiliary)
+{
+    if ((auxiliary ? c->auxiliaries_count : c->sessions_count) < CONN_SESSIONS_MAX) return true;
+    LIST_EACH(at, auxiliary ? &c->auxiliaries : &c->sessions)
+    {
+        struct attachment *a = CONTAINER_OF(at, struct attachment, by_conn);
+
+        if (!a->ended) continue;
+        drop(a);
+        return true;
+    }
+    return false;
+}
+
 bool attached_add(struct conn *c, uint64_t session, uint64_t zxid)
 {
     struct attachment *a = find(c->service, session);
@@ -91,7 +105,7 @@ bool attached_add(struct conn *c, uint64_t session, uint64_t zxid)
         a->zxid = zxid;
         return true;
     }
-    if (c->sessions_count == CONN_SESSIONS_MAX) return false;
+    if (!attached_make_room(c, false)) return false;
     if (a != NULL) drop_moved(a);
     a = find_on(c, session);
     const bool reports_deletes = a != NULL && a->reports_deletes;
@@ -106,7 +120,7 @@ void attached_add_auxiliary(struct conn *c, uint64_t session)
 {
     struct attachment *a = find_as(c->service, session, true);
 
-    if (find_on(c, session) != NULL || c->auxiliaries_count == CONN_SESSIONS_MAX) return;
+    if (find_on(c, session) != NULL || !attached_make_room(c, true)) return;
     if (a != NULL) drop_moved(a);
     add(c, session, 0, true);
 }

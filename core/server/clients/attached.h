@@ -29,6 +29,8 @@ struct attachment {
 
 bool attached_has(const struct conn *c, uint64_t session);
 struct conn *attached_conn(const struct service *s, uint64_t session); /* NULL: none */
+/* At the connection's limit, forgets its oldest session that has ended. False: there is none. */
+bool attached_make_room(struct conn *c, bool auxiliary);
 /* False: the connection has too many. The connection that had it loses it. */
 bool attached_add(struct conn *c, uint64_t session, uint64_t zxid);
 /* Does nothing if the session is already attached to the connection. */

@@ -78,10 +78,7 @@ static int start_read(struct job *j)
 
         if (look == ERR_BAD_SECRET || look == ERR_NOT_PERMITTED) return look;
     }
-    if (j->kind == JOB_ATTACHES &&
-        (j->auxiliary ? c->auxiliaries_count : c->sessions_count) == CONN_SESSIONS_MAX) {
-        return ERR_TOO_LARGE;
-    }
+    if (j->kind == JOB_ATTACHES && !attached_make_room(c, j->auxiliary)) return ERR_TOO_LARGE;
     if (j->kind == JOB_ATTACHES) open_queue_note_attach(&c->service->opens);
     if (j->kind == JOB_LEASES) leases_ask(j);
     int code = driver_read(c->service->driver, j->tag, j->renew);
@@ -137,9 +134,7 @@ static int start_write(struct job *j)
     struct conn *c = j->conn;
 
     if (job_counts_as_call(j) && call_admit(j) != 0) return ERR_BUSY;
-    if (j->kind == JOB_OPENS && c->sessions_count == CONN_SESSIONS_MAX) {
-        return ERR_TOO_LARGE;
-    }
+    if (j->kind == JOB_OPENS && !attached_make_room(c, false)) return ERR_TOO_LARGE;
     int code = driver_submit(c->service->driver, j->tag, j->flow, buf_bytes(&j->body));
     if (code != 0) return code;
     if (j->class == JOB_WRITE) c->writes++;

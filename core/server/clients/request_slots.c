@@ -56,13 +56,14 @@ bool slots_may_keep(const struct job *j)
 }
 
 static bool calls_fit(const struct conn *c, enum share_kind waiting,
-                      enum share_kind transit)
+                      enum share_kind transit, uint64_t margin)
 {
     struct user_shares *shares = &c->service->user_shares;
     const struct user_usage *usage = &c->load.user->usage;
 
     if (shares->max[waiting] == 0 || shares->max[transit] == 0) return true;
-    if (usage->used[waiting] < shares->max[waiting] + shares->max[transit]) return true;
+    if (usage->used[waiting] < shares->max[waiting] + shares->max[transit] + margin)
+        return true;
     share_hit(shares, usage, transit, NULL);
     return false;
 }
@@ -73,9 +74,11 @@ bool slots_have_call_room(const struct job *j)
 
     if (c->load.user == NULL) return true;
     const uint64_t *used = c->load.user->usage.used;
+    /* The last large call may exceed the limit by its size, and a small one may be a release. */
+    const uint64_t margin = j->held <= LOAD_SMALL_BYTES ? 2 * REQUEST_BYTES_MAX : 0;
 
-    return calls_fit(c, SHARE_WAITING_CALLS, SHARE_REQUESTS) &&
-           calls_fit(c, SHARE_WAITING_BYTES, SHARE_REQUEST_BYTES) &&
+    return calls_fit(c, SHARE_WAITING_CALLS, SHARE_REQUESTS, 0) &&
+           calls_fit(c, SHARE_WAITING_BYTES, SHARE_REQUEST_BYTES, margin) &&
            server_has_room(c->service, used[SHARE_WAITING_CALLS],
                            used[SHARE_WAITING_BYTES] + j->held, CALLS_FRACTION);
 }

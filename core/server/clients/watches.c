@@ -581,6 +581,12 @@ bool watches_admit(struct conn *c, uint64_t weight, char why[SHARE_WHY_MAX])
            share_admit(&c->service->user_shares, &c->watch_user->usage, SHARE_WATCHES, weight, why);
 }
 
+bool watches_may_move_in(struct conn *c, uint64_t weight)
+{
+    return charged_user(c) == NULL || c->watch_user->usage.used[SHARE_WATCHES] + weight <=
+                                          2 * c->service->user_shares.max[SHARE_WATCHES];
+}
+
 /* A request is rejected as a whole, because only then does its answer have a message. */
 static bool reject_for_share(struct job *j)
 {

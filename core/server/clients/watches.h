@@ -38,6 +38,8 @@ uint64_t *watches_account(struct conn *c);
 /* Whether the connection's user may arm watches of this watch_weight(); as share_admit().
  */
 bool watches_admit(struct conn *c, uint64_t weight, char why[SHARE_WHY_MAX]);
+/* Within twice the share, because a majority of the servers may have to take over all watches. */
+bool watches_may_move_in(struct conn *c, uint64_t weight);
 void watches_unarm(struct conn *c,
                    uint64_t id);     /* a wire does, when it answers an UNWATCHES */
 void watches_forget(struct conn *c); /* it closes */

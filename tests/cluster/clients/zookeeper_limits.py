@@ -44,9 +44,9 @@ def conf_reports_the_configured_session_timeouts():
 @rule
 def the_log_names_the_setting_when_a_connection_has_too_many_watches():
     client = connect()
-    for path in "/a", "/b", "/c":
-        same(client.do(zk.EXISTS, zk.seen(path, True))[0], zk.NO_NODE)
-    assert is_closed(client)
+    codes = [client.do(zk.EXISTS, zk.seen(path, True))[0] for path in ("/a", "/b", "/c")]
+    same(codes, [zk.NO_NODE, zk.NO_NODE, zk.QUOTA_EXCEEDED], "no server would restore the third")
+    assert not is_closed(client)
     wait_for(lambda: 'zookeeper-watches-max" limit=2 ' in server.text(), "the log line")
 
 

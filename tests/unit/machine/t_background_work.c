@@ -203,17 +203,16 @@ static void nodes_below_a_large_parent_go_in_affordable_steps(void)
 
 static void the_answers_of_a_session_span_batches(void)
 {
-    enum {
-        CALLS = 1000,
-        SENT_ONCE = 2550
-    }; /* with more calls, a copy replaces the first */
+    enum { CALLS = 1000, SENT_ONCE = 2550, GROWTH = 20 }; /* a longer copy replaces none */
+    char path[GROWTH * (CALL_ASKERS_MAX + 1) + 2] = "/";
 
     begin_guarded();
     const uint64_t first = g.tag + 1;
 
     for (int asker = 0; asker <= CALL_ASKERS_MAX; asker++) {
+        memset(path + 1 + asker * GROWTH, 'x', GROWTH);
         for (uint64_t call = 1; call <= CALLS; call++)
-            rig_call(&g, id(a, call), "any.read", "/x");
+            rig_call(&g, id(a, call), "any.read", path);
     }
     for (uint64_t call = 1; call <= SENT_ONCE; call++)
         rig_call(&g, id(a, CALLS + call), "any.read", "/x");

@@ -114,7 +114,7 @@ static void a_copy_with_another_key_of_the_same_user_replaces_the_older_one(void
     begin();
     g.by = PRINCIPAL_ADMIN;
     put(ACCESS_KEYS "/8", "user other");
-    shares.max[SHARE_REQUESTS] = 4;
+    shares.max[SHARE_REQUESTS] = 1;
     g.by = OTHER;
     const uint64_t session = rig_open(&g), first = wait_for(session, 1, "/soon");
 
@@ -126,6 +126,30 @@ static void a_copy_with_another_key_of_the_same_user_replaces_the_older_one(void
     wait_for(session, 1, "/soon");
     put("/soon", "");
     IS(code_of(second), 0);
+    end();
+}
+
+static void a_call_that_is_resent_with_a_new_key_outlives_the_old_key(void)
+{
+    const struct want removal = { .kind = WANT_DELETE,
+                                  .path = BYTES_LIT(ACCESS_KEYS "/8"),
+                                  .version = -1 };
+
+    begin();
+    g.by = PRINCIPAL_ADMIN;
+    put(ACCESS_KEYS "/8", "user other");
+    put(ACCESS_KEYS "/9", "user other");
+    g.by = 8;
+    const uint64_t session = rig_open(&g);
+
+    wait_for(session, 1, "/soon");
+    g.by = 9;
+    const uint64_t resent = wait_for(session, 1, "/soon");
+
+    g.by = PRINCIPAL_ADMIN;
+    IS(code_of(rig_want(&g, (struct rig_id){ 0 }, &removal)), 0);
+    put("/soon", "");
+    IS(code_of(resent), 0);
     end();
 }
 
@@ -154,6 +178,7 @@ int main(void)
     TEST(the_copies_of_a_few_calls_stay_within_a_part_of_the_users_requests);
     TEST(a_call_resent_too_often_answers_its_oldest_copy);
     TEST(a_copy_with_another_key_of_the_same_user_replaces_the_older_one);
+    TEST(a_call_that_is_resent_with_a_new_key_outlives_the_old_key);
     TEST(a_placeholder_does_not_wait_with_the_call_that_has_its_seq);
     return tap_done();
 }

@@ -240,7 +240,7 @@ static void close_session_responds_after_the_last_ephemeral_node_is_gone(void)
 
 /* --- watches --- */
 
-static void a_connection_is_closed_at_the_watch_after_its_limit(void)
+static void a_watch_beyond_the_limit_of_its_connection_is_rejected(void)
 {
     begin();
     config_of(1)->zookeeper_watches_max = 2;
@@ -251,7 +251,8 @@ static void a_connection_is_closed_at_the_watch_after_its_limit(void)
     zk_ask(&one, JUTE_SYNC, "s", "/");
     STR(zk_receive(&one, 4), "1:-101 2:-101 3:-101 4:0");
     zk_ask(&one, JUTE_EXISTS, "sw", "/c", 1);
-    STR(zk_receive(&one, 2), "5:-101 end");
+    zk_ask(&one, JUTE_SYNC, "s", "/");
+    STR(zk_receive(&one, 2), "5:-125 6:0");
     end();
 }
 
@@ -263,6 +264,6 @@ int main(void)
     TEST(pipelined_counts_see_earlier_writes_and_only_visible_nodes);
     TEST(the_session_timeout_is_limited_as_configured);
     TEST(close_session_responds_after_the_last_ephemeral_node_is_gone);
-    TEST(a_connection_is_closed_at_the_watch_after_its_limit);
+    TEST(a_watch_beyond_the_limit_of_its_connection_is_rejected);
     return tap_done();
 }

@@ -130,7 +130,7 @@ void origin_remove(struct resolver *r, uint32_t origin, size_t request_len)
 static uint64_t room_for_copies(const struct resolver *r, enum share_kind transit,
                                 uint64_t max)
 {
-    const uint64_t share = r->shares == NULL ? 0 : r->shares->max[transit] / 4;
+    const uint64_t share = r->shares == NULL ? 0 : (r->shares->max[transit] + 3) / 4;
 
     return share != 0 && share < max ? share : max;
 }

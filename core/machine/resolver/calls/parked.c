@@ -214,6 +214,13 @@ void call_orphan_drop(struct resolver *r, struct list *orphans)
     call_free(c);
 }
 
+/* After a rotation, a client reconnects with its user's new key, and the old one is removed. */
+static bool is_from_its_user(struct resolver *r, const struct parked_call *c,
+                             const struct asker *a)
+{
+    return c->usage != NULL && principal_usage(r, a) == c->usage;
+}
+
 /* A server's tags grow, so the older copy is from a connection that has lost the session. Copies from
  * different servers arrive in any order, and a client gives up after repeated `busy` errors. */
 static bool replace_asker(struct resolver *r, const struct parked_call *c,
@@ -224,9 +231,7 @@ static bool replace_asker(struct resolver *r, const struct parked_call *c,
 
     if (old->origin != a->origin || old->tag >= a->tag) return false;
     if (request_len > *charged + GROWTH_BYTES) return false;
-    /* A client reconnects with its user's new key after a rotation. */
-    if (old->by != a->by && (c->usage == NULL || principal_usage(r, a) != c->usage))
-        return false;
+    if (old->by != a->by && !is_from_its_user(r, c, a)) return false;
     txn_refuse_unstored(r, old, ERR_BUSY, (struct bytes){ 0 });
     old->tag = a->tag;
     origin_remove(r, a->origin, *charged);
@@ -260,6 +265,7 @@ bool call_attach(struct resolver *r, const struct asker *a, const struct request
         txn_refuse_unstored(r, a, ERR_BUSY, (struct bytes){ 0 });
         return true;
     }
+    if (a->by != c->asker.by && is_from_its_user(r, c, a)) c->asker.by = a->by;
     const bool fits = origin_admit(r, c->usage, a->origin, request_len);
 
     if ((!fits || calls_are_many(r, request_len)) &&

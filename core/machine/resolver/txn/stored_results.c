@@ -13,7 +13,8 @@ enum { SMALL_RESULT_BYTES = 256 };
  * which every replica rewrites. */
 enum { RESULT_FUEL = 20, EXCEPTION_FUEL = 5 };
 
-/* Releases, deletes and the end of a waiting call must work whatever the user holds. */
+/* Releases, deletes and the end of a waiting call must work whatever the user holds. A release
+ * that deletes no node passes when it is resent. */
 static bool frees_something(const struct resolver *r, const struct session *s, uint64_t seq,
                             size_t len)
 {

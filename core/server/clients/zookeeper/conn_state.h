@@ -119,8 +119,8 @@ static inline bool zk_is_of_port(const struct conn *c, const struct conn *other)
     return other->all == c->all && other->greeted && !other->closing;
 }
 
-/* Logs that the connection is closed because it exceeds a limit, which the protocol cannot
- * report to the client. It logs at most one line per second. */
+/* Logs which limit the connection exceeds, because the protocol cannot
+ * tell the client. It logs at most one line per second. */
 void zk_log_limit(struct conn *c, const char *why, uint64_t limit);
 
 /* Counts the received request j->number. */

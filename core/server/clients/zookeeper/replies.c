@@ -16,7 +16,7 @@ void zk_log_limit(struct conn *c, const char *why, uint64_t limit)
     all->limit_logged_ms = now_ms;
     address_of_caller(&c->stream, address);
     log_line(LOG_WARN, "clients",
-             "msg=\"a ZooKeeper client was disconnected\" why=\"%s\" limit=%" PRIu64
+             "msg=\"a ZooKeeper client exceeded a limit\" why=\"%s\" limit=%" PRIu64
              " address=%s session=0x%" PRIx64,
              why, limit, address, zk_conn_of(c)->session);
 }

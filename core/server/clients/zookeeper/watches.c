@@ -72,27 +72,32 @@ static bool arm(struct conn *c, struct bytes path, enum zk_watch kind, bool filt
     return false;
 }
 
+static bool is_armed(const struct conn *c, struct bytes path, enum zk_watch kind)
+{
+    return feed_armed(&c->service->feed, owner_of(c), zk_watch_id(c, path, kind));
+}
+
 static bool fits_share(struct conn *c, struct bytes path, enum zk_watch kind)
 {
-    return c->load.user == NULL ||
-           feed_armed(&c->service->feed, owner_of(c), zk_watch_id(c, path, kind)) ||
+    return c->load.user == NULL || is_armed(c, path, kind) ||
            watches_admit(c, watch_weight(path.len), NULL);
 }
 
+/* A client must learn that it did not get a watch. Otherwise it would ask each server to restore
+ * it, and could never send another request. */
 static int set_watch(struct job *j, struct bytes path, enum zk_watch kind, bool filtered)
 {
-    if (!fits_share(j->conn, path, kind)) return JUTE_QUOTA_EXCEEDED;
     /* Refresh the ACL index now, because this watch's events are checked against it. A
      * refresh at the time of a delete event would be too late: the node's ACL record is
      * deleted with the node. */
     (void) zk_legacy_acls(j->conn);
-    if (!arm(j->conn, path, kind, filtered)) j->ends = true;
-    return JUTE_OK;
+    return arm(j->conn, path, kind, filtered) ? JUTE_OK : JUTE_QUOTA_EXCEEDED;
 }
 
 int zk_watch(struct job *j, struct bytes path, enum zk_watch kind)
 {
-    return set_watch(j, path, kind, false);
+    return fits_share(j->conn, path, kind) ? set_watch(j, path, kind, false)
+                                           : JUTE_QUOTA_EXCEEDED;
 }
 
 int zk_add_watch(struct job *j, const struct jute_ask *ask)
@@ -224,11 +229,6 @@ void zk_events(struct conn *c, uint64_t zxid, const struct changes *changes,
     }
 }
 
-static bool is_armed(const struct conn *c, struct bytes path, enum zk_watch kind)
-{
-    return feed_armed(&c->service->feed, owner_of(c), zk_watch_id(c, path, kind));
-}
-
 void zk_report_change(struct conn *c, struct bytes path, uint64_t zxid)
 {
     const bool once = is_armed(c, path, ZK_WATCH_DATA);
@@ -258,6 +258,13 @@ static int missed(const struct zk_node *n, int list, int64_t zxid)
     return (int64_t) n->stat.pzxid > zxid ? CHILDREN_CHANGED : 0;
 }
 
+static bool restore(struct job *j, struct bytes path, enum zk_watch kind, bool filtered)
+{
+    return (watches_may_move_in(j->conn, watch_weight(path.len)) ||
+            fits_share(j->conn, path, kind)) &&
+           set_watch(j, path, kind, filtered) == JUTE_OK;
+}
+
 bool zk_set_watches(struct buf *out, struct job *j, const struct jute_ask *ask)
 {
     struct bytes path;
@@ -280,9 +287,7 @@ bool zk_set_watches(struct buf *out, struct job *j, const struct jute_ask *ask)
 
             if (type != 0) {
                 put_event(out, (enum event_type) type, path, NO_ZXID);
-            } else if (set_watch(j, path, marks[list], hidden && list < LIST_LASTING) !=
-                           JUTE_OK ||
-                       j->ends) {
+            } else if (!restore(j, path, marks[list], hidden && list < LIST_LASTING)) {
                 /* Closes the connection. The client would ignore an error reply and then miss
                  * events. */
                 j->ends = true;
