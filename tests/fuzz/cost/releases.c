@@ -15,6 +15,7 @@
 enum {
     HOLDER = 0,
     WAITERS = 5, /* sessions, which together exceed the user's waiting calls */
+    HOARDER = WAITERS + 1,
     RESENDS_MAX = 12,
     COPIES_MAX = 50000,
     COPY_BYTES_MAX = 60 << 20,
@@ -24,7 +25,7 @@ enum {
 static struct {
     uint64_t id;
     uint8_t secret[SESSION_SECRET_BYTES];
-} sessions[1 + WAITERS];
+} sessions[HOARDER + 1];
 
 static void open_sessions(struct client *c)
 {
@@ -51,17 +52,36 @@ static void send_for_each_session(struct client *c, enum method method)
     flush(c);
 }
 
-static void send_call(struct client *c, size_t session, uint64_t seq, size_t padding)
+static void send_call(struct client *c, const char *function, size_t session, uint64_t seq,
+                      size_t padding)
 {
     struct buf params = { 0 };
 
     pack_array(&params, 3);
-    pack_cstr(&params, session == HOLDER ? "app_held.release" : "app_held.wait");
+    pack_cstr(&params, function);
     pack_filler(&params, padding);
     pack_map(&params, 2);
     pack_number(&params, "session", sessions[session].id);
     pack_number(&params, "seq", seq);
     msgpack_send(c, METHOD_CALL, &params);
+}
+
+/* Returns the holder's last seq, whose write has exceeded the limit on results. */
+static uint64_t fill_results(struct client *c)
+{
+    const uint32_t waiting = shape_amount(SESSION_CALLS_MAX);
+    uint64_t seq = 0;
+
+    traffic_allow(2 * (int64_t) STEP_WORK);
+    send_for_each_session(c, METHOD_SESSION_RENEW);
+    while (seq <= USER_RESULT_BYTES_MAX / DATA_BYTES_MAX)
+        send_call(c, "app_held.echo", HOARDER, ++seq, DATA_BYTES_MAX);
+    for (size_t size = DATA_BYTES_MAX; size > 0; size /= 2)
+        send_call(c, "app_held.echo", HOARDER, ++seq, size);
+    for (seq = 1; seq <= waiting; seq++) send_call(c, "app_held.wait", HOLDER, seq, 1);
+    send_call(c, "app_held.echo", HOLDER, seq, DATA_BYTES_MAX);
+    flush(c);
+    return seq;
 }
 
 static bool is_held(void)
@@ -72,16 +92,16 @@ static bool is_held(void)
 }
 
 /* A client library retries a release that fails with `busy`. */
-static void release(struct client *c)
+static void release(struct client *c, uint64_t seq)
 {
     for (int i = 0; i < RELEASE_TRIES && is_held(); i++) {
         traffic_allow(STEP_WORK);
         send_for_each_session(c, METHOD_SESSION_ATTACH);
-        send_call(c, HOLDER, 1, 1);
+        send_call(c, "app_held.release", HOLDER, seq, 1);
         flush(c);
         traffic_wait(1000);
     }
-    if (is_held()) oracles_report("stuck release", "its user's waiting calls keep it out");
+    if (is_held()) oracles_report("stuck release", "its user's own requests keep it out");
 }
 
 /* limits.md allows the same without per-user limits. */
@@ -98,9 +118,12 @@ void release_behind_calls(struct client *c)
     put_node(c, BYTES_LIT(HELD), BYTES_LIT(""));
     deploy(c, "app_held",
            BYTES_LIT("return { wait = function(tx) return tx:wait('" HELD "/never') end,\n"
+                     "  echo = function(_, text) return text end,\n"
                      "  release = function(tx) tx:delete('" HELD "') end }"));
     flush(c);
     open_sessions(c);
+    const uint64_t seq = one_in(3) ? fill_results(c) : 0;
+
     for (uint64_t round = 0; round < rounds; round++) {
         if (round * calls > COPIES_MAX || round * calls * size > COPY_BYTES_MAX) break;
         traffic_allow(2 * (int64_t) STEP_WORK);
@@ -108,10 +131,10 @@ void release_behind_calls(struct client *c)
         c->server += round > 0 && moves;
         send_for_each_session(c, METHOD_SESSION_ATTACH);
         for (uint32_t i = 0; i < calls; i++)
-            send_call(c, 1 + i % WAITERS, 1 + i / WAITERS, size);
+            send_call(c, "app_held.wait", 1 + i % WAITERS, 1 + i / WAITERS, size);
         flush(c);
     }
-    release(c);
+    release(c, seq + 1);
     traffic_allow(STEP_WORK);
     send_for_each_session(c, METHOD_SESSION_CLOSE);
 }

@@ -1,4 +1,4 @@
-/* releases.h -- a step in which a user's own waiting calls must leave room for its release. */
+/* releases.h -- a step in which a user's own waiting calls and stored results must leave room for its release. */
 #ifndef TESTS_FUZZ_COST_RELEASES_H
 #define TESTS_FUZZ_COST_RELEASES_H
 
