@@ -68,6 +68,8 @@ static void add(struct legacy_acls *l, const struct node *n, uint64_t number)
     struct jute_stored_acl record;
 
     if (!jute_stored_acl_read(n->data, &record)) return;
+    /* No release wrote such a record, and the upgrade would copy it into many nodes. */
+    if (record.sequential && record.acl.len > ACL_BYTES_MAX) return;
     const uint64_t czxid = record.later ? record.czxid : n->czxid;
     struct legacy_acl *e = entry_find(l, czxid, record.path, record.sequential);
 

@@ -36,6 +36,7 @@ void tx_fini(struct tx *t)
     buf_fini(&t->judged);
     buf_fini(&t->unasked);
     buf_fini(&t->authors);
+    buf_fini(&t->record_hashes);
 }
 
 void tx_reset(struct tx *t)
@@ -48,6 +49,7 @@ void tx_reset(struct tx *t)
     buf_clear(&t->judged);
     buf_clear(&t->unasked);
     buf_clear(&t->authors);
+    buf_clear(&t->record_hashes);
     t->overdraft = OVERDRAFT_NONE;
     t->ops_count = t->ops_max = t->subtree_ops = t->cleanup_ops = t->level = 0;
     t->last_large = t->held_around = 0;

@@ -102,6 +102,7 @@ struct tx {
     /* For tx_acl.h; may be NULL; kept by tx_reset(). The index is that of `legacy_view`. */
     struct legacy_acls *legacy_acls;
     struct kv_view *legacy_view;
+    struct buf record_hashes; /* uint32_t: of the paths that its new ACL records protect */
     struct buf unasked; /* stretches of `ops` that the server adds by itself: tx_unasked_begin() */
     struct buf authors; /* stretches of `ops` that owners' recipes wrote: core/machine/recipe_caller.h */
     enum overdraft overdraft;

@@ -1,6 +1,7 @@
 #include "core/tree/tx_acl.h"
 
 #include "core/base/errors.h"
+#include "core/base/hash.h"
 #include "core/tree/legacy_acls.h"
 #include "core/tree/path.h"
 #include "core/tree/sequence.h"
@@ -8,23 +9,64 @@
 
 /* --- records, below LEVEL_0_3 --- */
 
+/* Sets `czxid` to that of the protected node. */
+static bool read_record(struct tx *t, uint64_t number, struct jute_stored_acl *record)
+{
+    char room[LEGACY_ACL_PATH_BYTES];
+    struct node stored;
+
+    if (!node_find(&t->over.view, legacy_acl_path(room, number), &stored) ||
+        !jute_stored_acl_read(stored.data, record))
+        return false;
+    if (!record->later) record->czxid = stored.czxid;
+    return true;
+}
+
+static uint32_t hash_of(const struct tx *t, struct bytes path)
+{
+    return (uint32_t) hash_keyed(path, t->legacy_acls->seed);
+}
+
+static const uint32_t *record_hashes(struct tx *t, uint64_t first, uint64_t count)
+{
+    struct jute_stored_acl record;
+
+    for (uint64_t i = t->record_hashes.len / sizeof(uint32_t); i < count; i++) {
+        const uint32_t hash =
+            read_record(t, first + i, &record) ? hash_of(t, record.path) : 0;
+
+        buf_put(&t->record_hashes, &hash, sizeof hash);
+    }
+    return (const void *) t->record_hashes.ptr;
+}
+
+static bool is_record_of(struct tx *t, uint64_t number, struct bytes path,
+                         const struct node *n, struct jute_stored_acl *record)
+{
+    return read_record(t, number, record) && bytes_equal(record->path, path) &&
+           record->czxid == n->czxid;
+}
+
 /* The index lacks the records of this transaction. They belong to the nodes that it has created,
  * except that a request which replaces an ACL ends with the record of that ACL. */
 static bool find_new_record(struct tx *t, struct bytes path, const struct node *n,
                             struct jute_stored_acl *record, uint64_t *number)
 {
-    char room[LEGACY_ACL_PATH_BYTES];
-    struct node root, stored;
+    const uint64_t first = t->legacy_acls->root_created;
+    struct node root;
 
     if (t->level >= LEVEL_0_3) return false;
     if (!node_find(&t->over.view, BYTES_LIT(STORED_ACL_ROOT), &root)) return false;
-    for (*number = root.created; (*number)-- > t->legacy_acls->root_created;) {
-        if (node_find(&t->over.view, legacy_acl_path(room, *number), &stored) &&
-            jute_stored_acl_read(stored.data, record) && bytes_equal(record->path, path) &&
-            (record->later ? record->czxid : stored.czxid) == n->czxid) {
-            return true;
-        }
-        if (n->czxid != t->zxid) break;
+    if (root.created <= first) return false;
+    *number = root.created - 1;
+    if (n->czxid != t->zxid) return is_record_of(t, *number, path, n, record);
+    const uint32_t *hashes = record_hashes(t, first, root.created - first);
+    const uint32_t hash = hash_of(t, path);
+
+    for (uint64_t i = root.created - first; i-- > 0;) {
+        if (hashes[i] != hash || !is_record_of(t, first + i, path, n, record)) continue;
+        *number = first + i;
+        return true;
     }
     return false;
 }

@@ -39,10 +39,18 @@ static void on_recalled(struct resolver *r)
     buf_clear(&r->deployments->recalling);
 }
 
+static uint32_t waiting_calls(const struct resolver *r, uint64_t session)
+{
+    const struct lane *lane = lane_find(r, session);
+
+    return lane == NULL ? 0 : lane->calls_count;
+}
+
 static const struct resolver_hooks hooks = { .committed = on_committed,
                                              .recalled = on_recalled,
                                              .resolve = request_resolve,
-                                             .guards_pass = guards_pass };
+                                             .guards_pass = guards_pass,
+                                             .waiting_calls = waiting_calls };
 
 static void subjects_new(struct resolver *r)
 {

@@ -49,6 +49,11 @@ static void expire_with_triggers(struct resolver *r)
     run_unless_paused(r, UNPACED_BYPASSING, nodes_bypass_with_triggers);
 }
 
+static void upgrade_acls(struct resolver *r)
+{
+    run_unless_paused(r, UNPACED_MIGRATIONS, acl_upgrade_run);
+}
+
 static void run_due(struct resolver *r, void (*run)(struct resolver *))
 {
     const bool was_put_off = r->due_put_off;
@@ -93,7 +98,7 @@ void resolver_tick(struct resolver *r, struct resolver_time time)
             run_due(r, kinds[kind].run);
     }
     if (resolver_room(r) && !is_gap) r->first_kind = 0;
-    if (!suspended) run_due(r, acl_upgrade_run);
+    if (!suspended) run_due(r, upgrade_acls);
     run_put_off(r); /* what they have woken */
     /* A tick with triggers can be long, so clients keep the time until the next regular one. */
     r->has_plain_backlog = !resolver_room(r) && r->runs == runs;

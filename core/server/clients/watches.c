@@ -596,8 +596,12 @@ static bool reject_for_share(struct job *j)
     char why[SHARE_WHY_MAX];
     uint64_t weight = 0;
 
-    while (watch_list_next(&list, &args)) weight += watch_weight(args.path.len);
-    if (watches_admit(j->conn, weight, why)) return false;
+    /* A mirror confirms its copy by sending its watch again. */
+    while (watch_list_next(&list, &args)) {
+        if (!feed_armed(&j->conn->service->feed, owner_of(j->conn), args.id))
+            weight += watch_weight(args.path.len);
+    }
+    if (weight == 0 || watches_admit(j->conn, weight, why)) return false;
     result_put_message(&message, ERR_BUSY, bytes_str(why));
     j->code = ERR_BUSY;
     j->conn->wire->result(reply_begin(j), j,

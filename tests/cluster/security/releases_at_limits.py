@@ -17,7 +17,7 @@ begin(120)
 cluster = Secured(3, "--user-result-bytes-max", "1K", "--user-watches-max", str(WATCHES),
                   "--user-waiting-bytes-max", "1M", *PATIENT)
 root = cluster.root()
-root.call("create", "/locks", b"")
+root.call("create", "/locks", bytes(20000))
 cluster.add_user("a", "read,write,lock /locks")
 
 
@@ -32,10 +32,28 @@ def a_write_that_is_rejected_for_its_result_does_not_block_a_later_release() -> 
         grant = c.call("call", "lock.acquire", lock, session=session, seq=1)["value"]
         for seq in range(2, 1000):  # their records cannot be acknowledged, and exceed the limit
             c.send("call", "lock.acquire", lock, session=session, seq=seq, ack=1)
-        same(refusal(c, "set", "/locks", b"", session=session, seq=1000, ack=1), "busy")
+        same(refusal(c, "multi", [["get", "/locks"]], session=session, seq=1000, ack=1), "busy")
         same(c.call("call", "lock.release", grant, session=session, seq=1001, ack=1)["value"],
              {"released": True})
         c.call("session.close", session)
+
+
+@rule
+def a_session_that_never_acknowledges_cannot_store_more_by_resending() -> None:
+    with cluster.connect("a") as c:
+        session = open_session(c)
+        stays_rejected = (all(refusal(c, "set", "/locks/none", b"", session=session, seq=seq)
+                              == "busy" for _ in range(2)) for seq in range(1, 1000))
+        assert any(stays_rejected)
+        c.call("session.close", session)
+
+
+@rule
+def a_mirror_can_confirm_its_watch_at_the_limit() -> None:
+    with cluster.connect("a", 1) as c:
+        c.call("watch.many", [[i, "/locks/%d" % i] for i in range(WATCHES)])
+        same(len(c.call("watch.many", [[0, "/locks/0"]])["refused"]), 1, "it exists already")
+        same(refusal(c, "watch.many", [[0, "/locks/0"], [WATCHES, "/locks"]]), "busy")
 
 
 @rule

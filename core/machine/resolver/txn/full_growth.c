@@ -36,6 +36,7 @@ static bool results_stay_small(struct resolver *r, const struct asker *a,
 
     if (a->seq == 0 || !session_read(&r->pending.view, a->session, &s) || !s.counted)
         return true;
+    if (result_bytes == 0) return true; /* a rejected request must not block later ones */
     if (a->seq <= s.last && result_bytes <= SMALL_RESULTS_BYTES)
         return true; /* a wait ends */
     const uint64_t after = session_bytes_after(&r->pending.view, &s, a->seq, a->ack) +

@@ -39,16 +39,24 @@ bool request_is_abandoned(const struct request *q)
     return w.kind == WANT_ALIVE && w.token == ABANDON_SESSION;
 }
 
-/* No limit on stored results applies: the gap would block the session's releases. A session has at
- * most SESSION_RESULTS_MAX such records. */
+/* Recording a skipped sequence number needs storage. If the session has reached its storage
+ * limit, nothing is recorded, and the client gets the limit error instead of `code`. */
 void txn_skip_rejected(struct resolver *r, const struct asker *a, int code,
                        struct bytes detail)
 {
+    char why[SHARE_WHY_MAX];
     struct session s;
 
     if (a->seq != 0 && session_read(&r->pending.view, a->session, &s) && s.last < a->seq) {
         txn_begin(r, a->session, 0);
-        txn_commit(r, a, 0, (struct bytes){ 0 });
+        const int rejected = result_admit(r, a, 0, why);
+
+        if (rejected == 0) {
+            txn_commit(r, a, 0, (struct bytes){ 0 });
+        } else {
+            code = rejected;
+            detail = bytes_str(why);
+        }
     }
     r->passed = code;
     txn_refuse_unstored(r, a, code, detail);

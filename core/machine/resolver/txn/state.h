@@ -63,6 +63,7 @@ struct resolver_hooks {
                    struct bytes request);
     /* Every want of a call is a guard that passes. Otherwise the call is rejected. */
     bool (*guards_pass)(struct resolver *r, const struct asker *a, const struct request *q);
+    uint32_t (*waiting_calls)(const struct resolver *r, uint64_t session);
 };
 
 /* The queues of work that no user pays for. */

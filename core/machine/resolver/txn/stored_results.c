@@ -13,8 +13,7 @@ enum { SMALL_RESULT_BYTES = 256 };
  * which every replica rewrites. */
 enum { RESULT_FUEL = 20, EXCEPTION_FUEL = 5 };
 
-/* Releases, deletes and the end of a waiting call must work whatever the user holds. A release
- * that deletes no node passes when it is resent. */
+/* Releases, deletes and the end of a waiting call must work whatever the user holds. */
 static bool frees_something(const struct resolver *r, const struct session *s, uint64_t seq,
                             size_t len)
 {
@@ -65,7 +64,9 @@ int result_admit(struct resolver *r, const struct asker *a, size_t len,
 
     /* The client may have acknowledged the rest too: see results_give_way(). */
     if (s.result_bytes - kept >= SESSION_ACK_BYTES_AIM) return 0;
-    const uint64_t after = session_excess(kept + cost);
+    /* The records of waiting calls cannot be acknowledged, so they must not use up the free bytes. */
+    const uint64_t waiting = r->hooks->waiting_calls(r, s.id) * session_result_cost(0);
+    const uint64_t after = session_excess((kept > waiting ? kept - waiting : 0) + cost);
     const uint64_t others = excess_held(r, &s) - session_excess(s.result_bytes);
 
     return after == 0 ? 0 : admit_excess(r, a, others, after, why);
