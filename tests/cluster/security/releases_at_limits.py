@@ -49,6 +49,19 @@ def a_session_that_never_acknowledges_cannot_store_more_by_resending() -> None:
 
 
 @rule
+def nor_by_calls_that_wait_and_time_out() -> None:
+    with cluster.connect("a") as c:
+        holder, session, lock = open_session(c), open_session(c), {"path": "/locks/c"}
+        c.call("call", "lock.acquire", lock, session=holder, seq=1)
+        outcomes = (refusal(c, "call", "lock.acquire", lock, session=session, seq=seq, timeout_ms=1)
+                    for seq in range(1, 600))
+        same(next(outcomes), "timeout")
+        assert "busy" in outcomes
+        for ended in holder, session:
+            c.call("session.close", ended)
+
+
+@rule
 def a_mirror_can_confirm_its_watch_at_the_limit() -> None:
     with cluster.connect("a", 1) as c:
         c.call("watch.many", [[i, "/locks/%d" % i] for i in range(WATCHES)])

@@ -64,6 +64,7 @@ static int call_wait(struct resolver *r, struct parked_call *c)
     const char *no_session = "this call has to wait, which requires a session: open a "
                              "session and call again";
     char why[SHARE_WHY_MAX];
+    int code = 0;
 
     tx_finish(&r->tx);
     buf_fini(&c->until_gone);
@@ -81,6 +82,8 @@ static int call_wait(struct resolver *r, struct parked_call *c)
         txn_skip_rejected(r, a, ERR_BUSY, bytes_str(call_limit(r, c)));
     } else if (!txn_fits(r, 0)) {
         txn_refuse(r, a, ERR_TOO_LARGE, txn_why_too_large(r), -1);
+    } else if (a->began == 0 && (code = result_admit(r, a, 0, why)) != 0) {
+        txn_skip_rejected(r, a, code, bytes_str(why)); /* later, its small result is exempt */
     } else {
         if (r->tx.ops.len > 0 || !c->recorded) commit_wait(r, a);
         c->recorded = true;
