@@ -14,10 +14,10 @@ import zk_client as zk  # noqa: E402
 
 WATCHES, CONNECTION_SESSIONS = 10, 1024
 begin(120)
-cluster = Secured(3, "--user-result-bytes-max", "1K", "--user-watches-max", str(WATCHES),
+cluster = Secured(3, "--user-result-bytes-max", "16K", "--user-watches-max", str(WATCHES),
                   "--user-waiting-bytes-max", "1M", *PATIENT)
 root = cluster.root()
-root.call("create", "/locks", bytes(20000))
+root.call("create", "/locks", bytes(40000))
 cluster.add_user("a", "read,write,lock /locks")
 
 
@@ -30,10 +30,23 @@ def a_write_that_is_rejected_for_its_result_does_not_block_a_later_release() -> 
     with cluster.connect("a") as c:
         session, lock = open_session(c), {"path": "/locks/a"}
         grant = c.call("call", "lock.acquire", lock, session=session, seq=1)["value"]
-        for seq in range(2, 1000):  # their records cannot be acknowledged, and exceed the limit
+        for seq in range(2, 4000):  # their records cannot be acknowledged, and exceed the limit
             c.send("call", "lock.acquire", lock, session=session, seq=seq, ack=1)
-        same(refusal(c, "multi", [["get", "/locks"]], session=session, seq=1000, ack=1), "busy")
-        same(c.call("call", "lock.release", grant, session=session, seq=1001, ack=1)["value"],
+        same(refusal(c, "multi", [["get", "/locks"]], session=session, seq=4000, ack=1), "busy")
+        same(c.call("call", "lock.release", grant, session=session, seq=4001, ack=1)["value"],
+             {"released": True})
+        c.call("session.close", session)
+
+
+@rule
+def a_few_rejected_writes_do_not_even_block_a_session_that_never_acknowledges() -> None:
+    with cluster.connect("a") as c:
+        session, seq, rejected = open_session(c), 1, 0
+        grant = c.call("call", "lock.acquire", {"path": "/locks/d"}, session=session, seq=1)
+        while rejected < 20:
+            seq += 1
+            rejected += refusal(c, "set", "/locks/none", b"", session=session, seq=seq) == "busy"
+        same(c.call("call", "lock.release", grant["value"], session=session, seq=seq + 1)["value"],
              {"released": True})
         c.call("session.close", session)
 
@@ -43,7 +56,7 @@ def a_session_that_never_acknowledges_cannot_store_more_by_resending() -> None:
     with cluster.connect("a") as c:
         session = open_session(c)
         stays_rejected = (all(refusal(c, "set", "/locks/none", b"", session=session, seq=seq)
-                              == "busy" for _ in range(2)) for seq in range(1, 1000))
+                              == "busy" for _ in range(2)) for seq in range(1, 2000))
         assert any(stays_rejected)
         c.call("session.close", session)
 
@@ -53,10 +66,15 @@ def nor_by_calls_that_wait_and_time_out() -> None:
     with cluster.connect("a") as c:
         holder, session, lock = open_session(c), open_session(c), {"path": "/locks/c"}
         c.call("call", "lock.acquire", lock, session=holder, seq=1)
-        outcomes = (refusal(c, "call", "lock.acquire", lock, session=session, seq=seq, timeout_ms=1)
-                    for seq in range(1, 600))
-        same(next(outcomes), "timeout")
-        assert "busy" in outcomes
+
+        def outcome(first: int) -> str:
+            for seq in range(first, first + 49):
+                c.send("call", "lock.acquire", lock, session=session, seq=seq, timeout_ms=1)
+            return refusal(c, "call", "lock.acquire", lock, session=session, seq=first + 49,
+                           timeout_ms=1)
+
+        same(outcome(1), "timeout")
+        assert "busy" in map(outcome, range(51, 2000, 50))
         for ended in holder, session:
             c.call("session.close", ended)
 

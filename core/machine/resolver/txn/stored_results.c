@@ -31,14 +31,14 @@ static uint64_t excess_held(struct resolver *r, const struct session *s)
     return session_user_excess(&r->pending.view, user);
 }
 
-static int admit_excess(struct resolver *r, const struct asker *a, uint64_t held,
-                        uint64_t more, char why[SHARE_WHY_MAX])
+static int admit_excess(struct resolver *r, const struct asker *a, uint64_t total,
+                        char why[SHARE_WHY_MAX])
 {
     struct user_usage *usage = principal_usage(r, a);
 
-    if (usage != NULL) usage->used[SHARE_RESULT_BYTES] = held;
-    if (!share_admit(r->shares, usage, SHARE_RESULT_BYTES, more, why)) return ERR_BUSY;
-    if (!r->full || held + more <= FULL_DISK_RESULT_BYTES_MAX) return 0;
+    if (usage != NULL) usage->used[SHARE_RESULT_BYTES] = total;
+    if (!share_admit(r->shares, usage, SHARE_RESULT_BYTES, 0, why)) return ERR_BUSY;
+    if (!r->full || total <= FULL_DISK_RESULT_BYTES_MAX) return 0;
     strcpy(why, "there is no disk space to store the result of this request");
     return ERR_DISK_FULL;
 }
@@ -65,11 +65,15 @@ int result_admit(struct resolver *r, const struct asker *a, size_t len,
     /* The client may have acknowledged the rest too: see results_give_way(). */
     if (s.result_bytes - kept >= SESSION_ACK_BYTES_AIM) return 0;
     /* The records of waiting calls cannot be acknowledged, so they must not use up the free bytes. */
-    const uint64_t waiting = r->hooks->waiting_calls(r, s.id) * session_result_cost(0);
+    const uint64_t waiting =
+        r->hooks->waiting_calls(r, s.id) * session_result_cost(SESSION_MARKER_BYTES);
     const uint64_t after = session_excess((kept > waiting ? kept - waiting : 0) + cost);
     const uint64_t others = excess_held(r, &s) - session_excess(s.result_bytes);
 
-    return after == 0 ? 0 : admit_excess(r, a, others, after, why);
+    /* A rejected or waiting request needs a record, or it blocks the later ones of its session. */
+    const uint64_t margin = len == 0 ? (others + after) / 16 : 0;
+
+    return after == 0 ? 0 : admit_excess(r, a, others + after - margin, why);
 }
 
 static enum session_read_end results_read(struct resolver *r, const struct session *s,
