@@ -1,4 +1,5 @@
 /* t_full_growth.c -- what one user can add to a full disk has a total limit, whatever it consists of. */
+#include "core/machine/resolver/rejected_request.h"
 #include "core/machine/resolver/txn/full_growth.h"
 #include "tests/lib/machine/two_users_rig.h"
 
@@ -29,6 +30,35 @@ static void the_small_results_of_many_sessions_do_not_use_up_a_full_disk(void)
     g.by = PRINCIPAL_ANYBODY;
     for (int i = 0; i < 100; i++) rig_pass(&g, 100); /* all sessions expire */
     IS(read_in_session(rig_open(&g)), 0);
+    end();
+}
+
+static void nor_do_the_small_results_of_resent_requests(void)
+{
+    enum { REQUESTS = 9000, BYTES = 150 };
+    const struct want get = { .kind = WANT_GET, .path = BYTES_LIT("/value") };
+    static char value[BYTES + 1];
+    struct buf encoded = { 0 };
+    struct request placeholder;
+    uint64_t seq;
+
+    begin();
+    put("/value", memset(value, 'x', BYTES));
+    const uint64_t session = rig_open(&g);
+
+    resolver_full(g.resolver, true);
+    for (seq = 1; seq <= REQUESTS; seq++) {
+        buf_clear(&encoded);
+        rejected_request_encode(&encoded, g.by, session, seq, 0);
+        IS(request_decode(buf_bytes(&encoded), &placeholder), 0);
+        (void) code_of(rig_submit(&g, &placeholder));
+    }
+    for (seq = 1; seq <= REQUESTS; seq++) {
+        if (code_of(rig_want(&g, (struct rig_id){ session, seq }, &get)) != 0) break;
+    }
+    OK(seq > REQUESTS / 2 && seq * BYTES < FULL_DISK_RESULT_BYTES_MAX);
+    IS(code_of(rig_delete(&g, (struct rig_id){ session, seq }, "/value")), 0);
+    buf_fini(&encoded);
     end();
 }
 
@@ -181,6 +211,7 @@ static void it_begins_again_when_the_claims_have_expired(void)
 int main(void)
 {
     TEST(the_small_results_of_many_sessions_do_not_use_up_a_full_disk);
+    TEST(nor_do_the_small_results_of_resent_requests);
     TEST(short_paths_cannot_be_traded_for_long_ones_without_end);
     TEST(nor_empty_nodes_for_data);
     TEST(an_overdraft_ends_until_work_is_finished);

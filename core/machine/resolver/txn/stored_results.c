@@ -13,14 +13,6 @@ enum { SMALL_RESULT_BYTES = 256 };
  * which every replica rewrites. */
 enum { RESULT_FUEL = 20, EXCEPTION_FUEL = 5 };
 
-/* Releases, deletes and the end of a waiting call must work whatever the user holds. */
-static bool frees_something(const struct resolver *r, const struct session *s, uint64_t seq,
-                            size_t len)
-{
-    return len <= SMALL_RESULT_BYTES &&
-           (seq <= s->last || r->tx.tally.nodes < r->tally.nodes);
-}
-
 /* What the user's sessions hold beyond their free bytes. A session without a user counts
  * alone. */
 static uint64_t excess_held(struct resolver *r, const struct session *s)
@@ -29,6 +21,17 @@ static uint64_t excess_held(struct resolver *r, const struct session *s)
 
     if (user.len == 0) return session_excess(s->result_bytes);
     return session_user_excess(&r->pending.view, user);
+}
+
+/* Releases, deletes and the end of a waiting call must work whatever the user holds. Any rejected
+ * request can be resent like such a call, so on a full disk that exemption has a limit. */
+static bool frees_something(struct resolver *r, const struct session *s, uint64_t seq,
+                            size_t len)
+{
+    if (len > SMALL_RESULT_BYTES) return false;
+    if (r->tx.tally.nodes < r->tally.nodes) return true;
+    return seq <= s->last &&
+           (!r->full || excess_held(r, s) < FULL_DISK_RESULT_BYTES_MAX / 4 * 5);
 }
 
 static int admit_excess(struct resolver *r, const struct asker *a, uint64_t total,
