@@ -16,6 +16,22 @@ static inline void begin(void)
     b = rig_open(&g);
 }
 
+/* With one session, in a cluster that was founded at this format level. */
+static inline void begin_cluster_at(uint32_t level)
+{
+    const struct roster roster = {
+        .number = 1,
+        .count = 1,
+        .at = { { .id = 1, .kind = MEMBER_VOTER, .incarnation = 1, .peer = "h:1" } }
+    };
+
+    rig_init_at_level(&g, 7, &g.scripts, LEVEL_FIRST);
+    resolver_found(g.resolver, &roster,
+                   &(struct format_version){ .number = level, .founding = 1 }, g.now);
+    rig_settle(&g);
+    a = rig_open(&g);
+}
+
 static inline void end(void)
 {
     rig_settle(&g);

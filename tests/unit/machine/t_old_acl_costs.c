@@ -23,17 +23,7 @@ static bool counted_get(struct kv_view *v, struct bytes key, uint64_t hash,
 
 static void begin_at_level_2(void)
 {
-    const struct roster roster = {
-        .number = 1,
-        .count = 1,
-        .at = { { .id = 1, .kind = MEMBER_VOTER, .incarnation = 1, .peer = "h:1" } }
-    };
-
-    rig_init_at_level(&g, 7, &g.scripts, LEVEL_FIRST);
-    resolver_found(g.resolver, &roster,
-                   &(struct format_version){ .number = LEVEL_0_2, .founding = 1 }, g.now);
-    rig_settle(&g);
-    a = rig_open(&g);
+    begin_cluster_at(LEVEL_0_2);
     plain_get = g.resolver->tx.over.view.get;
     g.resolver->tx.over.view.get = counted_get;
 }

@@ -160,21 +160,6 @@ static void a_sequential_record_belongs_to_its_prefix_and_ten_digits_or_more(voi
 
 static struct legacy_acls records;
 
-static void begin_at(uint32_t level)
-{
-    const struct roster roster = {
-        .number = 1,
-        .count = 1,
-        .at = { { .id = 1, .kind = MEMBER_VOTER, .incarnation = 1, .peer = "h:1" } }
-    };
-
-    rig_init_at_level(&g, 7, &g.scripts, LEVEL_FIRST);
-    resolver_found(g.resolver, &roster,
-                   &(struct format_version){ .number = level, .founding = 1 }, g.now);
-    rig_settle(&g);
-    a = rig_open(&g);
-}
-
 static bool is_sequential;
 
 static void add_record(const char *path, uint64_t czxid, int32_t aversion, struct bytes acl)
@@ -220,7 +205,7 @@ static const char *acl_for(const char *path, struct node n)
 
 static void the_newest_record_applies_unless_the_node_has_a_later_acl(void)
 {
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     legacy_acls_init(&records, 1);
     add_record("/n", 5, 1, BYTES_LIT("old"));
     IS(refresh(), 1);
@@ -245,7 +230,7 @@ static void the_newest_record_applies_unless_the_node_has_a_later_acl(void)
 
 static void the_record_of_a_sequential_node_is_found_behind_any_digits(void)
 {
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     legacy_acls_init(&records, 1);
     add_record("/n70000000001", 5, 0, BYTES_LIT("plain"));
     is_sequential = true;
@@ -284,7 +269,7 @@ static void the_index_is_rebuilt_when_it_is_mostly_stale_or_its_root_was_replace
 {
     enum { COUNT = 1005 };
 
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     legacy_acls_init(&records, 1);
     for (int i = 0; i < COUNT + 1; i++)
         add_record(formatted("/n%d", i), 5, i, BYTES_LIT("acl"));
@@ -341,7 +326,7 @@ static void an_invalid_name_is_reported_after_the_errors_of_its_parent(void)
 {
     const struct bytes open = { 0 };
 
-    begin_at(LEVEL_0_3);
+    begin_cluster_at(LEVEL_0_3);
     IS(write_one(WANT_CREATE_AS, "/shut", acl_of(ACL_READ, "world", "anyone")), 0);
     IS(write_one(WANT_CREATE, "/.", open), ERR_BAD_PATH);
     IS(write_one(WANT_CREATE, "/missing/.", open), ERR_NO_NODE);
@@ -360,7 +345,7 @@ static int check_networks(int logins, bool world_is_first)
     static struct want wants[CHECKS + 1];
     struct buf acl = { 0 }, identities = { 0 };
 
-    begin_at(LEVEL_0_3);
+    begin_cluster_at(LEVEL_0_3);
     jute_put_int(&acl, ENTRIES);
     for (int i = 0; i < ENTRIES; i++) {
         const bool is_world = i == (world_is_first ? 0 : ENTRIES - 1);
@@ -399,7 +384,7 @@ static void a_node_in_the_place_of_a_record_blocks_new_acls(void)
                                             STORED_ACL_ROOT "/0000000001" };
 
     for (size_t i = 0; i < COUNT_OF(blockers); i++) {
-        begin_at(LEVEL_0_2);
+        begin_cluster_at(LEVEL_0_2);
         rig_create(&g, id(a, 1), blockers[i], TX_PARENTS | TX_EPHEMERAL);
         IS(write_one(WANT_CREATE_AS, "/n", acl_of(ACL_READ, "s", "x")), ERR_RESERVED);
         OK(!rig_exists(&g, "/n"));
@@ -409,7 +394,7 @@ static void a_node_in_the_place_of_a_record_blocks_new_acls(void)
 
 static void on_a_full_disk_an_acl_may_not_grow_and_no_record_is_moved(void)
 {
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     IS(write_one(WANT_CREATE_AS, "/n", acl_of(ACL_ADMIN, "world", "anyone")), 0);
     resolver_peers(g.resolver, &(struct resolver_peers){ 1, 1, LEVEL_NEWEST });
     resolver_full(g.resolver, true);
@@ -436,7 +421,7 @@ static void a_rejected_acl_or_restore_is_explained(void)
                          .version = -1,
                          .acl = BYTES_LIT("not a list") };
 
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     rig_create(&g, id(0, 0), "/n", 0);
     HAS(as_text(submit(&want, 1)->message),
         formatted("the ACL must be a list in ZooKeeper's Jute encoding, with a size of "
@@ -460,7 +445,7 @@ static void a_restore_needs_real_versions_and_a_counter_of_ten_digits(void)
         { -2, 5, SEQUENCE_RAISE_MAX, 0 },
     };
 
-    begin_at(LEVEL_0_3);
+    begin_cluster_at(LEVEL_0_3);
     rig_create(&g, id(0, 0), "/n", 0);
     for (size_t i = 0; i < COUNT_OF(cases); i++) {
         const struct want restore = { .kind = WANT_RESTORE,
@@ -485,7 +470,7 @@ static void a_restore_at_the_limit_keeps_a_counter_that_has_passed_it(void)
                             .path = BYTES_LIT("/n"),
                             .history.created = SEQUENCE_RAISE_MAX };
 
-    begin_at(LEVEL_0_3);
+    begin_cluster_at(LEVEL_0_3);
     rig_create(&g, id(0, 0), "/n", 0);
     IS(submit(&restore, 1)->code, 0);
     rig_create(&g, id(0, 0), "/n/a", 0);
@@ -510,10 +495,10 @@ static int fenced(uint64_t session, uint64_t epoch)
 
 static void resuming_a_session_fences_its_earlier_epoch_from_level_3_on(void)
 {
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     IS(fenced(a, FENCE_RESUME), ERR_BAD_MESSAGE);
     end();
-    begin_at(LEVEL_0_3);
+    begin_cluster_at(LEVEL_0_3);
     IS(fenced(a + 1, FENCE_RESUME), ERR_SESSION_EXPIRED);
     for (uint64_t epoch = 2; epoch < 5; epoch++) {
         IS(fenced(a, FENCE_RESUME), 0);
@@ -537,7 +522,7 @@ static uint32_t first_step_of_upgrade(uint32_t count, size_t name_bytes)
 {
     uint32_t moved = 0;
 
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     for (uint32_t i = 0; i < count; i++) {
         IS(write_one(WANT_CREATE_AS, formatted("/n%u", i),
                      acl_of(ACL_READ, "s", repeated("x", name_bytes))),
@@ -569,7 +554,7 @@ static void a_step_of_the_upgrade_is_limited_in_nodes_and_in_bytes(void)
 
 static void a_stray_node_among_the_records_is_examined_only_once(void)
 {
-    begin_at(LEVEL_0_3);
+    begin_cluster_at(LEVEL_0_3);
     rig_create(&g, id(0, 0), STORED_ACL_ROOT "/stray/child", TX_PARENTS);
     for (int round = 0; round < 2; round++) {
         add_record("/zookeeper", node_at("/").czxid, 0, acl_of(ACL_READ, "s", "x"));
@@ -590,7 +575,7 @@ static void a_record_has_the_number_in_its_name_and_other_names_are_no_records(v
 {
     struct buf data = { 0 };
 
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     legacy_acls_init(&records, 1);
     for (int i = 0; i < 3; i++) add_record("/n", 3 + (uint64_t) i, i, BYTES_LIT("acl"));
     buf_put_bytes_raw(&data, node_at(STORED_ACL_ROOT "/0000000000").data);
@@ -608,7 +593,7 @@ static void a_record_has_the_number_in_its_name_and_other_names_are_no_records(v
 
 static void a_pass_writes_only_what_changes_and_counts_each_node_as_work(void)
 {
-    begin_at(LEVEL_0_3);
+    begin_cluster_at(LEVEL_0_3);
     struct resolver *r = g.resolver;
 
     acl_upgrade_run(r);
@@ -628,7 +613,7 @@ static void a_pass_writes_only_what_changes_and_counts_each_node_as_work(void)
 
 static void a_record_that_sorts_after_all_numbers_is_indexed_once(void)
 {
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     legacy_acls_init(&records, 1);
     add_record("/n", 5, 1, BYTES_LIT("acl"));
     rig_want(&g, id(0, 0),

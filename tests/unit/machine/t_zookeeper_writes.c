@@ -29,21 +29,6 @@ static void make_people(void)
     }
 }
 
-static void begin_at(uint32_t level)
-{
-    const struct roster roster = {
-        .number = 1,
-        .count = 1,
-        .at = { { .id = 1, .kind = MEMBER_VOTER, .incarnation = 1, .peer = "h:1" } }
-    };
-
-    rig_init_at_level(&g, 7, &g.scripts, LEVEL_FIRST);
-    resolver_found(g.resolver, &roster,
-                   &(struct format_version){ .number = level, .founding = 1 }, g.now);
-    rig_settle(&g);
-    a = rig_open(&g);
-}
-
 static void upgrade(void)
 {
     resolver_peers(g.resolver,
@@ -134,7 +119,7 @@ static void a_sequential_create_does_not_open_the_node_that_it_names(void)
         struct want wants[] = { want_of(WANT_CREATE_AS, "/hers", NOBODY),
                                 want_of(WANT_SET, "/hers", NOBODY) };
 
-        begin_at(level);
+        begin_cluster_at(level);
         IS(create("/hers", ANN, 0), 0);
         wants[0].flags = TX_SEQUENTIAL;
         const struct result *r = multi(BOB, wants, 2);
@@ -148,7 +133,7 @@ static void a_sequential_create_does_not_open_the_node_that_it_names(void)
 
 static void an_acl_takes_no_node_and_no_quota(void)
 {
-    begin_at(LEVEL_0_3);
+    begin_cluster_at(LEVEL_0_3);
     const struct tree_tally before = g.machine.tally;
 
     IS(create("/hers", ANN, 0), 0);
@@ -162,7 +147,7 @@ static void an_acl_takes_no_node_and_no_quota(void)
 static void a_write_without_identities_passes_no_acl(void)
 {
     for (uint32_t level = LEVEL_FIRST; level <= LEVEL_NEWEST; level++) {
-        begin_at(level);
+        begin_cluster_at(level);
         struct want wants[] = { { .kind = WANT_ALIVE, .token = a },
                                 want_of(WANT_CHECK_ABSENT, STORED_ACL_ROOT, NOBODY),
                                 want_of(WANT_SET, "/hers", NOBODY) };
@@ -177,7 +162,7 @@ static void a_write_without_identities_passes_no_acl(void)
 
 static void below_level_3_old_servers_can_detect_a_replaced_acl(void)
 {
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     IS(create("/hers", ANN, 0), 0);
     const uint64_t marker = node_at(STORED_ACL_MARKER).czxid;
 
@@ -225,7 +210,7 @@ static void await_upgrade(void)
 
 static void the_upgrade_moves_every_record_into_its_node(void)
 {
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     create_many();
     create_with_record("/q/n-", ANN, TX_SEQUENTIAL);
     create_with_record("/q/gone", ANN, 0);
@@ -245,7 +230,7 @@ static void the_upgrade_moves_every_record_into_its_node(void)
 
 static void a_record_that_appears_during_the_upgrade_is_not_lost(void)
 {
-    begin_at(LEVEL_0_3);
+    begin_cluster_at(LEVEL_0_3);
     create_many();
     create_with_record("/q/first", ANN, 0);
     create_with_record("/behind-the-cursor", BOB, 0);
@@ -260,7 +245,7 @@ static void a_copy_keeps_acls_and_container_kinds_or_fails(void)
                                .path = BYTES_LIT("/d"),
                                .to = BYTES_LIT("/e") };
 
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     IS(create("/d", NOBODY, 0) + create("/d/old", ANN, 0), 0);
     IS(send(&copy, 1)->code, ERR_BAD_OPTION);
     create_many();
@@ -281,7 +266,7 @@ static void a_restore_overwrites_history_and_acl(void)
     wants[1].history =
         (struct node_history){ .version = 7, .ctime = 5, .mtime = 6, .created = 9 };
     wants[1].version = 3;
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     IS(send(wants, 3)->code, ERR_BAD_OPTION);
     upgrade();
     const struct result_part part = last_part(send(wants, 3));
@@ -305,7 +290,7 @@ static void empty_container(void)
 
 static void a_container_is_deleted_a_minute_after_its_last_child(void)
 {
-    begin_at(LEVEL_0_3);
+    begin_cluster_at(LEVEL_0_3);
     IS(create("/box", NOBODY, TX_CONTAINER) + create("/unused", NOBODY, TX_CONTAINER), 0);
     empty_container();
     pass(CONTAINER_GRACE_MS - 1);
@@ -329,7 +314,7 @@ static void the_leader_shortens_the_delay_only_of_empty_containers(void)
 {
     struct want lease = want_of(WANT_CREATE_AS, "/lease", NOBODY);
 
-    begin_at(LEVEL_0_3);
+    begin_cluster_at(LEVEL_0_3);
     g.resolver->container_delay_ms = 500;
     lease.ttl_ms = 5000;
     IS(send(&lease, 1)->code, 0);
@@ -356,7 +341,7 @@ static void a_long_path_needs_level_3(void)
     char path[PATH_BYTES_MAX + 2] = "/";
 
     memset(path + 1, 'a', PATH_BYTES_MAX);
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     IS(create(path, NOBODY, 0), ERR_TOO_LARGE);
     upgrade();
     IS(create(path, NOBODY, 0), 0);
@@ -367,7 +352,7 @@ static void native_containers_and_those_below_level_3_have_no_grace_period(void)
 {
     struct want native = want_of(WANT_CREATE_AS, "/box", NOBODY);
 
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     IS(create("/box", NOBODY, TX_CONTAINER), 0);
     empty_container();
     OK(!rig_exists(&g, "/box"));
@@ -450,7 +435,7 @@ static void run_model(uint64_t seed)
 
     rng_init(&rng, seed);
 
-    begin_at(LEVEL_0_2);
+    begin_cluster_at(LEVEL_0_2);
     create_many();
     for (; step < STEPS && step_matches(&m, &rng); step++) {
         if (step == STEPS / 2) upgrade();
