@@ -41,7 +41,7 @@ from secured import Secured  # noqa: E402
 from tidelock import begin, wait_for  # noqa: E402
 from two_users import SERVERS, WAIT_MS_MAX, Tally, lock_worker, spawn  # noqa: E402
 
-LOAD_SECONDS_MAX = 100
+LOAD_SECONDS_MAX = 240  # the TLS handshakes of `many-pings` can take the load generator 100 s
 AFTERMATH_SECONDS = 1  # in which the servers clean up after the load's connections
 
 
