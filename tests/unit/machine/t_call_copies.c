@@ -129,7 +129,7 @@ static void a_copy_with_another_key_of_the_same_user_replaces_the_older_one(void
     end();
 }
 
-static void a_call_that_is_resent_with_a_new_key_outlives_the_old_key(void)
+static void rotate_key_while_a_call_waits(const char *key_record)
 {
     const struct want removal = { .kind = WANT_DELETE,
                                   .path = BYTES_LIT(ACCESS_KEYS "/8"),
@@ -137,8 +137,9 @@ static void a_call_that_is_resent_with_a_new_key_outlives_the_old_key(void)
 
     begin();
     g.by = PRINCIPAL_ADMIN;
-    put(ACCESS_KEYS "/8", "user other");
-    put(ACCESS_KEYS "/9", "user other");
+    put(ACCESS_USERS "/operator", "allow admin /");
+    put(ACCESS_KEYS "/8", key_record);
+    put(ACCESS_KEYS "/9", key_record);
     g.by = 8;
     const uint64_t session = rig_open(&g);
 
@@ -148,9 +149,18 @@ static void a_call_that_is_resent_with_a_new_key_outlives_the_old_key(void)
 
     g.by = PRINCIPAL_ADMIN;
     IS(code_of(rig_want(&g, (struct rig_id){ 0 }, &removal)), 0);
+    g.by = 8;
+    wait_for(session, 1, "/soon"); /* a late copy from the old connection */
+    g.by = PRINCIPAL_ADMIN;
     put("/soon", "");
     IS(code_of(resent), 0);
     end();
+}
+
+static void a_call_that_is_resent_with_a_new_key_outlives_the_old_key(void)
+{
+    rotate_key_while_a_call_waits("user other");
+    rotate_key_while_a_call_waits("user operator");
 }
 
 static void a_placeholder_does_not_wait_with_the_call_that_has_its_seq(void)

@@ -214,11 +214,13 @@ void call_orphan_drop(struct resolver *r, struct list *orphans)
     call_free(c);
 }
 
-/* After a rotation, a client reconnects with its user's new key, and the old one is removed. */
+/* After a rotation, a client reconnects with its user's new key, and the old one is removed.
+ * Administrators and deleted keys have no usage. Administrators count as one user. */
 static bool is_from_its_user(struct resolver *r, const struct parked_call *c,
                              const struct asker *a)
 {
-    return c->usage != NULL && principal_usage(r, a) == c->usage;
+    return r->permissions.mode == ACCESS_CLOSED && principal_usage(r, a) == c->usage &&
+           permissions_known(&r->permissions, r->tally.access_zxid, a->by);
 }
 
 /* A server's tags grow, so the older copy is from a connection that has lost the session. Copies from
