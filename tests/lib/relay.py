@@ -17,9 +17,15 @@ class Relay:
 
     def __init__(self, node, to, cut):
         self.node, self.to, self.cut = node, to, cut
+        self.connections, self.jammed = [], set()  # (sender, near, far); sockets that are ignored
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = "127.0.0.1:%d" % self.listener.getsockname()[1]
         start(self.listen)
+
+    def jam(self, sender, backward):
+        """One direction of the sender's present connections carries nothing more, and stays open."""
+        self.jammed |= {far if backward else near
+                        for node, near, far in self.connections if node == sender}
 
     def listen(self):
         while True:
@@ -40,7 +46,9 @@ class Relay:
         except OSError:
             near.close()
             return
-        ends = {self.node, struct.unpack_from("<I", hello, HELLO_FROM)[0]}
+        sender = struct.unpack_from("<I", hello, HELLO_FROM)[0]
+        ends = {self.node, sender}
+        self.connections.append((sender, near, far))
         start(self.pump, far, near, ends, b"")
         self.pump(near, far, ends, hello)
 
@@ -50,7 +58,8 @@ class Relay:
         try:
             while True:
                 self.cut.wait_healed(ends)
-                sink.sendall(data)
+                if source not in self.jammed:
+                    sink.sendall(data)
                 data = source.recv(1 << 16)
                 if not data:
                     break

@@ -155,6 +155,12 @@ void inlet_send_receipt(struct inlet *i)
         reassembly_put_receipt(&i->reassembly, out_buf(&i->out));
 }
 
+void inlet_tick(struct inlet *i)
+{
+    if (!i->closing && reassembly_owes_receipt(&i->reassembly))
+        reassembly_put_least_receipt(&i->reassembly, out_buf(&i->out));
+}
+
 static void report_progress(struct inlet *i)
 {
     if (out_queued(&i->out) > RECEIPTS_BYTES_MAX) {

@@ -43,6 +43,8 @@ void inlet_close(struct inlet *i);
 bool inlet_resume(struct inlet *i);
 /* Does nothing if no receipt is due, or while receipts are withheld. */
 void inlet_send_receipt(struct inlet *i);
+/* Call it every PACER_PROBE_MS, so that withheld receipts do not look like a broken connection. */
+void inlet_tick(struct inlet *i);
 /* True while only a part of a member's frame has arrived. */
 bool inlet_is_transferring(const struct inlet *i);
 

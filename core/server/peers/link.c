@@ -90,6 +90,14 @@ void link_probe(struct link *l)
     if (is_paced(l)) pacer_probe(&l->pacer, uv_now(l->context->loop), out_buf(&l->out));
 }
 
+void link_tick(struct link *l)
+{
+    if (!is_paced(l) || pacer_tick(&l->pacer)) return;
+    log_line(LOG_WARN, "peers",
+             "msg=\"a peer has stopped confirming data; reconnecting\" node=%u", l->peer.node);
+    link_close(l);
+}
+
 /* Frames are stamped with the time at which their loop iteration began, and the backlog ends at
  * the current time. It therefore never looks shorter than it does by the replica's clock. */
 struct link_delay link_delay(struct link *l)

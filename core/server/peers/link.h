@@ -74,6 +74,8 @@ void link_send_note(struct link *l, struct bytes body); /* notes.h; it is not pa
 void link_lend(struct link *l);
 /* Measures the round trip: see pacer_probe(). */
 void link_probe(struct link *l);
+/* Dials again if receipts have stopped: see pacer_tick(). */
+void link_tick(struct link *l);
 struct link_delay link_delay(struct link *l);
 /* Says again where this server is, and what time. */
 void link_tell_place(struct link *l);

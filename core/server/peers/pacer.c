@@ -270,6 +270,11 @@ void pacer_probe(struct pacer *p, uint64_t now_ms, struct buf *out)
     p->timed.is_probe = true;
 }
 
+bool pacer_tick(struct pacer *p)
+{
+    return p->confirmed == p->requested || ++p->silent_ticks <= PACER_SILENT_TICKS_MAX;
+}
+
 bool pacer_take_receipt(struct pacer *p, uint64_t now_ms, uint64_t position,
                         struct buf *out)
 {
@@ -278,6 +283,7 @@ bool pacer_take_receipt(struct pacer *p, uint64_t now_ms, uint64_t position,
 
     if (position <= p->confirmed || position > requested) return false;
     p->confirmed = position;
+    p->silent_ticks = 0;
     if (p->timed.position != 0 && position >= p->timed.position) {
         const uint64_t took_ms = now_ms - p->timed.sent_ms;
 

@@ -35,6 +35,7 @@ enum {
     PACER_QUEUE_BYTES_MAX = 32 << 20, /* further bulk frames are dropped */
     PACER_PROBE_MS = 1000,            /* see pacer_probe() */
     PACER_RTT_MS_MAX = 2000,
+    PACER_SILENT_TICKS_MAX = 5, /* see pacer_tick() */
 };
 
 struct pacer {
@@ -56,6 +57,7 @@ struct pacer {
     } timed;
     uint32_t probe_ms, rtt_ms; /* the last probe's round trip, and the estimate */
     bool has_rtt;
+    unsigned silent_ticks; /* at which a receipt was due, since the last one */
 };
 
 void pacer_init(struct pacer *p);
@@ -71,6 +73,11 @@ bool pacer_take_receipt(struct pacer *p, uint64_t now_ms, uint64_t position,
  * on any connection. A probe that waited behind values would enlarge the window, and so the
  * next probe's wait. */
 void pacer_probe(struct pacer *p, uint64_t now_ms, struct buf *out);
+
+/* Call it every PACER_PROBE_MS. False: receipts have stopped, so close the connection. TCP does
+ * not notice this behind a proxy that hangs. It counts calls, because the time would include the
+ * sender's own pauses. */
+bool pacer_tick(struct pacer *p);
 
 struct link_delay pacer_delay(struct pacer *p, uint64_t now_ms);
 static inline bool pacer_is_idle(const struct pacer *p)

@@ -512,9 +512,11 @@ static bool is_transferring(const struct peers *p)
 
 static void probe_links(struct peers *p)
 {
-    if (is_transferring(p)) return;
+    const bool is_quiet = !is_transferring(p);
+
     for (uint32_t id = 1; id <= NODES_MAX; id++) {
-        if (p->links[id - 1] != NULL) link_probe(p->links[id - 1]);
+        if (p->links[id - 1] != NULL) link_tick(p->links[id - 1]);
+        if (p->links[id - 1] != NULL && is_quiet) link_probe(p->links[id - 1]);
     }
 }
 
@@ -530,6 +532,7 @@ static void on_sweep(uv_timer_t *timer)
         struct inlet *i = CONTAINER_OF(at, struct inlet, member);
         bool silent = i->peer.node == 0 && now_ms - i->opened_ms > GREETING_LIMIT_MS;
         if (silent || (i->peer.node != 0 && ++count > INLETS_MAX)) inlet_close(i);
+        inlet_tick(i);
     }
     probe_links(p);
     if (++p->sweeps % SELDOM_SWEEPS != 0) return;

@@ -67,3 +67,8 @@ void reassembly_put_receipt(struct reassembly *r, struct buf *out)
     piece_put(out, PIECE_RECEIPT, r->position, (struct bytes){ 0 });
     r->confirmed = r->position;
 }
+
+void reassembly_put_least_receipt(struct reassembly *r, struct buf *out)
+{
+    piece_put(out, PIECE_RECEIPT, ++r->confirmed, (struct bytes){ 0 });
+}

@@ -53,5 +53,7 @@ static inline bool reassembly_is_partial(const struct reassembly *r)
 }
 
 void reassembly_put_receipt(struct reassembly *r, struct buf *out);
+/* Confirms one byte. This shows that the connection works, and leaves the sender's window full. */
+void reassembly_put_least_receipt(struct reassembly *r, struct buf *out);
 
 #endif

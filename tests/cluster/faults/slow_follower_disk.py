@@ -5,6 +5,7 @@ Method: the follower's syncs hang (tests/lib/bad_disk) while the leader commits 
 """
 import os
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (BIN, Closed, Connection, Refused, Server, begin, free_port,  # noqa: E402
@@ -13,11 +14,13 @@ from tidelock import (BIN, Closed, Connection, Refused, Server, begin, free_port
 IDS = (1, 2, 3)
 VALUES = 80
 VALUES_IN_MEMORY_MAX = 55  # the log's backlog of 32 MiB, and the leader's window of 16 MiB
+HUNG_LINK_SECONDS = 7  # after which a leader gives up a connection without receipts
 
 begin(120)
 folder = make_folder()
 clients = {i: "127.0.0.1:%d" % free_port() for i in IDS}
 members = ",".join("%d=127.0.0.1:%d" % (i, free_port()) for i in IDS)
+servers = {}
 
 
 def fault_file(node):
@@ -27,9 +30,9 @@ def fault_file(node):
 def start(node):
     os.environ.update(LD_PRELOAD=os.path.join(BIN, "../tests/libbad_disk.so"),
                       BAD_DISK=fault_file(node))
-    Server("--id", str(node), "--client", clients[node], "--members", members,
-           "--data", os.path.join(folder, str(node)),
-           "--election-min-ms", "2000", "--election-max-ms", "2500")
+    servers[node] = Server("--id", str(node), "--client", clients[node], "--members", members,
+                           "--data", os.path.join(folder, str(node)),
+                           "--election-min-ms", "2000", "--election-max-ms", "2500")
     del os.environ["LD_PRELOAD"]
 
 
@@ -60,6 +63,8 @@ def a_follower_with_a_stalled_disk_stops_receiving_values_and_catches_up_later()
             file.write("jam")  # a read that hangs would block the event loop after a flush
         for number in range(VALUES):
             writer.call("set", "/value", bytes([number]) * 1000000)
+        time.sleep(HUNG_LINK_SECONDS)
+        assert "stopped confirming" not in servers[leader].text(), "the leader reconnected"
         received = status(follower)["zxid"] - before
         assert received <= VALUES_IN_MEMORY_MAX, "the follower holds %d values" % received
         os.remove(fault_file(follower))

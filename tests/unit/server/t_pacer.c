@@ -247,6 +247,30 @@ static enum reassembly_result take(enum peer_piece_kind kind, uint64_t position,
         &frame);
 }
 
+static void only_a_link_without_any_receipt_is_given_up(void)
+{
+    struct buf receipt = { 0 };
+    uint64_t position;
+
+    begin();
+    for (int i = 0; i < 100; i++) OK(pacer_tick(&pacer));
+    send_accept(1, LARGE);
+    receiver.position = pacer.requested;
+    const size_t written = wire.len;
+
+    for (int i = 0; i < 100; i++) {
+        buf_clear(&receipt);
+        reassembly_put_least_receipt(&receiver, &receipt);
+        buf_drop(&receipt, WIRE_FRAME_HEADER);
+        OK(pacer_tick(&pacer) && piece_read_receipt(buf_bytes(&receipt), &position) &&
+           pacer_take_receipt(&pacer, now_ms, position, &wire));
+    }
+    OK(wire.len < written + 2 * PACER_PIECE_BYTES);
+    for (int i = 0; i < PACER_SILENT_TICKS_MAX; i++) OK(pacer_tick(&pacer));
+    OK(!pacer_tick(&pacer));
+    buf_fini(&receipt);
+}
+
 static void malformed_pieces_are_rejected(void)
 {
     begin();
@@ -271,6 +295,7 @@ int main(void)
     TEST(probes_that_wait_out_outages_leave_the_round_trip_unchanged);
     TEST(a_full_queue_drops_whole_frames);
     TEST(a_receipt_for_unsent_or_confirmed_bytes_is_rejected);
+    TEST(only_a_link_without_any_receipt_is_given_up);
     TEST(malformed_pieces_are_rejected);
     begin();
     buf_fini(&wire);
