@@ -77,5 +77,5 @@ set_source_files_properties(../sim/server/front.c ../sim/server/sockets.c
                             PROPERTIES COMPILE_DEFINITIONS "${stubbed}")
 target_link_options(${fuzzer} PRIVATE
   LINKER:--wrap=tls_accept_is_plain,--wrap=tls_accept_is_server,--wrap=tls_accept_names # requests/identity.c
-  LINKER:--wrap=audit_files_open,--wrap=audit_files_close,--wrap=audit_files_have_room,--wrap=audit_files_put # requests/audit_sink.c
+  LINKER:--wrap=audit_files_open,--wrap=audit_files_close,--wrap=audit_files_have_room,--wrap=audit_files_put,--wrap=audit_files_note_disk # requests/audit_sink.c
   LINKER:--wrap=clock_gettime,--wrap=getpid) # requests/determinism.c

@@ -417,6 +417,7 @@ void audit_log_turn(struct service *s)
 
     if (s->config->access != ACCESS_OPEN) s->denials.now_ms = clock_ms(CLOCK_REALTIME);
     if (a->files == NULL) return;
+    audit_files_note_disk(a->files, driver_disk_full(s->driver));
     if (a->turn != s->shares.turn) a->turn_bytes = 0;
     a->turn = s->shares.turn;
     if (audit_log_again(s)) {

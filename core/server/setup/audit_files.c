@@ -6,9 +6,11 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -22,11 +24,13 @@ enum { FOLDER_MAX = 1024, TAIL_BYTES = 2 * AUDIT_MARK_BYTES, RETRY_S = 1, CLOSE_
 struct audit_files {
     char folder[FOLDER_MAX];
     /* The number of the current file. Only the writer thread uses this field and the next
-     * three. */
+     * four. */
     uint64_t number;
     int fd;
     uint64_t size;
-    bool has_gap; /* the next file must say that lines are missing */
+    bool has_gap;          /* the next file must say that lines are missing */
+    uint64_t scarce_bytes; /* written since the disk was last seen with space to spare */
+    atomic_bool is_disk_full;
     pthread_t thread;
     pthread_mutex_t lock; /* protects the following fields */
     pthread_cond_t filled, written;
@@ -112,6 +116,22 @@ static void mark_gap(struct audit_files *f)
     buf_fini(&line);
 }
 
+/* The free space of a full disk is its reserve, which a compaction has released. */
+static bool has_space(struct audit_files *f, size_t len)
+{
+    struct statvfs disk;
+    const bool is_scarce = atomic_load(&f->is_disk_full) ||
+                           (fstatvfs(f->fd, &disk) == 0 && disk.f_blocks > 0 &&
+                            disk.f_bavail * disk.f_frsize < AUDIT_SPARED_BYTES + len);
+
+    if (is_scarce && f->scarce_bytes + len > AUDIT_SCARCE_BYTES_MAX) {
+        errno = ENOSPC;
+        return false;
+    }
+    if (!is_scarce) f->scarce_bytes = 0;
+    return true;
+}
+
 /* Returns the number of bytes written. The caller retries the rest. */
 static size_t write_some(struct audit_files *f, struct bytes lines)
 {
@@ -125,6 +145,7 @@ static size_t write_some(struct audit_files *f, struct bytes lines)
     }
     if (f->fd >= 0 && f->size >= AUDIT_FILE_BYTES) file_next(f);
     if (f->fd < 0 && !file_open(f)) return 0;
+    if (!has_space(f, lines.len)) return 0;
     if (f->has_gap) mark_gap(f);
     while (done < lines.len) {
         const ssize_t wrote = write(f->fd, lines.ptr + done, lines.len - done);
@@ -134,6 +155,7 @@ static size_t write_some(struct audit_files *f, struct bytes lines)
         done += (size_t) wrote;
         f->size += (uint64_t) wrote;
     }
+    f->scarce_bytes += done;
     return done;
 }
 
@@ -288,6 +310,11 @@ void audit_files_close(struct audit_files *f)
 }
 
 /* --- lines --- */
+
+void audit_files_note_disk(struct audit_files *f, bool is_full)
+{
+    atomic_store(&f->is_disk_full, is_full);
+}
 
 bool audit_files_have_room(struct audit_files *f)
 {

@@ -12,7 +12,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from secured import Secured  # noqa: E402
-from tidelock import Server, begin, make_folder, refusal, rule, run, same, wait_for  # noqa: E402
+from tidelock import (Refused, Server, begin, make_folder, refusal, rule, run,  # noqa: E402
+                      same, wait_for)
 
 VALUE = bytes(1000000)
 TEAMS = ("a", "b", "c")
@@ -115,6 +116,30 @@ def restarts_between_the_changes_do_not_use_up_the_reserve():
             touch_all(cluster, team, 1)
             restart(cluster, signo)
         frees_space_by_deleting(cluster)
+
+
+def audit_bytes(cluster):
+    return sum(file.stat().st_size for file in os.scandir(cluster.folder + "/0/audit"))
+
+
+@rule
+def denied_writes_leave_the_reserve_and_the_freed_space_to_the_tree():
+    def deny(client):
+        for number in [client.send("delete", "/a/" + "x" * 1000) for _ in range(200)]:
+            with contextlib.suppress(Refused):
+                client.answer(number)
+
+    with full_cluster() as cluster, cluster.connect("other") as other:
+        before = audit_bytes(cluster)
+        for _ in range(5):
+            touch_all(cluster, "a", 1)  # a compaction gets the reserve
+            for _ in range(10):
+                deny(other)
+        frees_space_by_deleting(cluster)
+        deny(other)
+        assert audit_bytes(cluster) - before < 1 << 20, audit_bytes(cluster) - before
+        os.remove(cluster.folder + "/filler")
+        wait_for(lambda: audit_bytes(cluster) - before > 1 << 20, "the audit log continues")
 
 
 run()

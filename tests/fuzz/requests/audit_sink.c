@@ -17,6 +17,12 @@ void __wrap_audit_files_close(struct audit_files *f)
     (void) f;
 }
 
+void __wrap_audit_files_note_disk(struct audit_files *f, bool is_full);
+void __wrap_audit_files_note_disk(struct audit_files *f, bool is_full)
+{
+    (void) f, (void) is_full;
+}
+
 bool __wrap_audit_files_have_room(struct audit_files *f);
 bool __wrap_audit_files_have_room(struct audit_files *f)
 {

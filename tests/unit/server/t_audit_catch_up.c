@@ -54,6 +54,9 @@ struct audit_files *audit_files_open(const char *data, uint64_t *zxid)
     if (has_no_files) return NULL;
     return (struct audit_files *) &slots_read; /* never dereferenced */
 }
+void audit_files_note_disk(struct audit_files *f, bool is_full)
+{
+}
 bool audit_files_have_room(struct audit_files *f)
 {
     OK(f != NULL);

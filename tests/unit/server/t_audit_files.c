@@ -115,6 +115,28 @@ static void where_no_file_can_be_nobody_waits(void)
     folder_remove();
 }
 
+static void a_full_disk_takes_only_a_few_lines_and_the_others_later(void)
+{
+    static char lines[AUDIT_SCARCE_BYTES_MAX], text[2 * sizeof lines];
+    uint64_t zxid;
+
+    folder_make();
+    struct audit_files *f = audit_files_open(folder, &zxid);
+
+    audit_files_note_disk(f, true);
+    audit_files_put(f, BYTES_LIT("zxid=1\n"));
+    for (int i = 0; i < 30000 && read_file(1, text, sizeof text) == 0; i++) usleep(1000);
+    memset(lines, '\n', sizeof lines);
+    audit_files_put(f, bytes_of(lines, sizeof lines));
+    for (int i = 0; i < 30000 && audit_files_have_room(f); i++) usleep(1000);
+    IS(read_file(1, text, sizeof text), 7);
+    audit_files_note_disk(f, false);
+    for (int i = 0; i < 30000 && !audit_files_have_room(f); i++) usleep(1000);
+    audit_files_close(f);
+    IS(read_file(1, text, sizeof text), 7 + sizeof lines);
+    folder_remove();
+}
+
 static void quoted_text_is_never_taken_for_a_zxid(void)
 {
     uint64_t zxid;
@@ -136,6 +158,7 @@ int main(void)
     TEST(a_next_start_goes_on_behind_the_last_whole_line);
     TEST(the_files_are_for_the_owner_alone);
     TEST(where_no_file_can_be_nobody_waits);
+    TEST(a_full_disk_takes_only_a_few_lines_and_the_others_later);
     TEST(quoted_text_is_never_taken_for_a_zxid);
     return tap_done();
 }
