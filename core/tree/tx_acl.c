@@ -194,6 +194,14 @@ bool tx_append_acl(struct tx *t, struct bytes path, struct node_acl acl)
     return stored;
 }
 
+/* What a full disk must take for an ACL that grows by `added` bytes. */
+static uint64_t reserve_for(const struct tx *t, struct bytes path, size_t added)
+{
+    return t->level >= LEVEL_0_3
+               ? added
+               : added + path.len + tree_overhead_bytes(LEGACY_ACL_PATH_BYTES);
+}
+
 static int store_acl(struct tx *t, struct bytes path, struct node_acl acl)
 {
     if (!acl_is_valid(acl.list)) {
@@ -215,7 +223,9 @@ static int store_acl(struct tx *t, struct bytes path, struct node_acl acl)
 
 int tx_init_acl(struct tx *t, struct bytes path, struct bytes acl)
 {
-    return acl.len == 0 ? 0 : store_acl(t, path, (struct node_acl){ .list = acl });
+    if (acl.len == 0) return 0;
+    if (t->full && !tx_take_reserve(t, reserve_for(t, path, acl.len))) return ERR_DISK_FULL;
+    return store_acl(t, path, (struct node_acl){ .list = acl });
 }
 
 /* Reads the node whose ACL is to be replaced by one of `len` bytes. */
@@ -226,7 +236,9 @@ static int read_for_change(struct tx *t, enum permission right, struct bytes pat
 
     if (err != 0) return err;
     if (!tx_find(t, path, n)) return ERR_NO_NODE;
-    if (t->full && len > tx_acl_of(t, path, n).list.len) return ERR_DISK_FULL;
+    if (t->full && (len > tx_acl_of(t, path, n).list.len ||
+                    !tx_take_reserve(t, reserve_for(t, path, 0))))
+        return ERR_DISK_FULL;
     return tx_ask_owner(t, path, n);
 }
 

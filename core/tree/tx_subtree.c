@@ -324,7 +324,7 @@ struct subtree_copy {
     struct bytes source; /* path of the node at hand; borrowed */
     struct buf path;     /* ... where it goes */
     struct buf counters; /* path and sequence counter of each copy whose source has one */
-    uint64_t nodes, bytes, data;
+    uint64_t nodes, bytes, data, acl_bytes;
     struct estimate estimate;
     struct kv_overlay quotas; /* as they would be after the copy */
     struct buf measured; /* the source path and the struct node of each node to copy */
@@ -419,6 +419,7 @@ static int measure_acl(struct subtree_copy *c, const struct node *n)
         tx_ask(c->t, PERMISSION_ADMIN, c->source) != 0) {
         return ERR_NOT_PERMITTED;
     }
+    c->acl_bytes += list.len;
     c->bytes += c->path.len + list.len + OP_HEAD_BYTES_MAX;
     if (c->t->level >= LEVEL_0_3) return 0;
     tx_why(c->t, "copying a ZooKeeper ACL requires format level 3: run `tidelock upgrade "
@@ -546,8 +547,8 @@ static int copy_run(struct subtree_copy *c)
     int err = copy_each(c, copy_measure);
 
     if (err == 0) err = tx_check_quotas(c->t, c->to, c->nodes, c->data);
-    /* That check knows only the path of the top. */
-    if (err == 0 && c->t->full && !tx_take_reserve(c->t, c->nodes * tree_overhead_bytes(PATH_BYTES_MAX))) err = ERR_DISK_FULL;
+    /* That check knows neither the ACLs nor the paths below the top. */
+    if (err == 0 && c->t->full && !tx_take_reserve(c->t, c->acl_bytes + c->nodes * tree_overhead_bytes(PATH_BYTES_MAX))) err = ERR_DISK_FULL;
     if (err == 0) err = check_quotas_below(c);
     if (err == 0) copy_each_measured(c, copy_node);
     if (err == 0) copy_counters(c);

@@ -29,9 +29,8 @@ static inline void put(const char *path, const char *data)
     IS(code_of(rig_want(&g, (struct rig_id){ 0 }, &want)), 0);
 }
 
-static inline void begin(void)
+static inline void add_users(void)
 {
-    rig_init(&g, 1);
     put(ACCESS_USERS "/anybody", "allow read create write delete /");
     put(ACCESS_USERS "/other", "allow read create write delete /");
     put(ACCESS_KEYS "/7", "user other");
@@ -41,6 +40,12 @@ static inline void begin(void)
     g.resolver->shares = &shares;
     g.resolver->permissions.mode = ACCESS_CLOSED;
     g.by = PRINCIPAL_ANYBODY;
+}
+
+static inline void begin(void)
+{
+    rig_init(&g, 1);
+    add_users();
 }
 
 static inline void end(void)

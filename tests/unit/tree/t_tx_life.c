@@ -4,6 +4,7 @@
 #include "core/base/level.h"
 #include "core/session/session.h"
 #include "core/tree/quota.h"
+#include "core/tree/tx_acl.h"
 #include "tests/lib/machine/tx_rig.h"
 
 static int create_as(const char *path, unsigned flags, uint64_t ttl_ms, uint64_t linger_ms)
@@ -409,6 +410,32 @@ static void a_copy_on_a_full_disk_counts_as_the_longest_paths(void)
     IS(tx_copy(&t, BYTES_LIT("/from"), BYTES_LIT("/second"), &nodes), ERR_DISK_FULL);
 }
 
+static void acls_count_against_the_budget_of_a_full_disk(void)
+{
+    const struct bytes acl = BYTES_LIT("\0\0\0\1\0\0\0\36\0\0\0\5world\0\0\0\6anyone");
+    uint64_t nodes;
+
+    fresh();
+    t.level = LEVEL_0_3;
+    IS(create("/from", 0), 0);
+    t.full = true;
+    IS(tx_init_acl(&t, BYTES_LIT("/from"), acl), 0);
+    IS(t.reserve_bytes, acl.len);
+    t.nodes_before = t.tally.nodes + 10; /* as if it had deleted these */
+    t.bytes_before = t.tally.bytes;
+    IS(tx_copy(&t, BYTES_LIT("/from"), BYTES_LIT("/with"), &nodes), 0);
+    const uint64_t with_acl = t.reserve_bytes - acl.len;
+
+    t.reserve_bytes = 0;
+    IS(tx_set_acl(&t, BYTES_LIT("/from"), BYTES_LIT(""), -1), 0);
+    IS(tx_copy(&t, BYTES_LIT("/from"), BYTES_LIT("/none"), &nodes), 0);
+    IS(t.reserve_bytes, with_acl - acl.len);
+    t.reserve_bytes = FULL_RESERVE_BYTES_MAX;
+    IS(tx_init_acl(&t, BYTES_LIT("/none"), acl), ERR_DISK_FULL);
+    t.level = LEVEL_0_2; /* which stores even the open ACL as a record */
+    IS(tx_set_acl(&t, BYTES_LIT("/none"), BYTES_LIT(""), -1), ERR_DISK_FULL);
+}
+
 int main(void)
 {
     seed = tap_seed(1);
@@ -434,6 +461,7 @@ int main(void)
     TEST(the_whole_tree_has_a_limit_of_the_configuration);
     TEST(a_nested_call_has_no_overdraft_once_its_user_has_used_it_up);
     TEST(a_copy_on_a_full_disk_counts_as_the_longest_paths);
+    TEST(acls_count_against_the_budget_of_a_full_disk);
     end();
     buf_fini(&created);
     return tap_done();

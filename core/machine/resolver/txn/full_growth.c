@@ -3,7 +3,7 @@
 #include "core/machine/resolver/txn/shares.h"
 #include "core/session/session.h"
 
-enum { SMALL_DATA_BYTES = 4 << 10, SMALL_RESULTS_BYTES = 512 };
+enum { SMALL_DATA_BYTES = 4 << 10, SMALL_RESULTS_BYTES = 512, UNCOUNTED_RESULTS_MAX = 4 };
 
 static uint64_t stored_bytes(struct resolver *r, const struct asker *a)
 {
@@ -21,9 +21,22 @@ struct full_growth full_growth_begin(struct resolver *r, const struct asker *a)
                                  stored_bytes(r, a) };
 }
 
-void full_growth_end(struct resolver *r, const struct asker *a, struct full_growth growth)
+/* A session from below level 3 does not know the size of what it drops, so it gets no credit. */
+static uint64_t uncounted_bytes(struct resolver *r, const struct asker *a,
+                                size_t result_bytes)
 {
-    const uint64_t after = growth.user->full.stored_bytes + stored_bytes(r, a);
+    struct session s;
+
+    return a->seq != 0 && session_read(&r->pending.view, a->session, &s) && !s.counted
+               ? session_result_cost(result_bytes)
+               : 0;
+}
+
+void full_growth_end(struct resolver *r, const struct asker *a, struct full_growth growth,
+                     size_t result_bytes)
+{
+    const uint64_t after = growth.user->full.stored_bytes + stored_bytes(r, a) +
+                           uncounted_bytes(r, a, result_bytes);
 
     growth.user->full.stored_bytes =
         after > growth.bytes_before ? after - growth.bytes_before : 0;
@@ -34,11 +47,15 @@ static bool results_stay_small(struct resolver *r, const struct asker *a,
 {
     struct session s;
 
-    if (a->seq == 0 || !session_read(&r->pending.view, a->session, &s) || !s.counted)
-        return true;
+    if (a->seq == 0 || !session_read(&r->pending.view, a->session, &s)) return true;
     if (result_bytes == 0) return true; /* a rejected request must not block later ones */
     if (a->seq <= s.last && result_bytes <= SMALL_RESULTS_BYTES)
         return true; /* a wait ends */
+    if (!s.counted) {
+        const uint64_t kept = s.last > a->ack ? s.last - a->ack : 0;
+
+        return result_bytes <= SMALL_RESULTS_BYTES && kept <= UNCOUNTED_RESULTS_MAX;
+    }
     const uint64_t after = session_bytes_after(&r->pending.view, &s, a->seq, a->ack) +
                            session_result_cost(result_bytes);
 

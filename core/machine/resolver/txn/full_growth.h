@@ -19,7 +19,8 @@ struct full_growth {
 
 /* Before and after a commit. */
 struct full_growth full_growth_begin(struct resolver *r, const struct asker *a);
-void full_growth_end(struct resolver *r, const struct asker *a, struct full_growth growth);
+void full_growth_end(struct resolver *r, const struct asker *a, struct full_growth growth,
+                     size_t result_bytes);
 
 /* Whether the transaction at hand may be committed with a result of this size. */
 bool full_growth_allows(struct resolver *r, const struct asker *a, size_t result_bytes);

@@ -201,7 +201,7 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     const uint64_t cells_cost = cost_of_cells(cells + drops.reads);
 
     r->changed_cells += cells + drops.count;
-    if (growth.user != NULL) full_growth_end(r, a, growth);
+    if (growth.user != NULL) full_growth_end(r, a, growth, result.len);
     if (drops.cost > 0) tx_charge(&r->tx, drops.cost);
     /* A tick's steps are small, and far apart unless there is a backlog. */
     backlog_add(r->is_ticking ? &r->unapplied_own : &r->unapplied, r->zxid,
