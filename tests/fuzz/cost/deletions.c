@@ -94,6 +94,7 @@ bool __wrap_kv_take_sized(struct kv_overlay *o, struct bytes key, uint64_t stamp
     const bool found = __real_kv_take_sized(o, key, stamp, len);
 
     if (found) note_deletion(o, key);
+    if (found) counts[COUNTER_LOADED] += (int64_t) *len;
     return found;
 }
 

@@ -5,6 +5,7 @@
 #include "core/rpc/spec.h"
 #include "core/tree/node.h"
 #include "core/tree/path.h"
+#include "tests/fuzz/cost/acks.h"
 #include "tests/fuzz/cost/charges.h"
 #include "tests/fuzz/cost/crowd.h"
 #include "tests/fuzz/cost/expiries.h"
@@ -348,6 +349,7 @@ static void change_leader(struct client *c)
 const struct step STEPS[] = {
     { "guarded calls", guarded_calls, 2, 0 }, /* first, because it needs an idle server */
     { "release behind calls", release_behind_calls, 3, 0 }, /* and so does this */
+    { "early ack", early_ack, 2, 0 },
     { "nest quotas", nest_quotas, 10, 1 },
     { "populate", populate, 95, 1 },
     { "fill members", fill_members, 8, 1 },

@@ -220,6 +220,24 @@ static void a_resent_write_drops_a_part_of_many_large_results(void)
     end();
 }
 
+static void the_copy_of_a_waiting_call_drops_nothing_when_the_wait_ends(void)
+{
+    uint64_t first;
+
+    begin_with_a_waiting_call(&first);
+    IS(settled(rig_call(&g, id(b, 2), "lock.acquire", "/m")), 0);
+    IS(settled(rig_call(&g, id(a, 2), "lock.acquire", "/m")), 1);
+    g.ack = 1; /* checked while the first call has no result */
+    const uint64_t copy = rig_call(&g, id(a, 2), "lock.acquire", "/m");
+
+    g.ack = 0;
+    IS(settled(rig_call(&g, id(b, 3), "lock.release", "/l")), 0);
+    IS(settled(rig_call(&g, id(b, 4), "lock.release", "/m")), 0);
+    OK(code(first) == 0 && code(copy) == 0);
+    IS(verdict(a, 1), SESSION_REPEATED);
+    end();
+}
+
 static void a_selective_acknowledgement_of_many_large_results_takes_several_attempts(void)
 {
     begin();
@@ -352,6 +370,7 @@ int main(void)
     TEST(an_acknowledgement_of_all_results_reads_none_of_them);
     TEST(each_write_drops_a_part_of_many_large_results_even_on_a_full_disk);
     TEST(a_resent_write_drops_a_part_of_many_large_results);
+    TEST(the_copy_of_a_waiting_call_drops_nothing_when_the_wait_ends);
     TEST(a_selective_acknowledgement_of_many_large_results_takes_several_attempts);
     TEST(an_acknowledgement_drops_many_small_results_in_parts);
     TEST(a_write_drops_many_small_results_in_parts_before_it_runs);

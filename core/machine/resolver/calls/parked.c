@@ -289,6 +289,7 @@ bool call_attach(struct resolver *r, const struct asker *a, const struct request
     }
     one = mem_zalloc(sizeof *one);
     one->asker = *a;
+    one->asker.ack = 0; /* by the time of the answer, it could cover gigabytes of results */
     one->request_len = request_len;
     origin_add(r, a->origin, request_len);
     list_push(&c->also, &one->link);
