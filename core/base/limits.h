@@ -72,6 +72,8 @@
 /* Of those, for the waiting calls of limited users. The calls that wake them need slots too. */
 #define ORIGIN_WAITING_PERCENT 88u
 #define WAITING_CALLS_MAX LIMIT(65536u, 256u) /* recipe calls waiting on the leader */
+/* Of the cluster, including those that are ending. The leader rehashes and frees them at once. */
+#define CLUSTER_SESSIONS_MAX 2000000u
 
 /* Watches: near 80 bytes each, and 40 with its length for each path. */
 #define CONN_WATCHES_MAX LIMIT(100000u, 64u) /* of one connection */

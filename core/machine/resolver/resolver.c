@@ -193,6 +193,7 @@ void resolver_stop(struct resolver *r)
     r->expiry_retry_ms = r->background.count = 0;
     CHECK(r->calls->count == 0 && r->calls->helds_count == 0 && r->calls->kept_bytes == 0); /* V4 */
     CHECK(r->calls->watch_paths.count == 0 && r->calls->deadlines.count == 0);
+    CHECK(r->calls->orphans_count == 0);
     subtree_prefetches_clear(&r->prefetches);
     permissions_forget(&r->permissions);
     legacy_acls_clear(&r->legacy_acls);

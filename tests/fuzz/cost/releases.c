@@ -92,19 +92,37 @@ static bool is_held(void)
 }
 
 /* A client library retries a release that fails with `busy`. */
-static void release(struct client *c, uint64_t seq)
+static void release(struct client *c, uint64_t seq, size_t padding)
 {
     for (int i = 0; i < RELEASE_TRIES && is_held(); i++) {
         traffic_allow(STEP_WORK);
         send_for_each_session(c, METHOD_SESSION_ATTACH);
-        send_call(c, "app_held.release", HOLDER, seq, 1);
+        send_call(c, "app_held.release", HOLDER, seq, padding);
         flush(c);
         traffic_wait(1000);
     }
     if (is_held()) oracles_report("stuck release", "its user's own requests keep it out");
 }
 
-/* limits.md allows the same without per-user limits. */
+/* Each connection has a limit of its own, so the calls come on ever new ones. An administrator
+ * has no user, like the clients of an open cluster. */
+static void release_behind_closed_connections(struct client *c)
+{
+    enum { SIZE = 1000000, CALLS = PENDING_BYTES_MAX / SIZE };
+
+    traffic_begin(c);
+    open_sessions(c);
+    for (uint64_t seq = 1; seq <= CALLS; seq++) {
+        traffic_allow(STEP_WORK);
+        send_for_each_session(c, METHOD_SESSION_ATTACH);
+        send_call(c, "app_held.wait", WAITERS, seq, SIZE);
+        flush(c);
+        client_close(c);
+    }
+    release(c, 1, SIZE);
+    send_for_each_session(c, METHOD_SESSION_CLOSE);
+}
+
 void release_behind_calls(struct client *c)
 {
     const uint32_t calls = shape_amount(WAITERS * SESSION_CALLS_MAX);
@@ -114,13 +132,16 @@ void release_behind_calls(struct client *c)
     const uint32_t rounds = one_in(3) ? 1 : 1 + shape_amount(RESENDS_MAX);
     const bool moves = one_in(3);
 
-    if (!input_has_user_limits) return;
     put_node(c, BYTES_LIT(HELD), BYTES_LIT(""));
     deploy(c, "app_held",
            BYTES_LIT("return { wait = function(tx) return tx:wait('" HELD "/never') end,\n"
                      "  echo = function(_, text) return text end,\n"
                      "  release = function(tx) tx:delete('" HELD "') end }"));
     flush(c);
+    if (!input_has_user_limits) {
+        release_behind_closed_connections(&clients[CLIENT_ADMIN]);
+        return;
+    }
     open_sessions(c);
     const uint64_t seq = one_in(3) ? fill_results(c) : 0;
 
@@ -134,7 +155,7 @@ void release_behind_calls(struct client *c)
             send_call(c, "app_held.wait", 1 + i % WAITERS, 1 + i / WAITERS, size);
         flush(c);
     }
-    release(c, seq + 1);
+    release(c, seq + 1, 1);
     traffic_allow(STEP_WORK);
     send_for_each_session(c, METHOD_SESSION_CLOSE);
 }

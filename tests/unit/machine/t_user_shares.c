@@ -361,6 +361,60 @@ static void run_with_cancel(struct scripts *s, const struct script_call *call,
     if (call->cancel) out->fuel = TURN_FUEL_MAX;
 }
 
+static void calls_that_await_their_cancel_count_against_the_cluster(void)
+{
+    enum { ENDED = 20 };
+
+    begin();
+    g.scripts.run = run_with_cancel;
+    g.resolver->permissions.mode = ACCESS_OPEN;
+    const uint64_t ended = rig_open(&g), other = rig_open(&g);
+
+    for (uint64_t seq = 1; seq <= ENDED; seq++) wait_for(ended, seq, "/never");
+    g.patient = true;
+    rig_close(&g, ended);
+    g.resolver->calls->count += WAITING_CALLS_MAX - 1;
+    const uint64_t early = wait_for(other, 1, "/never");
+
+    g.resolver->calls->count -= WAITING_CALLS_MAX - 1;
+    for (int i = 0; i < 100; i++) rig_pass(&g, 10);
+    OK(is_rejected(early, "busy: the cluster has reached the limit"));
+    g.resolver->calls->count += WAITING_CALLS_MAX - 1;
+    IS(code_of(wait_for(other, 2, "/never")), 1);
+    g.resolver->calls->count -= WAITING_CALLS_MAX - 1;
+    end();
+}
+
+static void calls_without_a_user_leave_their_server_room_for_writes_too(void)
+{
+    begin();
+    g.resolver->permissions.mode = ACCESS_OPEN;
+    const uint64_t session = rig_open(&g);
+    struct origin_calls *origin = &g.resolver->calls->by_origin[g.origin];
+
+    origin->count = PENDING_COUNT_MAX - PENDING_COUNT_MAX / 64;
+    IS(code_of(wait_for(session, 1, "/never")), 1);
+    origin->count = PENDING_COUNT_MAX - 1;
+    OK(is_rejected(wait_for(session, 2, "/never"), "busy: too many calls are waiting"));
+    origin->count = 1;
+    origin->request_bytes += PENDING_BYTES_MAX - REQUEST_BYTES_MAX;
+    OK(is_rejected(wait_for(session, 3, "/never"), "busy: too many calls are waiting"));
+    end();
+}
+
+static void the_sessions_of_a_cluster_are_limited_without_users_too(void)
+{
+    begin();
+    g.resolver->permissions.mode = ACCESS_OPEN;
+    g.resolver->sessions->endings_by_session.count = CLUSTER_SESSIONS_MAX - 1;
+    const uint64_t last = open_ask(), beyond = open_ask();
+
+    g.resolver->sessions->endings_by_session.count = 0;
+    IS(code_of(last), 0);
+    OK(is_rejected(beyond, "busy: the cluster has reached the limit of 2000000 sessions"));
+    end();
+}
+
 static void answered_calls_that_await_their_cancel_take_no_request_slots(void)
 {
     begin();
@@ -502,6 +556,9 @@ int main(void)
     TEST(waiting_calls_leave_request_slots_free_on_their_server);
     TEST(a_user_with_few_waiting_calls_may_exceed_the_limit_of_the_cluster);
     TEST(its_requests_that_arrive_early_may_exceed_that_limit_too);
+    TEST(calls_that_await_their_cancel_count_against_the_cluster);
+    TEST(calls_without_a_user_leave_their_server_room_for_writes_too);
+    TEST(the_sessions_of_a_cluster_are_limited_without_users_too);
     TEST(answered_calls_that_await_their_cancel_take_no_request_slots);
     TEST(inherited_paths_take_no_room_from_other_users_and_cannot_pile_up);
     TEST(a_mass_wake_up_does_not_delay_another_users_call);

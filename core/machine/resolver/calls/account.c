@@ -108,7 +108,11 @@ bool origin_admit(const struct resolver *r, const struct user_usage *u, uint32_t
 {
     const struct origin_calls *o = &r->calls->by_origin[origin];
 
-    if (u == NULL || is_one_of_few(u, request_len)) return true;
+    if (is_one_of_few(u, request_len)) return true;
+    if (u == NULL) {
+        return o->count < PENDING_COUNT_MAX - PENDING_COUNT_MAX / 128 &&
+               o->request_bytes + request_len <= PENDING_BYTES_MAX - 2 * REQUEST_BYTES_MAX;
+    }
     return o->count < PENDING_COUNT_MAX * ORIGIN_WAITING_PERCENT / 100 &&
            o->request_bytes + request_len <=
                PENDING_BYTES_MAX / 100 * ORIGIN_WAITING_PERCENT;

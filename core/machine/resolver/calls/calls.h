@@ -115,7 +115,7 @@ struct calls {
         size_t count, request_bytes;
     } by_origin[NODES_MAX + 1]; /* the waiting calls and their copies */
     size_t kept_bytes;          /* of waiting calls and held requests: account.h */
-    uint64_t count, helds_count;
+    uint64_t count, helds_count, orphans_count;
 };
 
 /* lanes.c */

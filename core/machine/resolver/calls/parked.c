@@ -191,7 +191,8 @@ const char *call_limit(const struct resolver *r, const struct parked_call *c)
         return "this session has reached the limit of 4096 waiting calls: cancel some, or "
                "open another session";
     }
-    if (!cluster_admit(r->calls->count, c->usage, c->request.len)) {
+    if (!cluster_admit(r->calls->count + r->calls->orphans_count, c->usage,
+                       c->request.len)) {
         return "the cluster has reached the limit of 65536 waiting calls: retry later";
     }
     return origin_admit(r, c->usage, c->asker.origin, c->request.len) ? NULL
@@ -202,6 +203,7 @@ void call_orphan(struct resolver *r, struct parked_call *c, struct list *orphans
 {
     call_detach(r, c);
     list_push(orphans, &c->by_lane);
+    r->calls->orphans_count++;
     call_charge(r, c);
 }
 
@@ -210,6 +212,7 @@ void call_orphan_drop(struct resolver *r, struct list *orphans)
     struct parked_call *c = LIST_FIRST(orphans, struct parked_call, by_lane);
 
     list_remove(&c->by_lane);
+    r->calls->orphans_count--;
     call_uncharge(r, c);
     call_free(c);
 }

@@ -57,6 +57,11 @@ static bool open_is_admitted(struct resolver *r, const struct asker *a)
     const struct user_usage *u = principal_usage(r, a);
     char why[SHARE_WHY_MAX];
 
+    if (expiry_count(r->sessions->expiry) + r->sessions->endings_by_session.count >= CLUSTER_SESSIONS_MAX) {
+        snprintf(why, sizeof why, "the cluster has reached the limit of %u sessions: close unused ones", CLUSTER_SESSIONS_MAX);
+        txn_refuse(r, a, ERR_BUSY, bytes_str(why), -1);
+        return false;
+    }
     if (u == NULL) return true;
     if (!sessions_await_count(r)) return false;
     if (share_admit(r->shares, u, SHARE_SESSIONS, 1, why)) return true;
