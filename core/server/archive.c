@@ -1,6 +1,8 @@
 #include "core/server/archive.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "core/backup/last_backup.h"
 #include "core/base/blob.h"
@@ -103,7 +105,8 @@ static void report_error(const struct archive *a, int error)
 {
     if (error != 0 && error != counters.archive_error) {
         log_line(LOG_WARN, "archive",
-                 "msg=\"the archive cannot be written\" in=%s why=\"%s\" to_do=\"make the "
+                 "msg=\"the archive cannot be written\" in=%s why=\"%s\" to_do=\"free "
+                 "space, or make the "
                  "archive directory writable by the server's account; under systemd, also "
                  "add the directory to ReadWritePaths\"",
                  a->config->archive, strerror(error));
@@ -133,6 +136,15 @@ static void report_gap(const struct archive *a)
 
 /* --- the thread --- */
 
+/* The free space of a full disk is its reserve, which a compaction has released. */
+static bool would_take_reserve(const struct archive *a)
+{
+    struct stat archive, data;
+
+    return a->job.is_data_disk_full && stat(a->config->archive, &archive) == 0 &&
+           stat(a->config->data, &data) == 0 && archive.st_dev == data.st_dev;
+}
+
 /* Runs on the worker thread. Checks that the archive directory is writable, and writes the
  * pending file, if any.
  *
@@ -151,7 +163,7 @@ static void on_work(uv_work_t *work)
     const uint64_t missing = a->job.survey.missing;
     if (error == 0 && f != NULL && missing <= f->last &&
         (missing == f->first || missing < a->job.log_first)) {
-        error = file_write(folder, a->job.founding, f);
+        error = would_take_reserve(a) ? ENOSPC : file_write(folder, a->job.founding, f);
         if (error == 0)
             error = archived_survey(folder, a->job.founding, a->job.from, &a->job.survey);
     }
@@ -211,6 +223,7 @@ static void start_work(struct archive *a)
     a->job.file = a->file.ended ? &a->file : NULL;
     a->job.from = a->file.ended ? a->file.first : log_first(a);
     a->job.log_first = log_first(a);
+    a->job.is_data_disk_full = driver_disk_full(a->driver);
     a->busy = true;
     CHECK(uv_queue_work(a->timer.loop, &a->work, on_work, on_worked) == 0);
 }

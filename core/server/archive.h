@@ -46,6 +46,7 @@ struct archive {
         uint64_t log_first;      /* the log's first slot; earlier slots cannot be reread */
         /* The file to write, or NULL. It does not change during the job. */
         const struct archive_file *file;
+        bool is_data_disk_full;
         struct archived_survey survey;
         int error;
     } job;

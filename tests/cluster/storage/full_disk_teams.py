@@ -47,12 +47,13 @@ def is_full(cluster):
 
 
 @contextlib.contextmanager
-def full_cluster():
+def full_cluster(archives=False):
     path = make_folder()
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%dm" % DISK_MB, "none", path], check=True)
     try:
+        os.mkdir(path + "/archive")
         cluster = Secured(1, "--log-segment-bytes", "8388608", "--log-keep-bytes", "8388608",
-                          folder=path)
+                          *(("--archive", path + "/archive") if archives else ()), folder=path)
         for team in TEAMS + ("other",):
             cluster.add_user(team, "admin /" + team)
         with cluster.root() as root:
@@ -140,6 +141,22 @@ def denied_writes_leave_the_reserve_and_the_freed_space_to_the_tree():
         assert audit_bytes(cluster) - before < 1 << 20, audit_bytes(cluster) - before
         os.remove(cluster.folder + "/filler")
         wait_for(lambda: audit_bytes(cluster) - before > 1 << 20, "the audit log continues")
+
+
+@rule
+def an_archive_on_the_same_disk_waits_until_it_is_no_longer_full():
+    with full_cluster(archives=True) as cluster:
+        def archived():
+            return {name for _, _, names in os.walk(cluster.folder + "/archive") for name in names
+                    if name.endswith(".archive")}
+
+        before, filler = archived(), cluster.folder + "/filler"
+        os.truncate(filler, os.path.getsize(filler) - (1 << 20))  # too little to end `disk_full`
+        wait_for(lambda: "the archive cannot be written" in cluster.servers[0].text()
+                 or archived() != before, "the archive's next file is due", PATIENCE)
+        same(archived(), before, "the archive's files")
+        os.remove(filler)
+        wait_for(lambda: archived() != before, "the archive continues", PATIENCE)
 
 
 run()

@@ -46,6 +46,12 @@ struct driver_stats driver_stats(struct driver *d)
     return (struct driver_stats){ .log_slot_first = fake.log_first };
 }
 
+bool driver_disk_full(struct driver *d)
+{
+    (void) d;
+    return false;
+}
+
 uint64_t driver_founding(const struct driver *d)
 {
     (void) d;
