@@ -10,6 +10,7 @@ void disk_init(struct disk *d)
 void disk_lead(struct disk *d)
 {
     d->bad_ms = d->slow_us = d->run_us = d->run_count = 0;
+    d->tried = 0;
 }
 
 void disk_writes(struct disk *d, uint64_t seq, uint64_t now_ms)
@@ -73,7 +74,9 @@ uint32_t disk_step_aside(struct disk *d, const struct paxos_peers *peers, nodes_
                          uint64_t now_ms)
 {
     const uint64_t own = disk_us(d, now_ms);
-    const uint32_t best = fastest(peers, voters);
+    const bool hangs = d->seq != 0 && now_ms - d->since_ms >= DISK_BAD_MS;
+    const uint32_t untried = hangs ? fastest(peers, voters & ~d->tried) : 0;
+    const uint32_t best = untried != 0 ? untried : fastest(peers, voters);
 
     d->slow_us = best == 0 ? 0 : (uint64_t)DISK_TIMES * peers->of[best - 1].disk_us;
     if (best != 0 && d->slow_us < DISK_SLOW_US) d->slow_us = DISK_SLOW_US;
@@ -82,9 +85,10 @@ uint32_t disk_step_aside(struct disk *d, const struct paxos_peers *peers, nodes_
         return 0;
     }
     if (d->bad_ms == 0) d->bad_ms = now_ms;
-    if (now_ms - d->bad_ms < DISK_BAD_MS || now_ms < d->rest_ms) return 0;
+    if (now_ms - d->bad_ms < DISK_BAD_MS || (now_ms < d->rest_ms && untried == 0)) return 0;
     if (!is_still_slow(d, now_ms)) return 0;
     d->bad_ms = 0;
     d->rest_ms = now_ms + DISK_REST_MS;
+    d->tried = (untried != 0 ? d->tried : 0) | node_bit(best);
     return best;
 }

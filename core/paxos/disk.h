@@ -6,7 +6,10 @@
  * such, all through DISK_BAD_MS; and then not again for DISK_REST_MS, whatever comes of
  * it.  One large write or one stall spoils the figure for many writes, and for ever on an idle
  * server.  So the latest DISK_SLOW_WRITES must each have been that slow too, or fewer that
- * took DISK_BAD_MS together. */
+ * took DISK_BAD_MS together.
+ *
+ * The voter with the best figure may lag, and then cannot take over.  So while a write hangs, the
+ * leader tries each of the others before it rests. */
 #ifndef CORE_PAXOS_DISK_H
 #define CORE_PAXOS_DISK_H
 
@@ -30,6 +33,7 @@ struct disk {
     uint32_t told_us;   /* counts instead: a step may come late, and the disk is not to blame */
     uint64_t bad_ms;    /* as leader: the slowest since here; 0 = it is not */
     uint64_t rest_ms;   /* no hand-over before */
+    nodes_set tried;    /* as leader: they did not take over */
 };
 
 void disk_init(struct disk *d);

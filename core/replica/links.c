@@ -111,6 +111,7 @@ bool links_hold_requests(const struct replica *r)
 
     if (!paxos_can_propose(r->paxos)) return true;
     if (congested == 0) return false;
+    if (nodes_has(congested, r->self)) return true;
     return !nodes_quorum(paxos_quorum_heard(r->paxos) & ~congested,
                          paxos_members(r->paxos)->voters);
 }

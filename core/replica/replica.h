@@ -102,7 +102,8 @@ struct replica_io {
      * NULL: not known, and paxos.h says what counts then. */
     uint32_t (*disk_us)(void *ctx);
     /* The state of the link to `node`, and the links on which more values wait than they can
-     * carry in a round trip. replica_turn() follows when a link has room again. Both may be NULL. */
+     * carry in a round trip. The latter include this server, if it leads and its log is far behind.
+     * replica_turn() follows when there is room again. Both may be NULL. */
     struct link_delay (*link_delay)(void *ctx, uint32_t node);
     nodes_set (*congested)(void *ctx);
     /* What was sent leaves now instead of at the end of the turn. May be NULL. */

@@ -179,7 +179,10 @@ static nodes_set io_congested(void *ctx)
 {
     struct driver *d = ctx;
 
-    return peers_congested(d->peers);
+    const bool is_behind =
+        log_backlog_is_large(&d->backlog) && replica_status(d->replica).role == PAXOS_LEADING;
+
+    return peers_congested(d->peers) | (is_behind ? node_bit(d->config.config->id) : 0);
 }
 
 struct replica_io driver_io(struct driver *d)

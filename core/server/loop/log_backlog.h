@@ -3,7 +3,8 @@
  * A follower applies chosen slots without waiting for its own disk. If its link is faster
  * than its disk, the log's queue would grow for as long as a catch-up or a burst lasts. While
  * the backlog is too large, the follower therefore sends no receipts, and the sender's pacer
- * stops after one window. The count is an upper bound that needs no memory per record. Pure.
+ * stops after one window. A leader, whose followers can commit without it, takes no new requests.
+ * The count is an upper bound that needs no memory per record. Pure.
  */
 #ifndef CORE_SERVER_LOOP_LOG_BACKLOG_H
 #define CORE_SERVER_LOOP_LOG_BACKLOG_H

@@ -156,6 +156,21 @@ static void a_leader_whose_write_hangs_hands_over(void)
     OK(paxos_transferring(p));
 }
 
+static void a_leader_whose_write_hangs_tries_each_voter_before_it_rests(void)
+{
+    struct paxos_peers peers = { .of = { [1].disk_us = 2000, [2].disk_us = 1000 } };
+    uint32_t targets[4], count = 0;
+    struct disk d;
+
+    disk_init(&d);
+    disk_writes(&d, 1, 1);
+    for (uint64_t ms = 1; ms < DISK_REST_MS && count < 4; ms += TICK_MS) {
+        targets[count] = disk_step_aside(&d, &peers, node_bit(2) | node_bit(3), ms);
+        count += targets[count] != 0;
+    }
+    OK(count == 2 && targets[0] == 3 && targets[1] == 2);
+}
+
 static void a_leader_hands_over_for_its_disk_once_a_minute_at_most(void)
 {
     leading();
@@ -199,6 +214,7 @@ int main(void)
     TEST(one_slow_write_does_not_move_an_idle_leader);
     TEST(a_few_slow_writes_do_not_move_a_leader);
     TEST(a_leader_whose_write_hangs_hands_over);
+    TEST(a_leader_whose_write_hangs_tries_each_voter_before_it_rests);
     TEST(a_leader_hands_over_for_its_disk_once_a_minute_at_most);
     TEST(a_cluster_gets_a_leader_with_a_quick_disk_and_keeps_it);
     return rig_end();

@@ -379,6 +379,26 @@ static void begin_with_free_links(void)
     trio_replica(t, 1)->io.congested = congested_links;
 }
 
+static nodes_set own_log_is_behind(void *ctx)
+{
+    (void) ctx;
+    return node_bit(1);
+}
+
+static void a_leader_whose_log_is_far_behind_takes_no_requests(void)
+{
+    begin(3);
+    trio_replica(t, 1)->io.congested = own_log_is_behind;
+    const uint64_t tag = trio_create(t, 1, "/x");
+
+    trio_pass(t, 10 * TICK_MS);
+    IS(count(tag), 0);
+    trio_replica(t, 1)->io.congested = NULL;
+    trio_pass(t, TICK_MS);
+    IS(code(tag), 0);
+    end();
+}
+
 /* The links have room for one turn of the leader, and are congested after it. */
 static void turn_and_congest(void)
 {
@@ -576,6 +596,7 @@ int main(void)
     TEST(a_paused_user_delays_no_other_and_keeps_no_server_busy);
     TEST(a_paused_request_goes_to_the_next_leader);
     TEST(a_leader_that_stops_drops_its_paused_requests);
+    TEST(a_leader_whose_log_is_far_behind_takes_no_requests);
     TEST(congested_links_get_one_tick_for_each_turn_in_which_requests_could_go);
     TEST(nodes_expire_while_requests_congest_the_links_before_every_tick);
     TEST(a_request_gets_a_slot_while_woken_calls_keep_the_window_full);
