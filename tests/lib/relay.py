@@ -23,7 +23,7 @@ class Relay:
         start(self.listen)
 
     def jam(self, sender, backward):
-        """One direction of the sender's present connections carries nothing more, and stays open."""
+        """One direction of the sender's present connections carries nothing more, not even its end."""
         self.jammed |= {far if backward else near
                         for node, near, far in self.connections if node == sender}
 
@@ -65,7 +65,7 @@ class Relay:
                     break
         except OSError:
             pass
-        for s in (source, sink):
+        for s in (source, sink) if source not in self.jammed else ():
             try:
                 s.shutdown(socket.SHUT_RDWR)
             except OSError:

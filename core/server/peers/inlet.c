@@ -5,6 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
+#include "core/base/level.h"
 #include "core/base/limits.h"
 
 enum { RECEIPTS_BYTES_MAX = 1 << 20 }; /* queued for a sender that does not read them */
@@ -157,6 +158,7 @@ void inlet_send_receipt(struct inlet *i)
 
 void inlet_tick(struct inlet *i)
 {
+    if (i->level_newest > LEVEL_FIRST && ++i->silent_ticks > INLET_SILENT_TICKS_MAX) inlet_close(i);
     if (!i->closing && reassembly_owes_receipt(&i->reassembly))
         reassembly_put_least_receipt(&i->reassembly, out_buf(&i->out));
 }
@@ -175,6 +177,7 @@ static void on_heard(void *ctx, struct bytes said)
 {
     struct inlet *i = ctx;
 
+    i->silent_ticks = 0;
     if (!wire_feed(&i->in, said, &i->body_max, on_frame, i)) refuse(i, ERR_BAD_MESSAGE);
     if (!i->closing && i->peer.node != 0) report_progress(i);
     if (!i->closing && is_paused(i)) (void)uv_read_stop((uv_stream_t *)&i->tcp);

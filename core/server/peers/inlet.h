@@ -15,6 +15,7 @@
 #include "core/server/peers/pieces.h"
 
 enum { INLET_TURN_CPU_MS = 30 }; /* three ticks of the CPU clock */
+enum { INLET_SILENT_TICKS_MAX = 25 }; /* a server tells its place at every tenth */
 
 struct inlet {
     struct peer_context *context;
@@ -26,6 +27,7 @@ struct inlet {
     size_t body_max; /* a stranger's frames are small */
     uint64_t opened_ms;
     uint32_t cpu_ms; /* that its frames took in this loop iteration */
+    unsigned silent_ticks;
     bool closing;
     uv_tcp_t tcp;
     struct out out;
@@ -43,7 +45,8 @@ void inlet_close(struct inlet *i);
 bool inlet_resume(struct inlet *i);
 /* Does nothing if no receipt is due, or while receipts are withheld. */
 void inlet_send_receipt(struct inlet *i);
-/* Call it every PACER_PROBE_MS, so that withheld receipts do not look like a broken connection. */
+/* Call it every PACER_PROBE_MS, so that withheld receipts do not look like a broken connection. It
+ * closes a silent one, which a proxy may keep open and which would make its successor a twin. */
 void inlet_tick(struct inlet *i);
 /* True while only a part of a member's frame has arrived. */
 bool inlet_is_transferring(const struct inlet *i);

@@ -3,6 +3,7 @@
 Method: relays keep accepting data, so TCP notices no fault. New connections work.
 """
 import os
+import signal
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
@@ -17,9 +18,14 @@ folder = make_folder()
 clients = {i: "127.0.0.1:%d" % free_port() for i in IDS}
 relays = {i: Relay(i, "127.0.0.1:%d" % free_port(), Cut()) for i in IDS}
 members = ",".join("%d=%s" % (i, relays[i].address) for i in IDS)
-for node in IDS:
-    Server("--id", str(node), "--client", clients[node], "--peer", relays[node].to, "--members",
-           members, "--data", os.path.join(folder, str(node)), *PATIENT)
+
+
+def start(node):
+    return Server("--id", str(node), "--client", clients[node], "--peer", relays[node].to,
+                  "--members", members, "--data", os.path.join(folder, str(node)), *PATIENT)
+
+
+servers = {i: start(i) for i in IDS}
 
 
 def find_leader():
@@ -51,6 +57,21 @@ def a_follower_whose_requests_do_not_arrive_reconnects():
     follower = leader % len(IDS) + 1
     relays[leader].jam(follower, backward=False)
     wait_for(lambda: writes(follower), "a write through the follower commits", 60)
+
+
+@rule
+def a_server_whose_connections_outlive_it_can_start_again():
+    follower = find_leader() % len(IDS) + 1
+    for relay in relays.values():
+        relay.jam(follower, backward=False)
+        relay.jam(follower, backward=True)
+    servers[follower].end(signal.SIGKILL)
+
+    def serves():
+        if servers[follower].process.poll() is not None:  # it was taken for a twin
+            servers[follower] = start(follower)
+        return writes(follower)
+    wait_for(serves, "the restarted server serves", 90)
 
 
 run()
