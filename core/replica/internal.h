@@ -144,6 +144,7 @@ struct reads {
     struct read_asked *asks;
     uint32_t asks_count;
     uint64_t fresh_ms;        /* see replica_fresh_ms() */
+    uint64_t answered_ms;     /* when a leader last confirmed a group of this follower */
     bool renewal_waits;       /* resolver_renew() was false for one of the sessions */
 };
 

@@ -436,6 +436,7 @@ void reads_ok_came(struct replica *r, const struct frame *f)
         struct read_group *g = group_of(at);
 
         if (g->id != f->id || g->confirmed) continue;
+        r->reads.answered_ms = r->time.now_ms;
         g->confirmed = true;
         g->index = f->index;
         g->leases_granted = f->subtrees;
@@ -482,7 +483,7 @@ static bool renewal_is_late(const struct replica *r, const struct read_group *g,
         read->timeout_ms = is_known ? s.timeout_ms : SESSION_TIMEOUT_DEFAULT_MS;
     }
     return r->time.now_ms - read->came_ms >= read->timeout_ms / 3 &&
-           r->time.now_ms - g->asked_ms >= read->timeout_ms / 6;
+           r->time.now_ms - (g->confirmed ? g->asked_ms : g->begun_ms) >= read->timeout_ms / 6;
 }
 
 static void reject_late_renewals(struct replica *r, struct read_group *g)
@@ -495,34 +496,42 @@ static void reject_late_renewals(struct replica *r, struct read_group *g)
     drop_untagged(&r->reads, g);
 }
 
-/* A lagging follower still answers pings and sends events, so its clients would stay until they
+static void refuse_group(struct replica *r, struct read_group *g, int code)
+{
+    for (uint32_t i = 0; i < g->count; i++) r->io.ready(r->io.ctx, g->reads[i].tag, code);
+    group_retire(&r->reads, g);
+}
+
+/* How long the leader, whose heartbeats arrive, has answered neither this group nor another. */
+static uint64_t unheard_ms(const struct replica *r, const struct read_group *g)
+{
+    if (g->confirmed || paxos_leader(r->paxos) == 0 || r->reads.answered_ms >= g->begun_ms ||
+        ballot_cmp(g->asked, paxos_ballot(r->paxos)) != 0)
+        return 0;
+    return r->time.now_ms - g->begun_ms;
+}
+
+/* A follower that lags, or cannot reach the leader, still answers pings and sends events, so its clients would stay until they
  * lose their locks. It cannot confirm their renewals early, because it may not know of a lost lock. */
 void reads_tick(struct replica *r)
 {
-    enum { LAG_MS_MIN = 100 };
+    enum { LAG_MS_MIN = 100, UNHEARD_MS_MIN = 1000, UNHEARD_MS_MAX = 10000 };
 
     if (paxos_leader(r->paxos) == r->self) return;
-    LIST_EACH(at, &r->reads.groups)
+    LIST_EACH_SAFE(at, after, &r->reads.groups)
     {
         struct read_group *g = group_of(at);
+        const bool lags = g->confirmed && r->time.now_ms - g->asked_ms >= LAG_MS_MIN && !may_release(r, g);
 
-        if (g->confirmed && r->time.now_ms - g->asked_ms >= LAG_MS_MIN && !may_release(r, g))
-            reject_late_renewals(r, g);
+        if (unheard_ms(r, g) >= UNHEARD_MS_MAX) refuse_group(r, g, ERR_NO_QUORUM);
+        else if (lags || unheard_ms(r, g) >= UNHEARD_MS_MIN) reject_late_renewals(r, g);
     }
 }
 
 static void refuse_all(struct replica *r, int code)
 {
     close_open_group(r);
-    LIST_EACH_SAFE(at, after, &r->reads.groups)
-    {
-        struct read_group *g = group_of(at);
-
-        for (uint32_t i = 0; i < g->count; i++) {
-            r->io.ready(r->io.ctx, g->reads[i].tag, code);
-        }
-        group_retire(&r->reads, g);
-    }
+    LIST_EACH_SAFE(at, after, &r->reads.groups) refuse_group(r, group_of(at), code);
 }
 
 void reads_refuse(struct replica *r)

@@ -132,6 +132,27 @@ static void a_lagging_follower_sends_a_client_away_while_it_can_keep_its_session
     end();
 }
 
+static void so_does_a_follower_that_hears_the_leader_but_cannot_reach_it(void)
+{
+    begin(3);
+    const uint64_t session = trio_open(t, 3, 6000);
+
+    trio_pass(t, TICK_MS);
+    hold(3, FRAME_READ_ASK);
+    const uint64_t renewal = trio_read(t, 3, session), read = trio_read(t, 3, 0);
+
+    trio_pass(t, 1900);
+    IS(count(renewal), 0);
+    trio_pass(t, 200);
+    IS(code(renewal), ERR_CLOSED);
+    IS(count(read), 0);
+    trio_pass(t, 8000);
+    IS(code(read), ERR_NO_QUORUM);
+    release();
+    OK(count(renewal) == 1 && count(read) == 1);
+    end();
+}
+
 static void a_renewal_holds_although_the_clearing_of_its_idle_marker_was_lost(void)
 {
     for (uint32_t successor = 1; successor <= 3; successor += 2) {
@@ -372,6 +393,7 @@ int main(void)
     TEST(a_lagging_follower_sends_renewals_however_many_reads_wait);
     TEST(a_follower_sends_renewals_before_it_has_applied_the_start_of_the_term);
     TEST(a_lagging_follower_sends_a_client_away_while_it_can_keep_its_session);
+    TEST(so_does_a_follower_that_hears_the_leader_but_cannot_reach_it);
     TEST(a_renewal_holds_although_the_clearing_of_its_idle_marker_was_lost);
     TEST(a_backed_up_link_gets_no_notices_of_attaches_and_few_repeated_asks);
     TEST(a_read_without_a_session_extends_none);
