@@ -493,45 +493,52 @@ static void reject_late_renewals(struct replica *r, struct read_group *g)
         r->io.ready(r->io.ctx, g->reads[i].tag, ERR_CLOSED);
         g->reads[i].tag = 0;
     }
-    drop_untagged(&r->reads, g);
+    if (g->confirmed) drop_untagged(&r->reads, g); /* else the leader has yet to get them */
 }
 
-static void refuse_group(struct replica *r, struct read_group *g, int code)
+/* True if the leader's heartbeats arrive, but it has answered neither this group nor another. */
+static bool is_unheard(const struct replica *r, const struct read_group *g)
 {
-    for (uint32_t i = 0; i < g->count; i++) r->io.ready(r->io.ctx, g->reads[i].tag, code);
-    group_retire(&r->reads, g);
+    enum { UNHEARD_MS_MIN = 1000 };
+
+    return !g->confirmed && paxos_leader(r->paxos) != 0 && r->reads.answered_ms < g->begun_ms &&
+           ballot_cmp(g->asked, paxos_ballot(r->paxos)) == 0 &&
+           r->time.now_ms - g->begun_ms >= UNHEARD_MS_MIN;
 }
 
-/* How long the leader, whose heartbeats arrive, has answered neither this group nor another. */
-static uint64_t unheard_ms(const struct replica *r, const struct read_group *g)
-{
-    if (g->confirmed || paxos_leader(r->paxos) == 0 || r->reads.answered_ms >= g->begun_ms ||
-        ballot_cmp(g->asked, paxos_ballot(r->paxos)) != 0)
-        return 0;
-    return r->time.now_ms - g->begun_ms;
-}
-
-/* A follower that lags, or cannot reach the leader, still answers pings and sends events, so its clients would stay until they
- * lose their locks. It cannot confirm their renewals early, because it may not know of a lost lock. */
+/* A follower that lags, or cannot reach the leader, still answers pings and sends events, so its
+ * clients would stay until they lose their locks. It cannot confirm their renewals early, because
+ * it may not know of a lost lock. */
 void reads_tick(struct replica *r)
 {
-    enum { LAG_MS_MIN = 100, UNHEARD_MS_MIN = 1000, UNHEARD_MS_MAX = 10000 };
+    enum { LAG_MS_MIN = 100 };
+    bool any_is_unheard = false;
 
     if (paxos_leader(r->paxos) == r->self) return;
-    LIST_EACH_SAFE(at, after, &r->reads.groups)
+    LIST_EACH(at, &r->reads.groups)
     {
         struct read_group *g = group_of(at);
-        const bool lags = g->confirmed && r->time.now_ms - g->asked_ms >= LAG_MS_MIN && !may_release(r, g);
+        const bool lags =
+            g->confirmed && r->time.now_ms - g->asked_ms >= LAG_MS_MIN && !may_release(r, g);
 
-        if (unheard_ms(r, g) >= UNHEARD_MS_MAX) refuse_group(r, g, ERR_NO_QUORUM);
-        else if (lags || unheard_ms(r, g) >= UNHEARD_MS_MIN) reject_late_renewals(r, g);
+        any_is_unheard |= is_unheard(r, g);
+        if (lags || is_unheard(r, g)) reject_late_renewals(r, g);
     }
+    if (any_is_unheard) reject_late_renewals(r, r->reads.open);
 }
 
 static void refuse_all(struct replica *r, int code)
 {
     close_open_group(r);
-    LIST_EACH_SAFE(at, after, &r->reads.groups) refuse_group(r, group_of(at), code);
+    LIST_EACH_SAFE(at, after, &r->reads.groups)
+    {
+        struct read_group *g = group_of(at);
+
+        for (uint32_t i = 0; i < g->count; i++) {
+            r->io.ready(r->io.ctx, g->reads[i].tag, code);
+        }
+        group_retire(&r->reads, g);
+    }
 }
 
 void reads_refuse(struct replica *r)

@@ -92,7 +92,7 @@ void link_probe(struct link *l)
 
 void link_tick(struct link *l)
 {
-    if (!is_paced(l) || pacer_tick(&l->pacer)) return;
+    if (!is_paced(l) || pacer_tick(&l->pacer, l->context->election_ticks)) return;
     log_line(LOG_WARN, "peers",
              "msg=\"a peer has stopped confirming data; reconnecting\" node=%u", l->peer.node);
     link_close(l);

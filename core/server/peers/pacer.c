@@ -270,9 +270,10 @@ void pacer_probe(struct pacer *p, uint64_t now_ms, struct buf *out)
     p->timed.is_probe = true;
 }
 
-bool pacer_tick(struct pacer *p)
+bool pacer_tick(struct pacer *p, unsigned extra_ticks)
 {
-    return p->confirmed == p->requested || ++p->silent_ticks <= PACER_SILENT_TICKS_MAX;
+    return p->confirmed == p->requested ||
+           ++p->silent_ticks <= PACER_SILENT_TICKS_MAX + extra_ticks;
 }
 
 bool pacer_take_receipt(struct pacer *p, uint64_t now_ms, uint64_t position,

@@ -77,7 +77,7 @@ void pacer_probe(struct pacer *p, uint64_t now_ms, struct buf *out);
 /* Call it every PACER_PROBE_MS. False: receipts have stopped, so close the connection. TCP does
  * not notice this behind a proxy that hangs. It counts calls, because the time would include the
  * sender's own pauses. */
-bool pacer_tick(struct pacer *p);
+bool pacer_tick(struct pacer *p, unsigned extra_ticks);
 
 struct link_delay pacer_delay(struct pacer *p, uint64_t now_ms);
 static inline bool pacer_is_idle(const struct pacer *p)

@@ -30,6 +30,8 @@ struct peer_context {
     uint64_t cluster;
     struct witness_claim claim;
     bool withholds_receipts;
+    /* The longest election timeout. A closed connection starts an election, so it must not come sooner. */
+    unsigned election_ticks;
     char client[ADDRESS_TEXT_MAX];
     struct rng rng;
     struct list dirties;  /* outs with something to flush */

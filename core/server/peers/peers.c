@@ -618,6 +618,7 @@ struct peers *peers_new(const struct peers_config *config)
     p->context = (struct peer_context){ .loop = config->loop,
                                         .self = c->id,
                                         .cluster = config->cluster,
+                                        .election_ticks = (unsigned)(c->election_max_ms / SWEEP_MS),
                                         .read_buffer = mem_alloc(PEER_READ_BYTES),
                                         .peers = p,
                                         .identity = config->identity,

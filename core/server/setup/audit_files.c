@@ -104,16 +104,17 @@ static bool file_check(struct audit_files *f)
     return is_lost;
 }
 
-static void mark_gap(struct audit_files *f)
+static bool write_missing(struct audit_files *f, const char *what)
 {
     struct buf line = { 0 };
 
     audit_put_time(&line, (int64_t) os_ms(CLOCK_REALTIME));
-    buf_put_text(&line, " missing what=\"earlier lines were lost, because another program "
-                        "removed or truncated this file\"\n");
-    f->has_gap = !os_write_all(f->fd, buf_bytes(&line));
-    if (!f->has_gap) f->size += line.len;
+    buf_printf(&line, " missing what=\"%s\"\n", what);
+    const bool is_written = os_write_all(f->fd, buf_bytes(&line));
+
+    if (is_written) f->size += line.len;
     buf_fini(&line);
+    return is_written;
 }
 
 /* The free space of a full disk is its reserve, which a compaction has released. */
@@ -124,12 +125,8 @@ static bool has_space(struct audit_files *f, size_t len)
                            (fstatvfs(f->fd, &disk) == 0 && disk.f_blocks > 0 &&
                             disk.f_bavail * disk.f_frsize < AUDIT_SPARED_BYTES + len);
 
-    if (is_scarce && f->scarce_bytes + len > AUDIT_SCARCE_BYTES_MAX) {
-        errno = ENOSPC;
-        return false;
-    }
     if (!is_scarce) f->scarce_bytes = 0;
-    return true;
+    return !is_scarce || f->scarce_bytes + len <= AUDIT_SCARCE_BYTES_MAX;
 }
 
 /* Returns the number of bytes written. The caller retries the rest. */
@@ -145,8 +142,18 @@ static size_t write_some(struct audit_files *f, struct bytes lines)
     }
     if (f->fd >= 0 && f->size >= AUDIT_FILE_BYTES) file_next(f);
     if (f->fd < 0 && !file_open(f)) return 0;
-    if (!has_space(f, lines.len)) return 0;
-    if (f->has_gap) mark_gap(f);
+    if (!has_space(f, lines.len)) {
+        /* Now, because the server may stop before the pause ends. */
+        if (!f->fails)
+            (void) write_missing(
+                f, "later lines may be lost, because the disk is nearly full");
+        errno = ENOSPC;
+        return 0;
+    }
+    if (f->has_gap) {
+        f->has_gap = !write_missing(f, "earlier lines were lost, because another program "
+                                       "removed or truncated this file");
+    }
     while (done < lines.len) {
         const ssize_t wrote = write(f->fd, lines.ptr + done, lines.len - done);
 

@@ -14,7 +14,7 @@ from tidelock import (BIN, Closed, Connection, Refused, Server, begin, free_port
 IDS = (1, 2, 3)
 VALUES = 80
 VALUES_IN_MEMORY_MAX = 55  # the log's backlog of 32 MiB, and the leader's window of 16 MiB
-HUNG_LINK_SECONDS = 7  # after which a leader gives up a connection without receipts
+HUNG_LINK_SECONDS = 9  # after which a leader gives up a connection without receipts
 
 begin(120)
 folder = make_folder()

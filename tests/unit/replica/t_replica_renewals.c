@@ -134,22 +134,42 @@ static void a_lagging_follower_sends_a_client_away_while_it_can_keep_its_session
 
 static void so_does_a_follower_that_hears_the_leader_but_cannot_reach_it(void)
 {
+    for (int reads = 0; reads <= READ_GROUPS_MAX; reads += READ_GROUPS_MAX) {
+        begin(3);
+        const uint64_t session = trio_open(t, 3, 6000);
+
+        trio_pass(t, TICK_MS);
+        hold(3, FRAME_READ_ASK);
+        for (int i = 0; i < reads; i++) {
+            trio_read(t, 3, 0);
+            trio_turn(t, 3);
+        }
+        const uint64_t renewal = trio_read(t, 3, session);
+
+        trio_pass(t, 1900);
+        IS(count(renewal), 0);
+        trio_pass(t, 200);
+        IS(code(renewal), ERR_CLOSED);
+        release();
+        IS(count(renewal), 1);
+        end();
+    }
+}
+
+/* A ZooKeeper client's ping is answered at once, and its renewal has no tag. */
+static void such_a_follower_still_delivers_its_renewals_later(void)
+{
     begin(3);
     const uint64_t session = trio_open(t, 3, 6000);
 
     trio_pass(t, TICK_MS);
     hold(3, FRAME_READ_ASK);
-    const uint64_t renewal = trio_read(t, 3, session), read = trio_read(t, 3, 0);
-
-    trio_pass(t, 1900);
-    IS(count(renewal), 0);
-    trio_pass(t, 200);
-    IS(code(renewal), ERR_CLOSED);
-    IS(count(read), 0);
-    trio_pass(t, 8000);
-    IS(code(read), ERR_NO_QUORUM);
+    IS(replica_read(trio_replica(t, 3), trio_now(t), 0, session), 0);
+    trio_pass(t, 3000);
+    IS(trio_status(t, 3).pending_reads, 1);
     release();
-    OK(count(renewal) == 1 && count(read) == 1);
+    trio_pass(t, 5000);
+    IS(trio_status(t, 1).sessions_leased, 1);
     end();
 }
 
@@ -394,6 +414,7 @@ int main(void)
     TEST(a_follower_sends_renewals_before_it_has_applied_the_start_of_the_term);
     TEST(a_lagging_follower_sends_a_client_away_while_it_can_keep_its_session);
     TEST(so_does_a_follower_that_hears_the_leader_but_cannot_reach_it);
+    TEST(such_a_follower_still_delivers_its_renewals_later);
     TEST(a_renewal_holds_although_the_clearing_of_its_idle_marker_was_lost);
     TEST(a_backed_up_link_gets_no_notices_of_attaches_and_few_repeated_asks);
     TEST(a_read_without_a_session_extends_none);

@@ -48,6 +48,10 @@ int driver_read_log(struct driver *d, uint64_t slot, struct proposal *p)
     slots_read++;
     return 0;
 }
+bool driver_disk_full(struct driver *d)
+{
+    return false;
+}
 struct audit_files *audit_files_open(const char *data, uint64_t *zxid)
 {
     *zxid = 1;

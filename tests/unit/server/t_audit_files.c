@@ -129,11 +129,13 @@ static void a_full_disk_takes_only_a_few_lines_and_the_others_later(void)
     memset(lines, '\n', sizeof lines);
     audit_files_put(f, bytes_of(lines, sizeof lines));
     for (int i = 0; i < 30000 && audit_files_have_room(f); i++) usleep(1000);
-    IS(read_file(1, text, sizeof text), 7);
+    const size_t paused = read_file(1, text, sizeof text);
+
+    OK(paused < 200 && strstr(text, " missing what=") != NULL);
     audit_files_note_disk(f, false);
     for (int i = 0; i < 30000 && !audit_files_have_room(f); i++) usleep(1000);
     audit_files_close(f);
-    IS(read_file(1, text, sizeof text), 7 + sizeof lines);
+    IS(read_file(1, text, sizeof text), paused + sizeof lines);
     folder_remove();
 }
 

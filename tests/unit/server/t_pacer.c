@@ -253,7 +253,7 @@ static void only_a_link_without_any_receipt_is_given_up(void)
     uint64_t position;
 
     begin();
-    for (int i = 0; i < 100; i++) OK(pacer_tick(&pacer));
+    for (int i = 0; i < 100; i++) OK(pacer_tick(&pacer, 0));
     send_accept(1, LARGE);
     receiver.position = pacer.requested;
     const size_t written = wire.len;
@@ -262,12 +262,13 @@ static void only_a_link_without_any_receipt_is_given_up(void)
         buf_clear(&receipt);
         reassembly_put_least_receipt(&receiver, &receipt);
         buf_drop(&receipt, WIRE_FRAME_HEADER);
-        OK(pacer_tick(&pacer) && piece_read_receipt(buf_bytes(&receipt), &position) &&
+        OK(pacer_tick(&pacer, 0) && piece_read_receipt(buf_bytes(&receipt), &position) &&
            pacer_take_receipt(&pacer, now_ms, position, &wire));
     }
     OK(wire.len < written + 2 * PACER_PIECE_BYTES);
-    for (int i = 0; i < PACER_SILENT_TICKS_MAX; i++) OK(pacer_tick(&pacer));
-    OK(!pacer_tick(&pacer));
+    for (int i = 0; i < PACER_SILENT_TICKS_MAX; i++) OK(pacer_tick(&pacer, 0));
+    OK(pacer_tick(&pacer, 1));
+    OK(!pacer_tick(&pacer, 1));
     buf_fini(&receipt);
 }
 
