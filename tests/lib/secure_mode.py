@@ -47,6 +47,7 @@ OWN_SETTINGS = {
     "membership/late_initial_member.py": RELAYED,
     "api/lease.py": RELAYED,
     "faults/cut_off.py": RELAYED,
+    "faults/hung_links.py": RELAYED,
     "bench/*": "it starts other coordination services, which have no TLS here",
 }
 

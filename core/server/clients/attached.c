@@ -5,6 +5,7 @@
 #include "core/base/check.h"
 #include "core/base/hash.h"
 #include "core/server/clients/conn.h"
+#include "core/server/net/counters.h"
 #include "core/session/session.h"
 
 static uint64_t hash_of(uint64_t session)
@@ -130,6 +131,21 @@ bool attached_is_auxiliary(const struct conn *c, uint64_t session)
     const struct attachment *a = find_on(c, session);
 
     return a != NULL && a->auxiliary;
+}
+
+/* The client still receives data, so it cannot tell that its requests are lost. Its renewal may
+ * also await a response that the server or a slow link delays, which is no silence. */
+void attached_end_silent_main(const struct conn *auxiliary, uint64_t session, uint64_t timeout_ms)
+{
+    enum { IN_FLIGHT_BYTES_MAX = 64 << 10 };
+    struct conn *c = attached_conn(auxiliary->service, session);
+    const uint64_t now_ms = uv_now(auxiliary->service->loop);
+
+    if (c == NULL || c == auxiliary || !conn_hears(c)) return;
+    if (!c->reading || c->renewals > 0 || c->unread > IN_FLIGHT_BYTES_MAX) c->heard_ms = now_ms;
+    if (now_ms - c->heard_ms <= CONN_SILENT_MS || now_ms - c->heard_ms <= timeout_ms) return;
+    counters.conns_ended++;
+    conn_end(c);
 }
 
 void attached_drop(struct conn *c, uint64_t session)

@@ -92,6 +92,8 @@ static bool read_unguarded(struct job *j)
     charge(j, out->len - before);
     j->tries += j->unfinished;
     if (j->unfinished) return false;
+    if (code == 0 && j->kind == JOB_RENEWS)
+        attached_end_silent_main(c, j->renew, j->timeout_ms);
     if (code != 0 || j->kind != JOB_ATTACHES) return true;
     if (j->auxiliary) attached_add_auxiliary(c, j->renew);
     else attach(c, j->renew);

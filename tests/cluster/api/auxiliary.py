@@ -1,15 +1,16 @@
 """auxiliary.py -- renewals and loss notifications do not wait behind bulk data: auxiliary
 connections, and the pace of snapshot pages."""
 import os
+import select
 import signal
 import socket
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 from tidelock import (PATIENT, Cluster, Connection, Session, begin, refusal, rule,  # noqa: E402
-                      run, same)
+                      run, same, wait_for)
 
-begin(120)
+begin(180)
 cluster = Cluster(3, *PATIENT)
 
 
@@ -90,6 +91,23 @@ def a_second_auxiliary_connection_replaces_the_first_and_can_become_the_main_one
         second.call("session.attach", session.id, session.secret)
         second.call("create", "/promoted", b"", session=session.id, seq=1)
         same(session.connection.receive()[1:], ["moved", [session.id]])
+
+
+@rule
+def a_main_connection_whose_requests_are_lost_is_closed():
+    """Only the auxiliary connections renew both sessions. The other main connection sends pings."""
+    leader = cluster.leader()
+    silent, pinging = (Session([cluster.nodes[leader]], timeout_ms=20000) for _ in range(2))
+    with auxiliary(pinging, leader) as first, auxiliary(silent, leader) as second:
+        def is_closed():
+            first.call("session.renew", pinging.id)
+            second.call("session.renew", silent.id)
+            pinging.connection.call("ping")
+            return select.select([silent.connection.socket], [], [], 0.5)[0]
+        wait_for(is_closed, "the server closes the silent connection", 60)
+        same(silent.connection.socket.recv(1), b"", "what the silent connection receives")
+        second.call("session.renew", silent.id)
+    main_is_undisturbed(pinging)
 
 
 @rule
