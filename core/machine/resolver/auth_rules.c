@@ -194,7 +194,12 @@ int rules_stored_check(struct resolver *r, const struct want *w,
 
 /* --- deleting users --- */
 
-enum { HEIR_SEARCH_BYTES_OF_WORK = 2048, HEIR_SEARCH_USER_BYTES = 256 /* for the seek */ };
+enum {
+    HEIR_SEARCH_BYTES_OF_WORK = 2048,
+    HEIR_SEARCH_USER_BYTES = 256,     /* for the seek */
+    HEIR_SEARCH_STEP_BYTES = 4 << 20, /* about 10 ms */
+    HEIR_SEARCH_KEPT_MS = 200,
+};
 
 struct deleted_user {
     struct bytes name;
@@ -272,18 +277,50 @@ static void explain_heir(struct buf *why, struct bytes heir, struct bytes role)
                (const char *) heir.ptr, (int) role.len, (const char *) role.ptr);
 }
 
-/* Reads the rules of all users. This ends the leader's loop iteration if it takes long, but it
- * never fails the request, because then no user could be deleted. */
-static const struct deleted_user *
-find_inherited(struct resolver *r, struct deleted_users deleted, struct buf *why)
+/* One search at a time keeps its position. False: another one is making progress. */
+static bool search_resume(struct resolver *r, uint64_t request, struct buf *name)
 {
+    const struct heir_search *s = &r->heir_search;
+
+    if (s->access_zxid != r->tally.access_zxid || s->after[0] == '\0') return true;
+    if (s->request != request) return r->now_ms >= s->paused_ms + HEIR_SEARCH_KEPT_MS;
+    buf_put_text(name, s->after);
+    return true;
+}
+
+static void search_pause(struct resolver *r, uint64_t request, struct bytes name)
+{
+    r->heir_search = (struct heir_search){ .request = request,
+                                           .access_zxid = r->tally.access_zxid,
+                                           .paused_ms = r->now_ms };
+    memcpy(r->heir_search.after, name.ptr, name.len);
+    r->io_budget.gave_way = true;
+}
+
+/* Reads the rules of all users, in as many attempts as that takes. A change of any user restarts
+ * the search, so its steps grow. `request` is a hash of the request's changes. */
+static const struct deleted_user *find_inherited(struct resolver *r, uint64_t request,
+                                                 struct deleted_users deleted,
+                                                 struct buf *why)
+{
+    const uint64_t bytes_max = HEIR_SEARCH_STEP_BYTES +
+                               (uint64_t) r->io_budget.tries * HEIR_SEARCH_STEP_BYTES / 64;
     const struct deleted_user *found = NULL;
     struct buf name = { 0 }, next = { 0 };
     struct bytes text;
     uint64_t bytes = 0;
 
+    if (r->trying && !search_resume(r, request, &name)) {
+        r->io_budget.gave_way = true;
+        return NULL;
+    }
+    r->heir_search = (struct heir_search){ 0 };
     while (found == NULL && node_child_next(&r->tx.over.view, BYTES_LIT(ACCESS_USERS),
                                             buf_bytes(&name), KV_FORWARD, &next)) {
+        if (r->trying && bytes >= bytes_max && access_name_fits(buf_bytes(&name))) {
+            search_pause(r, request, buf_bytes(&name));
+            break;
+        }
         buf_clear(&name);
         buf_put_bytes_raw(&name, buf_bytes(&next));
         if (!text_of(r, buf_bytes(&name), &text)) continue;
@@ -301,7 +338,8 @@ bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why)
 {
     struct deleted_user one = { .name = user };
 
-    return find_inherited(r, (struct deleted_users){ &one, 1 }, why) != NULL;
+    return find_inherited(r, hash_keyed(user, r->seed + 1),
+                          (struct deleted_users){ &one, 1 }, why) != NULL;
 }
 
 /* A user that the request has created again is not deleted. The caller frees `at`. */
@@ -328,7 +366,9 @@ int rules_deleted_check(struct resolver *r, const struct request *q, uint32_t *i
 
     script_result_clear(&r->out);
     const struct deleted_user *found =
-        deleted.count == 0 ? NULL : find_inherited(r, deleted, &r->out.message);
+        deleted.count == 0
+            ? NULL
+            : find_inherited(r, hash_keyed(q->wants, r->seed), deleted, &r->out.message);
     const int code = found == NULL ? 0 : ERR_IN_USE;
 
     if (found != NULL) *index = found->index;

@@ -205,7 +205,7 @@ static const char *delete_user(struct resolver *r, const struct user_ask *u, int
         *code = ERR_IN_USE;
         return (const char *) r->out.message.ptr;
     }
-    *code = remove_keys(r, u->name);
+    *code = r->io_budget.gave_way ? ERR_PENDING : remove_keys(r, u->name);
     if (*code == 0) *code = tx_delete(&r->tx, user_path(&path, u->name), -1);
     buf_fini(&path);
     return *code == ERR_NO_NODE ? "there is no such user" : "";
@@ -255,6 +255,7 @@ void user_resolve(struct resolver *r, const struct asker *a, const struct reques
      * constant keeps it above the reserved principal IDs. */
     part.id = r->tx.zxid + PRINCIPAL_KEYS_FIRST - 1;
     why = change(r, &q->user, part.id, &code);
+    if (code == ERR_PENDING) return;
     if (code != 0) {
         txn_refuse(r, a, code, bytes_str(why), -1);
         return;

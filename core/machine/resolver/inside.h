@@ -36,7 +36,8 @@ int rules_stored_check(struct resolver *r, const struct want *w, struct rules_re
 /* After all wants: 0, or ERR_IN_USE with r->out's message if a remaining user inherits from
  * one that the request has deleted. `*index` is then the want that deleted it. */
 int rules_deleted_check(struct resolver *r, const struct request *q, uint32_t *index);
-/* Whether another user has the rule `like USER`. If so, it appends an explanation to `why`. */
+/* Whether another user has the rule `like USER`. If so, it appends an explanation to `why`.
+ * Both functions may instead give way (r->io_budget), and then find nothing. */
 bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why);
 /* Before the want is resolved: what it replaces. */
 int rules_keep(struct resolver *r, const struct want *w);

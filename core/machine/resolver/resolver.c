@@ -211,6 +211,7 @@ void resolver_stop(struct resolver *r)
     r->txns_count = r->answers_count = 0;
     r->origins = 0;
     r->unapplied = r->unapplied_own = (struct backlog){ 0 };
+    r->heir_search = (struct heir_search){ 0 };
     r->batch_cost = r->slow_zxid = 0;
     r->fuel = r->work = r->calls_visited = r->cpu_ms = 0;
     r->has_plain_backlog = r->has_timers_backlog = false;

@@ -398,7 +398,7 @@ static bool wants_resolve(struct resolver *r, const struct asker *a,
     }
     uint32_t index;
 
-    if (!rules.deletes || rules_deleted_check(r, q, &index) == 0) return true;
+    if (!rules.deletes || rules_deleted_check(r, q, &index) == 0) return !r->io_budget.gave_way;
     txn_refuse(r, a, ERR_IN_USE, buf_bytes(&r->out.message), index);
     return false;
 }

@@ -338,6 +338,23 @@ def the_rules_of_many_users_are_not_compiled_at_once():
 
 
 @rule
+def many_users_with_long_rules_are_listed_singly_and_searched_in_steps():
+    cluster = Secured(1)
+    cluster.add_user("ann", "read /app")
+    with cluster.root() as root:
+        for i in range(600):
+            root.call("create", USERS + "u%d" % i, b"#" * 60000)
+        same(refusal(root, "user.list"), "too_large")
+        same([user["rules"] for user in root.call("user.list", user="ann")["users"]],
+             [["allow read /app"]])
+        root.call("create", USERS + "z", b"like ann")
+        same(refusal(root, "user.remove", "ann"), "in_use")
+        root.call("user.remove", "z")
+        root.call("user.remove", "ann")
+        same(root.call("user.list", user="ann")["users"], [])
+
+
+@rule
 def a_denial_does_not_repeat_an_overlong_path():
     cluster = Secured(1)
     cluster.add_user("ann", "read /app")

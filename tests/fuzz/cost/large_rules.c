@@ -132,6 +132,37 @@ void large_rules(struct client *c)
     (one_in(3) ? report_denials : change_rules)(c, admin);
 }
 
+static void ask_about_user(enum method method, const char *user)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, user != NULL);
+    if (user != NULL) pack_cstr(&params, user);
+    traffic_begin(&clients[CLIENT_ADMIN]);
+    msgpack_send(&clients[CLIENT_ADMIN], method, &params);
+    flush(&clients[CLIENT_ADMIN]);
+}
+
+void all_users(struct client *unused)
+{
+    struct client *admin = &clients[CLIENT_ADMIN];
+    struct buf text = { 0 };
+    char path[64];
+
+    (void) unused;
+    for (uint32_t i = shape_amount(100); i > 0; i--) buf_printf(&text, "# %0600u\n", i);
+    const struct bytes rules = value_keep(&text);
+
+    traffic_begin(admin);
+    for (uint32_t i = shape_amount(4000); i > 0; i--) {
+        snprintf(path, sizeof path, ACCESS_USERS "/many%u", i);
+        put_node(admin, bytes_str(path), rules);
+    }
+    flush(admin);
+    ask_about_user(METHOD_USER_REMOVE, "many1");
+    ask_about_user(METHOD_USER_LIST, NULL);
+}
+
 enum { DEEP_RULES = 128, MIRRORS = 64, LISTINGS = 1000 };
 
 /* Every rule matches /a/a/... up to its last name, with wildcards in other places. */

@@ -386,6 +386,7 @@ const struct step STEPS[] = {
     { "expiry backlog", expiry_backlog, 0, 3 },
     { "crowd", crowd_requests, 10, 3 },
     { "large rules", large_rules, 3, 2 },
+    { "all users", all_users, 1, 1 },
     { "moving charges", moving_charges, 2, 2 },
     { "wake loop", wake_loop, 2, 1 },
     { "many phases", many_phases, 2, 1 },

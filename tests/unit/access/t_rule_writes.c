@@ -98,6 +98,70 @@ static void a_request_looks_for_heirs_once_however_many_users_it_deletes(void)
     end();
 }
 
+static void add_many_rules(void)
+{
+    const char *large = repeated(" ", RULES_BYTES_MAX);
+    char prefix[8];
+
+    IS(code(write_users(WANT_CREATE, "role", 2, "")), 0);
+    for (int i = 0; i < 20; i++) {
+        snprintf(prefix, sizeof prefix, "u%d_", i);
+        IS(code(write_users(WANT_CREATE, prefix, 10, large)), 0);
+    }
+    g.patient = true;
+}
+
+/* Each attempt must be put off until the last one. */
+static int delete_role_in_steps(const char *path)
+{
+    for (int attempt = 0; attempt < 10; attempt++) {
+        const uint64_t tag = rig_delete(&g, id(0, 0), path);
+
+        rig_settle(&g);
+        if (g.code != ERR_PENDING) return attempt > 0 ? code(tag) : ERR_BAD_MESSAGE;
+    }
+    return ERR_PENDING;
+}
+
+static void the_search_for_heirs_among_many_rules_takes_several_steps(void)
+{
+    begin();
+    IS(code(write_users(WANT_CREATE, "z", 1, "")), 0);
+    add_many_rules();
+    IS(code(write_users(WANT_SET, "z", 1, "like role0")), 0);
+    IS(delete_role_in_steps(ACCESS_USERS "/role0"), ERR_IN_USE);
+    IS(delete_role_in_steps(ACCESS_USERS "/role1"), 0);
+    end();
+}
+
+static void a_paused_search_finds_an_heir_that_is_added_behind_it(void)
+{
+    begin();
+    add_many_rules();
+    write_users(WANT_DELETE, "role", 1, "");
+    IS(g.code, ERR_PENDING);
+    IS(code(write_users(WANT_CREATE, "a", 1, "like role0")), 0);
+    IS(code(write_users(WANT_DELETE, "role", 1, "")), ERR_IN_USE);
+    end();
+}
+
+static void a_search_does_not_continue_from_the_position_of_another(void)
+{
+    begin();
+    add_many_rules();
+    IS(code(write_users(WANT_CREATE, "a", 1, "like role1")), 0);
+    rig_delete(&g, id(0, 0), ACCESS_USERS "/role0");
+    rig_settle(&g);
+    rig_delete(&g, id(0, 0), ACCESS_USERS "/role1");
+    IS(g.code, ERR_PENDING);
+    rig_pass(&g, 1000);
+    const uint64_t tag = rig_delete(&g, id(0, 0), ACCESS_USERS "/role1");
+
+    rig_settle(&g);
+    IS(code(tag), ERR_IN_USE);
+    end();
+}
+
 static void deleting_a_user_parses_only_the_rules_that_may_inherit_from_it(void)
 {
     begin();
@@ -138,6 +202,9 @@ int main(void)
     TEST(a_request_inherits_a_limited_amount_of_text);
     TEST(a_request_loads_few_recipes_to_check_function_names);
     TEST(a_request_looks_for_heirs_once_however_many_users_it_deletes);
+    TEST(the_search_for_heirs_among_many_rules_takes_several_steps);
+    TEST(a_paused_search_finds_an_heir_that_is_added_behind_it);
+    TEST(a_search_does_not_continue_from_the_position_of_another);
     TEST(deleting_a_user_parses_only_the_rules_that_may_inherit_from_it);
     TEST(one_slow_load_ends_the_checks_of_function_names);
     return tap_done();

@@ -111,6 +111,12 @@ struct due_tries {
     uint32_t count;
 };
 
+/* Where the search for users who inherit from a deleted one has paused (auth_rules.c). */
+struct heir_search {
+    uint64_t request, access_zxid, paused_ms;
+    char after[ACCESS_NAME_MAX + 1]; /* empty: none has */
+};
+
 struct resolver {
     struct mirror_recalls *mirrors;
     struct triggers *triggers;
@@ -188,8 +194,9 @@ struct resolver {
     int64_t triggers_added;   /* by the transaction at hand; negative if it removes more */
     bool has_counted_recipes; /* it has: see deployments.counted */
     uint32_t quick_checks;    /* of sources: see deployment/slow_checks.c */
-    struct bytes migrating;   /* the lead of the migration whose transaction is at hand */
-    bool cancelling;          /* the triggers of a `cancel` function are running */
+    struct heir_search heir_search;
+    struct bytes migrating; /* the lead of the migration whose transaction is at hand */
+    bool cancelling;        /* the triggers of a `cancel` function are running */
 
     bool awaits_recall;        /* the current request or call is put off for a recall */
     struct buf expiry_skipped; /* the 't' key of the last expired node that was skipped */

@@ -269,8 +269,7 @@ int answer_read(struct buf *out, struct job *j)
     case METHOD_USER_CAN:
         return rules_answer(out, j);
     case METHOD_USER_LIST:
-        users_list(out, j);
-        return 0;
+        return users_list(out, j);
     case METHOD_TRANSFER:
         answer_leader(out, j, driver_status(d).leader);
         return 0;

@@ -182,28 +182,12 @@ static void key_put_row(struct buf *out, uint64_t number, const struct node *n,
     pack_str(out, key->cert);
 }
 
-/* Calls `each` with every child of a node. */
-typedef void (*child_fn)(void *ctx, struct bytes name, const struct node *n);
-
-static void children_walk(struct kv_view *v, struct bytes parent, child_fn each, void *ctx)
-{
-    struct buf name = { 0 }, next = { 0 }, path = { 0 };
-    struct node n;
-
-    while (node_child_next(v, parent, buf_bytes(&name), KV_FORWARD, &next)) {
-        const struct buf swap = name;
-
-        name = next;
-        next = swap;
-        path_join(&path, parent, buf_bytes(&name));
-        if (node_read(v, buf_bytes(&path), &n)) each(ctx, buf_bytes(&name), &n);
-    }
-    buf_fini(&name);
-    buf_fini(&next);
-    buf_fini(&path);
-}
-
-enum { CHECKED_BYTES_MAX = 2 << 20 };
+enum {
+    CHECKED_BYTES_MAX = 2 << 20,
+    LISTED_BYTES_MAX = 32 << 20, /* about 150 ms */
+    LISTED_BYTES_OF_A_NODE = 512,
+    LISTED_BYTES_OF_A_LINE = 8,
+};
 
 struct listed_key {
     struct bytes user;
@@ -216,14 +200,43 @@ struct listing {
     size_t count, size;
     struct kv_view *view;
     size_t checked_bytes; /* the size of the inherited rules that were checked so far */
+    size_t listed_bytes;
     struct buf rows, keys, lines, path, problem;
     uint32_t rows_count;
     size_t next; /* The index of the next key in `at`, which is sorted by user name. */
 };
 
-static void list_key(void *ctx, struct bytes name, const struct node *n)
+typedef void (*child_fn)(struct listing *l, struct bytes name, const struct node *n);
+
+static void list_child(struct listing *l, struct bytes parent, struct bytes name,
+                       child_fn list)
 {
-    struct listing *l = ctx;
+    struct node n;
+
+    path_join(&l->path, parent, name);
+    if (!node_read(l->view, buf_bytes(&l->path), &n)) return;
+    l->listed_bytes += LISTED_BYTES_OF_A_NODE + n.data.len;
+    list(l, name, &n);
+}
+
+static void list_children(struct listing *l, struct bytes parent, child_fn list)
+{
+    struct buf name = { 0 }, next = { 0 };
+
+    while (l->listed_bytes <= LISTED_BYTES_MAX &&
+           node_child_next(l->view, parent, buf_bytes(&name), KV_FORWARD, &next)) {
+        const struct buf swap = name;
+
+        name = next;
+        next = swap;
+        list_child(l, parent, buf_bytes(&name), list);
+    }
+    buf_fini(&name);
+    buf_fini(&next);
+}
+
+static void list_key(struct listing *l, struct bytes name, const struct node *n)
+{
     struct key_record key;
     uint64_t number = 0;
 
@@ -275,15 +288,14 @@ static bool check_rules(struct listing *l, struct bytes user, struct bytes text)
     return rules_check(text, user, &source, &l->problem);
 }
 
-static void list_user(void *ctx, struct bytes name, const struct node *n)
+static void list_user(struct listing *l, struct bytes name, const struct node *n)
 {
-    struct listing *l = ctx;
     size_t end;
 
-    if (l->only.ptr != NULL && !bytes_equal(name, l->only)) return;
     buf_clear(&l->lines);
     const uint32_t lines = lines_put(&l->lines, n->data);
 
+    l->listed_bytes += (size_t) lines * LISTED_BYTES_OF_A_LINE;
     while (l->next < l->count && bytes_cmp(l->at[l->next].user, name) < 0) l->next++;
     for (end = l->next; end < l->count && bytes_equal(l->at[end].user, name);) end++;
     const bool is_valid = check_rules(l, name, n->data);
@@ -308,27 +320,43 @@ static void list_user(void *ctx, struct bytes name, const struct node *n)
     l->rows_count++;
 }
 
-void users_list(struct buf *out, const struct job *j)
+static int listing_answer(struct buf *out, const struct job *j, const struct listing *l)
 {
-    struct driver *d = j->conn->service->driver;
-    struct listing l = { .view = driver_view(d) };
-
-    if (j->body.len > 0) l.only = buf_bytes(&j->body);
-    children_walk(driver_view(d), BYTES_LIT(ACCESS_KEYS), list_key, &l);
-    if (l.count > 0) qsort(l.at, l.count, sizeof *l.at, compare_users);
-    children_walk(driver_view(d), BYTES_LIT(ACCESS_USERS), list_user, &l);
+    if (l->listed_bytes > LISTED_BYTES_MAX) {
+        rpc_error(
+            out, j->id, ERR_TOO_LARGE,
+            "the rules and keys of all users exceed 32 MiB: get the names with `tidelock "
+            "ls " ACCESS_USERS "`, and list one user at a time");
+        return ERR_TOO_LARGE;
+    }
     rpc_response_begin(out, j->id);
     pack_map(out, 2);
     pack_cstr(out, "users");
-    pack_array(out, l.rows_count);
-    buf_put_bytes_raw(out, buf_bytes(&l.rows));
-    put_uint(out, "zxid", driver_zxid(d));
+    pack_array(out, l->rows_count);
+    buf_put_bytes_raw(out, buf_bytes(&l->rows));
+    put_uint(out, "zxid", driver_zxid(j->conn->service->driver));
+    return 0;
+}
+
+int users_list(struct buf *out, const struct job *j)
+{
+    const struct bytes users = BYTES_LIT(ACCESS_USERS);
+    struct listing l = { .view = driver_view(j->conn->service->driver) };
+
+    if (j->body.len > 0) l.only = buf_bytes(&j->body);
+    list_children(&l, BYTES_LIT(ACCESS_KEYS), list_key);
+    if (l.count > 0) qsort(l.at, l.count, sizeof *l.at, compare_users);
+    if (l.only.ptr == NULL) list_children(&l, users, list_user);
+    else if (access_name_fits(l.only)) list_child(&l, users, l.only, list_user);
+    const int code = listing_answer(out, j, &l);
+
     free(l.at);
     buf_fini(&l.rows);
     buf_fini(&l.keys);
     buf_fini(&l.lines);
     buf_fini(&l.path);
     buf_fini(&l.problem);
+    return code;
 }
 
 /* --- denied requests --- */
