@@ -88,6 +88,27 @@ void recipe_churn(struct client *c)
     flush(c);
 }
 
+void kept_recipes(struct client *c)
+{
+    char prefix[32];
+
+    c = &clients[CLIENT_ADMIN];
+    traffic_begin(c);
+    traffic_allow(12 * (int64_t) STEP_WORK);
+    for (uint32_t i = shape_amount(ROUNDS_MAX); i > 0 && traffic_has_budget(); i--) {
+        snprintf(prefix, sizeof prefix, "app_k%x_", i);
+        change_group(c, prefix,
+                     BYTES_LIT("for i = 1, 60 do pcall(require, ('l'):rep(60) .. i) end\n"
+                               "return { n = 1 }"));
+        flush(c);
+    }
+    traffic_allow(12 * (int64_t) STEP_WORK);
+    change_leader(c);
+    traffic_begin(c);
+    deploy(c, "app_last", BYTES_LIT("return { n = 1 }"));
+    flush(c);
+}
+
 static void call_group(struct client *c, const char *prefix)
 {
     char name[64];

@@ -6,6 +6,8 @@
 
 /* Puts, uses and removes recipes with ever new names, to show what the servers keep of them. */
 void recipe_churn(struct client *c);
+/* An administrator puts recipes that name many libraries, and one more through a new leader. */
+void kept_recipes(struct client *c);
 /* Recipes with ever new names set timers, before or after their removal. */
 void removed_recipes(struct client *c);
 /* Many recipes have large sources, histories or migration records, and one request concerns all. */

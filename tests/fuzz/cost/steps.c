@@ -326,7 +326,7 @@ static void disconnect(struct client *c)
 }
 
 /* The new leader must pass the ended sessions when it loads the others. */
-static void change_leader(struct client *c)
+void change_leader(struct client *c)
 {
     enum { ENDED_SESSIONS = 5 };
     struct buf params = { 0 };
@@ -377,6 +377,7 @@ const struct step STEPS[] = {
     { "rebuild everywhere", rebuild_everywhere, 0, 2 },
     { "wait for long name", wait_for_long_name, 0, 2 },
     { "recipe churn", recipe_churn, 0, 3 },
+    { "kept recipes", kept_recipes, 0, 1 },
     { "removed recipes", removed_recipes, 0, 3 },
     { "heavy recipes", heavy_recipes, 0, 2 },
     { "trigger fan", trigger_fan, 0, 2 },

@@ -22,6 +22,7 @@ void steps_prepare(void); /* the user, its permissions and load.lua */
 bool steps_can_write(void);
 
 /* Other steps use these as well. */
+void change_leader(struct client *c);
 void end_session(struct client *c);
 void fill_directory(struct client *c);
 /* Every method that needs no node, as the user or as an operator who looks at the cluster. */

@@ -49,6 +49,7 @@ static void stale_add(struct resolver *r, struct kv_view *owners, struct bytes n
     buf_printf(&key, "%s/", owner.name);
     buf_put_bytes_raw(&key, name);
     kv_put(&r->deployments->dependents->stale, buf_bytes(&key), BYTES_LIT(""), 0);
+    kv_overlay_order(&r->deployments->dependents->stale); /* a few at a time */
     buf_fini(&key);
     r->fuel += OWNERS_FUEL;
 }

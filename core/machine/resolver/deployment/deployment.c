@@ -5,6 +5,7 @@
 #include "core/machine/resolver/deployment/dependents.h"
 #include "core/machine/resolver/deployment/deployments.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
+#include "core/machine/resolver/deployment/recipe_totals.h"
 #include "core/tree/path.h"
 
 struct deployment {
@@ -90,6 +91,7 @@ static int sources_change(struct resolver *r, struct deployment *d)
 
     if (code == 0) {
         code = dependents_update(r, &d->changed, &d->changed_set, d->unchecked, &d->why);
+        if (code == 0) code = recipe_totals_admit(r, &d->why);
         if (code == 0) code = migration_begin(r, buf_bytes(&d->changed), &d->why);
         code = dependents_end(r, code, &d->why);
     }

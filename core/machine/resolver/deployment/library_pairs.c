@@ -31,6 +31,8 @@ static uint64_t pairs_write(struct library_pairs *p, struct bytes recipe,
         if (adds) kv_put(&p->pairs, buf_bytes(&key), BYTES_LIT(""), 0);
         else kv_delete(&p->pairs, buf_bytes(&key), 0);
     }
+    kv_overlay_order(
+        &p->pairs); /* or pairs_next() would sort all of a new leader's pairs */
     buf_fini(&key);
     return count;
 }

@@ -1,0 +1,77 @@
+/* t_recipe_totals.c -- the cluster's limits on recipes that cost the leader memory. */
+#include "core/machine/resolver/deployment/recipe_totals.h"
+#include "tests/lib/recipes/trial_library.h"
+
+static struct user_shares shares;
+
+static const char PLAIN[] = "return { n = 1 }";
+static const char SCHEDULED[] =
+    "return { on = { { every = 86400000, run = '_f' } }, _f = function() end }";
+static const char DEPENDENT[] = "pcall(require, 'absent') return { n = 1 }";
+static const char GREEDY[] =
+    "for i = 1, 40 do pcall(require, 'l' .. i) end return { n = 1 }";
+
+static void fill(const char *source, unsigned count)
+{
+    enum { GROUP = 20 };
+    char paths[GROUP][64];
+    struct want creates[GROUP];
+
+    for (unsigned first = 0; first < count; first += GROUP) {
+        for (unsigned i = 0; i < GROUP; i++) {
+            snprintf(paths[i], sizeof paths[i], RECIPES "r%u", first + i);
+            creates[i] = want(WANT_CREATE, paths[i], source);
+        }
+        if (answer(send_wants(creates, GROUP))->code != 0) break;
+    }
+    IS(children_at(SCRIPT_DIRECTORY), count + 1);
+}
+
+static void check_limit(const char *source, unsigned count, const char *message)
+{
+    begin();
+    IS(put_source("plain", PLAIN), 0);
+    fill(source, count);
+    const size_t rejected = send_one(WANT_CREATE, RECIPES "new", source);
+
+    IS(answer(rejected)->code, ERR_OVER_QUOTA);
+    OK(message_has(rejected, message));
+    trial_new_leader(&t);
+    IS(put_source("plain", source), ERR_OVER_QUOTA);
+    IS(put_source("other", PLAIN), 0);
+    IS(put_source("r0", formatted("%s -- replaced", source)), 0);
+    IS(write_node(WANT_DELETE, RECIPES "r1", NULL), 0);
+    IS(put_source("new", source), 0);
+
+    /* A team has its own limits, and can take the cluster beyond these. */
+    t.resolver->shares = &shares;
+    put_as(open_team("a"), "a_new", source);
+    IS(put_source("r0", source), 0);
+    IS(write_node(WANT_DELETE, RECIPES "r2", NULL), 0);
+    IS(put_source("r2", source), ERR_OVER_QUOTA);
+    t.resolver->shares = NULL;
+    end();
+}
+
+static void recipes_with_an_on_table_are_limited(void)
+{
+    check_limit(SCHEDULED, TOTAL_RECIPES_MAX, "10000 recipes with an `on` table");
+}
+
+static void recipes_that_use_require_are_limited(void)
+{
+    check_limit(DEPENDENT, TOTAL_RECIPES_MAX, "10000 recipes that use `require`");
+}
+
+static void library_names_are_limited(void)
+{
+    check_limit(GREEDY, TOTAL_PAIRS_MAX / 40, "160000 library names");
+}
+
+int main(void)
+{
+    TEST(recipes_with_an_on_table_are_limited);
+    TEST(recipes_that_use_require_are_limited);
+    TEST(library_names_are_limited);
+    return tap_done();
+}
