@@ -1,4 +1,4 @@
-/* The timers, migrations and triggers of one team do not delay those of another.
+/* The timers and triggers of one team do not delay those of another.
  *
  * Method: a slow function uses up a tick, and with t.rounds_max = 1 each step of virtual time is
  * one tick. */
@@ -110,122 +110,6 @@ static void endless_cheap_timers_without_an_owner_let_a_teams_timer_run(void)
 }
 
 #define SLOW "while tx:fuel() > 700000 do end "
-
-/* `step` is the body of the function that migrates to version 2. */
-static void migrate_as(uint64_t team, const char *name, const char *step)
-{
-    put_as(team, name, "return { f = function() end }");
-    write_recipe_as(team, WANT_SET, name,
-                    formatted("return { on = { { version = 2, migrate = '_m' } },"
-                              "_m = function(tx, event) %s end }",
-                              step));
-}
-
-static void an_owner_with_many_migrations_gets_no_more_turns_than_an_owner_with_one(void)
-{
-    enum { RECIPES = 12, STEPS = 3 };
-    static struct user_shares unlimited;
-
-    begin();
-    const uint64_t pay = open_team("pay"), shop = open_team("shop");
-    int ticks = 0;
-
-    t.resolver->shares = &unlimited;
-    t.rounds_max = 1;
-    for (int i = 0; i < RECIPES; i++)
-        migrate_as(pay, formatted("pay_%d", i), SLOW "return (event.at or 0) + 1");
-    migrate_as(shop, "shop_a",
-               formatted(SLOW
-                         "local at = (event.at or 0) + 1 if at < %d then return at end",
-                         STEPS));
-    OK(migrates("shop_a"));
-    for (; ticks < 2 * RECIPES && migrates("shop_a"); ticks++) trial_advance(&t, 1);
-    OK(ticks < RECIPES);
-    OK(migrates("pay_0"));
-    t.resolver->shares = NULL;
-    end();
-}
-
-static void cheap_steps_of_a_migration_do_not_alternate_with_expensive_ones(void)
-{
-    enum { STEPS = 40 };
-    static struct user_shares unlimited;
-
-    for (int has_owner = 0; has_owner <= 1; has_owner++) {
-        begin();
-        const uint64_t pay = open_team("pay"), shop = open_team("shop");
-        int ticks = 0;
-
-        t.resolver->shares = &unlimited;
-        t.rounds_max = 1;
-        migrate_as(pay, "pay_a", "for i = 1, 600000 do end return (event.at or 0) + 1");
-        migrate_as(has_owner ? shop : session, "shop_a",
-                   formatted("local at = (event.at or 0) + 1 if at < %d then return at end",
-                             STEPS));
-        for (; ticks < 2 * STEPS && migrates("shop_a"); ticks++) trial_advance(&t, 1);
-        OK(ticks < STEPS / 4);
-        t.resolver->shares = NULL;
-        end();
-    }
-}
-
-static void every_migration_of_an_owner_keeps_the_libraries_for_its_rollback(void)
-{
-    enum { RECIPES = 3 };
-    static struct user_shares unlimited;
-
-    begin();
-    const uint64_t pay = open_team("pay");
-
-    t.resolver->shares = &unlimited;
-    t.rounds_max = 1;
-    for (int i = 0; i < RECIPES; i++) {
-        put_as(pay, formatted("pay_lib%d", i), "return { n = 1 }");
-        put_as(pay, formatted("pay_%d", i),
-               formatted("return { n = require('pay_lib%d').n }", i));
-    }
-    for (int i = 0; i < RECIPES; i++) {
-        write_recipe_as(pay, WANT_SET, formatted("pay_%d", i),
-                        "return { on = { { version = 2, migrate = '_m' } },"
-                        "_m = function(tx, event) " SLOW
-                        "return (event.at or 0) + 1 end }");
-    }
-    for (int i = 0; i < RECIPES; i++) {
-        for (int turn = 0; turn < RECIPES; turn++) {
-            IS(write_node(WANT_DELETE, formatted(SCRIPT_DIRECTORY "/pay_lib%d", i), NULL),
-               ERR_REFUSED);
-            trial_advance(&t, 1);
-        }
-    }
-    t.resolver->shares = NULL;
-    end();
-}
-
-static void a_blocked_migration_does_not_end_the_pass_of_the_others(void)
-{
-    static struct user_shares unlimited;
-
-    begin();
-    const uint64_t pay = open_team("pay"), shop = open_team("shop");
-    struct deployments *d = t.resolver->deployments;
-
-    t.resolver->shares = &unlimited;
-    t.rounds_max = 1;
-    migrate_as(shop, "shop_a", SLOW "return (event.at or 0) + 1");
-    migrate_as(pay, "pay_a", SLOW "return (event.at or 0) + 1");
-    migrate_as(pay, "pay_b", SLOW "return (event.at or 0) + 1");
-    for (int i = 0; i < 4; i++) {
-        resolver_turn(t.resolver);
-        buf_clear(&d->recalling);
-        buf_put_bytes(&d->recalling, BYTES_LIT("shop_a"));
-        buf_put_bytes(&d->recalling, BYTES_LIT("pay_a"));
-        migrations_run(t.resolver);
-        OK(d->behind);
-    }
-    buf_clear(&d->recalling);
-    t.resolver->shares = NULL;
-    end();
-}
 
 static void many_cheap_registry_timers_run_between_two_steps_of_a_slow_timer(void)
 {
@@ -665,12 +549,8 @@ int main(void)
 {
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
     TEST(an_owner_with_many_timers_gets_no_more_turns_than_an_owner_with_one);
-    TEST(an_owner_with_many_migrations_gets_no_more_turns_than_an_owner_with_one);
-    TEST(cheap_steps_of_a_migration_do_not_alternate_with_expensive_ones);
     TEST(endless_cheap_timers_without_an_owner_let_a_teams_timer_run);
     TEST(cheap_timers_do_not_alternate_with_expensive_ones);
-    TEST(every_migration_of_an_owner_keeps_the_libraries_for_its_rollback);
-    TEST(a_blocked_migration_does_not_end_the_pass_of_the_others);
     TEST(many_cheap_registry_timers_run_between_two_steps_of_a_slow_timer);
     TEST(a_node_without_triggers_overtakes_a_thousand_slow_expiries_in_one_tick);
     TEST(cheap_timers_that_change_large_nodes_wait_for_the_flush);

@@ -68,13 +68,25 @@ void leads_follow(struct resolver *r, struct bytes ops)
     }
 }
 
-struct lead *leads_next(struct leads *all)
+struct lead *leads_first(struct leads *all)
 {
-    struct lead *lead = LIST_FIRST(&all->by_turn, struct lead, by_turn);
+    return LIST_FIRST(&all->by_turn, struct lead, by_turn);
+}
+
+void leads_skip(struct leads *all)
+{
+    struct lead *lead = leads_first(all);
+
+    list_remove(&lead->by_turn);
+    list_push(&all->by_turn, &lead->by_turn);
+}
+
+void leads_rotate(struct leads *all)
+{
+    struct lead *lead = leads_first(all);
 
     user_turns_remove(lead->turns, &all->by_turn, &lead->by_turn);
     user_turns_push(lead->turns, &all->by_turn, &lead->by_turn);
-    return lead;
 }
 
 void leads_keep(struct leads *all, struct lead *lead)
@@ -96,7 +108,7 @@ void leads_remove(struct leads *all, struct lead *lead)
 
 void leads_fini(struct leads *all)
 {
-    while (all->by_name.count > 0) leads_remove(all, leads_next(all));
+    while (all->by_name.count > 0) leads_remove(all, leads_first(all));
     table_fini(&all->by_name);
     buf_fini(&all->walked);
 }

@@ -38,9 +38,13 @@ struct leads {
 bool leads_load_some(struct resolver *r);
 /* Call after `ops` have been committed. */
 void leads_follow(struct resolver *r, struct bytes ops);
-/* Returns the leads of each owner in turn, without end. There must be one. */
-struct lead *leads_next(struct leads *all);
-/* After leads_next() has returned `lead`: its owner comes first again. */
+/* The lead whose turn it is. There must be one. */
+struct lead *leads_first(struct leads *all);
+/* The owner of the first lead goes last, and that lead remains its next one. */
+void leads_skip(struct leads *all);
+/* The owner of the first lead goes last, and continues with another lead. */
+void leads_rotate(struct leads *all);
+/* After leads_rotate() has passed `lead`: its owner comes first again. */
 void leads_keep(struct leads *all, struct lead *lead);
 void leads_remove(struct leads *all, struct lead *lead);
 void leads_fini(struct leads *all);

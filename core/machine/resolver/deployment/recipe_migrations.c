@@ -372,23 +372,32 @@ static bool run_one(struct resolver *r, struct migration *m, struct lead *lead)
     return ran || d->is_paused;
 }
 
-/* Returns false if nothing has changed. */
+/* Visits the first lead. Returns false if nothing has changed. A lead keeps its place while its owner
+ * is paused, or the same one could come first after every pause. */
 static bool visit(struct resolver *r, struct lead *lead)
 {
+    struct leads *all = &r->deployments->leads;
     const struct bytes name = buf_bytes(&lead->name);
     struct migration m;
     bool changed = true;
 
     r->fuel += VISIT_FUEL;
-    if (script_names_have(buf_bytes(&r->deployments->recalling), name)) return false;
+    if (script_names_have(buf_bytes(&r->deployments->recalling), name)) {
+        leads_rotate(all);
+        return false;
+    }
     const struct paced_work work = pacing_of_migration(r, name);
 
-    if (pacing_pauses(r, &work)) return false;
+    if (pacing_pauses(r, &work)) {
+        leads_skip(all);
+        return false;
+    }
+    leads_rotate(all);
     if (migration_load(r, name, &m) && bytes_equal(m.s.lead, name)) {
         changed = run_one(r, &m, lead);
-        if (changed && resolver_room(r)) leads_keep(&r->deployments->leads, lead);
+        if (changed && resolver_room(r)) leads_keep(all, lead);
     } else {
-        leads_remove(&r->deployments->leads, lead);
+        leads_remove(all, lead);
     }
     migration_fini(&m);
     pacing_charge(r, &work, 0);
@@ -400,18 +409,28 @@ static bool visit(struct resolver *r, struct lead *lead)
 void migrations_run(struct resolver *r)
 {
     struct deployments *d = r->deployments;
-    size_t idle = 0;
+    struct leads *all = &d->leads;
+    const struct lead *first_skipped = NULL; /* since the latest visit */
 
     if (r->scripts == NULL) return;
     if (resolver_room(r)) (void) leads_load_some(r);
-    while (idle < d->leads.by_name.count && resolver_room(r) && !r->due_put_off) {
-        struct lead *lead = leads_next(&d->leads);
+    all->pass++;
+    while (all->by_name.count > 0 && leads_first(all) != first_skipped) {
+        struct lead *lead = leads_first(all);
 
-        if (idle == 0) d->leads.pass++;
+        if (!resolver_room(r) || r->due_put_off) {
+            d->behind = true;
+            return;
+        }
         r->fuel++;
-        if (lead->pass == d->leads.pass) continue; /* its owner has fewer than another */
-        lead->pass = d->leads.pass;
-        idle = visit(r, lead) ? 0 : idle + 1;
+        if (lead->pass == all->pass) { /* its owner has nothing more in this pass */
+            if (first_skipped == NULL) first_skipped = lead;
+            leads_skip(all);
+            continue;
+        }
+        first_skipped = NULL;
+        lead->pass = all->pass;
+        if (visit(r, lead)) all->pass++;
     }
-    d->behind = !d->leads.complete || idle < d->leads.by_name.count;
+    d->behind = !all->complete;
 }
