@@ -1,5 +1,6 @@
 #include "tests/fuzz/cost/migrations.h"
 
+#include "core/machine/machine.h"
 #include "core/machine/migration_state.h"
 #include "core/machine/script.h"
 #include "core/tree/node.h"
@@ -102,4 +103,62 @@ void migration(struct client *c)
     deploy(c, NAME, BYTES_LIT("return { f = function() end }"));
     migrate(c);
     if (one_in(2)) migrate(c);
+}
+
+/* --- a migration that waits for a later one --- */
+
+enum { CHAIN_LOOKS = 20, CHAIN_LOOK_MS = 100 };
+
+static void deploy_link(struct client *c, const char *name, const char *step)
+{
+    struct buf source = { 0 };
+
+    /* A step of almost a turn causes a pause, and leaves room to visit the next migration. */
+    buf_printf(&source,
+               "return { on = { { version = 2, migrate = '_step' } }, f = function() end,\n"
+               "  _step = function(tx, e) while tx:fuel() > %u do end %s\n"
+               "    if (e.at or 0) < 200 then return (e.at or 0) + 1 end end }",
+               SCRIPT_FUEL_MAX - shape_amount(TURN_FUEL_MAX), step);
+    deploy(c, name, value_keep(&source));
+}
+
+/* It changes with every step. 0: the migration has ended. */
+static uint64_t progress_of_callee(void)
+{
+    struct node n;
+
+    return node_read(cluster_view(), BYTES_LIT(SCRIPT_MIGRATIONS "/app_callee"), &n)
+               ? n.mzxid
+               : 0;
+}
+
+static void wait_beside_neighbour(void)
+{
+    struct client *c = &clients[CLIENT_NEIGHBOUR];
+
+    for (int i = 0; i < CHAIN_LOOKS && traffic_has_budget(); i++) {
+        traffic_begin(c);
+        put_node(c, BYTES_LIT("/n"), BYTES_LIT(""));
+        traffic_deliver(c);
+        traffic_wait(CHAIN_LOOK_MS);
+    }
+}
+
+void chained_migrations(struct client *c)
+{
+    traffic_allow(12 * (int64_t) STEP_WORK);
+    deploy(c, "app_waiter", BYTES_LIT("return { f = function() end }"));
+    deploy(c, "app_callee", BYTES_LIT("return { f = function() end }"));
+    flush(c);
+    deploy_link(c, "app_waiter", "tx:call('app_callee.f', {})");
+    deploy_link(c, "app_callee", "");
+    traffic_deliver(c);
+    wait_beside_neighbour();
+    const uint64_t before = progress_of_callee();
+
+    if (before != 0) wait_beside_neighbour();
+    if (before != 0 && traffic_has_budget() && progress_of_callee() == before)
+        oracles_report("endless migration", "it gets no turn behind one that waits for it");
+    client_close(&clients[CLIENT_NEIGHBOUR]);
+    flush(c);
 }

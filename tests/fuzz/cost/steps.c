@@ -384,6 +384,7 @@ const struct step STEPS[] = {
     { "disorder at the limit", disorder_at_the_limit, 4, 1 },
     { "writes behind a gap", writes_behind_a_gap, 4, 1 },
     { "migration", migration, 8, 2 },
+    { "chained migrations", chained_migrations, 2, 0 },
     { "expiry backlog", expiry_backlog, 0, 3 },
     { "crowd", crowd_requests, 10, 3 },
     { "large rules", large_rules, 3, 2 },
