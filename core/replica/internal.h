@@ -146,6 +146,7 @@ struct reads {
     uint64_t fresh_ms;        /* see replica_fresh_ms() */
     uint64_t answered_ms;     /* when a leader last confirmed a group of this follower */
     bool renewal_waits;       /* resolver_renew() was false for one of the sessions */
+    bool unheard;             /* at the last tick, the leader seemed not to get this follower's asks */
 };
 
 /* --- digests --- */

@@ -96,7 +96,7 @@ int replica_read(struct replica *r, struct replica_time time, uint64_t tag,
     CHECK(time.now_ms >= r->time.now_ms);
     r->time = time;
     if (r->stopped || replica_hopeless(r)) return ERR_NO_QUORUM;
-    if (r->reads.count >= PENDING_COUNT_MAX) return ERR_BUSY;
+    if (r->reads.count >= PENDING_COUNT_MAX) return r->reads.unheard ? ERR_NO_QUORUM : ERR_BUSY;
     group_add(&r->reads, r->reads.open, (struct read){ .tag = tag, .session = session, .came_ms = time.now_ms });
     return 0;
 }
@@ -512,8 +512,8 @@ static bool is_unheard(const struct replica *r, const struct read_group *g)
 void reads_tick(struct replica *r)
 {
     enum { LAG_MS_MIN = 100 };
-    bool any_is_unheard = false;
 
+    r->reads.unheard = false;
     if (paxos_leader(r->paxos) == r->self) return;
     LIST_EACH(at, &r->reads.groups)
     {
@@ -521,10 +521,10 @@ void reads_tick(struct replica *r)
         const bool lags =
             g->confirmed && r->time.now_ms - g->asked_ms >= LAG_MS_MIN && !may_release(r, g);
 
-        any_is_unheard |= is_unheard(r, g);
+        r->reads.unheard |= is_unheard(r, g);
         if (lags || is_unheard(r, g)) reject_late_renewals(r, g);
     }
-    if (any_is_unheard) reject_late_renewals(r, r->reads.open);
+    if (r->reads.unheard) reject_late_renewals(r, r->reads.open);
 }
 
 static void refuse_all(struct replica *r, int code)

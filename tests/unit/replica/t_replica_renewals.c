@@ -173,6 +173,25 @@ static void such_a_follower_still_delivers_its_renewals_later(void)
     end();
 }
 
+/* After `busy`, a client would stay. */
+static void such_a_follower_is_not_merely_busy_once_its_queue_is_full(void)
+{
+    begin(3);
+    const uint64_t session = trio_open(t, 3, 6000);
+    int result = 0;
+
+    trio_pass(t, TICK_MS);
+    hold(3, FRAME_READ_ASK);
+    while (result == 0) result = replica_read(trio_replica(t, 3), trio_now(t), 0, session);
+    IS(result, ERR_BUSY);
+    trio_pass(t, 1500);
+    IS(replica_read(trio_replica(t, 3), trio_now(t), 0, session), ERR_NO_QUORUM);
+    release();
+    trio_pass(t, 1000);
+    IS(replica_read(trio_replica(t, 3), trio_now(t), 0, session), 0);
+    end();
+}
+
 static void a_renewal_holds_although_the_clearing_of_its_idle_marker_was_lost(void)
 {
     for (uint32_t successor = 1; successor <= 3; successor += 2) {
@@ -415,6 +434,7 @@ int main(void)
     TEST(a_lagging_follower_sends_a_client_away_while_it_can_keep_its_session);
     TEST(so_does_a_follower_that_hears_the_leader_but_cannot_reach_it);
     TEST(such_a_follower_still_delivers_its_renewals_later);
+    TEST(such_a_follower_is_not_merely_busy_once_its_queue_is_full);
     TEST(a_renewal_holds_although_the_clearing_of_its_idle_marker_was_lost);
     TEST(a_backed_up_link_gets_no_notices_of_attaches_and_few_repeated_asks);
     TEST(a_read_without_a_session_extends_none);
