@@ -288,11 +288,13 @@ static bool search_resume(struct resolver *r, uint64_t request, struct buf *name
     return true;
 }
 
-static void search_pause(struct resolver *r, uint64_t request, struct bytes name)
+static void search_pause(struct resolver *r, uint64_t request, uint64_t steps,
+                         struct bytes name)
 {
     r->heir_search = (struct heir_search){ .request = request,
                                            .access_zxid = r->tally.access_zxid,
-                                           .paused_ms = r->now_ms };
+                                           .paused_ms = r->now_ms,
+                                           .steps = steps };
     memcpy(r->heir_search.after, name.ptr, name.len);
     r->io_budget.gave_way = true;
 }
@@ -303,8 +305,8 @@ static const struct deleted_user *find_inherited(struct resolver *r, uint64_t re
                                                  struct deleted_users deleted,
                                                  struct buf *why)
 {
-    const uint64_t bytes_max = HEIR_SEARCH_STEP_BYTES +
-                               (uint64_t) r->io_budget.tries * HEIR_SEARCH_STEP_BYTES / 64;
+    const uint64_t steps = r->heir_search.steps;
+    const uint64_t bytes_max = HEIR_SEARCH_STEP_BYTES + steps * HEIR_SEARCH_STEP_BYTES / 64;
     const struct deleted_user *found = NULL;
     struct buf name = { 0 }, next = { 0 };
     struct bytes text;
@@ -318,7 +320,7 @@ static const struct deleted_user *find_inherited(struct resolver *r, uint64_t re
     while (found == NULL && node_child_next(&r->tx.over.view, BYTES_LIT(ACCESS_USERS),
                                             buf_bytes(&name), KV_FORWARD, &next)) {
         if (r->trying && bytes >= bytes_max && access_name_fits(buf_bytes(&name))) {
-            search_pause(r, request, buf_bytes(&name));
+            search_pause(r, request, steps + 1, buf_bytes(&name));
             break;
         }
         buf_clear(&name);

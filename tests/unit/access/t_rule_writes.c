@@ -134,6 +134,15 @@ static void the_search_for_heirs_among_many_rules_takes_several_steps(void)
     end();
 }
 
+static void retries_behind_another_search_do_not_enlarge_the_steps(void)
+{
+    begin();
+    add_many_rules();
+    g.tries = 4000;
+    IS(delete_role_in_steps(ACCESS_USERS "/role1"), 0);
+    end();
+}
+
 static void a_paused_search_finds_an_heir_that_is_added_behind_it(void)
 {
     begin();
@@ -203,6 +212,7 @@ int main(void)
     TEST(a_request_loads_few_recipes_to_check_function_names);
     TEST(a_request_looks_for_heirs_once_however_many_users_it_deletes);
     TEST(the_search_for_heirs_among_many_rules_takes_several_steps);
+    TEST(retries_behind_another_search_do_not_enlarge_the_steps);
     TEST(a_paused_search_finds_an_heir_that_is_added_behind_it);
     TEST(a_search_does_not_continue_from_the_position_of_another);
     TEST(deleting_a_user_parses_only_the_rules_that_may_inherit_from_it);

@@ -114,6 +114,7 @@ struct due_tries {
 /* Where the search for users who inherit from a deleted one has paused (auth_rules.c). */
 struct heir_search {
     uint64_t request, access_zxid, paused_ms;
+    uint64_t steps;                  /* since a search last ended */
     char after[ACCESS_NAME_MAX + 1]; /* empty: none has */
 };
 
