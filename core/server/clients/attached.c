@@ -133,17 +133,36 @@ bool attached_is_auxiliary(const struct conn *c, uint64_t session)
     return a != NULL && a->auxiliary;
 }
 
+/* The response to a renewal follows the output since the previous one. The kernel or a proxy may
+ * hold all of that, so allow for the slowest link that clients support. */
+static void allow_for_download(struct attachment *a)
+{
+    enum { BUFFERED_BYTES_MAX = 16 << 20, BYTES_PER_MS = 16 };
+    const uint64_t output = a->conn->out.written + out_queued(&a->conn->out);
+    const uint64_t ahead = output > a->renewed_at_byte ? output - a->renewed_at_byte : 0;
+
+    a->download_ms = (uint32_t) (ahead < BUFFERED_BYTES_MAX ? ahead : BUFFERED_BYTES_MAX) / BYTES_PER_MS;
+    a->renewed_at_byte = output;
+}
+
 /* The client still receives data, so it cannot tell that its requests are lost. Its renewal may
  * also await a response that the server or a slow link delays, which is no silence. */
-void attached_end_silent_main(const struct conn *auxiliary, uint64_t session, uint64_t timeout_ms)
+void attached_end_silent_main(const struct conn *renewer, uint64_t session, uint64_t timeout_ms)
 {
     enum { IN_FLIGHT_BYTES_MAX = 64 << 10 };
-    struct conn *c = attached_conn(auxiliary->service, session);
-    const uint64_t now_ms = uv_now(auxiliary->service->loop);
+    struct attachment *a = find(renewer->service, session);
 
-    if (c == NULL || c == auxiliary || !conn_hears(c)) return;
+    if (a == NULL || !conn_hears(a->conn)) return;
+    struct conn *c = a->conn;
+    const uint64_t now_ms = uv_now(c->service->loop),
+                   silent_ms = timeout_ms > CONN_SILENT_MS ? timeout_ms : CONN_SILENT_MS;
+
+    if (c == renewer) {
+        allow_for_download(a);
+        return;
+    }
     if (!c->reading || c->renewals > 0 || c->unread > IN_FLIGHT_BYTES_MAX) c->heard_ms = now_ms;
-    if (now_ms - c->heard_ms <= CONN_SILENT_MS || now_ms - c->heard_ms <= timeout_ms) return;
+    if (now_ms - c->heard_ms <= silent_ms + a->download_ms) return;
     counters.conns_ended++;
     conn_end(c);
 }

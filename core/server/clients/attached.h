@@ -21,6 +21,8 @@ struct attachment {
     struct conn *conn;
     uint64_t session;
     uint64_t zxid; /* of this server when it was attached */
+    uint64_t renewed_at_byte; /* of the connection's output, at its last renewal */
+    uint32_t download_ms;     /* how long that renewal's response may take to arrive */
     uint32_t closes; /* the connection's requests to close it that have no response yet */
     bool auxiliary;
     bool reports_deletes;
@@ -36,9 +38,9 @@ bool attached_add(struct conn *c, uint64_t session, uint64_t zxid);
 /* Does nothing if the session is already attached to the connection. */
 void attached_add_auxiliary(struct conn *c, uint64_t session);
 bool attached_is_auxiliary(const struct conn *c, uint64_t session);
-/* For each renewal. If `auxiliary` is not the session's main connection, ends that one once it has
- * sent nothing for CONN_SILENT_MS and the session's timeout. */
-void attached_end_silent_main(const struct conn *auxiliary, uint64_t session, uint64_t timeout_ms);
+/* For each renewal. If `renewer` is not the session's main connection, ends that one once it has
+ * sent nothing for CONN_SILENT_MS and the session's timeout, plus the time for a download. */
+void attached_end_silent_main(const struct conn *renewer, uint64_t session, uint64_t timeout_ms);
 void attached_drop(struct conn *c, uint64_t session);
 void attached_forget(struct conn *c); /* all of them */
 /* Another server has it since that zxid; nothing, if it was attached here later. */

@@ -95,11 +95,18 @@ def a_second_auxiliary_connection_replaces_the_first_and_can_become_the_main_one
 
 @rule
 def a_main_connection_whose_requests_are_lost_is_closed():
-    """Only the auxiliary connections renew both sessions. The other main connection sends pings."""
+    """Only the auxiliary connections renew the sessions. One main connection sends pings, and
+    another's last renewal was answered behind a download, which a proxy could still hold."""
     leader = cluster.leader()
-    silent, pinging = (Session([cluster.nodes[leader]], timeout_ms=20000) for _ in range(2))
-    with auxiliary(pinging, leader) as first, auxiliary(silent, leader) as second:
+    slow, pinging = (Session([cluster.nodes[leader]], timeout_ms=20000) for _ in range(2))
+    slow.connection.call("create", "/download", bytes(1000000))
+    slow.connection.call("get", "/download")
+    slow.connection.call("session.renew", slow.id)
+    silent = Session([cluster.nodes[leader]], timeout_ms=20000)
+    with auxiliary(pinging, leader) as first, auxiliary(silent, leader) as second, \
+            auxiliary(slow, leader) as third:
         def is_closed():
+            third.call("session.renew", slow.id)
             first.call("session.renew", pinging.id)
             second.call("session.renew", silent.id)
             pinging.connection.call("ping")
@@ -107,7 +114,9 @@ def a_main_connection_whose_requests_are_lost_is_closed():
         wait_for(is_closed, "the server closes the silent connection", 60)
         same(silent.connection.socket.recv(1), b"", "what the silent connection receives")
         second.call("session.renew", silent.id)
+        third.call("session.renew", slow.id)
     main_is_undisturbed(pinging)
+    main_is_undisturbed(slow)
 
 
 @rule
