@@ -141,7 +141,7 @@ static void io_ready(void *ctx, uint64_t tag, int code)
 {
     struct server *n = ctx;
 
-    if (node_dies_here(n)) return;
+    if (node_dies_here(n) || tag == 0) return;
     checks_read_ends(n->world, n, tag, code);
     if (front_owns(tag)) {
         front_ready(ctx, tag, code);
