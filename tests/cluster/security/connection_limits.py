@@ -177,8 +177,8 @@ def a_backlog_at_the_admin_or_peer_port_is_accepted_and_the_oldest_are_closed() 
 def unfinished_handshakes_count_as_partly_received_messages() -> None:
     own = Secured(1)
     own.add_user("a", "read /")
-    record = b"\x16\x03\x01\x40\x00"
-    hello = record + b"\x01\x01\xff\x00" + bytes(0x4000 - 4) + (record + bytes(0x4000)) * 6
+    # Only the header: bytes of later reads count too, and how reads divide them depends on timing.
+    hello = b"\x16\x03\x01\x00\x04" + b"\x01\x01\xff\x00"
     fit = (64 << 20) // (129 << 10)  # each counts as the largest ClientHello
     crowd = idle("127.0.0.2", fit + 100, own.addresses[0])
     for connection in crowd:
