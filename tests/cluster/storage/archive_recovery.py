@@ -13,8 +13,8 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib"))
 import zk_client  # noqa: E402
-from tidelock import (TIDELOCK, TIDELOCKD, Cluster, Connection, Server, begin,  # noqa: E402
-                      free_port, make_folder, rule, run, same, wait_for)
+from tidelock import (SECURITY, TIDELOCK, TIDELOCKD, Cluster, Connection, Server,  # noqa: E402
+                      begin, free_port, make_folder, rule, run, same, wait_for)
 
 begin(240)
 
@@ -280,7 +280,7 @@ def a_subtree_restore_raises_the_later_counter_of_every_kind_of_node():
               "restore": lambda path: [["restore", path, {"sequence": 1, "ctime": 5}]]}
     paths = {f"/n/{kind}-{way}": (kind, way) for kind in kinds for way in raises}
     with Connection(site.address) as c:
-        zk = zk_client.Client([zookeeper])
+        zk = zk_client.Client([zookeeper], tls=SECURITY.context if SECURITY.enabled else None)
         for path, (kind, _) in paths.items():
             if kind == "zk":
                 same(zk.do(create_container, zk_client.create(path, b"", 4))[0], 0)
