@@ -167,6 +167,8 @@ def the_waiting_calls_of_one_connection_leave_room_for_its_release() -> None:
         holder, *others = (c.call("session.open", timeout_ms=600000)["id"] for _ in range(6))
         grant = c.call("call", function, lock, session=holder, seq=1)["value"]
         for i in range(count):
+            if i == count - 1:  # calls that are still in flight could reach another limit first
+                c.call("session.open", timeout_ms=600000)
             last = c.send("call", function, lock, session=others[i % 5], seq=1 + i // 5)
         try:
             c.answer(last)
