@@ -15,6 +15,10 @@ for more than a minute.
 
 The three servers share this machine's cores and disk, which adds to each wait. The column
 "loop CPU" has the most CPU time that one server's event loop used during one lock call.
+
+The host of a virtual machine can pause its cores, above all while they are busy. Such a pause can
+count as CPU time, and cause an election. The column "stolen" has the pauses during the longest
+wait, summed over the cores. "longest unpaused" is the longest wait during which there was none.
 """
 import argparse
 import multiprocessing
@@ -63,21 +67,38 @@ def loop_cpu_ms(pid: int) -> float:
         return 0
 
 
+def stolen_ms() -> float:
+    with open("/proc/stat", encoding="ascii") as file:
+        return int(file.readline().split()[8]) * 1000 / os.sysconf("SC_CLK_TCK")
+
+
 class LoopTally(Tally):
-    """Also keeps the most CPU time of one event loop during a request."""
+    """Also keeps what explains the waits: an event loop's CPU time, and pauses of the machine."""
+    CPU, LONGEST, STOLEN, UNPAUSED = range(4)
 
     def __init__(self, cluster: Secured) -> None:
         super().__init__()
         self.pids = [server.pid for server in cluster.servers]
-        self.cpu_ms = multiprocessing.Value("d", 0)
+        self.ms = multiprocessing.Array("d", 4)
 
     def measure(self, request: Callable[[], Any]) -> Any:
         before = [loop_cpu_ms(pid) for pid in self.pids]
+        stolen, start = stolen_ms(), time.monotonic()
         result = super().measure(request)
+        wait, stolen = (time.monotonic() - start) * 1000, stolen_ms() - stolen
         used = [loop_cpu_ms(pid) - began for pid, began in zip(self.pids, before)]
-        with self.cpu_ms.get_lock():
-            self.cpu_ms.value = max(self.cpu_ms.value, *used)
+        with self.ms.get_lock():
+            self.ms[self.CPU] = max(self.ms[self.CPU], *used)
+            if wait > self.ms[self.LONGEST]:
+                self.ms[self.LONGEST], self.ms[self.STOLEN] = wait, stolen
+            if stolen == 0:
+                self.ms[self.UNPAUSED] = max(self.ms[self.UNPAUSED], wait)
         return result
+
+    def take_ms(self) -> List[float]:
+        with self.ms.get_lock():
+            taken, self.ms[:] = list(self.ms[:]), [0] * 4
+        return taken
 
 
 class Trial:
@@ -131,7 +152,7 @@ class Trial:
         workers = [spawn(lock_worker, self.cluster, server, self.locks) for server in SERVERS]
         wait_for(lambda: self.locks.values[0] >= 30, "the lock workers run")
         self.locks.take()
-        self.locks.cpu_ms.value = 0
+        self.locks.take_ms()
         first_round, began = self.election_round(), time.monotonic()
         problem = self.run_load()
         seconds, crashes = time.monotonic() - began, self.crashes()
@@ -140,12 +161,12 @@ class Trial:
         if not is_stopped:
             self.watch(0.2)  # a call that was still waiting is counted when it returns
         calls, errors, wait_ms = self.locks.take()
-        cpu_ms = self.locks.cpu_ms.value
+        cpu_ms, _, stolen, unpaused = self.locks.take_ms()
         errors += sum(not worker.is_alive() for worker in workers)
         self.end(workers)
-        print("| %s | %.0f | %d | %d | %.0f | %.0f | %s | %d | %s | %s |" % (
-            self.name, seconds, calls, errors, wait_ms, cpu_ms, elections, crashes,
-            ", ".join(map(str, self.peaks)), problem), flush=True)
+        print("| %s | %.0f | %d | %d | %.0f | %.0f | %.0f | %.0f | %s | %d | %s | %s |" % (
+            self.name, seconds, calls, errors, wait_ms, stolen, unpaused, cpu_ms, elections,
+            crashes, ", ".join(map(str, self.peaks)), problem), flush=True)
         return (not problem and calls > 0 and errors == 0 and wait_ms <= WAIT_MS_MAX and
                 elections == "0")
 
@@ -167,7 +188,7 @@ names = [name for name in names if name not in left_out]
 if not 0 < args.scale <= 1:
     parser.error("--scale must be above 0 and at most 1")
 begin(len(names) * (LOAD_SECONDS_MAX + 60))
-print("| load | seconds | lock calls | errors | longest, ms | loop CPU, ms | elections | crashes "
-      "| peak memory, MiB | note |")
-print("|---|--:|--:|--:|--:|--:|--:|--:|--:|---|", flush=True)
+print("| load | seconds | lock calls | errors | longest, ms | stolen, ms | longest unpaused, ms "
+      "| loop CPU, ms | elections | crashes | peak memory, MiB | note |")
+print("|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|---|", flush=True)
 sys.exit(0 if all([Trial(name).run() for name in names]) else 1)
