@@ -60,6 +60,7 @@ static void subjects_new(struct resolver *r)
     r->calls = calls_new();
     r->sessions = sessions_new();
     r->deployments = mem_zalloc(sizeof *r->deployments);
+    r->deployments->totals_max = RECIPE_TOTALS_MAX;
     r->acl_upgrade = mem_zalloc(sizeof *r->acl_upgrade);
     r->zookeeper = mem_zalloc(sizeof *r->zookeeper);
 }

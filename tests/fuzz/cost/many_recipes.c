@@ -4,6 +4,7 @@
 
 #include "core/machine/later.h"
 #include "core/machine/resolver/deployment/recipe_ownership.h"
+#include "core/machine/resolver/deployment/recipe_totals.h"
 #include "core/machine/script.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/recipe_steps.h"
@@ -97,6 +98,8 @@ void kept_recipes(struct client *c)
     traffic_allow(12 * (int64_t) STEP_WORK);
     for (uint32_t i = shape_amount(ROUNDS_MAX); i > 0 && traffic_has_budget(); i--) {
         snprintf(prefix, sizeof prefix, "app_k%x_", i);
+        if (oracles_library_pairs < RECIPE_TOTALS_MAX.pairs)
+            oracles_library_pairs += 60 * GROUP;
         change_group(c, prefix,
                      BYTES_LIT("for i = 1, 60 do pcall(require, ('l'):rep(60) .. i) end\n"
                                "return { n = 1 }"));

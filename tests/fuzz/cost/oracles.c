@@ -36,6 +36,7 @@ static const struct {
     [COUNTER_LOADED] = { "loaded data", "MiB", 192 * MIB, MIB },
 };
 
+uint32_t oracles_library_pairs;
 bool oracles_allow_server_output, oracles_expect_free_slots;
 uint32_t oracles_users;
 
@@ -297,7 +298,8 @@ void __wrap_conn_flushed(struct conn *c)
 
 void oracles_check_memory(uint32_t servers, int64_t retained, bool is_idle)
 {
-    enum { RULES_BYTES = 400 << 10 };
+    enum { RULES_BYTES = 400 << 10, PAIR_BYTES = 250 };
+    const int64_t pairs = (int64_t) oracles_library_pairs * PAIR_BYTES;
     const int64_t rules = (int64_t) oracles_users * (servers + 1) * RULES_BYTES;
     const int64_t limit =
         is_idle ? (int64_t) servers * IDLE_SERVER_BYTES
@@ -305,7 +307,7 @@ void oracles_check_memory(uint32_t servers, int64_t retained, bool is_idle)
                       (oracles_allow_server_output ? 2 * (int64_t) SERVICE_OUT_MAX : 0);
     char details[80];
 
-    if (retained <= scaled(limit + rules)) return;
+    if (retained <= scaled(limit + rules + pairs)) return;
     snprintf(details, sizeof details, "%" PRId64 " MiB on %u servers", retained / MIB,
              servers);
     report(is_idle ? "idle memory" : "retained memory", &stacks[COUNTER_HEAP], details);

@@ -20,6 +20,8 @@ void oracles_report(const char *oracle, const char *details);
 void oracles_report_here(const char *oracle, const char *details);
 /* Without per-user limits, many connections may fill the output limit of a whole server. */
 extern bool oracles_allow_server_output;
+/* The library names of an administrator's recipes, up to the cluster's limit. */
+extern uint32_t oracles_library_pairs;
 /* Each server keeps the compiled rules of this many users, and twice while it leads. */
 extern uint32_t oracles_users;
 /* `retained` is the heap without the clients and the simulated disks.

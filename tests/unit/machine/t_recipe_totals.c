@@ -1,12 +1,18 @@
 /* t_recipe_totals.c -- the cluster's limits on recipes that cost the leader memory. */
-#include "core/machine/resolver/deployment/recipe_totals.h"
+#include "core/machine/resolver/deployment/deployments.h"
 #include "tests/lib/recipes/trial_library.h"
 
+static const struct recipe_totals LOWERED = { .recipes = 600,
+                                              .schedules = 800,
+                                              .pairs = 4000 };
 static struct user_shares shares;
 
 static const char PLAIN[] = "return { n = 1 }";
 static const char SCHEDULED[] =
     "return { on = { { every = 86400000, run = '_f' } }, _f = function() end }";
+static const char TWICE_SCHEDULED[] = /* two functions */
+    "return { on = { { every = 86400000, run = '_f' }, { every = 3600000, run = '_f' },\n"
+    "  { every = 86400000, run = '_g' } }, _f = function() end, _g = function() end }";
 static const char DEPENDENT[] = "pcall(require, 'absent') return { n = 1 }";
 static const char GREEDY[] =
     "for i = 1, 40 do pcall(require, 'l' .. i) end return { n = 1 }";
@@ -30,6 +36,7 @@ static void fill(const char *source, unsigned count)
 static void check_limit(const char *source, unsigned count, const char *message)
 {
     begin();
+    t.resolver->deployments->totals_max = LOWERED;
     IS(put_source("plain", PLAIN), 0);
     fill(source, count);
     const size_t rejected = send_one(WANT_CREATE, RECIPES "new", source);
@@ -55,21 +62,36 @@ static void check_limit(const char *source, unsigned count, const char *message)
 
 static void recipes_with_an_on_table_are_limited(void)
 {
-    check_limit(SCHEDULED, TOTAL_RECIPES_MAX, "10000 recipes with an `on` table");
+    check_limit(SCHEDULED, LOWERED.recipes, "600 recipes with an `on` table");
 }
 
 static void recipes_that_use_require_are_limited(void)
 {
-    check_limit(DEPENDENT, TOTAL_RECIPES_MAX, "10000 recipes that use `require`");
+    check_limit(DEPENDENT, LOWERED.recipes, "600 recipes that use `require`");
 }
 
 static void library_names_are_limited(void)
 {
-    check_limit(GREEDY, TOTAL_PAIRS_MAX / 40, "160000 library names");
+    check_limit(GREEDY, LOWERED.pairs / 40, "4000 library names");
+}
+
+static void scheduled_functions_are_limited(void)
+{
+    check_limit(TWICE_SCHEDULED, LOWERED.schedules / 2, "800 scheduled functions");
+}
+
+static void loads_that_an_earlier_release_served_are_accepted(void)
+{
+    begin();
+    IS(put_source("plain", PLAIN), 0);
+    fill(formatted("pcall(require, 'absent') %s", TWICE_SCHEDULED), 30000);
+    end();
 }
 
 int main(void)
 {
+    TEST(scheduled_functions_are_limited);
+    TEST(loads_that_an_earlier_release_served_are_accepted);
     TEST(recipes_with_an_on_table_are_limited);
     TEST(recipes_that_use_require_are_limited);
     TEST(library_names_are_limited);

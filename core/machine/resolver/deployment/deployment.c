@@ -24,7 +24,7 @@ void deployments_clear(struct resolver *r)
     buf_fini(&r->deployments->recalling);
     buf_fini(&r->deployments->examined);
     buf_fini(&r->deployments->abortable);
-    *r->deployments = (struct deployments){ 0 };
+    *r->deployments = (struct deployments){ .totals_max = r->deployments->totals_max };
 }
 
 static void wants_scan(struct resolver *r, const struct request *q, struct deployment *d)
@@ -91,7 +91,7 @@ static int sources_change(struct resolver *r, struct deployment *d)
 
     if (code == 0) {
         code = dependents_update(r, &d->changed, &d->changed_set, d->unchecked, &d->why);
-        if (code == 0) code = recipe_totals_admit(r, &d->why);
+        if (code == 0) code = recipe_totals_admit(r, buf_bytes(&d->changed), &d->why);
         if (code == 0) code = migration_begin(r, buf_bytes(&d->changed), &d->why);
         code = dependents_end(r, code, &d->why);
     }

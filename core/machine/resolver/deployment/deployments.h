@@ -3,12 +3,14 @@
 #define CORE_MACHINE_RESOLVER_DEPLOYMENT_DEPLOYMENTS_H
 
 #include "core/machine/resolver/deployment/migration_leads.h"
+#include "core/machine/resolver/deployment/recipe_totals.h"
 #include "core/machine/resolver/sessions/sessions.h"
 
 struct deployments {
     struct dependents *dependents; /* NULL until a put needs the index */
     /* Of the request at hand: the name and then the libraries of each recipe that it affects. */
     struct buf library_lists;
+    struct recipe_totals totals_max; /* tests lower it */
     struct leads leads;
     bool behind;          /* the latest tick left migrations work to do */
     struct buf recalling; /* the leads that wait for a recall, as buf_put_bytes() */

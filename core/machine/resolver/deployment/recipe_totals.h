@@ -9,14 +9,20 @@
 
 #include "core/base/bytes.h"
 
-enum {
-    TOTAL_RECIPES_MAX = 10000, /* with an `on` table, and again with `require` */
-    TOTAL_PAIRS_MAX = 16 * TOTAL_RECIPES_MAX,
+struct recipe_totals {
+    uint32_t recipes; /* with an `on` table, and again with `require` */
+    uint32_t schedules, pairs;
 };
+
+/* 0.3.0 had no limits, so these lie where it began to suffer. A change of a library with 100,000
+ * dependents caused elections, and a new leader took over a second to load that many schedules.
+ * The pairs take 260 MiB. */
+#define RECIPE_TOTALS_MAX                                                                  \
+    ((struct recipe_totals){ .recipes = 100000, .schedules = 500000, .pairs = 1000000 })
 
 struct resolver;
 
-/* Call after dependents_update(). Returns 0, or an error with its text in `why`. */
-int recipe_totals_admit(struct resolver *r, struct buf *why);
+/* Call after dependents_update(), with its `names`. Returns 0, or an error with its text in `why`. */
+int recipe_totals_admit(struct resolver *r, struct bytes names, struct buf *why);
 
 #endif

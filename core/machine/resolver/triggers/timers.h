@@ -99,6 +99,8 @@ void timer_set_failures(struct resolver *r, struct timer *t, uint64_t failures, 
 
 /* Replaces the recipe's scheduled timers by those among these bindings. */
 void schedules_load(struct resolver *r, struct bytes recipe, struct bytes bindings);
+/* The number of timers that schedules_load() would make. */
+size_t schedules_count(struct bytes bindings);
 /* In the transaction of a put: deletes the records of the functions whose schedule changes. The
  * other functions keep their runs that are due. */
 int schedules_forget(struct resolver *r, struct bytes recipe, struct bytes old_bindings,

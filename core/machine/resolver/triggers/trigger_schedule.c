@@ -105,35 +105,41 @@ static uint64_t schedules_next_ms(const struct schedules *all, int64_t time_ms)
 
 /* --- loading and replacing --- */
 
-/* Returns true if `b` is the first schedule of its function. `before` holds the bindings
- * that precede `b`. */
-static bool is_first_schedule(const struct script_binding *b, struct bytes before)
+/* Stores each function that has a schedule once, and returns their number. */
+static size_t functions_of(struct bytes bindings, struct bytes *functions)
 {
-    struct script_binding earlier;
+    struct reader reader = reader_of(bindings);
+    struct script_binding b;
     struct schedule s;
+    size_t count = 0;
 
-    for (struct reader reader = reader_of(before);
-         script_binding_next(&reader, &earlier);) {
-        if (bytes_equal(earlier.function, b->function) && schedule_parse(&earlier, &s))
-            return false;
+    for (int i = 0; i < SCRIPT_BINDINGS_MAX && script_binding_next(&reader, &b); i++) {
+        size_t at = 0;
+
+        while (at < count && !bytes_equal(functions[at], b.function)) at++;
+        if (at == count && schedule_parse(&b, &s)) functions[count++] = b.function;
     }
-    return schedule_parse(b, &s);
+    return count;
+}
+
+size_t schedules_count(struct bytes bindings)
+{
+    struct bytes functions[SCRIPT_BINDINGS_MAX];
+
+    return functions_of(bindings, functions);
 }
 
 void schedules_load(struct resolver *r, struct bytes recipe, struct bytes bindings)
 {
-    struct reader reader = reader_of(bindings);
-    struct bytes before = bytes_of(bindings.ptr, 0);
-    struct script_binding b;
+    struct bytes functions[SCRIPT_BINDINGS_MAX];
+    const size_t count = functions_of(bindings, functions);
     struct timer *t;
 
     while ((t = timer_find(r, TIMER_SCHEDULED, recipe)) != NULL) timer_free(r, t);
-    for (int i = 0; i < SCRIPT_BINDINGS_MAX && script_binding_next(&reader, &b); i++) {
-        t = is_first_schedule(&b, before) ? timer_new(r, TIMER_SCHEDULED, recipe) : NULL;
-        before.len = bindings.len - reader_left(&reader);
-        if (t == NULL) continue;
-        timer_name_function(t, b.function);
-        schedules_of(bindings, b.function, &t->schedules);
+    for (size_t i = 0; i < count; i++) {
+        if ((t = timer_new(r, TIMER_SCHEDULED, recipe)) == NULL) return;
+        timer_name_function(t, functions[i]);
+        schedules_of(bindings, functions[i], &t->schedules);
     }
 }
 
@@ -179,15 +185,12 @@ static void record_keep_start(struct resolver *r, struct bytes recipe,
 static void records_keep_starts(struct resolver *r, struct bytes recipe,
                                 struct bytes old_bindings, struct bytes new_bindings)
 {
-    struct reader reader = reader_of(old_bindings);
-    struct bytes before = bytes_of(old_bindings.ptr, 0);
-    struct script_binding b;
+    struct bytes functions[SCRIPT_BINDINGS_MAX];
+    const size_t count = functions_of(old_bindings, functions);
 
-    for (int i = 0; i < SCRIPT_BINDINGS_MAX && script_binding_next(&reader, &b); i++) {
-        if (is_first_schedule(&b, before) &&
-            schedules_stay(b.function, old_bindings, new_bindings))
-            record_keep_start(r, recipe, b.function, old_bindings);
-        before.len = old_bindings.len - reader_left(&reader);
+    for (size_t i = 0; i < count; i++) {
+        if (schedules_stay(functions[i], old_bindings, new_bindings))
+            record_keep_start(r, recipe, functions[i], old_bindings);
     }
 }
 
