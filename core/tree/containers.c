@@ -106,6 +106,8 @@ struct cleanup {
     struct reader todo;
     struct buf left; /* the containers that did not fit */
     uint64_t examined, deleted, deleted_path_bytes;
+    uint64_t
+        began_us; /* by kv_took_us(), less the time of the transaction's earlier cleanups */
 };
 
 /* A resumed cleanup is no longer atomic, so it takes small steps that delay no other request. */
@@ -115,12 +117,19 @@ static bool step_is_full(const struct tx *t, const struct cleanup *c)
            c->deleted_path_bytes >= CONTAINER_STEP_PATHS_BYTES || tx_step_is_full(t);
 }
 
+static uint64_t reads_us(const struct tx *t, const struct cleanup *c)
+{
+    return kv_took_us(&t->over.view) - c->began_us;
+}
+
 /* The deletion may empty the parent, which must still fit into a record. */
 static bool has_room(const struct tx *t, const struct cleanup *c, struct bytes path)
 {
     const size_t reserved = reader_left(&c->todo) + c->left.len + CONTAINER_RECORDS_BYTES;
 
     if (t->resumes_cleanup && c->examined > 0 && step_is_full(t, c)) return false;
+    if (t->cleanup_ops >= CONTAINERS_ALWAYS && reads_us(t, c) >= CONTAINER_READS_US)
+        return false;
     return t->cleanup_ops < CONTAINERS_MAX &&
            c->deleted_path_bytes < CONTAINER_PATHS_BYTES && t->cost < TX_COST_MAX / 4 &&
            t->over.bytes < tx_held_bytes_max(t) &&
@@ -152,11 +161,13 @@ static uint64_t pause_after(const struct tx *t, const struct cleanup *c)
 void tx_finish(struct tx *t)
 {
     if (t->emptied.len == 0) return;
-    struct cleanup c = { .todo = reader_of(buf_bytes(&t->emptied)) };
+    struct cleanup c = { .todo = reader_of(buf_bytes(&t->emptied)),
+                         .began_us = kv_took_us(&t->over.view) - t->cleanup_us };
 
     while (reader_left(&c.todo) > 0) {
         delete_chain(t, &c, read_bytes(&c.todo, LONG_PATH_BYTES_MAX));
     }
+    t->cleanup_us = reads_us(t, &c);
     buf_clear(&t->emptied);
     if (c.left.len > 0) records_create(t, buf_bytes(&c.left), pause_after(t, &c));
     buf_fini(&c.left);

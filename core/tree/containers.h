@@ -18,6 +18,9 @@ enum {
     CONTAINER_PATHS_BYTES = 512
                             << 10, /* at which it stops: long paths are slow to delete */
     CONTAINER_STEP_PATHS_BYTES = 96 << 10, /* the same, when it continues from a record */
+    /* Nothing prefetches the ancestors, so their read time ends all but a small cleanup. */
+    CONTAINER_READS_US = 30000,
+    CONTAINERS_ALWAYS = 32,
     CONTAINER_STEP_PAUSE_MS = 25,
     CONTAINER_FIRST_PAUSE_MS = 100, /* after the atomic part, which can be much larger */
     DIRECTORY_STEP_PAUSE_MS = 200,  /* nobody waits for an idle directory */

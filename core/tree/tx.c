@@ -23,6 +23,7 @@ void tx_init(struct tx *t, struct kv_view *below, uint64_t seed)
     *t = (struct tx){ 0 };
     kv_overlay_init(&t->over, below, seed);
     t->loaded_before = kv_loaded_bytes(&t->over.view);
+    t->waited_before_us = kv_waited_us(&t->over.view);
     t->seeks_before_us = kv_slow_seeks_us(&t->over.view);
 }
 
@@ -53,6 +54,7 @@ void tx_reset(struct tx *t)
     t->overdraft = OVERDRAFT_NONE;
     t->ops_count = t->ops_max = t->subtree_ops = t->cleanup_ops = t->level = 0;
     t->last_large = t->held_around = 0;
+    t->cleanup_us = 0;
     t->zxid = t->session = t->clock_ms = t->clock_lag_ms = t->cost = 0;
     t->time_ms = 0;
     t->tally = (struct tree_tally){ 0 };
@@ -60,6 +62,7 @@ void tx_reset(struct tx *t)
     t->full = t->is_overdrawn = t->flush_is_behind = t->resumes_cleanup = false;
     t->rewritten_bytes = t->reserve_bytes = 0;
     t->loaded_before = kv_loaded_bytes(&t->over.view);
+    t->waited_before_us = kv_waited_us(&t->over.view);
     t->seeks_before_us = kv_slow_seeks_us(&t->over.view);
     t->over.marks_passed = 0;
     t->work = NULL;

@@ -76,6 +76,8 @@ struct tx {
     bool is_overdrawn; /* with `full`: its user has used up the overdraft */
     uint64_t loaded_before; /* kv_loaded_bytes() at its start */
     uint64_t seeks_before_us; /* likewise kv_slow_seeks_us() */
+    uint64_t waited_before_us; /* likewise kv_waited_us() */
+    uint64_t cleanup_us;      /* that the reads of tx_finish() have taken */
     uint64_t nodes_before, bytes_before; /* with `full`: the tally when the transaction began */
     uint32_t subtree_ops;    /* of ops_count: what whole subtrees took, bounded by itself */
     uint32_t cleanup_ops;    /* not in ops_count: emptied containers and reclaimed nodes */

@@ -76,10 +76,14 @@ int tx_check_cost(struct tx *t, uint64_t cost)
 }
 
 /* The bytes from the database count too, in case a loop has not charged for what it only reads.
- * A slow seek can repeat in every step, so it ends only a step that has made progress. */
+ * A slow seek can repeat in every step, so it ends only a step that has made progress. What the
+ * disk has delivered stays cached, so long waits end any step. */
 bool tx_step_is_full(const struct tx *t)
 {
-    return t->cost >= TX_STEP_COST_MAX || t->over.bytes >= tx_held_bytes_max(t) / 4 ||
+    const uint64_t waited_us = kv_waited_us(&t->over.view) - t->waited_before_us;
+
+    return waited_us >= (t->ops.len > 0 ? 1u : 4u) * TX_STEP_WAIT_US_MAX ||
+           t->cost >= TX_STEP_COST_MAX || t->over.bytes >= tx_held_bytes_max(t) / 4 ||
            kv_loaded_bytes(&t->over.view) - t->loaded_before >= TX_HELD_BYTES_MAX ||
            (t->ops.len > 0 && tx_slow_seeks_us(t) >= TX_SLOW_SEEKS_US_MAX / 16);
 }

@@ -26,6 +26,7 @@ enum {
     UNAPPLIED_COST_MAX = TX_COST_MAX / 4,
     TX_LOADED_BYTES_MAX = 128 << 20, /* of deleted, replaced or checked nodes: as much */
     TX_STEP_COST_MAX = 72 << 20,     /* of one step of resumable work */
+    TX_STEP_WAIT_US_MAX = 10000,     /* for the disk, in such a step */
     TX_HELD_BYTES_MAX = 32 << 20, /* changed cells; every server holds them until a flush */
     /* The reserve of a full disk must take the flush, so only one large change may await it. */
     TX_HELD_BYTES_FULL_MAX = 4 << 20,

@@ -22,6 +22,7 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->ops_count = t->subtree_ops =
         around->subtree_ops; /* these have a bound of their own */
     t->cleanup_ops = around->cleanup_ops;
+    t->cleanup_us = around->cleanup_us;
     t->zxid = around->zxid;
     t->time_ms = around->time_ms;
     t->clock_ms = around->clock_ms;
@@ -40,6 +41,7 @@ void tx_begin_inside(struct tx *t, struct tx *around)
     t->work = around->work;
     t->cost = around->cost;
     t->held_around = around->held_around + around->over.bytes;
+    t->waited_before_us = around->waited_before_us;
     t->seeks_before_us = around->seeks_before_us;
     t->prefetches = around->prefetches;
     t->session = around->session;
@@ -77,6 +79,7 @@ int tx_join(struct tx *around, struct tx *t)
     around->ops_count += t->ops_count - around->subtree_ops;
     around->subtree_ops = t->subtree_ops;
     around->cleanup_ops = t->cleanup_ops;
+    around->cleanup_us = t->cleanup_us;
     around->tally = t->tally;
     around->cost = t->cost;
     around->rewritten_bytes = t->rewritten_bytes;

@@ -1,7 +1,7 @@
 /* t_io_budget.c -- on a cold disk, work yields to other requests and still produces the same
  * result.
  *
- * Method: tests/lib/machine/resolver_rig.h with real recipes. Each read uses up an attempt's
+ * Method: tests/lib/machine/cold_rig.h. Each read uses up an attempt's
  * whole budget, so work yields wherever it can. The result is compared with that of the same
  * work on a state in memory. */
 #include "core/base/errors.h"
@@ -10,11 +10,8 @@
 #include "core/machine/query.h"
 #include "core/rpc/rpc.h"
 #include "core/session/session.h"
-#include "lua/host/host.h"
-#include "tests/lib/machine/resolver_rig.h"
-#include "tests/lib/tap.h"
+#include "tests/lib/machine/cold_rig.h"
 
-enum { TREE = 40, TRIES_MAX = 1000, TICK_MS = 10 };
 /* An attempt may finish its current op, which reads a node, its parent and a few other entries. */
 enum { READS_MAX = 8 };
 
@@ -22,100 +19,6 @@ enum { READS_MAX = 8 };
     "local function sum(tx) local n = 0 "                                                  \
     "for _, data in tx:each('/tree') do n = n + #data end tx:set('/sum', tostring(n)) "    \
     "end "
-
-static const struct rig_id nobody;
-static struct rig rig;
-static struct lua_host *host;
-static uint64_t session;
-static uint64_t longest_us; /* the longest wait of one step */
-
-static void begin(const char *source)
-{
-    char path[32];
-
-    host = host_new((struct sandbox_budget){ SCRIPT_MEMORY_MAX, SCRIPT_FUEL_MAX, 0 });
-    rig_init_with(&rig, 1, host_scripts(host));
-    for (int i = 0; i < TREE; i++) {
-        snprintf(path, sizeof path, "/tree/%02d", i);
-        rig_create(&rig, nobody, path, TX_PARENTS);
-        rig_set(&rig, nobody, path, "x");
-    }
-    rig_create(&rig, nobody, "/sum", 0);
-    rig_create(&rig, nobody, "/bell", 0);
-    const uint64_t put = rig_want(&rig, nobody,
-                                  &(struct want){ .kind = WANT_CREATE,
-                                                  .flags = TX_PARENTS,
-                                                  .path = BYTES_LIT("/tidelock/recipes/r"),
-                                                  .data = bytes_str(source) });
-    session = rig_open(&rig);
-    IS(rig_answer(&rig, put)->code, 0);
-    longest_us = 0;
-}
-
-static void end(void)
-{
-    machine_check(&rig.machine);
-    rig_fini(&rig);
-    host_free(host);
-}
-
-static void note_wait(uint64_t before_us)
-{
-    const uint64_t waited_us = rig.disk.far.waited_us - before_us;
-
-    if (waited_us > longest_us) longest_us = waited_us;
-}
-
-/* Runs one iteration and one tick, and applies their batches. */
-static void step(void)
-{
-    const uint64_t before_us = rig.disk.far.waited_us;
-
-    (void) resolver_prefetch_subtree(rig.resolver);
-    rig_pass(&rig, TICK_MS);
-    note_wait(before_us);
-    while (rig_take(&rig)) rig_apply(&rig);
-}
-
-/* Retries as a replica does, and returns the tag of the last attempt. */
-static uint64_t insist(const struct request *q)
-{
-    uint64_t tag;
-
-    rig.patient = true;
-    rig.tries = 0;
-    do {
-        const uint64_t before_us = rig.disk.far.waited_us;
-
-        resolver_turn(rig.resolver);
-        tag = rig_submit(&rig, q);
-        note_wait(before_us);
-        step();
-    } while (rig.code == ERR_PENDING && ++rig.tries < TRIES_MAX);
-    rig.patient = false;
-    return tag;
-}
-
-static uint64_t call(void)
-{
-    return insist(&(struct request){ .kind = REQUEST_CALL,
-                                     .session = session,
-                                     .seq = 1,
-                                     .recipe = BYTES_LIT("r"),
-                                     .function = BYTES_LIT("f"),
-                                     .args = BYTES_LIT("\xc0") });
-}
-
-static uint64_t write_one(const struct want *w)
-{
-    struct buf wants = { 0 };
-
-    want_encode(&wants, w);
-    const uint64_t tag = insist(&(struct request){
-        .kind = REQUEST_WRITE, .wants_count = 1, .wants = buf_bytes(&wants) });
-    buf_fini(&wants);
-    return tag;
-}
 
 static bool is_summed(void)
 {
@@ -438,13 +341,6 @@ static void a_call_may_delete_more_trees_than_are_surveyed_at_a_time(void)
     "_m = function(tx, e) local names = tx:children('/tree', e.at, 10) "                   \
     "for _, n in ipairs(names) do tx:set('/tree/' .. n, tx:get('/tree/' .. n) .. 'y') "    \
     "end if #names == 0 then " LAST " end return names[#names] end }"
-
-static bool exists(const char *path)
-{
-    struct node n;
-
-    return node_read(&rig.twin_store.view, bytes_str(path), &n);
-}
 
 static void migrate_on_cold_disk(const char *source, const char *expected)
 {

@@ -15,6 +15,7 @@ enum {
     READ_BYTES = 4096, /* of a node's data count as one more read */
     NAMES_MAX = 1000, /* of watches_would_wake() */
     SLEEP_READS_MAX = 4096, /* of one wake-up, to find the calls that need no run */
+    SLEEP_READS_US = 10000, /* those reads cannot yield, unlike a run */
     /* Waking a call frees all its watches. One wake-up does that for any number of calls with few
      * paths, but for only so many bytes of the others. Its paths then wake their remaining calls later. */
     FEW_PATHS = 4,
@@ -330,6 +331,9 @@ static void woken_to_ready(struct resolver *r)
     size_t reads = 0;
 
     if (r->calls->woken_count == 0) return;
+    const struct kv_view *v = &r->pending.view;
+    const uint64_t began_us = kv_took_us(v);
+
     r->fuel += r->calls->woken_count * WAKE_FUEL;
     qsort(r->calls->woken, r->calls->woken_count, sizeof *r->calls->woken, compare_order);
     for (size_t i = 0; i < r->calls->woken_count; i++) {
@@ -337,9 +341,10 @@ static void woken_to_ready(struct resolver *r)
 
         c->woken = false;
         watches_drop(r, c);
-        if (!sleeps_on(r, c, &reads)) call_ready(r, c);
+        if (kv_took_us(v) - began_us >= SLEEP_READS_US || !sleeps_on(r, c, &reads))
+            call_ready(r, c);
     }
-    r->fuel += reads * READ_FUEL;
+    r->fuel += reads * READ_FUEL + (kv_took_us(v) - began_us) * FUEL_OF_A_US;
     r->calls->woken_count = 0;
 }
 
