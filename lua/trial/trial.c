@@ -102,8 +102,9 @@ static void tell_time(struct trial *t)
 static bool run_round(struct trial *t)
 {
     resolver_turn(t->resolver);
+    (void) resolver_prefetch_subtree(t->resolver);
     resolver_tick(t->resolver, t->now);
-    return take(t);
+    return take(t) || resolver_prefetch_subtrees(t->resolver);
 }
 
 /* Runs two more rounds to find the functions that are still active. */

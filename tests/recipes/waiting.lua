@@ -24,6 +24,11 @@ function waiting.gone(tx, paths)
   end
   return "gone"
 end
+function waiting.clear(tx, path)
+  if not tx:exists("/go") then return tx:wait("/go") end
+  tx:delete_tree(path)
+  return "cleared"
+end
 function waiting.nothing(tx, paths)
   return tx:wait_gone(table.unpack(paths))
 end

@@ -16,6 +16,14 @@ test("... also when it had waited under another leader", function(t)
   t:equal(t:children("/p"), {})
 end)
 
+test("a woken call finishes although it must prefetch a large subtree", function(t)
+  t:create("/large", "")
+  for i = 1, 1500 do t:create("/large/" .. i, "") end
+  local call <const> = t:session():start("waiting.clear", "/large")
+  t:create("/go", "1")
+  t:equal(call:value(), "cleared")
+end)
+
 test("a call past its time limit is cleaned up", function(t)
   local call <const> = t:session():start("waiting.wait", nil, 500)
   t:advance(499)
