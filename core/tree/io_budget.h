@@ -24,6 +24,8 @@ enum {
     IO_BUDGET_FREE_US = 100,
     IO_BUDGET_BYTES = 5 << 20,
     IO_BUDGET_BYTES_TRIES = 10,
+    /* Work that should rarely be repeated starts with this many tries, which give it 30 ms. */
+    IO_BUDGET_LONG_TRIES = 900,
 };
 
 struct io_budget {

@@ -451,8 +451,10 @@ static int submit(struct resolver *r, const struct resolver_request *request,
     a.ack = q.ack;
     a.by = who_asks(r, &q);
     const uint32_t asked_cpu_ms = quarantine_cpu_ms(r->quarantine);
+    const uint64_t waited_us = kv_waited_us(&r->pending.view);
     const struct paced_work work = pacing_of_request(r, &a, &q, patient); /* may compile rules */
 
+    r->fuel += (kv_waited_us(&r->pending.view) - waited_us) * FUEL_OF_A_US;
     r->cpu_ms += quarantine_cpu_ms(r->quarantine) - asked_cpu_ms;
     recalls_note_busy(r);
     if (patient && work.awaits_other_team) return ERR_PENDING; /* cleanups.c wakes it */
@@ -504,6 +506,7 @@ bool resolver_prefetch_subtree(struct resolver *r)
 
     r->gave_way = false;
     if (!resolver_awaits_apply(r)) cleanups_run(r); /* before their clients' later requests */
+    if (again) list_splice(&r->calls->ripe, &r->calls->ripe_resting);
     while (again && !list_empty(&r->calls->resting)) {
         struct parked_call *c = LIST_FIRST(&r->calls->resting, struct parked_call, by_ready);
 

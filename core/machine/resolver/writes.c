@@ -187,21 +187,6 @@ static int delete_tree_resolve(struct resolver *r, const struct want *w, struct 
     return code;
 }
 
-/* A held request cannot be put off while its subtree is counted in steps. */
-static int quota_resolve(struct resolver *r, const struct want *w)
-{
-    struct tx *t = &r->tx;
-    uint64_t nodes, bytes;
-
-    if (r->calls->runs_held && path_check(w->path) == 0 &&
-        permission_holds(t->who, PERMISSION_ADMIN, w->path) &&
-        !tx_count_subtree(t, w->path, STEP_NODES_MAX, &nodes, &bytes)) {
-        buf_printf(&t->why, "this request arrived out of order: send it again");
-        return ERR_BUSY;
-    }
-    return tx_quota(t, w->path, w->nodes_max, w->bytes_max);
-}
-
 static int alive_check(struct resolver *r, const struct want *w)
 {
     struct session s;
@@ -273,7 +258,7 @@ static int want_resolve(struct resolver *r, const struct want *w, struct done *d
     case WANT_COPY:
         return tx_copy(&r->tx, w->path, w->to, &done->nodes);
     case WANT_QUOTA:
-        return quota_resolve(r, w);
+        return tx_quota(&r->tx, w->path, w->nodes_max, w->bytes_max);
     case WANT_SEQUENCE:
         return tx_raise_sequence(&r->tx, w->path, w->token);
     case WANT_SET_ACL:

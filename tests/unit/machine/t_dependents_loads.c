@@ -2,6 +2,7 @@
 #include "tests/lib/recipes/trial_library.h"
 
 static uint64_t reads_of_attempt; /* the last one of send_within() */
+static uint32_t tries_max = 100;
 
 /* Submits the put as a server does, which retries what is put off. Returns the attempts. */
 static uint32_t send_within(const struct want *list, uint32_t count, uint64_t turn_fuel_max)
@@ -14,7 +15,7 @@ static uint32_t send_within(const struct want *list, uint32_t count, uint64_t tu
     q.wants = buf_bytes(&wants);
     request_encode(&request, &q);
     r.request = buf_bytes(&request);
-    for (; r.tries < 100; r.tries++) {
+    for (; r.tries < tries_max; r.tries++) {
         resolver_turn(t.resolver);
         const uint64_t reads_before = reads.count;
         const int code = resolver_try(t.resolver, &r, t.now);
@@ -347,9 +348,12 @@ static void a_put_that_arrived_out_of_order_does_not_load_all_dependents_at_once
     begin_with_slow_dependents();
     const size_t early = send_as(2, put);
 
+    t.rounds_max = 1;
     IS(answer(send_as(1, want(WANT_CREATE, "/first", "")))->code, 0);
-    IS(answer(early)->code, ERR_BUSY);
-    IS(answer(send_as(2, put))->code, 0);
+    OK(!trial_call_at(&t, early)->answered);
+    OK(resolver_fuel(t.resolver) < 2 * SCRIPT_FUEL_MAX);
+    trial_settle(&t);
+    IS(answer(early)->code, 0);
     STR(data(RECIPES "lib"), " " SLOW_LIBRARY);
     end();
 }
@@ -360,15 +364,14 @@ static void a_dependent_that_is_replaced_between_two_attempts_is_loaded_again(vo
         want(WANT_SET, RECIPES "lib", "for _ = 1, 300000 do end return { m = 1 }");
 
     begin_with_slow_dependents();
-    const size_t early = send_as(2, put);
-
-    IS(answer(send_as(1, want(WANT_CREATE, "/first", "")))->code, 0);
-    IS(answer(early)->code, ERR_BUSY);
+    tries_max = 1;
+    IS(send_patiently(&put, 1), 2); /* it was put off, and has not come again */
+    tries_max = 100;
     const struct want other =
         want(WANT_SET, RECIPES "a0", "return { require('lib').n + 1 }");
 
-    IS(answer(send_as(2, other))->code, 0);
-    OK(message_has(send_as(3, put), "no longer load: a0"));
+    IS(answer(send_as(1, other))->code, 0);
+    OK(message_has(send_as(2, put), "no longer load: a0"));
     end();
 }
 

@@ -1,5 +1,5 @@
-/* t_cold_cleanup.c -- work that cannot be repeated in a later attempt stops early on a cold disk,
- * and is finished afterwards. Method: tests/lib/machine/cold_rig.h. */
+/* t_cold_cleanup.c -- work that follows a request, or that had to wait, takes several iterations on a
+ * cold disk too. Method: tests/lib/machine/cold_rig.h. */
 #include "core/tree/containers.h"
 #include "tests/lib/machine/cold_rig.h"
 
@@ -135,8 +135,112 @@ static void a_migration_is_undone_in_steps(void)
     end();
 }
 
+#define COUNTS                                                                             \
+    "local function count(tx) local n = 0 "                                                \
+    "for i = 0, 999 do n = n + (tx:exists('/n/' .. i) and 1 or 0) end "                    \
+    "tx:create('/counted' .. n) end "
+
+static void expect_count(void)
+{
+    for (int i = 0; i < TRIES_MAX && !exists("/counted1000"); i++) step();
+    OK(exists("/counted1000"));
+    OK(longest_us <= WAIT_US_MAX);
+}
+
+static void a_request_that_arrived_out_of_order_gives_way_and_stays_in_order(void)
+{
+    struct request q = { .kind = REQUEST_CALL,
+                         .recipe = BYTES_LIT("r"),
+                         .args = BYTES_LIT("\xc0") };
+    uint64_t tags[3];
+
+    begin(COUNTS "return { first = function() end, second = count, "
+                 "third = function(tx) tx:set('/counted1000', '') end }");
+    create_nodes();
+    rig_chill(&rig, READ_US);
+    q.session = session;
+    for (q.seq = 3; q.seq > 0; q.seq--) {
+        q.function = bytes_str((const char *[]){ "first", "second", "third" }[q.seq - 1]);
+        tags[q.seq - 1] = insist(&q);
+    }
+    expect_count();
+    step();
+    for (int i = 0; i < 3; i++) IS(rig_answer(&rig, tags[i])->code, 0);
+    end();
+}
+
+static void the_cancel_of_a_failed_call_gives_way_and_no_request_overtakes_it(void)
+{
+    begin(COUNTS "return { cancel = count, f = function(tx) "
+                 "if tx:exists('/bell') then return tx:wait() end error('no') end }");
+    create_nodes();
+    const uint64_t tag = call();
+
+    rig_chill(&rig, READ_US);
+    write_one(
+        &(struct want){ .kind = WANT_DELETE, .path = BYTES_LIT("/bell"), .version = -1 });
+    IS(rig_answer(&rig, tag)->code, ERR_SCRIPT_FAILED);
+    for (int i = 0; i < TRIES_MAX && !exists("/counted1000"); i++) {
+        OK(!resolver_room(rig.resolver));
+        step();
+    }
+    expect_count();
+    end();
+}
+
+#define MIGRATES                                                                           \
+    "{ version = 2, migrate = '_m' } }, "                                                  \
+    "_m = function(tx, e) if not tx:exists('/go') then return (e.at or 0) + 1 end end }"
+
+static void migrate_to(const char *source)
+{
+    const struct want put = { .kind = WANT_SET,
+                              .path = BYTES_LIT("/tidelock/recipes/r"),
+                              .data = bytes_str(source),
+                              .version = -1 };
+
+    IS(rig_answer(&rig, write_one(&put))->code, 0);
+}
+
+static void finish_migration_on_cold_disk(void)
+{
+    for (int i = 0; i < 5; i++) step();
+    OK(!exists("/counted1000"));
+    rig_chill(&rig, READ_US);
+    write_one(&(struct want){ .kind = WANT_CREATE, .path = BYTES_LIT("/go") });
+    expect_count();
+}
+
+static void a_trigger_that_a_migration_has_deferred_gives_way(void)
+{
+    begin(PLAIN);
+    create_nodes();
+    write_one(&(struct want){
+        .kind = WANT_CREATE_AS, .path = BYTES_LIT("/bell/t"), .ttl_ms = 4 * TICK_MS });
+    migrate_to(COUNTS
+               "return { _f = count, on = { { path = '/bell/*', react = '_f' }, " MIGRATES);
+    finish_migration_on_cold_disk();
+    end();
+}
+
+static void a_cancel_that_a_migration_has_deferred_gives_way(void)
+{
+    begin(COUNTS "return { cancel = count, f = function(tx) return tx:wait('/none') end }");
+    create_nodes();
+    call();
+    migrate_to(COUNTS "return { cancel = count, f = count, on = { " MIGRATES);
+    insist(
+        &(struct request){ .kind = REQUEST_CANCEL, .session = session, .target_seq = 1 });
+    finish_migration_on_cold_disk();
+    end();
+}
+
 int main(void)
 {
+    TEST(a_request_that_arrived_out_of_order_gives_way_and_stays_in_order);
+    TEST(the_cancel_of_a_failed_call_gives_way_and_no_request_overtakes_it);
+    TEST(a_trigger_that_a_migration_has_deferred_gives_way);
+    TEST(a_cancel_that_a_migration_has_deferred_gives_way);
     TEST(emptied_containers_are_deleted_in_steps);
     TEST(a_few_containers_go_with_their_last_child_however_slow_the_disk);
     TEST(calls_that_wait_for_further_nodes_do_not_load_them_at_once);

@@ -221,7 +221,7 @@ static bool run_cancel(struct resolver *r, const struct parked_call *c, const st
 }
 
 /* When a cancellation may continue in a later turn. Each value includes the one before it. */
-enum cancel_pause { PAUSES_NEVER, PAUSES_AFTER_SLOW_FAILURE, PAUSES_FOR_DISK };
+enum cancel_pause { PAUSES_NEVER, PAUSES_FOR_DISK, PAUSES_AFTER_SLOW_FAILURE };
 
 /* False: `cancel` gave way after waiting for the disk. The budget is its own, because an enclosing
  * try may have done something that cannot be repeated. */
@@ -231,7 +231,7 @@ static bool try_cancel(struct resolver *r, struct parked_call *c, const struct r
     struct io_budget budget = io_budget_of(&r->pending.view, c->tries);
 
     txn_begin(r, c->asker.session, CALL_OPS_MAX);
-    if (pauses == PAUSES_FOR_DISK) r->tx.io_budget = &budget;
+    if (pauses >= PAUSES_FOR_DISK) r->tx.io_budget = &budget;
     c->cancel_has_failed = !run_cancel(r, c, q) && !budget.gave_way;
     r->tx.io_budget = NULL;
     if (!r->trying) r->fuel += io_budget_cost_us(&budget) * FUEL_OF_A_US; /* else try_end() does */
@@ -248,7 +248,7 @@ static bool txn_begin_cancel(struct resolver *r, struct parked_call *c, const st
     const bool was_slow = quarantine_cpu_ms(r->quarantine) - began_cpu_ms >= TURN_CPU_MS_MAX;
 
     if (has_run && !c->cancel_has_failed) return true;
-    if (has_run && (!was_slow || pauses == PAUSES_NEVER)) {
+    if (has_run && (!was_slow || pauses < PAUSES_AFTER_SLOW_FAILURE)) {
         call_leave_queues(r, &c->asker);
         if (!was_slow) call_follow_leaving(r, &c->asker, q, began_cpu_ms);
         return true;
@@ -261,11 +261,11 @@ static bool txn_begin_cancel(struct resolver *r, struct parked_call *c, const st
 
 void call_run_deferred_cancel(struct resolver *r, const struct asker *a, struct bytes request)
 {
-    struct parked_call c = { .asker = *a, .request = request };
+    struct parked_call c = { .asker = *a, .request = request, .tries = r->io_budget.tries };
     struct request q;
 
     CHECK(request_decode(request, &q) == 0);
-    (void) txn_begin_cancel(r, &c, &q, PAUSES_NEVER);
+    if (!txn_begin_cancel(r, &c, &q, PAUSES_FOR_DISK)) r->io_budget.gave_way = true;
 }
 
 /* The run needed a recipe that is being migrated. Its writes are dropped, and the call waits for
@@ -301,12 +301,11 @@ static void cancel_undone(struct resolver *r, const struct request *q)
 /* What the earlier runs of a call left must not stay when a later one is refused: its module
  * cleans up, in a transaction of its own behind the refusal. */
 static enum cancel_outcome call_clean_up(struct resolver *r, struct parked_call *c,
-                                         const struct request *q, bool may_give_way)
+                                         const struct request *q)
 {
     const struct asker nobody = { 0 };
 
-    if (!txn_begin_cancel(r, c, q, may_give_way ? PAUSES_FOR_DISK : PAUSES_AFTER_SLOW_FAILURE))
-        return CANCEL_GAVE_WAY;
+    if (!txn_begin_cancel(r, c, q, PAUSES_AFTER_SLOW_FAILURE)) return CANCEL_GAVE_WAY;
     tx_finish(&r->tx);
     if (!txn_fits(r, 0)) cancel_undone(r, q);
     if (r->tx.ops.len == 0 || !txn_fits(r, 0)) return CANCEL_DONE;
@@ -315,13 +314,13 @@ static enum cancel_outcome call_clean_up(struct resolver *r, struct parked_call 
     return CANCEL_DONE;
 }
 
-enum cancel_outcome call_orphan_cancel(struct resolver *r, struct list *orphans, bool may_give_way)
+enum cancel_outcome call_orphan_cancel(struct resolver *r, struct list *orphans)
 {
     struct parked_call *c = LIST_FIRST(orphans, struct parked_call, by_lane);
     struct request q;
 
     CHECK(request_decode(c->request, &q) == 0);
-    const enum cancel_outcome outcome = call_clean_up(r, c, &q, may_give_way);
+    const enum cancel_outcome outcome = call_clean_up(r, c, &q);
 
     if (outcome == CANCEL_DONE) call_orphan_drop(r, orphans);
     return outcome;
@@ -337,6 +336,7 @@ static void cleanup_defer(struct resolver *r, const struct parked_call *c)
     list_init(&one);
     copy->usage = c->usage;
     copy->account = c->account;
+    copy->tries = c->tries;
     copy->only_held = c->only_held;
     copy->cancel_has_failed = c->cancel_has_failed;
     call_orphan(r, copy, &one);
@@ -396,7 +396,8 @@ static int call_run(struct resolver *r, struct parked_call *c, const struct requ
         const bool was_slow = quarantine_cpu_ms(r->quarantine) - began_cpu_ms >= TURN_CPU_MS_MAX;
         const bool turn_is_over = !batch_has_room(r) || (was_slow && resolver_is_tired(r));
 
-        if (turn_is_over || call_clean_up(r, c, q, false) != CANCEL_DONE) cleanup_defer(r, c);
+        c->tries = IO_BUDGET_LONG_TRIES; /* a new leader would not run the cleanup */
+        if (turn_is_over || call_clean_up(r, c, q) != CANCEL_DONE) cleanup_defer(r, c);
     } else if (c->only_held && !r->out.held && !is_put_off(r)) {
         call_end_hold(r, c);
     }
@@ -474,7 +475,7 @@ static enum cancel_outcome call_withdraw(struct resolver *r, struct parked_call 
 
     CHECK(request_decode(c->request, &q) == 0);
     result.message = bytes_str(error_name(code));
-    if (!txn_begin_cancel(r, c, &q, may_give_way ? PAUSES_FOR_DISK : PAUSES_NEVER))
+    if (!txn_begin_cancel(r, c, &q, may_give_way ? PAUSES_AFTER_SLOW_FAILURE : PAUSES_NEVER))
         return CANCEL_GAVE_WAY;
     if (txn_awaits_recall(r)) return CANCEL_AWAITS_RECALL;
     watches_drop(r, c);

@@ -66,6 +66,7 @@ struct held_request {
     struct list by_ripe; /* linked once the one before it is resolved */
     struct list by_age;
     uint64_t since_ms;
+    uint32_t tries;           /* that were put off */
     struct user_usage *usage; /* charged for it; may be NULL */
     struct bytes request;
 };
@@ -91,6 +92,7 @@ struct calls {
     struct list ripe;           /* helds whose turn has come */
     struct list ripe_paused;    /* ripe held requests that wait for the next turn */
     struct list ripe_recalling; /* ripe held requests that were put off for a recall */
+    struct list ripe_resting;   /* ... or for the disk, or a subtree's prefetch */
     struct list helds;          /* all, the oldest first */
     /* Failed calls whose `cancel` is still to run, by `by_lane`: cleanups.c. */
     struct list cleanups, user_cleanups, cleanups_paused, cleanups_recalling;
@@ -101,7 +103,6 @@ struct calls {
     bool
         requests_go_first; /* no run_put_off() follows them until resolver_end_requests() */
     bool has_skipped_round;
-    bool runs_held; /* the current request was held, so it cannot be put off */
     struct list
         unanswered; /* of struct also: their session has ended, and the batch was full */
     struct parked_call **woken;
@@ -174,8 +175,7 @@ enum cancel_outcome {
     CANCEL_GAVE_WAY /* io_budget.h */
 };
 /* Runs the `cancel` of the first orphan, and drops that orphan if the outcome is CANCEL_DONE. */
-enum cancel_outcome call_orphan_cancel(struct resolver *r, struct list *orphans,
-                                       bool may_give_way);
+enum cancel_outcome call_orphan_cancel(struct resolver *r, struct list *orphans);
 
 /* queue_entries.c: begins a transaction that takes the call out of its wait queues, without triggers. */
 void call_leave_queues(struct resolver *r, const struct asker *a);

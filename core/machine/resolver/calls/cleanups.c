@@ -1,7 +1,7 @@
 /* cleanups.c -- the `cancel` functions of failed calls that could not run right after the error.
  *
- * The client has its error already, and its retry must not overtake the cleanup. So a cleanup never
- * gives way to the disk, and its user's requests wait for it (txn/pacing.c). Cleanups without a user
+ * The client has its error already, and its retry must not overtake the cleanup. So its user's
+ * requests wait for it (txn/pacing.c), also while it gives way to the disk. Cleanups without a user
  * run before all requests. Only one that waits for a recall lets requests pass. A cleanup in another
  * team's recipe holds only the user's calls of other teams' recipes. */
 #include "core/machine/resolver/calls/calls.h"
@@ -39,7 +39,7 @@ static void run_first(struct resolver *r, struct list *queue)
 
     list_init(&one);
     take_first(queue, &one);
-    if (call_orphan_cancel(r, &one, false) == CANCEL_AWAITS_RECALL)
+    if (call_orphan_cancel(r, &one) == CANCEL_AWAITS_RECALL)
         list_splice(&r->calls->cleanups_recalling, &one);
     cleanups_add(r, &one); /* unless it is done */
 }

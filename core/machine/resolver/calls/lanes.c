@@ -23,6 +23,7 @@ struct calls *calls_new(void)
     list_init(&all->ripe);
     list_init(&all->ripe_paused);
     list_init(&all->ripe_recalling);
+    list_init(&all->ripe_resting);
     list_init(&all->helds);
     list_init(&all->cleanups);
     list_init(&all->user_cleanups);
@@ -182,14 +183,6 @@ static void held_charge_to(struct resolver *r, struct held_request *h, struct us
     kept_add(r, h->usage, 1, h->request.len);
 }
 
-static void held_put_off(struct resolver *r, struct held_request *h, struct user_usage *usage)
-{
-    r->awaits_recall = false;
-    held_charge_to(r, h, usage);
-    held_insert(r, lane_make(r, h->asker.session), h);
-    list_push(&r->calls->ripe_recalling, &h->by_ripe);
-}
-
 static void held_run(struct resolver *r, struct held_request *h)
 {
     struct user_usage *const usage = h->usage;
@@ -204,11 +197,14 @@ static void held_run(struct resolver *r, struct held_request *h)
     lane_release(r, lane);
     held_charge_to(r, h, NULL); /* a call that waits is charged again */
     CHECK(request_decode(h->request, &q) == 0);
-    r->calls->runs_held = true;
+    try_begin(r, h->tries++);
     code = r->hooks->resolve(r, &h->asker, &q, h->request);
-    r->calls->runs_held = false;
-    if (r->awaits_recall) {
-        held_put_off(r, h, usage);
+    struct list *waiting = r->awaits_recall ? &r->calls->ripe_recalling : &r->calls->ripe_resting;
+
+    if (try_end(r)) {
+        held_charge_to(r, h, usage);
+        held_insert(r, lane_make(r, h->asker.session), h);
+        list_push(waiting, &h->by_ripe);
         return;
     }
     if (code != 0) txn_refuse_unstored(r, &h->asker, code, (struct bytes){ 0 });

@@ -60,7 +60,7 @@ bool dependents_out_of_time(struct resolver *r)
                                          ATTEMPT_CPU_MS_MAX));
 
     if (dependents_are_overdue(r)) return true;
-    if (r->tx.io_budget == NULL) return spent && r->calls->runs_held;
+    if (r->tx.io_budget == NULL) return false;
     if (spent) r->tx.io_budget->gave_way = true;
     return tx_gives_way(&r->tx);
 }

@@ -69,7 +69,7 @@ static void run_trigger(struct resolver *r, const struct migration *m, struct re
     if (code == 0 && (code = events_hear(&e, &r->tx)) != 0)
         script_undone(r, recipe, function);
     charge(r, m, recipe, fuel);
-    if (code == 0) return;
+    if (code == 0 || is_put_off(r)) return;
     txn_begin(r, 0, 0);
     if (r->out.held) migration_defer_trigger(r, &r->tx, first, &event);
 }
@@ -114,9 +114,14 @@ bool migration_run_deferred(struct resolver *r, const struct migration *m)
         buf_put_bytes_raw(&data, n.data);
         struct reader entry = reader_of(buf_bytes(&data));
 
-        txn_begin(r, 0, CALL_OPS_MAX);
+        try_begin(r, IO_BUDGET_LONG_TRIES + m->turn->pauses);
+        txn_begin_try(r, 0, CALL_OPS_MAX);
         if (read_u8(&entry) == DEFERRED_TRIGGER) run_trigger(r, m, &entry);
         else run_cancel(r, m, &entry);
+        if (try_end(r)) {
+            r->deployments->is_paused = true;
+            txn_begin(r, 0, 0);
+        }
         tx_finish(&r->tx);
         if (!txn_fits(r, MIGRATION_RECORDS_BYTES)) txn_begin(r, 0, 0);
         bookkeeping_delete(&r->tx, buf_bytes(&path));

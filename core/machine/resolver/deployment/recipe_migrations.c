@@ -7,6 +7,7 @@
 #include "core/machine/resolver/deployment/undo.h"
 #include "core/machine/resolver/txn/pacing.h"
 #include "core/tree/path.h"
+#include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"
 
 enum {
@@ -256,6 +257,7 @@ static bool delete_records(struct resolver *r, struct bytes name)
         CHECK(node_find(&r->pending.view, buf_bytes(&w.path), &n));
         fuel += DELETE_FUEL + n.data.len / DELETE_BYTES_PER_FUEL;
         bookkeeping_delete(&r->tx, buf_bytes(&w.path));
+        if (tx_step_is_full(&r->tx)) break;
     }
     tree_walk_fini(&w);
     buf_fini(&top);

@@ -442,7 +442,7 @@ static void search_locks_if_slow(struct ending *e)
 static void cancel_next(struct resolver *r, struct ending *e)
 {
     const uint64_t fuel = r->fuel;
-    const bool waits = call_orphan_cancel(r, &e->orphans, true) == CANCEL_AWAITS_RECALL;
+    const bool waits = call_orphan_cancel(r, &e->orphans) == CANCEL_AWAITS_RECALL;
 
     if (waits) e->from_ms = AFTER_RECALL;
     /* Another team's function can need a further recall in each attempt. */
