@@ -53,6 +53,7 @@ if(TIDELOCK_FUZZ_COST)
   target_link_options(${fuzzer} PRIVATE -no-pie LINKER:--wrap=check_failed,--wrap=txn_encode,--wrap=job_new,--wrap=job_free # cost/oracles.c
     LINKER:--wrap=conn_flushed # cost/oracles.c
     LINKER:--wrap=kv_delete,--wrap=kv_take,--wrap=kv_take_sized # cost/deletions.c
+    LINKER:--wrap=driver_read_ahead # cost/cold_reads.c
     LINKER:--wrap=node_read,--wrap=node_find # cost/counters.c
     LINKER:--wrap=memcpy,--wrap=memmove,--wrap=memset,--wrap=memcmp,--wrap=memchr,--wrap=hash_bytes,--wrap=hash_keyed) # cost/counters.c
 else()

@@ -212,6 +212,12 @@ bool __wrap_node_find(struct kv_view *v, struct bytes path, struct node *n)
     return count_node(__real_node_find(v, path, n), n);
 }
 
+void counters_add_disk_wait(int64_t us)
+{
+    counts[COUNTER_DISK_US] += us;
+    if (counts[COUNTER_DISK_US] / us % 61 == 0) sample(COUNTER_DISK_US);
+}
+
 /* --- libraries --- */
 
 static bool is_in_library(const ucontext_t *interrupted)

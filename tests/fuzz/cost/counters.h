@@ -18,6 +18,7 @@ enum counter {
     /* Bytes of the different large nodes that are read. Here they are in memory, but a real server
      * may have to load each from its database, even for its stat. */
     COUNTER_LOADED,
+    COUNTER_DISK_US, /* of cold_reads.h */
     COUNTER_COUNT,
 };
 
@@ -34,6 +35,7 @@ static inline int64_t counters_cpu_ns(void)
 void counters_start(void (*on_sample)(enum counter counter));
 void counters_stop(void);
 void counters_forget_loaded(void); /* the next read of each node counts again */
+void counters_add_disk_wait(int64_t us);
 
 extern const void *sampled_block; /* the allocation that caused the latest heap sample */
 bool counters_is_allocated(const void *sampled);

@@ -6,6 +6,7 @@
 #include "core/base/level.h"
 #include "core/machine/script.h"
 #include "core/tree/node.h"
+#include "tests/fuzz/cost/cold_reads.h"
 #include "tests/fuzz/cost/counters.h"
 #include "tests/fuzz/cost/crowd.h"
 #include "tests/fuzz/cost/neighbour.h"
@@ -115,6 +116,7 @@ static void expire_everything(void)
     oracles_set_activity("expiry", "");
     traffic_allow(EXPIRY_WORK);
     traffic_end();
+    cold_reads_chill();
     traffic_wait(IDLE_DIRECTORY_MS);
     for (uint32_t ms = 0; ms < SESSION_TIMEOUT_MAX_MS + SESSION_GRACE_MS; ms += 1000) {
         if (has_sessions()) traffic_wait(1000);
@@ -153,6 +155,7 @@ void input_run(uint64_t seed)
     struct node deployed;
 
     rng_init(&rng, hash_u64(seed, 0));
+    cold_reads_are_on = hash_u64(seed, 1) % 3 == 0;
     begin_choices();
     const uint32_t later_steps = one_in(2) ? 0 : 1 + choose(LATER_STEPS_MAX);
 

@@ -7,6 +7,7 @@
 
 #include "core/base/limits.h"
 #include "core/server/clients/service_state.h"
+#include "tests/fuzz/cost/cold_reads.h"
 #include "tests/fuzz/cost/counters.h"
 #include "tests/fuzz/cost/deletions.h"
 #include "tests/fuzz/cost/stacks.h"
@@ -34,6 +35,7 @@ static const struct {
     /* The server itself allows a request, or a user's events, 225 ms and one further step. */
     [COUNTER_LIBRARY_NS] = { "library time", "ms", 250000000, 1000000 },
     [COUNTER_LOADED] = { "loaded data", "MiB", 192 * MIB, MIB },
+    [COUNTER_DISK_US] = { "disk waits", "ms", 100000, 1000 },
 };
 
 uint32_t oracles_library_pairs;
@@ -182,12 +184,18 @@ static uint64_t cpu_ns(void)
 /* The service's time budgets run on this clock. */
 uint64_t uv_hrtime(void)
 {
-    return cpu_ns();
+    return cpu_ns() + 1000 * (uint64_t) counts[COUNTER_DISK_US];
+}
+
+static void state_created(struct kv_overlay *applied)
+{
+    deletions_watch(applied);
+    cold_reads_watch(applied);
 }
 
 const struct cluster_observer ORACLES = { event_begins,    event_ended,
                                           cpu_ns,          traffic_is_overdrawn,
-                                          &counters_clock, deletions_watch };
+                                          &counters_clock, state_created };
 
 /* --- transactions --- */
 

@@ -7,6 +7,7 @@
 #include "core/tree/path.h"
 #include "tests/fuzz/cost/acks.h"
 #include "tests/fuzz/cost/charges.h"
+#include "tests/fuzz/cost/cold_steps.h"
 #include "tests/fuzz/cost/crowd.h"
 #include "tests/fuzz/cost/expiries.h"
 #include "tests/fuzz/cost/followers.h"
@@ -387,6 +388,7 @@ const struct step STEPS[] = {
     { "chained migrations", chained_migrations, 2, 0 },
     { "expiry backlog", expiry_backlog, 0, 3 },
     { "crowd", crowd_requests, 10, 3 },
+    { "unnamed nodes", unnamed_nodes, 5, 1 },
     { "large rules", large_rules, 3, 2 },
     { "all users", all_users, 1, 1 },
     { "moving charges", moving_charges, 2, 2 },

@@ -2,6 +2,7 @@
 
 #include "core/jute/ops.h"
 #include "core/session/session.h"
+#include "tests/fuzz/cost/cold_reads.h"
 #include "tests/fuzz/cost/counters.h"
 #include "tests/fuzz/cost/oracles.h"
 
@@ -180,6 +181,7 @@ void traffic_deliver(struct client *c)
 
 void traffic_send(struct client *c)
 {
+    cold_reads_chill();
     traffic_deliver(c);
     settle();
 }
