@@ -31,7 +31,7 @@ static void on_committed(struct resolver *r, const struct txn *t)
 
 static void on_recalled(struct resolver *r)
 {
-    list_splice(&r->calls->ripe, &r->calls->ripe_recalling);
+    helds_resume(r, &r->calls->ripe_recalling);
     nodes_resume(r);
     cleanups_add(r, &r->calls->cleanups_recalling);
     endings_resume(r);
@@ -506,7 +506,7 @@ bool resolver_prefetch_subtree(struct resolver *r)
 
     r->gave_way = false;
     if (!resolver_awaits_apply(r)) cleanups_run(r); /* before their clients' later requests */
-    if (again) list_splice(&r->calls->ripe, &r->calls->ripe_resting);
+    if (again) helds_resume(r, &r->calls->ripe_resting);
     while (again && !list_empty(&r->calls->resting)) {
         struct parked_call *c = LIST_FIRST(&r->calls->resting, struct parked_call, by_ready);
 

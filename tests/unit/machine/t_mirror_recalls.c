@@ -238,6 +238,38 @@ static void no_lease_is_granted_until_a_delayed_writer_has_had_its_turn(void)
     end();
 }
 
+static void no_lease_is_granted_while_a_held_writer_waits_for_the_disk(void)
+{
+    enum { NODES = 20 };
+    struct want sets[NODES + 1];
+    char paths[NODES][16];
+    int passes = 0;
+
+    begin_enabled();
+    for (int i = 0; i <= NODES; i++) {
+        if (i < NODES) snprintf(paths[i], sizeof paths[i], "/n%d", i);
+        if (i < NODES) rig_create(&g, none, paths[i], 0);
+        sets[i] = (struct want){ .kind = WANT_SET,
+                                 .path = bytes_str(i < NODES ? paths[i] : "/m"),
+                                 .version = -1 };
+    }
+    lease();
+    const uint64_t held = rig_multi(&g, id(a, 2), sets, NODES + 1);
+
+    rig_create(&g, id(a, 1), "/first", 0);
+    rig_settle(&g);
+    g.patient = false;
+    rig_chill(&g, IO_BUDGET_US);
+    acknowledge();
+    for (; code(held) == UNANSWERED && passes < 2 * NODES; passes++) {
+        OK(!is_granted("/m"));
+        pass(MIRROR_QUIET_MS);
+    }
+    OK(passes > 3);
+    IS(code(held), 0);
+    end();
+}
+
 static void a_write_to_two_subtrees_keeps_both_until_it_runs(void)
 {
     const struct want both[] = { { .kind = WANT_CREATE, .path = BYTES_LIT("/m/x") },
@@ -478,6 +510,7 @@ int main(void)
     TEST(an_earlier_acknowledgement_does_not_end_a_recall);
     TEST(no_lease_is_granted_until_a_paused_expiry_has_had_its_turn);
     TEST(no_lease_is_granted_until_a_delayed_writer_has_had_its_turn);
+    TEST(no_lease_is_granted_while_a_held_writer_waits_for_the_disk);
     TEST(a_write_to_two_subtrees_keeps_both_until_it_runs);
     TEST(a_request_that_was_held_at_a_gap_waits);
     TEST(a_new_call_waits);

@@ -616,6 +616,32 @@ static void a_user_has_one_place_among_the_held_requests_that_can_run(void)
     end();
 }
 
+static void a_user_has_one_place_among_the_held_requests_that_were_put_off(void)
+{
+    enum { MANY = 5 };
+    const struct want creates[] = { { .kind = WANT_CREATE, .path = BYTES_LIT("/x") },
+                                    { .kind = WANT_CREATE, .path = BYTES_LIT("/y") },
+                                    { .kind = WANT_CREATE, .path = BYTES_LIT("/z") } };
+    const struct list *ripe;
+
+    begin_paced();
+    g.patient = false;
+    ripe = &g.resolver->calls->ripe;
+    for (int i = 0; i < MANY; i++) {
+        const uint64_t session = rig_open(&g);
+
+        rig_multi(&g, (struct rig_id){ session, 2 }, creates, 3);
+        rig_chill(&g, IO_BUDGET_US);
+        resolver_turn(g.resolver);
+        rig_create(&g, (struct rig_id){ session, 1 }, "/first-", TX_SEQUENTIAL);
+        rig_pass(&g, LONGEST_PAUSE_MS);
+    }
+    IS(g.resolver->calls->helds_count, MANY);
+    OK(list_empty(ripe) && resolver_prefetch_subtree(g.resolver));
+    OK(!list_empty(ripe) && ripe->next == ripe->prev);
+    end();
+}
+
 /* Returns when a node expires that is due at once. One of the turns, or all, are very long. */
 static uint64_t expiry_ms_after_long_turns(bool all_are_long)
 {
@@ -687,6 +713,7 @@ int main(void)
     TEST(an_expiry_that_takes_several_turns_gives_other_users_as_many);
     TEST(a_user_who_polls_does_not_keep_passing_another_users_backlog);
     TEST(a_user_has_one_place_among_the_held_requests_that_can_run);
+    TEST(a_user_has_one_place_among_the_held_requests_that_were_put_off);
     TEST(cheap_woken_calls_do_not_alternate_with_expensive_ones);
     TEST(results_that_an_acknowledgement_has_excepted_are_charged_when_dropped);
     TEST(cheap_steps_of_an_ending_session_do_not_alternate_with_expensive_ones);

@@ -1,5 +1,6 @@
 /* t_cold_cleanup.c -- work that follows a request, or that had to wait, takes several iterations on a
  * cold disk too. Method: tests/lib/machine/cold_rig.h. */
+#include "core/machine/resolver/deployment/deployments.h"
 #include "core/tree/containers.h"
 #include "tests/lib/machine/cold_rig.h"
 
@@ -188,6 +189,45 @@ static void the_cancel_of_a_failed_call_gives_way_and_no_request_overtakes_it(vo
     end();
 }
 
+static void a_resent_request_does_not_time_out_behind_its_slow_copy(void)
+{
+    begin(COUNTS "return { f = count }");
+    create_nodes();
+    const struct request second = { .kind = REQUEST_CALL,
+                                    .session = session,
+                                    .seq = 2,
+                                    .recipe = BYTES_LIT("r"),
+                                    .function = BYTES_LIT("f"),
+                                    .args = BYTES_LIT("\xc0") };
+    const uint64_t first_copy = rig_submit(&rig, &second),
+                   resent = rig_submit(&rig, &second);
+
+    rig_chill(&rig, READ_US);
+    rig_set(&rig, (struct rig_id){ session, 1 }, "/bell", "");
+    rig.now.now_ms += HELD_MS_MAX;
+    expect_count();
+    step();
+    IS(rig_answer(&rig, first_copy)->code, 0);
+    IS(rig_answer(&rig, resent)->code, 0);
+    end();
+}
+
+static void a_cancel_that_all_requests_await_ends_soon_although_no_read_is_cached(void)
+{
+    begin("return { f = function(tx) if tx:exists('/bell') then return tx:wait() end "
+          "error('no') end, "
+          "cancel = function(tx) for i = 1, 1000 do tx:exists('/' .. tx:now() .. '-' .. i) "
+          "end "
+          "tx:create('/cancelled') end }");
+    call();
+    rig_chill(&rig, READ_US);
+    write_one(
+        &(struct want){ .kind = WANT_DELETE, .path = BYTES_LIT("/bell"), .version = -1 });
+    for (int i = 0; i < 10; i++) step();
+    OK(exists("/cancelled"));
+    end();
+}
+
 #define MIGRATES                                                                           \
     "{ version = 2, migrate = '_m' } }, "                                                  \
     "_m = function(tx, e) if not tx:exists('/go') then return (e.at or 0) + 1 end end }"
@@ -235,8 +275,42 @@ static void a_cancel_that_a_migration_has_deferred_gives_way(void)
     end();
 }
 
+static void the_disk_waits_of_another_recipes_cancel_count_against_its_allowance(void)
+{
+    static const char other[] =
+        COUNTS "return { f = function(tx) return tx:wait('/none') end, "
+               "cancel = function(tx) tx:call('r.f') count(tx) end }";
+    struct leads *leads;
+
+    begin(PLAIN);
+    create_nodes();
+    write_one(&(struct want){ .kind = WANT_CREATE,
+                              .path = BYTES_LIT("/tidelock/recipes/o"),
+                              .data = BYTES_LIT(other) });
+    insist(&(struct request){ .kind = REQUEST_CALL,
+                              .session = session,
+                              .seq = 1,
+                              .recipe = BYTES_LIT("o"),
+                              .function = BYTES_LIT("f"),
+                              .args = BYTES_LIT("\xc0") });
+    migrate_to("return { f = function() end, on = { " MIGRATES);
+    insist(
+        &(struct request){ .kind = REQUEST_CANCEL, .session = session, .target_seq = 1 });
+    rig_chill(&rig, READ_US);
+    write_one(&(struct want){ .kind = WANT_CREATE, .path = BYTES_LIT("/go") });
+    for (int i = 0; i < 2; i++) step();
+    leads = &rig.resolver->deployments->leads;
+    OK(leads->by_name.count == 1 &&
+       leads_first(leads)->indirect_fuel >= 300 * READ_US * FUEL_OF_A_US);
+    expect_count();
+    end();
+}
+
 int main(void)
 {
+    TEST(a_resent_request_does_not_time_out_behind_its_slow_copy);
+    TEST(a_cancel_that_all_requests_await_ends_soon_although_no_read_is_cached);
+    TEST(the_disk_waits_of_another_recipes_cancel_count_against_its_allowance);
     TEST(a_request_that_arrived_out_of_order_gives_way_and_stays_in_order);
     TEST(the_cancel_of_a_failed_call_gives_way_and_no_request_overtakes_it);
     TEST(a_trigger_that_a_migration_has_deferred_gives_way);

@@ -134,6 +134,7 @@ void lanes_clear(struct resolver *r);
 int held_add(struct resolver *r, const struct asker *a, struct bytes request);
 void held_ripen(struct resolver *r, uint64_t session);
 void held_run_first(struct resolver *r);
+void helds_resume(struct resolver *r, struct list *put_off); /* they are ripe again */
 /* Those that have waited too long for the one before them are to be sent again. */
 void helds_time_out(struct resolver *r);
 

@@ -41,6 +41,9 @@ static void run_first(struct resolver *r, struct list *queue)
     take_first(queue, &one);
     if (call_orphan_cancel(r, &one) == CANCEL_AWAITS_RECALL)
         list_splice(&r->calls->cleanups_recalling, &one);
+    /* All requests wait for this one, also if it reads other nodes in each attempt. */
+    if (!list_empty(&one) && first_of(&one)->account == NULL)
+        first_of(&one)->tries += IO_BUDGET_LONG_TRIES;
     cleanups_add(r, &one); /* unless it is done */
 }
 

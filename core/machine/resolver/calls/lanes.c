@@ -199,12 +199,14 @@ static void held_run(struct resolver *r, struct held_request *h)
     CHECK(request_decode(h->request, &q) == 0);
     try_begin(r, h->tries++);
     code = r->hooks->resolve(r, &h->asker, &q, h->request);
-    struct list *waiting = r->awaits_recall ? &r->calls->ripe_recalling : &r->calls->ripe_resting;
+    const bool awaits_recall = r->awaits_recall, put_off = try_end(r);
 
-    if (try_end(r)) {
+    recalls_after_turn(r, (struct writer_id){ .origin = h->asker.origin, .number = h->asker.tag },
+                       put_off, awaits_recall);
+    if (put_off) {
         held_charge_to(r, h, usage);
-        held_insert(r, lane_make(r, h->asker.session), h);
-        list_push(waiting, &h->by_ripe);
+        list_push(lane_make(r, h->asker.session)->helds.next, &h->by_lane); /* first again */
+        list_push(awaits_recall ? &r->calls->ripe_recalling : &r->calls->ripe_resting, &h->by_ripe);
         return;
     }
     if (code != 0) txn_refuse_unstored(r, &h->asker, code, (struct bytes){ 0 });
@@ -213,11 +215,22 @@ static void held_run(struct resolver *r, struct held_request *h)
     held_drop(r, h);
 }
 
+void helds_resume(struct resolver *r, struct list *put_off)
+{
+    while (!list_empty(put_off)) {
+        struct held_request *h = LIST_FIRST(put_off, struct held_request, by_ripe);
+
+        list_remove(&h->by_ripe);
+        user_turns_push(turns_of(h), &r->calls->ripe, &h->by_ripe);
+    }
+}
+
 void held_run_first(struct resolver *r)
 {
     struct held_request *h = LIST_FIRST(&r->calls->ripe, struct held_request, by_ripe);
     const struct paced_work work = pacing_of_held(r, h->usage, h->request);
 
+    recalls_note_busy(r);
     if (pacing_pauses(r, &work)) {
         list_remove(&h->by_ripe);
         list_push(&r->calls->ripe_paused, &h->by_ripe);

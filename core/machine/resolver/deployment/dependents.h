@@ -6,8 +6,7 @@
  *
  * Loading stale recipes or many dependents takes longer than one loop iteration may. The
  * request is then put off like one that waits for the disk (core/tree/io_budget.h), and the next
- * attempt continues with the results so far. A request that was held for its session's order cannot
- * be put off, so it fails with `busy`, and the client's retry continues. */
+ * attempt continues with the results so far. */
 #ifndef CORE_MACHINE_RESOLVER_DEPENDENTS_H
 #define CORE_MACHINE_RESOLVER_DEPENDENTS_H
 
