@@ -217,15 +217,23 @@ static void read_take(struct conn *c, ssize_t got, const uv_buf_t *buf)
         spend_on_records(c, tls_accept_records(&c->tls_accept) - records);
 }
 
+/* The clock of the early reads: CPU time and disk waits, such as those for a user's key and rules. */
+static uint32_t input_clock_ms(struct service *s)
+{
+    const uint64_t waited_us = s->driver == NULL ? 0 : kv_waited_us(driver_view(s->driver));
+
+    return meter_cpu_ms(&s->meter) + (uint32_t) (waited_us / 1000);
+}
+
 static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
 {
     struct conn *c = stream->data;
-    const uint32_t began_ms = meter_cpu_ms(&c->service->meter);
+    const uint32_t began_ms = input_clock_ms(c->service);
 
     read_take(c, got, buf);
-    const uint32_t cpu_ms = meter_cpu_ms(&c->service->meter) - began_ms;
+    const uint32_t took_ms = input_clock_ms(c->service) - began_ms;
 
-    if (cpu_ms > 0) load_charge_input(c->service, buf->len, cpu_ms);
+    if (took_ms > 0) load_charge_input(c->service, buf->len, took_ms);
 }
 
 static void on_heard(void *ctx, struct bytes said)

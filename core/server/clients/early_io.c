@@ -19,9 +19,9 @@ static struct share *reads_cpu_of(struct service *s, size_t bytes)
     return &s->loads.reads_cpu[bytes > LOAD_SMALL_BYTES];
 }
 
-void load_charge_input(struct service *s, size_t read_bytes, uint32_t cpu_ms)
+void load_charge_input(struct service *s, size_t read_bytes, uint32_t took_ms)
 {
-    share_overdraw(&s->shares, reads_cpu_of(s, read_bytes), cpu_ms);
+    share_overdraw(&s->shares, reads_cpu_of(s, read_bytes), took_ms);
 }
 
 static bool has_time_to_read(struct service *s, size_t bytes)

@@ -17,6 +17,6 @@ enum {
  * rounds, which one user's many connections can make long. Counts the read. */
 unsigned load_early_read_bytes(struct conn *c);
 /* After any read, with the size that it was allowed. */
-void load_charge_input(struct service *s, size_t read_bytes, uint32_t cpu_ms);
+void load_charge_input(struct service *s, size_t read_bytes, uint32_t took_ms);
 
 #endif
