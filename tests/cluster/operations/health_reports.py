@@ -228,7 +228,9 @@ def a_full_disk() -> None:
         file.write("f")
     try:
         during = metrics_when(is_full, tolerated=None)  # only its writes fill the disk
-        same(alerts(during), {"TidelockDiskIsFull", "TidelockNextFailureIsAnOutage"})
+        # The archive is on the same disk, and pauses if its write of each minute falls here.
+        paused = {"TidelockArchiveIsFailing"} if 1 in value(during, "archive_failing") else set()
+        same(alerts(during), {"TidelockDiskIsFull", "TidelockNextFailureIsAnOutage"} | paused)
         text = "disk of server %d is full" % (value(during, "disk_full").index(1) + 1)
         doctor_reports(2, text)
         assert "disks, clocks" not in cluster.cli("doctor", user="oncall")[1]
