@@ -174,15 +174,14 @@ def writes_that_arrived_out_of_order_end_the_leaders_turn_too():
 
 
 @rule
-def a_quota_that_arrived_out_of_order_does_not_count_a_large_subtree_at_once():
+def a_quota_that_arrived_out_of_order_waits_until_its_large_subtree_is_counted():
     with Secured(1).root() as c:
         c.call("multi", [["create", "/q/%d" % i, b"", {"parents": True}] for i in range(500)])
         session = c.call("session.open", timeout_ms=120000)["id"]
         c.send_raw(pack([0, 8, "quota.set", ["/q", {"nodes": 1000, "session": session, "seq": 2}]])
                    + pack([0, 9, "create", ["/first", b"", {"session": session, "seq": 1}]]))
         errors = {answer[1]: answer[2] for answer in (c.receive(), c.receive())}
-        same((errors[8]["name"], errors[9]), ("busy", None))
-        c.call("quota.set", "/q", nodes=1000, session=session, seq=2)
+        same(errors, {8: None, 9: None})
         same(c.call("quota.list")["quotas"][0]["nodes_used"], 501)
 
 
