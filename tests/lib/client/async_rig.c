@@ -192,7 +192,7 @@ void async_forget(void)
 
 void async_begin(void)
 {
-    close(fake_listen(async_dead_address, sizeof async_dead_address));
+    fake_dead_address(async_dead_address, sizeof async_dead_address);
     fake_server_start(async_address, sizeof async_address, answer);
 }
 

@@ -11,7 +11,7 @@ static int listener;
 static pthread_t thread;
 static fake_answer_fn answer_with;
 
-int fake_listen(char *address, size_t size)
+static int bind_any_port(char *address, size_t size)
 {
     struct sockaddr_in at = { .sin_family = AF_INET,
                               .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
@@ -19,10 +19,22 @@ int fake_listen(char *address, size_t size)
     int fd = socket(AF_INET, SOCK_STREAM, 0);
 
     bind(fd, (struct sockaddr *) &at, sizeof at);
-    listen(fd, 8);
     getsockname(fd, (struct sockaddr *) &at, &len);
     snprintf(address, size, "127.0.0.1:%d", ntohs(at.sin_port));
     return fd;
+}
+
+int fake_listen(char *address, size_t size)
+{
+    const int fd = bind_any_port(address, size);
+
+    listen(fd, 8);
+    return fd;
+}
+
+void fake_dead_address(char *address, size_t size)
+{
+    (void) bind_any_port(address, size);
 }
 
 static void serve(int fd)

@@ -10,6 +10,8 @@ typedef bool (*fake_answer_fn)(const struct rpc_message *m, struct buf *out);
 
 /* Listens; the address goes to `address` ("127.0.0.1:4711"). Returns the listener. */
 int fake_listen(char *address, size_t size);
+/* An address that refuses connections. Its port stays bound, so no other test can listen there. */
+void fake_dead_address(char *address, size_t size);
 void fake_server_start(char *address, size_t size, fake_answer_fn answer);
 void fake_server_stop(void); /* when no client is connected any more */
 

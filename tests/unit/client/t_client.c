@@ -505,7 +505,7 @@ static void after_unwatch_nothing_is_told(void)
 
 int main(void)
 {
-    close(fake_listen(dead_address, sizeof dead_address));
+    fake_dead_address(dead_address, sizeof dead_address);
     fake_server_start(address, sizeof address, answer);
     TEST(a_node_is_read_with_its_stat);
     TEST(a_created_node_is_told_by_name);
