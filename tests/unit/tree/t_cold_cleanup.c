@@ -306,8 +306,26 @@ static void the_disk_waits_of_another_recipes_cancel_count_against_its_allowance
     end();
 }
 
+static void the_records_of_a_long_migration_are_deleted_in_steps(void)
+{
+    begin(PLAIN);
+    create_nodes();
+    migrate_to("return { on = { { version = 2, migrate = '_m' } }, _m = function(tx, e) "
+               "local i = e.at or 0 if i < 1000 then tx:set('/n/' .. i, 'new') end "
+               "if i == 1000 then tx:create('/written') end "
+               "if not tx:exists('/go') then return i + 1 end end }");
+    for (int i = 0; i < TRIES_MAX && !exists("/written"); i++) step();
+    rig_chill(&rig, 10 * READ_US);
+    rig_create(&rig, nobody, "/go", 0);
+    for (int i = 0; i < TRIES_MAX && exists("/tidelock/migrations/r"); i++) step();
+    OK(exists("/written") && !exists("/tidelock/migrations/r"));
+    OK(longest_us <= WAIT_US_MAX);
+    end();
+}
+
 int main(void)
 {
+    TEST(the_records_of_a_long_migration_are_deleted_in_steps);
     TEST(a_resent_request_does_not_time_out_behind_its_slow_copy);
     TEST(a_cancel_that_all_requests_await_ends_soon_although_no_read_is_cached);
     TEST(the_disk_waits_of_another_recipes_cancel_count_against_its_allowance);
