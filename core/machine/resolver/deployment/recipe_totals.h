@@ -15,8 +15,8 @@ struct recipe_totals {
 };
 
 /* 0.3.0 had no limits, so these lie where it began to suffer. A change of a library with 100,000
- * dependents caused elections, and a new leader took over a second to load that many schedules.
- * The pairs take 260 MiB. */
+ * dependents caused elections, and a new leader took 0.9 s to start with as many scheduled recipes.
+ * The other two limits keep the leader's schedules and pairs to a few hundred MiB each. */
 #define RECIPE_TOTALS_MAX                                                                  \
     ((struct recipe_totals){ .recipes = 100000, .schedules = 500000, .pairs = 1000000 })
 
