@@ -160,7 +160,8 @@ static uint64_t pause_after(const struct tx *t, const struct cleanup *c)
 
 void tx_finish(struct tx *t)
 {
-    if (t->emptied.len == 0) return;
+    /* Each discarded attempt would cache more containers for the last one to delete at once. */
+    if (t->emptied.len == 0 || tx_is_put_off(t)) return;
     struct cleanup c = { .todo = reader_of(buf_bytes(&t->emptied)),
                          .began_us = kv_took_us(&t->over.view) - t->cleanup_us };
 

@@ -16,8 +16,8 @@ static const char *name(const char *format, int number)
     return path;
 }
 
-/* Leaves the path of the leaf in `path`. */
-static void create_chain(int number, int depth, struct buf *path)
+/* Leaves the path of the leaf in `path`. The leaf is ephemeral if `owner` has a session. */
+static void create_chain(int number, int depth, struct rig_id owner, struct buf *path)
 {
     buf_printf(path, "/tree/c%d", number);
     for (int i = 0; i < depth; i++) {
@@ -27,7 +27,10 @@ static void create_chain(int number, int depth, struct buf *path)
                                  .path = buf_bytes(path) });
         buf_put_text(path, "/a");
     }
-    rig_want(&rig, nobody, &(struct want){ .kind = WANT_CREATE, .path = buf_bytes(path) });
+    rig_want(&rig, owner,
+             &(struct want){ .kind = WANT_CREATE,
+                             .flags = owner.session != 0 ? TX_EPHEMERAL : 0,
+                             .path = buf_bytes(path) });
     rig_settle(&rig);
 }
 
@@ -38,7 +41,7 @@ static void delete_leaves(int chains, int depth, uint32_t read_us)
     for (int i = 0; i < chains; i++) {
         struct buf path = { 0 };
 
-        create_chain(i, depth, &path);
+        create_chain(i, depth, nobody, &path);
         want_encode(
             &wants,
             &(struct want){ .kind = WANT_DELETE, .path = buf_bytes(&path), .version = -1 });
@@ -57,6 +60,27 @@ static void emptied_containers_are_deleted_in_steps(void)
 {
     begin(PLAIN);
     delete_leaves(CHAINS, DEPTH, READ_US);
+    for (int i = 0; i < TRIES_MAX && exists(TREE_EMPTIED); i++) step();
+    for (int i = 0; i < CHAINS; i++) OK(!exists(name("/tree/c%d", i)));
+    OK(longest_us <= WAIT_US_MAX);
+    end();
+}
+
+/* Otherwise each attempt would cache more containers, and the last one would delete them all. */
+static void an_expiry_that_gives_way_reads_no_containers(void)
+{
+    begin(PLAIN);
+    for (int i = 0; i < CHAINS; i++) {
+        struct buf path = { 0 };
+
+        create_chain(i, DEPTH, (struct rig_id){ session, (uint64_t) i + 1 }, &path);
+        buf_fini(&path);
+    }
+    const uint64_t nodes = rig.machine.tally.nodes;
+
+    rig_chill(&rig, READ_US);
+    for (int i = 0; i < TRIES_MAX && rig.machine.tally.nodes == nodes; i++) step();
+    OK(nodes - rig.machine.tally.nodes <= CHAINS + 2 * CONTAINER_READS_US / READ_US);
     for (int i = 0; i < TRIES_MAX && exists(TREE_EMPTIED); i++) step();
     for (int i = 0; i < CHAINS; i++) OK(!exists(name("/tree/c%d", i)));
     OK(longest_us <= WAIT_US_MAX);
@@ -334,6 +358,7 @@ int main(void)
     TEST(a_trigger_that_a_migration_has_deferred_gives_way);
     TEST(a_cancel_that_a_migration_has_deferred_gives_way);
     TEST(emptied_containers_are_deleted_in_steps);
+    TEST(an_expiry_that_gives_way_reads_no_containers);
     TEST(a_few_containers_go_with_their_last_child_however_slow_the_disk);
     TEST(calls_that_wait_for_further_nodes_do_not_load_them_at_once);
     TEST(a_migration_is_undone_in_steps);
