@@ -119,29 +119,27 @@ static void release(int count)
 static uint16_t alive_port; /* of the first of `alive`, at 127.0.0.1 only */
 static uint16_t every_port; /* somebody listens there at all of 127.0.0.0/8 */
 
-static uint16_t listen_at(in_addr_t address, int *fd)
+/* A port that does not listen stays bound, so no other test can take it. */
+static uint16_t take_port(in_addr_t address, bool listening)
 {
     struct sockaddr_in at = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(address) };
     socklen_t len = sizeof at;
+    const int fd = socket(AF_INET, SOCK_STREAM, 0);
 
-    *fd = socket(AF_INET, SOCK_STREAM, 0);
-    CHECK(bind(*fd, (struct sockaddr *)&at, sizeof at) == 0);
-    CHECK(listen(*fd, 1024) == 0);
-    CHECK(getsockname(*fd, (struct sockaddr *)&at, &len) == 0);
+    CHECK(bind(fd, (struct sockaddr *)&at, sizeof at) == 0);
+    CHECK(!listening || listen(fd, 1024) == 0);
+    CHECK(getsockname(fd, (struct sockaddr *)&at, &len) == 0);
     return ntohs(at.sin_port);
 }
 
 static uint16_t make_servers(struct servers *s, bool listening)
 {
     char text[64];
-    int fds[2];
-    const uint16_t first = listen_at(INADDR_LOOPBACK, &fds[0]);
-    const uint16_t second = listen_at(INADDR_LOOPBACK, &fds[1]);
+    const uint16_t first = take_port(INADDR_LOOPBACK, listening);
+    const uint16_t second = take_port(INADDR_LOOPBACK, listening);
 
     snprintf(text, sizeof text, "127.0.0.1:%d,127.0.0.1:%d", first, second);
     CHECK(servers_parse(text, s) == 0);
-    for (int i = 0; i < 2 && !listening; i++)
-        close(fds[i]);
     return first;
 }
 
@@ -656,11 +654,9 @@ static void what_was_given_is_tried_for_ever(void)
 
 int main(void)
 {
-    int fd;
-
     alive_port = make_servers(&alive, true);
     (void)make_servers(&dead, false);
-    every_port = listen_at(INADDR_ANY, &fd);
+    every_port = take_port(INADDR_ANY, true);
     CHECK(sem_init(&let_go, 0, 0) == 0);
     TEST(a_connection_that_lasted_is_followed_by_the_next_server_at_once);
     TEST(a_server_that_served_us_is_followed_by_the_next_at_once);
