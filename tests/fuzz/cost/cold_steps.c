@@ -39,22 +39,12 @@ static void deploy_cold(struct client *c, const char *name, uint32_t count, bool
     deploy(c, name, value_keep(&source));
 }
 
-static void call(struct client *c, const char *function, uint32_t number)
-{
-    struct buf params = { 0 };
-
-    pack_array(&params, 3);
-    pack_cstr(&params, function);
-    pack_uint(&params, number);
-    send_write(c, METHOD_CALL, &params);
-}
-
 static void call_out_of_order(struct client *c)
 {
     c->seq++;
-    call(c, "app_cold.read", 0);
+    send_call(c, "app_cold.read", 0);
     c->seq -= 2;
-    call(c, "app_cold.open", 0);
+    send_call(c, "app_cold.open", 0);
     c->seq++;
 }
 
@@ -75,12 +65,12 @@ void unnamed_nodes(struct client *c)
     traffic_allow(4 * (int64_t) STEP_WORK);
     deploy_cold(c, "app_cold", count, false);
     put_node(c, BYTES_LIT("/a/gate"), BYTES_LIT(""));
-    for (uint32_t i = 0; i < count; i += PART) call(c, "app_cold.fill", i);
-    for (uint32_t i = 0; way == 0 && i < count; i++) call(c, "app_cold.gone", i);
-    if (way == 1) call(c, "app_cold.fail", count);
+    for (uint32_t i = 0; i < count; i += PART) send_call(c, "app_cold.fill", i);
+    for (uint32_t i = 0; way == 0 && i < count; i++) send_call(c, "app_cold.gone", i);
+    if (way == 1) send_call(c, "app_cold.fail", count);
     flush(c);
     if (way == 2) start_migration(c, count);
     if (way == 3) call_out_of_order(c);
-    else call(c, "app_cold.open", 0);
+    else send_call(c, "app_cold.open", 0);
     flush(c);
 }

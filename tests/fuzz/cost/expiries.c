@@ -35,12 +35,7 @@ static const char MAKER[] =
 
 static void make(struct client *c, const char *function, uint32_t argument)
 {
-    struct buf params = { 0 };
-
-    pack_array(&params, 3);
-    pack_cstr(&params, function);
-    pack_uint(&params, argument);
-    send_write(c, METHOD_CALL, &params);
+    send_call(c, function, argument);
     flush(c);
 }
 

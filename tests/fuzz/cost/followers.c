@@ -98,16 +98,6 @@ static const char CHANGES[] =
     "function m.timer(tx, n) tx:later(1, 'touch', n) end\n"
     "return m";
 
-static void call(struct client *c, const char *function, uint32_t argument)
-{
-    struct buf params = { 0 };
-
-    pack_array(&params, 3);
-    pack_cstr(&params, function);
-    pack_uint(&params, argument);
-    send_write(c, METHOD_CALL, &params);
-}
-
 static uint32_t changes_so_far(void)
 {
     struct node changed;
@@ -124,16 +114,16 @@ void large_changes(struct client *c)
 
     if (changes_so_far() > 0) return;
     deploy(c, "app_changes", BYTES_LIT(CHANGES));
-    for (uint32_t i = 1; i <= NODES; i++) call(c, "app_changes.fill", i);
+    for (uint32_t i = 1; i <= NODES; i++) send_call(c, "app_changes.fill", i);
     traffic_allow(4 * (int64_t) STEP_WORK);
     flush(c);
     /* A user who is alone is not paused. */
     traffic_begin(&clients[CLIENT_NEIGHBOUR]);
     put_node(&clients[CLIENT_NEIGHBOUR], BYTES_LIT("/n"), BYTES_LIT(""));
     flush(&clients[CLIENT_NEIGHBOUR]);
-    for (uint32_t i = 0; i < 3; i++) call(c, "app_changes.timer", i);
-    for (uint32_t i = 0; i < 3; i++) call(c, "app_changes.fuse", i);
-    for (uint32_t i = 0; i < 3; i++) call(c, "app_changes.touch", i);
+    for (uint32_t i = 0; i < 3; i++) send_call(c, "app_changes.timer", i);
+    for (uint32_t i = 0; i < 3; i++) send_call(c, "app_changes.fuse", i);
+    for (uint32_t i = 0; i < 3; i++) send_call(c, "app_changes.touch", i);
     traffic_deliver(c);
     traffic_wait(FLUSH_MS);
     if (input_has_user_limits && changes_so_far() > QUEUES)

@@ -117,13 +117,8 @@ static void call_group(struct client *c, const char *prefix)
     char name[64];
 
     for (unsigned i = 0; i < GROUP; i++) {
-        struct buf params = { 0 };
-
         snprintf(name, sizeof name, "%s%u.run", prefix, i);
-        pack_array(&params, 3);
-        pack_cstr(&params, name);
-        pack_cstr(&params, prefix);
-        send_write(c, METHOD_CALL, &params);
+        send_call_with_text(c, name, prefix);
     }
 }
 

@@ -52,8 +52,8 @@ static void send_for_each_session(struct client *c, enum method method)
     flush(c);
 }
 
-static void send_call(struct client *c, const char *function, size_t session, uint64_t seq,
-                      size_t padding)
+static void send_in_session(struct client *c, const char *function, size_t session,
+                            uint64_t seq, size_t padding)
 {
     struct buf params = { 0 };
 
@@ -75,11 +75,12 @@ static uint64_t fill_results(struct client *c)
     traffic_allow(2 * (int64_t) STEP_WORK);
     send_for_each_session(c, METHOD_SESSION_RENEW);
     while (seq <= USER_RESULT_BYTES_MAX / DATA_BYTES_MAX)
-        send_call(c, "app_held.echo", HOARDER, ++seq, DATA_BYTES_MAX);
+        send_in_session(c, "app_held.echo", HOARDER, ++seq, DATA_BYTES_MAX);
     for (size_t size = DATA_BYTES_MAX; size > 0; size /= 2)
-        send_call(c, "app_held.echo", HOARDER, ++seq, size);
-    for (seq = 1; seq <= waiting; seq++) send_call(c, "app_held.wait", HOLDER, seq, 1);
-    send_call(c, "app_held.echo", HOLDER, seq, DATA_BYTES_MAX);
+        send_in_session(c, "app_held.echo", HOARDER, ++seq, size);
+    for (seq = 1; seq <= waiting; seq++)
+        send_in_session(c, "app_held.wait", HOLDER, seq, 1);
+    send_in_session(c, "app_held.echo", HOLDER, seq, DATA_BYTES_MAX);
     flush(c);
     return seq;
 }
@@ -97,7 +98,7 @@ static void release(struct client *c, uint64_t seq, size_t padding)
     for (int i = 0; i < RELEASE_TRIES && is_held(); i++) {
         traffic_allow(STEP_WORK);
         send_for_each_session(c, METHOD_SESSION_ATTACH);
-        send_call(c, "app_held.release", HOLDER, seq, padding);
+        send_in_session(c, "app_held.release", HOLDER, seq, padding);
         flush(c);
         traffic_wait(1000);
     }
@@ -115,7 +116,7 @@ static void release_behind_closed_connections(struct client *c)
     for (uint64_t seq = 1; seq <= CALLS; seq++) {
         traffic_allow(STEP_WORK);
         send_for_each_session(c, METHOD_SESSION_ATTACH);
-        send_call(c, "app_held.wait", WAITERS, seq, SIZE);
+        send_in_session(c, "app_held.wait", WAITERS, seq, SIZE);
         flush(c);
         client_close(c);
     }
@@ -152,7 +153,7 @@ void release_behind_calls(struct client *c)
         c->server += round > 0 && moves;
         send_for_each_session(c, METHOD_SESSION_ATTACH);
         for (uint32_t i = 0; i < calls; i++)
-            send_call(c, "app_held.wait", 1 + i % WAITERS, 1 + i / WAITERS, size);
+            send_in_session(c, "app_held.wait", 1 + i % WAITERS, 1 + i / WAITERS, size);
         flush(c);
     }
     release(c, seq + 1, 1);

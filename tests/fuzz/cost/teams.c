@@ -174,10 +174,7 @@ void waiting_trigger(struct client *c)
     call(c, "app_roaming.fill", "");
     flush(c);
     traffic_begin(neighbour);
-    pack_array(&params, 3);
-    pack_cstr(&params, "bob_probe.join");
-    pack_cstr(&params, "/n/lock");
-    send_write(neighbour, METHOD_CALL, &params);
+    send_call_with_text(neighbour, "bob_probe.join", "/n/lock");
     flush(neighbour);
     if (changed_zxid("/n/lock") == 0) return;
     params = (struct buf){ 0 };
@@ -192,20 +189,10 @@ static const char CALLED[] =
     "return { f = function(tx) if not tx:exists('/a/called') then return tx:wait() end\n"
     "  while tx:fuel() > 10000 do end return tx:wait('/a/none', { within = 10 }) end }";
 
-static void call_in_session(struct client *c, const char *function, const char *argument)
-{
-    struct buf params = { 0 };
-
-    pack_array(&params, 3);
-    pack_cstr(&params, function);
-    pack_cstr(&params, argument);
-    send_write(c, METHOD_CALL, &params);
-}
-
 static bool neighbour_wakes(void)
 {
     traffic_begin(&clients[CLIENT_NEIGHBOUR]);
-    call_in_session(&clients[CLIENT_NEIGHBOUR], "bob_probe.set_soon", "/n/probe");
+    send_call_with_text(&clients[CLIENT_NEIGHBOUR], "bob_probe.set_soon", "/n/probe");
     return neighbour_changes("/n/probe", 4 * PATIENCE_MS);
 }
 
@@ -222,7 +209,7 @@ void called_function(struct client *c)
     allow("bob", "app_called /a");
     if (!neighbour_wakes()) return;
     traffic_begin(neighbour);
-    for (int i = 0; i < 100; i++) call_in_session(neighbour, "app_called.f", "");
+    for (int i = 0; i < 100; i++) send_call_with_text(neighbour, "app_called.f", "");
     flush(neighbour);
     traffic_begin(c);
     put_node(c, BYTES_LIT("/a/called"), BYTES_LIT(""));
@@ -268,7 +255,7 @@ static bool neighbour_follows(const char *path)
     snprintf(go, sizeof go, "%s-go", path);
     traffic_allow(STEP_WORK);
     traffic_begin(neighbour);
-    call_in_session(neighbour, "bob_probe.follow", path);
+    send_call_with_text(neighbour, "bob_probe.follow", path);
     flush(neighbour);
     traffic_begin(neighbour);
     call(neighbour, "bob_probe.set", go);

@@ -58,6 +58,26 @@ void send_write(struct client *c, enum method method, struct buf *params)
     send_write_within(c, method, params, 0);
 }
 
+void send_call(struct client *c, const char *function, uint64_t argument)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, 3);
+    pack_cstr(&params, function);
+    pack_uint(&params, argument);
+    send_write(c, METHOD_CALL, &params);
+}
+
+void send_call_with_text(struct client *c, const char *function, const char *argument)
+{
+    struct buf params = { 0 };
+
+    pack_array(&params, 3);
+    pack_cstr(&params, function);
+    pack_cstr(&params, argument);
+    send_write(c, METHOD_CALL, &params);
+}
+
 void allow(const char *user, const char *rule)
 {
     struct client *c = &clients[CLIENT_ADMIN];

@@ -20,6 +20,9 @@ void send_write(struct client *c, enum method method, struct buf *params);
 /* The same for a call that times out. 0: never. */
 void send_write_within(struct client *c, enum method method, struct buf *params,
                        uint64_t timeout_ms);
+/* A numbered call of the session with one argument. */
+void send_call(struct client *c, const char *function, uint64_t argument);
+void send_call_with_text(struct client *c, const char *function, const char *argument);
 void allow(const char *user, const char *rule); /* as the administrator */
 /* Creates the node with its parents, or sets it: one of the two requests fails. */
 void put_node(struct client *c, struct bytes path, struct bytes data);
