@@ -1,37 +1,7 @@
 /* t_user_time.c -- each user's share of the leader's time. */
 #include "core/tree/tx_meter.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/machine/two_users_rig.h"
-
-enum { LONGEST_PAUSE_MS = 150 };
-
-static void begin_paced(void)
-{
-    begin();
-    shares = (struct user_shares){ .max = { [SHARE_WORK] = USER_WORK_PERCENT } };
-    g.patient = true;
-}
-
-/* Also makes that user active. */
-static bool is_paused(uint64_t by)
-{
-    const uint64_t before = g.by;
-
-    g.by = by;
-    rig_call(&g, (struct rig_id){ 0 }, "any.echo", "1");
-    g.by = before;
-    return g.code == ERR_RESTING;
-}
-
-static uint64_t open_with_results(uint64_t count)
-{
-    const uint64_t session = rig_open(&g);
-
-    for (uint64_t seq = 1; seq <= count; seq++)
-        rig_call(&g, (struct rig_id){ session, seq }, "any.echo", "1");
-    rig_settle(&g);
-    return session;
-}
+#include "tests/lib/machine/paced_rig.h"
 
 static void a_costly_call_pauses_its_user_only_while_another_is_active(void)
 {
@@ -47,95 +17,6 @@ static void a_costly_call_pauses_its_user_only_while_another_is_active(void)
     OK(!is_paused(OTHER) && !is_paused(PRINCIPAL_ADMIN));
     rig_pass(&g, LONGEST_PAUSE_MS);
     OK(!is_paused(PRINCIPAL_ANYBODY));
-    end();
-}
-
-enum { HEIRS = 20, FIRST_HEIR = 100 };
-
-static void change_role(void)
-{
-    const struct want want = { .kind = WANT_SET,
-                               .path = BYTES_LIT(ACCESS_USERS "/role"),
-                               .data = bytes_str(
-                                   repeated("allow read create write delete /\n", 900)),
-                               .version = -1 };
-
-    g.by = PRINCIPAL_ADMIN;
-    IS(code_of(rig_want(&g, (struct rig_id){ 0 }, &want)), 0);
-    rig_pass(&g, 1);
-}
-
-static void begin_with_heirs(void)
-{
-    begin_paced();
-    shares.max[SHARE_WORK] = 0;
-    g.by = PRINCIPAL_ADMIN;
-    put(ACCESS_USERS "/role", "allow read create write delete /");
-    for (int by = FIRST_HEIR; by < FIRST_HEIR + HEIRS; by++) {
-        put(formatted(ACCESS_USERS "/u%d", by), "like role");
-        put(formatted(ACCESS_KEYS "/%d", by), formatted("user u%d", by));
-    }
-}
-
-static void requests_pass_those_whose_large_rules_must_be_compiled(void)
-{
-    int served = 0, turns = 0;
-
-    begin_with_heirs();
-    change_role();
-    for (; served < HEIRS && turns < HEIRS; turns++) {
-        shares.pausing = false;
-        while (served < HEIRS && !is_paused(FIRST_HEIR + (uint64_t) served)) served++;
-        IS(shares.pausing, served < HEIRS);
-        /* The rules of the first are compiled by now, and those of the second are small. */
-        OK(!is_paused(FIRST_HEIR) && !is_paused(OTHER));
-        rig_pass(&g, 1);
-    }
-    IS(served, HEIRS);
-    OK(turns >= HEIRS / 4);
-    end();
-}
-
-static void hundreds_of_users_with_small_rules_take_turns_too(void)
-{
-    enum { USERS = 400, FIRST = FIRST_HEIR + HEIRS };
-    int served = 0, turns = 0;
-
-    begin_with_heirs();
-    put(ACCESS_USERS "/small", repeated("allow read create write delete /\n", 50));
-    for (int by = FIRST; by < FIRST + USERS; by++) {
-        put(formatted(ACCESS_USERS "/u%d", by), "like small");
-        put(formatted(ACCESS_KEYS "/%d", by), formatted("user u%d", by));
-    }
-    for (; served < USERS && turns < USERS; turns++) {
-        rig_pass(&g, 1);
-        while (served < USERS && !is_paused(FIRST + (uint64_t) served)) served++;
-        OK(!is_paused(FIRST));
-    }
-    OK(turns >= 4 && turns <= 8);
-    end();
-}
-
-static void woken_calls_pass_those_whose_large_rules_must_be_compiled(void)
-{
-    uint64_t tag = 0;
-
-    begin_with_heirs();
-    for (uint64_t i = 0; i <= HEIRS; i++) {
-        g.by = i < HEIRS ? FIRST_HEIR + i : OTHER;
-        tag = wait_for(rig_open(&g), 1, "/x");
-    }
-    change_role();
-    const uint64_t compilations = g.resolver->permissions.compilations;
-
-    rig_want(&g, (struct rig_id){ 0 },
-             &(struct want){ .kind = WANT_CREATE, .path = BYTES_LIT("/x") });
-    rig_take(&g);
-    while (machine_slot(&g.machine) < g.taken) rig_apply(&g);
-    IS(rig_answer(&g, tag)->code, 0);
-    OK(g.resolver->permissions.compilations - compilations < HEIRS / 2);
-    for (int turn = 0; turn < HEIRS; turn++) rig_pass(&g, 1);
-    IS(resolver_stats(g.resolver).waiting, 0);
     end();
 }
 
@@ -315,101 +196,6 @@ static void waking_calls_counts_as_work_of_the_writer(void)
     end();
 }
 
-static void the_end_of_a_session_with_many_results_uses_up_the_turn(void)
-{
-    begin();
-    g.resolver->permissions.mode = ACCESS_OPEN;
-    const uint64_t few = open_with_results(10), many = open_with_results(2000);
-
-    rig_close(&g, few);
-    OK(resolver_room(g.resolver));
-    rig_close(&g, many);
-    OK(resolver_fuel(g.resolver) >= TURN_FUEL_MAX);
-    end();
-}
-
-static uint64_t open_with_exceptions(uint64_t count)
-{
-    struct request q = { .kind = REQUEST_ACK,
-                         .session = open_with_results(count),
-                         .target_seq = count };
-    struct buf all = { 0 };
-
-    for (uint64_t seq = 1; seq <= count; seq++) buf_put_u64(&all, seq);
-    q.except = buf_bytes(&all);
-    IS(code_of(rig_submit(&g, &q)), 0);
-    buf_fini(&all);
-    return q.session;
-}
-
-static void results_that_an_acknowledgement_has_excepted_are_charged_when_dropped(void)
-{
-    enum { RESULTS = TURN_FUEL_MAX / DROP_FUEL };
-    struct session s;
-
-    begin();
-    shares = (struct user_shares){ .max = { [SHARE_WORK] = USER_WORK_PERCENT } };
-    const uint64_t first = open_with_exceptions(RESULTS),
-                   second = open_with_exceptions(RESULTS);
-    const uint64_t writer = open_with_exceptions(RESULTS);
-
-    g.ack = RESULTS;
-    rig_call(&g, (struct rig_id){ writer, RESULTS + 1 }, "any.echo", "1");
-    OK(g.resolver->tx.cost >= RESULTS * COST_OF_WALKED_NODE);
-    rig_pass(&g, 4999);
-    OK(!is_paused(OTHER));
-    for (int i = 0; i < 3; i++) rig_pass(&g, 1);
-    OK(!session_read(&g.resolver->pending.view, first, &s));
-    OK(session_read(&g.resolver->pending.view, second, &s));
-    end();
-}
-
-static void an_expiry_that_takes_several_turns_gives_other_users_as_many(void)
-{
-    enum { OF_A_TURN = TURN_FUEL_MAX / DROP_FUEL, TURNS = 3 };
-    uint64_t other = 0;
-    struct session s;
-
-    begin();
-    shares.max[SHARE_SESSIONS] = 0;
-    open_with_results(TURNS * OF_A_TURN);
-    const uint64_t next = rig_open(&g);
-
-    g.by = OTHER;
-    for (int i = 0; i < 2 * TURNS; i++) other = open_with_results(OF_A_TURN / 2);
-    for (int i = 0; i <= TURNS; i++) {
-        rig_pass(&g, i == 0 ? 5000 : 1);
-        rig_take(&g);
-        while (machine_slot(&g.machine) < g.taken) rig_apply(&g);
-    }
-    OK(!session_read(&g.resolver->pending.view, other, &s));
-    OK(session_read(&g.resolver->pending.view, next, &s));
-    end();
-}
-
-static bool forced_end_is_paused(uint64_t session)
-{
-    rig_submit(&g, &(struct request){ .kind = REQUEST_SESSION_CLOSE,
-                                      .by = PRINCIPAL_ADMIN,
-                                      .session = session,
-                                      .ack = REQUEST_CLOSE_FORCED });
-    return g.code == ERR_RESTING;
-}
-
-static void an_administrator_pauses_between_costly_ends_but_not_for_their_owner(void)
-{
-    begin_paced();
-    const uint64_t first = open_with_results(2000), second = open_with_results(1);
-
-    OK(!is_paused(OTHER));
-    rig_call(&g, (struct rig_id){ 0 }, "any.dear", "1");
-    OK(!forced_end_is_paused(first));
-    OK(forced_end_is_paused(second));
-    rig_pass(&g, LONGEST_PAUSE_MS);
-    OK(!forced_end_is_paused(second));
-    end();
-}
-
 static struct work_clock long_clock;
 
 static uint32_t run_ms;
@@ -435,99 +221,6 @@ static void the_pause_for_a_long_call_begins_at_its_end(void)
     OK(is_paused(PRINCIPAL_ANYBODY));
     rig_pass(&g, 60);
     OK(!is_paused(PRINCIPAL_ANYBODY));
-    end();
-}
-
-/* The other reads of an expiry cost fuel, which would end the tick anyway. */
-static void chill_only_sessions(const uint64_t *sessions, int count, uint32_t read_us)
-{
-    rig_chill(&g, read_us);
-    for (int i = 0; i < count; i++) (void) session_user(&g.disk.view, sessions[i]);
-    for (int i = 0; i < COLD_DISK_BLOCKS / 64; i++) g.disk.warm[i] = ~g.disk.warm[i];
-}
-
-/* Sessions are overdue if the leader was busy. */
-static void expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick(void)
-{
-    enum { COUNT = 400, READ_US = 500, WAIT_US_MAX = 20000 };
-
-    for (int is_overdue = 0; is_overdue < 2; is_overdue++) {
-        uint64_t sessions[COUNT], longest_us = 0;
-
-        begin();
-        shares.max[SHARE_SESSIONS] = 0;
-        for (int i = 0; i < COUNT; i++) sessions[i] = rig_open(&g);
-        rig_settle(&g);
-        chill_only_sessions(sessions, COUNT, READ_US);
-        g.now.now_ms += is_overdue ? 6000 : 5000;
-        for (int i = 0; i < COUNT; i++) {
-            const uint64_t before_us = g.disk.far.waited_us;
-
-            rig_pass(&g, 10);
-            if (g.disk.far.waited_us - before_us > longest_us)
-                longest_us = g.disk.far.waited_us - before_us;
-            rig_settle(&g);
-        }
-        OK(longest_us > 0 && longest_us <= WAIT_US_MAX);
-        IS(user_ledger_entry(&g.resolver->usage, BYTES_LIT("anybody"))
-               ->used[SHARE_SESSIONS],
-           0);
-        end();
-    }
-}
-
-static void a_session_waits_only_one_turn_for_a_mass_expiry_of_another_user(void)
-{
-    enum { MANY = 2500 };
-    struct session s;
-
-    for (int is_inherited = 0; is_inherited < 2; is_inherited++) {
-        begin();
-        shares.max[SHARE_SESSIONS] = 0;
-        for (int i = 0; i < MANY; i++) open_ask();
-        const uint64_t last = rig_open(&g);
-
-        g.by = OTHER;
-        const uint64_t other = rig_open(&g);
-
-        if (is_inherited) rig_new_reign(&g, 0);
-        while (!g.resolver->sessions->renewals.loaded) rig_pass(&g, 1);
-        rig_pass(&g, 5000);
-        rig_pass(&g, 1);
-        OK(!session_read(&g.resolver->pending.view, other, &s));
-        OK(session_read(&g.resolver->pending.view, last, &s));
-        end();
-    }
-}
-
-/* The cleanup of a call for /slow takes a whole turn. */
-static void run_with_cancel(struct scripts *s, const struct script_call *call,
-                            struct tx *tx, struct script_result *out)
-{
-    rig_run_script(s, call, tx, out);
-    out->has_cancel = true;
-    if (call->cancel && bytes_equal(call->args, BYTES_LIT("/slow")))
-        out->fuel = TURN_FUEL_MAX;
-}
-
-static void cheap_steps_of_an_ending_session_do_not_alternate_with_expensive_ones(void)
-{
-    enum { WAITING = 40 };
-
-    begin();
-    shares.max[SHARE_WAITING_CALLS] = 0;
-    g.scripts.run = run_with_cancel;
-    for (int is_other = 0; is_other < 2; is_other++, g.by = OTHER) {
-        const uint64_t session = rig_open(&g);
-
-        for (uint64_t seq = 1; seq <= WAITING; seq++)
-            wait_for(session, seq, is_other ? "/x" : "/slow");
-    }
-    for (int i = 0; i < 4; i++) rig_pass(&g, 5000);
-    IS(user_ledger_entry(&g.resolver->usage, BYTES_LIT("other"))->used[SHARE_WAITING_CALLS],
-       0);
-    OK(g.resolver->calls->kept_bytes > 0);
-    rig_new_reign(&g, 0);
     end();
 }
 
@@ -695,9 +388,6 @@ static void long_work_yields_to_a_user_who_only_has_a_session(void)
 
 int main(void)
 {
-    TEST(requests_pass_those_whose_large_rules_must_be_compiled);
-    TEST(hundreds_of_users_with_small_rules_take_turns_too);
-    TEST(woken_calls_pass_those_whose_large_rules_must_be_compiled);
     TEST(held_requests_count_toward_their_users_share);
     TEST(cheap_held_requests_do_not_alternate_with_another_users_costly_ones);
     TEST(reads_of_long_paths_count_toward_their_users_share);
@@ -707,19 +397,12 @@ int main(void)
     TEST(large_writes_and_large_results_pause_their_user);
     TEST(woken_calls_pause_and_another_users_call_passes_them);
     TEST(waking_calls_counts_as_work_of_the_writer);
-    TEST(the_end_of_a_session_with_many_results_uses_up_the_turn);
-    TEST(an_administrator_pauses_between_costly_ends_but_not_for_their_owner);
     TEST(the_pause_for_a_long_call_begins_at_its_end);
-    TEST(an_expiry_that_takes_several_turns_gives_other_users_as_many);
     TEST(a_user_who_polls_does_not_keep_passing_another_users_backlog);
     TEST(a_user_has_one_place_among_the_held_requests_that_can_run);
     TEST(a_user_has_one_place_among_the_held_requests_that_were_put_off);
     TEST(cheap_woken_calls_do_not_alternate_with_expensive_ones);
-    TEST(results_that_an_acknowledgement_has_excepted_are_charged_when_dropped);
-    TEST(cheap_steps_of_an_ending_session_do_not_alternate_with_expensive_ones);
-    TEST(a_session_waits_only_one_turn_for_a_mass_expiry_of_another_user);
     TEST(background_work_leaves_a_gap_after_a_long_turn_but_does_not_starve);
-    TEST(expiring_sessions_wait_for_a_cold_disk_only_briefly_in_each_tick);
     TEST(long_work_yields_to_a_user_who_only_has_a_session);
     return tap_done();
 }
