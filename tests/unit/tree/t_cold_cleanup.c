@@ -299,12 +299,42 @@ static void a_cancel_that_a_migration_has_deferred_gives_way(void)
     end();
 }
 
+static void expect_a_charge_for_disk_waits(void)
+{
+    struct leads *leads = &rig.resolver->deployments->leads;
+
+    rig_chill(&rig, READ_US);
+    write_one(&(struct want){ .kind = WANT_CREATE, .path = BYTES_LIT("/go") });
+    for (int i = 0; i < 2; i++) step();
+    OK(leads->by_name.count == 1 &&
+       leads_first(leads)->indirect_fuel >= 300 * READ_US * FUEL_OF_A_US);
+    expect_count();
+}
+
+static void the_disk_waits_of_another_recipes_trigger_count_against_its_allowance(void)
+{
+    static const char other[] =
+        COUNTS "return { on = { { path = '/bell/*', react = '_f' } }, "
+               "_f = function(tx) tx:call('r.f') count(tx) end }";
+
+    begin(PLAIN);
+    create_nodes();
+    write_one(&(struct want){
+        .kind = WANT_CREATE_AS, .path = BYTES_LIT("/bell/t"), .ttl_ms = 5 * TICK_MS });
+    write_one(&(struct want){ .kind = WANT_CREATE,
+                              .path = BYTES_LIT("/tidelock/recipes/o"),
+                              .data = BYTES_LIT(other) });
+    migrate_to("return { f = function() end, on = { " MIGRATES);
+    for (int i = 0; i < TRIES_MAX && exists("/bell/t"); i++) step();
+    expect_a_charge_for_disk_waits();
+    end();
+}
+
 static void the_disk_waits_of_another_recipes_cancel_count_against_its_allowance(void)
 {
     static const char other[] =
         COUNTS "return { f = function(tx) return tx:wait('/none') end, "
                "cancel = function(tx) tx:call('r.f') count(tx) end }";
-    struct leads *leads;
 
     begin(PLAIN);
     create_nodes();
@@ -320,13 +350,7 @@ static void the_disk_waits_of_another_recipes_cancel_count_against_its_allowance
     migrate_to("return { f = function() end, on = { " MIGRATES);
     insist(
         &(struct request){ .kind = REQUEST_CANCEL, .session = session, .target_seq = 1 });
-    rig_chill(&rig, READ_US);
-    write_one(&(struct want){ .kind = WANT_CREATE, .path = BYTES_LIT("/go") });
-    for (int i = 0; i < 2; i++) step();
-    leads = &rig.resolver->deployments->leads;
-    OK(leads->by_name.count == 1 &&
-       leads_first(leads)->indirect_fuel >= 300 * READ_US * FUEL_OF_A_US);
-    expect_count();
+    expect_a_charge_for_disk_waits();
     end();
 }
 
@@ -352,6 +376,7 @@ int main(void)
     TEST(the_records_of_a_long_migration_are_deleted_in_steps);
     TEST(a_resent_request_does_not_time_out_behind_its_slow_copy);
     TEST(a_cancel_that_all_requests_await_ends_soon_although_no_read_is_cached);
+    TEST(the_disk_waits_of_another_recipes_trigger_count_against_its_allowance);
     TEST(the_disk_waits_of_another_recipes_cancel_count_against_its_allowance);
     TEST(a_request_that_arrived_out_of_order_gives_way_and_stays_in_order);
     TEST(the_cancel_of_a_failed_call_gives_way_and_no_request_overtakes_it);

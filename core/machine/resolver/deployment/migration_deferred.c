@@ -26,9 +26,13 @@ static bool may_run(struct resolver *r, const struct migration *m, struct bytes 
     return false;
 }
 
-static void charge(const struct migration *m, struct bytes recipe, uint64_t fuel)
+/* try_end() has yet to add the time of the reads to the fuel. */
+static void charge(const struct resolver *r, const struct migration *m, struct bytes recipe,
+                   uint64_t fuel_before)
 {
-    if (!script_names_have(buf_bytes(&m->members), recipe)) m->turn->indirect_fuel += fuel;
+    if (script_names_have(buf_bytes(&m->members), recipe)) return;
+    m->turn->indirect_fuel +=
+        resolver_fuel(r) - fuel_before + io_budget_cost_us(&r->io_budget) * FUEL_OF_A_US;
 }
 
 static bool event_decode(struct reader *entry, struct script_event *event)
@@ -66,7 +70,7 @@ static void run_trigger(struct resolver *r, const struct migration *m, struct re
     if (first == NULL) return;
     if (code == 0 && (code = events_hear(&e, &r->tx)) != 0)
         script_undone(r, recipe, function);
-    charge(m, recipe, resolver_fuel(r) - fuel);
+    charge(r, m, recipe, fuel);
     if (code == 0 || is_put_off(r)) return;
     txn_begin(r, 0, 0);
     if (r->out.held) migration_defer_trigger(r, &r->tx, first, &event);
@@ -89,9 +93,7 @@ static void run_cancel(struct resolver *r, const struct migration *m, struct rea
     if (may_run(r, m, q.recipe, q.function)) call_run_deferred_cancel(r, &a, request);
     else if (m->turn->indirect_fuel < SEARCHES_FUEL_MAX || call_is_built_in(r, &q))
         call_cancel_bare(r, &a, &q);
-    /* try_end() has yet to add the time of the reads to the fuel. */
-    charge(m, q.recipe,
-           resolver_fuel(r) - fuel + io_budget_cost_us(&r->io_budget) * FUEL_OF_A_US);
+    charge(r, m, q.recipe, fuel);
 }
 
 bool migration_run_deferred(struct resolver *r, const struct migration *m)
