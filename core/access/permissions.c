@@ -16,6 +16,7 @@ enum { SOURCES_BYTES_MAX = 128 << 10 };
 /* Bytes of rule text. A kilobyte takes about 0.1 ms to compile. */
 enum { TURN_RULES_BYTES = 64 << 10, SMALL_RULES_BYTES = 2 << 10, LOOKUP_BYTES = 16 };
 enum { TURN_ALL_RULES_BYTES = 4 * TURN_RULES_BYTES }; /* then even small rules wait */
+enum { TURN_DISK_US = 20000 }; /* then all users wait whose key or rules must be read */
 
 struct permissions_of {
     bool there; /* false if this cache entry is free */
@@ -98,7 +99,20 @@ static bool read_user(struct permissions *r, struct bytes name, struct node *n)
     buf_clear(&r->scratch);
     buf_put_bytes_raw(&r->scratch, BYTES_LIT(ACCESS_USERS "/"));
     buf_put_bytes_raw(&r->scratch, name);
-    return node_find(r->state, buf_bytes(&r->scratch), n);
+    const uint64_t before_us = kv_waited_us(r->state);
+    const bool found = node_find(r->state, buf_bytes(&r->scratch), n);
+
+    r->waited_us += kv_waited_us(r->state) - before_us;
+    return found;
+}
+
+static bool read_principal(struct permissions *r, uint64_t by, struct access_principal *who)
+{
+    const uint64_t before_us = kv_waited_us(r->state);
+    const bool found = principal_find(r->state, by, who);
+
+    r->waited_us += kv_waited_us(r->state) - before_us;
+    return found;
 }
 
 /* Changes whenever the user's node is created, written or deleted. 0: there is no node. */
@@ -304,7 +318,7 @@ static const struct permissions_of *find(struct permissions *r, uint64_t changed
     struct permissions_of *of = place_of(r, by);
     *of = (struct permissions_of){ .there = true, .by = by };
     r->count++;
-    if (!principal_find(r->state, by, &who)) return of;
+    if (!read_principal(r, by, &who)) return of;
     of->admin = who.admin;
     memcpy(of->name, who.name, sizeof of->name);
     if (who.admin) return of;
@@ -568,32 +582,40 @@ bool permissions_are_compiled(struct permissions *r, uint64_t changed, uint64_t 
 {
     struct access_principal who;
 
-    return r->mode == ACCESS_OPEN || !principal_find(r->state, by, &who) || who.admin ||
+    return r->mode == ACCESS_OPEN || !read_principal(r, by, &who) || who.admin ||
            asked_user(r, changed, who.name)->was_current;
 }
 
-static uint64_t compiled_in_turn(struct permissions *r, uint64_t turn)
+static void enter_turn(struct permissions *r, uint64_t turn)
 {
-    if (r->turn != turn) r->compiled_before_turn = r->compiled_bytes;
+    if (r->turn == turn) return;
     r->turn = turn;
-    return r->compiled_bytes - r->compiled_before_turn;
+    r->compiled_before_turn = r->compiled_bytes;
+    r->waited_us = 0;
 }
 
-static bool is_compiled_by_name(struct permissions *r, uint64_t changed, const char *user)
+static bool is_in_use(struct compiled_users *c, const char *user)
 {
-    const struct named_rules *named = (const struct named_rules *) user_ledger_find(
-        &r->by_name.compiled.users, bytes_str(user));
+    const struct named_rules *named =
+        (const struct named_rules *) user_ledger_find(&c->users, bytes_str(user));
 
-    return named != NULL && r->by_name.changed == changed &&
-           named->epoch == r->by_name.compiled.epoch;
+    return named != NULL && named->compilation != 0 && named->epoch == c->epoch;
+}
+
+static bool needs_no_read(struct permissions *r, uint64_t changed, const char *user)
+{
+    return (r->changed == changed && is_in_use(&r->known_users, user)) ||
+           (r->by_name.changed == changed && is_in_use(&r->by_name.compiled, user));
 }
 
 bool permissions_user_must_wait(struct permissions *r, uint64_t turn, uint64_t changed,
                                 const char *user)
 {
-    const uint64_t bytes = compiled_in_turn(r, turn);
+    enter_turn(r, turn);
+    const uint64_t bytes = r->compiled_bytes - r->compiled_before_turn;
 
-    if (bytes < TURN_RULES_BYTES || is_compiled_by_name(r, changed, user)) return false;
+    if (r->waited_us >= TURN_DISK_US) return !needs_no_read(r, changed, user);
+    if (bytes < TURN_RULES_BYTES || needs_no_read(r, changed, user)) return false;
     struct named_rules *named = asked_user(r, changed, user);
 
     if (named->was_current) return false;
@@ -608,8 +630,12 @@ bool permissions_must_wait(struct permissions *r, uint64_t turn, uint64_t change
 {
     struct access_principal who;
 
-    return compiled_in_turn(r, turn) >= TURN_RULES_BYTES &&
-           principal_find(r->state, by, &who) && !who.admin &&
+    enter_turn(r, turn);
+    if (r->waited_us >= TURN_DISK_US)
+        return by > PRINCIPAL_ADMIN &&
+               (r->changed != changed || r->size == 0 || !place_of(r, by)->there);
+    return r->compiled_bytes - r->compiled_before_turn >= TURN_RULES_BYTES &&
+           read_principal(r, by, &who) && !who.admin &&
            permissions_user_must_wait(r, turn, changed, who.name);
 }
 

@@ -107,8 +107,50 @@ static void reading_the_rules_of_many_users_from_a_cold_disk_uses_up_the_turn(vo
     end();
 }
 
+static bool key_waits(struct permissions *p, uint64_t turn, int by)
+{
+    return permissions_must_wait(p, turn, 1, (uint64_t) by);
+}
+
+static bool name_waits(struct permissions *p, uint64_t turn, int by)
+{
+    return permissions_user_must_wait(p, turn, 1, formatted("u%d", by));
+}
+
+static void read_cold_rules_in_turns(bool (*waits)(struct permissions *, uint64_t, int))
+{
+    enum { READ_US = 2000, WAIT_US_MAX = 30000 };
+    struct permissions p;
+    int served = 0;
+
+    begin_with_heirs();
+    change_role();
+    rig_chill(&g, READ_US);
+    permissions_init(&p, &g.disk.view, ACCESS_CLOSED);
+    for (uint64_t turn = 1; turn <= HEIRS; turn++) {
+        const uint64_t before_us = g.disk.far.waited_us;
+
+        served = 0;
+        for (int by = FIRST_HEIR; by < FIRST_HEIR + HEIRS; by++)
+            served +=
+                !waits(&p, turn, by) && permissions_compilation(&p, 1, (uint64_t) by) != 0;
+        OK(g.disk.far.waited_us - before_us <= WAIT_US_MAX);
+        OK(!waits(&p, turn, FIRST_HEIR) && !key_waits(&p, turn, PRINCIPAL_ADMIN));
+    }
+    IS(served, HEIRS);
+    permissions_fini(&p);
+    end();
+}
+
+static void users_who_wait_for_their_rules_are_not_all_read_from_the_disk_at_once(void)
+{
+    read_cold_rules_in_turns(key_waits);
+    read_cold_rules_in_turns(name_waits);
+}
+
 int main(void)
 {
+    TEST(users_who_wait_for_their_rules_are_not_all_read_from_the_disk_at_once);
     TEST(requests_pass_those_whose_large_rules_must_be_compiled);
     TEST(hundreds_of_users_with_small_rules_take_turns_too);
     TEST(woken_calls_pass_those_whose_large_rules_must_be_compiled);
