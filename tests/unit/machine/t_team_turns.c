@@ -2,6 +2,7 @@
  *
  * Method: a slow function uses up a tick, and with t.rounds_max = 1 each step of virtual time is
  * one tick. */
+#include "core/access/user_pace.h"
 #include "core/machine/later_share.h"
 #include "core/machine/resolver/deployment/recipe_migrations.h"
 #include "core/machine/resolver/inside.h"
@@ -85,6 +86,42 @@ static void cheap_timers_do_not_alternate_with_expensive_ones(void)
     OK(ticks < CHEAP / 4);
     t.resolver->shares = NULL;
     end();
+}
+
+/* The chain's steps end when they have used up a tick, or earlier when their owner must pause. */
+static void a_chain_of_timers_lets_its_owners_other_timers_run(void)
+{
+    const struct user_usage other = { .link.hash = 1 };
+    static struct user_shares limits;
+
+    for (int run = 0; run < 6; run++) {
+        begin();
+        const uint64_t pay = open_team("pay");
+
+        limits = (struct user_shares){ .max = { [SHARE_WORK] = run % 2 == 0 ? 0 : 2 } };
+        t.resolver->shares = &limits;
+        t.rounds_max = 1;
+        create("/pay", "");
+        put_as(pay, "pay_chain",
+               formatted(
+                   "return { f = function(tx) for i = 1, %d do end tx:later(0, 'f') end }",
+                   run / 2 * 20000));
+        put_as(pay, "pay_other",
+               "return { on = { { every = 1000, run = '_f' } }, f = function(tx) "
+               "tx:later(500, '_f') end,"
+               "_f = function(tx) tx:create('/pay/' .. tx.id, '') end }");
+        IS(answer(start_call(session, "pay_other", "f"))->code, 0);
+        IS(answer(start_call(session, "pay_chain", "f"))->code, 0);
+        const uint64_t before = children_at("/pay");
+
+        for (int ms = 0; ms < 3500; ms += 10) {
+            pace_note_active(&limits, &other, t.now.now_ms);
+            trial_advance(&t, 10);
+        }
+        OK(children_at("/pay") - before >= 4);
+        t.resolver->shares = NULL;
+        end();
+    }
 }
 
 static void endless_cheap_timers_without_an_owner_let_a_teams_timer_run(void)
@@ -550,6 +587,7 @@ int main(void)
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
     TEST(an_owner_with_many_timers_gets_no_more_turns_than_an_owner_with_one);
     TEST(endless_cheap_timers_without_an_owner_let_a_teams_timer_run);
+    TEST(a_chain_of_timers_lets_its_owners_other_timers_run);
     TEST(cheap_timers_do_not_alternate_with_expensive_ones);
     TEST(many_cheap_registry_timers_run_between_two_steps_of_a_slow_timer);
     TEST(a_node_without_triggers_overtakes_a_thousand_slow_expiries_in_one_tick);

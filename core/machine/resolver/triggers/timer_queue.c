@@ -191,6 +191,7 @@ static void entry_run_and_stay_first(struct resolver *r, struct timer *t,
 
     if (!entry_run(r, t, e)) return;
     deadlines_remove(&r->triggers->timers.due, &t->due);
+    t->has_kept_place = true;
     t->due.order = place.order;
     deadlines_set(&r->triggers->timers.due, &t->due, place.ms);
 }

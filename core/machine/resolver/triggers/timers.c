@@ -92,6 +92,7 @@ void timer_wake_at(struct resolver *r, struct timer *t, uint64_t time_ms)
     const uint64_t now_ms = (uint64_t) r->time_ms;
 
     deadlines_remove(&r->triggers->timers.due, &t->due);
+    t->has_kept_place = false;
     t->due.order = ++r->triggers->timers.order;
     deadlines_set(&r->triggers->timers.due, &t->due, time_ms > now_ms ? time_ms : now_ms);
 }
@@ -122,7 +123,8 @@ static struct timer *first_due(const struct resolver *r)
 }
 
 /* When a step ends the turn, all timers of its owner go behind the other due timers once. An owner
- * with many timers thus gets no more turns than an owner with one. */
+ * with many timers thus gets no more turns than an owner with one. A queue that has kept its place
+ * goes last, also in a pause, or a chain of timers would starve its owner's other timers. */
 static void step(struct resolver *r, struct timer *t)
 {
     const uint64_t took_us = kv_took_us(&r->pending.view);
@@ -132,7 +134,8 @@ static void step(struct resolver *r, struct timer *t)
 
     if (yields || pacing_pauses(r, &work)) {
         r->fuel += VISIT_FUEL;
-        timer_wake_at(r, t, yields ? 0 : (uint64_t) r->time_ms + PAUSE_MS);
+        timer_wake_at(r, t,
+                      yields ? 0 : (uint64_t) r->time_ms + PAUSE_MS + t->has_kept_place);
         return;
     }
     if (migration_is_on(&r->pending.view, bytes_str(t->recipe))) {
@@ -144,8 +147,11 @@ static void step(struct resolver *r, struct timer *t)
     }
     r->fuel += STEP_FUEL + (kv_took_us(&r->pending.view) - took_us) * FUEL_OF_A_US;
     pacing_charge(r, &work, 0);
-    if (work.user != NULL && !resolver_room(r))
-        work.user->yielding_timers = r->triggers->timers.order;
+    if (resolver_room(r)) return;
+    struct timer *first = first_due(r); /* `t` may be freed */
+
+    if (first != NULL && first->has_kept_place) timer_wake_at(r, first, 0);
+    if (work.user != NULL) work.user->yielding_timers = r->triggers->timers.order;
 }
 
 static void step_or_skip(struct resolver *r, struct timer *t)
@@ -168,14 +174,8 @@ void timers_run_due(struct resolver *r)
 {
     if (r->scripts == NULL) return;
     if (r->txns_count == 0) batch_times_set(r);
-    for (struct timer *t = first_due(r); t != NULL && resolver_room(r); t = first_due(r)) {
-        const uint64_t order = t->due.order;
-
+    for (struct timer *t = first_due(r); t != NULL && resolver_room(r); t = first_due(r))
         step_or_skip(r, t);
-        t = first_due(r);
-        /* A queue that has kept its position until the end of the tick loses it. */
-        if (t != NULL && t->due.order == order && !resolver_room(r)) timer_wake_at(r, t, 0);
-    }
     r->has_timers_backlog = first_due(r) != NULL;
 }
 

@@ -45,7 +45,8 @@ struct timer {
     int code;
     uint32_t tries; /* steps in a row that were put off */
     uint64_t log_from_ms;
-    bool awaits_recall; /* of mirror leases: mirror_recalls.h */
+    bool has_kept_place; /* among the due timers, although it has run */
+    bool awaits_recall;  /* of mirror leases: mirror_recalls.h */
 };
 
 struct timers {
