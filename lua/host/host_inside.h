@@ -237,7 +237,7 @@ struct run_facts {
     uint64_t took_ns;
 };
 /* True: the function rests, and `out` says until when. */
-bool record_rests(const struct host_record *r, const struct script_call *call,
+bool record_rests(struct host_record *r, const struct script_call *call,
                   const struct run_facts *facts, struct script_result *out);
 /* `r` is what record_find() returned before the run. */
 void record_run(struct lua_host *h, struct host_record *r, const struct script_call *call,

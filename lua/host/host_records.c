@@ -148,7 +148,7 @@ static struct throttle *throttle_make(struct host_record *r, struct bytes user)
 }
 
 /* Who waits already has its turn: a rest must not take a place in a queue from it. */
-bool record_rests(const struct host_record *r, const struct script_call *call,
+bool record_rests(struct host_record *r, const struct script_call *call,
                   const struct run_facts *facts, struct script_result *out)
 {
     int64_t left;
@@ -160,6 +160,8 @@ bool record_rests(const struct host_record *r, const struct script_call *call,
     if (t == NULL) return false;
     left = t->rests_until_ms - facts->clock_ms;
     if (left <= 0 || t->source != hash_bytes(facts->source, 0)) return false;
+    /* A trigger of an expiry has no caller who would see the error. */
+    if (call->event != NULL && call->steps == NULL) r->stats.errors++;
     out->fuel = facts->source.len / HOST_SOURCE_BYTES_OF_FUEL;
     snprintf(text, sizeof text,
              "%.*s exceeded its resource budget %d times and is throttled: "

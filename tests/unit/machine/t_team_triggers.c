@@ -51,6 +51,28 @@ static void a_teams_timer_gets_a_trigger_throttled_only_for_that_teams_timers(vo
     end_with_shares();
 }
 
+static void a_throttled_trigger_counts_an_error_for_each_expiry_that_it_misses(void)
+{
+    enum { NODES = 4 * HOST_STRIKES_MAX };
+    struct host_stats stats;
+    uint64_t errors = 0;
+
+    begin();
+    create("/pay", "");
+    IS(put_source("cleans", "return { on = { { path = '/pay/*', react = '_f' } },"
+                            "_f = function(tx, e) while e.cause do end end,"
+                            "f = function(tx) for i = 1, 20 do tx:create('/pay/' .. i, '', "
+                            "{ ttl = 100 }) end end }"),
+       0);
+    IS(answer(start_call(session, "cleans", "f"))->code, 0);
+    trial_advance(&t, 500);
+    IS(children_at("/pay"), 0);
+    OK(throttlings() > 0);
+    for (size_t i = 0; host_stats(t.host, i, &stats); i++) errors += stats.errors;
+    IS(errors, NODES);
+    end();
+}
+
 static void a_trigger_is_not_throttled_for_fuel_that_another_one_has_spent(void)
 {
     const uint64_t pay = begin_with_shared_validator(), shop = open_team("shop");
@@ -169,6 +191,7 @@ static void a_trigger_runs_where_its_former_owner_was_denied(void)
 int main(void)
 {
     TEST(a_teams_timer_gets_a_trigger_throttled_only_for_that_teams_timers);
+    TEST(a_throttled_trigger_counts_an_error_for_each_expiry_that_it_misses);
     TEST(a_trigger_is_not_throttled_for_fuel_that_another_one_has_spent);
     TEST(a_pattern_costs_writes_outside_its_literal_start_one_step);
     TEST(triggers_cost_little_where_their_owner_is_denied);
