@@ -176,6 +176,7 @@ static int by_watches(const void *a, const void *b)
 {
     const struct busy_client *x = a, *y = b;
 
+    if ((x->watches > 0) != (y->watches > 0)) return x->watches > 0 ? -1 : 1;
     if (x->unread != y->unread) return x->unread < y->unread ? 1 : -1;
     if (x->watches != y->watches) return x->watches < y->watches ? 1 : -1;
     return by_work(a, b);
