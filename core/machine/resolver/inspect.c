@@ -287,7 +287,10 @@ bool resolver_explain(struct resolver *r, const struct query *query, struct expl
     struct io_budget io_budget = io_budget_of(&r->pending.view, query->tries);
     size_t own;
 
-    if (!r->started) bindings_load_begin(r);
+    if (!r->started) {
+        r->turn++; /* nothing else renews a follower's budget for users' rules */
+        bindings_load_begin(r);
+    }
     while (!bindings_load_some(r)) {
         if (r->started) return false; /* the next attempt continues */
     }

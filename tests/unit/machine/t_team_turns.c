@@ -347,6 +347,37 @@ static void a_quarantined_registry_timer_stops_only_its_own_user_and_is_retried(
     quarantine_one_users_timer(&blamed_outside);
 }
 
+static struct work_clock slow_clock;
+
+static void run_for_long(struct scripts *s, const struct script_call *call, struct tx *tx,
+                         struct script_result *out)
+{
+    slow_clock.cpu_ms += TURN_CPU_MS_MAX;
+    original.run(s, call, tx, out);
+}
+
+static void a_chain_of_timers_loses_its_place_when_cpu_time_ends_the_tick(void)
+{
+    begin();
+    t.rounds_max = 1;
+    IS(put_source("chain", "return { f = function(tx) tx:later(0, 'f') end }"), 0);
+    IS(put_source(
+           "other",
+           "return { f = function(tx) tx:later(500, '_f') end,"
+           "_f = function(tx) tx:create('/done', '') tx:create('/done/1', '') end }"),
+       0);
+    IS(answer(start_call(session, "other", "f"))->code, 0);
+    IS(answer(start_call(session, "chain", "f"))->code, 0);
+    quarantine = (struct quarantine){ .clock = &slow_clock };
+    t.resolver->quarantine = &quarantine;
+    original = *t.resolver->scripts;
+    t.resolver->scripts->run = run_for_long;
+    for (int ms = 0; ms < 1000; ms += 10) trial_advance(&t, 10);
+    *t.resolver->scripts = original;
+    IS(children_at("/done"), 1);
+    end();
+}
+
 static uint64_t loading_work;
 
 static void run_and_count_work(struct scripts *s, const struct script_call *call,
@@ -588,6 +619,7 @@ int main(void)
     TEST(an_owner_with_many_timers_gets_no_more_turns_than_an_owner_with_one);
     TEST(endless_cheap_timers_without_an_owner_let_a_teams_timer_run);
     TEST(a_chain_of_timers_lets_its_owners_other_timers_run);
+    TEST(a_chain_of_timers_loses_its_place_when_cpu_time_ends_the_tick);
     TEST(cheap_timers_do_not_alternate_with_expensive_ones);
     TEST(many_cheap_registry_timers_run_between_two_steps_of_a_slow_timer);
     TEST(a_node_without_triggers_overtakes_a_thousand_slow_expiries_in_one_tick);

@@ -107,7 +107,8 @@ struct binding **bindings_bucket(struct resolver *r, struct bytes path)
 /* --- owners --- */
 
 /* Invariant O2 of recipe_owner.h. The script host checks it too, but by then the trigger has cost
- * the writer its source, its share of the limits and its throttling. */
+ * the writer its source, its share of the limits and its throttling. That also happens if this
+ * iteration has no time left to read or compile the owner's rules. */
 static bool is_hidden_from_owner(struct resolver *r, const struct binding *b,
                                  struct bytes path, uint64_t *steps)
 {

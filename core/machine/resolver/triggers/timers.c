@@ -122,10 +122,9 @@ static struct timer *first_due(const struct resolver *r)
     return due == NULL ? NULL : CONTAINER_OF(due, struct timer, due);
 }
 
-/* When a step ends the turn, all timers of its owner go behind the other due timers once. An owner
- * with many timers thus gets no more turns than an owner with one. A queue that has kept its place
- * goes last, also in a pause, or a chain of timers would starve its owner's other timers. */
-static void step(struct resolver *r, struct timer *t)
+/* Returns the owner who has paid for a step, or NULL. A queue that has kept its place pauses longer,
+ * or a chain of timers would always pass its owner's other timers. */
+static struct user_usage *step(struct resolver *r, struct timer *t)
 {
     const uint64_t took_us = kv_took_us(&r->pending.view);
     const struct paced_work work =
@@ -136,7 +135,7 @@ static void step(struct resolver *r, struct timer *t)
         r->fuel += VISIT_FUEL;
         timer_wake_at(r, t,
                       yields ? 0 : (uint64_t) r->time_ms + PAUSE_MS + t->has_kept_place);
-        return;
+        return NULL;
     }
     if (migration_is_on(&r->pending.view, bytes_str(t->recipe))) {
         timer_wake_at(r, t, (uint64_t) r->time_ms + POSTPONE_MS);
@@ -147,11 +146,17 @@ static void step(struct resolver *r, struct timer *t)
     }
     r->fuel += STEP_FUEL + (kv_took_us(&r->pending.view) - took_us) * FUEL_OF_A_US;
     pacing_charge(r, &work, 0);
-    if (resolver_room(r)) return;
-    struct timer *first = first_due(r); /* `t` may be freed */
+    return work.user;
+}
+
+/* When a step ends the turn, all timers of its owner go behind the other due timers once, the one
+ * that has run last of all. An owner with many timers thus gets no more turns than an owner with one. */
+static void yield(struct resolver *r, struct user_usage *owner)
+{
+    struct timer *first = first_due(r);
 
     if (first != NULL && first->has_kept_place) timer_wake_at(r, first, 0);
-    if (work.user != NULL) work.user->yielding_timers = r->triggers->timers.order;
+    if (owner != NULL) owner->yielding_timers = r->triggers->timers.order;
 }
 
 static void step_or_skip(struct resolver *r, struct timer *t)
@@ -166,8 +171,10 @@ static void step_or_skip(struct resolver *r, struct timer *t)
         timer_wake_at(r, t, (uint64_t) r->time_ms + BACKGROUND_RETRY_MS);
         return;
     }
-    step(r, t);
+    struct user_usage *owner = step(r, t);
+
     (void) background_leave(r, &work); /* after a failure, the next step is skipped */
+    if (!resolver_room(r)) yield(r, owner);
 }
 
 void timers_run_due(struct resolver *r)
