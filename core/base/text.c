@@ -14,12 +14,32 @@ struct bytes text_without_bom(struct bytes text)
     return text;
 }
 
+static size_t length_before(const uint8_t *text, size_t len, char end)
+{
+    const uint8_t *found = memchr(text, end, len);
+
+    return found == NULL ? len : (size_t) (found - text);
+}
+
+/* It searches in parts, or a text without one of the two characters would take quadratic time. */
+static size_t line_length(struct bytes text)
+{
+    enum { PART = 128 };
+    size_t len = 0, more = PART;
+
+    for (; more == PART && len < text.len; len += more) {
+        more = length_before(text.ptr + len, text.len - len < PART ? text.len - len : PART,
+                             '\n');
+        more = length_before(text.ptr + len, more, '\r');
+    }
+    return len;
+}
+
 struct bytes text_line(struct bytes *rest)
 {
     const struct bytes text = text_without_bom(*rest);
-    size_t len = 0;
+    const size_t len = line_length(text);
 
-    while (len < text.len && text.ptr[len] != '\n' && text.ptr[len] != '\r') len++;
     *rest = after(text, len);
     if (bytes_begin_with(*rest, BYTES_LIT("\r"))) *rest = after(*rest, 1);
     if (bytes_begin_with(*rest, BYTES_LIT("\n"))) *rest = after(*rest, 1);

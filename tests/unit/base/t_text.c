@@ -23,6 +23,22 @@ static void every_line_ending_and_byte_order_mark_gives_the_same_lines(void)
     IS(rest.len, 0);
 }
 
+static void a_line_of_any_length_ends_at_its_first_line_ending(void)
+{
+    static const char *const endings[] = { "\n\r", "\rx\n", "" };
+    char text[400];
+
+    for (size_t len = 1; len < 390; len++) {
+        for (size_t i = 0; i < 3; i++) {
+            memset(text, 'x', len);
+            memcpy(text + len, endings[i], strlen(endings[i]) + 1);
+            struct bytes rest = bytes_str(text);
+
+            IS(text_line(&rest).len, len);
+        }
+    }
+}
+
 static void trimming_removes_no_part_of_a_character(void)
 {
     OK(equals(text_trim(BYTES_LIT(NBSP "\t x y " NBSP "\r\n")), "x y"));
@@ -103,6 +119,7 @@ static void random_lines_are_parsed_within_their_bounds_and_escaped_completely(v
 int main(void)
 {
     TEST(every_line_ending_and_byte_order_mark_gives_the_same_lines);
+    TEST(a_line_of_any_length_ends_at_its_first_line_ending);
     TEST(trimming_removes_no_part_of_a_character);
     TEST(a_setting_may_have_quotes_comments_and_capitals);
     TEST(control_characters_and_invalid_bytes_are_escaped);
