@@ -39,6 +39,7 @@ foreach(name t_backup_commands t_cluster_commands t_key_commands t_recipe_comman
 endforeach()
 wrap_functions(t_admin uv_hrtime uv_accept tls_accept_take)
 wrap_functions(t_client_limits replica_submit out_queue_flush)
+wrap_functions(t_cold_users driver_view driver_zxid)
 wrap_functions(t_cpu_clock clock_gettime)
 wrap_functions(t_deferred_frames state_ahead state_ahead_cancel state_ahead_get state_is_cold)
 wrap_functions(t_key_commands credentials_take)

@@ -78,4 +78,10 @@ static inline bool io_budget_is_exhausted(const struct io_budget *p)
             p->tries < IO_BUDGET_BYTES_TRIES && !p->is_final);
 }
 
+/* For work that should rarely be repeated, in an attempt that began without IO_BUDGET_LONG_TRIES. */
+static inline bool io_budget_has_waited_long(const struct io_budget *p)
+{
+    return io_budget_spent_us(p) >= p->max_us + IO_BUDGET_LONG_TRIES * IO_BUDGET_MORE_US;
+}
+
 #endif

@@ -319,7 +319,9 @@ static const struct deleted_user *find_inherited(struct resolver *r, uint64_t re
     r->heir_search = (struct heir_search){ 0 };
     while (found == NULL && node_child_next(&r->tx.over.view, BYTES_LIT(ACCESS_USERS),
                                             buf_bytes(&name), KV_FORWARD, &next)) {
-        if (r->trying && bytes >= bytes_max && access_name_fits(buf_bytes(&name))) {
+        if (r->trying && bytes > 0 &&
+            (bytes >= bytes_max || io_budget_has_waited_long(&r->io_budget)) &&
+            access_name_fits(buf_bytes(&name))) {
             search_pause(r, request, steps + 1, buf_bytes(&name));
             break;
         }

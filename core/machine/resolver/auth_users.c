@@ -172,8 +172,11 @@ static int remove_keys(struct resolver *r, struct bytes user)
 
         name = next;
         next = swap;
-        if (principal_key_read(&r->tx.over.view, number, &key) &&
-            bytes_equal(key.user, user)) {
+        if (r->trying && io_budget_has_waited_long(&r->io_budget)) {
+            r->io_budget.gave_way = true;
+            code = ERR_PENDING;
+        } else if (principal_key_read(&r->tx.over.view, number, &key) &&
+                   bytes_equal(key.user, user)) {
             code = remove_key(r, &key, number);
         }
     }

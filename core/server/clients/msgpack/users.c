@@ -11,6 +11,7 @@
 #include "core/server/clients/meter.h"
 #include "core/server/clients/msgpack/fields.h"
 #include "core/server/clients/msgpack/requests_inside.h"
+#include "core/tree/io_budget.h"
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 
@@ -187,6 +188,7 @@ enum {
     LISTED_BYTES_MAX = 32 << 20, /* about 150 ms */
     LISTED_BYTES_OF_A_NODE = 512,
     LISTED_BYTES_OF_A_LINE = 8,
+    TRIES_OF_AN_ATTEMPT = 100, /* each attempt may wait 3 ms longer for the disk */
 };
 
 struct listed_key {
@@ -199,6 +201,7 @@ struct listing {
     struct listed_key *at;
     size_t count, size;
     struct kv_view *view;
+    struct io_budget io;
     size_t checked_bytes; /* the size of the inherited rules that were checked so far */
     size_t listed_bytes;
     struct buf rows, keys, lines, path, problem;
@@ -223,10 +226,12 @@ static void list_children(struct listing *l, struct bytes parent, child_fn list)
 {
     struct buf name = { 0 }, next = { 0 };
 
-    while (l->listed_bytes <= LISTED_BYTES_MAX &&
+    while (l->listed_bytes <= LISTED_BYTES_MAX && !l->io.gave_way &&
            node_child_next(l->view, parent, buf_bytes(&name), KV_FORWARD, &next)) {
         const struct buf swap = name;
 
+        l->io.gave_way = io_budget_has_waited_long(&l->io);
+        if (l->io.gave_way) break;
         name = next;
         next = swap;
         list_child(l, parent, buf_bytes(&name), list);
@@ -338,17 +343,19 @@ static int listing_answer(struct buf *out, const struct job *j, const struct lis
     return 0;
 }
 
-int users_list(struct buf *out, const struct job *j)
+int users_list(struct buf *out, struct job *j)
 {
     const struct bytes users = BYTES_LIT(ACCESS_USERS);
     struct listing l = { .view = driver_view(j->conn->service->driver) };
 
+    l.io = io_budget_of(l.view, TRIES_OF_AN_ATTEMPT * j->tries);
     if (j->body.len > 0) l.only = buf_bytes(&j->body);
     list_children(&l, BYTES_LIT(ACCESS_KEYS), list_key);
     if (l.count > 0) qsort(l.at, l.count, sizeof *l.at, compare_users);
     if (l.only.ptr == NULL) list_children(&l, users, list_user);
     else if (access_name_fits(l.only)) list_child(&l, users, l.only, list_user);
-    const int code = listing_answer(out, j, &l);
+    j->unfinished = l.io.gave_way;
+    const int code = j->unfinished ? 0 : listing_answer(out, j, &l);
 
     free(l.at);
     buf_fini(&l.rows);

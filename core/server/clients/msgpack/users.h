@@ -14,7 +14,7 @@
 int users_request(struct rpc_values *v, struct job *j);
 /* Encodes the result of an add or a remove. */
 void users_answer(struct buf *out, struct job *j, const struct result *r);
-int users_list(struct buf *out, const struct job *j);
+int users_list(struct buf *out, struct job *j);
 /* Reports the requests that this server denied, or would have denied. */
 void users_refused(struct conn *c, uint32_t msgid, const struct rpc_values *v,
                    struct buf *out);
