@@ -16,7 +16,9 @@ enum {
     FILE_BYTES_PER_BYTE_MAX = 3, /* a long key is also in the index, twice */
     /* A file at each end of a compacted range can overlap RECLAIM_COMPACTION_BYTES of the
      * next level, plus some partly covered files. */
-    STEP_BYTES_MAX = 2 * RECLAIM_COMPACTION_BYTES + 4 * (2 * RECLAIM_FILE_BYTES),
+    END_FILES_BYTES = 4 * (2 * RECLAIM_FILE_BYTES),
+    STEP_BYTES_MAX = 2 * RECLAIM_COMPACTION_BYTES + END_FILES_BYTES,
+    END_INDEXES_BYTES_MAX = (FILE_BYTES_PER_BYTE_MAX - 1) * END_FILES_BYTES,
 };
 
 /* An earlier run may have left any amount of garbage. */
@@ -55,10 +57,21 @@ bool reclaim_goes_first(const struct reclaim *c, uint64_t flush_bytes)
            reclaim_phase(c) != RECLAIM_IDLE;
 }
 
+/* RocksDB does not count a file's index toward its size limit. */
+static uint64_t step_bytes(const struct rocks *r)
+{
+    uint64_t indexes = 0;
+
+    (void) rocksdb_property_int(r->db, "rocksdb.estimate-table-readers-mem", &indexes);
+    return STEP_BYTES_MAX +
+           (indexes < END_INDEXES_BYTES_MAX ? indexes : END_INDEXES_BYTES_MAX);
+}
+
 /* Levels 0 and 1 are compacted together, however large they have grown. */
 uint64_t reclaim_room_bytes(const struct rocks *r)
 {
     const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
+    const uint64_t step = step_bytes(r);
     uint64_t all = 0, top = 0;
 
     for (int i = 0; i < rocksdb_livefiles_count(files); i++) {
@@ -66,8 +79,8 @@ uint64_t reclaim_room_bytes(const struct rocks *r)
         if (rocksdb_livefiles_level(files, i) <= 1) top += rocksdb_livefiles_size(files, i);
     }
     rocksdb_livefiles_destroy(files);
-    if (top > STEP_BYTES_MAX) return top;
-    return all < STEP_BYTES_MAX ? all : STEP_BYTES_MAX;
+    if (top > step) return top;
+    return all < step ? all : step;
 }
 
 void reclaim_measure(struct rocks *r)
@@ -202,7 +215,9 @@ void reclaim_run(struct rocks *r)
     if (reclaim_phase(&r->reclaim) != RECLAIM_RUNNING) return;
     if (atomic_load(&r->phase) == ROCKS_SOUND) {
         add_normal_priority_thread();
-        const bool done = compact_all(r);
+        /* The merge of begin() must precede the ranges of keys that sort before the slot's. */
+        const bool done =
+            compact_range(r, BYTES_LIT("m"), BYTES_LIT("n")) && compact_all(r);
 
         if (!atomic_load(&r->compactor_stops)) next = done ? RECLAIM_DONE : RECLAIM_FAILED;
     }

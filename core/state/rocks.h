@@ -23,7 +23,7 @@
  * is opened anew once there is room:
  *
  *     SOUND -> BROKEN [write_gathered, rocks_open]   it found no space
- *     BROKEN -> ASKS  [may_write]                    the writer, once there is some
+ *     BROKEN -> ASKS  [may_write]                    the writer, once there is some and no compaction runs
  *     ASKS -> SOUND or BROKEN [rocks_mend]           the reader opens it anew
  *
  * In ASKS the writer does not touch the database, so that the reader may close it.
@@ -71,6 +71,7 @@ struct rocks {
     struct sorted gathered; /* the writer's */
     bool failed; /* the writer's: the last write found no space, whatever the disk says */
     uint64_t release_due_ms; /* for os_release_deleted_space() in the writer thread */
+    uint64_t reopen_by_ms;   /* the writer's: until then it lets a compaction end; 0: unset */
     size_t largest;         /* the writer's: of what it has gathered so far */
     struct reserve reserve; /* the writer's */
     struct scrub audit;     /* the writer's */

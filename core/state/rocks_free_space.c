@@ -9,10 +9,12 @@
 
 #include "core/base/log.h"
 #include "core/base/os_space.h"
+#include "core/base/os_time.h"
 
 enum {
     /* The reserve's target size is rounded up to a multiple of this size. */
     RESERVE_STEP = 1 << 20,
+    REOPEN_DELAY_MS_MAX = 2000,
     YIELD_MARGIN =
         128 << 10, /* for partly used blocks, and for what other threads write meanwhile */
 };
@@ -84,6 +86,20 @@ bool rocks_asks(const struct rocks *r)
     return atomic_load(&r->phase) == ROCKS_ASKS;
 }
 
+/* After a failed compaction, RocksDB's thread sleeps for a second. The loop would wait for it when
+ * it closes the database. */
+static bool closes_quickly(struct rocks *r)
+{
+    const uint64_t now_ms = os_ms(CLOCK_MONOTONIC);
+    uint64_t running = 0;
+
+    (void) rocksdb_property_int(r->db, "rocksdb.num-running-compactions", &running);
+    if (r->reopen_by_ms == 0) r->reopen_by_ms = now_ms + REOPEN_DELAY_MS_MAX;
+    if (running > 0 && now_ms < r->reopen_by_ms) return false;
+    r->reopen_by_ms = 0;
+    return true;
+}
+
 /* Returns true if a write may be attempted now. The writer thread must not use the database
  * while a request to reopen the database is pending. */
 static bool may_write(struct rocks *r)
@@ -92,7 +108,7 @@ static bool may_write(struct rocks *r)
     if (rocks_asks(r)) return false;
     const bool room = has_room(r), sound = atomic_load(&r->phase) == ROCKS_SOUND;
     if (!room || (sound && !r->failed)) rocks_set_full(r, !room);
-    if (room && !sound) atomic_store(&r->phase, ROCKS_ASKS);
+    if (room && !sound && closes_quickly(r)) atomic_store(&r->phase, ROCKS_ASKS);
     return room && sound;
 }
 

@@ -173,12 +173,13 @@ static uint64_t mark_at_rest(const struct rocks *r, bool *is_new)
     rocksdb_iterator_t *it = rocksdb_create_iterator(r->db, reading);
     uint64_t mark = 0;
 
-    rocksdb_iter_seek_to_first(it);
-    *is_new = !rocksdb_iter_valid(it);
     rocksdb_iter_seek(it, "m", 1);
     if (rocksdb_iter_valid(it) && names_slot(key_at(it), (struct bytes){ 0 })) {
         mark = hash_bytes(value_at(it), 0);
     }
+    /* This seek passes all leading tombstones, so it comes last. */
+    if (!rocksdb_iter_valid(it)) rocksdb_iter_seek_to_first(it);
+    *is_new = !rocksdb_iter_valid(it);
     rocksdb_iter_destroy(it);
     rocksdb_readoptions_destroy(reading);
     return mark;

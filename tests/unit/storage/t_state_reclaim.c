@@ -143,6 +143,45 @@ static void the_reserve_has_room_to_rewrite_a_small_state(void)
     OK(bytes_of_files("reserve.tmp") > bytes_of_files("*.sst"));
 }
 
+/* Fills the last level with many files whose keys sort before the slot's. */
+static void add_files(int files)
+{
+    for (int i = 0; i < files * VALUES; i++) {
+        char key[32];
+
+        snprintf(key, sizeof key, "e%04d", i);
+        put(key, large);
+        if (i % VALUES < VALUES - 1) continue;
+        slot++;
+        flush();
+    }
+}
+
+static void a_small_file_with_distant_keys_does_not_rewrite_the_whole_state_at_once(void)
+{
+    enum { FILES = 32, ALL = FILES * VALUES };
+    uint64_t peak = 0;
+
+    fresh();
+    change('n', 1, "small");
+    flush();
+    add_files(FILES);
+    OK(shrinks_to(ALL));
+    for (int i = 0; i < ALL; i += VALUES) {
+        char key[32];
+
+        snprintf(key, sizeof key, "e%04d", i);
+        kv_delete(state_applied(s), bytes_str(key), slot + 1);
+    }
+    change('n', 1, NULL);
+    flush();
+    for (int i = 0; i < 10 * TICKS_MAX && (tick() || values_on_disk() > ALL - FILES); i++)
+        peak = values_on_disk() > peak ? values_on_disk() : peak;
+    IS(values_on_disk(), ALL - FILES);
+    OK(peak < ALL + ALL * 2 / 3);
+    state_close(s);
+}
+
 int main(void)
 {
     if (!rig_begin("t_state_reclaim")) return 1;
@@ -153,6 +192,7 @@ int main(void)
     TEST(an_idle_iterator_keeps_no_deleted_value_on_disk);
     TEST(a_reclaim_waits_for_an_open_copy);
     TEST(the_reserve_has_room_to_rewrite_a_small_state);
+    TEST(a_small_file_with_distant_keys_does_not_rewrite_the_whole_state_at_once);
     rig_end();
     return tap_done();
 }
