@@ -13,6 +13,7 @@ enum {
      * an automatic compaction, which cannot use the reserve and would fail. */
     WRITES_MAX = 16,
     RETRY_MS = 30000,
+    LAST_LEVEL = 6,
     FILE_BYTES_PER_BYTE_MAX = 3, /* a long key is also in the index, twice */
     /* A file at each end of a compacted range can overlap RECLAIM_COMPACTION_BYTES of the
      * next level, plus some partly covered files. */
@@ -57,18 +58,20 @@ bool reclaim_goes_first(const struct reclaim *c, uint64_t flush_bytes)
            reclaim_phase(c) != RECLAIM_IDLE;
 }
 
-/* RocksDB does not count a file's index toward its size limit. */
-static uint64_t step_bytes(const struct rocks *r)
+/* RocksDB does not count a file's index toward its size limit. It reports only those of open files,
+ * so the estimate never shrinks. */
+static uint64_t step_bytes(struct rocks *r)
 {
     uint64_t indexes = 0;
 
     (void) rocksdb_property_int(r->db, "rocksdb.estimate-table-readers-mem", &indexes);
-    return STEP_BYTES_MAX +
-           (indexes < END_INDEXES_BYTES_MAX ? indexes : END_INDEXES_BYTES_MAX);
+    if (indexes > END_INDEXES_BYTES_MAX) indexes = END_INDEXES_BYTES_MAX;
+    if (indexes > r->reclaim.index_bytes) r->reclaim.index_bytes = indexes;
+    return STEP_BYTES_MAX + r->reclaim.index_bytes;
 }
 
 /* Levels 0 and 1 are compacted together, however large they have grown. */
-uint64_t reclaim_room_bytes(const struct rocks *r)
+uint64_t reclaim_room_bytes(struct rocks *r)
 {
     const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
     const uint64_t step = step_bytes(r);
@@ -102,14 +105,57 @@ static void release_room(struct rocks *r)
     if (held > keep) reserve_yield(&r->reserve, held - keep);
 }
 
+static struct bytes first_key(const rocksdb_livefiles_t *files, int i)
+{
+    struct bytes key;
+
+    key.ptr = (const uint8_t *) rocksdb_livefiles_smallestkey(files, i, &key.len);
+    return key;
+}
+
+static struct bytes last_key(const rocksdb_livefiles_t *files, int i)
+{
+    struct bytes key;
+
+    key.ptr = (const uint8_t *) rocksdb_livefiles_largestkey(files, i, &key.len);
+    return key;
+}
+
+/* True if a file overlaps too much of the next level. A step can take two files of a level. */
+static bool is_wide(const rocksdb_livefiles_t *files, int file)
+{
+    const int level = rocksdb_livefiles_level(files, file);
+    uint64_t bytes = 0;
+
+    if (level == 0 || level == LAST_LEVEL) return false;
+    for (int i = 0; i < rocksdb_livefiles_count(files); i++) {
+        if (rocksdb_livefiles_level(files, i) == level + 1 &&
+            bytes_cmp(first_key(files, i), last_key(files, file)) <= 0 &&
+            bytes_cmp(last_key(files, i), first_key(files, file)) >= 0)
+            bytes += rocksdb_livefiles_size(files, i);
+    }
+    return bytes > STEP_BYTES_MAX / 2;
+}
+
 /* RocksDB places an ingested file directly above the files that it overlaps. A small file
- * with distant keys could therefore pull the whole last level into one compaction. A second
- * file above it forces a merge first, and RocksDB cuts the output of a merge into files
+ * with distant keys could therefore pull the whole last level into one compaction. A file of one
+ * key above it forces a merge first, and RocksDB cuts the output of a merge into files
  * that each overlap at most RECLAIM_COMPACTION_BYTES. */
+static bool cover_wide_files(struct rocks *r)
+{
+    const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
+    bool done = true;
+
+    for (int i = 0; done && i < rocksdb_livefiles_count(files); i++)
+        done = !is_wide(files, i) || rocks_rewrite_cell(r, first_key(files, i));
+    rocksdb_livefiles_destroy(files);
+    return done;
+}
+
 static void begin(struct rocks *r, bool may_write)
 {
     release_room(r);
-    if (!may_write || !rocks_rewrite_slot_cell(r)) return;
+    if (!may_write || !cover_wide_files(r)) return;
     atomic_store(&r->reclaim.garbage_bytes, 0);
     atomic_store(&r->reclaim.retry_ms, 0);
     atomic_store(&r->reclaim.phase, RECLAIM_RUNNING);
@@ -183,6 +229,23 @@ static int compare_keys(const void *a, const void *b)
     return bytes_cmp(*(const struct bytes *) a, *(const struct bytes *) b);
 }
 
+/* Runs the merges of cover_wide_files(). RocksDB lists the files from the top level down. */
+static bool compact_single_keys(struct rocks *r)
+{
+    const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
+    bool done = true;
+
+    for (int i = 0; done && i < rocksdb_livefiles_count(files); i++) {
+        const struct bytes key = first_key(files, i);
+
+        if (rocksdb_livefiles_level(files, i) < LAST_LEVEL &&
+            bytes_equal(key, last_key(files, i)))
+            done = compact_range(r, key, key);
+    }
+    rocksdb_livefiles_destroy(files);
+    return done;
+}
+
 /* The last keys of all files divide the key space into ranges of at most one file per
  * level. With a wider range, RocksDB would compact two distant files with everything
  * between them. */
@@ -193,11 +256,7 @@ static bool compact_all(struct rocks *r)
     struct bytes *ends = mem_zalloc(((size_t) count + 1) * sizeof *ends); /* [0] is open */
     bool done = true;
 
-    for (int i = 0; i < count; i++) {
-        struct bytes *end = &ends[i + 1];
-
-        end->ptr = (const uint8_t *) rocksdb_livefiles_largestkey(files, i, &end->len);
-    }
+    for (int i = 0; i < count; i++) ends[i + 1] = last_key(files, i);
     qsort(ends + 1, (size_t) count, sizeof *ends, compare_keys);
     for (int i = 0; done && i < count; i++) {
         if (!bytes_equal(ends[i], ends[i + 1]))
@@ -215,9 +274,7 @@ void reclaim_run(struct rocks *r)
     if (reclaim_phase(&r->reclaim) != RECLAIM_RUNNING) return;
     if (atomic_load(&r->phase) == ROCKS_SOUND) {
         add_normal_priority_thread();
-        /* The merge of begin() must precede the ranges of keys that sort before the slot's. */
-        const bool done =
-            compact_range(r, BYTES_LIT("m"), BYTES_LIT("n")) && compact_all(r);
+        const bool done = compact_single_keys(r) && compact_all(r);
 
         if (!atomic_load(&r->compactor_stops)) next = done ? RECLAIM_DONE : RECLAIM_FAILED;
     }

@@ -51,6 +51,7 @@ struct reclaim {
     _Atomic uint64_t retry_ms; /* when a failed reclaim is repeated; 0: none has failed */
     _Atomic uint64_t spare_bytes; /* reserved or free space that no compaction needs */
     uint64_t refill_bytes;        /* the writer's: the reserve's size before the release */
+    uint64_t index_bytes;         /* the writer's: what indexes add to one compaction */
     bool retried;                 /* the writer's */
 };
 
@@ -80,7 +81,7 @@ bool reclaim_goes_first(const struct reclaim *c, uint64_t flush_bytes);
 void reclaim_count_garbage(struct reclaim *c, uint64_t bytes);
 void reclaim_count_write(struct reclaim *c);
 /* The room that the largest compaction of the current files needs. */
-uint64_t reclaim_room_bytes(const struct rocks *r);
+uint64_t reclaim_room_bytes(struct rocks *r);
 /* Updates `spare_bytes`. */
 void reclaim_measure(struct rocks *r);
 /* Never blocks for lack of space. `may_write`: the database is open for writing, and there

@@ -108,6 +108,7 @@ static bool may_write(struct rocks *r)
     if (rocks_asks(r)) return false;
     const bool room = has_room(r), sound = atomic_load(&r->phase) == ROCKS_SOUND;
     if (!room || (sound && !r->failed)) rocks_set_full(r, !room);
+    if (!room) r->reopen_by_ms = 0;
     if (room && !sound && closes_quickly(r)) atomic_store(&r->phase, ROCKS_ASKS);
     return room && sound;
 }
@@ -127,7 +128,7 @@ bool rocks_wait_for_room(struct rocks *r)
 
 /* Returns the target size of the reserve: room for a flush, plus the space that RocksDB
  * needs to open and to compact. A flush on a full disk rewrites only what is stored. */
-static uint64_t reserve_due(const struct rocks *r)
+static uint64_t reserve_due(struct rocks *r)
 {
     const uint64_t room = reclaim_room_bytes(r);
     const uint64_t rewritten = room < RECLAIM_FLUSH_BYTES ? room : RECLAIM_FLUSH_BYTES;
@@ -172,7 +173,8 @@ void rocks_look(struct rocks *r)
 {
     bool room = may_write(r);
 
-    if (rocks_asks(r)) return; /* the database must be reopened first */
+    if (rocks_asks(r) || r->reopen_by_ms != 0)
+        return; /* the database must be reopened first */
     const bool settled = reclaim_phase(&r->reclaim) == RECLAIM_SETTLING;
 
     reclaim_step(r, room);

@@ -45,9 +45,9 @@ bool rocks_stopped_key(rocksdb_iterator_t *iterator, struct buf *key);
 /* Deletes the partial files that a crash or a failed write left. Returns 0, or an error
  * code if some remain. */
 int rocks_remove_parts(const struct rocks *r);
-/* Writes a new table file that contains only the current slot-number entry. Tries only once,
- * and returns false if there is no space. */
-bool rocks_rewrite_slot_cell(struct rocks *r);
+/* Writes a new table file that contains only the current value of `key`, or its tombstone. Tries
+ * only once, and returns false if there is no space. */
+bool rocks_rewrite_cell(struct rocks *r, struct bytes key);
 /* Returns the disk space available to this user, excluding the reserve. */
 uint64_t rocks_space(const struct rocks *r);
 /* Ensures that `bytes` are free, shrinking the reserve if needed. Returns false if it

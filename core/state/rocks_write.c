@@ -131,9 +131,7 @@ static bool write_gathered(struct rocks *r)
     size_t count = sorted_part(&r->gathered, first);
     char *error = NULL;
 
-    /* On a full disk, writes all changes to one file. That file then contains the
-     * slot-number entry, so it overlaps the file that begin() in reclaim.c writes to force
-     * a merge. */
+    /* On a full disk, each further file would take space, and could need a merge (reclaim.c). */
     if (rocks_is_short(r) || level0_wants_one_file(r)) count = 1;
     first[count] = r->gathered.count;
     for (size_t i = 0; i < count && error == NULL; i++) {
@@ -172,19 +170,16 @@ bool rocks_write(struct rocks *r)
     return written;
 }
 
-bool rocks_rewrite_slot_cell(struct rocks *r)
+bool rocks_rewrite_cell(struct rocks *r, struct bytes key)
 {
-    struct rocks_copy copy;
-    struct kv_change cell = { 0 };
-    bool written = true;
+    struct kv_change cell = { .key = key };
+    rocksdb_pinnableslice_t *value = rocks_get(r, key, &cell.value);
 
-    rocks_copy_open(r, &copy);
-    if (rocks_copy_next(&copy, BYTES_LIT("m"), &cell.key, &cell.value)) {
-        rocks_gather(r, &cell);
-        written = begin_parts(r) && write_gathered(r);
-        sorted_fini(&r->gathered);
-    }
-    rocks_copy_close(&copy);
+    rocks_gather(r, &cell);
+    const bool written = begin_parts(r) && write_gathered(r);
+
+    sorted_fini(&r->gathered);
+    if (value != NULL) rocksdb_pinnableslice_destroy(value);
     return written;
 }
 

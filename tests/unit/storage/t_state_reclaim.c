@@ -143,43 +143,62 @@ static void the_reserve_has_room_to_rewrite_a_small_state(void)
     OK(bytes_of_files("reserve.tmp") > bytes_of_files("*.sst"));
 }
 
-/* Fills the last level with many files whose keys sort before the slot's. */
-static void add_files(int files)
+static void change_numbered(struct bytes prefix, int number, size_t value_bytes)
 {
-    for (int i = 0; i < files * VALUES; i++) {
-        char key[32];
+    struct buf key = { 0 };
 
-        snprintf(key, sizeof key, "e%04d", i);
-        put(key, large);
-        if (i % VALUES < VALUES - 1) continue;
-        slot++;
-        flush();
-    }
+    buf_put_bytes_raw(&key, prefix);
+    buf_printf(&key, "%04d", number);
+    if (value_bytes == 0) kv_delete(state_applied(s), buf_bytes(&key), slot + 1);
+    else kv_put(state_applied(s), buf_bytes(&key), bytes_of(large, value_bytes), slot + 1);
+    buf_fini(&key);
 }
 
-static void a_small_file_with_distant_keys_does_not_rewrite_the_whole_state_at_once(void)
+static int count_keys(struct bytes prefix)
 {
-    enum { FILES = 32, ALL = FILES * VALUES };
+    struct buf key = { 0 };
+    int count = 0;
+
+    while (kv_next(view(), prefix, &key)) count++;
+    buf_fini(&key);
+    return count;
+}
+
+static void delete_across_the_state(struct bytes prefix)
+{
+    enum { KEYS = 4096, KEYS_OF_A_FILE = 128, BYTES = 32000, STEP = 8 };
     uint64_t peak = 0;
 
     fresh();
-    change('n', 1, "small");
-    flush();
-    add_files(FILES);
-    OK(shrinks_to(ALL));
-    for (int i = 0; i < ALL; i += VALUES) {
-        char key[32];
-
-        snprintf(key, sizeof key, "e%04d", i);
-        kv_delete(state_applied(s), bytes_str(key), slot + 1);
+    for (int i = 0; i < KEYS; i++) {
+        change_numbered(prefix, i, BYTES);
+        if (i % KEYS_OF_A_FILE < KEYS_OF_A_FILE - 1) continue;
+        slot++;
+        flush();
     }
-    change('n', 1, NULL);
+    const uint64_t all = values_on_disk(), left = all - all / STEP + 1;
+
+    OK(shrinks_to(all));
+    for (int i = 0; i < KEYS; i += STEP) change_numbered(prefix, i, 0);
+    change('z', VALUES, "small");
+    put("e", ""); /* a reclaim rewrites the first key of a file */
     flush();
-    for (int i = 0; i < 10 * TICKS_MAX && (tick() || values_on_disk() > ALL - FILES); i++)
+    for (int i = 0; i < 10 * TICKS_MAX && (tick() || values_on_disk() > left); i++)
         peak = values_on_disk() > peak ? values_on_disk() : peak;
-    IS(values_on_disk(), ALL - FILES);
-    OK(peak < ALL + ALL * 2 / 3);
+    OK(values_on_disk() <= left);
+    OK(peak < all + all * 2 / 3);
     state_close(s);
+    reopen();
+    OK(holds("e", "") && holds("z0", "small"));
+    IS(count_keys(prefix), KEYS - KEYS / STEP);
+    state_close(s);
+}
+
+/* Deleted siblings get a file of their own (sorted.h). */
+static void a_small_file_with_distant_keys_does_not_rewrite_the_whole_state_at_once(void)
+{
+    delete_across_the_state(BYTES_LIT("e/"));
+    delete_across_the_state(BYTES_LIT("n/a\0"));
 }
 
 int main(void)
