@@ -140,11 +140,12 @@ static bool is_wide(const rocksdb_livefiles_t *files, int file)
 /* RocksDB places an ingested file directly above the files that it overlaps. A small file
  * with distant keys could therefore pull the whole last level into one compaction. A file of one
  * key above it forces a merge first, and RocksDB cuts the output of a merge into files
- * that each overlap at most RECLAIM_COMPACTION_BYTES. */
+ * that each overlap at most RECLAIM_COMPACTION_BYTES. The flushes of a full disk hold the slot's key.
+ * They are always cut, because even a small state has little room to spare. */
 static bool cover_wide_files(struct rocks *r)
 {
     const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
-    bool done = true;
+    bool done = rocks_rewrite_slot_cell(r);
 
     for (int i = 0; done && i < rocksdb_livefiles_count(files); i++)
         done = !is_wide(files, i) || rocks_rewrite_cell(r, first_key(files, i));

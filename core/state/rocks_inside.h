@@ -48,6 +48,7 @@ int rocks_remove_parts(const struct rocks *r);
 /* Writes a new table file that contains only the current value of `key`, or its tombstone. Tries
  * only once, and returns false if there is no space. */
 bool rocks_rewrite_cell(struct rocks *r, struct bytes key);
+bool rocks_rewrite_slot_cell(struct rocks *r);
 /* Returns the disk space available to this user, excluding the reserve. */
 uint64_t rocks_space(const struct rocks *r);
 /* Ensures that `bytes` are free, shrinking the reserve if needed. Returns false if it

@@ -131,7 +131,9 @@ static bool write_gathered(struct rocks *r)
     size_t count = sorted_part(&r->gathered, first);
     char *error = NULL;
 
-    /* On a full disk, each further file would take space, and could need a merge (reclaim.c). */
+    /* On a full disk, writes all changes to one file. That file then contains the
+     * slot-number entry, so it overlaps the file that begin() in reclaim.c writes to force
+     * a merge. */
     if (rocks_is_short(r) || level0_wants_one_file(r)) count = 1;
     first[count] = r->gathered.count;
     for (size_t i = 0; i < count && error == NULL; i++) {
@@ -180,6 +182,19 @@ bool rocks_rewrite_cell(struct rocks *r, struct bytes key)
 
     sorted_fini(&r->gathered);
     if (value != NULL) rocksdb_pinnableslice_destroy(value);
+    return written;
+}
+
+bool rocks_rewrite_slot_cell(struct rocks *r)
+{
+    struct rocks_copy copy;
+    struct bytes key, value;
+
+    rocks_copy_open(r, &copy);
+    const bool written =
+        !rocks_copy_next(&copy, BYTES_LIT("m"), &key, &value) || rocks_rewrite_cell(r, key);
+
+    rocks_copy_close(&copy);
     return written;
 }
 
