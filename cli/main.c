@@ -182,8 +182,8 @@ static const struct command commands[] = {
       "causes.", FLAG_BIT(ANY), 1, 1, false, command_why },
     { TOPIC_DIAGNOSTICS, "top", "", "show the busiest clients, paths and recipes",
       "Shows each client's activity in the last second. The column `work` is the\n"
-      "percentage of time that the server spent on that client's messages, reads and\n"
-      "queries. It omits the leader's work on writes and recipe calls: see --by recipes.\n"
+      "percentage of time that the server spent on that client's messages and reads. It\n"
+      "omits the leader's work on writes, and the time in recipes: see --by recipes.\n"
       "\n"
       "--by watches lists the watching clients first, starting with the most unread output.\n"
       "--by paths covers the last complete period of ten seconds, and groups paths by their\n"

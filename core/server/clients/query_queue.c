@@ -87,7 +87,6 @@ static bool run(struct job *j)
     const uint32_t cpu_ms = quarantine_cpu_ms(q) - began_cpu_ms;
 
     queries->cpu_ms += cpu_ms;
-    j->conn->work += UINT64_C(1000) * cpu_ms;
     load_charge_read(j, out->len - before, queries->fuel - fuel, cpu_ms);
     if (!done) {
         j->tries++;

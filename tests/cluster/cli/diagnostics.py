@@ -74,30 +74,6 @@ def top_names_who_asks_most() -> None:
 
 
 @rule
-def top_counts_a_clients_slow_queries_as_its_work() -> None:
-    holder.write("create", "/tidelock/recipes/slow",
-                 "return { f = function(tx) while tx:fuel() > 100000 do end end }", parents=True)
-    over = threading.Event()
-
-    def ask() -> None:
-        with Connection(cluster.addresses[2]) as c:
-            c.call("client.name", "slow@w1:2")
-            while not over.is_set():
-                c.call("query", "slow.f", None)
-    thread = threading.Thread(target=ask)
-    thread.start()
-    try:
-        def is_first() -> bool:
-            client = json.loads(command("top", "-o", "json").stdout)["clients"][0]
-            return (client["name"] == "slow@w1:2"
-                    and client["work_us_s"] > 500 * client["requests_s"] > 0)
-        wait_for(is_first, "each query counts for over half a millisecond")
-    finally:
-        over.set()
-        thread.join()
-
-
-@rule
 def top_by_watches_lists_the_watching_client_first() -> None:
     with Connection(cluster.addresses[0]) as c:
         c.call("client.name", "watching@w1:3")
