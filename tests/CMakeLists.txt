@@ -51,6 +51,8 @@ wrap_functions(t_state_level0 os_ms rocksdb_property_value)
 wrap_functions(t_state_reopen os_ms rocksdb_property_int)
 wrap_functions(t_tls_library OPENSSL_init_ssl OPENSSL_cleanse SSL_new SSL_write_ex)
 wrap_functions(t_user_load conn_limited_user driver_queries)
+wrap_functions(t_watch_reviews conn_authorize conn_rules_are_compiled driver_quarantine driver_tally
+               driver_view driver_zxid feed_count_of feed_review)
 add_dependencies(t_local tidelock-local)
 add_dependencies(t_lock_watch tidelock-local)
 target_link_libraries(tidelock-sim tl_jute) # for its ZooKeeper clients

@@ -29,10 +29,9 @@ enum {
     METER_ORDINARY_READ_US = 100,
     /* Ends a user's turn even if its requests were not metered: two ticks of the CPU clock. */
     METER_SLICE_CPU_MS = 20,
-    METER_REVIEWS_CPU_MS =
-        50, /* in one iteration, for checking watches against new rules */
-    METER_REVIEWS_END_CPU_MS = 70, /* even a check that has begun ends */
-    METER_OVERDUE_CPU_MS = 110,    /* of one read; more than METER_ATOMIC_STEPS stand for */
+    METER_REVIEWS_MS = 50, /* in one iteration, for checking watches against new rules */
+    METER_REVIEWS_END_MS = 70,  /* even a check that has begun ends */
+    METER_OVERDUE_CPU_MS = 110, /* of one read; more than METER_ATOMIC_STEPS stand for */
     METER_LISTED_BYTES_OF_A_MS = 128 << 10, /* a list of long names may take longer */
     METER_PAGE_NAMES_MIN = 32, /* of a page, unless they take METER_ATOMIC_STEPS */
     METER_PIECE_STEPS = 1 << 18,
@@ -73,7 +72,7 @@ static inline void meter_begin(struct service *s)
 /* For a report about many users. Compiled rules are kept, so a repeated report gets further. */
 static inline bool meter_may_compile_rules(const struct meter *m)
 {
-    return meter_cpu_ms(m) - m->began_cpu_ms < METER_REVIEWS_END_CPU_MS;
+    return meter_cpu_ms(m) - m->began_cpu_ms < METER_REVIEWS_END_MS;
 }
 
 static inline bool meter_has_read_database(const struct meter *m)

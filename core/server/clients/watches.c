@@ -32,9 +32,15 @@ struct recheck {
     const struct conn *conn;
     uint64_t since;
     bool same_rules; /* they have already allowed every watch */
-    const struct quarantine *clock;
-    uint32_t began_cpu_ms; /* as if the iteration's reviews had run without a pause */
+    uint32_t began_ms; /* as if the iteration's reviews had run without a pause */
 };
+
+/* Disk waits for keys and rules count twice, which keeps them below 70 ms in one iteration. */
+static uint32_t review_clock_ms(const struct service *s)
+{
+    return quarantine_cpu_ms(driver_quarantine(s->driver)) +
+           (uint32_t) (2 * kv_waited_us(driver_view(s->driver)) / 1000);
+}
 
 /* Nodes of a tree may have become visible or hidden without an event. A client that resumed the
  * watch with a zxid after the change would never learn that. */
@@ -45,7 +51,7 @@ static bool may_keep(void *ctx, const struct watch_spec *w)
     if (resumes_watches(r->conn) && w->what == WATCH_TREE && w->since < r->since)
         return false;
     if (r->same_rules) return true;
-    return quarantine_cpu_ms(r->clock) - r->began_cpu_ms < METER_REVIEWS_END_CPU_MS &&
+    return review_clock_ms(r->conn->service) - r->began_ms < METER_REVIEWS_END_MS &&
            permission_check(conn_authorize(r->conn), PERMISSION_READ, w->path);
 }
 
@@ -58,7 +64,7 @@ static bool keeps_none(void *ctx, const struct watch_spec *w)
 
 bool watches_reviews_are_spent(const struct service *s)
 {
-    return share_spent(&s->shares, &s->meter.reviews) >= METER_REVIEWS_CPU_MS;
+    return share_spent(&s->shares, &s->meter.reviews) >= METER_REVIEWS_MS;
 }
 
 /* True if may_keep() would keep every watch. This compiles the user's rules if necessary. */
@@ -76,10 +82,9 @@ static void recheck(struct conn *c, uint64_t changed)
     const uint64_t rules = conn_rules_compilation(c);
     struct recheck r = { .conn = c,
                          .since = conn_permissions_since(c),
-                         .same_rules = rules != 0 && rules == c->watch_rules,
-                         .clock = driver_quarantine(c->service->driver) };
+                         .same_rules = rules != 0 && rules == c->watch_rules };
 
-    r.began_cpu_ms = quarantine_cpu_ms(r.clock) - c->service->meter.reviews.spent;
+    r.began_ms = review_clock_ms(c->service) - c->service->meter.reviews.spent;
     c->watch_rules = rules;
     feed_review(&c->service->feed, owner_of(c), (r.since != 0 ? r.since : changed) - 1,
                 may_keep, &r);
@@ -91,15 +96,15 @@ static bool recheck_in_time(struct conn *c, uint64_t changed)
 {
     struct service *s = c->service;
     struct share *reviews = &s->meter.reviews;
-    const uint32_t began_ms = quarantine_cpu_ms(driver_quarantine(s->driver));
+    const uint32_t began_ms = review_clock_ms(s);
 
     if (reviews->turn != s->shares.turn) *reviews = (struct share){ .turn = s->shares.turn };
     const bool in_time = !watches_reviews_are_spent(s) ||
-                         (reviews->spent < 2 * METER_REVIEWS_END_CPU_MS &&
+                         (reviews->spent < 2 * METER_REVIEWS_END_MS &&
                           conn_rules_are_compiled(c) && is_unaffected(c));
 
     if (in_time) recheck(c, changed);
-    reviews->spent += quarantine_cpu_ms(driver_quarantine(s->driver)) - began_ms;
+    reviews->spent += review_clock_ms(s) - began_ms;
     if (!in_time) feed_review(&s->feed, owner_of(c), c->reviewed_zxid, keeps_none, NULL);
     return in_time;
 }

@@ -31,6 +31,16 @@ void large_rules_put_role(void)
     flush(admin);
 }
 
+void large_rules_change_before_write(const char *path)
+{
+    struct client *admin = &clients[CLIENT_ADMIN];
+
+    traffic_begin(admin);
+    put_node(admin, BYTES_LIT(ACCESS_USERS "/" ROLE), BYTES_LIT("deny read /x"));
+    put_node(admin, bytes_str(path), BYTES_LIT(""));
+    flush(admin);
+}
+
 void large_rules_add_users(uint32_t count)
 {
     struct client *admin = &clients[CLIENT_ADMIN];

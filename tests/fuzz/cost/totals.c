@@ -103,6 +103,7 @@ void watching_crowd(struct client *c)
         cluster_run(RESPONSE_US);
     }
     traffic_wait(500);
+    if (one_in(2)) large_rules_change_before_write("/a/watched");
     call(c, "app_totals.clear", 0);
     for (uint32_t i = 0; i < CROWD_MAX; i++) client_close(&crowd[i]);
 }
