@@ -62,9 +62,8 @@ bool reclaim_goes_first(const struct reclaim *c, uint64_t flush_bytes)
  * so the estimate never shrinks. */
 static uint64_t step_bytes(struct rocks *r)
 {
-    uint64_t indexes = 0;
+    uint64_t indexes = rocks_index_bytes(r);
 
-    (void) rocksdb_property_int(r->db, "rocksdb.estimate-table-readers-mem", &indexes);
     if (indexes > END_INDEXES_BYTES_MAX) indexes = END_INDEXES_BYTES_MAX;
     if (indexes > r->reclaim.index_bytes) r->reclaim.index_bytes = indexes;
     return STEP_BYTES_MAX + r->reclaim.index_bytes;

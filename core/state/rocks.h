@@ -73,6 +73,7 @@ struct rocks {
     uint64_t release_due_ms; /* for os_release_deleted_space() in the writer thread */
     uint64_t reopen_by_ms;   /* the writer's: until then it lets a compaction end; 0: unset */
     size_t largest;         /* the writer's: of what it has gathered so far */
+    size_t block_bytes;     /* the writer's: of new files */
     struct reserve reserve; /* the writer's */
     struct scrub audit;     /* the writer's */
     struct reclaim reclaim;

@@ -20,9 +20,6 @@ enum {
     /* Bloom filter bits per key. With 14, 0.1% of the lookups of absent keys read a
      * block. */
     BLOOM_BITS = 14,
-    /* A block ends early only if it holds over 1% of this size, as even the shortest tombstone
-     * of a node then does. */
-    BLOCK_BYTES = 2048,
     /* The newest table format that Debian 12 reads (core/FORMATS.md). */
     ROCKS_TABLE_FORMAT = 5,
     INDEX_WITH_FIRST_KEY =
@@ -63,8 +60,7 @@ static bool has_threads(void)
     return atomic_compare_exchange_strong(&starter, &first, getpid()) || first == getpid();
 }
 
-/* For options that the C API lacks. One that this version of RocksDB does not know is ignored. */
-static void set_by_name(rocksdb_options_t *o, const char *assignment)
+void rocks_set_by_name(rocksdb_options_t *o, const char *assignment)
 {
     rocksdb_options_t *base = rocksdb_options_create_copy(o);
     char *unknown = NULL;
@@ -82,7 +78,7 @@ static void limit_compactions(rocksdb_options_t *o)
     rocksdb_options_set_target_file_size_base(o, RECLAIM_FILE_BYTES);
     rocksdb_options_set_max_bytes_for_level_base(o, RECLAIM_LEVEL_BYTES);
     rocksdb_options_set_max_compaction_bytes(o, RECLAIM_COMPACTION_BYTES);
-    set_by_name(o, "ignore_max_compaction_bytes_for_input=false");
+    rocks_set_by_name(o, "ignore_max_compaction_bytes_for_input=false");
 }
 
 static void set_options(struct rocks *r)
@@ -99,7 +95,7 @@ static void set_options(struct rocks *r)
     /* Ends a block before a value that does not fit. A read of a small node would otherwise load
      * its large neighbor too. The value 100 would turn this off. */
     rocksdb_block_based_options_set_block_size_deviation(t, 99);
-    rocksdb_block_based_options_set_block_size(t, BLOCK_BYTES);
+    rocksdb_block_based_options_set_block_size(t, r->block_bytes = BLOCK_BYTES_MIN);
     /* A seek lands on some block in every file. With each block's first key in the index, it need
      * not load a large value that follows the keys that it looks for. */
     rocksdb_block_based_options_set_index_type(t, INDEX_WITH_FIRST_KEY);
@@ -107,7 +103,7 @@ static void set_options(struct rocks *r)
     rocksdb_block_based_options_set_index_block_restart_interval(t, INDEX_RESTART_KEYS);
     rocksdb_options_set_block_based_table_factory(o, t);
     /* A shortened last key would extend a block with a large value over the keys that follow it. */
-    set_by_name(o, "block_based_table_factory={index_shortening=kNoShortening}");
+    rocks_set_by_name(o, "block_based_table_factory={index_shortening=kNoShortening}");
     rocksdb_options_set_create_if_missing(o, 1);
     rocksdb_options_set_paranoid_checks(o, 1);
     rocksdb_options_set_compression(o, rocksdb_no_compression);
@@ -130,7 +126,7 @@ static void set_options(struct rocks *r)
     /* A compaction waits for each piece before it writes the next. Otherwise it fills the
      * disk's queue, and the syncs of the log wait behind it. */
     rocksdb_options_set_bytes_per_sync(o, 1 << 20);
-    set_by_name(o, "strict_bytes_per_sync=true");
+    rocks_set_by_name(o, "strict_bytes_per_sync=true");
     /* Makes RocksDB delete obsolete files in the background. Otherwise the last thread that
      * reads a file deletes it, which can block the event loop for 40 ms. */
     rocksdb_options_set_avoid_unnecessary_blocking_io(o, has_threads());
