@@ -200,6 +200,18 @@ static bool resume_peers(struct driver *d)
     return d->behind_iterations > 0;
 }
 
+/* A pacer takes an unbroken series of long iterations for a slow link (core/server/peers/pacer.h).
+ * The writes of other users would then wait for seconds before this server could see that they are active. */
+static void leave_gaps_for_replication(struct driver *d)
+{
+    struct user_shares *shares = d->config.shares;
+
+    if ((shares->had_long_work || driver_queries(d)->cpu_ms >= PACE_LONG_MS) &&
+        peers_carry_values(d->peers))
+        pace_note_active(shares, NULL, clock_now().now_ms);
+    shares->had_long_work = false;
+}
+
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct driver *d = prepare->data;
@@ -225,6 +237,7 @@ static void on_prepare(uv_prepare_t *prepare)
     if (d->role_changed) log_role(d);
     follow_snapshots(d);
     d->is_long = replica_again(d->replica) || queries_are_tired(driver_queries(d));
+    leave_gaps_for_replication(d);
     queries_turn(driver_queries(d)); /* before the next input, which runs queries too */
     /* What is left, or got room by the flush, is the next turn's: do not sleep before it.
      */

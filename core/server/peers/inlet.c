@@ -7,6 +7,7 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/base/limits.h"
+#include "core/server/peers/pacer.h"
 
 enum { RECEIPTS_BYTES_MAX = 1 << 20 }; /* queued for a sender that does not read them */
 
@@ -169,6 +170,8 @@ static void report_progress(struct inlet *i)
         refuse(i, ERR_BAD_MESSAGE);
         return;
     }
+    if (i->reassembly.position - i->reassembly.confirmed >= PACER_PIECE_BYTES)
+        i->context->piece_ms = uv_now(i->context->loop);
     inlet_send_receipt(i);
     if (inlet_is_transferring(i)) i->context->active(i->context->peers, i->peer);
 }

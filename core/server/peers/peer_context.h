@@ -30,6 +30,7 @@ struct peer_context {
     uint64_t cluster;
     struct witness_claim claim;
     bool withholds_receipts;
+    uint64_t piece_ms; /* when an inlet last received as much as a whole piece (pacer.h) */
     /* The longest election timeout. A closed connection starts an election, so it must not come sooner. */
     unsigned election_ticks;
     char client[ADDRESS_TEXT_MAX];
