@@ -51,6 +51,14 @@ static void track_lag(struct replica *r)
     }
 }
 
+uint64_t replica_lag_ms(const struct replica *r)
+{
+    const struct placements *p = &r->placements;
+    const bool lags = machine_slot(&r->machine) < p->target && p->current_ms != 0;
+
+    return lags ? r->time.now_ms - p->current_ms : 0;
+}
+
 bool placement_is_ready(const struct replica *r)
 {
     const struct placements *p = &r->placements;

@@ -222,6 +222,8 @@ int replica_read(struct replica *r, struct replica_time time, uint64_t tag,
 /* What is applied here shows all that was chosen at this time (of struct replica_time): the
  * newest strong read that was answered was asked for then. 0: there was none. */
 uint64_t replica_fresh_ms(const struct replica *r);
+/* About how long this server has known of a chosen slot that it has not applied; or 0. */
+uint64_t replica_lag_ms(const struct replica *r);
 /* How long this replica has been without a leader that serves; 0: it has one. */
 uint64_t replica_leaderless_ms(const struct replica *r, struct replica_time time);
 

@@ -36,9 +36,11 @@ static struct event_pool *pool_of(struct conn *c)
     struct event_pool *pool = u == NULL ? &s->meter.common : &u->events;
 
     if (pool->turn != s->shares.turn) {
-        event_pool_refill(pool, s->shares.turn,
-                          u != NULL &&
-                              pace_is_limited(&s->user_shares, &u->usage, s->loads.now_ms));
+        const bool is_contended =
+            u != NULL && pace_is_limited(&s->user_shares, &u->usage, s->loads.now_ms);
+
+        pool->is_behind = is_contended && s->user_shares.is_behind;
+        event_pool_refill(pool, s->shares.turn, is_contended);
         if (u != NULL && s->shares.event_users++ == 0)
             s->meter.events_began_cpu_ms = meter_cpu_ms(&s->meter);
     }

@@ -48,6 +48,9 @@ enum {
     EVENT_POOL_STEPS = 1 << 21, /* up to about 95 ms */
     /* While other users are active, the pool takes several turns to fill. */
     EVENT_POOL_REFILL_STEPS = 1 << 19,
+    /* While the server is behind its peers, events must leave most of its time for catching up. */
+    EVENT_POOL_BEHIND_REFILL_STEPS = 1 << 17,
+    EVENT_POOL_BEHIND_FREE_STEPS = 4096, /* then only a pool that has given less has free events */
     EVENT_POOL_STEPS_MIN = 1 << 19,  /* is left after expensive transactions */
     EVENT_ALL_POOLS_STEPS = 3 * EVENT_POOL_STEPS, /* in one turn: two users can empty theirs */
     EVENT_OVERDUE_STEPS = EVENT_POOL_STEPS / 8,   /* of these are left once events are overdue */
@@ -79,6 +82,7 @@ struct event_pool { /* initially zero */
     int64_t used;
     int64_t size;
     bool is_contended;
+    bool is_behind; /* set it before a refill: free events then count too */
     struct share visits; /* meter_may_visit() */
     uint64_t unbilled; /* taken in this turn; the caller may reset it */
 };

@@ -12,9 +12,11 @@
 #include "core/server/peers/stats.h"
 
 enum {
-    PAUSE_POLL_US = 1000,   /* how often the work of a paused user is tried again */
-    BEHIND_ITERATIONS = 10, /* in a row, each with more frames than an inlet may deliver */
-    ROUNDS_MAX = 4,         /* of starting requests in one turn */
+    PAUSE_POLL_US = 1000, /* how often the work of a paused user is tried again */
+    BEHIND_ITERATIONS =
+        4,           /* in a row, each with more frames than an inlet may deliver ... */
+    BEHIND_MS = 200, /* ... or with this lag */
+    ROUNDS_MAX = 4,  /* of starting requests in one turn */
 };
 
 /* What began or ended within this turn. */
@@ -194,10 +196,14 @@ static void count_iteration(struct driver *d)
  * sessions. It then limits each user as if another one were active. */
 static bool resume_peers(struct driver *d)
 {
-    d->behind_iterations = peers_resume(d->peers) ? d->behind_iterations + 1 : 0;
-    if (d->behind_iterations >= BEHIND_ITERATIONS)
-        pace_note_active(d->config.shares, NULL, clock_now().now_ms);
-    return d->behind_iterations > 0;
+    struct user_shares *shares = d->config.shares;
+    const bool was_paused = peers_resume(d->peers);
+    const bool lags = was_paused || replica_lag_ms(d->replica) >= BEHIND_MS;
+
+    d->behind_iterations = lags ? d->behind_iterations + 1 : 0;
+    shares->is_behind = d->behind_iterations >= BEHIND_ITERATIONS;
+    if (shares->is_behind) pace_note_active(shares, NULL, clock_now().now_ms);
+    return was_paused;
 }
 
 /* A pacer takes an unbroken series of long iterations for a slow link (core/server/peers/pacer.h).

@@ -44,6 +44,24 @@ static void a_catch_up_answer_is_bounded_in_slots_and_says_its_end(void)
     end();
 }
 
+static void a_follower_knows_how_long_it_has_lagged(void)
+{
+    begin(3);
+    trio_pass(t, 1000);
+    IS(replica_lag_ms(trio_replica(t, 3)), 0);
+    t->cut = node_bit(3);
+    trio_mark(t, 1);
+    trio_settle(t);
+    hold(1, LEARN);
+    t->cut = 0;
+    trio_pass(t, 500);
+    OK(replica_lag_ms(trio_replica(t, 3)) >= 400 && replica_lag_ms(trio_replica(t, 3)) <= 600);
+    IS(replica_lag_ms(trio_replica(t, 2)), 0);
+    release();
+    IS(replica_lag_ms(trio_replica(t, 3)), 0);
+    end();
+}
+
 static void a_catch_up_answer_is_bounded_in_bytes(void)
 {
     enum { SIZE = LEARN_BYTES_MAX / 2 };
@@ -314,6 +332,7 @@ int main(void)
     TEST(the_open_slots_are_bounded_in_bytes);
     TEST(a_report_that_exceeds_the_links_queue_arrives_in_parts);
     TEST(a_catch_up_answer_is_bounded_in_slots_and_says_its_end);
+    TEST(a_follower_knows_how_long_it_has_lagged);
     TEST(a_catch_up_answer_is_bounded_in_bytes);
     TEST(the_slots_behind_a_filled_gap_are_applied_one_in_each_turn);
     TEST(a_slot_that_the_log_no_longer_has_comes_as_a_snapshot);

@@ -106,6 +106,36 @@ static void the_events_of_all_active_users_share_one_deadline(void)
     end();
 }
 
+/* Each iteration applies one write, which reaches all watches. Returns the first with a refusal. */
+static int iterations_until_lagged(bool is_behind, int iterations_max)
+{
+    enum { WATCHES = 800 };
+    bool is_served = true;
+    int count = 0;
+
+    begin();
+    service.user_shares.max[SHARE_WORK] = 50;
+    service.user_shares.is_behind = is_behind;
+    load_note_active(&modest);
+    for (; is_served && count < iterations_max; count++) {
+        shares_next_turn(&service.shares);
+        for (int i = 0; i < CONNECTIONS; i++)
+            is_served &= meter_afford(&greedy[i], WATCHES, WATCHES);
+        load_note_active(&greedy[0]);
+        OK(meter_afford(&modest, 10000, 1));
+    }
+    end();
+    return count;
+}
+
+static void a_server_that_is_behind_ends_the_watches_that_keep_it_behind(void)
+{
+    IS(iterations_until_lagged(false, 100), 100);
+    const int count = iterations_until_lagged(true, 100);
+
+    OK(count > 1 && count < 20);
+}
+
 /* Returns how many connections get a megabyte of events that their watches make free. */
 static int deliver_megabytes(uint64_t steps, size_t watches)
 {
@@ -232,6 +262,7 @@ int main(void)
     TEST(the_events_of_all_users_together_are_limited_except_for_the_free_ones);
     TEST(users_with_many_events_leave_room_for_another_users_burst);
     TEST(the_events_of_all_active_users_share_one_deadline);
+    TEST(a_server_that_is_behind_ends_the_watches_that_keep_it_behind);
     TEST(the_free_events_of_many_users_do_not_add_up);
     TEST(expensive_free_events_of_many_users_do_not_add_up);
     TEST(one_users_overdue_events_leave_room_for_another_user);
