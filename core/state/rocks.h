@@ -22,7 +22,7 @@
  * none, and cannot be opened for writing without any; then it is open for reading only, and
  * is opened anew once there is room:
  *
- *     SOUND -> BROKEN [write_gathered, rocks_open]   it found no space
+ *     SOUND -> BROKEN [write_gathered, rocks_open]   it found no space; also rocks_fit_blocks
  *     BROKEN -> ASKS  [may_write]                    the writer, once there is some and no compaction runs
  *     ASKS -> SOUND or BROKEN [rocks_mend]           the reader opens it anew
  *
@@ -73,7 +73,7 @@ struct rocks {
     uint64_t release_due_ms; /* for os_release_deleted_space() in the writer thread */
     uint64_t reopen_by_ms;   /* the writer's: until then it lets a compaction end; 0: unset */
     size_t largest;         /* the writer's: of what it has gathered so far */
-    size_t block_bytes;     /* the writer's: of new files */
+    size_t block_bytes, block_bytes_most; /* the writer's: of new files, and so far */
     struct reserve reserve; /* the writer's */
     struct scrub audit;     /* the writer's */
     struct reclaim reclaim;

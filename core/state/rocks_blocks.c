@@ -6,6 +6,8 @@
 
 #include <stdio.h>
 
+#include "core/base/log.h"
+
 enum {
     BLOCK_BYTES_MAX =
         64 << 10, /* the index of the longest keys is then an eighth of the data */
@@ -34,9 +36,13 @@ static size_t block_bytes_for(uint64_t index_bytes)
  * database. Reopening therefore also completes a change that has failed. */
 bool rocks_fit_blocks(struct rocks *r)
 {
-    const size_t bytes = block_bytes_for(rocks_index_bytes(r));
+    size_t bytes = block_bytes_for(rocks_index_bytes(r));
     char text[64], *error = NULL;
 
+    if (bytes > r->block_bytes_most) r->block_bytes_most = bytes;
+    /* With smaller blocks, the output of a compaction could outgrow its input and the reserve. */
+    if (rocks_is_short(r) || reclaim_phase(&r->reclaim) != RECLAIM_IDLE)
+        bytes = r->block_bytes_most;
     if (bytes == r->block_bytes) return true;
     r->block_bytes = bytes;
     snprintf(text, sizeof text, "block_based_table_factory={block_size=%zu}", bytes);
@@ -45,6 +51,10 @@ bool rocks_fit_blocks(struct rocks *r)
     rocksdb_set_options(r->db, 1, (const char *[]){ "table_factory.block_size" },
                         (const char *[]){ text }, &error);
     if (error == NULL) return true;
+    log_line(LOG_WARN, "state",
+             "msg=\"cannot change the block size of the state database; reopening it\" "
+             "error=\"%s\"",
+             error);
     rocksdb_free(error);
     atomic_store(&r->phase, ROCKS_BROKEN);
     return false;

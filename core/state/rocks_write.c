@@ -228,7 +228,7 @@ int rocks_put_cells(struct rocks *r, struct bytes cells, char *why, size_t why_s
                                (const char *) value.ptr, value.len);
         rocks_scrub_put(r, key, value);
     }
-    (void) rocks_fit_blocks(r); /* a lasting error fails the write too */
+    (void) rocks_fit_blocks(r); /* a lasting error fails the flush too */
     rocksdb_write(r->db, r->writing, batch, &error);
     rocksdb_writebatch_destroy(batch);
     return code_and_why(error, why, why_size);

@@ -7,6 +7,7 @@ enum {
     FIRST_STEPS =
         24, /* likewise while the pool is nearly full, so that one change reaches everyone */
     FEW_FREE_STEPS = 64,     /* of a connection whose user must leave the rest to others */
+    BEHIND_FREE_STEPS = 24,  /* of a connection while the server is behind its peers */
     SMALL_TASK_STEPS = 1024, /* that each user may take in any case */
     BILL_US = 1000, /* less work for events in an iteration does not make a user active */
     /* Deliveries to thousands of connections miss the processor's caches, which no step counts. */
@@ -36,11 +37,12 @@ static struct event_pool *pool_of(struct conn *c)
     struct event_pool *pool = u == NULL ? &s->meter.common : &u->events;
 
     if (pool->turn != s->shares.turn) {
-        const bool is_contended =
-            u != NULL && pace_is_limited(&s->user_shares, &u->usage, s->loads.now_ms);
-
-        pool->is_behind = is_contended && s->user_shares.is_behind;
-        event_pool_refill(pool, s->shares.turn, is_contended);
+        if (s->user_shares.is_behind)
+            pool->turn += s->shares.heavy_turns - pool->heavy_turns;
+        pool->heavy_turns = s->shares.heavy_turns;
+        event_pool_refill(pool, s->shares.turn,
+                          u != NULL &&
+                              pace_is_limited(&s->user_shares, &u->usage, s->loads.now_ms));
         if (u != NULL && s->shares.event_users++ == 0)
             s->meter.events_began_cpu_ms = meter_cpu_ms(&s->meter);
     }
@@ -70,6 +72,8 @@ static uint64_t free_steps_max(const struct conn *c, const struct event_pool *po
     const int64_t left = steps_left_for_all(c);
 
     if (c->load.user == NULL) return UINT64_MAX;
+    if (pool->used < left && pool->is_contended && c->service->user_shares.is_behind)
+        return BEHIND_FREE_STEPS;
     if (pool->used < left)
         return events_cpu_ms(c->service) < LONG_CPU_MS ? UINT64_MAX : FEW_FREE_STEPS;
     return left > EVENT_OVERDUE_STEPS / 2 || pool->used < SMALL_TASK_STEPS ? FEW_FREE_STEPS

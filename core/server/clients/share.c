@@ -5,6 +5,7 @@
 void shares_next_turn(struct shares *all)
 {
     *all = (struct shares){ .turn = all->turn + 1,
+.heavy_turns = all->heavy_turns + (all->event_steps > EVENT_LIGHT_TURN_STEPS),
                             .due_ticket = all->waiting_ticket,
                             .is_repeating = all->is_repeating };
 }
@@ -81,7 +82,7 @@ bool shares_are_over(const struct shares *all, bool last)
 
 void event_pool_refill(struct event_pool *p, uint64_t turn, bool contended)
 {
-    const int64_t refill = (int64_t) (turn - p->turn) * (p->is_behind ? EVENT_POOL_BEHIND_REFILL_STEPS : EVENT_POOL_REFILL_STEPS);
+    const int64_t refill = (int64_t) (turn - p->turn) * EVENT_POOL_REFILL_STEPS;
 
     p->size = EVENT_POOL_STEPS;
     if (p->used > p->size) p->used = p->size;
@@ -125,13 +126,12 @@ bool event_pool_take(struct event_pool *p, struct share *one, uint64_t steps, ui
     if (one->turn != p->turn) *one = (struct share){ .turn = p->turn };
     const uint64_t total = one->spent + steps;
     const int64_t left = p->size - p->used;
-    const bool is_free = total <= free_steps && left > -EVENT_POOL_DEBT_STEPS;
 
-    if (is_free && !p->is_behind) {
+    if (total <= free_steps && left > -EVENT_POOL_DEBT_STEPS) {
         one->spent = (uint32_t) total;
         return true;
     }
-    if (2 * (int64_t) total > left && (!is_free || p->used >= EVENT_POOL_BEHIND_FREE_STEPS)) return false;
+    if (2 * (int64_t) total > left) return false;
     event_pool_charge(p, one, steps);
     return true;
 }

@@ -48,9 +48,8 @@ enum {
     EVENT_POOL_STEPS = 1 << 21, /* up to about 95 ms */
     /* While other users are active, the pool takes several turns to fill. */
     EVENT_POOL_REFILL_STEPS = 1 << 19,
-    /* While the server is behind its peers, events must leave most of its time for catching up. */
-    EVENT_POOL_BEHIND_REFILL_STEPS = 1 << 17,
-    EVENT_POOL_BEHIND_FREE_STEPS = 4096, /* then only a pool that has given less has free events */
+    /* While the server is behind its peers, a turn with more steps of all pools refills none. */
+    EVENT_LIGHT_TURN_STEPS = 1 << 17,
     EVENT_POOL_STEPS_MIN = 1 << 19,  /* is left after expensive transactions */
     EVENT_ALL_POOLS_STEPS = 3 * EVENT_POOL_STEPS, /* in one turn: two users can empty theirs */
     EVENT_OVERDUE_STEPS = EVENT_POOL_STEPS / 8,   /* of these are left once events are overdue */
@@ -69,6 +68,7 @@ struct shares { /* of all */
     uint64_t applied_cost; /* of the turn's transactions (core/tree/tx_meter.h) */
     uint64_t event_steps;  /* that all pools have given in this turn */
     uint64_t event_bytes;  /* of the large deliveries among them */
+    uint64_t heavy_turns;  /* so far, with more than EVENT_LIGHT_TURN_STEPS */
     uint32_t event_users;  /* whose pools were used in this turn */
 };
 
@@ -78,11 +78,10 @@ struct share {     /* of one */
 };
 
 struct event_pool { /* initially zero */
-    uint64_t turn;  /* of the last refill */
+    uint64_t turn, heavy_turns; /* of the last refill */
     int64_t used;
     int64_t size;
     bool is_contended;
-    bool is_behind; /* set it before a refill: free events then count too */
     struct share visits; /* meter_may_visit() */
     uint64_t unbilled; /* taken in this turn; the caller may reset it */
 };

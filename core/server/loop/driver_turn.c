@@ -12,11 +12,10 @@
 #include "core/server/peers/stats.h"
 
 enum {
-    PAUSE_POLL_US = 1000, /* how often the work of a paused user is tried again */
-    BEHIND_ITERATIONS =
-        4,           /* in a row, each with more frames than an inlet may deliver ... */
-    BEHIND_MS = 200, /* ... or with this lag */
-    ROUNDS_MAX = 4,  /* of starting requests in one turn */
+    PAUSE_POLL_US = 1000,  /* how often the work of a paused user is tried again */
+    BEHIND_ITERATIONS = 4, /* long ones, with more frames than an inlet may deliver ... */
+    BEHIND_MS = 200,       /* ... or with this lag */
+    ROUNDS_MAX = 4,        /* of starting requests in one turn */
 };
 
 /* What began or ended within this turn. */
@@ -199,8 +198,11 @@ static bool resume_peers(struct driver *d)
     struct user_shares *shares = d->config.shares;
     const bool was_paused = peers_resume(d->peers);
     const bool lags = was_paused || replica_lag_ms(d->replica) >= BEHIND_MS;
+    /* An idle server lags because of its link or disk. */
+    const bool was_busy = was_paused || cpu_ms(d) - d->ended_cpu_ms >= PACE_LONG_MS;
 
-    d->behind_iterations = lags ? d->behind_iterations + 1 : 0;
+    d->ended_cpu_ms = cpu_ms(d);
+    d->behind_iterations = lags ? d->behind_iterations + was_busy : 0;
     shares->is_behind = d->behind_iterations >= BEHIND_ITERATIONS;
     if (shares->is_behind) pace_note_active(shares, NULL, clock_now().now_ms);
     return was_paused;

@@ -107,20 +107,22 @@ static void the_events_of_all_active_users_share_one_deadline(void)
 }
 
 /* Each iteration applies one write, which reaches all watches. Returns the first with a refusal. */
-static int iterations_until_lagged(bool is_behind, int iterations_max)
+static int iterations_until_lagged(bool is_behind, int users, int iterations_max)
 {
     enum { WATCHES = 800 };
     bool is_served = true;
     int count = 0;
 
     begin();
+    if (users == 3) share_greedy_among_three_users();
     service.user_shares.max[SHARE_WORK] = 50;
     service.user_shares.is_behind = is_behind;
     load_note_active(&modest);
     for (; is_served && count < iterations_max; count++) {
         shares_next_turn(&service.shares);
-        for (int i = 0; i < CONNECTIONS; i++)
+        for (int i = 1; i < CONNECTIONS; i++)
             is_served &= meter_afford(&greedy[i], WATCHES, WATCHES);
+        OK(meter_afford(&greedy[0], 1, 1)); /* has a single watch */
         load_note_active(&greedy[0]);
         OK(meter_afford(&modest, 10000, 1));
     }
@@ -130,10 +132,12 @@ static int iterations_until_lagged(bool is_behind, int iterations_max)
 
 static void a_server_that_is_behind_ends_the_watches_that_keep_it_behind(void)
 {
-    IS(iterations_until_lagged(false, 100), 100);
-    const int count = iterations_until_lagged(true, 100);
+    for (int users = 1; users <= 3; users += 2) {
+        const int count = iterations_until_lagged(true, users, 100);
 
-    OK(count > 1 && count < 20);
+        OK(count > 1 && count <= 10 * users);
+        IS(iterations_until_lagged(false, users, 100), 100);
+    }
 }
 
 /* Returns how many connections get a megabyte of events that their watches make free. */

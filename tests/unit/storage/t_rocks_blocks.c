@@ -88,6 +88,18 @@ static void compactions_follow_the_indexes_in_both_directions(void)
     rocks_close(&rocks);
 }
 
+static void a_reclaim_does_not_enlarge_the_indexes(void)
+{
+    begin(MUCH);
+    write_keys();
+    pretended = 0;
+    rocks_look(&rocks);
+    atomic_store(&rocks.reclaim.phase, RECLAIM_RUNNING);
+    rewrite_all_files();
+    OK(indexes_are_small());
+    rocks_close(&rocks);
+}
+
 static void a_reopened_database_keeps_the_size(void)
 {
     begin(0);
@@ -122,6 +134,7 @@ int main(void)
     if (!rig_begin("t_rocks_blocks")) return 1;
     TEST(flushes_write_larger_blocks_while_the_indexes_are_large);
     TEST(compactions_follow_the_indexes_in_both_directions);
+    TEST(a_reclaim_does_not_enlarge_the_indexes);
     TEST(a_reopened_database_keeps_the_size);
     TEST(a_received_snapshot_gets_larger_blocks_too);
     rig_end();
