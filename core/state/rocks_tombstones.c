@@ -49,6 +49,22 @@ static struct marks_stretch stretch_of(const rocksdb_livefiles_t *files,
     return of;
 }
 
+/* RocksDB keeps a tombstone while the range of a lower file covers it, but compacts a range only down
+ * to the lowest file with a key in it. This extends the range to a key of the lowest file around it. */
+static struct marks_stretch reach_lowest_file(const rocksdb_livefiles_t *files,
+                                              struct marks_stretch of)
+{
+    for (int i = rocksdb_livefiles_count(files); i-- > 0;) { /* from the lowest level up */
+        const struct marks_stretch f = file_at(files, i);
+
+        if (!overlap(&of, &f)) continue;
+        if (bytes_cmp(f.first, of.first) < 0 && bytes_cmp(f.last, of.last) > 0)
+            of.last = f.last;
+        break;
+    }
+    return of;
+}
+
 uint64_t rocks_marks(const struct rocks *r)
 {
     const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
@@ -90,7 +106,7 @@ static uint64_t dense_marks(const struct rocks *r)
 }
 
 /* Compacts one range that has enough tombstones. Returns false if there is none. */
-static bool compact_one(struct rocks *r, uint64_t marks_min, uint64_t share)
+static bool compact_one(struct rocks *r, uint64_t marks_min, uint64_t share, bool widens)
 {
     const rocksdb_livefiles_t *files = rocksdb_livefiles(r->db);
     bool found = false;
@@ -98,7 +114,8 @@ static bool compact_one(struct rocks *r, uint64_t marks_min, uint64_t share)
     for (int i = 0; !found && i < rocksdb_livefiles_count(files); i++) {
         const struct marks_stretch f = file_at(files, i);
         if (!is_mostly_marks(&f)) continue;
-        const struct marks_stretch all = stretch_of(files, f);
+        const struct marks_stretch all =
+            stretch_of(files, widens ? reach_lowest_file(files, f) : f);
 
         found = all.marks >= marks_min && all.marks * share >= all.cells;
         if (found) merge(r, &all);
@@ -107,18 +124,23 @@ static bool compact_one(struct rocks *r, uint64_t marks_min, uint64_t share)
     return found;
 }
 
-/* Compacts ranges until the number of tombstones stops falling. Some tombstones may remain,
+/* Compacts ranges until the number of tombstones stops falling, even with wider ranges. Some tombstones may remain,
  * because an open snapshot still needs them. Does nothing on a full disk, where the
  * compaction in reclaim.c removes tombstones instead. */
 void rocks_compactor(struct rocks *r, uint64_t marks_min, uint64_t share)
 {
-    uint64_t before = UINT64_MAX, now = rocks_marks(r);
+    uint64_t before = rocks_marks(r);
+    bool widens = false;
 
     if (dense_marks(r) >= marks_min) marks_min = 0;
-    while (now < before && !atomic_load(&r->compactor_stops) && !rocks_is_short(r) &&
-           atomic_load(&r->phase) == ROCKS_SOUND && compact_one(r, marks_min, share)) {
+    while (!atomic_load(&r->compactor_stops) && !rocks_is_short(r) &&
+           atomic_load(&r->phase) == ROCKS_SOUND &&
+           compact_one(r, marks_min, share, widens)) {
+        const uint64_t now = rocks_marks(r);
+
+        if (now >= before && widens) return;
+        widens |= now >= before;
         before = now;
-        now = rocks_marks(r);
     }
 }
 

@@ -52,6 +52,21 @@ static void a_write_does_not_pass_old_tombstones_for_each_of_its_deletions(void)
     }
 }
 
+/* As in the index of expiries: the entries are gone before they reach the lowest file. */
+static void tombstones_within_the_range_of_a_lower_file_are_compacted(void)
+{
+    begin();
+    gather(BYTES_LIT("m"), BYTES_LIT(""));
+    gather(BYTES_LIT("w"), BYTES_LIT(""));
+    OK(rocks_write(&rocks));
+    delete_many("t1", KEYS_MAX, KEYS_MAX + 1);
+    delete_many("t2", KEYS_MAX, KEYS_MAX + 1);
+    IS(rocks_marks(&rocks), 2 * KEYS_MAX);
+    rocks_compactor(&rocks, 100, 16);
+    IS(rocks_marks(&rocks), 0);
+    rocks_close(&rocks);
+}
+
 static void count_cell(void *ctx, struct bytes key, struct bytes value)
 {
     int *next = ctx;
@@ -180,6 +195,7 @@ int main(void)
     rocksdb_set_perf_level(PERF_COUNTS);
     counters = rocksdb_perfcontext_create();
     TEST(a_write_does_not_pass_old_tombstones_for_each_of_its_deletions);
+    TEST(tombstones_within_the_range_of_a_lower_file_are_compacted);
     TEST(a_scan_pauses_among_deleted_keys_and_misses_no_other);
     TEST(the_shortest_tombstone_shares_no_block_with_a_large_value);
     TEST(a_lookup_opens_no_file_even_after_a_restart);
