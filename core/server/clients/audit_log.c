@@ -16,7 +16,7 @@
 
 enum { SLOTS_A_TURN = 64, MARK_MS = 60000, SWEEP_MS = 1000, TARGET_BYTES_MAX = 256 };
 /* Of the slots that an iteration reads and the paths that it formats. */
-enum { BYTES_A_TURN = 1 << 20, WORK_OF_LINE = 16 };
+enum { BYTES_A_TURN = 1 << 20, WORK_OF_LINE = 16, WORK_OF_WAITED_US = 64 };
 enum { DUE_BYTES_MAX = 1 << 20 }; /* later transactions are taken from the Paxos log */
 
 /* --- formatting a line --- */
@@ -61,7 +61,11 @@ static void put_who(struct buf *out, struct service *s, uint64_t by)
     struct access_principal who;
 
     if (by == PRINCIPAL_UNCHECKED) return;
-    (void) principal_find(driver_view(s->driver), by, &who);
+    struct kv_view *view = driver_view(s->driver);
+    const uint64_t before_us = kv_waited_us(view);
+
+    (void) principal_find(view, by, &who);
+    s->audit_log.turn_bytes += (kv_waited_us(view) - before_us) * WORK_OF_WAITED_US;
     buf_printf(out, " user=%s", who.name[0] != '\0' ? who.name : "-");
     if (by >= PRINCIPAL_KEYS_FIRST) buf_printf(out, " key=%" PRIu64, by);
 }
@@ -310,7 +314,8 @@ static void catch_up(struct service *s)
 
 /* --- events that are not in the Paxos log --- */
 
-static void tell_denials(struct service *s)
+/* False: this iteration has done enough, and some are left. */
+static bool tell_denials(struct service *s, size_t bytes_max)
 {
     struct denial_row *row = NULL;
 
@@ -320,6 +325,7 @@ static void tell_denials(struct service *s)
         struct buf *out = &s->audit_log.lines;
 
         if (row->told == row->count) continue;
+        if (s->audit_log.turn_bytes >= bytes_max) return false;
         audit_put_time(out, row->time_ms);
         put_who(out, s, row->by);
         buf_printf(out, " server=%" PRIu32 " do=%s path=", s->config->id, row->right);
@@ -328,6 +334,7 @@ static void tell_denials(struct service *s)
                    row->count - row->told);
         row->told = row->count;
     }
+    return true;
 }
 
 static void put_login(struct service *s, uint64_t key, const uv_stream_t *stream,
@@ -425,9 +432,9 @@ void audit_log_turn(struct service *s)
         /* With bytes left, nothing is due. */
         if (a->behind && a->turn_bytes < BYTES_A_TURN) catch_up(s);
     }
-    if (now - a->swept_ms >= SWEEP_MS) {
+    /* Denials have their own budget, so that transactions cannot starve them. */
+    if (now - a->swept_ms >= SWEEP_MS && tell_denials(s, a->turn_bytes + BYTES_A_TURN)) {
         a->swept_ms = now;
-        tell_denials(s);
         if (now - a->marked_ms >= MARK_MS) mark(s, now);
     }
     a->unmarked_bytes += a->lines.len;
@@ -467,7 +474,7 @@ void audit_log_close(struct service *s)
 
     if (a->files != NULL && s->driver != NULL) {
         tell_due(s, SIZE_MAX);
-        tell_denials(s);
+        (void) tell_denials(s, SIZE_MAX);
         mark(s, 0);
         hand_over(a);
     }

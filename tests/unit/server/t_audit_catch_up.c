@@ -215,12 +215,50 @@ static void a_server_runs_without_audit_files_that_it_cannot_open(void)
     has_no_files = false;
 }
 
+static bool read_slowly(struct kv_view *v, struct bytes key, uint64_t hash,
+                        struct bytes *value)
+{
+    v->far->waited_us += 1000;
+    return false;
+}
+
+static void denials_of_uncached_keys_take_several_iterations(void)
+{
+    enum { KEYS = 300 };
+    struct kv_far disk = { 0 };
+    int lines = 0;
+
+    begin(false);
+    const struct kv_view cached = tree.view;
+
+    tree.view.get = read_slowly;
+    tree.view.far = &disk;
+    for (uint64_t i = 0; i < KEYS; i++)
+        denials_add(&service.denials, PRINCIPAL_KEYS_FIRST + i, "read", BYTES_LIT("/a"));
+    fake.now_ms += 1000;
+    for (int i = 0; i < KEYS; i++) {
+        disk.waited_us = 0;
+        (void) slots_read_in_an_iteration();
+        OK(disk.waited_us <= 70000);
+    }
+    for (struct bytes rest = buf_bytes(&trace); rest.len > 0;) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        lines += memmem(line.ptr, line.len, "not_permitted", 13) != NULL;
+    }
+    IS(lines, KEYS);
+    tree.view = cached;
+    buf_clear(&trace);
+    end();
+}
+
 int main(void)
 {
     TEST(large_transactions_without_lines_are_read_over_several_iterations);
     TEST(the_lines_of_a_large_transaction_take_several_iterations);
     TEST(a_transaction_that_a_full_writer_interrupts_gets_each_line_once);
     TEST(escaping_error_messages_takes_several_iterations);
+    TEST(denials_of_uncached_keys_take_several_iterations);
     TEST(a_server_runs_without_audit_files_that_it_cannot_open);
     return tap_done();
 }
