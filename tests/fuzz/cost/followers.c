@@ -121,6 +121,10 @@ void large_changes(struct client *c)
     traffic_begin(&clients[CLIENT_NEIGHBOUR]);
     put_node(&clients[CLIENT_NEIGHBOUR], BYTES_LIT("/n"), BYTES_LIT(""));
     flush(&clients[CLIENT_NEIGHBOUR]);
+    /* That flush may have waited for the user's timers for longer than the neighbour stays active. */
+    traffic_begin(&clients[CLIENT_NEIGHBOUR]);
+    put_node(&clients[CLIENT_NEIGHBOUR], BYTES_LIT("/n"), BYTES_LIT(""));
+    traffic_deliver(&clients[CLIENT_NEIGHBOUR]);
     for (uint32_t i = 0; i < 3; i++) send_call(c, "app_changes.timer", i);
     for (uint32_t i = 0; i < 3; i++) send_call(c, "app_changes.fuse", i);
     for (uint32_t i = 0; i < 3; i++) send_call(c, "app_changes.touch", i);
