@@ -9,11 +9,10 @@ enum {
     BLOCKS = 1 << 22
 }; /* nodes that hash to one block are cached together */
 
-bool cold_reads_are_on;
+bool cold_reads_are_on, cold_reads_are_ahead;
 
 static uint8_t read_in[BLOCKS]; /* the period of the block's latest read */
 static uint8_t period = 1;
-static bool is_ahead;
 static bool (*real_get)(struct kv_view *v, struct bytes key, uint64_t hash,
                         struct bytes *value);
 
@@ -25,7 +24,7 @@ static bool cold_get(struct kv_view *v, struct bytes key, uint64_t hash,
     if (!real_get(v, key, hash, value)) return false;
     if (key.ptr[0] != 'n' || *block == period) return true;
     *block = period;
-    if (is_ahead) return true;
+    if (cold_reads_are_ahead) return true;
     v->far->reads++;
     v->far->took_us += READ_US;
     v->far->waited_us += READ_US;
@@ -52,9 +51,9 @@ bool __real_driver_read_ahead(struct driver *d, const struct will_read *w,
 bool __wrap_driver_read_ahead(struct driver *d, const struct will_read *w,
                               struct state_ahead *ahead)
 {
-    is_ahead = true;
+    cold_reads_are_ahead = true;
     const bool waits = __real_driver_read_ahead(d, w, ahead);
 
-    is_ahead = false;
+    cold_reads_are_ahead = false;
     return waits;
 }

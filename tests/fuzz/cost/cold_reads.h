@@ -8,6 +8,8 @@
 #include "core/kv/kv.h"
 
 extern bool cold_reads_are_on;
+/* A real server does the current reads in another thread. */
+extern bool cold_reads_are_ahead;
 
 /* Call after deletions_watch(), which gives the state its `far`. */
 void cold_reads_watch(struct kv_overlay *applied);

@@ -1,5 +1,6 @@
 #include "tests/fuzz/cost/deletions.h"
 
+#include "tests/fuzz/cost/cold_reads.h"
 #include "tests/fuzz/cost/counters.h"
 #include "tests/fuzz/cost/oracles.h"
 
@@ -56,7 +57,7 @@ static bool watched_seek(struct kv_view *v, struct bytes prefix, struct bytes fr
     const bool is_watched =
         prefix.len > 0 && (prefix.ptr[0] == 'n' || prefix.ptr[0] == 's');
 
-    if (!may_pause && is_watched &&
+    if (!may_pause && is_watched && !cold_reads_are_ahead &&
         passes_many(prefix, from, found ? buf_bytes(key) : (struct bytes){ 0 }, direction))
         oracles_report_here("endless seek", "it cannot pause among deleted keys");
     return found;
