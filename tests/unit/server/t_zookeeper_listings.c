@@ -461,6 +461,48 @@ static void ask_for(int32_t type, const char *path, int repeats)
     buf_fini(&body);
 }
 
+static struct kv_view cached;
+static int uncached_reads;
+
+static bool read_slowly(struct kv_view *v, struct bytes key, uint64_t hash,
+                        struct bytes *value)
+{
+    if (uncached_reads > 0) {
+        uncached_reads--;
+        v->far->waited_us += 1000;
+    }
+    return cached.get(v, key, hash, value);
+}
+
+static void a_multi_read_starts_again_after_long_disk_waits(void)
+{
+    enum { READS = 500 };
+    struct kv_far disk = { 0 };
+
+    begin();
+    create_node("/a", BYTES_LIT("data"));
+    ask_for(JUTE_GET_DATA, "/a", READS);
+    const size_t whole_bytes = reply_bytes();
+
+    cached = tree.view;
+    tree.view.get = read_slowly;
+    tree.view.far = &disk;
+    uncached_reads = READS;
+    job.tries = 0;
+    do {
+        buf_clear(&out);
+        job.unfinished = false;
+        disk.waited_us = service.meter.steps = 0;
+        IS(zk_read(&out, &job), 0);
+        OK(disk.waited_us <= 50000);
+        IS(out.len, job.unfinished ? 0 : whole_bytes);
+    } while (job.unfinished && ++job.tries < READS);
+    OK(job.tries > 0 && !job.unfinished);
+    job.tries = 0;
+    tree.view = cached;
+    end();
+}
+
 static void only_large_replies_wait_for_an_iteration_with_room(void)
 {
     static const uint8_t data[1000000];
@@ -678,6 +720,7 @@ int main(void)
     TEST(a_fifth_listing_replaces_the_one_that_has_been_idle_longest);
     TEST(on_a_cold_disk_each_step_of_a_listing_waits_for_one_read);
     TEST(a_read_prefetches_children_only_if_it_lists_them_from_the_tree);
+    TEST(a_multi_read_starts_again_after_long_disk_waits);
     TEST(only_large_replies_wait_for_an_iteration_with_room);
     TEST(a_reply_that_did_not_take_a_turn_is_not_counted);
     TEST(a_reply_that_an_error_shrinks_counts_with_its_largest_size);

@@ -12,6 +12,7 @@
 #include "core/server/clients/zookeeper/reserved.h"
 #include "core/server/clients/zookeeper/sasl_login.h"
 #include "core/server/clients/zookeeper/acl_check.h"
+#include "core/tree/io_budget.h"
 #include "core/tree/path.h"
 
 /* --- requests --- */
@@ -284,8 +285,12 @@ static bool read_one(struct buf *out, struct job *j, struct reader *r, int32_t t
     return true;
 }
 
+/* After long disk waits it starts again in a later iteration, and then finds those nodes cached. */
 static int read_many(struct buf *out, struct job *j)
 {
+    enum { TRIES_OF_AN_ATTEMPT = 20 }; /* each attempt may wait 0.6 ms longer */
+    const struct io_budget io =
+        io_budget_of(driver_view(j->conn->service->driver), TRIES_OF_AN_ATTEMPT * j->tries);
     struct reader r = reader_of(buf_bytes(&j->body));
     struct jute_head h = jute_head_read(&r);
     const size_t at = out->len;
@@ -294,6 +299,8 @@ static int read_many(struct buf *out, struct job *j)
          h = jute_head_read(&r)) {
         if (meter_cpu_steps(j->conn->service) > METER_ATOMIC_STEPS)
             return JUTE_SYSTEM_ERROR;
+        j->unfinished = io_budget_has_waited_long(&io);
+        if (j->unfinished) return JUTE_OK;
         if (!read_one(out, j, &r, h.type) || out->len > CONN_OUT_MAX / 2)
             return JUTE_BAD_BYTES;
     }
