@@ -1,7 +1,5 @@
 #include "core/state/compactor.h"
 
-#include <rocksdb/c.h>
-
 #include "core/base/check.h"
 
 static void *run(void *arg)
@@ -24,19 +22,8 @@ static void *run(void *arg)
     return NULL;
 }
 
-/* Lowers the priority of RocksDB's compaction threads. Compacting a million entries takes
- * seconds of CPU time, and must not slow down the event loop. */
-static void lower_priority(void)
-{
-    rocksdb_env_t *env = rocksdb_create_default_env();
-
-    rocksdb_env_lower_thread_pool_cpu_priority(env);
-    rocksdb_env_destroy(env);
-}
-
 void compactor_begin(struct compactor *t, struct rocks *rocks)
 {
-    lower_priority();
     *t = (struct compactor){ .rocks = rocks, .asked = true };
     CHECK(pthread_mutex_init(&t->lock, NULL) == 0);
     CHECK(pthread_cond_init(&t->wake, NULL) == 0);

@@ -197,18 +197,6 @@ void reclaim_finish(struct reclaim *c)
     atomic_store(&c->phase, RECLAIM_IDLE);
 }
 
-/* Ordinary compactions run at the lowest CPU priority (compactor.c), which can take minutes on a
- * busy machine while writes fail. With this thread, those that produce the last level run
- * at normal priority. It is never removed, because a compaction may already be queued for
- * it. */
-static void add_normal_priority_thread(void)
-{
-    rocksdb_env_t *env = rocksdb_create_default_env();
-
-    rocksdb_env_set_bottom_priority_background_threads(env, 1);
-    rocksdb_env_destroy(env);
-}
-
 /* Compacts the keys from `first` to `last`; a NULL pointer leaves that end open. The C API
  * does not return the status of a manual compaction. */
 static bool compact_range(struct rocks *r, struct bytes first, struct bytes last)
@@ -273,7 +261,6 @@ void reclaim_run(struct rocks *r)
 
     if (reclaim_phase(&r->reclaim) != RECLAIM_RUNNING) return;
     if (atomic_load(&r->phase) == ROCKS_SOUND) {
-        add_normal_priority_thread();
         const bool done = compact_single_keys(r) && compact_all(r);
 
         if (!atomic_load(&r->compactor_stops)) next = done ? RECLAIM_DONE : RECLAIM_FAILED;

@@ -112,6 +112,8 @@ static void set_options(struct rocks *r)
     rocksdb_options_set_max_open_files(o, (int) os_descriptor_shares().database_files);
     /* With several shards, a full one closes files although fewer are open in total. */
     rocksdb_options_set_table_cache_numshardbits(o, 0);
+    /* One compaction runs at a time. Its thread keeps the normal priority: it holds locks that the
+     * event loop needs, and a busy machine would leave it waiting with them. */
     rocksdb_options_set_max_background_jobs(o, 2);
     rocksdb_options_set_level0_file_num_compaction_trigger(o, L0_FILES_COMPACT);
     rocksdb_options_set_level0_slowdown_writes_trigger(o, L0_FILES_SLOW);

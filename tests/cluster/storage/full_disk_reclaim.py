@@ -131,7 +131,7 @@ def a_tree_that_consists_of_long_paths_can_be_deleted() -> None:
             subprocess.run(command, stdout=subprocess.DEVNULL, check=False)
             return refusal(c, "stat", "/long") == "no_node"
         wait_for(is_deleted, "the tree is deleted", 300)
-        wait_until_writable(c, 200)  # some compactions run at the lowest priority
+        wait_until_writable(c, 200)  # compactions are slow on a busy machine
 
 
 @rule

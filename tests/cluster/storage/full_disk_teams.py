@@ -20,7 +20,7 @@ TEAMS = ("a", "b", "c")
 NODES = 12  # of each team
 AT_ONCE = 4  # fit into one transaction
 DISK_MB = 240
-PATIENCE = 200  # seconds; some compactions run at the lowest priority
+PATIENCE = 200  # seconds; compactions are slow on a busy machine
 
 if os.geteuid() != 0:
     print("1..0 # SKIP only root can mount a file system")

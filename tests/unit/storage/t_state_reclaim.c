@@ -4,6 +4,8 @@
  * tests/cluster/storage/full_disk_reclaim.py covers file systems that are really full. */
 #include <glob.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include "tests/lib/storage/state_rig.h"
@@ -79,6 +81,25 @@ static void deleting_a_few_large_nodes_frees_their_space(void)
     change('n', 2, NULL);
     OK(shrinks_to(VALUES / 2));
     OK(!has("n0") && holds("n1", large));
+    state_close(s);
+}
+
+/* The event loop would wait for the locks that such a thread holds. */
+static void no_thread_compacts_at_a_lower_priority(void)
+{
+    glob_t threads;
+
+    start_with_large_values('n');
+    change('n', 2, NULL);
+    OK(shrinks_to(VALUES / 2));
+    IS(glob("/proc/self/task/*", 0, NULL, &threads), 0);
+    OK(threads.gl_pathc > 2);
+    for (size_t i = 0; i < threads.gl_pathc; i++) {
+        const id_t id = (id_t) atoi(strrchr(threads.gl_pathv[i], '/') + 1);
+
+        OK(getpriority(PRIO_PROCESS, id) <= getpriority(PRIO_PROCESS, 0));
+    }
+    globfree(&threads);
     state_close(s);
 }
 
@@ -206,6 +227,7 @@ int main(void)
     if (!rig_begin("t_state_reclaim")) return 1;
     memset(large, 'x', VALUE_BYTES);
     TEST(deleting_a_few_large_nodes_frees_their_space);
+    TEST(no_thread_compacts_at_a_lower_priority);
     TEST(overwriting_large_values_frees_their_space);
     TEST(values_deleted_before_a_restart_are_freed);
     TEST(an_idle_iterator_keeps_no_deleted_value_on_disk);
