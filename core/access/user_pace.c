@@ -134,7 +134,6 @@ void pace_charge_timed(struct user_shares *s, const struct user_usage *u,
 
     /* It delays the renewals, expiries and hand-overs of users who send nothing else. */
     if (cpu_ms >= PACE_VERY_LONG_MS) pace_note_active(s, NULL, ended_ms);
-    s->had_long_work = true;
     s->had_very_long_work |= cpu_ms >= PACE_VERY_LONG_MS;
     pace_charge(s, u, pace, work_us > 1000 * long_ms ? work_us : 1000 * long_ms, ended_ms);
     if (!pace_is_limited(s, u, now_ms)) return;

@@ -63,7 +63,6 @@ struct user_shares {
     uint64_t passed_ms;         /* since this time, some queue has had long work twice */
     uint64_t (*clock_ms)(void); /* the time within an iteration; may be NULL */
     bool is_behind;             /* the server does not keep up with its peers */
-    bool had_long_work;         /* in this loop iteration */
     bool had_very_long_work;    /* since the leader last reset this */
     bool pausing; /* paused work waits for time to pass; the event loop clears it */
 };

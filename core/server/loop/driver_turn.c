@@ -8,6 +8,7 @@
 #include "core/server/loop/say.h"
 #include "core/server/net/clock.h"
 #include "core/server/net/counters.h"
+#include "core/server/peers/busy_loops.h"
 #include "core/server/peers/membership.h"
 #include "core/server/peers/stats.h"
 
@@ -188,6 +189,7 @@ static void count_iteration(struct driver *d)
     const uint64_t took_us = (d->ended_ns - d->began_ns) / 1000;
 
     counter_time(&counters.turns, took_us);
+    busy_loops_count(d->peers, d->began_ns / 1000000, d->ended_ns / 1000000);
     if (took_us > UINT64_C(1000) * d->config.config->heartbeat_ms) counters.stalls++;
 }
 
@@ -206,18 +208,6 @@ static bool resume_peers(struct driver *d)
     shares->is_behind = d->behind_iterations >= BEHIND_ITERATIONS;
     if (shares->is_behind) pace_note_active(shares, NULL, clock_now().now_ms);
     return was_paused;
-}
-
-/* A pacer takes an unbroken series of long iterations for a slow link (core/server/peers/pacer.h).
- * The writes of other users would then wait for seconds before this server could see that they are active. */
-static void leave_gaps_for_replication(struct driver *d)
-{
-    struct user_shares *shares = d->config.shares;
-
-    if ((shares->had_long_work || driver_queries(d)->cpu_ms >= PACE_LONG_MS) &&
-        peers_carry_values(d->peers))
-        pace_note_active(shares, NULL, clock_now().now_ms);
-    shares->had_long_work = false;
 }
 
 static void on_prepare(uv_prepare_t *prepare)
@@ -245,7 +235,6 @@ static void on_prepare(uv_prepare_t *prepare)
     if (d->role_changed) log_role(d);
     follow_snapshots(d);
     d->is_long = replica_again(d->replica) || queries_are_tired(driver_queries(d));
-    leave_gaps_for_replication(d);
     queries_turn(driver_queries(d)); /* before the next input, which runs queries too */
     /* What is left, or got room by the flush, is the next turn's: do not sleep before it.
      */

@@ -1,5 +1,6 @@
 #include "core/server/peers/notes.h"
 
+#include "core/server/peers/busy_loops.h"
 #include "core/server/peers/peers_inside.h"
 
 void peer_notes_listen(struct peers *p, peer_note_fn fn, void *ctx)
@@ -24,13 +25,14 @@ void peer_notes_send(struct peers *p, nodes_set to, struct bytes note)
 bool peer_notes_take(struct peers *p, struct peer_id from, struct bytes frame)
 {
     if (!bytes_begin_with(frame, PEER_NOTE_MAGIC)) return false;
-    if (frame.len == PEER_NOTE_MAGIC.len) {
+    const struct bytes note =
+        bytes_of(frame.ptr + PEER_NOTE_MAGIC.len, frame.len - PEER_NOTE_MAGIC.len);
+
+    if (note.len == 0) {
         p->context.active(p, from);
-    } else if (p->on_note != NULL &&
-               roster_knows(&p->roster, from.node, from.incarnation)) {
-        p->on_note(
-            p->note_ctx, from.node,
-            bytes_of(frame.ptr + PEER_NOTE_MAGIC.len, frame.len - PEER_NOTE_MAGIC.len));
+    } else if (roster_knows(&p->roster, from.node, from.incarnation) &&
+               !busy_loops_take(p, from.node, note) && p->on_note != NULL) {
+        p->on_note(p->note_ctx, from.node, note);
     }
     return true;
 }

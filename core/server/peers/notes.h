@@ -5,7 +5,8 @@
  *
  * A note may be lost, and overtakes queued values. An older release would close the
  * connection, so send notes only when the cluster's format level is at least 3.
- * An empty note says only that its sender is alive (keepalive.h). */
+ * An empty note says only that its sender is alive (keepalive.h). One that begins with 0x80
+ * belongs to busy_loops.h. */
 #ifndef CORE_SERVER_PEERS_NOTES_H
 #define CORE_SERVER_PEERS_NOTES_H
 

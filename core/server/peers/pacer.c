@@ -7,7 +7,7 @@
 #include "core/server/peers/pieces.h"
 #include "core/server/peers/wire.h"
 
-enum { SETTLE_MS_MAX = 1000, GROWTH_MAX = 4 };
+enum { SETTLE_MS_MAX = 1000, GROWTH_MAX = 4, BUSY_ITERATION_MS_MAX = 250 };
 
 struct queued_frame {
     struct list member;
@@ -69,6 +69,29 @@ static uint64_t window_bytes(const struct pacer *p)
 static uint64_t target_ms(const struct pacer *p)
 {
     return 2 * (uint64_t) p->rtt_ms + PACER_QUEUE_MS;
+}
+
+void pacer_note_busy(struct pacer *p, enum pacer_end end, uint64_t now_ms,
+                     uint64_t iteration_ms)
+{
+    struct busy_loop *b = &p->busy[end];
+    /* A piece can span several iterations, so a shorter one lowers the estimate only gradually. */
+    const uint64_t earlier_ms = now_ms < b->until_ms ? b->iteration_ms * 7 / 8 : 0;
+
+    b->until_ms = now_ms + PACER_BUSY_MS;
+    b->iteration_ms = greater(earlier_ms, lesser(iteration_ms, BUSY_ITERATION_MS_MAX));
+}
+
+/* A round trip can wait for two iterations at each end. It may not have, so the remaining time lets
+ * the window at most double. */
+static uint64_t without_busy_loops(const struct pacer *p, uint64_t now_ms, uint64_t took_ms)
+{
+    uint64_t waited_ms = 0;
+
+    for (int end = 0; end < PACER_ENDS; end++) {
+        if (now_ms < p->busy[end].until_ms) waited_ms += 2 * p->busy[end].iteration_ms;
+    }
+    return greater(took_ms - lesser(took_ms, waited_ms), lesser(took_ms, target_ms(p) / 2));
 }
 
 /* A sender that had little in flight has not shown that the window is too large. */
@@ -290,7 +313,7 @@ bool pacer_take_receipt(struct pacer *p, uint64_t now_ms, uint64_t position,
 
         is_doubtful = p->timed.is_probe && took_ms > target_ms(p);
         adapt_rtt(p, took_ms);
-        if (!p->timed.is_probe) adapt_window(p, took_ms);
+        if (!p->timed.is_probe) adapt_window(p, without_busy_loops(p, now_ms, took_ms));
         p->timed.position = 0;
     }
     transfers_confirm(p, now_ms);

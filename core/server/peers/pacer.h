@@ -12,6 +12,7 @@
  * the target time: twice the round trip of the idle link, plus PACER_QUEUE_MS. The window
  * grows at most fourfold per round trip. It depends on whole round trips and not on the
  * spacing of receipts, because receipts arrive in bursts when the opposite direction is busy.
+ * Time that a round trip may have spent waiting for a busy event loop does not count.
  *
  * Functions that take `out` append wire frames (wire.h) to it.
  *
@@ -34,9 +35,12 @@ enum {
     PACER_WINDOW_BYTES_MAX = 16 << 20,
     PACER_QUEUE_BYTES_MAX = 32 << 20, /* further bulk frames are dropped */
     PACER_PROBE_MS = 1000,            /* see pacer_probe() */
+    PACER_BUSY_MS = 500,              /* for which pacer_note_busy() holds */
     PACER_RTT_MS_MAX = 2000,
     PACER_SILENT_TICKS_MAX = 5, /* see pacer_tick() */
 };
+
+enum pacer_end { PACER_SENDER, PACER_RECEIVER, PACER_ENDS };
 
 struct pacer {
     struct list queue; /* bulk frames, or their unsent rest */
@@ -57,6 +61,9 @@ struct pacer {
     } timed;
     uint32_t probe_ms, rtt_ms; /* the last probe's round trip, and the estimate */
     bool has_rtt;
+    struct busy_loop {
+        uint64_t until_ms, iteration_ms;
+    } busy[PACER_ENDS];
     unsigned silent_ticks; /* at which a receipt was due, since the last one */
 };
 
@@ -73,6 +80,10 @@ bool pacer_take_receipt(struct pacer *p, uint64_t now_ms, uint64_t position,
  * on any connection. A probe that waited behind values would enlarge the window, and so the
  * next probe's wait. */
 void pacer_probe(struct pacer *p, uint64_t now_ms, struct buf *out);
+
+/* The event loop at one end has iterations of this length (busy_loops.h). */
+void pacer_note_busy(struct pacer *p, enum pacer_end end, uint64_t now_ms,
+                     uint64_t iteration_ms);
 
 /* Call it every PACER_PROBE_MS. False: receipts have stopped, so close the connection. TCP does
  * not notice this behind a proxy that hangs. It counts calls, because the time would include the

@@ -510,13 +510,6 @@ static bool is_transferring(const struct peers *p)
     return false;
 }
 
-bool peers_carry_values(const struct peers *p)
-{
-    enum { RECENT_MS = 200 };
-
-    return uv_now(p->config.loop) < p->context.piece_ms + RECENT_MS || is_transferring(p);
-}
-
 static void probe_links(struct peers *p)
 {
     const bool is_quiet = !is_transferring(p);

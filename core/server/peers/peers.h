@@ -81,8 +81,6 @@ void peers_excuse_silence(struct peers *p);
 /* Once per turn, at its end: delivers frames that had to wait because earlier ones took long
  * (inlet.h). True if there were any; the loop must then not sleep. */
 bool peers_resume(struct peers *p);
-/* True while values wait for a send window, or have just arrived in bulk. */
-bool peers_carry_values(const struct peers *p);
 /* For struct replica_io. */
 struct link_delay peers_delay(struct peers *p, uint32_t node);
 nodes_set peers_congested(const struct peers *p);

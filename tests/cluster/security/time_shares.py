@@ -102,33 +102,6 @@ def replays_wait_for_their_users_share_of_time_and_miss_no_event():
 
 
 @rule
-def slow_queries_of_the_only_active_user_pause_while_large_values_are_replicated():
-    """Otherwise the leader takes the busy follower for a slow link, and it lags by seconds."""
-    def was_paused():
-        ids = [reader.send("query", "bob_q.f", None, consistency="any") for _ in range(20)]
-        writer.call("set", "/app", bytes(1000000))
-        for i in ids:
-            reader.answer(i)
-        return own.metric('user_limit_hits_total{limit="user-work-percent"}', follower) > 0
-    own = Secured(3)
-    try:
-        own.add_user("bob", "own bob_* /app")
-        with own.root() as root:
-            root.call("create", "/app", b"")
-        leader = own.leader()
-        follower = (leader + 1) % 3
-        with own.connect("bob", leader) as writer, own.connect("bob", follower) as reader:
-            writer.call("create", "/tidelock/recipes/bob_q", """local s = ("\\0"):rep(1000):rep(16)
-                return { f = function() for _ = 1, 20 do if s < s then return end end end }""",
-                        parents=True)
-            own.wait_current()
-            wait_for(was_paused, "the queries are paused")
-    finally:
-        for one in own.servers:
-            one.end()
-
-
-@rule
 def a_users_queries_do_not_starve_its_other_connections():
     """Each query takes an iteration's fuel. A loop on tx:fuel() would end early on a busy CPU."""
     with server() as (own, bob, _), own.connect("bob") as other:

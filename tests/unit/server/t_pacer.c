@@ -181,6 +181,41 @@ static void the_window_closes_when_the_link_slows_down(void)
     OK(wire.len < LARGE / 10);
 }
 
+static void a_busy_loop_at_either_end_is_not_taken_for_a_slow_link(void)
+{
+    enum { ITERATION_MS = 60 };
+
+    for (enum pacer_end end = 0; end < PACER_ENDS; end++) {
+        int round_trips = 0;
+
+        begin();
+        probe(1);
+        send_accept(1, BATCH_BYTES_MAX);
+        for (; wire.len > 0; round_trips++) {
+            pacer_note_busy(&pacer, end, now_ms, ITERATION_MS);
+            round_trip(2 * ITERATION_MS);
+        }
+        OK(round_trips <= 8);
+    }
+}
+
+static void a_busy_loop_enlarges_the_window_of_a_slow_link_only_a_little_and_briefly(void)
+{
+    enum { ITERATION_MS = 30, BUSY_ROUND_TRIPS = 20 };
+
+    begin();
+    probe(1);
+    send_accept(1, BATCH_BYTES_MAX);
+    send_accept(2, BATCH_BYTES_MAX);
+    for (int i = 0; i < 2 * BUSY_ROUND_TRIPS; i++) {
+        if (i < BUSY_ROUND_TRIPS)
+            pacer_note_busy(&pacer, PACER_SENDER, now_ms, ITERATION_MS);
+        round_trip(wire.len / PACER_BYTES_PER_MS_MIN);
+        OK(wire.len / PACER_BYTES_PER_MS_MIN < 2 * (2 * ITERATION_MS + PACER_QUEUE_MS));
+    }
+    OK(wire.len > 0 && wire.len < LARGE / 10);
+}
+
 static void the_backlog_lasts_until_the_receiver_had_time_to_respond(void)
 {
     begin();
@@ -291,6 +326,8 @@ int main(void)
     TEST(frames_around_the_size_of_a_piece_arrive_whole);
     TEST(the_window_opens_on_a_fast_distant_link);
     TEST(the_window_closes_when_the_link_slows_down);
+    TEST(a_busy_loop_at_either_end_is_not_taken_for_a_slow_link);
+    TEST(a_busy_loop_enlarges_the_window_of_a_slow_link_only_a_little_and_briefly);
     TEST(the_backlog_lasts_until_the_receiver_had_time_to_respond);
     TEST(one_slow_probe_does_not_raise_the_round_trip);
     TEST(probes_that_wait_out_outages_leave_the_round_trip_unchanged);
