@@ -38,7 +38,7 @@ foreach(name t_backup_commands t_cluster_commands t_key_commands t_recipe_comman
   wrap_functions(${name} malloc calloc realloc free) # lib/process/fake_remote.h
 endforeach()
 wrap_functions(t_admin uv_hrtime uv_accept tls_accept_take)
-wrap_functions(t_busy_loops link_send_note)
+wrap_functions(t_busy_loops link_send_note peers_flush roster_knows)
 wrap_functions(t_client_limits replica_submit out_queue_flush)
 wrap_functions(t_cold_users driver_view driver_zxid)
 wrap_functions(t_cpu_clock clock_gettime)

@@ -139,7 +139,7 @@ void rocks_compactor(struct rocks *r, uint64_t marks_min, uint64_t share)
         const uint64_t now = rocks_marks(r);
 
         if (now >= before && widens) return;
-        widens |= now >= before;
+        widens = now >= before;
         before = now;
     }
 }

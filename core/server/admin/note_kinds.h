@@ -1,5 +1,6 @@
 /* note_kinds.h -- the first byte of the notes (core/server/peers/notes.h) that admin ports
- * exchange. A receiver ignores kinds that it does not know. Numbers are LEB128. */
+ * exchange. A receiver ignores kinds that it does not know. Numbers are LEB128.
+ * The kind 0x80 is taken by core/server/peers/busy_loops.h. */
 #ifndef CORE_SERVER_ADMIN_NOTE_KINDS_H
 #define CORE_SERVER_ADMIN_NOTE_KINDS_H
 

@@ -31,6 +31,7 @@ struct driver {
     bool has_installed; /* a snapshot, in this loop iteration */
     bool is_long;      /* the last turn did all that one may, and left some to this one */
     uint64_t behind_iterations; /* long ones since it last kept up with its peers */
+    uint64_t busy_ms; /* when the last long iteration began */
     uint32_t ended_cpu_ms; /* of the last iteration */
     struct waker wake; /* from the log's and the state's threads */
     atomic_bool awaits_sync; /* the log's thread must wake the loop after a sync */

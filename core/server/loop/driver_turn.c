@@ -198,13 +198,16 @@ static void count_iteration(struct driver *d)
 static bool resume_peers(struct driver *d)
 {
     struct user_shares *shares = d->config.shares;
+    const uint64_t now_ms = uv_now(d->config.loop);
     const bool was_paused = peers_resume(d->peers);
     const bool lags = was_paused || replica_lag_ms(d->replica) >= BEHIND_MS;
     /* An idle server lags because of its link or disk. */
     const bool was_busy = was_paused || cpu_ms(d) - d->ended_cpu_ms >= PACE_LONG_MS;
 
     d->ended_cpu_ms = cpu_ms(d);
-    d->behind_iterations = lags ? d->behind_iterations + was_busy : 0;
+    if (was_busy) d->busy_ms = now_ms;
+    d->behind_iterations =
+        lags && now_ms < d->busy_ms + PACE_ACTIVE_MS ? d->behind_iterations + was_busy : 0;
     shares->is_behind = d->behind_iterations >= BEHIND_ITERATIONS;
     if (shares->is_behind) pace_note_active(shares, NULL, clock_now().now_ms);
     return was_paused;

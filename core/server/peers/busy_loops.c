@@ -16,6 +16,7 @@ static void tell_peers(struct peers *p, uint64_t iteration_ms)
     buf_put_u8(&note, NOTE_BUSY_LOOP);
     buf_put_uint(&note, iteration_ms);
     peer_notes_send(p, ~(nodes_set) 0, buf_bytes(&note));
+    peers_flush(p); /* before the next long iteration */
     buf_fini(&note);
 }
 

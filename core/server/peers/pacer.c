@@ -76,20 +76,25 @@ void pacer_note_busy(struct pacer *p, enum pacer_end end, uint64_t now_ms,
 {
     struct busy_loop *b = &p->busy[end];
     /* A piece can span several iterations, so a shorter one lowers the estimate only gradually. */
-    const uint64_t earlier_ms = now_ms < b->until_ms ? b->iteration_ms * 7 / 8 : 0;
+    const uint64_t earlier_ms =
+        now_ms < b->noted_ms + PACER_BUSY_MS ? b->iteration_ms * 7 / 8 : 0;
 
-    b->until_ms = now_ms + PACER_BUSY_MS;
+    b->noted_ms = now_ms;
     b->iteration_ms = greater(earlier_ms, lesser(iteration_ms, BUSY_ITERATION_MS_MAX));
 }
 
 /* A round trip can wait for two iterations at each end. It may not have, so the remaining time lets
  * the window at most double. */
-static uint64_t without_busy_loops(const struct pacer *p, uint64_t now_ms, uint64_t took_ms)
+static uint64_t without_busy_loops(const struct pacer *p, uint64_t took_ms)
 {
     uint64_t waited_ms = 0;
 
     for (int end = 0; end < PACER_ENDS; end++) {
-        if (now_ms < p->busy[end].until_ms) waited_ms += 2 * p->busy[end].iteration_ms;
+        const struct busy_loop *b = &p->busy[end];
+
+        /* The report of the latest iteration may still be on its way. */
+        if (b->noted_ms + b->iteration_ms >= p->timed.sent_ms)
+            waited_ms += 2 * b->iteration_ms;
     }
     return greater(took_ms - lesser(took_ms, waited_ms), lesser(took_ms, target_ms(p) / 2));
 }
@@ -313,7 +318,7 @@ bool pacer_take_receipt(struct pacer *p, uint64_t now_ms, uint64_t position,
 
         is_doubtful = p->timed.is_probe && took_ms > target_ms(p);
         adapt_rtt(p, took_ms);
-        if (!p->timed.is_probe) adapt_window(p, without_busy_loops(p, now_ms, took_ms));
+        if (!p->timed.is_probe) adapt_window(p, without_busy_loops(p, took_ms));
         p->timed.position = 0;
     }
     transfers_confirm(p, now_ms);

@@ -35,7 +35,7 @@ enum {
     PACER_WINDOW_BYTES_MAX = 16 << 20,
     PACER_QUEUE_BYTES_MAX = 32 << 20, /* further bulk frames are dropped */
     PACER_PROBE_MS = 1000,            /* see pacer_probe() */
-    PACER_BUSY_MS = 500,              /* for which pacer_note_busy() holds */
+    PACER_BUSY_MS = 500,              /* after which a report of a busy loop is forgotten */
     PACER_RTT_MS_MAX = 2000,
     PACER_SILENT_TICKS_MAX = 5, /* see pacer_tick() */
 };
@@ -62,7 +62,7 @@ struct pacer {
     uint32_t probe_ms, rtt_ms; /* the last probe's round trip, and the estimate */
     bool has_rtt;
     struct busy_loop {
-        uint64_t until_ms, iteration_ms;
+        uint64_t noted_ms, iteration_ms;
     } busy[PACER_ENDS];
     unsigned silent_ticks; /* at which a receipt was due, since the last one */
 };

@@ -13,9 +13,21 @@ static struct link to_one, to_two;
 void __wrap_link_send_note(struct link *l, struct bytes body);
 void __wrap_link_send_note(struct link *l, struct bytes body)
 {
-    const size_t at = PEER_NOTE_MAGIC.len;
+    OK(l == &to_two && peer_notes_take(&two, (struct peer_id){ .node = 1 }, body));
+}
 
-    OK(l == &to_two && busy_loops_take(&two, 1, bytes_of(body.ptr + at, body.len - at)));
+bool __wrap_roster_knows(const struct roster *r, uint32_t id, uint64_t incarnation);
+bool __wrap_roster_knows(const struct roster *r, uint32_t id, uint64_t incarnation)
+{
+    (void) r;
+    (void) incarnation;
+    return id == 1;
+}
+
+void __wrap_peers_flush(struct peers *p);
+void __wrap_peers_flush(struct peers *p)
+{
+    OK(p == &one);
 }
 
 static void begin(void)
@@ -53,7 +65,7 @@ static void other_notes_and_truncated_ones_change_nothing(void)
     OK(!busy_loops_take(&two, 1, BYTES_LIT("\1\50")));
     OK(busy_loops_take(&two, 1, BYTES_LIT("\200\377")));
     OK(busy_loops_take(&two, 3, BYTES_LIT("\200\50")));
-    IS(to_one.pacer.busy[PACER_RECEIVER].until_ms, 0);
+    IS(to_one.pacer.busy[PACER_RECEIVER].iteration_ms, 0);
 }
 
 int main(void)
