@@ -160,8 +160,14 @@ def a_survivor_goes_on_alone_with_all_that_it_knew():
     write_much()
     cluster.wait_equal()
     survivor = cluster.follower()
+    leader = cluster.leader()
+    other, = set(cluster.nodes) - {survivor, leader}
+    cluster.kill(other)
+    # A follower can apply a write before it has stored it. This one needs the survivor's vote.
+    session.write("set", "/bulk", None)
+    cluster.kill(leader)
+    cluster.kill(survivor)
     for node in sorted(cluster.nodes):
-        cluster.kill(node)
         if node != survivor:
             lost.append((node, copy_data(data_of(node),
                                          os.path.join(make_folder(), "old"))))
