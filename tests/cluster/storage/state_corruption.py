@@ -85,10 +85,23 @@ def no_directory(state: str) -> None:
     os.rmdir(state)
 
 
-def log_is_cut(folder: str) -> bool:
+def segments(folder: str) -> list[int]:
     """The first eight hex digits of a segment's name count from 1; the others vary."""
     names = glob.glob("[0-9]*.seg", root_dir=os.path.join(folder, "log"))
-    return min(int(name[:8], 16) for name in names) > 1
+    return [int(name[:8], 16) for name in names]
+
+
+def cut_log(address: str, folder: str) -> None:
+    """Writes until the log has lost all of its present segments. Which of them holds the first slot
+    varies, and a server that joined late may have too little in its log to cut it."""
+    last = max(segments(folder))
+
+    def is_cut_after_write() -> bool:
+        with contextlib.suppress(Closed, Refused), Connection(address) as c:
+            c.call("set", "/a", b"a" * LARGE)
+        return min(segments(folder)) > last
+
+    wait_for(is_cut_after_write, "its log does not reach back")
 
 
 @rule
@@ -118,7 +131,7 @@ def whatever_is_damaged_comes_from_another_server() -> None:
     with wait_for(lambda: connect(clients[1]), "server 1 listens") as c:
         write(c)
     wait_for(lambda: has_all(3), "server 3 has all")
-    wait_for(lambda: log_is_cut(data(3)), "its log does not reach back")
+    cut_log(clients[3], data(3))
     damages: list[Callable[[str], None]] = [garbage_in_manifest, garbage_in_current, no_current,
                                             no_file, cut_file, no_directory]
     for damage in damages:
@@ -161,7 +174,7 @@ def a_server_that_is_alone_says_what_to_do() -> None:
     server = Server(*words, log=os.path.join(folder, "log"))
     with wait_for(lambda: connect(client), "it listens") as c:
         write(c)
-    wait_for(lambda: log_is_cut(data), "its log does not reach back")
+    cut_log(client, data)
     same(server.end(), 0, "the status of the server")
     one_bit(os.path.join(data, "state"))
     server = Server(*words, log=os.path.join(folder, "log"))
