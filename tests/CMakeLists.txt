@@ -24,7 +24,8 @@ foreach(source ${unit_tests})
   add_test(NAME ${name} COMMAND ${name})
 endforeach()
 # These replace single functions of the server: lib/server/fake_service.h.
-foreach(name t_audit_catch_up t_authenticate t_zookeeper_listings t_zookeeper_port)
+foreach(name t_audit_catch_up t_authenticate t_zookeeper_listings t_zookeeper_port
+             t_zookeeper_replies)
   target_link_options(${name} PRIVATE LINKER:--allow-multiple-definition)
 endforeach()
 function(wrap_functions name)

@@ -191,4 +191,27 @@ static inline struct bytes message_of(int32_t type, const char *path)
     return buf_bytes(&message);
 }
 
+static inline void create_children(const char *parent, int count)
+{
+    create_node(parent, BYTES_LIT(""));
+    for (int i = 0; i < count; i++)
+        create_node(formatted("%s/%04d", parent, i), BYTES_LIT(""));
+}
+
+static inline bool waits(struct conn *conn, const char *path)
+{
+    trace_wakes();
+    return zk_listing_waits(conn, message_of(JUTE_GET_CHILDREN, path));
+}
+
+static inline int32_t listed(const char *path)
+{
+    return zk_listing_put(&out, c, bytes_str(path));
+}
+
+static inline bool is_kept(const char *path)
+{
+    return zk_listing_is_whole(c, bytes_str(path));
+}
+
 #endif
