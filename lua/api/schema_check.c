@@ -203,9 +203,14 @@ static const struct schema_type *find_part(lua_State *L, const struct schema *s,
 static void check_choice(const struct schema_checker *c, const struct schema_type *t,
                          struct bytes text, const struct value_place *at)
 {
+    enum { LISTED_MAX = 50 };
+
     if (find_part(c->L, c->schema, t->parts, text) != NULL) return;
     lua_pushliteral(c->L, "");
     for (uint32_t i = 0; i < t->parts.count; i++) {
+        if (i == LISTED_MAX)
+            mismatch(c, at, "%s must be %s or another declared choice",
+                     lua_tostring(c->L, -1));
         lua_pushstring(c->L, i == 0 ? "" : i + 1 == t->parts.count ? " or " : ", ");
         lua_pushstring(
             c->L,

@@ -103,6 +103,17 @@ static void arguments_are_checked_by_type_and_range(void)
     bench_fini(&b);
 }
 
+static void an_error_lists_only_the_first_of_many_choices(void)
+{
+    fresh();
+    declare("args = { x = { 'string', one_of = (function() local all = {} "
+            "for i = 1, 2000 do all[i] = 'choice-' .. i end return all end)() } }",
+            "return 'passed'");
+    OK(has(call("r.f", "{ x = 'choice-2000' }"), "passed"));
+    OK(has(call("r.f", "{ x = 'other' }"), "choice-50 or another declared choice"));
+    bench_fini(&b);
+}
+
 static void the_arguments_are_a_map_of_the_declared_names(void)
 {
     fresh();
@@ -259,6 +270,7 @@ static void random_declarations_never_crash(void)
 int main(void)
 {
     TEST(arguments_are_checked_by_type_and_range);
+    TEST(an_error_lists_only_the_first_of_many_choices);
     TEST(the_arguments_are_a_map_of_the_declared_names);
     TEST(whole_floats_become_integers_at_any_depth_and_for_cancel);
     TEST(other_recipes_get_the_same_checks);
