@@ -32,6 +32,7 @@ static void expire_nodes(struct resolver *r)
 {
     const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
     const uint64_t runs = r->runs;
+    const size_t batch_bytes = r->txns.len;
 
     if (r->now_ms < r->slow_expiries_rest_ms || pacing_pauses_expiries(r) ||
         !run_unless_paused(r, UNPACED_EXPIRIES, nodes_expire_due))
@@ -39,7 +40,7 @@ static void expire_nodes(struct resolver *r)
     if (r->runs == runs) return;
     const uint32_t cpu_ms = quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
 
-    pacing_charge_expiries(r, cpu_ms);
+    pacing_charge_expiries(r, r->txns.len - batch_bytes, cpu_ms);
     if (cpu_ms >= WORK_SLOW_MS && pacing_pauses_expiries(r))
         r->slow_expiries_rest_ms = r->now_ms + cpu_ms + WORK_SLOW_MS;
 }

@@ -201,7 +201,7 @@ static void no_lease_is_granted_until_a_paused_expiry_has_had_its_turn(void)
     pass(300);
     g.resolver->shares = &shares;
     pace_note_active(&shares, &other, g.now.now_ms);
-    pacing_charge_expiries(g.resolver, 50);
+    pacing_charge_expiries(g.resolver, 0, 50);
     acknowledge();
     for (int i = 0; i < 30 && rig_exists(&g, "/m/e"); i++) {
         OK(!is_granted("/m"));

@@ -613,6 +613,30 @@ static void awaited_expiries_count_against_the_share_of_the_waiting_user(void)
     OK(awaited_nodes_that_pass(&half) * 4 < awaited_nodes_that_pass(&none));
 }
 
+static void cheap_triggers_of_expiries_that_write_much_yield_to_an_active_user(void)
+{
+    enum { NODES = 100 };
+    struct user_shares half = { .max = { [SHARE_WORK] = 50 } };
+
+    begin();
+    const uint64_t shop = open_team("shop");
+
+    create("/pay", "");
+    put_as(open_team("pay"), "pay_a",
+           "local large = ('x'):rep(1000):rep(500)\n"
+           "return { on = { { path = '/pay/*', react = '_f' } }, _f = function(tx, e)\n"
+           "if e.kind == 'delete' then tx:set('/pay', large) end end }");
+    for (int i = 0; i < NODES; i++) create_with_ttl(formatted("/pay/%d", i), 1000);
+    t.now.now_ms += 1000;
+    t.resolver->shares = &half;
+    t.rounds_max = 1;
+    wait_for_node(shop, "/other");
+    for (int i = 0; i < 100; i++) trial_advance(&t, 1);
+    OK(children_at("/pay") < NODES && children_at("/pay") >= NODES - 6);
+    t.resolver->shares = NULL;
+    end();
+}
+
 int main(void)
 {
     TEST(slow_registry_timers_do_not_delay_those_of_another_user);
@@ -635,5 +659,6 @@ int main(void)
     TEST(a_node_that_a_call_waits_for_passes_any_backlog_of_expiries);
     TEST(a_node_of_a_quiet_directory_fires_its_trigger_ahead_of_slow_ones);
     TEST(awaited_expiries_count_against_the_share_of_the_waiting_user);
+    TEST(cheap_triggers_of_expiries_that_write_much_yield_to_an_active_user);
     return tap_done();
 }

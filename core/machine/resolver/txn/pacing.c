@@ -214,9 +214,10 @@ void pacing_note_trigger(struct resolver *r, struct bytes recipe, uint32_t cpu_m
                           r->slow_triggers.cpu_ms, r->now_ms);
 }
 
-void pacing_charge_expiries(struct resolver *r, uint32_t cpu_ms)
+void pacing_charge_expiries(struct resolver *r, size_t logged_bytes, uint32_t cpu_ms)
 {
-    if (r->shares != NULL) charge_timed(r, NULL, &r->expiries_pace, 0, cpu_ms);
+    if (r->shares == NULL) return;
+    charge_timed(r, NULL, &r->expiries_pace, logged_bytes / BYTES_OF_A_US, cpu_ms);
 }
 
 bool pacing_pauses_expiries(struct resolver *r)

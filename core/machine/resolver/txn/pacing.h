@@ -52,8 +52,8 @@ struct paced_work pacing_of_ending(struct resolver *r, struct user_usage *u,
 bool pacing_pauses_ending(struct resolver *r, struct user_usage *u,
                           enum ending_stage stage);
 /* The triggers of an expiry can belong to several owners, so no user pays. Instead, expiries that
- * fire triggers yield to active users after they have taken `cpu_ms`. */
-void pacing_charge_expiries(struct resolver *r, uint32_t cpu_ms);
+ * fire triggers yield to active users after they have written much or taken long. */
+void pacing_charge_expiries(struct resolver *r, size_t logged_bytes, uint32_t cpu_ms);
 bool pacing_pauses_expiries(struct resolver *r);
 /* Queues without a user run any user's triggers, so no user's pause keeps their long runs apart.
  * After a very long turn they therefore wait until the requests in flight can have finished. Call
