@@ -62,10 +62,10 @@ struct backup_record last_backup_read(struct kv_view *v, uint64_t founding)
     return record;
 }
 
-uint64_t last_backup_slot(struct kv_view *v)
+uint64_t last_backup_slot(struct kv_view *v, uint64_t founding)
 {
     struct node n;
 
-    return node_read(v, BYTES_LIT(BACKUP_LAST), &n) ? last_backup_number(n.data, "slot")
-                                                    : 0;
+    if (!node_read(v, BYTES_LIT(BACKUP_LAST), &n)) return 0;
+    return is_of_other_cluster(n.data, founding) ? 0 : last_backup_number(n.data, "slot");
 }

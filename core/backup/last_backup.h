@@ -24,8 +24,8 @@ struct backup_record {
 
 /* A restored cluster has no record, although it inherits the node of the original. */
 struct backup_record last_backup_read(struct kv_view *v, uint64_t founding);
-/* Returns the slot at which the latest backup was taken, or 0 if it is unknown. */
-uint64_t last_backup_slot(struct kv_view *v);
+/* Returns the slot at which this cluster's latest backup was taken, or 0 if it is unknown. */
+uint64_t last_backup_slot(struct kv_view *v, uint64_t founding);
 /* Returns a number from the data of either node, or 0. Any client with write permission may
  * have changed the data. */
 uint64_t last_backup_number(struct bytes json, const char *name);

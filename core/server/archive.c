@@ -122,7 +122,8 @@ static void report_error(const struct archive *a, int error)
 static void report_gap(const struct archive *a)
 {
     const bool has_any = a->found.first != 0;
-    const uint64_t saved = has_any ? last_backup_slot(driver_view(a->driver)) : 0;
+    const uint64_t saved =
+        has_any ? last_backup_slot(driver_view(a->driver), driver_founding(a->driver)) : 0;
     uint64_t missing = a->found.gap_last;
 
     if (missing == 0 && saved != 0) missing = a->found.first - 1;

@@ -352,6 +352,8 @@ static void a_gap_counts_only_after_the_last_scheduled_backup(void)
                   { "{\"slot\":90,\"a\":1}", 0, false },
                   { "{\"slot\":9", 0, true },
                   { "{\"slot\":9 9}", 0, true },
+                  { "{\"slot\":89,\"cluster_id\":\"0000000000000009\"}", 0, true },
+                  { "{\"slot\":89,\"cluster_id\":\"0000000000000008\"}", 0, false },
                   { NULL, 89, true },
                   { NULL, 90, false },
                   { "{\"slot\":89}", 5, true },
