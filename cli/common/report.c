@@ -77,6 +77,11 @@ static const char *without_prefix(const char *text, const char *word)
     return text[len] == ':' && text[len + 1] == ' ' ? text + len + 2 : text;
 }
 
+const char *report_without_name(const char *message, int code)
+{
+    return without_prefix(message, error_name(code));
+}
+
 /* The client library keeps trying other servers after these rejections, and finally reports
  * that it reached none. Its detail text has the last reason. */
 static int cause_of(int code, const char **detail)
@@ -94,7 +99,7 @@ static int cause_of(int code, const char **detail)
 int report_error(const char *command, int code, const char *detail)
 {
     code = cause_of(code, &detail);
-    const char *added = detail == NULL ? "" : without_prefix(detail, error_name(code));
+    const char *added = detail == NULL ? "" : report_without_name(detail, code);
 
     added = without_prefix(added, error_text(code));
     fprintf(stderr, "tidelock: %s: %s: %s", command, error_name(code), error_text(code));

@@ -29,6 +29,8 @@ enum cli_exit report_exit_of(int code);
 
 /* Names the error on stderr and returns its exit status. `detail` may be "" or NULL. */
 int report_error(const char *command, int code, const char *detail);
+/* A server's message without the error's name that it may start with. */
+const char *report_without_name(const char *message, int code);
 
 /* `tidelock: <command>: usage: <text>`; returns CLI_USAGE. `command` NULL: none yet. */
 int report_usage(const char *command, const char *format, ...)

@@ -312,10 +312,11 @@ static int skip(struct import_apply *a, const struct import_change *c, int code)
     }
     if (a->rejected == 0) a->first_rejection = code;
     if (a->rejected < REJECTIONS_PRINTED_MAX) {
+        const char *detail = report_without_name(a->remote->message, code);
+
         progress_end(&a->progress);
         report_note(a->plan->o->command, "skipped %.*s: %s: %s", PRINTED(n->path),
-                    error_name(code),
-                    a->remote->message[0] != '\0' ? a->remote->message : error_text(code));
+                    error_name(code), detail[0] != '\0' ? detail : error_text(code));
     }
     a->skipped++;
     return ++a->rejected < REJECTIONS_MAX ? 0 : code;

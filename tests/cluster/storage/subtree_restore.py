@@ -150,6 +150,7 @@ def a_write_after_the_differences_were_shown_is_never_overwritten() -> None:
         ["create", "/race/gone", b"mine"], ["set", "/race/set", b"mine"],
         ["set", "/race/new", b"mine"], ["create", "/race/unseen", b"mine"]]), "--mirror")
     same((status, output.count("skipped /race/")), (CONFLICT, 4), output)
+    assert "node_exists: " in output and "node_exists: node_exists" not in output, output
     same({path[6:]: data for path, (data,) in tree("/race").items() if data},
          {**dict.fromkeys(("again", "gone", "new", "set", "unseen"), b"mine"),
           "other": b"x", "dir/child": b"x"})
