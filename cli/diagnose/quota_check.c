@@ -25,10 +25,16 @@ static void check_one(struct findings *f, const msgpack_object *quota, const cha
 
 static void on_list(void *ctx, const msgpack_object *result)
 {
+    bool sees_any = false;
+
     for (struct items each = field_items(result, "quotas"); items_next(&each);) {
+        sees_any = true;
         check_one(ctx, each.item, "nodes", "nodes_used");
         check_one(ctx, each.item, "bytes", "bytes_used");
     }
+    if (sees_any) return;
+    findings_add(ctx, FINDING_SKIPPED, "quota", NULL,
+                 "quotas were not checked: this user may not read their paths");
 }
 
 void quota_check(struct findings *f, const struct server *leader, uint64_t limit_ms)

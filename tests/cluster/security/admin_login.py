@@ -219,6 +219,16 @@ def one_open_server_is_reported_everywhere() -> None:
 
 
 @rule
+def doctor_says_that_it_skips_quotas_if_its_user_may_see_none() -> None:
+    cluster.cli("quota", "/other", "--nodes", "1", check=True)
+    wait_for(lambda: "the quota of /other is full" in cluster.cli("doctor", user="ann")[1],
+             "the administrator sees the quota")
+    text = cluster.cli("doctor", user="oncall")[1]
+    assert "skip  quotas were not checked" in text and "/other" not in text, text
+    assert "quotas were not checked" not in cluster.cli("doctor", user="ann")[1]
+
+
+@rule
 def a_socket_path_does_not_misalign_the_columns_of_status() -> None:
     lines = cluster.cli("status")[1].splitlines()
     row = next(line for line in lines if "admin.sock" in line and line.startswith("1 "))
