@@ -6,6 +6,7 @@
 #include "core/tree/node.h"
 #include "core/tree/path.h"
 #include "tests/fuzz/cost/acks.h"
+#include "tests/fuzz/cost/ancestors.h"
 #include "tests/fuzz/cost/charges.h"
 #include "tests/fuzz/cost/cold_steps.h"
 #include "tests/fuzz/cost/crowd.h"
@@ -412,6 +413,7 @@ const struct step STEPS[] = {
     { "audited copies", audited_copies, 1, 1 },
     { "late batch", late_batch, 1, 1 },
     { "large changes", large_changes, 1, 1 },
+    { "large ancestors", large_ancestors, 1, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

@@ -1,4 +1,5 @@
 /* The limits and the messages of data migrations. */
+#include "core/machine/resolver/inside.h"
 #include "tests/lib/recipes/trial_messages.h"
 
 #define FAILED SCRIPT_MIGRATIONS "/r.failed"
@@ -32,6 +33,97 @@ static void a_step_that_could_not_be_undone_fails_its_migration(void)
         STR(data(FAILED), "none");
         end();
     }
+}
+
+/* Each of `count` ZooKeeper containers has one child. `tops` nodes share them as parents. */
+static void create_containers(int count, int tops, int top_kb)
+{
+    begin();
+    const uint64_t token = trial_open(&t, 60000);
+
+    for (int i = 0; i < count; i++) {
+        char path[32];
+
+        snprintf(path, sizeof path, "/top%d/box%d", i % tops, i);
+        struct want wants[] = { { .kind = WANT_ZOOKEEPER, .token = token },
+                                want(WANT_CREATE_AS, path, "") };
+
+        wants[1].flags = TX_CONTAINER;
+        wants[1].acl = BYTES_LIT("\0\0\0\1\0\0\0\37\0\0\0\5world\0\0\0\6anyone");
+        if (i < tops) create(formatted("/top%d", i), "");
+        IS(answer(send_wants(wants, 2))->code, 0);
+        create(formatted("%s/x", path), "x");
+    }
+    t.resolver->unflushed_bytes_max = SIZE_MAX; /* the trial never flushes */
+    for (int i = 0; i < tops; i++)
+        run(formatted("tx:set('/top%d', ('x'):rep(1000):rep(%d))", i, top_kb));
+    IS(put_source("r", OLD), 0);
+}
+
+static void begin_emptying(int count, int tops)
+{
+    const char *step =
+        formatted("for i = 0, %d do tx:delete(('/top%%d/box%%d/x'):format(i %% %d, i)) end",
+                  count - 1, tops);
+
+    IS(put_source("r", migration(step)), 0);
+}
+
+static void a_step_pays_once_for_each_large_parent_of_a_container(void)
+{
+    create_containers(150, 150, 1000);
+    begin_emptying(150, 150);
+    await_migration("r");
+    HAS(data(FAILED), "version 2: one migration step reads too much stored data");
+    STR(data("/top0/box0/x"), "x");
+    end();
+
+    create_containers(150, 2, 1000);
+    begin_emptying(150, 2);
+    await_migration("r");
+    STR(data(FAILED), "none");
+    STR(data("/top0/box0/x"), "none");
+    end();
+}
+
+static struct kv_view cached;
+static struct kv_far disk;
+static bool is_warm[1 << 16];
+
+/* The first read of each top takes a millisecond. */
+static bool read_tops_slowly(struct kv_view *v, struct bytes key, uint64_t hash,
+                             struct bytes *value)
+{
+    bool *warm = &is_warm[hash % COUNT_OF(is_warm)];
+
+    if (memmem(key.ptr, key.len, "\0top", 4) != NULL && !*warm) {
+        *warm = true;
+        disk.waited_us += 1000;
+    }
+    return cached.get(v, key, hash, value);
+}
+
+static void a_step_yields_while_it_reads_the_parents_of_containers_from_disk(void)
+{
+    enum { TOPS = 200 };
+    uint64_t waited_us = 0;
+
+    create_containers(TOPS, TOPS, 0);
+    cached = t.store.view;
+    t.store.view.get = read_tops_slowly;
+    t.resolver->pending.view.far = &disk;
+    t.rounds_max = 1;
+    begin_emptying(TOPS, TOPS);
+    for (int i = 0; i < 1000 && node_at("/top0/box0/x").czxid != 0; i++) {
+        OK(disk.waited_us - waited_us < 20000);
+        waited_us = disk.waited_us;
+        trial_advance(&t, 1);
+    }
+    OK(disk.waited_us > TOPS / 2 * 1000 && disk.waited_us - waited_us < 20000);
+    await_migration("r");
+    STR(data(FAILED), "none");
+    STR(data("/top0/box0/x"), "none");
+    end();
 }
 
 static struct migration_state state_of(const char *recipe)
@@ -272,6 +364,8 @@ static void an_undo_that_only_reads_large_nodes_takes_several_transactions(void)
 int main(void)
 {
     TEST(a_step_that_could_not_be_undone_fails_its_migration);
+    TEST(a_step_pays_once_for_each_large_parent_of_a_container);
+    TEST(a_step_yields_while_it_reads_the_parents_of_containers_from_disk);
     TEST(the_lead_counts_the_steps_and_writes_of_all_members);
     TEST(the_other_members_get_400_bytes_of_the_reason);
     TEST(only_the_state_before_the_put_at_the_current_version_aborts_a_migration);

@@ -74,22 +74,17 @@ static bool position_fits(struct resolver *r, const struct lead *lead, size_t le
     return len * count <= BYTES_SHARED;
 }
 
-/* Stores a step's undo records and progress. `at` is the position that the migration
+/* Stores a step's progress. `at` is the position that the migration
  * function returned. `member` is the state of the recipe that ran the step, and may be the
  * same pointer as `lead`. */
 static int step_record(struct resolver *r, const struct lead *turn,
                        struct migration_state *lead, struct migration_state *member,
-                       struct bytes at)
+                       struct bytes at, const struct undo_summary *summary)
 {
     const bool reached = at.len == 0 || at.ptr[0] == 0xc0; /* 0xc0 is nil in MessagePack */
-    struct undo_summary summary;
+    const int code =
+        check_progress(r, lead, !reached && bytes_equal(at, member->at), summary);
 
-    buf_clear(&r->tx.why);
-    int code = undo_record_step(r, lead, &turn->steps, &summary);
-
-    if (code == 0) {
-        code = check_progress(r, lead, !reached && bytes_equal(at, member->at), &summary);
-    }
     if (code != 0) return code;
     if (at.len > MIGRATION_AT_BYTES_MAX || !txn_fits(r, at.len + MIGRATION_RECORDS_BYTES)) {
         return reject(r, ERR_TOO_LARGE,
@@ -102,7 +97,7 @@ static int step_record(struct resolver *r, const struct lead *turn,
             "at most 16 KiB, and keep other state in nodes");
     }
     lead->steps++;
-    lead->writes += summary.writes;
+    lead->writes += summary->writes;
     member->at = !reached ? at : (struct bytes){ 0 };
     if (reached) data_version_put(&r->tx, lead->recipe, lead->version);
     if (member != lead) migration_store(&r->tx, lead->recipe, member);
@@ -123,7 +118,6 @@ static int step_run(struct resolver *r, const struct migration_step *step, struc
     struct events e = { .r = r, .fuel = SCRIPT_FUEL_MAX };
     struct recipe_owner owner;
 
-    try_begin_due(r, DUE_MIGRATION, step->recipe);
     txn_begin_try(r, 0, CALL_OPS_MAX);
     r->permissions.step_used_function_rule = false;
     if (r->permissions.mode == ACCESS_CLOSED && owner_find(&r->tx, step->recipe, &owner))
@@ -133,7 +127,7 @@ static int step_run(struct resolver *r, const struct migration_step *step, struc
     buf_put_bytes_raw(returned, buf_bytes(&r->out.value));
     if (code == 0) code = events_hear(&e, &r->tx);
     r->permissions.migrating_owner = NULL;
-    return try_end_due(r) ? ERR_PENDING : code;
+    return code;
 }
 
 /* Returns true if `m` is blocked by a migration that began later. When two migrations need each
@@ -177,11 +171,23 @@ static bool step_forward(struct resolver *r, struct migration *m,
         return commit(r);
     }
     struct migration_state next = m->s;
-    int code = step_run(r, step, member.s.at, &at);
-    const bool later = r->due_put_off || (code == ERR_BUSY && waits_for_newer(r, m));
+    struct undo_summary summary;
 
-    if (code == 0) {
-        code = step_record(r, m->turn, &next, is_lead ? &next : &member.s, buf_bytes(&at));
+    try_begin_due(r, DUE_MIGRATION, step->recipe);
+    int code = step_run(r, step, member.s.at, &at);
+    const bool has_run = code == 0 && !is_put_off(r);
+
+    if (has_run) {
+        buf_clear(&r->tx.why);
+        code = undo_record_step(r, &next, &m->turn->steps, &summary);
+    }
+    const bool later = try_end_due(r) || r->due_put_off ||
+                       (!has_run && code == ERR_BUSY && waits_for_newer(r, m));
+
+    if (has_run && !later) {
+        if (code == 0)
+            code = step_record(r, m->turn, &next, is_lead ? &next : &member.s,
+                               buf_bytes(&at), &summary);
         buf_clear(&r->out.message);
         buf_put_bytes_raw(&r->out.message, r->tx.why.len > 0 ? buf_bytes(&r->tx.why)
                                                              : bytes_str(error_text(code)));

@@ -62,6 +62,7 @@ struct undo_log {
      * False for the migration's steps. */
     bool is_put;
     const struct rules *limits; /* while a step is recorded: undo_step_limits() */
+    struct kv_overlay *charged; /* while a step is recorded: the parents of containers */
     struct buf path;            /* scratch space for the path of a log node */
 };
 
@@ -258,6 +259,23 @@ static bool record_op(struct undo_log *log, const struct op *op, struct bytes be
     return true;
 }
 
+static bool must_stop(const struct undo_log *log, const struct buf *out)
+{
+    return out->len > PUT_BYTES_MAX ||
+           (!log->is_put && (log->tx->cost > TX_COST_MAX || tx_gives_way(log->tx)));
+}
+
+/* The step itself need not have read the parent of a container. */
+static void charge_once(struct undo_log *log, struct bytes path)
+{
+    struct bytes unused;
+    struct node n;
+
+    if (log->is_put || kv_get(&log->charged->view, path, &unused)) return;
+    kv_put(log->charged, path, BYTES_LIT(""), 0);
+    if (node_read(log->view, path, &n)) tx_charge(log->tx, cost_of_load(&n));
+}
+
 /* Writes undo records for `directory` and its ancestors, if they are containers that may
  * expire once they are empty. Then clears `directory`.
  *
@@ -271,11 +289,12 @@ static void record_containers(struct undo_log *log, struct buf *directory, struc
     struct node n;
 
     while (node_read(log->view, c.path, &n) && n.life == NODE_GRACE_CONTAINER &&
-           out->len <= PUT_BYTES_MAX) {
+           !must_stop(log, out)) {
         c.before = n.data;
         MAYBE(describe_deletion(log, &c));
         change_encode(out, &c);
         c.path = path_parent(c.path);
+        charge_once(log, c.path);
     }
     buf_clear(directory);
 }
@@ -304,7 +323,7 @@ static bool record_all(struct undo_log *log, struct buf *out, struct undo_summar
     note_put(out, 0, 0);
     kv_overlay_init(&written, NULL, log->view->seed);
     before_begin(&before, log->tx);
-    for (size_t at = 0; good && at < log->tx->ops.len && out->len <= PUT_BYTES_MAX;) {
+    for (size_t at = 0; good && at < log->tx->ops.len && !must_stop(log, out);) {
         const size_t here = at;
         const struct op op = event_op_at(&log->tx->ops, &at);
 
@@ -346,13 +365,22 @@ int undo_record_step(struct resolver *r, struct migration_state *s,
 {
     struct undo_log log = log_of(r, s, steps);
     struct buf records = { 0 };
+    struct kv_overlay charged;
     int code = 0;
 
+    kv_overlay_init(&charged, NULL, log.view->seed);
+    log.charged = &charged;
     log.limits = undo_step_limits(log.tx, s);
     if (!record_all(&log, &records, summary)) {
         code = reject(r, ERR_REFUSED,
                       "a migration cannot delete ephemeral or TTL nodes, because a "
                       "rollback could not restore them");
+    } else if (tx_is_put_off(log.tx)) {
+        code = ERR_PENDING;
+    } else if (log.tx->cost > TX_COST_MAX) {
+        code = reject(r, ERR_TOO_LARGE,
+                      "one migration step reads too much stored data, including the "
+                      "parents of containers: process fewer nodes per step");
     } else if (records.len > SLICE_BYTES_MAX) {
         code = reject(
             r, ERR_TOO_LARGE,
@@ -362,6 +390,7 @@ int undo_record_step(struct resolver *r, struct migration_state *s,
         code = slice_create(r, log_path(&log, "", s->slices), buf_bytes(&records));
         if (code == 0) s->slices++;
     }
+    kv_overlay_fini(&charged);
     buf_fini(&records);
     buf_fini(&log.path);
     return code;

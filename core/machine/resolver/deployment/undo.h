@@ -59,7 +59,8 @@ bool undo_load_steps(struct resolver *r, const struct migration_state *s,
 
 /* Adds the writes of the current transaction to the undo log. `s` is the state of the
  * migration's lead recipe, and the caller must store it afterwards. Returns 0, or an error with
- * details in r->tx.why if undoing the writes would be impossible. */
+ * details in r->tx.why if undoing the writes would be impossible. It reads more nodes than
+ * the step, so it belongs to the same attempt, and can put the transaction off. */
 int undo_record_step(struct resolver *r, struct migration_state *s,
                      const struct undo_steps *steps, struct undo_summary *summary);
 
