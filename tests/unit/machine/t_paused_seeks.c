@@ -488,6 +488,14 @@ static void a_put_finds_the_dependent_recipes_behind_removed_ones(void)
                             .want = put_of("return { f = function() end }") });
 }
 
+static void a_put_forgets_the_schedules_behind_removed_ones(void)
+{
+    compare(&(struct work){ .records = "times/r/gone",
+                            .records_kept = 1,
+                            .want = put_of("return { f = function() end }"),
+                            .gone = "/tidelock/times/r" });
+}
+
 static void with_retries(void (*attempt)(struct resolver *r))
 {
     struct resolver *r = rig.resolver;
@@ -678,6 +686,7 @@ int main(void)
     TEST(a_migration_is_undone_behind_the_deleted_records_of_an_earlier_one);
     TEST(a_pause_is_not_taken_for_the_end_of_the_records);
     TEST(a_put_finds_the_dependent_recipes_behind_removed_ones);
+    TEST(a_put_forgets_the_schedules_behind_removed_ones);
     TEST(an_owners_recipes_are_counted_behind_removed_ones);
     TEST(a_new_leader_loads_the_sessions_behind_ended_ones);
     TEST(a_new_leader_loads_sessions_in_short_steps_if_each_seek_is_slow);

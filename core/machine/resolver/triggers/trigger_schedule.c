@@ -209,7 +209,7 @@ int schedules_forget(struct resolver *r, struct bytes recipe, struct bytes old_b
     const bool exists = node_read(&r->tx.over.view, buf_bytes(&directory), &n);
     bool some_stay = false;
 
-    while (exists && code == 0 && kv_next(&r->tx.over.view, buf_bytes(&prefix), &key)) {
+    while (exists && code == 0 && kv_next(tx_seek_view(&r->tx), buf_bytes(&prefix), &key)) {
         const bool stays =
             schedules_stay(node_key_name(buf_bytes(&key)), old_bindings, new_bindings);
 
@@ -217,6 +217,7 @@ int schedules_forget(struct resolver *r, struct bytes recipe, struct bytes old_b
         if (!stays) code = tx_delete_tree(&r->tx, buf_bytes(&path), false, &deleted);
         some_stay = some_stay || stays;
     }
+    if (exists && code == 0 && tx_is_put_off(&r->tx)) code = ERR_PENDING;
     if (exists && code == 0 && !some_stay)
         code = tx_delete(&r->tx, buf_bytes(&directory), -1);
     if (code == 0) records_keep_starts(r, recipe, old_bindings, new_bindings);
