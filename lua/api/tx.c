@@ -421,6 +421,7 @@ static struct script_result *begin_wait(lua_State *L, const char *what,
     struct tx_run *run = tx_run_of(L);
 
     buf_clear(&run->out->paths);
+    run->out->until_gone = false;
     run->out->within_ms = take_options(L, run, options);
     if (run->tx->read_only) raise_read_only(L, what);
     if (lua_gettop(L) - 1 > TX_WAIT_PATHS_MAX) {
@@ -440,7 +441,6 @@ static int tx_object_wait(lua_State *L)
     struct script_result *out = begin_wait(L, "wait", options);
 
     for (int i = 2; i <= lua_gettop(L); i++) buf_put_bytes(&out->paths, tx_path_at(L, i));
-    out->until_gone = false;
     tx_object_push_wait(L);
     return 1;
 }

@@ -436,6 +436,19 @@ static void a_wait_must_be_returned(void)
     bench_fini(&b);
 }
 
+/* The resolver reads the paths of `until_gone` as nodes, and that of `deleted` has a marker. */
+static void a_failed_wait_does_not_pass_its_paths_to_an_earlier_wait_gone(void)
+{
+    fresh();
+    bench_recipe_put(&b, "r", bytes_str(
+        "return { f = function(tx) local wait = tx:wait_gone('/a') "
+        "pcall(tx.wait, tx, false, { deleted = '/b' }) return wait end }"));
+    const size_t handle = bench_call(&b, 7, "r.f", "nil");
+
+    OK(bench_waits(&b, handle) && !b.calls[handle].last.until_gone);
+    bench_fini(&b);
+}
+
 static void cancel_runs_with_the_name_of_the_function(void)
 {
     struct node n;
@@ -542,6 +555,7 @@ int main(void)
     TEST(a_call_knows_its_name_session_and_time);
     TEST(a_waiting_call_runs_again_when_its_path_changes);
     TEST(a_wait_must_be_returned);
+    TEST(a_failed_wait_does_not_pass_its_paths_to_an_earlier_wait_gone);
     TEST(cancel_runs_with_the_name_of_the_function);
     TEST(a_new_version_does_not_wake_who_waits);
     TEST(memory_may_end_at_any_place);
