@@ -138,6 +138,7 @@ struct user_usage {
         yielding_timers; /* on the leader: its timers up to this order let others pass */
     struct full_account full;
     struct large_changes large_changes; /* on the leader */
+    uint64_t records_until;             /* on the leader: see pacing_count_records() */
     struct unflushed awaited_unflushed; /* of the expiries that its calls wait for */
     struct user_pace pace;              /* of its requests */
     struct user_pace woken_pace;        /* of its woken calls, on the leader */

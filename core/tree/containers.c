@@ -34,7 +34,9 @@ static void record_create(struct tx *t, struct bytes paths, uint64_t pause_ms)
     }
     snprintf(path, sizeof path, TREE_EMPTIED "/%" PRIu64 "-%" PRIu64, t->zxid, n.created);
     op.path = bytes_str(path);
-    if (!node_find(&t->over.view, op.path, &n)) tx_append_uncounted(t, &op);
+    if (node_find(&t->over.view, op.path, &n)) return;
+    tx_append_uncounted(t, &op);
+    t->record_bytes += op.path.len + paths.len;
 }
 
 static void records_create(struct tx *t, struct bytes paths, uint64_t pause_ms)
@@ -90,13 +92,18 @@ void containers_resume(struct tx *t, struct bytes path, const struct node *n)
     }
 }
 
+static bool is_empty_container(const struct node *n)
+{
+    return n->life == NODE_CONTAINER && n->children == 0 && n->created > 0;
+}
+
 /* One that went already, or got another child, or was made anew, is passed over. */
 static bool is_left_empty(struct tx *t, struct bytes path)
 {
     struct node n;
 
     if (path_is_root(path) || !node_read(&t->over.view, path, &n)) return false;
-    if (n.life == NODE_CONTAINER && n.children == 0 && n.created > 0) return true;
+    if (is_empty_container(&n)) return true;
     if (t->resumes_cleanup)
         tx_charge(t, cost_of_load(&n)); /* else it has just been changed */
     return false;
@@ -149,6 +156,35 @@ static void delete_chain(struct tx *t, struct cleanup *c, struct bytes path)
     if (!path_is_root(path)) buf_put_bytes(&c->left, path);
 }
 
+/* A transaction can empty and refill one container thousands of times. Only what it has changed is
+ * checked, because that needs no read. */
+static void drop_needless(struct tx *t, struct buf *paths)
+{
+    struct buf needed = { 0 }, key = { 0 };
+    struct kv_overlay seen;
+    struct bytes unused;
+    struct node n;
+
+    kv_overlay_init(&seen, NULL, t->over.view.seed);
+    for (struct reader r = reader_of(buf_bytes(paths)); reader_left(&r) > 0;) {
+        const struct bytes path = read_bytes(&r, LONG_PATH_BYTES_MAX);
+
+        node_key(&key, path);
+        const struct bytes cell = buf_bytes(&key);
+
+        if (kv_overlay_changes(&t->over, cell, kv_hash(cell, t->over.view.seed))) {
+            if (kv_get(&seen.view, cell, &unused)) continue;
+            kv_put(&seen, cell, BYTES_LIT(""), 0);
+            if (!node_find(&t->over.view, path, &n) || !is_empty_container(&n)) continue;
+        }
+        buf_put_bytes(&needed, path);
+    }
+    kv_overlay_fini(&seen);
+    buf_fini(&key);
+    buf_fini(paths);
+    *paths = needed;
+}
+
 /* Followers must have applied this transaction before the next step reaches them. */
 static uint64_t pause_after(const struct tx *t, const struct cleanup *c)
 {
@@ -170,6 +206,7 @@ void tx_finish(struct tx *t)
     }
     t->cleanup_us = reads_us(t, &c);
     buf_clear(&t->emptied);
+    if (c.left.len > 0) drop_needless(t, &c.left);
     if (c.left.len > 0) records_create(t, buf_bytes(&c.left), pause_after(t, &c));
     buf_fini(&c.left);
 }

@@ -9,6 +9,8 @@
 #include "core/tree/tx_inside.h"
 #include "core/tree/tx_meter.h"
 
+enum { RECORD_BYTES = 128 };
+
 static struct bytes record_path(char room[LOCK_DELAY_PATH_BYTES], uint64_t first,
                                 uint64_t second)
 {
@@ -79,6 +81,7 @@ void lock_delay_start(struct tx *t, struct bytes path, uint64_t delay_ms)
         tx_append_uncounted(t, &(struct op){ .kind = OP_DELETE, .path = op.path });
     }
     tx_append_uncounted(t, &op);
+    t->record_bytes += RECORD_BYTES;
 }
 
 uint64_t lock_delay_left_ms(struct tx *t, struct bytes path,

@@ -87,6 +87,7 @@ struct tx {
     uint64_t cost_remainder; /* not added to *work yet; kept by tx_reset() */
     struct buf emptied; /* containers that may have lost their last child, buf_put_bytes() */
     bool resumes_cleanup; /* `emptied` comes from a record: see containers.h */
+    uint64_t record_bytes; /* of new lock delays and lists of containers, which no quota counts */
     struct buf why;     /* of a refusal: what its code does not tell; else empty */
     struct subtree_prefetches *prefetches; /* of what it stands on; NULL: it reads what it needs at once */
     struct io_budget *io_budget; /* NULL: it waits for the disk however long that takes */

@@ -84,6 +84,7 @@ int tx_join(struct tx *around, struct tx *t)
     around->cost = t->cost;
     around->rewritten_bytes = t->rewritten_bytes;
     around->reserve_bytes = t->reserve_bytes;
+    around->record_bytes += t->record_bytes;
     kv_overlay_move(&t->over, &around->over, around->zxid);
     return 0;
 }

@@ -17,6 +17,7 @@
 #include "tests/fuzz/cost/migrations.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/recipe_steps.h"
+#include "tests/fuzz/cost/records.h"
 #include "tests/fuzz/cost/releases.h"
 #include "tests/fuzz/cost/shape.h"
 #include "tests/fuzz/cost/shared_budgets.h"
@@ -414,6 +415,7 @@ const struct step STEPS[] = {
     { "late batch", late_batch, 1, 1 },
     { "large changes", large_changes, 1, 1 },
     { "large ancestors", large_ancestors, 1, 1 },
+    { "cleanup records", cleanup_records, 1, 1 },
 };
 const size_t STEPS_COUNT = COUNT_OF(STEPS);
 

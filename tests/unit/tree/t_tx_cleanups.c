@@ -4,7 +4,9 @@
 #include "core/base/errors.h"
 #include "core/base/level.h"
 #include "core/tree/containers.h"
+#include "core/tree/path.h"
 #include "core/tree/transient.h"
+#include "core/tree/tx_meter.h"
 #include "tests/lib/machine/tx_rig.h"
 
 enum { GROUPS = 20, MEMBERS = CONTAINERS_MAX / 10 };
@@ -41,6 +43,34 @@ static void repeated_cleanups_share_the_limit_and_leave_the_callers_operations(v
         if ((i + 1) % MEMBERS == 0) tx_finish(&t);
     }
     OK(!exists("/9/0") && exists("/10/0") && exists(TREE_EMPTIED));
+    keep_tx();
+}
+
+static void a_record_lists_only_empty_containers_and_each_once(void)
+{
+    struct node record;
+    struct buf name = { 0 }, path = { 0 };
+
+    fresh();
+    t.level = LEVEL_0_3;
+    for (int group = 0; group < 2; group++) {
+        IS(tx_create(&t, path_of(group, -1, ""), BYTES_LIT(""), TX_CONTAINER, &created), 0);
+        for (int i = 0; i < 100; i++) {
+            IS(tx_create(&t, path_of(group, 0, ""), BYTES_LIT(""), 0, &created), 0);
+            IS(tx_delete(&t, path_of(group, 0, ""), -1), 0);
+        }
+    }
+    IS(tx_create(&t, path_of(0, 0, ""), BYTES_LIT(""), 0, &created), 0);
+    t.cost = TX_COST_MAX / 4; /* so that it deletes no container */
+    tx_finish(&t);
+    OK(tx_child_next(&t, BYTES_LIT(TREE_EMPTIED), BYTES_LIT(""), KV_FORWARD, &name));
+    path_join(&path, BYTES_LIT(TREE_EMPTIED), buf_bytes(&name));
+    OK(tx_read(&t, buf_bytes(&path), &record));
+    struct reader listed = reader_of(record.data);
+
+    OK(bytes_equal(read_bytes(&listed, SIZE_MAX), BYTES_LIT("/1")) && reader_done(&listed));
+    buf_fini(&name);
+    buf_fini(&path);
     keep_tx();
 }
 
@@ -87,6 +117,7 @@ int main(void)
 {
     begin();
     TEST(repeated_cleanups_share_the_limit_and_leave_the_callers_operations);
+    TEST(a_record_lists_only_empty_containers_and_each_once);
     TEST(reclaims_share_the_limit_across_nested_calls);
     TEST(a_transaction_beyond_its_limit_has_no_operations_left);
     TEST(nested_calls_share_the_limit_on_validated_data);

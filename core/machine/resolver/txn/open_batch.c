@@ -194,6 +194,7 @@ int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct
     const struct full_growth growth = r->full ? full_growth_begin(r, a) : (struct full_growth){ 0 };
 
     if (r->full) full_growth_commit_tx(r);
+    if (r->tx.record_bytes > 0) pacing_count_records(r, r->payer, r->tx.record_bytes);
     subtree_prefetches_follow(&r->prefetches, &r->tx.over);
     kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
     r->tally = r->tx.tally;

@@ -20,6 +20,8 @@ enum {
     FULL_DISK_DIVISOR = 6,
     CHANGED_BYTES_PER_FUEL = 4, /* so that a pause for the flush counts as a turn or more */
     ALLOWANCE_WINDOW_MS = 250,  /* for each turn's fuel */
+    RECORD_BYTES_OF_A_MS = 512, /* about a tenth of the rate at which records expire */
+    RECORD_BYTES_AT_ONCE = 4 << 20,
 };
 
 static struct large_changes *large_changes_of(struct resolver *r, struct user_usage *u,
@@ -199,8 +201,11 @@ static void charge_timed(struct resolver *r, const struct user_usage *u,
     pace_charge_timed(r->shares, u, pace, work_us, cpu_ms, r->now_ms);
 }
 
-void pacing_note_trigger(struct resolver *r, struct bytes recipe, uint32_t cpu_ms)
+void pacing_note_trigger(struct resolver *r, struct bytes recipe, uint32_t cpu_ms,
+                         uint64_t record_bytes)
 {
+    if (record_bytes > 0 && r->payer == NULL)
+        pacing_count_records(r, owner_usage(r, recipe), record_bytes);
     if (cpu_ms == 0 || r->shares == NULL || r->quarantine->background == NULL) return;
     if (r->quarantine->background->session != 0) return; /* its user pays */
     const struct user_usage *u = owner_usage(r, recipe);
@@ -338,6 +343,21 @@ void pacing_count_unflushed(const struct resolver *r, const struct paced_work *w
     if (bytes >= LARGE_CHANGE_BYTES && w->large != NULL) note_large_change(r, w, bytes);
 }
 
+/* `records_until` is the time at which the user's rate has covered its records, in bytes. */
+void pacing_count_records(const struct resolver *r, struct user_usage *u, uint64_t bytes)
+{
+    const uint64_t now = r->now_ms * RECORD_BYTES_OF_A_MS;
+
+    if (u != NULL)
+        u->records_until = (u->records_until > now ? u->records_until : now) + bytes;
+}
+
+static bool awaits_records(const struct resolver *r, const struct user_usage *u)
+{
+    return u != NULL &&
+           u->records_until > r->now_ms * RECORD_BYTES_OF_A_MS + RECORD_BYTES_AT_ONCE;
+}
+
 bool pacing_pauses_ending(struct resolver *r, struct user_usage *u, enum ending_stage stage)
 {
     const struct user_pace *pace =
@@ -363,7 +383,8 @@ static bool awaits_rules(struct resolver *r, const struct paced_work *w)
 static bool must_pause(struct resolver *r, const struct paced_work *w)
 {
     if (awaits_rules(r, w) || awaits_flush(r, w->unflushed) ||
-        awaits_large_change(r, w->large, w->unflushed) || w->awaits_cleanup) {
+        awaits_large_change(r, w->large, w->unflushed) || w->awaits_cleanup ||
+        awaits_records(r, w->user)) {
         if (r->shares != NULL) r->shares->pausing = true;
         return true;
     }

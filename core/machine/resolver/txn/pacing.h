@@ -11,6 +11,9 @@
  * rate. Without a user, the expiries that may fire triggers form such a group, and so do the timers
  * and migrations.
  *
+ * Lock delays and deferred cleanups are stored as records that no quota counts, and a transaction adds
+ * them much faster than they expire. So each user may add them only at a fixed rate, after a burst.
+ *
  * Work that needs a user's large rules compiled is paused once the turn has compiled enough. */
 #ifndef CORE_MACHINE_RESOLVER_PACING_H
 #define CORE_MACHINE_RESOLVER_PACING_H
@@ -73,8 +76,11 @@ bool pacing_pauses(struct resolver *r, const struct paced_work *w);
 void pacing_charge(struct resolver *r, const struct paced_work *w, size_t request_bytes);
 /* Instead of that, for work that counts toward no time share. */
 void pacing_count_unflushed(const struct resolver *r, const struct paced_work *w);
+/* `bytes` is a transaction's `record_bytes`. `u` may be NULL. */
+void pacing_count_records(const struct resolver *r, struct user_usage *u, uint64_t bytes);
 /* Very slow triggers of background work pause their owner, whose own slow requests would otherwise
- * follow without a gap. */
-void pacing_note_trigger(struct resolver *r, struct bytes recipe, uint32_t cpu_ms);
+ * follow without a gap. The owner also pays for their records if no other user does. */
+void pacing_note_trigger(struct resolver *r, struct bytes recipe, uint32_t cpu_ms,
+                         uint64_t record_bytes);
 
 #endif

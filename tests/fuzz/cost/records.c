@@ -1,0 +1,87 @@
+#include "tests/fuzz/cost/records.h"
+
+#include "core/tree/containers.h"
+#include "core/tree/lock_delay.h"
+#include "tests/fuzz/cost/input.h"
+#include "tests/fuzz/cost/oracles.h"
+#include "tests/fuzz/cost/recipe_steps.h"
+#include "tests/fuzz/cost/shape.h"
+#include "tests/fuzz/cost/steps.h"
+#include "tests/fuzz/cost/traffic.h"
+#include "tests/fuzz/cost/writing.h"
+#include "tests/fuzz/requests/choices.h"
+
+#define NAME "app_records"
+
+enum {
+    ROUNDS = 24,
+    DELAY_BYTES = 128,
+    BYTES_AT_ONCE = 7 << 20, /* the documented burst, and one transaction */
+    BYTES_OF_A_MS = 512,
+};
+
+static const char SOURCE[] =
+    "local GRANTS, BOX = '" SHAPE_ROOT "/grants', '" SHAPE_ROOT "/' .. ('b'):rep(290)\n"
+    "local m = { on = { { path = '" SHAPE_ROOT "/revoke', react = '_expired' } } }\n"
+    "function m.grant(tx, n) tx:create(GRANTS)\n"
+    "  local prefix = GRANTS .. '/' .. n .. '-'\n"
+    "  local options = { ephemeral = true, linger = 60000 }\n"
+    "  for i = 1, 3800 do tx:create(prefix .. i, nil, options) end end\n"
+    "function m.revoke(tx) tx:delete_tree(GRANTS) end\n"
+    "function m._expired(tx, e) if e.kind == 'delete' then m.revoke(tx) end end\n"
+    "function m.by_timer(tx, n) m.grant(tx, n) tx:later(1, 'revoke') end\n"
+    "function m.by_expiry(tx, n)\n"
+    "  m.grant(tx, n) tx:create('" SHAPE_ROOT "/revoke', nil, { ttl = 1 }) end\n"
+    "function m.by_emptying(tx)\n"
+    "  local child = BOX .. '/child'\n"
+    "  if not tx:exists(BOX) then\n"
+    "    tx:create(BOX, '', { container = true }) tx:create(child) end\n"
+    "  tx:set(BOX, '')\n"
+    "  for _ = 1, 2000 do tx:delete(child) tx:create(child) end\n"
+    "  tx:set(BOX, ('x'):rep(1000):rep(1000))\n"
+    "  for _ = 1, 300 do tx:touch(BOX) end end\n"
+    "return m";
+
+static uint64_t recorded_bytes(void)
+{
+    struct kv_view *v = cluster_view();
+    struct buf prefix = { 0 }, key = { 0 }, path = { 0 };
+    struct node n;
+    uint64_t bytes = node_find(v, BYTES_LIT(TREE_LOCK_DELAYS), &n) ? n.children : 0;
+
+    bytes *= DELAY_BYTES;
+    node_children_prefix(&prefix, BYTES_LIT(TREE_EMPTIED));
+    while (kv_next(v, buf_bytes(&prefix), &key)) {
+        node_key_path(&path, buf_bytes(&key));
+        if (node_find(v, buf_bytes(&path), &n)) bytes += n.data.len;
+    }
+    buf_fini(&prefix);
+    buf_fini(&key);
+    buf_fini(&path);
+    return bytes;
+}
+
+void cleanup_records(struct client *c)
+{
+    static const char *const functions[] = { NAME ".by_timer", NAME ".by_expiry",
+                                             NAME ".by_emptying" };
+    const char *function = functions[choose(COUNT_OF(functions))];
+
+    traffic_allow(30 * (int64_t) STEP_WORK);
+    deploy(c, NAME, BYTES_LIT(SOURCE));
+    flush(c);
+    const uint64_t began_us = cluster_now_us(), before = recorded_bytes();
+
+    for (uint32_t i = 0; i < ROUNDS && traffic_has_budget(); i++) {
+        send_call(c, function, i);
+        /* flush() would wait until the containers are cleaned up. */
+        if (strcmp(function, NAME ".by_emptying") == 0) traffic_deliver(c);
+        else flush(c);
+        traffic_wait(30);
+    }
+    const uint64_t ms = (cluster_now_us() - began_us) / 1000;
+
+    if (input_has_user_limits &&
+        recorded_bytes() > before + BYTES_AT_ONCE + ms * BYTES_OF_A_MS)
+        oracles_report("uncounted records", "one user adds them faster than its limit");
+}
