@@ -69,10 +69,13 @@ static void put_event(struct conn *c, const struct changes *changes,
 void notify_events(struct conn *c, uint64_t zxid, const struct changes *changes,
                    const struct watch_firing *firings, size_t count)
 {
-    struct buf *out = begin(c, "events", 2);
+    struct buf *out = conn_out(c);
     struct same_event same;
     uint32_t events = 0;
 
+    /* What begin(c, "events", 2) writes. A loop iteration can send 250,000 of these. */
+    buf_put_bytes_raw(out, BYTES_LIT("\x93\x02\xa6"
+                                     "events\x92"));
     event_values_begin(event_values_of(c), zxid);
     for (size_t i = 0; i < count; i += same.count) {
         same = same_event_at(firings + i, count - i);
