@@ -352,6 +352,26 @@ static void a_quick_cancel_shares_its_deadline_with_those_triggers(void)
     end();
 }
 
+static void spend_a_budget(struct scripts *s, const struct script_call *call, struct tx *tx,
+                           struct script_result *out)
+{
+    run_script(s, call, tx, out);
+    out->fuel = SCRIPT_FUEL_MAX;
+}
+
+static void a_cancel_and_those_triggers_share_four_budgets(void)
+{
+    begin_with_recipe(ON_LEAVING(COUNT_RUN) "f = function(tx) for i = 1, 10 do "
+                                            "tx:enter('/pay/' .. i) end " AWAIT_GO "end");
+    const size_t call = start_call(shop, "pay_a", "f");
+
+    run_script = t.resolver->scripts->run;
+    t.resolver->scripts->run = spend_a_budget;
+    trial_time_out(&t, call);
+    IS(children_at("/pay/runs"), 3);
+    end();
+}
+
 enum { WIDE_CALLS = 300 };
 #define WIDE                                                                               \
     "f = function(tx) for i = 1, 500 do tx:exists('/pay/' .. i) end return tx:wait() end"
@@ -453,6 +473,7 @@ int main(void)
     TEST(those_triggers_wait_for_the_turn_after_a_slow_cancel);
     TEST(a_forged_note_deletes_no_lock_of_the_caller);
     TEST(a_quick_cancel_shares_its_deadline_with_those_triggers);
+    TEST(a_cancel_and_those_triggers_share_four_budgets);
     TEST(calls_with_many_paths_wake_in_steps_and_each_runs_once);
     TEST(a_call_with_few_paths_does_not_wait_behind_those);
     TEST(an_explanation_lists_the_woken_calls_in_their_order);

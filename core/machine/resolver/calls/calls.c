@@ -244,13 +244,14 @@ static bool txn_begin_cancel(struct resolver *r, struct parked_call *c, const st
                              enum cancel_pause pauses)
 {
     const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
+    const uint64_t fuel_before = r->fuel;
     const bool has_run = c->cancel_has_failed || try_cancel(r, c, q, pauses);
     const bool was_slow = quarantine_cpu_ms(r->quarantine) - began_cpu_ms >= TURN_CPU_MS_MAX;
 
     if (has_run && !c->cancel_has_failed) return true;
     if (has_run && (!was_slow || pauses < PAUSES_AFTER_SLOW_FAILURE)) {
         call_leave_queues(r, &c->asker);
-        if (!was_slow) call_follow_leaving(r, &c->asker, q, began_cpu_ms);
+        if (!was_slow) call_follow_leaving(r, &c->asker, q, began_cpu_ms, fuel_before);
         return true;
     }
     txn_begin(r, c->asker.session, 0);

@@ -181,9 +181,9 @@ enum cancel_outcome call_orphan_cancel(struct resolver *r, struct list *orphans)
 /* queue_entries.c: begins a transaction that takes the call out of its wait queues, without triggers. */
 void call_leave_queues(struct resolver *r, const struct asker *a);
 /* Adds the triggers that the end of the session would have fired for those entries. Their deadline
- * counts from `began_cpu_ms`. */
+ * counts from `began_cpu_ms`, and their fuel from `fuel_before`, an earlier r->fuel. */
 void call_follow_leaving(struct resolver *r, const struct asker *a, const struct request *q,
-                         uint32_t began_cpu_ms);
+                         uint32_t began_cpu_ms, uint64_t fuel_before);
 
 /* cleanups.c */
 void cleanups_add(struct resolver *r, struct list *orphans); /* takes all of them */

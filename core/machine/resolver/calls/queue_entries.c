@@ -82,13 +82,14 @@ void call_leave_queues(struct resolver *r, const struct asker *a)
 }
 
 void call_follow_leaving(struct resolver *r, const struct asker *a, const struct request *q,
-                         uint32_t began_cpu_ms)
+                         uint32_t began_cpu_ms, uint64_t fuel_before)
 {
     struct guarded_work work = request_work(a, q, "cancel");
 
     if (r->tx.ops.len == 0 || !quarantine_enter(r->quarantine, &work)) return;
     work.began_cpu_ms = began_cpu_ms;
-    (void) events_follow(r, SCRIPT_CLOSED, usage_name(principal_usage(r, a)), false);
+    (void) events_follow_after(r, SCRIPT_CLOSED, usage_name(principal_usage(r, a)), false,
+                               r->fuel - fuel_before);
     quarantine_leave(r->quarantine, &work);
     if (!txn_fits(r, 0)) call_leave_queues(r, a);
 }

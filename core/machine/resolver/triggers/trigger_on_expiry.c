@@ -342,8 +342,15 @@ static bool follow_ends(struct following *f, size_t from, struct bytes ended,
 size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes user,
                      bool may_shrink)
 {
+    return events_follow_after(r, cause, user, may_shrink, 0);
+}
+
+size_t events_follow_after(struct resolver *r, enum script_cause cause, struct bytes user,
+                           bool may_shrink, uint64_t spent_fuel)
+{
     struct following f = { .r = r,
                            .began_cpu_ms = quarantine_cpu_ms(r->quarantine),
+                           .fuel = spent_fuel,
                            .user = user,
                            .may_shrink = may_shrink };
     struct buf ended = { 0 };

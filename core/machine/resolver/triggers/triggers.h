@@ -109,6 +109,9 @@ int events_run(struct resolver *r, const struct asker *a);
  * stay unheard, which is logged. */
 size_t events_follow(struct resolver *r, enum script_cause cause, struct bytes user,
                      bool may_shrink);
+/* The same after other work in this turn, whose fuel counts against the triggers' budgets. */
+size_t events_follow_after(struct resolver *r, enum script_cause cause, struct bytes user,
+                           bool may_shrink, uint64_t spent_fuel);
 
 /* matching.c */
 /* The one after `b` whose pattern fits the path, NULL at the end; `b` NULL: the first. Also NULL
