@@ -245,7 +245,6 @@ void nodes_expire_awaited(struct resolver *r)
         work.large = &r->large_expiries; /* the triggers may be another team's */
         if (c->account != NULL) work.unflushed = &c->account->awaited_unflushed;
         if (pacing_pauses(r, &work)) continue;
-        r->payer = NULL; /* of what they store, as for any expiry */
         (void) node_try(r, buf_bytes(&key), &skipped, IN_TURN);
         pacing_charge(r, &work, 0);
     }

@@ -20,9 +20,12 @@ enum {
     BYTES_OF_A_MS = 512,
 };
 
+enum way { BY_TIMER, BY_EXPIRY, BY_EMPTYING, BY_REFILLING };
+
 static const char SOURCE[] =
     "local GRANTS, BOX = '" SHAPE_ROOT "/grants', '" SHAPE_ROOT "/' .. ('b'):rep(290)\n"
-    "local m = { on = { { path = '" SHAPE_ROOT "/revoke', react = '_expired' } } }\n"
+    "local m = { on = { { path = '" SHAPE_ROOT "/revoke', react = '_expired' },\n"
+    "  { path = '" SHAPE_ROOT "/boxes/*', react = '_emptied' } } }\n"
     "function m.grant(tx, n) tx:create(GRANTS)\n"
     "  local prefix = GRANTS .. '/' .. n .. '-'\n"
     "  local options = { ephemeral = true, linger = 60000 }\n"
@@ -39,6 +42,16 @@ static const char SOURCE[] =
     "  tx:set(BOX, '')\n"
     "  for _ = 1, 2000 do tx:delete(child) tx:create(child) end\n"
     "  tx:set(BOX, ('x'):rep(1000):rep(1000))\n"
+    "  for _ = 1, 300 do tx:touch(BOX) end end\n"
+    "function m._emptied(tx, e)\n"
+    "  if e.kind == 'delete' and not tx:exists(e.path) then m.by_refilling(tx) end end\n"
+    "function m.by_refilling(tx)\n"
+    "  if not tx:exists(BOX) then return tx:create(BOX, ('x'):rep(1000):rep(1000)) end\n"
+    "  local prefix = '" SHAPE_ROOT "/boxes/' .. ('b'):rep(900)\n"
+    "  for i = 1, 300 do\n"
+    "    if not tx:exists(prefix .. i) then\n"
+    "      tx:create(prefix .. i, '', { container = true, parents = true }) end\n"
+    "    tx:delete(tx:create(prefix .. i .. '/c')) end\n"
     "  for _ = 1, 300 do tx:touch(BOX) end end\n"
     "return m";
 
@@ -64,8 +77,8 @@ static uint64_t recorded_bytes(void)
 void cleanup_records(struct client *c)
 {
     static const char *const functions[] = { NAME ".by_timer", NAME ".by_expiry",
-                                             NAME ".by_emptying" };
-    const char *function = functions[choose(COUNT_OF(functions))];
+                                             NAME ".by_emptying", NAME ".by_refilling" };
+    const enum way way = (enum way) choose(COUNT_OF(functions));
 
     traffic_allow(30 * (int64_t) STEP_WORK);
     deploy(c, NAME, BYTES_LIT(SOURCE));
@@ -73,11 +86,11 @@ void cleanup_records(struct client *c)
     const uint64_t began_us = cluster_now_us(), before = recorded_bytes();
 
     for (uint32_t i = 0; i < ROUNDS && traffic_has_budget(); i++) {
-        send_call(c, function, i);
+        if (i < 2 || way != BY_REFILLING) send_call(c, functions[way], i);
         /* flush() would wait until the containers are cleaned up. */
-        if (strcmp(function, NAME ".by_emptying") == 0) traffic_deliver(c);
+        if (way >= BY_EMPTYING) traffic_deliver(c);
         else flush(c);
-        traffic_wait(30);
+        traffic_wait(way == BY_REFILLING ? 300 : 30);
     }
     const uint64_t ms = (cluster_now_us() - began_us) / 1000;
 

@@ -1,5 +1,7 @@
 /* Lock delays and deferred cleanups count toward no quota, so each user adds them at a fixed rate. */
+#include "core/machine/later_share.h"
 #include "core/machine/resolver/inside.h"
+#include "core/machine/resolver/txn/pacing.h"
 #include "core/tree/lock_delay.h"
 #include "tests/lib/recipes/trial_teams.h"
 
@@ -122,10 +124,55 @@ static void the_owner_pays_for_the_trigger_of_an_expiry_that_another_user_awaits
     end_teams();
 }
 
+#define FILL                                                                               \
+    "local prefix = '/pay/boxes/' .. ('b'):rep(900) "                                      \
+    "for i = 1, 500 do if not tx:exists(prefix .. i) then "                                \
+    "  tx:create(prefix .. i, '', { container = true, parents = true }) end "              \
+    "  tx:delete(tx:create(prefix .. i .. '/c')) end "                                     \
+    "tx:set('/pay', ('x'):rep(1000):rep(1000)) "                                           \
+    "for _ = 1, 300 do tx:touch('/pay') end tx:set('/pay', '') "                           \
+    "tx:create('/pay/runs/', '', { sequential = true, parents = true }) "
+
+/* Each run lists 450 KB, and 6 MiB and one second's rate allow 15. */
+static void a_trigger_that_refills_its_containers_is_stopped(void)
+{
+    begin_teams();
+    put_as(pay, "pay_c",
+           "local m = { on = { { path = '/pay/boxes/*', react = '_f' } } } "
+           "function m.fill(tx) " FILL "end "
+           "function m._f(tx, e) "
+           "  if e.kind == 'delete' and not tx:exists(e.path) then m.fill(tx) end end "
+           "return m");
+    IS(answer(start_call(pay, "pay_c", "fill"))->code, 0);
+    for (int i = 0; i < 100; i++) trial_advance(&t, 10);
+    OK(children_at("/pay/runs") >= 14 && children_at("/pay/runs") <= 16);
+    end_teams();
+}
+
+static void a_built_in_recipes_timers_wait_for_their_users_records(void)
+{
+    enum { GROUPS = 20 };
+
+    begin();
+    open_team_with_groups("", GROUPS);
+    shares = (struct user_shares){ .max[SHARE_WORK] = 100 };
+    t.resolver->shares = &shares;
+    trial_advance(&t, 4900);
+    pacing_count_records(t.resolver,
+                         user_ledger_entry(&t.resolver->usage, BYTES_LIT("pay")), 5 << 20);
+    for (int i = 0; i < 100; i++) trial_advance(&t, 10);
+    IS(children_at(LATER_BY_CALLER "/@pay"), GROUPS);
+    for (int i = 0; i < 250; i++) trial_advance(&t, 10);
+    IS(children_at(LATER_BY_CALLER "/@pay"), 0);
+    end_teams();
+}
+
 int main(void)
 {
     TEST(a_user_waits_after_a_burst_of_lock_delays);
     TEST(a_user_waits_after_a_burst_of_deferred_containers);
     TEST(the_owner_pays_for_the_trigger_of_an_expiry_that_another_user_awaits);
+    TEST(a_trigger_that_refills_its_containers_is_stopped);
+    TEST(a_built_in_recipes_timers_wait_for_their_users_records);
     return tap_done();
 }

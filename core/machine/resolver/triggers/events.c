@@ -108,11 +108,9 @@ static int run_function(struct events *e, struct tx *t, const struct binding *b,
     script_result_clear(&r->out);
     const uint64_t slow_fuel = slow_script_fuel(r);
     const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
-    const uint64_t record_bytes = t->record_bytes;
 
     r->scripts->run(r->scripts, &call, t, &r->out);
-    pacing_note_trigger(r, b->recipe, quarantine_cpu_ms(r->quarantine) - began_cpu_ms,
-                        t->record_bytes - record_bytes);
+    pacing_note_trigger(r, b->recipe, quarantine_cpu_ms(r->quarantine) - began_cpu_ms);
     t->read_only = false;
     t->reserved_allowed = reserved_allowed;
     t->track_reads = track_reads;

@@ -211,6 +211,8 @@ static bool entry_step(struct resolver *r, struct timer *t, struct queued_timer 
     if (e->payer != NULL) r->payer = e->payer;
     if (e->time_ms > r->time_ms) timer_wake_at(r, t, (uint64_t) e->time_ms);
     else if (e->payer == NULL) entry_run_and_stay_first(r, t, e);
+    else if (pacing_awaits_records(r, e->payer))
+        (void) entry_move(r, t, e, TIMER_RETRY_QUEUE, RETRY_MS_MIN);
     else if (t->kind == TIMER_RETRY_QUEUE) (void) entry_run(r, t, e);
     else return entry_run_or_move(r, t, e);
     return false;

@@ -10,6 +10,7 @@
 #include "core/machine/recipe_caller.h"
 #include "core/machine/resolver/triggers/deferred.h"
 #include "core/machine/resolver/triggers/triggers.h"
+#include "core/machine/resolver/txn/pacing.h"
 #include "core/tree/tx_meter.h"
 
 enum {
@@ -117,6 +118,14 @@ static bool run_well(struct chain *c, struct tx *inside, const struct binding *b
     good = events_hear(e, inside) == 0;
     const uint64_t unpaid = unpaid_fuel(inside, &c->tx, paid);
 
+    if (good && !pacing_admits_records(e->r, b->recipe, inside)) {
+        good = e->r->out.held = false;
+        buf_clear(&e->r->out.message);
+        buf_put_text(
+            &e->r->out.message,
+            "the recipe's owner has deleted too many held locks, or emptied too many "
+            "containers, in a short time: spread that work with tx:later");
+    }
     good = good && tx_join(&c->tx, inside) == 0;
     if (good) c->unpaid_fuel += unpaid;
     e->hears = HEARS_FOLLOWERS;

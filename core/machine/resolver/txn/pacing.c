@@ -201,11 +201,8 @@ static void charge_timed(struct resolver *r, const struct user_usage *u,
     pace_charge_timed(r->shares, u, pace, work_us, cpu_ms, r->now_ms);
 }
 
-void pacing_note_trigger(struct resolver *r, struct bytes recipe, uint32_t cpu_ms,
-                         uint64_t record_bytes)
+void pacing_note_trigger(struct resolver *r, struct bytes recipe, uint32_t cpu_ms)
 {
-    if (record_bytes > 0 && r->payer == NULL)
-        pacing_count_records(r, owner_usage(r, recipe), record_bytes);
     if (cpu_ms == 0 || r->shares == NULL || r->quarantine->background == NULL) return;
     if (r->quarantine->background->session != 0) return; /* its user pays */
     const struct user_usage *u = owner_usage(r, recipe);
@@ -352,10 +349,27 @@ void pacing_count_records(const struct resolver *r, struct user_usage *u, uint64
         u->records_until = (u->records_until > now ? u->records_until : now) + bytes;
 }
 
-static bool awaits_records(const struct resolver *r, const struct user_usage *u)
+static bool has_more_records(const struct resolver *r, const struct user_usage *u,
+                             uint64_t bytes)
 {
-    return u != NULL &&
-           u->records_until > r->now_ms * RECORD_BYTES_OF_A_MS + RECORD_BYTES_AT_ONCE;
+    return u != NULL && u->records_until > r->now_ms * RECORD_BYTES_OF_A_MS + bytes;
+}
+
+bool pacing_awaits_records(const struct resolver *r, const struct user_usage *u)
+{
+    return has_more_records(r, u, RECORD_BYTES_AT_ONCE);
+}
+
+/* The margin keeps the owner's paused requests from making its triggers fail. */
+bool pacing_admits_records(struct resolver *r, struct bytes recipe, struct tx *t)
+{
+    struct user_usage *owner = t->record_bytes == 0 ? NULL : owner_usage(r, recipe);
+
+    if (owner == NULL) return true;
+    if (has_more_records(r, owner, RECORD_BYTES_AT_ONCE * 3 / 2)) return false;
+    pacing_count_records(r, owner, t->record_bytes);
+    t->record_bytes = 0;
+    return true;
 }
 
 bool pacing_pauses_ending(struct resolver *r, struct user_usage *u, enum ending_stage stage)
@@ -384,7 +398,7 @@ static bool must_pause(struct resolver *r, const struct paced_work *w)
 {
     if (awaits_rules(r, w) || awaits_flush(r, w->unflushed) ||
         awaits_large_change(r, w->large, w->unflushed) || w->awaits_cleanup ||
-        awaits_records(r, w->user)) {
+        pacing_awaits_records(r, w->user)) {
         if (r->shares != NULL) r->shares->pausing = true;
         return true;
     }

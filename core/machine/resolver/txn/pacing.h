@@ -78,9 +78,12 @@ void pacing_charge(struct resolver *r, const struct paced_work *w, size_t reques
 void pacing_count_unflushed(const struct resolver *r, const struct paced_work *w);
 /* `bytes` is a transaction's `record_bytes`. `u` may be NULL. */
 void pacing_count_records(const struct resolver *r, struct user_usage *u, uint64_t bytes);
+bool pacing_awaits_records(const struct resolver *r, const struct user_usage *u);
+/* Moves the records of `t`, in which a trigger has run for an expiry, to the account of the
+ * recipe's owner. An expiry cannot wait, so if the owner has too many, `t` must be discarded. */
+bool pacing_admits_records(struct resolver *r, struct bytes recipe, struct tx *t);
 /* Very slow triggers of background work pause their owner, whose own slow requests would otherwise
- * follow without a gap. The owner also pays for their records if no other user does. */
-void pacing_note_trigger(struct resolver *r, struct bytes recipe, uint32_t cpu_ms,
-                         uint64_t record_bytes);
+ * follow without a gap. */
+void pacing_note_trigger(struct resolver *r, struct bytes recipe, uint32_t cpu_ms);
 
 #endif
