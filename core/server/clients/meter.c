@@ -12,6 +12,7 @@ enum {
     BILL_US = 1000, /* less work for events in an iteration does not make a user active */
     /* Deliveries to thousands of connections miss the processor's caches, which no step counts. */
     POOL_CPU_MS_MAX = 225,
+    SHARED_CPU_MS_MAX = 70, /* the overdue events and their writes must end within 100 ms too */
     LONG_CPU_MS = 150, /* then many watches earn no free events, and can be evicted */
     POOLS_BYTES_MAX = 48 << 20, /* of several users' events; touching new memory is slow */
 };
@@ -26,7 +27,7 @@ static bool is_overdue(const struct event_pool *pool, const struct service *s)
     const uint32_t ms = events_cpu_ms(s);
 
     if (!pool->is_contended && s->shares.event_users == 1) return ms >= POOL_CPU_MS_MAX;
-    return ms >= POOL_CPU_MS_MAX / 3 ||
+    return ms >= SHARED_CPU_MS_MAX ||
            (s->shares.event_users > 1 && s->shares.event_bytes >= POOLS_BYTES_MAX);
 }
 

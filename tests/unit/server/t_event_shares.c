@@ -98,7 +98,7 @@ static void the_events_of_all_active_users_share_one_deadline(void)
     load_note_active(&modest);
     shares_next_turn(&service.shares);
     OK(meter_afford(&greedy[0], EVENT_POOL_STEPS_MIN, 1));
-    clock.cpu_ms = 80;
+    clock.cpu_ms = 70;
     OK(take_all_events(greedy + CONNECTIONS / 3, CONNECTIONS / 2) < EVENT_POOL_STEPS / 8);
     OK(meter_afford(&modest, 10000, 1));
     shares_next_turn(&service.shares);
