@@ -260,15 +260,23 @@ static void overwrite_in_place(int fd)
     (void)ioctl(fd, FS_IOC_SETFLAGS, &flags);
 }
 
-int log_spare_begin(struct log_spare *s, const struct log_files *f, uint64_t bytes)
+/* The claim is read last, because the state raises it before it releases the space. */
+static bool has_space(const struct log_files *f, uint64_t bytes)
 {
     struct statvfs disk;
 
+    if (fstatvfs(f->dir_fd, &disk) != 0) return true;
+    if (f->claimed_bytes != NULL) bytes += atomic_load(f->claimed_bytes);
+    return disk.f_bavail * disk.f_frsize >= bytes;
+}
+
+int log_spare_begin(struct log_spare *s, const struct log_files *f, uint64_t bytes)
+{
     CHECK(s->fd < 0);
     *s = (struct log_spare){ .fd = -1, .bytes = bytes };
     /* Something is left to others, so that they are not the ones who meet the end. */
     const uint64_t needs = bytes + (bytes < LEFT_BYTES ? bytes : LEFT_BYTES);
-    if (fstatvfs(f->dir_fd, &disk) == 0 && disk.f_bavail * disk.f_frsize < needs) {
+    if (!has_space(f, needs)) {
         errno = ENOSPC;
         return failed();
     }

@@ -9,6 +9,8 @@
 #ifndef CORE_LOG_FILES_H
 #define CORE_LOG_FILES_H
 
+#include <stdatomic.h>
+
 #include "core/log/record.h"
 
 /* What a person can do about a log that a server must not vote with. */
@@ -27,6 +29,7 @@ enum {
 struct log_files {
     char *dir;
     int dir_fd;
+    const _Atomic uint64_t *claimed_bytes; /* see log_config */
 };
 
 struct log_segment {

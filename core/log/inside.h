@@ -99,7 +99,6 @@ struct log {
     _Atomic uint64_t durable;
     _Atomic uint64_t bytes;
     atomic_bool nearly_full;    /* there is no room for the next segment */
-    atomic_bool spare_deferred;
     uint64_t release_due_ms; /* for os_release_deleted_space() in the spare thread */
     _Atomic uint64_t left; /* in the segment in use */
 };

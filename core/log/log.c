@@ -93,6 +93,7 @@ static int open_dir(struct log *l, const char *dir, char *why, size_t why_size)
 {
     int err = log_files_open(&l->files, dir, true);
 
+    l->files.claimed_bytes = l->config.claimed_bytes;
     if (err == 0) err = log_spare_open(&l->spare, &l->files, l->config.segment_bytes);
     if (err == ERR_IN_USE) {
         return log_why(why, why_size, err, "%s: this log is in use by another process",
@@ -277,11 +278,6 @@ void log_forget_doubtful(struct log *l, const struct log_recovered *recovered,
 bool log_full(const struct log *l)
 {
     return atomic_load(&l->nearly_full);
-}
-
-void log_defer_spare(struct log *l, bool defer)
-{
-    atomic_store(&l->spare_deferred, defer);
 }
 
 static bool has_left(const struct log *l, uint64_t share)

@@ -31,6 +31,9 @@ struct log_config {
     /* Up to here all slots are chosen and applied in the state at rest, durably. Damage that
      * can have cost nothing else is harmless. 0: nothing is known of a state. */
     uint64_t slot_at_rest;
+    /* Borrowed, or NULL: the free space that belongs to the state. The log is full if it cannot
+     * prepare its next segment without that space. */
+    const _Atomic uint64_t *claimed_bytes;
     /* Called on the log's thread after each sync; must only wake the loop. */
     void (*on_durable)(void *ctx);
     void *ctx;
@@ -97,9 +100,6 @@ bool log_parted(struct log *l); /* it has left */
 bool log_full(const struct log *l);
 /* ... until what is left there is for promises, new reigns and starts alone. */
 bool log_spent(const struct log *l);
-/* While `defer` is true, a full log does not allocate its next segment ahead of time: the free
- * space belongs to a compaction of the state. */
-void log_defer_spare(struct log *l, bool defer);
 uint64_t log_bytes(const struct log *l); /* on disk, spares included */
 
 struct log_printer {

@@ -102,10 +102,6 @@ static void fill_slice(struct log *l)
 static void do_one_step(struct log *l)
 {
     if (log_recycle_one(l, false) || l->spare.ready) return;
-    if (atomic_load(&l->nearly_full) && atomic_load(&l->spare_deferred)) {
-        log_set_nearly_full(l, true); /* schedules the next attempt */
-        return;
-    }
     fill_slice(l);
 }
 

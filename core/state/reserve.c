@@ -15,6 +15,17 @@ void reserve_init(struct reserve *r, int dir_fd)
     if (fstatat(dir_fd, name, &st, 0) == 0) r->bytes = (uint64_t) st.st_size;
 }
 
+static void claim_beyond(const struct reserve *r, uint64_t held)
+{
+    if (r->claim != NULL) atomic_store(r->claim, r->target > held ? r->target - held : 0);
+}
+
+void reserve_aim(struct reserve *r, uint64_t target)
+{
+    r->target = target;
+    claim_beyond(r, r->bytes);
+}
+
 static bool set_size(struct reserve *r, uint64_t bytes)
 {
     const int fd = openat(r->dir_fd, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -22,6 +33,7 @@ static bool set_size(struct reserve *r, uint64_t bytes)
 
     if (fd < 0) return false;
     if (bytes < r->bytes) {
+        claim_beyond(r, bytes);
         done = ftruncate(fd, (off_t) bytes) == 0;
     } else {
         /* Does not use posix_fallocate(), which writes the whole range if the file system
@@ -35,6 +47,7 @@ static bool set_size(struct reserve *r, uint64_t bytes)
     }
     close(fd);
     if (done) r->bytes = bytes;
+    claim_beyond(r, r->bytes);
     return done;
 }
 

@@ -96,6 +96,8 @@ int rocks_open(struct rocks *r, const char *dir, char *why, size_t why_size);
 /* The same for a snapshot that is being received, which must fit into little free space. */
 int rocks_open_stage(struct rocks *r, const char *dir, char *why, size_t why_size);
 void rocks_close(struct rocks *r);
+/* Before the writer starts. From now on, `*claim` has the space that the reserve lacks. */
+void rocks_claim_space(struct rocks *r, _Atomic uint64_t *claim);
 
 /* The value is pinned: release it with rocksdb_pinnableslice_destroy(). NULL: none. */
 rocksdb_pinnableslice_t *rocks_get(struct rocks *r, struct bytes key, struct bytes *value);

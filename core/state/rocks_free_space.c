@@ -138,6 +138,12 @@ static uint64_t reserve_due(struct rocks *r)
     return due + RESERVE_STEP - due % RESERVE_STEP;
 }
 
+void rocks_claim_space(struct rocks *r, _Atomic uint64_t *claim)
+{
+    r->reserve.claim = claim;
+    reserve_aim(&r->reserve, reserve_due(r));
+}
+
 /* Reclaiming disk space (reclaim.h) shrinks the reserve. This grows the reserve back
  * towards its earlier size, as far as the free space allows. */
 static void refill_partly(struct rocks *r)
@@ -160,6 +166,7 @@ static bool keep_reserve(struct rocks *r)
     const bool released = phase != RECLAIM_IDLE && phase != RECLAIM_SETTLING;
     const uint64_t due = reserve_due(r);
 
+    reserve_aim(&r->reserve, due);
     if (released && rocks_space(r) / 2 < due) return false;
     if (reserve_keep(&r->reserve, due)) {
         r->reclaim.refill_bytes = 0;

@@ -142,6 +142,7 @@ static int open_layers(struct state *s, char *why, size_t why_size)
 
     if (err != 0) return err;
     s->rocks.level0.is_brief = !s->config.paces_users;
+    rocks_claim_space(&s->rocks, s->config.claimed_bytes);
     cache_init(&s->cache, s->config.cache_bytes);
     behind_init(&s->behind, &s->rocks, &s->clean, s->config.seed, s->config.audit_ms);
     s->behind.on_flushed = s->config.on_flushed;

@@ -35,6 +35,9 @@ struct state_config {
     size_t dirty_bytes;  /* write behind when the overlay holds so much, 32 times at most */
     uint64_t seed;
     bool reclaims; /* the caller calls state_reclaim(), and its log keeps what is not flushed */
+    /* Borrowed, or NULL. The state keeps here how much free space its reserve lacks or has
+     * released for a compaction. Nothing else should allocate that space. */
+    _Atomic uint64_t *claimed_bytes;
     bool paces_users; /* a late flush pauses only the users who write much (level0.h) */
     bool cold; /* for tests: takes the disk for cold always */
     uint64_t audit_ms; /* the state at rest is read once in this time; 0 = a day, UINT64_MAX = never */
@@ -71,8 +74,7 @@ bool state_spent(const struct state *s);
 bool state_is_stuck(const struct state *s);
 uint64_t state_free_bytes(const struct state *s);
 /* Call this every few milliseconds, between turns. While the state or the log is out of space, it
- * frees the space of deleted and overwritten values (reclaim.h). True: the reserve is released
- * for a compaction, and nothing else should allocate disk space. */
+ * frees the space of deleted and overwritten values (reclaim.h). True: that is in progress. */
 bool state_reclaim(struct state *s, bool log_is_full);
 /* What is at rest is not what was written there (scrub.h): it must not be served. */
 bool state_differs(const struct state *s);

@@ -62,6 +62,7 @@ static int open_log(struct driver *d, struct log_recovered *recovered, char *why
                                        .cluster = config_cluster_hash(c),
                                        .node = c->id,
                                        .slot_at_rest = store_slot(&d->store),
+                                       .claimed_bytes = &d->claimed_bytes,
                                        .on_durable = on_durable,
                                        .ctx = d };
 
@@ -78,6 +79,7 @@ static int open_state(struct driver *d, char *why, size_t why_size)
                                          .cache_bytes = d->config.config->cache_bytes,
                                          .dirty_bytes = DIRTY_BYTES,
                                          .reclaims = true,
+                                         .claimed_bytes = &d->claimed_bytes,
                                          .paces_users = d->config.config->access == ACCESS_CLOSED,
                                          .seed = os_random(),
                                          .audit_ms = driver_audit_ms(d->config.config),

@@ -17,6 +17,7 @@ struct driver {
     struct driver_config config;
     struct log *log;
     struct state *state;
+    _Atomic uint64_t claimed_bytes; /* the free space that the log must leave to the state */
     struct store store; /* of snapshots; on `state` */
     struct lua_host *host;
     struct peers *peers;

@@ -120,7 +120,7 @@ void driver_on_tick(uv_timer_t *timer)
 
     replica_full(d->replica, disk_is_full(d));
     replica_nearly_full(d->replica, log_full(d->log) || state_full(d->state));
-    log_defer_spare(d->log, state_reclaim(d->state, log_full(d->log)));
+    (void) state_reclaim(d->state, log_full(d->log));
     replica_listens(d->replica, d->config.clients.listens(d->config.clients.ctx));
     d->begun = d->begun || time.now_ms >= d->begins_ms;
     driver_found_when_joined(d);

@@ -31,14 +31,15 @@ rng = random.Random(SEED)
 class Disk:
     """A server with a file system of its own."""
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, keep_bytes: int) -> None:
         self.path, self.address = path, "127.0.0.1:%d" % free_port()
+        self.keep_bytes = keep_bytes
         self.server = self.start()
 
     def start(self) -> Server:
         server = Server("--id", "1", "--client", self.address, "--data", self.path + "/data",
                         "--peer", "127.0.0.1:%d" % free_port(), "--log-segment-bytes",
-                        str(SEGMENT_BYTES), "--log-keep-bytes", str(SEGMENT_BYTES),
+                        str(SEGMENT_BYTES), "--log-keep-bytes", str(self.keep_bytes),
                         "--admin", "off")
         server.wait_serving(self.address)
         return server
@@ -47,6 +48,10 @@ class Disk:
         with open(self.path + "/filler", "ab", 0) as file, contextlib.suppress(OSError):
             for _ in range(DISK_MB + 1):
                 file.write(bytes(1 << 20))
+
+    def log_files(self) -> int:
+        """The segments and the spare."""
+        return sum(name.endswith((".seg", ".tmp")) for name in os.listdir(self.path + "/data/log"))
 
     def fill_and_restart(self) -> None:
         """Fills it again if the new server makes room by deleting files that it no longer needs."""
@@ -63,11 +68,11 @@ class Disk:
 
 
 @contextlib.contextmanager
-def mounted_disk() -> Iterator[Disk]:
+def mounted_disk(keep_bytes: int = SEGMENT_BYTES) -> Iterator[Disk]:
     path = make_folder()
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%dm" % DISK_MB, "none", path], check=True)
     try:
-        disk = Disk(path)
+        disk = Disk(path, keep_bytes)
         yield disk
         same(disk.server.end(), 0, "the exit status")
     finally:
@@ -163,6 +168,45 @@ def space_of_nodes_deleted_just_before_a_crash_is_freed_after_the_restart() -> N
             for path in paths[1:len(paths) // 2]:
                 wait_for(lambda: refusal(c, "create", path, VALUE) == "ok", "a create succeeds", 40)
             same(c.call("get", paths[0])["data"], VALUE, "the node that was not deleted")
+
+
+@rule
+def a_growing_log_leaves_the_released_reserve_to_the_compaction() -> None:
+    paths = ["/%03d" % i + "x" * 1000 for i in range(100)]
+    with mounted_disk(keep_bytes=DISK_MB << 20) as disk:
+        with Connection(disk.address) as c:
+            create_large(c, DISK_MB // 6)
+            c.call("multi", [["create", path, None, {"ttl_ms": 10**9}] for path in paths])
+        disk.fill_and_restart()
+        files = disk.log_files()
+        with Connection(disk.address) as c:
+            for _ in range(2000):  # about 25 segments
+                wait_for(lambda: refusal(c, "multi", [["touch", path] for path in paths]) == "ok",
+                         "the nodes are touched", 60)
+                assert disk.log_files() <= files, "the log took space for another file"
+
+
+@rule
+def after_a_crash_the_log_leaves_the_released_reserve_to_the_compaction() -> None:
+    with mounted_disk(keep_bytes=DISK_MB << 20) as disk:
+        with Connection(disk.address) as c:
+            paths = create_large(c, DISK_MB // 4)
+        same(disk.server.end(signal.SIGTERM), 0, "the exit status")
+        # What a crash during a compaction leaves: free space, but less than the whole reserve.
+        for name in "/data/log/spare.seg", "/data/log/spare.tmp", "/data/state/reserve.tmp":
+            with contextlib.suppress(FileNotFoundError):
+                os.remove(disk.path + name)
+        disk.fill()
+        os.truncate(disk.path + "/filler",
+                    os.path.getsize(disk.path + "/filler") - len(paths) * len(VALUE))
+        files = disk.log_files()
+        disk.server = disk.start()
+        with Connection(disk.address) as c:
+            wait_for(lambda: "no space for the next segment" in disk.server.text() or
+                     disk.log_files() > files, "the log has tried to prepare a segment")
+            assert disk.log_files() <= files, "the log took space for another file"
+            c.call("multi", [["delete", path] for path in paths])
+            wait_until_writable(c)
 
 
 run()
