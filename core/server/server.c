@@ -1,6 +1,5 @@
 #include "core/server/server.h"
 
-#include <malloc.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -9,6 +8,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
+#include "core/server/heap.h"
 #include "core/server/setup/bootstrap.h"
 #include "core/server/serve.h"
 #include "core/server/signals.h"
@@ -55,18 +55,6 @@ static void raise_stack(void)
              SERVE_STACK_BYTES >> 20);
 }
 
-/* A large transaction takes some megabytes for a moment. Were they given back to the system each
- * time, the next one would get them a page at a time: that took two thirds of the time of a copy
- * of 10,000 nodes. Each thread may keep so much. */
-static void keep_memory(void)
-{
-    enum { KEPT_BYTES = 16 << 20, MAPPED_BYTES_MIN = 4 << 20 };
-
-    /* Only a tuning: other allocators, such as AddressSanitizer's, reject these calls. */
-    (void) mallopt(M_TRIM_THRESHOLD, KEPT_BYTES);
-    (void) mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES_MIN);
-}
-
 static struct stopper stopper; /* the signals' thread has it to the end */
 
 /* A state that is damaged is left at once, by whichever thread has met that, and the next start
@@ -94,7 +82,7 @@ int server_run(struct config *config)
     signals_begin(&stopper);
     raise_descriptors();
     raise_stack();
-    keep_memory();
+    heap_tune();
     const int code = serve(config, &host, &ended, why);
     if (code != 0) {
         log_line(LOG_ERROR, "server", "msg=\"cannot start\" why=\"%s\"", why);
