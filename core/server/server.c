@@ -8,7 +8,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/log.h"
-#include "core/server/heap.h"
+#include "core/server/heap_trim.h"
 #include "core/server/setup/bootstrap.h"
 #include "core/server/serve.h"
 #include "core/server/signals.h"

@@ -158,7 +158,7 @@ static void on_check(uv_check_t *check)
     struct watchdog *w = check->data;
 
     if (w->has_clock) {
-        heap_trim_when_due(&w->heap, uv_now(check->loop));
+        heap_trim_when_due(&w->trim, uv_now(check->loop));
         check_iteration(w);
     }
     log_skipped(driver_resolver(w->driver));

@@ -14,7 +14,7 @@
 #define CORE_SERVER_WATCHDOG_H
 
 #include "core/server/crash_report.h"
-#include "core/server/heap.h"
+#include "core/server/heap_trim.h"
 
 enum { WATCHDOG_LOG_MS = 100 };
 
@@ -41,7 +41,7 @@ struct watchdog {
     uint64_t log_from_ms;
     uint32_t logged_cpu_ms; /* a clearly slower iteration is logged earlier */
     bool has_clock;
-    struct heap heap; /* trimmed only if the server owns its process */
+    struct heap_trim trim; /* only if the server owns its process */
 };
 
 /* On the event loop's thread. At most one watchdog of a process `has_clock`. */

@@ -1,4 +1,4 @@
-#include "core/server/heap.h"
+#include "core/server/heap_trim.h"
 
 #include <malloc.h>
 #include <uv.h>
@@ -30,7 +30,7 @@ static size_t resident_bytes(void)
     return uv_resident_set_memory(&bytes) == 0 ? bytes : 0;
 }
 
-void heap_trim_when_due(struct heap *h, uint64_t now_ms)
+void heap_trim_when_due(struct heap_trim *h, uint64_t now_ms)
 {
     if (now_ms < h->due_ms) return;
     const size_t bytes = resident_bytes();
