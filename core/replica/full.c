@@ -19,6 +19,7 @@ enum {
     FULL_SAY_MS = 300,
     FULL_KEEP_MS = 4 * FULL_SAY_MS, /* what was told holds so long */
     FULL_MOVE_MS = 1000,            /* between tries to hand over */
+    FULL_STEADY_MS = 10000,         /* a nearly full leader's successor has had room so long */
     REPLACE_AFTER_MS = 2000,        /* a stuck state may get its space by itself */
     REPLACE_OFFER_MS = 1000,        /* an attempt waits so long for a snapshot */
     REPLACE_AGAIN_MS = 10000,       /* each attempt disconnects the clients */
@@ -121,6 +122,7 @@ static void say(struct replica *r)
 void full_frame_came(struct replica *r, uint32_t from, const struct frame *f)
 {
     r->full.until_ms[from - 1] = f->again ? r->time.now_ms + FULL_KEEP_MS : 0;
+    if (f->again) r->full.steady_ms[from - 1] = r->time.now_ms + FULL_STEADY_MS;
     r->full.reported |= node_bit(from);
 }
 
@@ -230,9 +232,21 @@ static void let_clients_go(struct replica *r)
     }
 }
 
+/* Each compaction makes a server with little room nearly full again. The leadership would circle. */
+static nodes_set recently_full_nodes(const struct replica *r)
+{
+    nodes_set recent = 0;
+
+    for (uint32_t id = 1; id <= NODES_MAX; id++) {
+        if (r->full.steady_ms[id - 1] > r->time.now_ms) recent |= node_bit(id);
+    }
+    return recent;
+}
+
 static void move_leadership(struct replica *r)
 {
-    const nodes_set voters = paxos_members(r->paxos)->voters & ~full_nodes(r);
+    const nodes_set unfit = full_nodes(r) | (r->full.self ? 0 : recently_full_nodes(r));
+    const nodes_set voters = paxos_members(r->paxos)->voters & ~unfit;
     const nodes_set with_room = voters & paxos_quorum_heard(r->paxos);
 
     if (r->time.now_ms - r->full.moved_ms < FULL_MOVE_MS || with_room == 0) return;

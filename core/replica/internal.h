@@ -167,6 +167,7 @@ struct full {
     uint64_t slot, slot_ms; /* the last slot that was applied, and since when it is */
     bool stuck; /* what others were given to store is not chosen */
     uint64_t until_ms[NODES_MAX]; /* by id - 1: full as far as known, until then */
+    uint64_t steady_ms[NODES_MAX]; /* by id - 1: from then on, its room counts as lasting */
     nodes_set reported;           /* those for which until_ms was ever set */
     uint64_t since_ms, said_ms, moved_ms;
 };

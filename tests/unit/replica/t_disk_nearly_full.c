@@ -153,6 +153,41 @@ static void the_cluster_is_full_only_when_no_majority_has_room(void)
     trio_free(t);
 }
 
+static void fill_the_leader_last(void)
+{
+    for (uint32_t id = 3; id >= 1; id--) {
+        replica_nearly_full(trio_replica(t, id), true);
+        trio_pass(t, 500);
+    }
+    IS(replica_serving(trio_replica(t, 3)), 1);
+}
+
+/* Compactions make all servers of a nearly full cluster alternate between the two states. */
+static void the_leadership_moves_only_to_a_server_that_keeps_its_room(void)
+{
+    begin();
+    fill_the_leader_last();
+    for (int i = 0; i < 10; i++) {
+        replica_nearly_full(trio_replica(t, 2), i % 2 == 0);
+        trio_pass(t, 2000);
+        IS(replica_serving(trio_replica(t, 3)), 1);
+    }
+    trio_pass(t, 10000);
+    IS(replica_serving(trio_replica(t, 3)), 2);
+    trio_free(t);
+}
+
+static void a_leader_without_a_reserve_hands_over_at_once(void)
+{
+    begin();
+    fill_the_leader_last();
+    replica_nearly_full(trio_replica(t, 2), false);
+    replica_full(trio_replica(t, 1), true);
+    trio_pass(t, 2000);
+    IS(replica_serving(trio_replica(t, 3)), 2);
+    trio_free(t);
+}
+
 int main(void)
 {
     TEST(where_disks_are_scarce_nothing_grows_and_all_else_goes_on);
@@ -161,5 +196,7 @@ int main(void)
     TEST(nobody_waits_for_what_no_majority_can_store);
     TEST(a_waiting_call_does_not_stop_deletes);
     TEST(the_cluster_is_full_only_when_no_majority_has_room);
+    TEST(the_leadership_moves_only_to_a_server_that_keeps_its_room);
+    TEST(a_leader_without_a_reserve_hands_over_at_once);
     return tap_done();
 }
