@@ -22,6 +22,7 @@ static void entry_free(struct legacy_acls *l, struct legacy_acl *e)
 {
     table_remove(&l->by_node, &e->by_node);
     list_remove(&e->member);
+    l->bytes -= e->size;
     free(e);
 }
 
@@ -78,6 +79,8 @@ static void add(struct legacy_acls *l, const struct node *n, uint64_t number)
     e = mem_zalloc(sizeof *e + n->data.len);
     memcpy(e->bytes, n->data.ptr, n->data.len);
     CHECK(jute_stored_acl_read(bytes_of(e->bytes, n->data.len), &e->record));
+    e->size = sizeof *e + n->data.len;
+    l->bytes += e->size;
     e->czxid = czxid;
     e->number = number;
     list_init(&e->member);

@@ -21,15 +21,20 @@ struct legacy_acl {
     struct list member;
     uint64_t czxid;                /* of the protected node */
     uint64_t number;               /* the name of the record */
+    size_t size;                   /* of this entry */
     struct jute_stored_acl record; /* borrows from `bytes` */
     uint8_t bytes[];
 };
+
+/* No new record is accepted once the index is so large. */
+enum { LEGACY_ACLS_BYTES_MAX = 128 << 20 };
 
 /* An entry outlives its record, so that the deletion event of its node can be authorized. */
 struct legacy_acls {
     uint64_t seed;
     struct table by_node;
     struct list all;
+    size_t bytes;                      /* the memory of the entries */
     uint64_t root_czxid, root_created; /* of STORED_ACL_ROOT when it was last read */
     uint64_t zxid;                     /* of the state in which it was last read */
 };

@@ -202,6 +202,17 @@ static uint64_t reserve_for(const struct tx *t, struct bytes path, size_t added)
                : added + path.len + tree_overhead_bytes(LEGACY_ACL_PATH_BYTES);
 }
 
+/* No quota counts records, and only a ZooKeeper delete removes one with its node. */
+static int check_records(struct tx *t)
+{
+    if (t->level >= LEVEL_0_3 || t->legacy_acls == NULL) return 0;
+    refresh(t);
+    if (t->legacy_acls->bytes < LEGACY_ACLS_BYTES_MAX) return 0;
+    tx_why(t, "the stored ACLs have reached their limit below format level 3: run "
+              "`tidelock upgrade finish`");
+    return ERR_OVER_QUOTA;
+}
+
 static int store_acl(struct tx *t, struct bytes path, struct node_acl acl)
 {
     if (!acl_is_valid(acl.list)) {
@@ -211,8 +222,9 @@ static int store_acl(struct tx *t, struct bytes path, struct node_acl acl)
                ACL_BYTES_MAX);
         return ERR_BAD_OPTION;
     }
-    const int err = tx_check_room(t, 1, path.len + acl.list.len);
+    int err = tx_check_room(t, 1, path.len + acl.list.len);
 
+    if (err == 0) err = check_records(t);
     if (err != 0) return err;
     acl.list = acl_stored_form(acl.list);
     if (tx_append_acl(t, path, acl)) return 0;

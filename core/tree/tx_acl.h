@@ -18,7 +18,7 @@ struct node_acl tx_acl_of(struct tx *t, struct bytes path, const struct node *n)
 bool tx_append_acl(struct tx *t, struct bytes path, struct node_acl acl);
 
 /* Gives its ACL to a node that the transaction has just created. ERR_BAD_OPTION for a malformed
- * ACL, ERR_TOO_LARGE. */
+ * ACL, ERR_TOO_LARGE, and ERR_OVER_QUOTA if the records are at their limit. */
 int tx_init_acl(struct tx *t, struct bytes path, struct bytes acl);
 
 /* Replaces the ACL if its version is `aversion`, or if that is -1. Needs the permission to write

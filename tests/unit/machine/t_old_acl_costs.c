@@ -1,4 +1,5 @@
 /* t_old_acl_costs.c -- the work for ACL records, below format level 3 and during the upgrade. */
+#include "core/base/errors.h"
 #include "core/jute/jute.h"
 #include "core/machine/resolver/inside.h"
 #include "core/tree/legacy_acls.h"
@@ -124,10 +125,47 @@ static void an_oversized_record_is_not_copied_into_many_nodes(void)
     IS(acl_bytes_from_a_sequential_record_of(ACL_BYTES_MAX + 1), 0);
 }
 
+static int create_with_large_acl(void)
+{
+    static const char head[] = "\0\0\0\1\0\0\0\37\0\0\0\6digest\0\0\x3e\x80";
+    static char name[16000];
+    struct buf acl = { 0 };
+
+    memset(name, 'x', sizeof name);
+    buf_put(&acl, head, sizeof head - 1);
+    buf_put(&acl, name, sizeof name);
+    wants[0] = (struct want){ .kind = WANT_ZOOKEEPER, .token = a };
+    wants[1] = (struct want){ .kind = WANT_CREATE_AS, .path = BYTES_LIT("/n"),
+                              .flags = TX_SEQUENTIAL, .ttl_ms = 1, .acl = buf_bytes(&acl) };
+    const uint64_t tag = rig_multi(&g, id(0, 0), wants, 2);
+
+    rig_settle(&g);
+    buf_fini(&acl);
+    return code(tag);
+}
+
+/* The record of a node that expires stays until the upgrade, and no quota counts it. */
+static void the_records_have_a_total_limit(void)
+{
+    const int fit = LEGACY_ACLS_BYTES_MAX / 16000;
+    int created = 0, err;
+
+    begin_at_level_2();
+    while ((err = create_with_large_acl()) == 0 && ++created <= fit) {
+        if (created % 100 == 0) rig_pass(&g, 2);
+    }
+    IS(err, ERR_OVER_QUOTA);
+    OK(created > fit - fit / 20);
+    upgrade();
+    IS(create_with_large_acl(), 0);
+    end();
+}
+
 int main(void)
 {
     TEST(a_multi_reads_each_of_its_new_records_a_few_times);
     TEST(the_upgrade_waits_for_the_flush);
     TEST(an_oversized_record_is_not_copied_into_many_nodes);
+    TEST(the_records_have_a_total_limit);
     return tap_done();
 }
