@@ -47,13 +47,16 @@ int tx_check_renewal(struct tx *t, struct bytes path, const struct node *n)
 
     if (!t->full || n->expires == 0 || path.len <= EXEMPT_BYTES) return 0;
     if (n->life != NODE_TTL && n->life != NODE_LEASED) return 0;
-    const uint64_t period_ms = n->life == NODE_TTL ? n->life_ms : node_lease_ms(n->life, n->life_ms);
+    const uint64_t period_ms =
+        n->life == NODE_TTL ? n->life_ms : node_lease_ms(n->life, n->life_ms);
 
-    if (n->expires >= t->full_since_ms + period_ms || tx_take_reserve(t, path.len - EXEMPT_BYTES) ||
-        t->overdraft != OVERDRAFT_NONE)
+    if (n->expires >= t->full_since_ms + period_ms ||
+        tx_take_reserve(t, path.len - EXEMPT_BYTES) || t->overdraft != OVERDRAFT_NONE)
         return 0;
-    tx_why(t, "until disk space is freed, no further nodes with long paths can restart their TTL "
-              "or lease");
+    tx_why(
+        t,
+        "until disk space is freed, no further nodes with long paths can restart their TTL "
+        "or lease");
     return ERR_DISK_FULL;
 }
 

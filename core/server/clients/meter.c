@@ -12,7 +12,8 @@ enum {
     BILL_US = 1000, /* less work for events in an iteration does not make a user active */
     /* Deliveries to thousands of connections miss the processor's caches, which no step counts. */
     POOL_CPU_MS_MAX = 225,
-    SHARED_CPU_MS_MAX = 70, /* the overdue events and their writes must end within 100 ms too */
+    SHARED_CPU_MS_MAX =
+        70,            /* the overdue events and their writes must end within 100 ms too */
     LONG_CPU_MS = 150, /* then many watches earn no free events, and can be evicted */
     POOLS_BYTES_MAX = 48 << 20, /* of several users' events; touching new memory is slow */
 };

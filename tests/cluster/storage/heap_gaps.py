@@ -30,7 +30,8 @@ class Caller:
         return seq
 
     def cancel(self, seq):
-        wait_for(lambda: refusal(self.c, "call.cancel", self.session, seq) == "ok", "the call waits")
+        wait_for(lambda: refusal(self.c, "call.cancel", self.session, seq) == "ok",
+                 "the call waits")
         try:
             self.c.answer(self.waiting.pop(seq))
         except Refused as error:

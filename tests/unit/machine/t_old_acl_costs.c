@@ -135,8 +135,11 @@ static int create_with_large_acl(void)
     buf_put(&acl, head, sizeof head - 1);
     buf_put(&acl, name, sizeof name);
     wants[0] = (struct want){ .kind = WANT_ZOOKEEPER, .token = a };
-    wants[1] = (struct want){ .kind = WANT_CREATE_AS, .path = BYTES_LIT("/n"),
-                              .flags = TX_SEQUENTIAL, .ttl_ms = 1, .acl = buf_bytes(&acl) };
+    wants[1] = (struct want){ .kind = WANT_CREATE_AS,
+                              .path = BYTES_LIT("/n"),
+                              .flags = TX_SEQUENTIAL,
+                              .ttl_ms = 1,
+                              .acl = buf_bytes(&acl) };
     const uint64_t tag = rig_multi(&g, id(0, 0), wants, 2);
 
     rig_settle(&g);

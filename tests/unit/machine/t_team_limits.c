@@ -475,17 +475,20 @@ static void a_full_disk_counts_the_first_renewal_of_each_long_path(void)
         begin();
         IS(put_source(
                "renew",
-               formatted(
-                   "local function each(first, last, length, f) return function(tx)\n"
-                   "  for i = first, last do f(tx, '/' .. ('x'):rep(length) .. i) end end end\n"
-                   "local function create(tx, path) tx:create(path, '', { %s }) end\n"
-                   "local function renew(tx, path) %s end\n"
-                   "return { create = each(0, 10, 1000, create), ten = each(0, 9, 1000, renew),\n"
-                   "  another = each(10, 10, 1000, renew),\n"
-                   "  create_short = each(0, 9, 50, create), short = each(0, 9, 50, renew) }",
-                   KINDS[i].options, KINDS[i].renewal)),
+               formatted("local function each(first, last, length, f) return function(tx)\n"
+                         "  for i = first, last do f(tx, '/' .. ('x'):rep(length) .. i) "
+                         "end end end\n"
+                         "local function create(tx, path) tx:create(path, '', { %s }) end\n"
+                         "local function renew(tx, path) %s end\n"
+                         "return { create = each(0, 10, 1000, create), ten = each(0, 9, "
+                         "1000, renew),\n"
+                         "  another = each(10, 10, 1000, renew),\n"
+                         "  create_short = each(0, 9, 50, create), short = each(0, 9, 50, "
+                         "renew) }",
+                         KINDS[i].options, KINDS[i].renewal)),
            0);
-        IS(put_source("inner", "return { touch = function(tx, a) tx:touch(a.path) end }"), 0);
+        IS(put_source("inner", "return { touch = function(tx, a) tx:touch(a.path) end }"),
+           0);
         IS(renew("create"), 0);
         IS(renew("create_short"), 0);
         resolver_full(t.resolver, true);
