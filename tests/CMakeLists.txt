@@ -13,7 +13,7 @@ file(GLOB fakes CONFIGURE_DEPENDS lib/*.c lib/client/*.c lib/machine/*.c lib/pax
      lib/process/*.c lib/recipes/*.c lib/replica/*.c lib/server/*.c lib/storage/*.c)
 list(FILTER fakes EXCLUDE REGEX "lib/tap\\.c$")
 add_library(fakes STATIC ${fakes}) # once, not for each test
-target_link_libraries(fakes tap tl_server tl_cli)
+target_link_libraries(fakes tap tl_offline tl_cli)
 foreach(source ${unit_tests})
   get_filename_component(name ${source} NAME_WE)
   add_executable(${name} ${source})
@@ -108,13 +108,13 @@ target_link_libraries(bench-watchers tl_server)
 
 # Prints the tables from which tests/docs/generate.py builds the reference pages.
 add_executable(doc-tables docs/tables.c)
-target_link_libraries(doc-tables tl_server tl_cli)
+target_link_libraries(doc-tables tl_offline tl_cli)
 add_subdirectory(fuzz)
 
 # A server that crashes on marked requests, for tests/cluster/faults/quarantine.py.
 add_executable(tidelockd-crashing ${CMAKE_SOURCE_DIR}/cli/tidelockd/tidelockd.c lib/crash_hook/crash_hook.c)
 set_target_properties(tidelockd-crashing PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-target_link_libraries(tidelockd-crashing tl_server -Wl,--wrap=quarantine_enter)
+target_link_libraries(tidelockd-crashing tl_offline -Wl,--wrap=quarantine_enter)
 
 # The C client's driver for the conformance suite. It links the shared library, as an application does.
 file(GLOB driver_sources CONFIGURE_DEPENDS clients/c/*.c)

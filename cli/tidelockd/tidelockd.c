@@ -10,13 +10,13 @@
 #include "core/machine/batch.h"
 #include "core/rpc/rpc.h"
 #include "core/server/admin/metrics.h"
-#include "core/server/check_config.h"
+#include "core/offline/check_config.h"
 #include "core/server/setup/version.h"
-#include "core/server/recover.h"
-#include "core/server/restore.h"
+#include "core/offline/recover.h"
+#include "core/offline/restore.h"
 #include "core/server/server.h"
-#include "core/server/skip_ids.h"
-#include "core/server/set_aside_command.h"
+#include "core/offline/skip_ids.h"
+#include "core/offline/set_aside_command.h"
 
 enum { EXIT_USAGE = 2 };
 

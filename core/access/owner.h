@@ -10,7 +10,7 @@
 
 #define RECIPE_OWNERS TREE_OWNERS
 #define RECIPES_OWNED                                                                      \
-    "/tidelock/owned" /* core/machine/resolver/deployment/recipe_ownership.h */
+    "/tidelock/owned" /* core/resolver/deployment/recipe_ownership.h */
 
 struct recipe_owner {
     char name[ACCESS_NAME_MAX + 1]; /* "": none */

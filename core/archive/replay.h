@@ -14,7 +14,7 @@ struct replay_ask {
     const char *archive; /* the directory; NULL: none */
     uint64_t to_zxid;    /* 0: to the end of the archive */
     int64_t to_time_ms;  /* likewise */
-    /* For a whole cluster: an incomplete archive is used as far as it goes (core/server/replay.h). */
+    /* For a whole cluster: an incomplete archive is used as far as it goes (core/offline/replay.h). */
     bool accepts_loss;
 };
 

@@ -2,7 +2,7 @@
  *
  * The entry 'm' "level" contains: level | founding u64 | recoveries. The lineage
  * consists of the cluster ID (`founding`) and the number of recoveries from a lost
- * quorum (core/server/recover.h). Of two states with the same cluster ID, the state with
+ * quorum (core/offline/recover.h). Of two states with the same cluster ID, the state with
  * more recoveries supersedes the other. A cluster at level 1 stores no entry, and therefore
  * has no lineage.
  *

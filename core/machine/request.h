@@ -111,7 +111,7 @@ struct user_ask {
     uint64_t ttl_ms;         /* ADD: the key ends then; 0: never */
 };
 
-/* The connection that sent a write without a seq: core/machine/resolver/sessions/session_fence.h. */
+/* The connection that sent a write without a seq: core/resolver/sessions/session_fence.h. */
 struct request_fence {
     uint64_t session; /* 0: the write is not fenced */
     uint64_t epoch;

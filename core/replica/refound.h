@@ -1,7 +1,7 @@
 /* refound.h -- what the survivor of a lost majority goes on from: all that it knows as
  * chosen, and then what it only voted for. That may have been chosen too, and acknowledged,
  * and nobody is left who knows better. What comes of it is no state of the old cluster any
- * more: see core/server/recover.h, whose pure half this is. */
+ * more: see core/offline/recover.h, whose pure half this is. */
 #ifndef CORE_REPLICA_REFOUND_H
 #define CORE_REPLICA_REFOUND_H
 

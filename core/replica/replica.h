@@ -44,7 +44,7 @@
 
 #include "core/machine/machine.h"
 #include "core/machine/query.h"
-#include "core/machine/resolver/resolver.h"
+#include "core/resolver/resolver.h"
 #include "core/paxos/paxos.h"
 #include "core/replica/placement.h"
 #include "core/replica/snapshot.h"
@@ -293,7 +293,7 @@ struct machine *replica_machine(struct replica *r);
 /* Runs functions on the applied state, as a read may look at it: one that must be strong
  * only once io.ready has released it. queries_turn() is the driver's duty. */
 struct queries *replica_queries(struct replica *r);
-/* Only to look into it: core/machine/resolver/inspect.h. */
+/* Only to look into it: core/resolver/inspect.h. */
 struct resolver *replica_resolver(struct replica *r);
 /* The slot whose state is being sent to a peer: it will ask for the log above. 0 = none. */
 uint64_t replica_sending(const struct replica *r);

@@ -4,7 +4,7 @@
  * node below STORED_ACL_ROOT (core/jute/stored_acl.h). Records are named by a sequence number
  * and not by the node that they protect, so a lookup needs this in-memory index.
  *
- * At level 3 the leader moves the records into the nodes (core/machine/resolver/acl_upgrade.h).
+ * At level 3 the leader moves the records into the nodes (core/resolver/acl_upgrade.h).
  * Until it has finished, a record applies to its node unless the node has an ACL of its own
  * that is at least as new. Without records, a lookup costs one cached read per zxid. Pure. */
 #ifndef CORE_TREE_LEGACY_ACLS_H

@@ -1,5 +1,5 @@
 /* host_migrations.c -- protects recipes from data migrations
- * (core/machine/resolver/deployment/recipe_migrations.h).
+ * (core/resolver/deployment/recipe_migrations.h).
  *
  * host_is_held() blocks a recipe while its data is being migrated. host_sources_zxid() keeps a
  * waiting call from running old code on migrated data. Both usually read only the node

@@ -5,7 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/resolver/wait_probe.h"
+#include "core/resolver/wait_probe.h"
 #include "core/tree/path.h"
 #include "lua/host/shipped.h"
 #include "lua/sandbox/text.h"

@@ -4,7 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/hash.h"
-#include "core/machine/resolver/wait_probe.h"
+#include "core/resolver/wait_probe.h"
 #include "lua/sandbox/text.h"
 #include "lua/sandbox/value.h"
 

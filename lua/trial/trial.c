@@ -3,7 +3,7 @@
 #include "core/base/check.h"
 #include "core/base/limits.h"
 #include "core/machine/batch.h"
-#include "core/machine/resolver/wait_probe.h"
+#include "core/resolver/wait_probe.h"
 #include "core/session/session.h"
 
 enum {

@@ -11,7 +11,7 @@
 
 #include "core/machine/query.h"
 #include "core/machine/request.h"
-#include "core/machine/resolver/resolver.h"
+#include "core/resolver/resolver.h"
 #include "lua/host/host.h"
 
 struct trial_call {

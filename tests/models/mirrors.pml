@@ -117,7 +117,7 @@ active proctype others() {
         unacknowledged != NONE && holder == 0 && orphan == 0 && unknown == 0 ->
         acknowledgement = unacknowledged; unacknowledged = NONE }
 
-    /* --- The leader: core/machine/resolver/mirrors/mirror_recalls.c --- */
+    /* --- The leader: core/resolver/mirrors/mirror_recalls.c --- */
     :: d_step { /* recalls_grant() */
         request == TICKET && (applied == proposed || !RULE(L2)) &&
         (recalling -> !RULE(L4_RECALL) : !waiting || !RULE(L4_TURN)) ->

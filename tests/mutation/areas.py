@@ -4,7 +4,7 @@ from fnmatch import fnmatch
 import suite
 
 AREAS = {
-    "access": """core/access/* core/machine/call_auth.c core/machine/resolver/auth_*
+    "access": """core/access/* core/machine/call_auth.c core/resolver/auth_*
                  core/tree/*permission* core/server/clients/*auth* lua/api/tx_granted.c
                  core/server/clients/msgpack/users.c core/server/clients/msgpack/rules.c
                  cli/auth/user* cli/auth/access_* cli/auth/text_file.c cli/common/enforcement.c
@@ -14,16 +14,16 @@ AREAS = {
               cli/auth/cert* cli/diagnose/certificate_check.c
               core/server/clients/msgpack/certificates.c""",
     "backup": """core/backup/* core/archive/* cli/backup/* core/server/archive*
-                 core/server/restore*
-                 core/server/replay.c core/server/loop/backup_snapshot.c
+                 core/offline/restore*
+                 core/offline/replay.c core/server/loop/backup_snapshot.c
                  core/server/clients/msgpack/backups.c""",
-    "upgrades": """core/machine/format_version.c core/machine/resolver/upgrade.c
+    "upgrades": """core/machine/format_version.c core/resolver/upgrade.c
                    core/replica/levels.c core/server/loop/downgrade.c cli/cluster/upgrade.c
-                   cli/cluster/restart.c core/machine/resolver/acl_upgrade.c
+                   cli/cluster/restart.c core/resolver/acl_upgrade.c
                    core/tree/legacy_acls.c""",
-    "recipes": """core/machine/resolver/triggers/trigger_*
-                  core/machine/resolver/triggers/timer* core/machine/resolver/timer*
-                  core/machine/resolver/deployment/* core/machine/resolver/txn/bookkeeping.c
+    "recipes": """core/resolver/triggers/trigger_*
+                  core/resolver/triggers/timer* core/resolver/timer*
+                  core/resolver/deployment/* core/resolver/txn/bookkeeping.c
                   lua/host/* lua/api/nesting.c lua/api/tx_page.c
                   cli/recipe/* core/machine/later.c core/machine/migration_state.c
                   core/machine/recipe_stamp.c core/machine/script.c
@@ -31,8 +31,8 @@ AREAS = {
                   cli/diagnose/trigger_check.c""",
     "zookeeper": """core/jute/* core/server/clients/zookeeper/* core/sasl/* core/tree/acl.c
                     core/tree/tx_acl.c core/tree/deletions.c core/tree/zookeeper_locks.c
-                    core/machine/resolver/zookeeper_writes.c
-                    core/machine/resolver/sessions/session_fence.c""",
+                    core/resolver/zookeeper_writes.c
+                    core/resolver/sessions/session_fence.c""",
 }
 
 

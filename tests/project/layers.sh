@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.." || exit 1
 subjects_before() {
     for subject in txn mirrors triggers calls sessions deployment all; do
         [ "$subject" = "$1" ] && return
-        printf 'core/machine/resolver/%s ' "$subject"
+        printf 'core/resolver/%s ' "$subject"
     done
     return 1
 }
@@ -15,7 +15,7 @@ subjects_before() {
 # Prints the directories that a directory may include, in addition to itself and core/base.
 allowed() {
     state="core/kv core/tree core/session core/access"
-    machine="$state core/machine core/machine/resolver"
+    machine="$state core/machine core/resolver"
     client="core/rpc core/tls core/client/protocol core/client"
     lua="lua/sandbox lua/api lua/host"
     loop="core/server/net core/server/setup core/server/loop"
@@ -28,8 +28,8 @@ allowed() {
     core/session | core/access) echo "core/kv core/tree" ;;
     core/machine) echo "$state core/paxos" ;; # only two headers of core/paxos, see below
     core/watch) echo "$state core/machine" ;;
-    core/machine/resolver) echo "$state core/machine $(subjects_before all)" ;;
-    core/machine/resolver/*) subjects_before "${1##*/}" && echo "$machine" ;; # not inside.h, see below
+    core/resolver) echo "$state core/machine $(subjects_before all)" ;;
+    core/resolver/*) subjects_before "${1##*/}" && echo "$machine" ;; # not inside.h, see below
     core/backup) echo "core/kv core/tree core/machine" ;;
     core/archive) echo "core/kv core/tree core/access core/machine core/backup" ;;
     core/replica) echo "$machine core/paxos" ;;
@@ -52,6 +52,7 @@ allowed() {
     core/server/admin) echo "$machine $lua $loop core/tls core/health core/server/peers core/server/clients" ;;
     core/server) echo "$service core/rpc core/sasl core/jute core/backup core/replica core/log core/server/peers \
 core/archive core/server/admin core/server/clients/msgpack core/server/clients/zookeeper" ;;
+    core/offline) echo "$service core/sasl core/backup core/archive core/replica core/log core/paxos" ;;
     core/local) echo "core/client core/server/setup core/server" ;;
     cli/common) echo "$client core/health" ;;
     cli/exec) echo "$client cli/common" ;;
@@ -65,15 +66,15 @@ core/archive core/server/admin core/server/clients/msgpack core/server/clients/z
     cli/import_export) echo "$command core/sasl core/jute core/tree" ;;
     cli/recipe) echo "$command core/machine lua/host lua/trial lua/tools" ;;
     cli/shell) echo "$command lua/host lua/tools" ;;
-    cli/tidelockd) echo "cli/common core/log core/machine core/rpc core/server core/server/admin core/server/setup" ;;
+    cli/tidelockd) echo "cli/common core/log core/machine core/rpc core/offline core/server core/server/admin core/server/setup" ;;
     cli/packaging/release) ;;
     cli) echo cli/* ;;
     *) return 1 ;;
     esac
 }
 
-pure="core/base core/paxos core/kv core/tree core/session core/access core/machine core/backup core/watch core/replica \
-core/client/protocol core/jute core/health"
+pure="core/base core/paxos core/kv core/tree core/session core/access core/machine core/resolver core/backup core/watch \
+core/replica core/client/protocol core/jute core/health"
 . tests/lib/tap.sh
 
 # Prints each #include in a directory that the table does not allow.
@@ -108,7 +109,7 @@ finds_nothing "order, shares and watches of clients know of no wire's library" \
 finds_nothing "machine takes from paxos only its words and the run rule" \
     "$(grep -n '#include "core/paxos/' core/machine/*.[ch] | grep -vE 'paxos/(types|run)\.h')"
 finds_nothing "the resolver's subjects take only public headers from its top directory" \
-    "$(grep -nE '#include "core/machine/resolver/[a-z_]*\.h' core/machine/resolver/*/*.[ch] |
+    "$(grep -nE '#include "core/resolver/[a-z_]*\.h' core/resolver/*/*.[ch] |
         grep -vE '/(resolver|background|mirror_recalls|rejected_request|timer_failures)\.h"')"
 finds_nothing "the modules of core/server/clients form no include cycle" \
     "$(grep '^#include "core/server/clients/' core/server/clients/*.[ch] |

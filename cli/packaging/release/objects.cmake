@@ -27,13 +27,13 @@ function(program_object object objects layers) # further arguments are options f
     DEPENDS ${objects} ${layers} COMMAND_EXPAND_LISTS VERBATIM)
 endfunction()
 add_library(server_main OBJECT cli/tidelockd/tidelockd.c)
-target_link_libraries(server_main PRIVATE tl_server)
+target_link_libraries(server_main PRIVATE tl_offline)
 add_library(cli_main OBJECT cli/main.c)
 target_link_libraries(cli_main PRIVATE tl_cli)
 get_property(server_layers GLOBAL PROPERTY TIDELOCK_LAYERS)
 set(cli_layers tl_cli ${server_layers})
 list(REMOVE_ITEM server_layers tl_trial)
-list(REMOVE_ITEM cli_layers tl_server)
+list(REMOVE_ITEM cli_layers tl_server tl_offline)
 
 program_object(${static_directory}/tidelock.o "$<TARGET_OBJECTS:cli_main>;$<TARGET_OBJECTS:tidelock-lua>"
                "${cli_layers}" -Wl,--strip-debug)

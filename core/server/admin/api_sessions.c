@@ -1,7 +1,7 @@
 #include "core/server/admin/api_sessions.h"
 
 #include "core/base/check.h"
-#include "core/machine/resolver/inspect.h"
+#include "core/resolver/inspect.h"
 #include "core/server/admin/api_fields.h"
 #include "core/server/admin/lock_holders.h"
 #include "core/server/clients/attached.h"

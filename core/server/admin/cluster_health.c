@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "core/base/level.h"
-#include "core/machine/resolver/reachable_members.h"
+#include "core/resolver/reachable_members.h"
 #include "core/server/admin/note_kinds.h"
 #include "core/server/clients/own_facts.h"
 #include "core/server/net/clock.h"

@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "core/base/errors.h"
-#include "core/machine/resolver/background.h"
-#include "core/machine/resolver/timer_failures.h"
+#include "core/resolver/background.h"
+#include "core/resolver/timer_failures.h"
 #include "core/server/net/clock.h"
 #include "core/server/net/counters.h"
 #include "core/tree/node.h"

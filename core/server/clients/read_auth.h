@@ -2,7 +2,7 @@
  * queries, watches and status requests.
  *
  * Permissions come from the same applied state that serves the request. The leader
- * authorizes writes and calls (core/machine/resolver/txn/auth_check.c). */
+ * authorizes writes and calls (core/resolver/txn/auth_check.c). */
 #ifndef CORE_SERVER_CLIENTS_READ_AUTH_H
 #define CORE_SERVER_CLIENTS_READ_AUTH_H
 

@@ -115,7 +115,7 @@ const struct tree_tally *driver_tally(const struct driver *d); /* of the applied
 int driver_read_log(struct driver *d, uint64_t slot, struct proposal *p);
 /* Refilled at the start of each turn. */
 struct queries *driver_queries(struct driver *d);
-struct resolver *driver_resolver(struct driver *d); /* to look into: core/machine/resolver/inspect.h */
+struct resolver *driver_resolver(struct driver *d); /* to look into: core/resolver/inspect.h */
 uint64_t driver_boot(const struct driver *d);
 const struct lua_host *driver_host(const struct driver *d);
 struct peers *driver_peers(struct driver *d);

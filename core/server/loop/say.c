@@ -2,7 +2,7 @@
 
 #include "core/base/errors.h"
 #include "core/base/log.h"
-#include "core/machine/resolver/timer_failures.h"
+#include "core/resolver/timer_failures.h"
 
 void say_role(const struct replica_status *s)
 {

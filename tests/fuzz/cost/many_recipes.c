@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "core/machine/later.h"
-#include "core/machine/resolver/deployment/recipe_ownership.h"
-#include "core/machine/resolver/deployment/recipe_totals.h"
+#include "core/resolver/deployment/recipe_ownership.h"
+#include "core/resolver/deployment/recipe_totals.h"
 #include "core/machine/script.h"
 #include "tests/fuzz/cost/oracles.h"
 #include "tests/fuzz/cost/recipe_steps.h"

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "core/machine/resolver/deployment/recipe_ownership.h"
+#include "core/resolver/deployment/recipe_ownership.h"
 #include "core/machine/script.h"
 #include "tests/fuzz/cost/operations.h"
 #include "tests/fuzz/cost/oracles.h"

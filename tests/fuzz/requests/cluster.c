@@ -5,7 +5,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "core/replica/frame.h"
 #include "core/replica/next_tick.h"
 #include "core/server/clients/audit_log.h"

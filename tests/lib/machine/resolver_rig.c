@@ -1,9 +1,9 @@
-#include "tests/lib/machine/resolver_rig.h"
+#include "tests/lib/resolver_rig.h"
 
 #include <stdlib.h>
 
 #include "core/base/check.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "core/tree/node.h"
 
 static void reign_begin(struct rig *g)

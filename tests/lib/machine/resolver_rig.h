@@ -14,7 +14,7 @@
 #ifndef TESTS_LIB_RESOLVER_RIG_H
 #define TESTS_LIB_RESOLVER_RIG_H
 
-#include "core/machine/resolver/resolver.h"
+#include "core/resolver/resolver.h"
 #include "core/machine/request.h"
 #include "core/machine/result.h"
 #include "tests/lib/storage/cold_disk.h"

@@ -4,8 +4,8 @@
 #define TESTS_LIB_TWO_USERS_RIG_H
 
 #include "core/base/errors.h"
-#include "core/machine/resolver/inside.h"
-#include "tests/lib/machine/resolver_rig.h"
+#include "core/resolver/inside.h"
+#include "tests/lib/resolver_rig.h"
 #include "tests/lib/tap.h"
 
 enum { OTHER = 7, SESSIONS = 2, CALLS = 3 };

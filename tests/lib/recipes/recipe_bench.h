@@ -1,6 +1,6 @@
 /* recipe_bench.h -- recipes on a tree in memory, for tests: calls, waiting, waking.
  *
- * A little of what core/machine/resolver/resolver.h does, so that a recipe's rules can be tested
+ * A little of what core/resolver/resolver.h does, so that a recipe's rules can be tested
  * without it: one call at a time is run and committed; calls that wait run again, in the
  * order in which they came, when a path they wait for was changed by another transaction.
  * The 's' cells of sessions are there, without content. */

@@ -2,8 +2,8 @@
 #ifndef TESTS_LIB_TRIAL_LIBRARY_H
 #define TESTS_LIB_TRIAL_LIBRARY_H
 
-#include "core/machine/resolver/deployment/dependents.h"
-#include "core/machine/resolver/deployment/recipe_migrations.h"
+#include "core/resolver/deployment/dependents.h"
+#include "core/resolver/deployment/recipe_migrations.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
 #include "tests/lib/recipes/trial_reads.h"

@@ -2,8 +2,8 @@
 #ifndef TESTS_LIB_RECIPES_TRIAL_MIRROR_H
 #define TESTS_LIB_RECIPES_TRIAL_MIRROR_H
 
-#include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/mirror_recalls.h"
+#include "core/resolver/inside.h"
+#include "core/resolver/mirror_recalls.h"
 #include "tests/lib/recipes/trial_deploy.h"
 
 static inline void lease_mirror(const char *path)

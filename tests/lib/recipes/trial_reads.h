@@ -3,7 +3,7 @@
 #ifndef TESTS_LIB_TRIAL_READS_H
 #define TESTS_LIB_TRIAL_READS_H
 
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "tests/lib/recipes/trial_one.h"
 
 static struct {

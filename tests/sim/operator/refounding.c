@@ -1,5 +1,5 @@
 /* refounding.c -- a majority is lost for good, and one survivor goes on alone, as
- * `tidelockd recover` lets it (core/server/recover.h): as a new cluster, which lets nobody
+ * `tidelockd recover` lets it (core/offline/recover.h): as a new cluster, which lets nobody
  * of the old one in with his memory. What only the lost servers knew is gone. So clients
  * begin anew, and those who judge forget what the survivor does not know. */
 #include <stdio.h>

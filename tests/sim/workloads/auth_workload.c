@@ -8,7 +8,7 @@
 #include "core/base/errors.h"
 #include "core/machine/request.h"
 #include "core/machine/result.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "core/session/session.h"
 #include "tests/sim/workloads/permission_model.h"
 #include "tests/sim/faults/faults.h"

@@ -9,7 +9,7 @@
  *     R2  Every server authorizes each path by the rules in its own applied state.
  *     R3  Work that no client requested continues: tenure.h checks session expiry here too.
  *     R4  No user has more sessions than its share, and the leader's ledger agrees with its
- *         state (core/machine/resolver/txn/shares.h). */
+ *         state (core/resolver/txn/shares.h). */
 #ifndef TESTS_SIM_AUTH_WORKLOAD_H
 #define TESTS_SIM_AUTH_WORKLOAD_H
 

@@ -1,8 +1,8 @@
 /* t_profile.c -- a profile reports how often each line ran and what it cost.
  *
  * Method: calls are explained on an in-memory server, so they write nothing. */
-#include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/inspect.h"
+#include "core/resolver/inside.h"
+#include "core/resolver/inspect.h"
 #include "tests/lib/recipes/trial_one.h"
 
 static struct explained told;

@@ -4,7 +4,7 @@
 #include "cli/common/json.h"
 #include "core/machine/later.h"
 #include "core/machine/recipe_viewer.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "core/rpc/rpc.h"
 #include "lua/host/host_inside.h"
 #include "tests/lib/expect.h"

@@ -1,5 +1,5 @@
 /* t_request_deadline.c -- the parts of one request share one deadline. */
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "tests/lib/recipes/trial_deploy.h"
 
 #define LIBRARY SCRIPT_DIRECTORY "/lib"

@@ -1,8 +1,8 @@
 /* The leader's memory and work for waiting calls and triggers, where two quantities multiply. */
-#include "core/machine/resolver/deployment/recipe_migrations.h"
-#include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/inspect.h"
-#include "core/machine/resolver/mirror_recalls.h"
+#include "core/resolver/deployment/recipe_migrations.h"
+#include "core/resolver/inside.h"
+#include "core/resolver/inspect.h"
+#include "core/resolver/mirror_recalls.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
 #include "tests/lib/recipes/trial_mirror.h"

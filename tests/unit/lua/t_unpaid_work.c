@@ -1,9 +1,9 @@
 /* t_unpaid_work.c -- work that is skipped, fails or only reads is limited like any other. */
 #include "core/access/user_pace.h"
 #include "core/machine/recipe_owner.h"
-#include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/sessions/lock_search.h"
-#include "core/machine/resolver/txn/bookkeeping.h"
+#include "core/resolver/inside.h"
+#include "core/resolver/sessions/lock_search.h"
+#include "core/resolver/txn/bookkeeping.h"
 #include "core/tree/tx_meter.h"
 #include "lua/host/host_inside.h"
 #include "tests/lib/expect.h"

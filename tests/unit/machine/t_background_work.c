@@ -1,10 +1,10 @@
 /* The work that a leader starts itself does what fits, and one item never stops the others. */
 #include "core/base/errors.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "core/tree/containers.h"
 #include "core/tree/transient.h"
 #include "core/tree/tx_meter.h"
-#include "tests/lib/machine/resolver_one.h"
+#include "tests/lib/resolver_one.h"
 
 enum { SESSION_MS = 5000, CHAINS = 16, DEPTH = 500 };
 

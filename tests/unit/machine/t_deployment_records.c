@@ -2,9 +2,9 @@
  *
  * Method: trial_one.h. Most rules call the resolver's internal functions between two turns. */
 #include <stdlib.h>
-#include "core/machine/resolver/deployment/dependents.h"
-#include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/timer_failures.h"
+#include "core/resolver/deployment/dependents.h"
+#include "core/resolver/inside.h"
+#include "core/resolver/timer_failures.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_deploy.h"
 

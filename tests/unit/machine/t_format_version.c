@@ -7,9 +7,9 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/machine/resolver_one.h"
+#include "tests/lib/resolver_one.h"
 
 enum { FOUNDING = 0x1234 };
 

@@ -1,6 +1,6 @@
 /* t_full_growth.c -- what one user can add to a full disk has a total limit, whatever it consists of. */
-#include "core/machine/resolver/rejected_request.h"
-#include "core/machine/resolver/txn/full_growth.h"
+#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/full_growth.h"
 #include "tests/lib/machine/two_users_rig.h"
 
 static int read_in_session(uint64_t session)

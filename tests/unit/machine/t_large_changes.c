@@ -1,6 +1,6 @@
 /* After a transaction that changes many large nodes, the leader leaves time for the flush. */
 #include "core/access/user_pace.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "tests/lib/recipes/trial_teams.h"
 
 enum { PAUSE_MS = 976 }; /* for the 16 MB that `large` changes */

@@ -1,6 +1,6 @@
 /* t_migration_holds.c -- migrations end, take turns, and keep all other recipe code away from their
  * data. */
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "tests/lib/recipes/trial_deploy.h"
 
 #define RECIPE "/tidelock/recipes/r"

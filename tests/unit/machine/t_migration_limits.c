@@ -1,5 +1,5 @@
 /* The limits and the messages of data migrations. */
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "tests/lib/recipes/trial_messages.h"
 
 #define FAILED SCRIPT_MIGRATIONS "/r.failed"

@@ -3,8 +3,8 @@
  * Method: a slow function uses up a tick, and with t.rounds_max = 1 each step of virtual time is
  * one tick. */
 #include "core/access/user_pace.h"
-#include "core/machine/resolver/deployment/recipe_migrations.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/deployment/recipe_migrations.h"
+#include "core/resolver/inside.h"
 #include "tests/lib/recipes/trial_teams.h"
 
 #define SLOW        "while tx:fuel() > 700000 do end "

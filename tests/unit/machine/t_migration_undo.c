@@ -1,6 +1,6 @@
 /* t_migration_undo.c -- what a failed or aborted migration restores, and what it leaves alone. */
 #include "core/machine/recipe_stamp.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "tests/lib/recipes/trial_deploy.h"
 #include "tests/lib/recipes/trial_reads.h"
 

@@ -3,9 +3,9 @@
  * Method: each step uses most of the leader's budget for one iteration, and the leader runs one
  * iteration after each request. The test can therefore send requests and change leaders between
  * steps. */
-#include "core/machine/resolver/inspect.h"
+#include "core/resolver/inspect.h"
 #include "core/tree/node.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "tests/lib/recipes/trial_one.h"
 
 enum { SLICES = 12 };

@@ -1,9 +1,9 @@
 /* Every cause of a change waits for the recall of a mirror lease, and delays nothing else. */
 #include "core/access/user_pace.h"
-#include "core/machine/resolver/txn/pacing.h"
+#include "core/resolver/txn/pacing.h"
 #include "core/base/errors.h"
-#include "core/machine/resolver/inside.h"
-#include "tests/lib/machine/resolver_one.h"
+#include "core/resolver/inside.h"
+#include "tests/lib/resolver_one.h"
 
 enum { SERVER = 2, LEASE_MS = 1000, RIG_SESSION_MS = 5000, UNANSWERED = 1 };
 

@@ -1,10 +1,10 @@
 /* t_old_acl_costs.c -- the work for ACL records, below format level 3 and during the upgrade. */
 #include "core/base/errors.h"
 #include "core/jute/jute.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "core/tree/legacy_acls.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/machine/resolver_one.h"
+#include "tests/lib/resolver_one.h"
 
 enum { NODES = 1000, READS_PER_NODE_MAX = 40 };
 

@@ -1,7 +1,7 @@
 /* The rules for owners that need the resolver's internals, and those that planted bugs
  * break. tests/recipes/owners_test.lua has the others. */
-#include "core/machine/resolver/txn/pacing.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/txn/pacing.h"
+#include "core/resolver/inside.h"
 #include "core/access/user_pace.h"
 #include "tests/lib/recipes/trial_one.h"
 

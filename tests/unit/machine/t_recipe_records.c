@@ -4,7 +4,7 @@
 #include "core/machine/later.h"
 #include "core/machine/migration_state.h"
 #include "core/machine/recipe_stamp.h"
-#include "core/machine/resolver/txn/bookkeeping.h"
+#include "core/resolver/txn/bookkeeping.h"
 #include "core/machine/script.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/machine/tx_rig.h"

@@ -1,5 +1,5 @@
 /* t_recipe_totals.c -- the cluster's limits on recipes that cost the leader memory. */
-#include "core/machine/resolver/deployment/deployments.h"
+#include "core/resolver/deployment/deployments.h"
 #include "tests/lib/recipes/trial_library.h"
 
 static const struct recipe_totals LOWERED = { .recipes = 600,

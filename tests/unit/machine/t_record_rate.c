@@ -1,7 +1,7 @@
 /* Lock delays and deferred cleanups count toward no quota, so each user adds them at a fixed rate. */
 #include "core/machine/later_share.h"
-#include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/txn/pacing.h"
+#include "core/resolver/inside.h"
+#include "core/resolver/txn/pacing.h"
 #include "core/tree/lock_delay.h"
 #include "tests/lib/recipes/trial_teams.h"
 

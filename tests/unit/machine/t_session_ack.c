@@ -4,11 +4,11 @@
  * Replay the random test with: SEED=<n> ./t_session_ack */
 #include "core/base/errors.h"
 #include "core/base/rng.h"
-#include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/rejected_request.h"
+#include "core/resolver/inside.h"
+#include "core/resolver/rejected_request.h"
 #include "core/session/session.h"
 #include "core/tree/tx_meter.h"
-#include "tests/lib/machine/resolver_one.h"
+#include "tests/lib/resolver_one.h"
 
 static int settled(uint64_t tag)
 {

@@ -1,6 +1,6 @@
 /* A user's calls that wait in another team's recipe cannot use up what its other calls need. */
-#include "core/machine/resolver/calls/account.h"
-#include "core/machine/resolver/txn/pacing.h"
+#include "core/resolver/calls/account.h"
+#include "core/resolver/txn/pacing.h"
 #include "tests/lib/recipes/trial_mirror.h"
 #include "tests/lib/recipes/trial_teams.h"
 

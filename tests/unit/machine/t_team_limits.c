@@ -1,9 +1,9 @@
 /* Work can be finished at a limit (core/tree/overdraft.h), timers count against their user
  * (core/machine/later_share.h), and nodes from before an upgrade stay usable (core/tree/creators.h). */
 #include "core/machine/later_share.h"
-#include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/timer_failures.h"
-#include "core/machine/resolver/txn/full_growth.h"
+#include "core/resolver/inside.h"
+#include "core/resolver/timer_failures.h"
+#include "core/resolver/txn/full_growth.h"
 #include "core/tree/quota.h"
 #include "tests/lib/expect.h"
 #include "tests/lib/recipes/trial_teams.h"

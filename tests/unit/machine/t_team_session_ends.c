@@ -1,7 +1,7 @@
 /* A team's triggers cannot make the end of another user's session long.
  *
  * Method: with t.rounds_max = 1, each step of virtual time is one tick. */
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "tests/lib/recipes/trial_mirror.h"
 #include "tests/lib/recipes/trial_teams.h"
 

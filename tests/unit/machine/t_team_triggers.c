@@ -1,5 +1,5 @@
 /* One team's triggers and timers do not make the writes of other users fail. */
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "lua/host/host.h"
 #include "tests/lib/recipes/trial_teams.h"
 

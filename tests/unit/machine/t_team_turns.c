@@ -4,8 +4,8 @@
  * one tick. */
 #include "core/access/user_pace.h"
 #include "core/machine/later_share.h"
-#include "core/machine/resolver/deployment/recipe_migrations.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/deployment/recipe_migrations.h"
+#include "core/resolver/inside.h"
 #include "core/rpc/rpc.h"
 #include "tests/lib/recipes/trial_teams.h"
 

@@ -1,5 +1,5 @@
 /* The deletes and restores that the server does for a team stay within the team's permissions
- * (core/machine/resolver/deployment/undo_scope.h). */
+ * (core/resolver/deployment/undo_scope.h). */
 #include "core/machine/later.h"
 #include "tests/lib/recipes/trial_teams.h"
 

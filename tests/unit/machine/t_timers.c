@@ -2,9 +2,9 @@
  * timers and triggers: limits, reported failures, fairness, and leader changes between steps. */
 #include "core/base/level.h"
 #include "core/machine/later.h"
-#include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/timer_failures.h"
-#include "core/machine/resolver/triggers/timers.h"
+#include "core/resolver/inside.h"
+#include "core/resolver/timer_failures.h"
+#include "core/resolver/triggers/timers.h"
 #include "tests/lib/recipes/trial_one.h"
 
 static int put_timer(const char *name, const char *body)

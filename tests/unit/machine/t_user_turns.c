@@ -4,9 +4,9 @@
  * Method: the resolver's rig with the users `anybody` and `other`. A mirror lease on /m collects
  * a backlog: work that writes there waits until the lease ends. */
 #include "core/base/errors.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/machine/resolver_rig.h"
+#include "tests/lib/resolver_rig.h"
 
 enum { OTHER = 7, HOLDER = 2, LEASE_MS = 1000, RIG_SESSION_MS = 5000, UNANSWERED = 1 };
 

@@ -6,12 +6,12 @@
 
 #include "core/base/errors.h"
 #include "core/jute/jute.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "core/tree/acl.h"
 #include "core/tree/legacy_acls.h"
 #include "core/tree/sequence.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/machine/resolver_one.h"
+#include "tests/lib/resolver_one.h"
 
 /* --- ACLs --- */
 

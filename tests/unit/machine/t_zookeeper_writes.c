@@ -8,9 +8,9 @@
 #include "core/base/errors.h"
 #include "core/base/rng.h"
 #include "core/jute/jute.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "core/tree/path.h"
-#include "tests/lib/machine/resolver_one.h"
+#include "tests/lib/resolver_one.h"
 
 /* Clients, and the ACLs that allow everything to only that client. NOBODY's ACL is open. */
 enum person { NOBODY, ANN, BOB, PEOPLE };

@@ -4,7 +4,7 @@
  * Method: three replicas (replica_rig.h). The test reports each server's supported level to the
  * others, as a hello would. */
 #include "core/base/errors.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "core/replica/internal.h"
 #include "tests/lib/replica/replica_one.h"
 

@@ -3,7 +3,7 @@
  *
  * Method: tests/lib/replica/replica_rig.h, with script costs that the test sets. */
 #include "core/base/errors.h"
-#include "core/machine/resolver/inside.h"
+#include "core/resolver/inside.h"
 #include "core/server/loop/flow.h"
 #include "core/tree/tx_meter.h"
 #include "tests/lib/replica/replica_one.h"

@@ -9,9 +9,9 @@
 #include "core/base/blob.h"
 #include "core/base/errors.h"
 #include "core/archive/directory.h"
-#include "core/server/replay.h"
+#include "core/offline/replay.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/machine/resolver_rig.h"
+#include "tests/lib/resolver_rig.h"
 #include "tests/lib/scratch.h"
 
 enum { FOUNDING = 9, SLOTS = 4, PER_SLOT = 3 };

@@ -1,6 +1,6 @@
 /* t_cold_cleanup.c -- work that follows a request, or that had to wait, takes several iterations on a
  * cold disk too. Method: tests/lib/machine/cold_rig.h. */
-#include "core/machine/resolver/deployment/deployments.h"
+#include "core/resolver/deployment/deployments.h"
 #include "core/tree/containers.h"
 #include "tests/lib/machine/cold_rig.h"
 

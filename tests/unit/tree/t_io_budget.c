@@ -5,8 +5,8 @@
  * whole budget, so work yields wherever it can. The result is compared with that of the same
  * work on a state in memory. */
 #include "core/base/errors.h"
-#include "core/machine/resolver/inside.h"
-#include "core/machine/resolver/inspect.h"
+#include "core/resolver/inside.h"
+#include "core/resolver/inspect.h"
 #include "core/machine/query.h"
 #include "core/rpc/rpc.h"
 #include "core/session/session.h"

@@ -1,7 +1,7 @@
 /* t_tx_chains.c -- no operation loads every node of a long chain of large nodes. */
 #include "core/base/errors.h"
 #include "core/base/level.h"
-#include "core/machine/resolver/txn/bookkeeping.h"
+#include "core/resolver/txn/bookkeeping.h"
 #include "core/tree/transient.h"
 #include "core/tree/tx_meter.h"
 #include "core/tree/walk.h"

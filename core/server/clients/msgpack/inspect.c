@@ -4,7 +4,7 @@
 
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "core/machine/resolver/inspect.h"
+#include "core/resolver/inspect.h"
 #include "core/rpc/rpc.h"
 #include "core/server/clients/job_builders.h"
 #include "core/server/clients/conn.h"

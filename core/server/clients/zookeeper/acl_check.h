@@ -1,7 +1,7 @@
 /* acl_check.h -- a ZooKeeper client's identities, and what an ACL allows them.
  *
  * This server checks reads and watch events against its applied state. The leader checks writes
- * (core/machine/resolver/zookeeper_writes.h). Both use core/tree/acl.h. */
+ * (core/resolver/zookeeper_writes.h). Both use core/tree/acl.h. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_ACL_CHECK_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_ACL_CHECK_H
 

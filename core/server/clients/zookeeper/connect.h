@@ -8,7 +8,7 @@
  *
  * From format level 3 on, a session is resumed in two steps. A confirmed read checks the
  * password, and a write then fences the session's earlier connections
- * (core/machine/resolver/sessions/session_fence.h). The client gets its response after both. */
+ * (core/resolver/sessions/session_fence.h). The client gets its response after both. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_CONNECT_H
 #define CORE_SERVER_CLIENTS_ZOOKEEPER_CONNECT_H
 

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "core/base/check.h"
-#include "core/machine/resolver/reachable_members.h"
+#include "core/resolver/reachable_members.h"
 #include "core/server/clients/zookeeper/watches.h"
 
 enum { SYNCED_LAG_SLOTS_MAX = 10000 }; /* the threshold of the cluster's health report */

@@ -6,7 +6,7 @@
  * result. The server must decode such a result safely, and never sends it to the client.
  *
  * This server only validates the arguments. The leader checks the ACLs, with the identities that
- * the write carries (core/machine/resolver/zookeeper_writes.h). A leader of release 0.2.0 cannot
+ * the write carries (core/resolver/zookeeper_writes.h). A leader of release 0.2.0 cannot
  * do that, so it rejects every write while an ACL exists. The connection then closes, and the
  * client moves to another server. */
 #ifndef CORE_SERVER_CLIENTS_ZOOKEEPER_WRITES_H

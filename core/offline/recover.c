@@ -1,0 +1,452 @@
+#include "core/offline/recover.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "core/base/check.h"
+#include "core/base/errors.h"
+#include "core/base/os_file.h"
+#include "core/log/log.h"
+#include "core/machine/machine.h"
+#include "core/replica/refound.h"
+#include "core/server/setup/datadir.h"
+#include "core/server/setup/datadir_copy.h"
+#include "core/server/setup/lineage.h"
+#include "core/server/setup/markers.h"
+#include "core/server/loop/store.h"
+#include "core/server/net/clock.h"
+#include "core/offline/skip_ids.h"
+#include "core/session/session.h"
+
+enum { DIRTY_BYTES = 4 << 20, LOOK_US = 2000 };
+
+struct recovery {
+    const struct recover_ask *ask;
+    struct config config;
+    struct datadir dir;
+    struct state *state;
+    struct log *log;
+    struct log_recovered found; /* by the log */
+    struct machine machine;
+    struct roster roster; /* the old one, then the new one */
+    struct buf former;    /* the other members of the old roster: MARKER_UNCONFIRMED */
+    struct buf skipped;   /* the report of skip_ids() */
+    bool resumes;         /* an interrupted attempt has already written the new state */
+    uint64_t adopted;     /* slots that it had voted for only */
+    char *why;
+    size_t why_size;
+};
+
+static int refuse(struct recovery *r, int code, const char *text)
+{
+    snprintf(r->why, r->why_size, "%s", text);
+    return code;
+}
+
+/* --- what there is --- */
+
+static int open_dir(struct recovery *r, const char *data)
+{
+    char identity[CONFIG_PATH_MAX + 16];
+
+    if (strlen(data) >= CONFIG_PATH_MAX) {
+        return refuse(r, ERR_CONFIG, "the path of the data directory is too long");
+    }
+    strcpy(r->config.data, data);
+    snprintf(identity, sizeof identity, "%s/identity", data);
+    r->dir.lock = -1;
+    if (access(identity, F_OK) != 0) {
+        return refuse(r, ERR_CONFIG, "the given path is not a server's data directory: "
+                                     "it contains no `identity` file");
+    }
+    return datadir_open_any(&r->dir, &r->config, r->why);
+}
+
+static int open_state(struct recovery *r)
+{
+    const struct state_config config = { .dir = r->dir.state,
+                                         .cache_bytes = DIRTY_BYTES,
+                                         .dirty_bytes = DIRTY_BYTES,
+                                         .seed = identity_draw() };
+
+    int code = state_open(&config, &r->state, r->why, r->why_size);
+    if (code != 0) return code;
+    code = machine_init(&r->machine, state_applied(r->state));
+    if (code == 0) return 0;
+    return refuse(r, code, "this server's state database is damaged: run `tidelockd "
+                           "recover` on another server, or restore a backup");
+}
+
+static struct log_config log_config_of(struct recovery *r)
+{
+    return (struct log_config){ .dir = r->dir.log,
+                                .segment_bytes = 64u << 20,
+                                .cluster = config_cluster_hash(&r->config),
+                                .node = r->config.id,
+                                .slot_at_rest = machine_slot(&r->machine) };
+}
+
+static bool log_is_there(const struct recovery *r)
+{
+    return access(r->dir.log, F_OK) == 0;
+}
+
+/* The state's roster is then the one that identity_keep() was called for. */
+static bool has_new_state(struct recovery *r)
+{
+    const struct identity *i = &r->dir.identity;
+    struct roster roster;
+    char name[40];
+
+    if (!i->recovering || machine_roster(&r->machine, &roster) != 0) return false;
+    snprintf(name, sizeof name, "identity.before-%u", (unsigned) roster.number);
+    return roster.number > i->number && marker_exists(r->dir.path, name);
+}
+
+/* After an interrupted attempt, the state may have it all. The log is then gone, or is the new
+ * one, which does not match the identity yet. */
+static int open_log(struct recovery *r)
+{
+    const struct log_config config = log_config_of(r);
+
+    r->resumes = has_new_state(r);
+    if (r->resumes || !log_is_there(r)) return 0;
+    return log_open(&config, &r->log, &r->found, r->why, r->why_size);
+}
+
+/* --- all that it knows --- */
+
+static int read_slot(void *ctx, uint64_t slot, struct proposal *p)
+{
+    const struct recovery *r = ctx;
+
+    return log_read(r->log, slot, p);
+}
+
+static void applied(void *ctx, uint64_t slot)
+{
+    const struct recovery *r = ctx;
+
+    state_turn_blocking(r->state, slot);
+}
+
+static int apply_all(struct recovery *r)
+{
+    const struct refound_log log = { .ctx = r,
+                                     .read = read_slot,
+                                     .applied = applied,
+                                     .chosen = r->found.chosen,
+                                     .votes_count = r->found.votes_count,
+                                     .votes = r->found.votes };
+    int code = refound_apply(&r->machine, &log, &r->adopted);
+
+    if (code == 0) return 0;
+    return refuse(r, code, "this server's transaction log is unreadable or incomplete: run "
+                           "`tidelockd recover` on another server, or restore a backup");
+}
+
+static void drop_votes(struct recovery *r)
+{
+    for (uint32_t i = 0; i < r->found.votes_count; i++) {
+        blob_unref(r->found.votes[i].proposal.batch);
+    }
+    r->found.votes_count = 0;
+}
+
+/* --- the new cluster --- */
+
+/* The new cluster's only member. The log that there is must have been opened before. */
+static void become(const struct recover_ask *ask, struct config *c)
+{
+    const struct address self = address_given(&ask->peer) ? ask->peer : c->members[c->id - 1];
+
+    if (ask->id != 0) c->id = ask->id;
+    memset(c->members, 0, sizeof c->members);
+    c->members[c->id - 1] = self;
+    c->members_count = 1;
+}
+
+/* A server with an address that the old cluster did not use may be a test of a backup, which
+ * must work while that cluster runs. */
+static void list_former(struct recovery *r, const struct roster *old, const char *own)
+{
+    bool was_member = false;
+
+    for (uint32_t i = 0; i < old->count; i++) {
+        const struct member *m = &old->at[i];
+
+        if (m->peer[0] == '\0') continue;
+        if (strcmp(m->peer, own) == 0) was_member = true;
+        else buf_printf(&r->former, "%u=%s\n", (unsigned) m->id, m->peer);
+    }
+    if (!was_member) buf_clear(&r->former);
+}
+
+static int make_roster(struct recovery *r)
+{
+    struct member self = { .kind = MEMBER_VOTER, .incarnation = r->dir.identity.incarnation };
+    struct config next = r->config;
+    struct roster old;
+
+    if (machine_roster(&r->machine, &old) != 0 || old.number == 0) {
+        return refuse(
+            r, ERR_CONFIG,
+            "this server has no data to recover, because it never received any from a "
+            "leader: run `tidelockd recover` on another server, or restore a backup");
+    }
+    const struct member *known = roster_find(&old, r->config.id);
+    if (known != NULL) memcpy(self.client, known->client, sizeof self.client);
+    if (address_given(&r->ask->client)) address_format(&r->ask->client, self.client);
+    become(r->ask, &next);
+    self.id = next.id;
+    if (!config_was_alone(&next)) address_format(&next.members[next.id - 1], self.peer);
+    list_former(r, &old, self.peer);
+    r->roster = (struct roster){ .number = old.number + (r->resumes ? 0 : RECOVER_NUMBER_LEAP),
+                                 .count = 1 };
+    r->roster.at[0] = self;
+    return 0;
+}
+
+static uint64_t next_zxid(uint64_t zxid, bool is_short, int64_t time_ms)
+{
+    const int64_t passed_ms = time_ms - (is_short ? RECOVER_SHORT_EPOCH_MS : RECOVER_EPOCH_MS);
+    const uint64_t rate = is_short ? RECOVER_SHORT_ZXIDS : RECOVER_ZXIDS;
+    const uint64_t by_time = passed_ms > 0 ? (uint64_t)passed_ms * rate : 0;
+
+    return by_time > zxid ? by_time : zxid + RECOVER_LEAP;
+}
+
+/* Clients follow the later of two rebuilt clusters. machine_refound() adds one. */
+static void date_lineage(struct format_version *level, int64_t time_ms)
+{
+    const int64_t seconds = (time_ms - RECOVER_EPOCH_MS) / 1000;
+
+    if (seconds > level->recoveries && seconds < UINT32_MAX) level->recoveries = (uint32_t)seconds;
+}
+
+static void flush_state(struct state *state, uint64_t slot)
+{
+    for (state_flush(state, slot); !state_is_flushed(state); state_turn(state, slot)) usleep(LOOK_US);
+}
+
+/* Clients of that time must not go on where they were since. The leader that comes ends what they
+ * held, as it does for every session whose end has begun. The dropped results may not fit into
+ * memory. Flushing a part is safe, because an interrupted restore starts again from its backup. */
+static void end_sessions(struct machine *m, struct state *state)
+{
+    const struct tree_context c = { .zxid = m->zxid, .time_ms = m->time_ms, .clock_ms = m->clock_ms };
+    struct session s;
+    uint64_t id = 0;
+
+    m->applied->digesting = true;
+    while (session_next(&m->applied->view, &id)) {
+        if (!session_read(&m->applied->view, id, &s)) continue;
+        session_apply(m->applied, &c, &(struct op){ .kind = OP_SESSION_END, .owner = id });
+        if (m->applied->bytes >= DIRTY_BYTES) flush_state(state, machine_slot(m));
+        state_trim(state);
+    }
+    m->applied->digesting = false;
+}
+
+static int write_state(struct recovery *r)
+{
+    const uint64_t slot = machine_slot(&r->machine);
+    const int64_t time_ms = clock_ms(CLOCK_REALTIME);
+
+    date_lineage(&r->machine.level, time_ms);
+    if (r->ask->restores) end_sessions(&r->machine, r->state);
+    if (r->ask->skip_ids > 0) skip_ids(&r->machine, r->state, r->ask->skip_ids, &r->skipped);
+    machine_refound(&r->machine, &r->roster,
+                    next_zxid(r->machine.zxid, r->machine.level.created_at_0_3, time_ms));
+    flush_state(r->state, slot);
+    return 0;
+}
+
+static int put_log_away(struct recovery *r)
+{
+    char away[CONFIG_PATH_MAX + 40];
+
+    if (!log_is_there(r)) return 0;
+    snprintf(away, sizeof away, "%s.before-%u", r->dir.log, (unsigned)r->roster.number);
+    if (r->resumes && access(away, F_OK) == 0) { /* this is the new log, perhaps incomplete */
+        os_remove_tree(r->dir.log);
+        return 0;
+    }
+    if (rename(r->dir.log, away) == 0) return 0;
+    snprintf(r->why, r->why_size, "cannot rename the log directory %s: %s", r->dir.log,
+             strerror(errno));
+    return ERR_IO;
+}
+
+/* A new one, that begins with the promise and the place. Keyed by the new members. */
+static int write_log(struct recovery *r, uint64_t round)
+{
+    const struct log_config config = log_config_of(r);
+    const struct log_record record = { .kind = LOG_INSTALLED,
+                                       .promised = { round, r->config.id },
+                                       .chosen = machine_slot(&r->machine) };
+    struct log_recovered fresh;
+
+    int code = log_open(&config, &r->log, &fresh, r->why, r->why_size);
+    if (code != 0) return code;
+    log_append(r->log, &record);
+    log_submit(r->log);
+    log_close(r->log);
+    r->log = NULL;
+    return 0;
+}
+
+/* After a second recovery in a row, the roster no longer has the former members. */
+static int write_markers(struct recovery *r)
+{
+    const char *path = r->dir.path;
+    int code = 0;
+
+    if (r->former.len == 0) {
+        (void) marker_read(path, MARKER_FORMER, &r->former);
+        r->former.len--; /* the NUL */
+    }
+    if (r->former.len > 0 || !r->dir.identity.unconfirmed)
+        code = marker_write(path, MARKER_UNCONFIRMED, buf_bytes(&r->former), r->why);
+    if (code == 0 && !r->ask->restores)
+        code = marker_write(path, MARKER_MAJORITY_LOST, BYTES_LIT(""), r->why);
+    if (code == 0) code = marker_remove(path, MARKER_OLD_COPY, r->why);
+    return code == 0 ? marker_remove(path, MARKER_OBSOLETE, r->why) : code;
+}
+
+static int finish_markers(struct recovery *r)
+{
+    int code = r->ask->forces ? marker_confirm(r->dir.path, r->why) : 0;
+
+    return code == 0 ? marker_remove(r->dir.path, MARKER_FILLING, r->why) : code;
+}
+
+static int write_identity(struct recovery *r)
+{
+    const struct format_version *level = &r->machine.level;
+    const uint64_t founding =
+        lineage_successor(level->founding, level->recoveries, r->config.id, identity_draw());
+
+    return identity_refound(&r->dir.identity, r->roster.number,
+                            level->founding != 0 ? founding : identity_draw(), r->why);
+}
+
+/* The identity comes last: with it the directory may be started. */
+static int begin_anew(struct recovery *r)
+{
+    uint64_t round = r->found.promised.round;
+
+    if (round < r->machine.run.reign.round) round = r->machine.run.reign.round;
+    int code = 0;
+
+    if (!r->dir.identity.recovering) {
+        code = identity_keep(&r->dir.identity, r->roster.number, r->why);
+    }
+    if (code == 0) code = identity_recovering(&r->dir.identity, r->why);
+    if (code == 0) code = write_markers(r);
+    if (code == 0) code = write_state(r);
+    if (code == 0) code = put_log_away(r);
+    become(r->ask, &r->config);
+    if (code == 0) code = write_log(r, round + RECOVER_LEAP);
+    if (code == 0) code = write_identity(r);
+    return code == 0 ? finish_markers(r) : code;
+}
+
+/* --- the whole --- */
+
+static int expect(struct recovery *r)
+{
+    const struct identity *i = &r->dir.identity;
+
+    if (!i->joined) {
+        return refuse(r, ERR_CONFIG,
+                      "this server has not joined its cluster, so it has no data to "
+                      "recover: run `tidelockd recover` on another server");
+    }
+    if (i->removed) {
+        return refuse(r, ERR_NO_MEMBER, "this server was removed from its cluster, so it "
+                                        "cannot be used for recovery: run `tidelockd "
+                                        "recover` on another server");
+    }
+    return 0;
+}
+
+static int load(struct recovery *r)
+{
+    int code = expect(r);
+
+    if (code == 0) code = open_state(r);
+    if (code == 0) code = open_log(r);
+    if (code == 0) code = apply_all(r);
+    drop_votes(r);
+    if (r->log != NULL) log_close(r->log);
+    r->log = NULL;
+    return code == 0 ? make_roster(r) : code;
+}
+
+static void tell(const struct recovery *r, struct buf *say)
+{
+    const time_t newest = (time_t) (r->machine.time_ms / 1000);
+    char text[1200], stamp[32] = "";
+    struct tm utc;
+
+    buf_put_bytes_raw(say, buf_bytes(&r->skipped));
+    if (r->ask->restores) return; /* restore.c has more to say */
+    strftime(stamp, sizeof stamp, "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&newest, &utc));
+    snprintf(text, sizeof text,
+             "server %u is now the only member of a new cluster; its newest change is "
+             "from %s\n"
+             "warning: writes that this server had not received are lost, even if they "
+             "were acknowledged. Recently deleted users and access keys may be valid "
+             "again: check `tidelock user list`\n"
+             "%s"
+             "start this server. Then, on each other server, remove the settings `id`, "
+             "`members` and `bootstrap` (or `found-or-join`), set `join` to this server's "
+             "client address, run `tidelockd set-aside`, and start that "
+             "server\n" RECOVER_ONE_MACHINE,
+             (unsigned) r->config.id, stamp,
+             r->adopted > 0 ? "writes that were still in progress on this server were "
+                              "applied, although their clients may never have received a "
+                              "response\n"
+                            : "");
+    buf_put_bytes_raw(say, bytes_str(text));
+    if (r->ask->skip_ids == 0) buf_printf(say, SKIP_IDS_WARNING, stamp, "");
+}
+
+static int fill(const struct recover_ask *ask, char *why)
+{
+    struct stat s;
+
+    if (ask->from != NULL) return datadir_copy(ask->from, ask->data, why);
+    if (!ask->restores && datadir_expect_filled(ask->data, why) != 0) return ERR_DAMAGED;
+    return stat(ask->data, &s) == 0 ? datadir_copy_expect_whole(ask->data, why) : 0;
+}
+
+int recover_run(const struct recover_ask *ask, struct buf *say, char *why, size_t why_size)
+{
+    struct recovery *r = mem_zalloc(sizeof *r);
+
+    CHECK(why_size >= CONFIG_WHY_MAX);
+    r->why = why;
+    r->why_size = why_size;
+    r->ask = ask;
+    int code = fill(ask, why);
+    if (code == 0) code = open_dir(r, ask->data);
+    if (code == 0) {
+        code = load(r);
+        if (code == 0) code = begin_anew(r);
+        if (code == 0) tell(r, say);
+        machine_fini(&r->machine);
+        if (r->state != NULL) state_close(r->state);
+        if (code == 0) code = datadir_copy_owner(ask->data, why);
+        datadir_close(&r->dir);
+    }
+    buf_fini(&r->former);
+    buf_fini(&r->skipped);
+    free(r);
+    return code;
+}

@@ -1,0 +1,49 @@
+#include "core/offline/skip_ids.h"
+
+#include <inttypes.h>
+
+#include "core/tree/id_sequence.h"
+#include "core/tree/path.h"
+
+/* Returns false if the node is not a sequence. */
+static bool skip_at(struct machine *m, struct bytes path, uint64_t count)
+{
+    const struct tree_context context = { .zxid = m->zxid,
+                                          .time_ms = m->time_ms,
+                                          .clock_ms = m->clock_ms,
+                                          .tally = &m->tally,
+                                          .level = m->level.number };
+    struct buf data = { 0 };
+    struct node n;
+    uint64_t last;
+
+    if (path_is_reserved(path) || !node_find(&m->applied->view, path, &n) ||
+        !id_sequence_last(n.data, &last))
+        return false;
+    buf_printf(&data, ID_SEQUENCE_PREFIX "%" PRIu64,
+               last + count < INT64_MAX ? last + count : INT64_MAX);
+    m->applied->digesting = true;
+    tree_apply(m->applied, &context,
+               &(struct op){ .kind = OP_SET, .path = path, .data = buf_bytes(&data) });
+    m->applied->digesting = false;
+    buf_fini(&data);
+    return true;
+}
+
+void skip_ids(struct machine *m, struct state *state, uint64_t count, struct buf *say)
+{
+    struct buf key = { 0 }, path = { 0 };
+    uint64_t sequences = 0;
+
+    while (kv_next(&m->applied->view, BYTES_LIT("n"), &key)) {
+        node_key_path(&path, buf_bytes(&key));
+        sequences += skip_at(m, buf_bytes(&path), count);
+        state_trim(state);
+    }
+    buf_printf(say,
+               "each ID sequence skips %" PRIu64 " numbers (sequences: %" PRIu64
+               "). One that was first used in a lost write begins at 1 again\n",
+               count, sequences);
+    buf_fini(&key);
+    buf_fini(&path);
+}

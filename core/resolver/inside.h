@@ -1,0 +1,70 @@
+/* inside.h -- what the files of this directory share: the dispatch of requests, and the kinds of
+ * request that belong to no subject. Only they and tests include it. README.md lists the subjects. */
+#ifndef CORE_RESOLVER_INSIDE_H
+#define CORE_RESOLVER_INSIDE_H
+
+#include "core/resolver/acl_upgrade.h"
+#include "core/resolver/deployment/deployments.h"
+#include "core/resolver/zookeeper_writes.h"
+
+enum { ROUND_RUNS_MAX = 1000 }; /* put-off work done after one submit or tick */
+
+static inline void set_time(struct resolver *r, struct resolver_time time)
+{
+    r->now_ms = time.now_ms;
+    r->wall_ms = time.wall_ms;
+}
+
+/* resolver.c */
+void run_put_off(struct resolver *r);
+uint64_t who_asks(const struct resolver *r, const struct request *q);
+
+/* writes.c */
+void write_resolve(struct resolver *r, const struct asker *a, const struct request *q);
+/* Every want is a guard that passes; else refuses and is false. */
+bool guards_pass(struct resolver *r, const struct asker *a, const struct request *q);
+
+/* auth_reserved.c: 0, or ERR_RESERVED with r->out's message. */
+int reserved_write_check(struct resolver *r, const struct want *w);
+
+/* auth_rules.c */
+/* What the wants of one request have done to users so far. It begins as zero. */
+struct rules_request {
+    uint64_t lookup_work; /* spent on the names of functions, in the units of tx->work */
+    bool deletes;         /* rules_deleted_check() is due */
+};
+/* The rules of a user are stored only when they can be read, whoever writes them: 0, or a code
+ * with r->out's message. */
+int rules_stored_check(struct resolver *r, const struct want *w, struct rules_request *request);
+/* After all wants: 0, or ERR_IN_USE with r->out's message if a remaining user inherits from
+ * one that the request has deleted. `*index` is then the want that deleted it. */
+int rules_deleted_check(struct resolver *r, const struct request *q, uint32_t *index);
+/* Whether another user has the rule `like USER`. If so, it appends an explanation to `why`.
+ * Both functions may instead give way (r->io_budget), and then find nothing. */
+bool rules_have_heir(struct resolver *r, struct bytes user, struct buf *why);
+/* Before the want is resolved: what it replaces. */
+int rules_keep(struct resolver *r, const struct want *w);
+
+/* expiring.c */
+void nodes_expire_due(struct resolver *r);
+void nodes_resume(struct resolver *r);   /* after a recall */
+
+/* expiring_ahead.c */
+void nodes_bypass_with_triggers(struct resolver *r);
+void nodes_overtake(struct resolver *r); /* expires only nodes that fire no triggers */
+/* While expiries are late, a node that a call waits for expires as the work of that call's user. So
+ * another user's expiries delay the hand-over of a lock only while the flush is far behind. */
+void nodes_expire_awaited(struct resolver *r);
+
+/* upgrade.c */
+void level_resolve(struct resolver *r, const struct asker *a, const struct request *q);
+
+/* auth_users.c */
+void user_resolve(struct resolver *r, const struct asker *a, const struct request *q);
+/* A key whose answer was lost, perhaps, asked for again. False: this is something else. */
+bool user_repeat(struct resolver *r, const struct asker *a, const struct request *q);
+
+/* shares_check.c: U1 of session_counts.h and U2 of account.h */
+void shares_check(struct resolver *r);
+
+#endif

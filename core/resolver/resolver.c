@@ -1,0 +1,593 @@
+#include "core/resolver/resolver.h"
+
+#include <stdlib.h>
+
+#include "core/access/user_pace.h"
+#include "core/base/check.h"
+#include "core/base/errors.h"
+#include "core/resolver/calls/account.h"
+#include "core/resolver/deployment/dependents.h"
+#include "core/resolver/deployment/recipe_migrations.h"
+#include "core/resolver/expiring.h"
+#include "core/resolver/inside.h"
+#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/full_growth.h"
+#include "core/resolver/txn/pacing.h"
+#include "core/session/session.h"
+#include "core/tree/tx_meter.h"
+
+static int request_resolve(struct resolver *r, const struct asker *a, const struct request *q,
+                           struct bytes request);
+
+static void on_committed(struct resolver *r, const struct txn *t)
+{
+    recalls_committed(r, t->ops);
+    bindings_follow(r, t->ops);
+    leads_follow(r, t->ops);
+    dependents_follow(r, t->ops);
+    watches_wake(r, t->ops);
+    if (t->session != 0 && t->seq != 0) held_ripen(r, t->session);
+}
+
+static void on_recalled(struct resolver *r)
+{
+    helds_resume(r, &r->calls->ripe_recalling);
+    nodes_resume(r);
+    cleanups_add(r, &r->calls->cleanups_recalling);
+    endings_resume(r);
+    timers_resume(r);
+    buf_clear(&r->deployments->recalling);
+}
+
+static uint32_t waiting_calls(const struct resolver *r, uint64_t session)
+{
+    const struct lane *lane = lane_find(r, session);
+
+    return lane == NULL ? 0 : lane->calls_count;
+}
+
+static const struct resolver_hooks hooks = { .committed = on_committed,
+                                             .recalled = on_recalled,
+                                             .resolve = request_resolve,
+                                             .guards_pass = guards_pass,
+                                             .waiting_calls = waiting_calls };
+
+static void subjects_new(struct resolver *r)
+{
+    r->hooks = &hooks;
+    r->mirrors = mem_zalloc(sizeof *r->mirrors);
+    r->triggers = triggers_new();
+    r->calls = calls_new();
+    r->sessions = sessions_new();
+    r->deployments = mem_zalloc(sizeof *r->deployments);
+    r->deployments->totals_max = RECIPE_TOTALS_MAX;
+    r->acl_upgrade = mem_zalloc(sizeof *r->acl_upgrade);
+    r->zookeeper = mem_zalloc(sizeof *r->zookeeper);
+}
+
+static void subjects_free(struct resolver *r)
+{
+    free(r->mirrors);
+    triggers_free(r->triggers);
+    calls_free(r->calls);
+    sessions_free(r->sessions);
+    free(r->deployments);
+    free(r->acl_upgrade);
+    buf_fini(&r->zookeeper->starts);
+    free(r->zookeeper);
+}
+
+static bool is_late(const void *context)
+{
+    const struct resolver *r = context;
+
+    return quarantine_is_past(r->quarantine, DEADLINE_OF_RUNS);
+}
+
+struct resolver *resolver_new(const struct resolver_config *config, struct machine *m)
+{
+    struct resolver *r = mem_zalloc(sizeof *r);
+
+    r->scripts = config->scripts;
+    r->seed = config->seed;
+    r->limits = config->limits;
+    r->container_delay_ms = config->container_delay_ms;
+    r->unflushed_bytes_max = config->unflushed_bytes_max == 0 ? SIZE_MAX : config->unflushed_bytes_max;
+    r->machine = m;
+    r->quarantine = config->quarantine;
+    kv_overlay_init(&r->pending, &m->applied->view, m->applied->view.seed);
+    tx_init(&r->tx, &r->pending.view, m->applied->view.seed);
+    legacy_acls_init(&r->legacy_acls, m->applied->view.seed);
+    r->tx.legacy_acls = &r->legacy_acls;
+    r->tx.legacy_view = &r->pending.view;
+    permissions_init(&r->permissions, &r->pending.view, config->access);
+    r->permissions.denials = config->denials;
+    r->shares = config->shares;
+    r->tx.permissions = &r->permissions;
+    r->tx.is_late = is_late;
+    r->tx.late_context = r;
+    user_ledger_init(&r->usage, sizeof(struct user_usage));
+    user_ledger_init(&r->foreign_usage, sizeof(struct user_usage));
+    subtree_prefetches_init(&r->prefetches, &r->pending.view);
+    subjects_new(r);
+    return r;
+}
+
+void resolver_full(struct resolver *r, bool full)
+{
+    if (r->full && !full) full_growth_forget(r);
+    r->full = full;
+}
+
+void resolver_set_access(struct resolver *r, enum access_mode access)
+{
+    r->permissions.mode = access;
+}
+
+void resolver_free(struct resolver *r)
+{
+    if (r == NULL) return;
+    r->shares = NULL; /* their owner may have been freed first */
+    resolver_stop(r);
+    tx_fini(&r->tx);
+    permissions_fini(&r->permissions);
+    kv_overlay_fini(&r->pending);
+    subjects_free(r);
+    buf_fini(&r->txns);
+    buf_fini(&r->out.value);
+    buf_fini(&r->out.message);
+    buf_fini(&r->out.paths);
+    buf_fini(&r->spare.value);
+    buf_fini(&r->spare.message);
+    buf_fini(&r->spare.paths);
+    buf_fini(&r->result);
+    buf_fini(&r->parts);
+    buf_fini(&r->created);
+    buf_fini(&r->message);
+    buf_fini(&r->kept);
+    buf_fini(&r->kept_source);
+    buf_fini(&r->expiry_skipped);
+    searches_forget(r);
+    buf_fini(&r->expiry_hastened);
+    free(r);
+}
+
+/* A turn without fuel takes no request and starts no work, and is followed by another at once. */
+static void load_triggers(struct resolver *r)
+{
+    if (!bindings_load_some(r)) r->fuel = TURN_FUEL_MAX;
+}
+
+void resolver_start(struct resolver *r, uint64_t now_ms)
+{
+    CHECK(!r->started);
+    r->started = true;
+    /* K5 holds only while this server leads: a follower's changes do not pass through it. */
+    kv_overlay_remember(&r->pending);
+    r->pending.indexes_quotas = true;
+    r->now_ms = now_ms;
+    r->zxid = r->zxid_inherited = r->machine->zxid;
+    r->time_ms = r->machine->time_ms;
+    r->clock_ms = service_clock_ms(&r->machine->clock, r->machine->clock_ms);
+    r->clock_told_ms = r->machine->clock_ms;
+    r->clock_from_ms = now_ms;
+    r->clock_base_ms = r->clock_ms;
+    r->level = r->machine->level;
+    r->level_open = r->level.number;
+    r->tally = r->machine->tally;
+    r->tally.expires_first = 0;
+    renewals_start(r);
+    bindings_load_begin(r);
+    load_triggers(r);
+    recalls_start(r);
+}
+
+void resolver_stop(struct resolver *r)
+{
+    lanes_clear(r);
+    leases_clear(r);
+    cleanups_clear(r);
+    recalls_stop(r);
+    searches_forget(r);
+    buf_clear(&r->expiry_hastened);
+    buf_clear(&r->expiry_skipped);
+    r->expiry_retry_ms = r->background.count = 0;
+    CHECK(r->calls->count == 0 && r->calls->helds_count == 0 && r->calls->kept_bytes == 0); /* V4 */
+    CHECK(r->calls->watch_paths.count == 0 && r->calls->deadlines.count == 0);
+    CHECK(r->calls->orphans_count == 0);
+    subtree_prefetches_clear(&r->prefetches);
+    permissions_forget(&r->permissions);
+    legacy_acls_clear(&r->legacy_acls);
+    acl_upgrade_clear(r->acl_upgrade);
+    tx_reset(&r->tx);
+    bindings_clear(r);
+    deployments_clear(r);
+    r->payer = NULL;
+    full_growth_forget(r);
+    user_ledger_clear(&r->usage);
+    user_ledger_clear(&r->foreign_usage);
+    kv_overlay_clear(&r->pending);
+    kv_overlay_stop_remembering(&r->pending);
+    buf_clear(&r->txns);
+    r->txns_count = r->answers_count = 0;
+    r->origins = 0;
+    r->unapplied = r->unapplied_own = (struct backlog){ 0 };
+    r->heir_search = (struct heir_search){ 0 };
+    r->batch_cost = r->slow_zxid = 0;
+    r->fuel = r->work = r->calls_visited = r->cpu_ms = 0;
+    r->has_plain_backlog = r->has_timers_backlog = false;
+    r->calls->requests_go_first = r->calls->has_skipped_round = false;
+    r->started = r->gave_way = r->due_put_off = false;
+}
+
+void resolver_check(struct resolver *r)
+{
+    if (!r->started) kv_overlay_check(&r->pending);
+}
+
+bool resolver_started(const struct resolver *r)
+{
+    return r->started;
+}
+
+void resolver_turn(struct resolver *r)
+{
+    r->turn++;
+    r->had_long_turn |= r->cpu_ms >= PACE_VERY_LONG_MS;
+    r->fuel = r->work = r->calls_visited = r->cpu_ms = 0;
+    r->calls->requests_fuel = r->slow_triggers.cpu_ms = 0;
+    load_triggers(r);
+    recalls_note_turn(r);
+    list_splice(&r->calls->ripe, &r->calls->ripe_paused);
+    list_splice(&r->calls->user_cleanups, &r->calls->cleanups_paused);
+    list_splice(&r->calls->paused, &r->calls->ready); /* the paused calls were woken first */
+    list_splice(&r->calls->ready, &r->calls->paused);
+}
+
+static void resolve_write(struct resolver *r, const struct asker *a, const struct request *q)
+{
+    struct guarded_work work = request_work(a, q, "write");
+
+    if (!quarantine_enter(r->quarantine, &work)) {
+        txn_refuse(r, a, ERR_QUARANTINED, BYTES_LIT(QUARANTINE_WHY), -1);
+        return;
+    }
+    write_resolve(r, a, q);
+    quarantine_leave(r->quarantine, &work);
+}
+
+/* A request in turn, or without a turn. */
+static int resolve_new(struct resolver *r, const struct asker *a, const struct request *q,
+                       struct bytes request)
+{
+    struct session s;
+
+    switch (q->kind) {
+    case REQUEST_WRITE:
+        if (request_is_rejected(q)) {
+            txn_skip_rejected(r, a, ERR_BAD_PATH, (struct bytes){ 0 });
+        } else {
+            resolve_write(r, a, q);
+        }
+        return 0;
+    case REQUEST_CALL:
+        return call_start(r, a, q, request);
+    case REQUEST_CANCEL:
+        if (session_read(&r->pending.view, a->session, &s))
+            call_cancel(r, a, q->target_seq);
+        else
+            txn_refuse_unstored(r, a, ERR_SESSION_EXPIRED, (struct bytes){ 0 });
+        return 0;
+    case REQUEST_SESSION_OPEN:
+        lease_open(r, a, q);
+        return 0;
+    case REQUEST_SESSION_CLOSE:
+        lease_close(r, a);
+        return 0;
+    case REQUEST_MEMBER:
+        return ERR_BAD_MESSAGE; /* resolver_change() has those */
+    case REQUEST_LEVEL:
+        level_resolve(r, a, q);
+        return 0;
+    case REQUEST_USER:
+        user_resolve(r, a, q);
+        return 0;
+    case REQUEST_ACK:
+        ack_resolve(r, a, q);
+        return 0;
+    }
+    CHECK(false);
+    return 0;
+}
+
+/* A call that waited under another leader: it runs from its start, on the version of the
+ * recipe that it began with. If this leader stored the marker, it has rejected the request that had
+ * this seq, and nothing waits. */
+static int resolve_again(struct resolver *r, const struct asker *a, const struct request *q,
+                         struct bytes request)
+{
+    struct asker again = *a;
+
+    again.began = session_began(&r->pending.view, a->session, a->seq);
+    if (again.began > r->zxid_inherited) again.began = 0;
+    return resolve_new(r, &again, q, request);
+}
+
+static_assert(SESSION_RESULTS_MAX == 16384 && SESSION_CALLS_MAX == 4096, "messages say so");
+static const char full[] = "this session has reached the limit of 16384 unacknowledged "
+                           "results. The client library must acknowledge each result "
+                           "(with `ack` or `session.ack`): upgrade the library. As a "
+                           "workaround, make long-waiting calls in a separate session";
+
+static int resolve_waiting(struct resolver *r, const struct asker *a, const struct request *q,
+                           struct bytes request)
+{
+    if (!call_attach(r, a, q, request.len)) return resolve_again(r, a, q, request);
+    if (request_is_abandoned(q)) call_abandon(r, a);
+    return 0;
+}
+
+static int request_resolve(struct resolver *r, const struct asker *asker, const struct request *q,
+                           struct bytes request)
+{
+    struct kv_view *view = &r->pending.view;
+    struct asker lowered = *asker, *a = &lowered;
+    struct session s;
+
+    if (a->session != 0) renewal_by_request(r, a->session);
+    if (a->seq == 0) return resolve_new(r, a, q, request);
+
+    switch (session_read(view, a->session, &s) ? session_judge_live(view, &s, a->seq, a->ack)
+                                               : SESSION_OVER) {
+    case SESSION_NEW:
+        return results_give_way(r, &s, a) ? 0 : resolve_new(r, a, q, request);
+    case SESSION_REPEATED:
+        if (results_give_way(r, &s, a)) return 0;
+        if (!user_repeat(r, a, q)) txn_repeat(r, a);
+        return 0;
+    case SESSION_WAITING:
+        return results_give_way(r, &s, a) ? 0 : resolve_waiting(r, a, q, request);
+    case SESSION_GAP:
+        return held_add(r, a, request);
+    case SESSION_ACKNOWLEDGED:
+        txn_refuse_unstored(r, a, ERR_SEQ_ACKNOWLEDGED, (struct bytes){ 0 });
+        return 0;
+    case SESSION_OVER:
+        txn_refuse_unstored(r, a, ERR_SESSION_EXPIRED, (struct bytes){ 0 });
+        return 0;
+    case SESSION_FULL:
+        txn_refuse_unstored(r, a, ERR_BUSY, BYTES_LIT(full));
+        return 0;
+    }
+    CHECK(false);
+    return 0;
+}
+
+/* Serves the first queue that has work, starting at `first`. Returns that queue, or -1. */
+static int run_one_put_off(struct resolver *r, int first)
+{
+    static void (*const run[])(struct resolver *) = { held_run_first, call_run_first,
+                                                      lanes_answer_first,
+                                                      cleanups_run_first_of_users,
+                                                      watches_wake_more };
+    const struct list *queues[] = { &r->calls->ripe, &r->calls->ready, &r->calls->unanswered,
+                                    &r->calls->user_cleanups, &r->calls->waking };
+    enum { QUEUES = sizeof run / sizeof *run };
+
+    for (int i = first; i < first + QUEUES; i++) {
+        if (list_empty(queues[i % QUEUES])) continue;
+        const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
+
+        run[i % QUEUES](r);
+        r->cpu_ms += quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
+        return i % QUEUES;
+    }
+    return -1;
+}
+
+static bool has_put_off(const struct calls *c)
+{
+    return !list_empty(&c->ripe) || !list_empty(&c->ready) || !list_empty(&c->unanswered) ||
+           !list_empty(&c->user_cleanups) || !list_empty(&c->waking);
+}
+
+/* Held requests go first: they are older than what they may wake. Each item can make more of
+ * both, so the round is bounded. The queue that ends a round goes last in the next one. */
+void run_put_off(struct resolver *r)
+{
+    struct calls *c = r->calls;
+    const int first = c->first_queue;
+
+    if (!has_put_off(c)) return;
+    for (int i = 0; i < ROUND_RUNS_MAX && resolver_room(r); i++) {
+        c->first_queue = run_one_put_off(r, first) + 1;
+        if (c->first_queue == 0) return;
+    }
+}
+
+/* Calls that wake each other can take the rest of every turn, which would leave room for one request
+ * in each. So if they have taken most of a turn, the next one belongs to the requests. */
+static void run_put_off_after_request(struct resolver *r)
+{
+    if (!has_put_off(r->calls) || !resolver_room(r)) return;
+    run_put_off(r);
+    r->calls->requests_go_first = !resolver_room(r) && r->calls->requests_fuel < TURN_FUEL_MAX / 4;
+}
+
+void resolver_end_requests(struct resolver *r)
+{
+    struct calls *c = r->calls;
+
+    if (c->has_skipped_round) {
+        c->requests_go_first = c->has_skipped_round = false;
+        run_put_off_after_request(r);
+    } else if (c->requests_go_first && resolver_room(r) && !has_put_off(c)) {
+        c->requests_go_first = false;
+    }
+}
+
+/* At the first level no name travels: there a closed server lets nobody but root ask. Later,
+ * another server may want no names, which makes no one an administrator here. */
+uint64_t who_asks(const struct resolver *r, const struct request *q)
+{
+    if (q->by != PRINCIPAL_UNCHECKED || r->permissions.mode != ACCESS_CLOSED) return q->by;
+    return r->level_open == LEVEL_FIRST ? PRINCIPAL_ADMIN : PRINCIPAL_ANYBODY;
+}
+
+static int submit(struct resolver *r, const struct resolver_request *request,
+                  struct resolver_time time, bool patient)
+{
+    struct asker a = { .origin = request->origin, .tag = request->tag };
+    struct request q;
+    int code = request_decode(request->request, &q);
+
+    CHECK(r->started);
+    CHECK(resolver_room(r));
+    CHECK(request->origin >= 1 && request->origin <= NODES_MAX);
+    if (code != 0) return code;
+    set_time(r, time);
+    a.session = q.session;
+    a.seq = q.seq;
+    a.ack = q.ack;
+    a.by = who_asks(r, &q);
+    const uint32_t asked_cpu_ms = quarantine_cpu_ms(r->quarantine);
+    const uint64_t waited_us = kv_waited_us(&r->pending.view);
+    const struct paced_work work = pacing_of_request(r, &a, &q, patient); /* may compile rules */
+
+    r->fuel += (kv_waited_us(&r->pending.view) - waited_us) * FUEL_OF_A_US;
+    r->cpu_ms += quarantine_cpu_ms(r->quarantine) - asked_cpu_ms;
+    recalls_note_busy(r);
+    if (patient && work.awaits_other_team) return ERR_PENDING; /* cleanups.c wakes it */
+    if (patient && pacing_pauses(r, &work)) return ERR_RESTING;
+    if (patient) try_begin(r, request->tries);
+    const uint32_t began_cpu_ms = quarantine_cpu_ms(r->quarantine);
+    const uint64_t fuel = resolver_fuel(r);
+
+    code = request_resolve(r, &a, &q, request->request);
+    r->cpu_ms += quarantine_cpu_ms(r->quarantine) - began_cpu_ms;
+    const bool awaits_recall = r->awaits_recall;
+
+    if (patient && try_end(r)) code = ERR_PENDING;
+    recalls_after_turn(r, (struct writer_id){ .origin = a.origin, .number = a.tag },
+                       code == ERR_PENDING, awaits_recall);
+    pacing_charge(r, &work, request->request.len);
+    r->calls->requests_fuel += resolver_fuel(r) - fuel;
+    if (patient && r->calls->requests_go_first) r->calls->has_skipped_round = true;
+    else run_put_off_after_request(r);
+    return code;
+}
+
+int resolver_submit(struct resolver *r, const struct resolver_request *request,
+                    struct resolver_time time)
+{
+    return submit(r, request, time, false);
+}
+
+int resolver_try(struct resolver *r, const struct resolver_request *request,
+                 struct resolver_time time)
+{
+    return submit(r, request, time, true);
+}
+
+bool resolver_awaits_apply(const struct resolver *r)
+{
+    return backlog_size(&r->unapplied) >= UNAPPLIED_COST_MAX;
+}
+
+bool resolver_apply_is_slow(const struct resolver *r)
+{
+    return r->slow_zxid > r->machine->zxid;
+}
+
+bool resolver_prefetch_subtree(struct resolver *r)
+{
+    r->prefetches.now_ms = r->now_ms;
+    const bool again = subtree_prefetches_step(&r->prefetches, STEP_NODES_MAX) || r->gave_way;
+
+    r->gave_way = false;
+    if (!resolver_awaits_apply(r)) cleanups_run(r); /* before their clients' later requests */
+    if (again) helds_resume(r, &r->calls->ripe_resting);
+    while (again && !list_empty(&r->calls->resting)) {
+        struct parked_call *c = LIST_FIRST(&r->calls->resting, struct parked_call, by_ready);
+
+        list_remove(&c->by_ready);
+        ready_push(r, c);
+    }
+    return again;
+}
+
+bool resolver_prefetch_subtrees(const struct resolver *r)
+{
+    return r->prefetches.open > 0 || r->gave_way;
+}
+
+void resolver_refuse(struct resolver *r, const struct resolver_request *request,
+                     struct resolver_time time, int code)
+{
+    const struct asker a = { .origin = request->origin, .tag = request->tag };
+
+    CHECK(r->started);
+    set_time(r, time);
+    txn_refuse(r, &a, code, (struct bytes){ 0 }, -1);
+}
+
+bool resolver_has_batch(const struct resolver *r)
+{
+    return r->txns_count > 0;
+}
+
+uint32_t resolver_answers(const struct resolver *r)
+{
+    return r->answers_count;
+}
+
+void resolver_stalled(struct resolver *r, uint64_t lost_ms)
+{
+    expiry_stalled(r->sessions->expiry, lost_ms);
+    r->clock_from_ms += lost_ms;
+}
+
+static void put_header(struct resolver *r, struct buf *out, uint64_t zxid_first)
+{
+    const struct batch b = { .level = r->level_open,
+                             .zxid_first = zxid_first,
+                             .time_ms = r->time_ms,
+                             .clock_ms = r->clock_ms,
+                             .digest_slot = machine_slot(r->machine),
+                             .digest = r->machine->applied->digest };
+
+    r->clock_told_ms = r->clock_ms;
+    buf_clear(out);
+    batch_begin(out, &b);
+    buf_put_uint(out, r->txns_count);
+}
+
+bool resolver_take(struct resolver *r, struct buf *out, uint32_t *origins)
+{
+    if (r->txns_count == 0) return false;
+    put_header(r, out, r->zxid_first);
+    buf_put_bytes_raw(out, buf_bytes(&r->txns));
+    *origins = r->origins;
+    buf_clear(&r->txns);
+    r->txns_count = r->answers_count = 0;
+    r->origins = 0;
+    r->batch_cost = 0;
+    r->level_open = r->level.number;
+    return true;
+}
+
+void resolver_take_opening(struct resolver *r, struct resolver_time time, struct buf *out)
+{
+    CHECK(r->started);
+    CHECK(r->txns_count == 0);
+    set_time(r, time);
+    batch_times_set(r);
+    put_header(r, out, r->zxid + 1);
+}
+
+void resolver_applied(struct resolver *r, uint64_t zxid)
+{
+    kv_overlay_forget(&r->pending, zxid);
+    backlog_finish(&r->unapplied, zxid);
+    backlog_finish(&r->unapplied_own, zxid);
+}

@@ -1,0 +1,307 @@
+#include "core/base/check.h"
+#include "core/base/errors.h"
+#include "core/resolver/rejected_request.h"
+#include "core/resolver/txn/full_growth.h"
+#include "core/resolver/txn/pacing.h"
+#include "core/resolver/txn/state.h"
+#include "core/session/session.h"
+#include "core/tree/tx_meter.h"
+
+/* See machine.h. A clock that stood still, as for a stall, is not set back. */
+static uint64_t clock_now_ms(const struct resolver *r)
+{
+    if (r->now_ms <= r->clock_from_ms) return r->clock_ms;
+    const uint64_t clock_ms = r->clock_base_ms + (r->now_ms - r->clock_from_ms);
+
+    return clock_ms > r->clock_ms ? clock_ms : r->clock_ms;
+}
+
+void batch_times_set(struct resolver *r)
+{
+    if (r->wall_ms > r->time_ms) r->time_ms = r->wall_ms;
+    r->clock_ms = clock_now_ms(r);
+}
+
+bool resolver_room(const struct resolver *r)
+{
+    return r->txns.len < BATCH_BYTES_AIM && !resolver_is_tired(r);
+}
+
+bool resolver_is_tired(const struct resolver *r)
+{
+    return resolver_fuel(r) >= TURN_FUEL_MAX || r->cpu_ms >= TURN_CPU_MS_MAX ||
+           tick_has_waited_long(r);
+}
+
+bool tick_has_waited_long(const struct resolver *r)
+{
+    return r->is_ticking && kv_waited_us(&r->pending.view) - r->tick_began_us >= TICK_WAIT_US_MAX;
+}
+
+uint64_t resolver_fuel(const struct resolver *r)
+{
+    return r->fuel + r->work * ENDING_FUEL;
+}
+
+struct guarded_work request_work(const struct asker *a, const struct request *q, const char *stage)
+{
+    const bool is_call = q->kind == REQUEST_CALL;
+
+    return (struct guarded_work){ .stage = stage,
+                          .recipe = q->recipe,
+                          .operation = q->function,
+                          .content = is_call ? q->args : q->wants,
+                          .path = q->first_path,
+                          .session = a->session,
+                          .seq = a->seq,
+                          .by = a->by };
+}
+
+void txn_begin(struct resolver *r, uint64_t session, uint32_t ops_max)
+{
+    tx_reset(&r->tx);
+    if (r->txns_count == 0) batch_times_set(r);
+    r->tx.zxid = r->zxid + 1;
+    r->tx.time_ms = r->time_ms;
+    r->tx.clock_ms = r->clock_ms;
+    r->tx.clock_lag_ms = clock_now_ms(r) - r->clock_ms;
+    r->tx.level = r->level.number;
+    r->tx.tally = r->tally;
+    r->tx.limits = r->limits;
+    r->tx.full = r->full;
+    r->tx.flush_is_behind = r->full && pacing_flush_is_behind(r);
+    if (r->full) full_growth_begin_tx(r);
+    r->tx.nodes_before = r->tally.nodes;
+    r->tx.bytes_before = r->tally.bytes;
+    r->tx.work = &r->work;
+    r->tx.session = session;
+    r->tx.ops_max = ops_max;
+    r->tx.reserved_allowed = false;
+    r->tx.track_reads = false;
+    r->triggers_added = 0;
+    r->has_counted_recipes = false;
+    r->quick_checks = 0;
+    r->match_steps = 0;
+}
+
+void try_begin(struct resolver *r, uint32_t tries)
+{
+    CHECK(!r->trying);
+    r->trying = true;
+    r->prefetches.tries = tries;
+    r->io_budget = io_budget_of(&r->pending.view, tries);
+}
+
+void txn_begin_try(struct resolver *r, uint64_t session, uint32_t ops_max)
+{
+    txn_begin(r, session, ops_max);
+    if (!r->trying) return;
+    r->tx.prefetches = &r->prefetches;
+    r->tx.io_budget = &r->io_budget;
+}
+
+bool try_end(struct resolver *r)
+{
+    const bool put_off = r->prefetches.wanted || r->io_budget.gave_way;
+
+    r->fuel += io_budget_cost_us(&r->io_budget) * FUEL_OF_A_US;
+    r->gave_way = r->gave_way || r->io_budget.gave_way;
+    r->trying = r->io_budget.gave_way = false;
+    r->tx.prefetches = NULL; /* what the caller adds is not put off */
+    r->tx.io_budget = NULL;
+    r->prefetches.wanted = put_off || r->awaits_recall; /* keeps them for its next try */
+    subtree_prefetches_end(&r->prefetches);
+    const bool awaits_recall = r->awaits_recall;
+
+    r->awaits_recall = false;
+    return put_off || awaits_recall;
+}
+
+static bool is_held(const struct resolver *r, const struct due_tries *t)
+{
+    return t->count > 0 && r->now_ms < t->at_ms + DUE_TRIES_SHARED_MS;
+}
+
+void try_begin_due(struct resolver *r, enum due_kind kind, struct bytes name)
+{
+    r->due_item = hash_keyed(name, r->seed + kind);
+    const struct due_tries *t = &r->due_tries[r->due_item % DUE_TRIES_PLACES];
+
+    try_begin(r, t->item == r->due_item || is_held(r, t) ? t->count : 0);
+}
+
+bool try_end_due(struct resolver *r)
+{
+    struct due_tries *t = &r->due_tries[r->due_item % DUE_TRIES_PLACES];
+    const bool put_off = try_end(r);
+
+    if (t->item != r->due_item && is_held(r, t)) t->count += put_off && r->due_item != 0;
+    else if (put_off && r->due_item != 0) *t = (struct due_tries){ r->due_item, r->now_ms, r->io_budget.tries + 1 };
+    else if (t->item == r->due_item) t->count = 0;
+    r->due_item = 0;
+    r->due_put_off = r->due_put_off || put_off;
+    return put_off;
+}
+
+bool txn_fits(const struct resolver *r, size_t result_len)
+{
+    const size_t bytes = r->tx.ops.len + (result_len > TXN_SMALL_BYTES_MAX ? result_len : 0);
+    /* Either margin holds a small result, and the headers of the batch and the transaction. */
+    const size_t margin = bytes > TXN_SMALL_BYTES_MAX ? BATCH_RESERVE : 2 * TXN_SMALL_BYTES_MAX;
+
+    return bytes <= TXN_BYTES_MAX && result_len <= TXN_RESULT_BYTES_MAX &&
+           r->txns.len + bytes + margin <= BATCH_BYTES_MAX && r->match_steps <= MATCH_STEPS_MAX;
+}
+
+bool batch_has_room(const struct resolver *r)
+{
+    return r->txns.len < BATCH_START_MAX;
+}
+
+void txn_spend_ending(struct resolver *r)
+{
+    r->fuel += (uint64_t) (r->tx.ops_count + r->tx.cleanup_ops) * ENDING_FUEL;
+}
+
+static void put_into_batch(struct resolver *r, const struct txn *t)
+{
+    if (r->txns_count == 0) r->zxid_first = r->tx.zxid;
+    txn_encode(&r->txns, t);
+    r->txns_count++;
+    if ((t->flags & TXN_FINAL) == 0 || t->origin == 0) return;
+    r->origins |= node_bit(t->origin);
+    r->answers_count++;
+}
+
+int txn_commit(struct resolver *r, const struct asker *a, unsigned flags, struct bytes result)
+{
+    struct txn t = { .flags = flags,
+                     .origin = a->origin,
+                     .tag = a->tag,
+                     .session = a->session,
+                     .seq = a->seq,
+                     .ack = a->ack,
+                     .by = r->level_open > LEVEL_FIRST ? a->by : 0,
+                     .ops = buf_bytes(&r->tx.ops),
+                     .result = result };
+
+    if (!txn_fits(r, result.len)) return r->background.code = ERR_TOO_LARGE;
+    CHECK(!r->prefetches.wanted && !r->io_budget.gave_way); /* V6 */
+    CHECK(r->tx.zxid == r->zxid + 1); /* V1: computed on the one before */
+    put_into_batch(r, &t);
+    r->zxid++;
+    const uint64_t cells = r->tx.over.count;
+    const struct full_growth growth = r->full ? full_growth_begin(r, a) : (struct full_growth){ 0 };
+
+    if (r->full) full_growth_commit_tx(r);
+    if (r->tx.record_bytes > 0) pacing_count_records(r, r->payer, r->tx.record_bytes);
+    subtree_prefetches_follow(&r->prefetches, &r->tx.over);
+    kv_overlay_move(&r->tx.over, &r->pending, r->zxid);
+    r->tally = r->tx.tally;
+    const struct session_drops drops = machine_record(&r->pending, &t, r->zxid, true);
+    const uint64_t cells_cost = cost_of_cells(cells + drops.reads);
+
+    r->changed_cells += cells + drops.count;
+    if (growth.user != NULL) full_growth_end(r, a, growth, result.len);
+    if (drops.cost > 0) tx_charge(&r->tx, drops.cost);
+    /* A tick's steps are small, and far apart unless there is a backlog. */
+    backlog_add(r->is_ticking ? &r->unapplied_own : &r->unapplied, r->zxid,
+                r->tx.cost + (r->is_ticking && !r->has_plain_backlog && !r->has_timers_backlog ? 0 : cells_cost));
+    r->batch_cost += r->tx.cost + cells_cost;
+    if (r->batch_cost >= TX_STEP_COST_MAX) r->slow_zxid = r->zxid;
+    r->hooks->committed(r, &t);
+    return 0;
+}
+
+struct bytes txn_why_too_large(const struct resolver *r)
+{
+    if (r->match_steps <= MATCH_STEPS_MAX)
+        return BYTES_LIT("the writes exceed the transaction size limit");
+    return BYTES_LIT("comparing the written paths with the patterns of all triggers takes too "
+                     "long: change fewer nodes per request, or remove triggers");
+}
+
+bool txn_answer(struct resolver *r, const struct asker *a, struct result *result)
+{
+    char why[SHARE_WHY_MAX];
+
+    tx_finish(&r->tx);
+    result->zxid = r->tx.zxid;
+    buf_clear(&r->result);
+    result_encode(&r->result, result);
+    if (!txn_fits(r, r->result.len)) {
+        if (result->code != ERR_TOO_LARGE || r->tx.ops.len + r->result.len > TXN_SMALL_BYTES_MAX)
+            txn_refuse(r, a, ERR_TOO_LARGE, txn_why_too_large(r), -1);
+        return false;
+    }
+    const int code = result_admit(r, a, r->result.len, why);
+
+    if (code == 0) txn_commit(r, a, TXN_FINAL, buf_bytes(&r->result));
+    if (code != 0) txn_skip_rejected(r, a, code, bytes_str(why));
+    return code == 0;
+}
+
+static void refuse(struct resolver *r, const struct asker *a, struct result *result,
+                   struct bytes detail)
+{
+    buf_clear(&r->message);
+    result_put_message(&r->message, result->code, detail);
+    result->message = buf_bytes(&r->message);
+    txn_begin(r, a->session, 0);
+    txn_answer(r, a, result);
+}
+
+/* What ends by itself is the result of no request: who asks again, under the same seq, is to have
+ * it done. */
+static bool may_be_done_later(const struct asker *a, int code)
+{
+    return (code == ERR_DISK_FULL || code == ERR_BUSY) && a->seq != 0;
+}
+
+void txn_refuse(struct resolver *r, const struct asker *a, int code, struct bytes detail,
+                int64_t index)
+{
+    struct result result = { .code = code, .index = index };
+
+    if (may_be_done_later(a, code)) {
+        txn_skip_rejected(r, a, code, detail);
+        return;
+    }
+    refuse(r, a, &result, detail);
+}
+
+void txn_refuse_script(struct resolver *r, const struct asker *a)
+{
+    struct result result = { .code = r->out.code, .index = -1 };
+
+    if (may_be_done_later(a, r->out.code)) {
+        txn_skip_rejected(r, a, r->out.code, buf_bytes(&r->out.message));
+        return;
+    }
+    if (r->out.value.len > 0) result.value = buf_bytes(&r->out.value);
+    refuse(r, a, &result, buf_bytes(&r->out.message));
+}
+
+/* The result is not in the batch, so the batch's size does not limit how many are sent at once. */
+void txn_repeat(struct resolver *r, const struct asker *a)
+{
+    struct bytes stored;
+
+    txn_begin(r, a->session, 0);
+    if (session_result(&r->pending.view, a->session, a->seq, &stored))
+        tx_charge(&r->tx, stored.len * COST_OF_REPEATED_BYTE);
+    txn_commit(r, a, TXN_FINAL | TXN_REPEATED, (struct bytes){ 0 });
+}
+
+struct asker asker_unstored(const struct asker *a)
+{
+    return (struct asker){ .origin = a->origin, .tag = a->tag, .by = a->by };
+}
+
+void txn_refuse_unstored(struct resolver *r, const struct asker *a, int code,
+                         struct bytes detail)
+{
+    struct asker unstored = asker_unstored(a);
+
+    txn_refuse(r, &unstored, code, detail, -1);
+}

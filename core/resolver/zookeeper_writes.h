@@ -1,0 +1,39 @@
+/* zookeeper_writes.h -- the rules that apply only to the writes of ZooKeeper clients: ACLs,
+ * the grace period of containers, and the nodes that always exist in ZooKeeper.
+ *
+ * Such a write begins with WANT_ZOOKEEPER, which carries the client's identities. A leader of
+ * release 0.2.0 rejects that want. Below LEVEL_0_3, a server that knows of no ACL therefore sends
+ * the *compatible form* instead: WANT_ALIVE, then WANT_CHECK_ABSENT of STORED_ACL_ROOT. An old
+ * leader executes it only while there is no ACL. This resolver treats it as the write of a client
+ * without identities, and fails it with ERR_GUARD_FAILED if an ACL requires one.
+ *
+ * Invariant: Z1 each operation is checked against the ACL that its node, or for a create or a
+ * delete its parent, has at that point of the transaction. */
+#ifndef CORE_RESOLVER_ZOOKEEPER_WRITES_H
+#define CORE_RESOLVER_ZOOKEEPER_WRITES_H
+
+#include "core/machine/request.h"
+
+struct resolver;
+
+/* The state of the request that is being resolved. */
+struct zookeeper_write {
+    bool active;     /* it comes from a ZooKeeper client */
+    bool compatible; /* in the compatible form */
+    struct bytes identities;
+    uint64_t fuel;     /* spent on ACL checks */
+    struct buf starts; /* for each want so far, the size_t offset of its ops */
+};
+
+/* Call before the first want of every write and call. */
+void zookeeper_write_begin(struct zookeeper_write *z, const struct request *q);
+
+/* Call before each want is resolved; it may adjust the want. Returns 0, or the error of the
+ * want: ERR_REFUSED if an ACL denies it. */
+int zookeeper_want_admit(struct resolver *r, struct want *w);
+
+/* The index of the want that wrote the op at this offset, or of the last want if a trigger wrote
+ * it. Returns -1 for a native write. */
+int64_t zookeeper_want_at(const struct zookeeper_write *z, size_t offset);
+
+#endif
