@@ -6,7 +6,7 @@
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
 #include "lua/host/host.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
 enum { TREE = 40, TRIES_MAX = 1000, TICK_MS = 10 };

@@ -3,7 +3,7 @@
 #ifndef TESTS_LIB_RESOLVER_ONE_H
 #define TESTS_LIB_RESOLVER_ONE_H
 
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
 static struct rig g;

@@ -1,4 +1,4 @@
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 
 #include <stdlib.h>
 

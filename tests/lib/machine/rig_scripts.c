@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "core/base/errors.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 
 struct names {
     struct buf holder, queue, mine, ahead, scratch;

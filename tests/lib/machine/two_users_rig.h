@@ -5,7 +5,7 @@
 
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
 enum { OTHER = 7, SESSIONS = 2, CALLS = 3 };

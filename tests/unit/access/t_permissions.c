@@ -5,7 +5,7 @@
 #include "core/access/permissions.h"
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
 #define ANYBODY "/tidelock/access/users/anybody"

@@ -1,12 +1,12 @@
 /* The work of the leader for one request that stores or deletes the rules of many users.
  *
- * Method: tests/lib/resolver_rig.h. The test counts the texts that are parsed. */
+ * Method: tests/lib/machine/resolver_rig.h. The test counts the texts that are parsed. */
 #include "core/access/principal.h"
 #include "core/access/rule.h"
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 enum { USERS = 200 };
 

@@ -1,6 +1,6 @@
 /* t_users.c -- users and keys at the leader, and the ownership of requests and sessions.
  *
- * Method: tests/lib/resolver_rig.h at level 2. A follower applies every batch and must
+ * Method: tests/lib/machine/resolver_rig.h at level 2. A follower applies every batch and must
  * reach the same state. */
 #include <stdio.h>
 
@@ -9,7 +9,7 @@
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
 #include "core/session/session.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 static uint8_t hashes[16][KEY_HASH_BYTES];
 

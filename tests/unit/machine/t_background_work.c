@@ -4,7 +4,7 @@
 #include "core/tree/containers.h"
 #include "core/tree/transient.h"
 #include "core/tree/tx_meter.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 enum { SESSION_MS = 5000, CHAINS = 16, DEPTH = 500 };
 

@@ -1,10 +1,10 @@
 /* t_calls_again.c -- waiting calls that are resent, woken repeatedly, or ended among many
  * others.
  *
- * Method: the rig of tests/lib/resolver_rig.h, as in t_resolver_calls. */
+ * Method: the rig of tests/lib/machine/resolver_rig.h, as in t_resolver_calls. */
 #include "core/base/errors.h"
 #include "core/base/rng.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 /* Simulates a client that keeps reconnecting. Only its last request is still connected. */
 static void

@@ -9,7 +9,7 @@
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 enum { FOUNDING = 0x1234 };
 

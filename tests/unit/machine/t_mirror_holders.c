@@ -1,7 +1,7 @@
 /* The leases that one server grants to its clients. */
 #include "core/base/errors.h"
 #include "core/machine/mirror_holders.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 #define PATH BYTES_LIT("/m/x")
 

@@ -3,7 +3,7 @@
 #include "core/resolver/txn/pacing.h"
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 enum { SERVER = 2, LEASE_MS = 1000, RIG_SESSION_MS = 5000, UNANSWERED = 1 };
 

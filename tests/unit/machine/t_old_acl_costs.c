@@ -4,7 +4,7 @@
 #include "core/resolver/inside.h"
 #include "core/tree/legacy_acls.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 enum { NODES = 1000, READS_PER_NODE_MAX = 40 };
 

@@ -13,7 +13,7 @@
 #include "core/resolver/txn/pending_names.h"
 #include "core/tree/tx_meter.h"
 #include "lua/host/host.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
 enum { DEAD = 1000, SLICE_US = 10, STEPS = 300, MARKS_MAX = DEAD / 3 };

@@ -1,13 +1,13 @@
 /* t_query.c -- a recipe's function as a query: what it sees, and that it changes nothing.
  *
- * Method: the leader's machine and a follower's of tests/lib/resolver_rig.h, and the real
+ * Method: the leader's machine and a follower's of tests/lib/machine/resolver_rig.h, and the real
  * host of recipes. Whatever a query does, both states keep their digests. */
 #include "core/base/errors.h"
 #include "core/base/limits.h"
 #include "core/machine/query.h"
 #include "core/rpc/rpc.h"
 #include "lua/host/host.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
 static struct rig rig;

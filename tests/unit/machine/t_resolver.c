@@ -1,6 +1,6 @@
 /* t_resolver.c -- what the leader makes of requests, one rule a test.
  *
- * Method: the rig of tests/lib/resolver_rig.h. A batch that is taken is not yet applied, so
+ * Method: the rig of tests/lib/machine/resolver_rig.h. A batch that is taken is not yet applied, so
  * "in flight" is a state that a test can hold still. Calls are in t_resolver_calls.c, the
  * storm in t_resolver_storm.c. */
 #include <stdio.h>
@@ -10,7 +10,7 @@
 #include "core/base/errors.h"
 #include "core/resolver/rejected_request.h"
 #include "core/session/session.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 static struct buf passed;
 

@@ -1,11 +1,11 @@
 /* t_resolver_calls.c -- how recipe calls run, wait, wake and end, and what a new reign
  * keeps of them, one rule a test.
  *
- * Method: the rig of tests/lib/resolver_rig.h. A batch that is taken is not yet applied, so
+ * Method: the rig of tests/lib/machine/resolver_rig.h. A batch that is taken is not yet applied, so
  * "in flight" is a state that a test can hold still. The rig's scripts stand for recipes. */
 #include "core/base/check.h"
 #include "core/base/errors.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 /* -- Calls ------------------------------------------------------------------------------
  */

@@ -12,7 +12,7 @@
 #include "core/base/check.h"
 #include "core/base/errors.h"
 #include "core/base/rng.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
 enum { CLIENTS = 6, SEQ_MAX = 400, STEPS = 6000 };

@@ -3,7 +3,7 @@
  * resolver_rig.h, which compares the two and what the leader foresaw at every slot. */
 #include "core/base/errors.h"
 #include "core/session/session.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/tap.h"
 
 static struct rig g;

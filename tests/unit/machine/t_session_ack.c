@@ -8,7 +8,7 @@
 #include "core/resolver/rejected_request.h"
 #include "core/session/session.h"
 #include "core/tree/tx_meter.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 static int settled(uint64_t tag)
 {

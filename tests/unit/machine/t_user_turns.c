@@ -6,7 +6,7 @@
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 
 enum { OTHER = 7, HOLDER = 2, LEASE_MS = 1000, RIG_SESSION_MS = 5000, UNANSWERED = 1 };
 

@@ -3,7 +3,7 @@
  * Method: resolver_rig.h. */
 #include "core/tree/zookeeper_locks.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 static void create(const char *path, bool ephemeral)
 {

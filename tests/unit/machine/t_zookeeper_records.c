@@ -11,7 +11,7 @@
 #include "core/tree/legacy_acls.h"
 #include "core/tree/sequence.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 /* --- ACLs --- */
 

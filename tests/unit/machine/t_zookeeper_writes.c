@@ -10,7 +10,7 @@
 #include "core/jute/jute.h"
 #include "core/resolver/inside.h"
 #include "core/tree/path.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 /* Clients, and the ACLs that allow everything to only that client. NOBODY's ACL is open. */
 enum person { NOBODY, ANN, BOB, PEOPLE };

@@ -4,7 +4,7 @@
  * Method: the shipped recipe runs in the real host on a tree in memory
  * (tests/lib/recipes/recipe_bench.h); the end of a term by expiry also under the real resolver. */
 #include "tests/lib/recipes/election_one.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 
 static size_t observe(uint64_t after)
 {

@@ -8,7 +8,7 @@
 #include "core/base/rng.h"
 #include "core/tree/tree.h"
 #include "tests/lib/recipes/recipe_one.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 
 static size_t acquire(uint64_t session)
 {

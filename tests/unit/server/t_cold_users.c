@@ -4,7 +4,7 @@
 #include "core/server/clients/conn.h"
 #include "core/server/clients/msgpack/users.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 enum { USERS = 1000, READ_US = 200, WAIT_US_MAX = 70000, TRIES_MAX = 100 };
 

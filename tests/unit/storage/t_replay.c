@@ -11,7 +11,7 @@
 #include "core/archive/directory.h"
 #include "core/offline/replay.h"
 #include "tests/lib/expect.h"
-#include "tests/lib/resolver_rig.h"
+#include "tests/lib/machine/resolver_rig.h"
 #include "tests/lib/scratch.h"
 
 enum { FOUNDING = 9, SLOTS = 4, PER_SLOT = 3 };

@@ -1,10 +1,10 @@
 /* t_tree_limits.c -- the size limit of the whole tree applies to every writer and every kind of
  * write.
  *
- * Method: the rig of tests/lib/resolver_rig.h with a small bound. */
+ * Method: the rig of tests/lib/machine/resolver_rig.h with a small bound. */
 #include "core/base/errors.h"
 #include "core/resolver/inside.h"
-#include "tests/lib/resolver_one.h"
+#include "tests/lib/machine/resolver_one.h"
 
 static int code_of(uint64_t tag)
 {
