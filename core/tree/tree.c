@@ -117,7 +117,9 @@ static void expiry_set(struct change *c, struct bytes path, struct node *n, uint
     node_expiry_key(&c->key, expires, path);
     /* T5: it is new, and so needs no tombstone if it is replaced before the next flush. */
     kv_put_new(c->o, buf_bytes(&c->key), BYTES_LIT(""), c->context->zxid);
-    if (tally != NULL && expires < tally->expires_first) tally->expires_first = expires;
+    if (tally == NULL) return;
+    tally->deadline_zxid = c->context->zxid;
+    if (expires < tally->expires_first) tally->expires_first = expires;
 }
 
 /* A node was changed. Without children, a TTL begins anew and a transient node needs a check.
