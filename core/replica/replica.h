@@ -49,6 +49,7 @@
 #include "core/replica/placement.h"
 #include "core/replica/snapshot.h"
 #include "core/replica/witness.h"
+#include "core/scheduler/scheduler.h"
 
 struct replica;
 
@@ -132,6 +133,7 @@ struct replica_config {
     uint64_t boot;                /* this start's number: the log counts them */
     uint64_t process;             /* random: of this start alone */
     uint64_t seed;
+    struct scheduler *scheduler;  /* borrowed; NULL: it makes one with a deterministic clock */
 };
 
 struct replica_restored { /* what the log kept */

@@ -15,20 +15,20 @@ subjects_before() {
 # Prints the directories that a directory may include, in addition to itself and core/base.
 allowed() {
     state="core/kv core/tree core/session core/access"
-    machine="$state core/machine core/resolver"
+    machine="$state core/machine core/scheduler core/resolver"
     client="core/rpc core/tls core/client/protocol core/client"
     lua="lua/sandbox lua/api lua/host"
     loop="core/server/net core/server/setup core/server/loop"
     service="$machine $lua $loop core/watch core/tls core/state core/health core/server/clients"
     command="$client core/health cli cli/common"
     case "$1" in
-    core/base | core/paxos | core/kv | core/rpc | core/jute | core/tls | core/sasl | core/health) ;;
+    core/base | core/scheduler | core/paxos | core/kv | core/rpc | core/jute | core/tls | core/sasl | core/health) ;;
     core/tree) echo "core/kv core/jute" ;;
     core/state) echo "core/kv core/tree" ;;
     core/session | core/access) echo "core/kv core/tree" ;;
     core/machine) echo "$state core/paxos" ;; # only two headers of core/paxos, see below
-    core/watch) echo "$state core/machine" ;;
-    core/resolver) echo "$state core/machine $(subjects_before all)" ;;
+    core/watch) echo "$state core/machine core/scheduler" ;;
+    core/resolver) echo "$state core/machine core/scheduler $(subjects_before all)" ;;
     core/resolver/*) subjects_before "${1##*/}" && echo "$machine" ;; # not inside.h, see below
     core/backup) echo "core/kv core/tree core/machine" ;;
     core/archive) echo "core/kv core/tree core/access core/machine core/backup" ;;
@@ -42,7 +42,7 @@ allowed() {
     lua/trial) echo "$machine $lua core/paxos" ;;
     lua/tools) echo "lua/sandbox lua/host" ;;
     lua/client) echo "$client lua/host" ;;
-    core/server/net) echo "core/replica core/tls" ;;
+    core/server/net) echo "core/scheduler core/replica core/tls" ;;
     core/server/setup) echo "$client core/access core/machine core/paxos core/server/net" ;;
     core/server/peers) echo "core/tls core/paxos core/replica core/server/net core/server/setup" ;;
     core/server/loop) echo "$machine $lua $loop core/replica core/log core/state core/server/peers" ;;
@@ -74,7 +74,7 @@ core/archive core/server/admin core/server/clients/msgpack core/server/clients/z
 }
 
 pure="core/base core/paxos core/kv core/tree core/session core/access core/machine core/resolver core/backup core/watch \
-core/replica core/client/protocol core/jute core/health"
+core/scheduler core/replica core/client/protocol core/jute core/health"
 . tests/lib/tap.sh
 
 # Prints each #include in a directory that the table does not allow.
