@@ -20,6 +20,16 @@ enum {
     /* How often the loop looks at work that waits for time, for the write gate or for the disk. */
     RETRY_US = 1000,
 
+    /* A connection's step reads the clock after this many bytes of requests and responses. A request
+     * counts as at least REQUEST_WORK_BYTES, so sixteen small ones share a reading. */
+    CLOCK_EVERY_BYTES = 16 << 10,
+    REQUEST_WORK_BYTES = 1 << 10,
+    /* Accepts and finished TLS handshakes belong to no account yet. So many take a few milliseconds. */
+    ARRIVALS_PER_ITERATION = 64,
+    /* Events in about a slice, counted in watch steps. More of them for one connection and one
+     * transaction wait for its turn, and a shared replay reads on after several times as many. */
+    SLICE_WATCH_STEPS = 8192,
+
     /* What an account may change while the write gate is limited: about a thousand lock calls. */
     WRITE_BALANCE_BYTES = 512 << 10,
     /* The most that an account can owe at the gate: one transaction of the largest size. */

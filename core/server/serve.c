@@ -268,6 +268,7 @@ static int parts_open(struct serving *s, char *why)
                                           .clients = clients_of(s),
                                           .denials = &s->service.denials,
                                           .shares = &s->service.user_shares,
+                                          .scheduler = s->service.scheduler,
                                           .owns_process = s->host->reports_crashes,
                                           .ended = on_ended,
                                           .ctx = s };

@@ -11,7 +11,6 @@
 #include "core/tls/digest.h"
 #include "core/server/clients/conn.h"
 #include "core/server/clients/read_auth.h"
-#include "core/server/loop/flow.h"
 #include "core/server/net/local_peer.h"
 #include "core/session/session.h"
 #include "core/tree/node.h"
@@ -181,17 +180,7 @@ uint64_t auth_principal(const struct conn *c)
 
 uint64_t auth_flow(const struct conn *c)
 {
-    /* Until the server is closed, clients without a key are unrelated applications. */
-    const bool is_user =
-        c->who.key >= PRINCIPAL_KEYS_FIRST ||
-        (c->who.key == PRINCIPAL_ANYBODY && c->service->config->access == ACCESS_CLOSED);
-
-    if (!c->service->names_travel || !is_user) return c->number;
-    const uint64_t user = hash_bytes(bytes_str(c->who.name), 0);
-
-    if (c->service->config->access == ACCESS_CLOSED && c->load.user == NULL)
-        return flow_of_admin(user, c->number);
-    return flow_of_user(user, c->number);
+    return flow_of(c->load.user == NULL ? 0 : c->load.user->account_id, c->number);
 }
 
 bool auth_owns(const struct conn *c, uint64_t session)

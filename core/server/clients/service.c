@@ -445,10 +445,28 @@ static void on_conn_close(struct conn *c)
     admission_leave(c);
 }
 
+static uint64_t scheduler_clock_us(void *ctx)
+{
+    (void) ctx;
+    return uv_hrtime() / 1000; /* libuv's clock, because the simulator replaces libuv */
+}
+
+static void on_paused(void *ctx, void *user)
+{
+    struct service *s = ctx;
+
+    share_hit(&s->user_shares, user, SHARE_WORK, NULL);
+}
+
 void service_init(struct service *s, uv_loop_t *loop, const struct config *config)
 {
     *s = (struct service){ .loop = loop, .config = config,
                            .conns_max = os_descriptor_shares().connections };
+    s->scheduler = scheduler_new(&(struct scheduler_config){
+        .ctx = s,
+        .now_us = scheduler_clock_us,
+        .work_percent = &s->user_shares.max[SHARE_WORK],
+        .paused = on_paused });
     s->on_conn_close = on_conn_close;
     s->pulse.now_us = budget_now_us;
     s->shares.turn = 1; /* a zeroed share or pool belongs to no turn */
@@ -535,4 +553,5 @@ void service_fini(struct service *s)
     buf_fini(&s->announced);
     table_fini(&s->attached.sessions);
     free(s->read_buffer);
+    scheduler_free(s->scheduler);
 }

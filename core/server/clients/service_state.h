@@ -174,6 +174,7 @@ struct user_load {
     /* SHARE_WAITING_CALLS and SHARE_WAITING_BYTES count all calls in flight here, because
      * only the leader knows which of them wait. */
     struct user_usage usage;
+    uint64_t account_id;        /* of the scheduler */
     struct share turn;          /* its work in the current loop iteration */
     struct share overdraft;     /* the messages that were taken although `turn` was spent */
     struct share input_cpu;     /* the milliseconds that its messages took */
@@ -386,7 +387,8 @@ struct service {
     struct admission admission;
     uint64_t conns_ever;
     uint64_t started_ms;
-    uint64_t now_us; /* of this iteration; 0: not read yet */
+    uint64_t now_us;             /* of this iteration; 0: not read yet */
+    struct scheduler *scheduler; /* owned; the replica borrows it */
     struct shares shares;
     struct meter meter;
     struct pulse pulse;

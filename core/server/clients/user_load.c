@@ -48,6 +48,7 @@ struct user_load *user_load_of(struct service *s, struct bytes name)
     struct user_load *u = CONTAINER_OF(usage, struct user_load, usage);
 
     if (u->member.next != NULL) return u;
+    u->account_id = account_of_user(name);
     list_init(&u->member);
     list_init(&u->pages.backlog);
     list_init(&u->opens.backlog);

@@ -57,6 +57,7 @@ struct driver_config {
     struct driver_clients clients;
     struct denials *denials; /* borrowed: core/access/denials.h */
     struct user_shares *shares; /* borrowed: core/access/user_shares.h */
+    struct scheduler *scheduler; /* borrowed */
     bool owns_process; /* it may install a signal handler */
     /* This server is no member any more: it is to stop, and need not hurry. */
     void (*ended)(void *ctx);

@@ -147,7 +147,8 @@ static void plan_wake(struct driver *d)
 
     if (d->gathers) {
         wake_at(d, d->gather.wake_us);
-    } else if (shares->pausing) {
+    } else if (shares->pausing ||
+               scheduler_state(d->config.scheduler, STAGE_LEADER) == STAGE_WAITING) {
         wake_at(d, clock_us() + PAUSE_POLL_US);
     }
     shares->pausing = false;

@@ -138,7 +138,7 @@ static void at_level_1_a_key_identifies_nobody_once_the_cluster_has_data(void)
 {
     begin();
     c->number = 77;
-    OK(hello(buf_bytes(&key)) == 0 && auth_flow(c) != 77 &&
+    OK(hello(buf_bytes(&key)) == 0 && auth_flow(c) == 77 &&
        auth_principal(c) == PRINCIPAL_KEYS_FIRST);
     fake.status.level.number = LEVEL_FIRST;
     auth_turn(&service);
@@ -153,30 +153,16 @@ static void at_level_1_a_key_identifies_nobody_once_the_cluster_has_data(void)
     end();
 }
 
-static void clients_without_a_key_take_turns_as_one_user_on_a_closed_server(void)
-{
-    begin();
-    IS(hello((struct bytes){ 0 }), 0);
-    c->number = 77;
-    const uint64_t flow = auth_flow(c);
-
-    c->number = 78;
-    OK(flow >> FAIR_USER_SHIFT != 0 && auth_flow(c) == flow + 1);
-    config.access = ACCESS_WATCH;
-    IS(auth_flow(c), 78);
-    end();
-}
-
-static void only_a_connection_without_limits_has_an_administrators_flow(void)
+static void only_the_connections_of_a_limited_user_share_an_account(void)
 {
     static struct user_load limited;
 
     begin();
-    IS(hello(buf_bytes(&key)), 0);
-    OK(auth_flow(c) >> FAIR_USER_SHIFT != 0);
-    IS(auth_flow(c) >> FAIR_USER_SHIFT & FAIR_ORDINARY_USER, 0);
+    limited.account_id = account_of_user(BYTES_LIT("app"));
+    c->number = 77;
+    IS(auth_flow(c), 77);
     c->load.user = &limited;
-    IS(auth_flow(c) >> FAIR_USER_SHIFT & FAIR_ORDINARY_USER, FAIR_ORDINARY_USER);
+    IS(account_of_flow(1, auth_flow(c)), limited.account_id);
     c->load.user = NULL;
     end();
 }
@@ -261,8 +247,7 @@ int main(void)
     TEST(a_client_that_is_not_admitted_is_told_why_if_its_protocol_can);
     TEST(a_socket_whose_peer_is_unknown_is_not_trusted);
     TEST(at_level_1_a_key_identifies_nobody_once_the_cluster_has_data);
-    TEST(clients_without_a_key_take_turns_as_one_user_on_a_closed_server);
-    TEST(only_a_connection_without_limits_has_an_administrators_flow);
+    TEST(only_the_connections_of_a_limited_user_share_an_account);
     TEST(connections_are_checked_once_for_each_change_of_the_keys);
     TEST(another_machine_needs_the_setting_and_tls_to_log_in);
     TEST(a_wrong_key_is_audited_at_most_once_a_second);
